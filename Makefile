@@ -45,7 +45,7 @@ test-race:
 test-long:
 	$(GO) test -tags integration,long -timeout 180m ./...
 
-# Injects every fault of docs/doctor/faults.md into live clusters, in one process and as stock servers.
+# Injects every fault of docs/reference/doctor-faults.md into live clusters, in one process and as stock servers.
 doctor-faults:
 	$(GO) test -tags integration,long -count=1 -timeout 20m -v ./doctor -run TestFault
 
@@ -93,9 +93,9 @@ demo: build
 interop: build
 	cd interop && $(GO) test ./...
 
-# Repeats the calls of docs/client-calls.md with the nats command and with nats.js. The Go calls are part of test-long.
-# Then runs the JavaScript of docs/callout/clients.md, and its Python where nats-py is installed.
-# The ten programs of docs/learn/lines.md are learned and run again here too.
+# Repeats the calls of docs/reference/client-calls.md with the nats command and with nats.js. The Go calls are part of test-long.
+# Then runs the JavaScript of docs/callout.md#clients, and its Python where nats-py is installed.
+# The ten programs of docs/learn.md#from-operations-to-lines are learned and run again here too.
 # A lost broker is brought back from SeaweedFS; naming its program keeps that test from skipping.
 WEED ?= $(or $(shell command -v weed),$(CURDIR)/bin/seaweedfs/bin/weed)
 JS := internal/dev/test/clientcalls/testdata/js

@@ -123,7 +123,7 @@ func invariantPage(c *contract.Contract, inv *contract.Invariant) string {
 }
 
 // InvariantPage returns the path of the page that lists an embedded contract's invariants. Each code, in lower case, is an anchor.
-func InvariantPage(contract string) string { return "docs/invariants/" + contract + ".md" }
+func InvariantPage(contract string) string { return "docs/reference/invariants-" + contract + ".md" }
 
 // InvariantTitle returns the invariant's title, or builds one from its fields.
 func InvariantTitle(inv *contract.Invariant) string { return invariants.Title(inv) }

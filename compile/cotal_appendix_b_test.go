@@ -38,7 +38,7 @@ var appendixBAgent = []clause{
 	{list: pubAllow, text: "P.svc.*.<owner>.<actor>"},
 	{list: pubAllow, text: "P.ep.one.*.describe.<owner>.<actor>.<uid>.*"},                      // describe on all endpoints
 	{list: pubAllow, text: "P.ep.one.delivery.<join|leave|list>.self.<owner>.<actor>.<uid>.*"}, // the delivery endpoint's durable commands
-	{list: pubAllow, text: "P.ep.one.delivery.read.self.<owner>.<actor>.<uid>.*"},              // read and settle are not in the appendix: ADR 66
+	{list: pubAllow, text: "P.ep.one.delivery.read.self.<owner>.<actor>.<uid>.*"},              // read and settle are not in the appendix: docs/design/cotal.md#the-services-permissions
 	{list: pubAllow, text: "P.ep.one.delivery.settle.self.<owner>.<actor>.<uid>.*"},
 	{list: pubAllow, text: "P.ep.one.manager.<stop>.self.<owner>.<actor>.<uid>.*"}, // self-targeted lifecycle commands
 	{list: pubAllow, text: "$JS.API.INFO"},

@@ -34,7 +34,7 @@ var controls = []control{
 				"P.ep.inst.<e>.<iid>.<plan|deploy|describe|cancel|resume|lease|commit>.>", "P.ept.<e>.<iid>.<epoch>.*.fire"}},
 		authority: held{pub: slices.Concat([]string{"records.contracts.<e>"}, bind("EPF_<space>", "eff_<e>"), bind("EPW_<space>",
 			"pool_<e>_<pool>"),
-			bind("EPT_<space>", "fire_<iid>-<e>"))}, // a fire is stored and never sent to subscribers, so it needs a durable (ADR 18)
+			bind("EPT_<space>", "fire_<iid>-<e>"))}, // a fire is stored and never sent to subscribers, so it needs a durable (docs/design/cotal.md#timers)
 		never: slices.Concat(manage, []string{"P.ep.reply.<e>.<iid>.8.>", "P.ep.reply.com_acme.>", "P.epe.<e>.<iid>.8.>",
 			"P.epr.<e>.<iid>.<epoch>.<lease|lifecycle|oblig>.>", "P.epr.*.*.*.*.com_acme.>", "P.epr.*.*.*.svc.<e>." + callerUID + ".>",
 			"P.ept.<e>.<iid>.<epoch>.*.<armed|fire>", "P.<epf|epw|epc|epj|eps|wfj>.>", "API.STREAM.MSG.GET.>", "API.DIRECT.GET.>",

@@ -99,7 +99,7 @@ func TestTemplatesAreTheProfile(t *testing.T) {
 	t.Logf("%d cases, %v; %d users without a tag that they need", same, byFix, lacking)
 }
 
-// TestStolenTemplateKey checks the limits in ADR 26 for an attacker with a template's key, who can write any tag. The attacker reaches
+// TestStolenTemplateKey checks the limits in docs/design/compiler.md#scoped-keys for an attacker with a template's key, who can write any tag. The attacker reaches
 // anything below an entry's literal prefix, but no other inbox, and escapes no deny.
 func TestStolenTemplateKey(t *testing.T) {
 	t.Parallel()

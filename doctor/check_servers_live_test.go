@@ -215,7 +215,7 @@ func TestReservedStoreOfARealServer(t *testing.T) {
 	}
 }
 
-// What the digest of a configuration covers: see ADR 33.
+// What the digest of a configuration covers: see docs/design/checks.md#configuration-digests.
 func TestWhatAConfigurationDigestCovers(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string) string {

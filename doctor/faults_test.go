@@ -198,7 +198,7 @@ func (f injected) exit() int {
 // missing shortens the timeout, because a gathering with a missing server always runs into it.
 func (s *rig) missing() { s.opts.Timeout = 2 * time.Second }
 
-// docs/doctor/faults.md must list the faults that these tests inject.
+// docs/reference/doctor-faults.md must list the faults that these tests inject.
 // go test -tags integration ./doctor -run TestFaultTable -update rewrites it.
 func TestFaultTable(t *testing.T) {
 	var b bytes.Buffer
@@ -219,7 +219,7 @@ func TestFaultTable(t *testing.T) {
 	if n < 30 {
 		t.Errorf("got %d faults, want at least 30", n)
 	}
-	golden(t, filepath.Join("..", "..", "docs", "doctor", "faults.md"), b.Bytes())
+	golden(t, filepath.Join("..", "..", "docs", "reference", "doctor-faults.md"), b.Bytes())
 }
 
 // failureLinks formats failing rows for the table, linking each check to its page.
@@ -228,7 +228,7 @@ func failureLinks(rows []string) string {
 	for _, row := range rows {
 		id, rest, _ := strings.Cut(row, " ")
 		rest = strings.TrimPrefix(strings.TrimPrefix(rest, "-"), "* ")
-		out = append(out, strings.TrimSpace(fmt.Sprintf("[%s](%s.md) %s", id, id, strings.TrimSpace(rest))))
+		out = append(out, strings.TrimSpace(fmt.Sprintf("[%s](../doctor/%s.md) %s", id, id, strings.TrimSpace(rest))))
 	}
 	return strings.Join(out, ", ")
 }

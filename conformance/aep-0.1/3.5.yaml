@@ -23,7 +23,7 @@ sentences:
       - {client: "refuses a command by POST", of: service}
       - {test: broker/aep/endpoint.TestEndpoint}
       - {test: broker/aep/socket.TestSocket}
-      - {decision: "0081"}
+      - {decision: "docs/design/aep.md#authority-is-in-the-subject"}
   - id: "3.5-004"
     digest: "b0e616b4958b"
     must: SHOULD

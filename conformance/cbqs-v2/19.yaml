@@ -13,7 +13,7 @@ sentences:
       - {test: refchain.TestEvents}
       - {test: refchain.TestRandomModel}
       - {test: wire/cbqs.TestEndpoints}
-      - {decision: "0091"}
+      - {decision: "docs/design/cbqs.md#the-reference-chain"}
   - id: "19-002"
     digest: "68ea34f2e48b"
     must: item 2
@@ -32,7 +32,7 @@ sentences:
       - {test: wire/cbqs.TestSigningRegistry}
       - {test: wire/cbqs.TestInstructionBytes}
       - {test: wire/cbqs.TestStrictSignatures}
-      - {decision: "0090"}
+      - {decision: "docs/design/cbqs.md#the-wire-format"}
       - {open: "the round trip through the authors' codec was not run: we found no public copy of it and no byte vectors. Only sizes are compared"}
   - id: "19-004"
     digest: "a096247e2fb9"
@@ -43,7 +43,7 @@ sentences:
       - {test: cbqsd.TestConformSessions}
       - {test: cbqsd.TestConformSilentChain}
       - {test: cbqsd.TestSocketDeadlines}
-      - {decision: "0095"}
+      - {decision: "docs/design/cbqs.md#the-websocket"}
   - id: "19-005"
     digest: "58d50c3d5b5c"
     must: item 5
@@ -53,7 +53,7 @@ sentences:
       - {test: cbqsd.TestConformRequests}
       - {test: cbqsd.TestConformPrecedence}
       - {test: broker/cbqs/group.TestModel}
-      - {decision: "0094"}
+      - {decision: "docs/design/cbqs.md#groups-and-rates"}
       - {open: "a superseded lease of a terminal cycle gets DeliveryTerminal, as §9.2 says; by the order of §14 it would get LeaseStale"}
   - id: "19-006"
     digest: "bd1d3738aff3"
@@ -95,8 +95,8 @@ sentences:
       - {test: cbqsd.TestServeThroughASilentDay}
       - {test: cbqsd.TestConformStalledCommit}
       - {test: broker/cbqs/chain.TestOnlyRefreshesThatStopMakeItUnready}
-      - {decision: "0094"}
-      - {decision: "0095"}
+      - {decision: "docs/design/cbqs.md#groups-and-rates"}
+      - {decision: "docs/design/cbqs.md#the-websocket"}
       - {open: "the WebSocket never sends Backpressure or HolderInFlightLimitExceeded: the subscription waits. The tag of GetCursorProgress is our guess"}
   - id: "19-009"
     digest: "8cf66a66d2af"
@@ -106,7 +106,7 @@ sentences:
       - {test: root.TestCBQSKilled}
       - {test: root.TestCBQSFrozenWriter}
       - {test: broker/cbqs/store.TestTornBatchGetsAReceipt}
-      - {decision: "0092"}
+      - {decision: "docs/design/cbqs.md#one-log"}
       - {open: "processes are killed; no test cuts the power"}
   - id: "19-010"
     digest: "d5a402378e84"

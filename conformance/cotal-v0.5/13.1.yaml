@@ -335,7 +335,7 @@ sentences:
     answers:
       - {test: rows.TestEveryMoveOfAGate}
       - {test: broker/cotal.TestOrderOfWrites}
-      - {decision: "0062"}
+      - {decision: "docs/design/cotal.md#the-ledger"}
   - id: "13.1-043"
     digest: "68d69c59facc"
     must: NEVER
@@ -449,7 +449,7 @@ sentences:
     words: "a lost CAS releases nothing"
     answers:
       - {test: broker/cotal.TestMintThatLosesTheGate}
-      - {decision: "0062"}
+      - {decision: "docs/design/cotal.md#the-ledger"}
   - id: "13.1-059"
     digest: "86d9042c0d11"
     must: only
@@ -487,7 +487,7 @@ sentences:
       - {row: LEDGER-PUT}
       - {row: HEAD-PUT}
       - {test: broker/cotal.TestOrderOfWrites}
-      - {decision: "0062"}
+      - {decision: "docs/design/cotal.md#the-ledger"}
       - {open: "in a space without a plane, `provision principal` reserves no UID, makes no gate and no head"}
   - id: "13.1-064"
     digest: "f05f4c150d99"
@@ -608,7 +608,7 @@ sentences:
       - {client: "barrier: evicts the cleaner before frontiers", of: service}
       - {test: drain.TestDrain}
       - {test: drain.TestWithThePlane}
-      - {decision: "0073"}
+      - {decision: "docs/design/cotal.md#retirement"}
   - id: "13.1-077"
     digest: "c71aeb0fe3e1"
     must: never

@@ -72,7 +72,7 @@ sentences:
       - {resource: EPF, setting: max_msgs_per_subject}
       - {resource: EPF, setting: discard_new_per_subject}
       - {test: broker/services/commit.TestCheckpoints}
-      - {decision: "0080"}
+      - {decision: "docs/design/cotal.md#guards-and-receipts"}
   - id: "13.10-009"
     digest: "09f93a133511"
     must: only

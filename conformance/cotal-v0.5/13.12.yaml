@@ -15,12 +15,12 @@ sentences:
     answers:
       - {check: D001}
       - {check: D004}
-      - {decision: "0010"}
+      - {decision: "docs/design/checks.md#knowing-that-all-servers-answered"}
       - {test: doctor.TestEveryFaultAloneIsReported}
       - {test: doctor.TestClusterHealthyThenDegraded}
       - {script: fixtures}
       - {test: fixtures.TestConnectLines}
-      - {decision: "0028"}
+      - {decision: "docs/fixtures.md#why-fixtures-are-reproducible"}
   - id: "13.12-003"
     digest: "ae923e22c7ef"
     must: Only
@@ -181,7 +181,7 @@ sentences:
       - {row: SCAN-AUTH}
       - {row: LISTENER-GATE-GET}
       - {row: PROV-AUTH}
-      - {decision: "0021"}
+      - {decision: "conformance/departures.md#contradictions"}
   - id: "13.12-018"
     digest: "8f336b9f3d4f"
     must: only
@@ -191,7 +191,7 @@ sentences:
       - {resource: auth, setting: max_age}
       - {residual: LEDGER-WRITE}
       - {test: broker/cotal.TestWhichRowsExpire}
-      - {decision: "0062"}
+      - {decision: "docs/design/cotal.md#the-ledger"}
   - id: "13.12-019"
     digest: "16ae12195eaa"
     must: never
@@ -199,7 +199,7 @@ sentences:
     answers:
       - {row: LEDGER-PUT}
       - {test: broker/cotal.TestWhichRowsExpire}
-      - {decision: "0062"}
+      - {decision: "docs/design/cotal.md#the-ledger"}
   - id: "13.12-020"
     digest: "58d565bdf3a1"
     must: only
@@ -226,7 +226,7 @@ sentences:
       - {invariant: C332}
       - {invariant: C334}
       - {script: provision_drift}
-      - {decision: "0007"}
+      - {decision: "docs/design/keys.md#protected-stores"}
       - {test: spacetest.TestSettings}
   - id: "13.12-022"
     digest: "fca4c970a984"
@@ -277,9 +277,9 @@ sentences:
       - {test: compile.TestSoleHolders}
       - {test: provision.TestWeakeningIsRefused}
       - {script: provision_drift}
-      - {decision: "0007"}
+      - {decision: "docs/design/keys.md#protected-stores"}
       - {residual: SCALE-BODY}
-      - {decision: "0039"}
+      - {decision: "docs/design/keys.md#replicas"}
       - {test: spacetest.TestSettings}
   - id: "13.12-026"
     digest: "20aadca5bee4"
@@ -354,7 +354,7 @@ sentences:
     answers:
       - {row: TIMER-FIRE-BIND}
       - {invariant: C254}
-      - {decision: "0018"}
+      - {decision: "docs/design/cotal.md#timers"}
       - {row: MANAGER-TIMER-FIRE-BIND}
       - {test: spacetest.TestConforming}
       - {test: spacetest.TestFiresAreStoredOnly}

@@ -45,7 +45,7 @@ sentences:
       - {profile: records-scanner}
       - {invariant: C350}
       - {test: mint.TestRefused}
-      - {decision: "0006"}
+      - {decision: "docs/design/compiler.md#lifetimes"}
       - {residual: SEALED-SCAN}
   - id: "13.13-006"
     digest: "92c793f2ef90"
@@ -67,7 +67,7 @@ sentences:
     must: ONLY
     words: "gone counts on a single server alone"
     answers:
-      - {decision: "0063"}
+      - {decision: "docs/design/cotal.md#the-claim"}
       - {test: claim.TestLongServerFrozenDeadRestarted}
       - {check: D040}
       - {test: doctor.TestLiveProof}

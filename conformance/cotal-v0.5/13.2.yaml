@@ -26,7 +26,7 @@ sentences:
     answers:
       - {client: "whoever mints: compares the domain claim", of: service}
       - {test: internal/proto/cotal/plane.TestRegister}
-      - {decision: "0068"}
+      - {decision: "docs/design/cotal.md#registration"}
       - {open: "`endpoint add` compares the claim, but `mint` with the account's keys reads none"}
   - id: "13.2-004"
     digest: "da245c1e729c"
@@ -353,7 +353,7 @@ sentences:
       - {invariant: C253}
       - {invariant: C254}
       - {resource: EPT_REQ, setting: allow_msg_schedules}
-      - {decision: "0018"}
+      - {decision: "docs/design/cotal.md#timers"}
   - id: "13.2-041"
     digest: "1ac90fdd4915"
     must: only

@@ -10,7 +10,7 @@ sentences:
       - {variant: commit-key}
       - {invariant: C265}
       - {invariant: C266}
-      - {decision: "0021"}
+      - {decision: "conformance/departures.md#contradictions"}
   - id: "13.4-002"
     digest: "ec212c85d100"
     must: never

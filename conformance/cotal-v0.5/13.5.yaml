@@ -80,7 +80,7 @@ sentences:
       - {kind: svc}
       - {row: REG-PUT}
       - {row: READER-REC-BIND}
-      - {decision: "0021"}
+      - {decision: "conformance/departures.md#contradictions"}
       - {client: "caller: freezes the set at send time", of: caller}
       - {test: cotal.TestCalls}
       - {test: cotal.TestScatterClasses}

@@ -336,7 +336,7 @@ sentences:
       - {row: OBLIG-RECORDS-GET}
       - {client: "mediator: serves its own endpoint's policy", of: service}
       - {test: admission.TestMediator}
-      - {decision: "0072"}
+      - {decision: "docs/design/cotal.md#decisions"}
   - id: "13.6-044"
     digest: "3076bb6043bb"
     must: MUST

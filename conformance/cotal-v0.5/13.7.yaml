@@ -171,7 +171,7 @@ sentences:
       - {row: PROV-RECORDS}
       - {invariant: C269}
       - {client: "goal writer: creates before, deletes at terminal", of: service}
-      - {decision: "0072"}
+      - {decision: "docs/design/cotal.md#decisions"}
   - id: "13.7-025"
     digest: "092c8ed89136"
     must: never
@@ -506,7 +506,7 @@ sentences:
     answers:
       - {kind: svc}
       - {row: REG-PUT}
-      - {decision: "0021"}
+      - {decision: "conformance/departures.md#contradictions"}
   - id: "13.7-066"
     digest: "4603ee52152a"
     must: MUST

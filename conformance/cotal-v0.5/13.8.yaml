@@ -277,7 +277,7 @@ sentences:
       - {invariant: C616}
       - {client: "admission mediator: requires both endpoints to be equal", of: service}
       - {test: admission.TestMediator}
-      - {decision: "0072"}
+      - {decision: "docs/design/cotal.md#decisions"}
   - id: "13.8-036"
     digest: "f70b7371ebe9"
     must: Only

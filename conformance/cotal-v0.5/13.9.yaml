@@ -99,7 +99,7 @@ sentences:
       - {row: EP-ALL-WHOLE}
       - {row: EP-INST-WHOLE}
       - {row: EP-SUBMIT-WHOLE}
-      - {decision: "0004"}
+      - {decision: "docs/design/compiler.md#wildcards-for-endpoints-and-commands"}
       - {record: capability}
       - {test: compile.TestWhole}
       - {test: compile.TestWholeExhaustive}
@@ -116,7 +116,7 @@ sentences:
       - {invariant: C403}
       - {invariant: C404}
       - {hygiene: A011}
-      - {decision: "0004"}
+      - {decision: "docs/design/compiler.md#wildcards-for-endpoints-and-commands"}
   - id: "13.9-010"
     digest: "d2fbf4e0cf73"
     must: never
@@ -137,11 +137,11 @@ sentences:
     answers:
       - {script: mint}
       - {test: mint.TestGateIsExact}
-      - {decision: "0005"}
+      - {decision: "docs/fixtures.md#the-gate-and-the-margin"}
       - {script: fixtures}
       - {test: fixtures.TestCoverage}
-      - {decision: "0028"}
-      - {decision: "0025"}
+      - {decision: "docs/fixtures.md#why-fixtures-are-reproducible"}
+      - {decision: "docs/design/compiler.md#the-smallest-equal-set"}
       - {test: compile.TestMaxAgentFits}
       - {script: max_agent}
   - id: "13.9-012"
@@ -159,7 +159,7 @@ sentences:
     must: MUST
     words: "the gate is below what CONNECT can carry"
     answers:
-      - {decision: "0005"}
+      - {decision: "docs/fixtures.md#the-gate-and-the-margin"}
       - {check: D004}
       - {script: mint}
       - {test: matrix.TestLoadErrors}
@@ -300,7 +300,7 @@ sentences:
       - {residual: REDIRECT-STATUS}
       - {residual: REDIRECT-STORED}
       - {residual: REDIRECT-STORED-GET}
-      - {decision: "0008"}
+      - {decision: "docs/design/cotal.md#topologies"}
       - {test: spacetest.TestRedirects}
   - id: "13.9-024"
     digest: "38dcf079aece"
@@ -895,7 +895,7 @@ sentences:
       - {invariant: C288}
       - {invariant: C350}
       - {test: mint.TestRefused}
-      - {decision: "0006"}
+      - {decision: "docs/design/compiler.md#lifetimes"}
       - {residual: SEALED-SCAN}
   - id: "13.9-076"
     digest: "60a151e68f58"
@@ -905,7 +905,7 @@ sentences:
       - {residual: SEALED-SCAN}
       - {invariant: C350}
       - {test: mint.TestRefused}
-      - {decision: "0006"}
+      - {decision: "docs/design/compiler.md#lifetimes"}
   - id: "13.9-077"
     digest: "277904b33dff"
     must: never
@@ -1188,7 +1188,7 @@ sentences:
       - {invariant: C301}
       - {test: drain.TestDrain}
       - {test: drain.TestWithThePlane}
-      - {decision: "0073"}
+      - {decision: "docs/design/cotal.md#retirement"}
   - id: "13.9-104"
     digest: "1e6f10fb2717"
     must: never
@@ -1228,7 +1228,7 @@ sentences:
       - {residual: ACK-SUPPRESS}
       - {client: "cleaner: acknowledges durably terminal items alone", of: service}
       - {test: drain.TestDrain}
-      - {decision: "0073"}
+      - {decision: "docs/design/cotal.md#retirement"}
   - id: "13.9-108"
     digest: "3bbfee1d6108"
     must: ONLY

@@ -116,7 +116,7 @@ sentences:
     answers:
       - {client: "driver: sends nothing behind an unknown outcome", of: endpoint}
       - {test: cotal/journal.TestQueue}
-      - {decision: "0079"}
+      - {decision: "docs/design/cotal.md#workflow-runs"}
   - id: "14.4-014"
     digest: "47078837f9b6"
     must: MUST

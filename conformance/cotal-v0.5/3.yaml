@@ -6,7 +6,7 @@ sentences:
     must: MUST NOT
     words: "sanitized tokens are one-way, not names to show"
     answers:
-      - {decision: "0009"}
+      - {decision: "docs/design/compiler.md#strict-parsing"}
       - {client: "reader: never turns a token into a name", of: caller}
       - {test: cotal.TestChat}
   - id: "3-002"

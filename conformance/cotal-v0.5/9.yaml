@@ -121,14 +121,14 @@ sentences:
       - {row: AGENT-CHANNELS-WATCH}
       - {residual: REDIRECT-STORED}
       - {residual: REDIRECT-STATUS}
-      - {decision: "0003"}
+      - {decision: "docs/design/compiler.md#agent-reads"}
   - id: "9-012"
     digest: "dfc8ab88469d"
     must: never
     words: "a stored chat message replayed as a forged direct message"
     answers:
       - {residual: REDIRECT-STORED}
-      - {decision: "0003"}
+      - {decision: "docs/design/compiler.md#agent-reads"}
       - {test: wire.TestKindFromSubject}
       - {test: spacetest.TestRedirects}
   - id: "9-013"
@@ -136,7 +136,7 @@ sentences:
     must: only
     words: "unmediated, containment rests on the client"
     answers:
-      - {decision: "0003"}
+      - {decision: "docs/design/compiler.md#agent-reads"}
       - {residual: REDIRECT-STORED}
       - {residual: REDIRECT-STATUS}
       - {test: compile.TestAppendixB}

@@ -279,7 +279,7 @@ sentences:
       - {profile: connection-evictor}
       - {test: keydir.TestSystemSeedIsNotKept}
       - {script: mint}
-      - {decision: "0014"}
+      - {decision: "docs/design/keys.md#system-credentials"}
   - id: "B-025"
     digest: "07ca6ee21432"
     must: only

@@ -1,4 +1,4 @@
-// Package program lets a program in any language answer the commands of an endpoint. docs/cotal/programs.md has the protocol.
+// Package program lets a program in any language answer the commands of an endpoint. docs/cotal/endpoints.md#programs-that-answer-calls has the protocol.
 //
 // A program runs in a process group of its own, and the whole group is killed when the program has ended or times out.
 package program

@@ -52,7 +52,7 @@ func (l *line) responder(subject string) (ep.Incarnation, bool) {
 	return l.lastBy, true
 }
 
-// reusable reports whether the call may reuse the nonce and subscription of an answered call (ADR 76). The instance that got the
+// reusable reports whether the call may reuse the nonce and subscription of an answered call (docs/design/cotal.md#calls). The instance that got the
 // earlier call knows that nonce. So the request id must be random: a reply has to repeat it, and only this call's receiver has it.
 func reusable(call Call) bool { return call.Rail != ep.All && call.ID == "" }
 

@@ -14,7 +14,7 @@ const (
 	mostForms  = 1 << 14 // the cache of passed forms is cleared at this size
 )
 
-// judges checks compiled permission sets against the invariants, and caches the forms of the sets that passed. See ADR 60.
+// judges checks compiled permission sets against the invariants, and caches the forms of the sets that passed. See docs/design/keys.md#required-entries.
 type judges struct {
 	once  sync.Once
 	forms *grantee.Forms

@@ -1,6 +1,6 @@
 # Cotal Wire Specification v0.3, the version before the hard cut (§13.11 of v0.5). The sender in every subject is the connection's nkey,
 # commands use the ctl subjects, and the manager may do everything. Citations refer to v0.3; "(fixed here)" marks a choice that it
-# leaves to the implementation. See cotalctl explain cotal-v0.3.
+# leaves to the implementation. See cotalctl explain upgrade#cotal-v03.
 #
 #   cotal.<space>.chat.<id>.<channel…>     stored in CHAT       cotal.<space>.svc.<role>.<id>       stored in TASK
 #   cotal.<space>.inst.<to>.<id>           stored in DM         cotal.<space>.ctl.<service>.<id>    request and reply, not stored

@@ -25,10 +25,10 @@ topologies:
     accounts: [space]
     place:
       "*": space
-  split:                                 # D15, ADR 17: authoritative stores are in an account without untrusted credentials
+  split:                                 # D15, design/cotal#topologies: authoritative stores are in an account without untrusted credentials
     default: true
     accounts: [space, authority, callout]
-    closed: [authority, callout]           # ADR 19: an overlay's holder there could redirect an acknowledgement onto an authoritative row
+    closed: [authority, callout]           # design/compiler#overlays: an overlay's holder there could redirect an acknowledgement onto an authoritative row
     place:
       "*": space
       EPF: authority                     # facts

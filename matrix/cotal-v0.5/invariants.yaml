@@ -1665,7 +1665,7 @@
   token: 6
   cite: "§13.2 ledger, Event and journal subjects"
 
-# ---- no untrusted holder can make the broker write to an authoritative store (D15, ADR 17) ----
+# ---- no untrusted holder can make the broker write to an authoritative store (D15, design/cotal#topologies) ----
 - code: C690
   title: no untrusted credential can have the broker place bytes in a store that decides
   kind: no-deputy

@@ -3,7 +3,7 @@
 # lets a publisher affect subjects outside its grant. Deletion and purge through the API are denied unless a row declares PURGE. So a KV
 # delete (a put with a marker header) works, a KV purge (a roll-up) does not, and the writer of one key cannot affect another.
 # Only teardown deletes the messaging plane. The members and ACL records hold sequences of CHAT, so they must not outlive it. The stores
-# that authorize (members, acl, both leases) and the control surface are create-or-verify: their only update is more replicas (ADR 39). The
+# that authorize (members, acl, both leases) and the control surface are create-or-verify: their only update is more replicas (design/keys#replicas). The
 # control surface is never deleted; a space ends when its accounts are deleted (D13). As no other update can happen there, "protect" is the
 # floor against which the live configuration is judged.
 
@@ -61,7 +61,7 @@ defaults:
     allow_batched: false
     allow_msg_schedules: false
 
-# closed: an overlay's rows may not reach the store (ADR 19). That applies to every store that decides or authorizes (D15), or carries one
+# closed: an overlay's rows may not reach the store (design/compiler#overlays). That applies to every store that decides or authorizes (D15), or carries one
 # principal's messages or work to another. Chat, presence, the registry, the membership feed and the lease that agents read stay open.
 streams:
   CHAT:
@@ -124,7 +124,7 @@ streams:
     cite: "§8 Durable backstop (fixed here)"
 
   # The per-member handoff. "The entry remains pending" in the member's durable until the member confirms it (§8). It stays stored until
-  # max_age, which lets that durable have one replica (ADR 67). An entry for a member without a durable waits; interest retention would
+  # max_age, which lets that durable have one replica (design/cotal#consumer-replicas). An entry for a member without a durable waits; interest retention would
   # silently lose it.
   DLV:
     name: "DLV_{space}"
@@ -444,7 +444,7 @@ consumers:
     ack: explicit
     ack_wait: 60000ms
     max_deliver: -1
-    replicas: 1                          # with three, each agent would cost two Raft groups (ADR 67)
+    replicas: 1                          # with three, each agent would cost two Raft groups (design/cotal#consumer-replicas)
     unique: "as chatHistD"
     cite: "§8 Durable consumers"
 

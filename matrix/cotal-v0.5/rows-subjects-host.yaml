@@ -344,7 +344,7 @@
   residuals: [INGRESS-EPOCH]
   cite: "App. B delivery; §13.9 Serve subscribe"
 
-# These commands need the system credentials. A queue member without them would take requests that it cannot answer (ADR 61).
+# These commands need the system credentials. A queue member without them would take requests that it cannot answer (design/cotal#eviction).
 - id: EVICTOR-SERVE
   profile: evictor
   each: ["[evict-principal, principal-liveness, plane-liveness, live-channels] as command"]

@@ -203,7 +203,7 @@
 
 # ---- timers ----
 # The specification has an instance subscribe to its fires. The broker's scheduler stores a fire but delivers it to no subscriber
-# (measured). So the subscribe row only follows the specification, and the durable does the work (ADR 18).
+# (measured). So the subscribe row only follows the specification, and the durable does the work (design/cotal#timers).
 - id: TIMER-REQUEST
   profile: endpoint-serve
   when:

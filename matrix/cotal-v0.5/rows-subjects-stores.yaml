@@ -1,5 +1,5 @@
 # Rows that create and inspect the stores of the control surface, and that prove that schedules fire there. The stores are create-or-verify:
-# no profile deletes one, and an update only raises the replica count (D13, ADR 39).
+# no profile deletes one, and an update only raises the replica count (D13, design/keys#replicas).
 
 # ---- provisioner ----
 - id: PROV-EPJ
@@ -103,7 +103,7 @@
 
 # ---- replica-scaler ----
 # No subject can limit an update to one setting, so no profile that works with the stores may update them. cotalctl uses this profile only
-# for the minute in which it raises the replica count (ADR 39).
+# for the minute in which it raises the replica count (design/keys#replicas).
 - id: SCALE-STORE
   profile: replica-scaler
   each: ["[EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, WFJ, EPC, records, auth, members, acl, deliveryLease, managerLease] as s"]

@@ -239,7 +239,7 @@ inspector:                               # gives the doctor the facts that only 
   tags: [owner, actor, uid, principal, credential]
   cite: "§13.12 operator assertion (fixed here)"
 
-replica-scaler:                          # raises the replica count of stores that take no other update (ADR 39)
+replica-scaler:                          # raises the replica count of stores that take no other update (design/keys#replicas)
   account: space
   trust: provisioning
   lifetime:

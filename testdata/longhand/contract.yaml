@@ -40,7 +40,7 @@ residuals:                        # what a compromised holder of a row can still
     who: a publisher on a subject that a stream captures
     can: place the stream's acknowledgement on any subject of its account
     bound: one account; readers check every stored row
-    deputy: [ack]                 # the class of bytes that the server can be made to place; see cotalctl explain audit-contracts, "Confused deputy"
+    deputy: [ack]                 # the class of bytes that the server can be made to place; see cotalctl explain audit#contracts, "Confused deputy"
     cite: "§1"
   REDIRECT-API:
     who: a holder of any JetStream API request

@@ -4,7 +4,7 @@
 // events. It has no consensus and no signatures, so it trusts the caller that a transaction names. Its state grows with
 // every provider and stream. [Serve] keeps it in a file and answers over HTTP, on loopback only. Section numbers are those of CIP-39.
 //
-// CIP-39 leaves these things open, and ADR 91 gives the reasons for each choice:
+// CIP-39 leaves these things open, and docs/design/cbqs.md#the-reference-chain gives the reasons for each choice:
 //
 //   - Rejections have no numbers, because §14 is for brokers alone. Each is a sentinel error here.
 //   - Admission checks run in the order of CIP-39, each once the record that it needs is loaded.

@@ -2,7 +2,7 @@
 // state (journal.go).
 //
 // A space has one writer (acquire.go). Every commit names the stream's expected last sequence, so the first write of another process fences
-// the current writer. ADR 92 has the layout and the reasons. Section numbers are those of CIP-39.
+// the current writer. docs/design/cbqs.md#one-log has the layout and the reasons. Section numbers are those of CIP-39.
 package store
 
 import (

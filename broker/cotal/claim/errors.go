@@ -46,7 +46,7 @@ func unknown(space string, cause error) error {
 	case errors.Is(cause, evictor.ErrUnavailable):
 		hint = startOrder
 	case errors.Is(cause, evict.ErrIncomplete):
-		hint = "wait until every server answers, and try again; for a server that is lost, see cotalctl explain plane/claim"
+		hint = "wait until every server answers, and try again; for a server that is lost, see cotalctl explain plane#one-plane-for-each-space"
 	}
 	return &refusal{causes: []error{ErrUnknown, cause}, hint: hint,
 		text: fmt.Sprintf("cannot tell whether another plane holds space %s, so this one does not start: %v", space, cause)}
@@ -58,6 +58,6 @@ func fenced(space string, cause error) error {
 }
 
 func damaged(space string, revision uint64, cause error) error {
-	return &refusal{causes: []error{ErrDamaged, cause}, hint: "find out who wrote it, then repair it: cotalctl explain plane/claim",
+	return &refusal{causes: []error{ErrDamaged, cause}, hint: "find out who wrote it, then repair it: cotalctl explain plane#one-plane-for-each-space",
 		text: fmt.Sprintf("the claim of space %s is damaged at revision %d and is left as it is: %v", space, revision, cause)}
 }

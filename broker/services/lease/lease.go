@@ -1,5 +1,5 @@
 // Package lease elects the active copy of a space's services. The lease does not fence: a copy that takes an unreleased lease must have
-// the plane take over the services' lifecycle before it starts working. See ADR 69.
+// the plane take over the services' lifecycle before it starts working. See docs/design/cotal.md#the-services-logins.
 package lease
 
 import (

@@ -18,7 +18,7 @@ import (
 // The restart limits for agents, and for policies that set none (§13.6).
 const defaultMaxRestarts, defaultWindowMs = 3, 60_000
 
-// key returns the key of the holder's status record. An agent's record is below the endpoint manager, and has no spec (ADR 78).
+// key returns the key of the holder's status record. An agent's record is below the endpoint manager, and has no spec (docs/design/cotal.md#the-manager).
 func (h Holder) key() string {
 	return ep.ServiceKey(cmp.Or(h.Endpoint, ep.Manager), cmp.Or(h.Instance, h.UID), "status")
 }

@@ -2,7 +2,7 @@
 // freezes the gates of its instances. register.go plans a registration, and intent.go carries it out.
 //
 // A registration first stores its whole intent in the slot of the endpoint's governance head, and last clears the slot. So
-// [Registrar.Resume] can finish it from any point. See ADR 68.
+// [Registrar.Resume] can finish it from any point. See docs/design/cotal.md#registration.
 package registration
 
 import (

@@ -57,7 +57,7 @@ func (a *App) BrokerStops(consumers int) {
 	const each = 10 * time.Millisecond // nats-server closes consumers one by one, and sleeps this long for each
 	a.patient.Store(true)
 	if takes := time.Duration(consumers) * each; takes >= 5*time.Second {
-		fmt.Fprintf(a.Stderr, "cotalctl: waiting about %v for the broker to close %d consumers; see cotalctl explain scale\n",
+		fmt.Fprintf(a.Stderr, "cotalctl: waiting about %v for the broker to close %d consumers; see cotalctl explain cluster#choose-a-size\n",
 			takes.Round(time.Second), consumers)
 	}
 }

@@ -51,7 +51,7 @@ type cutoverCheckCmd struct {
 
 func (cutoverCheckCmd) Help() string {
 	return app.ExamplesInSpace("cotalctl cutover check alice.creds") + "\n\n" +
-		"Exit code 3 if a credential is unknown, or an old one reaches a plane or a host-only store. See cotalctl explain cutover."
+		"Exit code 3 if a credential is unknown, or an old one reaches a plane or a host-only store. See cotalctl explain upgrade#cut-over-to-v05."
 }
 
 func (c *cutoverCheckCmd) Run(a *app.App) error {

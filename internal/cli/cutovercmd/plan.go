@@ -52,7 +52,7 @@ type cutoverPlanCmd struct {
 
 func (cutoverPlanCmd) Help() string {
 	return app.Examples(exampleOldSpace, "cotalctl cutover plan --dir old") + "\n\n" +
-		"It changes nothing. Run it again at any time to see what is left. See cotalctl explain cutover."
+		"It changes nothing. Run it again at any time to see what is left. See cotalctl explain upgrade#cut-over-to-v05."
 }
 
 func (c *cutoverPlanCmd) Run(a *app.App) (err error) {

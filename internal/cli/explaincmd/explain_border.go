@@ -29,7 +29,7 @@ type borderFlags struct {
 	Nsc       bool   `group:"Across accounts or a leaf node:" help:"With --from: print nsc commands, not configuration lines."`
 }
 
-const borderHint = "cotalctl explain borders has examples"
+const borderHint = "cotalctl explain explain#across-accounts-and-leaf-nodes has examples"
 
 func (c *ExplainCmd) explainBorder(a *app.App) error {
 	q, err := c.borderQuestion(a)

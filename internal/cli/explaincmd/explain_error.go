@@ -26,7 +26,7 @@ func (c *ExplainCmd) explainError(a *app.App, text io.Reader) error {
 	}
 	answers, err := errortext.Explain(text, c.Tried)
 	if err != nil {
-		return exit.Failed(err, "paste the client's whole error or the server's [ERR] lines; cotalctl explain explain-errors has examples")
+		return exit.Failed(err, "paste the client's whole error or the server's [ERR] lines; cotalctl explain explain#errors has examples")
 	}
 	partial := slices.ContainsFunc(answers, func(p errortext.Answer) bool { return len(p.Partial) > 0 })
 	if c.namesUser() || len(c.In) > 0 {

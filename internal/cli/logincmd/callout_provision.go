@@ -41,7 +41,7 @@ type calloutProvisionCmd struct {
 func (calloutProvisionCmd) Help() string {
 	return app.Examples("cotalctl callout provision logins.yaml --plan") + "\n\n" +
 		"Run it after apply, with the same target, and again when the rules reach another account or connection type. " +
-		"See cotalctl explain callout/provision."
+		"See cotalctl explain callout#provisioning."
 }
 
 func (c *calloutProvisionCmd) Run(a *app.App) error {

@@ -39,7 +39,7 @@ type SpaceMoveCmd struct {
 
 func (SpaceMoveCmd) Help() string {
 	return "The source is the broker of --dir. Connected clients retry until the target lets them in. After a failure, run the same " +
-		"command again, or add --undo. See cotalctl explain move.\n\n" +
+		"command again, or add --undo. See cotalctl explain backup#move-a-space.\n\n" +
 		app.Examples("cotalctl space move main --to ../b/.cotal --url nats://main.example.com --plan")
 }
 

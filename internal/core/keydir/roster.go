@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
-// Roster lists the credentials that apply has issued to a policy's users (ADR 47).
+// Roster lists the credentials that apply has issued to a policy's users (docs/design/keys.md#listed-users).
 type Roster struct {
 	Users map[string]*Member `json:"users"` // keyed by name
 	Ended []Issued           `json:"ended"` // credentials of former users and former keys, which must be revoked

@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
 
-// hasSystemKey reports whether a profile is minted with a scoped key of the system account (ADR 45).
+// hasSystemKey reports whether a profile is minted with a scoped key of the system account (docs/design/compiler.md#policy-profiles-in-the-system-account).
 func hasSystemKey(c *contract.Contract, t *contract.Topology, p *contract.Profile) bool {
 	return c.Policy && !p.Builtin && t.Account(p.Name, p.Home) == contract.SystemAccount
 }

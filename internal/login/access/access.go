@@ -77,7 +77,7 @@ func (c Coverage) exitCode(findings []Problem) int {
 	return exit.CodeClean
 }
 
-const seeDocs = "see cotalctl explain plane/logins"
+const seeDocs = "see cotalctl explain rotation#revoke-a-login"
 
 // connections lists the live connections, except this command's own and those whose tags the server does not report.
 func (s *Session) connections(ctx context.Context, coverage *Coverage) []Identity {

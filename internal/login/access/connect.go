@@ -98,7 +98,7 @@ func (s *Session) credentialText(d duty) ([]byte, error) {
 	profile := s.findProfile(d, "", nil).Profile
 	if profile == nil {
 		return nil, exit.Failed(fmt.Errorf("no profile of %s may %s", s.Rules.Contract.Name, d.purpose),
-			"copy "+cmp.Or(exampleProfiles[d.flag], "login-admin")+" from cotalctl explain plane/logins and apply it, or give "+d.flag+" FILE")
+			"copy "+cmp.Or(exampleProfiles[d.flag], "login-admin")+" from cotalctl explain rotation#revoke-a-login and apply it, or give "+d.flag+" FILE")
 	}
 	return s.mint(profile.Name, d.account)
 }

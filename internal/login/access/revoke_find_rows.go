@@ -61,7 +61,7 @@ func openRule(rule *login.Rule, name string, connected []Identity) Problem {
 	p := Problem{Reason: "open_rule", Detail: fmt.Sprintf("%s: rule %s can admit %s", rule.Pos, rule.ID, name)}
 	if len(rule.Must) == 0 {
 		p.Detail += " and requires no entry"
-		p.Hint = "add must to the rule (cotalctl explain callout/must), or put a rule with refuse: true before it"
+		p.Hint = "add must to the rule (cotalctl explain callout/logins#required-entries), or put a rule with refuse: true before it"
 		return p
 	}
 	key := "KEY"

@@ -15,7 +15,7 @@ type Kind string
 // The kinds of login. To add one:
 //
 // Write its verification in a file named after it, and add a constant here and a case to each function below. Then read its YAML in
-// internal/login/loader/issuer.go, and describe it in logins.schema.json beside that file and in docs/callout/issuers.md. A kind that is a
+// internal/login/loader/issuer.go, and describe it in logins.schema.json beside that file and in docs/callout/logins.md#issuers. A kind that is a
 // JWT with other claims needs only a case in Check and a step in identify (oidc.go); see kubernetes.go.
 const (
 	OIDC        Kind = "oidc"

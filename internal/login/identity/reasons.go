@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// The reasons for which Verify refuses. docs/callout/issuers.md explains each.
+// The reasons for which Verify refuses. docs/callout/logins.md#issuers explains each.
 const (
 	NoIdentity           = "no_identity"
 	TokenTooLarge        = "token_too_large"

@@ -97,7 +97,7 @@ func (l *loader) reader(n source.Node) {
 	profile := l.profile(n)
 	if len(rows) > 0 && !n.Given() {
 		l.report.Add(source.Error{Pos: rows[0].Pos, What: "must needs a profile with which the service reads the entries",
-			Hint: "add reader: PROFILE at the top of the file; see cotalctl explain callout/must"})
+			Hint: "add reader: PROFILE at the top of the file; see cotalctl explain callout/logins#required-entries"})
 	}
 	if profile == nil || len(rows) == 0 || l.report.Err() != nil {
 		return

@@ -56,5 +56,5 @@ func ParseCredential(rules *login.Rules, text []byte, now time.Time) (c Credenti
 
 // CredentialHint says how to get the reader's credential.
 func CredentialHint(rules *login.Rules) string {
-	return "give --reader-creds a credential of profile " + rules.Reader.Profile.Name + "; see cotalctl explain callout/must"
+	return "give --reader-creds a credential of profile " + rules.Reader.Profile.Name + "; see cotalctl explain callout/logins#required-entries"
 }

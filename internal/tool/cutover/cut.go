@@ -1,4 +1,4 @@
-// Package cutover moves a space from one contract to its successor (ADR 59). check.go finds what old credentials still reach, of the parts
+// Package cutover moves a space from one contract to its successor (docs/design/keys.md#cutover). check.go finds what old credentials still reach, of the parts
 // that the new contract declares under the key cutover, and tries that on a broker. plan.go plans and verifies the steps.
 package cutover
 

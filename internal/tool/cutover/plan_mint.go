@@ -31,14 +31,14 @@ func (p *planner) planMint() error {
 		if profile := p.New.Profiles[name]; profile != nil {
 			p.mintProfile(profile, len(users[name]))
 		} else {
-			p.mint.say("%s: %d on record; the new contract lacks this profile; see cotalctl explain cutover", name, len(users[name]))
+			p.mint.say("%s: %d on record; the new contract lacks this profile; see cotalctl explain upgrade#cut-over-to-v05", name, len(users[name]))
 		}
 		for _, user := range users[name] {
 			p.mint.say("  %s", user)
 		}
 	}
 	if len(users) > 0 {
-		p.mint.say("mint each user into a file of its own; cotalctl explain cutover has an example")
+		p.mint.say("mint each user into a file of its own; cotalctl explain upgrade#cut-over-to-v05 has an example")
 	} else {
 		p.mint.say("no unexpired old credential is on record: see cotalctl mint --help")
 	}

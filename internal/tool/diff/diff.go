@@ -18,7 +18,7 @@ const Schema = "cotalctl/diff/v1"
 
 const kindSubject = "subject"
 
-// Change is one thing that was gained or lost. docs/diff.md describes the fields.
+// Change is one thing that was gained or lost. docs/review.md#what-a-change-opens describes the fields.
 type Change struct {
 	User         string            `json:"user"`
 	Kind         string            `json:"kind"`

@@ -88,7 +88,8 @@ func (m Manual) inFile(file string) *Page {
 	return &m.Pages[at]
 }
 
-// Cited is [Manual.Find] that also accepts citations: "docs/ci.md#anchor", a published URL or "ADR 8".
+// Cited is [Manual.Find] that also accepts citations: "docs/ci.md#anchor", a published URL or "ADR 8". A name with a heading and
+// without ".md", such as "plane#the-claim", stands for that section alone.
 func (m Manual) Cited(text string) *Page {
 	if number := citedDecision.FindStringSubmatch(text); number != nil {
 		return m.Find(fmt.Sprintf("adr/%04s", number[1]))
@@ -97,6 +98,9 @@ func (m Manual) Cited(text string) *Page {
 	file = strings.TrimPrefix(path.Clean(file), "docs/")
 	if rule := m.Find(anchor); rule != nil && rule.section() {
 		return rule
+	}
+	if page := m.inFile(file + ".md"); page != nil && anchor != "" {
+		return &Page{Name: page.Name, Title: page.Title, file: page.file, text: under(page.text, anchor)}
 	}
 	return cmp.Or(m.Find(nameOf(file)), m.Find(file+"/README"))
 }

@@ -1,6 +1,7 @@
 package manual_test
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -70,6 +71,9 @@ func TestMoved(t *testing.T) {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
+	if diff := cmp.Diff("## Two\n\nlast\n", pages.Text(pages.Cited("a#two"))); diff != "" {
+		t.Errorf("a#two (-want +got):\n%s", diff)
+	}
 	if p := pages.Find("moved.txt"); p != nil {
 		t.Errorf("the table is the page %+v", p)
 	}
@@ -90,5 +94,31 @@ func TestContents(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, slices.Sorted(slices.Values(got))); diff != "" {
 		t.Errorf("docs/README.md (-pages +contents):\n%s", diff)
+	}
+}
+
+// Messages and comments name pages of today, and headings that these have.
+func TestCitationsInCode(t *testing.T) {
+	t.Parallel()
+	repo, pages, cited := os.DirFS("../../.."), shipped(t), 0
+	citation := regexp.MustCompile(`(?:cotalctl explain |\bdocs/)([a-z][a-z/-]*[a-z])(?:\.md)?(#[a-z0-9-]+)?`)
+	check := func(file string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(file) != ".go" || strings.HasSuffix(file, "_test.go") {
+			return err
+		}
+		for _, m := range citation.FindAllStringSubmatch(string(must.Get(fs.ReadFile(repo, file))), -1) {
+			page := pages.Find(m[1])
+			if page == nil && m[2] == "" {
+				continue // a call or an error for explain, or a folder
+			}
+			cited++
+			if page == nil || strings.HasPrefix(page.Title, "moved to") || m[2] != "" && pages.Text(pages.Cited(m[1]+m[2])) == pages.Text(page) {
+				t.Errorf("%s: %s is not a page or heading of today", file, m[0])
+			}
+		}
+		return nil
+	}
+	if err := fs.WalkDir(repo, ".", check); err != nil || cited < 50 {
+		t.Errorf("checked %d citations (%v), want more", cited, err)
 	}
 }

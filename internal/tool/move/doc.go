@@ -6,5 +6,5 @@
 //	DIR/moves/<space>.moving the copy, a backup
 //
 // Every step can be repeated. The target opens only after the record says that the clients' URL leads there, and the source never reopens
-// after that, so the two never accept clients at the same time. The package does not change DNS or proxies itself. See ADR 103.
+// after that, so the two never accept clients at the same time. The package does not change DNS or proxies itself. See docs/design/keys.md#moving.
 package move

@@ -14,7 +14,7 @@ func TestCommittedPages(t *testing.T) {
 	t.Parallel()
 	c := embedded(t, "cotal-v0.5")
 	for file, write := range map[string]func(*contract.Contract) (string, error){
-		"matrix.md": Matrix, "scoped.md": Scoped, "deputies.md": Deputies, "invariants/cotal-v0.5.md": Invariants,
+		"reference/matrix.md": Matrix, "reference/scoped.md": Scoped, "reference/deputies.md": Deputies, "reference/invariants-cotal-v0.5.md": Invariants,
 	} {
 		t.Run(file, func(t *testing.T) {
 			t.Parallel()

@@ -12,7 +12,7 @@ import (
 func TestLengthOfABrokersStopIsSaid(t *testing.T) {
 	for consumers, want := range map[int]string{
 		499:   "",
-		20200: "cotalctl: waiting about 3m22s for the broker to close 20200 consumers; see cotalctl explain scale\n",
+		20200: "cotalctl: waiting about 3m22s for the broker to close 20200 consumers; see cotalctl explain cluster#choose-a-size\n",
 	} {
 		var said bytes.Buffer
 		(&app.App{Stderr: &said}).BrokerStops(consumers)

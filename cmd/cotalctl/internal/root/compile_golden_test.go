@@ -73,7 +73,7 @@ var servedGrants = []grant{
 	{"authority", "pub.allow", "$JS.API.CONSUMER.MSG.NEXT.EPW_main.pool_E_builds", "", "§13.9 Work-pool consume, bind only"},
 	{"authority", "pub.allow", "$JS.ACK.EPW_main.pool_E_builds.>", "", "§13.9 Work-pool consume, bind only"},
 	// The specification's timer subscription would receive nothing, because the server's scheduler delivers to no subscriber. A durable
-	// replaces it (ADR 18).
+	// replaces it (docs/design/cotal.md#timers).
 	{"authority", "pub.allow", "$JS.API.CONSUMER.INFO.EPT_main.fire_I-E", "", "§13.12 (fixed here)"},
 	{"authority", "pub.allow", "$JS.API.CONSUMER.MSG.NEXT.EPT_main.fire_I-E", "", "§13.12 (fixed here)"},
 	{"authority", "pub.allow", "$JS.ACK.EPT_main.fire_I-E.>", "", "§13.12 (fixed here)"},

@@ -1,5 +1,5 @@
 // Package nsc applies a policy to accounts of an existing nsc store. It changes only the policy's part of each account, and stores listed
-// users where nsc looks for them (ADR 48). Plan and Apply in rollout.go list the steps.
+// users where nsc looks for them (docs/design/keys.md#an-nsc-store). Plan and Apply in rollout.go list the steps.
 package nsc
 
 import (

@@ -14,7 +14,7 @@ import (
 )
 
 var confLoginChecks = []*Check{{
-	Code: "A060", Severity: Error, Title: "the server requires no credentials", Cite: confFact("open-doors"), Door: true, Server: noLogin,
+	Code: "A060", Severity: Error, Title: "the server requires no credentials", Cite: confFact("access-without-a-login"), Door: true, Server: noLogin,
 	Why: "A server without an operator, a user or a token lets every client into the account `$G` with all permissions. It does the " +
 		"same with an empty `users` list, an empty token or user name, a password without a user, or accounts without users. It also " +
 		"does so if the system account is the only account and there is no `authorization` block. With `tls { verify: true }` it " +
@@ -22,7 +22,7 @@ var confLoginChecks = []*Check{{
 	Fix:    "configure an operator, or users with permissions of their own",
 	Limits: "The audit does not see a firewall or proxy in front of the port. The command line may add a user that the file does not have.",
 }, {
-	Code: "A061", Severity: Error, Title: "connections without credentials are given a user's powers", Cite: confFact("open-doors"),
+	Code: "A061", Severity: Error, Title: "connections without credentials are given a user's powers", Cite: confFact("access-without-a-login"),
 	Door: true, Server: noAuthUsers,
 	Why: "A client that sends no credentials becomes the `no_auth_user`, so that user's password protects nothing. The `websocket` and " +
 		"`mqtt` blocks have a `no_auth_user` of their own. The finding is a warning if the user has allow lists in both directions.",
@@ -31,21 +31,21 @@ var confLoginChecks = []*Check{{
 		"of any user.",
 }, {
 	Code: "A064", Severity: Error, Title: "a cluster or gateway listener asks for neither credentials nor certificates",
-	Cite: confFact("open-doors"), Door: true, Server: openPeers,
+	Cite: confFact("access-without-a-login"), Door: true, Server: openPeers,
 	Why: "Anyone who reaches the port can join as a server. A route carries every account, and the permissions of users do not apply to " +
 		"it. An `authorization` block without a user name requires no login. With `tls`, servers always require a certificate of each " +
 		"other.",
 	Fix:    "give the block an authorization of its own, or tls, which then asks for certificates",
 	Limits: "The audit does not see a firewall in front of the port. The strength of a certificate is not checked.",
 }, {
-	Code: "A090", Severity: Error, Title: "a user has no password", Cite: confFact("open-doors"), Door: true, Server: noPasswords,
+	Code: "A090", Severity: Error, Title: "a user has no password", Cite: confFact("access-without-a-login"), Door: true, Server: noPasswords,
 	Why: "The server compares a missing password with the empty one, so the name alone logs in. This applies to users lists and to the " +
 		"user of any listener. It does not apply if a client certificate names the user (`verify_and_map`), an auth callout decides, " +
 		"or a trusted proxy is required. The finding is a warning if each port that the user can use requires a client certificate.",
 	Fix:    "give it a password (nats server passwd) or an nkey",
 	Limits: "A variable that is empty only on the server's machine is not seen.",
 }, {
-	Code: "A091", Severity: Error, Title: "connections without a JWT become the default sentinel", Cite: confFact("open-doors"), Door: true,
+	Code: "A091", Severity: Error, Title: "connections without a JWT become the default sentinel", Cite: confFact("access-without-a-login"), Door: true,
 	Server: sentinel,
 	Why: "The server uses the JWT of `default_sentinel` for every client that sends none. That is meant to lead into an account with an " +
 		"auth callout. In any other account, every client gets the sentinel's permissions. The finding is a warning if the sentinel has " +

@@ -42,7 +42,7 @@ var confServerChecks = []*Check{{
 	Limits: "The check runs only if a size is given. A proxy in front of the server may have a limit of its own.",
 }, {
 	Code: "A092", Severity: Warning, Title: "a leaf node remote joins an account with limited users to another server",
-	Cite: confFact("open-doors"), Shown: true, Server: leafRemotes,
+	Cite: confFact("access-without-a-login"), Shown: true, Server: leafRemotes,
 	Why: "A remote connects a local account, by default `$G`, with an account of another server. Every user of the remote account can " +
 		"publish and subscribe in the local one, and the permissions of the local users do not apply to them.",
 	Fix:    "limit the remote with deny_imports and deny_exports, or bind it to an account of its own and export what it needs",
@@ -57,7 +57,7 @@ var confServerChecks = []*Check{{
 	Limits: "The audit cannot tell whether the server has them. While a name or limit is unknown, A068 reports only invalid values, not " +
 		"conflicts between settings.",
 }, {
-	Code: "A097", Severity: Warning, Title: "the accounts of an operator were not given", Cite: confFact("open-doors"),
+	Code: "A097", Severity: Warning, Title: "the accounts of an operator were not given", Cite: confFact("access-without-a-login"),
 	Server: accountsElsewhere,
 	Why: "Under an operator, accounts and users are JWTs that a resolver or the clients hold. The configuration alone says nothing about " +
 		"their permissions, so an audit of it without findings would mean little.",

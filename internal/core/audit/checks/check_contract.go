@@ -22,7 +22,7 @@ const (
 
 var contractChecks = []*Check{{
 	Code: NotAsCompiled, Severity: Error, Title: "the credential differs from what its profile compiles to",
-	Cite: page("audit-contracts#rows"), Brief: "differs from its profile", FilesOnly: true, Set: notAsCompiled,
+	Cite: page("audit#rows"), Brief: "differs from its profile", FilesOnly: true, Set: notAsCompiled,
 	User: ofJWT(looserLimits),
 	Why: "The credential has an allow entry that no row of its profile grants, lacks a deny that the profile needs, or has a wider " +
 		"`max_payload` or `source_networks`. It was edited by hand, tampered with, or minted under an earlier contract.",
@@ -30,7 +30,7 @@ var contractChecks = []*Check{{
 	Limits: "A parameter that is not in the tags may have any value, so an entry for a different channel, for example, is not reported. " +
 		"The contract's invariants still apply.",
 }, {
-	Code: Residual, Severity: Note, Title: "a risk that the contract accepts", Cite: page("audit-contracts#accepted-risks"), Set: residuals,
+	Code: Residual, Severity: Note, Title: "a risk that the contract accepts", Cite: page("audit#accepted-risks"), Set: residuals,
 	Why: "A residual of the contract describes a risk that remains for the users that have a row. The audit shows it to operators once per " +
 		"profile and row. It is a warning in the topologies that the residual lists in `warn:`.",
 	Limits: "A residual belongs to a row, so its text may state a condition that this user does not meet. Compare it with the entry in the finding.",

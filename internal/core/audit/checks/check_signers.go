@@ -37,7 +37,7 @@ var signerChecks = []*Check{{
 	Fix:    "set strict signing key usage and a system account, and keep the operator's own key offline",
 	Limits: "Which keys a server trusts is set in its configuration, and is not checked here.",
 }, {
-	Code: "A059", Severity: Error, Title: "anyone can sign with the key", Cite: page("adr/0028-fixtures"), Door: true,
+	Code: "A059", Severity: Error, Title: "anyone can sign with the key", Cite: page("fixtures#why-fixtures-are-reproducible"), Door: true,
 	User: ofJWT(func(_ *Context, u *inventory.User) []Hit {
 		return append(fixtureKeys("is signed by", u.JWT.Issuer), fixtureKeys("is of account", u.AccountKey())...)
 	}),

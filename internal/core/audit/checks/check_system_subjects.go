@@ -31,7 +31,7 @@ var systemChecks = []*Check{{
 		"`$JS.API`.",
 }, {
 	Code: "A034", Severity: Error, Title: "a grant reaches subjects that servers use among themselves",
-	Cite: page("adr/0030-subjects-of-servers"), Brief: "reaches the servers' own subjects", Power: true, Set: serverSubjects,
+	Cite: page("design/checks#the-subjects-of-servers"), Brief: "reaches the servers' own subjects", Power: true, Set: serverSubjects,
 	Why: "Servers send their own traffic over subjects of an account, and ordinary permissions apply to them. A grant there can read or " +
 		"forge answers to other accounts, or read streams while they are replicated, mirrored or restored.",
 	Fix:    "remove it, or replace the wildcard by the application's own subjects: no client needs these",

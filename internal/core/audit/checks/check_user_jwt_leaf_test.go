@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-// A leaf node's traffic is limited by its user's permissions. The test compares a limited and an unrestricted user (ADR 23).
+// A leaf node's traffic is limited by its user's permissions. The test compares a limited and an unrestricted user (docs/design/checks.md#leaf-nodes).
 func TestLeafIsHeldToItsUser(t *testing.T) {
 	t.Parallel()
 	s, at := practiceBroker(t)

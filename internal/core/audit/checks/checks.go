@@ -147,7 +147,7 @@ func page(name string) string {
 func fact(anchor string) string { return page("broker-facts#" + anchor) }
 
 // confFact links to a section of the page on configurations.
-func confFact(anchor string) string { return page("audit-configurations#" + anchor) }
+func confFact(anchor string) string { return page("audit#" + anchor) }
 
 // when returns the hit if the condition holds.
 func when(condition bool, h Hit) []Hit {

@@ -24,7 +24,7 @@ const (
 	generated = "<!-- Generated from internal/core/audit/checks by go generate. DO NOT EDIT. -->\n"
 	indexHead = generated + `# Generic checks
 
-The [audit](audit.md) always runs these checks. With a contract it also checks the [contract's invariants](audit-contracts.md). The table
+The [audit](../audit.md) always runs these checks. With a contract it also checks the [contract's invariants](../audit.md#contracts). The table
 gives each check's usual severity, and its page lists the exceptions.
 
 Each page has a bad and a good example, and both are tested. An example shows only what matters to its check, so other checks may still
@@ -35,16 +35,16 @@ report the good one. JWT claims are written as YAML, with dates for times and na
 `
 )
 
-// TestPages compares docs/checks.md and the page of each check with the table. With -update it writes them.
+// TestPages compares docs/reference/checks.md and the page of each check with the table. With -update it writes them.
 func TestPages(t *testing.T) {
-	pages := map[string]string{"checks.md": indexHead}
+	pages := map[string]string{"reference/checks.md": indexHead}
 	for _, c := range checks.All {
 		if c.Why == "" || c.Limits == "" || c.Fix == "" && c.Code != checks.Residual {
 			t.Errorf("%s lacks Why, Fix or Limits", c.Code)
 		}
 		name := "invariants/" + c.Code + ".md"
 		pages[name] = checkPage(t, c)
-		pages["checks.md"] += fmt.Sprintf("| [%s](%s) | %s | %s |\n", c.Code, name, c.Severity, codeSpans(c.Title))
+		pages["reference/checks.md"] += fmt.Sprintf("| [%s](../%s) | %s | %s |\n", c.Code, name, c.Severity, codeSpans(c.Title))
 	}
 	for name, want := range pages {
 		if *update {

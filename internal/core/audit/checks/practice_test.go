@@ -177,15 +177,15 @@ func (st *stage) admits(f audit.Finding) bool {
 	}
 }
 
-// docs/practice.md matches the table of recipes.
+// docs/reference/practice.md matches the table of recipes.
 func TestPracticePage(t *testing.T) {
-	const path = "../../../../docs/practice.md"
+	const path = "../../../../docs/reference/practice.md"
 	if want := practicePage(); *update {
 		Must(t, os.WriteFile(path, []byte(want), 0o644))
 	} else if data, err := os.ReadFile(path); err != nil {
 		t.Fatal(err)
 	} else if diff := cmp.Diff(want, string(data)); diff != "" {
-		t.Errorf("docs/practice.md; run go test ./internal/core/audit/checks -run PracticePage -update (-want +got):\n%s", diff)
+		t.Errorf("docs/reference/practice.md; run go test ./internal/core/audit/checks -run PracticePage -update (-want +got):\n%s", diff)
 	}
 }
 

@@ -28,7 +28,7 @@ const (
 	inbox, askerInbox       = "_INBOX_app", "_INBOX_asker"
 )
 
-const page = "../../../../docs/client-calls.md"
+const page = "../../../../docs/reference/client-calls.md"
 
 // call is one measured call with what the page says about it.
 type call struct {

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
 )
 
-// TestFiresAreStoredOnly measures ADR 18: the scheduler stores a fire but does not publish it. A subscription gets nothing, while the
+// TestFiresAreStoredOnly measures docs/design/cotal.md#timers: the scheduler stores a fire but does not publish it. A subscription gets nothing, while the
 // durable delivers the fire.
 func TestFiresAreStoredOnly(t *testing.T) {
 	t.Parallel()

@@ -1,4 +1,4 @@
-// Package timing helps the benchmarks behind docs/performance.md. With -short they run one small round, which shows only that they work.
+// Package timing helps the benchmarks behind docs/reference/performance.md. With -short they run one small round, which shows only that they work.
 package timing
 
 import (

@@ -103,7 +103,7 @@ func archive(source, binary, target string, common []file, at time.Time) (name s
 // documents returns the files that every archive contains: the documentation, the examples, the man page and the shell completions.
 func documents(source, host string) ([]file, error) {
 	var out []file
-	for _, root := range []string{"CHANGELOG.md", "CONTRIBUTING.md", "LICENSE", "README.md", "SECURITY.md", "docs", "examples"} {
+	for _, root := range []string{"CHANGELOG.md", "CONTRIBUTING.md", "LICENSE", "README.md", "SECURITY.md", "conformance", "docs", "examples"} {
 		err := filepath.WalkDir(filepath.Join(source, root), func(path string, entry fs.DirEntry, err error) error {
 			if err != nil || entry.IsDir() {
 				return err

@@ -40,7 +40,7 @@ type aepHookCmd struct {
 func (*aepHookCmd) Help() string {
 	return "A coding agent runs it for each hook: it posts standard input, and prints the answer. A permission request waits for a person. " +
 		"After any failure the agent asks at its terminal. Agents treat the exit code 2 as a denial, so as a hook it exits with 1 " +
-		"instead, and for gemini-cli always with 0. See cotalctl explain aep/hooks.\n\n" +
+		"instead, and for gemini-cli always with 0. See cotalctl explain aep#hooks.\n\n" +
 		app.Examples("cotalctl aep hook claude-code --settings --token-file agent.token",
 			"cotalctl aep hook gemini-cli --settings --limit 5m --else deny")
 }

@@ -72,7 +72,7 @@ func (f aepLoginsFlags) save(a *app.App, old, text []byte) error {
 }
 
 func (f aepLoginsFlags) byHand(err error) error {
-	return exit.Failed(fmt.Errorf("%s: %w", show.Path(f.Logins), err), "edit it by hand: see cotalctl explain aep/logins")
+	return exit.Failed(fmt.Errorf("%s: %w", show.Path(f.Logins), err), "edit it by hand: see cotalctl explain aep/serve#logins")
 }
 
 type aepLoginAddCmd struct {

@@ -33,7 +33,7 @@ func (f aepInboxFlags) configure(config *aepd.Config) error {
 		return err
 	}
 	if config.Calls.People, err = calls.ParsePeople(show.Path(f.Calls), text); err != nil {
-		return exit.Usage(err, "see cotalctl explain aep/calls")
+		return exit.Usage(err, "see cotalctl explain aep#notifications")
 	}
 	return nil
 }

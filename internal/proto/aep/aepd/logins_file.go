@@ -40,7 +40,7 @@ func FirstLogins() []NewLogin {
 
 // EmptyLogins is the text of a logins file for a space, before its first login.
 func EmptyLogins(space string) []byte {
-	return fmt.Appendf(nil, `# Who may use cotalctl aep serve. A saved change is in force within a second. See: cotalctl explain aep/logins
+	return fmt.Appendf(nil, `# Who may use cotalctl aep serve. A saved change applies within a second. See: cotalctl explain aep/serve#logins
 logins: %s
 space: %s
 signs: [main, ledger]                   # for aep serve --keys

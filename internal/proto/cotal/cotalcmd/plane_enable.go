@@ -17,7 +17,7 @@ type planeEnableCmd struct {
 
 func (planeEnableCmd) Help() string {
 	return "This cannot be undone: from then on agents come from cotalctl principal, not from mint. It changes only the directory. " +
-		"A running plane serve --all or up --all starts to serve the spaces at once. See cotalctl explain plane/spaces.\n\n" +
+		"A running plane serve --all or up --all starts to serve the spaces at once. See cotalctl explain services#all-spaces-in-one-process.\n\n" +
 		app.Examples("cotalctl provision space acme --dir many", "cotalctl plane enable acme --dir many")
 }
 

@@ -52,7 +52,7 @@ func (c *planeServeCmd) Help() string {
 	return "The first start opts the space in permanently: from then on agents come from cotalctl principal, not from mint. " +
 		"It prints the URL of the exchange when it is ready, and logs as JSON on standard error. " +
 		"It exits when it loses its server, so let a supervisor restart it. See cotalctl explain plane. " +
-		"With --all it opts no space in, and restarts each space by itself: see cotalctl explain plane/spaces.\n\n" +
+		"With --all it opts no space in, and restarts each space by itself: see cotalctl explain services#all-spaces-in-one-process.\n\n" +
 		app.Examples("cotalctl plane evictor &", "cotalctl plane serve", "cotalctl plane serve --all --metrics 127.0.0.1:9464")
 }
 

@@ -49,7 +49,7 @@ type servicesServeCmd struct {
 
 func (c *servicesServeCmd) Help() string {
 	return "It needs no key: each service logs in through the plane. It waits for the plane, stands by while another process is active, " +
-		"and logs as JSON on standard error. On SIGTERM it hands over to a standby and exits. See cotalctl explain cotal/services.\n\n" +
+		"and logs as JSON on standard error. On SIGTERM it hands over to a standby and exits. See cotalctl explain services#cotals-services.\n\n" +
 		app.Examples("cotalctl plane evictor &", "cotalctl plane serve &", "cotalctl services serve")
 }
 

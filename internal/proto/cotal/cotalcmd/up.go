@@ -29,7 +29,7 @@ type UpCmd struct {
 
 func (c *UpCmd) Help() string {
 	return "It makes the space if there is none, and runs broker, evictor, plane and services in one process until SIGTERM. " +
-		"It is for trying things: for several machines, see cotalctl explain cotal/services.\n\n" +
+		"It is for trying things: for several machines, see cotalctl explain services#cotals-services.\n\n" +
 		app.Examples("cotalctl up &", "cotalctl endpoint add com.acme.dice roll -o dice.creds")
 }
 

@@ -1,6 +1,6 @@
 // Package plane is the process of Cotal's authority plane. It holds the claim and the keys of a space, and serves broker/cotal on the
 // operator's socket, the users' exchange, and the rail ep.one.auth. It also runs one auth callout. server.go has the startup, and
-// routes.go maps each route to its handler. See ADR 65.
+// routes.go maps each route to its handler. See docs/design/cotal.md#the-planes-process.
 package plane
 
 import (

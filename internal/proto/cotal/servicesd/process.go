@@ -1,5 +1,5 @@
 // Package servicesd is the process of "cotalctl services serve". It waits for the lease, asks the plane to fence its predecessor, checks the
-// stores, and then runs the services. It holds no key. Start at serveTerm in process.go. See ADR 69.
+// stores, and then runs the services. It holds no key. Start at serveTerm in process.go. See docs/design/cotal.md#the-services-logins.
 package servicesd
 
 import (

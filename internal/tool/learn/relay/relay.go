@@ -1,5 +1,5 @@
 // Package relay passes NATS client connections to a server and records what they do. It speaks plain text to clients, on loopback only,
-// and TLS to a server that needs it. It changes nothing but the server's INFO. See ADR 0054.
+// and TLS to a server that needs it. It changes nothing but the server's INFO. See docs/design/checks.md#learn-uses-a-relay.
 package relay
 
 import (

@@ -2,7 +2,7 @@
 //
 // A publish is sent with a reply subject that the server reserves. The server checks the permission first and the reply second, so it
 // always refuses, and its error tells which check failed. A subscription is sent with an id that is already in use. The server checks the
-// permission and then keeps the existing subscription. See ADR 56.
+// permission and then keeps the existing subscription. See docs/design/checks.md#the-probe-has-no-effects.
 package live
 
 import (
