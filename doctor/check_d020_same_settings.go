@@ -37,9 +37,11 @@ func (j *judging) settings() []setting {
 		}), false, "whether a request is refused depends on which server is the leader"},
 		{"JetStream strict", js(func(s *JetStream) string { return fmt.Sprintf("strict %t", s.Strict) }), false,
 			"a request with an unknown field is refused on one server and accepted on another"},
-		{"config_digest", func(m *member) string { return m.varz.shortDigest() }, j.expect.EqualConfig, j.digestHint()},
+		{digestSetting, func(m *member) string { return m.varz.shortDigest() }, j.expect.EqualConfig, j.digestHint()},
 	}
 }
+
+const digestSetting = "config_digest"
 
 // shortDigest abbreviates the digest of the configuration file.
 func (v *Varz) shortDigest() string {

@@ -39,7 +39,7 @@ func checks() []check {
 		{"D017", "auth timeout", judgeAuthTimeout},
 		{"D018", "system account", judgeSystemAccount},
 		{"D019", "system users", judgeSystemUsers},
-		{"D020", "settings agree", judgeAgreement},
+		{idAgreement, "settings agree", judgeAgreement},
 		{"D021", "account JWT on every server", judgeAccountJWT},
 		{"D022", "account JWT in the resolvers", judgeResolvers},
 		{"D023", "account claims", judgeAccountClaims},
@@ -58,7 +58,7 @@ func checks() []check {
 		{"D036", "push consumers", judgePush},
 		{"D037", "consumer health", judgeConsumerHealth},
 		{"D038", "room for consumers", judgeRoom},
-		{"D040", "single-server proof", judgeProof},
+		{idProof, "single-server proof", judgeProof},
 		{"D041", "credential expiry", judgeExpiry},
 		{"D042", "credential bounds", judgeBounds},
 		{"D043", "credential issue time", judgeIssueTime},
@@ -74,6 +74,8 @@ const (
 	idFanOut        = "D001"
 	idIdentity      = "D007"
 	idSystemUsers   = "D019"
+	idAgreement     = "D020"
+	idProof         = "D040"
 	idAccountJWT    = "D021"
 	idAccountClaims = "D023"
 	idRevocations   = "D024"

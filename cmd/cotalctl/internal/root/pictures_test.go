@@ -78,16 +78,22 @@ func TestPictureOfSpace(t *testing.T) {
 	}
 }
 
-// TestPictureOfDoctor checks that the picture shows what doctor prints for a cluster in which one server has the default max_control_line.
+// TestPictureOfDoctor checks that the picture shows what doctor prints for a cluster in which two servers have a limit that is too low.
 func TestPictureOfDoctor(t *testing.T) {
 	t.Parallel()
 	dir, d := provisioned(t, "main")
 	servers, urls := cluster(t, d)
 	reach := []string{"--dir", dir, "--server", urls, "--servers", "3"}
 	command(t, 0, append([]string{"provision", "space", "main"}, reach...)...)
+	if healthy, _ := command(t, 0, append([]string{"doctor"}, reach...)...); strings.Count(healthy, "\n") != 2 {
+		t.Errorf("a healthy cluster should get only the verdict and its servers:\n%s", healthy)
+	}
 	opts := nodeReload(t, servers[1])
 	opts.MaxControlLine = 4096
 	natstest.OK(t, servers[1].ReloadOptions(opts))
+	opts = nodeReload(t, servers[2])
+	opts.MaxPayload = 65536
+	natstest.OK(t, servers[2].ReloadOptions(opts))
 	stdout, _ := command(t, 3, append([]string{"doctor"}, reach...)...)
 	stdout = regexp.MustCompile(`as of \S+`).ReplaceAllString(stdout, "as of 2026-12-01T09:30:00Z")
 	got := terminalPicture("$ cotalctl doctor --server $URLS --servers 3\n" + stdout)
