@@ -22,7 +22,7 @@ func testCalloutNsc(t *testing.T, built programs) {
 		equal(t, want+" in "+out, strings.Contains(out, want), true)
 	}
 	for n, flags := range []string{"--yes", "--yes --rotate"} {
-		provision(flags, "are in force on")
+		provision(flags, "are applied on")
 		equal(t, "valid JWTs", strings.Count(s.nsc(t, "validate -A"), "No issues found"), 8)
 		equal(t, "what the others can do", s.traffic(t, s.others), before)
 		s.nsc(t, fmt.Sprint("edit account SHOP_CALLOUT --disallow-bearer --conns ", 500+n)) // nsc clears --disallow-bearer unless it is repeated

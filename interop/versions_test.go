@@ -79,8 +79,8 @@ func testVersions(t *testing.T, built programs) {
 				t.Fatalf("a user with a credential: %v", err)
 			}
 			nc.Close()
-			if said := p.must(t, slices.Concat([]string{"revoke", file}, at)...); !strings.Contains(said, "in force on ") {
-				t.Errorf("cotalctl revoke, got %q, want where it is in force", said)
+			if said := p.must(t, slices.Concat([]string{"revoke", file}, at)...); !strings.Contains(said, "applied on ") {
+				t.Errorf("cotalctl revoke, got %q, want where it is applied", said)
 			}
 			if nc, err = nats.Connect(url, nats.UserCredentials(file), nats.Timeout(patience)); !errors.Is(err, nats.ErrAuthorization) && !errors.Is(err, nats.ErrAuthRevoked) {
 				t.Errorf("a user whose credential was revoked: got %v, want a refusal", err)
