@@ -123,7 +123,7 @@ func (b busy) finish(jobs string) {
 	if inTheWay == nil {
 		b.applies(0, "after.yaml", "--yes", "--force")
 	} else {
-		want := "not in force for " + strings.Join(inTheWay, ", ") + "\n"
+		want := "not enforced for " + strings.Join(inTheWay, ", ") + "\n"
 		if got := b.applies(3, "after.yaml", "--yes", "--force"); !strings.Contains(got, want) {
 			b.Errorf("want %q in:\n%s", want, got)
 		}

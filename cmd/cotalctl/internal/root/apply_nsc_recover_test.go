@@ -110,7 +110,7 @@ func TestNscDamagedAndLostFiles(t *testing.T) {
 	s.check(err)
 	s.put(s.seedFile(c.Subject), sys.Seed)
 	s.put(s.file("../"+s.System.Claims.Name+"/users/sys.jwt"), sys.JWT)
-	s.apply(0, nscWithoutBob, "--yes", "in force on 1 of 1")
+	s.apply(0, nscWithoutBob, "--yes", "applied on 1 of 1")
 }
 
 func TestNscFilesFromWindows(t *testing.T) {
@@ -155,7 +155,7 @@ func TestNscRevokesWithoutStreams(t *testing.T) {
 	s.apply(0, nscWeb+bucket, "--yes")
 	bob := s.handedOut("web.bob")
 	s.check(s.DisableJetStream())
-	s.apply(1, nscWithoutBob+bucket, "--yes --timeout 2s", "grants are in force, but streams")
+	s.apply(1, nscWithoutBob+bucket, "--yes --timeout 2s", "grants are applied, but streams")
 	wantRefused(t, s.URL(), bob)
 	s.apply(3, nscWithoutBob+bucket, "--plan --timeout 2s --servers 2", "only 1 of 2 servers")
 }

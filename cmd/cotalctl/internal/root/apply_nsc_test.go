@@ -56,7 +56,7 @@ func TestNscDrift(t *testing.T) {
 	key := s.user("web.alice").Issuer
 	for _, put := range []func(string){s.store, s.push} {
 		for want, edit := range map[string]func(*jwt.AccountClaims){
-			`^! web +somebody added publish chat: set back`: func(c *jwt.AccountClaims) { jwtplan.ScopeIn(c, key).Template.Pub.Allow.Add("chat") },
+			`^! web +another program added publish chat, which is undone`: func(c *jwt.AccountClaims) { jwtplan.ScopeIn(c, key).Template.Pub.Allow.Add("chat") },
 			`^! web +somebody removed .* scope`:             func(c *jwt.AccountClaims) { c.SigningKeys.Add(key) },
 			`^! APP `:                                       func(c *jwt.AccountClaims) { jwtplan.ScopeIn(c, key).Role = "mine" },
 			`role shop/x is not the policy's`: func(c *jwt.AccountClaims) {
@@ -95,12 +95,12 @@ func TestNscUsersTakenOutByHand(t *testing.T) {
 	} {
 		bob := s.handedOut("web.bob")
 		takeOut()
-		s.apply(0, nscWeb, "--yes", `^! web.bob +revoked by hand: stays out`)
+		s.apply(0, nscWeb, "--yes", `^! web.bob +was revoked by hand and gets no credential`)
 		wantRefused(t, s.URL(), bob)
 		dropped := s.edited(func(c *jwt.AccountClaims) { c.Revocations = nil })
 		s.store(dropped)
 		s.push(dropped)
-		s.apply(0, nscWeb, "--yes", `stays out`)
+		s.apply(0, nscWeb, "--yes", `gets no credential until`)
 		wantRefused(t, s.URL(), bob)
 		s.apply(0, nscWeb, "--yes --renew web.bob")
 		s.publishes(s.login("web.bob"), "a.bob", "a.alice")
@@ -119,7 +119,7 @@ func TestNscEditedUser(t *testing.T) {
 	s.check(errors.Join(err, os.WriteFile(s.file("users/web.bob.jwt"), []byte(token), 0o600)))
 	edited := natstest.Creds{JWT: token, Seed: s.read(s.seedFile(c.Subject))}.File(t)
 	s.publishes(connectWith(t, s.URL(), edited), "a.alice", "a.bob")
-	s.apply(3, nscWeb, "--plan", "somebody changed its JWT")
+	s.apply(3, nscWeb, "--plan", "another program changed its JWT")
 	s.apply(0, nscWeb, "--yes")
 	wantRefused(t, s.URL(), edited)
 	s.publishes(s.login("web.bob"), "a.bob", "a.alice")
@@ -251,7 +251,7 @@ func TestNscNamesTheServerThatLacksIt(t *testing.T) {
 		}
 	})
 	s, last := nscSiteOf(t, servers[0]), servers[2]
-	s.apply(3, nscWeb, "--yes --timeout 2s", "not in force on "+last.Name()+":", "resolver: MEMORY")
+	s.apply(3, nscWeb, "--yes --timeout 2s", "not applied on "+last.Name()+":", "resolver: MEMORY")
 	s.publishes(s.login("web.bob"), "a.bob", "a.alice")
 	bob := natstest.Creds{JWT: s.read(s.file("users/web.bob.jwt")), Seed: s.read(s.seedFile(s.user("web.bob").Subject))}
 	refusal := func() string { return strings.Join(last.Login(t, bob), "") } // a raw login: a client library would fail over to another server
@@ -263,10 +263,10 @@ func TestNscNamesTheServerThatLacksIt(t *testing.T) {
 		[]byte(s.read(s.file("APP.jwt"))), patience)
 	s.check(err)
 	natstest.Await(t, refusal)
-	s.apply(0, nscWeb, "--yes", "in force on 3 of 3 servers")
+	s.apply(0, nscWeb, "--yes", "applied on 3 of 3 servers")
 	s.apply(3, nscWeb, "--plan --servers 4", "only 3 of 4 servers answered")
 	last.Shutdown()
-	s.apply(3, nscWeb, "--plan --timeout 2s", "not known to be in force on "+last.Name()+"|only 2 of 3 servers")
+	s.apply(3, nscWeb, "--plan --timeout 2s", "not confirmed on "+last.Name()+"|only 2 of 3 servers")
 }
 
 func TestNscExports(t *testing.T) {
@@ -279,7 +279,7 @@ func TestNscExports(t *testing.T) {
 		"profiles: {web: {subscribe: news}, desk: {account: center, publish: news}}\nusers: {web: a, desk: b}"
 	s.apply(0, policy, "--yes")
 	s.store(s.edited(func(c *jwt.AccountClaims) { c.Imports = nil }))
-	s.apply(3, policy, "--plan --offline --renew web.a", `^! APP +set back: \+ import`)
+	s.apply(3, policy, "--plan --offline --renew web.a", `^! APP +is reset to the policy: \+ import`)
 	s.apply(0, policy, "--yes")
 	sub, desk := subscribe(t, s.login("web.a"), "news"), s.handedOut("desk.b")
 	s.check(s.login("desk.b").Publish("news", nil))

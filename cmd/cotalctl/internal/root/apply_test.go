@@ -147,7 +147,7 @@ func TestApplyStreams(t *testing.T) {
 		p.check(err)
 		p.apply(3, one, "--plan", `^! S +differs from the policy as last applied: max_msgs: 5 → 2`)
 		p.apply(0, strings.Replace(one, "s.a", "s.b", 1), "--yes --force", `^! S/w +filter_subject`)
-		p.apply(0, none, "--yes", `^! S +no longer in the policy: not deleted \(it holds 2 messages\)`)
+		p.apply(0, none, "--yes", `^! S +was removed from the policy, but is not deleted \(it holds 2 messages\)`)
 		state(2, 1, "shop")
 	})
 }
@@ -173,7 +173,7 @@ func TestApplySetsBackWhatOthersChanged(t *testing.T) {
 		p.check(err)
 		p.check(provision.Push(bounded(t), connectWith(t, url, filepath.Join(p.dir, "creds", "cotalctl-pusher.creds")), token, nil, nil))
 		p.publishes(connectWith(t, url, web), "chat.x", "b")
-		p.apply(3, "profiles: {web: {publish: a}}", "--plan", `^! web +somebody added publish chat.>: set back`)
+		p.apply(3, "profiles: {web: {publish: a}}", "--plan", `^! web +another program added publish chat.>, which is undone`)
 		p.apply(0, "profiles: {web: {publish: b}}", "--yes")
 		p.publishes(connectWith(t, url, web), "b", "chat.x")
 	})

@@ -38,14 +38,14 @@ func TestApplyFindsConsumersWithOldFilters(t *testing.T) {
 			}
 		}
 		setFilters("s.alice.>", "$KV.b.bob.>", "r.>")
-		p.apply(0, wide, "--yes", `\Ashop: nothing to do, in force`)
+		p.apply(0, wide, "--yes", `\Ashop: nothing to do, applied`)
 		found := []string{`^! S/w__alice .*delivers s.alice.>`, `^! KV_b/watch .*delivers \$KV.b.bob.>`, `^! R/read .*delivers r.>`}
 		p.apply(0, narrow, "--plan", found...)
 		for _, flags := range []string{"--yes", "--yes", "--plan"} {
 			p.apply(3, narrow, flags, append(found, `^[!+].*\n\z`)...)
 		}
 		setFilters("s.alice.a", "$KV.b.alice.>", "r.alice")
-		p.apply(0, narrow, "--yes", `\Ashop: nothing to do, in force`)
+		p.apply(0, narrow, "--yes", `\Ashop: nothing to do, applied`)
 	})
 }
 
@@ -57,7 +57,7 @@ func TestApplyRefusesBeforeItWrites(t *testing.T) {
 	}
 	p.apply(0, policy("a", "[b, c]"), "--yes")
 	visit(t, p.dir, func(*keydir.Dir, string) {
-		p.apply(0, policy("[a, c]", "b"), "--yes", "^in force")
+		p.apply(0, policy("[a, c]", "b"), "--yes", "^applied")
 		p.apply(3, policy("b", "a"), "--yes", "refused: .*in two steps")
 		p.apply(3, policy("[a, c]", "b, replicas: 3"), "--yes", "^! B +refused: 3 replicas")
 		p.apply(1, policy("a", "b, max_age: 1ms"), "--yes")
@@ -76,7 +76,7 @@ func TestApplyNamesOtherPolicies(t *testing.T) {
 	const profiles = "profiles: {w: {publish: x}}"
 	p.check(os.WriteFile(p.dir+".yaml", []byte("policy: old\n"+profiles), 0o600))
 	command(t, 0, "apply", p.dir+".yaml", "--dir", p.dir, "--yes")
-	p.apply(0, profiles, "--plan", `^! shop +new beside old, whose credentials stay valid`)
+	p.apply(0, profiles, "--plan", `^! shop +is added next to old, whose credentials stay valid`)
 }
 
 func TestApplyBesideStoresOfOthers(t *testing.T) {

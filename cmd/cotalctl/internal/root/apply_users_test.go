@@ -41,7 +41,7 @@ func TestApplyKeepsListedUsers(t *testing.T) {
 		_, closed := watched(t, url, bob)
 		untouched, _ := watched(t, url, carol)
 		const next = chat + "    {alice: {rooms: a}, Carol: {rooms: [b, a]}}"
-		p.apply(0, next, "--yes", `^- web.bob +revoked$`, `^! web.alice .*other parameters$`, `^1 credential in`)
+		p.apply(0, next, "--yes", `^- web.bob +revoked$`, `^! web.alice .*its parameters changed$`, `^1 credential in`)
 		wantClosed(t, url, bob, closed)
 		wantRefused(t, url, alice)
 		p.publishes(connectWith(t, url, p.handOut("web.alice.creds")), "chat.a.alice", "chat.b.alice")

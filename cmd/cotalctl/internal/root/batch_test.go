@@ -218,7 +218,7 @@ func TestBatchRevokesWithOnePush(t *testing.T) {
 		t.Errorf("got %d revocations in a JWT %ds ahead, want 200 in one push", len(first.Claims.Revocations), late)
 	}
 	command(t, 0, "batch", file, "--dir", dir)
-	if out, _ := command(t, 3, "batch", revocations(200), "--dir", dir); strings.Count(out, "a server takes 32768") != 200 {
+	if out, _ := command(t, 3, "batch", revocations(200), "--dir", dir); strings.Count(out, "the limit is 32768") != 200 {
 		t.Errorf("got %.400s, want each line refused for the size of the JWT", out)
 	}
 	if held().JWT != first.JWT {

@@ -37,7 +37,7 @@ func TestCalloutProvisionFinishesAStoppedRun(t *testing.T) {
 		provisionTargets(t, func(s provisionSite, into calloutsetup.Target, url string) {
 			for _, rotate := range []bool{false, true} {
 				more = s.stopAfter(steps, into, rotate) || more
-				s.provision(0, "are in force on")
+				s.provision(0, "are applied on")
 				s.provision(0, "nothing to write")
 				nc := s.serve(url)
 				s.login(url)

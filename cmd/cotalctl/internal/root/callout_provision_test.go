@@ -121,7 +121,7 @@ func provisionTargets(t *testing.T, test func(s provisionSite, into calloutsetup
 func TestCalloutProvisionRotates(t *testing.T) {
 	t.Parallel()
 	provisionTargets(t, func(s provisionSite, _ calloutsetup.Target, url string) {
-		s.provision(0, "are in force on")
+		s.provision(0, "are applied on")
 		s.policy(provisionPolicy + "buckets: {b: {}}")
 		s.provision(0, "nothing to write")
 		old, alice, bob := s.serve(url), s.login(url), connectWith(s.T, url, s.path("web.bob.creds"))
@@ -166,7 +166,7 @@ system_account: SYS
 	before.Shutdown()
 	s.policy(provisionPolicy+"buckets: {b: {}}", "--offline")
 	url := natstest.StartConfigured(t, path).ClientURL()
-	s.provision(0, "are in force on", "--server", url)
+	s.provision(0, "are applied on", "--server", url)
 	s.policy(provisionPolicy+"buckets: {b: {}}", "--server", url)
 	for _, user := range []string{"global", "app", "sys"} { // no service runs yet
 		s.connect(url, nats.UserInfo(user, "p"))
@@ -208,7 +208,7 @@ func TestCalloutProvisionLeavesARevokedKeyOut(t *testing.T) {
 	record, err := d.Callout("shop")
 	s.check(err)
 	s.run(0, "", "revoke", record.Signers["main"])
-	s.provision(3, "taken out of its account")
+	s.provision(3, "removed from its account")
 	s.provision(0, "", "--rotate")
 }
 
@@ -224,7 +224,7 @@ func TestCalloutProvisionTriesTheRunningServer(t *testing.T) {
 		url := natstest.StartConfigured(t, s.write("nats.conf", regexp.MustCompile(lost).ReplaceAllString(string(good), ""))).ClientURL()
 		s.serve(url)
 		for range 2 { // the first run repairs the file
-			s.provision(code, "in force on", "--write", "--server", url)
+			s.provision(code, "applied on", "--write", "--server", url)
 		}
 	}
 }

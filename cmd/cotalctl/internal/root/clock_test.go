@@ -35,13 +35,13 @@ func TestClockThatIsOff(t *testing.T) {
 			"mint": &mintcmd.MintCmd{Profile: "probe", Space: "main", Out: filepath.Join(t.TempDir(), "x.creds"), Server: url,
 				TimeoutFlag: flags.TimeoutFlag{Timeout: flags.WaitFlag(patience)}, DirFlag: flags.DirFlag{Dir: dir}},
 		} {
-			for side, off := range map[string]time.Duration{"ahead": -72 * time.Hour, "behind": 72 * time.Hour} {
+			for side, off := range map[string]time.Duration{"ahead of": -72 * time.Hour, "behind": 72 * time.Hour} {
 				before := listing(t, dir)
 				a := testApp(bounded(t))
 				a.Now = func() time.Time { return time.Now().Add(off) }
 				code := a.Report(cmd.Run(a))
-				if got := a.Stderr.(*bytes.Buffer).String(); code != exit.CodeFindings || !strings.Contains(got, "error: clock of server ") ||
-					!strings.Contains(got, " "+side+" of the clock here") || !strings.Contains(got, "hint: set the clock that is wrong") {
+				if got := a.Stderr.(*bytes.Buffer).String(); code != exit.CodeFindings || !strings.Contains(got, "error: server ") ||
+					!strings.Contains(got, " "+side+" this clock") || !strings.Contains(got, "hint: correct the clock") {
 					t.Errorf("%s, %s: exit %d, %s", name, side, code, got)
 				}
 				if after := listing(t, dir); after != before {

@@ -202,7 +202,7 @@ func TestCutoverNotAsked(t *testing.T) {
 	s := newOldSite(t)
 	s.start()
 	s.follow(s.run(0, "cutover plan --server $URL"))
-	if out := s.run(0, "cutover plan --verify --server $URL"); !strings.Contains(out, "n1: has the revocation\nthe cut is done") {
+	if out := s.run(0, "cutover plan --verify --server $URL"); !strings.Contains(out, "n1: has the revocation\nthe cutover is done") {
 		t.Errorf("the plan does not say that it is done:\n%s", out)
 	}
 	opts := nodeOptions(t, s.dir, "n2")

@@ -119,7 +119,7 @@ func TestFullDiskEndsUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = s.start("cotalctl say --timeout 2s --creds alice.creds team " + strings.Repeat("x", 70_000)).Wait() // up may have ended already
-	s.await(`^cotalctl: error: the broker can store no more: .*no space left`, up.output)
+	s.await(`^cotalctl: error: the broker cannot write to its store: .*no space left`, up.output)
 	s.ends(up, 1, "free some space")
 
 	s.ok(os.Remove(fill))

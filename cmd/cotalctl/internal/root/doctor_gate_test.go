@@ -101,7 +101,7 @@ func TestGateOfCluster(t *testing.T) {
 		natstest.OK(t, small.ReloadOptions(opts))
 	}
 	reload(9000)
-	refused("FAIL D004 max_control_line on n2: got 9000, want >= ")
+	refused("FAIL D004 max_control_line on n2: 9000 (expected: >= ")
 	reload(keydir.DefaultMaxControlLine)
 	servers[2].Shutdown()
 	servers[2].WaitForShutdown()
@@ -137,13 +137,17 @@ func TestGateExpired(t *testing.T) {
 	}
 	command(t, 0, "provision", "space", "main", "--dir", dir) // the embedded broker needs no system credential
 	before := listing(t, dir)
-	mint := []string{"mint", "probe", "--dir", dir, "--server", "nats://127.0.0.1:1", "-o", filepath.Join(dir, "x.creds")}
+	silent, err := net.Listen("tcp", "127.0.0.1:0") // never answers, so a command that connects fails
+	natstest.OK(t, err)
+	defer silent.Close()
+	url := "nats://" + silent.Addr().String()
+	mint := []string{"mint", "probe", "--dir", dir, "--server", url, "-o", filepath.Join(dir, "x.creds")}
 	_, stderr := command(t, 1, mint...)
 	want := "creds/doctor.creds: the doctor's credential expired at " + past.Add(30*24*time.Hour).UTC().Format(time.RFC3339)
-	if !strings.Contains(stderr, want) || !strings.Contains(stderr, "hint: make the system credentials anew: cotalctl rotate system") {
+	if !strings.Contains(stderr, want) || !strings.Contains(stderr, "hint: renew the system credentials: cotalctl rotate system") {
 		t.Errorf("got %s, want %q", stderr, want)
 	}
-	_, stderr = command(t, 1, "provision", "space", "main", "--dir", dir, "--server", "nats://127.0.0.1:1")
+	_, stderr = command(t, 1, "provision", "space", "main", "--dir", dir, "--server", url)
 	if !strings.Contains(stderr, want) {
 		t.Errorf("got %s, want %q", stderr, want)
 	}
@@ -168,7 +172,7 @@ func TestGateTakes(t *testing.T) {
 	mint := []string{"mint", "agent", "--dir", dir, "--set", "owner=local", "--set", "actor=alice", "--set", "uid=" + strings.Repeat("a", 26),
 		"--set", "allowSubscribe=" + strings.Join(channels, ","), "--gate", "64000", "-o", file}
 	_, stderr := command(t, 3, append(mint, "--server", s.ClientURL())...)
-	if !strings.Contains(stderr, "FAIL D004 max_control_line on n1: got 20000, want >= ") {
+	if !strings.Contains(stderr, "FAIL D004 max_control_line on n1: 20000 (expected: >= ") {
 		t.Errorf("got %s, want the server's bound", stderr)
 	}
 	if _, err := os.Stat(file); !errors.Is(err, os.ErrNotExist) {

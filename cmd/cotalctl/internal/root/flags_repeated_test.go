@@ -11,7 +11,7 @@ import (
 
 func TestRepeatedFlags(t *testing.T) {
 	t.Parallel()
-	warning := regexp.MustCompile(`(?m)^cotalctl: warning: (.*) is given twice, (.*); the last one counts$`)
+	warning := regexp.MustCompile(`(?m)^cotalctl: warning: (.*) is given twice, (.*); the last one is used$`)
 	missing := filepath.Join(t.TempDir(), "missing.yaml") // each command ends at this file, before it connects or writes
 	for _, tt := range []struct {
 		args string

@@ -201,7 +201,7 @@ func TestHandleWhole(t *testing.T) {
 	if _, _, err := handles.Compile(ct, topology, ct.Profiles[cotalcmd.RedeemedProfile], compile.Input{Values: values(true, "self")}); err == nil || !strings.Contains(err.Error(), "grants nothing") {
 		t.Errorf("whole: got %v", err)
 	}
-	if _, _, err := handles.Compile(ct, topology, ct.Profiles[cotalcmd.RedeemedProfile], compile.Input{Values: values(false, "any")}); err == nil || !strings.Contains(err.Error(), "is no case of conferred-target") {
+	if _, _, err := handles.Compile(ct, topology, ct.Profiles[cotalcmd.RedeemedProfile], compile.Input{Values: values(false, "any")}); err == nil || !strings.Contains(err.Error(), "must be a case of conferred-target") {
 		t.Errorf("any: got %v", err)
 	}
 }

@@ -52,7 +52,7 @@ func TestMintEveryProfile(t *testing.T) {
 						continue
 					}
 					_, stderr := command(t, 0, args...)
-					if got, want := strings.Contains(stderr, "note: "+p.Name+" also holds rows in account"), i == 0 && len(accounts) > 1; got != want {
+					if got, want := strings.Contains(stderr, "note: "+p.Name+" also has permissions in account"), i == 0 && len(accounts) > 1; got != want {
 						t.Errorf("%s of %v: note %t, want %t: %s", p.Name, accounts, got, want, stderr)
 					}
 					files = append(files, file)

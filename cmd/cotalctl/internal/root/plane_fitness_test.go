@@ -56,7 +56,7 @@ func (s *planeShell) tokenLine(secret string) string {
 }
 
 func TestPlaneBelowTheFloor(t *testing.T) {
-	const named = "D004 max_control_line on n1: got 9000, want >= "
+	const named = "D004 max_control_line on n1: 9000 (expected: >= "
 	s := newPlaneShell(t)
 	setControlLine := s.node()
 	s.service("cotalctl plane evictor --auth-timeout 1ms --server " + s.broker)

@@ -21,12 +21,12 @@ func TestControlLineIsNamed(t *testing.T) {
 	asked := opts.Clone()
 	s := startNode(t, opts)
 	provision := []string{"provision", "space", "main", "--dir", dir, "--server", s.ClientURL(), "--timeout", patience.String()}
-	if _, stderr := command(t, 3, provision...); !strings.Contains(stderr, "FAIL D004 max_control_line on n1: got 2048, want >= ") {
+	if _, stderr := command(t, 3, provision...); !strings.Contains(stderr, "FAIL D004 max_control_line on n1: 2048 (expected: >= ") {
 		t.Errorf("the doctor, got:\n%s", stderr)
 	}
 	provision = append(provision, "--skip-doctor", "what the server itself says is looked at")
 	_, stderr := command(t, 1, provision...)
-	m := regexp.MustCompile(`(?:larger than the server's max_control_line, got (\d+) bytes|a CONNECT line of (\d+) bytes was being written)`).FindStringSubmatch(stderr)
+	m := regexp.MustCompile(`(?:larger than the server's max_control_line: it has (\d+) bytes|a CONNECT line of (\d+) bytes was being written)`).FindStringSubmatch(stderr)
 	hint := regexp.MustCompile(`hint: set max_control_line to at least (\d+) on every server`).FindStringSubmatch(stderr)
 	if m == nil || hint == nil {
 		t.Fatalf("the refused login, got:\n%s", stderr)

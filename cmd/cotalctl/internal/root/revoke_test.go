@@ -37,13 +37,13 @@ func TestRevokeElsewhere(t *testing.T) {
 		closed = append(closed, end)
 	}
 	out, stderr := command(t, 3, "revoke", alice, "--dir", dir)
-	if out != "" || !strings.Contains(stderr, "these would not be told: 127.0.0.1:") {
+	if out != "" || !strings.Contains(stderr, "these servers would not get the change: 127.0.0.1:") {
 		t.Errorf("without a server: got %s%s, want the servers named", out, stderr)
 	}
 	connectWith(t, urls, alice).Close() // control: alice can still connect
 
 	out, _ = command(t, 0, append([]string{"revoke", alice}, on...)...)
-	if !strings.HasSuffix(out, "\nin force on n1, n2, n3\n") {
+	if !strings.HasSuffix(out, "\napplied on n1, n2, n3\n") {
 		t.Errorf("got %s, want the servers in the last line", out)
 	}
 	for i, url := range strings.Split(urls, ",") {
@@ -58,7 +58,7 @@ func TestRevokeElsewhere(t *testing.T) {
 	command(t, 0, "rotate", "signing-key", "--remove-old", "--abandon", "--dir", dir, "--offline")
 	command(t, 0, "rotate", "signing-key", "--dir", dir, "--offline")
 	_, stderr = command(t, 3, append([]string{"provision", "space", "main", "--plan"}, on...)...)
-	if !strings.Contains(stderr, "have not been told of the new signing key of space main") {
+	if !strings.Contains(stderr, "do not have the new signing key of space main") {
 		t.Errorf("a plan beside servers with the old key: got %s", stderr)
 	}
 	out, _ = command(t, 0, append([]string{"provision", "space", "main"}, on...)...)

@@ -19,7 +19,7 @@ func TestLongSpaceMoveBrokersDie(t *testing.T) {
 	kill := func(dir string) {
 		s.ok(s.jobs[dir].Process.Signal(syscall.SIGKILL))
 		s.ends(s.jobs[dir], -1, "")
-		s.ends(s.start(s.moveLine(moveFrom, moveTo)), 1, "the source is whole")
+		s.ends(s.start(s.moveLine(moveFrom, moveTo)), 1, "the source is intact")
 	}
 	child(t, "move", s.work, 7) // before the copy
 	kill(moveTo)
