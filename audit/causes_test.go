@@ -103,8 +103,8 @@ func TestExpiredUserIsNotCounted(t *testing.T) {
 	token, err := claims.Encode(account)
 	Must(t, err)
 	for after, want := range map[time.Duration]string{
-		time.Minute:   "1 of 1 user may do everything.\nerror   old: may do everything",
-		2 * time.Hour: "Nobody may do everything.\nerror   old: expired or revoked, but was issued to do everything",
+		time.Minute:   "1 of 1 user has unrestricted access.\nerror   old: may do everything",
+		2 * time.Hour: "No user has unrestricted access.\nerror   old: expired or revoked, but was issued to do everything",
 	} {
 		r, err := audit.Bytes(audit.Config{Now: time.Now().Add(after)}, "old.jwt", []byte(token))
 		Must(t, err)

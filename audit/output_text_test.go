@@ -22,7 +22,7 @@ func TestText(t *testing.T) {
 		t.Fatal(err)
 	}
 	fmt.Fprintln(&b, r.Verdict(Render{}))
-	want := `These files hold no user. Not everything could be judged, so this report is incomplete.
+	want := `These files contain no users. Not everything could be checked, so this report is incomplete.
 error   worker: m [A002]
   A002 worker: m
     entry    a
@@ -51,9 +51,9 @@ note    accepted risk OTHER: a server can answer late (bounded by one request) [
 waived (1)
   A001 worker: m
     waived   until the move (until 2031-01-01)
-skipped 2 files of no known format: a.nk, b.png
-checked 14 invariants, 1 profiles, 4 entries, 1 files; judged 0 permission sets
-failed: 2 errors, 1 warning, 3 notes; 1 waived; 1 could not be judged
+skipped 2 files of unknown format: a.nk, b.png
+checked 14 invariants, 1 profiles, 4 entries, 1 files and 0 permission sets
+failed: 2 errors, 1 warning, 3 notes; 1 waived; 1 could not be checked
 `
 	if diff := cmp.Diff(want, b.String()); diff != "" {
 		t.Errorf("text (-want +got):\n%s", diff)

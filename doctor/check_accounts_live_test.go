@@ -272,10 +272,10 @@ func TestSystemUsers(t *testing.T) {
 		want  []string
 		got   string
 	}{
-		{"may do anything", jwt.Permissions{}, fit, []string{"fail D019 n2"}, "(doctor) may publish every request; user"},
-		{"publishes", all, fit, []string{"fail D019 n2"}, "may publish every request"},
-		{"publishes requests", requests, fit, []string{"fail D019 n2"}, "may publish every request"},
-		{"subscribes", hears, fit, []string{"fail D019 n2"}, "may subscribe to every request"},
+		{"may do anything", jwt.Permissions{}, fit, []string{"fail D019 n2"}, "(doctor) may publish any system request; user"},
+		{"publishes", all, fit, []string{"fail D019 n2"}, "may publish any system request"},
+		{"publishes requests", requests, fit, []string{"fail D019 n2"}, "may publish any system request"},
+		{"subscribes", hears, fit, []string{"fail D019 n2"}, "may subscribe to all system requests"},
 		{"never expires", perms, without(func(c *jwt.UserClaims) { c.Expires = 0 }), []string{"fail D019 n2"}, "never expires"},
 		{"any connection", perms, without(func(c *jwt.UserClaims) { c.AllowedConnectionTypes = nil }),
 			[]string{"fail D019 n2"}, "may connect as LEAFNODE"},

@@ -195,7 +195,7 @@ func accountFaults(healthy *doctor.Snapshot) []fault {
 			a.Data = &data
 			s.Accounts[0].Accountz.Answers = append(s.Accounts[0].Accountz.Answers, a)
 		}, known, inOrder(slices.Concat(list("fail D001 -", "skip D019 n2", "skip D021 n2", "skip D021 n2", "skip D023 n2", "skip D023 n2", "skip D024 n2",
-			"skip D024 n2", "skip D025 n2", "skip D025 n2", "skip D026 n2", "skip D026 n2", "skip D027 n2", "skip D027 n2"), unread("n2"))), "gave two differing answers"},
+			"skip D024 n2", "skip D025 n2", "skip D025 n2", "skip D026 n2", "skip D026 n2", "skip D027 n2", "skip D027 n2"), unread("n2"))), "gave two different answers"},
 		{"resolver: another copy", copies(func(l *doctor.Lookup) {
 			l.Copies = []doctor.Copy{{Count: 2, Claims: spaceClaims()}, {Count: 1, Claims: old}}
 		}), known, list("fail D022 -"), ""},

@@ -156,7 +156,7 @@ func TestNotes(t *testing.T) {
 			e.LeafAccounts = map[string]bool{"ASPACE": true}
 		}), nil},
 		{"room in doubt", onJS(func(js *doctor.JetStream) { js.MaxStore, js.ReservedStore = 3*gib, 2*gib }),
-			three(func(e *doctor.Expect) { e.Storage = 2 * gib }), []string{"D008 n2 store: 2.0 GiB taken of 3.0 GiB"}},
+			three(func(e *doctor.Expect) { e.Storage = 2 * gib }), []string{"D008 n2 store: 2.0 GiB of 3.0 GiB in use"}},
 		{"no limit to the store", onJS(func(js *doctor.JetStream) { js.MaxStore = -1 }),
 			three(func(e *doctor.Expect) { e.Storage = 2 * gib }), []string{"D009 n2 0 B without a limit"}},
 		{"many replicated assets", onJS(func(js *doctor.JetStream) { js.HAAssets = 1000 }), plain, []string{"D029 n2 1000"}},

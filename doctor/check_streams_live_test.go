@@ -199,7 +199,7 @@ func TestConnectedHolders(t *testing.T) {
 			got = append(got, c.ID+" "+c.Got)
 		}
 	}
-	want := []string{"D034 6 consumers as declared", "D035 none", "D036 none; 1 watcher of client libraries", "D037 5 durables led and current",
+	want := []string{"D034 6 consumers as declared", "D035 none", "D036 none; 1 watcher of client libraries", "D037 5 durables with a leader and current replicas",
 		"D038 13 streams with room"}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Error(d)

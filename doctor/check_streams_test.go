@@ -132,7 +132,7 @@ type spaceJudgement struct {
 
 // says maps a judgement's name to text that one of its rows must contain.
 var says = map[string]string{
-	"a server gone":                 "n3 has not answered",
+	"a server gone":                 "n3 did not answer",
 	"no grant":                      "no grant",
 	"endless":                       "cut off",
 	"another space's accounts":      "does not include the account",

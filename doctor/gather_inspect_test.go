@@ -166,9 +166,9 @@ func TestAccountAnswersThatDoNotCount(t *testing.T) {
 	}{
 		{"no grant", doctorUser(t, s.Servers[0]), nil, ""},
 		{"not JSON", s.doctor, func(*nats.Msg) string { return "hello" }, "a reply of 5 bytes is malformed: not a JSON answer"},
-		{"a second answer", s.doctor, envelope(empty), "gave two differing answers"},
-		{"of another server", s.doctor, envelope(`{"server_id":"NX"}`), "malformed: JSZ data is of server id"},
-		{"two accounts", s.doctor, envelope(fmt.Sprintf(`{"server_id":%q,"account_details":[{"id":"A"},{"id":"B"}]}`, self)), "is of 2 accounts"},
+		{"a second answer", s.doctor, envelope(empty), "gave two different answers"},
+		{"of another server", s.doctor, envelope(`{"server_id":"NX"}`), "malformed: JSZ data has the server id"},
+		{"two accounts", s.doctor, envelope(fmt.Sprintf(`{"server_id":%q,"account_details":[{"id":"A"},{"id":"B"}]}`, self)), "covers 2 accounts"},
 		{"no configuration", s.doctor, envelope(fmt.Sprintf(`{"server_id":%q,"account_details":[{"id":"A","stream_detail":[{"name":"X"}]}]}`, self)),
 			"without a configuration"},
 	} {

@@ -35,7 +35,7 @@ func TestForeignAnswers(t *testing.T) {
 		got  string
 	}{
 		{"a second, differing answer", func(s *natstest.Server) []byte { return forged(s.ID(), "test", 1<<20) },
-			append([]string{"fail D001 -"}, unread("test", "D007", "D020")...), "gave two differing answers"},
+			append([]string{"fail D001 -"}, unread("test", "D007", "D020")...), "gave two different answers"},
 		{"a server too many", func(*natstest.Server) []byte { return forged("NFORGED", "other", 1<<20) },
 			append([]string{"fail D001 -"}, unread("other", "D007")...),
 			"other answered, but no route, gateway or leaf node connection leads to it"},
@@ -78,8 +78,8 @@ func TestLateContradiction(t *testing.T) {
 		return begun.Add(time.Duration(min(1, calls-1)) * time.Second)
 	}
 	snap := gather(t, doctorUser(t, s), doctor.Options{Timeout: 5 * time.Second, Servers: 1, Now: now})
-	if got := find(t, doctor.Judge(snap, floors, doctor.Expect{Servers: 1}), "D001"); !strings.Contains(got.Got, "gave two differing answers") {
-		t.Errorf("got %s %q, want two differing answers", got.Status, got.Got)
+	if got := find(t, doctor.Judge(snap, floors, doctor.Expect{Servers: 1}), "D001"); !strings.Contains(got.Got, "gave two different answers") {
+		t.Errorf("got %s %q, want two different answers", got.Status, got.Got)
 	}
 }
 

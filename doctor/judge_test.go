@@ -203,7 +203,7 @@ func setFaults() []fault {
 	return []fault{
 		{"one down, by its route", func(s *doctor.Snapshot) { lose(s, "n3") }, three, []string{d1}, "missing: n3 (by a route)"},
 		{"one down, by the peers", func(s *doctor.Snapshot) { lose(s, "n3"); forget(s, "n3") }, three, []string{d1}, "missing: n3 (by JetStream's peers)"},
-		{"one down, by nobody's word", func(s *doctor.Snapshot) {}, doctor.Expect{Servers: 4}, []string{d1}, "missing: 1 that no source names"},
+		{"one down, by nobody's word", func(s *doctor.Snapshot) {}, doctor.Expect{Servers: 4}, []string{d1}, "missing: 1 whose name is unknown"},
 		{"one too many", func(s *doctor.Snapshot) {}, doctor.Expect{Servers: 2}, []string{d1}, "3 servers"},
 		{"the number made right by another cluster", func(s *doctor.Snapshot) {
 			lose(s, "n3")
@@ -225,12 +225,12 @@ func setFaults() []fault {
 			for _, a := range s.Varz.Answers {
 				a.Data.RouteURLs = nil
 			}
-		}, doctor.Expect{}, []string{d1}, "unprovable: only JetStream peers agree"},
+		}, doctor.Expect{}, []string{d1}, "the list may be incomplete: only JetStream peers agree"},
 		{"peers that the meta group does not name", func(s *doctor.Snapshot) {
 			for _, a := range s.Varz.Answers {
 				a.Data.JetStream.Meta.Size, a.Data.RouteURLs = 4, nil
 			}
-		}, doctor.Expect{}, []string{d1}, "unprovable: only routes agree"},
+		}, doctor.Expect{}, []string{d1}, "the list may be incomplete: only routes agree"},
 		{"no route to a server", func(s *doctor.Snapshot) { forget(s, "n2") }, three,
 			append([]string{d1}, strangers("n2")...), "n2 answered, but no route, gateway or leaf node connection leads to it"},
 		{"one name, two ids", func(s *doctor.Snapshot) {
@@ -376,9 +376,9 @@ func TestReadSnapshotRefuses(t *testing.T) {
 	}
 	cases := map[string]string{
 		"":                   "read snapshot: EOF",
-		`{"schema":"other"}`: `snapshot schema, got "other", want "cotalctl/snapshot/v1"`,
-		`{"schema":"cotalctl/snapshot/v1","varz":{"answers":[{}]}}`:                               `got 0 kinds of content, want one`,
-		`{"schema":"cotalctl/snapshot/v1","routez":{"answers":[{"data":{},"error":{"code":1}}]}}`: `got 2 kinds of content, want one`,
+		`{"schema":"other"}`: `the schema of a snapshot must be "cotalctl/snapshot/v1", not "other"`,
+		`{"schema":"cotalctl/snapshot/v1","varz":{"answers":[{}]}}`:                               `has 0 kinds of content instead of one`,
+		`{"schema":"cotalctl/snapshot/v1","routez":{"answers":[{"data":{},"error":{"code":1}}]}}`: `has 2 kinds of content instead of one`,
 		strings.Replace(healthy.String(), `"leafs"`, `"leaves"`, 1):                               `unknown field "leaves"`,
 	}
 	var undated bytes.Buffer

@@ -40,38 +40,38 @@ func TestText(t *testing.T) {
 		edit   func(*doctor.Snapshot)
 		want   []string // whole lines, one after the other
 		absent string
+		passed string // how many rows of each check -v lists as passed
 	}{
 		{"every server at the hardened version", func(*doctor.Snapshot) {}, []string{
 			"FIT: 7 checks passed on 3 servers",
-			"pass 19 results of 7 checks (-v lists them): D001 1, D002 3, D003 3, D004 3, D005 3, D006 3, D007 3",
-		}, "note"},
+		}, "note", "D001 1, D002 3, D003 3, D004 3, D005 3, D006 3, D007 3"},
 		{"one below it", old("n2"), []string{
 			"FIT: 7 checks passed on 3 servers, 1 with advice",
-			"note D003 hardened version on n2: got 2.14.2, below the hardened version, want >= 2.15.3 (advice)",
+			"note D003 hardened version on n2: 2.14.2, below the hardened version (expected: >= 2.15.3 (advice))",
 			"     hint: upgrade this server to 2.15.3 or newer, which closes known holes",
-			"pass 18 results of 7 checks (-v lists them): D001 1, D002 3, D003 2, D004 3, D005 3, D006 3, D007 3",
-		}, "on n1"},
+		}, "on n1", "D001 1, D002 3, D003 2, D004 3, D005 3, D006 3, D007 3"},
 		{"all below it", old("n1", "n2", "n3"), []string{
-			"note D003 hardened version on n1, n2, n3: got 2.14.2, below the hardened version, want >= 2.15.3 (advice)",
+			"note D003 hardened version on n1, n2, n3: 2.14.2, below the hardened version (expected: >= 2.15.3 (advice))",
 			"     hint: upgrade this server to 2.15.3 or newer, which closes known holes",
-		}, "D003 3"},
+		}, "pass D003", "D002 3, D004 3, D005 3, D006 3, D007 3"}, // not D001: the edited version contradicts the INFO of the connected server
 		{"nobody answers", func(s *doctor.Snapshot) { s.Varz.Answers, s.Routez.Answers = nil, nil }, []string{
-			"UNKNOWN: 7 checks could not look",
-			"SKIP D001 D002 D003 D004 D005 D006 D007: no server answered within the timeout",
+			"UNKNOWN: 7 checks could not run",
+			"SKIP D001 D002 D003 D004 D005 D006 D007: not checked: no server answered within the timeout",
 			"     hint: use a credential of the system account, with the permissions of the profile doctor",
 			"servers: 0 answered, an unknown number expected",
-		}, "pass"},
+		}, "pass", ""},
 		{"one server answers with an error", func(s *doctor.Snapshot) { boom(&s.Varz.Answers[1]) }, []string{
-			"UNKNOWN: 6 checks could not look on n2",
-			"SKIP D002 D003 D004 D005 D006 D007 on n2: error 500: boom",
+			"UNKNOWN: 6 checks could not run on n2",
+			"SKIP D002 D003 D004 D005 D006 D007 on n2: not checked: error 500: boom",
 			"     hint: the server answered with an error; its log says why",
-			"pass 13 results of 7 checks (-v lists them): D001 1, D002 2, D003 2, D004 2, D005 2, D006 2, D007 2",
-		}, "SKIP D001"},
+		}, "SKIP D001", "D001 1, D002 2, D003 2, D004 2, D005 2, D006 2, D007 2"},
 		{"two of them", func(s *doctor.Snapshot) { boom(&s.Varz.Answers[1]); boom(&s.Varz.Answers[2]) }, []string{
-			"SKIP " + "D002 D003 D004 D005 D006 D007" + " on n2, n3: error 500: boom",
+			"SKIP " + "D002 D003 D004 D005 D006 D007" + " on n2, n3: not checked: error 500: boom",
 			"     hint: the server answered with an error; its log says why",
-		}, "SKIP D003"},
-		{"one check alone", func(s *doctor.Snapshot) { s.Interrupted = "lost" }, []string{"SKIP D001 fan-out complete: got 3 servers (n1, n2, n3); lost, want 3 servers"}, "SKIP D002"},
+		}, "SKIP D003", "D001 1, D002 1, D003 1, D004 1, D005 1, D006 1, D007 1"},
+		{"one check alone", func(s *doctor.Snapshot) { s.Interrupted = "lost" }, []string{
+			"SKIP D001 fan-out complete: not checked: 3 servers (n1, n2, n3); lost",
+		}, "SKIP D002", "D002 3, D003 3, D004 3, D005 3, D006 3, D007 3"},
 	} {
 		s := recorded(t)
 		s.Taken = time.Time{}
@@ -82,6 +82,16 @@ func TestText(t *testing.T) {
 		got := textOf(t, r, doctor.Render{})
 		if !strings.Contains("\n"+got, "\n"+strings.Join(tt.want, "\n")+"\n") || strings.Contains(got, tt.absent) {
 			t.Errorf("%s: got\n%swant\n%s\nand no %q", tt.name, got, strings.Join(tt.want, "\n"), tt.absent)
+		}
+		long := textOf(t, r, doctor.Render{Verbose: true})
+		var passed []string
+		for _, c := range doctor.Checks() {
+			if n := strings.Count(long, "\npass "+c.ID+" "); n > 0 {
+				passed = append(passed, fmt.Sprintf("%s %d", c.ID, n))
+			}
+		}
+		if got := strings.Join(passed, ", "); got != tt.passed {
+			t.Errorf("%s: -v lists %q as passed, want %q", tt.name, got, tt.passed)
 		}
 	}
 }
@@ -123,23 +133,20 @@ func wide() *doctor.Report {
 }
 
 func TestTextOfManyRows(t *testing.T) {
-	want := `NOT FIT: 3 checks failed on n1, n2, n3, the deployment as a whole; 3 checks could not look, as of 2030-01-02T03:04:05Z
-FAIL D001 title of D001: got two, want w
+	want := `NOT FIT: 3 checks failed on n1, n2, n3, the deployment as a whole; 3 checks could not run, as of 2030-01-02T03:04:05Z
+FAIL D001 title of D001: two (expected: w)
      hint: hint of D001
-FAIL D004 title of D004 on n1, n2: got 4096, want w
-FAIL D004 title of D004 on n3: got 8192, want w
+FAIL D004 title of D004 on n1, n2: 4096 (expected: w)
+FAIL D004 title of D004 on n3: 8192 (expected: w)
      hint: hint of D004
-FAIL D020 title of D020 of stream A, stream B on n1, n2; of stream C on n3; as a whole: got down, want w
+FAIL D020 title of D020 of stream A, stream B on n1, n2; of stream C on n3; as a whole: down (expected: w)
      hint: hint of D020
-SKIP D030 title of D030 of stream A on n1: got silent, want w
+SKIP D030 title of D030 of stream A on n1: not checked: silent
      hint: hint of D030
-SKIP D031 title of D031 of stream A on n1: got silent, want w
+SKIP D031 title of D031 of stream A on n1: not checked: silent
      hint: hint of D031
-SKIP D032 title of D032 of stream A on n2: got silent, want w
+SKIP D032 title of D032 of stream A on n2: not checked: silent
      hint: hint of D032
-note D040 title of D040 on n1: got advice, want w
-     hint: hint of D040
-pass 2 results of 2 checks (-v lists them): D002 1, D040 1
 servers: 3 answered, 3 expected: n1 2.15.3, n2 2.15.3, n3 2.15.3
 see cotalctl explain D004 D020 D001
 `
@@ -147,7 +154,8 @@ see cotalctl explain D004 D020 D001
 		t.Error(diff)
 	}
 	long := textOf(t, wide(), doctor.Render{Verbose: true})
-	for _, line := range []string{"pass D002 title of D002 on n1: ok, want w\n", "pass D040 title of D040 on n2: fine, want w\n"} {
+	for _, line := range []string{"pass D002 title of D002 on n1: ok (expected: w)\n", "pass D040 title of D040 on n2: fine (expected: w)\n",
+		"note D040 title of D040 on n1: advice (expected: w)\n     hint: hint of D040\n"} {
 		if !strings.Contains(long, "\n"+line) || strings.Contains(long, "-v lists") {
 			t.Errorf("verbose: got\n%swant a row %s", long, line)
 		}
@@ -163,7 +171,7 @@ func TestTextSince(t *testing.T) {
 		return ""
 	}
 	got := textOf(t, wide(), doctor.Render{Since: since})
-	for _, line := range []string{"FAIL D004 title of D004 on n1: got 4096, want w (since 10:00)\n", "FAIL D004 title of D004 on n2: got 4096, want w\n"} {
+	for _, line := range []string{"FAIL D004 title of D004 on n1: 4096 (expected: w) (since 10:00)\n", "FAIL D004 title of D004 on n2: 4096 (expected: w)\n"} {
 		if !strings.Contains(got, line) {
 			t.Errorf("got\n%swant %s", got, line)
 		}
@@ -184,7 +192,7 @@ func TestTextFitsATerminal(t *testing.T) {
 			t.Errorf("width %d: %s", width, diff)
 		}
 	}
-	colored := textOf(t, wide(), doctor.Render{Color: true})
+	colored := textOf(t, wide(), doctor.Render{Color: true, Verbose: true})
 	for _, word := range []string{"\x1b[1;31mNOT FIT\x1b[0m: ", "\n\x1b[1;31mFAIL\x1b[0m D001 ", "\n\x1b[1;33mSKIP\x1b[0m D030 ", "\n\x1b[1;36mnote\x1b[0m ", "\n\x1b[32mpass\x1b[0m "} {
 		if !strings.Contains(colored, word) {
 			t.Errorf("no %q in %q", word, colored)
@@ -207,7 +215,7 @@ func TestTextIsBounded(t *testing.T) {
 	if len(got) > 16<<10 || !utf8.ValidString(got) {
 		t.Errorf("%d bytes", len(got))
 	}
-	for _, part := range []string{"the end, want w", "(2097159 bytes)", "FAIL D005 title of D005: 4980 more (-v lists them)", "and 4988 more: got same", "SKIP for 4980 more reasons"} {
+	for _, part := range []string{"the end (expected: w)", "(2097159 bytes)", "FAIL D005 title of D005: 4980 more (-v lists them)", "and 4988 more: same", "SKIP for 4980 more reasons"} {
 		if !strings.Contains(got, part) {
 			t.Errorf("no %q in\n%s", part, got)
 		}
@@ -223,7 +231,7 @@ func TestTextNamesAreOne(t *testing.T) {
 	name := "n1, n2: got \x1b[2J\x9b\u202e"
 	r.Checks[0].Server, r.Checks[0].Object = &name, "stream a, stream b"
 	got := textOf(t, r, doctor.Render{})
-	if want := `FAIL D004 title of D004 of "stream a, stream b" on "n1, n2: got \x1b[2J\x9b\u202e": got x`; !strings.Contains(got, want) {
+	if want := `FAIL D004 title of D004 of "stream a, stream b" on "n1, n2: got \x1b[2J\x9b\u202e": x (expected: w)`; !strings.Contains(got, want) {
 		t.Errorf("got %q, want it to say %q", got, want)
 	}
 }
@@ -236,7 +244,7 @@ func TestTextKeepsCharacters(t *testing.T) {
 			t.Errorf("%d: got %q", i, got)
 		}
 	}
-	if got := textOf(t, reportOf("fail D004 n1 - \x9b31m"), doctor.Render{}); !strings.Contains(got, "got \ufffd31m, want") {
+	if got := textOf(t, reportOf("fail D004 n1 - \x9b31m"), doctor.Render{}); !strings.Contains(got, ": \ufffd31m (expected: ") {
 		t.Errorf("got %q", got)
 	}
 }
@@ -248,9 +256,9 @@ func TestVerdict(t *testing.T) {
 	}{
 		{nil, "UNKNOWN: nothing was checked"},
 		{[]string{"pass D001 - - ok"}, "FIT: 1 check passed on 0 servers"},
-		{[]string{"skip D001 - - ok", "pass D002 n1 - x"}, "UNKNOWN: 1 check could not look"},
+		{[]string{"skip D001 - - ok", "pass D002 n1 - x"}, "UNKNOWN: 1 check could not run"},
 		{[]string{"fail D002 n2 - x", "fail D004 n2 - x"}, "NOT FIT: 2 checks failed on n2"},
-		{[]string{"fail D002 n2 - x", "fail D020 - A x", "skip D003 n1 - x"}, "NOT FIT: 2 checks failed on n2, stream A; 1 check could not look"},
+		{[]string{"fail D002 n2 - x", "fail D020 - A x", "skip D003 n1 - x"}, "NOT FIT: 2 checks failed on n2, stream A; 1 check could not run"},
 		{[]string{"fail D002 n1 - x", "fail D002 n2 - x", "fail D002 n3 - x", "fail D002 n4 - x", "fail D002 n5 - x"}, "NOT FIT: 1 check failed on n1, n2, n3 and 2 more"},
 	} {
 		if got := reportOf(tt.rows...).Verdict(); got != tt.want {

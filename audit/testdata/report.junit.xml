@@ -21,7 +21,7 @@
     <testcase classname="generic.A010" name="A010 allow_responses widens publish" time="0"></testcase>
     <testcase classname="generic.A011" name="A011 the credential differs from what its profile compiles to" time="0"></testcase>
     <testcase classname="generic.A012" name="A012 the server ignores an entry" time="0"></testcase>
-    <testcase classname="generic.A013" name="A013 something could not be judged: dan (creds/dan.creds)" time="0">
+    <testcase classname="generic.A013" name="A013 something could not be checked: dan (creds/dan.creds)" time="0">
       <skipped message="warning A013 dan: no profile is stated; at creds/dan.creds"></skipped>
     </testcase>
     <testcase classname="generic.A014" name="A014 can create a consumer with any filter" time="0"></testcase>
@@ -35,15 +35,15 @@
     <testcase classname="generic.A022" name="A022 a user outside the system account has a $SYS grant" time="0"></testcase>
     <testcase classname="generic.A023" name="A023 a system user can answer in the place of the servers" time="0"></testcase>
     <testcase classname="generic.A024" name="A024 message headers reach beyond the granted subject" time="0"></testcase>
-    <testcase classname="generic.A025" name="A025 a grant is wholly denied, or its answers cannot be heard" time="0"></testcase>
+    <testcase classname="generic.A025" name="A025 a grant is wholly denied, or its answers cannot be received" time="0"></testcase>
     <testcase classname="generic.A026" name="A026 a client needs another grant to use this one" time="0"></testcase>
     <testcase classname="generic.A027" name="A027 the credential is too long for the server" time="0"></testcase>
     <testcase classname="generic.A028" name="A028 can read every JetStream request of the account" time="0"></testcase>
-    <testcase classname="generic.A029" name="A029 hears every write of a bucket or object store" time="0"></testcase>
+    <testcase classname="generic.A029" name="A029 receives every write of a bucket or object store" time="0"></testcase>
     <testcase classname="generic.A030" name="A030 a grant reaches the server&#39;s own MQTT subjects" time="0"></testcase>
     <testcase classname="generic.A031" name="A031 the credential has expired" time="0"></testcase>
     <testcase classname="generic.A032" name="A032 the credential is valid for too long" time="0"></testcase>
-    <testcase classname="generic.A033" name="A033 can forge an answer to anybody" time="0"></testcase>
+    <testcase classname="generic.A033" name="A033 can forge an answer to any client" time="0"></testcase>
     <testcase classname="generic.A034" name="A034 a grant reaches subjects that servers use among themselves" time="0"></testcase>
     <testcase classname="generic.A035" name="A035 the server refuses the login now, or from some clients" time="0"></testcase>
     <testcase classname="generic.A036" name="A036 an entry does not match what it seems to name" time="0"></testcase>
@@ -65,13 +65,13 @@
     <testcase classname="generic.A053" name="A053 the signer&#39;s JWT was not given" time="0"></testcase>
     <testcase classname="generic.A054" name="A054 the operator&#39;s keys are used loosely" time="0"></testcase>
     <testcase classname="generic.A055" name="A055 a JWT has a field that is not known" time="0"></testcase>
-    <testcase classname="generic.A056" name="A056 a JWT of a type that is not judged" time="0"></testcase>
+    <testcase classname="generic.A056" name="A056 a JWT of a type that is not checked" time="0"></testcase>
     <testcase classname="generic.A057" name="A057 message traces are published on a subject of the account" time="0"></testcase>
     <testcase classname="generic.A058" name="A058 the JWT alone connects" time="0"></testcase>
-    <testcase classname="generic.A059" name="A059 anybody can sign with the key" time="0"></testcase>
+    <testcase classname="generic.A059" name="A059 anyone can sign with the key" time="0"></testcase>
     <testcase classname="generic.A060" name="A060 the server requires no credentials" time="0"></testcase>
     <testcase classname="generic.A061" name="A061 connections without credentials are given a user&#39;s powers" time="0"></testcase>
-    <testcase classname="generic.A062" name="A062 a plaintext password, or one token for everybody" time="0"></testcase>
+    <testcase classname="generic.A062" name="A062 a plaintext password, or one token for all clients" time="0"></testcase>
     <testcase classname="generic.A063" name="A063 a leaf node or MQTT listener serves an account with limited users" time="0"></testcase>
     <testcase classname="generic.A064" name="A064 a cluster or gateway listener asks for neither credentials nor certificates" time="0"></testcase>
     <testcase classname="generic.A065" name="A065 a mapping in a configuration changes which subject permissions are checked on" time="0"></testcase>
@@ -97,7 +97,7 @@
     <testcase classname="generic.A098" name="A098 no listener serves the connection types of a user" time="0"></testcase>
     <testcase classname="generic.A099" name="A099 the server ignores a setting, or reads it at random" time="0"></testcase>
     <testcase classname="generic.A100" name="A100 a risk that the contract accepts" time="0"></testcase>
-    <system-out>error A001 worker: m; waived until 2031-01-01: until the move&#xA;error A004 UAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA: reaches every bucket; entry $KV.&gt;; at /elsewhere/carol.creds; known to the baseline&#xA;warning A010 worker: m&#xA;note A100 server: ECHO, OTHER of row Q; entry y&#xA;note A100 worker: ECHO of row R; entry x&#xA;</system-out>
+    <system-out>error A001 worker: m; waived until 2031-01-01: until the move&#xA;error A004 UAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA: reaches every bucket; entry $KV.&gt;; at /elsewhere/carol.creds; in the baseline&#xA;warning A010 worker: m&#xA;note A100 server: ECHO, OTHER of row Q; entry y&#xA;note A100 worker: ECHO of row R; entry x&#xA;</system-out>
     <system-err></system-err>
   </testsuite>
   <testsuite id="1" name="cotalctl audit: input" package="input" timestamp="2030-01-02T03:04:05" hostname="localhost" tests="2" failures="0" errors="2" skipped="0" time="0">

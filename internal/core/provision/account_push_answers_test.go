@@ -28,7 +28,7 @@ func TestPush(t *testing.T) {
 		{"the server", "may", next.JWT, "", []string{id}, time.Minute},
 		{"again", "may", next.JWT, "", []string{id}, time.Minute},
 		{"an older one", "may", old.JWT, "", []string{id}, time.Minute},
-		{"a server that is not there", "may", next.JWT, "no answer of server NGONE", []string{id, "NGONE"}, time.Second},
+		{"a server that is not there", "may", next.JWT, "server NGONE did not answer", []string{id, "NGONE"}, time.Second},
 		{"no permission", "not", next.JWT, "not permitted to publish $SYS.REQ.CLAIMS.UPDATE", []string{id}, time.Second},
 		{"not a JWT", "may", "x.y.z", "account JWT: ", []string{id}, time.Minute},
 	} {

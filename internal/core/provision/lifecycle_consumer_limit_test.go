@@ -29,7 +29,7 @@ func TestFullStream(t *testing.T) {
 			continue
 		}
 		wantLines(t, p, "create record tiny_main/user.alice", "refuse consumer LOG_main/log_alice")
-		wantRefused(t, p, "stream LOG_main has 1 consumers, and takes 1: ")
+		wantRefused(t, p, "stream LOG_main has 1 consumers, and its limit is 1: ")
 		if _, err := w.bucket(t, "main").Get("user.alice"); !errors.Is(err, nats.ErrKeyNotFound) {
 			t.Errorf("record of the refused holder: got %v, want none", err)
 		}
@@ -87,10 +87,10 @@ func TestRoom(t *testing.T) {
 		want    string // the reported limit; "" if there is room
 	}{
 		{"below the default, and nobody is asked", 999, "", ""},
-		{"the account names none", 1000, limit(-1), "takes 1000"},
+		{"the account names none", 1000, limit(-1), "its limit is 1000"},
 		{"the account names enough", 1000, limit(100000), ""},
-		{"the account is full", 100000, limit(100000), "takes 100000"},
-		{"the account names one for three replicas", 1000, `{"tiers":{"R1":{"limits":{"max_consumers":5000}},"R3":{"limits":{"max_consumers":900}}}}`, "takes 900"},
+		{"the account is full", 100000, limit(100000), "its limit is 100000"},
+		{"the account names one for three replicas", 1000, `{"tiers":{"R1":{"limits":{"max_consumers":5000}},"R3":{"limits":{"max_consumers":900}}}}`, "its limit is 900"},
 	} {
 		have, account = c.have, c.account
 		got := w.activate(t, may).Refused()

@@ -188,7 +188,7 @@ func TestHostileRow(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := w.session(t, c).PlanLifecycle(bounded(t), "user", alice("news"))
-		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "row tiny_main/user.alice") {
+		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "entry tiny_main/user.alice") {
 			t.Errorf("%q: got %v, want %q", value, err, want)
 			continue
 		}

@@ -167,7 +167,7 @@ func TestReadBack(t *testing.T) {
 	// A marker TTL turns roll-up on and deny_purge off, whatever the request says.
 	c := load(t, edit{"resources.yaml", "deny_delete: true,", "deny_delete: true, allow_rollup_hdrs: false, subject_delete_marker_ttl: 60s,"})
 	err := w.plan(t, c).Apply(bounded(t), nil)
-	if err == nil || !strings.Contains(err.Error(), "create stream LOG_main: the broker stored other settings than were sent: [allow_rollup_hdrs: true → false") {
+	if err == nil || !strings.Contains(err.Error(), "create stream LOG_main: the settings that the broker stored differ from those sent: [allow_rollup_hdrs: true → false") {
 		t.Errorf("got %v, want a read-back error", err)
 	}
 	control := newWorld(t, "joint")

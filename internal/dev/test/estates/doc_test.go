@@ -26,7 +26,7 @@
 //	shown A035 [NAME]      the same, and the text form prints it without -v
 //	no A001 [NAME]         there is no such finding
 //	says WORD              the report contains the word
-//	rejected TEXT          the audit refuses the input with an error that contains the text
+//	rejected TEXT          the audit refuses the input with an error or hint that contains the text
 //
 // Any other error is false, unless its witness works on the server or its code is in factsOfTheFile.
 package estates_test

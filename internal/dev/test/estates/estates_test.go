@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
 )
 
 // factsOfTheFile are the errors that need no probe, because they only restate the file.
@@ -123,7 +124,9 @@ func (c *comparison) meets(expectation, probe string) bool {
 		return strings.Contains(c.json.String(), word)
 	}
 	if text, ok := strings.CutPrefix(expectation, "rejected "); ok {
-		return c.auditErr != nil && strings.Contains(c.auditErr.Error(), text)
+		problems, _ := problem.In(c.auditErr)
+		hinted := slices.ContainsFunc(problems, func(p *problem.Problem) bool { return strings.Contains(p.Hint, text) })
+		return hinted || c.auditErr != nil && strings.Contains(c.auditErr.Error(), text)
 	}
 	expectation, absent := strings.CutPrefix(expectation, "no ")
 	expectation, shown := strings.CutPrefix(expectation, "shown ")

@@ -28,9 +28,9 @@ func (c *comparison) checkPage() {
 		c.t.Error("the page differs from itself")
 	}
 	says, _, _ := strings.Cut(c.text.String(), "\n")
-	door := strings.HasPrefix(says, "Whoever reaches") || strings.HasPrefix(says, "Anybody")
-	got := strings.Replace(first.Headline, "No known user", "Nobody", 1)
-	if !strings.HasPrefix(got, says) && !(door && strings.HasPrefix(got, "Anybody")) {
+	door := strings.HasPrefix(says, "Anyone who reaches") || strings.HasPrefix(says, "Anyone can connect")
+	got := strings.Replace(first.Headline, "No known user", "No user", 1)
+	if !strings.HasPrefix(got, says) && !(door && strings.HasPrefix(got, "Any client that reaches")) {
 		c.t.Errorf("the page opens with %q, the audit with %q", first.Headline, says)
 	}
 }

@@ -72,7 +72,7 @@ func TestBrokenFixtures(t *testing.T) {
 		{"unknown kind", keys, "{row: KEY-PUT}", "{rwo: KEY-PUT}", `unknown key "rwo"`},
 		{"no kind", keys, "{row: KEY-PUT}", "{issue: 3}", "row 2.1-001: answer of no kind"},
 		{"two kinds", keys, "{row: KEY-PUT}", "{row: KEY-PUT, kind: x}", "both kind and row"},
-		{"no answer", keys, "[{row: KEY-PUT}, {invariant: C101}]", "[]", "answers, got an empty list"},
+		{"no answer", keys, "[{row: KEY-PUT}, {invariant: C101}]", "[]", "answers cannot be an empty list"},
 		{"twice", keys, "{invariant: C101}", "{row: KEY-PUT}", "answer row KEY-PUT is given twice"},
 		{"gap", keys, "2.1-002", "2.1-003", "row 2.1-002: id, got 2.1-003, want 2.1-002"},
 		{"key word", keys, "must: MUST,", "must: must,", "row 2.1-001: must, got must"},
