@@ -228,8 +228,8 @@ func (t *textWriter) finding(f *Finding) {
 func (t *textWriter) summary(r *Report) {
 	c := r.Checked
 	if t.Verbose {
-		fmt.Fprintf(t, "checked %d invariants, %d profiles, %d entries, %d files and %s\n",
-			c.Invariants, c.Profiles, c.Entries, c.Files, textfmt.Count(r.sets, "permission set"))
+		fmt.Fprintf(t, "checked %d invariants, %s, %d entries, %s and %s\n",
+			c.Invariants, textfmt.Count(c.Profiles, "profile"), c.Entries, textfmt.Count(c.Files, "file"), textfmt.Count(r.sets, "permission set"))
 		return
 	}
 	what := textfmt.Count(len(r.users.seen), "user") + " in " + textfmt.Count(len(r.files), "file")

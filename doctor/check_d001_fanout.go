@@ -162,7 +162,7 @@ func repeated(texts []string) []string {
 func (v *view) connectedFaults() []string {
 	i := slices.IndexFunc(v.members, func(m *member) bool { return m.ID == v.connected.ID })
 	if i < 0 {
-		return []string{fmt.Sprintf("the connection's own server %s (%s) has not answered", v.connected.Name, v.connected.ID)}
+		return []string{fmt.Sprintf("the connection's own server %s (%s) did not answer", v.connected.Name, v.connected.ID)}
 	}
 	if m := v.members[i]; m.Server != v.connected && !m.conflict {
 		return []string{fmt.Sprintf("%s answered as %+v, but its INFO says %+v", m.Name, m.Server, v.connected)}

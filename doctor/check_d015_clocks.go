@@ -43,15 +43,15 @@ func judgeClocks(j *judging) []Result {
 	here := localClockSkew(skews, norm)
 	var out []Result
 	if here != 0 {
-		out = append(out, Result{Status: Fail, Object: "this machine's clock", Want: within,
-			Got:  fmt.Sprintf("the servers agree with each other, and are %s of this machine", distance(here)),
+		out = append(out, Result{Status: Fail, Object: "this machine", Want: within,
+			Got:  fmt.Sprintf("the servers agree with each other, and are %s this machine", distance(here)),
 			Hint: "set the clock of this machine by NTP: credentials minted here take their times from it"})
 	}
 	return append(out, j.perServing(within, func(m *member) (string, Status, string) {
 		d := j.skew(m)
 		var f verdict
 		if by := d.off(0, 0); here == 0 && abs(by) > maxSkew {
-			f.fail(distance(by)+" of this machine", hintClock)
+			f.fail(distance(by)+" this machine", hintClock)
 		}
 		if by := d.off(norm.low, norm.high); len(skews) > 1 && abs(by) > maxSkew {
 			f.fail(distance(by)+" of "+norm.m.Name, hintClock)
@@ -105,7 +105,7 @@ func abs(d time.Duration) time.Duration { return max(d, -d) }
 
 // distance formats a minimum skew, rounded down.
 func distance(d time.Duration) string {
-	direction := "ahead"
+	direction := "ahead of"
 	if d < 0 {
 		direction = "behind"
 	}

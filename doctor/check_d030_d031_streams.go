@@ -32,7 +32,7 @@ func judgeStreams(j *judging) []Result {
 				r.Hint = "it is declared with manage: false, so its owner has to create it"
 			}
 			if h.unseen.why != "" {
-				r.Status, r.Got, r.Hint = Skip, "not seen: "+h.unseen.why, h.unseen.hint
+				r.Status, r.Got, r.Hint = Skip, h.unseen.why, h.unseen.hint
 			}
 			f.rows = append(f.rows, r)
 		}

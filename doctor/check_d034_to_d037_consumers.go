@@ -81,7 +81,7 @@ func (h *seenAccount) missingDurable(d resources.Consumer) []Result {
 	case slices.ContainsFunc(s.consumers, func(c seenConsumer) bool { return c.Name == d.Name }):
 		return nil
 	case s.unseen.why != "":
-		r.Got, r.Hint = "not seen: "+s.unseen.why, s.unseen.hint
+		r.Got, r.Hint = s.unseen.why, s.unseen.hint
 	default:
 		r.Status, r.Got = Fail, "absent"
 		r.Hint = "find out who deleted it and which messages were missed; cotalctl provision space creates it again"

@@ -91,7 +91,7 @@ func (c Change) word() string {
 	case c.Result.Status == Fail:
 		return "failed"
 	case c.Result.Status == Skip:
-		return "cannot run"
+		return "could not run"
 	}
 	return "recovered"
 }

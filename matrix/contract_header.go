@@ -67,7 +67,6 @@ func (l *loader) broker(n source.Node) {
 	if n := cmp.Or(broker.Get("max_control_line"), broker.Get("margin")); l.c.Broker.MaxControlLine > 0 && l.c.Broker.MostGate() <= 0 {
 		n.Reject(fmt.Sprintf("max_control_line %d leaves no room for a credential; it must exceed the margin of %d plus the %d bytes of a client",
 			l.c.Broker.MaxControlLine, l.c.Broker.Margin, contract.ConnectOverhead), "")
-
 	}
 	if n := broker.Get("max_payload"); n.Given() {
 		l.c.Broker.MaxPayload = int(n.Int(512, math.MaxInt32))
@@ -84,7 +83,6 @@ func (l *loader) gates() {
 				fmt.Sprintf("gate of profile %s must be at most %d, not %d: max_control_line %d less the margin of %d and the %d bytes of a client", p.Name,
 					most, p.Gate, l.c.Broker.MaxControlLine, l.c.Broker.Margin, contract.ConnectOverhead),
 				"lower the gate, or raise max_control_line in the contract and on every server")
-
 		}
 	}
 }
@@ -165,7 +163,6 @@ func (l *loader) choices(n source.Node) {
 			} else if !slices.Equal(first, keys) {
 				v.Value.Reject(fmt.Sprintf("choice %q must bind the same names as the first choice (%s), not %s", v.Name, strings.Join(first, ", "),
 					strings.Join(keys, ", ")), "")
-
 			}
 			c.Values[v.Name] = names
 		}

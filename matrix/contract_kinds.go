@@ -53,7 +53,6 @@ func (l *loader) kindKey(n source.Node, key contract.Template) {
 		if strings.ContainsAny(part.Lit, "*>") {
 			n.Reject(fmt.Sprintf("key %q contains a wildcard; use only literal tokens and placeholders", key.Source),
 				"use a placeholder, and unbound: \"*\" in the row")
-
 			return
 		}
 	}
@@ -70,7 +69,6 @@ func (l *loader) thirdParty(n source.Node) {
 	if t.Kinds != nil && t.Kinds.AsToken == nil {
 		m.Get("name").Reject(fmt.Sprintf("grammar %q cannot turn a name into one token; use a dotted grammar with as-token", name),
 			"a kind is one token of subjects, names and keys")
-
 	}
 	l.c.ThirdParty = t
 }
@@ -86,12 +84,9 @@ func (l *loader) thirdPartyName(f source.Field) bool {
 	case !strings.Contains(f.Name, "."):
 		f.Key.Reject(fmt.Sprintf("kind name %q is not reverse-DNS; use two or more labels joined by '.'", f.Name),
 			"name it below a domain of your own, such as com.acme."+f.Name)
-
 	case !fitsDotted(t.Kinds, f.Name):
 		f.Key.Reject(fmt.Sprintf("kind name %q does not fit grammar %s; use %s joined by '.'%s", f.Name, t.Kinds.Name, t.Kinds.Source,
-			atMost(t.Kinds.Max)),
-			t.Kinds.Hint)
-
+			atMost(t.Kinds.Max)), t.Kinds.Hint)
 	default:
 		return true
 	}
@@ -127,7 +122,6 @@ func (l *loader) thirdPartyKind(f source.Field, m source.Map, k *contract.Kind) 
 		}
 		at.Reject(fmt.Sprintf("kind %q must have %s: %t, because contract %s requires it of third-party kinds", k.Name, flag, where[flag], l.c.Base.Name),
 			"no row of the base covers such a kind, and an overlay's rows may not")
-
 	}
 	if key, token := m.Get("key"), k.Token(); key.IsText() && k.Key.Source != token && !strings.HasPrefix(k.Key.Source, token+".") {
 		key.Reject(fmt.Sprintf("key %q of kind %q must have %q as its first token", k.Key.Source, k.Name, token), "")
@@ -146,7 +140,6 @@ func (l *loader) kindsApart() {
 			if w, ok := l.sharedKey(a, b); ok {
 				l.kindAt[second.Name].Reject(fmt.Sprintf("kinds %q and %q (%s) share the key %q; give each its own keys", second.Name, first.Name, first.Pos,
 					w), "")
-
 			}
 		}
 	}

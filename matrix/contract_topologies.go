@@ -77,7 +77,6 @@ func accountIn(n source.Node, t *contract.Topology) string {
 	if name != "" && !slices.Contains(t.Accounts, name) {
 		n.Reject(fmt.Sprintf("account %q is not in topology %s; use one of %s", name, t.Name, strings.Join(t.Accounts, ", ")),
 			source.Suggest(name, t.Accounts))
-
 	}
 	return name
 }
@@ -118,7 +117,6 @@ func (l *loader) declaredAccount(n source.Node, in []*contract.Topology) string 
 		if !has(t) {
 			n.Reject(fmt.Sprintf("account %q is not in topology %s; use one of %s", name, t.Name, strings.Join(t.Accounts, ", ")),
 				"name the topologies that have it: topologies: […]")
-
 		}
 	}
 	return name

@@ -63,7 +63,6 @@ func (l *loader) waivedAbout(n source.Node) string {
 	case l.overlay && (profile == nil || !profile.Overlay) && (resource == nil || !resource.Overlay):
 		n.Reject(fmt.Sprintf("%q belongs to %s; name a profile or resource of the overlay", name, l.c.Base.Name),
 			"an overlay cannot waive findings of its base")
-
 	}
 	return name
 }

@@ -88,7 +88,6 @@ func (b *bundle) findBase() error {
 			if name != "" {
 				f.Value.Reject(fmt.Sprintf("contract %q does not ship with the tool; use one of %s", name, strings.Join(names, ", ")),
 					source.Suggest(name, OverlayNames()))
-
 			}
 			return b.r.Err()
 		}

@@ -222,7 +222,6 @@ func (l *loader) wholeTokens(n source.Node, b contract.Bound, t contract.Templat
 		if !known {
 			n.Reject("placeholder {"+strings.Join(path, ".")+
 				"} cannot be used in an invariant; a credential states only parameters and derived names", "")
-
 		}
 	}
 }

@@ -150,7 +150,6 @@ func (l *loader) overlayProfiles(base baseState) {
 			if symbol || l.c.Resources[d.Name] != nil || base.derivable[d.Name] {
 				l.fail(p.Pos, "", fmt.Sprintf("profile %q derives %q, a name that templates of %s use; use another name", p.Name, d.Name,
 					l.c.Base.Name), "")
-
 			}
 		}
 		for _, row := range base.rows {
@@ -161,7 +160,6 @@ func (l *loader) overlayProfiles(base baseState) {
 				l.fail(p.Pos, "",
 					fmt.Sprintf("profile %q lacks a parameter for row %s, which every profile has (%s): %s", p.Name, row.ID, row.Pos, problem.what),
 					"declare the row's parameters as the profiles of "+l.c.Base.Name+" do")
-
 			}
 		}
 	}
@@ -184,7 +182,6 @@ func (l *loader) overlayResources(base baseState) {
 			l.fail(c.Pos, "",
 				fmt.Sprintf("consumer %q is on %s, which belongs to %s (%s); use a stream or bucket of the overlay", c.ID, r.ID, l.c.Base.Name,
 					r.Pos), "")
-
 		}
 	}
 }
@@ -195,7 +192,6 @@ func (l *loader) overlaySubject(r *contract.Resource, t contract.Template) {
 		l.fail(r.Pos, "",
 			fmt.Sprintf("resource %q would store broker subjects or replies with %q; use a literal first token without a leading '$' or '_'", r.ID,
 				t.Source), "")
-
 		return
 	}
 	for _, name := range l.c.Base.Symbols {
@@ -207,7 +203,6 @@ func (l *loader) overlaySubject(r *contract.Resource, t contract.Template) {
 						fmt.Sprintf("resource %q stores subjects of %s, such as %q; move %q outside {%s} (%s)", r.ID, l.c.Base.Name, hit.Witness(), t.Source,
 							name, l.symbolAt[name]),
 						"choose a root of your own, such as com_acme.{space}")
-
 					return
 				}
 			}
@@ -252,7 +247,6 @@ func (l *loader) overlayLifecycles(base baseState) {
 				l.fail(c.Pos, "",
 					fmt.Sprintf("lifecycle %q creates something in %s, which belongs to %s (%s); use resources of the overlay", c.Name, id, l.c.Base.Name,
 						r.Pos), "")
-
 			}
 		}
 	}
@@ -262,9 +256,7 @@ func (l *loader) overlayLifecycles(base baseState) {
 func (l *loader) overlayRows() {
 	for _, row := range l.c.Rows {
 		if row.Overlay && row.Exception != "" {
-			l.fail(row.Pos, row.ID, fmt.Sprintf("exception %q is not allowed in an overlay", row.Exception),
-				"only the base may declare exceptions")
-
+			l.fail(row.Pos, row.ID, fmt.Sprintf("exception %q is not allowed in an overlay", row.Exception), "only the base may declare exceptions")
 		}
 		if row.Overlay && (row.Op.Kind == contract.OpShare || row.Op.Kind == contract.OpSystem) {
 			l.fail(row.Pos, row.ID, fmt.Sprintf("operation %s is not allowed in an overlay", row.Op.Kind), "only the base may cross accounts")

@@ -22,7 +22,6 @@ func (l *loader) overlayPlaces(n source.Node) {
 		if t == nil {
 			f.Key.Reject(fmt.Sprintf("topology %q is not a topology of %s; use one of %s", f.Name, l.c.Base.Name, strings.Join(sorted.Keys(known), ", ")),
 				source.Suggest(f.Name, sorted.Keys(known)))
-
 			continue
 		}
 		for _, p := range f.Value.Map("place").Need("place").Fields() {
@@ -32,7 +31,6 @@ func (l *loader) overlayPlaces(n source.Node) {
 			case (r == nil || !r.Overlay) && (q == nil || !q.Overlay):
 				p.Key.Reject(fmt.Sprintf("%q is not a resource or profile of the overlay", p.Name),
 					"an overlay cannot move the base's resources or profiles")
-
 			case slices.Contains(t.Accounts, accountIn(p.Value, t)):
 				t.Place[p.Name] = account
 			}
@@ -51,7 +49,6 @@ func (l *loader) overlayAccounts() {
 			fmt.Sprintf("%s is in account %s of topology %s, which is closed to overlays; use one of %s", what, account, t.Name,
 				strings.Join(open, ", ")),
 			"place it elsewhere: topologies: {"+t.Name+": {place: {…}}}")
-
 	}
 	for _, t := range l.c.Topologies {
 		for _, r := range sorted.Values(l.c.Resources) {

@@ -89,7 +89,6 @@ func (c *policyConsumer) readName(n source.Node) bool {
 		if p := c.owner.param(c.at, strings.Trim(text, "{}")); p.kind == paramDotted || p.admits(`_/\`) {
 			c.at.Reject(text+` cannot be part of a consumer's name, because it can contain '.', '_', '/' or '\'`,
 				"remove it from params, or narrow its expression")
-
 			return false
 		}
 	}
@@ -106,7 +105,6 @@ func (c *policyConsumer) creatable() bool {
 	case !c.create && c.store.domain != "" && len(c.filters) > 0:
 		c.at.Reject("apply cannot set the filter of a consumer in domain "+c.store.domain,
 			"write one filter without create: false, or name an existing consumer without a filter")
-
 	default:
 		return true
 	}
@@ -124,7 +122,6 @@ func (c *policyConsumer) agrees() bool {
 			c.at.Reject(fmt.Sprintf("consumer %s of stream %s is described differently in line %d", c.name, c.store.name,
 				o.at.Pos().Line),
 				"give each its own name with consumer: NAME, or write the same filter and create in both")
-
 			return false
 		}
 	}
@@ -175,7 +172,6 @@ func (pr *policyProfile) protectConsumers() {
 			if c.perHolder() {
 				r.item.Reject(fmt.Sprintf("%s of %s would reach every user's consumer %s (line %d)", r.item.Name(), c.store.name, c.name,
 					c.at.Pos().Line), "write consume instead: a consumer that is named by a parameter cannot be denied")
-
 			} else if verbs := pr.deniedVerbs(c); len(verbs) > 0 {
 				pr.row(r.item, source.Object{"effect": "deny",
 					"consume": source.Object{"stream": c.store.name, "name": c.name, "verbs": verbs}})

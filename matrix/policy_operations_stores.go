@@ -241,9 +241,7 @@ func (pr *policyProfile) checkReads(c *contract.Contract) {
 		}
 		if len(reached) == 0 && len(held) > 0 {
 			r.filter.at.Reject(fmt.Sprintf("filter %q matches nothing that stream %s stores; use a part of %s", r.filter.text, r.store.name,
-				strings.Join(held, ", ")),
-				"correct the filter, or add it to the subjects of the stream")
-
+				strings.Join(held, ", ")), "correct the filter, or add it to the subjects of the stream")
 		}
 		for _, deny := range pr.denies {
 			if slices.ContainsFunc(reached, deny.overlaps) {

@@ -70,7 +70,6 @@ func (pr *policyProfile) readParams() {
 		if contract.IsName(kind) && !slices.Contains(paramKinds, kind) {
 			f.Value.Reject(fmt.Sprintf("parameter %s must be token, dotted, list or a regular expression, not %q", f.Name, kind),
 				source.Suggest(kind, paramKinds))
-
 		}
 		pr.param(f.Value, f.Name).kind = kind
 	}

@@ -164,11 +164,9 @@ func (pr *policyProfile) open(item, n source.Node, kind *storeKind) *policyStore
 	case st.kind != kind:
 		n.Reject(fmt.Sprintf("%s is declared under %s, not under %s", name, st.kind.section, kind.section),
 			"consume and read are for streams, kv is for buckets, object for object stores")
-
 	case st.account != pr.account:
 		n.Reject(fmt.Sprintf("%s %s is in account %s, but the profile is in %s", kind.noun, name, st.account, pr.account),
 			"give both the same account")
-
 	default:
 		pr.accountInfo(item, st.domain)
 		pr.streamVerbs(item, st, "info")
@@ -195,7 +193,6 @@ func (p *policy) undeclared(op string, n source.Node, kind *storeKind) {
 	if (op == "consume" || op == "read") && strings.Contains(name, ".") {
 		n.Reject(fmt.Sprintf("%s takes a stream, not the subject %q", op, name),
 			fmt.Sprintf("write %s: {stream: %s, filter: %s}", op, stream, written))
-
 		return
 	}
 	hint := cmp.Or(source.Suggest(name, known), "add it to "+kind.section+".")

@@ -55,7 +55,6 @@ func testUser(f source.Field, params source.Node, c *contract.Contract) (contrac
 	if test.Values, missing = paramValues(p, name, params.Map(paramNames(p)...)); len(missing) > 0 {
 		f.Key.Reject(fmt.Sprintf("test %s: no value for %s", f.Name, strings.Join(missing, ", ")),
 			fmt.Sprintf("%s.alice gives one parameter the value alice; write the others as params: {%s: VALUE}", profile, missing[0]))
-
 		return test, false
 	}
 	return test, true

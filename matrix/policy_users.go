@@ -96,13 +96,11 @@ func readUser(f source.Field, p *contract.Profile) contract.User {
 	if u.Values, missing = paramValues(p, f.Name, settings); len(missing) > 0 {
 		f.Key.Reject("user "+u.Name+": no value for "+strings.Join(missing, ", "),
 			fmt.Sprintf("the name fills one parameter that is not a list; write the others as %s: {%s: VALUE}", f.Name, missing[0]))
-
 	}
 	if _, isParam := u.Values["key"]; settings.Has("key") && !isParam {
 		if u.Key = settings.Get("key").Text(); !userKey().MatchString(u.Key) {
 			settings.Get("key").Reject("user "+u.Name+": key is not a public user key, which has 56 characters and begins with U",
 				"never write a seed here")
-
 		}
 	}
 	return u

@@ -31,7 +31,6 @@ func (l *loader) consumer(f source.Field) {
 	if pull := m.Get("pull"); pull.Given() && !pull.Bool() {
 		pull.Reject("push consumers are not supported; write pull: true",
 			"permissions cannot limit a push consumer's deliver subject, which is in the request body")
-
 	}
 	c.Config = settings(m, consumerKeys, nil)
 	c.Config["ack_policy"] = m.Need("ack").OneOf("none", "explicit", "all")
@@ -87,6 +86,5 @@ func (l *loader) consumerReplicas(c *contract.Consumer, m source.Map) {
 	if r := l.c.Resources[c.Resource]; r != nil && r.Config["retention"] != "limits" {
 		n.Reject(fmt.Sprintf("replicas needs a stream with retention limits, but stream %s has retention %v", r.ID, r.Config["retention"]),
 			"on any other stream the broker gives a consumer as many replicas as the stream has")
-
 	}
 }

@@ -200,7 +200,6 @@ func notOneToken(n source.Node, t contract.Template, samples []string) bool {
 	}
 	n.Reject(fmt.Sprintf(`%s %q is not one token; use a name without '.', '*', '>', '/', '\' or space`, n.Name(), t.Source),
 		"a dotted name needs a grammar with as-token")
-
 	return true
 }
 

@@ -69,7 +69,6 @@ func expression(n source.Node) (string, *regexp.Regexp) {
 	if r, bad := unsafe(parsed); bad {
 		n.Reject(fmt.Sprintf("grammar %q admits %s; a token may have only printable ASCII without space, '.', '*' and '>'", text, describeRune(r)),
 			"write a character class such as [a-z0-9-]{1,32}")
-
 		return text, re
 	}
 	if re.MatchString("") {

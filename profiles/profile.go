@@ -139,7 +139,6 @@ func Siblings(n source.Node, params []*contract.Param) {
 		if p.Within != "" && (p.Within == p.Name || !coveredBy(params, p.Within, true)) {
 			n.Reject(fmt.Sprintf(`%s refers to %q, which must be another list of scalars beside it, or "LIST.FIELD" of a list of records`, p.Name,
 				p.Within), "")
-
 		}
 	}
 }

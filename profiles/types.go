@@ -207,7 +207,6 @@ func (s *Scope) own(n source.Node, t *contract.Type) {
 			if found[name] = true; !certain && k.Admitted(t) {
 				n.Reject(fmt.Sprintf("own %q has no fixed position in the key %q of kind %s", name, k.Key.Source, k.Name),
 					"up to it, use only one-token placeholders, each named after its grammar")
-
 			}
 		}
 	}
@@ -305,7 +304,6 @@ func filter(n source.Node) *contract.Filter {
 	if len(words) != 3 || words[0] != "kinds" || words[1] != "where" || !slices.Contains(flags, words[2]) {
 		n.Reject(fmt.Sprintf(`%s must be "kinds where FLAG" or "kinds where not FLAG", not %q; FLAG is one of %s`, n.Name(), text,
 			strings.Join(flags, ", ")), "")
-
 		return nil
 	}
 	return &contract.Filter{Of: words[0], Where: map[string]bool{words[2]: want}}

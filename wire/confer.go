@@ -170,13 +170,13 @@ func (c *conferrer) target(hc HandleCommand, ec EndpointCommand, path string) (a
 	case mode == ModeNone && admits("self"):
 		return map[string]any{"self": map[string]any{}}, true
 	case mode == ModeNone:
-		c.fail(path, "names no target, but the command needs one", quoted(hc.Name), ec.shapes(""), "")
+		c.fail(path, "names no target, but command "+quoted(hc.Name)+" needs one", "", ec.shapes(""), "")
 		return nil, false
 	case !admits(string(mode)):
 		if hc.Authz != "" {
 			path += ".authz"
 		}
-		c.fail(path, "command does not support the mode "+string(mode), quoted(hc.Name), ec.shapes(hc.Authz), "")
+		c.fail(path, "command "+quoted(hc.Name)+" does not support the mode "+string(mode), "", ec.shapes(hc.Authz), "")
 		return nil, false
 	}
 	fields := map[string]any{"tOwner": hc.TargetOwner}

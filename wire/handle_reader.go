@@ -259,8 +259,7 @@ func (r *handleReader) command(n *jsonNode) (out HandleCommand) {
 			r.fail(authz, "cannot be combined with a target", `"any"`, "", "the mode any covers every owner; remove the target")
 		}
 	case out.Authz == "any":
-		r.fail(authz, "cannot be granted by a handle", `"any"`, "owner, child or ledger",
-			"the mode any is minted only under an operator's anchor")
+		r.fail(authz, "cannot be granted by a handle", `"any"`, "owner, child or ledger", "the mode any is minted only under an operator's anchor")
 	case len(given) == 0:
 		r.fail(authz, "needs a targetOwner", quoted(out.Authz), "left out if there is no target",
 			"without a target the command's contract says whether it is untargeted or self")

@@ -85,7 +85,7 @@ func (c *ApplyCmd) noServer(a *app.App) string {
 	case c.Offline || c.Nsc != "":
 		return "No server was updated. To update one, run apply again with --server URL"
 	case c.Conf != "":
-		return "No server was updated. Start it, then run apply again."
+		return "No server was updated. Start the server, then run apply again."
 	case a.Given["dir"]:
 		return "No server is running. Start one with: cotalctl broker run --dir " + show.Arg(c.Dir)
 	}

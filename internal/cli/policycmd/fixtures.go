@@ -115,7 +115,7 @@ func printCompared(w io.Writer, dir string, set *fixtures.Set, problems problem.
 		_, err := fmt.Fprintf(w, "%s: all %d files match the contract\n", dir, len(set.Files))
 		return err
 	}
-	_, err := fmt.Fprintf(w, "%s: failed, %d of its files differ, are missing or do not belong\n", dir, len(problems))
+	_, err := fmt.Fprintf(w, "%s: failed; files that differ, are missing or do not belong: %d\n", dir, len(problems))
 	return err
 }
 

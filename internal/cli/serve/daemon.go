@@ -71,7 +71,7 @@ func Servers(ctx context.Context, server, path string) (string, error) {
 	const hint = "name the servers with --server, or start cotalctl broker run"
 	dir, err := keydir.OpenRecords(path)
 	if err != nil {
-		return "", exit.Usage(fmt.Errorf("--server was not given, and %v", err), hint)
+		return "", exit.Usage(fmt.Errorf("no server is known without --server: %v", err), hint)
 	}
 	ctx, cancel := context.WithTimeout(ctx, brokerWait)
 	defer cancel()

@@ -83,7 +83,7 @@ func (l *lifecycle) recorded(ctx context.Context, r *contract.LifecycleRecord, f
 	}
 	found := map[string]uint64{}
 	if err := readFrontiers(r.Value, v, found); err != nil {
-		return fmt.Errorf("entry %s/%s: %w; deprovision it, or restore it", bucket, key, err)
+		return fmt.Errorf("entry %s/%s %w; deprovision it, or restore it", bucket, key, err)
 	}
 	for stream, seq := range found {
 		if now, ok := frontiers[stream]; ok && seq > now {

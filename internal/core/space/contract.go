@@ -68,7 +68,7 @@ func AccountOf(c *contract.Contract, t *contract.Topology, p *contract.Profile, 
 		return accounts[0], nil
 	}
 	if !slices.Contains(accounts, name) {
-		return "", exit.Usage(fmt.Errorf("profile %s has no rows in account %q; --account must be one of %s", p.Name, name, strings.Join(accounts, ", ")),
+		return "", exit.Usage(fmt.Errorf("profile %s has no rows in account %q; it has rows in: %s", p.Name, name, strings.Join(accounts, ", ")),
 			source.Suggest(name, accounts))
 	}
 	return name, nil

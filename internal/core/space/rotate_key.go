@@ -199,16 +199,16 @@ func (s *Space) addEndedCredentials(k *keyRotation, act *provision.Action, aband
 	}
 	h := holders(records, k.account.Claims.Revocations, k.rotation)
 	for _, i := range h.replaced {
-		act.Diff = append(act.Diff, "invalidates "+describeCredential(i)+" who has a credential from the new key")
+		act.Diff = append(act.Diff, "invalidates "+describeCredential(i)+" whose user has a credential from the new key")
 	}
 	for _, i := range h.left {
-		act.Diff = append(act.Diff, "invalidates "+describeCredential(i)+" who has no other credential")
+		act.Diff = append(act.Diff, "invalidates "+describeCredential(i)+" whose user has no other credential")
 	}
 	switch {
 	case abandon:
 	case len(h.left) > 0:
 		act.Action = provision.Refuse
-		act.Reason = fmt.Sprintf("%s is signed by the old key, and its user has no other credential (%d such): mint it again, revoke it, "+
+		act.Reason = fmt.Sprintf("%s is signed by the old key, and its user has no other credential (%d in all): mint it again, revoke it, "+
 			"wait until it expires, or give it up with --abandon", describeCredential(h.left[0]), len(h.left))
 	case h.fresh == 0 && !complete:
 		act.Action = provision.Refuse

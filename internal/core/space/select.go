@@ -147,7 +147,7 @@ func noSpace(dir, space string, names []string) error {
 	case slices.Contains(names, space): // no record yet: provisioning was killed
 		return exit.Usage(fmt.Errorf("space %q has no record in %s: its provisioning did not finish", space, show.Path(dir)), remedy)
 	case len(names) == 0:
-		return exit.Usage(fmt.Errorf("%s has no space %q, and no other space", show.Path(dir), space), remedy+"; or name its directory with --dir")
+		return exit.Usage(fmt.Errorf("%s has no spaces, so none named %q", show.Path(dir), space), remedy+"; or name its directory with --dir")
 	}
 	return exit.Usage(fmt.Errorf("%s has no space %q; its spaces are %s", show.Path(dir), space, strings.Join(names, ", ")),
 		cmp.Or(source.Suggest(space, names), remedy))

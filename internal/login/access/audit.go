@@ -154,7 +154,7 @@ func withoutRow(h Identity) Problem {
 	case h.Kind == kindLogin:
 		return Problem{reasonNoRow, "was admitted without an entry", "add must to its rule, and check that every callout serve has reloaded", &h}
 	case h.UserKey != "":
-		return Problem{reasonNoRow, "is a static user that no entry denies", "revoke it with cotalctl revoke " + h.UserKey, &h}
+		return Problem{reasonNoRow, "is a static user, which no entry controls", "revoke it with cotalctl revoke " + h.UserKey, &h}
 	}
-	return Problem{reasonNoRow, "is a static user that no entry denies", "remove the user from the policy or the server's configuration", &h}
+	return Problem{reasonNoRow, "is a static user, which no entry controls", "remove the user from the policy or the server's configuration", &h}
 }

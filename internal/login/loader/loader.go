@@ -102,7 +102,6 @@ func (l *loader) contract(name source.Node, o Options) error {
 	case o.Contract == "":
 		name.Reject("contract "+strconv.Quote(r.Name)+" is neither a space in "+show.Path(o.Dir)+" nor an embedded contract",
 			"name its file with contract: FILE, or apply the policy first")
-
 		return l.report.Err()
 	}
 	choice := space.Choice{Contract: o.Contract, Topology: o.Topology}
@@ -147,7 +146,6 @@ func (l *loader) connection(n source.Node) {
 		}) {
 			f.Key.Reject("a client cannot choose "+strconv.Quote(f.Name)+": it may only choose its inbox id, a parameter that defaults to the user's key",
 				"fill it from a claim, under params of a rule")
-
 		}
 		f.Value.OneOf(connectUser)
 		l.chosen = append(l.chosen, f.Name)

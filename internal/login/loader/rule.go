@@ -75,7 +75,7 @@ func refuses(m source.Map) bool {
 	}
 	for _, key := range grantKeys {
 		if at := m.Get(key); at.Given() {
-			at.Reject("a rule that refuses cannot have "+key, "remove "+key+" or refuse")
+			at.Reject("a rule that refuses cannot have the key "+key, "remove "+key+" or refuse")
 		}
 	}
 	return true

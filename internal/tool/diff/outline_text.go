@@ -17,7 +17,7 @@ const (
 
 var changeOrder = []string{removed, added, rekeyed, changed}
 
-func changeWords(change string) string { return strings.Replace(change, rekeyed, "key changed", 1) }
+func changeWords(change string) string { return strings.Replace(change, rekeyed, "with new keys", 1) }
 
 func heading(kind string) string { return strings.ToUpper(kind[:1]) + kind[1:] + "s" }
 

@@ -35,7 +35,7 @@ func TestShop(t *testing.T) {
 	t.Parallel()
 	e, before := shop(t)
 	r := e.report(before)
-	expect(t, []string{r.Headline}, "1 of 5 users may do everything.")
+	expect(t, []string{r.Headline}, "1 of 5 users has unrestricted access.")
 	expect(t, textsOf(r, "since", "li"), "billing can now write INVOICES", "web.bob is new",
 		"old-laptop is gone from the files, but can log in unless revoked; it could do everything")
 	expect(t, textsOf(r, "decide", "code"), "A001", "A016", "A018", "A043")

@@ -59,10 +59,12 @@ func (r *Report) everything() string {
 	switch {
 	case len(r.users) == 0:
 		return "These files contain no users."
-	case len(some) > 0:
-		return number(len(some)) + " of " + all + " may do everything."
+	case len(some) == 1:
+		return "1 of " + all + " has unrestricted access."
+	case len(some) > 1:
+		return number(len(some)) + " of " + all + " have unrestricted access."
 	case len(unknown) > 0:
-		return "What " + number(len(unknown)) + " of " + all + " may do is not known."
+		return "The permissions of " + number(len(unknown)) + " of " + all + " are unknown."
 	case r.Unsure:
 		return "No known user has unrestricted access."
 	}

@@ -57,9 +57,9 @@ func TestNscDrift(t *testing.T) {
 	for _, put := range []func(string){s.store, s.push} {
 		for want, edit := range map[string]func(*jwt.AccountClaims){
 			`^! web +another program added publish chat, which is undone`: func(c *jwt.AccountClaims) { jwtplan.ScopeIn(c, key).Template.Pub.Allow.Add("chat") },
-			`^! web +somebody removed .* scope`:             func(c *jwt.AccountClaims) { c.SigningKeys.Add(key) },
-			`^! APP `:                                       func(c *jwt.AccountClaims) { jwtplan.ScopeIn(c, key).Role = "mine" },
-			`role shop/x is not the policy's`: func(c *jwt.AccountClaims) {
+			`^! web +another program removed .* scope`:                    func(c *jwt.AccountClaims) { c.SigningKeys.Add(key) },
+			`^! APP `: func(c *jwt.AccountClaims) { jwtplan.ScopeIn(c, key).Role = "mine" },
+			`role shop/x does not belong to the policy`: func(c *jwt.AccountClaims) {
 				c.SigningKeys.AddScopedSigner(&jwt.UserScope{Kind: jwt.UserScopeType, Key: s.System.PublicKey(), Role: "shop/x"})
 			},
 		} {
@@ -178,7 +178,7 @@ func TestNscReadsAgainBeforeWriting(t *testing.T) {
 		r, err := s.target().Plan(s.request(nscWeb))
 		s.check(err)
 		put(s, s.edited(func(c *jwt.AccountClaims) { c.Limits.Conn += 10 }))
-		if err := r.Apply(); err == nil || !strings.Contains(err.Error(), "meanwhile") {
+		if err := r.Apply(); err == nil || !strings.Contains(err.Error(), "during this run") {
 			t.Errorf("got %v, want a refusal", err)
 		}
 		r.Close()
@@ -258,7 +258,7 @@ func TestNscNamesTheServerThatLacksIt(t *testing.T) {
 	if got := refusal(); !strings.Contains(got, "Authorization Violation") {
 		t.Errorf("login at %s: got %q, want a refusal", last.Name(), got)
 	}
-	s.apply(3, nscWeb, "--plan", "differs from the store on "+last.Name()+":")
+	s.apply(3, nscWeb, "--plan", "differs from the store on "+last.Name()+",")
 	_, err := s.Connect(t, s.System.User(t, jwt.Permissions{})).Request("$SYS.REQ.ACCOUNT."+s.claims().Subject+".CLAIMS.UPDATE",
 		[]byte(s.read(s.file("APP.jwt"))), patience)
 	s.check(err)

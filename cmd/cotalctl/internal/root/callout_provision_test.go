@@ -224,7 +224,7 @@ func TestCalloutProvisionTriesTheRunningServer(t *testing.T) {
 		url := natstest.StartConfigured(t, s.write("nats.conf", regexp.MustCompile(lost).ReplaceAllString(string(good), ""))).ClientURL()
 		s.serve(url)
 		for range 2 { // the first run repairs the file
-			s.provision(code, "applied on", "--write", "--server", url)
+			s.provision(code, map[int]string{0: "are applied on", 3: "not active on"}[code], "--write", "--server", url)
 		}
 	}
 }

@@ -29,7 +29,7 @@ func TestCBQSReferenceHasEveryTagDomainAndCode(t *testing.T) {
 			wanted = append(wanted, fmt.Sprintf("%d `%s`", uint16(code), name))
 		}
 	}
-	page := cbqsReference(t)
+	page := strings.ReplaceAll(cbqsReference(t), "\n`", " `") // a line may break between a code and its name
 	for _, text := range wanted {
 		if !strings.Contains(page, text) {
 			t.Errorf("the page lacks %q", text)

@@ -211,8 +211,8 @@ func TestHandleTooLarge(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "large.json")
 	for size, want := range map[int]string{
-		wire.MaxHandleBytes + 1: "large.json:1:1: contract-invalid: too large, got 65537 bytes, want at most 65536",
-		source.MaxBytes + 1:     "large.json is too large, got more than 1048576 bytes",
+		wire.MaxHandleBytes + 1: "large.json:1:1: contract-invalid: is too large (found 65537 bytes); it must be at most 65536",
+		source.MaxBytes + 1:     "large.json is larger than the limit of 1048576 bytes",
 	} {
 		natstest.OK(t, os.WriteFile(file, []byte(handleText("")+strings.Repeat(" ", size-len(handleText("")))), 0o600))
 		for _, args := range [][]string{{"handle", "check", file}, {"handle", "compile", file, "--commands", file}} {

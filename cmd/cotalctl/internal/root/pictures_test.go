@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"html"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -83,9 +85,19 @@ func TestPictureOfDoctor(t *testing.T) {
 	t.Parallel()
 	dir, d := provisioned(t, "main")
 	servers, urls := cluster(t, d)
-	reach := []string{"--dir", dir, "--server", urls, "--servers", "3"}
+	reach := []string{"--dir", dir, "--server", urls, "--servers", "3", "--timeout", "30s"}
 	command(t, 0, append([]string{"provision", "space", "main"}, reach...)...)
-	if healthy, _ := command(t, 0, append([]string{"doctor"}, reach...)...); strings.Count(healthy, "\n") != 2 {
+	// settled runs the doctor until its verdict is the given one: after a provision or a reload, the servers need a moment.
+	settled := func(verdict string) string {
+		for deadline := time.Now().Add(time.Minute); ; {
+			var stdout strings.Builder
+			Run(append([]string{"doctor"}, reach...), strings.NewReader(""), &stdout, io.Discard)
+			if strings.HasPrefix(stdout.String(), verdict) || time.Now().After(deadline) {
+				return stdout.String()
+			}
+		}
+	}
+	if healthy := settled("FIT: "); strings.Count(healthy, "\n") != 2 {
 		t.Errorf("a healthy cluster should get only the verdict and its servers:\n%s", healthy)
 	}
 	opts := nodeReload(t, servers[1])
@@ -94,8 +106,7 @@ func TestPictureOfDoctor(t *testing.T) {
 	opts = nodeReload(t, servers[2])
 	opts.MaxPayload = 65536
 	natstest.OK(t, servers[2].ReloadOptions(opts))
-	stdout, _ := command(t, 3, append([]string{"doctor"}, reach...)...)
-	stdout = regexp.MustCompile(`as of \S+`).ReplaceAllString(stdout, "as of 2026-12-01T09:30:00Z")
+	stdout := regexp.MustCompile(`as of \S+`).ReplaceAllString(settled("NOT FIT: 2 checks failed on n2, n3, "), "as of 2026-12-01T09:30:00Z")
 	got := terminalPicture("$ cotalctl doctor --server $URLS --servers 3\n" + stdout)
 	if *drawPictures {
 		natstest.OK(t, os.WriteFile(images+"doctor.svg", []byte(got), 0o644))

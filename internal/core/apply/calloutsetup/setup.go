@@ -91,7 +91,7 @@ func (p *Plan) Lines() []string {
 	for _, note := range p.Notes {
 		lines = append(lines, "! "+note)
 	}
-	return slices.Insert(lines, 0, "callout of "+p.Space+" in "+p.Target)
+	return slices.Insert(lines, 0, "Plan for the callout of "+p.Space+" in "+p.Target+":")
 }
 
 // Outcome returns the lines to print after a run. next says what to do if no server has the callout.

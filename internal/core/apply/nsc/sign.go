@@ -197,7 +197,7 @@ func (c *accountChange) sign(key nkeys.KeyPair, trusted []string, now time.Time)
 		return nil, err
 	}
 	c.Signed = next.token
-	head := fmt.Sprintf("%s into account %s (%s), as signed on %s", c.Part.Policy, base.Name, base.Subject, date(base.IssuedAt))
+	head := fmt.Sprintf("Plan for policy %s in account %s (%s), as signed on %s:", c.Part.Policy, base.Name, base.Subject, date(base.IssuedAt))
 	lines := []string{head}
 	for _, line := range edits(base, next) {
 		if user, _, _ := strings.Cut(strings.TrimPrefix(line, "+ revocation of "), ":"); c.Names[user] != "" {

@@ -14,7 +14,7 @@ const (
 )
 
 var allowAllChecks = []*Check{{
-	Code: AllowAll, Severity: Error, Title: "may publish or subscribe everything", Cite: fact("p11"), Set: allowAll,
+	Code: AllowAll, Severity: Error, Title: "may publish or subscribe to everything", Cite: fact("p11"), Set: allowAll,
 	Why: "A missing or empty allow list allows everything that is not denied, as `>` does. The two directions are independent: a user with " +
 		"only a subscribe list may publish anywhere.",
 	Fix:    `list the subjects that it needs; an empty list allows all, so for none write deny [">"]`,

@@ -182,7 +182,8 @@ func unknownValues(_ *Context, s *inventory.Server) []Hit {
 	h := Hit{At: s.Unknowns[0].At, Says: "not set or not found here: " + join(all)}
 	if len(decisive) > 0 {
 		h.Headline = "The permissions depend on variables that are not set here."
-		h.Severity, h.Says = Error, h.Says+"; who may do what depends on "+join(decisive)+" and was not judged"
+		h.Was = h.Says + "; who may do what depends on " + join(decisive) + " and was not judged"
+		h.Severity, h.Says = Error, h.Says+"; the permissions that depend on "+join(decisive)+" were not checked"
 	}
 	return []Hit{h}
 }

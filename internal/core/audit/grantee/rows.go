@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
@@ -57,7 +58,11 @@ func (h *Grantee) Expected() (_ *compile.OpenSet, err error) {
 		err = errors.New("no space is stated: not compared with what the profile compiles to")
 	default:
 		if h.open, err = h.Contract.Eval.Open(h.Profile, h.Space, h.stated()); err != nil {
-			err = fmt.Errorf("the stated identity does not fit the profile: %w", problem.From(err)[0])
+			// SARIF identifies the finding by the problem that it quotes, so keep the released order, in which "v2:" precedes "v:".
+			first := slices.MinFunc(problem.From(err), func(a, b *problem.Problem) int {
+				return cmp.Or(a.Pos.Compare(b.Pos), cmp.Compare(a.About+":", b.About+":"))
+			})
+			err = fmt.Errorf("the stated identity does not fit the profile: %w", first)
 		}
 	}
 	return h.open, err

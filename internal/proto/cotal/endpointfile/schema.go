@@ -42,7 +42,6 @@ func checkKeywords(schema source.Node) {
 			f.Key.Reject(fmt.Sprintf("%.80q is not a keyword of JSON Schema 2020-12, and would check nothing", f.Name),
 				cmp.Or(source.Suggest(f.Name, slices.Concat(valueKeywords, namingKeywords, schemaKeywords)),
 					"the fields of an object belong under properties; a note of your own begins with x-"))
-
 		}
 	}
 }

@@ -25,7 +25,7 @@ func (p *Plan) Write(s textfmt.Screen) {
 			places = append(places, part.Where)
 		}
 	}
-	s.Field("there", there...)
+	s.Field("present", there...)
 	s.Field("note", p.Notes...)
 	if i := slices.Index(places, "account "+p.To); i > 0 { // nsc needs the exports first
 		places[0], places[i] = places[i], places[0]

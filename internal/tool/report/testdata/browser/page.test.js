@@ -32,7 +32,7 @@ const go = (page, hash) => page.evaluate(to => new Promise(done => {
   addEventListener('hashchange', () => done(), { once: true });
   location.hash = to;
 }), hash);
-const first = '1 of 5 users may do everything.', billing = 'billing can read ORDERS, and write INVOICES';
+const first = '1 of 5 users has unrestricted access.', billing = 'billing can read ORDERS, and write INVOICES';
 
 onPage('a name is followed, the address holds it, and Back works', 'shop', {}, async page => {
   await page.locator('#groups th').getByText('billing').click();
@@ -90,7 +90,7 @@ onPage('the keyboard is enough', 'shop', {}, async page => {
 });
 
 onPage('without scripts the lists are written out', 'company', { javaScriptEnabled: false }, async page => {
-  assert.deepEqual(await texts(page, 'h1'), ['10 of 500 users may do everything.']);
+  assert.deepEqual(await texts(page, 'h1'), ['10 of 500 users have unrestricted access.']);
   assert.equal(await page.isVisible('#search'), false);
   assert.match(await page.innerText('[id="stream=ORDERS&account=ASIA"]'), /asia-shipping/);
 });
