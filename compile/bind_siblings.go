@@ -69,7 +69,7 @@ func (b *binder) needs(p *contract.Param, bound map[string]*value, prefix string
 		c := &p.Needs[i]
 		v := bound[c.Path[0]].at(c.Path[1:])
 		if ok, err := meets(c, v); err != nil || !ok {
-			b.fail(prefix+p.Name, "is true, but "+strings.Join(c.Path, ".")+" "+unmet(c.Kind)+"; it has "+showValue(v)+" and needs "+describeCond(c),
+			b.fail(prefix+p.Name, "is true, but "+strings.Join(c.Path, ".")+" "+unmet(c.Kind)+" (found "+showValue(v)+", expected "+describeCond(c)+")",
 				p.Hint)
 		}
 	}

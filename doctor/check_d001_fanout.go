@@ -65,7 +65,7 @@ func (c *cluster) judge(stated int, faults []string) Result {
 	if stated > 0 {
 		r.Want = textfmt.Count(stated, "server")
 		if unnamed := stated - len(c.members) - len(missing); unnamed > 0 {
-			missing, absent = append(missing, fmt.Sprintf("%d whose name is unknown", unnamed)), hintUnnamed
+			missing, absent = append(missing, fmt.Sprintf("%d of unknown name", unnamed)), hintUnnamed
 		}
 	}
 	r.Got = textfmt.Count(len(c.members), "server")

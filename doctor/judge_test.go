@@ -203,7 +203,7 @@ func setFaults() []fault {
 	return []fault{
 		{"one down, by its route", func(s *doctor.Snapshot) { lose(s, "n3") }, three, []string{d1}, "missing: n3 (by a route)"},
 		{"one down, by the peers", func(s *doctor.Snapshot) { lose(s, "n3"); forget(s, "n3") }, three, []string{d1}, "missing: n3 (by JetStream's peers)"},
-		{"one down, by nobody's word", func(s *doctor.Snapshot) {}, doctor.Expect{Servers: 4}, []string{d1}, "missing: 1 whose name is unknown"},
+		{"one down, by nobody's word", func(s *doctor.Snapshot) {}, doctor.Expect{Servers: 4}, []string{d1}, "missing: 1 of unknown name"},
 		{"one too many", func(s *doctor.Snapshot) {}, doctor.Expect{Servers: 2}, []string{d1}, "3 servers"},
 		{"the number made right by another cluster", func(s *doctor.Snapshot) {
 			lose(s, "n3")

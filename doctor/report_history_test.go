@@ -25,7 +25,7 @@ func TestHistory(t *testing.T) {
 				"recovered: D020 title of D020 of stream A on n1 (failed since 10:00)"},
 			map[string]string{"fail D001 - - two": "10:00", "fail D004 n1 - x": "10:01", "fail D005 n1 - x": "10:01"}},
 		{[]string{"pass D001 - - three", "fail D004 n1 - y", "skip D004 n2 - x", "fail D005 n1 - x"},
-			[]string{"cannot run: D004 title of D004 on n2 (failed since 10:01)", "recovered: D001 title of D001 (failed since 10:00)",
+			[]string{"could not run: D004 title of D004 on n2 (failed since 10:01)", "recovered: D001 title of D001 (failed since 10:00)",
 				"no longer listed: D007 title of D007 on n9 (failed since 10:01)"},
 			map[string]string{"fail D004 n1 - y": "10:01", "skip D004 n2 - x": "10:02"}},
 		// two results of one place: the worse one counts, whichever comes first

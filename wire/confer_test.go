@@ -38,14 +38,14 @@ func TestConferRefuses(t *testing.T) {
 	}{
 		{"unknown endpoint", `"endpoint": "manager"`, `"endpoint": "auth"`, nil, `6:18: grants[0].endpoint: endpoint is not registered (found "auth"); it must be one of com.acme.deploy, manager`},
 		{"unknown command", `{"name": "list"}`, `{"name": "lost"}`, nil, `7:16: grants[0].commands[0].name: command is not registered by manager (found "lost"); it must be one of list, spawn, stop`},
-		{"mode that it has not", `{"name": "list"}`, `{"name": "list", "targetOwner": "local"}`, nil, `grants[0].commands[0]: command does not support the mode owner (found "list"); it must be given without a target`},
+		{"mode that it has not", `{"name": "list"}`, `{"name": "list", "targetOwner": "local"}`, nil, `grants[0].commands[0]: command "list" does not support the mode owner; it must be given without a target`},
 		{"authz that it has not", `{"name": "list"}`, `{"name": "spawn", "targetOwner": "local", "authz": "ledger"}`, nil,
-			`grants[0].commands[0].authz: command does not support the mode ledger (found "spawn"); it must be owner or child`},
+			`grants[0].commands[0].authz: command "spawn" does not support the mode ledger; it must be owner or child`},
 		{"authz of a command that has none", `{"name": "list"}`, `{"name": "list", "targetOwner": "local", "authz": "child"}`, nil,
-			`grants[0].commands[0].authz: command does not support the mode child (found "list"); it must be given without a target`},
+			`grants[0].commands[0].authz: command "list" does not support the mode child; it must be given without a target`},
 		{"triple that it has not", `{"name": "list"}`, `{"name": "spawn", "targetOwner": "local", "targetActor": "al", "targetLifecycleUid": "` + tUID + `"}`, nil,
-			`grants[0].commands[0]: command does not support the mode handle (found "spawn"); it must be given with only targetOwner and authz owner or child`},
-		{"no form without target", `{"name": "list"}`, `{"name": "spawn"}`, nil, `grants[0].commands[0]: names no target, but the command needs one (found "spawn"); it must be given with only targetOwner and authz owner or child`},
+			`grants[0].commands[0]: command "spawn" does not support the mode handle; it must be given with only targetOwner and authz owner or child`},
+		{"no form without target", `{"name": "list"}`, `{"name": "spawn"}`, nil, `grants[0].commands[0]: names no target, but command "spawn" needs one; it must be given with only targetOwner and authz owner or child`},
 		{"unknown targets", `{"name": "list"}`, `{"name": "list"}`, func(r wire.Registry) {
 			r["manager"]["list"] = wire.EndpointCommand{Class: wire.ClassEphemeral, Rails: []string{"one"}}
 		}, `grants[0].commands[0].name: the registry does not say which targets the command has`},

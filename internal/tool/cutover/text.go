@@ -12,7 +12,7 @@ import (
 // Write prints the report. verbose lists every overlap with its witness.
 func (r *Report) Write(w io.Writer, verbose bool) {
 	fmt.Fprintf(w, "%s to %s, space %s (%s): %s\n", r.From, r.To, r.Space, r.Topology,
-		map[string]string{InPlace: "cutover in place", Beside: "a new space beside the old one", "": "no old credential concerns it"}[r.Cut])
+		map[string]string{InPlace: "cutover in place", Beside: "a new space beside the old one", "": "no old credential is for this space"}[r.Cut])
 	if r.Assumed {
 		fmt.Fprintln(w, "no space directory: assuming one operator, and that each space has its own account")
 	}

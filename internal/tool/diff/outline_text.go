@@ -17,8 +17,6 @@ const (
 
 var changeOrder = []string{removed, added, rekeyed, changed}
 
-func changeWords(change string) string { return strings.Replace(change, rekeyed, "with new keys", 1) }
-
 func heading(kind string) string { return strings.ToUpper(kind[:1]) + kind[1:] + "s" }
 
 // items selects by kind, and by change unless that is "".
@@ -33,7 +31,7 @@ func (o *Outline) verdict() string {
 	var counts []string
 	for _, change := range changeOrder {
 		if n := len(o.items(kindRail, change)); n > 0 {
-			counts = append(counts, textfmt.Count(n, kindRail)+" "+changeWords(change))
+			counts = append(counts, textfmt.Count(n, kindRail)+" "+change)
 		}
 	}
 	return cmp.Or(strings.Join(counts, ", "), "the same rails") + "."
@@ -63,7 +61,7 @@ func (o *Outline) Write(s textfmt.Screen) {
 			s.Line(textfmt.Bold, heading(kind))
 		}
 		for _, change := range changeOrder {
-			label := "  " + changeWords(change)
+			label := "  " + change
 			for _, text := range itemLines(o.items(kind, change)) {
 				if root != "" {
 					text = strings.ReplaceAll(text, root, "~.")
@@ -117,7 +115,7 @@ func (o *Outline) WriteMarkdown(w io.Writer) {
 				if change == removed || change == added {
 					names = append(names, i.Name)
 				} else {
-					fmt.Fprintf(w, "- **%s** %s: %s → %s\n", changeWords(change), codeSpans(i.Name), codeSpans(i.Before...), codeSpans(i.After...))
+					fmt.Fprintf(w, "- **%s** %s: %s → %s\n", change, codeSpans(i.Name), codeSpans(i.Before...), codeSpans(i.After...))
 				}
 			}
 			if len(names) > 0 {

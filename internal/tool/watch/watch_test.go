@@ -78,7 +78,7 @@ func TestWatchLines(t *testing.T) {
 			"00:00:05Z NOT FIT: 1 check failed on n1; failed: D004 max_control_line on n1"}, 3},
 		{"one for another", []watchRound{{status: doctor.Fail}, {status: doctor.Fail, id: "D009"}}, []string{"00:00:00Z NOT FIT: 1 check failed on n1; failed: D004 max_control_line on n1",
 			"00:00:05Z NOT FIT: 1 check failed on n1; failed: D009 max_control_line on n1; no longer listed: D004 max_control_line on n1 (failed since 2000-01-01T00:00:00Z)"}, 3},
-		{"cannot look", []watchRound{{status: doctor.Skip}}, []string{"00:00:00Z UNKNOWN: 1 check could not run on n1; cannot run: D004 max_control_line on n1"}, 1},
+		{"cannot look", []watchRound{{status: doctor.Skip}}, []string{"00:00:00Z UNKNOWN: 1 check could not run on n1; could not run: D004 max_control_line on n1"}, 1},
 		{"lost and back", []watchRound{{status: doctor.Fail}, {err: gone}, {err: gone}, {status: doctor.Fail}}, []string{
 			"00:00:00Z NOT FIT: 1 check failed on n1; failed: D004 max_control_line on n1",
 			"00:00:05Z LOST: server nats://x: no server is reachable; hint: check --server",

@@ -95,7 +95,7 @@ func TestNscUsersTakenOutByHand(t *testing.T) {
 	} {
 		bob := s.handedOut("web.bob")
 		takeOut()
-		s.apply(0, nscWeb, "--yes", `^! web.bob +was revoked by hand and gets no credential`)
+		s.apply(0, nscWeb, "--yes", `^! web.bob +revoked by hand; no credential is issued`)
 		wantRefused(t, s.URL(), bob)
 		dropped := s.edited(func(c *jwt.AccountClaims) { c.Revocations = nil })
 		s.store(dropped)

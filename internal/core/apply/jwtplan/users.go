@@ -132,7 +132,7 @@ func (p *userPlan) needsCredential(u contract.User) bool {
 			reason += ", although it was revoked by hand"
 		}
 	} else if m.Revoked {
-		p.say(apply.Look, apply.Note, u.Name, "was revoked by hand and gets no credential until you pass the name to --renew")
+		p.say(apply.Look, apply.Note, u.Name, "revoked by hand; no credential is issued until you pass the name to --renew")
 		return false
 	}
 	if reason != "" {

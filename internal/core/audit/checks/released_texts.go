@@ -14,7 +14,7 @@ var releasedTexts = []struct {
 	was  string
 }{
 	{lazy.Regexp(`(parameter \S+) has the value (".*"(?:… \(\d+ bytes\))?), which (.*?); use `), "$1: $3, got $2, want "},
-	{lazy.Regexp(`(parameter \S+) (is true, but .*?); it has (.*) and needs `), "$1: $2, got $3, want "},
+	{lazy.Regexp(`(parameter \S+) (is true, but .*?) \(found (.*), expected (.*)\)$`), "$1: $2, got $3, want $4"},
 	{lazy.Regexp(`(parameter \S+ does not fit its grammar); use `), "$1, want "},
 	{lazy.Regexp(`; the (?:entry|value) is (".*); use `), ", got $1, want "},
 	{lazy.Regexp(`the credential has (more than \d+ grants)$`), "the credential grew too large, got $1, want less"},
