@@ -201,7 +201,7 @@ func TestApplyWhenTheServerLeavesAfterThePlan(t *testing.T) {
 			into.Wait = 0 // no server will come
 			b.into, b.reloader = into, io.Discard
 		}
-		b.failed(b.roll(b.request(bounded(t)), b.halt), "the server closed the connection|in force on 0 of 1 server")
+		b.failed(b.roll(b.request(bounded(t)), b.halt), "the server closed the connection|applied on 0 of 1 server")
 		b.start()
 		b.finish(jobsAfter)
 	})
