@@ -52,7 +52,7 @@ waived (1)
   A001 worker: m
     waived   until the move (until 2031-01-01)
 skipped 2 files of unknown format: a.nk, b.png
-checked 14 invariants, 1 profiles, 4 entries, 1 files and 0 permission sets
+checked 14 invariants, 1 profile, 4 entries, 1 file and 0 permission sets
 failed: 2 errors, 1 warning, 3 notes; 1 waived; 1 could not be checked
 `
 	if diff := cmp.Diff(want, b.String()); diff != "" {

@@ -24,7 +24,7 @@ func judgeFanOut(j *judging) []Result {
 		r := c.judge(e.statedServers(v, name), v.faults(c))
 		if s.Interrupted != "" || s.Varz.Endless != "" {
 			r.Status, r.Hint = Skip, "run it again: the answers were cut off, so they prove nothing"
-			r.Got += "; " + strings.Join(nonEmpty(s.Interrupted, s.Varz.Endless), "; ")
+			r.Got = strings.Join(nonEmpty(s.Interrupted, s.Varz.Endless), "; ") + "; until then: " + r.Got
 		}
 		if r.Status != Pass && s.Routez.Refused != "" && r.Hint == hintUnprovable {
 			r.Hint += " (ROUTEZ: " + s.Routez.Refused + ")"

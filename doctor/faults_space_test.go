@@ -132,7 +132,7 @@ func recordedFaults() []injected {
 			for _, a := range s.Varz.Answers {
 				a.Data.Now = a.Data.Now.Add(-time.Hour)
 			}
-		}, nil, "D015 - this machine's clock"),
+		}, nil, "D015 - this machine"),
 		fault("a lower API level", "JetStream of n2 says API level 1, where the contract needs 2",
 			onJS(func(js *doctor.JetStream) { js.APILevel = 1 }), []string{"n2"}, "D010 n2"),
 		fault("a full disk", "86 % of the store of n2 is in use",

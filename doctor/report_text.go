@@ -23,7 +23,7 @@ func (r *Report) text(w io.Writer, o Render) error {
 	}
 	t.groups("FAIL", r.failures(o.Since))
 	t.skips(r.group(func(c Result) bool { return c.Status == Skip }, o.Since))
-	t.groups("note", r.group(func(c Result) bool { return advice(c) || o.Verbose && c.Status == Pass && c.Hint != "" }, nil))
+	t.groups("note", r.group(func(c Result) bool { return r.advice(c) || o.Verbose && c.Status == Pass && c.Hint != "" }, nil))
 	if !o.Bare {
 		t.passes(r)
 		t.servers(r)
@@ -37,8 +37,9 @@ func (r *Report) text(w io.Writer, o Render) error {
 
 // advice reports whether a result passed with a hint to act on. Two hints apply to every healthy cluster, so only -v shows them: that it
 // is more than one server, and that the servers' configuration files differ.
-func advice(c Result) bool {
-	return c.Status == Pass && c.Hint != "" && c.ID != idProof && (c.ID != idAgreement || c.Object != "setting "+digestSetting)
+func (r *Report) advice(c Result) bool {
+	usual := c.ID == idProof && len(r.Servers) > 1 || c.ID == idAgreement && c.Object == "setting "+digestSetting
+	return c.Status == Pass && c.Hint != "" && !usual
 }
 
 // failures groups the failed results. D001 and D007 come first, because a missing or forged server explains many other results.
@@ -71,7 +72,7 @@ func (r *Report) Verdict() string {
 		return "UNKNOWN: nothing was checked"
 	}
 	text := "FIT: " + countChecks(r.Checks) + " passed on " + textfmt.Count(len(r.Servers), "server")
-	if notes := slice.Filter(r.Checks, advice); len(notes) > 0 {
+	if notes := slice.Filter(r.Checks, r.advice); len(notes) > 0 {
 		text += ", " + strconv.Itoa(len(notes)) + " with advice"
 	}
 	return text

@@ -70,7 +70,7 @@ func TestText(t *testing.T) {
 			"     hint: the server answered with an error; its log says why",
 		}, "SKIP D003", "D001 1, D002 1, D003 1, D004 1, D005 1, D006 1, D007 1"},
 		{"one check alone", func(s *doctor.Snapshot) { s.Interrupted = "lost" }, []string{
-			"SKIP D001 fan-out complete: not checked: 3 servers (n1, n2, n3); lost",
+			"SKIP D001 fan-out complete: not checked: lost; until then: 3 servers (n1, n2, n3)",
 		}, "SKIP D002", "D002 3, D003 3, D004 3, D005 3, D006 3, D007 3"},
 	} {
 		s := recorded(t)

@@ -2,7 +2,7 @@
 <testsuites>
   <testsuite id="0" name="cotalctl audit: generic" package="generic" timestamp="2030-01-02T03:04:05" hostname="localhost" tests="87" failures="3" errors="0" skipped="1" time="0">
     <properties></properties>
-    <testcase classname="generic.A001" name="A001 may publish or subscribe everything" time="0"></testcase>
+    <testcase classname="generic.A001" name="A001 may publish or subscribe to everything" time="0"></testcase>
     <testcase classname="generic.A002" name="A002 can read the answers that others get: worker" time="0">
       <failure message="m" type="error">error A002 worker: m; entry a&#xA;give each connection an inbox prefix of its own, _INBOX_&lt;nonce&gt;.&gt;, and connect with it</failure>
     </testcase>

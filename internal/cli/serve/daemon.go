@@ -80,5 +80,5 @@ func Servers(ctx context.Context, server, path string) (string, error) {
 			return running.URL, nil
 		}
 	}
-	return "", exit.Failed(fmt.Errorf("no broker runs on %s", path), hint)
+	return "", exit.Failed(fmt.Errorf("no broker is running on %s", path), hint)
 }

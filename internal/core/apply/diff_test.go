@@ -35,8 +35,8 @@ func TestDiff(t *testing.T) {
 		want      []string
 	}{
 		{"publish: [a, b], kv: {bucket: b, do: read}", "kv: [{do: read, bucket: b}], publish: [b, 'a']", nil},
-		{"publish: [a, b]", "publish: [c, a]", []string{"shop into D", "- p  publish b", "+ p  publish c"}},
-		{"consume: S", "consume: {stream: S, filter: s.a}", []string{"shop into D",
+		{"publish: [a, b]", "publish: [c, a]", []string{"Plan for policy shop in D:", "- p  publish b", "+ p  publish c"}},
+		{"consume: S", "consume: {stream: S, filter: s.a}", []string{"Plan for policy shop in D:",
 			"! S/p  an existing consumer keeps its old filter until its client updates it or you delete it",
 			"- p    consume S", "+ p    consume {filter: s.a, stream: S}"}},
 	} {

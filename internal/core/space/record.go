@@ -36,7 +36,7 @@ func (r Record) contract() (*contract.Contract, error) {
 	if info, err := os.Stat(r.Contract); filepath.IsAbs(r.Contract) && (err != nil || info.IsDir()) {
 		if err := statContract(r.Contract); err != nil && !errors.Is(err, fs.ErrPermission) {
 			return nil, exit.Failed(fmt.Errorf("the contract of space %s is not at %s, the path recorded in %s", r.Space, r.Contract, at),
-				"if it was moved, name its new path: "+point+r.contractNow())
+				"where it was moved, name its new place: "+point+r.contractNow())
 		}
 	}
 	c, err := sharedContract(r.Contract)

@@ -72,23 +72,29 @@ func (p *Page) section() bool { return strings.HasPrefix(p.text, "## ") }
 
 // Find returns the page that has the name or had it, ignoring case, or nil.
 func (m Manual) Find(name string) *Page {
-	at := slices.IndexFunc(m.Pages, func(p Page) bool { return strings.EqualFold(p.Name, name) })
-	if at < 0 {
-		return m.moved(name)
+	if page := m.named(name); page != nil {
+		return page
 	}
-	return &m.Pages[at]
+	return m.moved(name)
+}
+
+func (m Manual) named(name string) *Page {
+	return m.first(func(p Page) bool { return strings.EqualFold(p.Name, name) })
 }
 
 // inFile returns the page that is the whole file, or nil.
 func (m Manual) inFile(file string) *Page {
-	at := slices.IndexFunc(m.Pages, func(p Page) bool { return p.file == file && !p.section() })
-	if at < 0 {
-		return nil
-	}
-	return &m.Pages[at]
+	return m.first(func(p Page) bool { return p.file == file && !p.section() })
 }
 
-// Cited is [Manual.Find] that also accepts citations: "docs/ci.md#anchor", a published URL or "ADR 8". A name with a heading and
+func (m Manual) first(match func(Page) bool) *Page {
+	if at := slices.IndexFunc(m.Pages, match); at >= 0 {
+		return &m.Pages[at]
+	}
+	return nil
+}
+
+// Cited is [Manual.Find] that also accepts citations: "docs/ci.md#baseline", a published URL or "ADR 8". A name with a heading and
 // without ".md", such as "plane#the-claim", stands for that section alone.
 func (m Manual) Cited(text string) *Page {
 	if number := citedDecision.FindStringSubmatch(text); number != nil {
@@ -96,7 +102,7 @@ func (m Manual) Cited(text string) *Page {
 	}
 	file, anchor, _ := strings.Cut(strings.TrimPrefix(text, published), "#")
 	file = strings.TrimPrefix(path.Clean(file), "docs/")
-	if rule := m.Find(anchor); rule != nil && rule.section() {
+	if rule := m.named(anchor); rule != nil && rule.section() && m.Find(nameOf(file)) != nil {
 		return rule
 	}
 	if page := m.inFile(file + ".md"); page != nil && anchor != "" {

@@ -137,6 +137,7 @@ func TestCited(t *testing.T) {
 		{"ADR 8", "adr/0008"},
 		{"docs/adr", "adr/README"},
 		{"docs/none.md", ""},
+		{"none#c132", ""},
 		{"", ""},
 	} {
 		got := ""

@@ -41,12 +41,11 @@ func (m Manual) excerpt(old, place string) string {
 	file, anchor, _ := strings.Cut(place, "#")
 	page := m.inFile(file)
 	if page == nil {
-		return fmt.Sprintf("(%s is not part of the manual any more. It is in the source and the release archive: %s)\n", old,
-			published+path.Join("docs", place))
+		return fmt.Sprintf("(%s has moved out of the manual, to %s in the source and the release archive)\n", old, path.Join("docs", place))
 	}
 	part := *page
 	part.text = under(page.text, anchor)
-	return fmt.Sprintf("(%s has moved. This text is from: %s)\n\n%s\n", old, Command+page.Name, strings.TrimRight(m.Text(&part), "\n"))
+	return fmt.Sprintf("(%s has moved: %s)\n\n%s\n", old, Command+strings.Replace(place, ".md", "", 1), strings.TrimRight(m.Text(&part), "\n"))
 }
 
 // under returns a heading with its text and subsections. Without such a heading it returns the whole text.

@@ -56,22 +56,22 @@ func TestMovedPlacesExist(t *testing.T) {
 func TestMoved(t *testing.T) {
 	t.Parallel()
 	pages := must.Get(manual.Read(fstest.MapFS{
-		"a.md":      {Data: []byte("# A\n\n## One\n\n```sh\n# Two\n```\n\n### Below\n\nmore\n\n## Two\n\nlast\n")},
+		"a.md":      {Data: []byte("# A\n\n## One\n\n```sh\n# Two\n```\n\n### Below\n\nmore\n\n## Two\n\nlast, [again](a.md#both)\n")},
 		"moved.txt": {Data: []byte("first a.md#one\nboth a.md#two a.md#below\nwhole a.md\nout ../CONTRIBUTING.md#layers\n")},
 	}))
-	from := func(old string) string { return "(" + old + " has moved. This text is from: cotalctl explain a)\n\n" }
+	from := func(old, place string) string { return "(" + old + " has moved: cotalctl explain " + place + ")\n\n" }
+	const two = "## Two\n\nlast, again\n\n## See also\n\n- again: cotalctl explain a\n" // its link names a heading that is also an old name
 	for name, want := range map[string]string{
-		"FIRST": from("first") + "## One\n\n```sh\n# Two\n```\n\n### Below\n\nmore\n",
-		"both":  from("both") + "## Two\n\nlast\n\n" + from("both") + "### Below\n\nmore\n",
-		"whole": from("whole") + pages.Text(pages.Find("a")),
-		"out": "(out is not part of the manual any more. It is in the source and the release archive: " +
-			"https://github.com/cotalctl/cotalctl/blob/main/CONTRIBUTING.md#layers)\n",
+		"FIRST": from("first", "a#one") + "## One\n\n```sh\n# Two\n```\n\n### Below\n\nmore\n",
+		"both":  from("both", "a#two") + two + "\n" + from("both", "a#below") + "### Below\n\nmore\n",
+		"whole": from("whole", "a") + pages.Text(pages.Find("a")),
+		"out":   "(out has moved out of the manual, to CONTRIBUTING.md#layers in the source and the release archive)\n",
 	} {
 		if diff := cmp.Diff(want, pages.Text(pages.Find(name))); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
-	if diff := cmp.Diff("## Two\n\nlast\n", pages.Text(pages.Cited("a#two"))); diff != "" {
+	if diff := cmp.Diff(two, pages.Text(pages.Cited("a#two"))); diff != "" {
 		t.Errorf("a#two (-want +got):\n%s", diff)
 	}
 	if p := pages.Find("moved.txt"); p != nil {
@@ -101,15 +101,16 @@ func TestContents(t *testing.T) {
 func TestCitationsInCode(t *testing.T) {
 	t.Parallel()
 	repo, pages, cited := os.DirFS("../../.."), shipped(t), 0
-	citation := regexp.MustCompile(`(?:cotalctl explain |\bdocs/)([a-z][a-z/-]*[a-z])(?:\.md)?(#[a-z0-9-]+)?`)
+	citation := regexp.MustCompile(`(?:cotalctl explain |\bdocs/)([a-z][a-z/-]*[a-z](?:-?v?\d(?:\.\d)?)?)(?:\.md)?(#[a-z0-9-]+)?`)
+	notPages := []string{"kv", "timeout", "alice", "lists", "has", "design", "invariants", "reference/invariants"} // calls, errors, prose, folders
 	check := func(file string, _ fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(file) != ".go" || strings.HasSuffix(file, "_test.go") {
 			return err
 		}
 		for _, m := range citation.FindAllStringSubmatch(string(must.Get(fs.ReadFile(repo, file))), -1) {
 			page := pages.Find(m[1])
-			if page == nil && m[2] == "" {
-				continue // a call or an error for explain, or a folder
+			if slices.Contains(notPages, m[1]) {
+				continue
 			}
 			cited++
 			if page == nil || strings.HasPrefix(page.Title, "moved to") || m[2] != "" && pages.Text(pages.Cited(m[1]+m[2])) == pages.Text(page) {

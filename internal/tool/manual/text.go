@@ -81,7 +81,7 @@ func (m Manual) leads(p *Page, target string) string {
 	default:
 		file = path.Join(path.Dir(p.file), address)
 	}
-	if rule := m.Find(anchor); rule != nil && rule.file == file {
+	if rule := m.named(anchor); rule != nil && rule.file == file {
 		return Command + rule.Name
 	}
 	if page := m.inFile(file); page != nil {

@@ -89,7 +89,7 @@ func TestPictureOfDoctor(t *testing.T) {
 	command(t, 0, append([]string{"provision", "space", "main"}, reach...)...)
 	// settled runs the doctor until its verdict is the given one: after a provision or a reload, the servers need a moment.
 	settled := func(verdict string) string {
-		for deadline := time.Now().Add(time.Minute); ; {
+		for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
 			var stdout strings.Builder
 			Run(append([]string{"doctor"}, reach...), strings.NewReader(""), &stdout, io.Discard)
 			if strings.HasPrefix(stdout.String(), verdict) || time.Now().After(deadline) {
@@ -140,9 +140,10 @@ func TestPictureOfReport(t *testing.T) {
 	t.Parallel()
 	page := filepath.Join(t.TempDir(), "report.html")
 	command(t, 0, "report", "../../../../examples/shop.yaml", "--now", "2026-12-01T09:30:00Z", "-o", page)
-	for _, shown := range []string{"shop", "billing", "ORDERS"} {
+	for _, shown := range []string{"No user has unrestricted access.", "Nothing to decide", "When credentials expire", "who can write it, who can read it",
+		"what it can read, what it can write", "3 profiles, 2 streams, 1 bucket, 1 subject"} {
 		if !strings.Contains(readText(t, page), shown) {
-			t.Errorf("the report does not name %s, run make pictures", shown)
+			t.Errorf("the report does not say %q, run make pictures", shown)
 		}
 	}
 	if !*drawPictures {

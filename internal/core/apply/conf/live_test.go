@@ -107,7 +107,7 @@ func TestFirstRunDeletesNoMessageUnasked(t *testing.T) {
 	}
 	const policy = "streams: {ORDERS: {subjects: orders.>, max_age: 1h}, NEW: {subjects: new}}\n" + alice
 	adopt := func(_ *Target, r *target.Request) { r.Adopt = []string{"ORDERS"} }
-	f.refused("did not show the changes of ORDERS", policy, adopt, forced)
+	f.refused("the changes to ORDERS were found only after the reload", policy, adopt, forced)
 	f.equal(f.servers[0].GlobalAccount().JetStreamUsage().Streams, 2)
 	f.equal(maxAge(), time.Duration(0))
 	f.says(f.apply(policy, adopt), "can delete messages")

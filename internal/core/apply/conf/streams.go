@@ -140,6 +140,6 @@ func (r *rollout) applyShownStores(url string) error {
 	} else if err != nil { // a new stream may need subjects that a postponed change frees
 		r.printLine("! " + err.Error())
 	}
-	return exit.Refused(fmt.Errorf("the plan did not show the changes of %s", apply.Names(postponed)),
-		"read them above, then run it again to apply them")
+	return exit.Refused(fmt.Errorf("the changes to %s were found only after the reload, and were not made", apply.Names(postponed)),
+		"they are listed above; copy the settings that you want to keep into the policy, then run it again")
 }
