@@ -68,7 +68,7 @@ func fixtures(t *testing.T, r rig) {
 		expires, err := time.Parse(time.RFC3339, data["expires_at"].(string))
 		natstest.OK(t, err)
 		if limit := map[bool]time.Duration{true: 54, false: 590}[c.agent == "gemini-cli"] * time.Second; time.Until(expires) > limit ||
-			time.Until(expires) < limit-patience {
+			time.Until(expires) < limit-20*time.Second {
 			t.Errorf("%s: expires in %v, want %v", c.agent, time.Until(expires), limit)
 		}
 		command := s.respond("db-owner", p, c.answer)

@@ -22,7 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep/check"
 )
 
-const patience = 20 * time.Second
+const patience = time.Minute
 
 type object = map[string]any
 

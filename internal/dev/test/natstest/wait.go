@@ -143,6 +143,13 @@ func (f *Fleet) awaitWhole(t testing.TB) {
 		}
 		return missingLeader(varz)
 	})
+	// The leader places a stream only on servers whose statistics it has, and it may have missed the first ones. A ping without a reply
+	// subject makes every server broadcast them, before it answers the next request.
+	OK(t, nc.Publish("$SYS.REQ.SERVER.PING", nil))
+	Await(t, func() string {
+		_, what := ask[server.Varz](t, nc, "VARZ", answers)
+		return what
+	})
 }
 
 func (f *Fleet) missingRoutes(varz map[string]server.Varz) string {
