@@ -143,7 +143,7 @@ func (r rig) refusedSubscriptions(t *testing.T) {
 	c.sendAndWant(`{"type":"subscribe"}`, `{"type":"error","id":null,"code":"invalid-filter"}`)
 	c.sendAndWant(`{"type":"roster"}`, `{"type":"error","id":null,"code":"invalid-filter"}`)
 	c.subscribe("second", "none", "")
-	c.sendAndWant(`{"type":"subscribe","id":"third"}`, `{"id":"third","code":"limit-exceeded","detail":"a socket may have 2 subscriptions"}`)
+	c.sendAndWant(`{"type":"subscribe","id":"third"}`, `{"id":"third","code":"limit-exceeded","detail":"a socket may have at most 2 subscriptions"}`)
 	c.send(event("survivor", 0))
 	c.wantBytes(event("survivor", 0))
 

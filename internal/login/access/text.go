@@ -55,7 +55,7 @@ func (a *Audit) Write(w io.Writer) {
 	writeProblems(w, "", a.Findings)
 	issued := "not checked; only a space directory records them"
 	if a.Credentials != nil {
-		issued = a.Credentials.String() + ", in the accounts of logins"
+		issued = a.Credentials.String() + ", counted in the accounts that people log in to"
 	}
 	fmt.Fprintf(w, "connections: %s\nissued credentials: %s\nfindings: %d\n", a.Connections, issued, len(a.Findings))
 	writeProblems(w, "partial", a.Unknown)

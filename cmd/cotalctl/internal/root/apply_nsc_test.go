@@ -100,7 +100,7 @@ func TestNscUsersTakenOutByHand(t *testing.T) {
 		dropped := s.edited(func(c *jwt.AccountClaims) { c.Revocations = nil })
 		s.store(dropped)
 		s.push(dropped)
-		s.apply(0, nscWeb, "--yes", `gets no credential until`)
+		s.apply(0, nscWeb, "--yes", `no credential is issued until`)
 		wantRefused(t, s.URL(), bob)
 		s.apply(0, nscWeb, "--yes --renew web.bob")
 		s.publishes(s.login("web.bob"), "a.bob", "a.alice")

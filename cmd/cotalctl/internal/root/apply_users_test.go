@@ -147,7 +147,7 @@ func TestRevokeAfterAStoppedApply(t *testing.T) {
 		p.apply(0, chat+"    alice: {rooms: a}", "--yes")
 		more = p.stopAt(step, next)
 		command(t, 0, "revoke", "web.alice", "--dir", p.dir)
-		p.apply(0, next, "--yes", "^! web.alice +was revoked by hand")
+		p.apply(0, next, "--yes", "^! web.alice +revoked by hand")
 	}
 }
 
