@@ -1,7 +1,7 @@
 // Package audit reports what credentials, server configurations and contracts really allow on nats-server. Each finding has a code, a
 // severity, a cause and, if it is about a permission, an example subject (the witness).
 //
-// It checks the permissions that the server would read, not the rows that they came from, so it also catches bugs in the compiler. Input
+// It checks the permissions that the server would read, not the contract rows that produced them, so it also catches bugs in the compiler. Input
 // that it cannot check is a finding (A013). An unreadable file is an error with a position, and the other files are still audited. It
 // never prints a seed or a JWT.
 //
@@ -30,18 +30,18 @@ import (
 // Config sets the contract, the clock and the limits of an audit.
 type Config struct {
 	Contract *contract.Contract // nil runs only the generic checks
-	// Unnamed marks Contract as only a default. [Paths] drops it if no input belongs to that contract, and uses another embedded contract
+	// Unnamed is true if Contract is only a default. [Paths] then drops it if no input belongs to it, and uses another embedded contract
 	// if the credentials name one.
 	Unnamed  bool
 	Topology string    // a topology of the contract; "" selects the default
 	Space    string    // the space for which the contract is compiled; "" selects a sample name
 	Now      time.Time // zero turns off the checks that need a clock
 	Stdin    io.Reader // read by [Paths] for the path "-"; if nil, "-" is a file name
-	// Stream reads "-" and pipes, up to most bytes. It replaces Stdin. If it is nil, pipes are refused.
+	// Stream reads "-" and pipes, up to a limit in bytes (most). If it is set, Stdin is not used. If it is nil, pipes are refused.
 	Stream func(path string, most int64) ([]byte, error)
 	// ControlLine is the max_control_line of the servers. If it is 0, the limit comes from the server configurations in the input.
 	ControlLine int
-	// Provisioned lists the operator and account JWTs of space directories. [Paths] links users to them but does not audit them.
+	// Provisioned lists the operator and account JWTs in space directories. [Paths] links users to these JWTs but does not audit the JWTs.
 	Provisioned []string
 	Rules       Ruler // the user's own rules; may be nil
 	// NoDeputies leaves Report.Deputies empty. That table lists every store for every user; the findings do not need it.
@@ -102,7 +102,7 @@ func Bytes(cfg Config, name string, data []byte) (*Report, error) {
 	return r.estate(inventory.ReadBytes(name, data))
 }
 
-// Contract compiles every profile of cfg.Contract, for several samples of its parameters and two identities, and audits each set. Compile
+// Contract compiles every profile of cfg.Contract with several sample inputs for two made-up users, and audits each permission set. Compile
 // errors are returned as [problem.Problems], together with a report on the rest. If nothing was audited, the report is nil.
 func Contract(cfg Config) (*Report, error) {
 	r, err := newContractRun("audit", cfg)

@@ -28,12 +28,12 @@ type Baseline struct {
 	entries []baselineEntry
 }
 
-// baselineEntry is one finding, or several identical ones. It no longer matches if the finding becomes more severe, loses a deny or reaches
-// more stores.
+// baselineEntry records one finding, or several identical ones. A finding stops matching the entry if it becomes more severe, if a deny
+// that limited it is gone, or if it reaches more streams or buckets.
 type baselineEntry struct {
 	known
 	Severity string   `json:"severity"`
-	Denies   []string `json:"denies,omitempty"` // the denies that limited the entry
+	Denies   []string `json:"denies,omitempty"` // the denies that limited the permission
 	Reach    []string `json:"reach,omitempty"`  // classes and stores, for a no-deputy finding
 	Count    int      `json:"count"`
 	// Abridged is true if the report omitted the consequences of this finding. The entry then covers them too.
@@ -47,7 +47,7 @@ func (e baselineEntry) compare(o baselineEntry) int {
 		slices.Compare(e.Denies, o.Denies), slices.Compare(e.Reach, o.Reach))
 }
 
-// NewBaseline makes a baseline of the unwaived findings of a severity or above. Paths in it are relative to file.
+// NewBaseline makes a baseline of the unwaived findings that have at least the given severity. Its paths are relative to file.
 func (r *Report) NewBaseline(file, severity string) (*Baseline, error) {
 	b, err := emptyBaseline(file)
 	if err != nil {
@@ -119,8 +119,8 @@ func (b *Baseline) Write(w io.Writer) error {
 	return err
 }
 
-// Known marks the findings that are in the baseline, up to the count of each entry. It adds a note for each entry that matches fewer
-// findings than its count. Waived findings stay waived.
+// Known marks the findings that are in the baseline. Each entry has a count, and marks at most that many findings. Known adds a note for
+// each entry that matches fewer. Waived findings stay waived.
 func (r *Report) Known(b *Baseline) {
 	left := r.markKnown(b)
 	read := map[string]bool{"": r.whole}
@@ -142,7 +142,7 @@ func (r *Report) Known(b *Baseline) {
 	r.sort()
 }
 
-// markKnown marks the findings that are in the baseline, exact matches first. It returns the unused count of each entry.
+// markKnown marks the findings that are in the baseline, exact matches first. It returns how much of each entry's count is left.
 func (r *Report) markKnown(b *Baseline) (left []int) {
 	left = make([]int, len(b.entries))
 	byKey := map[known][]int{}

@@ -18,8 +18,8 @@ import (
 // maxBaseline is the size limit of a baseline file, in bytes.
 const maxBaseline = 256 << 20
 
-// ReadBaseline reads a baseline file. It refuses unknown keys, duplicate entries and, if rules are given, codes that no rule has. Errors
-// have a position.
+// ReadBaseline reads a baseline file. It refuses unknown keys, duplicate entries and, if rules are given, any code that is not among them.
+// Errors have a position.
 func ReadBaseline(file string, rules ...Rule) (*Baseline, error) {
 	b, err := emptyBaseline(file)
 	if err != nil {

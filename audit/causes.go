@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// findCauses sets the cause of each finding of one permission set, and reports whether the set allows everything. If it does, that is the
-// cause of all findings. Otherwise the most severe finding about an entry is the cause of the others about that entry.
+// findCauses sets the cause of each finding of one permission set, and reports whether the set allows everything. If so, that causes all
+// its findings. Otherwise, among the findings about one permission entry, the most severe is the cause of the others.
 func findCauses(found []Finding) (everything bool) {
 	roots := map[subject.Grant]*Finding{}
 	for i := range found {
@@ -36,7 +36,7 @@ func findCauses(found []Finding) (everything bool) {
 	return everything
 }
 
-// explains reports whether a finding can be a cause or a consequence of another about the same entry.
+// explains reports whether a finding can be the cause or a consequence of another finding about the same permission entry.
 func (f *Finding) explains() bool { return f.Entry != "" && f.Severity != Note && !f.declared() }
 
 func graver(a, b *Finding) bool {
@@ -53,7 +53,7 @@ func causeUnderEverything(f *Finding) string {
 	return cmp.Or(check.Under, f.Code)
 }
 
-// followsFromRawGrant reports whether a finding is a consequence of A001 or A004 and has no row, so that it cannot be waived.
+// followsFromRawGrant reports whether a finding is a consequence of A001 or A004 and has no contract row on which to waive it.
 func (f *Finding) followsFromRawGrant() bool {
 	return f.Cause != f.Code && len(f.Rows) == 0 && (f.Cause == checks.AllowAll || f.Cause == checks.RawAuthority)
 }
@@ -94,7 +94,7 @@ func (r *Report) groups() (groups []*group) {
 	return groups
 }
 
-// causesByOwner returns one group for each owner and cause. A consequence whose cause is waived or in the baseline gets its own group.
+// causesByOwner returns one group for each owner and cause. A finding whose cause is waived or in the baseline gets its own group.
 func (r *Report) causesByOwner() (groups []*group) {
 	type key struct {
 		at             problem.Pos
@@ -153,7 +153,7 @@ type userPlace struct {
 	name string
 }
 
-// count counts a user once, also where several configurations include it.
+// count adds a user to the totals. A user that several configurations include is counted once.
 func (c *userCount) count(o *owner, u *inventory.User) {
 	if c.seen == nil {
 		c.seen = map[userPlace]bool{}

@@ -26,7 +26,7 @@ type owner struct {
 
 	system, everything bool
 	ended              bool   // expired or revoked
-	sample, repeat     bool   // sample: compiled from sample parameters; repeat: for the second identity
+	sample, repeat     bool   // sample: compiled from sample parameters; repeat: for the second sample user
 	follows            string // copied from verdict.follows
 	abridged           bool   // the report omits consequences of the owner's findings
 }
@@ -46,7 +46,7 @@ func (r *run) ownerOf(u *inventory.User, h *grantee.Grantee) *owner {
 // show removes secrets from a text about the owner.
 func (o *owner) show(text string) string { return problem.Redact(o.Server.Hide(text)) }
 
-// newFinding converts a hit to a finding. h is the holder of the hit's grant, or nil.
+// newFinding converts the result of a check (a hit) to a finding. h is the user that has the reported permission, or nil.
 func newFinding(h *grantee.Grantee, hit checks.Hit) Finding {
 	f := Finding{Code: hit.Code, Cause: hit.Code, Severity: hit.Severity, Subject: hit.Subject, Entry: hit.Grant.String(), Dir: hit.Grant.Dir.String(),
 		Rows: hit.Rows, Cite: hit.Cite, Message: hit.Says, Witness: hit.Witness, File: hit.At.File, Line: hit.At.Line, Hint: hit.Fix,
@@ -83,7 +83,7 @@ type findingKey struct {
 // maxConsequences limits how many consequences of A001 and A004 a report lists. Under a large contract, one unrestricted user has hundreds.
 const maxConsequences = 20_000
 
-// addVerdict reports the findings of a permission set for one of the users that have it.
+// addVerdict adds the findings of a permission set (v) to the report, for one of the users that have this set.
 func (l *findings) addVerdict(o *owner, v *verdict, mask grantee.Mask) {
 	o.everything, o.follows = v.everything, v.follows
 	full := l.consequences >= maxConsequences
@@ -132,7 +132,7 @@ func (l *findings) addHits(o *owner, hits []checks.Hit) {
 		if hit.Ended {
 			o.ended = true
 		}
-		if o.everything && o.holder.AdminRow() == nil { // a declared admin is only a warning, which must not hide an error
+		if o.everything && o.holder.AdminRow() == nil { // a declared admin gets only a warning, which must not hide errors as their cause
 			f.Cause = causeUnderEverything(&f)
 		}
 		l.add(o, f)
@@ -159,7 +159,7 @@ func (l *findings) add(o *owner, f Finding) {
 		}
 		return
 	}
-	// For a sample, one row can produce many entries that differ only in made-up values. Report the first, and only count the others.
+	// A row compiled from a sample can produce many entries that differ only in made-up values. Report the first, and count the others.
 	if o.sample && len(f.Rows) > 0 {
 		if first := l.remember(findingKey{code: f.Code, subject: f.Subject, about: strings.Join(f.Rows, " "), dir: key.dir, line: -1}, &f); first != nil {
 			first.more += oneIf(!o.repeat)

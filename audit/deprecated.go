@@ -17,7 +17,7 @@ type Principal struct {
 	Token                      *Token
 }
 
-// Token is what a user JWT states beside its permissions.
+// Token has the claims of a user JWT other than its permissions.
 //
 // Deprecated: see [InputClaims].
 type Token struct {

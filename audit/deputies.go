@@ -29,8 +29,8 @@ type Deputy struct {
 	File      string   `json:"file"`      // the credential's file
 }
 
-// Deputies lists the deputy powers of every profile of cfg.Contract, sorted by profile, account and class. Compile errors are returned as
-// [problem.Problems], together with the rest of the list.
+// Deputies lists what each profile of cfg.Contract can make the server publish, sorted by profile, account and class. Compile errors are
+// returned as [problem.Problems], together with the rest of the list.
 func Deputies(cfg Config) ([]Deputy, error) {
 	r, err := newContractRun("deputies", cfg)
 	if err != nil {
@@ -46,7 +46,7 @@ func Deputies(cfg Config) ([]Deputy, error) {
 	return r.deputies.sorted(), r.Contract.Problems.Err()
 }
 
-// SetDeputies lists the deputy powers of one compiled set of cfg.Contract.
+// SetDeputies lists what a user with one compiled set of cfg.Contract can make the server publish.
 func SetDeputies(cfg Config, set *compile.PermissionSet) ([]Deputy, error) {
 	r, err := newContractRun("deputies", cfg)
 	if err != nil {
@@ -58,7 +58,7 @@ func SetDeputies(cfg Config, set *compile.PermissionSet) ([]Deputy, error) {
 	return r.deputies.sorted(), r.Contract.Problems.Err()
 }
 
-// deputiesOf returns one Deputy for each account and class of a holder.
+// deputiesOf lists what a user can make the server publish: one Deputy for each account and class of messages.
 func deputiesOf(h *grantee.Grantee) []Deputy {
 	table, seen := deputyTable{}, map[*deputy.Reach]Deputy{}
 	for _, space := range h.DeputySpaces() {

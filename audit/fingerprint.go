@@ -40,7 +40,7 @@ func (k known) compare(o known) int {
 	return slices.Compare(k.fields(), o.fields())
 }
 
-// shared reports whether one finding represents all credentials of a profile. Its key must not depend on which credential was read first.
+// shared reports whether f represents all credentials of a profile. The key of such a finding must not depend on which was read first.
 func (f *Finding) shared() bool {
 	return f.declared() && f.profile != "" && f.read
 }
@@ -94,7 +94,7 @@ func (f *Finding) fingerprint(dir string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// elsewhere replaces the directory of a file outside the base directory.
+// elsewhere is written in place of the directory of a file that is outside the base directory.
 const elsewhere = "*/"
 
 // fileKey returns a name for a file that is the same in every checkout: the relative path for a file below dir, else the base name.

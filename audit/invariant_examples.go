@@ -91,7 +91,7 @@ func addReachingRows(rows map[string][]string, rule *invariants.Rule, samples []
 	}
 }
 
-// example builds a violation of the only rule in rules. It grants the rule's subjects to one profile after another until the rule fires.
+// example builds a violation of the only rule in rules. It grants the rule's subjects to each profile in turn, until the rule is violated.
 func (r *run) example(rules *invariants.Rules, samples []*grantee.Grantee) *Example {
 	rule := rules.All[0]
 	if rule.Kind == KindDisjoint {
@@ -112,7 +112,7 @@ func (r *run) example(rules *invariants.Rules, samples []*grantee.Grantee) *Exam
 	return nil
 }
 
-// exampleHolders returns one sample of each profile that a rule applies to. Profiles that have all of the rule's parameters come first,
+// exampleHolders returns a sample user of each profile that a rule applies to. Profiles that have all of the rule's parameters come first,
 // because a wrong value makes a better example than a missing one. Within that order the least trusted come first.
 func exampleHolders(rule *invariants.Rule, samples []*grantee.Grantee) []*grantee.Grantee {
 	list := slices.CompactFunc(slices.Clone(samples), func(a, b *grantee.Grantee) bool { return a.Profile == b.Profile })
@@ -126,7 +126,7 @@ func exampleHolders(rule *invariants.Rule, samples []*grantee.Grantee) []*grante
 	return list
 }
 
-// expandTail inserts "*" tokens before a final ">" until the pattern has every position in tokens.
+// expandTail inserts "*" tokens before a final ">" until the pattern has a token at every index that is a key of tokens.
 func expandTail(p subject.Pattern, tokens map[int]string) subject.Pattern {
 	for at := range tokens {
 		for p[len(p)-1] == '>' && p.NumTokens()-1 <= at {

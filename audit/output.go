@@ -43,7 +43,7 @@ func (o Render) shows(f *Finding) bool {
 	return f.Severity != Note || o.notes() || checks.Lookup(f.Code).Shown
 }
 
-// skipped describes the skipped files, naming up to most of them.
+// skipped describes the skipped files. The argument most limits how many it names.
 func (r *Report) skipped(most int) string {
 	return "skipped " + textfmt.Count(r.Skipped, "file") + " of unknown format: " + textfmt.Some(r.SkippedFiles, most)
 }

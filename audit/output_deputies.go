@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 )
 
-// WriteDeputies writes the whole table of deputies: the stores of each account, then every user with its classes of messages.
+// WriteDeputies writes the table of what users can make the server publish: each account's stores, then each user's message classes.
 func (r *Report) WriteDeputies(w io.Writer) error { return WriteDeputies(w, r.Deputies) }
 
 // WriteDeputies writes a table of deputies as text.

@@ -18,7 +18,7 @@ const (
 	sarifSchema  = "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json"
 	toolName     = "cotalctl"
 	toolURL      = "https://github.com/cotalctl/cotalctl"
-	// srcRoot is the base of the user's files, embeddedRoot that of the contracts built into the tool.
+	// srcRoot is the base URI of the user's files. embeddedRoot is the base URI of the contracts built into the tool.
 	srcRoot      = "%SRCROOT%"
 	embeddedRoot = "CONTRACTS"
 	embeddedHost = "https://github.com/"
@@ -173,8 +173,8 @@ func (r *Report) sarifFindings(o Render) []*sarifFinding {
 	return all[:min(len(all), maxSARIFResults)]
 }
 
-// fingerprinted computes the fingerprints of all findings. Findings with the same fingerprint are numbered by position. So each line hash
-// is unique, and depends neither on the report's order nor on which findings are written.
+// fingerprinted computes the fingerprints of all findings. Findings with the same fingerprint are numbered by position, so each lineHashKey
+// value is unique, and depends neither on the report's order nor on which findings are written.
 func (r *Report) fingerprinted(dir string) []*sarifFinding {
 	all := make([]*sarifFinding, len(r.Findings))
 	byID := map[string][]*sarifFinding{}

@@ -30,7 +30,7 @@ type textWriter struct {
 	*bufio.Writer
 	Render
 	rules  map[string]Rule
-	policy bool // the contract is a policy, whose author knows lines but not row ids
+	policy bool // the contract is a policy, whose author never sees row ids
 }
 
 func (r *Report) writeText(w io.Writer, o Render) error {
@@ -159,7 +159,7 @@ func (t *textWriter) details(roots []*Finding, messages []string) {
 	}
 }
 
-// where lists the positions, rows and entries of findings. It omits a file that is named after its user, and the entry of A001.
+// where lists the positions, rows and entries of findings. It omits a file name that repeats the user's name, and the entry for code A001.
 func (t *textWriter) where(found []*Finding) string {
 	some := func(label string, of func(*Finding) string) string {
 		if list := distinct(found, of); list != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 )
 
-// byResidual groups findings by residual, most severe first. All residuals of a row share one finding, so the copy for a residual without
-// warn: is lowered to a note.
+// byResidual groups findings by residual (a risk that the contract accepts), most severe first. All residuals of a row share one finding.
+// In the group of a residual that lacks the key "warn", that finding is lowered to a note.
 func (r *Report) byResidual() map[string][]*Finding {
 	by := map[string][]*Finding{}
 	for _, f := range r.filter(func(f *Finding) bool { return f.Counts() && f.declared() }) {
@@ -66,7 +66,7 @@ func (r *Report) baselined() []*Finding {
 	return r.filter(func(f *Finding) bool { return f.Baselined && f.Waived == nil })
 }
 
-// accepted lists waived and baselined findings. Baselined findings need -v, because a user with a baseline wants to see only new ones.
+// accepted lists waived and baselined findings. It lists baselined ones only with -v, because a baseline is meant to show only new ones.
 func (t *textWriter) accepted(r *Report) {
 	waived, known := r.waived(), r.baselined()
 	if len(waived) > 0 {

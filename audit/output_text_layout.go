@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
-// most returns how many items of a list to print: n, or all with -v.
+// most returns how many items of a list to print: n, or all of them if -v is set.
 func (t *textWriter) most(n int) int {
 	if t.Verbose {
 		return 1 << 30

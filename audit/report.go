@@ -42,13 +42,13 @@ type Finding struct {
 	Hint     string   `json:"-"` // what to do next
 	// Baselined is true if the finding is in the baseline, and so does not count.
 	Baselined bool `json:"baselined"`
-	// Cause is the code of the finding that causes this one, for the same Subject. Without such a finding it equals Code.
+	// Cause is the code of the finding that causes this one and has the same Subject. If no finding causes this one, Cause equals Code.
 	Cause string `json:"cause"`
 
 	owner           *owner // nil for findings about waivers and baselines, and for those that callers add
 	grant           subject.Grant
 	headline, brief string
-	more            int      // number of further entries from the same row, for a sample
+	more            int      // for a sample: how many more entries the same row produced
 	residuals       []string // ids of the residuals, for A100
 	declaredBy      string   // the residual that lowers the finding to a note
 	writes          *deputy.Writes

@@ -72,7 +72,7 @@ func (r *run) estate(e *inventory.Estate) (*Report, error) {
 	return r.done()
 }
 
-// defaults audits the default permissions of an account like those of a user.
+// defaults audits the default permissions of an account as if they were the permissions of a user.
 func (r *run) defaults(a *inventory.Account) {
 	u := &inventory.User{Origin: a.Origin, May: a.Defaults}
 	u.Name += " default permissions"
@@ -85,12 +85,12 @@ func (r *run) defaults(a *inventory.Account) {
 // maxVerdicts limits the size of the verdict cache.
 const maxVerdicts = 1024
 
-// user audits one user. It reuses the verdict of an earlier user whose permissions differ only in the user's own names.
+// user audits one user. It reuses the result for an earlier user if their permissions differ only in the names that identify each user.
 func (r *run) user(u *inventory.User) {
 	h := grantee.New(r.Contract, u)
 	mask, class := h.Mask(u)
 	v := r.verdicts[class]
-	if h.Callout { // a callout service is audited differently, so bypass the cache
+	if h.Callout { // an auth callout service has other checks, so bypass the cache
 		v = r.judge(mask.Apply(h))
 	} else if v == nil {
 		if len(r.verdicts) >= maxVerdicts {
@@ -110,7 +110,7 @@ func (r *run) user(u *inventory.User) {
 type verdict struct {
 	findings   []Finding
 	deputies   []Deputy
-	everything bool   // both directions are open
+	everything bool   // the set may publish and subscribe to everything
 	follows    string // the codes of the consequences of A001 and A004
 }
 

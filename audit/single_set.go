@@ -10,20 +10,20 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// Judge runs every check on compiled sets, one at a time. Mutation tests use it. It is not safe for concurrent use.
+// Judge runs every check on compiled permission sets, one at a time. Mutation tests use it. It is not safe for concurrent use.
 type Judge struct {
 	run    *run
 	scopes map[*compile.Scope]*compile.Scope // private copies, because other judges may use the same scopes
 }
 
-// Holder is a profile with its parameters. The zero value states no profile.
+// Holder describes a user by its profile and its parameter values. The zero value is a user without a known profile.
 type Holder struct {
 	profile  *contract.Profile
 	identity map[string]string
 	scope    *compile.Scope
 }
 
-// NewHolder returns the holder of a profile with the parameters of a scope.
+// NewHolder describes a user that has the given profile and the parameter values in scope.
 func NewHolder(scope *compile.Scope, profile *contract.Profile) Holder {
 	return Holder{profile, grantee.IdentityOf(scope, profile), scope}
 }
@@ -38,7 +38,7 @@ func NewJudge(cfg Config) (*Judge, error) {
 	return &Judge{r, map[*compile.Scope]*compile.Scope{}}, r.Contract.Problems.Err()
 }
 
-// Set returns the errors that the audit of a contract would find in one set.
+// Set checks one compiled set, and returns the findings of severity Error that an audit of the contract would report for it.
 func (j *Judge) Set(h Holder, set *compile.PermissionSet) (found []Finding, err error) {
 	source := grantee.Compiled
 	if h.profile != nil {
@@ -84,7 +84,7 @@ func (r *run) violationsOfSet(scope *compile.Scope, profile *contract.Profile, s
 	return r.errors(o, r.violations(o.holder))
 }
 
-// ownerOfSet returns the owner of a set. It uses the profile of h, not the profile that the set names.
+// ownerOfSet returns the owner to which the findings about a set belong. It uses the profile of h, not the profile that the set names.
 func (r *run) ownerOfSet(source grantee.Source, h Holder, set *compile.PermissionSet) *owner {
 	u := inventory.Compiled(new(*set))
 	if u.Set.Profile = ""; h.profile != nil {
@@ -93,7 +93,7 @@ func (r *run) ownerOfSet(source grantee.Source, h Holder, set *compile.Permissio
 	return r.ownerOf(u, r.Contract.OfScope(source, u, h.scope, h.identity))
 }
 
-// errors converts the hits of severity Error to findings. If the contract has had problems since the last call, it returns those instead.
+// errors converts the hits of severity Error to findings. If problems with the contract arose since the last call, it returns those instead.
 func (r *run) errors(o *owner, hits []checks.Hit) ([]Finding, error) {
 	if err := r.Contract.Problems.Err(); err != nil {
 		r.Contract.Problems = nil

@@ -48,7 +48,7 @@ func PolicyRules(r Ruler) []Rule {
 // PolicyFamily is the [Rule.Family] of the rules of a [Ruler].
 const PolicyFamily = "rules"
 
-// RuleFinding is a finding of a user's rule, about either a principal of the input or a row.
+// RuleFinding is a finding of a user's rule. It is about either a principal (a credential or compiled set) or a row of the contract.
 type RuleFinding struct {
 	Rule      PolicyRule
 	Code      string // the code of the invariant, if the rule copies a kind of invariant
@@ -155,7 +155,7 @@ func (r *ruleRun) addFinding(f RuleFinding) (fault string) {
 	return ""
 }
 
-// locate sets the hit's grant to the entry that a rule's finding names. The entry must admit the finding's witness.
+// locate finds the permission entry that f names, and stores it in hit.Grant. The entry must allow the example subject (witness) of f.
 func locate(o *owner, f RuleFinding, hit *checks.Hit) (fault string) {
 	if f.Entry == "" {
 		return ""

@@ -44,7 +44,7 @@ func (c *Collector) WriteJSON(w io.Writer) error {
 }
 
 // withoutSecrets returns a copy that is safe to print, since a name or subject may contain a seed or password. Rules get the original,
-// because a witness must match the real entry.
+// because the example subject that a rule reports must match the real permission entry.
 func (in *Input) withoutSecrets() (*Input, error) {
 	data, err := json.Marshal(in)
 	if err != nil {

@@ -50,7 +50,7 @@ type InputRow struct {
 	Line      int      `json:"line"`
 }
 
-// InputResidual is a declared residual.
+// InputResidual is a risk that the contract declares and accepts.
 type InputResidual struct {
 	ID    string `json:"id"`
 	Who   string `json:"who"`
@@ -86,7 +86,7 @@ type InputInvariant struct {
 	Cite     string `json:"cite"`
 	// Restated is false if the invariant has keys that this document leaves out, such as an exception.
 	Restated bool         `json:"restated"`
-	Families []string     `json:"families"` // its publish patterns; if it has none, its subscribe patterns
+	Families []string     `json:"families"` // publish patterns or, without any, subscribe patterns
 	By       []string     `json:"by"`
 	Profiles []string     `json:"profiles"`
 	Tokens   []InputToken `json:"tokens"`
@@ -98,7 +98,7 @@ type InputInvariant struct {
 	Trust    string       `json:"trust"` // the trust that profiles of Class must have, or ""
 }
 
-// InputToken says that the token at an index carries a parameter of the holder.
+// InputToken says that the subject token at an index must be the value of one of the user's parameters.
 type InputToken struct {
 	At    int    `json:"at"`
 	Param string `json:"param"`
@@ -116,7 +116,7 @@ type InputPrincipal struct {
 	Account string         `json:"account"` // "" where it is not known
 	Spaces  []InputMember  `json:"spaces"`
 	Inbox   string         `json:"inbox"`   // first token of its own inbox, "" where it is not known
-	Unnamed string         `json:"unnamed"` // a token that none of the principal's entries names
+	Unnamed string         `json:"unnamed"` // a subject token that occurs in none of the principal's entries
 	Token   *InputClaims   `json:"token"`   // null for a compiled set
 	Pub     InputDirection `json:"pub"`
 	Sub     InputDirection `json:"sub"`

@@ -40,8 +40,8 @@ func waiversOf(c *contract.Contract) []*waiver {
 	return out
 }
 
-// Waive marks the findings that the contract's waivers cover at cfg.Now, and reports expired, unused and overlong waivers. If cfg.Now is
-// zero, no waiver applies. This package calls Waive on every report that it returns. Call it again after adding findings.
+// Waive marks the findings that the contract's waivers cover at cfg.Now, and reports waivers that are expired, unused or valid for too long. If
+// cfg.Now is zero, no waiver applies. This package calls Waive on every report that it returns. Call it again after adding findings.
 func (r *Report) Waive(cfg Config) {
 	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool {
 		return f.Code == checks.ExpiredWaiver || f.Code == checks.IdleWaiver || f.Code == checks.LongWaiver
@@ -78,8 +78,8 @@ func (r *Report) Waive(cfg Config) {
 	r.sort()
 }
 
-// covers reports whether the waiver applies to a finding. A waiver on a profile or resource covers findings without a row, except those
-// about a credential's entry that no row grants.
+// covers reports whether the waiver applies to a finding. A waiver on a profile or resource covers only findings that have no row. It
+// never covers a permission entry that is in a credential but that no row grants.
 func (w *waiver) covers(f *Finding) bool {
 	switch {
 	case f.Code != w.Code || !acceptable(f.Code):
@@ -90,7 +90,7 @@ func (w *waiver) covers(f *Finding) bool {
 	return len(f.Rows) == 0 && (f.Subject == w.About || f.profile == w.About) && (f.Entry == "" || !f.read)
 }
 
-// checkWaiver reports an expired, overlong or unused waiver. Only the audit of the whole contract can tell that a waiver is unused.
+// checkWaiver reports a waiver that is expired, unused or valid for too long. Only an audit of the whole contract can find unused ones.
 func (r *Report) checkWaiver(cfg Config, w *waiver) {
 	what := "the waiver of " + w.Code
 	switch {
@@ -122,7 +122,7 @@ func acceptable(code string) bool {
 	return !slices.Contains([]string{checks.Unjudged, checks.ExpiredWaiver, checks.IdleWaiver, checks.StaleBaseline, checks.LongWaiver}, code)
 }
 
-// needsFiles reports whether a check fires only on files. The audit of a contract must not report a waiver of such a check as unused.
+// needsFiles reports whether a check applies only to input files. An audit of a contract must not report a waiver of such a check as unused.
 func needsFiles(code string) bool {
 	c := checks.Lookup(code)
 	return c.Code != "" && acceptable(code) && (c.Set == nil && c.Samples == nil || c.FilesOnly)

@@ -18,8 +18,8 @@ type Alternative struct {
 	Input   Input
 }
 
-// Choices returns alternatives to an input: each other value of an enum, each true boolean turned off, and each flag of a list's records
-// turned on together with the fields that the flag needs.
+// Choices returns alternatives to an input. Each makes one change: it picks another value of an enum, turns off a boolean, or turns on a
+// boolean field in the records of a list, together with the fields that this boolean needs.
 func Choices(p *contract.Profile, in Input) []Alternative {
 	var out []Alternative
 	for _, param := range p.Params {
@@ -95,7 +95,7 @@ func Lists(p *contract.Profile, in Input) map[string]int {
 	return out
 }
 
-// flags returns one alternative for each boolean field with needs, in which the field is turned on in every record that allows it.
+// flags returns one alternative for each boolean field that has "needs" conditions. It turns the field on in every record that allows it.
 func flags(param *contract.Param, in Input) []Alternative {
 	var out []Alternative
 	fields := param.Type.Elem.Record.Fields
@@ -132,7 +132,7 @@ func needs(f *contract.Param) string {
 }
 
 // turnedOn returns a copy of the record with the flag set and the other fields adjusted to the flag's needs, or nil if that is impossible.
-// Lists of nested records move up into the record's own list of the same name.
+// Lists inside nested records are moved up into the outer record's list of the same name.
 func turnedOn(fields []*contract.Param, flag *contract.Param, record map[string]any) map[string]any {
 	m := maps.Clone(record)
 	for _, f := range fields {

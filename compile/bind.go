@@ -16,7 +16,7 @@ type binder struct {
 	c       *contract.Contract
 	params  []*contract.Param // the profile's parameters
 	input   Input
-	holes   holes // a hole's mark is accepted by every grammar
+	holes   holes // placeholders for unknown values, which every grammar accepts
 	probs   problem.Problems
 	scratch []byte // buffer for value.identity
 }
@@ -38,8 +38,8 @@ func bind(c *contract.Contract, p *contract.Profile, in Input, hs holes) (map[st
 	return out, b.probs
 }
 
-// parameters returns all parameters of a profile: the space, the family member and the declared ones. If c is nil, the space has no
-// grammar.
+// parameters returns all parameters of a profile: the space, the member (if the profile is a family) and the declared ones. If c is nil, the
+// space has no grammar.
 func parameters(c *contract.Contract, p *contract.Profile) []*contract.Param {
 	space := &contract.Type{Kind: contract.TypeScalar}
 	if c != nil {
@@ -54,7 +54,7 @@ func parameters(c *contract.Contract, p *contract.Profile) []*contract.Param {
 	return append(out, p.Params...)
 }
 
-// maxProblems limits the problems of one binding, so that a hostile list cannot produce a million lines.
+// maxProblems limits the problems reported for one input, so that a hostile list cannot produce a million lines.
 const maxProblems = 100
 
 func (b *binder) fail(path, what, hint string) { b.failAs(0, path, what, hint) }
@@ -222,7 +222,7 @@ func (b *binder) list(t *contract.Type, given any, path string) *value {
 	return v
 }
 
-// unique reports whether e differs from the earlier elements in the list's unique field, and records a problem if not.
+// unique reports whether e differs from all earlier elements in the field that must be unique. If it does not, unique records a problem.
 func (b *binder) unique(field string, e *value, before []*value) bool {
 	if field == "" || e.fields[field] == nil {
 		return true

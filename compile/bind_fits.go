@@ -9,8 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// Fits reports whether text is a valid value of type t in profile p. If t is a subtree that must belong to the holder, it is checked
-// against the values in holder; values missing there are taken from text.
+// Fits reports whether text is a valid value of type t in profile p. If t is a subtree of keys that must belong to the user, text is checked
+// against the user's parameter values in holder. A value that holder lacks is taken from text.
 func Fits(c *contract.Contract, p *contract.Profile, t *contract.Type, text string, holder map[string]string) bool {
 	switch t.Kind {
 	case contract.TypeScalar:

@@ -25,7 +25,7 @@ func (b *binder) member(t *contract.Type, name, path string) *value {
 	return nil
 }
 
-// subtree binds a pattern below a resource: it must lie within one allowed kind, and overlap no kind that is not allowed.
+// subtree binds a pattern for keys of a resource. It must lie within one allowed record kind, and overlap no kind that is not allowed.
 func (b *binder) subtree(t *contract.Type, text, path string) *value {
 	p, err := subject.ParseStrict(text)
 	if err != nil {
@@ -54,7 +54,7 @@ func (b *binder) subtree(t *contract.Type, text, path string) *value {
 	return textValue(text)
 }
 
-// kindTrees returns patterns that cover every key of a kind and its halves: the key's literal prefix and everything below it. Nothing
+// kindTrees returns patterns that cover every key of a record kind, with its spec and status keys: the literal prefix and all below it. Nothing
 // narrower is safe, because a row decides how many tokens a placeholder has.
 func kindTrees(k *contract.Kind) []subject.Pattern {
 	literal, whole := "", true
@@ -71,7 +71,7 @@ func kindTrees(k *contract.Kind) []subject.Pattern {
 	return []subject.Pattern{subject.Pattern(literal[:strings.LastIndexByte(literal, '.')+1] + ">")}
 }
 
-// own checks that a subtree belongs to the holder. For each placeholder of the key listed in t.Own, the subtree must have the holder's
+// own checks that a subtree of keys belongs to the user. At each placeholder that t.Own lists, the subtree must have the user's own
 // value or be too short to match a key. A profile without that parameter acts on behalf of other users and is exempt.
 func (b *binder) own(t *contract.Type, k *contract.Kind, p subject.Pattern, path string) bool {
 	got, certain := p.Tokens(), true
@@ -93,7 +93,7 @@ func (b *binder) own(t *contract.Type, k *contract.Kind, p subject.Pattern, path
 	return true
 }
 
-// holderValue returns the holder's value of a parameter, or "".
+// holderValue returns the value that the user being compiled has for a parameter, or "".
 func (b *binder) holderValue(name string) string {
 	for _, p := range b.params {
 		if p.Name != name {
@@ -112,7 +112,7 @@ func (b *binder) declares(name string) bool {
 	return slices.ContainsFunc(b.params, func(p *contract.Param) bool { return p.Name == name })
 }
 
-// ownTree returns the widest subtree of a kind that belongs to the holder.
+// ownTree returns the widest subtree of a kind's keys that belongs to the user being compiled.
 func (b *binder) ownTree(t *contract.Type, k *contract.Kind) string {
 	var tokens []string
 	last := 0

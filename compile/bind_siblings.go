@@ -60,7 +60,7 @@ func listTexts(v *value, field string) []string {
 	return out
 }
 
-// needs checks the conditions that a true boolean puts on its siblings.
+// needs checks the conditions that other parameters or fields must meet when the boolean p is true.
 func (b *binder) needs(p *contract.Param, bound map[string]*value, prefix string) {
 	if v := bound[p.Name]; v == nil || v.text != "true" {
 		return

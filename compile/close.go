@@ -13,7 +13,7 @@ import (
 // another plain allow covers are dropped.
 //
 // A closing deny must remove nothing else. It applies to every SUB of the credential and, once the server has loaded it, to the stored
-// subjects of messages pulled from JetStream. So it must overlap no other subscribe allow, widened in the same way, and no stored
+// subjects of messages pulled from JetStream. So it must overlap no other subscribe allow (reading a final "*" as ">"), and no stored
 // subject that a grant pulls into the inbox. Otherwise Close fails and names both rows.
 func Close(grants []Grant) ([]Grant, error) { return closeInPlace(slices.Clone(grants)) }
 
@@ -44,7 +44,7 @@ func addClosing(kept []Grant, check func(grants []Grant, i int, d subject.Patter
 	return out, probs.Err()
 }
 
-// dropCovered removes, in place, each plain subscribe allow that ends in "*" and is covered by another plain allow, which inherits its
+// dropCovered removes, in place, each subscribe allow without a queue that ends in "*" and is covered by another, which inherits its
 // rows. The set admits the same subjects: the covering allow either ends in ">" or gets a closing deny of its own. Queue entries restrict,
 // so they are never dropped (broker-facts P8).
 func dropCovered(kept []Grant) []Grant {
@@ -71,7 +71,7 @@ func dropCovered(kept []Grant) []Grant {
 	return out
 }
 
-// soundClosing returns the problem that makes the closing deny d of grant i unsound, or nil.
+// soundClosing returns a problem if d, the closing deny of grant i, would also block something that is granted. Otherwise it returns nil.
 func soundClosing(grants []Grant, i int, d subject.Pattern) *problem.Problem {
 	g := &grants[i]
 	for j := range grants {
@@ -98,10 +98,10 @@ func closingProblem(g, other *Grant, why string) *problem.Problem {
 			strings.TrimSuffix(string(g.Entry.Pattern), "*") + "…"}
 }
 
-// fold rewrites a.*.> to a.> if another plain grant of the same list covers a.*. The two together match exactly a.>; no other union of
+// fold rewrites a.*.> to a.> if a grant without a queue in the same list covers a.*. The two together match exactly a.>; no other union of
 // patterns is itself a pattern. [Close] folds first, because the closing deny of a.* would remove a.*.>.
 //
-// The folded grant lists the rows of both and keeps its own Row, for the position of problems.
+// The folded grant lists the rows of both grants in Rows. It keeps its own Row, which supplies the position for error messages.
 func fold(grants []Grant) []Grant {
 	var out []Grant // copied on the first change
 	for i := 0; i < len(grants); i++ {

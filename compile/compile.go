@@ -10,8 +10,8 @@ import (
 	"slices"
 )
 
-// Compile returns the permission set of the scope's profile in one account ("" for the profile's own). It resolves, closes and minimizes
-// the rows, and applies [Smallest] to a large set. Invalid rows give [problem.Problems].
+// Compile returns the permission set of the scope's profile in one account ("" for the profile's own). It resolves the rows, adds closing
+// denies, minimizes, and applies [Smallest] to a large set. Invalid rows give [problem.Problems].
 func Compile(s *Scope, account string) (*PermissionSet, error) {
 	if s.profile == nil {
 		return nil, fmt.Errorf("compile needs a profile")

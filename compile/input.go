@@ -13,7 +13,7 @@ import (
 // Input holds the values of a profile's parameters: string, bool, []any and map[string]any, as read from a parameter file or by [ParseSet].
 type Input struct {
 	Values  map[string]any
-	Pos     map[string]problem.Pos // file positions by dotted path; nil for a sample, whose problems are the contract's
+	Pos     map[string]problem.Pos // file positions by dotted path; nil for a generated sample
 	UserKey string                 // public user key for parameters that default to it; "" leaves them at PlaceholderKey
 }
 
@@ -54,7 +54,7 @@ func ParseSet(p *contract.Profile, flags []string) (map[string]any, error) {
 	return out, probs.Err()
 }
 
-// Join merges the parameters of several files under their declared names. A parameter given twice, in two files or under both of its keys,
+// Join merges the parameters of several files under their declared names. A parameter given twice, in two files or by name and by alias,
 // is an error: the order of flags must not decide which value wins.
 func Join(p *contract.Profile, files ...Input) (Input, error) {
 	out := Input{Values: map[string]any{}, Pos: map[string]problem.Pos{}}

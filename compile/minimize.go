@@ -35,7 +35,7 @@ type candidate struct {
 	covers  bool // this entry covers another one
 }
 
-// reduce drops the covered entries of a sorted list. The rows of each go to the first remaining entry that covers it. Such an
+// reduce drops the covered entries of a sorted list. The rows of a dropped entry go to the first remaining entry that covers it. Such an
 // entry exists, because distinct patterns never cover each other.
 func reduce(list []*candidate) []Entry {
 	for i, wide := range list {
@@ -55,7 +55,7 @@ func reduce(list []*candidate) []Entry {
 	return entriesOf(slices.DeleteFunc(list, func(c *candidate) bool { return c.covered }))
 }
 
-// coveredBy yields the plain entries that list[i] covers. They all start with the text before its first wildcard, so in a sorted list
+// coveredBy yields the entries without a queue that list[i] covers. They all start with the text before its first wildcard, so in a sorted list
 // they are among its neighbours.
 func coveredBy(list []*candidate, i int) iter.Seq[*candidate] {
 	return func(yield func(*candidate) bool) {
@@ -88,7 +88,7 @@ func entriesOf(list []*candidate) []Entry {
 	return entries
 }
 
-// listed returns the sorted, distinct entries of one of the four lists.
+// listed returns the sorted, distinct entries of one list: publish or subscribe, allow or deny.
 func listed(grants []Grant, dir Dir, deny bool) []*candidate {
 	n := 0
 	for i := range grants {

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// Evaluator evaluates the templates of a contract when only some parameters are known. It binds the others to holes and runs the
+// Evaluator evaluates the templates of a contract when only some parameters are known. It binds the others to placeholders (holes) and runs the
 // ordinary compiler. It is not safe for concurrent use.
 type Evaluator struct {
 	c        *contract.Contract
@@ -32,7 +32,7 @@ func NewEvaluator(c *contract.Contract, t *contract.Topology) *Evaluator {
 	return &Evaluator{c: c, topology: t, profiles: map[string]*openProfile{}}
 }
 
-// Compares reports whether a row's condition tests the value of a parameter, or of a derived name, which may contain it.
+// Compares reports whether a row's condition tests the value of a parameter, or of a derived name that may contain the parameter.
 func (e *Evaluator) Compares(p *contract.Profile, param string) bool {
 	if e.compared == nil {
 		e.compared = map[string]bool{}
@@ -50,7 +50,7 @@ func (e *Evaluator) Compares(p *contract.Profile, param string) bool {
 // Open returns the grants that a profile's rows produce, in all accounts, when only the stated parameters are known. stated has raw values
 // by name and may be nil. A value that does not fit its parameter is an error.
 func (e *Evaluator) Open(p *contract.Profile, space string, stated map[string]string) (*OpenSet, error) {
-	// A value that only fills a token is substituted after compiling, so that many users share one compilation.
+	// A value that is only copied into a subject token is put in after compiling, so that many users can share one compilation.
 	late, fixed := map[string]string{}, map[string]string{SpaceParam: space}
 	key := fmt.Appendf(nil, "%q %q", p.Name, space)
 	for _, param := range p.Params {
@@ -91,7 +91,7 @@ type openProfile struct {
 	err error
 }
 
-// compile resolves the samples of a profile, with holes for the late parameters and for every text that is not fixed.
+// compile resolves the rows for a profile's samples. It uses holes for the parameters in late and for every text that is not in fixed.
 func (e *Evaluator) compile(p *contract.Profile, late, fixed map[string]string) (*OpenSet, error) {
 	hs, stated := holes{}, maps.Clone(fixed)
 	for name := range late {
@@ -99,7 +99,7 @@ func (e *Evaluator) compile(p *contract.Profile, late, fixed map[string]string) 
 	}
 	grants, err := e.resolve(p, sampler{c: e.c, stated: stated, open: hs.sampled()}, hs)
 	if err = cmp.Or(e.checkFixed(p, fixed), err); err != nil {
-		// Messages identify findings in baselines, and should quote sample texts rather than the marks of holes.
+		// Resolve again with sample texts. The error should quote those, not the marks of holes, because baselines identify findings by it.
 		_, plain := e.resolve(p, sampler{c: e.c, stated: stated}, hs)
 		return nil, cmp.Or(plain, err)
 	}
@@ -136,7 +136,7 @@ func (e *Evaluator) resolve(p *contract.Profile, from sampler, hs holes) ([]Gran
 	return grants, nil
 }
 
-// checkFixed refuses a value that could be read as a hole, even if its grammar admits it: a user could then widen its own permissions.
+// checkFixed refuses a value that looks like a hole, even if its grammar admits it. With such a value a user could widen its permissions.
 func (e *Evaluator) checkFixed(p *contract.Profile, fixed map[string]string) error {
 	b := &binder{c: e.c}
 	for _, param := range parameters(e.c, p) {

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// Boundary is a subject pattern that the entries of a confined holder must stay within.
+// Boundary is a subject pattern that a user's permission entries must stay within, as an invariant of kind "confined" requires.
 type Boundary struct {
 	Family subject.Pattern
 	Queue  string // "" admits any queue or none; may be a hole, so compare with Admits
@@ -20,7 +20,7 @@ func (b Boundary) Admits(queue string) bool {
 	return b.Queue == "" || b.Queue == queue || b.Queue == oneToken && queue != ""
 }
 
-// Known holds the known parameters of a holder.
+// Known has the parameters of a user whose values are known.
 type Known struct {
 	Profile *contract.Profile // may be nil
 	Space   string
@@ -29,8 +29,8 @@ type Known struct {
 	Open    []string          // parameters that this kind of credential never states
 }
 
-// Boundaries resolves a bound without verbs for a holder. With a Scope, lists and conditions are evaluated exactly. Without one,
-// conditions count as met, and list elements, variants and open parameters become wildcards. A family that needs any other
+// Boundaries evaluates b, which must list no API verbs, for one user. If of.Scope is set, lists and conditions are exact. Otherwise
+// conditions count as met, and list elements, variants and the parameters in of.Open become wildcards. A subject that needs any other
 // unknown value gives no boundary, so nothing lies within it.
 func (e *Evaluator) Boundaries(b contract.Bound, of Known) (out []Boundary) {
 	s := of.Scope
@@ -60,7 +60,7 @@ func (e *Evaluator) Boundaries(b contract.Bound, of Known) (out []Boundary) {
 	return out
 }
 
-// holderScope returns a scope with the known values. It caches the last one, because callers ask for all bounds of one holder in turn.
+// holderScope returns a scope with the known values. It caches the last scope, because callers ask for all bounds of one user in a row.
 func (e *Evaluator) holderScope(of Known) *Scope {
 	if h := &e.holder; e.bound != nil && h.Profile == of.Profile && h.Space == of.Space &&
 		maps.Equal(h.Values, of.Values) && slices.Equal(h.Open, of.Open) {
@@ -88,7 +88,7 @@ func literalValue(text string) *value {
 	return textValue(text)
 }
 
-// openLists binds the each items that depend on the holder to a hole, fields included, and returns the other items.
+// openLists binds to a hole every "each" item that depends on the user, including the item's fields. It returns the other items.
 func (s *Scope) openLists(each []contract.Each) (_ *Scope, rest []contract.Each) {
 	for _, e := range each {
 		if e.Path == nil && !slices.ContainsFunc(e.Literals, func(l contract.Literal) bool { return l.Resource == "" && l.Text.Paths() != nil }) {

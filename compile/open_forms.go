@@ -59,7 +59,7 @@ func (r *formRun) choose(n int) int {
 	return r.picks[r.made-1]
 }
 
-// scope binds every parameter and each item to a hole. An item that does not resolve stays undeclared.
+// scope binds every parameter and every "each" item to a hole. An item that does not resolve stays undeclared.
 func (r *formRun) scope(e *Evaluator) *Scope {
 	params := map[string]*value{}
 	if r.Profile != nil {
@@ -83,7 +83,7 @@ func (r *formRun) scope(e *Evaluator) *Scope {
 	return s
 }
 
-// oneOf returns a value for any element of a literal list: an enum hole, or one element per run if the elements contain holes.
+// oneOf returns a value that represents any element of a literal list: an enum hole or, if the elements contain holes, one element per run.
 func (r *formRun) oneOf(s *Scope, name string, list []*value) *value {
 	t := &contract.Type{Kind: contract.TypeEnum}
 	for _, v := range list {

@@ -21,7 +21,7 @@ type Segment struct {
 	Hole
 }
 
-// holes are the holes of one evaluation, by their marks. A mark is "{name}": the compiler takes it for an ordinary literal token,
+// holes maps the marks of one evaluation to their holes. A mark is the text "{name}". The compiler treats it as an ordinary literal token,
 // and the literal text of a template cannot contain braces.
 type holes map[string]Hole
 
@@ -72,7 +72,7 @@ func isHole(token string) bool {
 	return token == oneToken || token == someTokens || token == wildTokens
 }
 
-// width returns the hole token that matches every value of a grammar.
+// width returns which of the tokens above matches every value of a grammar.
 func width(g *contract.Grammar) string {
 	switch {
 	case g.Tail || g.Star != contract.StarNone:
@@ -91,7 +91,7 @@ const (
 	literally                       // no hole matches a wildcard
 )
 
-// align matches the tokens of a grant against at most maxTokens tokens of an entry.
+// align reports whether the tokens of a grant (own), which may be holes, match the tokens of an entry. The entry has at most maxTokens.
 func align(own, tokens []string, how alignment) bool {
 	all := uint64(1)<<len(tokens) - 1
 	at := uint64(1) // bit n: the match so far may end before token n

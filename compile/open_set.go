@@ -24,13 +24,13 @@ type openGrant struct {
 	late   []lateToken
 }
 
-// lateToken is a token that contains stated values, which are filled in for each holder.
+// lateToken is a subject token that contains parameter values, which are filled in for each user after compiling.
 type lateToken struct {
 	at   int // -1 means the queue
 	form []Segment
 }
 
-// ExactSet returns the grants in one account of a holder whose parameters are all known.
+// ExactSet returns the grants that a user has in one account, when all of the user's parameters are known.
 func ExactSet(s *Scope, account string) (*OpenSet, error) {
 	grants, err := Resolve(s, account)
 	if err != nil {
@@ -69,7 +69,7 @@ func newOpenSet(grants []Grant, hs holes) *OpenSet {
 	return s
 }
 
-// token returns the widest hole of a token that contains unknown values, else the token itself. It records a late token.
+// token returns the widest hole in a subject token. If all values in the token are known, it returns the token and records it in g.late.
 func (g *openGrant) token(hs holes, at int, text string) string {
 	if hs == nil || !strings.Contains(text, "{") {
 		return text
@@ -98,7 +98,7 @@ func (g *openGrant) indexKey() string {
 	return g.tokens[indexAt]
 }
 
-// filled returns a copy with a holder's values in the late tokens. The values are never searched for holes.
+// filled returns a copy in which each lateToken has the user's values. Text in those values is never treated as a hole.
 func (s *OpenSet) filled(values map[string]string) *OpenSet {
 	out := &OpenSet{slices.Clone(s.grants), s.byToken, s.unreached}
 	for i := range out.grants {
@@ -121,12 +121,12 @@ func (s *OpenSet) filled(values map[string]string) *OpenSet {
 	return out
 }
 
-// Unreached returns the ids of the profile's rows that produced no grant, such as one whose condition asks for a particular name. An
-// entry without rows may come from one of them.
+// Unreached returns the ids of the profile's rows that produced no grant, such as a row whose condition needs one specific value. An
+// entry for which Rows finds nothing may come from one of these rows.
 func (s *OpenSet) Unreached() []string { return slices.Clone(s.unreached) }
 
-// Denies returns the denies that every holder gets: those of rows without a condition, a list parameter or an unknown token. A deny with an
-// unknown queue is returned without a queue.
+// Denies returns the denies that every user of the profile gets: those of rows without a condition, a list parameter or an unknown token. A deny
+// with an unknown queue is returned without a queue.
 func (s *OpenSet) Denies() (out []Grant) {
 	for i := range s.grants {
 		g := &s.grants[i]
@@ -149,7 +149,7 @@ func (g *openGrant) entry() subject.Entry {
 	return subject.Entry{Pattern: subject.Pattern(strings.Join(tokens, ".")), Queue: strings.TrimPrefix(g.queue, oneToken)}
 }
 
-// Gives reports whether the whole entry is allowed by a row for which by returns true. Holes do not match wildcards here.
+// Gives reports whether a row allows all of entry e, counting only rows that the function by accepts. A hole never matches a wildcard in e.
 func (s *OpenSet) Gives(dir Dir, e subject.Entry, by func(*contract.Row) bool) (found bool) {
 	s.candidates(dir, false, e, func(g *openGrant, tokens []string) {
 		found = found || by(g.row) && align(g.tokens, tokens, covering|literally)
@@ -157,7 +157,7 @@ func (s *OpenSet) Gives(dir Dir, e subject.Entry, by func(*contract.Row) bool) (
 	return found
 }
 
-// Rows returns the sorted ids of the rows that produce exactly this entry, else of those that cover it. A deny that no row produces gets
+// Rows returns the sorted ids of the rows that produce exactly e, or else of the rows that cover e. For a deny that no row produces, it returns
 // the rows whose denies it covers, because large sets are written with fewer, wider denies.
 func (s *OpenSet) Rows(dir Dir, deny bool, e subject.Entry) []string {
 	rows := s.folded(dir, deny, e)

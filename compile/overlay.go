@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// checkOverlayGrants runs the overlay guard on the grants of an overlay's rows, and on all grants of an overlay's profile.
+// checkOverlayGrants checks that an overlay grants nothing forbidden (see guard). It checks the overlay's rows and the overlay's profiles.
 func (s *Scope) checkOverlayGrants(grants []Grant, account string) problem.Problems {
 	if s.c.Base == nil || !s.profile.Overlay && !slices.ContainsFunc(grants, func(g Grant) bool { return g.Row.Overlay }) {
 		return nil

@@ -12,7 +12,7 @@ import (
 
 // guard limits the grants of an overlay's rows and profiles. They must not reach a closed resource of the base, the consumers or
 // configuration of any base resource, every stream of the account, or a base subject outside the open resources. A row that an overlay adds
-// to a base profile must reach nothing of the base at all: the base's invariants trust that profile and would not report the row.
+// to a base profile must not reach anything in the base, because the base's invariants trust that profile and would not report the row.
 type guard struct {
 	s         *Scope
 	stores    []store           // the base's resources
@@ -83,8 +83,8 @@ func (s *Scope) newGuard() (*guard, error) {
 	return g, nil
 }
 
-// families collects the subjects that the base's invariants protect. For an overlay's profile only exclusive-write invariants count. For a
-// base profile all but confined and placement count, because they may name it.
+// families collects the subjects that the base's invariants protect. For an overlay's profile, it uses only exclusive-write invariants. For a
+// base profile, it uses every kind except confined and placement, because those other kinds may name the profile.
 func (g *guard) families() error {
 	for _, inv := range g.s.c.Invariants {
 		if inv.Overlay || inv.Kind == contract.Confined || inv.Kind == contract.Placement || g.s.profile.Overlay && inv.Kind != contract.ExclusiveWrite {
@@ -156,7 +156,7 @@ func (g *guard) ownAck(p subject.Pattern) bool {
 	})
 }
 
-// rail checks a grant against the base's subjects that are stored in an open resource or in none.
+// rail checks a grant against the base's subjects that no closed resource stores: they are in an open resource, or are not stored.
 func (g *guard) rail(grant *Grant, p subject.Pattern) *problem.Problem {
 	base, overlay := g.s.c.Base.Name, g.s.profile.Overlay
 	for _, root := range g.roots {

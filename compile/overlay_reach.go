@@ -8,8 +8,8 @@ import (
 // readVerbs are the API verbs that only read, and touch no consumer or configuration.
 var readVerbs = map[string]bool{"DIRECT.GET": true, "STREAM.MSG.GET": true, "STREAM.INFO": true}
 
-// configVerbs carry a whole stream configuration in the request body. It can source any stream, capture any subject and republish anywhere,
-// so the stream name in the subject limits nothing.
+// configVerbs carry a whole stream configuration in the request body. That configuration can source any stream, capture any subject and
+// republish anywhere, so the stream name in the subject limits nothing.
 var configVerbs = []string{"STREAM.CREATE", "STREAM.UPDATE"}
 
 // deputyVerbs make the server publish stored messages, with headers, on any subject of the account: a direct get on its reply subject

@@ -21,7 +21,7 @@ const (
 // apiTokens is the longest prefix in front of a filter: $JS.API.CONSUMER.CREATE.<stream>.<consumer>.
 const apiTokens = 6
 
-// MaxGrants limits the grants of one credential, to stop work on hostile input early. The size gate is about a hundred times lower.
+// MaxGrants limits the grants of one credential, to stop work on hostile input early. The JWT size limit is about a hundred times lower.
 const MaxGrants = 20000
 
 // errTooMany stops a resolution that has produced more grants than any credential can hold.
@@ -43,7 +43,7 @@ type Grant struct {
 	Deny  bool
 	Dir   Dir
 	Entry subject.Entry
-	// Stored are the subjects of the stream messages that the grant lets the holder pull into its inbox. A subscribe deny that matches one
+	// Stored are the subjects of the stream messages that the grant lets the user pull into its inbox. A subscribe deny that matches one
 	// withholds the message silently (broker-facts "Closing denies").
 	Stored []subject.Pattern
 }
@@ -69,7 +69,7 @@ func Resolve(s *Scope, account string) ([]Grant, error) {
 	return r.grants, r.probs.Err()
 }
 
-// appliesTo reports whether a row can grant anything to a profile. Share rows configure accounts and grant nothing.
+// appliesTo reports whether a row can grant anything to a profile. A "share" row configures accounts and grants nothing.
 func appliesTo(row *contract.Row, profile, topology string) bool {
 	return row.In(topology) && row.Holds(profile) && row.Op.Kind != contract.OpShare
 }
@@ -107,7 +107,7 @@ func (r *resolver) fail(err error) {
 	r.probs = append(r.probs, p)
 }
 
-// binding emits the row's grants for one binding of its each items, if it meets the row's conditions.
+// binding emits the row's grants for one combination of values of its "each" items, if those values meet the row's conditions.
 func (r *resolver) binding(s *Scope) error {
 	if r.bindings++; r.bindings > 10*MaxGrants {
 		return errTooMany
@@ -176,7 +176,7 @@ func checkBounds(text string) error {
 	return nil
 }
 
-// checkTail rejects an API subject that ends in "*". It would also admit ">", and no deny can remove only that (broker-facts J1, J4b).
+// checkTail rejects an API subject that ends in "*". That also admits ">", and no deny can block only the ">" (broker-facts J1, J4b).
 func checkTail(text string) error {
 	if strings.HasPrefix(text, apiPrefix) && strings.HasSuffix(text, ".*") {
 		return &problem.Problem{What: "API tail ends in *, which also admits every deeper subject and cannot be closed; the entry is " + quote(text) +

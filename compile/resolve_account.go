@@ -92,7 +92,7 @@ func resourcesNamed(c *contract.Contract, row *contract.Row, part contract.Part)
 	return nil
 }
 
-// rowAccount returns the account of the current row for one binding: the account that the row states, else its resource's, else its
+// rowAccount returns the account of the current row for the values in s: the account that the row states, else its resource's, else its
 // profile's.
 func (r *resolver) rowAccount(s *Scope) string {
 	if r.row.Account != "" {

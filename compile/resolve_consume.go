@@ -59,7 +59,7 @@ func (r *resolver) consume(s *Scope) error {
 }
 
 func (r *resolver) consumerVerb(c consumer, verb string, stored []subject.Pattern) error {
-	// An unnamed consumer is "*" inside a subject but ">" at its end, because a final "*" cannot be closed.
+	// For a consumer without a name, write "*" inside a subject but ">" at its end, because a final "*" would admit ">" anyway.
 	inner, last := c.stream+"."+cmp.Or(c.name, "*"), c.stream+"."+cmp.Or(c.name, ">")
 	switch verb {
 	case "create":
@@ -76,7 +76,7 @@ func (r *resolver) consumerVerb(c consumer, verb string, stored []subject.Patter
 		// An acknowledgement with +NXT pulls messages, like MSG.NEXT (broker-facts J4c).
 		return r.add(Pub, ackPrefix+inner+".>", "", stored...)
 	case "ack-v2":
-		// At least eleven tokens. With fewer, the two wildcards would match the stream and consumer of any short acknowledgement.
+		// Require at least eleven tokens. With fewer, the first two wildcards would match the stream and consumer of any short ack subject.
 		return r.add(Pub, ackPrefix+"*.*."+inner+".*.*.*.*.>", "", stored...)
 	case "flow":
 		return cmp.Or(r.add(Pub, flowPrefix+inner+".>", "", stored...), r.add(Pub, flowPrefix+"*.*."+inner+".>", ""))

@@ -17,7 +17,7 @@ const (
 	sysPrefix  = "$SYS."
 )
 
-// emit appends the grants of the current row for one binding of its names.
+// emit appends the grants of the current row, with the values that s has for the row's placeholders.
 func (r *resolver) emit(s *Scope) error {
 	op := &r.row.Op
 	r.domain = ""

@@ -16,7 +16,7 @@ type shape struct {
 	at      int
 }
 
-// pulling lists those patterns. An acknowledgement can carry +NXT, and a create can name the holder's inbox as delivery subject.
+// pulling lists every shape. An acknowledgement can pull with +NXT, and a consumer create can deliver to the user's inbox.
 var pulling = []shape{
 	{apiPrefix + "CONSUMER.MSG.NEXT.*.>", 5},
 	{ackPrefix + "*.>", 2},
@@ -26,7 +26,7 @@ var pulling = []shape{
 	{apiPrefix + "CONSUMER.DURABLE.CREATE.*.>", 5},
 }
 
-// storedBy returns the subjects of all stored messages that a raw publish grant lets the holder pull into its inbox.
+// storedBy returns the subjects of all stored messages that a publish grant on p lets the user pull into its inbox.
 func (s *Scope) storedBy(p subject.Pattern) ([]subject.Pattern, error) {
 	if !subject.Overlaps(p, apiPrefix+"CONSUMER.>") && !subject.Overlaps(p, ackPrefix+">") {
 		return nil, nil

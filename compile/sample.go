@@ -19,14 +19,14 @@ type Sample struct {
 
 // Samples returns inputs that together reach the rows of a profile. "full" has every optional parameter, with a variant for each other
 // value of an enum, boolean or one-of parameter. "minimal" has only required parameters, "widest" uses ">" where a grammar admits it, and
-// "sparse" omits optional fields that rows turn into wildcards. A family repeats all of them for each member. Lists of records contain
+// "sparse" omits optional fields that rows turn into wildcards. A profile family gets all of these for each member. Lists of records contain
 // every combination of their enum and boolean fields. A row whose condition asks for one particular text may be missed. Different n give
 // different values, as far as each grammar allows.
 func Samples(c *contract.Contract, p *contract.Profile, space string, n int) []Sample {
 	return SamplesOf(c, p, space, n, nil)
 }
 
-// SamplesOf is Samples for a caller that will put in the stated parameters. Subtrees that must belong to the holder use those values.
+// SamplesOf is like Samples, for a caller that later sets the parameters in stated. Subtrees that must be the user's own use those values.
 func SamplesOf(c *contract.Contract, p *contract.Profile, space string, n int, stated map[string]string) []Sample {
 	return sampler{c: c, n: n, stated: stated}.samples(p, space)
 }
@@ -104,7 +104,7 @@ func choiceName(v any) string {
 	return fmt.Sprint(v)
 }
 
-// sampler makes the values of one identity.
+// sampler makes the sample values of one made-up user.
 type sampler struct {
 	c       *contract.Contract
 	n       int
@@ -114,7 +114,7 @@ type sampler struct {
 	open    func(g *contract.Grammar, i, of int) string // if set, used instead of SampleText
 }
 
-// text returns the i-th text of a grammar for this identity; of is the number of texts per identity.
+// text returns the i-th text of a grammar for this user. The argument of is the number of texts that each user gets.
 func (s sampler) text(g *contract.Grammar, i, of int) string {
 	if s.open != nil {
 		return s.open(g, i, of)
@@ -162,7 +162,7 @@ func (s sampler) param(p *contract.Param, pick int, full bool) any {
 	return s.value(p.Type, pick, full)
 }
 
-// value makes a value; pick chooses among those of an enumeration, a boolean and the cases of a record.
+// value makes a sample value. For an enumeration, a boolean or a one-of record, pick chooses the value or case.
 func (s sampler) value(t *contract.Type, pick int, full bool) any {
 	switch t.Kind {
 	case contract.TypeBool:
@@ -222,7 +222,7 @@ func (s sampler) distinct(t *contract.Type, list []any) []any {
 	return out
 }
 
-// maxRecords limits the field combinations in a list of records. Above it, each choice only appears in some element.
+// maxRecords limits the field combinations in a list of records. With more combinations, the list only has each field value at least once.
 const maxRecords = 16
 
 // choices returns how many elements a list needs to cover every choice of type t.
@@ -290,7 +290,7 @@ func (s sampler) member(t *contract.Type, pick int) any {
 	return nil
 }
 
-// subtree returns the widest pattern for an allowed kind, limited to the holder's keys if t requires that.
+// subtree returns the widest pattern for an allowed kind, limited to the user's own keys if t requires that.
 func (s sampler) subtree(t *contract.Type, pick int) any {
 	kinds := s.allowed(t)
 	if len(kinds) == 0 {
@@ -303,8 +303,8 @@ func (s sampler) subtree(t *contract.Type, pick int) any {
 	return string(trees[len(trees)-1])
 }
 
-// Idle reports whether a row can never grant the profile anything, because it iterates over kinds of which the contract has none. An example
-// is third-party kinds without an overlay that registers any.
+// Idle reports whether a row can never grant the profile anything, because no record kind in the contract matches its "each". An example
+// is a row for third-party kinds when no overlay registers one.
 func Idle(c *contract.Contract, p *contract.Profile, row *contract.Row) bool {
 	s := sampler{c: c}
 	return slices.ContainsFunc(row.Each, func(e contract.Each) bool {
@@ -336,7 +336,7 @@ func EachSample(c *contract.Contract, t *contract.Topology, do func(p *contract.
 	return nil
 }
 
-// ownSubtree returns the pattern of the holder's own keys of a kind, or false if the keys name no holder.
+// ownSubtree returns the pattern of the user's own keys of a kind, or false if the keys do not name a user.
 func (s sampler) ownSubtree(t *contract.Type, k *contract.Kind) (string, bool) {
 	tokens, last := k.Tokens(), -1
 	for i, token := range tokens {

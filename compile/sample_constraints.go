@@ -8,8 +8,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// agree adjusts sampled parameters to the constraints between them. A list declared within a field of another list gets that field's texts,
-// and a boolean stays true only if its needs can be met.
+// agree adjusts sampled parameters to the constraints between them. A list that must be "within" a field of another list gets that field's
+// texts, and a boolean stays true only if its "needs" conditions can be met.
 func agree(params []*contract.Param, m map[string]any) {
 	for _, p := range params {
 		list, field, ok := strings.Cut(p.Within, ".")

@@ -131,8 +131,8 @@ func pickAlternative(subs []*syntax.Regexp, n *int) int {
 	return at
 }
 
-// pickRune returns the n-th rune of a class, letters first, and leaves the rest of n for the next class. It avoids ".", "*" and ">" unless
-// the class has nothing else.
+// pickRune returns the n-th rune of a character class, letters first, and leaves the rest of n for the next choice. It avoids ".", "*" and ">"
+// unless the class has nothing else.
 func pickRune(class []rune, n *int) rune {
 	const ascii = 128
 	runes := make([]rune, 0, ascii) // filled in rank order, because sorting for each character would be slow

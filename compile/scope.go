@@ -8,15 +8,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// Scope gives values to the placeholders of a contract's templates, for one holder of a profile or for a space alone. It is not safe for
+// Scope gives values to the placeholders of a contract's templates, for one user of a profile or for a space alone. It is not safe for
 // concurrent use.
 type Scope struct {
 	c        *contract.Contract
 	topology *contract.Topology
-	profile  *contract.Profile // nil for a space without a holder
+	profile  *contract.Profile // nil if the scope is for a space alone
 	params   map[string]*value
 	in       Input   // the input that params came from
-	frames   []frame // each bindings and extra names, innermost last
+	frames   []frame // values of "each" items and extra names, innermost last
 	unbound  string  // replaces absent optionals and unbound placeholders of a kind's key; "" makes them errors
 	given    bool    // the input came from a user, not from a sample
 	inKey    bool    // evaluating a kind's key, whose placeholders may be undeclared
@@ -30,7 +30,7 @@ type frame struct {
 	v    *value
 }
 
-// memo caches results for a scope and its children. None of them depends on frames.
+// memo caches results for a scope and its children. No cached result depends on Scope.frames.
 type memo struct {
 	derived   map[string]*value    // derived names and symbols
 	names     map[string]*value    // stream names by resource id
@@ -114,7 +114,7 @@ func (s *Scope) Param(name string) (string, bool) {
 	return v.text, true
 }
 
-// lookup resolves the first name of a path: each names, derived names, parameters, symbols, resources.
+// lookup resolves the first name of a path. It tries "each" names, then derived names, parameters, symbols and resources.
 func (s *Scope) lookup(name string) (*value, error) {
 	for i := len(s.frames) - 1; i >= 0; i-- {
 		if s.frames[i].name == name {
@@ -133,7 +133,7 @@ func (s *Scope) lookup(name string) (*value, error) {
 			return nil, err
 		}
 		v := textValue(text)
-		if s.unbound == "" { // otherwise the text may contain this row's wildcard, which other rows must not see
+		if s.unbound == "" { // otherwise do not cache: the text may contain a wildcard that is only for this row
 			s.memo.derived[name] = v
 		}
 		return v, nil

@@ -58,7 +58,7 @@ func allFields(conds []contract.Cond, e *value) (bool, error) {
 	return true, nil
 }
 
-// Each calls do for every binding of the each items that meets the conditions; the last item varies fastest. It marks the bound
+// Each calls do for every combination of values of the "each" items that meets the conditions. The last item varies fastest. It marks those
 // values as used.
 func (s *Scope) Each(items []contract.Each, when []contract.Cond, do func(*Scope) error) error {
 	return s.clone().bindings(items, func(s *Scope) error {
@@ -80,7 +80,7 @@ func (s *Scope) use(when []contract.Cond) (bool, error) {
 	return ok, err
 }
 
-// bindings calls do for every binding of the each items, without checking conditions. It pushes and pops frames on s
+// bindings calls do for every combination of values of the "each" items, without checking conditions. It pushes and pops frames on s
 // instead of copying s, so s must be a clone, and do must not keep it.
 func (s *Scope) bindings(items []contract.Each, do func(*Scope) error) error {
 	if len(items) == 0 {
@@ -102,7 +102,7 @@ func (s *Scope) bindings(items []contract.Each, do func(*Scope) error) error {
 	return nil
 }
 
-// elements returns what an each item iterates over, in order.
+// elements returns what an "each" item iterates over, in order.
 func (s *Scope) elements(e contract.Each) ([]*value, error) {
 	if e.Path != nil {
 		v, err := s.path(e.Path)

@@ -32,7 +32,7 @@ func (s *Scope) openKey(name string) (*value, error) {
 	return textValue(shape), nil
 }
 
-// joinShapes merges two forms of a name, with open for each token that differs. It fails if their lengths differ.
+// joinShapes merges two dotted texts token by token. Where they differ it writes the argument open. It fails if their lengths differ.
 func joinShapes(a, b, open string) (string, bool) {
 	if a == "" {
 		return b, true

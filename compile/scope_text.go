@@ -143,7 +143,7 @@ func (s *Scope) scalar(part *contract.Part, v *value) (string, error) {
 	return v.asToken(), nil
 }
 
-// asToken applies the grammar's transform, such as the dots of an endpoint name to "_": all replacements at once.
+// asToken turns the value into one token with its grammar's replacements, such as "_" for "." in an endpoint name. All apply at once.
 func (v *value) asToken() string { return v.grammar.OneToken(v.text) }
 
 // splice writes the variant tokens of a one-of value. They can use the value's fields and the enclosing scope.
@@ -177,11 +177,11 @@ func (s *Scope) splice(part *contract.Part) error {
 	return nil
 }
 
-// absentError reports a placeholder without a value. Its text tells the row's author how to guard the row; missing is the problem to show a
+// absentError reports a placeholder without a value. Its text tells the row's author to add a condition. missing is the problem to show a
 // user who left the parameter out.
 type absentError struct {
 	name    string
-	missing *problem.Problem // nil for sample input, or if the placeholder is no parameter
+	missing *problem.Problem // nil for sample input, or if the placeholder is not a parameter
 }
 
 func (e *absentError) Error() string {

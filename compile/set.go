@@ -44,7 +44,7 @@ type PermissionSet struct {
 	Pub, Sub List
 }
 
-// JWT returns the permissions as jwt/v2 writes them. "None" is deny [">"]: an empty list is allow-all at the broker.
+// JWT returns the permissions as jwt/v2 writes them. ModeNone becomes deny [">"], because an empty list would allow everything.
 func (s *PermissionSet) JWT() jwt.Permissions {
 	return jwt.Permissions{Pub: s.Pub.jwt(), Sub: s.Sub.jwt()}
 }

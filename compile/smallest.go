@@ -33,7 +33,7 @@ func Smallest(set *PermissionSet, stored []subject.Pattern) *PermissionSet {
 	return &out
 }
 
-// smallest applies [Smallest] only if the denies might push the set over the size gate. Other sets keep their denies as written.
+// smallest applies [Smallest] only if the denies might push the JWT over its size limit. Other sets keep their denies as written.
 func (s *Scope) smallest(set *PermissionSet) (*PermissionSet, error) {
 	gate := s.c.GateOf(s.profile)
 	allows := encodedSize(set.Pub.Allow) + encodedSize(set.Sub.Allow)
@@ -92,7 +92,7 @@ func widened(l List, stored []subject.Pattern) List {
 	return l
 }
 
-// widening checks the safety condition of [Smallest] for one direction: acted is E there, and denied is L.
+// widening checks the safety condition of [Smallest] for one direction. In the notation used there, acted holds every E, and denied is L.
 type widening struct {
 	acted, denied []subject.Pattern
 }

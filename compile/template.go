@@ -25,7 +25,7 @@ type Template struct {
 type Tag struct {
 	Name     string `json:"name"`     // in lower case, as the server looks it up
 	Param    string `json:"param"`    // the parameter that gives the value; "" for a joined tag
-	Row      string `json:"row"`      // joined tag only: the row; each of its bindings gives one value
+	Row      string `json:"row"`      // joined tag only: the row whose iterations supply the values
 	Text     string `json:"text"`     // joined tag only: the part of the row's template that a value replaces
 	Several  bool   `json:"several"`  // a user may carry several values
 	Optional bool   `json:"optional"` // the parameter, or the iteration, may be without a value
@@ -36,7 +36,7 @@ type Tag struct {
 	joined *joinedRow        // nil for a parameter's tag
 }
 
-// fixHint is the hint for parameters that a template cannot leave to tags.
+// fixHint returns the hint for parameters that cannot come from user tags, and so need a fixed value in the template.
 func fixHint(names ...string) string {
 	return "fix " + strings.Join(names, ", ") + " in the template, with --set or in -f FILE (there [] is the empty list, and null no value): " +
 		"the template then serves only users with that value"
@@ -187,17 +187,17 @@ const subjectOperation = "{{subject()}}"
 
 func tagOperation(name string) string { return "{{tag(" + name + ")}}" }
 
-// Fix says how many parameters of a profile a template fixes. The other parameters come from the tags of its users.
+// Fix says which parameters of a profile get a fixed value in a template. The other parameters come from the tags of its users.
 type Fix string
 
-// The values of Fix, from the required minimum to a template for a single holder.
+// The values of Fix, from the fewest fixed parameters that work to a template for a single user.
 const (
 	FixLeast Fix = "least" // the space, family member, enums, booleans and records, which select the rows
 	FixLists Fix = "lists" // FixLeast and every list
 	FixAll   Fix = "all"   // everything but the user's own key
 )
 
-// Fixed returns the part of a holder's parameters that a template fixes.
+// Fixed returns those of a user's parameter values that get a fixed value in a template at the level fix.
 func Fixed(p *contract.Profile, values map[string]any, fix Fix) Input {
 	out := map[string]any{}
 	for name, v := range values {

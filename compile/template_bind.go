@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// openParam is a parameter that a template leaves to its users.
+// openParam is a parameter that has no fixed value in a template, so each user supplies it.
 type openParam struct {
 	param *contract.Param
 	op    string // the "{{…}}" template; "" for a list that only feeds joined tags
@@ -22,8 +22,8 @@ type tagSet struct {
 	joined []*joinedRow
 }
 
-// joinedRow is a row that iterates over an open list whose elements are not plain texts. Everything that varies between its bindings
-// becomes one tag with a value per binding, because the server would multiply several tags in one entry.
+// joinedRow is a row that iterates over a per-user list whose elements are not plain texts. All that varies between iterations is joined
+// into one tag, with one value per iteration. With several tags in one entry, the server would grant every combination of their values.
 type joinedRow struct {
 	row   *contract.Row
 	span  contract.Template // from the first part that depends on the iteration to the last
@@ -32,7 +32,7 @@ type joinedRow struct {
 	tag   *Tag
 }
 
-// newTags returns the tags for the parameters that fixed leaves open.
+// newTags returns the tags for the parameters that have no value in fixed.
 func newTags(c *contract.Contract, topology *contract.Topology, p *contract.Profile, fixed Input) *tagSet {
 	t := &tagSet{open: map[string]*openParam{}, byName: map[string]*Tag{}}
 	for _, param := range parameters(c, p) {
@@ -70,7 +70,7 @@ func newTags(c *contract.Contract, topology *contract.Topology, p *contract.Prof
 	return t
 }
 
-// tagName returns the name of a parameter's tag. It adds "-token" where the plain name could clash with a descriptive tag, which has the
+// tagName returns the name of a parameter's tag. It adds "-token" where the plain name could clash with a tag of [Scope.Tags], which has the
 // parameter's raw text and not its subject form.
 func tagName(p *contract.Profile, param *contract.Param, g *contract.Grammar) string {
 	name := strings.ToLower(param.Name)
@@ -80,7 +80,7 @@ func tagName(p *contract.Profile, param *contract.Param, g *contract.Grammar) st
 	return name
 }
 
-// opTemplate returns the one template of an operation that can vary between bindings, or nil if there are several or none.
+// opTemplate returns the only template of an operation that can vary between iterations, or nil if there are several or none.
 func opTemplate(op *contract.Op) *contract.Template {
 	switch {
 	case op.Kind == contract.OpKV && op.Verbs[0] == "put", op.Kind == contract.OpRead && op.How == "direct-get" && op.Key != nil:
@@ -119,7 +119,7 @@ func (t *tagSet) join(row *contract.Row) *joinedRow {
 	return j
 }
 
-// joins reports whether an each item iterates over an open list whose elements are not plain texts.
+// joins reports whether an "each" item iterates over a per-user list whose elements are not plain texts.
 func (t *tagSet) joins(e contract.Each) bool {
 	if e.Path == nil {
 		return false

@@ -12,8 +12,8 @@ import (
 // MaxExpansions is the server's limit on the entries that one list of a template expands to.
 const MaxExpansions = 4096
 
-// UserTags returns the tags for the user whose parameters s binds: the profile's usual tags and those that the template uses. NewScope has
-// already checked the values against their grammars.
+// UserTags returns the tags for the user whose parameter values are in s: the profile's usual tags and those that the template uses. NewScope
+// has already checked the values against their grammars.
 func (t *Template) UserTags(s *Scope) ([]string, error) {
 	tags, err := s.Tags()
 	if err != nil {
@@ -70,7 +70,7 @@ func (tag *Tag) values(s *Scope) ([]string, error) {
 	return out, nil
 }
 
-// values evaluates the span for each binding of the row.
+// values evaluates j.span once for each iteration of the row.
 func (j *joinedRow) values(s *Scope) ([]string, error) {
 	outer := *s
 	outer.unbound = j.row.Unbound
@@ -172,7 +172,7 @@ func (t *Template) Same(s *Scope, tags []string, userKey string) error {
 	return probs.Err()
 }
 
-// differs reports the entries of list that from does not cover. A queue entry needs an identical entry; a plain one must lie within the
+// differs reports the entries of list that no entries of from cover. A queue entry needs an identical entry; a plain one must lie within the
 // union of the plain entries.
 func (t *Template) differs(what string, list, from []Entry) problem.Problems {
 	var plain []subject.Pattern

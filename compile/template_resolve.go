@@ -17,8 +17,8 @@ type templater struct {
 	s        *Scope
 }
 
-// resolve is Resolve with open parameters. A row that depends on one yields a single entry with a template. The server drops that entry for
-// a user without the tag, which implements the row's condition.
+// resolve is like Resolve, but some parameters come from tags. A row that uses one yields a single entry with "{{…}}". The server drops that
+// entry for a user without the tag, which implements the row's condition.
 func (t *templater) resolve(account string) ([]Grant, error) {
 	r := &resolver{account: account}
 	for _, row := range t.c.Rows {
@@ -44,7 +44,7 @@ func (t *templater) resolve(account string) ([]Grant, error) {
 	return r.grants, r.probs.Err()
 }
 
-// opened returns a copy of the row without its conditions on open parameters, and with a joined tag in place of its iteration. guards are
+// opened returns a copy of the row without its conditions on per-user parameters, and with a joined tag in place of its iteration. guards are
 // the templates that must have a value for the row to apply.
 func (t *templater) opened(row *contract.Row) (own *contract.Row, guards []string, err error) {
 	copied := *row
@@ -73,7 +73,7 @@ func (t *templater) opened(row *contract.Row) (own *contract.Row, guards []strin
 			o = t.tags.open[cond.Path[0]]
 		}
 		switch {
-		case j != nil && element: // decided for each value of the joined tag
+		case j != nil && element: // the condition is checked later, for each value of the joined tag
 		case o == nil:
 			own.When = append(own.When, *cond)
 		case cond.Kind == contract.CondPresent && o.op != "" && len(cond.Path) == 1:
@@ -128,7 +128,7 @@ func (t *templater) entry(g *Grant, guards []string) error {
 	}
 	for _, op := range guards {
 		if !slices.Contains(ops, op) {
-			t.require(op, g.Row) // the server would keep the entry for a user without the tag
+			t.require(op, g.Row) // the entry lacks the tag, so the server would not drop it for a user without the tag
 		}
 	}
 	if g.Deny || g.Row.Unbound != "" {

@@ -19,7 +19,7 @@ type TagRule struct {
 	most int               // maximum bytes; 0 leaves the limit to expr
 }
 
-// Fits reports whether a value is one that minting could have written.
+// Fits reports whether cotalctl could have written this value into the tag when it issued a credential.
 func (r *TagRule) Fits(value string) bool {
 	if r.gram != nil {
 		return CheckGrammar(r.gram, value) == nil

@@ -42,7 +42,7 @@ func (s *Scope) unused(probs problem.Problems, v *value) problem.Problems {
 // maxCauses limits the causes that a hint names.
 const maxCauses = 3
 
-// near describes why a row, or a lifecycle's durable, does not apply to a record.
+// near describes the conditions that keep a row, or a lifecycle's durable, from applying to a record.
 type near struct {
 	ids   []string
 	met   int // number of conditions met
@@ -83,8 +83,8 @@ func (s *Scope) nearest(v *value) string {
 	return strings.Join(texts, "; ")
 }
 
-// closest returns the rows with the lowest cost, those with the most conditions met first. Rows that meet no condition are left out unless
-// all are like that. Rows that want different values of one field are merged.
+// closest returns the rows with the lowest cost, those with the most conditions met first. A row with no condition met is left out, unless
+// that is true of all rows. Rows that want different values of one field are merged.
 func closest(all []near) []near {
 	if len(all) == 0 {
 		return nil
@@ -145,7 +145,7 @@ func (l lack) String() string {
 	}
 }
 
-// finder searches for the binding of a record with the fewest unmet conditions.
+// finder searches the iterations of a row that include a record, for the one with the fewest unmet conditions.
 type finder struct {
 	of    *value
 	when  []contract.Cond

@@ -22,8 +22,8 @@ type value struct {
 	isList   bool
 	number   bool       // text is a JSON number
 	boolean  bool       // text is "true" or "false" of a boolean
-	iterated bool       // some row iterated the list that the record is in
-	used     bool       // some row that iterated it met its conditions
+	iterated bool       // a row has iterated over the list that contains this record
+	used     bool       // the record met the conditions of such a row
 	open     *openValue // set for a hole that may have fields
 }
 

@@ -32,8 +32,8 @@ func (r *Request) Progress(ctx context.Context, payload any) error {
 	return r.service.publish(ctx, ep.Join("goal", r.Caller.Tokens(), r.GoalID, "progress"), payload, nil, r.Correlation)
 }
 
-// onlyFor returns the error for a method that this kind of command cannot use. Its outcome is unknown, because the handler may already have
-// had effects.
+// onlyFor returns the error for a [Request] method that does not apply to this kind of command. The error's outcome is unknown, because
+// the handler may already have had effects.
 func (r *Request) onlyFor(what string) error {
 	return ep.Errorf(ep.FailedPrecondition, ep.Unknown, "%s is not %s", r.Op.Command, what)
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// gate is what a [Service] needs to decide on an effect.
+// gate holds what a [Service] needs to decide whether a request may run.
 type gate struct {
 	payments    PaymentVerifier
 	obeyed      map[string]Obey
@@ -43,13 +43,13 @@ func (c *Conn) trust(ctx context.Context) *ep.Trust {
 	}}
 }
 
-// signer returns a signer with the key of the instance's trust anchor.
+// signer returns a signer that uses the instance's key, which is registered as a trust anchor.
 func (s *Service) signer() (ep.Signer, error) {
 	key, err := nkeys.FromSeed([]byte(s.user.Seed))
 	return ep.Signer{Space: s.conn.space, KeyID: s.user.Key, Key: key}, err
 }
 
-// admit runs the checks that must come before any effect (§13.9), and sets the outcome of a refusal.
+// admit runs the checks that must pass before a handler may run (§13.9). If one fails, it sets the outcome of the refusal.
 func (s *Service) admit(ctx context.Context, r *Request) *Error {
 	err := s.runChecks(ctx, r)
 	if err == nil {
@@ -109,8 +109,8 @@ func (s *Service) definition(ctx context.Context) ep.Fetch {
 	}
 }
 
-// attenuate checks that the presented handle covers the request. A goal is checked only once, so a later run continues as the first would
-// have (§13.6).
+// attenuate checks that the caller's handle covers the request. For a goal, a passed check is recorded and not repeated, so that a later run
+// continues as the first would have (§13.6).
 func (s *Service) attenuate(ctx context.Context, r *Request, chain ep.Chain) error {
 	if chain == nil {
 		return nil
@@ -131,7 +131,7 @@ func (s *Service) attenuate(ctx context.Context, r *Request, chain ep.Chain) err
 	return r.ClaimName(ctx, mark)
 }
 
-// reservedName is a name for [Request.ClaimName] that no author would choose.
+// reservedName returns a name for [Request.ClaimName] that cannot plausibly collide with one that a handler claims.
 func reservedName(kind, of string) string {
 	return ("_" + kind + "-" + strings.TrimPrefix(ep.Digest([]byte(of)), "sha256:"))[:64]
 }

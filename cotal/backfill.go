@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// backfill is a range of a channel's history that a join must deliver. Pages are read only as fast as the reader consumes them.
+// backfill is a range of a channel's history that must be delivered after a join. Pages are read only as fast as the reader consumes them.
 type backfill struct {
 	of           *Membership
 	after, until uint64
@@ -32,7 +32,7 @@ func (r *receiver) add(b *backfill) {
 	}
 }
 
-// backfill takes one step in the oldest backfill. busy is false if there is none.
+// backfill advances the oldest pending backfill by one step. busy is false if no backfill is pending.
 func (r *receiver) backfill(ctx context.Context) (m *Message, busy bool, err error) {
 	r.mu.Lock()
 	if len(r.backfills) == 0 {

@@ -25,14 +25,14 @@ func ID(id string) CallOption { return func(c *rail.Call) { c.ID = id } }
 // Auth sets the request's authorization slot verbatim. [WithHandle], [WithPayment] and [WithReceipt] fill it in the form of [ep.Slot].
 func Auth(slot string) CallOption { return func(c *rail.Call) { c.Auth = slot } }
 
-// OnInstance sends a call to that instance, whatever its epoch. It needs a grant of its own, and is faster than the class rail.
+// OnInstance sends a call to one instance, whatever its epoch. That needs a separate grant, and is faster than calling any instance.
 func OnInstance(id string) CallOption { return func(c *rail.Call) { c.Rail, c.Instance = ep.Inst, id } }
 
-// Bind makes any other incarnation refuse the call before its effect. [Endpoint.By] is the incarnation that answered describe.
+// Bind makes every incarnation except the given one refuse the call without running it. [Endpoint.By] is the one that answered describe.
 func Bind(to ep.Incarnation) CallOption { return func(c *rail.Call) { c.Bind = &to } }
 
 // Repeat sends a call again after unavailable or resource-exhausted, with growing pauses, until its deadline. A command that
-// writes is repeated only while every attempt is proved not executed (§13.7).
+// writes is repeated only if every earlier attempt is known not to have run (§13.7).
 func Repeat() CallOption { return func(c *rail.Call) { c.Repeat = true } }
 
 // WithCorrelation returns a context whose requests carry a W3C trace context. A handler's context has that of its request.

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// changeListeners tracks the runs that wait for a cancel or a resume. Those requests may arrive at a different instance.
+// changeListeners tracks the handler runs that wait for a cancel or a resume request, which may arrive at a different instance.
 type changeListeners struct {
 	mu    sync.Mutex
 	names map[chan struct{}]string

@@ -20,7 +20,7 @@ import (
 // chat is a connection's state for messages and presence. It stays empty if the connection only calls endpoints.
 type chat struct {
 	once     sync.Once
-	history  *backlog.History          // nil if the reads are mediated
+	history  *backlog.History          // nil if reads go through the read service
 	queues   map[string]*backlog.Queue // nil if the reads are mediated
 	receiver *receiver
 
@@ -31,10 +31,10 @@ type chat struct {
 	role string
 
 	beating  sync.Mutex
-	presence wire.Presence // Status is empty until the broker has stored one
+	presence wire.Presence // Status is empty until the broker has stored a presence entry
 }
 
-// messaging returns the chat state. The first call works out from the credential whether reads are direct or mediated.
+// messaging returns the chat state. The first call works out from the credential whether to read directly or through the read service.
 func (c *Conn) messaging() *chat {
 	ch := &c.chat
 	ch.once.Do(func() {
@@ -53,7 +53,7 @@ func (c *Conn) messaging() *chat {
 	return ch
 }
 
-// listsGrants reports whether the JWT lists its permissions. The JWT of a login, or of a scoped key's user, does not.
+// listsGrants reports whether the JWT lists its permissions. It does not after an auth callout login, or if a scoped key signed it.
 func (c *Conn) listsGrants() bool { return len(c.agent.Publish) > 0 }
 
 // mayBind asks the broker whether the principal may bind the durable of its direct messages.
@@ -69,7 +69,7 @@ func (c *Conn) mayBind() bool {
 // direct reports whether the credential has JetStream reads of its own.
 func (ch *chat) direct() bool { return ch.history != nil }
 
-// after returns the rest of each grant that has the prefix.
+// after returns the grants that start with prefix, with the prefix removed.
 func after(grants []string, prefix string) (rests []string) {
 	for _, grant := range grants {
 		if rest, ok := strings.CutPrefix(grant, prefix); ok {
@@ -89,7 +89,7 @@ func (c *Conn) Channels(ctx context.Context) (read, post []string, err error) {
 	return acl.AllowSubscribe, acl.AllowPublish, err
 }
 
-// role returns the role to show to peers. Only a JWT with direct reads names the role, so it may stay unknown while the services are down.
+// role returns the role to show to peers. Unless the JWT has direct reads, the role comes from the services, and is unknown while they are down.
 func (c *Conn) role(ctx context.Context) string {
 	ch, acl := c.messaging(), ep.ACL{}
 	if !ch.direct() || !c.listsGrants() {

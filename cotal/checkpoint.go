@@ -30,7 +30,7 @@ func (r *Request) Checkpoint(ctx context.Context, name string, within time.Durat
 	return r.CheckpointFor(ctx, r.Caller, name, within)
 }
 
-// CheckpointFor is [Request.Checkpoint] with another holder.
+// CheckpointFor is like [Request.Checkpoint], but holder may resume the checkpoint instead of the goal's caller.
 func (r *Request) CheckpointFor(ctx context.Context, holder ep.Caller, name string, within time.Duration) (*Checkpoint, error) {
 	if r.run == nil || r.GoalID == "" || !r.run.hasTimers() {
 		return nil, r.onlyFor("an action of an instance with timers")

@@ -18,11 +18,11 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Error is a refusal or a failure, with a code of the catalog and an outcome.
+// Error is a refusal or a failure. It has an error code of §13.3, and an outcome that says whether the command has run.
 type Error = ep.Error
 
-// declined is [ep.Refuse] for a request that this process makes. If a handler returns the error, its caller is not told that the handler
-// did not run.
+// declined is [ep.Refuse] for a request that this process sends. If a handler passes the error on, its own caller gets the outcome unknown
+// instead of not-executed.
 func declined(code ep.Code, format string, args ...any) *Error {
 	failure := ep.Refuse(code, format, args...)
 	failure.Received = true
@@ -80,7 +80,7 @@ type Conn struct {
 	chat   chat
 
 	contracts contracts
-	redeemed  *Redeemed // set if this is the connection of a handle
+	redeemed  *Redeemed // set if this connection was made by redeeming a handle
 
 	life    context.Context // ends with Close, or when the broker has closed the connection for good
 	end     context.CancelCauseFunc
@@ -90,7 +90,7 @@ type Conn struct {
 	sessions sync.RWMutex // each session holds a read lock until it has told its peer that life has ended
 }
 
-// Connect connects as the credential's principal. If url is empty, it is the one that the file names, else nats.DefaultURL.
+// Connect connects as the credential's principal. If url is empty, it uses the URL in the credential file, or else nats.DefaultURL.
 func Connect(url string, opts ...Option) (*Conn, error) {
 	c := new(Conn)
 	for _, opt := range opts {

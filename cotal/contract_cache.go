@@ -10,7 +10,7 @@ import (
 
 const maxContracts = 256 // §13.7
 
-// contracts is an LRU cache of verified contracts, most recent last. The key is the digests, so an entry never goes stale.
+// contracts is an LRU cache of verified contracts, most recent last. It is keyed by content digests, so an entry never goes stale.
 type contracts struct {
 	mu   sync.Mutex
 	kept []*ep.Contract
@@ -31,7 +31,7 @@ func (k *contracts) use(digests []string, fresh *ep.Contract) *ep.Contract {
 	return fresh
 }
 
-// resolve fetches and verifies the contract of those clusters.
+// resolve fetches and verifies the contract that consists of the cluster documents with these digests.
 func (c *Conn) resolve(ctx context.Context, clusterDigests []string) (*ep.Contract, error) {
 	if kept := c.contracts.use(clusterDigests, nil); kept != nil {
 		return kept, nil

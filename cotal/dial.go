@@ -47,7 +47,7 @@ func (c *Conn) dial(u creds.User) (nc *nats.Conn, err error) {
 	return nc, checkFloor(nc)
 }
 
-// endWith ends c when nc closes. It also closes nc if it reconnects to a server that [checkFloor] refuses.
+// endWith ends c when nc closes. It also closes nc if nc reconnects to a server that is too old (see [checkFloor]).
 func (c *Conn) endWith(nc *nats.Conn, u creds.User) {
 	var admitted uint64 // the reconnect count at the last successful reconnect; nats.go runs its handlers one at a time
 	reconnected, closed := nc.ReconnectHandler(), nc.ClosedHandler()

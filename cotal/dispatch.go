@@ -29,7 +29,7 @@ func (j *journal) serve(command string) rail.Handler {
 	return func(ctx context.Context, in *rail.Request) (any, error) {
 		result, err := reserved(ctx, in)
 		if failure, ok := err.(*Error); ok {
-			failure.Received = false // report the step's outcome as the command's own
+			failure.Received = false // so that the caller gets this outcome, not "unknown"
 		}
 		return result, err
 	}
@@ -70,7 +70,7 @@ func (s *Service) execute(ctx context.Context, r *Request) (any, error) {
 	defer r.narrow(nil)
 	result, err := handle(ctx, r)
 	if narrowed, ok := errors.AsType[*Error](context.Cause(ctx)); ok && narrowed.Code == ep.PermissionDenied {
-		return nil, narrowed // overrides the handler's result
+		return nil, narrowed // a failed reauthorization overrides the handler's result
 	}
 	return result, err
 }

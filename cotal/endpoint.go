@@ -18,7 +18,7 @@ type Endpoint struct {
 	conn       *Conn
 }
 
-// Endpoint resolves an endpoint. It asks an instance to describe itself; if none runs, it reads the registration.
+// Endpoint looks up an endpoint and its contract. It asks an instance to describe itself; if none runs, it reads the registration.
 func (c *Conn) Endpoint(ctx context.Context, name string) (*Endpoint, error) {
 	e := &Endpoint{Name: name, conn: c}
 	err := e.describe(ctx)

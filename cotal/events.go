@@ -12,15 +12,15 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// eventBacklog is how many live events wait for a slow reader.
+// eventBacklog is how many live events are buffered for a slow reader.
 const eventBacklog = 256
 
-// Event is an event of an endpoint, or the progress of a goal. It is a notice, and no proof that anything was accepted.
+// Event is an event of an endpoint, or the progress of a goal. It is only informational, and does not prove that any work was accepted.
 type Event struct {
 	ep.Event
 	Endpoint string
 	By       ep.Incarnation // authenticated by the broker
-	Stale    bool           // the incarnation By has been superseded
+	Stale    bool           // a takeover has replaced the incarnation in By
 	Missed   bool           // events before this one may be lost: the reader was too slow, or the connection was broken
 	Seq      uint64         // stream sequence; set only for a stored event
 }
@@ -141,7 +141,7 @@ func (f *feed) events(ctx context.Context, yield func(Event, error) bool) {
 // and may have wildcards. The last value is always an error. The subscription ends with the loop or with ctx.
 func (e *Endpoint) Events(ctx context.Context, topic string) iter.Seq2[Event, error] {
 	f := e.subscribe("ev." + topic)
-	_ = e.conn.nc.FlushTimeout(time.Second) // without a broker, the first event is marked as Missed
+	_ = e.conn.nc.FlushTimeout(time.Second) // if the broker is unreachable, the first event is marked Missed
 	stop := context.AfterFunc(ctx, f.close)
 	return func(yield func(Event, error) bool) {
 		defer func() { stop(); f.close() }()
@@ -150,7 +150,7 @@ func (e *Endpoint) Events(ctx context.Context, topic string) iter.Seq2[Event, er
 }
 
 // StoredEvents yields the events and the progress that wait in the principal's reader durables, and then those that follow.
-// An event is confirmed when the loop's body has ended, so the next loop goes on after it. One loop may run at a time, and it
+// An event is acknowledged when the loop's body returns, so a later loop resumes after that event. Only one loop may run at a time, and it
 // ends with an error.
 func (c *Conn) StoredEvents(ctx context.Context) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// terminal is the query for the submission's terminal fact.
+// terminal returns the query for the submission's terminal fact, the stored message that says how the work ended.
 func (s *Submission) terminal() ep.Query {
 	e := s.endpoint
 	subject := e.own(s.ID).Fact("eff")
@@ -22,7 +22,7 @@ func (s *Submission) terminal() ep.Query {
 	return ep.Query{Of: ep.OfResults, Name: e.conn.factName(subject)}
 }
 
-// Wait waits for the work to end and returns its result. Pool work and plain journal commands report theirs in the same form as goals. An
+// Wait waits for the work to end and returns its result, which has the same form for goals, pool work and plain journal commands. An
 // error means that the wait failed, never that the work failed.
 func (s *Submission) Wait(ctx context.Context) (ep.Result, error) {
 	page, err := s.endpoint.conn.awaitPage(ctx, s.terminal())
@@ -78,7 +78,7 @@ func withOutcome(failure *Error, fact any) *Error {
 	return failure
 }
 
-// parseEnd parses the terminal fact strictly, and checks it against the acceptance.
+// parseEnd parses the terminal fact strictly, and checks that it matches the decision that accepted the submission.
 func (s *Submission) parseEnd(data []byte) (end ep.Result, err error) {
 	switch {
 	case s.Decision.Pool() != "":
@@ -155,7 +155,7 @@ func (s *Submission) Progress(ctx context.Context) iter.Seq2[Event, error] {
 	}
 }
 
-// Cancel asks to cancel the goal, in the mode [ep.Graceful] or [ep.Terminate]. A graceful cancel may still lose to the result.
+// Cancel asks to cancel the goal, in the mode [ep.Graceful] or [ep.Terminate]. After a graceful cancel the goal may still succeed.
 // If the goal has already ended, the error is failed-precondition, with the detail [ep.CachedOutcome].
 func (s *Submission) Cancel(ctx context.Context, mode string) error {
 	if s.GoalID == "" {

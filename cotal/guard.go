@@ -16,7 +16,7 @@ const (
 	maxObligations  = 16
 )
 
-// Obey applies one attenuation of a guard before the handler runs. It may refuse the request, or narrow r.Args.
+// Obey applies one restriction that a guard has set (an attenuation) before the handler runs. It may refuse the request, or narrow r.Args.
 type Obey func(ctx context.Context, r *Request, value json.RawMessage) error
 
 // Obey sets the function that applies attenuations of a kind. A request with an attenuation of any other kind is refused. Call it before
@@ -28,7 +28,7 @@ func (s *Service) Obey(kind string, apply Obey) {
 	s.gate.obeyed[kind] = apply
 }
 
-// guard returns nil only if the command's guard answers allow (§13.6). After a hold is resumed, it asks the guard again.
+// guard returns nil only if the command's guard allows the request (§13.6). If the guard holds it, guard waits for a resume and asks again.
 func (s *Service) guard(ctx context.Context, r *Request) error {
 	q := ep.GuardQuestion{Request: ep.GuardedRequest{Endpoint: s.Endpoint, Command: r.Command.Name, Caller: r.Caller, RequestID: r.ID,
 		GoalID: r.GoalID, Target: r.Target, Args: r.Args}}
@@ -115,7 +115,7 @@ type Verdict struct {
 	Obligations []ep.Attenuation // limits that the guarded endpoint must apply
 }
 
-// Guard makes the service a guard. Its definition must have [ep.GuardDefinition]. An error of decide denies the request.
+// Guard makes the service a guard. Its definition must include [ep.GuardDefinition]. If decide returns an error, the request is denied.
 // Call it before [Service.Run].
 func (s *Service) Guard(decide func(ctx context.Context, q ep.GuardQuestion) (Verdict, error)) {
 	s.Handle(ep.GuardCommand, func(ctx context.Context, r *Request) (any, error) {

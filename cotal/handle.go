@@ -35,7 +35,7 @@ type Terms struct {
 // Issue signs a handle that has no parent.
 func (i Issuer) Issue(t Terms) (ep.Chain, error) { return i.sign(nil, nil, t) }
 
-// Attenuate signs a child of the last handle of a chain, and returns the longer chain. The key must belong to that handle's holder.
+// Attenuate signs a child of the chain's last handle, and returns the longer chain. The Issuer's key must belong to the parent's holder.
 func (i Issuer) Attenuate(parent ep.Chain, t Terms) (ep.Chain, error) {
 	last, err := leaf(parent)
 	if err != nil {
@@ -86,13 +86,13 @@ type chainBody struct {
 	Seconds uint32   `json:"ttlSeconds,omitempty"`
 }
 
-// RegisterHandle activates the last handle of a chain, if that handle is sturdy. Its signing key must belong to this principal.
+// RegisterHandle activates the chain's last handle if it is sturdy (survives restarts). The key that signed it must belong to this principal.
 func (c *Conn) RegisterHandle(ctx context.Context, chain ep.Chain) error {
 	return c.askPlane(ctx, "/v1/handle/register", chainBody{Chain: chain}, nil)
 }
 
 // RevokeHandle revokes the last handle of a chain, and returns when all connections redeemed through it are closed.
-// Its key must belong to this principal.
+// The key that signed the handle must belong to this principal.
 func (c *Conn) RevokeHandle(ctx context.Context, chain ep.Chain) error {
 	h, err := leaf(chain)
 	if err != nil {
@@ -168,7 +168,7 @@ func (c *Conn) root() *Conn {
 	return c
 }
 
-// present attaches the handle to a command that is reauthorized, because the endpoint cannot see the caller's grant otherwise. r may be
+// present attaches the handle to a call if the command requires reauthorization; the endpoint could not otherwise see the grant. r may be
 // nil.
 func (r *Redeemed) present(c *ep.Command, call *rail.Call) {
 	if r != nil && c.Reauthorize {
@@ -193,7 +193,7 @@ func inSlot(change func(*ep.Slot)) CallOption {
 		if text, err := ep.MarshalCanonical(slot); err == nil {
 			c.Auth = string(text)
 		} else {
-			c.Auth = "unreadable" // without a slot the request would not be narrowed
+			c.Auth = "unreadable" // the endpoint refuses this; no slot would mean no restrictions
 		}
 	}
 }

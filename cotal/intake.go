@@ -78,7 +78,7 @@ func (j *journal) start(ctx context.Context) error {
 	return nil
 }
 
-// stop takes no more work, lets the handlers finish until patience ends, and gives the remaining deliveries back.
+// stop takes no more work, lets the handlers run until the context patience ends, and has the remaining messages redelivered.
 func (j *journal) stop(patience context.Context) {
 	j.endIntake()
 	for {
@@ -162,7 +162,7 @@ func (j *journal) reportProgress() {
 	for retry.Sleep(j.work, progressInterval) == nil {
 		j.mu.Lock()
 		for _, m := range j.held {
-			_ = j.authority.Publish(m.Reply, []byte(store.InProgress)) // if this is lost, the claim still excludes other instances
+			_ = j.authority.Publish(m.Reply, []byte(store.InProgress)) // if this is lost, the run's claim still keeps other instances out
 		}
 		j.mu.Unlock()
 	}
@@ -173,14 +173,14 @@ func (j *journal) later(ackSubject string, after time.Duration) {
 	_ = j.authority.Publish(ackSubject, fmt.Appendf(nil, `%s {"delay":%d}`, store.Nak, max(after, time.Millisecond)))
 }
 
-// acknowledge acknowledges work that has its terminal fact. If the ack is lost, the redelivery finds that fact.
+// acknowledge acknowledges work whose end is stored as a terminal fact. If the ack is lost, the redelivery finds that fact.
 func (j *journal) acknowledge(ackSubject string) {
 	ctx, cancel := context.WithTimeout(j.life, progressInterval)
 	defer cancel()
 	_ = store.Reply(ctx, j.authority, ackSubject, store.Ack)
 }
 
-// settleOnce sends one step to the commit service. If the answer says that the instance is superseded, [Service.Run] ends.
+// settleOnce sends one step of a run, such as claim or finish, to the commit service. If this instance was taken over, [Service.Run] ends.
 func (s *Service) settleOnce(ctx context.Context, step ep.Settle) (answer ep.Settled, err error) {
 	step.Endpoint, step.Incarnation = s.Endpoint, s.Self
 	err = s.conn.askServices(ctx, ep.SettleCommand, step, &answer)
@@ -228,7 +228,7 @@ func (a *activity) idleFor() time.Duration {
 }
 
 // Idle returns nil once the running instance has had no call, no accepted work and no leased item for the duration d, or the error
-// of ctx. A virtual endpoint then ends the context of [Service.Run].
+// of ctx. An endpoint that is started on demand should then cancel the context of [Service.Run].
 func (s *Service) Idle(ctx context.Context, d time.Duration) error {
 	d = max(d, time.Millisecond)
 	for s.activity.idleFor() < d {

@@ -18,10 +18,10 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// stepWait bounds each request of a join to the services. If they are down, the join still subscribes.
+// stepWait is the timeout of each request that Join sends to the services. If the services are down, Join still subscribes.
 const stepWait = 5 * time.Second
 
-// ErrNoBackstop means that a channel is subscribed, but its durable membership is not established (§7).
+// ErrNoBackstop means that a channel is subscribed without a durable membership, so messages are not kept while the agent is away (§7).
 var ErrNoBackstop = errors.New("durable backstop unavailable")
 
 // Membership is a channel, or a pattern of channels, that a connection has joined.
@@ -65,7 +65,7 @@ func (m *Membership) Err() error {
 }
 
 // Join subscribes to a channel or a pattern, and returns when the broker has accepted that. [Conn.Messages] then yields the
-// channel's history, if it replays, and its new messages.
+// channel's history, if the channel is configured to replay it, and then its new messages.
 //
 // On a durable channel the principal also becomes a member, until [Conn.Leave]: Close does not end that. If the services
 // cannot record it, Join still succeeds and keeps trying. [Membership.Err] and Messages then report [ErrNoBackstop].
@@ -86,7 +86,7 @@ func (c *Conn) Join(ctx context.Context, channel string, opts ...JoinOption) (*M
 		opt(m)
 	}
 	m.life, m.end = context.WithCancelCause(c.life)
-	err := m.readState(ctx) // read the watermark before subscribing
+	err := m.readState(ctx) // note the stream's last sequence before subscribing
 	if refusal := m.subscribe(ctx); refusal != nil {
 		m.end(refusal)
 		return nil, refusal
@@ -102,7 +102,7 @@ func (c *Conn) Join(ctx context.Context, channel string, opts ...JoinOption) (*M
 	return m, nil
 }
 
-// readState reads the channel's configuration and the watermark.
+// readState reads the channel's configuration and the stream's last sequence (the watermark).
 func (m *Membership) readState(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, stepWait)
 	defer cancel()
@@ -172,7 +172,7 @@ func (m *Membership) replay() {
 
 func (m *Membership) isPattern() bool { return strings.ContainsAny(m.Channel, "*>") }
 
-// enrol requests the durable membership, unless the channel is live. A pattern always needs one, because any matching channel may be
+// enrol requests the durable membership, unless the channel's class is live. A pattern always needs one: any matching channel may be
 // durable.
 func (m *Membership) enrol(ctx context.Context) error {
 	if m.state.DeliveryClass == wire.ClassLive && !m.isPattern() {
@@ -184,7 +184,7 @@ func (m *Membership) enrol(ctx context.Context) error {
 	if err := m.conn.askServices(ctx, ep.JoinCommand, ep.ChannelArgs{Channel: m.Channel, Cursor: &m.state.Frontier}, &granted); err != nil {
 		return err
 	}
-	// The fan-out may be past the watermark. Messages in between have no durable copy, so read them from the history.
+	// Durable copies start after JoinCursor, which may be later than the watermark. Read the messages in between from the history.
 	m.conn.messaging().receiver.add(&backfill{of: m, after: m.state.Frontier, until: granted.JoinCursor})
 	m.mu.Lock()
 	defer m.mu.Unlock()

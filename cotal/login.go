@@ -14,8 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Login replaces a credential file, and needs the option [Plane]. identity returns an agent's secret or a person's OIDC token, which the
-// plane exchanges for a login token. identity is called again whenever the login token expires.
+// Login is an alternative to a credential file, and needs the option [Plane]. identity returns an agent's secret or a person's OIDC token. The
+// plane exchanges that for a login token. identity is called again whenever the login token expires.
 func Login(space string, identity func() (string, error)) Option {
 	return func(o *options) error {
 		o.login = &login{space: space, identity: identity, id: rand.Text()}

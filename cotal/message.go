@@ -14,8 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Message is a received message. From.ID, Kind, Channel, To and ToService are those of the subject, which the broker has
-// authenticated. All else, From.Name too, is the sender's claim.
+// Message is a received message. From.ID, Kind, Channel, To and ToService come from the subject, which the broker has
+// authenticated. All other fields, including From.Name, are set by the sender and not verified.
 type Message struct {
 	wire.CotalMessage
 	Kind       wire.DeliveryKind
@@ -69,7 +69,7 @@ func (c *Conn) open(item ep.Stored) (*Message, error) {
 	return m, nil
 }
 
-// ErrDiscarded is wrapped by the report of a message that is not valid, and that no reader gets (§4).
+// ErrDiscarded is wrapped by the error that reports an invalid message. Such a message is not delivered to any reader (§4).
 var ErrDiscarded = errors.New("a message was discarded")
 
 func discarded(item ep.Stored, why error) error {
@@ -77,7 +77,7 @@ func discarded(item ep.Stored, why error) error {
 }
 
 // History yields what the space has kept of a channel, or of a pattern of channels, oldest first. since may be the zero time.
-// It needs no membership. An error is the last thing yielded, so a message that is discarded is only logged, with [slog.Default].
+// It needs no membership. Yielding an error would end the sequence, so an invalid message is skipped and logged with [slog.Default].
 func (c *Conn) History(ctx context.Context, channel string, since time.Time) iter.Seq2[*Message, error] {
 	return func(yield func(*Message, error) bool) {
 		q := ep.Query{Of: ep.OfChannel, Name: channel}

@@ -13,8 +13,8 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Plane names the authority plane, which sessions and handles need, in place of the URL in the credential file.
-// It must be HTTPS, or HTTP on loopback.
+// Plane sets the URL of the authority plane, overriding the one in the credential file. Sessions and handles need the plane.
+// The URL must be HTTPS, or HTTP on loopback.
 func Plane(url string) Option {
 	return func(o *options) error { o.plane.URL = url; return exchange.CheckURL(url) }
 }

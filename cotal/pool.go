@@ -26,7 +26,7 @@ func (j *journal) pool(pool string) *store.Durable {
 		Filter: j.conn.space.Subject("epw", name, pool, ">")}
 }
 
-// worksPool reports whether the instance has handlers for a pool's commands. It needs all of them, because it cannot choose which items it
+// worksPool reports whether the instance has handlers for a pool's commands. It needs one for each, because it cannot choose which items it
 // gets.
 func (j *journal) worksPool(pool string) (bool, error) {
 	var with, without string
@@ -62,7 +62,7 @@ func (j *journal) takeItem(pool string, m *store.Delivery) {
 	}
 }
 
-// lease serves the reserved command. The worker is the caller that the broker has authenticated.
+// lease serves the reserved command "lease". The worker is the caller, as authenticated by the broker.
 func (j *journal) lease(ctx context.Context, in *rail.Request) (any, error) {
 	var args ep.LeaseArgs
 	if err := closedArgs(in, &args); err != nil {
@@ -94,7 +94,7 @@ func (j *journal) lease(ctx context.Context, in *rail.Request) (any, error) {
 	return ep.Leased{}, nil
 }
 
-// assign leases a delivered item to the step's worker. The answer is empty if the item is settled or leased to another worker.
+// assign leases a delivered item to the step's worker. The answer is empty if the item is finished or leased to another worker.
 func (j *journal) assign(ctx context.Context, pool string, m *store.Delivery, step ep.Settle) (ep.Leased, error) {
 	item, asked := j.item(pool, m, step.Lease.Worker)
 	if item == nil {
@@ -129,7 +129,7 @@ func (j *journal) leased(tuple ep.LeaseTuple, l *ep.Lease) ep.Leased {
 	return ep.Leased{Lease: tuple, LeaseDeadline: l.LeaseDeadline}
 }
 
-// settleLease takes a step under a worker's lease, and acknowledges the item if it is settled then.
+// settleLease sends a step for a leased item to the commit service, and acknowledges the item if it is finished after that step.
 func (j *journal) settleLease(ctx context.Context, tuple ep.LeaseTuple, step ep.Settle) (*ep.Lease, error) {
 	if tuple.Pool == "" {
 		return nil, ep.Refuse(ep.BadRequest, "the lease names no pool")
@@ -160,7 +160,7 @@ func (j *journal) renew(ctx context.Context, tuple ep.LeaseTuple, step ep.Settle
 	return j.leased(tuple, l), nil
 }
 
-// commit serves the reserved command. Only the worker that has settled the item gets the cached outcome.
+// commit serves the reserved command "commit". Only the worker that finished the item gets its stored outcome.
 func (j *journal) commit(ctx context.Context, in *rail.Request) (any, error) {
 	var args ep.CommitArgs
 	if err := closedArgs(in, &args); err != nil {

@@ -17,7 +17,7 @@ const (
 	closeWait = 2 * time.Second
 )
 
-// answer is the verdict on one item of a durable. If receipt is empty, nothing is sent.
+// answer is the ack, nak or term for one item of a durable. If receipt is empty, nothing is sent.
 type answer struct{ of, receipt, verdict string }
 
 // start runs the goroutines that read the durables, until the connection ends.
@@ -29,8 +29,8 @@ func (r *receiver) start() {
 	r.running.Go(func() { r.pump(ep.OfTasks, 1, answered) })
 }
 
-// pump reads the durables of one kind. It first releases the messages that an earlier connection left unacknowledged, and releases its own
-// when it ends, so that neither wait for ack_wait.
+// pump reads the durables of one kind. It has unacknowledged messages redelivered at its start (those of an earlier connection) and at its
+// end (its own), so that they do not wait for ack_wait.
 func (r *receiver) pump(of string, limit int, answered <-chan struct{}) {
 	life, release := r.conn.life, true
 	for failures := 0; life.Err() == nil; {
@@ -96,7 +96,7 @@ func (r *receiver) resolve(ctx context.Context, item *ep.Stored) error {
 	return err
 }
 
-// answerLater queues the verdict on a duplicate or on junk.
+// answerLater queues the ack or term for a duplicate or an invalid message.
 func (r *receiver) answerLater(a answer) {
 	if a.receipt != "" {
 		select {

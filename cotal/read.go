@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// askServices calls a command of the endpoint delivery. result may be nil.
+// askServices calls a command of the services' endpoint "delivery". result may be nil.
 func (c *Conn) askServices(ctx context.Context, command string, args, result any) error {
 	c = c.root()
 	answer, err := c.caller.Call(ctx, rail.Call{Op: ep.DeliveryContract().Commands[command].Op(ep.Delivery), Mode: ep.Self, Args: args})
@@ -24,7 +24,7 @@ func (c *Conn) askServices(ctx context.Context, command string, args, result any
 	return nil
 }
 
-// Read asks the space's read service for one page. The service compares the query with what the principal may read.
+// Read asks the space's read service for one page. The service checks that the principal may read what the query asks for.
 func (c *Conn) Read(ctx context.Context, q ep.Query) (page ep.Page, err error) {
 	err = c.askServices(ctx, ep.ReadCommand, q, &page)
 	for i := 0; i < len(page.Items) && err == nil; i++ {

@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// PaymentVerifier checks a proof of payment for a request, and returns an id of the payment that does not depend on the proof's encoding.
+// PaymentVerifier checks a proof of payment for a request, and returns the payment's id, which must not depend on the proof's encoding.
 // It must not spend the payment, because each run of a request calls it again. An [*Error] with the code unavailable retries the request
 // later; any other error refuses it.
 type PaymentVerifier func(ctx context.Context, r *Request, proof string) (payment string, err error)
@@ -74,7 +74,7 @@ type Receipt struct {
 }
 
 // Receipt waits for the end of the work and for its receipt. It verifies the signature, and compares the receipt with the
-// acceptance and the terminal fact. Its errors say nothing about whether the work has run.
+// stored acceptance and result. An error says nothing about whether the work has run.
 func (s *Submission) Receipt(ctx context.Context) (*Receipt, error) {
 	r, err := s.receipt(ctx)
 	if failure, ok := err.(*Error); ok {

@@ -20,7 +20,7 @@ const (
 	maxNotices            = 64
 )
 
-// receiver merges the live tail, the backfills and the durables into one sequence that has each message once (§7).
+// receiver merges live subscriptions, history replays and durables into one sequence that has each message once (§7).
 type receiver struct {
 	conn    *Conn
 	pumps   sync.Once
@@ -52,7 +52,7 @@ type durableItem struct {
 
 // seen is the state of a message that has been yielded. The receiver's mutex guards it.
 type seen struct {
-	answer      string // the reader's verdict
+	answer      string // the reader's ack or nak
 	of, receipt string // identify the durable copy, once it has arrived
 }
 
@@ -84,7 +84,7 @@ func (c *Conn) Messages(ctx context.Context) iter.Seq2[*Message, error] {
 	}
 }
 
-// next may return neither a message nor an error.
+// next returns the next message or error. Both results may be nil.
 func (r *receiver) next(ctx context.Context) (*Message, error) {
 	if n := r.dropped.Swap(0); n > 0 {
 		return nil, ep.Errorf(ep.ResourceExhausted, ep.Executed, "the reader is too slow: %d live messages were dropped; durable ones still arrive", n)
@@ -180,7 +180,7 @@ func (r *receiver) lookUp(id [16]byte) (state *seen, known bool) {
 	return state, known
 }
 
-// answer records the reader's verdict, and sends it if the durable copy has arrived. It can be called again after a failure.
+// answer records the reader's ack or nak, and sends it if the durable copy has arrived. It can be called again after a failure.
 func (r *receiver) answer(state *seen, verdict string) error {
 	r.mu.Lock()
 	a := answer{state.of, state.receipt, verdict}

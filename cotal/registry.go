@@ -60,7 +60,7 @@ func (e *Endpoint) registered(ctx context.Context) (d ep.Descriptor, found bool)
 	return d, found && err == nil
 }
 
-// eachServiceRecord reads one half of the record of every instance, the oldest first.
+// eachServiceRecord reads the "spec" or the "status" (as half says) of every instance, the oldest first.
 func eachServiceRecord[T any](ctx context.Context, e *Endpoint, half string, use func(id string, revision uint64, value T)) error {
 	for q := (ep.Query{Of: ep.OfRecord, Name: ep.ServiceKey(e.Name, "*", half)}); ; {
 		page, err := e.conn.Read(ctx, q)

@@ -48,7 +48,7 @@ func (j *journal) effects() *store.Durable {
 	return &store.Durable{Conn: j.authority, Stream: j.conn.space.Stream("EPF"), Name: "eff_" + name, Filter: j.conn.space.Subject("epf", name, "dec.>")}
 }
 
-// takeEffect starts the run for a decision. Rejections and pool routes have none.
+// takeEffect starts the run for a delivered decision. It starts none for a rejection, or for work that is routed to a pool.
 func (j *journal) takeEffect(m *store.Delivery) {
 	d, err := ep.ParseDecision(j.conn.space, j.Endpoint, m.Subject, m.Data)
 	if err != nil {
@@ -78,7 +78,7 @@ func (j *journal) newRun(accepted *ep.Request, caller ep.Caller, fingerprint str
 
 func (r *run) pooled() bool { return r.template.Run == "" }
 
-// step builds the request for a step of the effects route, or for the equivalent step of a pool.
+// step builds a request to the commit service. For a pool item it uses the pool's equivalent of the named step.
 func (r *run) step(name string) ep.Settle {
 	step := r.template
 	if step.Step = name; r.pooled() {
@@ -91,7 +91,7 @@ func (r *run) step(name string) ep.Settle {
 	return step
 }
 
-// has reports whether this run still owns the work, according to the answer.
+// has reports whether this run still owns the work, according to the commit service's answer.
 func (r *run) has(answer ep.Settled) bool {
 	if l := answer.Lease; l != nil {
 		return l.Settled == nil && l.Worker == r.conn.self && l.Attempt == r.template.Lease.Attempt && !answer.Retiring
@@ -99,7 +99,7 @@ func (r *run) has(answer ep.Settled) bool {
 	return answer.Claim != nil && answer.Claim.Run == r.template.Run
 }
 
-// start runs the delivery to its end. The delivery is acknowledged after the terminal fact, or else given back.
+// start runs the delivered work. It acknowledges the message once the work's end is stored, and otherwise has it redelivered.
 func (r *run) start(m *store.Delivery) {
 	if !r.hold(m) {
 		return
@@ -184,7 +184,7 @@ func (r *run) supervise(granted ep.Settled) (ep.Settled, error) {
 	}
 }
 
-// keep asks once whether the run may go on, and interrupts the handler if its goal is cancelled or its target retiring.
+// keep renews the claim once, and interrupts the handler if its goal is cancelled or its target is being retired.
 func (r *run) keep(handler context.Context, interrupt context.CancelCauseFunc) (ep.Settled, error) {
 	ctx, cancel := context.WithTimeout(r.work, lastKeep/2)
 	defer cancel()

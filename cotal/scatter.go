@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// maxStrays bounds each list of answers that do not count.
+// maxStrays limits the length of Unexpected, Duplicate and Late in [Gathered].
 const maxStrays = 1024
 
 // Answer is one incarnation's reply to a scatter: a result, or an error.
@@ -27,7 +27,7 @@ type Answer struct {
 type Gathered struct {
 	Answers []Answer         `json:"answers"` // sorted by instance, as are Missing and Churned
 	Missing []ep.Incarnation `json:"missing"` // no answer in time
-	Churned []ep.Incarnation `json:"churned"` // restarted or registered anew meanwhile: it may never have seen the request
+	Churned []ep.Incarnation `json:"churned"` // restarted or re-registered during the call, so it may have missed the request
 
 	Unexpected []Answer `json:"unexpected"` // answers from instances that were not ready when the registry was read
 	Duplicate  []Answer `json:"duplicate"`  // further answers from an incarnation that has already answered
@@ -37,7 +37,7 @@ type Gathered struct {
 // Complete reports whether every expected instance has answered. An answer may still be an error.
 func (g *Gathered) Complete() bool { return len(g.Missing)+len(g.Churned) == 0 }
 
-// Scatter calls every instance, and waits for those that the registry lists as ready. It keeps the last tenth of its deadline, at
+// Scatter calls every instance, and waits for those that the registry lists as ready. It reserves the last tenth of its time, at
 // most a second, to read the registry again; if that fails, it returns what it has gathered together with an error.
 func (e *Endpoint) Scatter(ctx context.Context, command string, args any, opts ...CallOption) (*Gathered, error) {
 	call, c, err := e.prepareCall(command, args, opts)
@@ -102,7 +102,7 @@ func (s *scatter) run(ctx context.Context, e *Endpoint, call rail.Call) (*Gather
 	}
 }
 
-// gather sends the request. An answer without By is the last, and says why no more can come.
+// gather sends the request and returns the answers. One with an empty By is the last, and says why no more can come.
 func (e *Endpoint) gather(ctx context.Context, call rail.Call) <-chan Answer {
 	answers := make(chan Answer)
 	go func() {

@@ -24,13 +24,13 @@ type Destination struct {
 // Channel addresses all subscribers of a channel.
 func Channel(name string) Destination { return Destination{wire.KindChat, name} }
 
-// Peer addresses one principal: owner.actor, or the bare name that an agent was activated by.
+// Peer addresses one principal, as owner.actor or by the bare name under which the agent was activated.
 func Peer(id string) Destination { return Destination{wire.KindInst, id} }
 
-// Role addresses one of the agents that have a role.
+// Role addresses any one of the agents that have the named role.
 func Role(name string) Destination { return Destination{wire.KindSvc, name} }
 
-// SendOption adds to a message.
+// SendOption sets an optional part of a message.
 type SendOption func(*wire.CotalMessage)
 
 // Mention notifies peers by name. On a live channel, each mentioned peer that may read the channel gets a durable copy.

@@ -20,14 +20,14 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// drainWait is how long a service that stops lets its handlers finish.
+// drainWait is how long a stopping service waits for its handlers to finish.
 const drainWait = 5 * time.Second
 
 // Handler runs a command and returns its result, which is written as JSON. To refuse before any effect, return an error
 // from [ep.Refuse]. Any other error tells the caller that the command has run and failed.
 type Handler func(ctx context.Context, r *Request) (any, error)
 
-// Request is a call or an accepted submission. Its arguments fit the command's schema, and its target is current.
+// Request is a call or an accepted submission. Its arguments fit the command's schema, and its target, if any, is an active lifecycle.
 type Request struct {
 	ep.Request
 	Command *ep.Command
@@ -58,7 +58,7 @@ func (r *Request) Decode(v any) error {
 	return nil
 }
 
-// Service is the instance of an endpoint that a credential file is for. Give it its handlers, then call [Service.Run].
+// Service runs one instance of an endpoint: the instance that the credential file was issued for. Set its handlers, then call [Service.Run].
 type Service struct {
 	Endpoint string
 	Self     ep.Incarnation
@@ -83,7 +83,7 @@ type Service struct {
 	failed    context.Context
 }
 
-// Serve reads the registration of the credential's instance. With a definition, it refuses if the registered contract differs.
+// Serve returns the Service for the credential's instance. If want is not nil, it fails unless the registered contract matches want.
 func (c *Conn) Serve(ctx context.Context, want *ep.Definition) (*Service, error) {
 	s := &Service{conn: c, handlers: map[string]Handler{}, checks: map[ep.Mode]Check{}, ready: make(chan struct{})}
 	s.failed, s.fail = context.WithCancelCause(c.life)
@@ -106,7 +106,7 @@ func (c *Conn) Serve(ctx context.Context, want *ep.Definition) (*Service, error)
 	return s, err
 }
 
-// connect dials the file's endpoint-serve users. It takes the epoch from the reply permission of the user that has one.
+// connect dials each endpoint-serve user of the credential file. It reads the epoch from the permission to publish replies.
 func (s *Service) connect() (err error) {
 	for _, u := range s.conn.file.Users {
 		if u.Tag("profile") != "endpoint-serve" {
@@ -141,11 +141,11 @@ func (s *Service) connect() (err error) {
 // Handle sets the handler of a command. Call it before [Service.Run].
 func (s *Service) Handle(command string, h Handler) { s.handlers[command] = h }
 
-// Ready is closed when [Service.Run] listens.
+// Ready is closed once [Service.Run] is listening for calls.
 func (s *Service) Ready() <-chan struct{} { return s.ready }
 
 // Run registers the instance as ready and serves. When ctx ends it lets handlers finish, and returns nil. It returns an error
-// if the instance is not recorded as ready, or is superseded later. Call it once.
+// if the instance cannot be recorded as ready, or is later taken over. Call it once.
 func (s *Service) Run(ctx context.Context) error {
 	for name := range s.handlers {
 		if s.Contract.Commands[name] == nil {
@@ -230,7 +230,7 @@ func (s *Service) register(ctx context.Context) error {
 	}
 }
 
-// deregister records that the instance has stopped, unless a later process serves with the same file.
+// deregister records that the instance has stopped, unless a newer process with the same credential file has registered since.
 func (s *Service) deregister(ctx context.Context) {
 	brief, cancel := context.WithTimeout(ctx, drainWait/5)
 	defer cancel()
@@ -241,12 +241,12 @@ func (s *Service) deregister(ctx context.Context) {
 	}
 }
 
-// subject returns the instance's own subject on a plane such as "epe".
+// subject returns the subject on which the instance publishes one kind of message, such as "epe" for events.
 func (s *Service) subject(plane string, tokens ...string) string {
 	return s.conn.space.Subject(plane, ep.Token(s.Endpoint), s.Self.Instance, strconv.FormatUint(s.Self.Epoch, 10), ep.Join(tokens...))
 }
 
-// send stores a message of the instance in the stream of a kind such as "EPE", and returns its sequence.
+// send stores a message from this instance in one of the space's streams, such as "EPE", and returns its sequence.
 func (s *Service) send(ctx context.Context, stream, subject string, value any) (seq uint64, err error) {
 	data, err := ep.Marshal(value)
 	if err != nil {

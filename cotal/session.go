@@ -19,8 +19,8 @@ type Offer struct {
 	service *Service
 }
 
-// OfferSession signs a grant for the caller's current process, and for the request's target if it has one. The handler
-// answers with the grant, and calls [Offer.Accept] in a goroutine.
+// OfferSession signs a session grant for the caller's current process, and for the request's target if it has one. The handler should
+// return the grant, and call [Offer.Accept] in a goroutine.
 func (r *Request) OfferSession(ctx context.Context, limits session.Limits) (*Offer, error) {
 	s := r.service
 	terms := session.Terms{Limits: limits, Space: s.conn.space, Endpoint: s.Endpoint, Serving: s.Self, Target: r.Target}
@@ -46,7 +46,7 @@ func (o *Offer) Accept(ctx context.Context) (*session.Session, error) {
 	return party{o.service.conn, o.Grant, &o.service.user}.open(ctx)
 }
 
-// OpenSession redeems a grant, and returns once the serving side has connected. A second use fails with conflict, even if the first failed.
+// OpenSession redeems a grant, and returns once the serving side has connected. A grant works once, even if that fails; reuse gets conflict.
 func (c *Conn) OpenSession(ctx context.Context, grant session.Grant) (*session.Session, error) {
 	return party{c, grant, nil}.open(ctx)
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// GoalID sets the goal of an action. By default it is the request's id.
+// GoalID sets the id of the goal that an action starts. By default it is the request's id.
 func GoalID(id string) CallOption { return func(c *rail.Call) { c.GoalID = id } }
 
 // Submit submits a journal command, and returns once it is accepted. A rejection is an [*Error] with the outcome not-executed. After the
@@ -58,8 +58,8 @@ func (e *Endpoint) submit(ctx context.Context, command string, args any, opts []
 	return s, nil
 }
 
-// admissible returns the submission's fingerprint. It refuses a submission that the canonicalizer would quarantine, because callers cannot
-// read quarantine facts.
+// admissible returns the submission's fingerprint. It refuses a submission that the services would quarantine as invalid, because the
+// caller could not read that decision.
 func admissible(a ep.Address, c *ep.Command, goalID string, body []byte) (string, error) {
 	switch size, err := ep.Measure(body); {
 	case err != nil:
@@ -72,7 +72,7 @@ func admissible(a ep.Address, c *ep.Command, goalID string, body []byte) (string
 	return ep.Fingerprint(a, body)
 }
 
-// appendSubmission sets no message id (§13.4). If an answer is lost it appends again, and both copies get the one decision.
+// appendSubmission stores the submission without a message id (§13.4). If the ack is lost it sends it again; both copies share one decision.
 func (c *Conn) appendSubmission(ctx context.Context, a ep.Address, body []byte) error {
 	if ctx.Err() != nil {
 		return declined(ep.Cancelled, "%v", ctx.Err())
@@ -97,7 +97,7 @@ func (c *Conn) appendSubmission(ctx context.Context, a ep.Address, body []byte) 
 type Submission struct {
 	ID       string
 	GoalID   string       // "" unless the command is an action
-	Decision *ep.Decision // the acceptance
+	Decision *ep.Decision // the decision that accepted the work
 
 	endpoint *Endpoint
 	progress *feed // nil unless the command is an action
@@ -147,7 +147,7 @@ func waitCode(ctx context.Context, err error) ep.Code {
 	return ep.CodeOf(err)
 }
 
-// accepted parses a decision, and fails unless it accepts the given fingerprint. "" matches any fingerprint.
+// accepted parses a decision, and fails unless it accepts the submission with this fingerprint. "" matches any fingerprint.
 func (e *Endpoint) accepted(id string, data []byte, fingerprint string) (*ep.Decision, error) {
 	d, err := ep.ParseDecision(e.conn.space, e.Name, e.own(id).Fact("dec"), data)
 	switch {
@@ -166,7 +166,7 @@ func (e *Endpoint) Submitted(ctx context.Context, id string) (*Submission, error
 	return e.pickUp(ctx, id, "")
 }
 
-// Goal is [Endpoint.Submitted] by the id of a goal.
+// Goal is like [Endpoint.Submitted], but finds the submission by the id of its goal.
 func (e *Endpoint) Goal(ctx context.Context, goalID string) (*Submission, error) {
 	var bind ep.GoalBind
 	if data, err := e.ownFact(ctx, goalID, "goal", "bind"); err != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
-// judgeFanOut (D001) returns one result for each cluster that answered or that the operator named, the connected cluster first. It compares
-// sets of (server id, cluster), not counts, because an answer from another cluster could make up for a server that is down.
+// judgeFanOut (D001) checks that all servers answered. It returns a result for each cluster that answered or was named, the connected one first.
+// It compares sets of (server id, cluster), not counts: in a count, an answer from another cluster could hide a server that is down.
 func judgeFanOut(j *judging) []Result {
 	s, v, e := j.snap, j.view, j.expect
 	for name := range e.Clusters {
@@ -56,7 +56,7 @@ const (
 	hintFaults     = "find out who sent these answers: only a server or an unrestricted system user can"
 )
 
-// judge compares the members with the stated count (0 if none) and with the servers that routes and peers name.
+// judge compares the servers that answered with the expected number (0 if unknown), and with those that routes and JetStream peers name.
 func (c *cluster) judge(stated int, faults []string) Result {
 	r := Result{Status: Fail}
 	missing, agreeing := c.missing(), c.agreeing()

@@ -14,7 +14,7 @@ func judgeVersion(j *judging) []Result {
 	return j.perServer(">= "+j.floors.Version, func(m *member) (string, Status, string) { return compareVersion(m.Version, j.floors.Version) })
 }
 
-// judgeHardened (D003) always passes. A version below the hardened one works, but gets a hint because it has known security holes.
+// judgeHardened (D003) always passes. A server older than Floors.Hardened works, but gets a hint because it has known security holes.
 func judgeHardened(j *judging) []Result {
 	hardened := j.floors.Hardened
 	if hardened == "" {
@@ -56,7 +56,7 @@ func judgePayload(j *judging) []Result {
 	return j.atLeast(j.floors.Payload, func(v *Varz) (int, string) { return v.MaxPayload, "max_payload" })
 }
 
-// atLeast compares a size of VARZ, in bytes, with its minimum. read returns the size and the name of the setting.
+// atLeast compares a size that VARZ reports, in bytes, with its minimum. read returns the size and the name of the setting.
 func (j *judging) atLeast(floor int, read func(*Varz) (int, string)) []Result {
 	if floor <= 0 {
 		return nil

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// fullDisk is the share of max_store above which a server counts as full. The rest must hold what arrives between two runs of the doctor,
+// fullDisk is the share of max_store above which a server counts as full. The free space must hold what arrives between two runs of the doctor,
 // and what max_store does not count: metadata, Raft logs and consumer state.
 const fullDisk = 0.85
 
-// Hints name the block of a setting, because a server refuses to start if it is in the wrong one.
+// Hints say in which configuration block a setting belongs, because a server refuses to start if the setting is in the wrong block.
 const (
 	inBlock  = " in this server's jetstream block"
 	inLimits = " in the limits of this server's jetstream block"
@@ -60,7 +60,7 @@ func (e Expect) limits() string {
 	return want
 }
 
-// room checks that need fits within limit. taken may already include the space's own reservation. So room fails only if need or taken alone
+// room checks that need fits within limit. taken is what is reserved already, and may include need. So room fails only if need or taken alone
 // exceeds the limit, and adds a note if only their sum does.
 func (f *verdict) room(what string, limit int64, taken uint64, need int64, text func(int64) string, setting string) {
 	have := clamp(taken)

@@ -9,7 +9,7 @@ import (
 
 const (
 	schedules      = "allow_msg_schedules"
-	schedulesLevel = 2 // the API level that admits schedules (nats-server jetstream_versioning.go)
+	schedulesLevel = 2 // the lowest JetStream API level with schedules (nats-server jetstream_versioning.go)
 )
 
 // judgeSchedules (D011) checks that streams declared with schedules have them enabled, on servers that support them.

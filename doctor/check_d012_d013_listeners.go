@@ -48,7 +48,7 @@ func (j *judging) leafzHint() string {
 	return "run again; the server gave no answer to LEAFZ"
 }
 
-// leafIn checks one connection by the account that it is bound to.
+// leafIn checks one leaf node connection. The result depends on the account that it is bound to.
 func (j *judging) leafIn(f *verdict, m *member, account, what string) {
 	switch {
 	case account == m.varz.SystemAccount, slices.Contains(j.expect.LeafDeclared, account):
@@ -61,7 +61,7 @@ func (j *judging) leafIn(f *verdict, m *member, account, what string) {
 	}
 }
 
-// leafListener checks a listener by the accounts that could use it.
+// leafListener checks a leaf node listener. The result depends on the accounts that could use it.
 func (j *judging) leafListener(f *verdict, port int) {
 	what := fmt.Sprintf("a leaf node listener on port %d", port)
 	accounts := j.spaceAccounts()
@@ -84,7 +84,7 @@ func (j *judging) leafListener(f *verdict, port int) {
 	}
 }
 
-// admitsLeafs reports whether an account admits leaf nodes, according to the space directory's JWT or any server's.
+// admitsLeafs reports whether an account allows leaf nodes, according to its JWT in the space directory or on any server.
 func (j *judging) admitsLeafs(account string) (yes, known bool) {
 	yes, known = j.expect.LeafAccounts[account]
 	for _, a := range j.snap.Accounts {
@@ -100,8 +100,8 @@ func (j *judging) admitsLeafs(account string) (yes, known bool) {
 	return yes, known
 }
 
-// spaceAccounts returns the sorted public keys of the examined accounts. It omits the system account, whose leaf nodes answer like any
-// other server.
+// spaceAccounts returns the sorted public keys of the examined accounts. It omits the system account, because its leaf nodes answer requests
+// like any other server.
 func (j *judging) spaceAccounts() []string {
 	keys := slices.Collect(maps.Keys(j.expect.LeafAccounts))
 	for _, a := range j.snap.Accounts {

@@ -9,8 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
-// maxSkew is how far apart clocks may be. JWTs and revocations use whole seconds, so less does not matter. With more skew, a credential can
-// survive a revocation dated by another clock, and a short-lived one expires early or late.
+// maxSkew is how far apart clocks may be. JWTs and revocations use whole seconds, so a smaller skew is harmless. With more skew, a credential
+// can survive a revocation dated by another clock, and a short-lived one expires early or late.
 const maxSkew = time.Second
 
 // skew is how far a server's clock is ahead of the local clock. It is a range, because the server read its clock at some point between
@@ -68,7 +68,7 @@ var within = fmt.Sprintf("clocks within %v", maxSkew)
 
 const hintClock = "synchronise the clock of this server by NTP: the server uses it for expiry, not-before and revocation"
 
-// medianSkew returns the median skew. Of exactly two, it returns the one closer to the local clock.
+// medianSkew returns the median skew. If there are exactly two, it returns the one that is closer to the local clock.
 func medianSkew(skews []skew) skew {
 	if len(skews) == 0 {
 		return skew{}

@@ -2,12 +2,12 @@ package doctor
 
 import "cmp"
 
-// hintPush asks for the server's own URL, because provision compares with only one copy of the JWT: that of the server it connects to, if
-// that server has one.
+// hintPush tells the user to name this server's URL, because provision compares the directory's JWT with only one copy: the copy on the
+// server that it connects to, if that server has one.
 const hintPush = "push the directory's JWT: cotalctl provision space NAME --server with this server's URL"
 
 // judgeAccountJWT (D021) checks that every server enforces the expected JWT of each account. If a JWT differs in only one respect, the
-// check for that respect reports it instead, see difference.sole.
+// check for that respect reports it instead, see difference.soleCheck.
 func judgeAccountJWT(j *judging) []Result {
 	return j.perAccount(idAccountJWT, "the same JWT everywhere", anyAccount,
 		func(c *accountCase, m *member, a *Accountz) (string, Status, string) {

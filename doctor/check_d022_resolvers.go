@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
-// judgeResolvers (D022) returns one result for each account whose LOOKUP some resolver listens for.
+// judgeResolvers (D022) checks the resolvers' copies of each account JWT. It skips an account if no resolver listens for its LOOKUP request.
 func judgeResolvers(j *judging) []Result {
 	var out []Result
 	for _, c := range j.accounts() {

@@ -38,7 +38,7 @@ const (
 // when idle and needs an election when a server is lost.
 func judgeAssets(j *judging) []Result { return j.assets(manyAssets, maxAssets) }
 
-// assets adds a hint if a server's count reaches the argument many, and fails if it reaches the argument most.
+// assets adds a hint if the replicated streams and consumers on a server reach the number many, and fails if they reach the number most.
 func (j *judging) assets(many, most int) []Result {
 	return j.perServing(fmt.Sprintf("fewer than %d replicated streams and consumers", most), func(m *member) (string, Status, string) {
 		js := m.varz.JetStream

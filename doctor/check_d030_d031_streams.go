@@ -16,7 +16,7 @@ func (j *judging) provisioner() string {
 	return "cotalctl provision space"
 }
 
-// judgeStreams (D030) checks that every declared stream exists. While a server is silent, a missing stream is a skip: it may be on that
+// judgeStreams (D030) checks that every declared stream exists. If a server did not answer, a missing stream is a skip: it may be on that
 // server.
 func judgeStreams(j *judging) []Result {
 	return j.perDeclared("every declared stream and bucket", func(h *seenAccount) finding {
@@ -41,7 +41,7 @@ func judgeStreams(j *judging) []Result {
 	})
 }
 
-// judgeSettings (D031) compares each declared stream's leader with the declaration, and the other replicas with the leader. Disabled
+// judgeSettings (D031) compares a stream's configuration on its leader with the declaration, and on each replica with the leader's. Disabled
 // schedules are left to D011.
 func judgeSettings(j *judging) []Result {
 	return j.perDeclared("the declared settings (actual → declared)", func(h *seenAccount) finding {

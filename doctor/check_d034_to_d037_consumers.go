@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
-// judgeDurables (D034) checks that the space's standing durables exist, and that each consumer with a declared name matches its
+// judgeDurables (D034) checks that the durables created with the space exist, and that each consumer with a declared name matches its
 // declaration. Push consumers are left to D036.
 func judgeDurables(j *judging) []Result {
 	return j.perDeclared("every declared durable, with its settings (actual → declared)", func(h *seenAccount) finding {
@@ -71,7 +71,7 @@ func (j *judging) differs(d *resources.Consumer, actual resources.Config) []reso
 	})
 }
 
-// missingDurable returns a result if the standing durable d is missing.
+// missingDurable returns a result if d, a durable that is created with the space, is missing.
 func (h *seenAccount) missingDurable(d resources.Consumer) []Result {
 	r := Result{Object: "consumer " + d.Stream + "/" + d.Name, Status: Skip}
 	s := h.streams[d.Stream]
@@ -171,7 +171,7 @@ func judgePush(j *judging) []Result {
 	})
 }
 
-// mayPush reports whether a consumer is as declared, and its client may choose how it delivers.
+// mayPush reports whether a consumer matches a declaration that lets the client choose the deliver subject.
 func (j *judging) mayPush(h *seenAccount, c seenConsumer) bool {
 	return slices.ContainsFunc(j.expect.Shape.Recognize(h.account, c.stream, c.Name), func(d resources.Consumer) bool {
 		return j.expect.Shape.LeftToClient(&d, "deliver_subject") && len(j.differs(&d, c.Config)) == 0

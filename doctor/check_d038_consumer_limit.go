@@ -10,7 +10,7 @@ import (
 // nearlyFull is the percentage of a limit at which a note is added.
 const nearlyFull = 80
 
-// judgeRoom (D038) checks that every declared stream has room for more consumers. On a full stream, the next agent gets no durable.
+// judgeRoom (D038) checks that every declared stream has room for more consumers. At the limit, a new agent cannot get its durable.
 func judgeRoom(j *judging) []Result {
 	return j.perDeclared("room for more consumers of each stream", func(h *seenAccount) finding {
 		var f finding

@@ -11,8 +11,8 @@ import (
 
 const wantProof = "one server, in no cluster, and no gateway or leaf node that extends the accounts"
 
-// judgeProof (D040) reports what breaks the single-server proof: only on a single server does a missing connection prove that the client is
-// gone. This is a note unless the operator requires the proof, because a cluster is healthy too.
+// judgeProof (D040) reports signs that there is more than one server. Only on a single server does a missing connection prove that a client is
+// gone (the single-server proof). This is a note unless the operator requires that proof, because a cluster is healthy too.
 func judgeProof(j *judging) []Result {
 	if !j.expect.Proof && !j.expect.SingleServer {
 		return nil
@@ -34,7 +34,7 @@ func judgeProof(j *judging) []Result {
 	return []Result{r}
 }
 
-// breaks lists the reasons why the proof does not hold, in a fixed order.
+// breaks lists the reasons why the deployment is not just one server, in a fixed order.
 func (j *judging) breaks() []string {
 	var names, clusters, links []string
 	for _, m := range j.view.members {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// perFile returns a check's result for each credential file. judge returns an empty got if the check does not apply. An invalid file, or one
+// perFile returns a check's result for each credential file. judge returns "" as got if the check does not apply. An invalid file, or one
 // signed by a foreign key, is reported once, by D044.
 func (j *judging) perFile(want string, judge func(c Credential, now time.Time) (got string, status Status, hint string)) []Result {
 	var out []Result

@@ -38,7 +38,7 @@ func judgeSchedule(j *judging) []Result {
 }
 
 func (t Tried) verdict(worked, hint string) (string, Status, string) {
-	got, known, _ := strings.Cut(t.Error, "; hint: ") // the format of Explain
+	got, known, _ := strings.Cut(t.Error, "; hint: ") // Explain puts "; hint: " before the hint
 	hint = cmp.Or(known, hint)
 	switch {
 	case t.Error == "":

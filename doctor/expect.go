@@ -13,22 +13,22 @@ import (
 type Floors struct {
 	Version     string // lowest version, such as "2.12"
 	Hardened    string // a server below this version passes with a hint
-	ControlLine int    // the largest CONNECT line with its margin, in bytes
+	ControlLine int    // bytes needed for the largest CONNECT line, plus a margin
 	Payload     int    // bytes
 	Sync        bool   // every message reaches the disk before it is acknowledged
 }
 
 // Expect is what the operator knows about the broker. A zero field disables its checks.
 type Expect struct {
-	Servers  int            // servers in the connected cluster; if 0, the answers must prove that they are complete
+	Servers  int            // expected servers in the connected cluster; if 0, the servers' answers must show that none is missing
 	Clusters map[string]int // the expected size of each further cluster, by name
-	Named    []string       // servers whose address the operator stated; a name that does not answer is reported
+	Named    []string       // servers whose address the operator stated; each is reported if it does not answer
 
 	Shape        *resources.Space  // declared streams and consumers of the space
-	Keys         map[string]string // public keys of these accounts, by the names of the topology
+	Keys         map[string]string // public keys of the space's accounts, by their names in the topology
 	Scratch      string            // stream for the schedule probe, see [Scratch]
-	Proof        bool              // add a note if the single-server proof does not hold
-	SingleServer bool              // the single-server proof must hold
+	Proof        bool              // add a note if there may be more than one server (D040)
+	SingleServer bool              // fail if there may be more than one server (D040)
 
 	Accounts       []ExpectAccount // expected state of the examined accounts
 	SystemProfiles []string        // the contract's profiles in the system account
@@ -47,7 +47,7 @@ type Expect struct {
 	EqualConfig   bool            // every server is meant to have one and the same configuration file
 
 	MQTT         bool     // a contract has a profile for MQTT clients, so servers may listen for them
-	MQTTDeclared []string // public keys of the accounts with such a profile, in which the server keeps streams of its own
+	MQTTDeclared []string // public keys of the accounts with an MQTT profile; the server keeps its MQTT streams there
 	LeafDeclared []string // public keys of the accounts with a profile for leaf nodes, or a stream in another domain
 }
 
@@ -84,7 +84,7 @@ type ExpectAccount struct {
 }
 
 // Declare compares the account's JWT with the mappings, imports, exports and default permissions that a contract declares in c, and records
-// the excess in Beyond. Any token satisfies an import that needs an activation.
+// the excess in Beyond. If a declared import needs an activation token, any token is accepted.
 func (e *ExpectAccount) Declare(c *jwt.AccountClaims) {
 	e.Beyond = missingFrom(grants(c), e.Claims.Grants, "")
 	const name = "default permissions"

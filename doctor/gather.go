@@ -33,7 +33,7 @@ type Options struct {
 	Streams  map[string][]string // streams for the inspector to read, by account public key
 	Identify bool                // dial each server's address to verify which server is there
 	TLS      *tls.Config         // used to dial servers that require TLS; nil uses the system's certificate authorities
-	// Dial opens those connections, for example through a proxy. If nil, they are direct.
+	// Dial opens the connections for Identify, for example through a proxy. If nil, they are direct.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Addresses overrides, by server name, advertised addresses that cannot be reached from this machine.
 	Addresses map[string]string

@@ -109,8 +109,8 @@ func (g *gathering) broadcast(r round) error {
 	return g.nc.PublishRequest(r.subject(), g.inbox+"."+strconv.Itoa(len(g.rounds)-1), r.body())
 }
 
-// watchDenials forwards the subjects of nc's permission errors to refused until restore is called. If the channel is full the error is dropped, and
-// the request times out instead.
+// watchDenials sends the subject of each permission error on nc to the channel refused, until restore is called. If the channel is full, the
+// error is dropped, and the request times out instead.
 func watchDenials(nc *nats.Conn, refused chan<- string) (restore func()) {
 	before := nc.ErrorHandler()
 	nc.SetErrorHandler(func(nc *nats.Conn, sub *nats.Subscription, err error) {
@@ -160,12 +160,12 @@ func (g *gathering) lost(err error) error {
 
 const interrupted = "the connection was lost while gathering"
 
-// collect reads answers until the set is complete, a bound is hit, the connection is lost or ctx ends.
+// collect reads answers until all have arrived, a limit is reached, the connection is lost or ctx ends.
 func (g *gathering) collect(ctx context.Context, sub *nats.Subscription, idle time.Duration) error {
 	silence := time.NewTimer(idle)
 	defer silence.Stop()
 	for ; !g.done(); silence.Reset(idle) {
-		// A flood of answers must not outrun the deadline: select alone would choose between the two at random.
+		// Check the deadline first. If answers keep arriving, select alone would choose between them and the deadline at random.
 		if ctx.Err() != nil {
 			g.dropped(sub)
 			return ctx.Err()
@@ -207,7 +207,7 @@ func (g *gathering) background(ctx context.Context, work func(context.Context) f
 	}()
 }
 
-// take adds one answer to its round.
+// take stores one answer with the request (round) that it replies to.
 func (g *gathering) take(ctx context.Context, m *nats.Msg) {
 	g.count++
 	g.bytes += len(m.Data)
@@ -226,7 +226,7 @@ func (g *gathering) take(ctx context.Context, m *nats.Msg) {
 		g.dialServer(ctx)
 	}
 	g.follow(r)
-	if len(g.in) == 0 { // progress is costly: it builds a view
+	if len(g.in) == 0 { // report progress only when no answer is waiting, because it is slow to compute
 		g.progress()
 	}
 }
@@ -294,7 +294,7 @@ func (g *gathering) finish() {
 const minLinger = 5 * time.Millisecond
 
 // linger keeps listening after all answers are in, for as long as the slowest one took. A forged answer can arrive before the real one, and
-// only the second answer exposes it.
+// the forgery shows only when the real answer arrives too.
 func (g *gathering) linger(ctx context.Context) {
 	if g.snap.Varz.Refused != "" {
 		return

@@ -20,7 +20,7 @@ const (
 	maxInspected = maxBytes / 2 // bytes of answers
 )
 
-// Inspection is what the account's own inspector saw of its declared streams.
+// Inspection has the state of an account's declared streams, as read by its inspector (a user in that account).
 type Inspection struct {
 	Error   string      `json:"error"`   // why the inspection failed, or ""
 	Streams []Inspected `json:"streams"` // sorted by name
@@ -38,7 +38,7 @@ type Inspected struct {
 	Missing []string `json:"missing,omitempty"` // consumers for which no server answered, sorted
 }
 
-// inspectAccounts starts each account's inspector in the background. The inspector adds the leaders' view of the declared streams. It never
+// inspectAccounts starts each account's inspector in the background. An inspector asks each declared stream's leader. What it reads never
 // overrides a server's answer.
 func (g *gathering) inspectAccounts(ctx context.Context) {
 	if g.o.Inspect == nil {

@@ -19,7 +19,7 @@ type Scratch struct {
 	Replicas int    // same as the streams that use schedules
 }
 
-// An existing scratch stream is polled at pollEvery. If it still exists after staleAfter, a killed probe is assumed to have left it.
+// If the scratch stream already exists, it is polled every pollEvery. After staleAfter, it is assumed to be left over from a killed probe.
 const (
 	staleAfter = 3 * time.Second
 	pollEvery  = 250 * time.Millisecond
@@ -68,7 +68,7 @@ func (s Scratch) prove(ctx context.Context, nc *nats.Conn) (time.Duration, error
 	return time.Since(due), nil
 }
 
-// create creates the stream. If it exists, create waits for the other probe to finish, and deletes the stream if that takes too long.
+// create creates the stream. If the stream exists, another probe may be using it, so create waits, and deletes it if that takes too long.
 func (s Scratch) create(ctx context.Context, js jetstream.JetStream, inbox string) error {
 	config := jetstream.StreamConfig{Name: s.Stream, Subjects: []string{s.Armed, s.Fire}, Storage: jetstream.FileStorage, Replicas: max(1, s.Replicas),
 		MaxAge: time.Minute, Duplicates: time.Minute, AllowMsgSchedules: true, RePublish: &jetstream.RePublish{Source: s.Fire, Destination: inbox}}

@@ -17,8 +17,8 @@ import (
 
 // Active configures the active probes of [Gather]. They leave no lasting change.
 type Active struct {
-	// Connect connects to address with the largest credential and disconnects. It returns the ID of the server that accepted it, because a
-	// client library may fall back to another server. If nil, the probe is skipped.
+	// Connect connects to address with the space's largest credential, and disconnects. It returns the ID of the server that accepted it,
+	// because a client library may fall back to another server. If nil, the probe is skipped.
 	Connect func(ctx context.Context, address string) (server string, err error)
 	Line    int // size of that credential's CONNECT line in bytes
 	// Schedule schedules a message in a scratch stream, waits for it and removes the stream. It returns how late the message arrived. If
@@ -37,7 +37,7 @@ type Proof struct {
 	Schedule *ScheduleProof `json:"schedule"`      // nil if not probed
 }
 
-// ConnectProof is the result of one connection attempt with the largest credential.
+// ConnectProof is the result of one attempt to connect with the space's largest credential (see Active.Connect).
 type ConnectProof struct {
 	Of      string `json:"of"` // server id
 	Address string `json:"address"`
@@ -67,7 +67,7 @@ func tried(err error) Tried {
 	return t
 }
 
-// runProbes runs the active probes. It runs last, so that the credential goes only to servers that are linked to the connected server, at
+// runProbes runs the active probes. It runs last, so that a credential is sent only to servers that are linked to the connected server, at
 // addresses verified to be theirs.
 func (g *gathering) runProbes(ctx context.Context) {
 	if g.o.Active == nil {

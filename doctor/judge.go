@@ -14,7 +14,7 @@ type judging struct {
 	floors Floors
 	expect Expect
 
-	space []*seenAccount // cache for holdings
+	space []*seenAccount // cache for seenAccounts
 	open  []string       // streams on which the contract lets clients choose consumer names
 }
 

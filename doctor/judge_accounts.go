@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
-// accountCase pairs the answers about one account with the expectations for it.
+// accountCase pairs the servers' answers about one account with the expectations for that account.
 type accountCase struct {
 	*AccountView
 	expect *ExpectAccount // nil if nothing is expected
@@ -22,7 +22,7 @@ type accountCase struct {
 
 func (c *accountCase) object() string { return "account " + c.Name }
 
-// hasExpectedJWT reports whether the directory's JWT is known.
+// hasExpectedJWT reports whether the account's JWT in the space directory is known.
 func (c *accountCase) hasExpectedJWT() bool { return c.expect != nil && c.expect.Claims.SHA256 != "" }
 
 // accounts returns the accounts in the snapshot, followed by the expected accounts that it lacks.
@@ -105,7 +105,7 @@ func (v *view) trusts(c *accountCase, issuer string) bool {
 // accountJudge checks one server's view of one account.
 type accountJudge func(c *accountCase, m *member, a *Accountz) (got string, status Status, hint string)
 
-// perAccount returns a check's results, one for each account and server. A server that lacks the account is left to D021 or D026.
+// perAccount returns a check's results, one for each account and server. D021 or D026 reports a server that lacks the account.
 func (j *judging) perAccount(id, want string, asked func(*accountCase) bool, judge accountJudge) []Result {
 	var out []Result
 	for _, c := range j.accounts() {
@@ -200,8 +200,8 @@ func listed(lines []string) string {
 	return strings.Join(lines, "; ")
 }
 
-// verdict turns faults in a server's JWT into a result of check id. The result fails if the JWT is the expected one or differs only in this
-// check's concern. Otherwise it skips and points to the responsible check.
+// verdict turns faults in a server's account JWT into a result of check id. It fails if that JWT is the expected one, or differs only in what
+// this check covers. Otherwise the result is a skip that names the check which reports the difference.
 func (c *accountCase) verdict(id string, a *Accountz, faults []string, hint string) (string, Status, string) {
 	if a.Claims.SHA256 != c.want.SHA256 {
 		soleCheck := idAccountJWT // without the directory's JWT, it is not known which of two JWTs is right

@@ -49,7 +49,7 @@ func (c *cluster) addRoutes() {
 	}
 }
 
-// addGateways records m's gateway connections. Every server of a remote cluster connects to some server here, so all members' reports
+// addGateways records m's gateway connections. Every server of a remote cluster connects to some server of m's cluster, so their reports
 // together name the whole remote cluster.
 func (v *view) addGateways(m *member) {
 	if m.gateways == nil || m.unlinked {
@@ -65,7 +65,7 @@ func (v *view) addGateways(m *member) {
 }
 
 // addLeafs records m's leaf node connections under the cluster of the remote server. A leaf node in the system account is expected to
-// answer like any other server. Until it does, its name is used as its cluster's name.
+// answer like any other server. Until it answers, its cluster is unknown, so its server name is used as the cluster name.
 func (v *view) addLeafs(m *member) {
 	if m.leafs == nil || m.unlinked {
 		return
@@ -84,7 +84,7 @@ func (v *view) addLeafs(m *member) {
 	}
 }
 
-// addConfigured records the configured route URLs. They name addresses, not servers, so they can only confirm a count.
+// addConfigured records the configured route URLs. They name addresses, not servers, so they can only confirm how many servers there are.
 func (c *cluster) addConfigured() {
 	for _, m := range c.members {
 		if m.varz == nil || m.unlinked {
@@ -136,7 +136,7 @@ func (v *view) addPeers() {
 	v.orphans = slices.Sorted(maps.Keys(orphans))
 }
 
-// adopt assigns each orphan to a cluster that has fewer known servers than the operator stated, or else to the connected cluster.
+// adopt finds a cluster for each JetStream peer that no cluster knows: one with fewer servers than stated, or else the connected cluster.
 func (v *view) adopt(e Expect) {
 	for _, name := range v.orphans {
 		into := v.cluster(v.home)
@@ -205,7 +205,7 @@ func (c *cluster) absent() []absentee {
 	return out
 }
 
-// agreeing returns the sources that name exactly the servers that answered.
+// agreeing returns the kinds of evidence (routes, gateways and so on) that name exactly the servers that answered.
 func (c *cluster) agreeing() []string {
 	var out []string
 	n, whole := len(c.members), len(c.absent()) == 0

@@ -17,7 +17,7 @@ func (j *judging) perServer(want string, judge serverJudge) []Result {
 	return j.rows(j.view.members, want, judge)
 }
 
-// perServing is perServer without the leaf servers that serve no account of the space.
+// perServing is like perServer, but leaves out the leaf node servers that serve no account of the space.
 func (j *judging) perServing(want string, judge serverJudge) []Result {
 	return j.rows(j.serving(), want, judge)
 }
@@ -57,7 +57,7 @@ func (j *judging) serving() []*member {
 	return slices.DeleteFunc(slices.Clone(j.view.members), func(m *member) bool { return j.view.systemLeafOnly(m, core) })
 }
 
-// usable returns the serving servers with a usable VARZ answer.
+// usable returns the servers that may serve an account of the space and that gave a usable VARZ answer.
 func (j *judging) usable() []*member {
 	return slices.DeleteFunc(j.serving(), func(m *member) bool {
 		why, _ := m.unreadable()
@@ -99,7 +99,7 @@ func (v *view) systemLeafOnly(m *member, core map[string]bool) bool {
 	return reported > 0
 }
 
-// accountsOf are the accounts in which a server of this name is connected to m as a leaf node.
+// accountsOf returns the accounts in which the named server is connected to m as a leaf node.
 func (m *member) accountsOf(name string) []string {
 	var out []string
 	if m.leafs != nil {
@@ -191,7 +191,7 @@ func (f *verdict) add(got, hint string) {
 	f.hints = slice.AppendNew(f.hints, hint)
 }
 
-// row returns the collected result, or a pass with the text clean if nothing was collected.
+// row returns the collected result. If nothing was collected, it returns a pass whose text is the argument clean.
 func (f *verdict) row(clean string) (string, Status, string) {
 	if len(f.got) == 0 {
 		return clean, Pass, ""

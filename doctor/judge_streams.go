@@ -81,7 +81,7 @@ func at(server string) *string {
 	return &server
 }
 
-// eachConsumer calls visit for every consumer of the streams that pass accepts. It returns the reason, if any, why consumers may be missing.
+// eachConsumer calls visit for every consumer of the streams for which pass returns true. If consumers may be missing, it returns why.
 func (h *seenAccount) eachConsumer(pass func(stream string) bool, visit func(c seenConsumer)) (unseen skipReason) {
 	unseen = h.unseen
 	for _, name := range h.names() {

@@ -16,7 +16,7 @@ type seenAccount struct {
 	streams map[string]*seenStream
 	unseen  skipReason // why streams may be missing
 	absent  bool       // the snapshot does not include the account
-	gone    []string   // servers that D001 calls missing
+	gone    []string   // servers that D001 reports as missing
 	off     []string   // servers whose JetStream is off
 }
 
@@ -199,7 +199,7 @@ func (s *seenStream) lead() (copied *Stream, server string) {
 	return nil, ""
 }
 
-// leaderless reports whether all copies agree that there is no leader. The inspector's answer cannot be trusted then.
+// leaderless reports whether every server that has the stream says that it has no leader. The inspector's answer cannot be trusted then.
 func (s *seenStream) leaderless() bool {
 	return len(s.copies) > 0 && !slices.ContainsFunc(s.copies, func(c replica) bool { return c.Group == nil || c.Group.Leader != "" })
 }

@@ -118,7 +118,7 @@ func join[T any](v *view, r Round[T], byID map[string]*member, set func(*member,
 	}
 }
 
-// reach marks the members that are not linked to the connected server. It starts there because that server's INFO cannot be forged.
+// reach marks the members that have no chain of links to the connected server. It starts at that server, whose INFO cannot be forged.
 func (v *view) reach() {
 	v.reached = v.walk(func(m *member) []Peer {
 		v.linked = v.linked || m.routes != nil

@@ -27,7 +27,7 @@ type Report struct {
 	Checks          []Result       `json:"checks"` // sorted by check id, then server name
 	Servers         []ReportServer `json:"servers"`
 	ExpectedServers int            `json:"expected_servers"` // the expected size of the connected cluster; 0 if unknown
-	Complete        bool           `json:"complete"`         // every fan-out check passed
+	Complete        bool           `json:"complete"`         // D001 passed: every server answered
 	Taken           string         `json:"taken"`            // when the snapshot was gathered, in RFC 3339; "" if unknown
 }
 
@@ -108,7 +108,7 @@ type Render struct {
 	Color   bool                // use terminal colours in the text format
 	Width   int                 // wrap the text format at this column; 0 turns wrapping off
 	Verbose bool                // list every passing result and every name in the text format
-	Bare    bool                // the text format omits the verdict, the passes, the server list and the pointer to explain
+	Bare    bool                // the text format omits the verdict, the passes, the server list and the "explain" command
 	Since   func(Result) string // optional, for the text format; says since when a result has been failing or skipped, or returns ""
 }
 

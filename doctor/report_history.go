@@ -14,7 +14,7 @@ type History struct {
 // place identifies a result across reports.
 type place struct{ id, server, object string }
 
-// trackedResult is the latest result of a place, and the time since which it has had that status.
+// trackedResult is the latest result for one check, server and object, and the time since which it has had that status.
 type trackedResult struct {
 	Result
 	since time.Time

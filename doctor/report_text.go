@@ -35,7 +35,7 @@ func (r *Report) text(w io.Writer, o Render) error {
 	return nil
 }
 
-// advice reports whether a result passed with a hint to act on. Two hints apply to every healthy cluster, so only -v shows them: that it
+// advice reports whether a result passed with a hint to act on. Two hints apply to every healthy cluster, so only -v shows them: that there
 // is more than one server, and that the servers' configuration files differ.
 func (r *Report) advice(c Result) bool {
 	usual := c.ID == idProof && len(r.Servers) > 1 || c.ID == idAgreement && c.Object == "setting "+digestSetting

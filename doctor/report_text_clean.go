@@ -19,7 +19,7 @@ const (
 // clean truncates untrusted text and makes it safe for a terminal.
 func clean(s string) string { return plain(clip(s, shownHead, shownTail)) }
 
-// cleanName is clean for a name in a list. It quotes a name that could be read as two.
+// cleanName is like clean, for a name in a list. It quotes a name that could be read as two names.
 func cleanName(s string) string {
 	s = clip(s, shownName, 0)
 	if strings.ContainsAny(s, ",;: \"") {
@@ -39,7 +39,7 @@ func cleanObject(s string) string {
 
 func plain(s string) string { return textfmt.Printable(strings.ToValidUTF8(s, "\ufffd")) }
 
-// clip keeps the first head and the last tail bytes of a long string, and inserts its full length.
+// clip shortens a long string to its first head bytes and its last tail bytes, and says in between how long it was.
 func clip(s string, head, tail int) string {
 	said := fmt.Sprintf("… (%d bytes)", len(s))
 	if len(s) <= head+tail+len(said) {

@@ -38,7 +38,7 @@ func (r *Report) group(asked func(Result) bool, since func(Result) string) []gro
 	return out
 }
 
-// line formats a group as one line, abbreviating the names beyond most.
+// line formats a group as one line. The argument most limits how many names it lists.
 func (g group) line(most int) string {
 	c := g.rows[0]
 	return c.ID + " " + c.Title + places(g.rows, most) + ": " + outcome(c) + g.suffix()

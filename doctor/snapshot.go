@@ -66,7 +66,7 @@ func ReadSnapshot(r io.Reader) (*Snapshot, error) {
 	return &s, nil
 }
 
-// rounds are the fan-out requests of a snapshot, in the order in which they are sent.
+// rounds returns the requests that go to every server, in the order in which they are sent.
 func (s *Snapshot) rounds() []round {
 	out := []round{&s.Varz, &s.Routez, &s.Gatewayz, &s.Leafz, &s.User}
 	for i := range s.Accounts {

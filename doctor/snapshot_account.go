@@ -34,7 +34,7 @@ func newAccountView(a Account) AccountView {
 		Lookup:    &Lookup{Subject: "$SYS.REQ.ACCOUNT." + a.Key + ".CLAIMS.LOOKUP", Copies: []Copy{}},
 		Consumers: newRound[Consumerz]("JSZ")}
 	v.Accountz.Request = fmt.Sprintf(`{"account":%q}`, a.Key)
-	// Ask for this account only. With "accounts", a server that does not know it would report all the others.
+	// Ask for this account only. With the option "accounts", a server that does not know the account would report all other accounts.
 	v.Streams.Request = fmt.Sprintf(`{"account":%q,"streams":true,"config":true}`, a.Key)
 	v.page()
 	// Consumers are requested even if the account is inspected. A user with full access to the account can forge an answer to the
@@ -149,8 +149,8 @@ func isBuiltinExport(subject string) bool {
 	return strings.HasPrefix(subject, "$SYS.") || strings.HasPrefix(subject, "$JS.API.")
 }
 
-// isDomainMapping reports whether the server itself adds a mapping between these subjects. It maps domain to api for its JetStream domain, and api
-// to domain for the default domain of an account without JetStream.
+// isDomainMapping reports whether the server itself adds a mapping between two subjects. The server maps domain to api for its own
+// JetStream domain. It maps api to domain for the default domain of an account that has no JetStream.
 func isDomainMapping(domain, api string) bool {
 	prefix, rest, ok := strings.Cut(domain, ".API.")
 	if name, js := strings.CutPrefix(prefix, "$JS."); !ok || !js || strings.Contains(name, ".") {

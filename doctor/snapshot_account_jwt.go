@@ -27,7 +27,7 @@ type Claims struct {
 	Limits      map[string]int64  `json:"limits"`   // -1 means unlimited
 	Others      []string          `json:"others"`   // name, description, tags and the like, one line each, sorted
 	JetStream   bool              `json:"jetstream"`
-	Publish     Reach             `json:"default_publish"` // reach of the default permissions
+	Publish     Reach             `json:"default_publish"` // how broad the default publish permissions are
 	Subscribe   Reach             `json:"default_subscribe"`
 }
 
@@ -35,7 +35,7 @@ type Claims struct {
 type Signer struct {
 	Key       string `json:"key"`
 	Scope     string `json:"scope"`   // SHA-256 of the scope; "" for an unscoped key
-	Publish   Reach  `json:"publish"` // reach of the scope's template
+	Publish   Reach  `json:"publish"` // how broad the scope's publish permissions are
 	Subscribe Reach  `json:"subscribe"`
 
 	ClientsOnly bool `json:"clients_only,omitempty"` // true if the scope allows no leaf node or MQTT connection

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
-// Jsz is what one server holds of one account's streams.
+// Jsz lists the streams of one account that one server has.
 type Jsz struct {
 	Disabled bool     `json:"disabled"` // JetStream is off on the server
 	Account  string   `json:"account"`  // public key, or "" where the server holds nothing of the account
@@ -58,7 +58,7 @@ func (c *Consumer) durable() bool {
 	return s != ""
 }
 
-// Consumerz is what one server holds of the consumers of one account.
+// Consumerz lists the consumers of one account that one server has.
 type Consumerz struct {
 	Disabled bool              `json:"disabled"`
 	Account  string            `json:"account"`

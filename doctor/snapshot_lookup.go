@@ -24,7 +24,7 @@ type Copy struct {
 	Malformed *Malformed `json:"malformed,omitempty"`
 }
 
-// answered waits for one copy only. A memory resolver ignores LOOKUP, so the number of answers is unknown. The other copies arrive before
+// answered is true after the first copy. A memory resolver ignores LOOKUP, so the number of answers is unknown. The other copies arrive before
 // the answers to later requests, see [AccountView.rounds].
 func (l *Lookup) answered(string) bool { return len(l.Copies) > 0 }
 

@@ -125,7 +125,7 @@ func (a Answer[T]) content() string {
 	return string(text)
 }
 
-// good returns the data of a server's answer. If the server gave two different answers, it returns nil and conflict.
+// good returns the data of a server's answer. If the server gave two different answers, data is nil and conflict is true.
 func (r *Round[T]) good(id string) (data *T, conflict bool) {
 	var first *Answer[T]
 	for i := range r.Answers {

@@ -17,7 +17,7 @@ type Varz struct {
 	Port           int             `json:"port"`         // 0 if there is no listener for clients
 	ConnectURLs    []string        `json:"connect_urls"` // host:port of every advertised server, including this one; sorted
 	MaxControlLine int             `json:"max_control_line"`
-	MaxConnectLine int             `json:"max_connect_line,omitempty"` // 0 before nats-server 2.15.4, where max_control_line also limits CONNECT
+	MaxConnectLine int             `json:"max_connect_line,omitempty"` // 0 before nats-server 2.15.4; max_control_line then limits CONNECT
 	MaxPayload     int             `json:"max_payload"`
 	AuthTimeout    time.Duration   `json:"auth_timeout_ns"`
 	Now            time.Time       `json:"now"` // the server's clock

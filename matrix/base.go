@@ -44,12 +44,12 @@ func (l *loader) builtinGrammar(name string) *contract.Grammar {
 	return g
 }
 
-// stated returns the value of a key that only a strict contract must state.
+// stated returns the value of a key that is required in a strict contract and optional in any other.
 func (l *loader) stated(m source.Map, key string) source.Node { return l.types.Stated(m, key) }
 
 func (l *loader) asks(part string) bool { return slices.Contains(l.parts, part) }
 
-// baseParts reads which parts of the base the contract asks for. Without the key it gets none.
+// baseParts reads the key "base", which says what parts of the base contract to add. Without the key, no part is added.
 func (l *loader) baseParts(n source.Node) {
 	usual := []string{partInbox, partUserInfo, partDuties, partResiduals}
 	switch {

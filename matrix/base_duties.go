@@ -15,7 +15,7 @@ import (
 // dutyPrefix is the prefix of the built-in profiles' names.
 const dutyPrefix = "cotalctl-"
 
-// duties adds a profile with its rows for each role that the contract does not fill itself.
+// duties adds a built-in profile, with its rows, for each of cotalctl's own roles for which the contract names no profile.
 func (l *loader) duties() {
 	for _, d := range l.decls {
 		if strings.HasPrefix(strings.ToLower(d.Name), dutyPrefix) { // names become file names, which may ignore case
@@ -48,7 +48,7 @@ func (l *loader) duty(role string, m source.Map) {
 	l.rows([]source.Node{m.Get("rows")})
 	switch role {
 	case contract.RoleProvision:
-		d.Gate = l.c.Broker.MostGate() // the credential grows with the number of streams
+		d.Gate = l.c.Broker.MostGate() // use the highest size limit: the credential grows with the number of streams
 		l.provisionAccounts(d.Profile)
 		l.provisionStores(d.Profile)
 		l.provisionConsumers(d.Profile)

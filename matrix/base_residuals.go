@@ -15,8 +15,8 @@ const (
 	seesMetadata = "BASE-METADATA"
 )
 
-// baseResiduals attaches to rows the residuals that no permission can remove, unless a row declares the same class itself. The base's own
-// rows always get them. A residual that no row needs is omitted.
+// baseResiduals marks rows with the built-in residuals: risks that no permission can remove. It skips a risk that the row itself declares.
+// Built-in rows are always marked, other rows only if "base" asks for it. A residual that no row needs is omitted.
 func (l *loader) baseResiduals() {
 	classes := map[*contract.Row][]string{}
 	for _, row := range l.c.Rows {
@@ -44,8 +44,8 @@ func (l *loader) declares(row *contract.Row, class string) bool {
 	})
 }
 
-// redirected lists the classes of replies that a user with the row may be able to redirect. It omits stream configuration and snapshots: a
-// contract that grants these must declare the risk itself.
+// redirected lists the classes of server replies that this row may let a user send to any subject. It omits stream configuration and snapshots:
+// a contract that grants these must declare the risk itself.
 func (l *loader) redirected(row *contract.Row) []string {
 	op, store := &row.Op, l.c.Resources[row.Op.Resource]
 	kv := func(verb string) bool {
@@ -72,7 +72,7 @@ func (l *loader) redirected(row *contract.Row) []string {
 	return nil
 }
 
-// redirectable maps each deputy class to the request subjects whose replies are in that class.
+// redirectable maps each class of server replies that a user can redirect to the request subjects that produce those replies.
 var redirectable = map[string][]subject.Pattern{
 	contract.DeputyAPI:     {"$JS.API.>", "$JS.*.API.>"},
 	contract.DeputyPayload: {"$JS.API.DIRECT.GET.>", "$JS.*.API.DIRECT.GET.>"},
@@ -115,7 +115,7 @@ func (l *loader) storing(published []subject.Pattern) []*contract.Resource {
 }
 
 // coveringPatterns returns patterns that cover every subject the template can expand to in one space. A parameter may be several tokens, so
-// the pattern ends with ">" at the first one.
+// the pattern has ">" in place of the first parameter, and ends there.
 func (l *loader) coveringPatterns(t contract.Template, each []contract.Each) (out []subject.Pattern) {
 	for _, text := range l.openTexts(t, each) {
 		if known, _, open := strings.Cut(text, ">"); open {

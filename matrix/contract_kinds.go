@@ -107,7 +107,7 @@ func fitsDotted(g *contract.Grammar, name string) bool {
 	return !slices.ContainsFunc(strings.Split(name, "."), func(label string) bool { return !g.Token.MatchString(label) })
 }
 
-// thirdPartyKind checks an overlay's kind. Its flags must match the base's rows, since an overlay's rows cannot grant it, and its key must
+// thirdPartyKind checks a record kind that an overlay adds. Only the base's rows may grant it, so its flags must match them. Its key must
 // begin with its own token.
 func (l *loader) thirdPartyKind(f source.Field, m source.Map, k *contract.Kind) {
 	k.ThirdParty, k.Grammar = true, l.c.ThirdParty.Kinds
@@ -133,7 +133,7 @@ func (l *loader) kindsApart() {
 	kinds := sorted.Values(l.c.Kinds)
 	for i, a := range kinds {
 		for _, b := range kinds[i+1:] {
-			first, second := a, b // the error goes to second: the overlay's kind, else the later one
+			first, second := a, b // report the error at second: the overlay's kind, else the later one
 			if a.ThirdParty != b.ThirdParty && a.ThirdParty || a.ThirdParty == b.ThirdParty && b.Pos.Compare(a.Pos) < 0 {
 				first, second = b, a
 			}

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/profiles"
 )
 
-// lifecycles reads what provisioning creates and removes for one holder of a profile.
+// lifecycles reads what provisioning creates and removes for each user of a profile.
 func (l *loader) lifecycles(n source.Node) {
 	for _, f := range n.Fields() {
 		if !id(f, l.c.Lifecycles, "lifecycle") {
@@ -68,7 +68,7 @@ func (l *loader) lifecycleDurable(n source.Node, e *env, known bool) contract.Li
 	return d
 }
 
-// lifecycleRecord reads a bucket row of a lifecycle; "frontier.<stream id>" is bound in its templates.
+// lifecycleRecord reads a bucket entry of a lifecycle. Its templates may use "frontier.<stream id>", a sequence number of that stream.
 func (l *loader) lifecycleRecord(n source.Node, e *env, known bool) contract.LifecycleRecord {
 	m := n.Map("bucket", "key", "value", "added")
 	r := contract.LifecycleRecord{Bucket: declared(m.Need("bucket"), l.c.Resources, "resource")}

@@ -92,7 +92,7 @@ func (l *loader) siblings(n source.Node, r *contract.Record) {
 	}
 }
 
-// needs reads the "needs" conditions of booleans. A condition may name only the boolean's siblings.
+// needs reads the "needs" conditions of booleans. A condition may name only other fields or parameters at the boolean's own level.
 func (l *loader) needs(siblings []*contract.Param) {
 	for _, p := range siblings {
 		n, ok := l.types.Needs(p)
@@ -141,7 +141,7 @@ func containsRecord(r, target *contract.Record, seen map[*contract.Record]bool) 
 	return false
 }
 
-// variant reads the tokens of each case of a one-of record; the cases must match exactly.
+// variant reads the subject tokens for each case of a one-of record. It must list exactly the cases that the record has.
 func (l *loader) variant(f source.Field) {
 	r, ok := l.c.Records[f.Name]
 	switch {

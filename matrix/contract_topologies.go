@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// placement reads the topologies. A contract without any gets a single one, with its own accounts or the base's.
+// placement reads the topologies. A contract without any gets one topology, with the accounts that it lists or else those of the base.
 func (l *loader) placement(topologies, names source.Node) {
 	if topologies.Given() {
 		if names.Given() {
@@ -98,7 +98,7 @@ func (l *loader) places(t *contract.Topology, m source.Map) {
 	}
 }
 
-// declaredAccount reads an account name. At least one topology must have the account, and so must every topology listed in the argument in.
+// declaredAccount reads an account name. The account must be in at least one topology, and in every topology of the list named in.
 func (l *loader) declaredAccount(n source.Node, in []*contract.Topology) string {
 	name := n.Text()
 	if name == "" || name == contract.SystemAccount {

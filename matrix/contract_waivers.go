@@ -51,7 +51,7 @@ func (l *loader) waiverEnd(w *contract.Waiver, n source.Node) {
 	}
 }
 
-// waivedAbout reads the name of a profile or a resource. An overlay waives nothing of its base.
+// waivedAbout reads the profile or resource that a waiver is about. An overlay may not name one that belongs to its base.
 func (l *loader) waivedAbout(n source.Node) string {
 	name := n.Text()
 	profile, resource := l.c.Profiles[name], l.c.Resources[name]

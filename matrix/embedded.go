@@ -45,7 +45,7 @@ func Embedded(name string) (*contract.Contract, error) {
 	return fromYAML(name)
 }
 
-// fromYAML is Embedded without the encoded form.
+// fromYAML is like Embedded, but always parses the YAML and does not use contracts.bin.
 func fromYAML(name string) (*contract.Contract, error) {
 	b, err := embeddedBundle(name)
 	if err != nil {

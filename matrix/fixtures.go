@@ -20,7 +20,7 @@ var fixtureName = lazy.Regexp(`^[a-z0-9]+(-[a-z0-9]+)*$`)
 
 const fixtureWant = "a file name of a-z 0-9 and single '-'"
 
-// fixtures reads the credentials and messages whose bytes the contract fixes.
+// fixtures reads the contract's test fixtures: credentials and messages whose exact bytes the contract determines.
 func (l *loader) fixtures(n source.Node) {
 	if !n.Given() {
 		return

@@ -57,7 +57,7 @@ var ruleKinds = map[string]ruleKind{
 	"verb-holders":          {need: []string{"by"}, may: []string{"verb", "verbs", "on", "profiles", "why", "exception"}, oneOf: []string{"verb", "verbs"}},
 }
 
-// ruleKeys returns the keys that a kind allows. For an unknown kind it returns the keys of all kinds, so that only the kind is reported.
+// ruleKeys returns the keys that a kind allows. For an unknown kind it returns the keys of all kinds, so that the only error is the kind.
 func ruleKeys(kind string) []string {
 	keys := []string{"code", "kind", "title", "severity", "cite", "topologies"}
 	add := func(k ruleKind) {

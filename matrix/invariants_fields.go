@@ -21,7 +21,7 @@ var resourceFlags = []string{"closed", "delete", "update"}
 
 func verbList(n source.Node) []string { return oneOfList(n, contract.VerbNames()) }
 
-// verbsOn refuses "on" together with a verb that acts on a whole account.
+// verbsOn refuses the key "on" if one of the API verbs acts on a whole account.
 func (l *loader) verbsOn(names []string, m source.Map) {
 	for _, name := range names {
 		if m.Get("on").Given() && !slices.ContainsFunc(contract.Verbs(name), func(v contract.Verb) bool { return !v.Account }) && len(contract.Verbs(name)) > 0 {
@@ -75,7 +75,7 @@ func (l *loader) ruleParts(inv *contract.Invariant, m source.Map) {
 	l.ruleSettings(inv, m)
 }
 
-// ruleAccounts reads an invariant's account. A placement may list several.
+// ruleAccounts reads an invariant's account. An invariant of kind placement may list several.
 func (l *loader) ruleAccounts(inv *contract.Invariant, n source.Node) {
 	in := l.ruleTopologies(inv)
 	if inv.Kind != contract.Placement || !n.IsList() {
@@ -140,7 +140,7 @@ func (l *loader) within(inv *contract.Invariant, n source.Node) {
 	}
 }
 
-// withinVerbs reads a bound that is given as API verbs instead of a family.
+// withinVerbs reads an item of "within" that lists API verbs instead of a subject family.
 func (l *loader) withinVerbs(inv *contract.Invariant, m source.Map) contract.Bound {
 	b := contract.Bound{Verbs: verbList(m.Need("verbs")), On: declaredList(m.Get("on"), l.c.Resources, "resource")}
 	l.verbsOn(b.Verbs, m)
@@ -150,8 +150,8 @@ func (l *loader) withinVerbs(inv *contract.Invariant, m source.Map) contract.Bou
 	return b
 }
 
-// holderEnvs returns the scopes of the named profiles, or of all. Optional values are allowed, since a bound applies only where they are
-// set.
+// holderEnvs returns the scopes of the named profiles, or of all. Templates may use optional values, since an item of "within" applies only
+// where they are set.
 func (l *loader) holderEnvs(holders []string) []*env {
 	var envs []*env
 	if len(holders) == 0 {
@@ -165,7 +165,7 @@ func (l *loader) holderEnvs(holders []string) []*env {
 	return envs
 }
 
-// holdersOfLists keeps only the profiles that have the lists which the family iterates over. If no profile has them it keeps all, so that
+// holdersOfLists keeps only the profiles that have the list parameters named in "each". If no profile has them it keeps all, so that
 // the error is reported.
 func (r *rowReader) holdersOfLists() {
 	some := slices.DeleteFunc(slices.Clone(r.envs), func(e *env) bool {
@@ -187,8 +187,8 @@ func (r *rowReader) holdersOfLists() {
 	}
 }
 
-// boundSubject checks a template against each profile that binds all its names. At least one profile must, unless the invariant covers all
-// profiles and the template names only the space. Other profiles never have the subject.
+// boundSubject checks a template in the scope of each profile that declares all its placeholders. There must be such a profile, unless the
+// invariant covers all profiles and the template uses only names of the space. The remaining profiles never get this subject.
 func (l *loader) boundSubject(n source.Node, b contract.Bound, t contract.Template, envs []*env, all bool) {
 	var some []*env
 	for _, e := range envs {
@@ -209,7 +209,7 @@ func (l *loader) boundSubject(n source.Node, b contract.Bound, t contract.Templa
 	}
 }
 
-// wholeTokens refuses placeholders that name a record field, which no credential states. Fields of "each" elements and of resources are
+// wholeTokens refuses placeholders for record fields, because credentials do not carry them. Fields of "each" elements and of resources are
 // allowed.
 func (l *loader) wholeTokens(n source.Node, b contract.Bound, t contract.Template, envs []*env) {
 	for _, path := range t.Paths() {

@@ -149,7 +149,7 @@ func payloadLimit(n source.Node) int64 {
 	return bytes
 }
 
-// roles reads which profile cotalctl uses for each of its own duties.
+// roles reads which profile cotalctl itself uses for each of its tasks, such as provisioning.
 func (l *loader) roles(n source.Node) {
 	known := []string{contract.RoleProvision, contract.RoleTeardown, contract.RolePushClaims, contract.RoleDoctor, contract.RoleInspect,
 		contract.RoleConnect, contract.RoleSchedules, contract.RoleReplicas}

@@ -165,8 +165,8 @@ func (l *loader) overlayProfiles(base baseState) {
 	}
 }
 
-// overlayResources checks that an overlay stores neither the base's subjects nor replies, and adds no consumer to a store of the base. A
-// stream has one namespace of consumers, so a create could hit an existing one (docs/broker-facts.md#j4).
+// overlayResources checks that an overlay's streams capture no replies or base subjects, and that it adds no consumer to a base stream. A
+// stream has one namespace of consumers, so a new consumer could replace an existing one (docs/broker-facts.md#j4).
 func (l *loader) overlayResources(base baseState) {
 	for _, r := range sorted.Values(l.c.Resources) {
 		if !r.Overlay {
@@ -227,7 +227,7 @@ func (l *loader) spaceText(t contract.Template) string {
 }
 
 // overlayLifecycles checks that an overlay's lifecycles use only the overlay's resources. Provisioning runs with a credential of the base,
-// which reaches further than an overlay may.
+// which has more permissions than an overlay may use.
 func (l *loader) overlayLifecycles(base baseState) {
 	for _, c := range sorted.Values(l.c.Lifecycles) {
 		if slices.Contains(base.lifecycles, c.Name) {
@@ -252,7 +252,7 @@ func (l *loader) overlayLifecycles(base baseState) {
 	}
 }
 
-// overlayRows refuses exceptions, and operations that reach outside an account of the space.
+// overlayRows refuses an overlay's rows if they state an exception, or have an operation that reaches outside the space's accounts.
 func (l *loader) overlayRows() {
 	for _, row := range l.c.Rows {
 		if row.Overlay && row.Exception != "" {

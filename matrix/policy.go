@@ -58,7 +58,7 @@ func ParsePolicy(file string, data []byte) (*contract.Contract, error) {
 	return c, nil
 }
 
-// policy translates a policy file into the long form, which the loader then reads like any other contract.
+// policy translates a policy file into the long form (the format of a contract directory), which the loader reads like any other contract.
 type policy struct {
 	m         source.Map
 	accounts  []string // the first is the default
@@ -68,7 +68,7 @@ type policy struct {
 	consumers []*policyConsumer
 	rows      []policyRow
 	warnings  []*problem.Problem
-	rowCount  map[string]int    // rows so far, by id without its number
+	rowCount  map[string]int    // the number of rows so far, by id prefix, such as WEB-KV
 	rowOwner  map[string]string // how messages name the owner of each row id, such as "profile web"
 }
 
@@ -169,7 +169,7 @@ func (p *policy) longForm(r *source.Report) *bundle {
 	declared := slice.Map(p.profiles, (*policyProfile).declaration)
 	header := source.Object{"contract": p.m.Get("policy"), "base": true, "accounts": p.accounts, "inbox": p.m.Get("inbox")}
 	expand := func(l *loader) {
-		if r.Err() == nil { // otherwise the rows would repeat the errors of the declarations
+		if r.Err() == nil { // skip the rows after an error, because they would repeat it
 			p.expand(l)
 		}
 	}

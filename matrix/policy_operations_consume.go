@@ -69,7 +69,7 @@ func (c *policyConsumer) longForm() source.Object {
 	return op
 }
 
-// readName names the consumer so that users with different filters never share it.
+// readName works out the consumer's name. It includes the filters' placeholders, so that users with different filters never share it.
 func (c *policyConsumer) readName(n source.Node) bool {
 	written := phraseText(n)
 	c.name = cmp.Or(written, c.owner.name)
@@ -95,7 +95,7 @@ func (c *policyConsumer) readName(n source.Node) bool {
 	return true
 }
 
-// creatable reports whether the user or apply can create the consumer with exactly its filters.
+// creatable reports whether the user, or cotalctl apply, can create the consumer with exactly its filters.
 func (c *policyConsumer) creatable() bool {
 	switch {
 	case c.create && len(c.filters) > 1:
@@ -153,7 +153,7 @@ func (p *policy) standingConsumers() []source.Field {
 	return sorted.Values(byID)
 }
 
-// protectConsumers denies a reader access to the named consumers of its stream. Its grant for any consumer name would otherwise reach them.
+// protectConsumers adds denies for the named consumers of each stream that the profile reads. A reader's grant covers any consumer name.
 func (pr *policyProfile) protectConsumers() {
 	done := map[string]bool{}
 	for _, r := range pr.reads {
@@ -194,7 +194,7 @@ func (pr *policyProfile) hasFellowReaders(r policyRead) bool {
 		slices.ContainsFunc(pr.policy.profiles, func(o *policyProfile) bool { return o != pr && slices.ContainsFunc(o.reads, differs) })
 }
 
-// deniedVerbs returns the verbs to deny a reader on a named consumer: those that no other line of the profile grants.
+// deniedVerbs returns the API verbs on a named consumer that a reader must be denied: those that no other line of its profile grants.
 func (pr *policyProfile) deniedVerbs(c *policyConsumer) []string {
 	for _, own := range pr.policy.consumers {
 		switch {

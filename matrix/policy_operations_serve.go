@@ -17,7 +17,7 @@ type policyService struct {
 	at       source.Node
 	subject  phrase
 	patterns []subject.Pattern // the subject and the service's discovery subjects
-	askers   []string          // inboxes of askers that the policy does not list
+	askers   []string          // inboxes of requesters that the policy does not list
 }
 
 func (s policyService) hears(request phrase) bool {

@@ -79,7 +79,7 @@ func (pr *policyProfile) read(n source.Node) {
 	}
 }
 
-// partOf maps a client's call to the "do" value that covers it.
+// partOf maps a client library's method, such as get, to the value of "do" that allows it.
 var partOf = map[string]string{"get": "read", "watch": "read", "keys": "read", "list": "read", "history": "read",
 	"put": "write", "create": "write", "update": "write", "delete": "write", "purge": "write"}
 
@@ -136,7 +136,7 @@ func (pr *policyProfile) kv(n source.Node) {
 	}
 }
 
-// forbidRollups keeps the writer of some keys from emptying the whole bucket with a rollup header.
+// forbidRollups keeps a profile that may write only some keys from emptying the whole bucket with a rollup header.
 func (pr *policyProfile) forbidRollups(st *policyStore, keys phrase) {
 	what := "does not keep its writer from emptying bucket " + st.name + " with a rollup header"
 	switch {

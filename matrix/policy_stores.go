@@ -154,7 +154,7 @@ func (p *policy) resources() source.Node {
 	return p.m.Build(sections)
 }
 
-// open reads the store name n of an item, and grants the info requests that every client sends first. It returns nil after an error.
+// open reads the stream or bucket name n of an item, and grants the info requests that every client sends first. It returns nil after an error.
 func (pr *policyProfile) open(item, n source.Node, kind *storeKind) *policyStore {
 	name := phraseText(n)
 	switch st := pr.policy.stores[name]; {

@@ -157,7 +157,7 @@ func (pr *policyProfile) subject(n source.Node) (phrase, bool) {
 	return s, true
 }
 
-// checkFirstTokens refuses a leading placeholder if one of its values would reach a subject or key that the policy grants literally.
+// checkFirstTokens refuses a placeholder as first token if some value of it would reach a subject or key that the policy spells out.
 func (pr *policyProfile) checkFirstTokens(c *contract.Contract) {
 	for _, s := range pr.subjects {
 		if s.text[0] == '{' {

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 )
 
-// wantMap reports an error unless n is a map. The message calls the value what.
+// wantMap reports an error unless n is a map. what is the name of the value in the message.
 func wantMap(n source.Node, what, hint string) bool {
 	switch {
 	case n.IsMap():

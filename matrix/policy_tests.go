@@ -40,7 +40,7 @@ func policyTests(n source.Node, c *contract.Contract) []contract.Test {
 	return out
 }
 
-// testUser reads the user under test. In web.alice, alice is the value of the one parameter that params does not give.
+// testUser reads the user under test. In "web.alice", web is the profile, and alice is the value of the one parameter that params omits.
 func testUser(f source.Field, params source.Node, c *contract.Contract) (contract.Test, bool) {
 	profile, name, _ := strings.Cut(f.Name, ".")
 	test := contract.Test{User: f.Name, Profile: profile}

@@ -50,7 +50,7 @@ func declared[V any](n source.Node, known map[string]V, noun string) string {
 	return name
 }
 
-// declaredList is declared for a list of names.
+// declaredList is like the function declared, for a list of names.
 func declaredList[V any](n source.Node, known map[string]V, noun string) []string {
 	names := n.Strings()
 	for _, item := range n.Elements() {
@@ -114,7 +114,7 @@ func declaredAt(v any) problem.Pos {
 	return problem.Pos{}
 }
 
-// knownList is declaredList for a fixed set of words.
+// knownList is like declaredList, but the names must be in a fixed set of words.
 func knownList(n source.Node, words []string, noun string) []string {
 	known := map[string]bool{}
 	for _, word := range words {

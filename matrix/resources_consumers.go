@@ -51,7 +51,7 @@ func (l *loader) consumer(f source.Field) {
 	}
 }
 
-// consumerFilters reads "filters" of a standing consumer: the word all, or several subjects.
+// consumerFilters reads "filters" of a consumer that is created with the space: the word "all", or several subjects.
 func (l *loader) consumerFilters(c *contract.Consumer, m source.Map) {
 	n := m.Get("filters")
 	c.Unpinned = n.Given()

@@ -23,8 +23,8 @@ const (
 	KeySize     KeyKind = "size"     // a number of bytes, "64KiB", "8MiB" or "1GiB", parsed to int64 bytes
 	KeyEnum     KeyKind = "enum"     // one of the strings in Enum
 	KeyText     KeyKind = "text"     // any string
-	// A contract cannot set a KeyFixed key, though it may protect one. Such a key is derived from others, or would let a stream or consumer
-	// reach beyond its declaration. It never appears in a Config map.
+	// A contract cannot set a KeyFixed key, though it may list one as protected. Such a key is derived from others, or would let a stream or
+	// consumer reach beyond its declaration. It never appears in a Config map.
 	KeyFixed KeyKind = "fixed"
 )
 
@@ -253,7 +253,7 @@ func size(n source.Node) int64 {
 	return 0
 }
 
-// refused maps each key that a contract may not set to the reason. It skips own, the keys that the contract format defines itself.
+// refused maps each key that a contract may not set to the reason. It skips the keys in own, which the contract format defines itself.
 func refused(table []ConfigKey, own []string) map[string]string {
 	out := map[string]string{}
 	for _, k := range table {

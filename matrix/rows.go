@@ -66,7 +66,7 @@ func (r *rowReader) identity() {
 	r.unbound(r.m.Get("unbound"))
 }
 
-// unbound reads the value of unbound placeholders in a kind's key. It may be given in the row or inside its kv.
+// unbound reads "unbound": the text for placeholders of a kind's key that have no value. It may be given in the row or inside its "kv".
 func (r *rowReader) unbound(n source.Node) {
 	if !n.Given() {
 		return
@@ -119,7 +119,7 @@ func (r *rowReader) profiles() {
 	}
 }
 
-// open adds a copy of a profile's scope, so that the row's conditions do not reach other rows.
+// open adds a copy of a profile's scope to r.envs. It is a copy so that this row's conditions do not affect other rows.
 func (r *rowReader) open(name string) {
 	if e, ok := r.l.envs[name]; ok {
 		e = e.given(false)

@@ -12,7 +12,7 @@ import (
 
 const eachForm = `"path.to.list as name" or "[A, 'text {x}'] as name"`
 
-// eaches reads the nested iterations of a row. Each name is in scope for the later ones.
+// eaches reads the "each" items of a row, which are nested loops. The name that an item defines can be used by the later items.
 func (r *rowReader) eaches() {
 	taken := map[string]bool{}
 	for _, item := range r.m.Get("each").Items() {

@@ -110,7 +110,7 @@ func (r *rowReader) consumerName(m source.Map) {
 	}
 }
 
-// needFilter refuses a create without a filter. The server enforces only a filter that appears in the request's subject.
+// needFilter refuses a consumer create without a filter. The server enforces only a filter that appears in the request's subject.
 func (r *rowReader) needFilter(n source.Node, filter *contract.Template) {
 	if filter == nil && slices.Contains(r.row.Op.Verbs, "create") {
 		n.Reject("consumer create needs a filter: in the row or in the consumer", "")

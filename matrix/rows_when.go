@@ -144,7 +144,7 @@ func compared(n source.Node, c contract.Cond, boolean bool, envs []*env) bool {
 	})
 }
 
-// mismatch returns "" if v is a value of the type. Otherwise it describes the values that are.
+// mismatch returns "" if v is a valid value of the type. Otherwise it describes the valid values.
 func mismatch(l *loader, t *contract.Type, v string, boolean bool) string {
 	fits, want := true, "text"
 	switch t.Kind {

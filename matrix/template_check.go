@@ -128,7 +128,7 @@ func report(n source.Node, prefix string, envs []*env, problems func(*env) []tem
 		}
 	}
 	for p, names := range holders { // map order is harmless: errors are sorted later
-		if inProfiles(names) != "" { // the name may be declared, in another profile
+		if inProfiles(names) != "" { // the name may be declared in another profile, so clear the kind
 			p.kind = 0
 		}
 		n.FailAs(p.kind, strings.TrimSuffix(prefix+p.what+inProfiles(names)+"; use "+p.want, "; use "), "", "", p.hint)
@@ -192,7 +192,7 @@ func (l *loader) checkName(n source.Node, t contract.Template, envs ...*env) {
 	}
 }
 
-// notOneToken reports an error and returns true if any sample of a name is not a single token.
+// notOneToken reports an error and returns true if the template t expands to more or less than one token in any of the samples.
 func notOneToken(n source.Node, t contract.Template, samples []string) bool {
 	bad := func(s string) bool { return s == "" || strings.ContainsAny(s, ".*>/\\ \t\r\n") }
 	if !slices.ContainsFunc(samples, bad) {

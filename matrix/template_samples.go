@@ -17,8 +17,8 @@ const (
 	maxSamples       = 2048
 )
 
-// samples returns up to maxSamples expansions of a template that show every form of its tokens: "x" for a token, "x.>" for a value that
-// admits a tail, each literal of an "each" item and each case of a variant.
+// samples returns up to maxSamples expansions of a template, which together show every form of its tokens: "x" for a token, "x.>" for a value
+// that may end in ">", each literal of an "each" item and each case of a variant.
 func (e *env) samples(t contract.Template) []string {
 	out := []string{""}
 	for _, p := range t.Parts {
@@ -58,7 +58,7 @@ func combine(prefixes, alts []string) []string {
 	return out
 }
 
-// emptySplice marks a splice of no tokens at the start of a template. No valid template contains NUL.
+// emptySplice marks a variant that expands to no tokens at the start of a template. No valid template contains NUL.
 const emptySplice = "\x00"
 
 func (e *env) spliceSamples(b binding) []string {

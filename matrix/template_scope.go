@@ -20,7 +20,7 @@ type env struct {
 	holder string // the profile's name, for messages; "" outside profiles
 	names  map[string]binding
 	// conditional is set if a condition guards the template, which may then use optional values. The loader does not check that the
-	// condition implies them; compile refuses a value that turns out to be absent.
+	// condition guarantees that they are present. Package compile refuses a value that turns out to be absent.
 	conditional bool
 	// unbound is set if the row has "unbound", so that optional values and placeholders of a kind's key need no value.
 	unbound bool

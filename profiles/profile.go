@@ -44,7 +44,7 @@ const ConnID = "connId"
 
 const defaultLifetime = 30 * 24 * time.Hour
 
-// Stated returns the value of a key that only a strict contract must state.
+// Stated returns the value of a key that is required in a strict contract and optional in any other.
 func (s *Scope) Stated(m source.Map, key string) source.Node {
 	if s.Strict {
 		return m.Need(key)
@@ -190,14 +190,14 @@ func tags(n source.Node, names map[string]bool) []string {
 	return out
 }
 
-// lifetime reads the class with its durations. A duration alone is a standing lifetime.
+// lifetime reads a profile's lifetime class with its durations. If only a duration is given, the class is "standing".
 func lifetime(n source.Node) contract.Lifetime {
 	if !n.Given() {
 		return contract.Lifetime{Class: contract.LifetimeStanding, Default: defaultLifetime}
 	}
 	if n.IsText() {
 		l := contract.Lifetime{Class: contract.LifetimeStanding, Default: n.Duration()}
-		if l.Default == 0 && strings.HasPrefix(n.Text(), "0") { // Duration has reported other text that yields 0
+		if l.Default == 0 && strings.HasPrefix(n.Text(), "0") { // Duration has already reported any invalid text
 			n.Reject("lifetime must be more than zero", "")
 		}
 		return l

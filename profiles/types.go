@@ -188,8 +188,8 @@ func (s *Scope) pattern(p *contract.Param, m source.Map) {
 	}
 }
 
-// own checks that each "own" placeholder has a fixed position in every key that uses it: it and all earlier placeholders must be one token
-// each.
+// own checks that each placeholder listed in "own" has a fixed position in every key that uses it. So it, and every placeholder before it, must
+// be exactly one token.
 func (s *Scope) own(n source.Node, t *contract.Type) {
 	found := map[string]bool{}
 	for _, k := range sorted.Values(s.Kinds) {

@@ -27,8 +27,8 @@ type Anchor struct {
 	KeyID     string
 	PublicKey string // a public user nkey
 	Owner     string // a principal in dot-form, or a reverse-DNS domain
-	// OwnerLifecycleUID is the lifecycle of the principal that owns the key. Only such a key can sign a child handle, because a
-	// name alone can pass to a successor.
+	// OwnerLifecycleUID is the lifecycle of the principal that owns the key. Only a key that has one can sign a child handle, because the
+	// principal's name may later pass to another lifecycle.
 	OwnerLifecycleUID  string
 	Roles              []string
 	Ceiling            []HandleGrant       // scope.handles: the most that a handle signed by this key may grant

@@ -9,7 +9,7 @@ const (
 	RoleObligations = "obligations"
 )
 
-// Attestation is a signed artifact's claims about its own signature. The parser of each artifact type fills it in.
+// Attestation holds what a signed artifact says about its own signature. The parser of each artifact type fills it in.
 type Attestation struct {
 	Space, KeyID string
 	Role         string

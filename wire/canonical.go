@@ -80,7 +80,7 @@ func appendJSON(out []byte, n *jsonNode) []byte {
 	return append(out, value...)
 }
 
-// contentDigest is the digest by which a child names its parent: of the whole artifact, sig included (§13.7 Content addressing).
+// contentDigest hashes the whole artifact, including sig. A child handle names its parent by this digest (§13.7 Content addressing).
 func contentDigest(n *jsonNode) string {
 	sum := sha256.Sum256([]byte(canonical(n)))
 	return "sha256:" + hex.EncodeToString(sum[:])

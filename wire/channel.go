@@ -98,8 +98,8 @@ type Effective struct {
 	DeliveryClass DeliveryClass
 }
 
-// Resolve returns the effective configuration: the channel's value, else the space's, else replay and durable (§7). Either argument may be
-// nil. An invalid class or window is an error.
+// Resolve returns the effective configuration (§7): the channel's values, else the space's, else replay on and class durable. Either
+// argument may be nil. An invalid class or window is an error.
 func Resolve(c *ChannelConfig, d *ChannelDefaults) (Effective, error) {
 	if c == nil {
 		c = &ChannelConfig{}

@@ -16,7 +16,7 @@ type EndpointCommand struct {
 	Action  bool     // §13.6: an action's caller follows its goals
 }
 
-// The classes of a command, and the form without target.
+// The two classes of a command, and the target form of a command that has no target.
 const (
 	ClassEphemeral = "ephemeral"
 	ClassJournal   = "journal"
@@ -37,7 +37,7 @@ type Conferral struct {
 // ConferredRead is a subtree of record keys. It has no subject: the read mediator re-authorizes every read against it (§13.9).
 type ConferredRead struct{ Endpoint, Subtree string }
 
-// Confer translates every grant entry into the parameters of an equal minted capability. It widens nothing and ignores no component. It
+// Confer translates each grant entry into parameters that mint exactly the same capability, no wider and with no part ignored. It
 // returns [Faults] for an unregistered command, and for a target or rail that the command does not support.
 func (h *Handle) Confer(reg Registry) (*Conferral, error) {
 	c := &conferrer{h: h, reg: reg, out: &Conferral{Params: map[string]any{
@@ -119,7 +119,7 @@ func (c *conferrer) places(param, path string, hc HandleCommand) {
 	c.from(target+".tUid", path+".targetLifecycleUid")
 }
 
-// command translates one command. An instance entry gets only the rail inst; any other entry gets the command's class rails.
+// command translates one command. Of the command's rails, an entry that names an instance gets only inst; other entries get the rest.
 func (c *conferrer) command(g HandleGrant, hc HandleCommand, ec EndpointCommand, at, path string) (map[string]any, bool) {
 	target, ok := c.target(hc, ec, path)
 	if !ok {
@@ -211,8 +211,8 @@ func (ec EndpointCommand) shapes(authz string) string {
 	return strings.Join(out, ", or ")
 }
 
-// record adds a subtree of record keys. The contract checks the kind of record against the pattern of all keys below the subtree. That pattern
-// never belongs to a kind that excludes the subtree itself.
+// record adds a subtree of record keys. The contract checks the record kind only for the pattern of the keys below the subtree. That is
+// enough: a kind that admits that pattern also admits the subtree's own key.
 func (c *conferrer) record(endpoint, subtree, path string) {
 	c.out.Reads = append(c.out.Reads, ConferredRead{endpoint, subtree})
 	below := strings.TrimSuffix(subtree, ".>") + ".>"

@@ -16,18 +16,18 @@ type Widening struct {
 	Witness string // a subject, record key or instant that the child admits and the parent does not; "" where the rule has none
 }
 
-// Widenings returns the places where a child handle exceeds its parent: first in the envelope, then in each command and read subtree. An
+// Widenings returns the places where a child handle exceeds its parent: first in its top-level fields, then in each command and read subtree. An
 // empty result means child ⊆ parent. It does not check issuers, signatures, revocation or expiry; [Verifier] does.
 func Widenings(parent, child *Handle) []Widening {
 	out := envelope(parent, child)
 	return append(out, GrantWidenings(child.Space, child.Holder, parent.Grants, child.Grants)...)
 }
 
-// GrantWidenings is [Widenings] for the grant entries alone. It also decides whether an issuer's scope covers a handle (§13.10). Unlike a
-// handle, a ceiling may name a domain such as "com.acme.>" as its endpoint, and the authz "any".
+// GrantWidenings is [Widenings] for the grant entries alone. ceiling is a parent's grants, or an issuer's scope (§13.10). Unlike a
+// handle, a scope may name a domain such as "com.acme.>" as its endpoint, and the authz "any".
 //
-// The subject algebra decides. Each command of the child becomes the subject that it compiles to, with a fixed caller. Each command of the
-// ceiling becomes patterns for its own subject and for everything that §13.6 orders below it. The child is within the ceiling if these
+// It compares subjects. Each command of the child becomes the subject that it compiles to, with a fixed caller. Each command of the
+// ceiling becomes patterns for its own subject and for everything that §13.6 counts as narrower. The child is within the ceiling if these
 // patterns cover all of its subjects.
 func GrantWidenings(space string, holder Holder, ceiling, grants []HandleGrant) []Widening {
 	s := subjects{space, holder}
@@ -68,7 +68,7 @@ func (s subjects) pattern(rail, command, target string) subject.Pattern {
 		s.caller.Owner, s.caller.Actor, s.caller.LifecycleUID, "*"}, "."))
 }
 
-// target is the target block of the three legal shapes, and of the mode any, which only a ceiling may name.
+// target returns a subject's target tokens for one of the three legal target shapes, or for the mode any, which only a ceiling may name.
 func target(c HandleCommand) string {
 	switch {
 	case c.Authz == "any":
@@ -81,7 +81,7 @@ func target(c HandleCommand) string {
 	return string(c.Mode()) + "." + c.TargetOwner
 }
 
-// closure returns patterns for what a ceiling grants on one endpoint, including everything that §13.6 orders below it.
+// closure returns patterns for what a ceiling grants on one endpoint, including everything that §13.6 counts as narrower.
 //   - An entry applies if it names the endpoint, or a domain that contains it.
 //   - An entry without an instanceId covers every instance.
 //   - The mode any covers owner and self, for every owner. No other mode covers another. self is ordered below owner, but it would
@@ -113,7 +113,7 @@ func (s subjects) closure(ceiling []HandleGrant, endpoint string) []subject.Patt
 	return out
 }
 
-// within reports whether an endpoint is another, or lies in a domain "com.acme.>".
+// within reports whether endpoint equals ceiling, or lies in it if ceiling is a domain such as "com.acme.>".
 func within(endpoint, ceiling string) bool {
 	return subject.Covers(subject.Pattern(ceiling), subject.Pattern(endpoint))
 }
@@ -160,8 +160,8 @@ func (s subjects) readPatterns(endpoint, subtree string) []subject.Pattern {
 	return out
 }
 
-// diagnose explains a widening that the subject algebra has found. It narrows the ceiling's entries one dimension at a time, and names the
-// first dimension that leaves none.
+// diagnose explains why the ceiling does not cover a command. It filters the ceiling's entries by one field at a time, and names the
+// first field that leaves no entry.
 func diagnose(ceiling []HandleGrant, g HandleGrant, c HandleCommand, at string, j int) Widening {
 	command := fmt.Sprintf("%s.commands[%d]", at, j)
 	entries := slices.DeleteFunc(slices.Clone(ceiling), func(p HandleGrant) bool { return !within(g.Endpoint, p.Endpoint) })

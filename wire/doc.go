@@ -7,9 +7,9 @@
 // [Widenings] compares it with its parent. [Sign] and [Verifier] make and check signatures against trust anchors (§13.10).
 //
 // Where the specification lets a client sanitize a token, this package refuses it, because a changed name could route a message elsewhere.
-// Endpoint subjects (§13) and the retired control rail (§13.11) have no sender here.
+// This package reads no sender from endpoint subjects (§13) or from the retired control rail (§13.11).
 //
-// Names that end in V03 read v0.3, whose sender is one user key. The caller chooses the version. A chat subject may split in both versions,
+// Names that end in V03 read v0.3, whose sender is one user key. The caller chooses the version. A chat subject may parse in both versions,
 // but no message is accepted by both.
 package wire
 

@@ -9,7 +9,7 @@ import (
 // maxDetail bounds the detail of an error in bytes of UTF-8 (§13.4); in JSON a byte may take six.
 const maxDetail = 256
 
-// codeGrammar is an error code (§13.3): "one token of at most 64 bytes", of the catalog or under reverse-DNS.
+// codeGrammar matches an error code (§13.3): "one token of at most 64 bytes", either from the catalog or with a reverse-DNS prefix.
 var codeGrammar = tokenGrammar{"error code", lazy.Regexp(`^[a-z0-9]([a-z0-9._-]*[a-z0-9])?$`), 64,
 	"at most 64 characters from a-z 0-9 - (an extension's code also has dots)"}
 

@@ -12,13 +12,13 @@ const liveTTL = 24 * 60 * 60 * 1000
 // Mode is the authorization mode that a command of a handle compiles to (§13.2, §13.6).
 type Mode string
 
-// The modes of the three legal target shapes. A handle has no case for "any" (§13.6).
+// The modes that the three legal target shapes compile to. A handle cannot grant the mode "any" (§13.6).
 const (
 	ModeNone   Mode = "none"   // no target: the untargeted form, or self, as the command's contract says
 	ModeOwner  Mode = "owner"  // targetOwner alone
 	ModeChild  Mode = "child"  // targetOwner alone, authz child
 	ModeLedger Mode = "ledger" // targetOwner alone, authz ledger
-	ModeHandle Mode = "handle" // the full triple
+	ModeHandle Mode = "handle" // targetOwner, targetActor and targetLifecycleUid
 )
 
 // Handle is a parsed capability handle (§13.6). It confers nothing until a [Verifier] has checked its signature, issuer, revocation and
@@ -65,7 +65,7 @@ type HandleCommand struct {
 	TargetActor, TargetLifecycleUID string
 }
 
-// Mode is what the target shape compiles to.
+// Mode returns the authorization mode that follows from which target fields are set.
 func (c HandleCommand) Mode() Mode {
 	switch {
 	case c.TargetOwner == "":

@@ -17,11 +17,11 @@ type handleReader struct {
 	faults          Faults
 	places          map[string]place
 	noun            string // names the artifact in messages; "" means a handle
-	ceiling         bool   // grants are an anchor's scope: they may name a domain, and the mode any
+	ceiling         bool   // reading a trust anchor's scope, whose grants may name a domain or the mode any
 	commands, reads int    // totals over the entries read so far
 }
 
-// Bounds on the commands and reads of a handle, over all entries. A credential of 16 KiB has room for fewer.
+// Limits on the commands and reads of a handle, over all entries. A credential reaches its 16 KiB limit before these.
 const maxCommands, maxReads = 512, 128
 
 // bounded reads a list that counts towards a limit for the whole handle, and reports duplicates.

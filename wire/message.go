@@ -14,7 +14,7 @@ type EndpointRef struct {
 }
 
 // CotalMessage is the envelope of a delivery message (§5). Exactly one of Channel, To and ToService is set by the sender; a
-// receiver takes the delivery kind from the subject and treats these three as advice (§4).
+// receiver takes the delivery kind from the subject and does not trust these three fields (§4).
 type CotalMessage struct {
 	ID        string      `json:"id"` // also the JetStream message id (§8)
 	TS        float64     `json:"ts"` // epoch milliseconds
@@ -29,8 +29,8 @@ type CotalMessage struct {
 	ContextID string      `json:"contextId,omitempty"`
 }
 
-// Validate checks what a sender must meet (§5), and reports every fault: the required fields, exactly one routing field of a
-// good shape, lower-case mentions, and well-formed parts.
+// Validate checks the rules for senders (§5), and reports every fault. It checks the required fields, that exactly one routing field is set
+// and valid, that mentions are lower-case, and that parts are well formed.
 func (m CotalMessage) Validate() error {
 	_, err := m.Subject()
 	return errors.Join(append(m.fieldErrors(), err)...)
@@ -63,8 +63,8 @@ func (m CotalMessage) fieldErrors() (errs []error) {
 	return errs
 }
 
-// Subject is where the message is published (§3): the sender tokens from From.ID, the rest from its one routing field. It
-// refuses a message with none or several, and any token that would not survive sanitizing.
+// Subject returns the subject for the message (§3), built from From.ID and from Channel, To or ToService. It refuses a message
+// that sets none or several of those three, and any token that sanitizing would change.
 func (m CotalMessage) Subject() (Subject, error) {
 	sender, err := ParsePrincipal(m.From.ID)
 	if err != nil {

@@ -35,7 +35,7 @@ type Artifact struct {
 // TextPart is a part of plain text.
 func TextPart(text string) Part { return Part{Kind: PartText, Text: text} }
 
-// Validate checks the shape that §5 requires of the part's kind. A bare kind that is not core is not conformant (§5, §11).
+// Validate checks the shape that §5 requires of the part's kind. A kind must be a core kind or have a namespace (§5, §11).
 func (p Part) Validate() error {
 	switch p.Kind {
 	case PartText:
@@ -73,7 +73,7 @@ func isExtensionKind(kind string) bool {
 	return strings.Contains(kind, ".") && ValidateChannel(kind) == nil
 }
 
-// MarshalJSON writes the one shape of the part's kind.
+// MarshalJSON writes only the fields that belong to the part's kind.
 func (p Part) MarshalJSON() ([]byte, error) {
 	if err := p.Validate(); err != nil {
 		return nil, err
@@ -98,7 +98,7 @@ func (p Part) MarshalJSON() ([]byte, error) {
 	return p.Extension, nil
 }
 
-// partShape is every core field; a part of another kind is kept whole.
+// partShape has the fields of all core kinds. A part of any other kind is kept as raw JSON.
 type partShape struct {
 	Kind string          `json:"kind"`
 	Text string          `json:"text"`

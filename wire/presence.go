@@ -25,10 +25,10 @@ const (
 	StatusOffline PresenceStatus = "offline" // a running client never sends this in a heartbeat
 )
 
-// AttentionMode is an advisory receive-side preference of an instance (§6).
+// AttentionMode says which messages an instance prefers to receive. It is only advisory (§6).
 type AttentionMode string
 
-// The attention modes; absent is open.
+// The attention modes. An absent mode means open.
 const (
 	AttentionOpen  AttentionMode = "open"
 	AttentionDND   AttentionMode = "dnd"
@@ -123,7 +123,7 @@ func (c AgentCard) Validate() error {
 	return errors.Join(errs...)
 }
 
-// At is the status that an observer shows at now: offline when the last heartbeat is older than the window (§6).
+// At returns the status to show at the time now. That is offline if the last heartbeat is older than window (§6).
 func (p Presence) At(now time.Time, window time.Duration) PresenceStatus {
 	if float64(now.UnixMilli())-p.TS > float64(window.Milliseconds()) {
 		return StatusOffline

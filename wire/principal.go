@@ -12,7 +12,7 @@ const (
 	maxToken    = 64
 )
 
-// OpenOwner is the literal owner of open development mode (§2). It is not a principal owner in an authenticated deployment.
+// OpenOwner is the fixed owner token of open development mode (§2). It is not a valid owner in an authenticated deployment.
 const OpenOwner = "local"
 
 // Principal is the wire identity of an instance (§2): an owner and one of its actors. The zero value is invalid.
@@ -30,8 +30,8 @@ func (p Principal) Dash() string { return p.Owner + "-" + p.Actor }
 // String is the dot-form.
 func (p Principal) String() string { return p.Dot() }
 
-// Validate checks both tokens: [A-Za-z0-9_], 1 to 64 bytes, the form separators "." and "-" reserved (§2). It does not check
-// whether the owner is a principal owner; see [ValidOwner].
+// Validate checks that both tokens are 1 to 64 bytes of [A-Za-z0-9_]; "." and "-" are reserved as separators (§2). It does not check
+// whether the owner has the form that an authenticated deployment requires; see [ValidOwner].
 func (p Principal) Validate() error {
 	if err := checkPrincipalToken("owner", p.Owner); err != nil {
 		return err

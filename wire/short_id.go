@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// DeriveOwner is the owner token that this project's authority plane gives to a subject of an issuer. The issuer is "" for a
+// DeriveOwner returns the owner token that the authority plane assigns to an OIDC issuer and subject. The issuer is "" for a
 // name that the operator chose. §2 leaves the derivation open.
 func DeriveOwner(issuer, subject string) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "5:owner%d:%s%d:%s", len(issuer), issuer, len(subject), subject))
 	return "u_" + strings.ToLower(base32.StdEncoding.EncodeToString(sum[:])[:26])
 }
 
-// FullID is the principal of an agent that was activated by its bare name. An id that has an owner stays as it is.
+// FullID returns owner.actor for an agent that was activated by its bare name. It returns a name that has an owner unchanged.
 func FullID(name string) string {
 	if strings.Contains(name, ".") {
 		return name

@@ -13,7 +13,7 @@ const root = "cotal"
 // Kind is the routing kind of a delivery subject: its third token (§3).
 type Kind string
 
-// The kinds that carry deliveries. Every other third token has no sender here.
+// The subject kinds that carry messages. [ParseSubject] returns [ErrNoSender] for any other third token.
 const (
 	KindChat Kind = "chat" // cotal.<space>.chat.<owner>.<actor>.<channel…>
 	KindInst Kind = "inst" // cotal.<space>.inst.<recipOwner>.<recipActor>.<sndOwner>.<sndActor>
@@ -46,7 +46,7 @@ func (k Kind) Delivery() DeliveryKind {
 // ErrNoSender is wrapped by every error of [ParseSubject]: the subject has no sender and must not be read as a delivery (§3).
 var ErrNoSender = errors.New("subject has no sender")
 
-// Subject is a delivery subject, split. Exactly one of Channel, Recipient and Role is set, by Kind.
+// Subject is a parsed delivery subject. Kind decides which one of Channel, Recipient and Role is set.
 type Subject struct {
 	Space     string
 	Kind      Kind
@@ -81,9 +81,9 @@ func (s Subject) String() string {
 	return ""
 }
 
-// ParseSubject splits a delivery subject by prefix, kind and per-kind arity (§3). It splits only: the tokens are whatever
-// is between the dots, and trust comes from the broker's grant and the surfacing boundary ([Surfaceable]). Every other
-// subject, the retired control rail "ctl" (§13.11) and the endpoint rails among them, is an error that wraps [ErrNoSender].
+// ParseSubject splits a delivery subject, checking only its prefix, kind and number of tokens (§3). It does not validate the tokens:
+// the broker's permissions and [Surfaceable] decide whether they can be trusted. For every other subject, including endpoint subjects
+// and the retired control rail "ctl" (§13.11), it returns an error that wraps [ErrNoSender].
 func ParseSubject(subject string) (Subject, error) {
 	tokens, err := splitSubject(subject)
 	if err != nil {

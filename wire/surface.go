@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// Reason is a rejection token of §5. It is advisory, for logs; the action is always the same: terminate, never redeliver (§4).
+// Reason says why a message is rejected (§5). It is only for logs: every rejected message is terminated and never redelivered (§4).
 type Reason string
 
 // The rejection reasons of §5.
@@ -16,7 +16,7 @@ const (
 	MalformedJSON    Reason = "malformed-json"    // the payload is not a UTF-8 JSON message
 )
 
-// Rejection is a permanent anomaly: the message must be terminated, not retried (§4).
+// Rejection is the error for a message that can never become valid. The message must be terminated, not retried (§4).
 type Rejection struct {
 	Reason Reason
 	Err    error
@@ -34,7 +34,7 @@ type Boundary struct {
 	Open bool // open development mode: also admit the owner [OpenOwner]
 }
 
-// Delivery is a message that may be surfaced.
+// Delivery is a message that has passed the checks, and may be shown to a reader.
 type Delivery struct {
 	Subject Subject
 	Kind    DeliveryKind
@@ -51,7 +51,7 @@ func Receive(subject string, payload []byte) (Delivery, error) {
 	return Boundary{}.Receive(subject, payload)
 }
 
-// Surfaceable decides whether a message on subject whose payload claims fromID may be shown, and returns the subject, split.
+// Surfaceable decides whether a message may be shown, and returns its parsed subject. fromID is the sender that the payload names.
 // Refusals are [*Rejection]: a subject without a sender or with an unsanitized token, an owner that is not a principal owner,
 // a fromID that is missing or differs from the subject sender (§5, §12).
 func (b Boundary) Surfaceable(subject, fromID string) (Subject, error) {
@@ -65,9 +65,9 @@ func (b Boundary) Surfaceable(subject, fromID string) (Subject, error) {
 	return s, nil
 }
 
-// Receive decides the same from the payload's bytes and returns the message with its delivery kind, which comes from the
-// subject alone (§4). Checks run subject first, then JSON, then sender. It does not call [CotalMessage.Validate]: routing
-// fields are advice to a receiver, and extension parts that it does not know are ignored.
+// Receive is like Surfaceable, but parses the payload. It returns the message with its delivery kind, which comes from the
+// subject alone (§4). It checks the subject, then the JSON, then the sender. It does not call [CotalMessage.Validate], because a
+// receiver does not rely on the routing fields, and ignores extension parts that it does not know.
 func (b Boundary) Receive(subject string, payload []byte) (Delivery, error) {
 	s, err := b.parse(subject)
 	if err != nil {

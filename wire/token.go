@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
-// tokenGrammar is what a value of an artifact may be (§2, §13.1, §13.2).
+// tokenGrammar describes the allowed form of a string in a signed artifact (§2, §13.1, §13.2).
 type tokenGrammar struct {
 	name string
 	re   func() *regexp.Regexp

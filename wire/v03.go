@@ -24,7 +24,7 @@ type SubjectV03 struct {
 	Rest   string // depends on Kind: the dotted channel, the recipient's id, the role, or the control service
 }
 
-// DeliveryV03 is a message of v0.3 that may be surfaced.
+// DeliveryV03 is a v0.3 message that has passed the checks, and may be shown to a reader.
 type DeliveryV03 struct {
 	Subject SubjectV03
 	Kind    DeliveryKind

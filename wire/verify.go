@@ -10,7 +10,7 @@ import (
 // defaultMaxSturdy is the longest validity of a sturdy handle in a space that sets none (§13.6).
 const defaultMaxSturdy = 30 * 24 * time.Hour
 
-// The codes of §13.3 with which a verification ends.
+// The error codes of §13.3 that a failed verification can return.
 const (
 	codeInvalid     = "contract-invalid"
 	codeDenied      = "permission-denied"
@@ -53,8 +53,8 @@ type Verifier struct {
 	Records   Records
 }
 
-// Chain verifies a chain of handles, root first, that an authenticated lifecycle presents (§13.6). Every link must be signed within
-// the scope of its anchor, lie within its parent, be valid now, have a current holder and, if sturdy, be registered and not revoked.
+// Chain verifies a chain of handles, root first, that an authenticated lifecycle presents (§13.6). Every handle must be signed within
+// its key's scope, lie within its parent, be valid now, have an active holder and, if sturdy, be registered and not revoked.
 func (v Verifier) Chain(presenter Holder, artifacts [][]byte) ([]*Handle, error) {
 	return v.chain(artifacts, func(leaf *Handle) *Denial {
 		if r := presents(presenter, leaf.Holder); r != nil {
@@ -105,7 +105,7 @@ func (v Verifier) chain(artifacts [][]byte, last func(*Handle) *Denial) ([]*Hand
 	return chain, nil
 }
 
-// link checks that the issuer had the right to sign the handle. The signature comes first: containment costs more.
+// link checks that the issuer had the right to sign h. It checks the signature first, because comparing the grants costs more.
 func (v Verifier) link(parent, h *Handle) *Denial {
 	a, r := v.signer(h.root, h.Space, h.Issuer, roleHandles, h.IssuedAt)
 	most := cmp.Or(v.MaxSturdy, defaultMaxSturdy)
@@ -195,7 +195,7 @@ func presents(presenter, holder Holder) *Denial {
 	return nil
 }
 
-// anyEpoch is for authority that survives a restart.
+// anyEpoch skips the epoch check, for a grant that survives a restart.
 const anyEpoch = -1
 
 func (v Verifier) holder(h *Handle) *Denial {
@@ -205,7 +205,7 @@ func (v Verifier) holder(h *Handle) *Denial {
 	return v.current("holder", h.Holder, h.Epoch)
 }
 
-// current checks a lifecycle against the mapping of its principal.
+// current checks that who is still the active lifecycle of its principal, in the given epoch.
 func (v Verifier) current(part string, who Holder, epoch int64) *Denial {
 	switch uid, now, err := v.Records.Lifecycle(who.Principal); {
 	case err != nil:
@@ -218,7 +218,7 @@ func (v Verifier) current(part string, who Holder, epoch int64) *Denial {
 	return nil
 }
 
-// targets checks each signed target triple once.
+// targets checks that each lifecycle that the handle names as a target is still active. It checks each one only once.
 func (v Verifier) targets(h *Handle) *Denial {
 	seen := map[Holder]bool{}
 	for _, g := range h.Grants {

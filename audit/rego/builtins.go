@@ -19,8 +19,8 @@ type builtin struct {
 	run  func(args []*ast.Term) (*ast.Term, error)
 }
 
-// builtins returns the subject builtins, sorted by name. An invalid subject is an error, because an undefined result would let the rule
-// pass.
+// builtins returns the subject builtins, sorted by name. They treat an invalid subject as an error, because an undefined result would let the
+// rule pass.
 func builtins() []builtin {
 	s, b := types.S, types.B
 	two, one := []types.Type{s, s}, []types.Type{s}

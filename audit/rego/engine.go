@@ -28,7 +28,7 @@ type Config struct {
 type Engine struct {
 	ctx   context.Context // the context given to New; it cancels long rules, since Judge takes no context
 	rules []*rule
-	seen  map[any]*ast.Term // cache of the converted input parts that batches share
+	seen  map[any]*ast.Term // converted parts of the input that are the same in every batch
 }
 
 // rule is a Rego package that defines findings.
@@ -82,7 +82,7 @@ func (s *source) compile(ctx context.Context, store storage.Store) (*ast.Compile
 	return c, builtinRuleRefs(c).Err()
 }
 
-// builtinRuleRefs reports references to data.audit.rules, where older versions had rules. OPA would treat them as undefined, and the
+// builtinRuleRefs reports references to data.audit.rules, which does not exist. OPA would treat such a reference as undefined, and the
 // rule would silently find nothing.
 func builtinRuleRefs(c *ast.Compiler) (probs problem.Problems) {
 	root := ast.MustParseRef("data.audit.rules")

@@ -43,7 +43,7 @@ type Grant struct {
 // Config describes a service. SignerSeed, CurveSeed and Handler are required.
 type Config struct {
 	Account    string // operator mode: the public key of the callout's account; "" in configuration mode
-	SignerSeed []byte // seed of a key of that account, or of the configuration's issuer
+	SignerSeed []byte // seed of a key of Account or, in configuration mode, of the issuer key
 	CurveSeed  []byte // seed of the xkey to which servers encrypt requests
 
 	Handler Handler
@@ -62,7 +62,7 @@ type Outcome struct {
 	Took    time.Duration
 }
 
-// Refusal is an error with a short reason. The server gets only the reason, for its log. The client gets neither.
+// Refusal is an error with a short reason and a cause. The server gets only the reason, for its log. The client gets neither.
 type Refusal struct {
 	Reason string
 	Err    error

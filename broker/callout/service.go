@@ -60,7 +60,7 @@ func (s *Service) subscribe() (err error) {
 	return err
 }
 
-// Healthy reports whether the service can go on without a restart: its connection is not closed for good, and not every worker is stuck.
+// Healthy reports whether the service can continue without a restart: its connection is not closed permanently, and not every worker is stuck.
 func (s *Service) Healthy() bool {
 	return !s.conn.IsClosed() && s.overdue.Load() < int64(s.config.Workers)
 }

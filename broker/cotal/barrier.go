@@ -22,7 +22,7 @@ func (o *operation) family() rows.Family {
 	return rows.OfLifecycle(o.holder().LifecycleUID)
 }
 
-// stamp returns the mark that this operation writes into a gate or a head.
+// stamp returns the value by which this operation identifies itself in a gate entry or in an alias's head entry.
 func (o *operation) stamp() rows.Op {
 	return rows.Op{ID: o.id, Kind: strings.TrimPrefix(o.kind, "instance-")}
 }
@@ -39,7 +39,7 @@ func gateClosed(key string, g rows.Gate) error {
 	return refuse(Conflict, "%s is frozen by %s %s", key, g.Op.Kind, g.Op.ID).hint("try again when that operation has finished")
 }
 
-// errStale is the error for a read that is older than a known write. A deposed leader can return such an entry.
+// errStale is the error for a read that is older than a known write. A former JetStream leader can return such an entry.
 func errStale(key string) error {
 	return refuse(Unavailable, "%s: the broker returned a stale entry", key).hint("try again")
 }
@@ -82,12 +82,12 @@ func (o *operation) gatePassed(ctx context.Context) (bool, error) {
 	return o.passed(g)
 }
 
-// whileFrozen returns a step that is skipped once the freeze has ended, so that a late attempt cannot affect a successor.
+// whileFrozen returns a step that is skipped once the freeze has ended, so that a delayed attempt cannot affect the next epoch or lifecycle.
 func (o *operation) whileFrozen(name string, do func(context.Context) error) ledger.Step {
 	return ledger.Step{Name: name, Done: o.gatePassed, Do: do}
 }
 
-// leaveGate ends the freeze by applying change. It does nothing if the freeze has already ended.
+// leaveGate unfreezes the gate by applying change to it. It does nothing if this operation's freeze has already ended.
 func (o *operation) leaveGate(ctx context.Context, change func(*rows.Gate)) error {
 	_, err := update(ctx, o.p, o.family().Gate, func(g *rows.Gate, _ uint64) (bool, error) {
 		if passed, err := o.passed(*g); err != nil || passed {
@@ -109,8 +109,8 @@ func (o *operation) retireGate(ctx context.Context) error {
 	return o.leaveGate(ctx, func(g *rows.Gate) { g.State = rows.Retired })
 }
 
-// revokeFamily revokes every credential behind the frozen gate and evicts its connections. It lists again after the eviction,
-// because the first list may have come from a deposed leader.
+// revokeFamily revokes every credential issued through the frozen gate and evicts its connections. It lists them again after the eviction,
+// because the first list may have come from a former JetStream leader with stale data.
 func (o *operation) revokeFamily(ctx context.Context) error {
 	done := map[string]bool{}
 	for first := true; ; first = false {
@@ -118,7 +118,7 @@ func (o *operation) revokeFamily(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		// Read after the list: while the gate is still frozen, no listed entry belongs to a successor.
+		// Read the gate after listing. If it is still frozen, none of the listed credentials was issued after this operation.
 		g, _, err := get[rows.Gate](ctx, o.p.auth, o.family().Gate)
 		if err != nil {
 			return err

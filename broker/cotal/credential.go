@@ -19,7 +19,7 @@ import (
 type Credential struct {
 	ID           string    `json:"credentialId"`
 	Principal    string    `json:"holderPrincipal"`
-	LifecycleUID string    `json:"lifecycleUid"` // the instance id if Endpoint is set
+	LifecycleUID string    `json:"lifecycleUid"` // holds the instance id instead if Endpoint is set
 	Endpoint     string    `json:"endpoint,omitempty"`
 	Sources      []string  `json:"sourceChain"`
 	State        string    `json:"state"` // active or revoked
@@ -55,8 +55,8 @@ func (p *Plane) MintRoot(ctx context.Context, h wire.Holder, epoch uint64, expir
 	return credentialOf(c), nil
 }
 
-// stampRoot writes the root's id into the head, unless the lifecycle or its epoch has changed: a slow exchange must not write a revoked
-// root into a successor's head.
+// stampRoot stores the root credential's id in the alias's head entry, unless the lifecycle or epoch has changed. A slow token exchange must not
+// store a revoked credential's id there after a takeover.
 func (p *Plane) stampRoot(ctx context.Context, who wire.Holder, epoch uint64, id string) error {
 	_, err := updateRecord(ctx, p, minter(who, false), rows.HeadKey(who.Principal), func(h *rows.Head, _ uint64) (bool, error) {
 		if h.UID != who.LifecycleUID || h.Epoch != epoch || h.State != rows.Active {
@@ -69,8 +69,8 @@ func (p *Plane) stampRoot(ctx context.Context, who wire.Holder, epoch uint64, id
 	return err
 }
 
-// MintStatic records a user JWT as a root of the lifecycle. Sign it first, with a new user key, and hand it out only if
-// MintStatic succeeds: a JWT signed afterwards could be younger than its own revocation.
+// MintStatic records a user JWT as a root credential of the lifecycle. Sign it first, with a new user key, and hand it out only if
+// MintStatic succeeds: a JWT signed later could be issued after its own revocation time, and so stay valid.
 //
 // The JWT must have the tags principal and uid of the lifecycle. It should have the tag "credential:" + its user key,
 // which keeps it connected when another credential of the principal is revoked.

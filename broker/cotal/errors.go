@@ -88,7 +88,7 @@ func classify(err error) *refusal {
 	return &refusal{error: err, code: Unavailable}
 }
 
-// explain adds code and hint to an error that leaves the package.
+// explain adds a code and a hint to an error before this package returns it.
 func explain(err error) error {
 	if err == nil {
 		return nil

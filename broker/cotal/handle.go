@@ -9,7 +9,7 @@ import (
 
 func handleWriter() writer { return writer{"handle-writer", Params{}} }
 
-// RegisterHandle verifies a chain, root first, and stores its last handle, which must be sturdy. A sturdy handle grants nothing until it is
+// RegisterHandle verifies a chain of handles, root first, and stores the last, which must be sturdy. A sturdy handle grants nothing until it is
 // stored. The call is idempotent. Unless the operator is asking, call [Plane.CheckIssuer] first.
 func (p *Plane) RegisterHandle(ctx context.Context, chain [][]byte) error {
 	v, err := p.verifier(ctx)

@@ -22,7 +22,7 @@ func (p *Plane) RevokeHandle(ctx context.Context, op Op, keyID, id string) error
 	return p.run(ctx, op, kindHandleRevocation, request{Handle: keyID + "." + id})
 }
 
-// beginHandleRevocation refuses an unknown name, so that a typing error is not reported as a revocation.
+// beginHandleRevocation refuses an unknown handle, so that a mistyped name is not reported as revoked.
 func (o *operation) beginHandleRevocation(ctx context.Context) error {
 	if _, revision, err := get[rows.SourceGate](ctx, o.p.auth, "srcgate."+o.Handle); err != nil || revision != 0 {
 		return err
@@ -48,13 +48,13 @@ func (o *operation) handleRevocation() []ledger.Step {
 	}
 }
 
-// staleReads is longer than a deposed leader keeps answering reads, which was measured at 0.2 s.
+// staleReads is longer than a former JetStream leader keeps answering reads (measured: 0.2 s).
 const staleReads = time.Second
 
 // revokeSource freezes the source gate of the handle <issuerKeyId>.<id>, then revokes and evicts all credentials derived from it. Like
 // revokeFamily, it lists again until it finds nothing new.
 func (p *Plane) revokeSource(ctx context.Context, handle string) error {
-	var unused bool // a mint creates the gate before its entries
+	var unused bool // a mint creates the gate before any credential entry, so without a gate there are none
 	_, err := update(ctx, p, "srcgate."+handle, func(g *rows.SourceGate, revision uint64) (bool, error) {
 		was := g.State
 		g.State, unused = rows.Frozen, revision == 0

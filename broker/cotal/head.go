@@ -7,11 +7,11 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// Mapping says which lifecycle (UID and epoch) currently has a principal's name.
+// Mapping says which lifecycle (UID and epoch) a principal's name currently refers to.
 type Mapping struct {
 	wire.Holder
 	Epoch    uint64
-	Revision uint64 // mappingRevision: the store's revision of the head
+	Revision uint64 // mappingRevision: the revision of the alias's head entry
 }
 
 // Resolve returns the current mapping of an alias. For a retiring or retired alias the error has the code [Expired].
@@ -44,7 +44,7 @@ func (p *Plane) head(ctx context.Context, who wire.Principal) (rows.Head, uint64
 	return h, revision, err
 }
 
-// headOf reads the head of an alias, and fails if it names another lifecycle. The lifecycle may be in any state.
+// headOf reads an alias's head entry, and fails if that names a lifecycle other than who's. The lifecycle may be in any state.
 func (p *Plane) headOf(ctx context.Context, who wire.Holder) (rows.Head, error) {
 	h, _, err := p.head(ctx, who.Principal)
 	if err == nil && h.UID != who.LifecycleUID {

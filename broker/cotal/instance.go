@@ -96,7 +96,7 @@ func (o *operation) beginInstance(ctx context.Context) error {
 
 func (o *operation) outcomeKey() string { return "stage." + o.id + ".outcome" }
 
-// checkNoOutcome rejects the id of a finished operation. Its outcome entry remains after its intent has expired.
+// checkNoOutcome rejects the id of a finished operation. It looks for the outcome entry, which remains after the intent has expired.
 func (o *operation) checkNoOutcome(ctx context.Context) error {
 	_, revision, err := get[rows.Outcome](ctx, o.p.auth, o.outcomeKey())
 	if err == nil && revision != 0 {

@@ -84,7 +84,7 @@ func (p *Plane) mint(ctx context.Context, seen observed, c rows.Cred) (rows.Cred
 	return stored, nil
 }
 
-// checkMint validates a credential before its entry is written. It also checks that the source gates are open, and creates the missing ones.
+// checkMint validates a credential before its entry is written. It also checks that its handles' gates are open, and creates missing ones.
 func (p *Plane) checkMint(ctx context.Context, c rows.Cred) error {
 	now, err := p.now(ctx)
 	if err != nil {

@@ -30,7 +30,7 @@ type Config struct {
 	Space string
 	// Connect opens a connection with a new credential of a profile, in the account of the auth and records buckets. It adds
 	// the parameter space. The connections of the profiles auth and mapping-reader stay open until [Plane.Close], so they
-	// must reconnect and renew their credentials. All others serve one write.
+	// must reconnect and renew their credentials. Every other connection is used for a single write.
 	Connect     func(ctx context.Context, profile string, params Params) (*nats.Conn, error)
 	Claim       Claim
 	Evictor     Evictor
@@ -39,7 +39,7 @@ type Config struct {
 	// it is nil, the plane records no static credential, and an operation that has to revoke one fails.
 	RevokeKeys func(ctx context.Context, keys []UserKey) error
 	// Drain ends all work that is bound to a retiring lifecycle. It returns nil only when the connections that it used for this can no
-	// longer write (SPEC 13.1). It must be idempotent. If it is nil, a retirement waits until the work has ended otherwise.
+	// longer write (SPEC 13.1). It must be idempotent. If it is nil, a retirement waits until the work ends by itself.
 	Drain func(ctx context.Context, opID, lifecycleUID string) error
 
 	Now      func() time.Time // time.Now if nil
@@ -53,7 +53,7 @@ type Config struct {
 // Claim is the right to be the one plane of a space, with the sealed scanners that come with it (SPEC 13.13).
 type Claim interface {
 	Space() string
-	// Row is the claim entry as this process wrote it. Every write of an intent is fenced by its revision.
+	// Row is the claim entry as this process wrote it. An intent is written only while this entry is still at that revision.
 	Row() ledger.Row
 	// Err is nil until the claim is lost or released. It must not block.
 	Err() error
@@ -69,7 +69,7 @@ type Claim interface {
 // Evictor finds and drops connections. Both methods fail unless every server has answered. [evictor.Client] implements it.
 type Evictor interface {
 	// Evict drops the connections of a principal and verifies that they are gone. With tags in only, such as "uid:abc", it
-	// spares a connection that has a tag of such a name and none of the listed values.
+	// skips a connection that has a tag with the same name (uid) but with none of the listed values.
 	Evict(ctx context.Context, principal string, only ...string) (int, error)
 	PrincipalLiveness(ctx context.Context, principal string, only ...string) (evictor.Verdict, error)
 }
@@ -82,7 +82,7 @@ type Provisioner interface {
 	Remove(ctx context.Context, params Params) error
 }
 
-// UserKey identifies a static credential. A revocation must cover IssuedAt.
+// UserKey identifies a static credential. To take effect, a revocation's time must not be before IssuedAt.
 type UserKey struct {
 	Account, User     string // public keys
 	IssuedAt, Expires time.Time

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// Lifetimes of the profile redeemed.
+// Lifetimes of credentials with the profile "redeemed".
 const (
 	defaultRedeemed = 5 * time.Minute
 	maxRedeemed     = time.Hour
@@ -26,10 +26,10 @@ type Access struct {
 	Params     Params // the profile's parameters, except space
 }
 
-// Redemption asks for the credential that a handle confers.
+// Redemption is a request to exchange a handle for a credential.
 type Redemption struct {
 	ID        string        // same format as [Op.ID]; the same id and chain give the same credential
-	Presenter Credential    // a root credential that the caller has authenticated, as for [Plane.Verify]
+	Presenter Credential    // an authenticated root credential, with the fields that [Plane.Verify] uses
 	Chain     [][]byte      // signed handles, root first
 	Commands  wire.Registry // the registered commands; never take them from the presenter
 	TTL       time.Duration // 5 minutes if 0, at most an hour
@@ -77,7 +77,7 @@ func (p *Plane) mintRedeemed(ctx context.Context, seen observed, c rows.Cred) (r
 	return stored, cmp.Or(p.checkSources(ctx, c.Handles()...), err)
 }
 
-// confer verifies the chain and returns the entry and the parameters of its credential. It writes nothing.
+// confer verifies the chain of handles, and returns the new credential's ledger entry and profile parameters. It writes nothing.
 func (p *Plane) confer(ctx context.Context, who presented, r Redemption) (rows.Cred, Params, error) {
 	v, err := p.verifier(ctx)
 	if err != nil {

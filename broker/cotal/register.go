@@ -22,7 +22,7 @@ type Revisions struct {
 // The caller then writes the registration and calls [Plane.FinishRegistration] or [Plane.AbortRegistration].
 //
 // serving is the principal that the instance connects as; it never changes. op.By must be the principal of a connection that
-// the caller keeps open meanwhile: [Plane.Reconcile] asks whether it is gone.
+// the caller keeps open meanwhile: [Plane.Reconcile] checks that connection to see whether the caller has died.
 func (p *Plane) BeginRegistration(ctx context.Context, op Op, i Instance, serving wire.Principal) error {
 	if !rows.ValidPrincipal(op.By) {
 		return refuse(BadRequest, "the executor of a registration must be OWNER.ACTOR, not %.140q", op.By)
@@ -38,7 +38,7 @@ func (p *Plane) BeginRegistration(ctx context.Context, op Op, i Instance, servin
 	return err
 }
 
-// FinishRegistration reopens the gate at new revisions.
+// FinishRegistration reopens the instance's gate, and stores the new revisions in it.
 func (p *Plane) FinishRegistration(ctx context.Context, op Op, at Revisions) error {
 	o, err := p.registrationOf(ctx, op)
 	if err != nil {
@@ -147,7 +147,7 @@ func (o *operation) registration() []ledger.Step {
 	}
 }
 
-// waitsForExecutor reports whether this is a registration that only its executor or [Plane.Reconcile] may continue.
+// waitsForExecutor reports whether this is a registration that only the caller that began it or [Plane.Reconcile] may continue.
 func (o *operation) waitsForExecutor(ctx context.Context) (bool, error) {
 	if o.kind != rows.Registration {
 		return false, nil

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// Retire retires a lifecycle permanently and frees its alias. If the lifecycle's obligations cannot be settled yet, it stops after the
+// Retire retires a lifecycle permanently and frees its alias. If the lifecycle's obligations still have unfinished work, it stops after the
 // eviction, with [ErrUnfinished]. If another operation has retired the lifecycle, the error wraps [ErrRetired].
 func (p *Plane) Retire(ctx context.Context, op Op, h wire.Holder) error {
 	if err := checkHolder(h); err != nil {
@@ -69,7 +69,7 @@ func (o *operation) drain(ctx context.Context) error {
 	return o.p.config.Drain(ctx, o.id, o.UID)
 }
 
-// checkObligations passes only if every obligation has ended (SPEC 13.8). Accepted work counts as unsettled.
+// checkObligations passes only if every obligation has ended (SPEC 13.8). Work that was accepted but has not finished makes it fail.
 func (o *operation) checkObligations(ctx context.Context) error {
 	all, err := o.p.config.Claim.ScanRecords(ctx, "oblig."+o.UID+".>")
 	if err != nil {
@@ -119,7 +119,7 @@ func (o *operation) cleanUp(ctx context.Context) error {
 func (o *operation) retireHead(ctx context.Context) error {
 	return o.editHead(ctx, func(h *rows.Head, revision uint64) (bool, error) {
 		switch {
-		case revision != 0 && (h.UID != o.UID || h.State == rows.Retired): // done, and the alias may have a successor
+		case revision != 0 && (h.UID != o.UID || h.State == rows.Retired): // already done; the alias may belong to a new lifecycle by now
 			return false, nil
 		case h.Op != o.stamp():
 			return false, errStale(rows.HeadKey(o.holder().Principal))

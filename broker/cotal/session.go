@@ -11,10 +11,10 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// OpenSession redeems a session grant and returns the caller's half (SPEC 13.6). The serving instance collects its half with
+// OpenSession redeems a session grant and returns the caller's credential (SPEC 13.6). The serving instance gets its own with
 // [Plane.AcceptSession]. presenter is a root credential that the caller has authenticated.
 //
-// The first write uses the grant up, even if a later one fails. A second redemption is [Conflict].
+// The first write uses the grant up, even if a later one fails. A second redemption fails with [Conflict].
 func (p *Plane) OpenSession(ctx context.Context, presenter Credential, grant []byte) (Access, error) {
 	who, err := p.present(ctx, presenter)
 	if err != nil {
@@ -100,8 +100,8 @@ func (p *Plane) abandonSession(ctx context.Context, s rows.Session) error {
 	return err
 }
 
-// AcceptSession returns the serving half of an active session. presenter is an authenticated credential from [Plane.MintInstance], for the
-// instance that the session names. The call writes nothing and can be repeated.
+// AcceptSession returns the server's credential for an active session. presenter is an authenticated credential from [Plane.MintInstance], for
+// the instance that the session names. The call writes nothing and can be repeated.
 func (p *Plane) AcceptSession(ctx context.Context, presenter Credential, id string) (Access, error) {
 	s, c, err := p.party(ctx, presenter, id)
 	if err != nil {

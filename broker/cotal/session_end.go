@@ -78,7 +78,7 @@ func (p *Plane) SessionEnd(ctx context.Context, credentialID, id string) (string
 	return reason, explain(err)
 }
 
-// barrierReason returns the end reason for a session that a takeover or retirement has ended. The reason depends on which party it hit.
+// barrierReason returns the end reason for a session that a takeover or retirement has ended. The reason depends on whose epoch ended.
 func (p *Plane) barrierReason(ctx context.Context, s rows.Session) (string, error) {
 	if target, err := wire.ParsePrincipal(s.Target); err == nil && s.State == rows.Retired {
 		if _, err := p.current(ctx, wire.Holder{Principal: target, LifecycleUID: s.TargetUID}); CodeOf(err) == Expired {

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// Status is what the plane has stored for the latest lifecycle of an alias. Its entries are read one after another.
+// Status is what the plane has stored for the latest lifecycle of an alias. The entries are not read atomically.
 type Status struct {
 	Principal    string            `json:"principal"`
 	LifecycleUID string            `json:"lifecycleUid"`
@@ -96,7 +96,7 @@ func (p *Plane) credentials(ctx context.Context, f rows.Family) ([]Credential, e
 	return creds, explain(err)
 }
 
-// Aliases lists, in order, the principals that were ever activated. An empty owner or actor in like matches all.
+// Aliases lists, in order, the principals that were ever activated. The argument like filters them; an empty owner or actor matches all.
 func (p *Plane) Aliases(ctx context.Context, like wire.Principal) ([]wire.Principal, error) {
 	if err := checkPrincipal(wire.Principal{Owner: cmp.Or(like.Owner, wire.OpenOwner), Actor: cmp.Or(like.Actor, "any")}); err != nil {
 		return nil, err

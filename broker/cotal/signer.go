@@ -106,7 +106,7 @@ func (p *Plane) anchor(ctx context.Context, keyID string) (*wire.Anchor, error) 
 	return a, nil
 }
 
-// activateRecord completes the registration of a signer or a handle. A spec without a status confers nothing.
+// activateRecord completes the registration of a signer or a handle. It writes the status entry, without which the spec entry grants nothing.
 func (p *Plane) activateRecord(ctx context.Context, w writer, record string) error {
 	status, err := updateRecord(ctx, p, w, record+".status", ifAbsent(rows.Status{State: rows.Active}))
 	if err == nil && status.State != rows.Active {

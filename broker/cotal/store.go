@@ -101,7 +101,7 @@ func minter(h wire.Holder, retirement bool) writer {
 func updateRecord[T rows.Value](ctx context.Context, p *Plane, w writer, key string, e edit[T]) (v T, err error) {
 	const attempts = 3
 	for range attempts {
-		// Update only reads the entry and serializes callers. Its connection cannot write, so putRecord does.
+		// Update is used only to read the entry and to serialize callers. Its connection may not write, so putRecord makes the write.
 		_, err = p.records.Update(ctx, key, func(r ledger.Row) (_ []byte, err error) {
 			if r.Value, err = e.apply(r, &v); r.Value == nil {
 				return nil, err

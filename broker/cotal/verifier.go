@@ -49,7 +49,7 @@ func denied(err error) error {
 	return err
 }
 
-// leaderRecords are the [wire.Records] of one request. Nothing is cached.
+// leaderRecords implements [wire.Records] for one request. It reads from the leader and caches nothing.
 type leaderRecords struct {
 	ctx context.Context
 	p   *Plane

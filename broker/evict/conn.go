@@ -95,7 +95,7 @@ func (e *Evictor) connections(ctx context.Context, servers []server, ask query) 
 	return conns, failure
 }
 
-// page parses a CONNZ reply. The total of a filtered page is not checked, because older releases count before they filter.
+// page parses a CONNZ reply. The total of a filtered page is not checked, because older servers count connections before filtering.
 func (r *reply) page(account string, filtered bool) (conns []Conn, err error) {
 	s, data := r.Server, r.Data
 	switch {
@@ -123,7 +123,7 @@ func (r *reply) page(account string, filtered bool) (conns []Conn, err error) {
 	return conns, err
 }
 
-// showsLoginTags reports whether a release is known to show the tags of a callout's JWT.
+// showsLoginTags reports whether a nats-server release is known to show the tags of a callout's JWT.
 func showsLoginTags(version string) bool {
 	v := "v" + version
 	return semver.Compare(v, "v2.15.3") >= 0 || semver.MajorMinor(v) == "v2.14" && semver.Compare(v, "v2.14.11") >= 0

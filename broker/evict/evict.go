@@ -28,11 +28,11 @@ const (
 )
 
 const (
-	maxRounds     = 8 // scans after the wait
-	parallelScans = 2 // a page can have megabytes, and a server drops a client that has too much pending
+	maxRounds     = 8 // most scans that Evict makes after Config.Wait
+	parallelScans = 2 // kept low: a CONNZ page can have megabytes, and a server drops a slow client
 )
 
-// The reasons why absence could not be verified.
+// The errors that explain why it could not be verified that the connections are gone.
 var (
 	ErrIncomplete = errors.New("the scan is incomplete")            // a server was silent or its answer was unusable; retry
 	ErrTopology   = errors.New("unsupported topology")              // a gateway, a leaf node, or a server without JetStream
@@ -89,8 +89,8 @@ func (e *Evictor) Sweep(ctx context.Context, match func(Conn) bool) ([]Conn, err
 	return conns, cmp.Or(rosterErr, err)
 }
 
-// Find is a sweep for the connections tagged "principal:" + principal. Tags in only, such as "uid:abc", narrow it: a connection is
-// left out if it has a tag of such a name and none of the listed values. One without a tag of that name is included.
+// Find returns the connections tagged "principal:" + principal. The argument only narrows the search. With "uid:abc", a connection is
+// left out if its uid tag has none of the listed values. A connection without a uid tag is included.
 func (e *Evictor) Find(ctx context.Context, principal string, only ...string) ([]Conn, error) {
 	t, err := newTarget(principal, only)
 	if err != nil {
@@ -110,7 +110,7 @@ func (e *Evictor) Evict(ctx context.Context, principal string, only ...string) (
 	return e.evict(ctx, t)
 }
 
-// EvictFunc is [Evictor.Evict] for the connections that match, where credentials have no principal tag. It calls match from one goroutine.
+// EvictFunc is [Evictor.Evict] with a match function, for credentials that have no principal tag. It calls match from one goroutine.
 func (e *Evictor) EvictFunc(ctx context.Context, match func(Conn) bool) (int, error) {
 	if match == nil {
 		return 0, errors.New("evict: no match function")

@@ -35,7 +35,7 @@ type reply struct {
 // replies are the answers to one request, by server ID.
 type replies map[string]*reply
 
-// gather sends one request and collects replies until missing returns no server. On an error it returns the replies so far.
+// gather sends one request and collects replies until the function missing lists no more servers. On an error it returns the replies so far.
 func (e *Evictor) gather(ctx context.Context, subject string, body []byte, missing func(replies) []string) (replies, error) {
 	ctx, cancel := context.WithTimeout(ctx, e.config.Timeout)
 	defer cancel()

@@ -47,7 +47,7 @@ func (got replies) has(name string) bool {
 	return false
 }
 
-// cluster returns the answering servers that are in own's cluster. It filters out leaf nodes, which answer too if they share the system
+// cluster returns the servers that answered from the same cluster as own. It filters out leaf nodes, which answer too if they share the system
 // account.
 func (got replies) cluster(own *reply) []server {
 	var servers []server
@@ -60,7 +60,7 @@ func (got replies) cluster(own *reply) []server {
 	return servers
 }
 
-// members returns the names in own's meta group: the leader's list, or own's until the leader has answered.
+// members returns the names of the servers in the meta group. It uses the leader's list, or the list in own until the leader has answered.
 func (got replies) members(own *reply) []string {
 	names, meta := []string{own.Server.Name}, own.Data.Meta
 	if meta == nil {
@@ -81,7 +81,7 @@ func (got replies) members(own *reply) []string {
 	return slices.Compact(names)
 }
 
-// checkGroup requires that the servers are exactly the members, and that they agree on the group.
+// checkGroup fails unless the servers that answered are exactly the members of the meta group, and all report the same group.
 func (got replies) checkGroup(own *reply, servers []server, members []string) error {
 	var names []string
 	for _, s := range servers {
@@ -104,7 +104,7 @@ func (got replies) checkGroup(own *reply, servers []server, members []string) er
 	return nil
 }
 
-// checkLinks rejects routes and gateways that lead out of the group: a scan would not notice if a server behind them stayed silent.
+// checkLinks rejects routes and gateways that lead out of the meta group: a scan would not notice if a server behind them stayed silent.
 func (e *Evictor) checkLinks(ctx context.Context, servers []server, members []string) error {
 	got, err := e.gather(ctx, "$SYS.REQ.SERVER.PING.STATSZ", nil, allOf(servers))
 	if err != nil {

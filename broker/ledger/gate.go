@@ -10,7 +10,7 @@ import (
 // family must allow the move from "open" to "open".
 //
 // An issuer calls [Gate.Observe], writes its entries, calls [Gate.Finish], and hands out a credential only if that succeeds.
-// A barrier closes the gate with [Store.Update] and then lists the entries. Both write the same key, so the barrier sees
+// A revoker closes the gate with [Store.Update] and then lists the entries. Both write the gate's key, so the revoker sees
 // the entries of every credential that is handed out.
 type Gate struct {
 	store *Store

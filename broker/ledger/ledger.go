@@ -1,7 +1,7 @@
 // Package ledger keeps entries that decide who may connect in a JetStream key-value bucket.
 //
-// A [Store] reads from the stream's leader and writes only by create or compare-and-set, after checking the write against a [Table]. A
-// [Gate] orders writers against a freeze. [Operations] runs multi-write operations that another process can finish after a crash.
+// A [Store] reads from the stream's leader and writes only by create or compare-and-set, after checking the write against a [Table]. A [Gate]
+// keeps a revocation from missing a concurrent write. [Operations] runs multi-write operations that another process can finish after a crash.
 //
 // A read can be stale: a leader that was cut off briefly answers with old entries. Only a successful write proves that an entry was current.
 //
@@ -18,7 +18,7 @@ import (
 
 // The errors of this package wrap one of these. Test for them with [errors.Is].
 var (
-	// ErrShape means that the bucket is missing, is a copy, or can lose entries.
+	// ErrShape means that the bucket is missing, is a copy of another bucket, or can lose entries.
 	ErrShape = errors.New("the bucket cannot hold a ledger")
 	// ErrUnavailable means that a read got no usable answer, or that a write was certainly not stored.
 	ErrUnavailable = errors.New("the store is unavailable")

@@ -18,14 +18,14 @@ const (
 	Lost    = "lost"
 )
 
-// Intent is the entry that records an operation. It is the operation's first write, and its change of state is the last.
+// Intent is the entry that records an operation. The operation's first write creates it, and the last write sets its final state.
 type Intent struct {
 	ID     string          `json:"opId"`
 	State  string          `json:"state"`
 	Kind   string          `json:"kind"`
 	Args   json.RawMessage `json:"args"`             // the arguments of Run
 	Basis  json.RawMessage `json:"basis,omitempty"`  // the result of Kind.Begin
-	Reason string          `json:"reason,omitempty"` // the error that ended it, in the state Lost
+	Reason string          `json:"reason,omitempty"` // in the state Lost, the error that ended the operation
 }
 
 // Intents returns the [Family] for intents whose keys match pattern. Add it to the store's table.
@@ -41,8 +41,8 @@ type Step struct {
 	Do   func(context.Context) error
 }
 
-// Kind is one kind of operation. An error of Steps or of a step that wraps [ErrAbandoned] ends the operation as lost.
-// Any other error leaves it running.
+// Kind is one kind of operation. If Steps or a step returns an error that wraps [ErrAbandoned], the operation ends in the state Lost.
+// After any other error the operation stays in the running state.
 type Kind struct {
 	// Begin, if set, runs before the intent is created and must not write. It can reject the operation, or return state that all attempts
 	// share, such as a revision.

@@ -69,7 +69,7 @@ func Open(ctx context.Context, nc *nats.Conn, name string, t Table, options ...O
 }
 
 // Writer returns a store that reads as s does and writes through nc, which must be in the same account. It is for
-// credentials that may write a few keys and read nothing, and costs no request.
+// credentials that may write a few keys and read nothing, and it sends no request itself.
 func (s *Store) Writer(nc *nats.Conn) *Store { return &Store{s.bucket, nc} }
 
 // client returns a client that retries a request until the server accepts or rejects it, or the patience runs out.

@@ -10,14 +10,14 @@ import (
 )
 
 // Table lists the entries that a store may write. The first family that matches a key applies. Keys of no family can be
-// read but not written, so a nil table makes a reader.
+// read but not written, so a store with a nil table is read-only.
 type Table []Family
 
 // Family describes the entries whose keys match a pattern. An entry without a state has the state "".
 type Family struct {
 	Pattern string              // such as "cred.*.*"; * is one token, a final > is one or more
 	Field   string              // the field that holds the state; "state" if empty
-	Born    []string            // the states in which an entry may be created; only "" if there are none
+	Born    []string            // the states in which an entry may be created; if empty, it must be created without a state
 	Moves   map[string][]string // the states that may follow each state; list the state itself to allow a rewrite
 	Expires bool                // whether a write may carry a [TTL]
 	// Check, if set, can refuse a write that the states allow. old is nil for a create.

@@ -29,7 +29,7 @@ type writeOptions struct {
 }
 
 // TTL makes the entry expire after d, rounded up to seconds. A later write without TTL makes it permanent. An expired entry can be created
-// again, so d must outlast whatever the entry forbids.
+// again, so if the entry exists to block something, d must last as long as that block is needed.
 func TTL(d time.Duration) Option { return func(o *writeOptions) { o.ttl = &d } }
 
 // Fence makes a write succeed only while another entry of the same bucket is still at its revision.

@@ -4,8 +4,8 @@
 // Every write is create-only or a compare-and-set, and every message is acknowledged last. So a copy can be killed at any point, and the
 // next one ends in the same state.
 //
-// A journaled call passes canonicalizer, which decides it with the help of admission; the endpoint's instance runs it; commit stores the
-// result; and the caller gets that from reads.
+// A journaled call is accepted or rejected by package canonicalizer, with package admission. The endpoint's instance runs it, commit stores the
+// result, and the caller fetches the result through package reads.
 package services
 
 import (

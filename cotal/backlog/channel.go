@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Frontier is the last sequence of CHAT.
+// Frontier returns the last sequence of the stream CHAT.
 func Frontier(ctx context.Context, nc *nats.Conn, space ep.Space) (uint64, error) {
 	var info struct {
 		State struct {
@@ -26,7 +26,7 @@ func Frontier(ctx context.Context, nc *nats.Conn, space ep.Space) (uint64, error
 }
 
 // Config returns a channel's effective configuration (§7). A pattern gets the space's defaults. An invalid entry counts as absent, because
-// any agent can redirect a broker reply onto the key.
+// any agent can make the broker write a reply to the entry's key.
 func Config(ctx context.Context, nc *nats.Conn, space ep.Space, channel string) (wire.Effective, error) {
 	registry := store.Bucket(nc, space.Bucket("channels"))
 	defaults, err := entry[wire.ChannelDefaults](ctx, registry, wire.DefaultsKey)
@@ -62,7 +62,7 @@ func State(ctx context.Context, nc *nats.Conn, space ep.Space, channel string) (
 	return ep.ChannelState{Replay: config.Replay, ReplayWindow: config.ReplayWindow, DeliveryClass: config.DeliveryClass, Frontier: frontier}, err
 }
 
-// ParsePresence reads an entry of the presence bucket. It refuses one that breaks §6 or is larger than a card needs to be.
+// ParsePresence parses an entry of the presence bucket. It refuses an entry that violates §6 or is larger than an agent's card needs.
 func ParsePresence(key string, data []byte) (p wire.Presence, ok bool) {
 	const maxBytes = 16 << 10
 	ok = len(data) <= maxBytes && ep.Unmarshal(data, &p) == nil && p.Validate(key) == nil

@@ -58,7 +58,7 @@ func durablesOf(nc *nats.Conn, space ep.Space, who ep.Caller, acl *ep.ACL, of st
 	return all
 }
 
-// OpenCopy returns the message of CHAT that a durable copy holds. It has no data if the copy only refers to it.
+// OpenCopy returns the channel message inside a member's durable copy. The result has no data if the copy only refers to the stream CHAT.
 func OpenCopy(space ep.Space, msg *nats.Msg) (ep.Stored, bool) {
 	subject := msg.Header.Get(ep.CopySubject)
 	origin, unparsed := wire.ParseSubject(subject)
@@ -67,8 +67,8 @@ func OpenCopy(space ep.Space, msg *nats.Msg) (ep.Stored, bool) {
 		err == nil && seq > 0 && unparsed == nil && origin.Kind == wire.KindChat && origin.Space == string(space) && origin.Validate() == nil
 }
 
-// receipt returns durable.streamSequence.consumerSequence. That is enough to acknowledge the message, so any process of the services
-// accepts it.
+// receipt returns a delivery's id, durable.streamSequence.consumerSequence. It is enough to acknowledge the message, so any process
+// of the services can do that.
 func receipt(d *durable, m *store.Delivery) string {
 	return d.Name + "." + strconv.FormatUint(m.Seq, 10) + "." + strconv.FormatUint(m.ConsumerSeq, 10)
 }

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// abandonedAfter is how long another process of the same lifecycle may keep the consumer. A process needs it for one page only.
+	// abandonedAfter is how long another process of the same lifecycle may keep the history consumer. It needs it to read only one page.
 	abandonedAfter = 2 * time.Second
 )
 
@@ -67,7 +67,7 @@ func (h *History) Page(ctx context.Context, q ep.Query) (ep.Page, error) {
 
 // create creates the consumer and returns its number of pending messages.
 func (h *History) create(ctx context.Context, q ep.Query) (uint64, error) {
-	// The description makes the broker refuse a second reader, which would otherwise take some of the messages.
+	// With a random description, the broker refuses a second reader's create request. That reader would otherwise take some of the messages.
 	config := nats.ConsumerConfig{Name: h.consumer.Name, Description: rand.Text(), FilterSubject: h.space.Subject("chat.*.*", q.Name),
 		DeliverPolicy: nats.DeliverByStartSequencePolicy, OptStartSeq: q.After + 1, AckPolicy: nats.AckNonePolicy, MaxDeliver: -1,
 		InactiveThreshold: time.Minute, MemoryStorage: true, Replicas: 1}
@@ -118,7 +118,7 @@ func (h *History) pull(ctx context.Context, q ep.Query, stored uint64) (page ep.
 	return page, nil
 }
 
-// remove also runs after ctx has ended. If it fails, the next read or the broker removes the consumer.
+// remove deletes the consumer, even after ctx has ended. If that fails, the next read or the broker deletes it.
 func (h *History) remove(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()

@@ -156,7 +156,7 @@ func (q *Queue) hold(d *durable, batch []*store.Delivery) {
 	}
 }
 
-// answer sends a verdict for each receipt, and returns once the broker has them all.
+// answer acknowledges, naks or terminates the message of each receipt, and returns once the broker has all those answers.
 func (q *Queue) answer(ctx context.Context, receipts map[string][]string) error {
 	var answers []*nats.Msg
 	answered := map[string]bool{}

@@ -1,4 +1,4 @@
-// Package bench has only benchmarks: they measure the client and the services of a space, each beside a baseline of the same run.
+// Package bench contains only benchmarks. They measure the client and the services of a space, and a baseline in the same run.
 //
 //	make bench BENCH=Calls
 package bench

@@ -27,7 +27,7 @@ const (
 	maxWait   = time.Minute
 )
 
-// Bearer has everything that a user needs to connect.
+// Bearer is a login token, with everything else that a user needs to connect.
 type Bearer struct {
 	Token        string    `json:"token"`
 	Expires      time.Time `json:"expires"`
@@ -69,7 +69,7 @@ func CheckURL(address string) error {
 	return nil
 }
 
-// spacePath returns the path of a URL if it names one of the spaces behind a listener, else "".
+// spacePath returns the URL's path if it selects one of several spaces that share a listener, else "".
 func spacePath(u *url.URL) string {
 	path := strings.TrimSuffix(u.EscapedPath(), "/")
 	if name, ok := strings.CutPrefix(path, "/spaces/"); ok && ep.Space(name).Valid() {
@@ -84,7 +84,7 @@ func Loopback(host string) bool {
 	return addr.IsLoopback() || host == "localhost"
 }
 
-// Client is the address of a plane. It keeps no connection open, and follows no redirect.
+// Client calls the plane at one address. It keeps no connection open, and follows no redirect.
 type Client struct {
 	URL string
 	TLS *tls.Config // may be nil

@@ -18,7 +18,7 @@ const ProofScheme = "Cotal-Proof"
 // ProofAge is how far a proof's timestamp may differ from the plane's clock.
 const ProofAge = 30 * time.Second
 
-// Proof shows that the sender of one request has the seed of a user. The other fields say where the user's entry is in the ledger.
+// Proof shows that a request's sender has the seed of User. It also says where that user's entry is in the plane's credential ledger.
 type Proof struct {
 	User      string `json:"user"` // the public key
 	Principal string `json:"principal"`
@@ -32,7 +32,7 @@ func proofText(space, route string, millis int64, body []byte) []byte {
 	return fmt.Appendf(nil, "cotal %s %s %d %s", route, space, millis, ep.Digest(body))
 }
 
-// Prover is a user of a credential file: an agent, or one that serves an endpoint.
+// Prover authenticates requests with a user of a credential file: the agent, or a user that serves an endpoint.
 type Prover struct {
 	User creds.User
 	Now  func() time.Time

@@ -25,7 +25,7 @@ type Lease struct {
 	TakeoverID          string
 }
 
-// follows applies the token rules of §14.4 to the journal's last activation, which is zero if there is none.
+// follows reports whether the lease may take over from held, the journal's last activation (§14.4). held is zero if there is none.
 func (l Lease) follows(held Record) bool {
 	return held.Kind == "" || l.FencingToken > held.FencingToken ||
 		l.FencingToken == held.FencingToken && l.Holder == held.Holder && l.Epoch == held.Epoch
@@ -39,13 +39,13 @@ type Driver struct {
 
 	turn     chan struct{} // a lock for the fields below: send to acquire
 	next     uint64        // the next ordinal
-	head     uint64        // a stream sequence
+	head     uint64        // stream sequence of the journal's last record
 	revision uint64        // revision of the status record
 	stopped  error
 }
 
 // Activate takes the run over: it replays the journal as [Run.Replay] does, appends an activation, and writes the status. After
-// [ErrStale] it may be called again while the lease holds. each may be nil, and must not perform effects.
+// [ErrStale] it may be called again while the lease is valid. The callback each may be nil, and must have no side effects.
 func (r *Run) Activate(ctx context.Context, nc *nats.Conn, lease Lease, each func(Record) error) (*Driver, error) {
 	if lease.Holder == "" {
 		return nil, errors.New("the lease has no holder")
@@ -80,7 +80,7 @@ func (d *Driver) activate(ctx context.Context, p *replay) error {
 	return d.publish(ctx, data, ErrStale)
 }
 
-// setStatus writes the status if the stored one is not final and may be replaced.
+// setStatus writes the run's status, unless the stored status is final or the function replaces rejects it.
 func (d *Driver) setStatus(ctx context.Context, state State, replaces func(old Status, revision uint64) bool) error {
 	data, err := encode(Status{1, d.run.revision, state, d.lease.Holder, d.lease.Epoch, d.lease.FencingToken, d.next - 1, now()})
 	if err != nil {
@@ -104,7 +104,7 @@ func (d *Driver) setStatus(ctx context.Context, state State, replaces func(old S
 	return nil
 }
 
-// publish appends at the expected head, and returns moved if the subject has a different last sequence. It avoids store.Update, which
+// publish appends data if the subject's last sequence is still d.head, and otherwise returns moved. It avoids store.Update, which
 // retries after a lost answer: the retry would be refused, and the driver would mistake its own record for a successor's.
 func (d *Driver) publish(ctx context.Context, data []byte, moved error) error {
 	ctx, cancel := context.WithTimeout(ctx, ackWait)
@@ -164,8 +164,8 @@ func (d *Driver) append(ctx context.Context, entry json.RawMessage) error {
 	return err
 }
 
-// Perform appends pending, calls effect once that is stored, and appends the settled entry that it returns, even if ctx has
-// ended. An effect reports its failure in that entry. So an error of Perform is always the journal's, and must end the run.
+// Perform appends the entry pending, then calls effect, and appends the final entry that effect returns, even if ctx has ended.
+// effect reports its own failure in that entry. So an error of Perform always means that the journal failed, and must end the run.
 func (d *Driver) Perform(ctx context.Context, pending json.RawMessage, effect func(context.Context) (settled json.RawMessage)) error {
 	if err := d.Append(ctx, pending); err != nil {
 		return err

@@ -32,7 +32,7 @@ func (a Answer) id() (string, error) {
 	return digestID(named)
 }
 
-// FileAnswer stores an answer and returns its id. Call it before the token is presented. A retry changes nothing.
+// FileAnswer stores an answer and returns its id. Call it before resuming the checkpoint with its token. A retry changes nothing.
 func (s *Records) FileAnswer(ctx context.Context, a Answer) (id string, err error) {
 	if !ep.ValidID(a.Token) || a.By == "" {
 		return "", errors.New("an answer needs a checkpoint's token and an answerer")
@@ -180,7 +180,7 @@ func (r *Run) notice(ctx context.Context, e store.Entry, addressee string) (n No
 	return n, err == nil, err
 }
 
-// Consume records that the turn named by has consumed a notice from [Run.Unconsumed]. It returns [ErrConflict] if another turn did so
+// Consume records that the agent's turn by has consumed a notice from [Run.Unconsumed]. It returns [ErrConflict] if another turn did so
 // first.
 func (r *Run) Consume(ctx context.Context, n Notice, by string) error {
 	if by == "" || !strings.HasPrefix(n.key, r.key("notice")+".") {

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Migration is the report of moving a run to a new source (§14.5). [Run.FileMigration] sets V, Run and At.
+// Migration is the report of moving a run to new source code (§14.5). [Run.FileMigration] sets V, Run and At.
 type Migration struct {
 	V               int               `json:"v"`
 	Run             string            `json:"run"`
@@ -22,7 +22,7 @@ type Migration struct {
 	Actor           string            `json:"actor"`
 }
 
-// Orphan is an entry of the journal that the new source does not reach.
+// Orphan is a journal entry that the run's new source code does not reach.
 type Orphan struct {
 	Step    string `json:"step"`
 	Kind    string `json:"kind"`

@@ -40,8 +40,8 @@ func (r *Run) Replay(ctx context.Context, nc *nats.Conn, takeoverID string, each
 	return r.replay(ctx, nc, takeoverID, status, each, func(*replay) error { return nil })
 }
 
-// replay calls the function then before it deletes the durable, so that a live predecessor has less time to append. The caller must read
-// the status first: a status read later could be ahead of a complete replay.
+// replay reads the journal and calls then before deleting the durable, so that the previous driver has less time to append. The caller must
+// read the status first: a status that is read afterwards could count records that were appended after the replay.
 func (r *Run) replay(ctx context.Context, nc *nats.Conn, takeoverID string, status Status, each func(Record) error, then func(*replay) error) error {
 	if !idForm.MatchString(takeoverID) {
 		return fmt.Errorf("%.80q is not a takeover id", takeoverID)

@@ -1,7 +1,7 @@
-// Package journal keeps what a workflow run leaves on the broker (§14): its record, its step journal, and the answers, notices
-// and migrations that it files. Entries are opaque JSON: the workflow language is the caller's.
+// Package journal stores the state of a workflow run on the broker (§14): its record, its journal of steps, and its answers, notices
+// and migrations. Entries are opaque JSON, so the caller chooses the workflow language.
 //
-// [Open] takes a connection of the profile run-records, and [Run.Activate] one of run-driver. Every call waits for an absent
+// [Open] needs a connection with the profile run-records, and [Run.Activate] one with run-driver. Every call waits for an unreachable
 // broker, so give each context a deadline.
 package journal
 
@@ -61,7 +61,7 @@ func Open(nc *nats.Conn, space ep.Space, endpoint string) (*Records, error) {
 	return &Records{space, ep.Token(endpoint), store.Bucket(nc, space.Bucket("records"))}, nil
 }
 
-// Pins select which effects a run performs (§14.3). They are resolved values, never defaults.
+// Pins are the settings that decide which effects a run performs (§14.3). Each is an explicit value; none means "use the default".
 type Pins struct {
 	Seed            string `json:"seed"`
 	StartedAt       int64  `json:"startedAt"`

@@ -37,7 +37,7 @@ type process struct {
 	hanging *time.Timer
 }
 
-// answer is a line of the program.
+// answer is one line of the program's output.
 type answer struct {
 	ID     uint64          `json:"id"`
 	Result json.RawMessage `json:"result"`

@@ -40,7 +40,7 @@ func (r *Runner) run(ctx context.Context, in request) (json.RawMessage, *ep.Erro
 	return out.result(ctx, cmd)
 }
 
-// admit counts a process, unless the runner is closed.
+// admit adds a process to r.running, and reports false instead if the runner is closed.
 func (r *Runner) admit() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// MaxAnswer bounds what a program writes for one request, in bytes.
+	// MaxAnswer is the maximum size of a program's answer to one request, in bytes.
 	MaxAnswer = 1 << 20
 	// DefaultMax is how many requests a program gets at once.
 	DefaultMax = 64
@@ -36,12 +36,12 @@ type Config struct {
 	Args   []string // the program and its first arguments; the command is appended
 	Dir    string   // working directory; the current one if empty
 	Env    []string // added to this process's environment, as NAME=VALUE
-	Lines  bool     // one process takes all requests, a JSON object on each line
+	Lines  bool     // one process serves all requests, with one JSON object per line
 	Max    int      // requests at once; DefaultMax if 0
 	Stderr io.Writer
 	Log    *slog.Logger // logs failed requests and process exits; may be nil
 
-	// Patience is how long a process with Lines may stay silent before a timed-out request kills it. The default is 5 s.
+	// Patience applies with Lines: if a request times out and the process then stays silent this long, it is killed. The default is 5 s.
 	Patience time.Duration
 }
 
@@ -67,7 +67,7 @@ type Runner struct {
 	current *process // used with Lines
 }
 
-// Start checks that the program can be run, and starts it if it takes lines. Call [Runner.Close] at the end.
+// Start checks that the program can be run, and starts it at once if Lines is set. Call [Runner.Close] at the end.
 func Start(c Config) (*Runner, error) {
 	if len(c.Args) == 0 || c.Max < 0 {
 		return nil, errors.New("the configuration needs a program in Args, and Max must not be negative")
@@ -88,7 +88,7 @@ func Start(c Config) (*Runner, error) {
 	return r, nil
 }
 
-// Close kills what still runs, and waits for it. A process that takes lines first gets a second to see the end of its input.
+// Close kills the running processes and waits for them. With Lines, it first closes the process's input and allows it a second to exit.
 func (r *Runner) Close() {
 	r.mu.Lock()
 	if r.current != nil {
@@ -187,7 +187,7 @@ func stated(e *ep.Error) *ep.Error {
 	return ep.Errorf(code, outcome, "%s", message)
 }
 
-// trim also drops the byte order mark with which PowerShell and .NET begin their output.
+// trim removes surrounding white space, and the byte order mark with which PowerShell and .NET begin their output.
 func trim(output []byte) []byte { return bytes.TrimSpace(bytes.TrimPrefix(output, []byte("\uFEFF"))) }
 
 func late(ctx context.Context, outcome ep.Outcome) *ep.Error {

@@ -19,7 +19,7 @@ import (
 // DefaultDeadline bounds a call whose context has no deadline (§13.8).
 const DefaultDeadline = 15 * time.Second
 
-// Caller makes calls as the lifecycle that its connection's credential pins. It is safe for concurrent use.
+// Caller makes calls as the lifecycle that the connection's credential was issued for. It is safe for concurrent use.
 type Caller struct {
 	Conn     *nats.Conn
 	Space    ep.Space
@@ -86,7 +86,7 @@ type Answer struct {
 	By ep.Incarnation
 }
 
-// Prepare returns the address and the envelope of a request. A deadline of 0 is a cast.
+// Prepare returns the address and the envelope of a request. A deadline of 0 makes a cast, a request that gets no answer.
 func (c *Caller) Prepare(call Call, deadline time.Duration) (ep.Address, *ep.Request, []byte, error) {
 	a := ep.Address{Space: c.Space, Rail: call.Rail, Endpoint: call.Op.Endpoint, Instance: call.Instance, Command: call.Op.Command,
 		Mode: call.Mode, Caller: c.Self, Nonce: rand.Text()}
@@ -123,7 +123,7 @@ func (c *Caller) Prepare(call Call, deadline time.Duration) (ep.Address, *ep.Req
 	return a, r, body, nil
 }
 
-// Call returns the first answer. Every error is an [*ep.Error] with an outcome; if it is the responder's, the answer is set too.
+// Call sends a request and returns the first answer. Every error is an [*ep.Error] with an outcome; if an instance sent it, Answer is set.
 func (c *Caller) Call(ctx context.Context, call Call) (Answer, error) {
 	if call.Repeat {
 		return c.repeat(ctx, call)
@@ -144,7 +144,7 @@ func (c *Caller) Call(ctx context.Context, call Call) (Answer, error) {
 	return answer, ep.AsReceived(err)
 }
 
-// Bounded gives a context without a deadline the [DefaultDeadline].
+// Bounded adds the [DefaultDeadline] to a context that has no deadline.
 func Bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); ok {
 		return ctx, func() {}

@@ -20,7 +20,7 @@ type exchange struct {
 // errNotConnected refuses a request during a disconnect. If buffered, the request could run long after its caller has given up.
 func errNotConnected() error { return ep.Refuse(ep.Unavailable, "not connected to the broker") }
 
-// send subscribes to the call's own nonce, and then publishes (§13.2). ctx has a deadline.
+// send subscribes to the reply subject with the call's nonce, and then publishes the request (§13.2). ctx must have a deadline.
 func (c *Caller) send(ctx context.Context, call Call, backlog int) (exchange, error) {
 	if call.Correlation == (ep.Correlation{}) {
 		call.Correlation = CorrelationOf(ctx)
@@ -70,7 +70,7 @@ func (x exchange) next(ctx context.Context) (Answer, error) {
 				continue
 			}
 			if answer, err := read(msg.Data, x.id, by, x.bind); x.earlier == 0 || answer.ID == x.id {
-				return answer, err // other messages come from the recipient of an earlier call, and are skipped
+				return answer, err // an answer with another id belongs to an earlier call on this line
 			}
 		}
 	}
@@ -91,7 +91,7 @@ func ended(ctx context.Context, outcome ep.Outcome, a ep.Address) error {
 	return ep.Errorf(ep.DeadlineExceeded, outcome, "%s has not answered %s in time", a.Endpoint, a.Command)
 }
 
-// read parses an answer and checks its sender against the call's bind. A mismatch keeps the outcome that the responder stated (§13.3).
+// read parses an answer and checks that it comes from the incarnation bind, if set. On a mismatch it keeps the sender's outcome (§13.3).
 func read(data []byte, id string, by ep.Incarnation, bind *ep.Incarnation) (Answer, error) {
 	reply, err := ep.ParseReply(data, id)
 	answer := Answer{reply, by}
@@ -113,7 +113,7 @@ func read(data []byte, id string, by ep.Incarnation, bind *ep.Incarnation) (Answ
 	return answer, nil
 }
 
-// Replayed reports whether a Direct Get has sent the message. The server publishes those on any subject that the requester names.
+// Replayed reports whether the message is the answer to a Direct Get. The server sends those to any subject that the requester names.
 func Replayed(msg *nats.Msg) bool {
 	return msg.Header.Get(nats.JSStream) != "" || msg.Header.Get(nats.JSSequence) != ""
 }

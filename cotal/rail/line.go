@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// line is a nonce with the subscription to its answers. It carries one call at a time (§13.2).
+// line is a reusable reply subscription, with the nonce in its subject. It carries one call at a time (§13.2).
 type line struct {
 	address           ep.Address
 	subject, sentinel string
@@ -40,7 +40,7 @@ func (c *Caller) listen(a ep.Address, backlog int) (*line, error) {
 	return l, nil
 }
 
-// responder returns who has answered on a subject. On the instance rail only that instance counts.
+// responder returns the incarnation that a reply subject names. If the call went to one instance, it rejects replies from the others.
 func (l *line) responder(subject string) (ep.Incarnation, bool) {
 	if subject != l.lastReply {
 		by, ok := l.address.Responder(subject)

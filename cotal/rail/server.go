@@ -54,7 +54,7 @@ type Server struct {
 	jobs     chan func() // passes a job to an idle goroutine
 }
 
-// Listen subscribes to a command on the class rail and on further rails. Handlers get contexts below ctx.
+// Listen subscribes to a command on the rail that all instances share, and on the given rails. The handlers' contexts derive from ctx.
 // The broker has the subscriptions after the connection's next flush.
 func (s *Server) Listen(ctx context.Context, c *ep.Command, handle Handler, more ...ep.Rail) error {
 	s.once.Do(func() { s.jobs = make(chan func()) })

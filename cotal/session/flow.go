@@ -21,7 +21,7 @@ func parseFlow(text string) (f flow, ok bool) {
 	return f, err == nil
 }
 
-// inbox buffers received frames: at most a window of them, plus a drop frame between any two.
+// inbox buffers received frames: at most as many as the window allows, plus a drop frame between any two.
 type inbox struct {
 	window uint64
 	got    count

@@ -7,10 +7,10 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// MaxData is the most bytes in one frame.
+// MaxData is the maximum number of data bytes in one frame.
 const MaxData = 32 << 10
 
-// Kind is what a frame is.
+// Kind is the type of a frame.
 type Kind string
 
 // The kinds (§13.6).

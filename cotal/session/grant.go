@@ -18,13 +18,13 @@ const (
 	clockSlack               = 30 * time.Second // how far the plane's clock may lag behind the signer's
 )
 
-// Grant is a signed session grant. It is JSON in an answer, and shows nothing when it is printed or logged (§13.6).
+// Grant is a signed session grant. It can be marshalled as JSON in an answer, but its content is hidden when printed or logged (§13.6).
 type Grant struct{ signed []byte }
 
 // MarshalJSON writes the grant.
 func (g Grant) MarshalJSON() ([]byte, error) { return g.signed, nil }
 
-// UnmarshalJSON keeps a grant. The plane checks it.
+// UnmarshalJSON stores the grant without checking it. The plane checks it when the session is opened.
 func (g *Grant) UnmarshalJSON(data []byte) error { g.signed = append([]byte(nil), data...); return nil }
 
 func (g Grant) String() string { return "session grant" }
@@ -62,7 +62,7 @@ type Terms struct {
 	Target   *ep.Target // may be nil
 }
 
-// Sign makes the grant of a new session. The public key is the id of its trust anchor.
+// Sign signs the grant of a new session. The grant names the public key of key as its trust anchor.
 func (t Terms) Sign(key nkeys.KeyPair, now time.Time) (Grant, error) {
 	type object = map[string]any
 	keyID, err := key.PublicKey()
@@ -76,7 +76,7 @@ func (t Terms) Sign(key nkeys.KeyPair, now time.Time) (Grant, error) {
 	claims := object{"v": 1, "space": t.Space, "issuer": object{"keyId": keyID}, "sessionId": id, "nonce": rand.Text(),
 		"holder":   object{"id": t.Holder.Owner + "." + t.Holder.Actor, "lifecycleUid": t.Holder.UID, "processEpoch": t.Holder.Epoch},
 		"endpoint": t.Endpoint, "serving": t.Serving, "subjects": object{"in": in, "out": out}, "window": cmp.Or(t.Window, defaultWindow),
-		"iat": now.Add(-clockSlack).UnixMilli(), "exp": (now.Add(cmp.Or(t.TTL, defaultTTL)).Unix() + 1) * 1000} // a bearer ends at a whole second
+		"iat": now.Add(-clockSlack).UnixMilli(), "exp": (now.Add(cmp.Or(t.TTL, defaultTTL)).Unix() + 1) * 1000} // login tokens use whole seconds
 	if t.Target != nil {
 		claims["target"] = t.Target.Caller()
 	}

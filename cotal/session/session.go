@@ -51,7 +51,7 @@ func (s *Session) Send(f Frame) error {
 	return nil
 }
 
-// SendOrDrop sends data of any length and never waits. What the window cannot take is counted, and reported by a drop
+// SendOrDrop sends data of any length and never waits. Data that does not fit the window is dropped, and its size is reported in a Drop
 // frame before anything else is sent.
 func (s *Session) SendOrDrop(data []byte) {
 	s.mu.Lock()
@@ -82,7 +82,7 @@ func (s *Session) Wait(ctx context.Context) error {
 	}
 }
 
-// Receive returns the next frame, and makes room for another. The last is an [End] frame with its reason; io.EOF follows it.
+// Receive returns the next frame, which frees a place in the window. The last frame is an [End] with its reason; io.EOF follows it.
 func (s *Session) Receive(ctx context.Context) (Frame, error) {
 	for {
 		f, changed, err := s.take()
@@ -121,7 +121,7 @@ func (s *Session) Done() <-chan struct{} { return s.ended }
 // Close is [Session.End] with the reason closed.
 func (s *Session) Close(ctx context.Context) error { return s.End(ctx, wire.EndClosed) }
 
-// End tells the other side the reason, unless the session has ended, and returns when the plane has revoked both credentials.
+// End ends the session and sends the reason to the peer, unless it has ended already. It returns when the plane has revoked both credentials.
 func (s *Session) End(ctx context.Context, reason string) error {
 	if !slices.Contains(reasons, reason) {
 		return ep.AsReceived(ep.Refuse(ep.BadRequest, "reason must be one of %v, not %.40q", reasons, reason))
@@ -201,7 +201,7 @@ func (s *Session) confirm() {
 	}
 }
 
-// publish sends a frame, or for the zero value only the header. If that fails, the next header shows the loss.
+// publish sends a frame; for the zero Frame it sends only the flow header. If that fails, the peer sees the gap in the next header.
 func (s *Session) publish(f Frame) {
 	var payload []byte
 	if f.Kind != "" {

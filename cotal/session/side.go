@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	beat       = time.Second      // interval of bare headers, which repair a lost confirmation and reveal a lost frame
+	beat       = time.Second      // interval of header-only messages, which repeat confirmations and reveal lost frames
 	maxSilence = time.Minute      // the session closes if the peer is silent this long
 	meetWait   = 30 * time.Second // how long to wait for the peer to connect
 	flushWait  = 500 * time.Millisecond
@@ -22,11 +22,11 @@ const (
 
 // Authority is what one side of a session needs from the authority plane.
 type Authority interface {
-	// Redeem returns this side's login token. The serving side asks again after not-found.
+	// Redeem returns this side's login token. The serving side retries if the error is not-found.
 	Redeem(ctx context.Context, id string) (exchange.Bearer, error)
 	// Dial connects with the login token.
 	Dial(b exchange.Bearer) (*nats.Conn, error)
-	// Close returns when both sides are revoked.
+	// Close closes the session, and returns when the credentials of both sides are revoked.
 	Close(ctx context.Context, b exchange.Bearer, id string) error
 	// Reason returns why the session has ended, or "" while it is open.
 	Reason(ctx context.Context, b exchange.Bearer, id string) (string, error)
@@ -161,7 +161,7 @@ func (s *Session) askReason(ctx context.Context) string {
 	return reason
 }
 
-// closeAtPlane also succeeds if the login token is refused because the session has ended there.
+// closeAtPlane asks the plane to close the session. It also succeeds if the plane refuses the login token because the session has ended.
 func (s *Session) closeAtPlane(ctx context.Context) error {
 	err := s.side.Authority.Close(ctx, s.side.bearer, s.claims.ID)
 	if code := ep.CodeOf(err); (code == ep.PermissionDenied || code == ep.Expired) && s.askReason(ctx) != "" {

@@ -156,8 +156,8 @@ func (m *Delivery) Answer(ctx context.Context, answer string) error {
 	return Reply(ctx, m.conn, m.Reply, answer)
 }
 
-// Fetch waits for a first message, and returns it with those that are there already, at most limit. It returns none after
-// wait, or at once if wait is 0. It also serves a consumer without acknowledgements. Only one Fetch may run at a time.
+// Fetch waits for a first message, and returns it with any others that are ready, up to limit. If none arrives within wait (which
+// may be 0), it returns none. It also works on a consumer without acknowledgements. Only one Fetch may run at a time.
 func (d *Durable) Fetch(ctx context.Context, limit int, wait time.Duration) (batch []*Delivery, err error) {
 	return d.fetch(ctx, limit, wait, nil)
 }
@@ -210,7 +210,7 @@ func (d *Durable) fetch(ctx context.Context, limit int, wait time.Duration, chan
 	return batch, nil
 }
 
-// missing returns an error if the consumer is gone.
+// missing returns an error if the consumer does not exist.
 func (d *Durable) missing(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, firstWait)
 	defer cancel()

@@ -10,7 +10,7 @@ import (
 // maxRefresh bounds the changes that one refresh reads, so that it ends while others keep writing.
 const maxRefresh = 100_000
 
-// Mirror holds the keys of a bucket, for profiles that may not watch it. It is safe for concurrent use.
+// Mirror is an in-memory copy of a bucket, for profiles that may not watch the bucket. It is safe for concurrent use.
 type Mirror[T any] struct {
 	Store Store
 	Parse func(Entry) (T, bool) // an entry for which Parse returns false counts as absent

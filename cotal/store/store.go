@@ -1,5 +1,5 @@
-// Package store reads and writes the streams and buckets of a space with no more grants than the contract allows: reads from
-// the leader, writes that are create-only or compare-and-set, and durables that are only bound. The jetstream package of
+// Package store reads and writes the streams and buckets of a space, using only the permissions that the contract grants. It reads from
+// the leader, writes with create-only or compare-and-set, and binds to existing durables. The jetstream package of
 // nats.go would also ask for STREAM.INFO, and read from followers.
 package store
 
@@ -60,7 +60,7 @@ func client(nc *nats.Conn) jsapi.Client {
 	return jsapi.Client{Send: nc.RequestMsgWithContext, Wait: firstWait, MaxWait: lastWait, Resend: true, Patience: jsapi.Forever}
 }
 
-// public turns the error of a request into an [*APIError], or into that of the context if it ended the retries.
+// public converts a request's error to an [*APIError], or returns the context's error if the context ended the retries.
 func public(ctx context.Context, subject string, err error) error {
 	if cut, ok := errors.AsType[*jsapi.Interrupted](err); ok {
 		return fmt.Errorf("no answer to %.120s (%v): %w", subject, cut.Last, cut.Ended)
@@ -75,7 +75,7 @@ func public(ctx context.Context, subject string, err error) error {
 // Sleep waits, or returns the error of a context that ends first.
 func Sleep(ctx context.Context, d time.Duration) error { return retry.Sleep(ctx, d) }
 
-// Store is a stream, whose keys are subjects, or a bucket.
+// Store is a KV bucket, or a stream that is used like one, with its subjects as keys.
 type Store struct {
 	Conn   *nats.Conn
 	Name   string // the stream's name
@@ -101,7 +101,7 @@ func (s Store) Get(ctx context.Context, key string) (Entry, error) {
 	return s.read(ctx, key, jsapi.Query{LastFor: s.prefix + key})
 }
 
-// List reads the messages that match a pattern and follow a sequence, oldest first, with one request for each. A key that is
+// List reads the messages that match pattern and have a sequence above after, oldest first, with one request for each. A key that is
 // rewritten meanwhile can come again. After [ErrMarker] the loop may go on; any other error is the last.
 func (s Store) List(ctx context.Context, pattern string, after uint64) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
@@ -149,7 +149,7 @@ func (s Store) Update(ctx context.Context, key string, data []byte, last uint64)
 	return s.UpdateWith(ctx, key, data, last, nats.Header{})
 }
 
-// UpdateWith is [Store.Update] for a message with a header, to which it adds its condition.
+// UpdateWith is [Store.Update] for a message with a header. It adds the expected sequence to that header.
 func (s Store) UpdateWith(ctx context.Context, key string, data []byte, last uint64, header nats.Header) (uint64, error) {
 	header.Set(nats.ExpectedLastSubjSeqHdr, strconv.FormatUint(last, 10))
 	seq, err := s.Append(ctx, key, data, header)

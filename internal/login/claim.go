@@ -48,7 +48,7 @@ func (p Path) String() string {
 	return strings.Join(names, ".")
 }
 
-// Lookup returns the claim, or nil if it is absent. A null is an error: it is neither a value nor absent. So is a
+// Lookup returns the claim, or nil if it is absent. It returns an error for a null, which is neither a value nor absent, and for a
 // claim that the issuer has withheld.
 func (p Path) Lookup(claims map[string]any) (any, error) {
 	if plain, encoded := p.Plain(); encoded {

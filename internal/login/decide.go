@@ -84,7 +84,7 @@ func (r *Rule) refuse(reason string, err error) error {
 		err = all[0]
 	}
 	hint := ""
-	if p := (*problem.Problem)(nil); errors.As(err, &p) && p.Kind != problem.Missing { // that hint is about flags of a command
+	if p := (*problem.Problem)(nil); errors.As(err, &p) && p.Kind != problem.Missing { // the hint for a missing value names command-line flags
 		hint = p.Hint
 		if hint != "" && p.Kind == problem.Grammar {
 			hint += "; or " + anyFitHint

@@ -18,7 +18,7 @@ const (
 type judges struct {
 	once  sync.Once
 	forms *grantee.Forms
-	// Making a judge costs as much as dozens of logins, so they are kept: a sync.Pool would lose them at each garbage collection.
+	// Creating a judge costs as much as dozens of logins, so idle judges are kept. A sync.Pool would lose them at each garbage collection.
 	idle chan *audit.Judge
 	busy chan struct{}
 

@@ -43,7 +43,7 @@ type Ref struct {
 
 func (r Ref) String() string { return r.Key + " of " + r.Resource }
 
-// Tag prefixes for a login that required rows. They contain a dot, which parameter names cannot, so they never collide with a profile's
+// Prefixes of the tags that name required rows. They contain a dot, which parameter names cannot, so they never collide with a profile's
 // tags.
 const (
 	ruleTag = "login.rule:"
@@ -53,7 +53,7 @@ const (
 // HeldTag marks a login whose key is held by a service instead of a client. That service checks the login again at each reconnect.
 const HeldTag = "login.held:yes"
 
-// Tag is the tag of the logins that required the row.
+// Tag returns the JWT tag that marks each login that requires this row.
 func (r Ref) Tag() string { return rowTag + r.Resource + ":" + r.Key }
 
 // ParseTags returns the rule that admitted a login and the rows that it required, in the rule's order.
@@ -110,7 +110,7 @@ func (r *Rule) needs(claims map[string]any) (needs []Need, err error) {
 	return needs, nil
 }
 
-// key keeps each claim inside one token, so that no claim can name the row of another identity or family.
+// key builds a row's key. Each claim stays inside one token, so it cannot select another identity's row or another kind of row.
 func (f filler) key(t Template) (string, error) {
 	key, err := f.join(t)
 	if err == nil && !ValidKey(key) {
@@ -140,7 +140,7 @@ func (f filler) scalar(t Template) (any, error) {
 	return v, nil
 }
 
-// Covers reports whether ref can be the row that m requires, for some values of the claims.
+// Covers reports whether ref is the row that m requires for at least one possible set of claims.
 func (m *Must) Covers(ref Ref) bool {
 	_, ok := m.Key.split(ref.Key)
 	return ok && ref.Resource == m.Resource && ValidKey(ref.Key)

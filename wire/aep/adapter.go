@@ -7,8 +7,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
-// Adapter enforces a capture ceiling where events are made (AEP-0003 §9). Unlike Event.Cut it can redact, and so it may
-// lower full to redacted. The zero Adapter has the ceiling metadata for every category.
+// Adapter enforces a ceiling, the highest capture level allowed, where events are made (AEP-0003 §9). Unlike Event.Cut it can redact, so it may
+// lower full to redacted. The zero Adapter limits every category to the level metadata.
 type Adapter struct {
 	Ceiling    Capture
 	Categories map[string]Capture // other ceilings, by Event.Category; the protocol recommends {"attention": Redacted}

@@ -48,7 +48,7 @@ var (
 	schemeBytes    = newAlphabet(letters + digits + "+-.")
 )
 
-// categories is the closed set of AEP-0002 §3.
+// categories lists all event categories of AEP-0002 §3.
 var categories = []string{
 	"tool", "run", "session", "progress", "attention", "agent", "control", "delegation", "resource", "error", "state", "assessment", "message",
 }
@@ -102,7 +102,7 @@ func (e *Event) Timestamp() time.Time {
 	return t
 }
 
-// parseTime reads RFC 3339. Left alone, time.Parse would refuse t, z and leap seconds, and accept a comma or an offset of 24:60.
+// parseTime parses RFC 3339. time.Parse alone would refuse a lower-case t or z and leap seconds, and accept a comma or an offset of 24:60.
 func parseTime(text string) (time.Time, bool) {
 	const start = "0000-00-00T00:00:00"
 	if text = strings.ToUpper(text); len(text) <= len(start) || !fits(text[:len(start)], start) || text[len(start)] == ',' {

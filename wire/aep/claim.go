@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// LinkHeader names, on a stored command, the one link that may execute it.
+	// LinkHeader is the header of a stored command that names the one link (a target's connection) that may execute it.
 	LinkHeader = "Aep-Link"
-	// AskAll is the body of a message on the subject Who that asks for all claims. Other bodies are for instances.
+	// AskAll is the message body that asks, on the subject Who, for all claims. Any other body on that subject is meant for instances.
 	AskAll = "*"
 	// MaxClaim is the size limit of an encoded claim, in bytes.
 	MaxClaim = 8 << 10
@@ -35,11 +35,11 @@ func (e RosterEntry) Accepts(commandType string) bool {
 	return slices.Contains(accepts, any(commandType))
 }
 
-// Claim says that a link takes the commands of a session. A link is one connection of a target.
+// Claim announces that a link accepts the commands for a session. A link is one connection of an agent that can be commanded.
 // A claim without a group lapses unless it is repeated.
 type Claim struct {
 	RosterEntry
-	// Gone withdraws the claim. In a group it may come without a session, for all claims of the link.
+	// Gone withdraws the claim. If Group is set, the session may be omitted, which withdraws all claims of the link.
 	Gone bool `json:"gone,omitempty"`
 	// Anonymous marks a link that is not authenticated: it is in the roster, and gets no commands.
 	Anonymous bool `json:"anonymous,omitempty"`
@@ -47,7 +47,7 @@ type Claim struct {
 	// as one claimant.
 	Shared bool `json:"shared,omitempty"`
 
-	// Group joins the links of one publisher, so that one heartbeat keeps all their claims.
+	// Group names a set of links with one publisher, so that a single heartbeat renews all their claims.
 	Group string `json:"group,omitempty"`
 	// N numbers a group's messages from 1, so that receivers can detect a loss.
 	N uint64 `json:"n,omitempty"`
@@ -86,7 +86,7 @@ func (c Claim) Bytes() []byte {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
 }
 
-// Claimant is the inverse of Space.Claim.
+// Claimant extracts the party and the link from a claim's subject. It is the inverse of Space.Claim.
 func (s Space) Claimant(subject string) (party, link string, ok bool) {
 	rest, ok := strings.CutPrefix(subject, "aep."+string(s)+".claim.")
 	party, link, _ = strings.Cut(rest, ".")

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep/internal/schemas"
 )
 
-// Cut returns the event as a reader with this ceiling may see it (AEP-0001 §8.2): e itself if it is not above the ceiling.
+// Cut returns the event reduced to the capture level ceiling (AEP-0001 §8.2). It returns e itself if e is not above that level.
 //
 // Otherwise the result is at metadata or none, because only a Redactor can make an event redacted. Fields above metadata are removed,
 // the prompt of a request is synthesized, labels become ids, and the values of a form keep their numbers and booleans.

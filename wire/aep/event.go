@@ -1,6 +1,6 @@
 // Package aep reads and writes the events of the Agent Event Protocol 0.1, and gives them their subjects on NATS.
 //
-// Parse and New make an Event, a Space names its subject, a Filter selects it, and Event.Cut lowers it to a capture ceiling.
+// Parse and New make an Event, a Space names its subject, a Filter selects it, and Event.Cut reduces it to a lower capture level.
 // An Adapter does the same at the source, where it also redacts. Reader and Writer are the JSONL binding.
 // The package has no clock, no randomness and no network: ids and times are the caller's.
 package aep
@@ -20,7 +20,7 @@ const Version = "0.1"
 
 // Event is one envelope of AEP-0001 §5. An empty string is an absent attribute.
 //
-// An event from Parse or New has its bytes and must not be changed: change a copy and give it to New.
+// An event from Parse or New keeps its encoded bytes, so it must not be changed. Change a copy instead, and pass that to New.
 type Event struct {
 	ID, Type, Subject, Time, Source, Agent, Session, Run, Step, Cause, Traceparent string
 
@@ -102,7 +102,7 @@ func (e *Event) IsCommand() bool {
 // IsForeign reports whether a party other than the session's owner may emit the event (AEP-0001 §5.2).
 func (e *Event) IsForeign() bool { return e.IsCommand() || e.Type == "attention.routed" }
 
-// Category returns the first token of the type, or of a vendor's type the token after the vendor.
+// Category returns the first token of the type. For a vendor's type it returns the token after the vendor's name.
 func (e *Event) Category() string {
 	rest, vendors := strings.CutPrefix(e.Type, "x.")
 	if vendors {

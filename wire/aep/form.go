@@ -6,7 +6,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Form knows the fields of a request of the kind form (AEP-0006), and so which answers are free text.
+// Form describes the fields of a request of the kind form (AEP-0006), and so can tell which answers are free text.
 // The zero Form knows no field. A Form keeps hashes, and no text of the request.
 type Form struct {
 	fields map[hash]formField
@@ -19,7 +19,7 @@ type formField struct {
 	choices      map[hash]bool
 }
 
-// Form returns the fields of an attention.requested. Another event has none.
+// Form returns the form fields of an attention.requested event. For any other event it returns the zero Form.
 func (e *Event) Form() Form {
 	if e.Type != "attention.requested" {
 		return Form{}

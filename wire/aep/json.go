@@ -86,14 +86,14 @@ func syntax(err error) error {
 	return fmt.Errorf("not JSON at byte %d: %v", cause.ByteOffset, cause.Err)
 }
 
-// members yields the members of an object that is known to be JSON. Another value has none.
+// members yields the members of a JSON object that is known to be valid. It yields nothing for a value that is not an object.
 func members(object []byte) iter.Seq2[string, jsontext.Value] {
 	return func(yield func(string, jsontext.Value) bool) {
 		_ = walk(object, '{', func(name []byte, value jsontext.Value) bool { return yield(string(name), value) })
 	}
 }
 
-// elements yields the elements of an array that is known to be JSON. Another value has none.
+// elements yields the elements of a JSON array that is known to be valid. It yields nothing for a value that is not an array.
 func elements(array []byte) iter.Seq[jsontext.Value] {
 	return func(yield func(jsontext.Value) bool) {
 		_ = walk(array, '[', func(_ []byte, value jsontext.Value) bool { return yield(value) })
@@ -129,7 +129,7 @@ func rewriteObject(object []byte, rewrite func(name string, value jsontext.Value
 	return append(out, '}')
 }
 
-// rewriteArray is rewriteObject for an array, whose places count from 1.
+// rewriteArray is like rewriteObject for an array. place is the element's index, counted from 1.
 func rewriteArray(array []byte, rewrite func(place int, value jsontext.Value) []byte) []byte {
 	out, place := []byte{'['}, 0
 	for value := range elements(array) {
@@ -198,7 +198,7 @@ func integer(value jsontext.Value) (int64, bool) {
 	if !bytes.ContainsAny(value, ".eE") {
 		return n, true
 	}
-	// A float rounds 1.00000000000000000001 to 1, so the digits have to agree.
+	// Parsing as a float rounds 1.00000000000000000001 to 1, so also compare the digits.
 	digits, _, _ := strings.Cut(strings.ToLower(string(value)), "e")
 	return n, f == float64(n) && strings.Trim(strings.Replace(digits, ".", "", 1), "-0") == strings.Trim(strconv.FormatInt(n, 10), "-0")
 }

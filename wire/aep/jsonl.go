@@ -13,7 +13,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// DefaultMaxLine is the length of the longest line that a Reader takes unless it is told otherwise.
+// DefaultMaxLine is the default for Reader.MaxLine, in bytes.
 const DefaultMaxLine = 1 << 20
 
 // Causes of a LineError, beside those of Parse.
@@ -37,7 +37,7 @@ func (e *LineError) Unwrap() error { return e.Err }
 // Reader reads the JSONL binding (AEP-0003 §3.1). It tolerates blank lines, CRLF and a byte order mark.
 type Reader struct {
 	MaxLine int // in bytes, without the line ending; 0 means DefaultMaxLine
-	Skipped int // counts the lines of other versions
+	Skipped int // counts the lines skipped because of their AEP version
 
 	in       *bufio.Reader
 	pending  []byte // bytes of the current line, unless it is too long
@@ -59,7 +59,7 @@ func (r *Reader) Offset() int64 { return r.offset }
 
 // Next returns the next event, a *LineError, io.EOF, or an error of the input.
 //
-// The first line of another version gives a LineError with ErrVersion; later ones are skipped silently.
+// The first line with an unsupported AEP version yields a LineError with ErrVersion; later ones are skipped silently.
 // A last line that is cut off gives ErrTorn once. If the input grows after that or after io.EOF, Next goes on where it was.
 func (r *Reader) Next() (*Event, error) {
 	for {

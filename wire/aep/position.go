@@ -21,7 +21,7 @@ func (p Position) Compare(q Position) int {
 	return cmp.Or(cmp.Compare(p.Epoch, q.Epoch), cmp.Compare(p.Seq, q.Seq))
 }
 
-// String returns session:epoch:seq, the id of a message of SSE. The session is an agent's text, and may have line breaks.
+// String returns session:epoch:seq, which is used as the SSE message id. The agent chooses the session, which may contain line breaks.
 func (p Position) String() string { return fmt.Sprintf("%s:%d:%d", p.Session, p.Epoch, p.Seq) }
 
 // ParsePosition reads what String writes, as it comes back in Last-Event-ID. The session may have colons of its own.
@@ -46,7 +46,7 @@ func newPosition(session string, epoch, seq jsontext.Value) (Position, bool) {
 	return Position{session, e, s}, session != "" && isEpoch && e >= 0 && epoch.IsValid() && isSeq && s >= -1 && seq.IsValid()
 }
 
-// ParseFrom reads the from of a subscription (AEP-0003 §5): an array of {session, epoch, seq}, or all, with or without quotes.
+// ParseFrom parses a subscription's "from" (AEP-0003 §5): an array of {session, epoch, seq}, or the word all, with or without quotes.
 // An absent epoch is 0. Other members of a position are ignored.
 func ParseFrom(text []byte) (from []Position, all bool, err error) {
 	if text = trimSpace(text); string(text) == "all" || string(text) == `"all"` {

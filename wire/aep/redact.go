@@ -15,7 +15,7 @@ const (
 	PIIPlaceholder    = "[REDACTED:pii]"
 )
 
-// Redactor is the pipeline of AEP-0003 §9 item 4: secrets, listed values, home directories, personal data.
+// Redactor removes secrets, listed values, home directories and personal data from text (AEP-0003 §9 item 4).
 // The zero value redacts everything except listed values. Its time is linear in the length of the text.
 type Redactor struct {
 	Secrets []string // values that the operator lists as secret
@@ -28,7 +28,7 @@ type Replacement struct {
 	Text, With string
 }
 
-// span is a piece of a text, by its bytes.
+// span is a range of byte offsets in a text.
 type span struct{ start, end int }
 
 // Text returns the redacted text.
@@ -91,8 +91,8 @@ func merge(spans []span) []span {
 	return merged
 }
 
-// JSON applies the pipeline to all strings of a JSON value, names too. Below a name such as password or api_key,
-// every string and number is a secret. Names that become equal get a number.
+// JSON redacts all strings of a JSON value, including member names. Below a name such as password or api_key,
+// every string and number counts as a secret. Names that become equal after redaction get a number to tell them apart.
 func (r Redactor) JSON(value []byte) ([]byte, error) {
 	compact := jsontext.Value(slices.Clone(value))
 	if err := compact.Compact(jsontext.AllowDuplicateNames(false), jsontext.AllowInvalidUTF8(false)); err != nil {

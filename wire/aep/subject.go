@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// MaxType is the length of the longest type that has a subject.
+// MaxType is the maximum length of an event type that can be put in a subject.
 const MaxType = 255
 
 // Space is the name of a space of the contract aep-0.1. Its events have the subjects
@@ -27,7 +27,7 @@ type Address struct {
 
 const cutSuffix = "-cut"
 
-// Copy reports whether the subject is that of a copy which a relay has cut to metadata.
+// Copy reports whether the subject is for an event's copy that a relay has reduced to the level metadata.
 func (a Address) Copy() bool { return strings.HasSuffix(a.Level, cutSuffix) }
 
 // Level returns the token that events of this level have in their subjects. None and Metadata share one.
@@ -44,7 +44,7 @@ func (s Space) Stream() string { return "AEP_" + string(s) }
 // Events returns the pattern of all subjects of events.
 func (s Space) Events() string { return "aep." + string(s) + ".ev.>" }
 
-// Claim returns the subject on which a party publishes the claims of a link. With "*" for both it is the pattern of all.
+// Claim returns the subject on which a party publishes a link's claims. With "*" for both arguments it matches all claims.
 func (s Space) Claim(party, link string) string {
 	return "aep." + string(s) + ".claim." + party + "." + link
 }
@@ -57,7 +57,7 @@ func (s Space) Format(a Address) string {
 	return "aep." + string(s) + ".ev." + a.Level + "." + a.Owner + "." + a.By + "." + a.Session + "." + a.Type
 }
 
-// Subject returns the subject on which the party by publishes e in a session of the party owner.
+// Subject returns the subject for e. by is the party that publishes it, and owner is the party that owns its session.
 func (s Space) Subject(e *Event, owner, by string) (string, error) {
 	switch {
 	case len(e.Type) > MaxType || !isType(e.Type):
@@ -88,7 +88,7 @@ func (s Space) Address(subject string) (Address, bool) {
 	return a, true
 }
 
-// CutSubject returns the subject of the copy that is cut to metadata, or "" if the subject has none.
+// CutSubject returns the subject for the event's copy at the level metadata, or "" if events on this subject get no such copy.
 func (s Space) CutSubject(subject string) string {
 	a, ok := s.Address(subject)
 	if !ok || a.Level == "meta" || a.Copy() {

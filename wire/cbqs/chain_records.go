@@ -42,7 +42,7 @@ func (c *coder) endpoints(v *[]string) {
 	})
 }
 
-// KeyAt returns the key that signs receipts of a snapshot height (§10). It reports false if the record no longer has that key.
+// KeyAt returns the key that signs the receipts made at a given block height (§10). It reports false if the record no longer has that key.
 func (p *Provider) KeyAt(height uint64) (Key, bool) {
 	switch {
 	case height >= p.SigningKeySince:
@@ -164,7 +164,7 @@ func (a *Account) code(c *coder) {
 	c.bool(&a.Suspended)
 }
 
-// Serviceable is the test of §6.2 at a snapshot height. A missing account, an overflow and a height before the last settlement fail it.
+// Serviceable reports whether the account is funded at height (§6.2). It is false for nil, on overflow, and before the last settlement.
 func (a *Account) Serviceable(height uint64) bool {
 	if a == nil || a.Suspended || height < a.LastSettledBlock {
 		return false

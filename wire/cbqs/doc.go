@@ -7,7 +7,7 @@ package cbqs
 // Version is the first byte of every frame and of every structure that has a version.
 const Version = 2
 
-// Decode bounds. Each is the maximum of its parameter, so that all deployments accept the same bytes (§15).
+// Limits for decoding. Each is the highest value that its chain parameter can have, so that all deployments accept the same bytes (§15).
 const (
 	MaxFrameBytes        = 5 << 20
 	MaxPayloadBytes      = 1 << 20

@@ -128,7 +128,7 @@ func (c Code) Error() string {
 type Error struct {
 	Code    Code
 	Message string // human-readable; may contain any bytes if it came from a broker
-	Details []byte // CursorTooOld: the floor as a u64; GroupConfigInvalid and SettingsInvalid: the name of the field
+	Details []byte // for CursorTooOld, the first retained sequence (u64); for GroupConfigInvalid and SettingsInvalid, a field name
 }
 
 // Errorf returns an *Error with a message that fits a frame.

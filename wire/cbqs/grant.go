@@ -5,7 +5,7 @@ import (
 	"crypto/ed25519"
 )
 
-// Grant is a StreamGrantV2 (§7): what a stream's admin key allows the holder of another key.
+// Grant is a StreamGrantV2 (§7): a set of permissions on a stream, signed by the stream's admin key for the holder of another key.
 type Grant struct {
 	ChainInstanceID         ID
 	StreamID                ID
@@ -81,7 +81,7 @@ func (g *Grant) Check(s *Snapshot, nowMS uint64, settings StreamSettings, reques
 	return cmp.Or(g.Authorize(request), g.CheckSize(settings, request))
 }
 
-// Verify makes the checks that need no request, in order: 1 to 5, and the verb bits of check 6. It refuses a closed stream last, because §7
+// Verify makes the checks of §7 that need no request: 1 to 5, then the verb bits of check 6. It refuses a closed stream last, because §7
 // does not let a peer learn the status without a signed grant.
 func (g *Grant) Verify(s *Snapshot, nowMS uint64) error {
 	if err := g.checkContext(s); err != nil {
@@ -93,7 +93,7 @@ func (g *Grant) Verify(s *Snapshot, nowMS uint64) error {
 	return g.checkTerms(s, nowMS)
 }
 
-// checkTerms makes checks 4 and 5, then checks the verb bits and the stream's status.
+// checkTerms makes checks 4 and 5 of §7, then checks the verb bits and the stream's status.
 func (g *Grant) checkTerms(s *Snapshot, nowMS uint64) error {
 	switch {
 	case g.NotBeforeMS > nowMS && g.NotBeforeMS-nowMS > s.Params.MaxClockSkewMS:
@@ -116,7 +116,7 @@ func (g *Grant) expired(nowMS uint64) error {
 	return Errorf(GrantExpired, "check 4: the grant expired %d ms ago", nowMS-g.ExpiresAtMS)
 }
 
-// checkContext makes checks 1 and 2.
+// checkContext makes checks 1 and 2 of §7.
 func (g *Grant) checkContext(s *Snapshot) error {
 	switch {
 	case g.ChainInstanceID != s.ChainInstanceID:
@@ -129,7 +129,7 @@ func (g *Grant) checkContext(s *Snapshot) error {
 	return nil
 }
 
-// Authorize makes check 6 for a verified grant: the verb, then the lanes, then the group. A lease action names no lane or group, so the
+// Authorize makes check 6 of §7 for a verified grant: the verb, the lanes, then the group. A request on a lease names no lane or group, so the
 // broker must check the lease's lane and group separately.
 func (g *Grant) Authorize(request RequestBody) error {
 	method, ok := MethodOf(request)
@@ -185,7 +185,7 @@ func (g *Grant) checkLane(lane uint64) error {
 	return nil
 }
 
-// CheckGroup refuses a group unless both scopes admit it: a group scope never widens a lane scope.
+// CheckGroup refuses a group unless the grant's lane scope and its group scope both admit it.
 func (g *Grant) CheckGroup(lane, group uint64) error {
 	if err := g.checkLane(lane); err != nil || g.Groups.Has(group) {
 		return err
@@ -193,12 +193,12 @@ func (g *Grant) CheckGroup(lane, group uint64) error {
 	return Errorf(GroupScopeDenied, "check 6: group %d is outside the grant", group)
 }
 
-// Limits returns the bounds of check 7, each the lower of the grant's and the stream's. Zero does not mean unlimited.
+// Limits returns the size and rate limits for check 7 of §7, each the lower of the grant's and the stream's. Zero does not mean unlimited.
 func (g *Grant) Limits(s StreamSettings) (messageBytes uint32, appendBytesPerSec uint64) {
 	return min(g.MaxMessageBytes, s.MaxMessageBytes), min(g.MaxAppendBytesPerSec, s.MaxAppendBytesPerSec)
 }
 
-// CheckSize makes check 7 for the payload of an Append. The broker meters the rate.
+// CheckSize checks the payload size of an Append (check 7 of §7). The broker must check the rate itself.
 func (g *Grant) CheckSize(s StreamSettings, request RequestBody) error {
 	limit, _ := g.Limits(s)
 	if r, ok := request.(*Append); ok && r != nil && uint64(len(r.Payload)) > uint64(limit) {

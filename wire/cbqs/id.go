@@ -10,7 +10,7 @@ import (
 	"golang.org/x/crypto/sha3"
 )
 
-// The domains keep the hashes and signatures of different objects apart.
+// Domain separation strings, which keep the hashes and signatures of different kinds of object apart.
 const (
 	DomainGrant         = "cbqs/stream-grant/v2"
 	DomainProof         = "cbqs/session/v2"

@@ -8,7 +8,7 @@ func EncodeInstruction(in Instruction) ([]byte, error) {
 	return encode(func(c *coder) { c.instruction(&in) })
 }
 
-// DecodeInstruction decodes a whole payload. It limits endpoints by the maximum of their parameters, not by the chain's current values
+// DecodeInstruction decodes a whole payload. For endpoints it applies the highest limits that any chain can have, not the current ones
 // (§15).
 func DecodeInstruction(payload []byte) (Instruction, error) {
 	return decodeFrame(payload, (*coder).instruction)
@@ -75,12 +75,12 @@ func (in *UpdateStream) codeInstruction(c *coder) {
 	c.bool(&in.BumpAuthorizationGeneration)
 }
 
-// CloseStream ends a stream. Its provider may do so only if the account cannot pay for one more block.
+// CloseStream closes a stream. The stream's provider may send it only if the owner's account cannot pay for one more block.
 type CloseStream struct{ StreamID ID }
 
 func (in *CloseStream) codeInstruction(c *coder) { c.id(&in.StreamID) }
 
-// TopUpAccount moves money of the caller into an account. Only the owner can create the account.
+// TopUpAccount moves the caller's money into an account. If the account does not exist yet, only its owner may send it.
 type TopUpAccount struct {
 	Owner, Provider Address
 	Amount          Amount

@@ -25,7 +25,7 @@ func Sign(private ed25519.PrivateKey, digest ID) Signature {
 	return Signature(ed25519.Sign(private, digest[:]))
 }
 
-// Valid reports whether k is the canonical encoding of a point that is not of small order. No other key verifies a signature.
+// Valid reports whether k is the canonical encoding of a point that is not of small order. An invalid key verifies no signature.
 func (k Key) Valid() bool { return strictPoint(k[:]) }
 
 // Verify checks a signature strictly (§4). The standard library checks the equation and that S is canonical, but it accepts a key

@@ -113,7 +113,7 @@ func ParamTable() []Param {
 	return table
 }
 
-// DefaultParams returns the parameters of genesis.
+// DefaultParams returns the parameters that a new chain starts with.
 func DefaultParams() (p Params) {
 	for _, r := range p.rows() {
 		*r.value = r.Default
@@ -121,7 +121,7 @@ func DefaultParams() (p Params) {
 	return p
 }
 
-// Set changes one parameter as a governance write does. It refuses an unknown name, a value out of bounds and the class Codec.
+// Set changes one parameter, as the chain's governance would. It refuses an unknown name, a value out of bounds and a parameter of ClassCodec.
 func (p *Params) Set(name string, value uint64) error {
 	r, err := p.admit(name, value)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/crypto/sha3"
 )
 
-// Receipt is a CheckpointReceiptV2 (§10): the provider's signature of one durable batch and of the receipt before it.
+// Receipt is a CheckpointReceiptV2 (§10). With it the provider signs one stored batch of records, and the id of the previous receipt.
 type Receipt struct {
 	ChainInstanceID    ID
 	StreamID           ID

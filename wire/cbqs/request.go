@@ -19,7 +19,7 @@ type CreateLane struct{}
 
 func (*CreateLane) codeRequest(*coder) {}
 
-// CloseLane ends the appends to a lane.
+// CloseLane closes a lane to further appends.
 type CloseLane struct{ LaneID uint64 }
 
 func (r *CloseLane) codeRequest(c *coder) { c.u64(&r.LaneID) }
@@ -72,7 +72,7 @@ func (r *Credit) codeRequest(c *coder) {
 	c.u32(&r.Bytes)
 }
 
-// Ack ends a delivery as done.
+// Ack marks a leased record as done.
 type Ack struct{ Lease ID }
 
 func (r *Ack) codeRequest(c *coder) { c.id(&r.Lease) }
@@ -93,7 +93,7 @@ func (r *Extend) codeRequest(c *coder) {
 	c.u64(&r.ExtendMS)
 }
 
-// Reject ends a delivery without another attempt.
+// Reject gives up on a leased record, so that it is not delivered again.
 type Reject struct{ Lease ID }
 
 func (r *Reject) codeRequest(c *coder) { c.id(&r.Lease) }
@@ -108,7 +108,7 @@ type GetStreamSettings struct{}
 
 func (*GetStreamSettings) codeRequest(*coder) {}
 
-// GetCheckpoint asks for a receipt: the latest if it names none.
+// GetCheckpoint asks for the receipt with CheckpointID, or for the latest receipt if that is nil.
 type GetCheckpoint struct{ CheckpointID *ID }
 
 func (r *GetCheckpoint) codeRequest(c *coder) { option(c, &r.CheckpointID, c.id) }

@@ -67,7 +67,7 @@ func (s Scope) canonical() bool {
 	return s.Kind != Set || len(s.IDs) >= 2
 }
 
-// scope codes a Scope whose kind is at most last. It accepts an unsorted Set, because check 5 of a grant must report that.
+// scope encodes or decodes a Scope whose kind is at most last. It accepts an unsorted Set, because Grant.Verify must report that (check 5).
 func (c *coder) scope(s *Scope, last ScopeKind) {
 	kind := ScopeKind(c.tag("scope", uint8(s.Kind), uint8(Any), uint8(last)))
 	if c.reading {

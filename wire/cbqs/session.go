@@ -52,7 +52,7 @@ type Handshake struct {
 	session *Session // nil after the first proof
 }
 
-// NewHandshake verifies the grant of an OpenSession, which must not change afterwards, and that the account is serviceable (§7).
+// NewHandshake verifies the grant in open, and checks that the account is serviceable (§7). The grant must not be changed afterwards.
 // The caller first calls Snapshot.CheckAge, and draws sessionID and challenge at random.
 func NewHandshake(open *OpenSession, s *Snapshot, nowMS uint64, sessionID, challenge ID) (*Handshake, error) {
 	if err := cmp.Or(open.Grant.Verify(s, nowMS), s.CheckAccount()); err != nil {

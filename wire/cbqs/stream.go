@@ -105,12 +105,12 @@ func (s *StreamSettings) code(c *coder) {
 	c.u64(&s.MaxDeliveredBytesPerSec)
 }
 
-// Settings returns the settings for a stream that has none of its own. They are also the ceilings.
+// Settings returns the settings for a stream that has none of its own. They are also the highest values that a stream may set.
 func (p Params) Settings() StreamSettings {
 	return StreamSettings{p.RetentionMS, p.MaxRetainedBytesPerStream, uint32(p.MaxMessageBytes), p.MaxAppendBytesPerSec, p.MaxDeliveredBytesPerSec}
 }
 
-// Check returns SettingsInvalid for the first setting that is zero or above its ceiling, with its name as the details.
+// Check returns SettingsInvalid for the first setting that is zero or above the maximum in p. The error's Details name the setting.
 func (s StreamSettings) Check(p Params) error {
 	for _, f := range []struct {
 		name           string

@@ -62,7 +62,7 @@ var instructions = []variant{
 type Method struct {
 	Tag      uint8
 	Name     string
-	Verbs    Verbs  // the grant needs one of these, unless 0; a subscription's source narrows them
+	Verbs    Verbs  // the grant needs one of these, unless 0; for a subscription, its source decides which
 	Response string // name of the response type
 }
 

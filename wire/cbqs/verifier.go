@@ -29,7 +29,7 @@ func (f *Fault) Error() string {
 	return fmt.Sprintf("sequence %d: %s (to blame: %s)", f.Sequence, f.Reason, f.Blame)
 }
 
-// Anchor is the end of a chain that was verified before. The time and the height may be 0 if they are not known.
+// Anchor is the end of a chain of receipts that was verified earlier. The time and the height may be 0 if they are not known.
 type Anchor struct {
 	Checkpoint     ID
 	LastSequence   uint64
@@ -52,14 +52,14 @@ type Report struct {
 type Verifier struct {
 	snapshot *Snapshot
 	report   Report
-	last     Receipt   // the latest receipt; before the first, the anchor's sequence
-	signed   bool      // last is Valid, or the anchor
+	last     Receipt   // the latest receipt; at the start it has only the anchor's sequence
+	signed   bool      // whether last has a valid signature or is the anchor
 	batch    hash.Hash // running digest of the records of last
 	seen     uint64    // records in batch
 	fault    error
 }
 
-// NewVerifier starts after an anchor, or at the stream's first record if it is nil. It takes the stream and the provider's keys
+// NewVerifier starts after the anchor, or at the stream's first record if after is nil. It takes the stream and the provider's keys
 // from the snapshot, which the caller must get from the chain and not from the provider.
 func NewVerifier(s *Snapshot, after *Anchor) *Verifier {
 	if after == nil {
@@ -122,8 +122,8 @@ func (v *Verifier) checkAlone(r *Receipt, verdict Verdict) error {
 	return nil
 }
 
-// checkLink checks r against the previous receipt. If r names that receipt, r's signature alone proves a contradiction. Otherwise the proof
-// needs both signatures.
+// checkLink checks that r follows the previous receipt. If r names that receipt, a valid signature on r is enough to blame the provider
+// for a mismatch. Otherwise both receipts must have valid signatures.
 func (v *Verifier) checkLink(r *Receipt, signed bool) error {
 	end := v.report.End
 	follows := r.FirstSequence-1 == end.LastSequence

@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// ACL is what a lifecycle may do, as its provisioning has stored it under [Caller.Dash].
+// ACL lists what a lifecycle may do. Provisioning stores it under the key [Caller.Dash].
 type ACL struct {
 	AllowSubscribe []string          `json:"allowSubscribe"`
 	AllowPublish   []string          `json:"allowPublish"`
 	Role           string            `json:"role,omitzero"`
-	Capabilities   []Capability      `json:"capabilities,omitzero"` // nil in an entry that predates capability lists
+	Capabilities   []Capability      `json:"capabilities,omitzero"` // nil in an old entry without this list
 	Readers        []json.RawMessage `json:"readers,omitzero"`      // each a map from its kind to a [Reader]
 }
 

@@ -54,10 +54,10 @@ type Target struct {
 	MappingRevision uint64 `json:"mappingRevision,omitzero"`
 }
 
-// Caller is the same lifecycle in the form of a caller.
+// Caller converts the target to a [Caller].
 func (t Target) Caller() Caller { return Caller{t.Owner + "." + t.Actor, t.UID} }
 
-// Target is the same lifecycle in the form of a target.
+// Target converts the caller to a [Target].
 func (c Caller) Target() Target {
 	p := c.Principal()
 	return Target{Owner: p.Owner, Actor: p.Actor, UID: c.UID}
@@ -160,7 +160,7 @@ func (a Address) reply(instance, epoch string) string {
 	return a.Space.Subject("ep.reply", Token(a.Endpoint), instance, epoch, a.Caller.ID, a.Caller.UID, a.Nonce)
 }
 
-// Responder returns who has answered the request on that subject. A stored message that a stream replays has another subject.
+// Responder returns the incarnation that a reply's subject names. It rejects a message replayed from a stream, whose subject differs.
 func (a Address) Responder(subject string) (Incarnation, bool) {
 	tokens := strings.SplitN(subject, ".", 8)
 	if len(tokens) < 8 {

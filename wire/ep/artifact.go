@@ -97,12 +97,12 @@ func (f Fetch) verified(digest string) ([]byte, error) {
 	return document, checkArtifact(document)
 }
 
-// fetchError is a failure of the store, which says nothing about the contract.
+// fetchError means that an artifact could not be fetched, not that the contract is invalid.
 type fetchError struct{ error }
 
 func (e fetchError) Unwrap() error { return e.error }
 
-// open fetches the bundle of a closure digest.
+// open fetches a document and all that it refers to, given their closure digest.
 func open(closure string, fetch Fetch) (bundle, error) {
 	text, err := fetch.verified(closure)
 	if err != nil {

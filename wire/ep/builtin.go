@@ -30,7 +30,7 @@ var reservedCommand = sync.OnceValue(func() *Command {
 		InputDigest: digest, OutputDigest: digest, Input: schema, Output: schema}
 })
 
-// Delivery is the name of the endpoint that the services of a space serve to every agent.
+// Delivery is the name of the built-in endpoint through which every agent calls the space's services.
 const Delivery = "delivery"
 
 // The commands of [Delivery]. All have the mode self.

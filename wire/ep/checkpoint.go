@@ -15,7 +15,7 @@ type GoalStatus struct {
 	SourceSeq  uint64 `json:"sourceSeq,omitzero"`  // sequence of the last request that the record writer applied
 }
 
-// Timer is a checkpoint's deadline. It is the body of a schedule request, of the schedule and of its fire (§13.12).
+// Timer is a checkpoint's deadline. It is the body of three messages: the request to schedule, the schedule, and the fired timer (§13.12).
 type Timer struct {
 	ID         string `json:"timerId"` // the checkpoint's token
 	Generation uint64 `json:"generation"`
@@ -30,7 +30,7 @@ func CheckpointKey(endpoint, token, half string) string {
 	return Join("cp", Token(endpoint), token, half)
 }
 
-// CheckpointToken is the token of the checkpoint that an acceptance makes under a name.
+// CheckpointToken returns the token of the checkpoint with this name in the accepted submission with this fingerprint and sequence.
 func CheckpointToken(fingerprint string, sourceSeq uint64, name string) string {
 	return strings.TrimPrefix(Digest(fmt.Appendf(nil, "%s %d %s", fingerprint, sourceSeq, name)), "sha256:")[:32]
 }
@@ -89,7 +89,7 @@ func (s *CheckpointStatus) Extend(to Timer, now time.Time) *Error {
 	return nil
 }
 
-// CheckpointFact is the one-use settlement of a checkpoint, on epf.<endpoint>.cp.<token>.
+// CheckpointFact records how a checkpoint has ended. It is written once, on epf.<endpoint>.cp.<token>.
 type CheckpointFact struct {
 	V          int    `json:"v"`
 	Token      string `json:"token"`
@@ -107,7 +107,7 @@ type Origin struct {
 	Rest []string // the tokens after the epoch
 }
 
-// ParseOrigin reads a subject of a plane such as "epr".
+// ParseOrigin parses the subject of a message from an instance. plane is the token for the kind of message, such as "epr".
 func ParseOrigin(space Space, plane, subject string) (Origin, bool) {
 	rest, ok := strings.CutPrefix(subject, space.Subject(plane, ""))
 	tokens := strings.Split(rest, ".")

@@ -11,8 +11,8 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// The reserved commands. An endpoint declares none of them: describe comes with every endpoint, cancel and resume with an
-// action, lease and commit with a pool.
+// The reserved commands, which an endpoint never declares. Every endpoint has describe. One with an action also has cancel and resume,
+// and one with a pool has lease and commit.
 const (
 	Describe   = "describe"
 	CancelGoal = "cancel"
@@ -33,7 +33,7 @@ const (
 	Priced  = "ai.cotal.priced"
 )
 
-// Cluster is the stored document that declares a part of an endpoint's surface (§13.7).
+// Cluster is a stored document that declares a group of an endpoint's commands and events (§13.7). It is not a NATS cluster.
 type Cluster struct {
 	URN        string            `json:"urn"`
 	Revision   uint64            `json:"revision"`
@@ -42,7 +42,7 @@ type Cluster struct {
 	Events     []*EventType      `json:"events"`
 }
 
-// Declaration is what a command declares beside its schemas.
+// Declaration holds the properties of a command other than its schemas.
 type Declaration struct {
 	Name   string `json:"name"`
 	Class  string `json:"class,omitzero"`  // wire.ClassEphemeral or wire.ClassJournal
@@ -78,7 +78,7 @@ func (c *Command) Admits(m Mode) bool {
 	return m == Untargeted && !c.Targeted || slices.Contains(c.Modes, m)
 }
 
-// Op is the op of a request for the command.
+// Op returns the [Op] by which a request names this command and its schemas.
 func (c *Command) Op(endpoint string) Op { return Op{endpoint, c.Name, c.InputDigest, c.OutputDigest} }
 
 // EventType is an event of a [Cluster].
@@ -99,7 +99,7 @@ type Descriptor struct {
 	Commands       []string `json:"commands"` // only the commands that the caller may ask for, unless the endpoint is public
 }
 
-// Contract is the whole surface of an endpoint, verified and compiled. It is not changed after [Resolve].
+// Contract holds all commands and events of an endpoint, verified and compiled. It is not changed after [Resolve].
 type Contract struct {
 	Digests  []string // the digests of the contract's clusters
 	Clusters []*Cluster

@@ -36,10 +36,10 @@ type EventDefinition struct {
 	Payload json.RawMessage `json:"payload,omitzero"`
 }
 
-// defaultCeiling is written into the cluster of a journal command that names none.
+// defaultCeiling is the size limit for submissions to a journal command that declares no limit.
 var defaultCeiling = Size{Bytes: 128 << 10, Depth: 32, Items: 10_000}
 
-// Build makes the artifacts of the endpoint's one cluster, and resolves them. Its error is [ContractInvalid].
+// Build makes the endpoint's single [Cluster] document and its schemas, and resolves them to a contract. Its error is [ContractInvalid].
 func (d Definition) Build() (*Contract, Artifacts, error) {
 	artifacts := Artifacts{}
 	digest, err := d.store(artifacts)

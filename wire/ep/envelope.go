@@ -24,7 +24,7 @@ type Request struct {
 	Auth          string          `json:"auth,omitzero"`
 }
 
-// Op names a command and pins its schemas.
+// Op names a command, and the digests of the schemas that the caller expects it to have.
 type Op struct {
 	Endpoint     string `json:"endpoint"`
 	Command      string `json:"command"`
@@ -32,7 +32,7 @@ type Op struct {
 	OutputDigest string `json:"outputDigest,omitzero"`
 }
 
-// Sender is the caller that a request claims to have. Only the subject is authenticated.
+// Sender is the caller as the request's body names it. It is not authenticated; only the subject is.
 type Sender struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`
@@ -56,7 +56,7 @@ type Reply struct {
 	Receipt string          `json:"receipt,omitzero"`
 }
 
-// Event is the envelope of a cluster's event, or of a goal's progress.
+// Event is the envelope of an event that an endpoint declares, or of a goal's progress.
 type Event struct {
 	V           int             `json:"v"`
 	Topic       string          `json:"topic"`
@@ -65,8 +65,8 @@ type Event struct {
 	Correlation Correlation     `json:"correlation,omitzero"`
 }
 
-// Check checks a request against its subject and its command, and returns the first refusal. self is the receiving incarnation; a
-// submission has none. Check does not verify that the target is current.
+// Check checks a request against its subject and its command, and returns the first refusal. self is the receiving incarnation, or zero
+// for a submission. Check does not verify that the target is an active lifecycle.
 func (r *Request) Check(a Address, c *Command, self Incarnation) *Error {
 	if refusal := r.CheckSubject(a); refusal != nil {
 		return refusal

@@ -21,7 +21,7 @@ func (w Work) Valid() bool { return w.Caller.Valid() && ValidID(w.ID) }
 
 func (w Work) tail() string { return w.Caller.Tokens() + "." + w.ID }
 
-// Fact is the subject of a fact of a family such as "dec", "eff" or "wrk.<pool>", with further tokens such as "result".
+// Fact returns the subject of a fact about the work. family is, for example, "dec", "eff" or "wrk.<pool>"; more adds tokens like "result".
 func (w Work) Fact(family string, more ...string) string {
 	return w.Space.Subject(append([]string{"epf", Token(w.Endpoint), family, w.tail()}, more...)...)
 }
@@ -31,7 +31,7 @@ func (w Work) Item(pool string) string {
 	return w.Space.Subject("epw", Token(w.Endpoint), pool, w.tail())
 }
 
-// Key is the key of a record of a kind such as "goal" or "goaleff", with further tokens such as "status".
+// Key returns the key of a record about the work. kind is, for example, "goal" or "goaleff"; more adds tokens like "status".
 func (w Work) Key(kind string, more ...string) string {
 	return Join(append([]string{kind, Token(w.Endpoint), w.tail()}, more...)...)
 }
@@ -53,7 +53,7 @@ const (
 	Quarantined = "quarantined"
 )
 
-// Effects is the route of an acceptance that an instance executes. The other routes are "pool.<name>".
+// Effects is the route of accepted work that an instance runs itself. The other routes are "pool.<name>".
 const Effects = "effects"
 
 // Decision is the fact that accepts, rejects or quarantines a submission (§13.4).
@@ -86,13 +86,13 @@ type Digests struct {
 	Output string `json:"output"`
 }
 
-// Authz is the caller's mapping at the time of a decision.
+// Authz records the state of the caller's [Mapping] at the time of a decision.
 type Authz struct {
 	Revision uint64 `json:"revision"`
 	Epoch    uint64 `json:"epoch"`
 }
 
-// Reason is the bounded error of a fact.
+// Reason is an error as a fact stores it, with a limit on its size.
 type Reason struct {
 	Code   Code   `json:"code"`
 	Detail string `json:"detail,omitzero"`
@@ -101,7 +101,7 @@ type Reason struct {
 // Reason cuts an error to what a fact may hold.
 func (e *Error) Reason() *Reason { return &Reason{e.Code, Cut(e.Message, 256)} }
 
-// Pool returns the pool that an acceptance is routed to, or "".
+// Pool returns the pool that the accepted work is routed to, or "".
 func (d *Decision) Pool() string {
 	if pool, ok := strings.CutPrefix(d.Route, "pool."); ok {
 		return pool
@@ -150,12 +150,12 @@ type Item struct {
 	Request     *Request `json:"request"`
 }
 
-// Item returns the bytes that every writer stores in the pool for this acceptance.
+// Item returns the message that puts the accepted work into its pool. Every writer produces the same bytes.
 func (d *Decision) Item() ([]byte, error) {
 	return MarshalCanonical(Item{1, d.ID, d.Fingerprint, d.SourceSeq, d.WorkExpiry, d.Caller, d.Request})
 }
 
-// GoalBind is the fact that gives a goalId to the first submission that names it.
+// GoalBind is the fact that reserves a goalId for the first submission that names it.
 type GoalBind struct {
 	V           int    `json:"v"`
 	GoalID      string `json:"goalId"`
@@ -179,24 +179,24 @@ const (
 	GoalUncertain  State = "uncertain"
 )
 
-// Terminal reports whether nothing follows the state.
+// Terminal reports whether the state is final.
 func (s State) Terminal() bool {
 	return s == GoalSucceeded || s == GoalFailed || s == GoalCancelled || s == GoalExpired || s == GoalUncertain
 }
 
-// Result is the terminal fact of a goal, on Fact("goal", "result").
+// Result is the terminal fact of a goal: the stored message that says how it ended. Its subject is Fact("goal", "result").
 type Result struct {
 	V             int             `json:"v"`
 	GoalID        string          `json:"goalId"`
 	Fingerprint   string          `json:"fingerprint"`
 	State         State           `json:"state"`
 	OutcomeDigest string          `json:"outcomeDigest,omitzero"` // the digest of Data
-	Data          json.RawMessage `json:"data,omitzero"`          // after a retirement {"cancelledBy": Retirement}
+	Data          json.RawMessage `json:"data,omitzero"`          // {"cancelledBy": Retirement} if a retirement ended the goal
 	Error         *Error          `json:"error,omitzero"`
 	TS            int64           `json:"ts"`
 }
 
-// Retirement names the operation that has cancelled work, and the lifecycle UID that it retired.
+// Retirement identifies the retirement that has cancelled some work: its operation id, and the UID of the retired lifecycle.
 type Retirement struct {
 	OpID   string `json:"opId"`
 	Target string `json:"target"`
@@ -236,7 +236,7 @@ type Settlement struct {
 	TS          int64           `json:"ts"`
 }
 
-// Lease is the record of who may commit work in a pool (§13.5). Work that is settled before any lease has only V, SourceSeq and Settled.
+// Lease records which worker may commit a pool item (§13.5). If the item ends before it is leased, only V, SourceSeq and Settled are set.
 type Lease struct {
 	V             int         `json:"v"`
 	SourceSeq     uint64      `json:"sourceSeq"`

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Fingerprint digests what defines the effect of a submission (§13.4). body is any I-JSON object: fields that it lacks are left out.
+// Fingerprint hashes the fields that determine a submission's effect (§13.4). body is any I-JSON object: fields that it lacks are left out.
 func Fingerprint(a Address, body []byte) (string, error) {
 	var in struct {
 		ID     json.RawMessage `json:"id"`

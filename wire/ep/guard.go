@@ -21,7 +21,7 @@ type GuardedRequest struct {
 	Command   string          `json:"command"`
 	Caller    Caller          `json:"caller"`
 	RequestID string          `json:"requestId"`
-	GoalID    string          `json:"goalId,omitzero"` // only an action can be held
+	GoalID    string          `json:"goalId,omitzero"` // set for an action; a guard can hold no other command
 	Target    *Target         `json:"target,omitzero"`
 	Args      json.RawMessage `json:"args,omitzero"`
 }
@@ -29,7 +29,7 @@ type GuardedRequest struct {
 // GuardQuestion is what an instance asks a guard. It asks again for each run of a handler, and after a hold.
 type GuardQuestion struct {
 	Request    GuardedRequest `json:"request"`
-	Checkpoint string         `json:"checkpoint,omitzero"` // the token that a hold gets
+	Checkpoint string         `json:"checkpoint,omitzero"` // the checkpoint token to use if the guard answers hold
 	Resumed    bool           `json:"resumed,omitzero"`    // the holder has resumed that checkpoint
 	AnswerID   string         `json:"answerId,omitzero"`   // the answer id that the holder gave when it resumed
 }
@@ -50,7 +50,7 @@ type GuardAnswer struct {
 	Obligations []json.RawMessage `json:"obligations,omitempty"` // each a signed [GuardObligation]
 }
 
-// Attenuation is a limit that a guard sets on an effect. The guard and the endpoint agree on what its kind means.
+// Attenuation is a restriction that a guard puts on a request. The guard and the endpoint must agree on what each kind means.
 type Attenuation struct {
 	Kind  string          `json:"kind"`
 	Value json.RawMessage `json:"value"`

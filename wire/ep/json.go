@@ -49,14 +49,14 @@ func Unreadable(err error) string {
 	return text
 }
 
-// Size is the extent of a JSON document, or a bound on it.
+// Size describes how large a JSON document is, or how large it may be.
 type Size struct {
 	Bytes int `json:"maxBytes"`
 	Depth int `json:"maxDepth"` // the nesting depth of objects and arrays; 0 for a scalar
 	Items int `json:"maxItems"` // members and elements, at all levels together
 }
 
-// Within reports whether s keeps every bound of limit.
+// Within reports whether no field of s exceeds the same field of limit.
 func (s Size) Within(limit Size) bool {
 	return s.Bytes <= limit.Bytes && s.Depth <= limit.Depth && s.Items <= limit.Items
 }

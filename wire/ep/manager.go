@@ -16,7 +16,7 @@ const (
 	AttachCommand  = "attach"  // modes owner and any; returns a session grant
 )
 
-// Spawn asks for an agent that runs a program of the manager's list. Its owner is the caller's.
+// Spawn is a request to start an agent that runs one of the manager's programs. The agent gets the same owner as the caller.
 type Spawn struct {
 	Program string `json:"program"`
 	Actor   string `json:"actor,omitzero"` // defaults to the program's name
@@ -30,7 +30,7 @@ const (
 
 // Further states of a [Process].
 const (
-	Uncertain = "uncertain" // after spawn: the process runs, and has shown no presence in time
+	Uncertain = "uncertain" // the spawned process runs, but has not published its presence in time
 	Retired   = "retired"
 )
 

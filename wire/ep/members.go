@@ -12,14 +12,14 @@ type ChannelArgs struct {
 	Cursor  *uint64 `json:"cursor,omitzero"` // the last CHAT sequence that a joining caller saw before it subscribed
 }
 
-// Membership is an interval of CHAT in which a lifecycle gets durable copies of a channel (§7). It is the answer to join.
+// Membership is the range of CHAT sequences for which a lifecycle gets durable copies of a channel's messages (§7). It is the answer to join.
 type Membership struct {
 	Channel     string  `json:"channel"`
 	JoinCursor  uint64  `json:"joinCursor"`
 	LeaveCursor *uint64 `json:"leaveCursor,omitzero"`
 }
 
-// Memberships is the entry of a lifecycle in the members bucket, oldest first, and the answer to leave and list.
+// Memberships lists a lifecycle's memberships, oldest first. It is stored in the members bucket, and is the answer to leave and list.
 type Memberships struct {
 	Memberships []Membership `json:"memberships"`
 }
@@ -36,7 +36,7 @@ func (all Memberships) Open() Memberships {
 	return Memberships{slices.DeleteFunc(slices.Clone(all.Memberships), func(m Membership) bool { return m.LeaveCursor != nil })}
 }
 
-// ChannelState is the answer to a read of [OfChannels] with a name: the effective configuration, and the frontier of CHAT.
+// ChannelState is the answer to a read of [OfChannels] with a name: the effective configuration, and the last sequence of the stream CHAT.
 type ChannelState struct {
 	Replay        bool               `json:"replay"`
 	ReplayWindow  string             `json:"replayWindow,omitzero"`
@@ -44,7 +44,7 @@ type ChannelState struct {
 	Frontier      uint64             `json:"frontier"`
 }
 
-// The headers of a durable copy. Its payload is that of the message, or empty if both together exceed the broker's max_payload.
+// The headers of a member's durable copy of a message. The copy has no payload if headers and payload would exceed the broker's max_payload.
 const (
 	CopySubject = "Cotal-Subject"  // the original subject, which names the sender and the channel
 	CopySeq     = "Cotal-Sequence" // the message's sequence in CHAT

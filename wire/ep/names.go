@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// alphabet is a set of characters. Each contains those before it.
+// alphabet is a set of characters. Each constant below includes the characters of the earlier ones.
 type alphabet int
 
 const (
@@ -38,13 +38,13 @@ func ValidDigest(s string) bool {
 	return ok && fits(sum, hexChars, 64, 64)
 }
 
-// Token is an endpoint's name as subjects, keys and durables have it: com.acme.dice is com_acme_dice.
+// Token returns an endpoint's name as it appears in subjects, keys and durable names: com.acme.dice becomes com_acme_dice.
 func Token(endpoint string) string { return strings.ReplaceAll(endpoint, ".", "_") }
 
 // Name is the inverse of [Token].
 func Name(token string) string { return strings.ReplaceAll(token, "_", ".") }
 
-// Join makes a subject or a key of tokens.
+// Join joins tokens with dots, to make a subject or a key.
 func Join(tokens ...string) string { return strings.Join(tokens, ".") }
 
 // Space is the name of a space.
@@ -73,10 +73,10 @@ type Caller struct {
 	UID string `json:"lifecycleUid"`
 }
 
-// Tokens is owner.actor.uid, as subjects and keys have it.
+// Tokens returns owner.actor.uid, the form used in subjects and keys.
 func (c Caller) Tokens() string { return c.ID + "." + c.UID }
 
-// Dash is owner-actor-uid, as durables and the ACL have it.
+// Dash returns owner-actor-uid, the form used in durable names and ACL keys.
 func (c Caller) Dash() string { return strings.Replace(c.ID, ".", "-", 1) + "-" + c.UID }
 
 // Principal splits the id.

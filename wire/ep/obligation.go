@@ -25,7 +25,7 @@ const (
 // NoTarget replaces the lifecycle UID in the key of an untargeted obligation.
 const NoTarget = "ep"
 
-// Obligation is the entry that orders an admission against a concurrent retirement or policy change (§13.8). It is never deleted.
+// Obligation records work being admitted, so that a concurrent retirement or policy change cannot miss it (§13.8). It is never deleted.
 type Obligation struct {
 	State           string `json:"state"`
 	Decision        string `json:"decision"`
@@ -45,7 +45,7 @@ type Obligation struct {
 	CommitDigest       string      `json:"commitDigest,omitzero"`
 }
 
-// CommitValue is the value of a commit: with Enc "b64u" its Bytes, with "ref" the Key of a record that never changes.
+// CommitValue is the value that a commit writes. If Enc is "b64u" it is in Bytes; if Enc is "ref" it is in the immutable record at Key.
 type CommitValue struct {
 	Enc   string `json:"enc"`
 	Bytes string `json:"bytes,omitzero"`

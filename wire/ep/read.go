@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// What the command read of [Delivery] can return.
+// The kinds of data that the command "read" of [Delivery] can return.
 const (
 	OfChannel   = "channel"
 	OfDirect    = "direct"
@@ -39,7 +39,7 @@ type Query struct {
 	Release bool     `json:"release,omitzero"` // end the waiting reads, and redeliver all unacknowledged items
 }
 
-// OnlyAnswers reports whether the query asks for no items.
+// OnlyAnswers reports whether the query only acknowledges or releases items, and asks for no new ones.
 func (q Query) OnlyAnswers() bool {
 	return q.Max == 0 && (q.Release || len(q.Ack)+len(q.Nak)+len(q.Term) > 0)
 }

@@ -39,7 +39,7 @@ type ReceiptOutcome struct {
 	Code Code `json:"code,omitzero"`
 }
 
-// Receipted reports whether an acceptance gets a receipt. A payment counts too, in case the contract has changed since.
+// Receipted reports whether accepted work gets a receipt. Work with a payment does, even if the contract has since dropped the price.
 func (d *Decision) Receipted(c *Contract) bool {
 	slot, _ := ParseSlot(d.Request.Auth) // the instance refuses an unreadable slot
 	command := c.Commands[d.Request.Op.Command]
@@ -51,8 +51,8 @@ func (d *Decision) ReceiptFact(space Space, endpoint string) string {
 	return d.Work(space, endpoint).Fact("receipt", strconv.FormatUint(d.SourceSeq, 10))
 }
 
-// Receipt derives a receipt without its instance, time and signature. end has the terminal fact, and for an effect
-// that ran also the claim with its outcome.
+// Receipt builds a receipt without its instance, time and signature. end must have the terminal fact. For a plain journal command
+// that has run, end must also have the claim, which stores the outcome.
 func (d *Decision) Receipt(space Space, endpoint string, end Settled) Receipt {
 	r := Receipt{Seal: Seal{V: 1, Space: space}, RequestID: d.ID, SourceSeq: d.SourceSeq, Endpoint: endpoint, Command: d.Request.Op.Command,
 		Caller: d.Caller, SchemaDigests: d.ContractDigests, ArgsDigest: ValueDigest(d.Request.Args)}
@@ -70,7 +70,7 @@ func (d *Decision) Receipt(space Space, endpoint string, end Settled) Receipt {
 	return r
 }
 
-// The codes of terminal facts that are not a success and have no error.
+// The error codes for a receipt whose terminal fact is neither a success nor has an error of its own.
 var (
 	stateCodes       = map[State]Code{GoalFailed: Internal, GoalCancelled: Cancelled, GoalExpired: Expired, GoalUncertain: DeadlineExceeded}
 	dispositionCodes = map[string]Code{WorkExpired: Expired, WorkRetired: Cancelled}

@@ -11,7 +11,7 @@ type Mapping struct {
 	Actor string `json:"actor"`
 	UID   string `json:"lifecycleUid"`
 	Epoch uint64 `json:"processEpoch"`
-	State string `json:"state"` // only "active" is current
+	State string `json:"state"` // only an "active" lifecycle is current
 
 	Revision uint64 `json:"mappingRevision,omitzero"` // the key's revision; not part of the stored value
 }
@@ -19,7 +19,7 @@ type Mapping struct {
 // MappingKey is the key of a principal's [Mapping].
 func MappingKey(principal string) string { return "lifecycle." + principal }
 
-// Current returns nil if the target is the active lifecycle of its alias, at the revision that it names. m may be the zero value.
+// Current returns nil if t is the principal's active lifecycle, and m has the revision that t names. m may be the zero value.
 func (m Mapping) Current(t Target) *Error {
 	if m.State != "active" || m.UID != t.UID || t.MappingRevision != 0 && t.MappingRevision != m.Revision {
 		return Refuse(Expired, "lifecycle %s is not the current one of %s.%s", t.UID, t.Owner, t.Actor)
@@ -41,13 +41,13 @@ type ServiceSpec struct {
 	EndpointType   string            `json:"endpointType,omitzero"`
 	ClusterDigests []string          `json:"clusterDigests"`
 	Protocol       Protocol          `json:"protocol"`
-	Activation     *Policy           `json:"activation,omitzero"` // set for a virtual endpoint
+	Activation     *Policy           `json:"activation,omitzero"` // set for an endpoint that is started on demand
 	Private        bool              `json:"private,omitzero"`    // describe shows a caller only what it may call
 	Removed        bool              `json:"removed,omitzero"`    // the instance is retired and will not answer
 	Attachments    []json.RawMessage `json:"attachments,omitempty"`
 }
 
-// States of an instance. Only the manager writes Escalated, and nothing replaces it.
+// States of an instance. Only the manager writes Escalated, and that state is final.
 const (
 	Ready     = "ready"
 	Stopped   = "stopped"
@@ -61,7 +61,7 @@ type ServiceStatus struct {
 	ObservedSpecRevision uint64 `json:"observedSpecRevision"`
 	SourceSeq            uint64 `json:"sourceSeq,omitzero"` // sequence of the last request that the record writer applied
 
-	// The manager's fields. The record writer carries them forward and takes none from an instance.
+	// Fields that only the manager sets. The record writer keeps their stored values, and ignores values that an instance sends.
 	Restarts  []Restart `json:"restarts,omitempty"`
 	RetiredAt int64     `json:"retiredAt,omitzero"`
 }
@@ -99,7 +99,7 @@ type Govern struct {
 	Endpoint       string              `json:"endpoint"`
 	Owner          string              `json:"owner"`
 	ClusterDigests []string            `json:"clusterDigests"`     // the clusters that all instances serve; empty until a registration has finished
-	Bindings       map[string][]string `json:"bindings,omitempty"` // the governed traits of each command; they only grow
+	Bindings       map[string][]string `json:"bindings,omitempty"` // the governed traits of each command; none is ever removed
 
 	Traits map[string]Governance `json:"traits,omitempty"` // the enforced traits, with their values; only an operator's revision can weaken them
 

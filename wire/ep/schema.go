@@ -10,7 +10,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
-// Void is the schema of a side without a payload.
+// Void is the schema for the input or output of a command that has no payload there.
 const Void = `{"type":"null"}`
 
 // maxPayloadDepth bounds how far a validation recurses.
@@ -24,7 +24,7 @@ type Schema struct {
 	plain    *plain
 }
 
-// compile resolves references to the bundle's members, by digest, and to nothing else.
+// compile compiles a bundle's schema. A reference may only name another document of the bundle, by its digest.
 func compile(b bundle) (*Schema, error) {
 	c := jsonschema.NewCompiler()
 	c.DefaultDraft(jsonschema.Draft2020)

@@ -14,9 +14,9 @@ import (
 // The budgets of §13.7 count work, not time, so that a permanent decision does not depend on the machine's load.
 const (
 	maxClusters     = 64
-	maxSchemaParts  = 4096    // objects and booleans in a closure
+	maxSchemaParts  = 4096    // objects and booleans in a schema and all that it refers to
 	maxPatternBytes = 1024    // limit for one pattern
-	maxInstructions = 100_000 // limit for all patterns in a closure
+	maxInstructions = 100_000 // limit for all patterns in those schemas
 	maxSteps        = 500_000 // limit for one validation
 	bytesPerStep    = 128     // string bytes per step; a pattern multiplies the steps by its instructions
 )
@@ -101,7 +101,7 @@ func (m *meter) validate(s *jsonschema.Schema, value any) (err error) {
 	return s.Validate(value)
 }
 
-// pattern is an RE2 expression, whose time is at most the length of the text times its instructions.
+// pattern is an RE2 expression. A match costs at most one step for each pair of an instruction and a byte of the text.
 type pattern struct {
 	*regexp.Regexp
 	meter        *meter

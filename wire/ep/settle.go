@@ -2,12 +2,12 @@ package ep
 
 import "encoding/json"
 
-// The steps of the command settle, and the fields of [Settle] that each reads beside the endpoint and the incarnation.
+// The steps of the command "settle" (see [Settle]). Each comment lists the fields that the step uses besides endpoint and incarnation.
 const (
-	StepClaim      = "claim"      // starts to run an acceptance; uses Caller, ID and Run
+	StepClaim      = "claim"      // starts a run of accepted work; uses Caller, ID and Run
 	StepKeep       = "keep"       // continues a run and learns of a cancel; uses Caller, ID and Run
 	StepLaunch     = "launch"     // starts an effect that must not start twice; uses Caller, ID and Run
-	StepYield      = "yield"      // leaves the acceptance to another run; uses Caller, ID and Run
+	StepYield      = "yield"      // leaves the work to another run; uses Caller, ID and Run
 	StepFinish     = "finish"     // uses Caller and ID; an action adds State, and Data or Error
 	StepCancel     = "cancel"     // uses Cancel, and the Caller and ID of the call
 	StepCheckpoint = "checkpoint" // creates or rereads a checkpoint; uses Caller, ID, Name, ForMs and Holder
@@ -23,7 +23,7 @@ const (
 	StepChanges    = "changes"    // waits for a cancel or for the end of a checkpoint; uses Cursor and ForMs
 )
 
-// Superseded is the kind of [Detail] on a refusal of the instance itself. It must stop serving.
+// Superseded is the kind of [Detail] that tells an instance that it has been taken over. The instance must then stop serving.
 const Superseded = "ai.cotal.ep.superseded"
 
 // CachedOutcome is the kind of [Detail] that carries the terminal fact when a command arrives after the work has ended.
@@ -32,12 +32,12 @@ const CachedOutcome = "ai.cotal.ep.cached-outcome"
 // FactRoom is how many bytes of the broker's max_payload a terminal fact reserves for fields other than its data or error.
 const FactRoom = 4096
 
-// Settle is the arguments of the command settle, by which an instance reports to the commit service. Every step is idempotent.
+// Settle holds the arguments of the command "settle", by which an instance reports a step to the commit service. Every step is idempotent.
 type Settle struct {
 	Step     string `json:"step"`
 	Endpoint string `json:"endpoint"`
 	Incarnation
-	Caller Caller `json:"caller,omitzero"` // Caller and ID identify the acceptance
+	Caller Caller `json:"caller,omitzero"` // Caller and ID identify the accepted submission
 	ID     string `json:"id,omitzero"`
 
 	Run    string          `json:"run,omitzero"` // a random id for each run of a handler
@@ -50,7 +50,7 @@ type Settle struct {
 	Timer  Timer           `json:"timer,omitzero"`
 	Cancel CancelArgs      `json:"cancel,omitzero"`
 	Resume ResumeArgs      `json:"resume,omitzero"`
-	Pool   string          `json:"pool,omitzero"` // the pool that the worker named; the acceptance must be routed there
+	Pool   string          `json:"pool,omitzero"` // the pool that the worker named; the work must be routed there
 	Lease  Lease           `json:"lease,omitzero"`
 	Cursor uint64          `json:"cursor,omitzero"`
 }
@@ -62,21 +62,21 @@ type Settled struct {
 	Claim      *Claim            `json:"claim,omitzero"`
 	Checkpoint *CheckpointStatus `json:"checkpoint,omitzero"`
 	Lease      *Lease            `json:"lease,omitzero"`
-	Retiring   bool              `json:"retiring,omitzero"` // the target is no longer active: its retirement ends the work
+	Retiring   bool              `json:"retiring,omitzero"` // the target is being retired, which will end the work
 	Unsigned   *Receipt          `json:"unsigned,omitzero"` // a receipt that the instance must sign and send back before the work is done
 
 	// Of StepChanges:
 	Cursor  uint64   `json:"cursor,omitzero"`
 	Changed []string `json:"changed,omitempty"` // tokens of checkpoints, and fingerprints of goals
-	Missed  bool     `json:"missed,omitzero"`   // anything may have changed
+	Missed  bool     `json:"missed,omitzero"`   // changes were missed, so recheck everything
 }
 
-// Done reports whether the acceptance has its terminal fact, so that its delivery may be acknowledged.
+// Done reports whether the end of the work is stored as a terminal fact, so that its delivery may be acknowledged.
 func (s Settled) Done() bool {
 	return s.Result != nil || s.Effect != nil || s.Lease != nil && s.Lease.Settled != nil
 }
 
-// Claim is the record of which run has an acceptance of the route [Effects], under Key("goaleff", sourceSeq).
+// Claim records which run owns a submission that was accepted on the route [Effects]. Its key is Key("goaleff", sourceSeq).
 type Claim struct {
 	V        int    `json:"v"`
 	Instance string `json:"instanceId,omitzero"`
@@ -90,7 +90,7 @@ type Claim struct {
 	Ended ReceiptOutcome `json:"ended,omitzero"` // set for an effect that gets a receipt; written before the terminal fact
 }
 
-// NameClaim is the record of which acceptance has a name, under epname.<endpoint>.<name>. A free name has only V.
+// NameClaim records which submission has reserved a name. Its key is epname.<endpoint>.<name>. For a free name only V is set.
 type NameClaim struct {
 	V      int    `json:"v"`
 	Caller Caller `json:"caller,omitzero"`
@@ -132,7 +132,7 @@ type LeaseArgs struct {
 	LeaseMs uint64      `json:"leaseMs,omitzero"` // 30 s if 0, and at most MaxLeaseMs
 }
 
-// MaxLeaseMs is the longest lease: the ack_wait of a pool, which a retirement may have to wait for.
+// MaxLeaseMs is the longest lease. It equals a pool's ack_wait, and a retirement may have to wait that long.
 const MaxLeaseMs = 60_000
 
 // Leased is the answer to lease. It is empty if the pool is empty. The answer to a renewal has no item.
@@ -149,7 +149,7 @@ type CommitArgs struct {
 	Error *Error          `json:"error,omitzero"`
 }
 
-// Position is where a consumer has delivered a message. With it any instance can answer the delivery.
+// Position identifies one delivery of a message by a consumer. With it, any instance can acknowledge the delivery.
 type Position struct {
 	Stream   uint64 `json:"stream"`
 	Consumer uint64 `json:"consumer"`

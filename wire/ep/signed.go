@@ -16,7 +16,7 @@ type Key struct {
 	KeyID string `json:"keyId"`
 }
 
-// Seal is what every signed artifact has (§13.10).
+// Seal holds the fields that every signed artifact has (§13.10).
 type Seal struct {
 	V      int    `json:"v"`
 	Space  Space  `json:"space"`
@@ -24,7 +24,7 @@ type Seal struct {
 	Sig    string `json:"sig,omitzero"`
 }
 
-// Signer signs for a trust anchor.
+// Signer signs artifacts with a key that is registered as a trust anchor.
 type Signer struct {
 	Space Space
 	KeyID string
@@ -68,7 +68,7 @@ func (t *Trust) verifier(now time.Time) wire.Verifier {
 	return wire.Verifier{Space: string(t.Space), Now: now, MaxSturdy: 1<<63 - 1, Records: records{t}}
 }
 
-// attested checks a signature that was made at one time and is used at another.
+// attested checks a signature. The signing key must be valid both when the signature was made and when it is used.
 func (t *Trust) attested(what string, data []byte, seal Seal, role, about string, made int64, used time.Time) (*wire.Anchor, error) {
 	a, err := t.verifier(used).Attested(data, wire.Attestation{Space: string(seal.Space), KeyID: seal.Signer.KeyID, Role: role, About: about, At: made})
 	return a, denial(what+": ", err)

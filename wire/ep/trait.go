@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// Governance is the governed traits of one command.
+// Governance holds the governed traits of one command, such as its guard.
 type Governance struct {
 	Guard  string `json:"guard,omitzero"`
 	Priced bool   `json:"priced,omitzero"`
@@ -62,7 +62,7 @@ type Attachment struct {
 	TS               int64           `json:"ts"`
 }
 
-// Attach signs an attachment for each governed trait of a contract, and adds their definitions to a. s is their authority.
+// Attach signs an attachment for each governed trait of a contract, and adds the traits' definitions to a. They name s as their authority.
 func (s Signer) Attach(a Artifacts, endpoint string, c *Contract, now time.Time) (all []json.RawMessage, err error) {
 	for _, name := range c.Names() {
 		values := c.Commands[name].Governance().Values()
@@ -94,7 +94,7 @@ func (s Signer) define(a Artifacts, urn string) (digest string, err error) {
 }
 
 // Governed checks that the attachments of a command are exactly the traits that it declares, and that each is signed for this
-// revision of its cluster by the authority that the trait's definition names. For a command without any it reads nothing.
+// revision of its cluster by the authority that the trait's definition names. It reads no record for a command without such traits.
 func (t *Trust) Governed(endpoint string, c *Command, attachments []json.RawMessage, fetch Fetch) error {
 	missing := c.Governance().Values()
 	for _, data := range attachments {

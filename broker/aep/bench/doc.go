@@ -1,4 +1,4 @@
-// Package bench has only benchmarks: they measure an AEP endpoint beside the same endpoint without a store.
+// Package bench has only benchmarks: they measure an AEP endpoint and, for comparison, the same endpoint without a store.
 //
 //	make bench BENCH=AEP
 package bench

@@ -46,7 +46,7 @@ type Config struct {
 	People    []Person
 	PublicURL string        // URL of the approval page
 	After     time.Duration // delay before the first notification for a request that is not dangerous; default 20s
-	Every     time.Duration // minimum time between a person's notifications about one party; default 1m; an attempt may take 1/12 of it
+	Every     time.Duration // minimum time between a person's notifications about one party; default 1m; each attempt gets 1/12 of it
 }
 
 // Caller sends the notifications of one instance.
@@ -64,8 +64,8 @@ type Caller struct {
 	notBefore map[line]time.Time // earliest time of each line's next notification
 }
 
-// line is the unit of rate limiting: it gets at most one notification per Config.Every. Dangerous requests have separate lines, so that they
-// do not wait behind an ordinary notification.
+// line is the key for rate limiting. Each line gets at most one notification per Config.Every. Dangerous requests have separate lines, so that
+// they do not wait behind an ordinary notification.
 type line struct {
 	person, party string
 	urgent        bool
@@ -153,7 +153,7 @@ func (c *Caller) release(l line, until time.Time) {
 	c.notBefore[l] = until
 }
 
-// call sends the line's next notification, unless another instance does. It returns when to check the line again.
+// call sends the next notification of l, unless another instance does. It returns when to check the line again.
 func (c *Caller) call(ctx context.Context, l line, p Person, rank int) (time.Time, error) {
 	soon := time.Now().Add(c.Every / 12)
 	if err := c.inbox.CatchUp(ctx); err != nil {
@@ -204,7 +204,7 @@ func (c *Caller) claim(ctx context.Context, l line) (mine bool, until time.Time,
 			return mine, until, nil
 		}
 	}
-	return false, now.Add(c.Every / 12), nil // an instance whose clock is ahead has sealed the slot
+	return false, now.Add(c.Every / 12), nil // an instance whose clock is ahead has already written 0 to this slot
 }
 
 func (c *Caller) message(l line, waiting []Request) message {

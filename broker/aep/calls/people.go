@@ -11,7 +11,7 @@ import (
 
 // The kinds of webhook.
 const (
-	Slack = "slack" // JSON with the member text, which Slack, Mattermost, Rocket.Chat and Google Chat accept
+	Slack = "slack" // posts JSON with a "text" field, which Slack, Mattermost, Rocket.Chat and Google Chat accept
 	Ntfy  = "ntfy"  // posts plain text to the URL of a topic
 )
 

@@ -113,7 +113,7 @@ func (a *Archive) load() error {
 	return err
 }
 
-// fileName keeps a name in the grammar of §9 item 6, and writes other bytes as %XX. A long name ends in its hash.
+// fileName turns text into a file name (§9 item 6). It writes disallowed bytes as %XX, and shortens a long name with a hash.
 func fileName(text string) string {
 	const longest = 128
 	var name strings.Builder

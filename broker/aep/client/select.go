@@ -6,7 +6,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// Selection applies a request to events that come from elsewhere, such as a file, as an endpoint would. It keeps their order.
+// Selection filters events from another source, such as a file, as an endpoint would filter them for a Request. It keeps their order.
 type Selection struct {
 	request Request
 	filter  aep.Filter
@@ -15,7 +15,7 @@ type Selection struct {
 	reached map[string]bool // sessions that have reached their From position; only then do events without a seq pass
 }
 
-// Select returns the selection of a request, or the error of its filter.
+// Select returns the Selection for a request. It fails if the request's filter is invalid.
 func Select(request Request) (*Selection, error) {
 	filter, err := aep.ParseFilter([]byte(cmp.Or(request.Filter, "{}")))
 	if err != nil {
@@ -30,7 +30,7 @@ func Select(request Request) (*Selection, error) {
 	return s, nil
 }
 
-// Take returns e, cut to the request's ceiling, or nil if e is filtered out or a duplicate.
+// Take returns e, reduced to the capture level that the request allows, or nil if e is filtered out or a duplicate.
 func (s *Selection) Take(e *aep.Event) *aep.Event {
 	if !s.follows(e) || !s.filter.Match(e) || !s.seen.First(e) {
 		return nil

@@ -57,7 +57,7 @@ func messages(r io.Reader) iter.Seq2[message, error] {
 // wholeLines drops an incomplete last line, because a truncated cursor would look like a valid one.
 func wholeLines(data []byte, _ bool) (int, []byte, error) { return bufio.ScanLines(data, false) }
 
-// exhausted parses the comment "replay-exhausted {session} {epoch}:{seq}". A session may hold spaces.
+// exhausted parses the comment "replay-exhausted {session} {epoch}:{seq}". A session name may contain spaces.
 func exhausted(comment string) (aep.Position, bool) {
 	rest, ok := strings.CutPrefix(comment, "replay-exhausted ")
 	space := strings.LastIndexByte(rest, ' ')

@@ -86,7 +86,7 @@ type stream struct {
 	positions map[string]reached
 }
 
-// reached is the highest position of a session, and the value of stream.count when it arrived.
+// reached is the highest position received for a session, and the value that stream.count had at that time.
 type reached struct {
 	aep.Position
 	count int
@@ -191,7 +191,7 @@ func (s *stream) reach(p aep.Position) {
 	s.positions[p.Session] = reached{p, s.count}
 }
 
-// watched runs the timer only during Read, so that a slow caller does not look like a silent endpoint.
+// watched is a reader whose silence timer runs only during Read, so that a slow caller does not look like a silent endpoint.
 type watched struct {
 	io.Reader
 	timer *time.Timer

@@ -17,7 +17,7 @@ const (
 	overhead      = 768 // estimated map overhead per claim or peer
 )
 
-// Claim is one live pair of a link and a session. As JSON it is the entry of a roster.
+// Claim says that a link accepts the commands for a session. Its JSON form is an entry of the roster.
 type Claim struct {
 	aep.RosterEntry
 	Party     string `json:"-"` // proven by the broker
@@ -43,7 +43,7 @@ type peer struct {
 	heard time.Time
 
 	first, last uint64 // range of message numbers received without a gap
-	pruned      uint64 // the heartbeat at which stale claims were last dropped
+	pruned      uint64 // number of the heartbeat at which stale claims were last dropped
 }
 
 type peerKey struct{ party, group, link, session string }
@@ -151,7 +151,7 @@ func (t *table) ended(party, group string) {
 	t.forget(peerKey{party: party, group: group})
 }
 
-// lapse removes the peers whose last message is older than before.
+// lapse removes the peers whose last message arrived earlier than the time before.
 func (t *table) lapse(before time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -201,7 +201,7 @@ func (t *table) dropIf(p *peer, stale func(*Claim) bool) {
 	}
 }
 
-// add refuses a second claim of the same link on a session, so that a claim message from the broker cannot replace one made here.
+// add refuses a second claim of the same link on a session, so that a claim message from the broker cannot replace a local claim.
 func (t *table) add(c *Claim) bool {
 	if t.sessions[c.Session][c.claimant()] != nil || !t.bytes.Take(c.Party, c.size()) {
 		return false

@@ -32,14 +32,14 @@ func (r *Router) target(e *eventlog.Entry) *Link {
 	if l == nil || !l.takesCommands() {
 		return nil
 	}
-	// A command that names the link cannot be older than the link.
+	// A command that names this link was sent after the link was created, so its age needs no check.
 	if e.Link == "" && !(l.existedBefore(e) && r.first(e, l)) {
 		return nil
 	}
 	return l
 }
 
-// first reports whether l wins a command that names no link. Two instances may each see only their own claimant, so the log picks one.
+// first reports whether l gets a command that names no link. Links on two instances may both claim the session, so the log picks one.
 func (r *Router) first(e *eventlog.Entry, l *Link) bool {
 	ctx, cancel := context.WithTimeout(r.ctx, brokerTimeout)
 	defer cancel()

@@ -109,7 +109,7 @@ func (g *group) close() {
 	for _, l := range links {
 		l.Close()
 	}
-	if g.login.Context().Err() != nil { // an ended login cannot publish, so the relay withdraws its claims
+	if g.login.Context().Err() != nil { // an ended login cannot publish, so the relay's connection withdraws its claims
 		_ = g.router.cfg.Conn.Publish(g.router.cfg.Space.Who(), []byte(endedPrefix+g.login.Party()+" "+g.id))
 	}
 }

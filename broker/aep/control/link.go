@@ -43,7 +43,7 @@ type Link struct {
 	group    *group // nil if the router was already closed
 	mayClaim bool
 	born     time.Time
-	after    uint64 // the log's head when the link was created; 0 if unknown
+	after    uint64 // the log's last sequence when the link was created; 0 if unknown
 
 	// Guarded by group.mu.
 	claims map[string]*list.Element // the elements hold *Claim; nil once the link is closed

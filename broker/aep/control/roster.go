@@ -29,7 +29,7 @@ func (r *Router) Roster(reader eventlog.Reader) []Claim {
 	return roster
 }
 
-// Claims reports whether a link that declared this instance claims a party's session. If it cannot find out, it returns true.
+// Claims reports whether a link with that Declared.Instance claims the given session of owner. If it cannot find out, it returns true.
 func (r *Router) Claims(ctx context.Context, owner, session, instance string) bool {
 	if r.Settle(ctx) != nil {
 		return true

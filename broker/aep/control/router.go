@@ -31,7 +31,7 @@ type Config struct {
 	Log    *eventlog.Log
 	Logger *slog.Logger // nil turns logging off
 
-	// Beat is the time between heartbeats, 1 s by default. All instances need the same.
+	// Beat is the time between heartbeats, 1 s by default. All instances must use the same value.
 	Beat time.Duration
 	// Grace is how long to wait for a claim from another instance, 250 ms by default.
 	Grace time.Duration

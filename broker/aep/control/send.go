@@ -108,7 +108,7 @@ func (r *Router) await(ctx context.Context, session, owner string, since time.Ti
 	}
 }
 
-// Settle waits if the instance has just started or reconnected, and so may know only some of the claims.
+// Settle waits for the other instances' claims if this instance has just started or reconnected, and so may know only some of them.
 func (r *Router) Settle(ctx context.Context) error {
 	if wait := time.Until(*r.settled.Load()); wait > 0 {
 		if err := retry.Sleep(ctx, wait); err != nil {

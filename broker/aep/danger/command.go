@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// program returns the name by which the tables know a program: no folder, no version, lower case.
+// program returns a program's name as the tables spell it: in lower case, without folder or version.
 func program(name string) string {
 	name = strings.TrimSuffix(strings.ToLower(name[strings.LastIndex(name, "/")+1:]), ".exe")
 	if base, _, _ := strings.Cut(name, "."); base == "mkfs" {
@@ -175,7 +175,7 @@ func wraps(words []word) bool {
 		t.runners[name] && slices.ContainsFunc(words[1:], flag("run -x -X"))
 }
 
-// runsAnother reports whether the arguments choose a program to run. A rule for the first word would then cover any program.
+// runsAnother reports whether the arguments choose a program to run. A rule that approves such a command could approve any program.
 func runsAnother(words []word) bool {
 	t, name := tables(), program(words[0].text)
 	return wraps(words) || t.scripted[name] || t.shells[name] && programWords([]string{name, words[min(1, len(words)-1)].text}) == 0 ||

@@ -11,7 +11,7 @@ import (
 const (
 	MaxText     = 64 << 10 // bytes that are analysed and shown
 	maxFindings = 16       // limit for each kind
-	maxWords    = 100      // the longest command that a group or a rule may approve
+	maxWords    = 100      // most words in a command that a group or a rule may approve
 	maxNames    = 20
 	maxDepth    = 8       // nesting of scripts inside commands
 	maxSteps    = 1 << 16 // words examined; the arguments of a wrapper count again
@@ -27,7 +27,7 @@ const (
 	Deletes    Kind = "deletes"
 	Secrets    Kind = "secrets"
 	Rights     Kind = "rights"  // gains privileges, or changes the agent's safeguards
-	Listed     Kind = "listed"  // names something on the operator's list
+	Listed     Kind = "listed"  // names something on the operator's list of dangerous names
 	Hidden     Kind = "hidden"  // has invisible or look-alike characters
 	Unclear    Kind = "unclear" // cannot be parsed, is redacted, or is computed at run time
 	Severe     Kind = "severe"  // the agent marked the request as severe

@@ -9,15 +9,15 @@ import (
 
 const (
 	maxLabels = 500
-	gapWidth  = 40 // columns of white space in a row that count as a long gap; code is indented less
+	gapWidth  = 40 // this many columns of white space count as a long gap; code is indented less
 	gapLines  = 5
-	maxStack  = 3 // combining marks per letter; more would cover the neighbouring lines
+	maxStack  = 3 // most combining marks per letter; more would cover the neighbouring lines
 )
 
-// Text is an agent's text, split into parts for display.
+// Text is text from an agent, split into parts for display.
 type Text []Part
 
-// Part is a piece of a Text. It has Text or Label, or it is a Cut.
+// Part is a piece of a Text. Exactly one of Text, Label and Cut is set.
 type Part struct {
 	Text   string `json:"text,omitempty"`
 	Danger bool   `json:"danger,omitzero"` // dangerous words
@@ -177,7 +177,7 @@ func isMark(r rune) bool {
 	return (r < ' ' || r > '~') && !isSpace(r) && unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp)
 }
 
-// isBlank reports whether r looks like a space or like nothing, while a shell takes it as a part of a word.
+// isBlank reports whether r is invisible or looks like a space, although a shell treats it as part of a word.
 func isBlank(r rune) bool {
 	return r > '~' && (r == '\u2800' || unicode.In(r, unicode.Zs, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point))
 }
@@ -219,7 +219,7 @@ func markName(r rune) string {
 	return fmt.Sprintf("control mark %U", r)
 }
 
-// twins has pairs: a Cyrillic or Greek letter, and the Latin letter that it looks like.
+// twins lists pairs of letters: a Cyrillic or Greek letter, and the Latin letter that it looks like.
 const twins = "аaеeоoрpсcуyхxіiјjѕsһhԁdАAВBЕEКKМMНHОOРPСCТTХXοoνvιiρpαaΑAΒBΕEΖZΗHΙIΚKΜMΝNΟOΡPΤTΥYΧX"
 
 // lookAlikes returns the labels of Cyrillic and Greek letters in a word that has Latin letters too.

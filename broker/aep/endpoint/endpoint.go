@@ -31,7 +31,7 @@ type Subscription interface {
 // Subscribe opens a subscription.
 type Subscribe func(ctx context.Context, r eventlog.Reader, request subscription.Request) (Subscription, error)
 
-// SubscribeTo opens the subscriptions of a source.
+// SubscribeTo returns a Subscribe function that opens its subscriptions on source.
 func SubscribeTo(source subscription.Source) Subscribe {
 	return func(ctx context.Context, r eventlog.Reader, request subscription.Request) (Subscription, error) {
 		return source.Open(ctx, r, request)

@@ -18,7 +18,7 @@ import (
 
 const (
 	firstRead = 8 << 10  // initial buffer for a body; it grows only when full
-	largeBody = 64 << 10 // a larger buffer must leave part of the quota to small bodies
+	largeBody = 64 << 10 // a larger buffer may not use the part of the quota that is kept for small bodies
 	maxDrain  = 64 << 20
 )
 
@@ -70,7 +70,7 @@ func isBatch(h http.Header) (bool, *refusal) {
 	return false, &refusal{Status: http.StatusUnsupportedMediaType, Code: "unsupported-media-type", Detail: detail}
 }
 
-// read reads the body and charges cap(body) to the party's quota. The caller must give that back, also after a refusal.
+// read reads the body and charges cap(body) to the party's quota. The caller must release that amount, also after a refusal.
 func (e *Endpoint) read(r *http.Request, party string) (body []byte, _ *refusal) {
 	most := e.config.Body + 1 // the extra byte distinguishes EOF from a body that is too large
 	if r.ContentLength >= 0 && r.ContentLength < int64(most) {

@@ -17,7 +17,7 @@ import (
 // MaxEventBytes is the size of the largest event. With its headers and subject it fits the 1 MiB of a NATS message.
 const MaxEventBytes = 1<<20 - 4<<10
 
-// Limits of a round: the events that are published before waiting for an acknowledgement. The server drops messages that overflow its
+// Limits of a round. A round is the events that are published before waiting for an acknowledgement. The server drops messages that overflow its
 // queue.
 const (
 	roundEvents = 1024
@@ -45,7 +45,7 @@ type Refusal struct {
 func (r *Refusal) Error() string { return r.Err.Error() }
 func (r *Refusal) Unwrap() error { return r.Err }
 
-// Writer is a login that publishes events on its own connection. The broker answers a forbidden publish with silence, so the log
+// Writer is a login that publishes events on its own connection. The broker does not reply to a forbidden publish, so the log
 // asks MayPublish first.
 type Writer interface {
 	Party() string
@@ -117,7 +117,7 @@ func isBehind(err error) bool {
 	return jsapi.CodeOf(err) == jsapi.CodeWrongSequence || jsapi.CodeOf(err) == jsapi.CodeInFlight
 }
 
-// prepare checks events and builds their subjects. It binds sources last, so that a forbidden batch reserves no source.
+// prepare checks events and builds their subjects. It reserves their sources for the party last, so that a forbidden batch reserves none.
 func (l *Log) prepare(ctx context.Context, w Writer, events []*aep.Event, owners map[*aep.Event]string) ([]outgoing, error) {
 	all := make([]outgoing, len(events))
 	for i, e := range events {

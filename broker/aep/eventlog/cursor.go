@@ -33,7 +33,7 @@ func (c *Cursor) Close() {
 	}
 }
 
-// Next waits for the next events, also while the broker is away.
+// Next waits for the next events, even while the broker is unreachable.
 func (c *Cursor) Next(ctx context.Context) (batch []*Entry, err error) {
 	for len(batch) == 0 && err == nil {
 		batch, err = c.step(ctx)

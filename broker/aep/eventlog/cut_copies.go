@@ -8,10 +8,10 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// copiesAtOnce is how many cut copies are published before waiting for their acknowledgements.
+// copiesAtOnce is how many metadata-only copies of events are published before waiting for their acknowledgements.
 const copiesAtOnce = 256
 
-// writeCopies stores each event of a level again, cut to metadata, for native consumers with a lower ceiling. All instances share
+// writeCopies stores a metadata-only copy of each event of a capture level, for NATS consumers that may not see more. All instances share
 // one durable for a level.
 func (l *Log) writeCopies(level string) {
 	for warned := false; ; {

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// Reader is a login that reads events. It sees what the broker would let it subscribe to.
+// Reader is a login that reads events. It sees only the events whose subjects it has permission to subscribe to.
 type Reader interface {
 	MaySubscribe(subject string) bool
 }
@@ -23,17 +23,17 @@ type Entry struct {
 	By     string    // the party that published the event
 	Link   string    // the link that a command was routed to, or ""
 
-	topic, copyTopic string // the NATS subjects of the event and of its cut copy
+	topic, copyTopic string // the NATS subjects of the event and of its metadata-only copy
 	metadata, none   cutOnce
 }
 
-// cutOnce caches an event cut to a lower level, because many subscribers may need it.
+// cutOnce caches an event reduced to a lower capture level, because many subscribers may need it.
 type cutOnce struct {
 	once  sync.Once
 	event *aep.Event
 }
 
-// For returns the event as r may see it under a ceiling, or nil if r may not see it.
+// For returns the event with as much content as r may see, up to the capture level ceiling. It returns nil if r may not see it.
 func (e *Entry) For(r Reader, ceiling aep.Capture) *aep.Event {
 	if !r.MaySubscribe(e.topic) {
 		if e.copyTopic == "" || !r.MaySubscribe(e.copyTopic) {
@@ -44,7 +44,7 @@ func (e *Entry) For(r Reader, ceiling aep.Capture) *aep.Event {
 	if e.Capture <= ceiling {
 		return e.Event
 	}
-	cut := &e.metadata // also used for the ceiling redacted, because Cut cannot redact
+	cut := &e.metadata // also used for the level redacted, because Cut cannot redact
 	if ceiling == aep.None {
 		cut = &e.none
 	}
@@ -52,8 +52,8 @@ func (e *Entry) For(r Reader, ceiling aep.Capture) *aep.Event {
 	return cut.event
 }
 
-// entry parses and verifies a stored message. It returns nil for cut copies, invalid events and forged sources. An error means that the
-// source's owner could not be looked up.
+// entry parses and verifies a stored message. It returns nil for metadata-only copies, invalid events and forged sources. An error means that
+// the source's owner could not be looked up.
 func (l *Log) entry(ctx context.Context, m message) (*Entry, error) {
 	address, ok := l.space.Address(m.subject)
 	if !ok || address.Copy() {

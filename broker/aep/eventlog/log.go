@@ -25,7 +25,7 @@ const (
 	retryWait   = 100 * time.Millisecond
 	maxScans    = 16 // concurrent scans; further scans wait
 
-	// maxBehind is how many cursors read the stream at once. Each asks for pullBytes, and a server drops a connection that has 64 MiB pending.
+	// maxBehind limits the cursors reading JetStream at once. Each asks for pullBytes, and a server drops a connection that has 64 MiB pending.
 	maxBehind = 8
 )
 
@@ -63,7 +63,7 @@ type Log struct {
 	running sync.WaitGroup
 }
 
-// Open follows the stream from its end, and writes the cut copies, until Close. The context bounds only the start.
+// Open follows the stream from its end and writes the metadata-only copies of events, until Close. ctx limits only the start.
 func Open(ctx context.Context, c Config) (*Log, error) {
 	js, err := jetstream.New(c.Conn, jetstream.WithPublishAsyncTimeout(requestWait))
 	if err != nil {
@@ -108,7 +108,7 @@ func (l *Log) Close() {
 	l.running.Wait()
 }
 
-// Context is cancelled by Close, or when the stream was replaced or lost delivered events. context.Cause returns the reason.
+// Context is cancelled by Close, or if the stream is replaced or loses events that it has delivered. context.Cause returns the reason.
 func (l *Log) Context() context.Context { return l.life }
 
 // Space is the space of the log.
@@ -117,7 +117,7 @@ func (l *Log) Space() aep.Space { return l.space }
 // Ready reports whether the instance follows the stream.
 func (l *Log) Ready() bool { return l.ready.Load() && l.life.Err() == nil && l.conn.IsConnected() }
 
-// Head returns the stream's last sequence. It covers every event that any instance has acknowledged or this instance has read.
+// Head returns the stream's last sequence. No event that any instance has acknowledged, or that this one has read, comes after it.
 func (l *Log) Head(ctx context.Context) (uint64, error) {
 	info, err := l.info(ctx)
 	if err != nil {
@@ -126,7 +126,7 @@ func (l *Log) Head(ctx context.Context) (uint64, error) {
 	return info.State.LastSeq, nil
 }
 
-// Evicted reports whether, at the last Head, the stream had dropped messages for their age or its size.
+// Evicted reports whether the last call of Head found that the stream's age or size limit had dropped messages.
 func (l *Log) Evicted() bool { return l.evicted.Load() }
 
 // info returns the stream's state from the leader. It waits until the leader has every message that this instance has read, because tail

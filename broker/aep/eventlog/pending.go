@@ -14,7 +14,7 @@ type outgoing struct {
 	event              *aep.Event
 	subject, owner, by string
 	hash               uint64
-	followed           bool // true unless this is the last event of its round
+	followed           bool // true if another event follows this one in the same round
 	arrived            atomic.Bool
 	twin               *outgoing // the next outgoing event with the same hash
 }

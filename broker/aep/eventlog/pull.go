@@ -43,7 +43,7 @@ type pull struct {
 	messages, bytes int // remaining in the current pull request
 }
 
-// ownPull makes a consumer that starts after a sequence, or at a time if that is not zero.
+// ownPull creates a private consumer. It starts at the given time or, if that is zero, after the given sequence.
 func (l *Log) ownPull(ctx context.Context, filter string, after uint64, since time.Time) (*pull, error) {
 	config := jetstream.ConsumerConfig{Name: "read_" + rand.Text(), FilterSubject: filter, AckPolicy: jetstream.AckNonePolicy,
 		DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: after + 1,

@@ -120,7 +120,7 @@ func (e *Entry) SessionQuery() Query {
 	return Query{Owner: strings.Clone(e.Owner), token: strings.Clone(aep.SessionToken(e.Session))}
 }
 
-// Last returns the sequence of the last message, or cut copy, that owner published in a session. It returns 0 if there is none.
+// Last returns the sequence of the last event or metadata-only copy that owner published in a session. It returns 0 if there is none.
 func (l *Log) Last(ctx context.Context, owner, session string) (uint64, error) {
 	m, err := l.lastOf(ctx, l.ownEvents(owner, session))
 	return m.stored, err

@@ -10,7 +10,7 @@ import (
 // would starve other work.
 type skipper struct {
 	mu       sync.Mutex
-	position uint64 // no waiting cursor wants an event up to here
+	position uint64 // no waiting cursor wants any event up to this sequence
 	waiting  map[*skip]bool
 	running  bool
 }

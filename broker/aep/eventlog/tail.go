@@ -67,7 +67,7 @@ func (l *Log) tailOnce() error {
 	}
 }
 
-// take adds a message to the cache. It reports whether more messages of the same round will follow.
+// take adds a message to the cache. It reports whether more messages of the same published batch will follow.
 func (l *Log) take(m message) (more bool, err error) {
 	if own := l.pending.arrived(m); own != nil {
 		l.recent.add(m.stored, l.newEntry(m, own.event, own.owner, own.by))

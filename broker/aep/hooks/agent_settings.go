@@ -9,7 +9,7 @@ import (
 // Patience is the timeout for hooks other than permission requests.
 const Patience = 10 * time.Second
 
-// events lists the hooks to install for the agent. Claude Code has no SessionStart over HTTP; any first hook starts the session instead.
+// events lists the hooks to install. Claude Code sends no SessionStart over HTTP, so its first hook of any kind starts the session.
 func (a Agent) events() []string {
 	turn := []string{"UserPromptSubmit", "PreToolUse", "PermissionRequest", "PostToolUse", "SubagentStart", "SubagentStop", "PostCompact", "Stop"}
 	switch a {

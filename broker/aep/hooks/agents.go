@@ -42,7 +42,7 @@ var geminiReads = []string{
 	"grep_search", "list_directory", "read_file", "read_many_files", "search_file_content", "update_topic", "write_todos",
 }
 
-// canStop reports whether the answer to a permission request can end the run. Codex drops an answer that tries.
+// canStop reports whether the answer to a permission request can end the run. Codex ignores an answer that tries to end it.
 func (a Agent) canStop() bool { return a != Codex }
 
 // The options of a permission request.
@@ -51,7 +51,7 @@ const (
 	deny  = "deny"
 )
 
-// verdict is the answer to a permission request. The zero value leaves the request to the terminal.
+// verdict is the answer to a permission request. With the zero value, the agent asks at its terminal.
 type verdict struct {
 	option string
 	reason string // why the request is denied; the agent passes it to the model

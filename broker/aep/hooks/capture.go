@@ -23,8 +23,8 @@ const (
 
 var categories = []string{"attention", "control", "delegation", "progress", "run", "session", "tool"}
 
-// Ceilings are the capture ceilings by category. The key "" stands for the categories that are not named.
-// The zero value is metadata, with attention and control at redacted.
+// Ceilings holds the highest capture level for each category of event. The key "" stands for all other categories.
+// The zero value allows redacted for the categories attention and control, and metadata for the rest.
 type Ceilings map[string]aep.Capture
 
 // ParseCeilings reads a list of LEVEL and CATEGORY=LEVEL.
@@ -62,13 +62,13 @@ func (c Ceilings) of(category string) aep.Capture {
 	return aep.Redacted
 }
 
-// capture fills the content of one event, as far as its level allows.
+// capture fills in the content of one event, as far as the event's capture level allows.
 type capture struct {
 	level    aep.Capture
 	redactor aep.Redactor
 }
 
-// text returns s as the level allows, or "" below redacted. It redacts before truncating, so that no part of a secret survives.
+// text returns s in full, redacted or empty, depending on the capture level. It redacts before truncating, so no part of a secret survives.
 func (c capture) text(s text) string {
 	switch c.level {
 	case aep.Full:
@@ -93,7 +93,7 @@ func (c capture) value(data object, name string, v jsontext.Value, kinds string)
 	return data
 }
 
-// clip copies, so that a short string does not keep a long one in memory.
+// clip shortens s to limit. It returns a copy, so that the result does not keep the long string in memory.
 func clip(s string, limit int) string { return strings.Clone(textfmt.Cut(s, limit)) }
 
 // encode leaves out the members that are nil or "".

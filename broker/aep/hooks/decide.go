@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// claimDelay is how long the claim of a request's holder may take to reach this instance.
+// claimDelay is how long it may take to learn that another instance, at which a request waits, has claimed the session.
 const claimDelay = 2 * time.Second
 
 // rejection is the payload of control.rejected.
@@ -57,7 +57,7 @@ func (w *writer) finish() {
 	}
 }
 
-// isLost reports whether r's holder is gone. r must have no waiter on this instance.
+// isLost reports whether the instance at which r was waiting is gone. r must have no waiter on this instance.
 func (w *writer) isLost(r *request) bool {
 	switch {
 	case r.holder == "":
@@ -164,7 +164,7 @@ func (w *writer) judgeCancel(c *command) (no *rejection, mine bool) {
 	return nil, w.waiters[r.id] != nil
 }
 
-// judge returns the verdict of an answer. By AEP-0008, text that names no option is a denial with that reason.
+// judge converts an answer command to a verdict. Text that names no option is a denial, with the text as its reason (AEP-0008).
 func (w *waiter) judge(c *command) (verdict, *rejection) {
 	v := verdict{option: c.option, reason: c.text}
 	if word := strings.ToLower(strings.TrimSpace(c.text)); v.option == "" && word != "" {

@@ -63,7 +63,7 @@ func (c capture) fields(schema formSchema) (fields []object) {
 	return fields
 }
 
-// label returns the label, or its number if the level is below redacted (AEP-0002 §5.3).
+// label returns the text of a label. If the capture level is below redacted, it returns only the label's number (AEP-0002 §5.3).
 func (c capture) label(label text, index int) string {
 	return cmp.Or(clip(c.text(label), maxName), strconv.Itoa(index+1))
 }

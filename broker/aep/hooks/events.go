@@ -76,7 +76,7 @@ func (w *writer) endSession() {
 	w.emit(aep.Event{Type: "session.ended"}, data)
 }
 
-// startRun first ends a run that is still open: after an interrupt, Claude Code and Gemini CLI send no end.
+// startRun starts a run. It first ends any run that is still open, because Claude Code and Gemini CLI report no end after an interrupt.
 func (w *writer) startRun(h *hook, data object) {
 	id := h.run()
 	if h.subagent() != "" || w.run != nil && w.run.id == id {

@@ -10,13 +10,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
-// MaxLimit is the longest limit that a hook may name.
+// MaxLimit is the largest allowed value of Options.Limit.
 const MaxLimit = 24 * time.Hour
 
 // Options are the settings that a hook passes in its URL's query, because its body lacks them.
 type Options struct {
 	Limit time.Duration // the hook's timeout in the agent's settings; 0 is the agent's default
-	Deny  bool          // a request that expires is denied, and not asked at the terminal
+	Deny  bool          // deny a request that expires, instead of asking at the terminal
 	Host  string        // the agent's machine; "" is the login's party
 	Home  string        // the home directory on that machine; if empty, it is guessed from paths in the hook
 }
@@ -60,7 +60,7 @@ func (o Options) margin() time.Duration {
 	return min(max(o.Limit/10, 2*time.Second), 10*time.Second, o.Limit/2)
 }
 
-// silence returns the outcome of an unanswered request: "deny" or "ask".
+// silence returns the configured outcome of an unanswered request: "deny" or "ask".
 func (o Options) silence() string {
 	if o.Deny {
 		return deny

@@ -18,11 +18,11 @@ type shown struct {
 	prompt, cwd, says string
 	shell             bool
 	whole             bool // the prompt shows everything that the tool acts on
-	widens            bool // the command asks to leave the agent's sandbox, or for the network
+	widens            bool // the command asks for network access or to leave the agent's sandbox
 	mayWiden          bool // the command might leave the sandbox, so only a person may answer the request
 }
 
-// show returns what a permission request shows at a level.
+// show returns what a permission request shows at c's capture level.
 func (c capture) show(h *hook) shown {
 	command, shell := h.command()
 	says, _ := h.input["description"].(string)
@@ -47,7 +47,7 @@ func (c capture) show(h *hook) shown {
 	return s
 }
 
-// Members of a shell tool's input. Codex sends none of those in widening: its input is the same inside and outside its sandbox.
+// Members of a shell tool's input. Codex sends none of the members listed in widening: its input is the same inside and outside its sandbox.
 var (
 	harmless = []string{"command", "description", "timeout", "run_in_background", "dir_path", "is_background", "delay_ms"}
 	widening = []string{"dangerouslyDisableSandbox", "allowed_domains", "additional_permissions"}
@@ -76,7 +76,7 @@ func (h *hook) folder() string {
 const plainValue = `[\pL\pN_@+=:/.,%-]*`
 
 var (
-	// plain is a value that a shell passes on as one word.
+	// plain matches a value that a shell passes on as one word.
 	plain = lazy.Regexp(`^` + plainValue + `("` + plainValue + `"|'` + plainValue + `')?$`)
 	phone = lazy.Regexp(`^[0-9+. -]+$`)
 	// asProgram matches a placeholder that could hide a program name: in a command's first word, or after a secret's name and a space.

@@ -24,7 +24,7 @@ const storeTimeout = 4 * time.Second
 
 // Config is what a Receiver needs.
 type Config struct {
-	Context context.Context // when this context ends, the waiting requests go back to their terminals
+	Context context.Context // when this context ends, agents are told to ask at their terminals instead
 	Space   aep.Space
 	Logins  *login.Logins
 	Log     *eventlog.Log
@@ -75,7 +75,7 @@ func New(config Config) *Receiver {
 	return r
 }
 
-// Close hands the waiting requests back to their terminals, and waits until that is stored.
+// Close tells the agents of all waiting requests to ask at their terminals, and waits until that is stored.
 func (r *Receiver) Close() {
 	r.mu.Lock()
 	r.stop()

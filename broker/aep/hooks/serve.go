@@ -128,7 +128,7 @@ func (a adapter) readHook(w http.ResponseWriter, req *http.Request) (h *hook, gi
 }
 
 // recordHook stores a hook and returns its session, which the caller must release. A session ends only once (AEP-0002 §2),
-// but an agent resumes an ended one under its old id: that becomes the session ID.2, then ID.3.
+// but an agent can resume it under the same id. The resumed session is stored as ID.2, the next as ID.3.
 func (a adapter) recordHook(ctx context.Context, h *hook) (*session, error) {
 	resumes := h.eventName() == "SessionStart" || h.eventName() == "UserPromptSubmit" || h.asks()
 	name := identifier(h.Session)

@@ -21,7 +21,7 @@ type sessionKey struct{ party, name string }
 type session struct {
 	sessionKey
 
-	// The lock is a channel, so that a hook can give up on it. It guards what follows.
+	// The lock is a channel, so that a hook can stop waiting for it. It guards the fields below.
 	lock chan struct{}
 	state
 	read    uint64             // the state includes all entries up to this sequence
@@ -67,7 +67,7 @@ func (all *sessions) release(s *session) {
 	}
 }
 
-// wake tells the watchers of the entries' sessions that there is something to read.
+// wake notifies the watcher of each session that has one of the entries.
 func (all *sessions) wake(entries []*eventlog.Entry) {
 	all.mu.Lock()
 	defer all.mu.Unlock()

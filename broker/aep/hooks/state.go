@@ -15,7 +15,7 @@ import (
 // Extension attributes. They let any instance rebuild a session from its events, at any capture level. The inbox reads the exported ones.
 const (
 	ExtElse     = "cotalctlelse"     // the outcome of a request if it is not answered
-	extHolder   = "cotalctlholder"   // the instance at which a request waits
+	extHolder   = "cotalctlholder"   // the instance at which a request waits for its answer
 	extCall     = "cotalctlcall"     // the hook.call of a request or tool event
 	extCallID   = "cotalctlcallid"   // the agent's id for the call of a request or tool event
 	extSubagent = "cotalctlsubagent" // the id of the subagent that caused the event
@@ -88,7 +88,7 @@ func extension(e *aep.Event, name string) string {
 	return clip(s, maxName)
 }
 
-// keep appends to a list and drops its oldest beyond the limit.
+// keep appends item to list, and drops the oldest item if the list exceeds maxKept.
 func keep[T any](list []T, item T) []T {
 	if len(list) == maxKept {
 		list = slices.Delete(list, 0, 1)

@@ -93,7 +93,7 @@ func (a adapter) await(ctx context.Context, s *session, w *waiter, o Options) ve
 	if w.left() != "" {
 		ctx, cancel := context.WithTimeout(a.login.Context(), min(o.margin()/2, storeTimeout))
 		defer cancel()
-		_ = a.update(ctx, s, nil) // after an error, the watcher or the session's next hook retries
+		_ = a.update(ctx, s, nil) // after an error, the watcher or the session's next hook tries the update again
 	}
 	if v := w.verdict.Load(); v != nil {
 		return *v
@@ -117,7 +117,7 @@ type watcher struct {
 
 func (w *watcher) wake() { wake.Up(w.news) }
 
-// watch returns once the session is claimed. The caller calls done when its request waits no longer.
+// watch returns once the session is claimed. The caller must call done when its request stops waiting.
 func (a adapter) watch(s *session) (done func()) {
 	a.sessions.mu.Lock()
 	w := s.watchers[a.login]

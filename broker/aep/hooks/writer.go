@@ -68,7 +68,7 @@ func (w *writer) catchUp() error {
 		return err
 	}
 	head = max(head, last)
-	if last == 0 { // a new or expired session; head is larger than any earlier epoch
+	if last == 0 { // a new or expired session; the log's last sequence is larger than any earlier epoch
 		w.state, w.read = state{epoch: int64(head), seq: -1}, head
 	}
 	w.last = last
@@ -117,7 +117,7 @@ func (s *session) observe(e *eventlog.Entry) {
 	}
 }
 
-// capture returns the highest level that the ceiling and the login allow for an event type.
+// capture returns the highest capture level that the policy and the login allow for an event type.
 func (a adapter) capture(session, eventType string) capture {
 	e := aep.Event{Type: eventType, Session: session}
 	for e.Capture = a.config.Ceilings.of(e.Category()); e.Capture > aep.Metadata; e.Capture-- {

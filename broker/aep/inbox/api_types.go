@@ -25,7 +25,7 @@ type Me struct {
 	Name      string `json:"name"`
 	Party     string `json:"party"`
 	Anonymous bool   `json:"anonymous,omitzero"`
-	NoEvents  bool   `json:"no_events,omitzero"` // the login may see no events, like an emitter
+	NoEvents  bool   `json:"no_events,omitzero"` // the login may not read any events, as is the case for an emitter
 	// Hasty counts the login's latest consecutive approvals, within an hour, that each came less than 2 s after the request or the previous
 	// approval.
 	Hasty int `json:"hasty,omitzero"`
@@ -41,7 +41,7 @@ const (
 	Denied   State = "denied"
 	Answered State = "answered" // another option or free text was chosen, or the answer was given at the terminal and is unknown
 	Expired  State = "expired"
-	Gone     State = "gone" // the agent ended or withdrew the request
+	Gone     State = "gone" // the agent has ended, or has withdrawn the request
 )
 
 // Row is a request in a list.
@@ -81,7 +81,7 @@ type Alike struct {
 	Expires  int64  `json:"expires,omitzero"` // the earliest expiry in the group
 }
 
-// Group has the members of a group, each with its whole command.
+// Group lists the requests of a group, each with its whole command.
 type Group struct {
 	Alike
 	Members []Request `json:"members,omitempty"`
@@ -109,7 +109,7 @@ type Request struct {
 	// login may not see the command), marks (hidden text) or shortened (the command is incomplete). The last three still allow Deny.
 	Limit    string   `json:"limit,omitempty"`
 	Alone    string   `json:"alone,omitempty"`    // why the request cannot be approved with its group, such as "Runs another program"
-	Mine     *Tap     `json:"mine,omitempty"`     // the login's last answer in the log
+	Mine     *Tap     `json:"mine,omitempty"`     // this login's last stored answer to the request
 	Timeline []Moment `json:"timeline,omitempty"` // oldest first
 	Before   []Step   `json:"before,omitempty"`   // oldest first; omitted in a Group
 }
@@ -202,8 +202,8 @@ type History struct {
 	Nobody   int      `json:"nobody"`
 	Hasty    int      `json:"hasty"`              // approved by a person in under 2 s
 	Sessions []Option `json:"sessions,omitempty"` // choices for the session filter: key and title
-	Parties  []string `json:"parties,omitempty"`  // choices for the filter by: the parties that answered
-	Owners   []string `json:"owners,omitempty"`   // choices for the filter party: the parties that asked
+	Parties  []string `json:"parties,omitempty"`  // values for the filter "by": the parties that answered
+	Owners   []string `json:"owners,omitempty"`   // values for the filter "party": the parties that asked
 }
 
 // Rules lists the active rules, newest first.
@@ -254,7 +254,7 @@ type Answer struct {
 	Ticked bool   `json:"ticked,omitzero"` // the user ticked the Warning's checkbox
 }
 
-// GroupAnswer gives each of up to 200 requests its own answer.
+// GroupAnswer answers up to 200 requests at once. A separate answer is stored for each.
 type GroupAnswer struct {
 	ID      string `json:"id"`
 	Option  string `json:"option"` // allow or deny
@@ -273,7 +273,7 @@ type GroupSent struct {
 	Refused map[string]Problem `json:"refused,omitempty"` // keyed by the request's key
 }
 
-// NewRule makes one of the Choices of an Offer.
+// NewRule is a request to create a rule from one of an Offer's Choices.
 type NewRule struct {
 	ID      string `json:"id"`
 	Seen    string `json:"seen"`
@@ -282,7 +282,7 @@ type NewRule struct {
 	Seconds int64  `json:"seconds"` // at most 604,800. A rule for a session also ends with the session
 }
 
-// Order stops the run of a session, pauses it or resumes it.
+// Order is a request to stop, pause or resume the run of a session.
 type Order struct {
 	ID string `json:"id"`
 }

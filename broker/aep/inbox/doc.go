@@ -1,4 +1,4 @@
-// Package inbox is the JSON API of the page: what waits for a person, sessions, history and rules, as one login may see them.
+// Package inbox is the JSON API of the approval page. It shows each login the waiting requests, sessions, history and rules that it may see.
 // Its state comes from the log alone, so all instances agree. All checks are made here, not in the page.
 // Start in inbox.go, which has the routes.
 //
@@ -22,5 +22,5 @@
 //
 // The filters of the history are all optional: since and until (times), party (that asked), session (a key), answer (a [State]),
 // by (a party, or "_rule", "_terminal", "_nobody"), within (a person answered in fewer milliseconds than this), has (text in the command),
-// dangerous=1, before (History.Next of the page before), limit (50, at most 200).
+// dangerous=1, before (History.Next of the previous page), limit (default 50, at most 200).
 package inbox

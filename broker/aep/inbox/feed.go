@@ -18,7 +18,7 @@ import (
 
 const (
 	maxRows    = 200
-	leastRows  = 20 // rows reserved for each party, however many requests other parties have
+	leastRows  = 20 // rows reserved for each party, even if other parties have many requests
 	hasty      = 2 * time.Second
 	feedPoll   = 100 * time.Millisecond // how often a feed polls for changes
 	feedSlow   = time.Second            // how often a feed refreshes sessions and time-dependent fields

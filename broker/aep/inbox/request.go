@@ -27,7 +27,7 @@ const (
 	lapse      = 2 * time.Second // grace period after the expiry; then an unclosed request counts as expired
 	rowBytes   = 160
 	maxNotes   = 96 // events kept per request, not counting closing events
-	partyNotes = 32 // limit of one party's share of maxNotes
+	partyNotes = 32 // how many of the maxNotes events may come from one party
 )
 
 // ask is a parsed attention.requested event. It is immutable.
@@ -78,14 +78,14 @@ func newAsk(e *eventlog.Entry, toolsAt uint64, list danger.List) *ask {
 
 func (a *ask) key() string { return strconv.FormatUint(a.Stored, 10) }
 
-// severe reports whether the agent warns: notice is the severity of an ordinary request (AEP-0002 §4.1).
+// severe reports whether the agent gave the request a severity above notice, which is that of an ordinary request (AEP-0002 §4.1).
 func (a *ask) severe() bool { return a.Severity > aep.Notice }
 
 func (a *ask) offers(option string) bool {
 	return slices.ContainsFunc(a.data.Options, func(o Option) bool { return o.ID == option })
 }
 
-// deadline returns the request's expiry, which defaults to one day.
+// deadline returns when the request expires. By default that is after one day.
 func (a *ask) deadline() time.Time {
 	if a.expires.IsZero() {
 		return a.At.Add(day)
@@ -93,7 +93,7 @@ func (a *ask) deadline() time.Time {
 	return a.expires
 }
 
-// seen is the digest of the prompt, which an answer carries.
+// seen returns the digest of the prompt. An answer carries this digest to show which prompt it is for.
 func (a *ask) seen() string { return hooks.Seen(a.data.Prompt) }
 
 // request is an ask with the events that followed it. The original in state has session set; the copies from Inbox.requests have about set

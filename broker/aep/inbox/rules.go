@@ -56,7 +56,7 @@ func (h *Inbox) about(at ref) about {
 	return about{}
 }
 
-// draft builds the rule for a choice. The command always comes from the request, never from the page.
+// draft builds the rule for a Choice. It takes the command from the stored request, never from what the browser sent.
 func (v *view) draft(r *request, more bool, scope string, life time.Duration) (rules.Rule, error) {
 	if !v.mayRule(r) {
 		return rules.Rule{}, errNoRule
@@ -103,7 +103,7 @@ func (v *view) offer(r *request) (Offer, error) {
 	return offer, nil
 }
 
-// addRule stores a rule, and approves the request that it is made from. It succeeds only if the book has accepted the rule.
+// addRule stores a rule, and approves the request that it is made from. It succeeds only if the rules.Book has accepted the rule.
 func (v *view) addRule(ctx context.Context, r *request, n NewRule) (key string, err error) {
 	if n.Seconds < 1 || n.Seconds > int64(rules.MaxLife/time.Second) {
 		return "", &Problem{"invalid", "A rule must last between a second and 7 days."}
@@ -155,7 +155,7 @@ func (v *view) removeRule(ctx context.Context, key string) error {
 	return v.store(ctx, command, r.Owner)
 }
 
-// store puts a command into the log without routing it, and waits until the book has read it.
+// store puts a command into the log without routing it, and waits until the rules.Book has read it.
 func (v *view) store(ctx context.Context, command *aep.Event, owner string) error {
 	if v.login.Anonymous {
 		return errForbidden

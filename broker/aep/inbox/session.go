@@ -28,7 +28,7 @@ type about struct {
 	key     string
 	started time.Time
 	title   string
-	titleBy mark // the event that gave the title
+	titleBy mark // the event from which the title was taken
 }
 
 // mark holds the fields of an event that decide who may see it.
@@ -50,7 +50,7 @@ type session struct {
 	lastAt             time.Time
 	tools              [16]uint64 // sequences of the latest tool events, oldest first
 	calls              [minutes]struct{ minute, requested, completed int }
-	open               map[*request]bool // requests that a session.ended may still close
+	open               map[*request]bool // requests that a session.ended event may still close
 }
 
 func digest(parts ...string) string {

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// order stops the run of a session, pauses it or resumes it. It waits for the agent's answer until ctx ends.
+// order stops, pauses or resumes the run of a session. It waits for the agent's answer until ctx ends.
 func (v *view) order(ctx context.Context, key, verb string, o Order) (Ack, error) {
 	found := v.sessions(func(s *session) bool { return s.key == key && v.seesSession(s) })
 	if len(found) == 0 {

@@ -12,12 +12,12 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 )
 
-// Memory limits. When one is exceeded, the largest party loses its oldest entries, so a flood only affects its sender.
+// Memory limits. When one is exceeded, the party that uses the most loses its oldest entries, so a flood only affects its sender.
 const (
 	maxBytes    = 64 << 20 // memory limit for requests and their events
 	entryBytes  = 1 << 10  // estimated overhead per event
 	maxSessions = 10_000
-	lastEvents  = 20_000 // events read in full at startup; of older ones, only requests, commands, sessions and runs are read
+	lastEvents  = 20_000 // at startup, this many recent events are all read; before them, only requests, commands, sessions and runs
 )
 
 // ref identifies a session or, with id, an event in it. owner is authenticated by the broker, so no party can affect another party's
@@ -40,7 +40,7 @@ func newState(list danger.List) *state {
 	return &state{list: list, asked: map[ref]*request{}, tapped: map[ref]*request{}, sessions: map[ref]*session{}}
 }
 
-// load rebuilds the state. The scans are ordered so that each loads the events that later scans refer to.
+// load rebuilds the state. It scans by event type, in an order that loads each event before those that refer to it.
 func (h *Inbox) load(ctx context.Context, upTo uint64) error {
 	s, split := newState(h.list), upTo-min(upTo, lastEvents)
 	var queries []eventlog.Query

@@ -21,7 +21,7 @@ const (
 	stepWait = time.Second // after this timeout, the request is shown without its steps
 )
 
-// step is a tool call, without what it wrote.
+// step is a tool call, without the file content that it wrote.
 type step struct {
 	mark
 	stored           uint64
@@ -77,7 +77,7 @@ func newStep(e *eventlog.Entry, c toolCall) step {
 	return s
 }
 
-// stepsOf reads the tool calls before a request from the log, once. It leaves out those that failed or were denied.
+// stepsOf returns the tool calls that preceded a request. It reads the log only once. It leaves out those that failed or were denied.
 func (h *Inbox) stepsOf(ctx context.Context, r *request) []step {
 	if known := r.steps.Load(); known != nil {
 		return *known

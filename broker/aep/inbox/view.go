@@ -46,7 +46,7 @@ func (v *view) MaySubscribe(subject string) bool {
 func (v *view) knows(e *eventlog.Entry) bool { return e.For(v, aep.Full) != nil }
 func (v *view) reads(e *eventlog.Entry) bool { return e.For(v, aep.Full) == e.Event }
 
-// sees is like reads, for an owner's event of which only the mark was kept.
+// sees is like reads, but takes the mark of an event that the session's owner published, instead of the event.
 func (v *view) sees(at ref, m mark) bool {
 	subject, err := v.c.Log.Space().Subject(&aep.Event{Type: m.typ, Session: at.session, Capture: m.capture}, at.owner, at.owner)
 	return err == nil && v.MaySubscribe(subject)
@@ -90,7 +90,7 @@ func (v *view) row(r *request) Row {
 	return row
 }
 
-// stateOf returns the request's state. A login that may not see the closing event only gets Answered.
+// stateOf returns the request's state. If the login may not see the event that closed the request, the state is always Answered.
 func (v *view) stateOf(r *request) State {
 	if end := r.closing(); end != nil && !v.knows(end.Entry) {
 		return Answered
@@ -142,7 +142,7 @@ func (h *Inbox) ruleOf(r *request) (rules.Rule, bool) {
 	return rule, ok && rule.Stored < end.Stored && r.At.Before(rule.Ends.Add(lapse)) && rule.Covers(r.wants, r.verdict())
 }
 
-// limit returns a Request.Limit.
+// limit returns the value of Request.Limit for r.
 func (v *view) limit(r *request) string {
 	switch via := r.data.RespondVia; {
 	case !v.maySend(refOf(r.Entry, ""), respond):

@@ -14,7 +14,7 @@ import (
 
 var errNoToken = fmt.Errorf("%w: the request has no token", ErrRefused)
 
-// Of returns the login of a request: that of its Authorization header, else that of ?access_token, else the anonymous one.
+// Of returns the login for the token in the Authorization header, or else in ?access_token. Without a token it returns the anonymous login.
 // The caller must Release it.
 func (l *Logins) Of(r *http.Request) (*Login, error) {
 	if header := r.Header.Get("Authorization"); header != "" {

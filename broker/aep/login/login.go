@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// Login is an admitted token with its connection. All requests with that token share it.
+// Login is an accepted token and its NATS connection. All requests with that token share the Login.
 type Login struct {
 	Name      string // the NATS user's name
 	Anonymous bool   // has no token, and so must never send commands
@@ -20,12 +20,12 @@ type Login struct {
 	decide  Decide
 	own     bool
 	userKey string
-	grant   Grant // the initial grant; the login ends if it would change
+	grant   Grant // the initial grant; the login ends if the rules later give it a different one
 	conn    *nats.Conn
 	life    context.Context
 	end     context.CancelCauseFunc
 
-	wakeup   chan struct{} // makes keep admit the login again
+	wakeup   chan struct{} // tells the goroutine keep to admit the login again
 	opened   atomic.Bool
 	user     atomic.Pointer[user]
 	connUser atomic.Pointer[user]          // the JWT that the connection last presented
@@ -42,7 +42,7 @@ func (l *Login) Party() string { return l.grant.Party }
 // Mark returns the Mark of the login's [Grant].
 func (l *Login) Mark() string { return l.grant.Mark }
 
-// Conn is the connection of the login's user. It buffers nothing while the broker is away, and is closed when the login ends.
+// Conn is the connection of the login's user. It buffers nothing while the broker is unreachable, and is closed when the login ends.
 func (l *Login) Conn() *nats.Conn { return l.conn }
 
 // Context ends when the login is revoked, expires or gets other permissions. It survives a restart of the broker.

@@ -61,7 +61,7 @@ type Config struct {
 
 // Limits bound the logins of an instance. A zero field selects the default.
 type Limits struct {
-	Max        int           // maximum logins at once; default 4096. One party can have a quarter of them, or 16
+	Max        int           // maximum logins at once; default 4096. One party can have a quarter of them, and at least 16
 	Admissions int           // maximum concurrent admissions; default 64
 	Timeout    time.Duration // time limit for one admission, including time in the queue; default 5s
 	Linger     time.Duration // how long a login is kept after its last Release; default 1m
@@ -111,7 +111,7 @@ func (l *Logins) Close() {
 	l.keepers.Wait()
 }
 
-// Len counts the logins, also those that linger.
+// Len counts the logins, including unused ones that are kept for Limits.Linger.
 func (l *Logins) Len() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -208,7 +208,7 @@ func (l *Logins) add(login *Login, reviews int) error {
 
 const leastShare = 16
 
-// makeRoom ends idle logins until fewer than most of a kind are left, and reports whether that was possible.
+// makeRoom ends idle logins that match ofKind until their number is below most. It reports whether it succeeded.
 func (l *Logins) makeRoom(most int, ofKind func(*Login) bool) bool {
 	kind := slices.DeleteFunc(slices.Collect(maps.Values(l.byHash)), func(other *Login) bool { return !ofKind(other) })
 	left := len(kind)
@@ -252,7 +252,7 @@ func (l *Logins) Review() {
 	}
 }
 
-// Own opens a connection for the instance itself, and renews its JWT until Close. Refusals and outages do not end it.
+// Own opens a connection for the instance itself, and renews its JWT until Close. It stays open after a refusal or an outage.
 func (l *Logins) Own(ctx context.Context, decide Decide) (*nats.Conn, error) {
 	login := &Login{decide: decide, own: true, users: 1}
 	if err := login.open(ctx, l); err != nil {

@@ -94,7 +94,7 @@ func (l *Login) present() (string, error) {
 
 func (l *Login) wake() { wake.Up(l.wakeup) }
 
-// keep admits the login again whenever it is woken, and before its user expires. It returns when the login has ended.
+// keep checks and renews the login whenever it is woken, and before its JWT expires. It returns when the login has ended.
 func (l *Login) keep() {
 	defer l.forget()
 	renewal, idle := time.NewTimer(l.untilRenewal()), time.NewTicker(l.logins.config.Linger/2)

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// Rights are a user's NATS permissions. They decide like package subject, but without allocating: every delivery of an event is checked.
+// Rights are a user's NATS permissions. They match as package subject does, but without allocating, since each event delivery is checked.
 type Rights struct {
 	may                                  subject.Permissions
 	pubAllow, pubDeny, subAllow, subDeny patterns

@@ -44,7 +44,7 @@ type byOwner map[string]map[string]*kept
 
 type kept struct {
 	Rule
-	until time.Time // the original end; the rule is kept until then, so that a redelivery cannot revive it
+	until time.Time // the original expiry; the rule is kept until then, so that a redelivery cannot revive it
 }
 
 // Open reads the rules in the background, and follows the log until Close.

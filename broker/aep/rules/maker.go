@@ -6,7 +6,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// MakerExtension ties a rule to the token that made it. Its value is the token's mark.
+// MakerExtension is the event attribute that ties a rule to the token that made it. Its value is the token's login.Grant.Mark.
 const MakerExtension = "cotalctlmaker"
 
 // Maker holds the current permissions of the token that made a rule.
@@ -17,7 +17,7 @@ type Maker interface {
 	HasRows(context.Context) bool
 }
 
-// maker reports whether the rule's maker would still be allowed to make it. A rule without a mark is always valid, and has a nil Maker.
+// maker reports whether the rule's maker would still be allowed to make it. A rule without MakerExtension is always valid, and has a nil Maker.
 func (b *Book) maker(r Rule) (m Maker, stands bool) {
 	mark, marked := r.Extensions[MakerExtension].(string)
 	if !marked {

@@ -18,13 +18,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
-// The types of the events. Add has [Terms] as its data; the subject of Remove is the id of the Add.
+// The event types. The data of an Add event is [Terms]. The subject of a Remove event is the id of the Add event.
 const (
 	Add    = "x.cotalctl.control.rule.add"
 	Remove = "x.cotalctl.control.rule.remove"
 )
 
-// The scopes of a rule. No scope reaches beyond one party.
+// The scopes of a rule. Every scope is limited to one party's requests.
 const (
 	Session = "session" // the session of the rule's event, until it ends
 	Folder  = "folder"
@@ -113,7 +113,7 @@ func (r Rule) Covers(q Request, v *danger.Verdict) bool {
 	case r.More:
 		return len(v.Words) >= len(r.words) && slices.Equal(v.Words[:len(r.words)], r.words) &&
 			(r.Scope != Folder || !slices.ContainsFunc(v.Words[len(r.words):], r.leavesFolder) &&
-				!strings.Contains(q.Command, `\`)) // it may be a Windows path, whose separators the words have lost
+				!strings.Contains(q.Command, `\`)) // it may be a Windows path, and unquoting has removed its backslashes
 	}
 	return slices.Equal(v.Words, r.words)
 }

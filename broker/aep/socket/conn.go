@@ -44,7 +44,7 @@ var (
 	binary     = &ending{reason: "binary frames are reserved", status: websocket.StatusUnsupportedData, code: "binary-unsupported"}
 )
 
-// conn is one socket. While idle it has a goroutine that reads, one for each subscription, and one if it takes commands.
+// conn is one socket. While idle it runs one goroutine for reading, one per subscription, and one for commands if it accepts them.
 type conn struct {
 	config    *Config
 	stop      context.Context // the Handler's context

@@ -85,7 +85,7 @@ func (c *conn) refuseInvalid(m message, kind string, err error) {
 	c.send(frame)
 }
 
-// isUnknownCommand reports whether a type looks like a core command, but is not one. Its sender expects a rejection.
+// isUnknownCommand reports whether a type looks like a core command, but is not one. The sender of such an event expects a rejection.
 func isUnknownCommand(kind string) bool {
 	e := aep.Event{Type: kind}
 	return strings.HasPrefix(kind, "control.") && !e.IsCommand() && kind != "control.accepted" && kind != "control.rejected"

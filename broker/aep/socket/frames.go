@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// The codes of error frames, beside those of package control.
+// The codes of error frames, in addition to those of package control.
 const (
 	helloRequired      = "hello-required"
 	versionUnsupported = "version-unsupported"

@@ -56,7 +56,7 @@ func parseHello(text []byte) (greeting, *ending) {
 	return g, nil
 }
 
-// hello handles the first message. The sessions that it lists are claimed before the answer.
+// hello handles the first message. Before it answers, it routes the commands for the listed sessions to this connection.
 func (c *conn) hello(m message) {
 	if c.refused {
 		return

@@ -34,7 +34,7 @@ type Limits struct {
 	Subscriptions int           // per socket, default 64; the limits per party and in total are twice the socket limits
 	Hello         time.Duration // deadline for the client's hello; default 10s
 	Ping          time.Duration // ping interval; a client that is silent for three intervals is closed; default 30s
-	Stall         time.Duration // how long a client may stop reading; closing then waits as long again; default 5m
+	Stall         time.Duration // how long a client may stop reading; closing the socket may take as long again; default 5m
 	Patience      time.Duration // how long to retry while the broker is unavailable; default 15s
 	Lag           time.Duration // how long a command or roster request waits for claims from other sockets; default 20ms
 }

@@ -85,7 +85,7 @@ func (c *conn) subscribe(m message) {
 	})
 }
 
-// open takes a slot and the subscription's cursor, or names the limit that was hit.
+// open takes a subscription slot and opens the subscription. If a limit prevents that, it says which one.
 func (c *conn) open(id raw, request subscription.Request) (sub *subscription.Subscription, limit string) {
 	if c.subscriptions == nil {
 		c.subscriptions = map[string]*subscriber{}

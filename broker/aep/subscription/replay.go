@@ -18,7 +18,7 @@ const (
 
 // replayItem is one item of a pending replay: an event, or the replay-exhausted notice.
 type replayItem struct {
-	epoch, seq int64 // a command has the position of the preceding event
+	epoch, seq int64 // a command takes the position of the event before it
 	stored     uint64
 	id         uint64 // a hash of source and id
 	sequenced  bool
@@ -98,7 +98,7 @@ func (b *buffer) place(e *eventlog.Entry) (replayItem, bool) {
 	return replayItem{epoch: at.Epoch, seq: at.Seq, stored: e.Stored, id: id, sequenced: e.Sequenced, starts: e.Type == "session.started"}, true
 }
 
-// follows reports whether a subscriber that resumes at from needs h. A command right after that position is included.
+// follows reports whether a subscriber that resumes at the position from needs the item h. A command right after that position is included.
 func follows(h replayItem, from *aep.Position) bool {
 	if from == nil {
 		return true

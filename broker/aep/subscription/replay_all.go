@@ -10,8 +10,8 @@ import (
 
 // sweep replays all sessions in two passes over the log. Reading each session by itself would pass over the log once for each.
 //
-// The first pass finds the sessions that are stored as they must be replayed: in order, each event once, and within the buffer.
-// The second delivers those. The few others are then replayed one by one.
+// The first pass finds the sessions whose stored events need no sorting or trimming: they are in order, have no duplicates, and fit the buffer.
+// The second pass delivers those sessions. The few others are then replayed one by one.
 type sweep struct {
 	sessions   map[eventlog.Query]*tally
 	delivering bool   // true in the second pass

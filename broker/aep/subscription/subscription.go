@@ -43,7 +43,7 @@ type Item struct {
 // Source opens subscriptions on a log.
 type Source struct {
 	Log    *eventlog.Log
-	Buffer int // the last events of a session that are replayed; DefaultBuffer if 0
+	Buffer int // how many of a session's last events are replayed; DefaultBuffer if 0
 }
 
 // Subscription is one subscriber's view of the log, for use by one goroutine. It buffers little for a slow reader, and catches up from the
@@ -68,7 +68,7 @@ type replay struct {
 	from  *aep.Position
 }
 
-// Open fixes where the replay ends. Every event that was acknowledged before belongs to the replay, and every later one is delivered live.
+// Open starts a subscription. Every event that was acknowledged before the call belongs to the replay, and every later one is delivered live.
 func (s Source) Open(ctx context.Context, r eventlog.Reader, request Request) (*Subscription, error) {
 	if len(request.From) > MaxFrom {
 		return nil, ErrLimit
@@ -160,7 +160,7 @@ func (s *Subscription) nextLive(ctx context.Context) error {
 	return cmp.Or(err, context.Cause(ctx))
 }
 
-// view returns the event as the subscriber gets it, or nil. The filter is applied after the login's ceiling, but before the request's.
+// view returns the event as the subscriber gets it, or nil. The filter sees all that the login may see; Request.Ceiling is applied afterwards.
 func (s *Subscription) view(e *eventlog.Entry) *aep.Event {
 	event := e.For(s.reader, aep.Full)
 	if event == nil || !s.Filter.Match(event) {

@@ -1,4 +1,4 @@
-// Package bench has only benchmarks: they measure a CBQS provider beside plain JetStream.
+// Package bench has only benchmarks: they measure a CBQS provider and, for comparison, plain JetStream.
 //
 //	make bench BENCH=CBQS
 package bench

@@ -32,7 +32,7 @@ type Config struct {
 	// Provider is the address of the provider whose streams are served.
 	Provider cbqs.Address
 	Keys     []cbqs.Key // the broker's signing keys
-	// ChainInstance is the chain's id. If it is zero, that of the first accepted snapshot is pinned.
+	// ChainInstance is the chain's id. If it is zero, the Cache adopts the id in the first snapshot that it accepts.
 	ChainInstance cbqs.ID
 	Keeper        Keeper        // if nil, snapshots do not survive a restart
 	Stored        []cbqs.ID     // streams that the broker has served before: their first use is not rate limited

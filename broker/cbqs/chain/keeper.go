@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// Keeper stores the last snapshots, so that a broker that starts during an outage knows them and their age.
+// Keeper stores the last snapshots, so that a broker that starts during an outage of the chain still knows them and their age.
 // A name is the 64 hex digits of a stream, or "origin" for the pinned chain instance and provider.
 type Keeper interface {
 	// Load returns nil for a name that was never saved.
@@ -41,7 +41,7 @@ func (c *Cache) Restore(ctx context.Context) error {
 	return nil
 }
 
-// ErrOtherOrigin is the error of Restore for a store that another provider or chain has used.
+// ErrOtherOrigin is returned by Restore if the store was used with another provider or chain.
 var ErrOtherOrigin = errors.New("the store belongs to another provider or chain")
 
 // load returns the saved view of a stream, or nil if it is missing or damaged.

@@ -164,7 +164,7 @@ func (c *Cache) signsFor(s *cbqs.Snapshot) bool {
 	return slices.Contains(c.cfg.Keys, s.Provider.SigningKey)
 }
 
-// advance makes s the newest snapshot of all streams.
+// advance records s as the newest snapshot that the cache has seen of any stream.
 func (c *Cache) advance(old, s *cbqs.Snapshot) {
 	before := c.interval()
 	if c.newest.Store(s); c.interval() != before {

@@ -9,7 +9,7 @@ import (
 type Stats struct {
 	Streams    int
 	Failing    int           // streams whose last refresh failed
-	Stale      int           // streams that get no new session
+	Stale      int           // streams whose snapshot is too old to open a new session
 	Height     uint64        // height of the newest snapshot
 	AgeBlocks  uint64        // age of the oldest snapshot, by the estimated height
 	Age        time.Duration // time since the oldest snapshot's height was first seen
@@ -42,7 +42,7 @@ func (c *Cache) Stats() Stats {
 
 // Ready fails only if the cache has stopped trying to refresh, as when a file system hangs. Refreshes that fail do not count (§17).
 func (c *Cache) Ready() error {
-	// An attempt may take a fetch and two writes of the Keeper.
+	// One attempt may include a fetch and two writes to the Keeper.
 	if since := time.Since(*c.attempted.Load()); since > 2*c.interval()+4*fetchTimeout {
 		return fmt.Errorf("no snapshot refresh was attempted for %s", since.Round(time.Second))
 	}

@@ -32,7 +32,7 @@ type Options struct {
 	Timeout time.Duration
 }
 
-// Dial connects to a wss:// endpoint by the policy. The context bounds only the dial.
+// Dial connects to a wss:// endpoint under the dialling policy in o. The context limits only the dial.
 func Dial(ctx context.Context, endpoint string, o Options) (*Conn, error) {
 	if _, err := dial.Parse(endpoint); err != nil {
 		return nil, err
@@ -72,7 +72,7 @@ func Dial(ctx context.Context, endpoint string, o Options) (*Conn, error) {
 }
 
 // DialAny tries a provider's endpoints in turn, and returns the first connection.
-// If there is none, the error has the reason of each.
+// If all fail, the error contains the reason for each endpoint.
 func DialAny(ctx context.Context, endpoints []string, o Options) (*Conn, error) {
 	if len(endpoints) == 0 {
 		return nil, errors.New("the provider has no endpoint")

@@ -16,7 +16,7 @@ type Session struct {
 }
 
 // Open presents a grant and proves the holder's key (§7). The protocol has no way
-// to close a session but with its connection.
+// to close a session except by closing its connection.
 func (c *Conn) Open(ctx context.Context, g *cbqs.Grant, holder ed25519.PrivateKey) (*Session, error) {
 	open := c.newCall(nil)
 	if err := c.send(ctx, open.id, &cbqs.OpenSession{RequestID: open.id, Grant: *g}, open.once); err != nil {
@@ -61,7 +61,7 @@ func (s *Session) Done() <-chan struct{} { return s.life.Done() }
 func (s *Session) Err() error { return context.Cause(s.life) }
 
 // Send starts a request and does not wait for its answer. Requests reach the broker in the
-// order in which Send returns. After an error nothing was sent. The request may be changed at once.
+// order in which Send returns. After an error nothing was sent. The caller may reuse request once Send returns.
 func (s *Session) Send(ctx context.Context, request cbqs.RequestBody) (*Call, error) {
 	call := s.conn.newCall(request)
 	if err := s.send(ctx, call.id, request, call.once); err != nil {
@@ -77,7 +77,7 @@ func (s *Session) send(ctx context.Context, id cbqs.ID, request cbqs.RequestBody
 	return s.conn.send(ctx, id, &cbqs.Request{RequestID: id, SessionID: s.id, Body: request}, h)
 }
 
-// Do makes a request and returns its response, which has the type that belongs to it.
+// Do makes a request and returns its response, whose type matches the request's.
 func (s *Session) Do(ctx context.Context, request cbqs.RequestBody) (cbqs.ResponseBody, error) {
 	call, err := s.Send(ctx, request)
 	if err != nil {
@@ -95,7 +95,7 @@ func (s *Session) Append(ctx context.Context, lane uint64, payload []byte) (uint
 	return response.(*cbqs.Appended).Sequence, nil
 }
 
-// Checkpoint returns a receipt, or the latest for nil. Nothing in it is verified.
+// Checkpoint returns the receipt with that id, or the latest receipt if id is nil. It does not verify the receipt.
 func (s *Session) Checkpoint(ctx context.Context, id *cbqs.ID) (*cbqs.Receipt, error) {
 	response, err := s.Do(ctx, &cbqs.GetCheckpoint{CheckpointID: id})
 	if err != nil {

@@ -213,7 +213,7 @@ func (s *Subscription) short(needed uint32) error {
 
 func (s *Subscription) wake() { wake.Up(s.news) }
 
-// Floor returns the stream's first retained sequence if err is a CursorTooOld that has it.
+// Floor returns the stream's first retained sequence if err is a CursorTooOld that reports that sequence.
 func Floor(err error) (uint64, bool) {
 	if refusal, ok := errors.AsType[*cbqs.Error](err); ok {
 		return refusal.Floor()

@@ -12,7 +12,7 @@ import (
 
 // Options configures Fetch and Check.
 type Options struct {
-	// Anchor is the Latest of an earlier run. The chain must pass through it, and Fetch begins after it.
+	// Anchor is Result.Latest from an earlier run. The chain of receipts must include it, and Fetch begins after it.
 	Anchor *Receipt
 	// All makes Fetch include the retained data before the anchor.
 	All bool
@@ -31,11 +31,11 @@ type checker struct {
 	result   Result
 
 	verifier    *cbqs.Verifier // nil before the first receipt
-	unfilled    cbqs.Verifier  // a copy of verifier from before the records of last
+	unfilled    cbqs.Verifier  // a copy of verifier, made before the records of the receipt last were read
 	last        *Receipt
-	records     uint64 // number of records read for last
+	records     uint64 // number of records read for the receipt last
 	floor       uint64
-	withoutData bool // a batch above the floor has no records
+	withoutData bool // true if a batch that should be retained came without its records
 }
 
 // Check verifies an evidence file against a snapshot, which must come from the chain and should be newer than the file. Faults in the
@@ -237,7 +237,7 @@ func (c *checker) endBatch() {
 	}
 }
 
-// end fails if the chain stops before an anchor. For a file without receipts it can tell only if the floor is known.
+// end fails if the receipts stop before an anchor. For a file without receipts, it can detect this only if the floor is known.
 func (c *checker) end() error {
 	c.endBatch()
 	next := c.floor

@@ -16,7 +16,7 @@ import (
 // maxReceipts bounds the temporary file of one Fetch, at about 4 GiB.
 const maxReceipts = 1 << 24
 
-// ReadsAll reports whether a grant may read whole batches, without which no record can be checked (§10).
+// ReadsAll reports whether a grant may read whole batches. A record can be checked only together with its whole batch (§10).
 func ReadsAll(g *cbqs.Grant) bool { return g.Verbs&cbqs.VerbReplay != 0 && g.Lanes.Kind == cbqs.Any }
 
 // Fetch writes the broker's data up to its latest receipt, without verifying it. It includes records only if ReadsAll is true for the
@@ -40,7 +40,7 @@ func Fetch(ctx context.Context, to io.Writer, session *client.Session, o Options
 	if err := f.walk(ctx, h.From, receipts); err != nil {
 		return err
 	}
-	// Ask after the walk, so that any receipt that retention removed meanwhile is below the floor.
+	// Ask for the floor after reading the receipts, so that any receipt that retention removed meanwhile is below it.
 	if err := f.askFloor(ctx); err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (f *fetcher) checkpoint(ctx context.Context, id *cbqs.ID) (*cbqs.Receipt, e
 	}
 }
 
-// askFloor opens a cursor at sequence 1. Its refusal is the only way to learn the floor.
+// askFloor finds the first retained sequence. The broker reports it only when it refuses a cursor, so askFloor opens one at sequence 1.
 func (f *fetcher) askFloor(ctx context.Context) error {
 	g := f.session.Grant()
 	if g.Verbs&cbqs.VerbReplay == 0 {

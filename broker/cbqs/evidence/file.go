@@ -49,7 +49,7 @@ func (r *Receipt) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// header is the first line of the file. Only its anchor is signed.
+// header is the first line of the file. Nothing in it is signed except the receipt in Anchor.
 type header struct {
 	Schema string   `json:"schema"`
 	Stream cbqs.ID  `json:"stream"`

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// A stack reverses receipts, which come newest first, in a temporary file.
+// A stack reverses the order of the receipts, which arrive newest first. It keeps them in a temporary file.
 type stack struct {
 	file  *os.File
 	size  int64 // size of one encoded receipt
@@ -54,7 +54,7 @@ type cursor struct {
 	sub   *client.Subscription
 	last  uint64 // later records have no receipt in this fetch
 	early map[uint64]*cbqs.Delivery
-	bytes int // total weight of early
+	bytes int // total size of the records in early
 }
 
 func weight(d *cbqs.Delivery) int { return len(d.Payload) + 256 }

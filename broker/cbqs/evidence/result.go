@@ -25,7 +25,7 @@ type Result struct {
 	Unchecked uint64 `json:"unchecked_records"` // between First and Last
 	Gaps      []Gap  `json:"not_checked"`
 
-	Anchored bool     `json:"anchored"`        // the chain passes through Options.Anchor
+	Anchored bool     `json:"anchored"`        // the chain of receipts includes Options.Anchor
 	Latest   *Receipt `json:"latest,omitzero"` // last receipt of a valid chain; the anchor for the next run
 }
 
@@ -43,7 +43,7 @@ type Cause string
 const (
 	BeforeAnchor Cause = "before_anchor" // the run began after an anchor
 	NotRetained  Cause = "not_retained"  // the provider says that retention dropped them
-	SplitBatch   Cause = "split_batch"   // the floor is inside their batch, and a digest needs the whole batch
+	SplitBatch   Cause = "split_batch"   // retention dropped part of their batch, and the digest needs the whole batch
 	NotFetched   Cause = "not_fetched"   // the file has only their receipts
 )
 

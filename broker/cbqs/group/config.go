@@ -7,7 +7,7 @@ func Ceilings(p *cbqs.Params) cbqs.GroupCeilings {
 	return cbqs.GroupCeilings{MaxVisibilityMS: p.VisibilityMS, MaxAttempts: uint16(p.MaxAttempts), MaxInFlight: uint32(p.MaxInFlightPerGroup)}
 }
 
-// CheckNew applies the rules of §9.2 to the configuration of a CreateGroup, all but the one about its start.
+// CheckNew applies the rules of §9.2 to the configuration of a CreateGroup, except the rule about the start position.
 func CheckNew(c cbqs.GroupConfig, ceilings cbqs.GroupCeilings, retentionMS uint64) error {
 	var assigned error
 	if c.GroupID != 0 {

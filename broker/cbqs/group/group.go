@@ -22,7 +22,7 @@ type Record struct {
 	CommittedAtMS uint64
 }
 
-// Counts are the cycles of a group after its last sweep.
+// Counts are the numbers of cycles that a group has after its last Sweep.
 type Counts struct {
 	Leased  int
 	Tracked int // leased, or waiting for another attempt
@@ -46,7 +46,7 @@ type Group struct {
 	sweptMS uint64 // time of the last sweep that changed a cycle; 0 once it is in changes
 }
 
-// New returns a group with a valid configuration whose start is resolved. Stored is the store's hint for that start.
+// New creates a group. config must be valid, and its start already resolved. stored is the store's position hint for that start.
 func New(config cbqs.GroupConfig, stored uint64) *Group {
 	g := &Group{config: config, frontier: Record{Sequence: config.Start.Sequence, Stored: stored}}
 	g.changes = g.appendFrontier(g.appendConfig(nil))
@@ -56,7 +56,7 @@ func New(config cbqs.GroupConfig, stored uint64) *Group {
 // Config returns the configuration.
 func (g *Group) Config() cbqs.GroupConfig { return g.config }
 
-// Counts returns the counts of the last sweep.
+// Counts returns the group's counts as of the last Sweep.
 func (g *Group) Counts() Counts { return Counts{Leased: g.leased, Tracked: len(g.cycles)} }
 
 // TakeExpired returns how many cycles have ended without an Ack since the last call.
@@ -100,7 +100,7 @@ func (g *Group) Due() (ms uint64, ok bool) {
 	return ms, true
 }
 
-// Update applies a configuration that CheckUpdate has accepted. Head is the stream's next sequence. Terminal cycles stay terminal.
+// Update applies a configuration that CheckUpdate has accepted. head is the stream's next sequence. Terminal cycles stay terminal.
 func (g *Group) Update(at Moment, config cbqs.GroupConfig, head uint64) {
 	g.Sweep(at)
 	if old := g.config.RecordDeadlineMS; config.RecordDeadlineMS > old && at.NowMS > g.lapsed.CommittedAtMS+old {

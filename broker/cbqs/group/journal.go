@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// A change is one of these tags and its numbers as unsigned varints. A leased cycle is followed by its holder's key.
+// A change is encoded as one of these tags, followed by its numbers as unsigned varints. A leased cycle also has its holder's key.
 const (
 	tagConfig   = 1
 	tagFrontier = 2
@@ -16,7 +16,7 @@ const (
 	tagSweep    = 5
 )
 
-// The most bytes that State needs for a group without cycles, and for each cycle.
+// Upper bounds, in bytes, for the output of State: for a group without cycles, and for each cycle.
 const (
 	MaxGroupBytes = 2 + 13*binary.MaxVarintLen64
 	MaxCycleBytes = 2 + 3 + 6*binary.MaxVarintLen64 + len(cbqs.Key{})

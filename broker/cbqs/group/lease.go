@@ -17,7 +17,7 @@ var (
 	errNotYours     = cbqs.Errorf(cbqs.LeaseNotYours, "the lease was issued to another holder")
 	errTerminal     = cbqs.Errorf(cbqs.DeliveryTerminal, "the delivery has ended")
 
-	// ErrStale refuses a handle that names no current lease.
+	// ErrStale is returned for a handle that does not name a current lease.
 	ErrStale error = cbqs.Errorf(cbqs.LeaseStale, "the lease is unknown or has ended")
 )
 
@@ -33,7 +33,7 @@ func (g *Group) Room(at Moment, holder cbqs.Key) error {
 	return nil
 }
 
-// Retry returns the lowest record that is ready for another attempt. Retries come before new records.
+// Retry returns the record with the lowest sequence that is ready for another attempt. Retries come before new records.
 func (g *Group) Retry(at Moment) (Record, bool) {
 	if g.Sweep(at); len(g.ready) == 0 {
 		return Record{}, false

@@ -28,7 +28,7 @@ type Handles struct {
 	sum   [sha256.Size]byte
 }
 
-// NewHandles returns the handles of a secret.
+// NewHandles returns Handles that use secret as their key.
 func NewHandles(secret Secret) *Handles {
 	block, _ := aes.NewCipher(secret[:32]) // fails only for a wrong key length
 	return &Handles{block: block, mac: hmac.New(sha256.New, secret[32:])}

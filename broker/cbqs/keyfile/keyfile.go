@@ -60,7 +60,7 @@ func ReadGrant(path string) (*cbqs.Grant, error) {
 	return g, nil
 }
 
-// WriteGrant writes a grant. It replaces another grant; for any other file the error is an fs.ErrExist.
+// WriteGrant writes a grant. It overwrites a file that holds a grant. If any other file is at path, the error is an fs.ErrExist.
 func WriteGrant(path string, g *cbqs.Grant) error {
 	data, err := cbqs.Encode(g)
 	if err != nil {
@@ -76,13 +76,13 @@ func WriteGrant(path string, g *cbqs.Grant) error {
 	return err
 }
 
-// UserKey returns a public key as that of a NATS user, U….
+// UserKey encodes a public key as a NATS user key (U…).
 func UserKey(key cbqs.Key) string {
 	text, _ := nkeys.Encode(nkeys.PrefixByteUser, key[:]) // Encode fails only for an unknown prefix
 	return string(text)
 }
 
-// ParseKey reads a public key in either form: that of UserKey, or the chain's.
+// ParseKey reads a public key that is written as a NATS user key (U…) or in the chain's format.
 func ParseKey(text string) (cbqs.Key, error) {
 	var key cbqs.Key
 	if raw, err := nkeys.Decode(nkeys.PrefixByteUser, []byte(text)); err == nil && len(raw) == len(key) && UserKey(cbqs.Key(raw)) == text {

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// The headers of answers and feeds. Those of an error are the ones that NATS services use.
+// The headers of answers and feeds. Errors use the standard headers of NATS services.
 const (
 	HeaderSequence  = "Cbqs-Sequence"  // set only on records
 	HeaderLane      = "Cbqs-Lane"      // set only on records

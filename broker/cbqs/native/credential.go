@@ -16,7 +16,7 @@ const Profile = "holder"
 // maxBodyBytes limits the body of every request except an append.
 const maxBodyBytes = 1024
 
-// Why a valid grant gets no credential.
+// The errors for a grant that is valid, but cannot get a NATS credential.
 var (
 	ErrTooLarge = errors.New("the grant names too many lanes for a NATS credential")
 	ErrTooShort = errors.New("the grant expires too soon for a NATS credential, which counts in seconds")
@@ -64,7 +64,7 @@ func Compile(g *cbqs.Grant, s *cbqs.Snapshot, now time.Time) (*Order, error) {
 		"stream": hex.EncodeToString(g.StreamID[:]), "generation": strconv.FormatUint(g.AuthorizationGeneration, 10),
 		"terms": terms, "verbs": verbs, "groups": scopeParams(g.Groups)[0],
 	}
-	// The compiler refuses lanes that no row uses.
+	// Pass lanes only if a verb needs them: the compiler rejects a parameter that no row of the contract uses.
 	if g.Verbs&(cbqs.VerbAppend|cbqs.VerbConsume|cbqs.VerbReplay|cbqs.VerbGroupAdmin|cbqs.VerbLaneAdmin) != 0 {
 		o.Params["lanes"] = scopeParams(g.Lanes)
 	}
@@ -92,7 +92,7 @@ func verbNames(verbs cbqs.Verbs) (names []any) {
 	return names
 }
 
-// scopeParams returns a scope as records of the contract.
+// scopeParams converts a scope to the list of records that the profile takes as a parameter.
 func scopeParams(s cbqs.Scope) (records []any) {
 	if s.Kind == cbqs.Any {
 		return []any{"any"}

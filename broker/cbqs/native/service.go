@@ -55,7 +55,7 @@ type Stats struct {
 	Sessions int    // grants in use
 	Sources  int    // waiting reads and leases, and feeds
 	Requests uint64 // requests received
-	Dropped  uint64 // requests that named no reply below their holder's inbox
+	Dropped  uint64 // requests whose reply subject was not in the holder's inbox
 }
 
 // Service answers the requests of holders while its instance is the writer.
@@ -183,7 +183,7 @@ func (s *Service) enqueue(prefix string, c *call) error {
 	return nil
 }
 
-// release subtracts a call from the counts that enqueue raised.
+// release subtracts a call from the counters that enqueue added it to.
 func (s *Service) release(se *session, c *call) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

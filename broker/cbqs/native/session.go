@@ -147,7 +147,7 @@ func (se *session) answer(c *call) {
 	}
 }
 
-// spend waits until the delivered rate allows an answer. An invalid grant is not charged, or it could use up the budget of valid ones.
+// spend waits until the delivered rate allows an answer. An invalid grant is not charged, so it cannot use up the stream's rate.
 func (se *session) spend(frameBytes int) {
 	for se.admitted != nil && se.ctx.Err() == nil {
 		if _, err := se.check(); err != nil {

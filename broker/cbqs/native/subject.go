@@ -35,7 +35,7 @@ func PrefixesOf(space string, g *cbqs.Grant) Prefixes {
 	return Prefixes{Do: "cbqs." + space + ".do." + access, Live: "cbqs." + space + ".live." + access, Inbox: inboxes + holder}
 }
 
-// termsOf encodes a grant as one subject token, except for its stream, generation and holder.
+// termsOf encodes all of a grant except its stream, generation and holder as one subject token.
 func termsOf(g *cbqs.Grant) string {
 	return fmt.Sprintf("%x-%d-%d-%d-%d-%d-%s-%s", g.ChainInstanceID[:chainBytes], uint16(g.Verbs), g.NotBeforeMS, g.ExpiresAtMS,
 		g.MaxMessageBytes, g.MaxAppendBytesPerSec, scopeText(g.Groups), scopeText(g.Lanes))

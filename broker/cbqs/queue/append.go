@@ -15,7 +15,7 @@ var (
 	errHolderRate = cbqs.Errorf(cbqs.RateLimited, "the holder is over the max_append_bytes_per_sec of its grant")
 )
 
-// hold queues appends, in order, until a write that they depend on is durable.
+// hold queues appends, in order, until a journal write that they depend on is durable.
 type hold struct{ appends []func(error) }
 
 // traffic tracks the pending appends and waiting feeds of one lane.
@@ -45,7 +45,7 @@ func (q *Queue) append(ctx context.Context, g *cbqs.Grant, s *cbqs.Snapshot, r *
 	q.commit(lane, payload, refusal, nil, done)
 }
 
-// solvency is the result of §6.2's test for one snapshot.
+// solvency is the result of checking the stream's account (§6.2) for one snapshot.
 type solvency struct {
 	snapshot *cbqs.Snapshot
 	err      error

@@ -43,7 +43,7 @@ func (r *reader) sequence() uint64 {
 type cursor struct {
 	q *Queue
 	reader
-	pending atomic.Uint64 // the reader's sequence before its last batch; read by Source.Progress
+	pending atomic.Uint64 // the reader's sequence before its last batch; Source.Progress reads it
 }
 
 func (q *Queue) openCursor(ctx context.Context, source *cbqs.CursorSource) (*cursor, error) {
@@ -83,7 +83,7 @@ func (c *cursor) next(ctx context.Context, credit uint64) ([]cbqs.Delivery, uint
 	}
 }
 
-// fill waits until the next record is buffered. It fails if the floor has passed that record, even if it is already buffered.
+// fill waits until the next record is buffered. It fails if retention has dropped that record, even if it is already buffered.
 func (c *cursor) fill(ctx context.Context) error {
 	for ctx.Err() == nil {
 		c.pending.Store(c.sequence())

@@ -28,9 +28,9 @@ type feed struct {
 
 	// Only the goroutine uses these.
 	group  *group.Group // the group that the readers were positioned for; a reload replaces it
-	fresh  reader       // reads new records at the frontier
+	fresh  reader       // reads records that the group has not seen yet
 	again  reader       // reads records to retry
-	sought uint64       // the sequence that again is seeking, or 0
+	sought uint64       // the sequence that the reader f.again is seeking, or 0
 }
 
 // plan tells a feed to read, sleep or wait for the chain before it leases more. The zero value waits until the feed is woken.

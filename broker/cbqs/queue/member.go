@@ -77,7 +77,7 @@ func (m *member) next(ctx context.Context, credit uint64) ([]cbqs.Delivery, uint
 		return deliveries, 0, nil
 	}
 	n := 0
-	for ; n < len(m.held); n++ { // all fit, unless an earlier call asked with more credit
+	for ; n < len(m.held); n++ { // all fit the credit, unless an earlier call asked with more credit
 		size := uint64(leaseOverhead + len(m.held[n].Payload))
 		if size > credit && n == 0 {
 			return nil, uint32(size), nil

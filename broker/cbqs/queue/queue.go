@@ -112,7 +112,7 @@ func (q *Queue) enter(ctx context.Context) error {
 	return context.Cause(q.qs.life)
 }
 
-// paused returns the journal's last error for one Upkeep interval after it occurred. Without this pause, a full store would cause constant
+// paused returns the journal's last error if it is less than one Upkeep interval old. Without this pause, a full store would cause constant
 // reloads.
 func (q *Queue) paused() error {
 	if q.failure != nil && (q.reloading != nil || time.Since(q.failedAt) < q.qs.config.Upkeep) {

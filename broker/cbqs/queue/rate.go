@@ -90,7 +90,7 @@ func (q *Queue) spendOnDelivery(now time.Time, rate uint64, frameBytes int) (wai
 	return q.delivered.take(now, rate, rate, frameBytes)
 }
 
-// creations are the times at which lanes or groups were created in the last minute.
+// creations holds the creation times of the lanes or groups that were created in the last minute.
 type creations []uint64
 
 func (c *creations) admits(nowMS, perMinute uint64) bool {

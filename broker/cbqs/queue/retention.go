@@ -88,7 +88,7 @@ func (q *Queue) upkeep() error {
 	return err
 }
 
-// loadStored loads every stream of the store. It tries again while the chain has no snapshot of one.
+// loadStored loads every stream of the store. It retries as long as the chain has no snapshot of one of them.
 func (qs *Queues) loadStored() {
 	for pause := retry.NewBackoff(qs.config.Upkeep, time.Minute); ; {
 		streams, err := qs.config.Store.Streams(qs.life)

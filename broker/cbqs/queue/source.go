@@ -136,7 +136,7 @@ func (s *Source) Blocked() error {
 	return s.member.blocked()
 }
 
-// Close ends the source and a Next that waits. Its leases last until they expire.
+// Close ends the source and interrupts a waiting Next. The source's leases last until they expire.
 func (s *Source) Close() {
 	s.end(errSourceClosed)
 	if s.member != nil {

@@ -11,15 +11,15 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// An entry of the journal is one of these tags, a big-endian u64, and maybe a body.
+// A journal entry consists of one of these tags, a big-endian u64, and an optional body.
 const (
 	tagSecret       = 1 // the body is the secret of the lease handles
 	tagSettings     = 2 // the body is a StreamSettingsV2
 	tagFloor        = 3
-	tagLane         = 4 // creates the lane, and raises the high-water mark to it
+	tagLane         = 4 // creates the lane, and raises the highest used lane id to it
 	tagLaneClosed   = 5
 	tagLastLane     = 6
-	tagGroup        = 7 // body: changes; the first creates the group, and raises the high-water mark to it
+	tagGroup        = 7 // the body is a group's changes; the first such entry creates the group and marks its id as used
 	tagGroupDeleted = 8
 	tagLastGroup    = 9
 
@@ -155,7 +155,7 @@ func (b *streamState) mayTrack(g *group.Group) bool {
 	return own < assuredCycles || own < maxGroupCycles && b.tracked-b.busy[g].Tracked+own < maxStreamCycles
 }
 
-// settingsOr returns the stored settings, or those of the parameters if there are none (§15).
+// settingsOr returns the stored settings, or else the defaults from the chain's parameters (§15).
 func settingsOr(stored *cbqs.StreamSettings, s *cbqs.Snapshot) cbqs.StreamSettings {
 	if stored != nil {
 		return *stored

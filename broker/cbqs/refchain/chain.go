@@ -18,7 +18,7 @@ type Chain struct {
 	save  func(State) error // nil for a chain in memory
 }
 
-// Genesis is the configuration of a new chain. It cannot seed a record, as §18 requires.
+// Genesis is the configuration of a new chain. It cannot contain initial records, which §18 forbids.
 type Genesis struct {
 	ChainInstanceID cbqs.ID
 	Params          map[string]uint64       // optional; names outside "cbqs." are ignored
@@ -154,7 +154,7 @@ func (c *Chain) Advance(blocks uint64) {
 
 func (c *Chain) advance(blocks uint64) { c.state.Height += min(blocks, math.MaxUint64-c.state.Height) }
 
-// Fund raises the native balance of an address to at least an amount of nano-CBY. The system's addresses get nothing.
+// Fund raises the native balance of an address to at least an amount of nano-CBY. It does nothing for a system address.
 func (c *Chain) Fund(address cbqs.Address, amount uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

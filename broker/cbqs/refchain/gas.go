@@ -13,7 +13,7 @@ const (
 type Gas struct {
 	InstructionBytes            uint64
 	HashPreimageBytes           []uint64
-	ChargedReads, ChargedWrites uint64 // the instruction's reservation
+	ChargedReads, ChargedWrites uint64 // the reads and writes that the instruction is charged for
 	StateReads, StateWrites     uint64 // the slots that the handler touched; after a rejection, only informational
 	Accesses, Cycles, Cells     uint64
 }

@@ -109,7 +109,7 @@ func (e *execution) updateStream(in *cbqs.UpdateStream) {
 	e.require(s.Status == cbqs.Active, ErrStreamClosed)
 	e.require(s.AuthorizationGeneration < math.MaxUint64, ErrOverflow)
 	update(&s.AdminKey, in.AdminKey)
-	s.AuthorizationGeneration++ // rises only once, even if the update has both a key and a bump (§5)
+	s.AuthorizationGeneration++ // rises only once, even if the update both changes the key and asks for a new generation (§5)
 	e.store(streamKey(in.StreamID), s)
 	e.subject = in.StreamID[:]
 }

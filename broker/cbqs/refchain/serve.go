@@ -37,7 +37,7 @@ type Server struct {
 	Close func() // returns when the file is no longer written
 }
 
-// Serve starts a chain, or continues the one of the file. Every block is saved before it can be read.
+// Serve starts a chain, or continues the chain that is saved in Config.File. Every block is saved before it can be read.
 func Serve(config Config) (*Server, error) {
 	listen := cmp.Or(config.Listen, "127.0.0.1:0")
 	if !loopback(listen) {

@@ -44,7 +44,7 @@ var (
 type conn struct {
 	*Handler
 	peer      string // the address without its port
-	replaced  bool   // another connection has taken its slot; written only while it is among Handler.strangers
+	replaced  bool   // another connection took its slot; written only while the connection is in Handler.strangers
 	ws        *websocket.Conn
 	transport *transport.Conn
 	ctx       context.Context
@@ -160,7 +160,7 @@ func (c *conn) drain() {
 	c.end(stopping)
 }
 
-// release gives back the slots of a connection whose goroutines have returned.
+// release frees the slots that a connection holds. Call it after the connection's goroutines have returned.
 func (c *conn) release() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

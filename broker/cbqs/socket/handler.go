@@ -27,7 +27,7 @@ type Config struct {
 	Limits
 }
 
-// Limits are the bounds that the chain's parameters leave to the provider. A zero field selects the default.
+// Limits are the limits that the provider chooses, because the chain does not set them. A zero field selects the default.
 type Limits struct {
 	Connections   int           // default 4,096
 	Sessions      int           // total over all connections, including open challenges; default 65,536
@@ -56,7 +56,7 @@ type Stats struct {
 	TurnedAway    uint64 // connections over the limit
 }
 
-// Handler serves the WebSocket. Its server must speak HTTP/1.1, and bound the time for TLS and the request's header.
+// Handler serves the WebSocket. The HTTP server must use HTTP/1.1, and needs timeouts for the TLS handshake and the request header.
 type Handler struct {
 	config Config
 	ctx    context.Context

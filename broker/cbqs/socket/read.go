@@ -19,7 +19,7 @@ const (
 
 	windowBytes = 8 << 20
 	minWeight   = 2 << 10  // least weight of a frame, so a window holds at most 4,096 frames
-	pageWeight  = 64 << 10 // weight of a ListLanes, whose answer is far larger than the request
+	pageWeight  = 64 << 10 // weight of a ListLanes request, whose answer is far larger than the request
 )
 
 // message is a received WebSocket message. For a large message that will be refused, kept contains only the head.
@@ -97,7 +97,7 @@ func appendHead(data []byte) (request *cbqs.Request, payloadBytes int64) {
 	return nil, 0
 }
 
-// decode gives the code that DecodeClient would give for the whole message.
+// decode decodes m. Even if only the start of m was kept, an error has the code that DecodeClient would return for the whole message.
 func (m message) decode() (cbqs.ClientFrame, error) {
 	switch {
 	case m.size > cbqs.MaxFrameBytes:
@@ -158,7 +158,7 @@ func (c *conn) namedSession(data []byte) *session {
 	return c.bySession[cbqs.ID(data[at:])]
 }
 
-// onPing leaves the pong to the writer. The library would end the connection if a pong had to wait 5 s behind a delivery.
+// onPing lets the writer goroutine send the pong. The library would end the connection if a pong had to wait 5 s behind a delivery.
 func (c *conn) onPing(ctx context.Context, payload []byte) bool {
 	c.pongDue.Store(new(bytes.Clone(payload)))
 	c.wakeWriter()

@@ -2,7 +2,7 @@ package socket
 
 import "github.com/cotalctl/cotalctl/wire/cbqs"
 
-// call is a request of an open session, until its answer.
+// call is a request on an open session that has not been answered yet.
 type call struct {
 	conn     *conn
 	session  *session

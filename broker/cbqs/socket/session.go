@@ -11,7 +11,7 @@ import (
 
 var errNotOpen = cbqs.Errorf(cbqs.SessionNotOpen, "the session is not open on this connection")
 
-// challenge is a session that waits for its proof. It has a slot of Handler.sessions.
+// challenge is a session that waits for the client to prove its key. It holds a slot of Handler.sessions.
 type challenge struct {
 	*cbqs.Handshake
 	stream cbqs.ID

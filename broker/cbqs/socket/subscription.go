@@ -105,7 +105,7 @@ func (c *conn) unsubscribe(call *call, r *cbqs.CloseSubscription) error {
 
 func (c *conn) credit(call *call, r *cbqs.Credit) error {
 	return c.withOwn(call, r.SubscriptionID, func(sub *subscription) {
-		// A lowered ceiling must not reduce the credit: a queued batch may rely on it.
+		// Do not reduce the credit if the chain has lowered its limit: a queued batch may rely on that credit.
 		sub.credit = max(sub.credit, min(sub.credit+uint64(r.Bytes), call.snapshot.Params.MaxSubscriptionCreditBytes))
 		wake.Up(sub.credited)
 	})

@@ -72,7 +72,7 @@ func (c *conn) writeAll(items []item) error {
 	return c.writeControl()
 }
 
-// writeItem reports false if the delivered rate does not admit the item now.
+// writeItem writes one item. It returns false if the delivered rate does not allow that yet.
 func (c *conn) writeItem(it item) (written bool, err error) {
 	if it.turn != nil {
 		written, err = true, c.writeTurn(it.turn)
@@ -123,7 +123,7 @@ func (c *conn) writeMessage(data []byte) error {
 	return c.ws.Write(context.Background(), websocket.MessageBinary, data)
 }
 
-// writeControl sends the ping and the pong that are due (RFC 6455 §5.5). The library's own have a deadline of 5 s.
+// writeControl sends the ping and the pong that are due (RFC 6455 §5.5). It bypasses the library, which would set a deadline of 5 s.
 func (c *conn) writeControl() (err error) {
 	const ping, pong = 0x89, 0x8a
 	if payload := c.pongDue.Swap(nil); payload != nil {

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	maxRunBytes     = 64 << 10 // kept small, because a search reads whole runs
+	maxRunBytes     = 64 << 10 // size limit of a run; small, because a search reads whole runs
 	maxBatchBytes   = 8 << 20  // a batch of this size closes before its window ends
 	maxPendingBytes = 32 << 20
 	pendingOverhead = 128 // memory counted for each pending record, beyond its payload
@@ -151,7 +151,7 @@ func runsOf(records []pending, at mark) (runs []run) {
 	return runs
 }
 
-// commit stores the messages of runs together with their receipt. There are no messages if the runs are stored already.
+// commit stores the messages of runs together with their receipt. messages is empty if the runs are already stored.
 func (l *Log) commit(runs []run, messages []message) error {
 	tail, err := l.sign(runs)
 	if err != nil {
@@ -180,7 +180,7 @@ func (l *Log) commit(runs []run, messages []message) error {
 	return nil
 }
 
-// sign makes the checkpoint that follows the tail. Only the goroutine that commits changes the tail, so it needs no lock.
+// sign signs the next checkpoint. It reads l.tail without the lock, because only the committing goroutine changes l.tail.
 func (l *Log) sign(runs []run) (checkpoint, error) {
 	snapshot, at := l.config.Snapshot(), runs[0].mark
 	var digests []cbqs.ID

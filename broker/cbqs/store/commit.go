@@ -18,9 +18,9 @@ import (
 
 const (
 	maxCommitMessages = 1000    // the server's limit for one atomic batch
-	maxCommitBytes    = 8 << 20 // no further write joins a commit of this size
+	maxCommitBytes    = 8 << 20 // a commit of this size accepts no more writes
 	commitHeader      = "Cbqs-Commit"
-	maxRefusals       = 3 // a commit fails after this many; a leader change causes one
+	maxRefusals       = 3 // a commit fails after this many refusals; a leader change causes one
 )
 
 // diskHint is logged with a refused commit. A server with a full disk reports only an incomplete batch, and a server that starts on a full

@@ -11,7 +11,7 @@ import (
 // version is the first byte of every message.
 const version = cbqs.Version
 
-// The canonical sizes that retained_bytes_limit counts (§12), beside the payloads.
+// The encoded sizes that count towards retained_bytes_limit (§12), in addition to the payloads.
 const (
 	headerBytes  = 41
 	receiptBytes = 245
@@ -49,7 +49,7 @@ func (m mark) past(payload []byte) mark {
 	return m
 }
 
-// run is consecutive records of one lane and one batch. Its message is the mark of the first, then the payloads as a list.
+// run is a series of consecutive records of one lane and one batch. It is stored as the first record's mark, then a list of the payloads.
 type run struct {
 	mark
 	lane     uint64

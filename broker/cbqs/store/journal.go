@@ -9,13 +9,13 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// The limits of a journal. A write beyond them fails it.
+// The limits of a journal. A write that exceeds them makes the journal fail.
 const (
 	MaxEntryBytes = 1 << 20
 	MaxStateBytes = 64 << 20
 )
 
-// A journal's message is the version, these flags, and entries as a list. The entries of a Replace may need several messages.
+// A journal message consists of the version, these flags, and a list of entries. The entries of a Replace may need several messages.
 const (
 	replaces = 1 << iota
 	firstPart
@@ -72,7 +72,7 @@ func (s *Store) Journal(ctx context.Context, stream cbqs.ID) (*Journal, [][]byte
 	}
 }
 
-// Add stages an entry, which must not change afterwards. It is stored whole or not at all, and never without those before it.
+// Add stages an entry, which must not change afterwards. It is stored whole or not at all, and only if all earlier entries are stored.
 func (j *Journal) Add(entry []byte) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

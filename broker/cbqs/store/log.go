@@ -55,10 +55,10 @@ type Log struct {
 	torn bool // records without a receipt follow the tail; used only by the committing goroutine
 
 	trimming sync.Mutex
-	purged   uint64 // nothing is stored before this sequence of JetStream
+	purged   uint64 // nothing is stored before this JetStream sequence
 }
 
-// Log opens the log of a stream. Open it once.
+// Log opens the log of a stream. Call it only once for each stream.
 func (s *Store) Log(ctx context.Context, c LogConfig) (*Log, error) {
 	if c.Now == nil {
 		c.Now = time.Now
@@ -112,7 +112,7 @@ func (l *Log) closeTornBatch(ctx context.Context) error {
 	}
 }
 
-// Head returns the place of the next record, and a channel that closes when that is committed.
+// Head returns the place of the next record, and a channel that closes when that record is committed.
 func (l *Log) Head() (next Place, grown <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -125,7 +125,7 @@ func (c checkpoint) next() mark {
 	return c.mark
 }
 
-// receiptSubject spreads receipts over 65,536 subjects. A subject for each would cost the server memory for each.
+// receiptSubject spreads receipts over 65,536 subjects. One subject per receipt would use too much of the server's memory.
 func (l *Log) receiptSubject(id cbqs.ID) string { return l.prefix + "r." + hex.EncodeToString(id[:2]) }
 
 func (l *Log) nowMS() uint64 { return uint64(max(l.config.Now().UnixMilli(), 0)) }

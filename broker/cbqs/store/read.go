@@ -79,7 +79,7 @@ func (l *Log) readStored(ctx context.Context, lanes cbqs.Scope, from Place, floo
 	return runs, next, nil
 }
 
-// covers reports whether runs have every record from one sequence up to another.
+// covers reports whether runs contain every record between the sequences from and upTo.
 func covers(runs []run, from, upTo uint64) bool {
 	for _, r := range runs {
 		if r.Sequence <= from {
@@ -132,7 +132,7 @@ func (l *Log) search(ctx context.Context, from uint64, tail checkpoint, step uin
 	return found, nil
 }
 
-// Checkpoint returns a receipt, or the latest if id is nil. It fails with CheckpointNotFound if the floor has passed all its records.
+// Checkpoint returns the receipt id, or the latest if id is nil. It fails with CheckpointNotFound if retention has dropped all its records.
 func (l *Log) Checkpoint(ctx context.Context, id *cbqs.ID) (*cbqs.Receipt, error) {
 	l.mu.Lock()
 	c := l.tail

@@ -6,7 +6,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// Floor returns the first retained sequence. It is the next one if nothing is retained.
+// Floor returns the first retained sequence. If nothing is retained, it returns the sequence of the next record.
 func (l *Log) Floor() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -59,7 +59,7 @@ func (l *Log) retention(settings cbqs.StreamSettings) (floor mark, tail checkpoi
 	}
 }
 
-// Purge removes the records below a floor that Trim has returned, and the receipts of which no record is left.
+// Purge removes the records below a floor that Trim has returned, and the receipts whose records are all gone.
 // The last receipt stays, because the next one names it.
 func (l *Log) Purge(ctx context.Context, floor uint64) error {
 	l.trimming.Lock()

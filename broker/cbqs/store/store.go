@@ -24,7 +24,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// Why a store refuses or ends.
+// The errors with which a store refuses a request or shuts down.
 var (
 	ErrFull    = errors.New("the store has no room")
 	ErrFenced  = errors.New("the log does not end where this writer left it")
@@ -58,7 +58,7 @@ type Store struct {
 	end     context.CancelCauseFunc
 	closing chan struct{}
 	close   sync.Once
-	busy    atomic.Int64 // logs and journals that have something to write
+	busy    atomic.Int64 // number of logs and journals that have something to write
 
 	writes chan *write
 	reads  chan struct{} // limits concurrent reads
@@ -88,7 +88,7 @@ func (s *Store) Stats() Stats {
 	return Stats{c.commits.Load(), c.failures.Load(), c.bytes.Load(), c.records.Load(), c.receipts.Load(), c.waiting.Load()}
 }
 
-// Done closes when the store ends. Everything that was read from it may be out of date then.
+// Done closes when the store ends. After that, anything read from the store may be out of date.
 func (s *Store) Done() <-chan struct{} { return s.life.Done() }
 
 // Err returns ErrFenced or ErrClosed after Done has closed, and nil before.

@@ -40,7 +40,7 @@ func (c *Claim) Space() string { return c.space }
 // Row returns the stored claim. A write that carries it as [ledger.Fence] is refused once another plane has taken over.
 func (c *Claim) Row() ledger.Row { return c.row.With(c.record) }
 
-// Done is closed when the claim is fenced or released. The process must then stop authorizing and minting.
+// Done is closed when the claim is lost (fenced) or released. The process must then stop authorizing and minting.
 func (c *Claim) Done() <-chan struct{} { return c.alive.Done() }
 
 // Err returns nil while the claim is held, and then an error that wraps [ErrFenced] or [ErrReleased]. It sends no request.
@@ -65,7 +65,7 @@ func (c *Claim) stop(cause error) {
 
 func (c *Claim) scanners() []*scanner { return []*scanner{c.ledger, c.records} }
 
-// Check reads the claim from the leader, and fences this plane if the entry has changed. A failed read does not fence.
+// Check reads the claim from the leader, and ends the claim if the entry has changed. A failed read does not end it.
 func (c *Claim) Check(ctx context.Context) error {
 	if err := c.Err(); err != nil {
 		return err

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/evict"
 )
 
-// Test for these with [errors.Is]. The errors that wrap the first four have a method Hint() string with the operator's next step.
+// Test for these with [errors.Is]. An error that wraps one of the first four has a method Hint() string, which tells the operator what to do.
 var (
 	ErrHeld     = errors.New("another plane holds the claim")
 	ErrUnknown  = errors.New("it is not known whether another plane runs")

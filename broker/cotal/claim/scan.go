@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/ledger"
 )
 
-// These limits on one pull keep the connection from becoming a slow consumer, which would fence the plane.
+// These limits on one pull keep the connection from becoming a slow consumer, which would cost the plane its claim.
 const (
 	batchRows  = 1024
 	batchBytes = 16 << 20
@@ -30,10 +30,10 @@ type scan struct {
 	last     uint64 // revision of the last delivered entry
 }
 
-// enumerate deletes any consumer left by an earlier scan, reads the entries through a new one, and always deletes that too.
+// enumerate deletes any consumer left by an earlier scan, reads the entries through a new one, and then deletes the new one.
 func (s *scanner) enumerate(ctx context.Context, pattern string) ([]ledger.Row, error) {
 	run := scan{scanner: s, config: s.forced(pattern), rows: map[string]ledger.Row{}}
-	// Wait for requests that change the consumer even if ctx ends. A late one would disturb the next scan.
+	// Wait for the reply to each consumer change even if ctx ends. A change that arrived late would disturb the next scan.
 	steady := context.WithoutCancel(ctx)
 	err := s.remove(steady)
 	if err == nil {

@@ -44,7 +44,7 @@ func (s *scanner) connect(ctx context.Context, config Config) (err error) {
 		return err
 	}
 	if s.conn.Opts.AllowReconnect || s.identity.UserNkey == "" {
-		return errors.New("the dial function must apply the given options last, and the server must ask for a user JWT")
+		return errors.New("the connection has no user key or may reconnect; Config.Dial must apply the options that it is given last, and the server must be in operator mode")
 	}
 	s.identity.ServerID = s.conn.ConnectedServerId()
 	if s.identity.CID, err = s.conn.GetClientID(); err == nil && !s.identity.Provable() {

@@ -88,7 +88,7 @@ func (c *Claim) open(ctx context.Context, config Config) (err error) {
 	return nil
 }
 
-// win writes the claim by compare-and-set, once the stored one is absent, released or provably dead.
+// win writes the claim by compare-and-set, if there is none yet, or it was released, or its connections are proven gone.
 func (c *Claim) win(ctx context.Context, oracle Oracle) error {
 	for attempt := 1; ; attempt++ {
 		row, last, err := c.read(ctx)

@@ -39,7 +39,7 @@ type channelsPage struct {
 	More      bool       `json:"more"`
 }
 
-// LiveChannels returns the channels and patterns that each principal subscribes to, sorted. It fails if a server is silent.
+// LiveChannels returns the channels and patterns that each principal subscribes to, sorted. It fails if a server does not answer.
 func (c *Client) LiveChannels(ctx context.Context) (map[string][]string, error) {
 	all := map[string][]string{}
 	for query := (channelsQuery{}); ; {

@@ -33,14 +33,14 @@ type Client struct {
 	caller func() (*rail.Caller, error)
 }
 
-// NewClient calls over a connection in the space's account. The caller and its lifecycle UID are those of the credential.
+// NewClient returns a client that uses nc, a connection in the space's account. caller and uid must match the connection's credential.
 func NewClient(nc *nats.Conn, space string, caller wire.Principal, uid string) *Client {
 	return &Client{nc, sync.OnceValues(func() (*rail.Caller, error) {
 		return rail.NewCaller(nc, ep.Space(space), ep.Caller{ID: caller.Dot(), UID: uid})
 	})}
 }
 
-// Evict is [evict.Evictor.Evict], with its errors. Only a nil error means that the connections are gone. It is safe to repeat.
+// Evict calls [evict.Evictor.Evict] remotely, and returns the same errors. Only nil means that the connections are gone. It is safe to repeat.
 func (c *Client) Evict(ctx context.Context, principal string, only ...string) (int, error) {
 	query, result := target{principal, only}, evicted{}
 	if err := c.call(ctx, evictCommand, evictBudget, query, &result); err != nil {

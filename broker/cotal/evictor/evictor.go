@@ -1,4 +1,4 @@
-// Package evictor serves and calls the commands of Cotal's endpoint delivery that need the system account: evict-principal,
+// Package evictor serves and calls those commands of the Cotal endpoint "delivery" that need the system account: evict-principal,
 // principal-liveness, plane-liveness and live-channels. The authority plane and the services hold no system credential (§13.13),
 // so they ask through a [Client].
 package evictor
@@ -19,21 +19,21 @@ import (
 // Verdict says whether a connection exists. Callers may act only on Gone.
 type Verdict string
 
-// The verdicts. Gone needs a complete scan.
+// The verdicts. Gone is returned only after every server has answered.
 const (
 	Live    Verdict = "live"
 	Gone    Verdict = "gone"
 	Unknown Verdict = "unknown"
 )
 
-// Connection identifies a sealed scanner's connection, as the plane claim records it.
+// Connection identifies the connection of one of the plane's two scanners, as the plane's claim entry records it.
 type Connection struct {
 	ServerID string `json:"serverId"`
 	CID      uint64 `json:"cid"`
 	UserNkey string `json:"userNkey"`
 }
 
-// The schemas of the commands, in canonical form. Callers pin their digests, so a change makes a new command.
+// The schemas of the commands, in canonical form. Callers check their digests, so a command with a changed schema counts as a different command.
 const (
 	object        = `{"additionalProperties":false,"properties":{`
 	text          = `{"type":"string"}`

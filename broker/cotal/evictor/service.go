@@ -24,7 +24,7 @@ const (
 // Config describes a service.
 type Config struct {
 	Space    string
-	Instance string // Instance and Epoch are those of the credential
+	Instance string // Instance and Epoch must match the connection's credential
 	Epoch    uint64
 	Evictor  *evict.Evictor // must scan every account of the space that has principals or scanners
 
@@ -68,7 +68,7 @@ func Serve(nc *nats.Conn, c Config) (*Service, error) {
 	if last := nc.LastError(); last != before && errors.Is(last, nats.ErrPermissionViolation) {
 		err = last
 	}
-	if err == nil { // permissions are not checked here: an older credential lacks this command and still serves the others
+	if err == nil { // ignore a missing permission: an older credential cannot serve this command, but can serve the others
 		err = errors.Join(s.listen(LiveChannels, withArgs(s.liveChannels)), nc.FlushTimeout(flushWait))
 	}
 	if err != nil {

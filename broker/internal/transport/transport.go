@@ -1,4 +1,4 @@
-// Package transport wraps the connection under a server-side WebSocket. It records when the client last sent and read, batches frames into
+// Package transport wraps the connection under a server-side WebSocket. It records the times of reads and writes, batches frames into
 // one write, and closes without a TCP reset.
 package transport
 
@@ -33,7 +33,7 @@ func (u *Upgrade) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 type Conn struct {
 	net.Conn
 	Heard     Moment // when the last read returned
-	Receiving Moment // when the first byte after the last Boundary came
+	Receiving Moment // when the first byte arrived after the last call of Boundary
 	Writing   Moment // when the write in progress began
 
 	unread *bufio.Reader // the library's buffer

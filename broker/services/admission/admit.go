@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// proofLife is how long a [Proof] is valid after its recheck.
+// proofLife is how long a [Proof] stays valid after the mediator has checked the lifecycle and the policy.
 const proofLife = 30 * time.Second
 
 // Claim describes the work that a writer wants admitted. Target, Under or both must be set.
@@ -31,12 +31,12 @@ type Proof struct {
 // Row returns the obligation. The decision must copy its SourceSeq and MappingRevision.
 func (p *Proof) Row() Row { return p.row }
 
-// Within returns a context that ends when the proof expires. The admitted write runs under it.
+// Within returns a context that ends when the proof expires. Use it for the write that the proof allows.
 func (p *Proof) Within(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithDeadline(ctx, p.expires)
 }
 
-// Admit creates or joins the obligation of an acceptance that is about to be published.
+// Admit creates the obligation entry for work that is about to be accepted, or reuses an existing entry for the same work.
 func (m *Mediator) Admit(ctx context.Context, c Claim, d *ep.Decision) (*Proof, error) {
 	return m.admit(ctx, c, d.ID, ep.Obligation{Decision: ep.ByFact, Fingerprint: d.Fingerprint, SourceSeq: d.SourceSeq, Route: d.Route})
 }
@@ -112,7 +112,7 @@ func (m *Mediator) join(ctx context.Context, want Row) (Row, error) {
 	return r, nil
 }
 
-// recheck verifies that the target and the policy are unchanged since pin. A drain that missed the new entry has changed one of them.
+// recheck verifies that the target and the policy are unchanged since pin. A drain changes one of them before it scans, so none is missed.
 func (m *Mediator) recheck(ctx context.Context, c Claim, r Row) error {
 	if c.Target != nil {
 		pinned := *c.Target
@@ -177,7 +177,7 @@ func targetOf(d *ep.Decision) string {
 	return d.Target.UID
 }
 
-// Acceptance reads the decision of an accepted entry of the class epf.
+// Acceptance returns the stored decision for an accepted obligation of the class epf.
 func (m *Mediator) Acceptance(ctx context.Context, r Row) (*ep.Decision, error) {
 	e, err := m.facts.Get(ctx, r.Work.Fact("dec"))
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Intent is a write to a record of the mediator's endpoint: the status of a svc, a goal or a cp, or a lease.
+// Intent describes a write to a record of the mediator's endpoint. The record is a lease, or the status of a svc, goal or cp.
 type Intent struct {
 	Key          string
 	BaseRevision uint64 // 0 creates the record

@@ -12,17 +12,17 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// End says whether the route of an acceptance has ended.
+// End says whether accepted work has ended, and how.
 type End int
 
 // The values of End.
 const (
 	NotEnded End = iota
 	Ended
-	Retired // a retirement has settled the work; its item may still be in the pool
+	Retired // a retirement has ended the work; its item may still be in the pool
 )
 
-// Completion is the subject of the fact that ends an acceptance.
+// Completion returns the subject on which the end of the accepted work is recorded.
 func Completion(space ep.Space, endpoint string, d *ep.Decision) string {
 	switch w := d.Work(space, endpoint); {
 	case d.Pool() != "":
@@ -34,7 +34,7 @@ func Completion(space ep.Space, endpoint string, d *ep.Decision) string {
 	}
 }
 
-// EndOf reads the fact that completes an acceptance. A fact on that subject that does not match the acceptance is [ErrDamaged].
+// EndOf reads the fact that records the end of accepted work. A fact on that subject that does not match the acceptance is [ErrDamaged].
 func EndOf(ctx context.Context, facts store.Store, space ep.Space, endpoint string, d *ep.Decision) (End, error) {
 	e, err := facts.Get(ctx, Completion(space, endpoint, d))
 	if err != nil || e.Seq == 0 {
@@ -104,7 +104,7 @@ func SettleItem(ctx context.Context, nc *nats.Conn, w ep.Work, pool string, by *
 	return err
 }
 
-// settleLease stores s in the lease unless that is already settled, and returns the stored settlement.
+// settleLease stores s as the lease's final outcome, unless the lease already has one. It returns the stored outcome.
 func settleLease(ctx context.Context, records store.Store, key string, d *ep.Decision, s *ep.Settlement) (*ep.Settlement, error) {
 	var lease ep.Lease
 	_, err := records.Edit(ctx, key, func(old store.Entry) ([]byte, error) {

@@ -34,7 +34,7 @@ type Mediator struct {
 	busy           atomic.Bool // set if work was admitted since the last round of the sweep
 }
 
-// New returns the mediator that works on a connection of the [Profile].
+// New returns a mediator for an endpoint. nc must be logged in with [Profile].
 func New(nc *nats.Conn, space ep.Space, endpoint string, now func() time.Time) *Mediator {
 	return &Mediator{space: space, endpoint: endpoint, now: now,
 		records: store.Bucket(nc, space.Bucket("records")), facts: store.Stream(nc, space.Stream("EPF"))}
@@ -60,7 +60,7 @@ func (m *Mediator) read(ctx context.Context, key string, value any) (uint64, err
 	return e.Seq, nil
 }
 
-// Current reads the head of a lifecycle's alias, and refuses unless that lifecycle is active.
+// Current reads the entry that maps the target's alias to a lifecycle. It refuses unless the target's lifecycle is the active one.
 func (m *Mediator) Current(ctx context.Context, t ep.Target) (head ep.Mapping, err error) {
 	key := ep.MappingKey(t.Caller().ID)
 	revision, err := m.read(ctx, key, &head)
@@ -74,7 +74,7 @@ func (m *Mediator) Current(ctx context.Context, t ep.Target) (head ep.Mapping, e
 	return head, nil
 }
 
-// govern reads the governance head, and refuses while a new policy is staged.
+// govern reads the endpoint's governance record. It refuses while a new policy is staged but not yet enforced.
 func (m *Mediator) govern(ctx context.Context) (g ep.Govern, err error) {
 	switch _, err = m.read(ctx, ep.GovernKey(m.endpoint), &g); {
 	case err != nil:
@@ -137,8 +137,8 @@ func (m *Mediator) load(ctx context.Context, key string) (Row, error) {
 	return Parse(m.space, e)
 }
 
-// Advance moves an entry to state, if that is a legal next state. It leaves the stored entry in r, which another writer may have moved
-// elsewhere.
+// Advance moves an entry to state, if that is a legal next state. It then sets r to the stored entry, which another writer may have moved
+// to a different state.
 func (m *Mediator) Advance(ctx context.Context, r *Row, state string) error {
 	from := ep.Provisional
 	if state == ep.Terminal {

@@ -12,8 +12,8 @@ import (
 
 // Bounds of a sweep.
 const (
-	sweepPause   = time.Second // between two rounds
-	rowsPerRound = 1024        // limit per round for new entries, and again for revisited entries
+	sweepPause   = time.Second // pause between two rounds
+	rowsPerRound = 1024        // most new entries per round; the same limit applies to revisited entries
 	rowsIfBusy   = 128         // the lower limit while work is being admitted, so that callers are not delayed
 	maxWaiting   = 16_384      // limit of open entries in memory; listing pauses beyond it
 	longestWait  = 32          // most rounds between two checks of an open entry
@@ -27,7 +27,7 @@ type waiting struct {
 	due, wait  int    // counted in rounds
 }
 
-// Sweeper closes the obligations of an endpoint whose work has ended. It is not needed for safety; it keeps drains short.
+// Sweeper closes the obligations of an endpoint whose work has ended. It is not needed for safety; it makes later drains faster.
 type Sweeper struct {
 	Mediator *Mediator
 	Damaged  func(error) // called for each damaged entry, which is skipped
@@ -96,7 +96,7 @@ func (s *Sweeper) recheck(ctx context.Context, w waiting) error {
 	e, err := s.Mediator.records.Get(ctx, w.key)
 	if e.Seq == 0 {
 		return err
-	} else if e.Seq != w.revision { // rewritten: the listing will return it
+	} else if e.Seq != w.revision { // the entry was rewritten, so the listing will return it again
 		return nil
 	}
 	return s.visit(ctx, e, err, w.wait)

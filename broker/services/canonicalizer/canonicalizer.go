@@ -21,7 +21,7 @@ import (
 
 const service = "canonicalizer"
 
-// Start runs a canonicalizer and a sweep of the obligations for each endpoint with a journal command.
+// Start runs a canonicalizer and an admission.Sweeper for each endpoint that has a journal command.
 func Start(ctx context.Context, g *duty.Group, _ *duty.Delivery) error {
 	return g.EachEndpoint(ctx, service, func(ctx context.Context, g *duty.Group, e *duty.Endpoint) error {
 		if !e.Contract.Journaled() {
@@ -107,7 +107,7 @@ func ahead(request func() error) (wait func() error) {
 
 // process decides a submission, stores the resulting writes, and returns the acknowledgement to send.
 func (c *canonicalizer) process(ctx context.Context, m *store.Delivery) (string, error) {
-	ctx, cancel := context.WithCancel(ctx) // cancels the read of the caller if it is never awaited
+	ctx, cancel := context.WithCancel(ctx) // cancels the background read of the caller's mapping, if nothing waits for it
 	defer cancel()
 	s, fault := newSubmission(m.Msg, c.contract)
 	if s.seq = m.Seq; fault == nil {
@@ -148,7 +148,7 @@ func (c *canonicalizer) checkContractCurrent(ctx context.Context) error {
 	} else if slices.Equal(head.ClusterDigests, c.contract.Digests) {
 		return nil
 	}
-	// Wait: the new contract will restart this canonicalizer.
+	// Wait: this canonicalizer is restarted as soon as the changed contract is noticed.
 	return cmp.Or(retry.Sleep(ctx, 5*time.Second), fmt.Errorf("%s has a new contract", c.endpoint))
 }
 

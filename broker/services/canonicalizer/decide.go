@@ -28,7 +28,7 @@ func (c *canonicalizer) decide(ctx context.Context, s *submission) error {
 		return c.publish(ctx, s, s.rejection(refusal, c.Now()))
 	}
 	if s.command.Action || s.command.Pool != "" || s.address.Mode != ep.Untargeted {
-		// Look for an earlier decision first, so that a repeated id creates no bind or obligation. Other commands detect it in publish.
+		// Look for an earlier decision first, so that a repeated id writes no goal binding or obligation. For other commands, publish finds it.
 		if e, err := c.facts.Get(ctx, s.work().Fact("dec")); err != nil {
 			return err
 		} else if e.Seq != 0 {
@@ -66,7 +66,7 @@ func (c *canonicalizer) publish(ctx context.Context, s *submission, d *ep.Decisi
 	return nil
 }
 
-// adopt uses the decision that was stored first. If that was for other arguments, the caller can tell by its fingerprint.
+// adopt uses the decision that was stored first. The caller can tell from the decision's fingerprint whether it was for other arguments.
 func (c *canonicalizer) adopt(s *submission, e store.Entry) error {
 	d, err := ep.ParseDecision(c.Space, c.endpoint, e.Key, e.Data)
 	if err != nil {
@@ -125,7 +125,7 @@ func fits(d *ep.Decision, submitted int, maxPayload int64) bool {
 	return err == nil && int64(len(data)+headroom) <= maxPayload
 }
 
-// admit gets the obligation, and copies its pinned sequence and revision into d.
+// admit obtains the obligation entry, and copies the source sequence and mapping revision from it into d.
 func (c *canonicalizer) admit(ctx context.Context, s *submission, d *ep.Decision) (err error) {
 	claim := admission.Claim{Caller: d.Caller, Target: d.Target}
 	if d.Pool() != "" {

@@ -13,7 +13,7 @@ import (
 
 type pool struct {
 	durable *store.Durable
-	// stored has the sequences of the items that this process has enqueued and not yet seen delivered. The consumer counts a new item
+	// stored has the sequences of the items that this process has enqueued and not yet seen delivered. The consumer counts a new item only
 	// shortly after the stream acknowledges it; without this list the last free place could be given out twice.
 	stored []uint64
 }
@@ -23,7 +23,7 @@ func (c *canonicalizer) checkRoom(ctx context.Context, name string, capacity uin
 	serialized := ahead(func() error { _, err := c.submissions.Info(ctx); return err })
 	p := c.pools[name]
 	info, err := p.durable.Info(ctx)
-	if err := serialized(); err != nil { // the durable must allow only one pending submission, or two could take the same free place
+	if err := serialized(); err != nil { // the durable must allow only one pending submission, or two could take the pool's last place
 		return err
 	}
 	if errors.Is(err, store.ErrEdited) || store.CodeOf(err) == store.CodeNoConsumer {

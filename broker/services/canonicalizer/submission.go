@@ -66,7 +66,7 @@ func (s *submission) parse() *ep.Error {
 	return nil
 }
 
-// measure rejects a body that is not I-JSON or exceeds the command's ceiling. The error never quotes the body, because it is stored in the
+// measure rejects a body that is not I-JSON or exceeds the command's size limit. The error never quotes the body, because it is stored in the
 // quarantine fact.
 func (s *submission) measure() *ep.Error {
 	data, bounded := s.msg.Data, s.command != nil && s.command.Class == wire.ClassJournal

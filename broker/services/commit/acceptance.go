@@ -12,7 +12,7 @@ func (e *endpoint) now() int64 { return e.Now().UnixMilli() }
 
 func (e *endpoint) work(d *ep.Decision) ep.Work { return d.Work(e.Space, e.name) }
 
-// acceptance reads the decision about a submission, and refuses unless it is accepted.
+// acceptance reads the decision about a submission, and refuses unless the submission was accepted.
 func (e *endpoint) acceptance(ctx context.Context, caller ep.Caller, id string) (*ep.Decision, error) {
 	w := ep.Work{Space: e.Space, Endpoint: e.name, Caller: caller, ID: id}
 	if !w.Valid() {
@@ -87,7 +87,7 @@ func (e *endpoint) follow(ctx context.Context, d *ep.Decision, end ep.Settled) (
 	return end, err
 }
 
-// claimName reserves a name for an acceptance, or releases a name that the acceptance has (§13.7 epname).
+// claimName reserves a name for accepted work, or releases a name that the work has reserved (§13.7 epname).
 func (e *endpoint) claimName(ctx context.Context, r *request) (none ep.Settled, err error) {
 	if !ep.ValidID(r.Name) {
 		return none, ep.Refuse(ep.BadRequest, "the name must be 1 to 64 characters from A-Z a-z 0-9 _ -")

@@ -25,7 +25,7 @@ type changes struct {
 	wakeup chan struct{}
 }
 
-// newChanges starts the cursor at the current time, so that the cursors of an earlier copy are out of range.
+// newChanges starts the cursor at the current time, so that the cursors of an earlier copy of the services are out of range.
 func newChanges(life context.Context, now time.Time) *changes {
 	return &changes{life: life, first: uint64(now.UnixMicro()), wakeup: make(chan struct{})}
 }

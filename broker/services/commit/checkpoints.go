@@ -68,7 +68,7 @@ func (e *endpoint) extend(ctx context.Context, r *request) (ep.Settled, error) {
 	})
 }
 
-// fire expires a checkpoint whose current timer is due. Any other fire changes nothing.
+// fire handles a timer that has fired. It expires the checkpoint only if this is the checkpoint's current timer and it is due.
 func (e *endpoint) fire(ctx context.Context, r *request) (ep.Settled, error) {
 	answer, err := e.editCheckpoint(ctx, r.Timer.ID, func(s *ep.CheckpointStatus) error {
 		if s.Timer == r.Timer {
@@ -88,7 +88,7 @@ func (e *endpoint) expire(s *ep.CheckpointStatus) {
 	}
 }
 
-// resume settles a checkpoint for its holder. Once it is settled, only a repeat of the same call succeeds.
+// resume resumes a checkpoint for its holder. Once the checkpoint has an outcome, only a repeat of the same call succeeds.
 func (e *endpoint) resume(ctx context.Context, r *request) (none ep.Settled, err error) {
 	token, answerID := r.Resume.Token, r.Resume.AnswerID
 	if !ep.ValidID(token) || !ep.ValidID(r.ID) || answerID != "" && !ep.ValidID(answerID) {

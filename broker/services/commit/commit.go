@@ -1,8 +1,8 @@
-// Package commit serves the command settle, the only path by which an instance's results become facts and records (§13.9). Start at the
+// Package commit serves the command "settle", the only path by which an instance's results become facts and records (§13.9). Start at the
 // table of steps in commit.go.
 //
-// An instance names an acceptance and reports its outcome. Everything else in a fact comes from the stored acceptance. The first terminal
-// fact wins, and is returned to every later attempt.
+// An instance names the accepted request that it ran, and reports the outcome. Everything else in a fact comes from the stored acceptance. The
+// first terminal fact wins, and is returned to every later attempt.
 package commit
 
 import (
@@ -31,11 +31,11 @@ type endpoint struct {
 	changes        *changes
 }
 
-// request is a call of settle by a current instance.
+// request is a call of the command "settle" by an instance whose epoch is current.
 type request struct {
 	ep.Settle
 	from ep.Caller    // the instance's lifecycle
-	d    *ep.Decision // the acceptance that the request names; nil for steps of noWork
+	d    *ep.Decision // the acceptance that the request names; nil for steps of the kind noWork
 }
 
 // The kinds of acceptance that a step applies to.
@@ -69,7 +69,7 @@ var steps = map[string]struct {
 	ep.StepChanges:    {noWork, (*endpoint).awaitChanges},
 }
 
-// Start adds the command settle, and logs in for each endpoint that has a journal command.
+// Start adds the command "settle", and opens a connection for each endpoint that has a journal command.
 func Start(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
 	s := &service{Env: g.Env}
 	d.Handle(ep.SettleCommand, s.settle)
@@ -128,7 +128,7 @@ func (s *service) run(ctx context.Context, r *request) (none ep.Settled, err err
 	return e.askForReceipt(ctx, r, answer)
 }
 
-// authorize accepts only the current incarnation of the instance that the request names.
+// authorize refuses a request unless it comes from the instance that it names, in that instance's current epoch.
 func (s *service) authorize(ctx context.Context, r *request) error {
 	self, err := duty.Current(ctx, s.Registry.Records, r.Endpoint, r.Incarnation)
 	refusal, refused := errors.AsType[*ep.Error](err)

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// A claim lasts claimMs, and is renewed once less than renewMs are left. It ends before the ack_wait of its delivery.
+// A claim lasts claimMs, and is renewed once less than renewMs are left. It expires before JetStream redelivers the work (ack_wait).
 const claimMs, renewMs = 45_000, 30_000
 
 func isAction(d *ep.Decision) bool { return d.Request.GoalID != "" }
@@ -66,7 +66,7 @@ func (e *endpoint) concludeEffect(ctx context.Context, d *ep.Decision) (ep.Settl
 	return e.accept(ctx, d, ep.Settled{Effect: winner})
 }
 
-// claim takes, renews or releases the acceptance's [ep.Claim] for a run. The run may continue only if the returned claim names it.
+// claim takes, renews or releases the acceptance's [ep.Claim] for a run. The run may continue only if the returned claim names that run.
 func (e *endpoint) claim(ctx context.Context, r *request) (answer ep.Settled, err error) {
 	if !ep.ValidID(r.Run) {
 		return answer, ep.Refuse(ep.BadRequest, "run must be 1 to 64 characters from A-Z a-z 0-9 _ -")
@@ -79,7 +79,7 @@ func (e *endpoint) claim(ctx context.Context, r *request) (answer ep.Settled, er
 		return e.conclude(ctx, r.d, ep.GoalUncertain, nil, ep.Errorf(ep.DeadlineExceeded, ep.Unknown, "the goal did not succeed within %d ms", bound))
 	}
 	c, err := edit(ctx, e.records, e.claimKey(r.d), func(c *ep.Claim) error { advance(c, r, e.now()); return nil })
-	if err == nil && c.Ended != (ep.ReceiptOutcome{}) { // a crash came between noting the outcome and storing the fact
+	if err == nil && c.Ended != (ep.ReceiptOutcome{}) { // a crash happened after the outcome was noted and before the fact was stored
 		return e.concludeEffect(ctx, r.d)
 	} else if err == nil && (c.Cancel == ep.Terminate || c.Cancel != "" && c.Run == "") {
 		return e.concludeCancelled(ctx, r.d, c)
@@ -88,7 +88,7 @@ func (e *endpoint) claim(ctx context.Context, r *request) (answer ep.Settled, er
 }
 
 func advance(c *ep.Claim, r *request, now int64) {
-	// An instance that asks for its own claim with a new run has restarted, so the claim is free.
+	// If an instance holds the claim and asks for it again with a new run, it has restarted. The claim then counts as free.
 	if free := c.Until <= now || c.Instance == r.Instance; r.Step == ep.StepClaim && c.Run != r.Run && free {
 		if c.Run = ""; c.Cancel == "" { // no run starts after a cancel
 			*c = ep.Claim{V: 1, Instance: r.Instance, Run: r.Run, Attempt: c.Attempt + 1, Launched: c.Launched, Ended: c.Ended}
@@ -135,7 +135,7 @@ func (e *endpoint) finish(ctx context.Context, r *request) (answer ep.Settled, e
 	return e.conclude(ctx, d, r.State, data, r.Error)
 }
 
-// cancel records the cancel in the claim, where the run will see it on any instance. A goal without a run ends at once.
+// cancel records a cancellation in the claim, so that the run sees it on whichever instance it is. A goal that is not running ends at once.
 func (e *endpoint) cancel(ctx context.Context, r *request) (answer ep.Settled, err error) {
 	mode := cmp.Or(r.Cancel.Mode, ep.Graceful)
 	if mode != ep.Graceful && mode != ep.Terminate || !ep.ValidID(r.ID) {

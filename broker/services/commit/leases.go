@@ -7,8 +7,8 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// editLease changes the lease of an item, and copies a settlement to its fact. A retirement settles on the same record, and a settled lease
-// never changes (§13.9). An item past its workExpiry is settled as expired, and change is not called.
+// editLease changes the lease of a work item. If that ends the work, it also publishes the outcome as a fact. A retirement ends work by
+// writing the same record, and an ended lease never changes (§13.9). An item past its workExpiry ends as expired, without a call of change.
 func (e *endpoint) editLease(ctx context.Context, d *ep.Decision, change func(l *ep.Lease, now int64) error) (ep.Settled, error) {
 	key := e.work(d).LeaseKey(d.Pool())
 	l, err := edit(ctx, e.records, key, func(l *ep.Lease) error {
@@ -57,7 +57,7 @@ func leaseDeadline(r *request, now int64) int64 {
 	return min(now+int64(min(r.ForMs, ep.MaxLeaseMs)), r.d.WorkExpiry)
 }
 
-// lease assigns an item to the first worker that asks for a given attempt. The answer tells the pool's owner which worker has it.
+// lease assigns an item to the first worker that asks for it in a given delivery attempt. The answer tells the pool's owner which worker has it.
 func (e *endpoint) lease(ctx context.Context, r *request) (ep.Settled, error) {
 	asked := r.Lease
 	epoch, err := e.workerEpoch(ctx, r)
@@ -71,7 +71,7 @@ func (e *endpoint) lease(ctx context.Context, r *request) (ep.Settled, error) {
 		return ep.Settled{}, err
 	}
 	answer, err := e.editLease(ctx, r.d, func(l *ep.Lease, now int64) error {
-		// A restarted owner gets all items redelivered. It may take over a running lease only if its own predecessor had it.
+		// All items are redelivered to a pool owner that restarts. It may take over a running lease only if it held that lease before.
 		free := now >= l.LeaseDeadline || l.Worker == r.from && asked.Worker == r.from
 		if free && !retiring && asked.Attempt > l.Attempt {
 			*l = ep.Lease{V: 1, SourceSeq: r.d.SourceSeq, Attempt: asked.Attempt, Worker: asked.Worker, WorkerEpoch: epoch,

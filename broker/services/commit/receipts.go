@@ -82,7 +82,7 @@ func (e *endpoint) storeReceipt(ctx context.Context, r *request) (none ep.Settle
 	return none, err
 }
 
-// terminal reads the terminal fact of an acceptance of any route.
+// terminal reads the fact that ended accepted work, whichever route the work took.
 func (e *endpoint) terminal(ctx context.Context, d *ep.Decision) (ep.Settled, error) {
 	if d.Pool() == "" {
 		return e.ended(ctx, d)

@@ -1,4 +1,4 @@
-// Package delivery provides the durable backstop of channels (§7, §8). members.go records memberships. fanout.go copies each message of
+// Package delivery delivers channel messages durably (§7, §8). members.go records memberships. fanout.go copies each message of
 // CHAT into INBOX for the channel's members and for mentioned agents. reader.go authorizes each copy again and forwards it to DLV.
 package delivery
 
@@ -99,7 +99,7 @@ func (s *service) upkeep(ctx context.Context) error {
 	return nil
 }
 
-// renewLease writes the entry that shows agents that the backstop is ready. The entry is only informational, and expires by itself.
+// renewLease writes the entry that shows agents that durable delivery is ready. The entry is only informational, and expires by itself.
 func (s *service) renewLease(ctx context.Context) error {
 	type lease struct {
 		ep.Incarnation
@@ -110,7 +110,7 @@ func (s *service) renewLease(ctx context.Context) error {
 	if err != nil && !errors.Is(err, store.ErrMarker) {
 		return err
 	} else if ep.Unmarshal(old.Data, &other) == nil && other.Instance == s.Self.UID && other.Epoch > s.Epoch {
-		return nil // a successor has written the entry
+		return nil // the next copy of the services has written the entry
 	}
 	data, _ := ep.Marshal(lease{ep.Incarnation{Instance: s.Self.UID, Epoch: s.Epoch}, s.Now().UnixMilli()}) // cannot fail: a string and numbers
 	if _, err := leases.Update(ctx, "lease", data, old.Seq); !errors.Is(err, store.ErrLost) {

@@ -57,7 +57,7 @@ func (s *service) fanOut(ctx context.Context, batch []*store.Delivery) error {
 	})
 }
 
-// posts parses a batch, and skips the messages that §4 calls permanent anomalies.
+// posts parses a batch, and skips the invalid messages (the "permanent anomalies" of §4).
 func (s *service) posts(ctx context.Context, batch []*store.Delivery) (posts []*post, err error) {
 	classes := map[string]wire.DeliveryClass{}
 	for _, m := range batch {

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// maxMemberships limits the entry of a lifecycle. At the limit, the oldest ended membership is dropped.
+// maxMemberships limits the memberships stored for one lifecycle. At the limit, the oldest ended membership is dropped.
 const maxMemberships = 256
 
 // change is a join or a leave.

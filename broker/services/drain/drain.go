@@ -1,4 +1,4 @@
-// Package drain settles obligations for the authority plane: those bound to a retiring lifecycle (§13.1), and those admitted under an
+// Package drain resolves open obligations for the authority plane: those bound to a retiring lifecycle (§13.1), and those admitted under an
 // endpoint's old policy (§13.6). Start in drain.go.
 //
 // It keeps no state. Every write is create-only or a compare-and-set, and each attempt finds its work in the obligation entries.
@@ -23,7 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// parallel limits how many entries are settled at once, and so how many logins are open.
+// parallel limits how many entries are processed at once, and so how many logins are open.
 const parallel = 16
 
 // The roles of a drain. Each connects as the principal local.<role>_<hash of the operation's id>.
@@ -40,9 +40,9 @@ type Drainer struct {
 	Space ep.Space
 	// Dial connects with a new credential of a profile, in the account of the records. It must apply the options.
 	Dial func(ctx context.Context, profile string, params map[string]any, options ...nats.Option) (*nats.Conn, error)
-	// Scan is the sealed scanner of the records: it returns all entries that match, or an error.
+	// Scan uses the plane's scanner of the records bucket. It returns all entries that match, or an error.
 	Scan func(ctx context.Context, pattern string) ([]ledger.Row, error)
-	// Revoke revokes the credentials of closed connections from Dial, and returns when every server refuses them.
+	// Revoke revokes the credentials of connections that Dial opened and that are now closed, and returns when every server refuses them.
 	Revoke func(ctx context.Context, conns []*nats.Conn) error
 	// Evict returns when no server has a connection of the principal.
 	Evict func(ctx context.Context, principal string) error
@@ -59,7 +59,7 @@ type operation struct {
 }
 
 // Retire returns when all work that is bound to a lifecycle has ended, and no principal of the operation can write any more.
-// The lifecycle's head must be retiring. Without obligations it costs one scan.
+// The lifecycle must be in the state retiring. If it has no obligations, Retire makes only one scan.
 func (d *Drainer) Retire(ctx context.Context, opID, uid string) error {
 	o := &operation{d, opID, "oblig." + uid + ".>", &ep.Retirement{OpID: opID, Target: uid}, ep.Refuse(ep.Expired, "lifecycle %s is retired", uid)}
 	return forPlane(o.retire(ctx))
@@ -112,7 +112,7 @@ func (d *Drainer) Policy(ctx context.Context, endpoint string) error {
 	return forPlane(err)
 }
 
-// quiesce scans and settles repeatedly until a scan finds nothing to settle, and returns the entries of that scan.
+// quiesce scans the obligations and resolves them, until a scan finds nothing left to do. It returns the entries of that last scan.
 func (o *operation) quiesce(ctx context.Context) ([]admission.Row, error) {
 	for pause := time.Duration(0); ; pause = 50 * time.Millisecond {
 		stored, err := o.Scan(ctx, o.pattern)

@@ -25,8 +25,8 @@ const (
 	giveBackWait = 2 * time.Second
 )
 
-// cleanPools settles the target's pool work, removes the items from the pools, and then revokes the logins that it used. It touches only
-// the pools that the entries name.
+// cleanPools ends the retiring lifecycle's pool work, removes the items from the pools, and then revokes the logins that it used. It touches
+// only the pools that the entries name.
 func (o *operation) cleanPools(ctx context.Context, rows []admission.Row) error {
 	var used []*nats.Conn
 	err := o.eachEndpoint(ctx, rows, func(m *mediator, rows []admission.Row) error {
@@ -93,7 +93,7 @@ func (c cleanup) clean(ctx context.Context, endpoint, pool string, rows []admiss
 	return err
 }
 
-// end settles an entry's item as the executor, and verifies the terminal fact as the cleaner. It returns the item's sequence, or 0 if it is
+// end ends an entry's item with the executor's login, and verifies the result with the cleaner's. It returns the item's sequence, or 0 if it is
 // not in the pool.
 func (c cleanup) end(ctx context.Context, r admission.Row) (uint64, error) {
 	d, err := c.mediator.Acceptance(ctx, r)

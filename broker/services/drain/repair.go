@@ -77,7 +77,7 @@ func (o *operation) reconcile(ctx context.Context, m *mediator, w ep.Work, d *ep
 	return nil
 }
 
-// cancel ends accepted work on the route effects, unless it has ended.
+// cancel ends accepted work that has the route "effects", unless the work has already ended.
 func (o *operation) cancel(ctx context.Context, m *mediator, r admission.Row) error {
 	d, err := m.Acceptance(ctx, r) // also verifies that the work has the entry's target
 	if err != nil {

@@ -11,21 +11,21 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Limits of the endpoint delivery. A waiting read is a call in flight, and every agent may have a few.
+// Limits on concurrent calls to the endpoint "delivery". A read that is waiting counts as a call, and every agent may have a few.
 const maxCalls, maxCallsOfOne = 16_384, 128
 
-// Delivery is the endpoint that the services serve to agents. Each service adds its commands while it starts.
+// Delivery is the endpoint "delivery", which agents call to reach the services. Each service adds its commands while it starts.
 type Delivery struct {
 	Conn     *nats.Conn // profile delivery, in the space's account
 	handlers map[string]rail.Handler
 	server   *rail.Server
 
-	// Serving ends when the copy begins to stop. Calls that are only waiting then return, so that their callers move to the next copy.
+	// Serving ends when the services begin to stop. Calls that are only waiting then return, so that their callers move to the next copy.
 	Serving context.Context
 	stop    context.CancelFunc
 }
 
-// OpenDelivery logs in for the group. It receives no calls before [Delivery.Listen].
+// OpenDelivery opens the endpoint's connection in group g. The endpoint receives no calls before [Delivery.Listen].
 func OpenDelivery(ctx context.Context, g *Group) (*Delivery, error) {
 	nc, err := g.Dial(ctx, "delivery", InSpace, nil)
 	d := &Delivery{Conn: nc, handlers: map[string]rail.Handler{}, server: &rail.Server{Conn: nc, Space: g.Space, Endpoint: ep.Delivery,
@@ -45,7 +45,7 @@ func OpenDelivery(ctx context.Context, g *Group) (*Delivery, error) {
 // Handle sets the handler of one of the commands in [ep.DeliveryContract].
 func (d *Delivery) Handle(command string, h rail.Handler) { d.handlers[command] = h }
 
-// Listen returns when the broker has the subscriptions. Handlers get contexts below ctx.
+// Listen returns when the broker has the subscriptions. The handlers' contexts are derived from ctx.
 func (d *Delivery) Listen(ctx context.Context) error {
 	for name, h := range d.handlers {
 		if err := d.server.Listen(ctx, ep.DeliveryContract().Commands[name], h, ep.All, ep.Inst); err != nil {

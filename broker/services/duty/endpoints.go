@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// pollInterval is how often the registry is asked for new registrations. No profile may watch the records.
+// pollInterval is how often the registry is asked for new registrations. It is polled because no profile may watch the records.
 const pollInterval = 200 * time.Millisecond
 
 // If [Env.Registered] is set, each notification is followed by eagerPolls polls. After those, the registry is polled only every
@@ -27,7 +27,7 @@ type StartFunc func(ctx context.Context, g *Group, e *Endpoint) error
 type endpoints struct {
 	parent  *Group
 	start   StartFunc
-	seen    uint64 // the last revision of a governance head
+	seen    uint64 // the latest revision seen of any endpoint's governance record
 	running map[string]*endpointGroup
 
 	registered <-chan struct{}

@@ -1,4 +1,4 @@
-// Package duty is what the trusted services of a space share: logins and goroutines (group.go), the server of the endpoint delivery
+// Package duty is what the trusted services of a space share: logins and goroutines (group.go), the server of the endpoint "delivery"
 // (delivery.go), and the registry of endpoints (registry.go).
 package duty
 
@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// The accounts of the topology split. In the topology single both are the one account.
+// The accounts of the topology "split". In the topology "single", both names refer to the same account.
 const (
 	InSpace     = "space"
 	InAuthority = "authority"
@@ -32,10 +32,10 @@ type Login struct {
 // credential. For delivery, supervisor and read-mediator it also adds instance and epoch.
 type Connect func(ctx context.Context, l Login) (*nats.Conn, error)
 
-// Env has the dependencies of the services in one working copy.
+// Env holds the dependencies of one running copy of the services.
 type Env struct {
 	Space    ep.Space
-	Self     ep.Caller // the lifecycle of the services; its UID is also the instance id of delivery and manager
+	Self     ep.Caller // the lifecycle that the services run as; its UID is also the instance id of delivery and manager
 	Epoch    uint64
 	Connect  Connect
 	Redeemed func(exchange.Bearer) (*nats.Conn, error) // connects with a login token that is not renewed, such as a session's
@@ -53,7 +53,7 @@ type Env struct {
 // Plane has the calls that the services may make to the authority plane. Each is idempotent, and is refused once the copy is superseded. A
 // refusal is an [*ep.Error]; after any other error the outcome is unknown.
 //
-// Takeover names the epoch to supersede. If that epoch is already superseded, it only issues a credential file for the next one.
+// The caller of Takeover names the epoch to supersede. If that epoch is already superseded, it only issues a credential file for the next one.
 type Plane interface {
 	Takeover(ctx context.Context, who ep.Caller, epoch uint64) (Issued, error)
 	Retire(ctx context.Context, who ep.Caller) error

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Group is a set of goroutines and connections that end together: the services of a copy, or those of one endpoint.
+// Group is a set of goroutines and connections that end together: those of all the services, or those that work for one endpoint.
 type Group struct {
 	*Env
 	ctx     context.Context
@@ -41,7 +41,7 @@ func (g *Group) Stop() {
 // Fail ends the group with err as its cause.
 func (g *Group) Fail(err error) { g.cancel(err) }
 
-// Dial opens a connection that lasts as long as the group. If the broker closes it for good, the group fails.
+// Dial opens a connection that lasts as long as the group. If the broker closes it permanently, the group fails.
 func (g *Group) Dial(ctx context.Context, profile, account string, params Params) (*nats.Conn, error) {
 	nc, err := g.Connect(ctx, Login{profile, account, params})
 	if err != nil {

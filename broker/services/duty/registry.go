@@ -23,7 +23,7 @@ type Registry struct {
 	contracts sync.Map // maps an endpoint to its last resolved *ep.Contract
 }
 
-// OpenRegistry logs in for the group.
+// OpenRegistry opens the registry's connections in group g.
 func OpenRegistry(ctx context.Context, g *Group) (*Registry, error) {
 	records, err := g.Dial(ctx, "mapping-reader", InAuthority, nil)
 	if err != nil {
@@ -49,7 +49,7 @@ func Read(ctx context.Context, records store.Store, key string, value any) (uint
 	return e.Seq, nil
 }
 
-// Mapping reads the head of a principal. It is the zero value if there is none.
+// Mapping reads which lifecycle and epoch a principal currently has. It returns the zero value if there is no such record.
 func Mapping(ctx context.Context, records store.Store, principal string) (m ep.Mapping, err error) {
 	if _, err := wire.ParsePrincipal(principal); err != nil {
 		return m, ep.Refuse(ep.BadRequest, "%.140q is not a principal", principal)
@@ -118,7 +118,7 @@ func (r *Registry) Lookup(ctx context.Context, name string) (*Endpoint, error) {
 	return e, err
 }
 
-// Contract resolves the clusters of an endpoint.
+// Contract builds an endpoint's contract from the command clusters with the given digests.
 func (r *Registry) Contract(ctx context.Context, endpoint string, digests []string) (*ep.Contract, error) {
 	if kept, ok := r.contracts.Load(endpoint); ok && slices.Equal(kept.(*ep.Contract).Digests, digests) {
 		return kept.(*ep.Contract), nil
@@ -126,7 +126,7 @@ func (r *Registry) Contract(ctx context.Context, endpoint string, digests []stri
 	c, err := ep.Resolve(digests, func(digest string) ([]byte, error) {
 		document, err := r.Artifact(ctx, digest)
 		if err == nil && document == nil {
-			err = errors.New("artifact " + digest + " is missing") // perhaps only on the follower that answered
+			err = errors.New("artifact " + digest + " is missing") // it may be missing only on the follower that answered
 		}
 		return document, err
 	})
@@ -136,7 +136,7 @@ func (r *Registry) Contract(ctx context.Context, endpoint string, digests []stri
 	return c, err
 }
 
-// Current refuses an incarnation that a takeover or a retirement has superseded. It returns the lifecycle that the instance runs as.
+// Current refuses an instance whose epoch was ended by a takeover or a retirement. It returns the lifecycle that the instance runs as.
 func Current(ctx context.Context, records store.Store, endpoint string, self ep.Incarnation) (ep.Caller, error) {
 	spec, m, err := Instance(ctx, records, endpoint, self.Instance)
 	if err == nil && m.Epoch != self.Epoch {
@@ -145,7 +145,7 @@ func Current(ctx context.Context, records store.Store, endpoint string, self ep.
 	return ep.Caller{ID: spec.Principal, UID: m.UID}, err
 }
 
-// Trust returns a verifier that reads the space's anchors. Use it for one verification.
+// Trust returns a verifier that reads the space's trusted signing keys. Use it for one verification.
 func (r *Registry) Trust(ctx context.Context, now time.Time) *ep.Trust {
 	return &ep.Trust{Space: r.space, Now: now, Read: func(key string) ([]byte, error) {
 		e, err := r.Records.Get(ctx, key)

@@ -23,7 +23,7 @@ import (
 
 const (
 	interval  = 5 * time.Second
-	fullEvery = 12 // rounds between full rewrites; the profile cannot read the feed, so this is how junk gets replaced
+	fullEvery = 12 // rounds between full rewrites, which repair bad entries; the profile cannot read the feed to find them
 )
 
 // Row is the value of a principal's key.
@@ -129,7 +129,7 @@ func (f *feed) put(ctx context.Context, id string, row *Row) error {
 	return nil
 }
 
-// findStale adds the keys left by an earlier copy to f.written, so that write replaces or deletes them.
+// findStale adds the keys left by an earlier copy of the services to f.written, so that write replaces or deletes them.
 func (f *feed) findStale(ctx context.Context) error {
 	var info nats.StreamInfo
 	request := &nats.Msg{Subject: "$JS.API.STREAM.INFO." + f.rows.Name, Data: []byte(`{"subjects_filter":">"}`)}

@@ -42,7 +42,7 @@ type Lease struct {
 
 func (l *Lease) bucket(nc *nats.Conn) store.Store { return store.Bucket(nc, l.Space.Bucket("manager")) }
 
-// read returns the stored entry. A value that no copy can have written, such as a redirected acknowledgement, counts as having no holder.
+// read returns the stored entry. An invalid value, such as an acknowledgement that a client redirected to this key, means no holder.
 func (l *Lease) read(ctx context.Context, nc *nats.Conn) (r row, revision uint64, err error) {
 	e, err := l.bucket(nc).Get(ctx, key)
 	if errors.Is(err, store.ErrMarker) || err == nil && ep.UnmarshalClosed(e.Data, &r) != nil {
@@ -106,7 +106,7 @@ func (l *Lease) Keep(ctx context.Context, nc *nats.Conn) error {
 	}
 }
 
-// Release lets the next copy continue in an incarnation without a takeover. All other connections of this copy must be closed, and it must
+// Release lets the next copy continue in the same incarnation without a takeover. All other connections of this copy must be closed, and it must
 // never work in that incarnation again, even if Release fails.
 func (l *Lease) Release(ctx context.Context, nc *nats.Conn, of ep.Incarnation) error {
 	return l.set(ctx, nc, of)

@@ -85,7 +85,7 @@ func (s *screen) end(reason string) {
 	close(s.ended)
 }
 
-// mapping reads the head of a lifecycle that must be current.
+// mapping reads the mapping of the target's alias. It fails unless the target's lifecycle is current.
 func (m *manager) mapping(ctx context.Context, t ep.Target) (ep.Mapping, error) {
 	head, err := duty.Mapping(ctx, m.records, t.Caller().ID)
 	if err != nil {

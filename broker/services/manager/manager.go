@@ -1,4 +1,4 @@
-// Package manager serves the endpoint manager (§13.6, Appendix B). It keeps listed programs running as agents and as instances of
+// Package manager serves the endpoint "manager" (§13.6, Appendix B). It keeps listed programs running as agents and as instances of
 // endpoints, starts virtual endpoints when work waits, and attaches callers to agents. unit.go has the loop for one program.
 //
 // It has no storage of its own: the plane knows the principals, and each svc status records what happened to a process. So a successor can
@@ -23,7 +23,7 @@ import (
 // service names the manager in the log and in the metrics.
 const service = "manager"
 
-// Program is an entry of the manager's list. Callers choose among these by name, and never give a command line.
+// Program is a program that the manager is configured to run. Callers choose one by name, and never give a command line.
 type Program struct {
 	Name string
 	Max  int // limit of agents, including stopped ones
@@ -45,9 +45,9 @@ type Plane interface {
 	// Agents returns the latest lifecycle of each alias that Spawn has activated, including retired ones.
 	Agents(ctx context.Context) ([]Holder, error)
 	// Spawn activates a principal with a program's grants. If the principal already runs that program, the result has no credential file.
-	// If it exists otherwise, Spawn refuses.
+	// If the principal exists for any other purpose, Spawn refuses.
 	Spawn(ctx context.Context, principal, program string) (duty.Issued, error)
-	// Offer signs the grant of a session with the manager.
+	// Offer signs a grant that lets holder open a session with the manager.
 	Offer(ctx context.Context, holder ep.Mapping, target ep.Target) (session.Grant, error)
 	session.Authority
 }
@@ -64,7 +64,7 @@ type Process interface {
 type Config struct {
 	Programs []Program
 	Own      Plane
-	// Launch starts a program with a credential file. output never blocks.
+	// Launch starts a program with a credential file. Writes to output never block.
 	Launch func(program string, file []byte, output io.Writer) (Process, error)
 }
 
@@ -75,7 +75,7 @@ type manager struct {
 	records, presence store.Store
 	sessions          sync.RWMutex // see [session.Side]
 
-	loaded   chan struct{} // closed when the predecessor's agents are known
+	loaded   chan struct{} // closed once the agents that an earlier manager spawned are loaded
 	spawning sync.Mutex    // serializes spawns, so that Program.Max is never exceeded
 
 	mu        sync.Mutex
@@ -163,7 +163,7 @@ func (m *manager) agentPrograms() []string {
 	return names
 }
 
-// adoptAgents resumes the agents that earlier copies spawned.
+// adoptAgents resumes the agents that earlier copies of the manager spawned.
 func (m *manager) adoptAgents(ctx context.Context) (err error) {
 	var agents []Holder
 	if len(m.agentPrograms()) > 0 {

@@ -68,7 +68,7 @@ func (m *manager) edit(ctx context.Context, h Holder, change func(*ep.ServiceSta
 	return parseStatus(e)
 }
 
-// move sets the state, provided that the status is at that epoch and running.
+// move changes the state in a status record, but only if the record shows a running process in the given epoch.
 func (m *manager) move(ctx context.Context, h Holder, epoch uint64, state string) error {
 	_, err := m.edit(ctx, h, func(s *ep.ServiceStatus) bool {
 		may := s.Epoch == epoch && running(*s) && s.State != state
@@ -138,7 +138,7 @@ func (m *manager) policy(ctx context.Context, med *admission.Mediator, h Holder)
 	return med.Policy(ctx)
 }
 
-// noteRestart counts the death of a process once, under an obligation that pins the lifecycle and the policy (§13.6).
+// noteRestart counts the death of a process once. The write is admitted only while the lifecycle and the policy are unchanged (§13.6).
 func (m *manager) noteRestart(ctx context.Context, med *admission.Mediator, h Holder, epoch uint64) error {
 	policy, pinned, err := m.policy(ctx, med, h)
 	if err != nil {
@@ -171,7 +171,7 @@ func (m *manager) noteRestart(ctx context.Context, med *admission.Mediator, h Ho
 	return err
 }
 
-// retireEscalated retires an escalated lifecycle, and then sets RetiredAt. It is retried until that is stored.
+// retireEscalated retires a lifecycle that has exceeded its restart limit, and then sets RetiredAt. It is retried until that is stored.
 func (m *manager) retireEscalated(ctx context.Context, h Holder, s ep.ServiceStatus) error {
 	if s.RetiredAt != 0 {
 		return nil

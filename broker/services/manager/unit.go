@@ -97,7 +97,7 @@ func (u *unit) step(ctx context.Context) (done bool, err error) {
 		u.pause(ctx, lastPoll)
 		return false, nil
 	}
-	if err := u.prepare(ctx, o); err != nil { // even if no process is wanted, to revoke the last process's credential
+	if err := u.prepare(ctx, o); err != nil { // do this even if no process is wanted, to revoke the last process's credential
 		return false, err
 	}
 	var work *activator
@@ -110,7 +110,7 @@ func (u *unit) step(ctx context.Context) (done bool, err error) {
 	if wanted, err := u.awaitDemand(ctx, work); !wanted {
 		return false, err
 	}
-	if err := u.prepare(ctx, o); err != nil || u.retiring.Load() > 0 { // a retirement may have waited for that takeover
+	if err := u.prepare(ctx, o); err != nil || u.retiring.Load() > 0 { // a retirement may have been waiting for the takeover in prepare
 		return false, err
 	}
 	return false, u.launch(ctx, work)
@@ -133,7 +133,7 @@ func (u *unit) recordDeath(ctx context.Context) (o observed, policy ep.Policy, e
 		if o, err = u.observe(ctx); err != nil || !o.current || o.State == ep.Escalated {
 			return err
 		}
-		byHand := u.Endpoint != "" && o.Epoch == 1 // epoch 1 is the file from endpoint add, which the manager never runs
+		byHand := u.Endpoint != "" && o.Epoch == 1 // epoch 1 belongs to the credential from "endpoint add", which the manager never uses
 		if !byHand && o.Epoch == o.epoch && (running(o.ServiceStatus) || u.died == o.Epoch) {
 			if err := u.m.noteRestart(ctx, med, u.Holder, o.Epoch); err != nil {
 				return err

@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	readiness = 30 * time.Second // how long an agent has to become present or exit (§13.6)
+	readiness = 30 * time.Second // how long an agent has to appear in presence or exit (§13.6)
 	grace     = 10 * time.Second // time between asking a process to stop and killing it
-	leaveWait = time.Second      // the shorter grace when the manager itself stops, because its successor is waiting
+	leaveWait = time.Second      // replaces grace when the manager itself stops, because the next manager is waiting
 	renewal   = time.Minute      // a process is restarted this long before its credential expires
 	readWait  = 5 * time.Second
 )
@@ -81,7 +81,7 @@ func (w *watch) ended(ctx context.Context, cause error) error {
 	if cause == nil && w.Endpoint == "" {
 		w.exit.Store(new("exit code 0"))
 		for ctx.Err() == nil && w.report(ctx, w.m.move(ctx, w.Holder, w.epoch, ep.Stopped)) != nil {
-			w.pause(ctx, recheck) // retry: without this status the next step would count a death
+			w.pause(ctx, recheck) // retry: without this status the next step would count the exit as a crash
 		}
 		return nil
 	} else if cause == nil {
@@ -93,16 +93,16 @@ func (w *watch) ended(ctx context.Context, cause error) error {
 	return nil
 }
 
-// leave ends the process because the manager is stopping. It sets the status first, so that the successor does not count a death.
+// leave ends the process because the manager is stopping. It sets the status first, so that the next manager does not count a crash.
 func (w *watch) leave(ctx context.Context, p Process) error {
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveWait)
 	defer cancel()
-	_ = w.m.move(last, w.Holder, w.epoch, ep.Restarting) // if this fails, the successor counts one restart
+	_ = w.m.move(last, w.Holder, w.epoch, ep.Restarting) // if this fails, the next manager counts one restart
 	p.Stop(leaveWait)
 	return ctx.Err()
 }
 
-// reason returns the end reason for the sessions of a process that has ended.
+// reason returns why a process has ended, as it is reported to the attached sessions.
 func (w *watch) reason(ctx context.Context) string {
 	bounded, cancel := context.WithTimeout(ctx, readWait)
 	defer cancel()
@@ -114,7 +114,7 @@ func (w *watch) reason(ctx context.Context) string {
 	return wire.EndProcessExit
 }
 
-// wanted reports whether the process should keep running. A failed read never stops it.
+// wanted reports whether the process should keep running. It returns true if it cannot read the state.
 func (w *watch) wanted(life context.Context) bool {
 	ctx, cancel := context.WithTimeout(life, readWait)
 	defer cancel()

@@ -22,14 +22,14 @@ func coveredBy(name string, patterns ...string) bool {
 }
 
 func (s *service) mayReadRecord(ctx context.Context, c *call) (bool, error) {
-	// Anchors are public keys, and any verifier of a handle needs its status.
+	// Every caller may read these: signer records hold only public keys, and verifying a handle needs its status.
 	if coveredBy(c.Name, "signer.>", "handle.*.*.status", "goal.*."+c.who.Tokens()+".>", "goaleff.*."+c.who.Tokens()+".>") ||
 		coveredBy(c.Name, subtrees(c.acl)...) {
 		return true, nil
 	}
 	tokens := strings.Split(c.Name, ".")
 	kind, endpoint := tokens[0], ep.Name(tokens[1])
-	if kind == "handle" { // an instance compares a sturdy handle with the registered one
+	if kind == "handle" { // an instance may read a handle, to compare a presented one with the registered one
 		served, err := s.instances.served(ctx, c.who)
 		return len(served) > 0, err
 	} else if !slices.Contains(endpointKinds, kind) {

@@ -15,7 +15,7 @@ import (
 
 const (
 	maxLogins = 4096
-	idleTime  = 30 * time.Second // less than ack_wait, so that an idle login returns its messages before they are redelivered
+	idleTime  = 30 * time.Second // less than ack_wait, so that an idle login gives its messages back before they are redelivered
 	loginWait = 15 * time.Second
 )
 

@@ -52,7 +52,7 @@ func (s *service) pending(ctx context.Context, c *call) error {
 	})
 }
 
-// channels reads the state of one channel, or the registry. Both are public in a space (§9).
+// channels reads the state of one channel, or the list of all channels. Both are public in a space (§9).
 func (s *service) channels(ctx context.Context, c *call) error {
 	if c.Name == "" {
 		return list(ctx, c, store.Bucket(s.mediator, s.Space.Bucket("channels")), ">", func(e store.Entry) bool {
@@ -69,7 +69,7 @@ func (s *service) channels(ctx context.Context, c *call) error {
 	return c.page.addValue(c.Name, state.Frontier, state)
 }
 
-// presence reads the roster. A peer that has sent a heartbeat between two pages is in both.
+// presence reads the presence entries. A peer that sends a heartbeat between two pages appears in both.
 func (s *service) presence(ctx context.Context, c *call) error {
 	peers, err := s.roster.Rows(ctx)
 	var items []ep.Stored

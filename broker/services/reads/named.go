@@ -43,8 +43,8 @@ func (s *service) named(ctx context.Context, c *call, from *source, may func(con
 	return s.confirm(ctx, c, len(c.page.Items))
 }
 
-// await polls until there is an item or the call's wait is over. The interval grows with the time waited. At longer intervals it reads only
-// if the store's last sequence has changed; all waiting calls share that check.
+// await polls until there is an item or the call's waiting time is over. The interval grows with the time waited. At longer intervals it reads
+// only if the store's last sequence has changed; all waiting calls share that check.
 func (from *source) await(ctx context.Context, c *call) error {
 	const first, last, shared = 2 * time.Millisecond, time.Second, 50 * time.Millisecond
 	var seen uint64

@@ -55,7 +55,7 @@ func start(ctx context.Context, g *duty.Group, d *duty.Delivery, loginLimit int)
 	if err != nil {
 		return err
 	}
-	// Facts are read as the profile commit. It can read those of every endpoint, because permissions cannot narrow a read from the leader.
+	// Facts are read with the profile "commit". One login reads the facts of all endpoints, because NATS cannot limit a leader read by subject.
 	commit, err := g.Dial(ctx, "commit", duty.InAuthority, own)
 	if err != nil {
 		return err
@@ -93,7 +93,7 @@ func (s *service) read(ctx context.Context, r *rail.Request) (any, error) {
 	return c.page.Page, duty.Refusal(err)
 }
 
-// confirm authorizes a call again if it has waited for its items: the lifecycle may have ended meanwhile.
+// confirm authorizes a call again if it had to wait for its items, because the caller's lifecycle may have ended meanwhile.
 func (s *service) confirm(ctx context.Context, c *call, items int) (err error) {
 	if items == 0 || time.Since(c.began) < answerTime {
 		return nil

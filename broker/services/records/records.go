@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// request is an instance's request for the status of a record of its endpoint.
+// request is an instance's request to write the status of one of its endpoint's records.
 type request struct {
 	by         ep.Incarnation
 	qualifiers []string // the key's tokens between the endpoint and "status"

@@ -26,7 +26,7 @@ func (r *Registrar) storeAnchor(ctx context.Context, anchor map[string]any) erro
 	return err
 }
 
-// closeAnchors expires an instance's signing keys before a barrier revokes its credentials. Existing signatures stay valid.
+// closeAnchors expires an instance's signing keys before an operation revokes its credentials. Existing signatures stay valid.
 func (r *Registrar) closeAnchors(ctx context.Context, i cotal.Instance) error {
 	status, err := r.Plane.ShowInstance(ctx, i)
 	if err != nil {

@@ -9,13 +9,13 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Domain returns the first two labels of an endpoint's name. The governance head stored under that name records the domain's owner.
+// Domain returns the first two labels of an endpoint's name. The governance record stored under that name records the domain's owner.
 func Domain(endpoint string) string {
 	labels := strings.SplitN(endpoint, ".", 3)
 	return strings.Join(labels[:min(2, len(labels))], ".")
 }
 
-// Reserved reports whether only the services may serve an endpoint (§13.2).
+// Reserved reports whether an endpoint's name is reserved for the trusted services (§13.2).
 func Reserved(endpoint string) bool { return !strings.Contains(endpoint, ".") }
 
 // principalOf returns the principal that an instance connects as.
@@ -26,7 +26,7 @@ func principalOf(endpoint, owner, instance string) wire.Principal {
 	return wire.Principal{Owner: owner, Actor: instance}
 }
 
-// claimDomain assigns an unowned domain to owner, and returns the revision of the domain's governance head.
+// claimDomain assigns an unowned domain to owner, and returns the revision of the domain's governance record.
 func (r *Registrar) claimDomain(ctx context.Context, domain, owner string) (uint64, error) {
 	err := r.editHead(ctx, domain, func(head *ep.Govern) error {
 		if head.Owner != "" && head.Owner != owner {
@@ -46,7 +46,7 @@ func errForeignDomain(domain ep.Govern, owner string) error {
 		"the domain %s belongs to %s, not to %s", domain.Endpoint, domain.Owner, owner)
 }
 
-// Transfer assigns a domain to an owner. It refuses while another owner has an instance there, so no credential outlives its claim.
+// Transfer assigns a domain to an owner. It refuses while another owner has an instance in it, so that a former owner keeps no credential.
 func (r *Registrar) Transfer(ctx context.Context, domain, owner string) (changed bool, err error) {
 	if !wire.ValidEndpoint(domain) || Reserved(domain) || Domain(domain) != domain {
 		return false, refuse(ep.BadRequest, "", "a domain must be two labels such as com.acme, not %.80q", domain)

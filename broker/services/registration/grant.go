@@ -31,7 +31,7 @@ func ServeParams(endpoint string, c *ep.Contract, who wire.Principal, self ep.In
 // Call says what an agent may ask of an endpoint.
 type Call struct {
 	Endpoint string   `json:"endpoint"`
-	Commands []string `json:"commands,omitempty"` // all if there are none; cancel and resume come with an action
+	Commands []string `json:"commands,omitempty"` // empty means all; an action also brings cancel and resume
 	Instance string   `json:"instance,omitempty"` // an instance that the agent may also address directly
 	Any      bool     `json:"any,omitempty"`      // also grant the mode any, which is meant for operators (§13.2)
 }
@@ -77,7 +77,7 @@ func (call Call) names(c *ep.Contract) ([]string, error) {
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == ep.Describe }), nil // every agent may call describe
 }
 
-// grant returns the capability's entry for one command, or nil if the call allows none of the command's modes.
+// grant returns the capability's entry for one command, or nil if this Call allows none of the command's modes.
 func (call Call) grant(c *ep.Command) cotal.Params {
 	var targets []any
 	for _, mode := range c.Modes {
@@ -113,7 +113,7 @@ func Guards(c *ep.Contract) (guards []string) {
 	return slices.Compact(guards)
 }
 
-// GuardCapability lets an agent ask a guard, which need not be registered yet.
+// GuardCapability returns the capability that lets an agent call a guard endpoint. The guard need not be registered yet.
 func GuardCapability(guard string) cotal.Params {
 	command := &ep.Command{Declaration: ep.Declaration{Name: ep.GuardCommand, Class: wire.ClassEphemeral}}
 	return cotal.Params{"endpoint": guard, "commands": []any{Call{}.grant(command)}}

@@ -13,10 +13,10 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// parallel limits concurrent barriers. Each takes seconds, mostly waiting.
+// parallel limits how many instances are revoked and evicted at once. Each takes seconds, mostly waiting.
 const parallel = 32
 
-// intent is the content of a governance head's slot: everything needed to finish a registration.
+// intent has everything needed to finish a registration. It is stored in the slot of the endpoint's governance record.
 type intent struct {
 	Op            string            `json:"opId"`
 	Spec          ep.ServiceSpec    `json:"spec"` // the spec without its name and principal
@@ -25,7 +25,7 @@ type intent struct {
 	Instances     map[string]string `json:"instances"` // the instances being registered: ids by name
 	Name          string            `json:"name"`      // Name and ID are those of the requested instance
 	ID            string            `json:"instanceId"`
-	Grants        cotal.Params      `json:"grants,omitzero"` // the grants of the instance's agent, if that is new
+	Grants        cotal.Params      `json:"grants,omitzero"` // the grants of the instance's agent, if the agent is new
 }
 
 func (in intent) principal(id string) wire.Principal {
@@ -81,7 +81,7 @@ func (a attempt) each(step func(context.Context, cotal.Op, cotal.Instance) error
 	}
 }
 
-// edit changes the head only while it has this registration in its slot.
+// edit changes the endpoint's governance record, but only while its slot holds this registration.
 func (a attempt) edit(ctx context.Context, change func(*ep.Govern)) error {
 	return a.editHead(ctx, a.Spec.Endpoint, func(head *ep.Govern) error {
 		if !a.holds(*head) {
@@ -107,7 +107,7 @@ func (a attempt) freeze(ctx context.Context, op cotal.Op, i cotal.Instance) erro
 	return unless(cotal.AlreadyExists, a.Plane.BeginRegistration(ctx, op, i, a.principal(i.ID)))
 }
 
-// unless returns nil if err has the code done, and otherwise err.
+// unless returns nil if the code of err equals the argument done. Otherwise it returns err.
 func unless(done cotal.Code, err error) error {
 	if err != nil && cotal.CodeOf(err) == done {
 		return nil
@@ -120,7 +120,7 @@ func policyRecord(endpoint string, policy ep.Policy) (key string, value []byte) 
 	return ep.PolicyKey(endpoint, value), value
 }
 
-// stagePolicy stores a new policy and names it as pending, which pauses admission until it is promoted (§13.6).
+// stagePolicy stores a new policy and names it as pending, which pauses admission until the policy takes effect (§13.6).
 func (a attempt) stagePolicy(ctx context.Context) error {
 	if a.Policy == nil {
 		return nil

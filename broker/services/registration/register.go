@@ -185,7 +185,7 @@ func lookup(head ep.Govern, instance string) (name, id string) {
 	return instance, ""
 }
 
-// check makes every check that is possible in advance, because a registration cannot be rolled back once it has the slot.
+// check makes every check that is possible in advance, because a registration cannot be rolled back once its intent is stored.
 func (r *Registrar) check(ctx context.Context, p *proposal) error {
 	if Reserved(p.Spec.Endpoint) { // the services have their own profiles, and built-in contracts
 		return nil
@@ -221,7 +221,7 @@ func (r *Registrar) checkGrants(ctx context.Context, p *proposal) (err error) {
 	return err
 }
 
-// begin publishes the artifacts, from which a resumed registration reads the contract, and takes the slot.
+// begin publishes the contract's artifacts, which a resumed registration needs, and then stores the intent in the governance record.
 func (r *Registrar) begin(ctx context.Context, p *proposal) (err error) {
 	if err := r.publish(ctx, p.artifacts); err != nil {
 		return err

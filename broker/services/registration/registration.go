@@ -1,7 +1,7 @@
 // Package registration registers the instances of endpoints (§13.7). It runs in the process of the authority plane, because a registration
 // freezes the gates of its instances. register.go plans a registration, and intent.go carries it out.
 //
-// A registration first stores its whole intent in the slot of the endpoint's governance head, and last clears the slot. So
+// A registration first stores its intent in a field (the slot) of the endpoint's governance record (the head), and clears it at the end. So
 // [Registrar.Resume] can finish it from any point. See docs/design/cotal.md#registration.
 package registration
 
@@ -26,7 +26,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Services is the principal of the trusted services. It serves the endpoints whose names have one label.
+// Services is the principal of the trusted services. It serves the endpoints whose names have no dot.
 var Services = wire.Principal{Owner: wire.OpenOwner, Actor: "manager"}
 
 // Durables creates and removes the durables of a user with the profile endpoint-serve. All methods must be idempotent.
@@ -53,7 +53,7 @@ type Registrar struct {
 	TraitKey func(generation int) (nkeys.KeyPair, error)
 
 	domains sync.Map // maps a domain to its *semaphore.Weighted
-	resumed uint64   // Resume has finished all slots up to this revision
+	resumed uint64   // Resume has finished all registrations stored up to this revision
 }
 
 // Refusal is a permanent error: retrying does not change it.
@@ -77,7 +77,7 @@ func (r *Registrar) lock(ctx context.Context, endpoint string, weight int64) (un
 	return func() { turn.Release(weight) }, turn.Acquire(ctx, weight)
 }
 
-// Head reads the governance head of an endpoint. It is the zero value if there is none.
+// Head reads the governance record of an endpoint. It is the zero value if there is none.
 func (r *Registrar) Head(ctx context.Context, endpoint string) (head ep.Govern, err error) {
 	if !wire.ValidEndpoint(endpoint) {
 		return head, refuse(ep.BadRequest, "", "the endpoint must be a name such as com.acme.dice, not %.80q", endpoint)
@@ -86,7 +86,7 @@ func (r *Registrar) Head(ctx context.Context, endpoint string) (head ep.Govern, 
 	return head, err
 }
 
-// Heads returns all governance heads, sorted by name. The head of a domain has no contract.
+// Heads returns all governance records, sorted by name. Those that only record a domain's owner have no contract.
 func (r *Registrar) Heads(ctx context.Context) ([]ep.Govern, error) {
 	heads, _, err := r.headsAfter(ctx, 0)
 	return heads, err
@@ -130,7 +130,7 @@ func (r *Registrar) finishPending(ctx context.Context, endpoint string) error {
 	return err
 }
 
-// settledHead finishes any registration in a head's slot, and then returns the head. The caller must hold the domain's exclusive lock.
+// settledHead finishes any pending registration, and then returns the governance record. The caller must hold the domain's exclusive lock.
 func (r *Registrar) settledHead(ctx context.Context, endpoint string) (ep.Govern, error) {
 	head, err := r.Head(ctx, endpoint)
 	if err != nil || head.Slot == nil {
@@ -159,7 +159,7 @@ func (r *Registrar) write(ctx context.Context, endpoint, instance string, do fun
 	return do(store.Bucket(nc, r.Space.Bucket("records")))
 }
 
-// editHead applies change to a governance head, and writes the head if it has changed.
+// editHead applies change to an endpoint's governance record, and writes the record if it has changed.
 func (r *Registrar) editHead(ctx context.Context, endpoint string, change func(*ep.Govern) error) error {
 	return r.write(ctx, endpoint, noInstance, func(records store.Store) error {
 		_, err := records.Edit(ctx, ep.GovernKey(endpoint), func(old store.Entry) ([]byte, error) {
@@ -182,7 +182,7 @@ func (r *Registrar) editHead(ctx context.Context, endpoint string, change func(*
 	})
 }
 
-// share locks an endpoint's domain in shared mode and returns its head. It first finishes any pending registration of the endpoint.
+// share locks an endpoint's domain in shared mode, finishes any pending registration of the endpoint, and returns its governance record.
 func (r *Registrar) share(ctx context.Context, endpoint string) (head ep.Govern, unlock func(), err error) {
 	for {
 		if unlock, err = r.lock(ctx, endpoint, shared); err != nil {

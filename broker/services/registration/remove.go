@@ -44,8 +44,8 @@ func (r *Registrar) Remove(ctx context.Context, endpoint, instance string) ([]st
 	return names, group.Wait()
 }
 
-// remove retires one instance. It deletes the name from the head last, so that a later call still finds an interrupted removal and finishes
-// it.
+// remove retires one instance. It deletes the name from the governance record last, so that a later call still finds an interrupted removal and
+// finishes it.
 func (r *Registrar) remove(ctx context.Context, head ep.Govern, name string) error {
 	i := cotal.Instance{Endpoint: head.Endpoint, ID: head.Instances[name]}
 	who := principalOf(i.Endpoint, head.Owner, i.ID)

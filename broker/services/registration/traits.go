@@ -43,7 +43,7 @@ func (r *Registrar) traitAuthority(ctx context.Context) (ep.Signer, error) {
 	return ep.Signer{}, refuse(ep.ResourceExhausted, "", "the keys of the trait authority are all revoked")
 }
 
-// attach signs the governed traits of the contract. Unchanged traits keep their signing time, so that no spec changes.
+// attach signs the governed traits of the contract. Unchanged traits keep their signing time, so that the instances' specs stay the same.
 func (r *Registrar) attach(ctx context.Context, p *proposal) error {
 	if err := checkTraits(p.head.Traits, p.contract, p.request.Revise); err != nil {
 		return err
@@ -66,7 +66,7 @@ func (r *Registrar) attach(ctx context.Context, p *proposal) error {
 	return err
 }
 
-// attached returns the attachments of one instance, and when they were signed.
+// attached returns the signed traits that are stored for one of the endpoint's instances, and when they were signed.
 func (r *Registrar) attached(ctx context.Context, head ep.Govern) (_ []json.RawMessage, at time.Time, err error) {
 	var spec ep.ServiceSpec
 	var first ep.Attachment
@@ -96,8 +96,8 @@ func checkTraits(inForce map[string]ep.Governance, c *ep.Contract, revise []stri
 	return nil
 }
 
-// bindTraits records the governed traits of a contract in the head. Entries of removed commands are kept, so that removing a command and
-// adding it again cannot strip its traits.
+// bindTraits records the governed traits of a contract in the governance record. Entries of removed commands are kept, so that removing a
+// command and adding it again cannot strip its traits.
 func bindTraits(head *ep.Govern, c *ep.Contract) {
 	bindings, traits := map[string][]string{}, map[string]ep.Governance{}
 	maps.Copy(bindings, head.Bindings)

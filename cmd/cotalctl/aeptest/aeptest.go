@@ -49,7 +49,7 @@ type Instance struct {
 	space *Space
 }
 
-// New starts the servers of a space, and no instance. Its logins are those that [Space.Token] lists.
+// New starts the servers of a space, but no instance of the endpoint. The space has the logins that [Space.Token] lists.
 func New(t testing.TB, o Options) *Space {
 	t.Helper()
 	s := &Space{t: t, tokens: map[string]string{}, Space: testspace.New(t,
@@ -88,7 +88,7 @@ func (s *Space) running() []*Instance {
 // Config is an alias for tests in other modules, which cannot import package aepd.
 type Config = aepd.Config
 
-// Serve starts an instance on a free port. The edits may change its configuration.
+// Serve starts an instance on a free port. Each edit function may change the instance's configuration first.
 func (s *Space) Serve(edit ...func(*aepd.Config)) *Instance {
 	s.t.Helper()
 	c := aepd.Config{Server: s.URL, Signers: aepd.DirSigners(s.Resident.Dir), Log: testspace.Warnings(s.t),

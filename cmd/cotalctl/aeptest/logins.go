@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-// entry is a bearer with its rule. params is the inside of a YAML map.
+// entry is a static token in the logins file, with its rule. params is a YAML map without its braces.
 type entry struct{ name, profile, params, more string }
 
 func (s *Space) addUsual() {
@@ -31,7 +31,7 @@ func (s *Space) addUsual() {
 	s.change(func() {})
 }
 
-// Token returns the token of a login, also of a revoked one. Its party is its name. A new space has:
+// Token returns the token of a login, even of a revoked one. A login's name is also its party. A new space has these logins:
 //
 //	coder, deployer    emitters, up to full
 //	viewer, reader     consumers of everything, at metadata and at redacted
@@ -48,7 +48,7 @@ func (s *Space) Token(name string) string {
 }
 
 // Add adds a login, or changes the one of that name, and returns its token. Every instance has applied it when Add returns.
-// params are those of the profile beside party, as the inside of a YAML map: "views: [{party: coder, capture: full}]".
+// params are the profile's parameters other than party, as a YAML map without braces: "views: [{party: coder, capture: full}]".
 // more are further keys of the rule, such as "lifetime: 2s".
 func (s *Space) Add(name, profile, params string, more ...string) string {
 	s.t.Helper()

@@ -106,10 +106,10 @@ func New(t testing.TB, o Options) *Space {
 	return s
 }
 
-// Start starts an instance on a free port, and does not wait for it. The edits may change its configuration.
+// Start starts an instance on a free port, and does not wait for it. Each edit function may change the configuration first.
 //
 // The instance assumes a block time of one second. It does not ask the servers for their settings, unless an edit sets Servers.Check.
-// When it becomes the writer, its endpoint becomes the provider's on the chain.
+// When the instance becomes the writer, its endpoint is registered on the chain as the provider's endpoint.
 func (s *Space) Start(edit ...func(*Config)) *Instance {
 	s.t.Helper()
 	source, err := chain.Open(s.ChainURL)

@@ -77,7 +77,7 @@ func (s *Space) step(change func()) {
 	s.Refresh()
 }
 
-// Silence makes the chain answer 503, or normally again. When it returns, every instance has tried a refresh.
+// Silence makes the chain answer 503 if silent is true, and normally otherwise. When it returns, every instance has tried a refresh.
 func (s *Space) Silence(silent bool) { s.step(func() { s.silent = silent }) }
 
 // Now is the clock of the instances and of new grants.
@@ -102,7 +102,7 @@ func (s *Space) Refresh() {
 	}
 }
 
-// Stream is a stream with an owner and an account of its own. Its methods disturb no other stream.
+// Stream is a stream with its own owner and its own account. Its methods affect no other stream.
 type Stream struct {
 	ID    cbqs.ID
 	Owner cbqs.Address
@@ -112,7 +112,7 @@ type Stream struct {
 	space *Space
 }
 
-// Stream creates a stream whose account lasts a billion blocks.
+// Stream creates a stream whose account has funds for a billion blocks.
 func (s *Space) Stream(t testing.TB) *Stream {
 	t.Helper()
 	st := &Stream{Admin: NewKey(), t: t, space: s}
@@ -160,8 +160,8 @@ func (st *Stream) Submit(in cbqs.Instruction) {
 	st.space.Refresh()
 }
 
-// Grant returns a grant and the key of its new holder. It has all verbs, lanes and groups and no limit of its own, and lasts an hour.
-// It is signed after the edits.
+// Grant returns a grant and the key of its new holder. The grant allows all verbs, lanes and groups, sets no limit, and lasts an hour.
+// The edit functions may change it before it is signed.
 func (st *Stream) Grant(edit ...func(*cbqs.Grant)) (*cbqs.Grant, ed25519.PrivateKey) {
 	st.t.Helper()
 	return st.GrantTo(NewKey(), edit...)

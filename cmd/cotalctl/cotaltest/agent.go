@@ -51,7 +51,7 @@ func (s *Space) ActivateFor(name string, ttl time.Duration) []byte {
 	return []byte(Must(api.Activate.Call(s.env.Context, s.operator, in))(s.t).Creds)
 }
 
-// Caller calls the endpoint delivery without package cotal. Its connection has direct reads.
+// Caller calls the endpoint named "delivery" without package cotal. Its connection may read from JetStream directly.
 type Caller struct{ *rail.Caller }
 
 // Caller connects as an agent in any lifecycle, whether the plane knows it or not.
@@ -62,7 +62,7 @@ func (s *Space) Caller(who ep.Caller) Caller {
 	return Caller{Must(rail.NewCaller(nc, Name, who))(s.t)}
 }
 
-// Ask calls a command of the endpoint delivery once. result may be nil.
+// Ask calls a command of the endpoint named "delivery", without retries. result may be nil.
 func (c Caller) Ask(ctx context.Context, command string, args, result any) error {
 	answer, err := c.Call(ctx, rail.Call{Op: ep.DeliveryContract().Commands[command].Op(ep.Delivery), Mode: ep.Self, Args: args})
 	if err != nil || result == nil {

@@ -33,7 +33,7 @@ func NewBreaker() *Breaker {
 // Option sends a connection through the breaker.
 func (b *Breaker) Option() nats.Option { return nats.SetCustomDialer(b) }
 
-// KillBefore closes every connection in place of the nth write from now, and refuses new ones.
+// KillBefore closes every connection just before the nth write from now, and refuses new connections.
 func (b *Breaker) KillBefore(n int) { b.set(n, false) }
 
 // FreezeBefore holds the nth write from now, and all that is sent after it, until [Breaker.Thaw].
@@ -55,7 +55,7 @@ func (b *Breaker) Disarm() {
 // Thaw sends what was held.
 func (b *Breaker) Thaw() { close(b.thawed) }
 
-// Tripped is closed when the chosen write has come.
+// Tripped is closed when the process attempts the write chosen by KillBefore or FreezeBefore.
 func (b *Breaker) Tripped() <-chan struct{} { return b.tripped }
 
 // Writes returns the subjects of the writes since the breaker was made or set, up to the one that tripped it.

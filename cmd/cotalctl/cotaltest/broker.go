@@ -57,7 +57,7 @@ func (b *Broker) Grow(spaces, agents int) {
 // Agents is how many agents the space with that number has.
 func (b *Broker) Agents(n int) int { return b.agents[n] }
 
-// AgentParams name the agent with that number, counted from 0, in any space of a [Broker].
+// AgentParams returns the parameters that identify agent n, counted from 0, in any space of a [Broker].
 func AgentParams(n int) map[string]any {
 	name := fmt.Sprint("a", n)
 	return map[string]any{"owner": wire.DeriveOwner("", name), "actor": name, "uid": fmt.Sprintf("u%025d", n)}

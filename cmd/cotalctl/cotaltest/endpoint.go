@@ -30,13 +30,13 @@ func (s *Space) EndpointWith(def ep.Definition, params map[string]any) []byte {
 	return Must(s.Register(def, strings.ToLower(rand.Text()[:12]), params))(s.t)
 }
 
-// Register registers the instance with that name or id. If it exists, it gets a new file; a changed definition is registered.
+// Register registers def and the instance with that name or id. An instance that exists already gets a new credential file.
 func (s *Space) Register(def ep.Definition, instance string, params map[string]any) ([]byte, error) {
 	out, err := api.AddEndpoint.Call(s.env.Context, s.operator, api.Registration{Definition: def, Instance: instance, Params: params, Creds: true})
 	return []byte(out.Creds), err
 }
 
-// TakeoverInstance ends the epoch of the instance with that name or id, and returns the file of the next one.
+// TakeoverInstance ends the epoch of the instance with that name or id, and returns the credential file for the next epoch.
 func (s *Space) TakeoverInstance(endpoint, instance string) []byte {
 	s.t.Helper()
 	in := api.InstanceOperation{InstanceName: api.InstanceName{Endpoint: endpoint, Instance: instance}, Creds: true}
@@ -55,12 +55,12 @@ func (s *Space) RemoveInstance(endpoint, instance string) error {
 	return err
 }
 
-// Grant returns an item of an agent's parameter capabilities: those commands, or all, in the modes self, owner, child and any.
+// Grant returns an item for an agent's parameter "capabilities": the given commands (or all), in the modes self, owner, child and any.
 func Grant(def ep.Definition, commands ...string) map[string]any {
 	return GrantInstance(def, "", commands...)
 }
 
-// GrantInstance is [Grant] that also opens the rail of the instance with that id.
+// GrantInstance is like [Grant], and also allows calls addressed to the instance with that id.
 func GrantInstance(def ep.Definition, instance string, commands ...string) map[string]any {
 	c, _, err := def.Build()
 	if err != nil {
@@ -86,7 +86,7 @@ func (s *Space) DialInstance(account, endpoint string, self ep.Incarnation) *nat
 		"epoch": strconv.FormatUint(self.Epoch, 10), "commands": []any{map[string]any{"name": "any", "class": "journal", "action": true}}})
 }
 
-// Run runs a service until stop or the end of the test, and returns once it is ready. stop returns the error of [cotal.Service.Run].
+// Run runs a service until stop is called or the test ends, and returns once it is ready. stop returns the error of [cotal.Service.Run].
 func Run(t testing.TB, service *cotal.Service) (stop func() error) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())

@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Journal is an endpoint with a command for each route of a submission, and with access to the endpoint's stored data. No instance runs.
+// Journal is a test endpoint with one command for each route that a submission can take. It exposes the stored data; no instance runs.
 // The commands effect, action and job (in the pool "main") have no target; with the prefix "on-" they have one.
 type Journal struct {
 	Definition ep.Definition
@@ -36,7 +36,7 @@ type Journal struct {
 // JournalInstance is the name of the one instance that a [Journal] registers.
 const JournalInstance = "first"
 
-// Journal registers such an endpoint, with further commands.
+// Journal registers a [Journal] endpoint. more are commands in addition to its usual ones.
 func (s *Space) Journal(endpoint string, policy ep.Policy, more ...ep.CommandDefinition) *Journal {
 	s.t.Helper()
 	j := &Journal{s: s, Definition: ep.Definition{Endpoint: endpoint, Policy: policy, Commands: more}}
@@ -58,7 +58,7 @@ func (s *Space) Journal(endpoint string, policy ep.Policy, more ...ep.CommandDef
 	return j
 }
 
-// Owner returns the pool's durable with the login of an instance.
+// Owner returns the durable of the pool "main", on a connection with the permissions of an endpoint instance.
 func (j *Journal) Owner() *store.Durable {
 	nc := j.s.Dial("endpoint-serve", "authority", map[string]any{"endpoint": j.Definition.Endpoint, "instance": strings.Repeat("o", 26),
 		"epoch": "1", "commands": []any{map[string]any{"name": "job", "class": wire.ClassJournal}}, "pools": []any{"main"}})
@@ -172,7 +172,7 @@ func (j *Journal) Rows(t testing.TB, pattern string) (rows []admission.Row) {
 
 var varying = regexp.MustCompile(`"(ts|workExpiry|opId|fingerprint|outcomeDigest|sourceSeq|mappingRevision)":("[^"]*"|\d+)`)
 
-// Stored returns everything that is stored for some work, by kind. Values that differ between runs are masked.
+// Stored returns everything that is stored about the submission w, by kind. Values that differ between runs are masked.
 func (j *Journal) Stored(t testing.TB, w ep.Work) map[string]string {
 	t.Helper()
 	found := map[string]string{}

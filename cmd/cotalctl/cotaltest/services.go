@@ -33,7 +33,7 @@ func (s *Space) Env(options ...nats.Option) duty.Env {
 		}}
 }
 
-// Services runs the services until stop, or the end of the test. With none named it runs all.
+// Services runs the given services, or all if none is given, until stop is called or the test ends.
 func (s *Space) Services(only ...services.Service) (stop func()) {
 	s.t.Helper()
 	return s.ServicesIn(s.Env(), only...)

@@ -52,7 +52,7 @@ func OK(t testing.TB, err error) {
 	natstest.OK(t, err)
 }
 
-// Await waits until done, and fails the test if that takes too long.
+// Await waits until done returns true, and fails the test if that takes too long.
 func Await(t testing.TB, what string, done func() bool) {
 	t.Helper()
 	natstest.Await(t, func() string {
@@ -100,7 +100,7 @@ func (s *Space) startEvictor() {
 	Await(s.t, "the evictor", evictor.Ready)
 }
 
-// Dial connects with a credential of a profile that no ledger knows. account is "space" or "authority".
+// Dial connects with a new credential of the profile. The credential is in no ledger. account is "space" or "authority".
 func (s *Space) Dial(profile, account string, params map[string]any) *nats.Conn {
 	s.t.Helper()
 	nc := Must(s.dial(s.env.Context, profile, account, params))(s.t)

@@ -28,7 +28,7 @@ func (s *Space) RevokeSigner(keyID string) {
 	Must(api.RevokeSigner.Call(s.env.Context, s.operator, api.SignerName{KeyID: keyID}))(s.t)
 }
 
-// Revise is [Space.Register] by an operator who lets those commands lose or change their governed traits.
+// Revise is like [Space.Register], but allows the governed traits of the given commands to be removed or changed.
 func (s *Space) Revise(def ep.Definition, instance string, commands ...string) ([]byte, error) {
 	out, err := api.AddEndpoint.Call(s.env.Context, s.operator, api.Registration{Definition: def, Instance: instance, Revise: commands, Creds: true})
 	return []byte(out.Creds), err

@@ -27,7 +27,7 @@ type Instance struct {
 	Stop   func() error // also stops the broker, if this instance runs it; it may be called again
 }
 
-// Serve starts an instance with a logins file and a space directory. If no broker runs there, the instance runs one at the address.
+// Serve starts an instance with a logins file and a space directory. If the directory has no running broker, it runs one at the address.
 type Serve func(logins, dir, broker string) (Instance, error)
 
 // aepDemo has two instances, and reaches them by HTTP alone.
@@ -43,7 +43,7 @@ type aepDemo struct {
 	next   func() (client.Item, error, bool) // reads the next item of the reader's stream
 }
 
-// RunAEP is [Run] for the Agent Event Protocol. If page is true, it keeps running until the context ends, unless a step has failed.
+// RunAEP is [Run] for the Agent Event Protocol. If page is true and no step fails, it then serves the web page until the context ends.
 func RunAEP(env *space.Env, text io.Writer, serve Serve, page bool) (*Document, error) {
 	return play(env, text, func(base *demo) error {
 		d := &aepDemo{demo: base, serve: serve, tokens: map[string]string{}}

@@ -69,7 +69,7 @@ func (a madeUpAgent) hook(ctx context.Context, c *client.Client, event string, m
 	return reply.HookSpecificOutput.Decision, err
 }
 
-// requestApproval waits for the answer to a command, which is call n of the session.
+// requestApproval asks for permission to run a shell command, as the session's tool call n, and waits for the decision.
 func (a madeUpAgent) requestApproval(ctx context.Context, c *client.Client, n int, command string) (decision, error) {
 	tool := map[string]any{"tool_name": "Bash", "tool_use_id": fmt.Sprint("call-", n), "tool_input": map[string]string{"command": command}}
 	if _, err := a.hook(ctx, c, "PreToolUse", tool); err != nil {
@@ -135,7 +135,7 @@ func (d *aepDemo) approve(ctx context.Context) error {
 	return nil
 }
 
-// awaitRequest waits until an instance knows a request, or knows its outcome.
+// awaitRequest waits until an instance has the request or its outcome.
 func awaitRequest(ctx context.Context, c *client.Client, path string, closed bool) (r inbox.Request, err error) {
 	err = await(ctx, func() bool { return call(ctx, c, path, nil, &r) == nil && (!closed || r.Outcome != nil) })
 	return r, err
@@ -175,7 +175,7 @@ func (d *aepDemo) stay(ctx context.Context) error {
 	if err := agents.Wait(); err != nil && ctx.Err() == nil {
 		return err
 	}
-	<-ctx.Done() // the page stays, also when all agents are stopped
+	<-ctx.Done() // keep serving the page even if all agents are stopped
 	return nil
 }
 

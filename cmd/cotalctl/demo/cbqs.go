@@ -43,7 +43,7 @@ func RunCBQS(env *space.Env, text io.Writer) (*Document, error) {
 	})
 }
 
-// refusedBy records a request that the provider must answer with a code.
+// refusedBy records a request that the provider must refuse with the code want.
 func (d *cbqsDemo) refusedBy(want cbqs.Code, tried string, err error) {
 	d.line("refused", tried, cmp.Or(err, errors.New("it was accepted")).Error(), errors.Is(err, want))
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// The payload of the stream's last record, which has its own batch, and a forgery of it.
+// The payload of the stream's last record, and a forgery of that payload. The record is alone in its batch.
 const lastPayload, forgedPayload = "pay Carol 10", "pay Carol 90"
 
 func (d *cbqsDemo) fetch(ctx context.Context, from *client.Session) error {

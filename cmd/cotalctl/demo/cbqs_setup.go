@@ -80,7 +80,7 @@ func (d *cbqsDemo) startChain() (source chain.Source, err error) {
 	return chain.Open(d.chain.URL)
 }
 
-// certify returns the provider's side of TLS, and makes the holders trust it.
+// certify returns the provider's TLS configuration, and makes the holders trust its certificate.
 func (d *cbqsDemo) certify() (*tls.Config, error) {
 	ca, err := local.NewCA("demo", d.env.Now())
 	if err != nil {

@@ -187,7 +187,7 @@ func (c *participant) receive(sub *nats.Subscription) (delivery, error) {
 	return c.version.receive(msg.Subject, msg.Data)
 }
 
-// pull takes the next message of the principal's own durable and acknowledges it once it is surfaced.
+// pull takes the next message of the principal's own durable, and acknowledges it once it has been shown to the user.
 func (c *participant) pull(stream, durable string, wait time.Duration) (delivery, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), answerWait)
 	defer cancel()

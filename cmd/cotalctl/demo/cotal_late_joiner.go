@@ -18,7 +18,7 @@ type surfaced struct {
 	historical bool
 }
 
-// lateJoiner follows §7: it takes the watermark, subscribes, reads the history up to the watermark, and shows each id once.
+// lateJoiner follows §7: note the stream's last sequence (the watermark), subscribe, read the history up to it, and show each id once.
 func (d *demo) lateJoiner() error {
 	d.step("7. A late joiner sees the history up to its watermark, and no message twice")
 	for n := 4; n <= 5; n++ {
@@ -47,7 +47,7 @@ func (d *demo) lateJoiner() error {
 	if err != nil {
 		return nil
 	}
-	// A message published again after the join reaches the live tail although its id is in the history; a new one follows.
+	// Publish message 5 again, so that it is both in the history and on the live subscription. Message 6 is new.
 	for _, n := range []int{5, 6} {
 		m := text(n, fmt.Sprintf("After Carol, %d", n))
 		m.Channel = channel
@@ -101,7 +101,7 @@ func (c *participant) history(ctx context.Context, watermark uint64) ([]surfaced
 			return out, err
 		}
 		if meta.Sequence.Stream > watermark {
-			continue // the live tail has it
+			continue // the live subscription delivers this one
 		}
 		x, err := c.version.receive(msg.Subject(), msg.Data())
 		if err != nil {

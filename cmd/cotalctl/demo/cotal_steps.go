@@ -79,7 +79,7 @@ func presenceOf(c *participant) []byte {
 	return data
 }
 
-// seePresence watches the directory until both are in it.
+// seePresence watches the presence bucket until both Alice and Bob are in it.
 func (d *demo) seePresence(ctx context.Context) (string, error) {
 	kv, err := d.b().js.KeyValue(ctx, presence)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// version is what differs between the contracts that the scenario runs on.
+// version holds the details that differ between the contracts that the scenario runs on.
 type version struct {
 	contract  string
 	protocol  string // advertised in presence (§11)

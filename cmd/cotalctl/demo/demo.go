@@ -189,7 +189,7 @@ func (d *demo) startBroker() (err error) {
 	return err
 }
 
-// check turns a broken expectation into an error.
+// check returns err if it is set. Otherwise, if ok is false, it returns an error with the given text.
 func check(err error, ok bool, otherwise string) error {
 	if err == nil && !ok {
 		return errors.New(otherwise)

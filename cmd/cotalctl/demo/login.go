@@ -43,7 +43,7 @@ func RunLogin(env *space.Env, text io.Writer) (*Document, error) {
 	})
 }
 
-// token returns "" if signing fails, and the line of that login then fails.
+// token signs a token. If signing fails it returns "", and the login that uses the token is then reported as failed.
 func (d *loginDemo) token(user, role string, lifetime time.Duration) string {
 	token, _ := d.issuer.Sign(d.issuer.Keycloak(user, []string{role}, time.Now(), lifetime))
 	return token

@@ -31,7 +31,7 @@ type planeDemo struct {
 
 	proofs   map[string]string     // each actor's OIDC token or secret
 	bearers  map[string]api.Bearer // each actor's latest login token
-	handle   api.Redemption        // held by the first Bob
+	handle   api.Redemption        // held by Bob's first lifecycle
 	redeemed api.Bearer
 }
 
@@ -84,7 +84,7 @@ func (d *planeDemo) spread() (err error) {
 	return nil
 }
 
-// countBob asks the servers themselves, not the evictor.
+// countBob counts Bob's connections on each server. It asks the servers themselves, not the evictor.
 func (d *planeDemo) countBob(expected func([]int) bool) {
 	counts, err := d.cluster.Tagged("principal:" + d.b().id)
 	answer := fmt.Sprint(counts)
@@ -98,7 +98,7 @@ func (d *planeDemo) writeToBob(n int, tried string) {
 	d.accepted(tried, stored(ack), err)
 }
 
-// leaveBacklog also does the work of the delivery service, which stores a copy of a channel's message for each member.
+// leaveBacklog leaves Bob an unread direct message and an unread copy of a channel message. It stores the copy as the delivery service would.
 func (d *planeDemo) leaveBacklog() error {
 	d.writeToBob(7, "alice sends bob a direct message")
 	host, err := space.Reside(d.env, d.space)

@@ -30,8 +30,8 @@ var commands = wire.Registry{
 	"com.acme.deploy": {"status": {Class: wire.ClassEphemeral, Rails: []string{"one"}, Targets: []string{"untargeted"}}},
 }
 
-// joinEverywhere joins a channel and waits until every server knows of the subscription; a flush proves that only for the client's own.
-// The channel's subject cannot show it, because the stream subscribes to it too. A new inbox can: routes keep subscriptions in order.
+// joinEverywhere joins a channel and waits until every server knows of the subscription; a flush proves that only for the client's server.
+// It probes a new inbox, since routes keep subscriptions in order. Probing the channel would prove nothing: the stream subscribes to it too.
 func (d *demo) joinEverywhere(c *participant, channel string) (*nats.Subscription, error) {
 	sub, err := c.join(channel)
 	if err != nil || d.cluster == nil {
@@ -126,7 +126,7 @@ func (d *planeDemo) startPlane() (err error) {
 	return nil
 }
 
-// activate gives a principal its owner, its UID and a login token. The reviewers are managed agents, the others people.
+// activate activates a principal and gets its owner, UID and login token. The reviewers are managed agents; the others are people.
 func (d *planeDemo) activate(p principal) error {
 	var in api.Activation
 	in.Params = map[string]any{"allowSubscribe": append([]any{}, p.read...), "allowPublish": append([]any{}, p.post...)}
@@ -163,7 +163,7 @@ func ask[In any](d *planeDemo, route api.Route[In, api.Bearer], token string, in
 	return route.Call(d.env.Context, client, in)
 }
 
-// with returns the principal, ready for one connection with a login token.
+// with returns a copy of the principal that is set up to connect once with the login token.
 func (p principal) with(bearer api.Bearer) principal {
 	p.inbox, p.login = bearer.Login()
 	p.login = append(p.login, nats.NoReconnect(), nats.Timeout(answerWait))

@@ -15,7 +15,7 @@ import (
 
 const probeConnections = 512
 
-// ProbeListener keeps the address of --metrics open while the service behind it changes.
+// ProbeListener keeps listening on the --metrics address while its HTTP handler is replaced.
 type ProbeListener struct {
 	Address string
 	Log     *slog.Logger

@@ -11,7 +11,7 @@ import (
 // maxWaiting limits how many connections of a server may be waiting for a request.
 const maxWaiting = 2048
 
-// Shed returns a ConnState hook for a server that accepts the given number of connections. If too many wait for a request, it closes the
+// Shed returns a ConnState hook for a server with the given connection limit. If too many connections have not sent a request, it closes the
 // one that has waited longest, so that idle peers cannot keep others out.
 func Shed(connections int) func(net.Conn, http.ConnState) {
 	var mu sync.Mutex

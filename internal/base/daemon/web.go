@@ -32,7 +32,7 @@ type Web struct {
 
 	listener net.Listener
 	tls      *tls.Config
-	most     int // connections
+	most     int // the limit of connections
 	open     atomic.Int64
 }
 

@@ -6,7 +6,7 @@ const (
 	CodeClean    = 0
 	CodeFailed   = 1 // the command could not run: bad files, an unreachable server
 	CodeUsage    = 2 // unknown flags, missing or malformed parameters
-	CodeFindings = 3 // findings, drift, a refusal by a gate, or a failed check
+	CodeFindings = 3 // findings, drift, a refusal by a safety check, or a failed check
 )
 
 // Error is an error with an exit code and a hint of its own.
@@ -28,7 +28,7 @@ func Usage(err error, hint string) error { return &Error{CodeUsage, err, hint} }
 // Failed returns an error with CodeFailed.
 func Failed(err error, hint string) error { return &Error{CodeFailed, err, hint} }
 
-// Refused returns an error with CodeFindings, for a refusal by a gate.
+// Refused returns an error with CodeFindings, for an action that a safety check refuses.
 func Refused(err error, hint string) error { return &Error{CodeFindings, err, hint} }
 
 // ErrFindings ends a command whose findings were already printed.

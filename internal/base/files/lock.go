@@ -24,7 +24,7 @@ func TryLock(path string) (unlock func(), err error) {
 	return func() { _ = l.Unlock() }, nil // it closes the file, which releases the lock even on an error
 }
 
-// Lock is [TryLock] that waits for another process until ctx ends. Its error is then both ErrLocked and that of ctx.
+// Lock is like [TryLock], but waits for another process to release the lock. If ctx ends first, the error is both ErrLocked and ctx's error.
 func Lock(ctx context.Context, path string) (unlock func(), err error) {
 	for pause := retry.NewBackoff(5*time.Millisecond, 100*time.Millisecond); ctx.Err() == nil; {
 		if unlock, err := TryLock(path); !errors.Is(err, ErrLocked) {

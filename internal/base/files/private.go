@@ -11,7 +11,7 @@ const (
 	FileMode = 0o600
 )
 
-// TmpPrefix and TmpSuffix make one fixed temporary name per file, so a rerun after a kill overwrites it.
+// TmpPrefix and TmpSuffix give each file one fixed temporary name, so that the next run overwrites what a killed run left behind.
 const TmpPrefix, TmpSuffix = ".", ".tmp"
 
 // CheckPrivateFile is [CheckPrivate] for a path, which must be a regular file.

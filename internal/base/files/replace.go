@@ -22,7 +22,7 @@ type File struct {
 	Staged bool // [Stage] created its temporary file, which is kept if the write fails
 }
 
-// syncers is the number of concurrent syncs. A file system commits them together.
+// syncers is the number of files that are synced at once. A file system can commit concurrent syncs together.
 const syncers = 16
 
 // ReplaceAll is [Replace] for many files, with one sync of each folder. It returns the error of each file.
@@ -68,7 +68,7 @@ func (f File) replace() error {
 		err = os.Rename(tmp, f.Path)
 	}
 	if err != nil && !f.Staged {
-		_ = os.Remove(tmp) // the write error matters, and the next run removes it again
+		_ = os.Remove(tmp) // report the write error instead; the next run tries to remove the file again
 	}
 	return notWritten(f.Path, err)
 }
@@ -81,7 +81,7 @@ func notWritten(path string, err error) error {
 		"the file is unchanged; check free space and permissions, then run the command again to continue")
 }
 
-// Stage writes data to the temporary file of path, without a sync. A run after a kill finds it with [Leftover].
+// Stage writes data to the temporary file of path, without a sync. If the process is killed, the next run finds the file with [Leftover].
 func Stage(path string, data []byte) error {
 	if err := Remove(tempOf(path)); err != nil {
 		return fmt.Errorf("cannot remove a leftover temporary file: %w", err)
@@ -170,7 +170,7 @@ func SyncDir(path string) error {
 	return nil
 }
 
-// Write is [Replace] for a file of any mode, whose content may be large. Its errors are those of the system. A path must have
+// Write is like [Replace], for a file of any mode whose content may be large. It returns the system's errors unchanged. A path must have
 // one writer at a time.
 func Write(path string, mode fs.FileMode, content io.Reader) error {
 	tmp := tempOf(path)

@@ -25,7 +25,7 @@ func (p Pos) Compare(q Pos) int {
 	return cmp.Or(cmp.Compare(p.File, q.File), cmp.Compare(p.Line, q.Line), cmp.Compare(p.Col, q.Col))
 }
 
-// Null is an explicit null in a file. It is neither absent nor a value of any type: the reader that knows the wanted type reports it.
+// Null is an explicit null in a file. It is neither absent nor a valid value. The code that knows the expected type reports it as an error.
 type Null struct{}
 
 func (Null) String() string { return "null" }

@@ -18,7 +18,7 @@ type Problem struct {
 	Want string // the value required, or ""
 	Hint string // what to do next, or ""
 
-	// Code tests the following fields, never the texts above.
+	// Callers that need to recognize a problem test the following fields, never the texts above.
 	Kind  Kind   `json:"-"`
 	About string `json:"-"` // the parameter (by its path), profile or test that has the problem; else ""
 }
@@ -98,7 +98,7 @@ func In(err error) (Problems, bool) {
 	return nil, false
 }
 
-// From converts an error to a list of problems. An error that holds none becomes one without a position.
+// From converts an error to a list of problems. An error that contains no Problem becomes a single problem without a position.
 func From(err error) Problems {
 	if probs, ok := In(err); ok || err == nil {
 		return probs

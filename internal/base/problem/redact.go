@@ -12,7 +12,7 @@ var keyMaterial = regexp.MustCompile(`\bS[OACNUX][A-Z2-7]{24,}|S[OACNUX][A-Z2-7]
 // agentSecret matches the secret that a plane gives to a managed agent: a prefix, four fields and a MAC.
 var agentSecret = regexp.MustCompile(`\w+-secret:(?:\w+:){4}[0-9a-f]+`)
 
-// A URL can carry a secret before the host, or as the content of data:. A password may contain / and @, unless it looks like a port.
+// A URL can carry a secret before the host, or as the content of a data: URL. A password may contain / and @, unless it looks like a port.
 var (
 	userInfo   = regexp.MustCompile(`(://)(?:[^\s/"'@:\[]*:\d*[^\s\d/"',@][^\s"',]*|[^\s/"'@]+)@`)
 	dataOfURLs = regexp.MustCompile(`(?i)(\bdata:[^\s,"']*,)[^\s"']+`)
@@ -28,7 +28,7 @@ func Redact(text string) string {
 	return keyMaterial.ReplaceAllString(text, "[key material]")
 }
 
-// mayHoldKeys is a fast check for the beginning of any secret. Most texts have none, and the regular expressions would dominate their cost.
+// mayHoldKeys quickly checks whether a text contains the start of any secret. Most texts do not, and can skip the slow regular expressions.
 func mayHoldKeys(text string) bool {
 	for i := 0; i+3 < len(text); i++ {
 		switch text[i] {

@@ -1,4 +1,4 @@
-// Package sorted reads maps in key order and lists as sets, so that output never depends on an accidental order.
+// Package sorted returns the contents of maps and lists in sorted order, so that output never depends on an accidental order.
 package sorted
 
 import (

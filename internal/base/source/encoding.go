@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 )
 
-// marks lists the byte order marks. UTF-32 comes before UTF-16, whose mark is a prefix of it.
+// marks lists the byte order marks. UTF-32 comes first, because a UTF-32 mark begins with the bytes of a UTF-16 mark.
 var marks = []struct {
 	mark, name string
 	encoding   encoding.Encoding // nil means UTF-8

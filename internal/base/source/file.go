@@ -26,8 +26,8 @@ type Files struct {
 	Stdin   io.Reader
 	// Waiting, if not nil, is called when a wait for a pipe begins. The function that it returns is called when the wait ends.
 	Waiting func(name string) (over func())
-	// Settle, if not nil, is called with the modification time after a regular file was read. It may sleep, so that a program still writing
-	// the file is noticed: a small file is read faster than a writer appends to it.
+	// Settle, if not nil, is called with the modification time after a regular file was read. It may sleep, so that a write in progress
+	// is noticed. Without a pause, a small file could be read completely between two writes.
 	Settle func(changed time.Time)
 
 	read bool // standard input has been consumed
@@ -172,7 +172,7 @@ func unreadable(err error) *problem.Problem {
 	return &problem.Problem{What: "cannot be read: " + err.Error()}
 }
 
-// fault is a problem with a file as a whole. Its What is worded to follow the file's name.
+// fault is a problem with a file as a whole. Its What is worded so that it can be printed right after the file's name.
 type fault struct{ problem.Problem }
 
 func (f *fault) of(path string) error {

@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// CheckJSON checks that text is one JSON value without duplicate keys, on which parsers disagree. Keys are compared ignoring case, as
+// CheckJSON checks that text is one JSON value and has no duplicate keys, which parsers treat differently. Keys are compared ignoring case, as
 // encoding/json matches them.
 func CheckJSON(text []byte) error {
 	dec := json.NewDecoder(bytes.NewReader(text))

@@ -23,10 +23,10 @@ type Field struct {
 	Value Node
 }
 
-// Map reads a closed mapping: every key must be one of keys.
+// Map reads a mapping in which every key must be one of keys.
 func (n Node) Map(keys ...string) Map { return n.MapRefusing(nil, keys...) }
 
-// MapRefusing is Map with a specific error for each key of why. The value in why becomes the hint.
+// MapRefusing is like Map, but reports a specific error if the mapping has a key that is in why. The hint is why[key].
 func (n Node) MapRefusing(why map[string]string, keys ...string) Map {
 	m := Map{Node: n, fields: map[string]Node{}}
 	for _, f := range n.Entries() {
@@ -52,7 +52,7 @@ func Known(words []string) string {
 	return "one of " + strings.Join(words, ", ")
 }
 
-// Fields reads an open mapping in the order written. It must not be empty.
+// Fields reads a mapping with arbitrary keys, in the order written. The mapping must not be empty.
 func (n Node) Fields() []Field {
 	if n.IsMap() && len(n.y.Content) == 0 {
 		n.Reject(n.label()+" cannot be an empty map", "")

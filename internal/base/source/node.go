@@ -44,7 +44,7 @@ func (n Node) Reporting(r *Report) Node {
 	return n
 }
 
-// InRow returns n with the row id that its errors name.
+// InRow returns a copy of n whose errors name the row with this id.
 func (n Node) InRow(id string) Node {
 	n.row = id
 	return n
@@ -53,7 +53,7 @@ func (n Node) InRow(id string) Node {
 // Reject reports an error at the value's position. what is a sentence, and hint may be empty.
 func (n Node) Reject(what, hint string) { n.FailAs(0, what, "", "", hint) }
 
-// Fail is [Node.Reject] for a measured value, got, that is beyond its limit, want.
+// Fail is like [Node.Reject], for a value that is beyond a limit. got is the measured value, and want is the limit.
 func (n Node) Fail(what, got, want, hint string) { n.FailAs(0, what, got, want, hint) }
 
 // FailAs is [Node.Fail] for an error of a certain kind.

@@ -24,7 +24,7 @@ const (
 // if the document is unusable.
 func Parse(r *Report, file string, data []byte) Node { return parse(r, file, data, false) }
 
-// parse implements Parse. If words is set no value is prose, so invisible characters are refused anywhere in an unquoted value.
+// parse implements Parse. words means that the file has no free text, so invisible characters are refused anywhere in an unquoted value.
 func parse(r *Report, file string, data []byte, words bool) Node {
 	if len(data) > MaxBytes {
 		r.Add(Error{Pos: At(file, nil, 0), What: "file is too large", Got: fmt.Sprintf("%d bytes", len(data)), Want: fmt.Sprintf("at most %d", MaxBytes)})

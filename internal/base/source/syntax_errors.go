@@ -74,7 +74,7 @@ func isBlank(r rune) bool {
 	return r > '~' && r != '\u200C' && r != '\u200D' && (r == nextLine || unicode.In(r, unicode.Zs, unicode.Zl, unicode.Zp, unicode.Cf))
 }
 
-// separates reports whether the blank is where YAML expects a space: at the edge of a line, or next to punctuation. It looks at most 80
+// separates reports whether b is where YAML expects a space: at the edge of a line, or next to punctuation. It looks at most 80
 // bytes each way, so that a file full of blanks is still checked quickly.
 func (b blank) separates(text []byte) bool {
 	const far = 80
@@ -148,8 +148,8 @@ var within = map[string]string{
 	"while parsing a block mapping": "map", "while scanning a quoted scalar": "quoted text", "while scanning a simple key": "key",
 }
 
-// cause picks the error to report for invalid YAML. A code fence, or an earlier blank in place of a space, is the likelier cause and wins
-// over the parser's error.
+// cause picks the error to report for invalid YAML. It prefers a Markdown code fence, or an earlier look-alike of a space,
+// to the parser's own error, because those are the likelier cause.
 func (u invisibles) cause(file string, text []byte, err error) Error {
 	e, ok := err.(*syntaxError)
 	if !ok {
@@ -164,7 +164,7 @@ func (u invisibles) cause(file string, text []byte, err error) Error {
 	return Error{Kind: problem.Syntax, Pos: e.at.pos(file), What: "not valid YAML: " + e.what}
 }
 
-// PasteError explains a syntax error of dec by a code fence, or by a tab or blank where the parser stopped. It returns nil for any other
+// PasteError checks whether dec failed because of a Markdown code fence, or a tab or invisible character. It returns nil for any other
 // cause, and never quotes the text. It is for YAML that [Parse] does not read, such as Kubernetes manifests.
 func PasteError(file string, text []byte, dec *yaml.Decoder, err error) *Error {
 	if fence := codeFence(file, text); fence != nil {
@@ -193,7 +193,7 @@ func codeFence(file string, text []byte) *Error {
 var blankNames = map[rune]string{0xA0: "no-break space", 0x202F: "narrow no-break space", 0x3000: "ideographic space", 0x200B: "zero-width space",
 	0xFEFF: "byte order mark inside the text", 0xAD: "soft hyphen", 0x2028: "line separator"}
 
-// wrong returns the error for a blank outside quotes.
+// wrong returns the error for an invisible character, or a look-alike of a space, outside quotes.
 func (b blank) wrong(file string) Error {
 	return Error{Pos: b.pos(file),
 		What: fmt.Sprintf("%s (%U) is not allowed here; use a plain space, or none", cmp.Or(blankNames[b.char], "invisible character"), b.char),
@@ -209,7 +209,7 @@ func trimBlanks(n *yaml.Node) {
 	}
 }
 
-// word refuses blanks in an unquoted word, where they would silently become part of the value.
+// word refuses invisible characters and look-alikes of a space in an unquoted word, where they would silently become part of the value.
 func (c *checker) word(n *yaml.Node) {
 	if len(c.blanks) == 0 || n.Kind != yaml.ScalarNode || n.Style&^yaml.TaggedStyle != 0 || !strings.ContainsFunc(n.Value, isBlank) {
 		return

@@ -23,7 +23,7 @@ func Wrap(text string, columns int) (lines []string) {
 	return lines
 }
 
-// Columns is the width of a clean text on a terminal.
+// Columns returns the width on a terminal of a text that has been through Clean.
 func Columns(text string) (n int) {
 	for _, r := range text {
 		switch kind := width.LookupRune(r).Kind(); {
@@ -66,7 +66,7 @@ func Shorten(text string, most int) string {
 	return text
 }
 
-// Cut returns at most the first bytes of a text, in whole characters, and "…" if there was more.
+// Cut shortens a text to the given number of bytes without splitting a character, and adds "…" if it removed anything.
 func Cut(text string, bytes int) string {
 	if len(text) <= bytes {
 		return text

@@ -1,7 +1,7 @@
 // Package wake tells a goroutine that there is something new, without waiting for it.
 package wake
 
-// Up puts a signal into c, which has room for one. If a signal is already waiting, that one stands for both.
+// Up sends a signal on c, which must have a buffer of one. If a signal is already waiting there, Up does nothing.
 func Up(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:

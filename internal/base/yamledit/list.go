@@ -46,7 +46,7 @@ func (f *file) ifEqual(root *yaml.Node) ([]byte, error) {
 	return []byte(f.text), nil
 }
 
-// Remove returns the file without an item, counted from 0, of the list at a path. Each item must have its own lines.
+// Remove deletes the item with the given index, counted from 0, from the list at path. No two items of the list may share a line.
 func Remove(data []byte, path []string, item int) ([]byte, error) {
 	var root yaml.Node
 	if err := yaml.Unmarshal(data, &root); err != nil || len(root.Content) == 0 {

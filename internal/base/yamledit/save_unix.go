@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// lock keeps two runs from comparing and renaming at the same time. It goes on without the lock if the file system has none, or if
+// lock keeps two runs of Save from comparing and replacing a file at the same time. It goes on without a lock if the file system has none, or if
 // another program holds it for five seconds.
 func lock(dir string) (unlock func()) {
 	f, err := os.Open(dir)

@@ -37,15 +37,15 @@ type App struct {
 	patient atomic.Bool // set once an embedded broker is stopping, which may take longer than grace
 }
 
-// Plane is what the general commands need of the authority plane of a space. The plane belongs to a protocol, which they do not import.
+// Plane is what the general commands need from a space's authority plane. It spares them importing the protocol that implements the plane.
 type Plane interface {
 	// Runs reports whether a plane serves the space now.
 	Runs(a *App, dir, space string) bool
 	// Ledger returns the plane of a space as the login commands use it.
 	Ledger(a *App, dir, space string) access.Plane
-	// CheckNotOwned refuses to change a lifecycle, given by its parameters, that the plane owns.
+	// CheckNotOwned returns an error if the plane owns the lifecycle that values identify, so that a command must not change it.
 	CheckNotOwned(a *App, dir, space string, values map[string]any) error
-	// WarnOfSystemCreds warns if the space has a plane in the directory from, but dir lacks the system credentials of a plane.
+	// WarnOfSystemCreds warns if the space had a plane in its old directory (from), and the new one (dir) lacks the plane's system credentials.
 	WarnOfSystemCreds(a *App, space, from, dir string)
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 )
 
-// AskYes fails unless the user answers yes. It first shows the lines, unless they were already printed on standard output and that is
+// AskYes fails unless the user answers yes. It first shows the lines, unless the caller has printed them and standard output is
 // a terminal.
 func AskYes(a *App, question string, lines []string, printed bool) error {
 	no := exit.Refused(errors.New("not confirmed; nothing was changed"), "answer y on a terminal, or add --yes")
@@ -47,7 +47,7 @@ func ReadAnswer(ctx context.Context, from *bufio.Reader) (string, error) {
 	}
 }
 
-// CanAnswer reports whether standard input is a terminal. The null device is a character device too.
+// CanAnswer reports whether standard input is a terminal. The null device does not count, although it is a character device.
 func CanAnswer(stdin io.Reader) bool {
 	f, ok := stdin.(*os.File)
 	if !ok || !IsTerminal(f) {

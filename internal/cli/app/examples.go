@@ -2,7 +2,7 @@ package app
 
 import "strings"
 
-// Parts of a command line that examples share: the principal of ExampleStart, an endpoint, and a handle.
+// Arguments that several examples share. They name the principal that ExampleStart sets up, an endpoint, and a handle.
 const (
 	ExampleAgent = "--set owner=local --set actor=alice \\\n  --set uid=aaaaaaaaaaaaaaaaaaaaaaaaaa"
 	ExampleServe = "echo '{name: com.acme.deploy, instance: a1a1a1a1a1a1a1a1a1a1a1a1a1,\n" +
@@ -16,7 +16,7 @@ const (
   "grants": [{"endpoint": "com.acme.deploy", "commands": [{"name": "status"}]}]}' > draft.json`
 )
 
-// PolicyStart takes a newcomer from an empty folder to a running server.
+// PolicyStart lists the commands that take a new user from an empty folder to a running server.
 var PolicyStart = []string{
 	"cotalctl init policy.yaml",
 	"cotalctl apply policy.yaml --yes",

@@ -32,10 +32,10 @@ func (a *App) Repeat(flags ...string) (text string) {
 	return text
 }
 
-// Reach repeats the flags by which the next command finds the same directory and servers.
+// Reach returns the given flags that a suggested next command needs in order to use the same directory and servers.
 func (a *App) Reach() string { return a.Repeat("dir", "server", "tlsca", "tlscert", "tlskey") }
 
-// NextOnServers names the step after a space was written: to start a broker if no server has the space, else to check the servers.
+// NextOnServers prints the next step after a change to a space: start a broker if no server received the change, else check the servers.
 func (a *App) NextOnServers(name string, told []string) {
 	switch {
 	case len(told) > 0:

@@ -24,7 +24,7 @@ func stopSignals(args []string) []os.Signal {
 	return []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}
 }
 
-// Resume installs a new Ctx, which the next signal cancels. A command calls it to continue after a signal that only ended its watch. A
+// Resume installs a new Ctx, which the next signal cancels. A command that watches until a signal calls it to do its remaining work. A
 // second signal, or the end of grace, exits at once; that is safe because files are written atomically.
 func (a *App) Resume() {
 	ctx, stop := signal.NotifyContext(context.Background(), a.Signals...)

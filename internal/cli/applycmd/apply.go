@@ -92,7 +92,7 @@ func (c *ApplyCmd) noServer(a *app.App) string {
 	return "No server is running. Start one with: cotalctl broker run"
 }
 
-// stillAdmitted returns err. If err rejects the whole run, it first warns that nothing was revoked, and says how to revoke.
+// stillAdmitted returns err. If err stops a run that would have revoked users, it warns that they can still log in, and says what to do.
 func (c *ApplyCmd) stillAdmitted(a *app.App, revokes bool, err error) error {
 	if err == nil || c.Plan || !revokes || app.CodeOf(err) != exit.CodeFindings {
 		return err

@@ -14,7 +14,7 @@ type NSCFlags struct {
 	NscKeys  string `group:"Other targets:" type:"path" help:"With --nsc: key store. Default: the one that nsc uses." placeholder:"DIR"`
 }
 
-// StoreTarget finds that account.
+// StoreTarget finds the account that the flags name in the nsc store.
 func (c NSCFlags) StoreTarget(a *app.App) (nsc.Target, error) {
 	if err := CheckTargetFlags(a, "nsc"); err != nil {
 		return nsc.Target{}, err

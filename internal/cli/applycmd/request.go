@@ -58,7 +58,7 @@ func CheckTargetFlags(a *app.App, chosen string) error {
 	return nil
 }
 
-// TargetRequest starts a request for these servers that writes credentials to out.
+// TargetRequest builds the first part of a request: the servers that f names, and out as the place for credentials.
 func TargetRequest(f flags.ServerFlags, a *app.App, out string) (target.Request, error) {
 	servers, err := f.Request("", "")
 	if err == nil && (out == "" || out == "-") {
@@ -103,7 +103,7 @@ func readPolicy(a *app.App, file string) (*contract.Contract, []byte, error) {
 	return policy, text, err
 }
 
-// previousFile returns the target's previous version of the policy in c.File. Without a file, it uses the target's only policy.
+// previousFile returns the previously applied version of the policy that c.File names, or of the only applied policy if c.File is "".
 func (c *ApplyCmd) previousFile(a *app.App, home string) (string, error) {
 	if c.File != "" {
 		policy, _, err := readPolicy(a, c.File)

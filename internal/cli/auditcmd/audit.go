@@ -21,7 +21,7 @@ type AuditCmd struct {
 	Notes    bool     `help:"Also show notes in text and SARIF: accepted risks, and things that are only worth knowing."`
 	Verbose  bool     `short:"v" help:"Print every finding in full, with its permission, an example subject and its location, and the notes."`
 	Space    string   `help:"Space whose contract to use. Default: the directory's only one." placeholder:"NAME"`
-	// ControlLine has no default from the contract, because foreign credentials may be for servers with other limits.
+	// ControlLine has no default from the contract, because the audited credentials may be for servers with other limits.
 	ControlLine int    `help:"Check that each JWT's CONNECT fits this max_control_line, in bytes. Default: that of the configurations among the paths." placeholder:"N"`
 	FailOn      string `enum:"error,warning,note" default:"error" help:"Exit 3 on findings of this severity and above: error, warning or note." placeholder:"SEVERITY"`
 	Known       string `name:"baseline" xor:"baseline" help:"File of known findings. They are listed separately and do not fail the audit." placeholder:"FILE"`
@@ -107,7 +107,7 @@ func (c *AuditCmd) judge(a *app.App, cfg audit.Config) error {
 	return app.FindingsIf(report.Failing(c.FailOn) > 0)
 }
 
-// readBaseline accepts the codes of every contract that the audit may choose.
+// readBaseline reads the baseline file. Its finding codes may come from any contract that the audit may choose.
 func (c *AuditCmd) readBaseline(cfg audit.Config) (*audit.Baseline, error) {
 	rules := audit.AllRules(cfg.Contract, cfg.Rules)
 	for _, name := range matrix.EmbeddedNames() {
@@ -122,7 +122,7 @@ func (c *AuditCmd) readBaseline(cfg audit.Config) (*audit.Baseline, error) {
 	return audit.ReadBaseline(c.Known, rules...)
 }
 
-// show prints the report. Findings in the baseline, or in the one that --write-baseline now writes, are marked as known.
+// show prints the report. It marks the findings that are in the baseline as known. With --write-baseline it writes the baseline first.
 func (c *AuditCmd) show(a *app.App, report *audit.Report, known *audit.Baseline) error {
 	if c.Write != "" {
 		var err error

@@ -22,8 +22,8 @@ const (
 	unjudgedSeen  = 2000
 )
 
-// subject describes an audit without paths, which checks only the contract. It lists the credentials and configurations in the working
-// directory, except the tool's own, so that a clean result is not mistaken for theirs.
+// subject says what an audit without paths checks: only the contract. It also lists the credentials and configurations in the working
+// directory (outside the space directory) as not checked, so that the user does not think that they passed.
 func (c *AuditCmd) subject(cfg audit.Config) string {
 	said := fmt.Sprintf("Auditing contract %s with topology %s.", cfg.Contract.Name, cfg.Topology)
 	if cfg.Contract.Policy {

@@ -26,7 +26,7 @@ type CutoverCmd struct {
 	Delete cutoverDeleteCmd `cmd:"" next:"provision space,cutover plan" help:"Delete the old durables that block a cutover in place."`
 }
 
-// cutFlags name the space after the cut.
+// cutFlags name the new space of a cutover, and its contract.
 type cutFlags struct {
 	Space    string `help:"The new space. Default: the only one." placeholder:"NAME"`
 	Contract string `help:"The new contract. Default: the space's if it replaces another, else cotal-v0.5." placeholder:"NAME|DIR"`

@@ -14,7 +14,7 @@ import (
 
 const exampleOldSpace = "cotalctl provision space main --contract cotal-v0.3 --dir old"
 
-// cutServerFlags are flags.ServerFlags without --offline: a cut needs the servers.
+// cutServerFlags are flags.ServerFlags without --offline: a cutover needs the servers.
 type cutServerFlags struct {
 	Server  string         `group:"Connection:" help:"Server URLs. Default: the broker that runs on the directory, else an embedded one." placeholder:"URL[,URL…]"`
 	Timeout flags.WaitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`

@@ -61,7 +61,7 @@ func (c *DoctorCmd) connectContext(a *app.App, more []nats.Option) (*nats.Conn, 
 	switch {
 	case err == nil:
 		return nc, nil
-	case a.Ctx.Err() != nil: // the abandoned goroutine may still write to read
+	case a.Ctx.Err() != nil: // the abandoned goroutine may still write to the variable read
 		return nil, a.Ctx.Err()
 	}
 	return nil, RefusedContext(c.Context, read, err)

@@ -244,7 +244,7 @@ func (c *DoctorCmd) URL(a *app.App) (string, error) {
 	return running.URL, nil
 }
 
-// watch shows what each round finds until a signal ends it, with the exit code of the last round.
+// watch shows what each round finds until a signal arrives. The command then exits with the code of the last round.
 func (c *DoctorCmd) watch(a *app.App, round func(context.Context) (*doctor.Report, error)) error {
 	ticker := time.NewTicker(c.Every.Duration())
 	defer ticker.Stop()

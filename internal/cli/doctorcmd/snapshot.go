@@ -21,7 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 )
 
-// MaxSnapshot limits the size of a snapshot file. The doctor gathers at most 64 MiB of replies, which grow when saved.
+// MaxSnapshot limits the size of a snapshot file. The doctor gathers at most 64 MiB of replies, and they take more space in the file.
 const MaxSnapshot = 256 << 20
 
 const hintSnapshot = "name a file that cotalctl doctor --save wrote"

@@ -81,7 +81,7 @@ func (c *DiffCmd) read(a *app.App, version string) (*diff.Side, error) {
 		return nil, err
 	}
 	side := diff.Read(options, version, a.Now())
-	if side.Empty() && version == c.After { // more likely a wrong path than the removal of everything
+	if side.Empty() && version == c.After { // an empty new version is more likely a wrong path than a removal of all access
 		side.Unknown = append(side.Unknown, version+" holds nothing to compare")
 	}
 	return side, nil

@@ -76,7 +76,7 @@ func (c *ExplainCmd) explainText(a *app.App, pages manual.Manual, text string) e
 	}
 }
 
-// explainWithoutError describes the user of the flags, or prints pages.
+// explainWithoutError handles input that is not an error text: it describes the user that the flags name, or prints manual pages.
 func (c *ExplainCmd) explainWithoutError(a *app.App, pages manual.Manual) error {
 	if c.namesUser() && len(c.What) == 0 {
 		return c.explainUser(a)

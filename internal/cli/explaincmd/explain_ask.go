@@ -43,7 +43,7 @@ func (c *ExplainCmd) callWords() []string {
 	return words
 }
 
-// isCredential reports whether a word names the file of a user, even one that is missing.
+// isCredential reports whether a word looks like the path of a user's credential file. The file need not exist.
 func isCredential(word string) bool {
 	data, err := source.ReadFile(word)
 	return bytes.Contains(data, []byte("-----BEGIN NATS USER JWT")) ||
@@ -126,7 +126,7 @@ func questionExit(u *explain.User, d decision.Decision) error {
 	return app.FindingsIf(d.Verdict != decision.Allow)
 }
 
-// asked finds the user that the flags name. For a file with another user's seed it prints the answer and returns exit.ErrFindings.
+// asked finds the user that the flags name. If a .creds file's seed does not match its JWT, it prints that and returns exit.ErrFindings.
 func (c *ExplainCmd) asked(a *app.App) (*explain.User, error) {
 	if c.Creds == "" {
 		if err := refuseFor(a, "--user: a login needs --creds", "live", "server"); err != nil {

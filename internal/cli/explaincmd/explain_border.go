@@ -145,7 +145,7 @@ func (c *ExplainCmd) probeBorder(a *app.App, plan *crossaccount.Plan) (*crossacc
 }
 
 func judgeProbe(probe string, data []byte) *crossaccount.Live {
-	// An empty request for a consumer is refused as invalid JSON, or for naming no stream.
+	// The server rejects an empty request to create a consumer, either as invalid JSON or because it names no stream.
 	expected := []nats.ErrorCode{10025, 10056}
 	var reply struct {
 		Type  string

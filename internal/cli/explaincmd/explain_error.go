@@ -31,7 +31,7 @@ func (c *ExplainCmd) explainError(a *app.App, text io.Reader) error {
 	partial := slices.ContainsFunc(answers, func(p errortext.Answer) bool { return len(p.Partial) > 0 })
 	if c.namesUser() || len(c.In) > 0 {
 		incomplete, err := c.settle(a, answers, flags)
-		if errors.Is(err, exit.ErrFindings) { // the credential is unusable, which asked has already printed
+		if errors.Is(err, exit.ErrFindings) { // the credential is unusable, and c.asked has already printed why
 			return nil
 		} else if err != nil {
 			return err
@@ -44,7 +44,7 @@ func (c *ExplainCmd) explainError(a *app.App, text io.Reader) error {
 	return exit.Failed(errors.New("the answer is incomplete"), "")
 }
 
-// errorFlags checks --client and --inbox-prefix, and returns them in a call.
+// errorFlags checks --client and --inbox-prefix, and returns a Call that carries their values.
 func (c *ExplainCmd) errorFlags(a *app.App) (calls.Call, error) {
 	flags, err := c.parseCall([]string{"account", "info"})
 	if err != nil {
@@ -81,7 +81,7 @@ func (c *ExplainCmd) printAnswers(a *app.App, answers []errortext.Answer) error 
 	return nil
 }
 
-// settle compares each error with the permissions of its user: the one that the log line names, else the one of the flags.
+// settle compares each error with a user's permissions. That is the user named in the log line, or else the user named by the flags.
 func (c *ExplainCmd) settle(a *app.App, answers []errortext.Answer, flags calls.Call) (incomplete bool, err error) {
 	named := &explain.User{}
 	if c.namesUser() {

@@ -70,7 +70,7 @@ func (c *UsersCmd) list(a *app.App) (*whocan.Users, error) {
 	return whocan.List(s, findings), nil
 }
 
-// findingsOf audits the site's input. If the audit is incomplete, it marks the site as partial.
+// findingsOf audits the files that s was read from. If the audit is incomplete, it marks s as partial.
 func findingsOf(s *input.Input, cfg audit.Config, paths []string) (_ []audit.Finding, err error) {
 	var report *audit.Report
 	if cfg.NoDeputies = true; len(paths) > 0 {

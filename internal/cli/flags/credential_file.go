@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 )
 
-// CheckCredsFile checks that a credential may be written to path. It rejects a format's name, anything but a regular file, and a file with
+// CheckCredsFile checks that a credential may be written to path. It rejects the name of an output format, a special file, and a file with
 // other content.
 func CheckCredsFile(path string) error {
 	switch path {

@@ -82,7 +82,7 @@ func checkReason(reason string) error {
 // Before returns the request for the checks that precede the named command.
 func (f FitFlags) Before(a *app.App, command string, timeout WaitFlag) space.FitRequest {
 	r := space.FitRequest{Command: command, Servers: f.Servers, Cluster: f.Cluster, SkipDoctor: f.SkipDoctor}
-	if a.Given["timeout"] { // the default is too long: one server that is down would use it all
+	if a.Given["timeout"] { // ignore the default: with one server down, the checks would wait that long
 		r.Wait = timeout.Duration()
 	}
 	return r

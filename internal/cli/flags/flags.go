@@ -69,7 +69,7 @@ func (f ContractFlags) Choice() space.Choice {
 	return space.Choice{Contract: f.Contract, Topology: f.Topology, Default: DefaultContract}
 }
 
-// LoadFor loads the contract for a space that may have been provisioned in a directory, and returns the name of that space.
+// LoadFor loads the contract for a space, using the space's record in dir if there is one. It also returns the space's name.
 func (f ContractFlags) LoadFor(a *app.App, dir, name string, absent space.Absence) (*contract.Contract, *contract.Topology, string, error) {
 	return f.Choice().LoadFor(space.Place{Dir: dir, Named: a.Given["dir"], Space: name}, absent)
 }

@@ -42,7 +42,7 @@ func (c InputFlags) Load(a *app.App, read func(string, int64) ([]byte, error), p
 		return nil, cfg, nil, err
 	}
 	if cfg.Contract != nil && cfg.Contract.Policy && cfg.Space != "" && len(rest) > 0 {
-		// The policy is applied in the directory, whose accounts hold the permissions of its users.
+		// The policy was applied to the space directory, so load that directory's accounts: they hold the permissions of the policy's users.
 		cfg.Provisioned = nil
 		if err := (InputFlags{DirFlag: c.DirFlag}).provisioned(a, &cfg, rest); err != nil {
 			return nil, cfg, nil, err
@@ -114,10 +114,10 @@ func IsPolicyFile(path string) bool {
 	return err == nil
 }
 
-// noContract is the value of --contract for the generic checks alone. Write ./none for a directory of that name.
+// noContract is the value of --contract that selects only the checks that need no contract. Write ./none for a directory of that name.
 const noContract = "none"
 
-// contract loads the contract into cfg. If nothing names one, it sets cfg.Unnamed: the default then applies only to input that refers to
+// contract loads the contract into cfg. If none is named, it sets cfg.Unnamed. The default contract then applies only to input that refers to
 // it.
 func (c InputFlags) contract(a *app.App, cfg *audit.Config) error {
 	if c.Contract == noContract {
@@ -139,8 +139,8 @@ func (c InputFlags) contract(a *app.App, cfg *audit.Config) error {
 	return nil
 }
 
-// provisioned adds to cfg the operator and account JWTs of each space directory among the paths. It includes --dir, unless only --contract
-// was given.
+// provisioned adds to cfg the operator and account JWTs of each space directory among the paths. It adds those of --dir too, unless --contract
+// was given without --dir.
 func (c InputFlags) provisioned(a *app.App, cfg *audit.Config, paths []string) error {
 	dirs := paths
 	if c.Contract == "" || a.Given["dir"] {

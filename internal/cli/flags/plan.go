@@ -91,8 +91,8 @@ func (f PlanFlags) print(w io.Writer, plan planDocument) error {
 	return nil
 }
 
-// listed returns the actions that get a line: all of a plan that was not applied. Otherwise the summary is enough for what was right
-// already, and for the parts of a new space, unless the action has a remark.
+// listed returns the actions to print one by one. Before a plan is applied, that is all of them. Afterwards it omits unchanged
+// resources and the parts of a newly created space, unless the action has a reason or a diff to show.
 func (p planDocument) listed() []provision.Action {
 	if !p.Applied {
 		return p.Actions
@@ -135,7 +135,7 @@ func (p planDocument) summary() string {
 
 var kindNouns = map[string]string{provision.KindKV: "bucket", provision.KindConfig: "configuration file"}
 
-// Rollout returns how a run with these flags prints and asks. With -o json it prints nothing: the command writes the plan at its end.
+// Rollout says how a rollout prints its plan and asks for confirmation. With -o json it prints nothing; the command writes the JSON last.
 func (f PlanFlags) Rollout(a *app.App, yes bool, question string) rollout.Options {
 	return rollout.Options{Plan: f.Plan, Yes: yes,
 		Confirm: func(plan []string) error { return app.AskYes(a, question, plan, !f.JSON()) },

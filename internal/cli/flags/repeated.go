@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 )
 
-// WarnRepeated warns of a flag that takes one value, or a key of --set, that is given again with another value. The last one counts.
+// WarnRepeated warns if a single-valued flag, or a key of --set, is given twice with different values. The last value is used.
 func WarnRepeated(w io.Writer, path []*kong.Path) {
 	last := map[string]string{}
 	for i, p := range path {
@@ -31,7 +31,7 @@ func WarnRepeated(w io.Writer, path []*kong.Path) {
 	}
 }
 
-// typedValue returns the value of one use of a flag, from the arguments that were left before and after it.
+// typedValue returns the value that was typed for a flag. before and after are the unparsed arguments before and after kong read the flag.
 func typedValue(flag *kong.Flag, before, after []string) string {
 	words := before[:max(0, len(before)-len(after))]
 	if len(words) == 0 {

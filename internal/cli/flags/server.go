@@ -49,7 +49,7 @@ func ReadCAs(file, flag string) (*x509.CertPool, error) {
 	return roots, nil
 }
 
-// ServerFlags reach a broker that is not the directory's own.
+// ServerFlags say how to connect to external servers instead of the broker that runs on the space directory.
 type ServerFlags struct {
 	Server  string   `group:"Connection:" help:"Server URLs. Default: the broker that runs on the directory, else an embedded one${or_servers=}." placeholder:"URL[,URL…]"`
 	Offline bool     `group:"Connection:" help:"Change only the files. A later run with --server updates the servers."`
@@ -85,8 +85,8 @@ func CheckLogins(list string) error {
 	return nil
 }
 
-// CheckServerList rejects a list in which a comma may have split a token, whose first half would be dialled as a host. Commands of earlier
-// releases accept such lists, and so do not call it.
+// CheckServerList rejects a URL list in which a login seems to contain a comma: its first half would be dialled as a host. Some commands
+// do not call it, to stay compatible with earlier releases that accept such lists.
 func CheckServerList(list string) error {
 	parts := strings.Split(list, ",")
 	for i, part := range parts[1:] {

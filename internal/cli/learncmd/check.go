@@ -54,7 +54,7 @@ func refusalLine(r learn.Refusal) string {
 	return line
 }
 
-// commandLine repeats this run without --check.
+// commandLine returns the command line of this run without --check.
 func (l *lesson) commandLine() string {
 	line := "cotalctl learn"
 	if l.Policy != "policy.yaml" {

@@ -53,7 +53,7 @@ func (l *lesson) printResult(a *app.App, r *learn.Result, seen record.Seen) {
 	}
 }
 
-// noteUnusedValues warns of a --set that may be mistyped: the intended token then stays as it is, or becomes *.
+// noteUnusedValues warns of a --set whose value no new line contains. After a typo, the intended token stays literal or becomes *.
 func (l *lesson) noteUnusedValues(r *learn.Result) {
 	for _, name := range sorted.Keys(l.holder.Values) {
 		if !bytes.Contains(r.Data, []byte("{"+name+"}")) {
@@ -96,7 +96,7 @@ func (l *lesson) nextStep(r *learn.Result, seen record.Seen) string {
 		return "run learn again before you apply " + file + ", because lines may be missing"
 	case needsDecision(r):
 		return "answer the open questions above, then run cotalctl apply " + file
-	case !r.Profiles[0].New && r.Notes == nil: // a note may mean that users need a new value or inbox
+	case !r.Profiles[0].New && r.Notes == nil: // with a note, users may first need a new parameter value or inbox
 		return "cotalctl apply " + file
 	}
 	return fmt.Sprintf("cotalctl apply %s, then cotalctl mint %s%s", file, r.Profiles[0].Name, setArguments(r.Profiles[0].Set))

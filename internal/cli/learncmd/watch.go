@@ -23,7 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/learn/sandbox"
 )
 
-// The steps of stopping a program. Together they are shorter than grace.
+// Time limits for stopping the watched program. Their sum is less than the time that cotalctl itself has to stop after a signal.
 const (
 	interruptTime = 2 * time.Second // time to handle Ctrl-C, before SIGTERM
 	terminateTime = 5 * time.Second // time to handle SIGTERM, before SIGKILL

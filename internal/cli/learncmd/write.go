@@ -27,7 +27,7 @@ import (
 // lesson compares the recorded operations, from the relay or from a log, with the policy, and extends the policy.
 type lesson struct {
 	*LearnCmd
-	repeat  string // the arguments that name what was watched, for hints
+	repeat  string // the arguments that repeat this recording, for use in hints
 	holder  learn.Role
 	policy  *learn.Policy
 	judge   *learn.Judge
@@ -36,7 +36,7 @@ type lesson struct {
 	askRefused bool // see learn.Options
 }
 
-// openLesson checks the flags and the policy before anything is watched. program is the name of the one program, or "".
+// openLesson checks the flags and the policy before anything is watched. program is the program's name if only one is watched, else "".
 func (c *LearnCmd) openLesson(program, repeat string) (*lesson, error) {
 	values, err := learn.ParseValues(c.Set)
 	switch {

@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login/rows"
 )
 
-// readerCredential loads the credential for reading the rows that rules require under "must".
+// readerCredential loads the credential for reading the key-value entries that the rules require under "must".
 func readerCredential(a *app.App, rules *login.Rules, path string) (c rows.Credential, err error) {
 	text, err := source.ReadFile(path)
 	if err == nil {
@@ -28,7 +28,7 @@ func readerCredential(a *app.App, rules *login.Rules, path string) (c rows.Crede
 	return c, nil
 }
 
-// planReader adds the reader's credential to the plan, and returns the step that mints it, if any. Only a space directory can mint it.
+// planReader adds the reader's credential to the plan, and returns the step that mints it, if any. Minting needs a space directory.
 func (c *calloutProvisionCmd) planReader(a *app.App, plan *calloutsetup.Plan) (mint func() error, err error) {
 	if c.rules.Reader == nil {
 		return nil, nil

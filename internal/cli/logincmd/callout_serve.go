@@ -84,7 +84,7 @@ func (c *calloutServeCmd) service(a *app.App, p *serve.Process) (*service.Servic
 	if err != nil {
 		return nil, err
 	}
-	// Only a warning, and none for the group: Kubernetes mounts a secret with 0644 by default, and fsGroup needs 0440.
+	// Only warn, because Kubernetes mounts a secret with mode 0644 by default. Group access is fine, because fsGroup needs 0440.
 	if info, err := os.Stat(c.Keys); err == nil && info.Mode()&0o006 != 0 && runtime.GOOS != "windows" {
 		p.Log.Warn("the keys file is readable by all users", "file", c.Keys, "hint", "chmod 600 the file; in Kubernetes set defaultMode: 0440 and fsGroup")
 	}

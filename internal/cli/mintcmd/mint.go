@@ -94,7 +94,7 @@ func (c *MintCmd) checkServer(a *app.App) error {
 	if err := c.FitFlags.Check(a); err != nil || c.Server != "" {
 		return err
 	}
-	if a.Given["server"] { // probably an unset shell variable, which must not skip the doctor
+	if a.Given["server"] { // an empty value is probably an unset shell variable; do not skip the doctor for it
 		return exit.Usage(errors.New("--server needs a URL"), "leave it out to mint without checking servers")
 	}
 	return a.RefuseFlags("needs --server", "name a server with --server URL, or leave it out",

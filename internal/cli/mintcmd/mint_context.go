@@ -25,7 +25,7 @@ import (
 // contextMark starts the description of a context that mint wrote. mint overwrites no other file.
 const contextMark = "cotalctl mint: "
 
-// ContextPath is the file of the context: the named one, else web.json for web.creds.
+// ContextPath returns the nats context file to write: --context-out, or else a name such as web.json for web.creds.
 func (c *MintCmd) ContextPath() string {
 	return cmp.Or(c.ContextOut, strings.TrimSuffix(c.Out, ".creds")+".json")
 }
@@ -84,7 +84,7 @@ func (c *MintCmd) ContextFor(a *app.App, m *space.Minted) ([]byte, error) {
 	return text, nil
 }
 
-// contextText builds the context. It keeps the user's additions to an earlier one, and its URL if no server is known.
+// contextText builds the context. It keeps what the user added to the existing context file, and that file's URL if no server is known.
 func (c *MintCmd) contextText(m *space.Minted) ([]byte, error) {
 	settings, err := earlierContext(c.ContextPath())
 	if err != nil {

@@ -50,7 +50,7 @@ func (c *MintCmd) report(a *app.App, m *space.Minted) {
 	}
 }
 
-// reportNext names the commands that the credential still needs, or else the one that shows what it allows.
+// reportNext prints the commands to run before the credential works. If there are none, it prints the command that shows its permissions.
 func (c *MintCmd) reportNext(a *app.App, m *space.Minted) {
 	for _, other := range m.Others {
 		fmt.Fprintf(a.Stderr, "cotalctl: note: %s also has permissions in account %s: mint a second credential with --account %s\n", m.Profile, other, other)

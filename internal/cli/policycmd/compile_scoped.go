@@ -28,7 +28,7 @@ type scopeDocument struct {
 	Pub      compile.List   `json:"pub"`
 	Sub      compile.List   `json:"sub"`
 	Tags     []*compile.Tag `json:"tags"`
-	Keys     []string       `json:"keys"`        // parameters that are each user's own public key
+	Keys     []string       `json:"keys"`        // parameters whose value is the user's own public key
 	Bytes    int            `json:"scope_bytes"` // bytes that the scope adds to the account's claims
 }
 

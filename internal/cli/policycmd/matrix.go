@@ -73,7 +73,7 @@ func (matrixShowCmd) Help() string {
 		"targets: [self]}]}]"
 }
 
-// withoutInbox returns the profiles that cotalctl itself uses and that cannot receive replies.
+// withoutInbox returns those of cotalctl's own profiles (the contract's roles) that cannot receive replies.
 func withoutInbox(c *contract.Contract) []string {
 	found := map[string]bool{}
 	for role, name := range c.Roles {

@@ -27,7 +27,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/probe/live"
 )
 
-// liveRun prepares to ask the servers of --server, else the given ones.
+// liveRun prepares a live probe of the servers in --server or, without that flag, of those in the argument servers.
 func (c *ProbeCmd) liveRun(a *app.App, plan *probe.Plan, report *probe.Report, servers []string) (live.Run, error) {
 	if c.Server != "" {
 		servers = strings.Split(c.Server, ",")
@@ -107,7 +107,7 @@ func whyNotLive(c *contract.Contract, u *probe.User) string {
 	return ""
 }
 
-// liveExisting probes one given login, against a profile or against its own permissions.
+// liveExisting probes a credential that the user supplied. The expected results come from a profile, or from the credential itself.
 func (c *ProbeCmd) liveExisting(a *app.App, report *probe.Report) error {
 	read := c.credsLogin
 	if c.Context != "" {
@@ -130,7 +130,7 @@ func (c *ProbeCmd) liveExisting(a *app.App, report *probe.Report) error {
 	return LiveError(run.User(a.Ctx, plan.Users[0], login.written, login.options...))
 }
 
-// probeLogin is a way to log in, and what it reveals about its user.
+// probeLogin holds a credential, and what can be read from it about its user.
 type probeLogin struct {
 	options []nats.Option
 	key     string           // the user's public key; "" for a password

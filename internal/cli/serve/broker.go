@@ -68,7 +68,7 @@ func (f BrokerFlags) listen(a *app.App, o keydir.ServerOptions) (_ keydir.Server
 	return o, err
 }
 
-// open opens the directory and returns the configuration that its contracts and the flags ask for. For anyway, see [space.Host].
+// open opens the directory and returns the broker configuration for its contracts and the flags. For the argument anyway, see [space.Host].
 func (f BrokerFlags) open(a *app.App, anyway bool) (*keydir.Dir, *space.Hosted, keydir.ServerOptions, error) {
 	d, err := keydir.Open(f.Dir)
 	if errors.Is(err, keydir.ErrNotMade) {

@@ -1,4 +1,4 @@
-// Package serve has what the commands of long-running processes share: their log, their probes, and the broker that they run or
+// Package serve has what the commands of long-running processes share: logging, health probes, and the broker that they run or
 // join. It also has cotalctl broker.
 package serve
 

@@ -26,7 +26,7 @@ type Host struct {
 	Embedded *embedded.Server // nil unless it runs in this process
 }
 
-// ErrHostGone restarts the setup, so that this process can take over the NATS server or chain of a process that has ended.
+// ErrHostGone means that the process that ran the NATS server or chain has ended. The setup then restarts, so that this one takes over.
 var ErrHostGone = errors.New("another process has stopped serving")
 
 // NewHost returns a host without a broker. Its Life is canceled by a signal, by a storage failure of the broker, or by Close.
@@ -62,7 +62,7 @@ func whyEnded(process, life context.Context, err error) error {
 	return cmp.Or(cause, err)
 }
 
-// Watch polls a URL that another process serves, and cancels with ErrHostGone when it refuses connections.
+// Watch polls a URL that another process serves, and cancels with ErrHostGone when the URL refuses connections.
 func (h *Host) Watch(location string) {
 	u, err := url.Parse(location)
 	for ticks := time.Tick(500 * time.Millisecond); err == nil; {

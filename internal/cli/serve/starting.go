@@ -18,7 +18,7 @@ const (
 	StartPoll   = 25 * time.Millisecond
 )
 
-// AnnounceStart makes other commands wait until started is called. If the marker cannot be written, they wait only for startGrace.
+// AnnounceStart writes the marker file, which makes other commands wait until started is called. If that fails, they wait only for startGrace.
 func AnnounceStart(dir string) (started func()) {
 	stop, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -36,7 +36,7 @@ func AnnounceStart(dir string) (started func()) {
 	return sync.OnceFunc(func() { close(stop); <-stopped })
 }
 
-// AwaitStart waits for as long as a start is announced, and then briefly until ready.
+// AwaitStart waits while the marker file is fresh. Without one, it waits until ready returns true, but for at most startGrace.
 func AwaitStart(a *app.App, dir string, ready func() bool) {
 	for began := time.Now(); a.Ctx.Err() == nil && time.Since(began) < startWait; time.Sleep(StartPoll) {
 		if info, err := os.Stat(dir + StartSuffix); err == nil && time.Since(info.ModTime()) < startFresh {

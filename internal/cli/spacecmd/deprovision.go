@@ -48,7 +48,7 @@ func (c *deprovisionEndpointCmd) Run(a *app.App) error {
 	return err
 }
 
-// deprovision removes what one holder owns. It skips the doctor's checks, so that removal works on unfit servers too.
+// deprovision removes the resources of one holder of a lifecycle. It skips the doctor's checks, so it works on servers that fail them.
 func (c HolderFlags) deprovision(a *app.App, lifecycle string) error {
 	s, err := c.open(a, nil)
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// HolderFlags name the holder of a lifecycle in a space.
+// HolderFlags identify one holder of a lifecycle, such as a principal, for which resources are created and removed together.
 type HolderFlags struct {
 	Space string `help:"Space. Default: the directory's only one." placeholder:"NAME"`
 	flags.DirFlag

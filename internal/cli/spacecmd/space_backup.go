@@ -51,7 +51,7 @@ func (f backupFlags) request(name string) (space.Request, error) {
 	return req, err
 }
 
-// choose returns the named space, else the spaces from list. place names their location in errors.
+// choose returns the space that the flags name, or else those that list returns. place tells error messages where the spaces were sought.
 func (f backupFlags) choose(place string, list func() ([]string, error)) ([]string, error) {
 	switch {
 	case f.Name != "" && f.All:
@@ -200,7 +200,7 @@ func (c *spaceBackupCmd) backUp(a *app.App, store backup.Store, name string, rec
 	return &madeBackup{w.Manifest, []string{}}, err
 }
 
-// conclude prints a backup, and drops the old ones.
+// conclude prints a summary of the new backup. With --keep it then deletes the older backups beyond that number.
 func (c *spaceBackupCmd) conclude(a *app.App, store backup.Store, made *madeBackup) error {
 	if !c.JSON() {
 		app.PrintLines(a.Stdout, fmt.Sprintf("space %s: backup %s in %s", made.Space, made.ID, store),

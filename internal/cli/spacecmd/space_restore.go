@@ -114,7 +114,7 @@ func (c *spaceRestoreCmd) Run(a *app.App) (err error) {
 	return failures.err(len(names), "cannot be restored")
 }
 
-// find returns a backup after checking its integrity and its operator. It unlocks the backup if there are identities.
+// find returns a backup after checking its integrity and its operator. It unlocks the backup if --identity was given.
 func (c *spaceRestoreCmd) find(a *app.App, store backup.Store, name string, identities []age.Identity) (*restoration, error) {
 	r, err := backup.Find(a.Ctx, store, name, c.ID)
 	if err != nil {

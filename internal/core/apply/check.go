@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// Audit refuses a policy whose audit has errors.
+// Audit audits a policy, and refuses it if the audit finds errors.
 func Audit(c *contract.Contract, now time.Time) error {
 	report, err := audit.Contract(audit.Config{Contract: c, Space: c.Name, Now: now})
 	if err != nil {
@@ -75,7 +75,7 @@ func RunTests(c *contract.Contract) error {
 	return refuse(failed)
 }
 
-// runTest returns how a test fails, or nil.
+// runTest runs one test of a policy. It returns a problem that describes the failure, or nil if the test passes.
 func runTest(c *contract.Contract, t contract.Test) (*problem.Problem, error) {
 	u, err := userWith(c, t.Profile, t.Values)
 	if err != nil {
@@ -113,7 +113,7 @@ func grantedBy(row *contract.Row) string {
 	return "granted at " + row.Pos.String()
 }
 
-// testedSubjects are the subjects that a test is about. s is the store that it names, or nil.
+// testedSubjects returns the subjects that a policy test is about. s is the stream or bucket that the test names, or nil.
 func testedSubjects(t contract.Test, s *store) ([]subject.Pattern, error) {
 	switch {
 	case s == nil:
@@ -130,7 +130,7 @@ func testedSubjects(t contract.Test, s *store) ([]subject.Pattern, error) {
 	return parts, nil
 }
 
-// refused returns a subject of part on which the user cannot do the operation of a test, or "".
+// refused returns a subject within the pattern part on which the user may not do the test's operation, or "" if there is none.
 func (u *user) refused(t contract.Test, part subject.Pattern, s *store) string {
 	switch {
 	case s != nil && !s.local:
@@ -158,7 +158,7 @@ func (u *user) refused(t contract.Test, part subject.Pattern, s *store) string {
 	return ""
 }
 
-// admitted returns proof that the user can do the test's operation on some subject of part, or nil.
+// admitted returns proof that the user may do the test's operation on some subject within the pattern part, or nil.
 func (u *user) admitted(t contract.Test, part subject.Pattern, stores map[string]*store) *proof {
 	switch s := stores[t.Resource]; {
 	case s != nil && !s.local:

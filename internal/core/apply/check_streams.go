@@ -50,7 +50,7 @@ func (s *store) holds(p subject.Pattern) []subject.Pattern {
 	return out
 }
 
-// api is a subject of the JetStream API in the store's domain. In tail, @ stands for the name of the stream.
+// api returns the JetStream API subject that ends in tail, in the store's domain. An @ in tail is replaced by the stream's name.
 func (s *store) api(tail string) subject.Pattern {
 	tail = strings.Replace(tail, "@", s.stream, 1)
 	if s.Domain != "" {
@@ -59,7 +59,7 @@ func (s *store) api(tail string) subject.Pattern {
 	return subject.Pattern("$JS.API." + tail)
 }
 
-// written is the subject on which a client writes keys of a bucket.
+// written returns the subject on which a client publishes to write these keys of the bucket.
 func (s *store) written(keys subject.Pattern) subject.Pattern {
 	if s.Domain != "" {
 		return s.api("") + keys
@@ -74,7 +74,7 @@ type way struct {
 	usual  bool // true if ordinary client calls can use it
 }
 
-// ways lists what the user's requests to the JetStream API can get out of a store.
+// ways lists the ways in which the user can read a store through the JetStream API.
 func (u *user) ways(s *store) []way {
 	var out []way
 	reader := deputy.NewReader(string(s.api("")), s.stream)
@@ -95,7 +95,7 @@ func (u *user) ways(s *store) []way {
 	return out
 }
 
-// pulled are the subjects that a grant to pull from a consumer delivers.
+// pulled returns the subjects that the user can receive through g, a grant to pull from a consumer.
 func (u *user) pulled(g compile.Grant) []subject.Pattern {
 	d := u.policy.Consumers[g.Row.Op.Consumer]
 	if d == nil || len(d.Filters) == 0 {

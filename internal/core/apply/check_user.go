@@ -59,20 +59,20 @@ func newUser(c *contract.Contract, p *contract.Profile, in compile.Input) (*user
 	return u, errors.Join(errs...)
 }
 
-// proof shows that a user can do something.
+// proof is an example that shows that a user can do something.
 type proof struct {
 	does string // "publish a.b"
 	row  *contract.Row
 }
 
-// allows are the allow entries of one direction.
+// allows returns the user's allow entries for publishing or for subscribing, as dir says.
 func (u *user) allows(dir subject.Dir) []compile.Grant {
 	return slices.DeleteFunc(slices.Clone(u.grants), func(g compile.Grant) bool {
 		return g.Deny || (g.Dir == compile.Pub) != (dir == subject.Pub)
 	})
 }
 
-// some finds a subject of the patterns that the user may publish or subscribe, or returns nil.
+// some returns proof that the user may publish (or subscribe, as dir says) to some subject of the patterns, or nil.
 func (u *user) some(dir subject.Dir, patterns ...subject.Pattern) *proof {
 	for _, g := range u.allows(dir) {
 		if witness, ok := u.perms.ReachesAny(subject.Grant{Entry: g.Entry, Dir: dir}, patterns...); ok {

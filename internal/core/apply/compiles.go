@@ -8,8 +8,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// Compiles compiles every profile, in every account and topology, with sample parameters. An error that only the compiler finds, such as a
-// subscribe that no deny can close, is thus reported for the contract and not for its first user.
+// Compiles compiles every profile, in every account and topology, with sample parameters. Some errors, such as a subscribe grant that no
+// deny can limit, show only in the compiler. This reports them before the first user is minted.
 func Compiles(c *contract.Contract) error {
 	var probs problem.Problems
 	for _, t := range c.Topologies {

@@ -17,7 +17,7 @@ func Diff(old, next *contract.Contract) []Item {
 	return append(onlyIn(was, is, Remove, next.Name), onlyIn(is, was, Add, next.Name)...)
 }
 
-// onlyIn lists the statements of a that b lacks. A profile or store that b does not declare is one item.
+// onlyIn lists the statements that are in a but not in b. If b lacks a whole profile or store, that gives one item.
 func onlyIn(a, b []contract.Statement, mark, policy string) []Item {
 	has := map[contract.Statement]bool{{}: true}
 	for _, s := range b {
@@ -52,7 +52,7 @@ func statements(c *contract.Contract) []contract.Statement {
 	return out
 }
 
-// Profiles are the profiles that a policy declares itself, by name. A nil policy has none.
+// Profiles returns the profiles that a policy declares, without the built-in ones, sorted by name. c may be nil.
 func Profiles(c *contract.Contract) []*contract.Profile {
 	if c == nil {
 		return nil

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// TokensStay is the warning for revoking a credential in a space that has a callout.
+// TokensStay warns that revoking a credential does not stop logins with a token. It is shown for spaces that have a callout.
 const TokensStay = "revoking a credential does not stop a login with a token: add a rule with refuse: true to the logins file"
 
 // NoteCallout adds notes about changes that do not affect logins through the callout. Call it once the plan is complete.
@@ -91,8 +91,8 @@ func place(c *contract.Contract, account string) string {
 	return strings.ToLower(account)
 }
 
-// Moves returns an item for each profile that lands in another account of the target, where the same grants reach other messages. was and
-// is map the accounts of the two policies to those of the target.
+// Moves returns an item for each profile that moves to another account of the target, where the same permissions reach other messages. was
+// maps the accounts of old to those of the target, and is does the same for next.
 func Moves(old, next *contract.Contract, was, is func(account string) string) (items []Item) {
 	if old == nil {
 		return nil
@@ -117,7 +117,7 @@ func MovesByPlace(old, next *contract.Contract) []Item {
 	return Moves(old, next, func(account string) string { return place(old, account) }, func(account string) string { return place(next, account) })
 }
 
-// NoteRemoved asks for confirmation if a run removes more than half of the users.
+// NoteRemoved adds an item that the user must confirm, if the run removes more than half of the users.
 func (p *Plan) NoteRemoved(removed, before int) {
 	if 2*removed > before {
 		p.Warn(Revokes, KindPolicy, p.Policy, fmt.Sprintf("removes %d of %s", removed, textfmt.Count(before, "user")))

@@ -44,7 +44,7 @@ const (
 	Widens  Effect = "widens"  // a change that gives access which no line of the policy shows
 	Revokes Effect = "revokes" // more than half of the users are removed, or a user permanently loses a password
 	Unmet   Effect = "unmet"   // apply cannot change it, and the policy is not fully enforced until it is fixed
-	Refused Effect = "refused" // impossible; see LeaveStores
+	Refused Effect = "refused" // the change is impossible; see LeaveStores
 )
 
 // Item is one line of a plan.
@@ -55,7 +55,7 @@ type Item struct {
 	Text     string  `json:"text"` // "" if the whole profile, stream or user is added or removed
 	Effect   Effect  `json:"effect"`
 	Messages *uint64 `json:"messages,omitempty"` // number of messages in the stream or bucket, or that wait for the consumer
-	Ends     bool    `json:"-"`                  // it removes a profile
+	Ends     bool    `json:"-"`                  // true if the item removes a profile
 }
 
 // AboutStore reports whether an item concerns a stream, bucket, object store or consumer.
@@ -138,7 +138,7 @@ func (i Item) Same(other Item) bool {
 	return i == other
 }
 
-// Work reports whether the item is a difference between the target and the policy that apply is to remove.
+// Work reports whether apply has to change something in the target for this item.
 func (i Item) Work() bool { return i.Effect != Note && i.Effect != Unmet }
 
 // Pending reports whether the target differs from the policy.
@@ -152,16 +152,16 @@ func (p *Plan) Revokes() bool {
 		})
 }
 
-// Urgent reports whether the plan has work that no store may delay: it revokes or renews a credential, or repairs something other than a
-// store, such as a server that lacks a revocation.
+// Urgent reports whether the plan has work that a problem with a stream or bucket must not delay: it revokes or renews a credential, or
+// repairs something other than a store, such as a server that lacks a revocation.
 func (p *Plan) Urgent() bool {
 	return p.Revokes() || slices.ContainsFunc(p.Items, func(i Item) bool {
 		return i.Effect == Repair && !i.AboutStore() || i.Work() && i.Kind == KindUser && i.Text != ""
 	})
 }
 
-// LeaveStores lets an urgent plan go ahead without its changes of stores and consumers, if only those have one of the blocking effects.
-// It leaves them all out, because they depend on each other.
+// LeaveStores removes the changes of stores and consumers from an urgent plan, if they are the only items with a blocking effect. The rest
+// can then be applied. It removes all of these changes, because they depend on each other.
 func (p *Plan) LeaveStores(blocking ...Effect) {
 	blocks := func(i Item) bool { return slices.Contains(blocking, i.Effect) }
 	if !p.Urgent() || !slices.ContainsFunc(p.Items, blocks) || slices.ContainsFunc(p.Items, func(i Item) bool { return blocks(i) && !i.AboutStore() }) {
@@ -174,7 +174,7 @@ func (p *Plan) LeaveStores(blocking ...Effect) {
 	}
 }
 
-// Same reports whether two plans do the same. The numbers of messages and of connected users, and clients' consumers, may differ.
+// Same reports whether two plans make the same changes. It ignores counts of messages and connected users, and consumers made by clients.
 func (p *Plan) Same(q *Plan) bool {
 	steps := func(items []Item) []Item {
 		return slices.DeleteFunc(slices.Clone(items), func(i Item) bool {

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
-// Lines is the plan as text: the target, the items, and what happens to users. Without changes it is only the notes.
+// Lines returns the plan as text: the target, the items, and what happens to users. A plan without changes gives only its notes.
 func (p *Plan) Lines() []string {
 	var out []string
 	if p.Pending() {
@@ -46,7 +46,7 @@ func (p *Plan) Lines() []string {
 	return append(out, p.users()...)
 }
 
-// LinesSince is the text of the items about consumers that were found after an earlier state of the plan.
+// LinesSince returns a line for each item about a consumer that is in the plan now but is not in earlier.
 func (p *Plan) LinesSince(earlier []Item) (out []string) {
 	shown := map[[2]string]bool{}
 	for _, item := range earlier {
@@ -81,7 +81,7 @@ func (p *Plan) folded() []Item {
 	return out
 }
 
-// Files says how many credentials were written into dir and when the first expires, if any were.
+// Files returns lines that say how many credentials were written into dir and when the first one expires. It returns none if none were.
 func (p *Plan) Files(dir string) []string {
 	if len(p.Written) == 0 {
 		return nil
@@ -141,7 +141,7 @@ func (p *Plan) users() []string {
 	return append(out, line)
 }
 
-// Outcome is the last line of a run, which says where the policy is enforced. noServer is the text for a target without a running server.
+// Outcome returns the last line of a run, which says which servers enforce the policy. noServer is used if no server runs.
 func (p *Plan) Outcome(noServer string) string {
 	line := noServer
 	if n := len(p.Servers); n > 0 && p.Counted {

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// Within reports whether policy b allows a profile everything that policy a allows it. If that cannot be proved, it returns false.
+// Within reports whether everything that policy a allows a profile is also allowed by policy b. If that cannot be proved, it returns false.
 func Within(a, b *contract.Contract, profile string) bool {
 	if a == nil || b == nil {
 		return false
@@ -41,7 +41,7 @@ func sampleUser(c *contract.Contract, p *contract.Profile, round int) compile.In
 	return in
 }
 
-// NewParams lists the parameters that a profile of next did not have in old, or is "".
+// NewParams names the parameters that a profile has in next but not in old, separated by commas. It returns "" if there are none.
 func NewParams(old, next *contract.Contract, profile string) string {
 	if old == nil || old.Profiles[profile] == nil {
 		return ""
@@ -60,12 +60,12 @@ func sameLimits(p, q *contract.Profile) bool {
 		slices.Equal(p.SourceNetworks, q.SourceNetworks)
 }
 
-// rawRows are a profile's rows in the long form. They may have conditions that no sample meets, so they are compared as text.
+// rawRows returns a profile's long-form rows. These are compared as text, because sample parameters may not meet their conditions.
 func rawRows(c *contract.Contract, profile string) []contract.Statement {
 	return slices.DeleteFunc(slices.Clone(c.Statements), func(s contract.Statement) bool { return s.Name != profile || s.Key != "rows" })
 }
 
-// covers reports whether each allow entry of inner, or each deny entry, lies within one of outer.
+// covers reports whether each allow entry of inner lies within an entry of outer. If deny is true, it compares the deny entries.
 func covers(outer, inner []compile.Grant, deny bool) bool {
 	for _, g := range inner {
 		if g.Deny == deny && !slices.ContainsFunc(outer, func(o compile.Grant) bool {

@@ -64,7 +64,7 @@ func User(cred *mint.Credential) ([]nats.Option, error) {
 	return []nats.Option{nats.UserCredentialBytes(text), inboxOf(claims)}, nil
 }
 
-// File is User for a .creds file. It also returns the size of the CONNECT line for a client without a name.
+// File is like [User], but reads a .creds file. It also returns the size of the CONNECT line for a client without a name.
 func File(path string) ([]nats.Option, int, error) {
 	data, err := source.ReadFile(path)
 	if err != nil {
@@ -78,7 +78,7 @@ func File(path string) ([]nats.Option, int, error) {
 	return []nats.Option{nats.UserCredentialBytes(data), inboxOf(parsed.Claims)}, mint.ConnectBytes(len(parsed.JWT), ""), nil
 }
 
-// Redacted is a URL list without user information.
+// Redacted returns a list of URLs without their user names and passwords.
 func Redacted(urls string) string {
 	parts := strings.Split(urls, ",")
 	for i, u := range parts {
@@ -93,8 +93,8 @@ func Redacted(urls string) string {
 	return strings.Join(parts, ",")
 }
 
-// NotConnected is Explained for a failed connect whose CONNECT line has line bytes. If the line was too long, the error names the
-// max_control_line that is needed. A server does not reveal its limit before login (§13.12).
+// NotConnected is like Explained, for a failed connect. line is the size of the CONNECT line in bytes. If that was too long, the error
+// names the max_control_line that is needed. A server does not reveal its limit before login (§13.12).
 func NotConnected(what string, err error, line, margin int) error {
 	want := line + margin
 	hint := fmt.Sprintf("set max_control_line to at least %d on every server, and max_connect_line where it is set, or mint a smaller credential; "+
@@ -165,7 +165,7 @@ func To(ctx context.Context, servers string, options ...nats.Option) (*nats.Conn
 	return Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(servers, options...) })
 }
 
-// CheckVersion refuses a server version below the contract's floor.
+// CheckVersion refuses a server whose version got is older than floor, the oldest version that the contract allows.
 func CheckVersion(got, floor string) error {
 	if floor != "" && semver.Compare("v"+got, "v"+floor) < 0 {
 		return exit.Refused(fmt.Errorf("the server version must be at least %s, not %s", floor, got),

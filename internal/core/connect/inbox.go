@@ -35,13 +35,13 @@ func Inbox(sub jwt.Permission, id string, prefixes ...string) string {
 	return ""
 }
 
-// Samples of a client's subscriptions below its inbox prefix: the shared one for all requests, and that of a single inbox.
+// Example endings of a client's subscriptions below its inbox prefix: the one that all requests share, and that of a single inbox.
 const (
 	requestTail = ".nuid.*"
 	singleTail  = ".nuid"
 )
 
-// InboxHint says how a profile gets an inbox.
+// InboxHint tells the user how to grant a profile an inbox.
 const InboxHint = `grant it "subscribe" of an inbox of its own, such as _INBOX_{connId}.>`
 
 // Hears reports whether a connection from [User] or [File] can receive replies to Conn.Request, and replies on a Conn.NewInbox subject.

@@ -11,8 +11,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 )
 
-// LastGood lets a connection that reads a file at each reconnect fall back on what it read last. It logs the first failure of a series.
-// read may be nil.
+// LastGood wraps read, which reads a file at each reconnect, so that a failed read returns the last good result. Of several failures in a
+// row it logs only the first. read may be nil.
 func LastGood[T any](read func() (T, error)) func() (T, error) {
 	if read == nil {
 		return nil
@@ -37,7 +37,7 @@ func LastGood[T any](read func() (T, error)) func() (T, error) {
 	}
 }
 
-// Rereading is nats.UserCredentials with [LastGood].
+// Rereading is like nats.UserCredentials, but uses the last good content if the file cannot be read at a reconnect. See [LastGood].
 func Rereading(path string) nats.Option {
 	var key nkeys.KeyPair // the key of the most recently requested JWT
 	read := LastGood(func() ([]byte, error) {

@@ -27,7 +27,7 @@ type pinged struct {
 	users   int
 }
 
-// Share is an option that must follow [nats.PingInterval]. It ignores a connection that rarely pings or does not reconnect.
+// Share is a nats.Option that adds a connection to p, unless it rarely pings or does not reconnect. Put it after [nats.PingInterval].
 func (p *Pings) Share(o *nats.Options) error {
 	if patience := 2 * o.PingInterval; o.AllowReconnect && o.PingInterval < ownPing {
 		o.PingInterval, o.ConnectedCB = ownPing, func(nc *nats.Conn) { go p.watch(nc, patience) }
@@ -45,7 +45,7 @@ func (p *Pings) watch(nc *nats.Conn, patience time.Duration) {
 	}
 }
 
-// awaitDoubt pings a server whenever it is this connection's turn. It returns true if any ping fails, false if its status changes.
+// awaitDoubt pings the server on this connection's turns. It returns true if any ping fails, and false if the connection's status changes.
 func (p *Pings) awaitDoubt(nc *nats.Conn, id string, changed <-chan nats.Status) bool {
 	server, leave := p.join(id)
 	defer leave()

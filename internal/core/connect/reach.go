@@ -50,7 +50,7 @@ func Like(nc *nats.Conn, address string) nats.Option {
 	}
 }
 
-// Way returns the proxy and TLS settings of nc, for separate dials.
+// Way returns the proxy and TLS settings of nc, for dialing without nats.go.
 func Way(nc *nats.Conn) (greeting.Way, error) { return WayOf(&nc.Opts) }
 
 // WayOf returns the proxy and TLS settings in o.

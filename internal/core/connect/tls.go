@@ -43,8 +43,8 @@ func (f TLS) Options() ([]nats.Option, error) {
 	return opts, nil
 }
 
-// keepingFiles lets all connections share the last good content of the files that opts read. If those cannot be read now, it returns opts,
-// so that connecting reports it.
+// keepingFiles wraps opts so that all connections fall back on the last good content of the TLS files. If the files cannot be read now, it
+// returns opts unchanged, so that the connect reports the error.
 func keepingFiles(opts []nats.Option) []nats.Option {
 	var files nats.Options
 	if len(opts) == 0 || slices.ContainsFunc(opts, func(set nats.Option) bool { return set(&files) != nil }) {

@@ -58,7 +58,7 @@ type ThirdParty struct {
 	Where map[string]bool // flags that such a kind must have, or not have
 }
 
-// Roles are cotalctl's own duties. The contract names a profile for each.
+// A role is a task that cotalctl itself does on a broker. The contract names the profile to use for each.
 const (
 	RoleProvision  = "provision"       // creates the resources of a space
 	RoleTeardown   = "teardown"        // deletes what may be deleted
@@ -78,7 +78,7 @@ type Document struct {
 
 // Broker holds a contract's requirements on nats-server.
 type Broker struct {
-	Floor, Hardened string // the oldest usable version, and the one that closes known holes
+	Floor, Hardened string // the oldest usable version, and the oldest without known security holes
 	MaxControlLine  int    // the max_control_line of a provisioned server, in bytes
 	MaxPayload      int    // bytes of the largest message; 0 where the contract states none
 	Margin          int    // spare bytes between the largest CONNECT and MaxControlLine
@@ -148,7 +148,7 @@ func (c *Contract) Topology(name string) (*Topology, bool) {
 	return nil, false
 }
 
-// Residual says in words what a compromised user with a row can still do, and what bounds it.
+// Residual is an accepted risk. It says in words what a compromised user can still do with a row's permissions, and what limits that.
 type Residual struct {
 	ID              string
 	Pos             problem.Pos
@@ -182,6 +182,6 @@ type Choice struct {
 	Name    string
 	Pos     problem.Pos
 	Default string
-	Values  map[string]map[string]string // the values of each choice, by name; every choice binds the same names
+	Values  map[string]map[string]string // for each option, the template names that it sets; all set the same names
 	Cite    string
 }

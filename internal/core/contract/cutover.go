@@ -10,7 +10,7 @@ type Cutover struct {
 	Planes      []Plane               // subject families that no old credential may reach
 	Stores      []string              // ids of resources that no old credential may reach
 	Delete      []string              // ids of From's consumers that block an in-place cutover
-	Generations map[string][]Template // recognizes old credentials that have no contract: they can publish within each pattern
+	Generations map[string][]Template // old credentials without a contract, known by where they may publish
 	Notes       []CutNote
 }
 

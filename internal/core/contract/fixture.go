@@ -6,7 +6,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 )
 
-// Fixtures are the credentials and messages whose bytes a contract fixes, and the tables of sizes that follow from them.
+// Fixtures are the contract's example credentials and messages, whose bytes never vary, and the size tables computed from them.
 type Fixtures struct {
 	Pos         problem.Pos
 	Epoch       time.Time // issue time of every credential
@@ -28,7 +28,7 @@ type Fixture struct {
 	Cite     string
 }
 
-// Payload is the largest message of its kind: the headers and one JSON value, which is written in its canonical form.
+// Payload is an example of the largest message of one kind: its headers, and one JSON value that is written in canonical form.
 type Payload struct {
 	Name    string
 	Pos     problem.Pos

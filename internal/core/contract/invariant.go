@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
-// ExclusiveWrite is the kind of invariant that names the only profiles that may publish in a family.
+// ExclusiveWrite is the kind of invariant that names the only profiles that may publish to a set of subjects.
 const ExclusiveWrite = "exclusive-write"
 
 // In these kinds of invariant, the families only select the subjects to check. They do not reserve subjects for a profile.
@@ -18,7 +18,7 @@ const (
 	Placement = "placement"
 )
 
-// ExclusiveRead is the kind of invariant that names the only profiles that may subscribe in a family.
+// ExclusiveRead is the kind of invariant that names the only profiles that may subscribe to a set of subjects.
 const ExclusiveRead = "exclusive-read"
 
 // Invariant is one audit rule of the contract. Fields that its kind does not use are empty.
@@ -83,7 +83,7 @@ type Bound struct {
 	Unbound string // replaces an absent optional value, as in a row; if "", the family is then empty
 }
 
-// Side is one of two sets of permissions that no credential may combine.
+// Side is one of the two sets of permissions in a disjoint invariant. No credential may have permissions from both.
 type Side struct {
 	Publish, Subscribe []Template
 	Verbs              []string // adds to Publish; applies to the resources in On, or to all
@@ -98,7 +98,7 @@ func (i *Invariant) AllVerbs() []string {
 	return append([]string{i.Verb}, i.Verbs...)
 }
 
-// Places lists the accounts that a placement names.
+// Places lists the accounts that a placement invariant allows.
 func (i *Invariant) Places() []string {
 	if i.Account == "" {
 		return i.Accounts

@@ -6,7 +6,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 )
 
-// Kind is a record kind of the contract: a key grammar and its rules.
+// Kind is a kind of KV entry that the contract declares: the grammar of its keys, and its rules.
 type Kind struct {
 	Name         string
 	Grammar      *Grammar // turns a third party's name into one token; nil if the name already is one

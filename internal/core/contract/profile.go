@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
-// Trust classes of a profile, from least to most trusted with the space.
+// Trust classes of a profile, from the least trusted to the most trusted.
 const (
 	TrustUntrusted     = "untrusted"
 	TrustSinglePurpose = "single-purpose"
@@ -79,13 +79,13 @@ type Family struct {
 	Where map[string]bool
 }
 
-// Derive names a template so that rows can refer to it.
+// Derive gives a name to a value that is built from a template, so that rows can use it like a parameter.
 type Derive struct {
 	Name string
 	Text Template
 }
 
-// Lifecycle is what provisioning creates and removes for one holder of a profile.
+// Lifecycle lists the durables and KV entries that provisioning creates for one user of a profile, and later removes.
 type Lifecycle struct {
 	Name      string
 	Pos       problem.Pos
@@ -98,8 +98,8 @@ type Lifecycle struct {
 	Cite      string
 }
 
-// LifecycleDurable is a durable consumer of a lifecycle, repeated for each binding of Each. With Keep, as for a durable that a role shares,
-// it survives the lifecycle.
+// LifecycleDurable is a durable consumer of a lifecycle, with one copy for each item of Each. If Keep is set, it is not removed with the
+// lifecycle. That suits a durable that all users of a role share.
 type LifecycleDurable struct {
 	Consumer string
 	Each     []Each
@@ -108,8 +108,8 @@ type LifecycleDurable struct {
 	Keep     bool
 }
 
-// LifecycleRecord is a KV entry of a lifecycle. The name "frontier.<stream id>" is bound in its templates to the stream's last
-// sequence at activation.
+// LifecycleRecord is a KV entry of a lifecycle. Its templates may use "frontier.<stream id>", which is that stream's last sequence at the
+// time when the lifecycle was first provisioned.
 type LifecycleRecord struct {
 	Bucket string
 	Key    Template

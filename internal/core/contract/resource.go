@@ -48,7 +48,7 @@ func (c *Contract) Origins(r *Resource) []*Resource {
 // SyncAlways requires a message to be on disk before it is acknowledged.
 const SyncAlways = "always"
 
-// Initial is a record that a bucket is created with.
+// Initial is a KV entry that provisioning writes into a new bucket.
 type Initial struct {
 	Pos   problem.Pos
 	Key   Template

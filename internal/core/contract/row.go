@@ -6,7 +6,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 )
 
-// Row is one line of the ownership matrix: who may do what on which subjects.
+// Row is one line of a contract. It says which profiles may do what on which subjects.
 type Row struct {
 	ID         string
 	Pos        problem.Pos
@@ -84,7 +84,7 @@ type Op struct {
 	Type     string    // "stream" or "service", in a share row
 }
 
-// Each iterates a row over a list: a list-valued path, or literals.
+// Each repeats a row for every item of a list. The list is a parameter, or is written out in the row.
 type Each struct {
 	As       string
 	Path     []string

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
-// StarRule says where a grammar admits "*" as a whole segment.
+// StarRule says where in a dotted name a grammar allows a segment to be "*".
 type StarRule string
 
 // The star rules.
@@ -18,7 +18,7 @@ const (
 	StarInner StarRule = "inner-only" // anywhere but in the last segment
 )
 
-// Grammar is the shape of one token, or of a dotted name of such tokens.
+// Grammar says which texts are valid for a parameter: one token, or several tokens joined by dots.
 type Grammar struct {
 	Name    string // "" for an inline grammar
 	Pos     problem.Pos
@@ -110,7 +110,7 @@ type Record struct {
 	Cases  map[string][]*Param // the fields of each case of a one-of record; nil for a plain record
 }
 
-// Variant gives the tokens that each case of a record becomes where it is spliced ("{t...}").
+// Variant lists, for each case of a one-of record, the subject tokens that replace a placeholder such as "{t...}".
 type Variant struct {
 	Name  string // the record's name
 	Pos   problem.Pos

@@ -9,8 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 )
 
-// withContractTag returns the tags with the one that names the contract. It adds none for a policy, or if the profile or the template
-// has its own use for that name: the broker would put the contract's name into subjects.
+// withContractTag appends the tag that names the contract. It adds none for a policy. Nor does it if the profile or its template already
+// uses that tag name, because the broker would then put the contract's name into subjects.
 func (o Order) withContractTag(tags []string) []string {
 	taken := func(t *compile.Tag) bool { return t.Name == contract.Tag }
 	if o.Contract.Policy || contract.OwnsTag(o.Profile) || o.Template != nil && slices.ContainsFunc(o.Template.Tags, taken) {
@@ -30,7 +30,7 @@ func Measure(c *contract.Contract, p *contract.Profile, set *compile.PermissionS
 	return tags, size, err
 }
 
-// mintTagged mints with the contract's tag, or without it if the size gate leaves no room for it.
+// mintTagged mints a credential with the tag that names the contract, or without it if the JWT would then exceed its size limit.
 func (o Order) mintTagged(issuer *mint.Issuer, r mint.Request) (*mint.Credential, error) {
 	tagged := r
 	tagged.Tags = o.withContractTag(r.Tags)

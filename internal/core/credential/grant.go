@@ -44,7 +44,7 @@ func (j *Judge) compiled(cfg audit.Config, scope *compile.Scope, p *contract.Pro
 		kept = &keptJudge{judge, cfg.Contract, cfg.Topology, cfg.Space}
 	}
 	found, err := kept.Compiled(scope, p, set)
-	if err == nil { // a judge reports each error only once, so drop it after one
+	if err == nil { // a judge reports each error only once, so reuse only one that found none
 		j.idle.Put(kept)
 	}
 	return found, err

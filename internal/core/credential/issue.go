@@ -26,7 +26,7 @@ type Minter struct {
 	Rand    io.Reader
 }
 
-// Order asks for one credential.
+// Order describes one credential to mint.
 type Order struct {
 	Contract *contract.Contract
 	Topology *contract.Topology
@@ -35,7 +35,7 @@ type Order struct {
 	Input    compile.Input
 	TTL      time.Duration
 	Window   Window            // replaces TTL if Expires is set
-	Gate     int               // in bytes; 0 means the profile's own gate
+	Gate     int               // JWT size limit in bytes; 0 means the profile's limit
 	Template *compile.Template // the scope of the issuer's key; nil puts the permissions in the credential
 	After    int64             // users issued up to this Unix time are revoked
 	Name     string            // if "", the name is made from the profile and its values
@@ -119,7 +119,7 @@ func (o Order) Tags(scope *compile.Scope) ([]string, error) {
 const longestWait = 3 * time.Second
 
 // IssueTime returns the current time, waiting if needed until it is later than after, the time of a revocation of all users. The server
-// rejects credentials issued in that second. Postdating is no option, because such a credential would survive the next revocation.
+// rejects credentials issued in that second. A credential dated in the future would survive the next revocation.
 func (e Minter) IssueTime(after int64) (time.Time, error) {
 	now := e.Now()
 	if now.Unix() > after {

@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 )
 
-// Credential reads the record of a .creds or .jwt file from its own JWT. Of several users it takes the first, as clients do.
+// Credential describes the credential in a .creds or .jwt file, using only its JWT. Of several users it takes the first, as clients do.
 func Credential(path string) (keydir.Issued, error) {
 	all, err := Credentials(path)
 	if err != nil {
@@ -57,7 +57,7 @@ func recordIn(path string, data []byte) (_ keydir.Issued, err error) {
 	return RecordOf(c), nil
 }
 
-// RecordOf is the record of a user JWT.
+// RecordOf converts the claims of a user JWT to the record that is kept of an issued credential.
 func RecordOf(c *jwt.UserClaims) keydir.Issued {
 	return keydir.Issued{User: c.Subject, Account: cmp.Or(c.IssuerAccount, c.Issuer), Issuer: c.Issuer, Profile: c.Name, Tags: c.Tags,
 		IssuedAt: c.IssuedAt, Expires: cmp.Or(c.Expires, Never)}

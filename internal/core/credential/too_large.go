@@ -83,8 +83,8 @@ func (o Order) size(issuer *mint.Issuer, r mint.Request, scope *compile.Scope) (
 	return claims.JWTBytes, true
 }
 
-// waysDown returns the changes that bring a credential under the gate, cheapest first. It tries another choice, a shorter list, and a
-// shorter list combined with the best choice that is not enough alone.
+// waysDown returns the parameter changes that make a credential small enough, cheapest first. It tries another value for a choice, a
+// shorter list, and a shorter list together with the best choice that is not enough alone.
 func waysDown(p *contract.Profile, in compile.Input, gate *mint.GateError, measure func(compile.Input) (int, bool)) []way {
 	var fit []way
 	best := way{Alternative: compile.Alternative{Input: in}, size: gate.Size}
@@ -108,7 +108,7 @@ func waysDown(p *contract.Profile, in compile.Input, gate *mint.GateError, measu
 	return fit
 }
 
-// shorterLists returns, for each list, the smallest cut that fits the gate when added to the change from.
+// shorterLists starts from the change from, and finds for each list parameter the fewest items to remove so that the JWT fits in gate.
 func shorterLists(p *contract.Profile, from way, gate int, measure func(compile.Input) (int, bool)) []way {
 	var out []way
 	lists := compile.Lists(p, from.Input)

@@ -21,7 +21,7 @@ const (
 	pendingSuffix = ".making"
 )
 
-// Change is the plan action of an edit.
+// Change says what an edit does to an account, as a plan shows it.
 type Change string
 
 // The values of Change.
@@ -147,7 +147,7 @@ func (a *Account) plainSigners() []string {
 	})
 }
 
-// ofOthers reports whether another writer added an entry.
+// ofOthers reports whether the claim at p was added by another program that pushes this account, such as nsc.
 func (a *Account) ofOthers(p position) bool {
 	_, found := slices.BinarySearch(a.state.Others, p.String())
 	return found

@@ -51,7 +51,7 @@ func validClaims(c *jwt.AccountClaims) error {
 	return nil
 }
 
-// ownKeys are the signing keys that the directory gave the account.
+// ownKeys returns the signing keys that this directory added to the account, without those that other programs added.
 func (a *Account) ownKeys() jwt.SigningKeys {
 	out := jwt.SigningKeys{}
 	for key, scope := range a.Claims.SigningKeys {
@@ -84,8 +84,8 @@ func (e entries) typed() (*jwt.AccountClaims, error) {
 	return c, nil
 }
 
-// unsigned returns a JWT without its signature. The bytes are the jwt library's, unless the library would drop or alter another writer's
-// claim, such as one that it does not know.
+// unsigned returns a JWT without its signature. The jwt library encodes it, unless the library would drop or alter a claim that another
+// program added, such as one that it does not know.
 func (e entries) unsigned(issuer string, now time.Time) (string, error) {
 	c, err := e.typed()
 	if err != nil {

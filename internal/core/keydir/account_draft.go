@@ -72,7 +72,7 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 // threeWay collects the inputs of the merge.
 func (s AccountSpec) threeWay(old *Account, news []*Account, base *Account) (threeWay, error) {
 	m := threeWay{removed: old.state.Removed}
-	if slices.Contains(s.Held, old.JWT) { // the servers have seen the removals, so allow re-adding, except keys that may be stolen
+	if slices.Contains(s.Held, old.JWT) { // a server has the removals, so others may add those claims again, but never a signing key
 		m.removed = slices.DeleteFunc(slices.Clone(old.state.Removed), func(path string) bool { return !strings.HasPrefix(path, signingKeys+".") })
 	}
 	m.removed = s.withUntrusted(m.removed)

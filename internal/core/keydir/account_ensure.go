@@ -67,7 +67,7 @@ func (d *Dir) makeAccount(s AccountSpec) (*Account, Change, error) {
 	return a, Create, err
 }
 
-// first is the first JWT of an account.
+// first drafts the first JWT of a new account.
 func (s AccountSpec) first(keys accountKeys, operator string) (*accountDraft, error) {
 	c, err := s.compose(nil, keys, nil)
 	if err != nil {
@@ -123,7 +123,7 @@ type accountKeys struct {
 func pendingRel(s AccountSpec) string { return accountRel(s.Space, s.Account) + pendingSuffix }
 
 // drawAccountKeys generates the two keys of a new account, reusing any that a killed run stored. It writes nothing. The caller wipes the
-// fresh keys.
+// new keys.
 func (d *Dir) drawAccountKeys(s AccountSpec) (keys accountKeys, fresh []nkeys.KeyPair, err error) {
 	if err := checkAccount(s.Space, s.Account); err != nil {
 		return keys, nil, err

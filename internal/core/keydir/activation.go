@@ -19,7 +19,7 @@ func (d *Dir) Activation(space, account, importer string, subject jwt.Subject, k
 	return SignActivation(key, exporter.Public, importer, subject, kind, now)
 }
 
-// SignActivation lets an account import a private export. key is one of the exporter's.
+// SignActivation returns the activation token with which importer can import a private export. key is a key of the exporter.
 func SignActivation(key nkeys.KeyPair, exporter, importer string, subject jwt.Subject, kind jwt.ExportType, now time.Time) (string, error) {
 	c := jwt.NewActivationClaims(importer)
 	c.Name, c.ImportSubject, c.ImportType, c.IssuerAccount = string(subject), subject, kind, exporter

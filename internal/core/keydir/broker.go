@@ -27,7 +27,7 @@ type Running struct {
 	WebSocket string `json:"websocket,omitempty"` // ws://host:port, if that listener is open
 }
 
-// BrokerLock is the right to run the broker of a directory.
+// BrokerLock is the lock that a process must hold to run a broker on the directory.
 type BrokerLock struct {
 	dir    *Dir
 	unlock *func() // nil after Release; a pointer keeps this released type comparable
@@ -90,7 +90,7 @@ type brokerRecord struct {
 	Dir string `json:"dir,omitempty"` // where the directory was when the broker started
 }
 
-// MovedFrom returns the path under which the announced broker keeps its stores, if that is no longer this directory.
+// MovedFrom returns the directory's old path, if the directory was moved and the running broker still keeps its stores there.
 func (d *Dir) MovedFrom(ctx context.Context) string {
 	var r brokerRecord
 	if text, err := d.readFile(brokerFile); err != nil || json.Unmarshal(text, &r) != nil {

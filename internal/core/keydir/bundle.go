@@ -78,7 +78,7 @@ func (d *Dir) bundleAccount(b *Bundle, space, id string) error {
 		switch {
 		case err == nil:
 			b.Seeds[public] = seed
-		case public == a.Signing || !errors.Is(err, ErrNotFound): // other keys may be a service's, or another writer's
+		case public == a.Signing || !errors.Is(err, ErrNotFound): // other seeds may be absent: a service or another program has them
 			return fmt.Errorf("key of account %s: %w", a.Name, err)
 		}
 	}
@@ -130,7 +130,7 @@ func (b *Bundle) Check(space string) error {
 	return errors.Join(errs...)
 }
 
-// Unpack writes a bundle's keys, files and accounts, but not its record. This directory's operator signs the accounts. With keep, the
+// Unpack writes a bundle's keys, files and accounts, but not space.yaml. This directory's operator signs the accounts. If keep is true, the
 // directory's version of the space stays. In both cases an existing account gets the revocations of both versions.
 func (d *Dir) Unpack(space string, b *Bundle, keep bool) error {
 	if !keep {
@@ -170,7 +170,7 @@ func (d *Dir) unpackAccount(space, id, token string, keep bool) error {
 	if token, err = d.signAgain(token, c.Revocations, time.Unix(newest(token, other), 0)); err != nil {
 		return err
 	}
-	if had != nil && had.JWT != token { // servers may still hold the one that is replaced
+	if had != nil && had.JWT != token { // servers may still have the replaced JWT, so remember it
 		err = d.writeMerged(had, had.follow(nil))
 	}
 	if err == nil {

@@ -43,7 +43,7 @@ func ParseCallout(path string, text []byte) (c Callout, err error) {
 
 func calloutRel(space string) string { return filepath.Join("spaces", space, CalloutFile) }
 
-// Callout returns the zero value for a space that has none.
+// Callout reads the record of a space's callout keys. It returns the zero value if the space has no callout.
 func (d *Dir) Callout(space string) (Callout, error) {
 	text, err := d.readFile(calloutRel(space))
 	if errors.Is(err, ErrNotFound) {
@@ -54,7 +54,7 @@ func (d *Dir) Callout(space string) (Callout, error) {
 	return ParseCallout(d.join(calloutRel(space)), text)
 }
 
-// WriteCallout must come before an account names the keys, or the directory would try to sign with them.
+// WriteCallout stores the callout's public keys. Call it before an account lists them, or the directory would try to sign with them.
 func (d *Dir) WriteCallout(space string, c Callout) error { return d.writeNote(calloutRel(space), c) }
 
 // DefaultSentinel returns the server's default_sentinel and the space that it belongs to, or "".
@@ -68,7 +68,7 @@ func (d *Dir) DefaultSentinel() (token, space string, err error) {
 	return "", "", err
 }
 
-// SignsForCallout reports whether a key is the one that the callout service now has for this account.
+// SignsForCallout reports whether key is the signing key that the callout service currently uses for this account.
 func (a *Account) SignsForCallout(key string) bool {
 	return slices.Contains(a.callout.Keys(), key) && !slices.Contains(a.callout.Retired, key)
 }

@@ -58,7 +58,7 @@ func Open(path string) (*Dir, error) {
 
 const ignoreAll = "# This directory holds private keys.\n*\n"
 
-// hideFromGit keeps git from staging the seeds. It leaves an existing .gitignore alone, and does nothing in a read-only directory.
+// hideFromGit writes a .gitignore, so that git does not stage the seeds. It leaves an existing one, or a read-only directory, alone.
 func (d *Dir) hideFromGit() {
 	if there, err := d.exists(ignoreFile); !there && err == nil {
 		_ = files.Replace(d.join(ignoreFile), []byte(ignoreAll))

@@ -139,7 +139,7 @@ func (d *Dir) unmake(cause error) error {
 	return errors.Join(cause, d.remove("keys", "creds", systemFile, ignoreFile, makingFile))
 }
 
-// makeSystem writes the system account and its credentials, and drops the seeds that could sign more of them.
+// makeSystem writes the system account and its credentials. It discards the seeds that could sign further system credentials.
 func (d *Dir) makeSystem(operator nkeys.KeyPair, o Options) (public string, err error) {
 	identity, public, err := newKey(nkeys.PrefixByteAccount, o.Rand)
 	if err != nil {

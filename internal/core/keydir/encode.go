@@ -53,7 +53,7 @@ func unsigned(claims any, data *jwt.ClaimsData, issuer string, now time.Time) (s
 	return header + "." + body, err
 }
 
-// seal signs the text of a JWT.
+// seal appends the signature to the unsigned text of a JWT.
 func seal(text string, key nkeys.KeyPair) (string, error) {
 	sig, err := key.Sign([]byte(text))
 	if err != nil {

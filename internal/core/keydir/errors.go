@@ -2,7 +2,7 @@ package keydir
 
 import "errors"
 
-// Sentinels on which callers branch.
+// Errors that callers test for with errors.Is.
 var (
 	// ErrNotMade: no space directory exists at the path.
 	ErrNotMade = errors.New("no space directory")

@@ -56,7 +56,7 @@ func (d *Dir) mkdir(rel string) error {
 	return nil
 }
 
-// sweep removes the temporary files of a killed run, except that of broker.json, which the broker's lock protects.
+// sweep removes the temporary files of a killed run. It skips the one for broker.json, which is written under the broker's lock instead.
 func (d *Dir) sweep() error {
 	var errs []error
 	for _, top := range []string{"", "keys", "creds", "spaces"} {

@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/files"
 )
 
-// issuedSuffix ends a record's name, EXPIRES-USER.json. Expired records are found without reading them.
+// issuedSuffix ends the file name of a credential's record, EXPIRES-USER.json. The name alone shows whether the record has expired.
 const issuedSuffix = ".json"
 
 // Issued is the record of a credential: who it is for and which key signed it. It holds neither seed nor JWT.
@@ -37,7 +37,7 @@ type Issued struct {
 // completeFile marks a space that has recorded every credential since its creation.
 const completeFile = "complete"
 
-// BeginIssued starts the records of a new space.
+// BeginIssued marks a new space as having a record of every credential that it issues.
 func (d *Dir) BeginIssued(space string) error {
 	if err := checkName("space", space); err != nil {
 		return err
@@ -46,7 +46,7 @@ func (d *Dir) BeginIssued(space string) error {
 	return err
 }
 
-// IssuedComplete reports whether the records of a space began before its first credential.
+// IssuedComplete reports whether a space has recorded every credential that it ever issued.
 func (d *Dir) IssuedComplete(space string) (bool, error) {
 	return d.exists(filepath.Join(issuedRel(space), completeFile))
 }

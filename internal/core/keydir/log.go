@@ -20,7 +20,7 @@ const LogSchema = "cotalctl/log/v1"
 // Events of a space's log.
 const (
 	LogSkipDoctor   = "skip-doctor"   // the command ran without the doctor
-	LogDoctorPassed = "doctor-passed" // the servers met every floor
+	LogDoctorPassed = "doctor-passed" // the servers met every minimum requirement
 )
 
 const (
@@ -43,7 +43,7 @@ type LogEntry struct {
 	Floors   *LogFloors `json:"floors,omitempty"`   // set for LogDoctorPassed
 }
 
-// LogFloors are the floors that the servers met. A zero field was not checked.
+// LogFloors are the minimum requirements that the servers met. A zero field was not checked.
 type LogFloors struct {
 	Version     string `json:"version"`
 	ControlLine int    `json:"max_control_line"` // bytes

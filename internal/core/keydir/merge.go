@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
-// threeWay merges this directory's desired claims into an account that other writers may have changed.
+// threeWay merges the claims that this directory wants into an account that other writers (programs such as nsc) may have changed.
 type threeWay struct {
 	last     entries  // the directory's claims when it last wrote the account
 	next     entries  // the directory's claims now
@@ -99,7 +99,7 @@ func (m threeWay) conflicts(p position) []Conflict {
 	maps.Copy(all, h)
 	var out []Conflict
 	for _, path := range slices.Sorted(maps.Keys(all)) {
-		if l[path] == n[path] || l[path] == h[path] || n[path] == h[path] || strings.HasSuffix(path, tokenPart) { // only this directory signs its tokens
+		if l[path] == n[path] || l[path] == h[path] || n[path] == h[path] || strings.HasSuffix(path, tokenPart) { // only we sign activation tokens
 			continue
 		}
 		out = append(out, Conflict{Path: textfmt.Printable(path), Last: shown(path, l[path]), Held: shown(path, h[path]), Next: shown(path, n[path])})
@@ -148,7 +148,7 @@ func seconds(v any) int64 {
 var ownLimits = []string{"mem_storage", "disk_storage", "streams", "consumer", "max_ack_pending", "mem_max_stream_bytes", "disk_max_stream_bytes",
 	"max_bytes_required", "tiered_limits", "leaf", "disallow_bearer"}
 
-// over returns a copy of others in which the given claims come from e.
+// over returns a copy of others in which the named claims are replaced by those of e.
 func (e entries) over(others entries, claims ...string) entries {
 	out := maps.Clone(others)
 	maps.DeleteFunc(out, func(p position, _ any) bool { return slices.Contains(claims, p.claim) })
@@ -178,7 +178,7 @@ func defaultEntries(account string) (entries, error) {
 	return claimsEntries(c)
 }
 
-// stated returns the directory's own entries that differ from the defaults. A missing default becomes nil, because JSON omits a limit of 0.
+// stated returns the entries that this directory set to a non-default value. A limit that e lacks becomes nil: it is 0, which JSON omits.
 func (e entries) stated(defaults entries, others map[string]bool) entries {
 	out := entries{}
 	for p, v := range e {
@@ -208,7 +208,7 @@ type ConflictError struct {
 	Conflicts []Conflict
 }
 
-// Error has a line for each claim.
+// Error returns one line for each claim in conflict.
 func (e *ConflictError) Error() string {
 	lines := make([]string, len(e.Conflicts))
 	for i, c := range e.Conflicts {

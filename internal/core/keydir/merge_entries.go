@@ -53,7 +53,7 @@ func (p position) String() string {
 // rather than [jwt.AccountClaims], to preserve unknown claims.
 type entries map[position]any
 
-// tokenEntries are the entries of a JWT whose signature was checked.
+// tokenEntries splits an account JWT into entries. The caller must have checked its signature.
 func tokenEntries(token string) (entries, error) {
 	var doc Document
 	if err := Payload(token, &doc); err != nil {

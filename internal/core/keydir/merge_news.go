@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 )
 
-// news returns the servers' JWTs that other writers made and that are not merged yet, the newest last.
+// news returns the account JWTs on the servers that other programs wrote and that are not merged yet, the newest last.
 func (d *Dir) news(s AccountSpec, old *Account) ([]*Account, error) {
 	var out []*Account
 	for _, token := range s.Held {
@@ -62,8 +62,8 @@ func (a *Account) withNews(was entries, news []*Account, defaults entries) (entr
 	return out, nil
 }
 
-// adds reports whether to accept an entry from a JWT that is in doubt. Such a JWT can neither remove an entry nor change one of the
-// directory's.
+// adds reports whether to accept an entry from a JWT that may be outdated (see inDoubt). Such a JWT may add entries, but may neither remove
+// one nor change one that this directory set.
 func (a *Account) adds(p position, was, now, defaults entries, issued int64) bool {
 	switch {
 	case reflect.DeepEqual(now[p], defaults[p]):

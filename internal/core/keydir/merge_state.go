@@ -87,7 +87,7 @@ func (a *Account) inDoubt(issued int64) bool {
 	return issued < a.state.Since || issued <= a.state.Forgotten
 }
 
-// follow returns the merge state after a's JWT and the news have been merged.
+// follow returns the next merge state, in which a's current JWT and the JWTs in news count as merged.
 func (a *Account) follow(news []*Account) mergeState {
 	out := a.state
 	out.Seen = append(slices.Clone(out.Seen), seenJWT{digest(a.JWT), a.Claims.IssuedAt})

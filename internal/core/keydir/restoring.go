@@ -15,7 +15,7 @@ const (
 	RestoreOpening // clients may have been let in
 )
 
-// Restoring records the progress of a restore. It is written before the space's Away mark, and is valid only while that mark equals Mark.
+// Restoring records the progress of a restore. It is written before SpaceInfo.Away is set, and is valid only while Away equals Mark.
 type Restoring struct {
 	Backup string   `json:"backup"`
 	Mark   string   `json:"mark"`
@@ -29,7 +29,7 @@ type Restoring struct {
 
 func restoringRel(space string) string { return filepath.Join("spaces", space, restoringFile) }
 
-// Restoring is the unfinished restore of a space, or nil.
+// Restoring returns the progress of a space's unfinished restore, or nil if there is none.
 func (d *Dir) Restoring(space string) (*Restoring, error) {
 	info, err := d.Space(space)
 	if errors.Is(err, ErrNotFound) {
@@ -44,7 +44,7 @@ func (d *Dir) Restoring(space string) (*Restoring, error) {
 	return &r, nil
 }
 
-// NoteRestoring writes the note; nil removes it.
+// NoteRestoring stores the progress of a space's restore. If r is nil, it removes the stored progress.
 func (d *Dir) NoteRestoring(space string, r *Restoring) error {
 	if err := checkName("space", space); err != nil {
 		return err
@@ -55,7 +55,7 @@ func (d *Dir) NoteRestoring(space string, r *Restoring) error {
 	return d.writeNote(restoringRel(space), r)
 }
 
-// NoteRestored replaces the note of a restore that has ended with one that only names its backup.
+// NoteRestored replaces the stored progress of a finished restore with just the id of its backup.
 func (d *Dir) NoteRestored(space, backup string) error {
 	return d.NoteRestoring(space, &Restoring{Backup: backup, Mark: "it was restored", Stage: RestoreOpening})
 }

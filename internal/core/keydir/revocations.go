@@ -72,7 +72,7 @@ func lastExpiry(user string, all []Issued) (expires int64, known bool) {
 	return expires, known
 }
 
-// revoked reads until when revocations are needed, by user.
+// revoked returns, for each revoked user, the time until which the revocation is needed.
 func (d *Dir) revoked(space string) (map[string]int64, error) {
 	var out map[string]int64
 	if _, err := d.readNote(revokedRel(space), &out); err != nil {

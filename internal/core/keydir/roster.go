@@ -35,7 +35,7 @@ type Member struct {
 // Newest is the record of the user's current credential.
 func (m *Member) Newest() Issued { return m.Issued[len(m.Issued)-1] }
 
-// Add records a new credential. It replaces the earlier record of the same signing key, and keeps the later of their times.
+// Add records a new credential. It replaces an earlier record with the same signing key, keeping the later issue time and the later expiry.
 func (m *Member) Add(next Issued) {
 	if at := slices.IndexFunc(m.Issued, func(i Issued) bool { return i.Issuer == next.Issuer }); at >= 0 {
 		next.IssuedAt, next.Expires = max(next.IssuedAt, m.Issued[at].IssuedAt), max(next.Expires, m.Issued[at].Expires)
@@ -51,7 +51,7 @@ func (r *Roster) Admitted() map[string]*Member {
 	return out
 }
 
-// End takes a user off the roster.
+// End removes a user from the roster, and moves its credentials to Ended so that they are revoked.
 func (r *Roster) End(name string) {
 	r.Ended = append(r.Ended, r.Users[name].Issued...)
 	delete(r.Users, name)

@@ -153,5 +153,5 @@ func (s AccountSpec) rotate(c *jwt.AccountClaims) error {
 	return nil
 }
 
-// PlainSigners is how many signing keys without a scope this directory gave the account.
+// PlainSigners returns how many unscoped signing keys this directory has added to the account.
 func (a *Account) PlainSigners() int { return len(a.plainSigners()) }

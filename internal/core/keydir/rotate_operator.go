@@ -21,8 +21,8 @@ func (d *Dir) RotateOperator(now time.Time, rand io.Reader) error {
 	return d.RotateOperatorKeeping(now, rand, nil)
 }
 
-// RotateOperatorKeeping is [Dir.RotateOperator] that keeps the revocations in held, the JWTs that servers have. It keeps nothing else of
-// those, because an attacker with the old key may have signed them.
+// RotateOperatorKeeping is like [Dir.RotateOperator], but also keeps the revocations in held, the account JWTs that servers have. It takes
+// nothing else from those JWTs, because an attacker with the old key may have signed them.
 func (d *Dir) RotateOperatorKeeping(now time.Time, rand io.Reader, held []string) error {
 	if !d.held.Load() {
 		return ErrNotLocked
@@ -106,8 +106,8 @@ func (d *Dir) Resolved(store string, accounts []string) (tokens []string) {
 	return tokens
 }
 
-// Revocations returns the revocations in account JWTs, by account. A revocation of all users is dated now at the latest, so that it cannot
-// close an account for the future.
+// Revocations returns the revocations in account JWTs, by account. A revocation of all users that is dated in the future is moved back to
+// now, so that it cannot block new credentials.
 func Revocations(tokens []string, now time.Time) map[string]jwt.RevocationList {
 	out := map[string]jwt.RevocationList{}
 	for _, token := range tokens {
@@ -128,7 +128,7 @@ func Revocations(tokens []string, now time.Time) map[string]jwt.RevocationList {
 	return out
 }
 
-// KeepRevocations adds to an account those of its revocations that it lacks, and returns their number.
+// KeepRevocations adds to c the revocations that byAccount has for this account and c lacks. It returns how many it added.
 func KeepRevocations(c *jwt.AccountClaims, byAccount map[string]jwt.RevocationList) (added int) {
 	for user, at := range byAccount[c.Subject] {
 		if at > c.Revocations[user] {

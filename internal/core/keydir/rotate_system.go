@@ -22,7 +22,7 @@ type systemNote struct {
 
 func systemNoteRel() string { return systemFile + rotatingSuffix }
 
-// SystemNext is the new signing key of the system account while a rotation of it is under way, else "".
+// SystemNext returns the system account's new signing key during a rotation, and otherwise "".
 func (d *Dir) SystemNext() (string, error) {
 	var note systemNote
 	_, err := d.readNote(systemNoteRel(), &note)

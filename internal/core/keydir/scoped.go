@@ -19,7 +19,7 @@ type ScopedKey struct {
 	Params  map[string]any `yaml:"params,omitempty"`
 }
 
-// ScopedKey is the scoped key of that name, and whether there is one.
+// ScopedKey returns the space's scoped signing key with this name, and whether there is one.
 func (s SpaceInfo) ScopedKey(name string) (ScopedKey, bool) {
 	i := slices.IndexFunc(s.Scoped, func(k ScopedKey) bool { return k.Name == name })
 	if i < 0 {

@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// shutTag marks the JWT of a shut account. Only servers have such a JWT, and the directory keeps the open version.
+// shutTag marks the JWT of an account that accepts no connections (see [Dir.Shut]). Only servers have it; the directory keeps the usual JWT.
 const shutTag = "cotalctl:shut"
 
 // IsShut reports whether an account JWT was made by [Dir.Shut].
@@ -30,7 +30,7 @@ func newest(tokens ...string) (issued int64) {
 	return issued
 }
 
-// Passage lists the subjects through which the tool reaches a shut account.
+// Passage lists the subjects that a shut account still exports and imports, so that cotalctl can reach its streams.
 type Passage struct {
 	Services []string
 	Out, In  string // subjects of the stream export and the stream import

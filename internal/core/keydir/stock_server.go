@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/files"
 )
 
-// findStockServer looks for a stock nats-server on the directory, which takes no lock. It returns the server if it is identified and
-// answers, ErrLocked if one may be running, and nil, nil otherwise.
+// findStockServer looks for a stock nats-server that uses the directory. Such a server takes no lock. It returns the server if it is
+// identified and answers, ErrLocked if one may be running, and nil, nil otherwise.
 //
 // It checks the pid and ports files by their process's start time, command line and configuration, where /proc has them, and by the INFO at
 // their URL. It misses a server whose process and listener are both hidden, as in a container, or whose configuration has no pid_file.
@@ -49,7 +49,7 @@ func (d *Dir) findStockServer(ctx context.Context) (*Running, error) {
 	return nil, nil
 }
 
-// claimed returns the ErrLocked error for a claim that may be true.
+// claimed returns the ErrLocked error for a pid or ports file whose server may still be running.
 func (d *Dir) claimed(c claim, r *Running) error {
 	path := d.join(c.file)
 	if c.pid == 0 {
@@ -64,7 +64,7 @@ func (d *Dir) claimed(c claim, r *Running) error {
 		fmt.Sprintf("stop it, or name it with --server %s; if no nats-server runs on the directory, remove %s", at, path))
 }
 
-// dial tries the claim's URLs, and returns the first server that answers and its name.
+// dial tries the URLs from a ports file, and returns the first server that answers and its name.
 func (c claim) dial(ctx context.Context) (r *Running, name string) {
 	for _, text := range c.urls {
 		u, err := url.Parse(text)

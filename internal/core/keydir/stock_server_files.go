@@ -102,13 +102,13 @@ func isDir(path string) bool {
 	return err == nil && info.IsDir()
 }
 
-// verdict says how far a claim can be believed.
+// verdict says how likely it is that the server of a pid or ports file still runs.
 type verdict int
 
 const (
-	doubtful verdict = iota // may be true, so no second broker may start
+	doubtful verdict = iota // it may be running, so no second broker may start
 	stale                   // the server's process has ended
-	likely                  // true if the server at its URL has the broker's name
+	likely                  // it runs if the server at its URL has the broker's name
 	certain                 // the process was started with a configuration of this directory
 )
 

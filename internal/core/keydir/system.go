@@ -73,7 +73,7 @@ func (d *Dir) SystemJWT() (string, error) {
 // SystemSigners are the public keys that may sign users of the system account, sorted.
 func (d *Dir) SystemSigners() []string { return plainSigners(d.system) }
 
-// newSystem is the system account that names these signing keys.
+// newSystem returns the claims of a system account with these signing keys.
 func newSystem(public string, signers ...string) *jwt.AccountClaims {
 	c := jwt.NewAccountClaims(public)
 	c.Name = "SYS"

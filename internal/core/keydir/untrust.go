@@ -26,7 +26,7 @@ func (s AccountSpec) untrust(c *jwt.AccountClaims, keys accountKeys) error {
 	return nil
 }
 
-// untrusted fails if the spec's Claims added a removed key again, because every later command would add it too.
+// untrusted fails if s.Claims has put back a key from s.Untrust. Every later command would put it back too.
 func (s AccountSpec) untrusted(c *jwt.AccountClaims) error {
 	for _, key := range s.Untrust {
 		if c.SigningKeys.Contains(key) {

@@ -99,8 +99,8 @@ func ConnectBytes(jwtBytes int, clientName string) int {
 	return len(connectJWT) + jwtBytes + len(connectSig) + signatureSize + len(connectName) + len(appendText(nil, clientName)) + len(connectTail)
 }
 
-// ConnectLine is the CONNECT line of a nats.go client of this name in answer to the broker's nonce, line break included. It
-// fails for a credential without the user's key.
+// ConnectLine returns the CONNECT line, with its line break, that a nats.go client of this name sends in answer to nonce. It fails for a
+// credential without the user's key.
 func (c *Credential) ConnectLine(clientName string, nonce []byte) ([]byte, error) {
 	if c.key == nil {
 		return nil, errNoKey(c.PublicKey)

@@ -21,11 +21,11 @@ const (
 	tokenIDText   = 52 // base32 of the 32 bytes of a hash
 	signatureSize = 86 // base64 of the 64 bytes of an Ed25519 signature
 
-	// claimsVersion is what jwt/v2 stamps on every claim; it does not export it.
+	// claimsVersion is the version that jwt/v2 writes into all claims. That library does not export it.
 	claimsVersion = 2
 )
 
-// encodedSize is the size of the JWT around a payload, known exactly before it is signed.
+// encodedSize returns the exact size of the signed JWT for a payload of the given size.
 func encodedSize(payload int) int {
 	return len(header) + len(".") + base64.RawURLEncoding.EncodedLen(payload) + len(".") + signatureSize
 }
@@ -107,8 +107,8 @@ func (i *Issuer) appendClaims(b []byte, name string, t terms, subject string, id
 	return append(b, '}')
 }
 
-// tokenID is the "jti" of jwt/v2: a hash of the registered claims. It does not cover the permissions, so it is no digest of the
-// credential.
+// tokenID is the "jti" of jwt/v2: a hash of the registered claims. It does not cover the permissions, so it does not identify the
+// credential's content.
 func tokenID(claims []byte) (text [tokenIDText]byte) {
 	sum := sha512.Sum512_256(claims)
 	base32Text.Encode(text[:], sum[:])

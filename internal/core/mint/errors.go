@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 )
 
-// SealedError refuses a profile whose credentials may exist in process memory only.
+// SealedError is the error for minting a sealed profile, whose credentials must never leave process memory.
 type SealedError struct {
 	Profile string
 	Reason  string // such as "trust sealed"
@@ -25,7 +25,7 @@ func (e *SealedError) problem() *problem.Problem {
 		Hint: "the process that uses this profile creates its credential in memory; it is never written to a file"}
 }
 
-// LifetimeError refuses a lifetime above the profile's bound or below one second.
+// LifetimeError is the error for a requested lifetime above the profile's maximum, or below one second.
 type LifetimeError struct {
 	Profile string
 	Got     time.Duration
@@ -49,7 +49,7 @@ type RowCost struct {
 	Bytes int
 }
 
-// GateError refuses a credential whose encoded JWT would be larger than the gate. Nothing has been signed.
+// GateError is the error for a credential whose encoded JWT would exceed its size limit (the gate). Nothing has been signed.
 type GateError struct {
 	Profile string
 	Size    int       // bytes of the encoded JWT, signature included
@@ -58,10 +58,10 @@ type GateError struct {
 	Ways    []string  // changes that would make it fit, the cheapest first; a caller that knows the parameters adds them
 }
 
-// widestShown bounds the rows named in a message; Widest holds them all.
+// widestShown limits how many rows the error message names. GateError.Widest has all of them.
 const widestShown = 3
 
-// Error is the one-line message: size, gate and the widest rows.
+// Error returns a one-line message with the size, the limit, and the rows that take the most bytes.
 func (e *GateError) Error() string { return e.problem().Error() }
 
 // Unwrap gives the message with its hint.

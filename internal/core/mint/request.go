@@ -12,13 +12,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// DefaultGate bounds an encoded user JWT in bytes where neither the request nor the profile states another gate.
+// DefaultGate is the size limit of an encoded user JWT in bytes, if neither the request nor the profile sets one.
 const DefaultGate = contract.DefaultGate
 
 // Request says what to mint. The credential gets the connection types, limits and source networks of the profile.
 type Request struct {
 	Set        *compile.PermissionSet
-	Prepared   *Prepared // instead of Set: a set that is minted from many times
+	Prepared   *Prepared // replaces Set when one set is minted many times
 	Scoped     bool      // the issuer's key has the set as its scope, so the JWT has tags but no permissions or limits
 	Profile    *contract.Profile
 	Name       string        // claim "name"; "" leaves it out
@@ -28,7 +28,7 @@ type Request struct {
 	Now        time.Time     // issue time; the fraction of a second is dropped
 	TTL        time.Duration // 0 means the profile's default; the fraction of a second is dropped
 	NotBefore  time.Time     // zero means valid at once; the fraction of a second is dropped
-	Gate       int           // in bytes; 0 means the profile's gate, or else DefaultGate
+	Gate       int           // JWT size limit in bytes; 0 means the profile's, or else DefaultGate
 }
 
 // String names the request without its key material.
@@ -116,7 +116,7 @@ func (r *Request) checkSet() error {
 	return nil
 }
 
-// set is the permission set in whichever form it was given.
+// set returns the request's permission set, from either Set or Prepared.
 func (r *Request) set() *compile.PermissionSet {
 	if r.Prepared != nil {
 		return r.Prepared.set

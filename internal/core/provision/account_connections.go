@@ -22,7 +22,7 @@ type LiveUser struct {
 
 // Connection is a client or leaf node as a server lists it.
 type Connection struct {
-	JWT           string   `json:"jwt"` // "" for a bearer, and after an auth callout
+	JWT           string   `json:"jwt"` // "" for a bearer token, and after an auth callout
 	Issuer        string   `json:"issuer_key"`
 	User          string   `json:"authorized_user"`
 	Name          string   `json:"name_tag"`

@@ -50,7 +50,7 @@ func Push(ctx context.Context, nc *nats.Conn, accountJWT string, servers []strin
 	return awaitJWT(ctx, nc, claims, accountJWT, max(1, len(servers))-caches)
 }
 
-// ErrNotCached is the error of a push that every server skipped, also after it tried to load the account. No user of the account can connect.
+// ErrNotCached means that every server skipped a push, even after it was asked to load the account. No user of the account can connect.
 var ErrNotCached = errors.New("every server has a resolver of type cache, which does not accept new accounts")
 
 // sendJWT sends the JWT to the servers. It counts those with a cache resolver, and those that skipped the update.

@@ -116,7 +116,7 @@ func (c *Conn) send(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
 	}
 }
 
-// client retries up to the connection's timeout. The leader may not have applied a new account yet.
+// client returns a JetStream API client that retries until the timeout, because the leader may not know a new account yet.
 func (c *Conn) client() jsapi.Client {
 	return jsapi.Client{Send: c.request, Patience: c.nc.Opts.Timeout, NewAccount: true, MayBeOff: true}
 }

@@ -15,8 +15,8 @@ const (
 	headerOperation = "KV-Operation"
 )
 
-// put writes a KV entry if its current version is still over (nil for none), and waits for the bucket's acknowledgement. If another writer
-// came first, the broker refuses with error 10071.
+// put writes a KV entry if it has not changed since it was read as over (nil: absent), and waits for the bucket's acknowledgement. If
+// another writer came first, the broker refuses with error 10071.
 func (c *Conn) put(ctx context.Context, bucket, key string, value []byte, over *row) error {
 	return c.write(ctx, bucket, key, value, nats.Header{headerExpected: {over.sequence()}})
 }

@@ -32,7 +32,7 @@ func (p *planner) consumers(ctx context.Context) error {
 // mutable lists the consumer settings that an update may repair. A difference in any other setting makes it a different consumer.
 var mutable = []string{"ack_wait", "max_deliver", "max_ack_pending", "max_waiting", "inactive_threshold", "num_replicas", "description", "backoff"}
 
-// durable plans one durable. If it is declared to start after the frontier, it begins at frontier+1.
+// durable plans one durable consumer. If it is declared as "after-frontier", it starts at the stream sequence frontier+1.
 func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.Scope, frontier uint64) error {
 	stream, declared, err := resources.ConsumerConfig(s, d, frontier)
 	if err != nil {
@@ -96,7 +96,7 @@ func (p *planner) setReplicas(ctx context.Context, d *contract.Consumer, declare
 	return nil
 }
 
-// decideConsumer turns a difference into an action.
+// decideConsumer sets a's action from the differences between a consumer and its declaration.
 func decideConsumer(a *Action, changes []resources.Change) {
 	a.Action = None
 	for _, c := range changes {
@@ -153,8 +153,8 @@ func (s *Session) consumerRole(usual string) string {
 	return usual
 }
 
-// WithConsumerGrants returns a policy whose provisioner may inspect all streams and their consumers and, with deletes, delete consumers. These
-// outlive the lines of a policy, so its own rows cannot name them all.
+// WithConsumerGrants returns a policy whose provisioner may inspect all streams and consumers and, if deletes is true, delete consumers.
+// Wildcards are needed because a consumer can still exist after its line was removed from the policy.
 func WithConsumerGrants(policy *contract.Contract, deletes bool) *contract.Contract {
 	requests, out := []string{"CONSUMER.LIST.>", "STREAM.INFO.>"}, *policy
 	if deletes {

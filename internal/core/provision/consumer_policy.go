@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
-// narrowedMark is a metadata key. Its value is the last stream sequence that a consumer delivered under wider filters, then those filters.
+// narrowedMark is the metadata key of a consumer whose filters were narrowed. It holds the last sequence delivered before, and the old filters.
 const narrowedMark = "cotalctl.narrowed"
 
 // ConsumerInfo is an answer to CONSUMER.INFO.
@@ -30,8 +30,8 @@ type position struct {
 	Seq uint64 `json:"stream_seq"`
 }
 
-// Waiting is the number of messages that a stream may be keeping for the consumer. One with max_deliver does not count those that it has
-// given up on, so any of the stream's may be among them.
+// Waiting returns how many messages a stream may be keeping for the consumer. A consumer with max_deliver does not count the messages that
+// it has given up on, so the result may then be all messages of the stream.
 func (c *ConsumerInfo) Waiting(in *Store) uint64 {
 	if resources.Number(c.Config["max_deliver"]) > 0 && c.Delivered.Seq > 0 && in.Next()["retention"] != "limits" {
 		return max(in.Messages, c.Pending+c.Unacked)
@@ -39,8 +39,8 @@ func (c *ConsumerInfo) Waiting(in *Store) uint64 {
 	return c.Pending + c.Unacked
 }
 
-// Redelivers returns the filters from before a narrowing, as long as messages from then wait for their acknowledgement. The server
-// delivers those again whatever the filter is.
+// Redelivers returns the consumer's old, wider filters, as long as messages delivered under them are unacknowledged. The server redelivers
+// such messages whatever the current filter is.
 func (c *ConsumerInfo) Redelivers() (filters []any) {
 	seq, rest, _ := strings.Cut(fmt.Sprint(c.Config.Metadata()[narrowedMark]), " ")
 	if last, _ := strconv.ParseUint(seq, 10, 64); c.Unacked > 0 && c.AckFloor.Seq < last {

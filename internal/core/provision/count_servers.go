@@ -14,12 +14,12 @@ import (
 
 const pingStats = "$SYS.REQ.SERVER.PING.STATSZ"
 
-// SystemRequests are the subjects that Count, AccountByServer, LiveUsers and Push publish.
+// SystemRequests returns the subjects that Count, AccountByServer, LiveUsers and Push publish to.
 func SystemRequests() []string {
 	return []string{pingStats, pingAccount, pingConnections, claimsUpdate, fmt.Sprintf(claimsLookup, "*")}
 }
 
-// Census lists the servers behind one connection in the system account.
+// Census lists the servers that one system-account connection can reach.
 type Census struct {
 	Names    map[string]string // names of the servers that answered, by id
 	Silent   []string          // servers that others report but that did not answer
@@ -28,7 +28,7 @@ type Census struct {
 
 type named struct{ ID, Name string }
 
-// Count waits until as many servers have answered as any of them sees, or for the connection's timeout.
+// Count lists the servers. It waits until the largest number that any server reports has answered, or for the connection's timeout.
 func Count(ctx context.Context, nc *nats.Conn) (*Census, error) {
 	c, known, active := &Census{Names: map[string]string{}}, map[string]bool{}, 0
 	err := collect(ctx, nc, pingStats, nil, func(msg *nats.Msg) (bool, error) {

@@ -11,18 +11,18 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
-// lifecycle works on what one holder of a profile owns in the space.
+// lifecycle provisions or removes the durables and KV entries that belong to one user of a profile (the holder).
 type lifecycle struct {
 	session *Session
 	decl    *contract.Lifecycle
 	scope   *compile.Scope
 	profile string           // the profile that does the work
 	input   compile.Input    // parameters of that profile
-	conns   map[string]*Conn // keyed by account; each credential is pinned to this one holder
+	conns   map[string]*Conn // keyed by account; each credential works only for this holder
 }
 
-// PlanLifecycle plans the records and durables of one holder. The records come first because they fix the frontiers at which the durables
-// start, so a run that is killed in between resumes with the same frontiers.
+// PlanLifecycle plans the KV entries and durables of one user. The entries come first, because they store the stream sequences (frontiers)
+// at which the durables start. If the run is killed in between, the next one uses the same sequences.
 func (s *Session) PlanLifecycle(ctx context.Context, name string, in compile.Input) (*Plan, error) {
 	l, err := s.lifecycle(name, in)
 	if err != nil {
@@ -95,7 +95,7 @@ func durableName(s *compile.Scope, c *contract.Consumer) (stream, name string, e
 	return stream, name, err
 }
 
-// lifecycle binds a declared lifecycle to a holder's parameters. The working profile receives only the parameters that it declares.
+// lifecycle prepares a declared lifecycle for one user. The profile that does the provisioning gets only the parameters that it declares.
 func (s *Session) lifecycle(name string, in compile.Input) (*lifecycle, error) {
 	decl, ok := s.space.Contract.Lifecycles[name]
 	if !ok {
@@ -109,7 +109,7 @@ func (s *Session) lifecycle(name string, in compile.Input) (*lifecycle, error) {
 		input: s.space.narrow(decl.By, in)}, nil
 }
 
-// narrow keeps the parameters that a profile declares.
+// narrow returns in without the parameters that the profile does not declare.
 func (sp *Space) narrow(profile string, in compile.Input) compile.Input {
 	out := compile.Input{Values: map[string]any{compile.SpaceParam: sp.Name}, Pos: in.Pos}
 	for _, p := range sp.Contract.Profiles[profile].Params {

@@ -44,7 +44,7 @@ func (l *lifecycle) refuseFull(ctx context.Context, actions []Action) error {
 	return nil
 }
 
-// newDurable is the stream of a durable that the action creates.
+// newDurable returns the name of the stream, if the action creates a durable on one.
 func (a *Action) newDurable() (stream string, ok bool) {
 	stream, _, _ = strings.Cut(a.Name, "/")
 	return stream, a.Kind == KindConsumer && a.Action == Create
@@ -57,7 +57,7 @@ func (c *Conn) full(ctx context.Context, stream string, more int64) (string, err
 		return "", err
 	}
 	most := resources.Number(info.Config["max_consumers"])
-	if info.State.Consumers+more > defaultConsumers { // a space's accounts never have a lower limit
+	if info.State.Consumers+more > defaultConsumers { // a space's accounts never have a limit below the default
 		if most, err = c.consumerLimit(ctx, most, resources.Number(info.Config[replicas])); err != nil {
 			return "", err
 		}
@@ -103,7 +103,7 @@ func (c *Conn) consumerLimit(ctx context.Context, own, copies int64) (int64, err
 	return 0, nil
 }
 
-// hasDefault reports whether the server is of 2.15 or later.
+// hasDefault reports whether the server has a default consumer limit, which versions from 2.15 on do.
 func (c *Conn) hasDefault() bool {
 	var major, minor int
 	_, err := fmt.Sscanf(c.nc.ConnectedServerVersion(), "%d.%d", &major, &minor)

@@ -12,11 +12,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
-// frontierName is bound in the records of a lifecycle: {frontier.S} is the last sequence of stream S at activation.
+// frontierName starts the placeholder {frontier.S} in a lifecycle's KV entries: stream S's last sequence when the lifecycle began.
 const frontierName = "frontier"
 
-// frontiers returns the lifecycle's frontier for each stream that needs one: the sequence recorded at activation or, without a record, the
-// stream's current last sequence.
+// frontiers returns, for each stream that needs it, the sequence after which the user's durables start. That is the sequence in the user's
+// KV entry or, if there is none yet, the stream's current last sequence.
 func (l *lifecycle) frontiers(ctx context.Context) (map[string]uint64, error) {
 	out, err := l.lastSequences(ctx)
 	if err != nil {
@@ -66,8 +66,8 @@ func (l *lifecycle) lastSequence(ctx context.Context, resource string) (uint64, 
 	return info.State.Last, nil
 }
 
-// recorded overwrites frontiers with those in an existing record. Any client that can publish to its subject may have written it, so
-// it is parsed strictly (D16): a frontier must be a sequence that the stream has reached.
+// recorded overwrites frontiers with the sequences in an existing KV entry. Any client that can publish to its subject may have written the
+// entry, so it is parsed strictly (D16): each value must be a sequence that the stream has reached.
 func (l *lifecycle) recorded(ctx context.Context, r *contract.LifecycleRecord, frontiers map[string]uint64) error {
 	bucket, key, conn, err := l.locate(ctx, r)
 	if err != nil {
@@ -122,7 +122,7 @@ func readFrontiers(n contract.Node, v any, out map[string]uint64) error {
 	return nil
 }
 
-// frontierOf returns the stream id of a node that is one frontier and nothing else.
+// frontierOf returns the stream id S if n is exactly the placeholder {frontier.S}.
 func frontierOf(n contract.Node) (string, bool) {
 	if n.Text == nil || len(n.Text.Parts) != 1 {
 		return "", false

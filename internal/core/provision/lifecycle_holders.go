@@ -9,8 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// Holders provisions the holders of one lifecycle for a service. Each call has its own session, so Holders is safe for
-// concurrent use if Space.Connect is.
+// Holders lets a service provision and remove the users of one lifecycle. Each call has its own session, so Holders is safe for concurrent
+// use if Space.Connect is.
 type Holders struct {
 	Space     *Space
 	Lifecycle string
@@ -58,7 +58,7 @@ func (h Holders) apply(ctx context.Context, params map[string]any,
 	return p.Apply(ctx, nil)
 }
 
-// Frontiers returns the last sequence of each stream in which the holder has an activation frontier, by resource.
+// Frontiers returns the current last sequence of each stream for which the user's lifecycle records a starting point, by resource id.
 func (h Holders) Frontiers(ctx context.Context, params map[string]any) (map[string]uint64, error) {
 	s := h.Space.Open()
 	defer s.Close()

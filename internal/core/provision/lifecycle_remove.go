@@ -7,8 +7,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// PlanRemoval plans the removal of one holder: first the durables that end with it, then its records. It reads as the creating profile and
-// deletes as the removing profile.
+// PlanRemoval plans to delete one user's durables (except those that are kept), and then its KV entries. It reads with the profile that
+// creates them, and deletes with the profile that the lifecycle names for removal.
 func (s *Session) PlanRemoval(ctx context.Context, name string, in compile.Input) (*Plan, error) {
 	l, err := s.lifecycle(name, in)
 	if err != nil {

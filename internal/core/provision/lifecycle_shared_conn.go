@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 )
 
-// sharedConn is a connection whose credential is not pinned to a holder.
+// sharedConn is a connection whose credential works for any user's lifecycle, so it can be reused.
 type sharedConn struct {
 	grants *jwt.Permissions // nil if the profile cannot be compiled without a holder
 	conn   *Conn
@@ -20,11 +20,11 @@ type sharedConn struct {
 // sharedTime is how long a shared connection is reused. Its one-time credential expires after a minute.
 const sharedTime = 20 * time.Second
 
-// ShareConnections lets the session's holders share one connection per account, unless the contract pins the credential to its holder. The
-// caller must then process holders one at a time.
+// ShareConnections lets the session provision all users over one connection per account, unless the contract limits the credential to one
+// user. The caller must then process users one at a time.
 func (s *Session) ShareConnections() { s.shared = map[[2]string]*sharedConn{} }
 
-// sharedConn returns nil where the holder needs a credential of its own.
+// sharedConn returns the shared connection to an account, or nil if provisioning this user needs a credential of its own.
 func (l *lifecycle) sharedConn(ctx context.Context, account string) (_ *Conn, err error) {
 	sp, key := l.session.space, [2]string{l.profile, account}
 	if l.session.shared == nil {

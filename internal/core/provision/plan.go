@@ -87,7 +87,7 @@ func (p *Plan) Drift() int {
 	return n
 }
 
-// RefusedError says that a plan holds refusals; nothing of it was applied.
+// RefusedError reports that a plan has refused actions. None of the plan was applied.
 type RefusedError struct{ Actions []Action }
 
 func (e *RefusedError) Error() string {

@@ -33,7 +33,7 @@ type Space struct {
 	Connect func(ctx context.Context, account, profile string, in compile.Input) (*Conn, error)
 }
 
-// scope binds the space's own names: its resources, its settings.
+// scope returns the values for templates that depend only on the space, such as its resource names and settings.
 func (sp *Space) scope() (*compile.Scope, error) {
 	s, err := compile.NewScope(sp.Contract, sp.Topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: sp.Name}})
 	if err != nil {
@@ -59,7 +59,7 @@ type planner struct {
 type Session struct {
 	space  *Space
 	conns  map[string]*Conn          // keyed by role and account
-	pinned []*Conn                   // each pinned to one holder
+	pinned []*Conn                   // each works for only one user's lifecycle
 	shared map[[2]string]*sharedConn // keyed by profile and account; may be nil, see ShareConnections
 }
 

@@ -75,11 +75,11 @@ type rules struct {
 	grows     bool     // a stream that is not updatable may still get more replicas
 }
 
-// replicas is the only setting of a create-or-verify stream that may change, and only upwards.
+// replicas is the only setting that may change on a stream that the contract forbids to update. It may only increase.
 const replicas = "num_replicas"
 
-// decide turns a difference into an action: none, an update, or a refusal where the resource is create-or-verify (D13) or the
-// update would weaken what it protects.
+// decide sets a's action from a stream's differences: none, an update, or a refusal. It refuses if the contract forbids updates of the
+// stream (D13), or if the update would weaken a protected setting.
 func decide(a *Action, changes []resources.Change, r rules) {
 	a.Action = None
 	for _, c := range changes {
@@ -108,7 +108,7 @@ func decide(a *Action, changes []resources.Change, r rules) {
 	}
 }
 
-// refusal says why a create-or-verify stream is not changed; "" where it only gets more replicas.
+// refusal returns why a stream that may not be updated cannot take these changes. It returns "" if they only add replicas.
 func (r rules) refusal(changes []resources.Change) string {
 	switch {
 	case !onlyReplicas(changes):
@@ -166,8 +166,8 @@ func (p *planner) write(ctx context.Context, verb, name string, declared resourc
 	return writeStream(ctx, c, verb, name, declared)
 }
 
-// raise adds replicas to a create-or-verify stream. The update permission covers all settings, so raise uses a separate profile for this
-// one request. It sends the stream's current configuration with only the replicas changed.
+// raise adds replicas to a stream that may not otherwise be updated. The update permission covers all settings, so raise uses a separate
+// profile for this one request. It sends the stream's current configuration with only the replicas changed.
 func (p *planner) raise(ctx context.Context, name string, declared resources.Config) error {
 	c, err := p.lazy(ctx)
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 // Ownership says whether a policy may change a stream or consumer.
 type Ownership int
 
-// The kinds of ownership. Only the first two are ever written to.
+// The kinds of ownership. Provisioning changes only streams that are Owned or Adopted.
 const (
 	Owned      Ownership = iota // the stream has the policy's mark, or is to be created
 	Adopted                     // the stream gets the mark now
@@ -30,7 +30,7 @@ const (
 	Undeclared                  // the stream has no mark and is not declared
 )
 
-// TookConsumers reports whether earlier runs made the policy's consumers on such a stream.
+// TookConsumers reports whether earlier runs would have created the policy's consumers on a stream with this ownership.
 func (o Ownership) TookConsumers() bool { return o == Owned || o == Unmanaged || o == Dropped }
 
 // Store describes a stream in the plan of a policy.
@@ -149,7 +149,7 @@ func (p *planner) policyResource(r *contract.Resource, declared resources.Config
 	}
 }
 
-// complete adds the policy's mark to a configuration, and keeps the metadata and unstated replicas of the existing stream.
+// complete adds PolicyMark to a declared configuration. It keeps the existing stream's metadata, and its replicas unless declared.
 func (p *planner) complete(r *contract.Resource, declared resources.Config, actual *streamInfo) *Store {
 	metadata := map[string]any{}
 	if actual != nil {
@@ -180,7 +180,7 @@ func (p *planner) marked(info *streamInfo) bool {
 	return info.Config.Metadata()[resources.PolicyMark] == p.space.Contract.Name
 }
 
-// leave lists a stream that is left alone.
+// leave adds to the plan a stream that provisioning will not change.
 func (p *planner) leave(name string, why Ownership, info *streamInfo) *Store {
 	store := &Store{Ownership: why}
 	if info != nil {
@@ -191,7 +191,7 @@ func (p *planner) leave(name string, why Ownership, info *streamInfo) *Store {
 	return store
 }
 
-// store returns the planned store of a stream. A contract plans none, and all its streams are Owned.
+// store returns the plan's Store for a stream. Only a policy's plan has these; for any other contract, every stream counts as Owned.
 func (p *planner) store(stream string) *Store {
 	if i := slices.IndexFunc(p.actions, func(a Action) bool { return a.Name == stream && a.Store != nil }); i >= 0 {
 		return p.actions[i].Store
@@ -199,7 +199,7 @@ func (p *planner) store(stream string) *Store {
 	return &Store{Ownership: Owned}
 }
 
-// refuseOverlaps refuses subjects that belong to a stream which is left alone. The server would refuse them in the middle of the run.
+// refuseOverlaps refuses declared subjects that an unchanged stream already captures. Otherwise the server would refuse them mid-run.
 func (p *planner) refuseOverlaps(declared map[string]resources.Config) {
 	for i := range p.actions {
 		a := &p.actions[i]
@@ -239,8 +239,8 @@ func (c *Conn) streams(ctx context.Context) (map[string]*streamInfo, error) {
 	return out, nil
 }
 
-// HoldsOthers reports whether a stream has messages on other subjects than its configuration gives, as it does after it has lost a subject.
-// An error counts as yes.
+// HoldsOthers reports whether a stream has messages on subjects that it no longer captures, as happens after a subject is removed from its
+// configuration. After an error it returns true.
 func (s *Session) HoldsOthers(ctx context.Context, account string, config resources.Config) bool {
 	c, err := s.conn(ctx, account)
 	all, within := math.MaxInt, 0

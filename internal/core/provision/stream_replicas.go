@@ -168,7 +168,7 @@ func (p *peers) left(want int64) int64 {
 	return left
 }
 
-// LaggingError says that replicas were not current in time.
+// LaggingError reports that a stream's replicas did not catch up before the timeout.
 type LaggingError struct {
 	Seen   string // state of the first unfinished stream
 	Others int    // number of other unfinished streams

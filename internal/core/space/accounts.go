@@ -163,7 +163,7 @@ func (s *Space) lookUp(acc *accountState, held *keydir.Account) error {
 	return nil
 }
 
-// checkNeverCreated refuses to create an account for a space that is already provisioned. The record is written after the accounts, so the
+// checkNeverCreated refuses to create an account for a space that is already provisioned. space.yaml is written after the accounts, so the
 // JWT must have been lost. A new account would orphan the data while the old credentials kept working.
 func (u *accountUpdate) checkNeverCreated(account string) error {
 	if !u.provisioned() || slices.Contains(u.edit.added, account) {

@@ -20,7 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
 
-// Target is a directory as the target of apply. A policy goes into the space of its name.
+// Target is a space directory as the target of apply. A policy is applied to the space that has the policy's name.
 type Target struct {
 	Dir string
 	Fit *FitRequest
@@ -78,7 +78,7 @@ func (r *Rollout) Close() {
 	r.s.Close()
 }
 
-// applied reports whether apply manages the space. The record then names the directory's copy of the policy by a relative path.
+// applied reports whether apply manages the space. If so, space.yaml points to the directory's own copy of the policy.
 func (r Record) applied() bool { return r.Contract == filepath.ToSlash(keydir.PolicyFile(r.Space)) }
 
 func (s *Space) applied() bool { return Record{SpaceInfo: s.info, Space: s.name}.applied() }
@@ -128,7 +128,7 @@ func (r *Rollout) keepAccounts() error {
 	return nil
 }
 
-// noteOthers warns that other spaces stay active, in case the user has renamed a policy.
+// noteOthers warns that the directory's other spaces stay active. A user who has renamed a policy may not expect that.
 func (r *Rollout) noteOthers() error {
 	s := r.s
 	if s.provisioned() || s.dir == nil {

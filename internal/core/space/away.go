@@ -12,7 +12,7 @@ import (
 // ErrAway is wrapped by the error for a space that is being moved or restored, or has moved.
 var ErrAway = errors.New("away")
 
-// Here fails if the space is away, because changes made in this directory would not reach its new location.
+// Here fails if the space is being moved or restored, or has moved. Changes made in this directory would not reach its new location.
 func (r Record) Here() error {
 	if r.Away == "" {
 		return nil
@@ -21,7 +21,7 @@ func (r Record) Here() error {
 		"use the directory that has the space; to finish an interrupted move or restore, run its command again")
 }
 
-// stillHere checks the Away mark again under the lock. A move may have begun while this command waited.
+// stillHere repeats the check of Record.Here under the lock, because a move may have begun while this command waited for it.
 func (s *Space) stillHere() error {
 	if s.req.Away || s.name == "" {
 		return nil
@@ -68,7 +68,7 @@ func Mark(env *Env, req Request, was, why string) error {
 	return SetAway(d, req.Name, why)
 }
 
-// allHere fails if any space is away. Signing its accounts again would replace the JWTs that keep it shut on the servers.
+// allHere fails if any space is moving, moved or being restored. Signing its accounts again would reopen them to clients.
 func allHere(d *keydir.Dir) error {
 	names, err := d.Spaces()
 	for _, name := range names {

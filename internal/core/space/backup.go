@@ -24,7 +24,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
-// contents is the backup part with the space's files and the list of its streams. Each stream has a part of its own.
+// contents is the part of a backup that holds the space's files and the list of its streams. Each stream's data is in another part.
 type contents struct {
 	Bundle  *keydir.Bundle `json:"space"`
 	Streams Inventory      `json:"streams"`
@@ -34,7 +34,7 @@ const (
 	contentsPart = "space.json"
 	maxContents  = 512 << 20 // bytes; an agent takes about 2,000
 
-	// streamsAtOnce also bounds memory use: a server sends up to 8 MiB of each snapshot ahead.
+	// streamsAtOnce is how many streams are copied concurrently. It bounds memory use, since a server sends up to 8 MiB of each ahead.
 	streamsAtOnce = 4
 
 	// ownContract is the folder next to a restored space's record that contains its contract, unless the contract is embedded.
@@ -62,7 +62,7 @@ func (i Inventory) In(got Inventory) error {
 	return nil
 }
 
-// Inventory reads the state of every stream and durable. It works on a shut space too.
+// Inventory reads the state of every stream and durable. It also works after [Space.Shut].
 func (s *Space) Inventory() (Inventory, error) {
 	out := Inventory{}
 	return out, s.eachAccount(snapshot.Reading(), nil, func(a *keydir.Account, c *snapshot.Client) error {
@@ -79,8 +79,8 @@ func (s *Space) Inventory() (Inventory, error) {
 	})
 }
 
-// eachAccount calls do for each account that has JetStream, in turn. The connection may publish to subjects, and its credential lasts long
-// enough to transfer streams.
+// eachAccount calls do for each account that has JetStream, in turn. The connection may publish to the given subjects, and its credential
+// lasts long enough to transfer streams.
 func (s *Space) eachAccount(subjects []string, streams Inventory, do func(*keydir.Account, *snapshot.Client) error) error {
 	accounts, err := s.ownAccounts()
 	if err != nil {
@@ -157,7 +157,7 @@ func backupRound(s snapshot.Stream) int {
 	return 2
 }
 
-// Export writes the space into a backup and commits it. The caller aborts the backup after an error. It works on a shut space too.
+// Export writes the space into a backup and commits it. The caller aborts the backup after an error. It also works after [Space.Shut].
 func (s *Space) Export(w *backup.Writer) (backup.Manifest, error) {
 	if err := s.checkStreamsAreLocal(); err != nil {
 		return backup.Manifest{}, err
@@ -203,7 +203,7 @@ func (s *Space) takeStreams(w *backup.Writer) (Inventory, error) {
 	if err != nil {
 		return nil, err
 	}
-	free := s.broker == nil && !s.req.Away // a revocation must not wait for a backup
+	free := s.broker == nil && !s.req.Away // unlock, so that a revocation need not wait for the backup
 	if free {
 		s.unlock()
 	}

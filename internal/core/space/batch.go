@@ -57,7 +57,7 @@ func (b *Batch) Rest() {
 
 func (b *Batch) holds() bool { return b != nil && b.broker != nil }
 
-// keep takes over the embedded broker that a space started, and the directory's lock.
+// keep moves the embedded broker that s started, and the directory's lock, from s to the batch.
 func (b *Batch) keep(s *Space) {
 	if b != nil {
 		b.broker, b.dir, b.unlock, s.unlock = s.broker, s.dir, s.unlock, nil

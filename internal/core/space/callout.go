@@ -66,7 +66,7 @@ func (r *calloutRollout) check() (err error) {
 	return r.checkCalloutName()
 }
 
-// checkCalloutName keeps a contract from taking over the callout's account.
+// checkCalloutName refuses a contract that has an account with the name of the callout's account.
 func (s *Space) checkCalloutName() error {
 	if s.info.Callout && slices.Contains(s.topology.Accounts, keydir.CalloutAccount) {
 		return exit.Refused(fmt.Errorf("the callout of space %s needs the account name %s", s.name, keydir.CalloutAccount),
@@ -143,7 +143,7 @@ func (r *calloutRollout) planConfig() error {
 	return err
 }
 
-// Apply implements calloutsetup.Rollout. It first creates a new account empty, because the service's files must refer to it.
+// Apply implements calloutsetup.Rollout. If the callout's account is new, it first creates it empty, since the service's files refer to it.
 func (r *calloutRollout) Apply() error {
 	if own := r.accounts[len(r.accounts)-1]; own.change == keydir.Create {
 		own.spec.Claims = nil

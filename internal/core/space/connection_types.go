@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// Logins are the kinds of login that an account refuses unless one of its profiles needs them.
+// Logins says whether an account needs MQTT or leaf node logins. An account refuses both unless one of its profiles needs them.
 type Logins struct{ MQTT, Leaf bool }
 
 // LoginsOf returns the kinds of login that an account's profiles need. An empty account means all accounts.

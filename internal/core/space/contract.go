@@ -42,7 +42,7 @@ func LoadContract(name string) (*contract.Contract, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Check the whole overlay, so that a faulty one also fails commands that compile only other profiles.
+	// Check every row of an overlay now, so that a faulty overlay also fails commands that compile only unaffected profiles.
 	if err := compile.CheckOverlay(c, compile.SampleText(c.Grammars[compile.SpaceParam], 0)); err != nil {
 		return nil, err
 	}

@@ -74,7 +74,7 @@ func (c *copied) contract(rec Record) string {
 	return ""
 }
 
-// contractNow returns the placeholder DIR for a hint, followed by the contract's new path if that is known.
+// contractNow returns the text "DIR" for use in a hint, followed by the contract's new path in parentheses if that is known.
 func (r Record) contractNow() string {
 	if now, err := inCopy(r); err == nil && now.Contract != r.Contract {
 		return "DIR (" + show.Path(now.Contract) + ")"

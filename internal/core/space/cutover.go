@@ -54,7 +54,7 @@ func (s *Space) cutRefusals() ([]provision.Action, error) {
 	return actions, err
 }
 
-// DeleteOld deletes the durables that block a cutover. The space must be opened with the old contract.
+// DeleteOld deletes the durables that block the switch to a new contract. Open the space with the contract that it is leaving.
 func (s *Space) DeleteOld(cut *contract.Cutover) (*Change, error) {
 	if err := s.checkStreamsAreLocal(); err != nil {
 		return nil, err

@@ -10,8 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/mint/fixtures"
 )
 
-// FloorsFor returns the doctor's floors for a contract. The control line must fit the largest credential among the contract's fixtures
-// (§13.12) and the directory's files.
+// FloorsFor returns the minimum requirements that the doctor checks for a contract. max_control_line must fit the largest credential among
+// the contract's fixtures (§13.12) and the directory's files.
 func FloorsFor(dir string, ct *contract.Contract, t *contract.Topology) (doctor.Floors, error) {
 	largest, declared, err := fixtures.LargestConnect(ct)
 	if err == nil && !declared {
@@ -34,7 +34,7 @@ const (
 	syncCheck    = "D028"
 )
 
-// gateChecksOf returns the gate checks that apply to a contract.
+// gateChecksOf returns the ids of the doctor's checks that must pass before a command changes a space with this contract.
 func gateChecksOf(ct *contract.Contract) []string {
 	if syncs(ct) {
 		return gateChecks

@@ -26,7 +26,7 @@ import (
 // FitRequest makes a command run the doctor before it writes anything.
 type FitRequest struct {
 	Command    string         // the command's name in the log
-	Servers    int            // number of servers that must answer; 0: the number on which two sources agree
+	Servers    int            // servers that must answer; 0: two independent sources must agree on the number
 	Cluster    map[string]int // servers of further clusters, by name
 	SkipDoctor string         // the user's reason for skipping the doctor
 	Wait       time.Duration  // timeout of the doctor; 0 means its default
@@ -46,7 +46,7 @@ type Fitness struct {
 // warnings.
 var gateChecks = []string{"D001", "D002", "D003", "D004", payloadCheck, "D006", syncCheck}
 
-// fit runs the doctor, once per batch, and fails unless every server is fit. It writes nothing.
+// fit runs the doctor, once per batch, and fails unless every server passes the required checks. It writes nothing.
 func (d *dialer) fit(r FitRequest) (*Fitness, error) {
 	b := d.env.batch
 	if b == nil {
@@ -97,7 +97,7 @@ func (d *dialer) askDoctor(r FitRequest) (*Fitness, error) {
 	return f, nil
 }
 
-// Fit runs the checks that precede mint. unfit names the checks that a server fails. unsure says why some server could not be checked.
+// Fit runs the doctor's checks before minting. unfit names the checks that a server fails. unsure says why a server could not be checked.
 func (r *Resident) Fit(ctx context.Context, req FitRequest) (unfit, unsure error) {
 	if req.SkipDoctor != "" {
 		skipped, _ := r.dialer(ctx).askDoctor(req) // a skip cannot fail
@@ -163,7 +163,7 @@ func (s *Space) begin(plan *provision.Plan) error {
 	return err
 }
 
-// consult gathers the doctor's facts once, and returns a function that checks them against given floors.
+// consult queries the servers once, and returns a function that checks their answers against given minimum requirements.
 func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect) (func(doctor.Floors) *doctor.Report, error) {
 	ctx, cancel := context.WithTimeout(env.Context, 2*wait)
 	defer cancel()
@@ -174,7 +174,7 @@ func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect) 
 	return func(f doctor.Floors) *doctor.Report { return doctor.Judge(snapshot, f, expect) }, nil
 }
 
-// doctor connects with the directory's doctor credential. otherwise is appended to each hint.
+// doctor connects with the directory's doctor credential. The text in otherwise is appended to the hint of any error.
 func (d *dialer) doctor(otherwise string) (*nats.Conn, error) {
 	remedy := "renew the system credentials: cotalctl rotate system --dir " + show.Arg(d.dir.Path()) + otherwise
 	if d.contract.Roles[contract.RoleDoctor] == "" {
@@ -279,7 +279,7 @@ func truncate(s string, most int) string {
 	return strings.ToValidUTF8(s, "")
 }
 
-// checkConnectSize checks the servers again if a credential is larger than the floors assumed, and fails if a server would reject it.
+// checkConnectSize checks the servers again if cred is larger than the doctor's run assumed, and fails if a server would reject it.
 func (f *Fitness) checkConnectSize(cred *mint.Credential) error {
 	if f == nil || f.judge == nil {
 		return nil
@@ -318,8 +318,8 @@ func (r Request) StatedServers() int {
 	return r.Fit.Servers
 }
 
-// withoutNeededListeners drops the checks of listeners that the contract needs. The gate inspects no accounts, so these checks could only
-// warn that the listeners are open.
+// withoutNeededListeners drops the results about listeners that the contract needs. This run of the doctor inspects no accounts, so those
+// results could only warn that the listeners are open.
 func (d *dialer) withoutNeededListeners(report *doctor.Report) *doctor.Report {
 	const leafCheck, mqttCheck = "D012", "D013"
 	l, out := LoginsOf(d.contract, d.topology, ""), *report

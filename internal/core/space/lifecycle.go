@@ -11,14 +11,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 )
 
-// The contract lifecycles that have their own commands.
+// Names of the contract's lifecycles that cotalctl has a command for.
 const (
 	Principal = "principal" // one combination of owner, actor, uid and role
 	Endpoint  = "endpoint"  // an endpoint with one instance
 	Instance  = "instance"  // an instance without its endpoint
 )
 
-// ProvisionHolder plans the durables and records of one holder of a lifecycle. It refuses a holder for which no credential could be minted.
+// ProvisionHolder plans the durables and KV entries of one user of a lifecycle. It refuses a user for which no credential could be minted.
 // Changes returned by earlier calls become invalid.
 func (s *Space) ProvisionHolder(lifecycle string, params Params) (*Change, error) {
 	s.session.CloseHolders()
@@ -44,7 +44,7 @@ func (s *Space) ProvisionInput(lifecycle string, in compile.Input) (*Change, err
 	return s.change(plan, credential.BadInput(err))
 }
 
-// RemoveHolder plans to remove exactly the resources of one holder. It works even if the holder could no longer get a credential.
+// RemoveHolder plans to remove one user's durables and KV entries, and nothing else. It works even if minting would refuse the user.
 func (s *Space) RemoveHolder(lifecycle string, params Params) (*Change, error) {
 	in, err := s.holder(lifecycle, params)
 	if err != nil {
@@ -57,12 +57,12 @@ func (s *Space) RemoveHolder(lifecycle string, params Params) (*Change, error) {
 	return s.change(plan, credential.BadInput(err))
 }
 
-// KeepsRecords reports whether a lifecycle writes records. These prevent a removed holder from being provisioned again.
+// KeepsRecords reports whether a lifecycle writes KV entries. These prevent a removed user from being provisioned again.
 func (s *Space) KeepsRecords(lifecycle string) bool {
 	return len(s.contract.Lifecycles[lifecycle].Records) > 0
 }
 
-// holder reads and checks the parameters of a lifecycle's holder.
+// holder reads and checks the parameters of the user that a lifecycle is provisioned for.
 func (s *Space) holder(lifecycle string, params Params) (compile.Input, error) {
 	if err := s.checkStreamsAreLocal(); err != nil {
 		return compile.Input{}, err

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 )
 
-// keepsMemory reports whether a contract has a memory stream or a standing memory durable. These are lost when the broker stops.
+// keepsMemory reports whether the space is created with a stream or durable in memory storage. These are lost when the broker stops.
 func keepsMemory(c *contract.Contract) bool {
 	for _, r := range c.Resources {
 		if r.Config["storage"] == "memory" {
@@ -27,8 +27,8 @@ func keepsMemory(c *contract.Contract) bool {
 	return false
 }
 
-// inMemory returns a predicate for plan actions on things that the broker keeps in memory: memory streams and buckets with their durables
-// and records, and standing memory durables on file streams.
+// inMemory returns a test for plan actions on things that the broker keeps only in memory. These are memory streams and buckets (with their
+// durables and KV entries), and the space's own memory durables on file streams.
 func (s *Space) inMemory() (func(provision.Action) bool, error) {
 	scope, err := compile.NewScope(s.contract, s.topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: s.name}})
 	if err != nil {
@@ -69,8 +69,8 @@ func (s *Space) inMemory() (func(provision.Action) bool, error) {
 	}, nil
 }
 
-// restoreMemory recreates the memory streams and durables in the embedded broker, which starts without them. It skips the accounts in
-// fresh, which do not exist yet.
+// restoreMemory recreates the streams and durables that use memory storage, since the embedded broker starts without them. It skips the
+// accounts in fresh, which do not exist yet.
 func (s *Space) restoreMemory(fresh ...string) error {
 	if s.broker == nil || s.restored || !keepsMemory(s.contract) {
 		return nil
@@ -117,7 +117,7 @@ func (s *Space) noteMemory(plan *provision.Plan, note string) error {
 // restoreTime is the timeout for restoring one space when a broker starts.
 const restoreTime = 10 * time.Second
 
-// Restore recreates the memory streams and durables of all spaces in a broker that has just started. A failure is only a warning: the
+// Restore recreates all streams and durables with memory storage in a broker that has just started. A failure is only a warning: the
 // space's file streams still work, and provision creates the rest.
 func (h *Hosted) Restore(env *Env, broker *embedded.Server) {
 	for _, hosted := range h.spaces {

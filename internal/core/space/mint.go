@@ -143,7 +143,7 @@ func (m *minting) sign() (*Minted, error) {
 	return m.plain()
 }
 
-// Ledgered reports whether a profile is untrusted and names a principal. If a space has a plane, only the plane may issue such a profile.
+// Ledgered reports whether a profile is untrusted and has a principal. In a space with an authority plane, only the plane may issue these.
 func Ledgered(p *contract.Profile) bool {
 	return p.Trust == contract.TrustUntrusted && slices.Contains(p.Tags, Principal)
 }

@@ -42,7 +42,7 @@ func (m *minting) signer(k keydir.ScopedKey) (nkeys.KeyPair, *keydir.Account, *j
 	return m.dir.ScopedSigner(m.record.Space, keydir.AccountID(m.topology.Accounts, k.Account), k.Key)
 }
 
-// repair returns the command that updates a scoped key: apply for a policy, otherwise the given one.
+// repair returns the command line that updates a scoped key: cotalctl apply for a policy, and otherwise command.
 func (m *minting) repair(command string) string {
 	if m.contract.Policy {
 		return "cotalctl apply FILE"

@@ -63,7 +63,7 @@ func (s *Space) FitsOn(to Request, streams Inventory) (map[string]string, error)
 	if rec, err := Recorded(to.Dir, s.name); err != nil {
 		return nil, err
 	} else if rec.Contract != "" {
-		i.note.Before = &rec.SpaceInfo // the space's streams already reserve their room
+		i.note.Before = &rec.SpaceInfo // the space exists there, so its streams have already reserved storage
 	}
 	accounts := func() error { _, err := i.compareAccounts(); return err }
 	if err := target.InTurn(i.setReplicas, i.openDir, accounts, i.checkSentinel, i.connect, i.checkServers); err != nil {
@@ -72,7 +72,7 @@ func (s *Space) FitsOn(to Request, streams Inventory) (map[string]string, error)
 	return there.Servers(), nil
 }
 
-// Drop deletes the streams, keys and files of a space that is away. Its accounts stay on the servers, shut. It may be repeated.
+// Drop deletes the streams, keys and files of a space that is marked Away. Its accounts stay on the servers, closed. It may be repeated.
 func (s *Space) Drop() error {
 	if s.info.Away == "" {
 		return fmt.Errorf("space %s is in use", s.name)

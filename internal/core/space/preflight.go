@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// requireRole fails unless the contract gives a role to some profile.
+// requireRole fails unless the contract names a profile for the role.
 func (s *Space) requireRole(role string) error {
 	if s.contract.Roles[role] != "" {
 		return nil

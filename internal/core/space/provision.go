@@ -53,7 +53,7 @@ func (s *Space) Provision() (*Change, error) {
 	return s.newChange(plan, func() error { return u.provision(plan, system) }), nil
 }
 
-// refuseRisks keeps provision from making a change of an applied policy that apply makes only with --force.
+// refuseRisks refuses the risky actions of a plan if apply manages the space. They must be made with apply, which requires --force.
 func (s *Space) refuseRisks(plan *provision.Plan) {
 	for i, a := range plan.Actions {
 		if len(a.Risks) > 0 && s.applied() {

@@ -69,7 +69,7 @@ func (s *Space) pushEverywhere(name, account, accountJWT string) error {
 	return err
 }
 
-// pushQuietly is pushEverywhere without reporting a plan step.
+// pushQuietly is like pushEverywhere, but does not report the push as a step of the plan.
 func (s *Space) pushQuietly(name, account, accountJWT string) error {
 	err := s.connectSystem()
 	switch {
@@ -96,7 +96,7 @@ func (s *Space) pushQuietly(name, account, accountJWT string) error {
 	return nil
 }
 
-// preloadHint explains how to update servers that accept no push.
+// preloadHint returns a hint on how to update servers that do not accept pushed account JWTs.
 func (s *Space) preloadHint() string {
 	return fmt.Sprintf("copy resolver_preload from cotalctl broker config --dir %s to each server", show.Arg(s.req.Dir))
 }

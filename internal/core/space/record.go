@@ -54,7 +54,7 @@ func (r Record) contract() (*contract.Contract, error) {
 // embeddedContracts caches the embedded contracts that records have named. Callers must not modify them.
 var embeddedContracts sync.Map
 
-// sharedContract loads an embedded contract once, for all spaces of a process. Files may change, and are read each time.
+// sharedContract loads an embedded contract once, for all spaces of a process. A contract from a file is read each time, as it may change.
 func sharedContract(name string) (*contract.Contract, error) {
 	if !slices.Contains(matrix.EmbeddedNames(), name) {
 		return LoadContract(name)
@@ -155,7 +155,7 @@ func Recorded(dir, name string) (Record, error) {
 	return Record{info, dir, name}, err
 }
 
-// record merges the request into the space's old record. It refuses to change the topology or a setting.
+// record returns the new content of space.yaml: old with the request merged in. It refuses to change the topology or a setting.
 func (s *Space) record(old Record) (keydir.SpaceInfo, error) {
 	info := keydir.SpaceInfo{Topology: s.topology.Name, Settings: map[string]string{}, Replicas: max(1, old.Replicas), Scoped: old.Scoped,
 		Callout: old.Callout, Plane: old.Plane, Away: old.Away}

@@ -74,7 +74,7 @@ func (r *Resident) input(values map[string]any) compile.Input {
 	return in
 }
 
-// Duty describes a credential that a service mints.
+// Duty describes a credential that a long-running service mints.
 type Duty struct {
 	Profile  string
 	Account  string // "" means the profile's own account
@@ -172,7 +172,7 @@ func signClaims(key nkeys.KeyPair, account string, request mint.Request) (string
 // redialWait is the pause between two attempts to reconnect.
 const redialWait = 100 * time.Millisecond
 
-// Dial connects for a duty. Each reconnect presents a new JWT for the same key, so the connection outlives the expiry of one.
+// Dial connects with the credential that d describes. Each reconnect uses a new JWT for the same key, so an expiry only causes a reconnect.
 func (r *Resident) Dial(ctx context.Context, d Duty, more ...nats.Option) (*nats.Conn, error) {
 	key, err := nkeys.CreatePairWithRand(nkeys.PrefixByteUser, r.env.Rand)
 	if err != nil {
@@ -221,7 +221,7 @@ func firstTwice(sign func() (string, error)) func() (string, error) {
 	}
 }
 
-// Holders provisions the holders of a lifecycle.
+// Holders returns the means to provision and remove the users of a lifecycle.
 func (r *Resident) Holders(lifecycle string) provision.Holders {
 	s := &Space{env: &r.env, name: r.Name, info: r.record.SpaceInfo, contract: r.Contract, topology: r.Topology}
 	on := s.space()

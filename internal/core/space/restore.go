@@ -142,7 +142,7 @@ func (i *importer) setReplicas() error {
 	return nil
 }
 
-// checkDirMade replaces the hint of [Space.checkDirMade]. Provisioning the backup's name first would create a different space of that name.
+// checkDirMade is [Space.checkDirMade] with another hint. Provisioning first, as that one advises, would take the name that the backup needs.
 func (i *importer) checkDirMade() error {
 	if err := i.Space.checkDirMade(); err != nil {
 		return exit.Failed(errors.Unwrap(err), "name its directory with --dir; for a new one, provision a space of another name without --server first, "+
@@ -159,7 +159,7 @@ func (i *importer) checkEmbedded() error {
 		"name the servers of a cluster with --server URL[,URL…], or restore with --replicas 1")
 }
 
-// connect finds the broker, runs the doctor, and counts the servers that must shut the accounts.
+// connect finds the broker, runs the doctor, and counts the servers, which must all refuse clients of the space during the restore.
 func (i *importer) connect() error {
 	if i.dir == nil {
 		return nil

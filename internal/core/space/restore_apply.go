@@ -64,8 +64,8 @@ func (i *importer) mark() error {
 	return i.writeRecord()
 }
 
-// unpack writes the backup's files. It shuts new accounts on the servers first, because server.conf may preload them as soon as the
-// directory has them.
+// unpack writes the backup's files. It first makes the servers refuse connections to the new accounts, because server.conf may preload
+// those accounts as soon as the directory has them.
 func (i *importer) unpack() error {
 	if i.note.Before == nil {
 		for id, c := range i.claims() {
@@ -121,7 +121,7 @@ func (s *Space) deleteStreams(cutOff bool, chosen func(account, name string) boo
 	})
 }
 
-// restoreRound restores a stream before its mirrors and the streams that source from it.
+// restoreRound returns a stream's place in the restore order: it comes before its mirrors and the streams that source from it.
 func restoreRound(s snapshot.Stream) int {
 	if s.Copies() {
 		return 1
@@ -174,8 +174,8 @@ func (i *importer) noteLosses(s snapshot.Stream, rewound []string) {
 	}
 }
 
-// beginOpening passes the point after which a restore cannot be abandoned. It creates the policy's keys in the system account, which
-// backups do not contain.
+// beginOpening records that clients may be admitted, after which the restore cannot be undone. It also creates the policy's keys in the
+// system account, which backups do not contain.
 func (s *Space) beginOpening(note *keydir.Restoring) error {
 	if note.Stage < keydir.RestoreProven {
 		return exit.Refused(fmt.Errorf("the restore of space %s is not finished", s.name), "run it again to continue, or abandon it")
@@ -220,7 +220,7 @@ func GiveUpImport(env *Env, req Request) error {
 	return s.giveUp(note)
 }
 
-// giveUp undoes a restore. The accounts of a new space stay on the servers, shut, because the servers do not allow deleting an account.
+// giveUp undoes a restore. Servers do not allow deleting an account, so a new space's accounts stay there and refuse connections.
 func (s *Space) giveUp(note *keydir.Restoring) error {
 	if note.Stage >= keydir.RestoreStreams {
 		cutOff := note.Stage == keydir.RestoreStreams

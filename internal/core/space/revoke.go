@@ -46,7 +46,7 @@ type Revocation struct {
 	target revokeTarget
 }
 
-// RevokeAll is Revoke for many users, with one push of each account. With stop, the users after one that fails are left out.
+// RevokeAll is Revoke for many users, with one push of each account. If stop is true, it skips all users after the first failure.
 func (s *Space) RevokeAll(all []*Revocation, account string, stop bool) (*Change, error) {
 	names, err := s.chosen(account)
 	if err != nil {
@@ -129,7 +129,7 @@ func (u *accountUpdate) recordRevoked(t revokeTarget, roster *keydir.Roster) err
 	return u.dir.RecordRevoked(u.name, users, t.given, u.env.Now())
 }
 
-// noteOthers lists the holders' other credentials. These have their own keys and keep working.
+// noteOthers lists the other credentials of the revoked users. These have their own keys, so they keep working.
 func (u *accountUpdate) noteOthers(t revokeTarget, records []keydir.Issued) {
 	holders := map[string]bool{}
 	for _, cred := range t.given {

@@ -60,7 +60,7 @@ func (o *rotation) refresh(dropOld bool) error {
 	return o.inspectAccounts()
 }
 
-// rotation reads how far the rotation of an account, or of all accounts for "", has come, and inspects them.
+// rotation reads the progress of the key rotation in one account, or in all if account is "", and inspects those accounts.
 func (s *Space) rotation(account string, dropOld bool) (*rotation, error) {
 	if s.unproven != nil {
 		return nil, s.unproven
@@ -146,8 +146,8 @@ func (o *rotation) applyNew() error {
 	return nil
 }
 
-// RemoveOldKey plans to remove the old signing key of one account, or of all for "". Unless abandon is set, it refuses to leave a holder
-// without a credential.
+// RemoveOldKey plans to remove the old signing key of one account, or of all for "". Unless abandon is set, it refuses if a user has no
+// credential from the new key.
 func (s *Space) RemoveOldKey(account string, abandon bool) (*Change, error) {
 	o, err := s.rotation(account, true)
 	if err != nil {
@@ -187,7 +187,7 @@ func (s *Space) removal(k *keyRotation, abandon bool) (provision.Action, error) 
 	return act, s.addEndedCredentials(k, &act, abandon)
 }
 
-// addEndedCredentials lists the credentials that stop working without the old key, and refuses the action if a holder has no other.
+// addEndedCredentials lists the credentials that stop working without the old key, and refuses the action if a user has no other.
 func (s *Space) addEndedCredentials(k *keyRotation, act *provision.Action, abandon bool) error {
 	records, err := s.issued(k.account, !abandon)
 	if err != nil {

@@ -19,15 +19,15 @@ import (
 
 // keyHolders classifies an account's credentials before its old signing key is removed.
 type keyHolders struct {
-	replaced []keydir.Issued // signed by the old key; the holder also has one from the new key
-	left     []keydir.Issued // signed by the old key; the holder has no other
+	replaced []keydir.Issued // signed by the old key; the user also has one from the new key
+	left     []keydir.Issued // signed by the old key; the user has no other
 	fresh    int             // number signed by the new key
 }
 
-// generations are the prefixes of tags that differ between two credentials of one holder.
+// generations are the prefixes of the tags that may differ between two credentials of the same user.
 var generations = []string{"uid:", "instance:", "credential:"}
 
-// holderOf identifies the holder of a credential by its account and its tags, ignoring the generations.
+// holderOf identifies the user behind a credential by its account and its tags, ignoring the tags in generations.
 func holderOf(i keydir.Issued) string {
 	tags := tagsWithout(i, generations...)
 	slices.Sort(tags)
@@ -44,7 +44,7 @@ func tagsWithout(i keydir.Issued, prefixes ...string) []string {
 	})
 }
 
-// holders classifies unexpired credentials for a rotation. It ignores revoked ones.
+// holders sorts unexpired credentials by whether a key rotation would leave their user without one. It ignores revoked ones.
 func holders(records []keydir.Issued, revoked jwt.RevocationList, r *keydir.Rotation) keyHolders {
 	var h keyHolders
 	fresh := map[string]bool{}

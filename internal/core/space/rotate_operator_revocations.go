@@ -46,7 +46,7 @@ func (s *Space) serverAccounts(accounts []*keydir.Account) (tokens []string, war
 	return tokens, warning, nil
 }
 
-// askServers looks accounts up on every running server. The contract of any space names the system credentials for that.
+// askServers looks up accounts on every running server. It takes the names of the system credentials from the first space's contract.
 func (s *Space) askServers(keys []string) (tokens []string, err error) {
 	names, err := s.dir.Spaces()
 	if err != nil || len(names) == 0 {

@@ -38,8 +38,8 @@ func (s *Space) RotateSystem() (*Change, error) {
 	return s.newChange(plan, func() error { return s.rotateSystem(s.env.mintSystem(next)) }), nil
 }
 
-// nextSystemProfiles returns the profiles that a rotation mints: all of this space's contract, and each old credential that only the
-// contract of another space declares. All spaces share creds/, and the other space's plane would stop without its credentials.
+// nextSystemProfiles returns the system profiles to mint: those of this space's contract, and those in old that only another space's
+// contract declares. All spaces share creds/, and the other space's authority plane would stop without its credentials.
 func (s *Space) nextSystemProfiles(old []string) (map[string]credential.Order, error) {
 	next := systemProfiles(s.contract, s.topology, s.name)
 	missing := func(name string) bool { return next[name].Profile == nil }
@@ -105,8 +105,8 @@ func (s *Space) systemPlan(old []string, next map[string]credential.Order) (*pro
 	return newPlan("", actions...), nil
 }
 
-// rotateSystem keeps a working push credential in the directory at all times. The servers trust both keys before the files are replaced,
-// and the new push credential is tested before the old key is removed.
+// rotateSystem replaces the system key so that the credential for pushing accounts always works. The servers trust both keys before the
+// files are replaced, and the new credential is tested before the old key is removed.
 func (s *Space) rotateSystem(mintAll systemMinter) error {
 	if err := s.dir.StageSystem(keydir.Options{Now: s.env.Now(), Rand: s.env.Rand, MintSystem: mintAll}); err != nil {
 		return err
@@ -139,8 +139,8 @@ func (s *Space) rotateSystem(mintAll systemMinter) error {
 	return s.dir.EndSystem()
 }
 
-// oldPusher returns the connection of the old push credential, and a channel that closes with it. That shows when the old key is no longer
-// trusted. It returns nil if there is no connection, or if a killed run already replaced the credential.
+// oldPusher returns the connection made with the old credential for pushing accounts. The channel closes with it, which shows that the old
+// key is no longer trusted. It returns nil if there is no connection, or if a killed run already replaced the credential.
 func (s *Space) oldPusher() (*nats.Conn, chan struct{}, error) {
 	if s.system == nil {
 		return nil, nil, nil

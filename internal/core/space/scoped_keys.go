@@ -181,7 +181,7 @@ func noScoped(info keydir.SpaceInfo, space, name string) error {
 		"make it: cotalctl provision scoped "+name+" --space "+space)
 }
 
-// NoTemplate turns err into a refusal if a row cannot be expressed as a template. Other errors are reported as bad input.
+// NoTemplate turns err into a refusal if a row cannot be part of a scoped key's template. Other errors are reported as bad input.
 func NoTemplate(err error) error {
 	if probs, ok := errors.AsType[problem.Problems](err); ok && slices.ContainsFunc(probs, func(p *problem.Problem) bool { return p.Row != "" }) {
 		return exit.Refused(err, "")

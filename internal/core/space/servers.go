@@ -48,7 +48,7 @@ func (s *Space) told() []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// contacted is the keydir.Server.By of a server that was named with --server.
+// contacted is the value of keydir.Server.By for a server that was named with --server.
 const contacted = "--server"
 
 // recordServers stores the addresses given with --server, so that a later command notices when its change would not reach them. A broker

@@ -18,8 +18,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
-// A shut account accepts no connection, not even the tool's. The tool connects to a temporary account that imports these subjects (ADR
-// 102).
+// A shut account (see [Space.Shut]) accepts no connection, not even cotalctl's. cotalctl connects instead to a temporary account that
+// imports these subjects (ADR 102).
 var passage = keydir.Passage{Services: []string{snapshot.API, snapshot.Acks}, Out: snapshot.Delivery, In: snapshot.Chunks}
 
 const passagePrefix = "shut."
@@ -144,7 +144,7 @@ func (s *Space) reopenAccounts() error {
 	return s.writeConfig()
 }
 
-// streamsTime is added to the estimated transfer time to get a stream credential's lifetime.
+// streamsTime is how much longer than the estimated transfer time a credential for copying streams is valid.
 const streamsTime = 10 * time.Minute
 
 // streamsOf connects to an account's JetStream, whether the account is open or shut. The credential may publish only to subjects. The
@@ -191,7 +191,7 @@ func (s *Space) streamsOf(a *keydir.Account, subjects []string, work time.Durati
 	return client, err
 }
 
-// visit pushes a temporary account that imports from a shut one, and returns its key.
+// visit pushes a temporary account that imports from a, which accepts no connections itself. It returns the temporary account's key.
 func (s *Space) visit(a *keydir.Account, held []string, writes bool, until time.Time) (nkeys.KeyPair, error) {
 	key, token, err := s.dir.Visitor(a, passage, passagePrefix, s.env.Now(), until, s.env.Rand)
 	if err != nil {

@@ -48,7 +48,7 @@ type Request struct {
 	applying bool // the command is apply or callout provision
 }
 
-// Space is an open space: its directory, its contract and its broker. What one command plans is in a type of that command: see
+// Space is an open space: its directory, its contract and its broker. Each command keeps its own state in a separate type: see
 // accountUpdate, rotation, Rollout and importer.
 type Space struct {
 	env *Env
@@ -292,8 +292,8 @@ func (s *Space) space() *provision.Space {
 	return sp
 }
 
-// OpenTrust opens a space for a rotation or revocation, which must reach every server. servers is their expected number, or 0 for the
-// number on which two sources agree.
+// OpenTrust opens a space for a rotation or revocation, which must reach every server. servers is their expected number, or 0 to accept a
+// number on which two independent sources agree.
 func OpenTrust(env *Env, req Request, servers int) (*Space, error) {
 	s, err := Open(env, req)
 	if err != nil {

@@ -63,7 +63,7 @@ func (s *Space) editSystem() (*systemEdit, error) {
 	return e, nil
 }
 
-// check refuses to push over a newer JWT. Unlike the accounts of a space, the system account is not merged.
+// check refuses to push the system account if a server has a newer JWT. Unlike for a space's accounts, others' changes are not merged.
 func (e *systemEdit) check() error {
 	if len(e.actions) > 0 && slices.ContainsFunc(e.held, func(c *jwt.AccountClaims) bool { return c.IssuedAt > e.next.IssuedAt }) {
 		return exit.Refused(fmt.Errorf("a server holds a newer JWT of the system account %s than this directory", e.next.Subject),

@@ -79,7 +79,7 @@ func (c Coverage) exitCode(findings []Problem) int {
 
 const seeDocs = "see cotalctl explain rotation#revoke-a-login"
 
-// connections lists the live connections, except this command's own and those whose tags the server does not report.
+// connections lists the live connections, except this command's own, and except any whose tags the server does not report.
 func (s *Session) connections(ctx context.Context, coverage *Coverage) []Identity {
 	conns, err := s.evictor.Sweep(ctx, func(c evict.Conn) bool { return !s.owns(c) })
 	coverage.missServers(err)
@@ -118,8 +118,8 @@ func (s *Session) holderOf(c evict.Conn) Identity {
 	return h
 }
 
-// isService reports whether h is a static user of a service, and so needs no row. Its profile is one that no login rule grants, or
-// one of the plane's service profiles.
+// isService reports whether h is a service with its own credential, and so needs no row. That is so if no login rule grants its profile, or
+// if the profile is one of the plane's service profiles.
 func (s *Session) isService(h Identity) bool {
 	if h.Kind != kindStatic || s.Rules.Contract.Profiles[h.Profile] == nil {
 		return false

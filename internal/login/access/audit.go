@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login/rows"
 )
 
-// Counts classifies connections or credentials. The remainder of Total are findings, or could not be checked.
+// Counts classifies connections or credentials. Those in Total and in no other field are findings, or could not be checked.
 type Counts struct {
 	Total    int `json:"total"`
 	Resolved int `json:"resolved"`
@@ -40,7 +40,7 @@ type auditor struct {
 	unreadable bool
 }
 
-// Audit resolves each connection and issued credential to its rows. allow lists the names, user keys and profile:NAME that need none.
+// Audit checks the required rows of each connection and issued credential. allow exempts names, user keys and profile:NAME.
 func (s *Session) Audit(ctx context.Context, allow []string) (*Audit, error) {
 	result := &Audit{Schema: "cotalctl/login-audit/v1", Findings: []Problem{}}
 	run := auditor{Session: s, result: result, allow: allow}

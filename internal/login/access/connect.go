@@ -103,7 +103,7 @@ func (s *Session) credentialText(d duty) ([]byte, error) {
 	return s.mint(profile.Name, d.account)
 }
 
-// findProfile returns the grant of the first parameterless profile that has the permissions for d, or the zero grant. It tries the reader profile
+// findProfile returns the grant of the first parameterless profile that may do what d needs, or the zero grant. It tries the reader profile
 // first. If user is not nil, only the profile in the user's tags is considered.
 func (s *Session) findProfile(d duty, userKey string, user *jwt.UserClaims) login.Grant {
 	profiles := sorted.Values(s.Rules.Contract.Profiles)

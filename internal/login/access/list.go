@@ -16,7 +16,7 @@ type Listing struct {
 // ExitCode is 1 for a partial list.
 func (l *Listing) ExitCode() int { return l.exitCode(nil) }
 
-// List returns the connections whose name is name or ends in "."+name. An empty name lists all connections, but services only if all is
+// List returns the connections whose name is name or ends in "."+name. An empty name matches all, but omits services unless all is
 // set.
 func (s *Session) List(ctx context.Context, name string, all bool) *Listing {
 	l := &Listing{Schema: "cotalctl/login-list/v1"}

@@ -55,7 +55,7 @@ func (s *Session) Revoke(ctx context.Context, name string, keys []string) (*Revo
 	if s.Plane != nil {
 		revoke = s.revokeByPlane
 	}
-	// Ignore silent servers here, so that new logins are denied without delay. The final scan reports them.
+	// Ignore servers that do not answer, so that the rows are revoked without delay. The final scan reports those servers.
 	if err := revoke(ctx, r, refs, s.connections(ctx, new(Coverage))); err != nil {
 		return nil, err
 	}

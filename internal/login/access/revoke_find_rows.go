@@ -34,7 +34,7 @@ func (s *Session) findRows(keys []string) (refs []login.Ref, err error) {
 	return refs, nil
 }
 
-// rowsOf returns the rows that belong to r.Name alone. It adds a finding for each rule that can admit the name without such a row.
+// rowsOf returns the rows that only the user r.Name requires. It adds a finding for each rule that can admit that user without such a row.
 func (s *Session) rowsOf(r *Revocation, connected []Identity) (refs []login.Ref, err error) {
 	for _, rule := range s.Rules.Granting() {
 		if _, own := rule.OwnRow(r.Name); !own && rule.CanName(r.Name) {

@@ -1,4 +1,4 @@
-// Package check audits the rules of a logins file over generated claims. It contacts no issuer and no server.
+// Package check audits the rules of a logins file by trying them with generated token claims. It contacts no issuer and no server.
 package check
 
 import (
@@ -46,7 +46,7 @@ func (c *checker) tryTokens(rule *login.Rule) error {
 	result := Result{Rule: rule.ID, Issuer: rule.Issuer, Profile: rule.Profile.Name, Account: rule.Account,
 		Gate: c.Contract.GateOf(rule.Profile)}
 	tokens, static := c.bearers(rule)
-	if static && len(tokens) == 0 { // earlier rules refuse all its static secrets, so audit it without those rules
+	if static && len(tokens) == 0 { // earlier rules refuse every secret of this rule, so audit it without them
 		granting := checker{Rules: &login.Rules{Issuers: c.Issuers, List: c.Granting()}}
 		tokens, _ = granting.bearers(rule)
 	}
@@ -110,7 +110,7 @@ func (c *checker) refused(rule *login.Rule, t token, refusal *identity.Refusal, 
 
 const hintUnsized = "larger credentials may be possible; one above the gate is refused at login"
 
-// fittingBound returns a hint with the largest max_items at which the rule's JWT fits the size gate.
+// fittingBound returns a hint with the largest max_items at which the rule's JWT stays within the contract's size limit (gate).
 func (c *checker) fittingBound(rule login.Rule) string {
 	most := sort.Search(rule.MaxItems, func(i int) bool {
 		smaller := rule

@@ -56,7 +56,7 @@ func slotsOf(rule *login.Rule) (slots []slot) {
 	return slots
 }
 
-// size is how large the texts and lists of a generated token are.
+// size selects the length of the strings and lists in a generated token.
 type size int
 
 const (

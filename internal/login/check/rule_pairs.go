@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login"
 )
 
-// compare reports a rule that an earlier rule shadows, or whose principal names can also come from another issuer.
+// compare reports if the earlier rule shadows rule, or if the two have different issuers and can produce the same principal name.
 func (c *checker) compare(earlier, rule *login.Rule) {
 	if earlier.Issuer != rule.Issuer {
 		if !earlier.Refuses && !rule.Refuses {
@@ -73,7 +73,7 @@ func (c *checker) sharedPrincipal(a, b *login.Rule) {
 	c.report.add(b, severity, "shared_principal", message, `give each issuer's values their own prefix, as in "`+b.Issuer+`_{sub|token}"`)
 }
 
-// naming returns the parameters that make up a rule's principal names. Two rules can produce the same principal only if their kind is
+// naming returns the parameters that make up a rule's principal names. Two rules can produce the same name only if the returned kind is
 // equal.
 func naming(rule *login.Rule) (kind string, params []string) {
 	p := rule.Profile

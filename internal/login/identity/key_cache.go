@@ -130,7 +130,7 @@ func (c *keyCache) current() ([]jose.JSONWebKey, error) {
 	return c.keys, c.err
 }
 
-// refresh asks for a fetch, if the cooldown allows one, and waits for it. All logins share one deadline for each fetch, and none waits
+// refresh asks for a fetch, if the cooldown allows one, and waits for it. All logins share one deadline per fetch, and none waits
 // for an issuer whose last fetch failed, so that an issuer that hangs cannot keep the caller's workers busy.
 func (c *keyCache) refresh(ctx context.Context) {
 	c.mu.Lock()

@@ -76,7 +76,7 @@ func discover(ctx context.Context, client *http.Client, issuer Issuer) (string, 
 	case sameOrigin(document.Keys, issuer.URL):
 		return document.Keys, nil
 	case issuer.Kind == Kubernetes:
-		// An API server advertises its external address, and serves the same keys under every name.
+		// A Kubernetes API server advertises its external address but serves the same keys at every address, so keep the issuer's URL.
 		return strings.TrimSuffix(issuer.URL, "/") + "/openid/v1/jwks", nil
 	}
 	return "", fmt.Errorf("discovery: the key set %s is not on the issuer's host; to trust it, set it as jwks_url or --oidc-keys",

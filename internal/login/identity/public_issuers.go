@@ -2,9 +2,9 @@ package identity
 
 import "strings"
 
-// publicIssuers are the issuers from which anybody can get a token, each with the claims that name one owner, the stable ones first. A
-// claim that a third party can set in a project of their own, such as the audience or the branch, is not among them. With a further path,
-// such a URL belongs to one customer.
+// publicIssuers are the issuers from which anybody can get a token, each with the claims that identify the token's owner, stable ones first. A
+// claim that a third party can set in a project of their own, such as the audience or the branch, is not listed. A longer URL below one of
+// these belongs to a single customer, and so is not public.
 var publicIssuers = map[string]string{
 	"token.actions.githubusercontent.com": "repository_owner_id repository_id enterprise_id repository_owner repository enterprise workflow_ref",
 	"gitlab.com":                          "namespace_id project_id namespace_path project_path groups_direct",

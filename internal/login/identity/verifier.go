@@ -69,7 +69,7 @@ func (v *Verifier) cacheFor(issuer Issuer) *keyCache {
 	return newKeyCache(issuer, v.options)
 }
 
-// Close ends the background work that no other verifier shares. Calls of Verify that are under way finish with the cached keys.
+// Close stops fetching keys, except for caches that another verifier shares. Calls of Verify that are under way finish with the cached keys.
 func (v *Verifier) Close() {
 	v.closed.Do(func() {
 		for _, issuer := range v.tokens {

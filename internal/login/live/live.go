@@ -32,7 +32,7 @@ type Rules struct {
 
 	reloading sync.Mutex
 	digest    string // hash of the files, taken before the last load
-	text      []byte // the logins file as last loaded; nil during Reload, which confirms any change
+	text      []byte // the logins file as last loaded; nil during Reload, so that an explicit reload accepts a truncated file
 	failure   string // error of the last load, or ""
 }
 

@@ -58,7 +58,7 @@ func (r *Rules) load(files []string) error {
 // onlyItems matches whole lines that are plain items of a YAML list.
 var onlyItems = lazy.Regexp(`^(\r?\n\s*- ("[^"\n]*"|([^{:\n]|:\S)*))+\s*$`)
 
-// readWhole returns the text of the logins file. It fails if the old text was truncated inside a rule, which can still be valid and
+// readWhole returns the text of the logins file. It fails if that is the old text cut off inside a rule, which can still be valid and
 // admit more logins. A file that has lost only whole rules or list items admits fewer, so it is accepted: it may be a revocation.
 func (r *Rules) readWhole(old, next *login.Rules) ([]byte, error) {
 	if len(next.Files) == 0 {
@@ -71,7 +71,7 @@ func (r *Rules) readWhole(old, next *login.Rules) ([]byte, error) {
 	}
 	was, is := *old.List[last], *next.List[last]
 	if was.Profile != nil && is.Profile != nil && was.Profile.Name == is.Profile.Name {
-		was.Profile = is.Profile // each load has its own contract
+		was.Profile = is.Profile // each load creates new Profile values, so ignore that difference
 	}
 	if !reflect.DeepEqual(was, is) && !onlyItems().Match(r.text[len(bytes.TrimSuffix(text, []byte("\n"))):]) {
 		return nil, fmt.Errorf("%s seems to be truncated inside rule %s; if it is complete, send SIGHUP or add a comment", next.Files[0], is.ID)

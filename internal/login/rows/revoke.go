@@ -21,7 +21,7 @@ const (
 )
 
 // Revoke sets the state of a row to "revoked" and keeps its other fields. It creates a missing row in that state, so
-// that a later create fails. It refuses unless every rule that requires the row then denies. It drops no connection.
+// that a later create fails. It fails if a rule that requires the row would still admit the login. It disconnects no client.
 //
 // reader and writer may be the same connection. changed is false if the row was revoked already.
 func Revoke(ctx context.Context, reader, writer *nats.Conn, rules *login.Rules, ref login.Ref) (changed bool, err error) {
@@ -29,12 +29,12 @@ func Revoke(ctx context.Context, reader, writer *nats.Conn, rules *login.Rules, 
 	if err != nil {
 		return false, err
 	}
-	// Any state may be revoked, so the ledger's state machine is pointed at a field that no row has.
+	// A row may be revoked from any state. To turn off the ledger's check of state changes, name a state field that no row has.
 	s, err := ledger.Open(ctx, reader, bucket, ledger.Table{{Pattern: ref.Key, Field: "\x00", Moves: map[string][]string{"": {""}}}})
 	if err != nil {
 		return false, err
 	}
-	// A row that looks revoked is written too: only a write proves that the read was current.
+	// Write the row even if it is already revoked: the read may have been stale, and only a successful write proves that it was not.
 	_, err = s.Writer(writer).Update(ctx, ref.Key, func(row ledger.Row) ([]byte, error) {
 		fields := identity.DecodeObject(row.Value)
 		if fields == nil {

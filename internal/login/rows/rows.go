@@ -53,7 +53,7 @@ func (r *Reader) store(ctx context.Context, bucket string) (*ledger.Store, error
 	return s.(*ledger.Store), nil
 }
 
-// Prove checks the settings of each bucket. Logins that need a bucket with unsafe settings are refused until a later Prove succeeds.
+// Prove checks the settings of each bucket. Logins that need a bucket with unsafe settings are refused until a later call of Prove succeeds.
 func (r *Reader) Prove(ctx context.Context, buckets []string) (all error) {
 	for _, bucket := range buckets {
 		s, err := r.store(ctx, bucket)
@@ -122,7 +122,7 @@ func (r *Reader) check(ctx context.Context, n login.Need, now time.Time) (end ti
 	return end, refuse(Unavailable, n.Ref, "cannot be read: "+err.Error(), "check the bucket's leader and the reader's credential")
 }
 
-// ShapeHint says what to do about a bucket of the wrong shape.
+// ShapeHint says what to do about a bucket whose settings are unsafe for required rows.
 const ShapeHint = "give the bucket the settings of its contract, with cotalctl apply or cotalctl provision space"
 
 func refuse(reason string, ref login.Ref, what, hint string) error {

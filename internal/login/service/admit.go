@@ -63,7 +63,7 @@ func (s *Service) admit(ctx context.Context, request *jwt.AuthorizationRequest) 
 func presented(request *jwt.AuthorizationRequest) identity.Presented {
 	options := &request.ConnectOptions
 	p := identity.Presented{Token: cmp.Or(options.Token, options.Password)}
-	if p.Token == options.JWT { // an MQTT client may send the sentinel as its password, which the server copies into both fields
+	if p.Token == options.JWT { // an MQTT client may send the sentinel JWT as its password; the server copies it to both fields
 		p.Token = ""
 	}
 	if request.TLS != nil {

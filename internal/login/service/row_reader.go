@@ -75,8 +75,8 @@ func (s *Service) startReader(ctx context.Context, dial func([]nats.Option) (*na
 	return stop, nil
 }
 
-// pauseReader waits until the next check of the reader is due, and returns false if ctx ends. A healthy reader also waits for a login, up
-// to Config.Rest.
+// pauseReader waits until the next check of the reader is due, and returns false if ctx ends. If the last check passed, it also waits for the
+// next login, but for at most Config.Rest.
 func (s *Service) pauseReader(ctx context.Context) bool {
 	r := &s.reader
 	r.mu.Lock()
@@ -136,7 +136,7 @@ func (s *Service) prove(ctx context.Context, through *rows.Reader, rules *login.
 	return err
 }
 
-// connectReader connects if the credential has changed. It keeps a working connection unless the new one works too.
+// connectReader connects if the credential has changed. It replaces a working connection only if the new one works.
 func (s *Service) connectReader(ctx context.Context, rules *login.Rules) error {
 	r := &s.reader
 	failed := func(err error) error {

@@ -31,7 +31,7 @@ type Config struct {
 	// Reader returns the credential that reads required rows, as the text of its file. Run asks again every few seconds,
 	// and connects anew when the text has changed.
 	Reader func() ([]byte, error)
-	Rest   time.Duration // while no client logs in, how long Run may pause the checks of credential and buckets
+	Rest   time.Duration // how long Run may skip checking the reader's credential and buckets while no client logs in
 
 	// As in [callout.Config].
 	Workers, Queue int

@@ -88,8 +88,8 @@ func (s *facts) exemptUsers(r *Result, set settings) {
 	}
 }
 
-// unrelated reports whether a configured user is in an account that the callout is not meant for.
-// Users of the global account and leaf nodes keep their logins only through auth_users.
+// unrelated reports whether a configured user is in an account that is not meant to use the callout.
+// This matters for leaf nodes and for users of the global account, which can bypass the callout only through auth_users.
 func (s *facts) unrelated(set settings, user string) bool {
 	if set.config == nil || len(set.AllowedAccounts) == 0 {
 		return false
@@ -110,7 +110,7 @@ func (s *facts) unrelated(set settings, user string) bool {
 	})
 }
 
-// listeners counts the subscriptions that match the servers' requests, by queue group; "" means no queue group.
+// listeners counts the subscriptions that receive the servers' callout requests, by queue group; "" means no queue group.
 func (s *facts) listeners(r *Result) (groups map[string]int, total int) {
 	groups = map[string]int{}
 	for _, c := range s.connections[s.Keys.Callout.Account].read(r) {

@@ -51,7 +51,7 @@ type seen[T any] struct {
 	gaps  []Problem
 }
 
-// read returns the items and records the gaps, so that no check passes on an incomplete list.
+// read returns the items and records in r why some may be missing, so that no check passes on an incomplete list.
 func (s seen[T]) read(r *Result) []T {
 	r.add(s.gaps...)
 	return s.items

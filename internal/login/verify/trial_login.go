@@ -37,7 +37,7 @@ func (s *facts) login(ctx context.Context, token string) error {
 	return err
 }
 
-// checkService tries a login. A client gets the same error for a refusal and for silence, so the time tells them apart.
+// checkService tries a login. A client gets the same error whether the service refuses or is silent, so the elapsed time decides which.
 func (s *facts) checkService(ctx context.Context, r *Result) string {
 	if _, total := s.listeners(r); total == 0 && r.Status == Pass {
 		r.fail("start cotalctl callout serve", "no service is subscribed to %s, so every login is refused after %s",
@@ -65,7 +65,7 @@ func (s *facts) checkService(ctx context.Context, r *Result) string {
 	return "a trial login was admitted"
 }
 
-// checkHerd assumes that all servers are reloaded together, and that all logins return at once.
+// checkHerd checks that the service could admit all its clients again within the auth timeout, if all servers were reloaded together.
 func (s *facts) checkHerd(ctx context.Context, r *Result) string {
 	logins, timeout := 0, s.connected.AuthTimeout
 	for _, account := range s.targets() {

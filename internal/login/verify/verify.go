@@ -33,7 +33,7 @@ type Request struct {
 	Rate       float64 // logins per second; 0 measures it with Token
 
 	Client      []nats.Option // options for trial logins: TLS and the sentinel
-	Certificate bool          // Client has a client certificate, which may admit it whatever the token
+	Certificate bool          // the options in Client include a certificate, which may be admitted whatever the token
 	Now         func() time.Time
 }
 

@@ -1,4 +1,4 @@
-// Package jsapi calls the JetStream API with no more grants than a call needs. The jetstream package of nats.go would also ask for
+// Package jsapi calls the JetStream API and needs only the permission for the call itself. The jetstream package of nats.go would also ask for
 // STREAM.INFO, read from followers, and retry without telling the caller.
 //
 // client.go sends, retry.go says what is sent again, and message.go reads and writes the messages of a stream.
@@ -32,9 +32,9 @@ type Client struct {
 	Resend  bool
 	MaxWait time.Duration
 
-	// NewAccount also retries "JetStream not enabled for account", which the leader says until it has applied a new account.
+	// NewAccount also retries "JetStream not enabled for account". JetStream's leader gives that answer until it has loaded a new account.
 	NewAccount bool
-	// MayBeOff does not retry a request that has no responders, because the server may run without JetStream.
+	// MayBeOff says that the server may run without JetStream. A request that has no responders is then not retried.
 	MayBeOff bool
 }
 

@@ -42,13 +42,13 @@ type Error struct {
 
 func (e *Error) Error() string { return fmt.Sprintf("%s (%d)", e.Description, e.Code) }
 
-// Unwrap returns the refusal in both forms that nats.go has, for the callers of our public packages.
+// Unwrap returns the error as both error types of nats.go, so that callers of the public packages can test for either.
 func (e *Error) Unwrap() []error {
 	return []error{&jetstream.APIError{Code: e.Status, ErrorCode: jetstream.ErrorCode(e.Code), Description: e.Description},
 		&nats.APIError{Code: e.Status, ErrorCode: nats.ErrorCode(e.Code), Description: e.Description}}
 }
 
-// CodeOf returns the code of a refusal, also of one that nats.go reports, or 0.
+// CodeOf returns the JetStream error code in err, which may come from this package or from nats.go. It returns 0 if there is none.
 func CodeOf(err error) int {
 	if e, ok := errors.AsType[*jetstream.APIError](err); ok {
 		return int(e.ErrorCode)
@@ -61,5 +61,5 @@ type unanswered struct{ error }
 
 func (e unanswered) Unwrap() error { return e.error }
 
-// Unanswered reports whether JetStream may have carried out a request that failed. A later attempt may have been refused because of it.
+// Unanswered reports whether a failed request may still have taken effect, because one attempt got no answer. That can make a retry fail.
 func Unanswered(err error) bool { return errors.As(err, new(unanswered)) }

@@ -15,7 +15,7 @@ type Query struct {
 	NextFor string `json:"next_by_subj,omitempty"`
 	LastFor string `json:"last_by_subj,omitempty"`
 
-	// A direct get can return several.
+	// The following fields limit a direct get that returns several messages.
 	Batch    int `json:"batch,omitempty"`
 	MaxBytes int `json:"max_bytes,omitempty"`
 }
@@ -34,7 +34,7 @@ func (m Message) Header() nats.Header {
 	return header
 }
 
-// IsMarker reports whether the message marks a key of a bucket as deleted, purged or expired. A malformed header does not hide that.
+// IsMarker reports whether the message marks a key of a bucket as deleted, purged or expired. It works even if a header is malformed.
 func (m Message) IsMarker() bool {
 	for line := range strings.Lines(string(m.Hdrs)) {
 		if name, _, _ := strings.Cut(line, ":"); strings.EqualFold(name, "KV-Operation") || strings.EqualFold(name, "Nats-Marker-Reason") {
@@ -65,7 +65,7 @@ type Ack struct {
 	Duplicate bool
 }
 
-// Publish stores m and waits until the named stream, or with "" any stream, has acknowledged it. The headers of m may state a condition;
+// Publish sends m and waits until the named stream (any stream, if the name is "") has acknowledged it. The headers of m may state a condition;
 // if it fails, the code of the error is [CodeWrongSequence].
 func (c Client) Publish(ctx context.Context, stream string, m *nats.Msg) (ack Ack, err error) {
 	data, err := c.Request(ctx, m)

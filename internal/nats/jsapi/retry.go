@@ -15,7 +15,7 @@ import (
 const firstPause, lastPause = time.Millisecond, 100 * time.Millisecond
 
 // Transient reports whether the same request may succeed a moment later, because there is no connection, no leader, or no decision yet.
-// It is the one table of the errors that are retried.
+// No other function decides which errors are retried.
 func Transient(err error) bool {
 	switch CodeOf(err) {
 	case CodeUnavailable, CodeNotLeader, CodeStreamOffline, CodeConsumerOffline, CodeNotReady, CodeInFlight:
@@ -43,7 +43,7 @@ func (c Client) Request(ctx context.Context, m *nats.Msg) ([]byte, error) {
 		nobody := errors.Is(err, nats.ErrNoResponders)
 		silent = silent || CodeOf(err) == 0 && !nobody
 		again := Transient(err) && !(nobody && c.MayBeOff) || c.NewAccount && CodeOf(err) == CodeNotForAccount
-		room := 2 * time.Since(sent) // an attempt without time for its answer would turn a clear refusal into an unknown outcome
+		room := 2 * time.Since(sent) // leave time for an answer, or a retry would turn a clear refusal into an unknown outcome
 		if c.Resend && errors.Is(err, context.DeadlineExceeded) {
 			again, room, c.Wait = true, 0, max(c.Wait, min(2*c.Wait, c.MaxWait))
 		}

@@ -13,10 +13,10 @@ import (
 )
 
 var (
-	// includeWord matches wherever the lexer may see an include, and includePath the path after it as the lexer reads it.
+	// includeWord matches every place where the lexer may see an include. includePath matches the path after it, as the lexer reads it.
 	includeWord = lazy.Regexp(`[iİI](?i:nclude)[\p{Z}\s\x{85}\v]`)
 	includePath = lazy.Regexp(`^[ \t]+(?:'([^'\x00]*)'|"([^"\x00]*)"|([^-\p{Nd}\[{(\\"'\s\x00;}][^\r\n\x00;} \t']*)'?)`)
-	// probe is a file name that is too long for any file system.
+	// probe is a file name that is too long for any file system, so including it always fails.
 	probe = strings.Repeat("include", 60)
 )
 
@@ -100,7 +100,7 @@ func blockKeys(path, text string) (out []*Node) {
 	return out
 }
 
-// overwritten returns the written keys that are missing from the tree. Of consecutive missing keys it returns only the first, which
+// overwritten returns the keys that are in the text but missing from the parsed tree. Of several in a row it returns only the first, which
 // presumably contains the others.
 func overwritten(root *Node, written []*Node) (out []*Node) {
 	kept := map[problem.Pos]bool{}

@@ -38,7 +38,7 @@ func ReadFile(path string) ([]byte, error) { return source.ReadFileUpTo(path, Ma
 type Config struct {
 	Root        *Node
 	Includes    []string // paths of the included files
-	Overwritten []*Node  // Key and At of blocks that a later one with the same key replaces
+	Overwritten []*Node  // blocks that a later block with the same key replaces; only Key and At are set
 
 	path  string
 	read  func(path string) ([]byte, error)
@@ -76,7 +76,7 @@ type loader struct {
 }
 
 // unit is one text for the parser. The parser would read includes and environment variables without limits, and stop at the first unset
-// variable. So both are replaced by placeholders, which convert resolves.
+// variable. So includes and variables are replaced by placeholders, which the method convert resolves.
 type unit struct {
 	*loader
 	path     string

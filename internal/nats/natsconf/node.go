@@ -25,7 +25,7 @@ type Node struct {
 	Shadowed bool // the block has this key in another spelling too, and Get returns that one
 }
 
-// Get returns the value at a path of main spellings, or nil.
+// Get returns the value at a path of keys, or nil. Each key must be in its main spelling (see Node.Name).
 func (n *Node) Get(path ...string) *Node {
 	if len(path) == 0 {
 		return n

@@ -22,7 +22,7 @@ const anyUserKey = "UB7CYI7YCFENORTGM6BC42LSRNZTZ2TEEHAOA26SR4OI3EAFCIGGEHSM"
 // edits maps a node to the value that the server reads instead. A nil value omits the node.
 type edits map[*Node]any
 
-// offline returns the edits that keep the server's option reader from opening files.
+// offline returns the edits that keep nats-server from opening files when it reads this configuration.
 func (c *Config) offline() edits {
 	e := edits{}
 	for n := range c.Root.All() {
@@ -33,7 +33,7 @@ func (c *Config) offline() edits {
 		case p == c.Root && n.Name == "operator" && n != p.Get("operator"):
 			e[n] = nil
 		case (p.Name == "tls" || p.Name == "resolver_tls") && slices.Contains(certificateKeys, n.Name):
-			// Keep a certificate without a key, or the reverse: the server refuses that before it opens a file.
+			// Leave a cert_file without a key_file unchanged, and also the reverse. The server refuses either before it opens a file.
 			if half := n.Name == "cert_file" && p.Get("key_file") == nil || n.Name == "key_file" && p.Get("cert_file") == nil; !half {
 				e[n] = nil
 			}
@@ -98,7 +98,7 @@ func (w *writer) line(n *Node, text string) {
 	w.lines, w.written[n] = append(w.lines, n), true
 }
 
-// quoteKey quotes a key on one line. Keys have no escapes, so a line break, or a single quote beside a double one, is replaced.
+// quoteKey quotes a key on one line. Keys have no escapes, so it replaces line breaks, and single quotes in a key with both kinds of quote.
 func quoteKey(key string) string {
 	if key = strings.ReplaceAll(key, "\n", " "); strings.Contains(key, `"`) {
 		return "'" + strings.ReplaceAll(key, "'", "’") + "'"

@@ -16,7 +16,7 @@ var (
 	quoted       = lazy.Regexp(`"(?:[^"\\]|\\.)*"|\B'[^']*'`)
 	unknownField = lazy.Regexp(`(?i)unknown field`)
 	badSubject   = lazy.Regexp(`^(subject|queue) .* is not a valid`)
-	// The server reports a blockReason at a random key of the block. It gives no useful position for a lateReason or a globalReason.
+	// These match server errors. A blockReason error points at a random key of its block. The other two kinds have no useful position.
 	blockReason = lazy.Regexp(`^(User entry requires|Not a valid public nkey for a user|Nkey users do not|Authorization callouts req` +
 		`|duplicate remote|Remote leafnode can not have both|Detected )`)
 	lateReason   = lazy.Regexp(`account not defined for|^Error (adding|setting) (stream|service|latency)|import forms a cycle`)
@@ -120,8 +120,8 @@ func (c *Config) locate(said string, index map[string][]*Node) *Node {
 	}), topic)
 }
 
-// findQuoted returns the first accepted node whose value is quoted in a server error. If the error contains ", got ", only quotes after
-// that count.
+// findQuoted returns the first node that accept approves and whose value a server error quotes. If the error contains ", got ", only quotes
+// after that count.
 func findQuoted(said string, index map[string][]*Node, accept func(*Node) bool) *Node {
 	for _, q := range quoted().FindAllString(said[max(0, strings.Index(said, ", got ")):], -1) {
 		text, err := strconv.Unquote(q)

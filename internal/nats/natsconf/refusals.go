@@ -135,7 +135,7 @@ func (c *Config) duplicateUsers() (out []Refusal) {
 	return out
 }
 
-// complete reports whether all values are known that other values may depend on.
+// complete reports whether the configuration has no unknown value on which the validity of other values may depend.
 func (c *Config) complete() bool {
 	for n := range c.Root.All() {
 		if n.Unset && !c.isVariable(n) && !slices.Contains(neutralKeys, n.Name) {

@@ -12,7 +12,7 @@ import (
 var (
 	secretKeys = strings.Fields("pass password token key prev_key seed nkey_seed encryption_password srk_password")
 	urlSecret  = lazy.Regexp(`://(?:[^\s/@:]*:)?([^\s/]+)@`)
-	// usualVariable matches the variables that may be shown. Any other may be a password that starts with $ and lacks its quotes.
+	// usualVariable matches the variable names that are safe to show. Any other name may really be an unquoted password that starts with $.
 	usualVariable = lazy.Regexp(`^\$[A-Z][A-Z0-9_]*$`)
 )
 

@@ -10,7 +10,7 @@ import (
 type Span struct {
 	File       string
 	Key        string // without quotes; "" for an element of a list
-	From       int    // offset of the key, or Start
+	From       int    // offset of the key; equal to Start if there is no key
 	Start, End int    // offsets of the value, including its brackets or quotes
 	Children   []*Span
 }
@@ -115,10 +115,10 @@ func (s *scanner) value(span *Span) {
 // spanKey is the key under which a skeleton stores the number of a block.
 const spanKey = "\x01span"
 
-// skeleton numbers the blocks and lists of texts. The parser then carries the numbers through includes and variables.
+// skeleton numbers the blocks and lists in configuration files. The numbers survive parsing, so each parsed value leads back to its Span.
 type skeleton struct{ spans []*Span }
 
-// of replaces each list of a text by its number, and adds its number to each block.
+// of returns a file's text with each list replaced by its number, and with each block's number added to it under spanKey.
 func (k *skeleton) of(file, text string) []byte {
 	var out []byte
 	var walk func([]*Span)

@@ -57,7 +57,7 @@ func (u *unit) syntaxError(text string, err error) *problem.Problem {
 	if strings.Contains(p.What, endOfText) {
 		p.Hint = hintClose
 	}
-	if len(text) <= maxLocated { // the error is at the end of the shortest prefix that gives it
+	if len(text) <= maxLocated { // find the column: the error is at the end of the shortest prefix that fails in the same way
 		n := sort.Search(len(text), func(n int) bool {
 			_, err := u.parse(text[:n])
 			return err != nil && err.Error() == said

@@ -55,7 +55,7 @@ func (c *Config) isVariable(n *Node) bool { return n.Used && (n.Parent != c.Root
 // maxFiles bounds how many operators and certificates of one configuration are read.
 const maxFiles = 32
 
-// Operator is an entry of the operator key.
+// Operator is one of the operators that the configuration's "operator" key lists.
 type Operator struct {
 	*Node
 	File    string // the file with the JWT; "" if the JWT is inline

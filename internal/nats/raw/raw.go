@@ -137,8 +137,8 @@ func Pub(subject, reply, data string, headers ...string) string {
 	return fmt.Sprintf("HPUB %s %d %d\r\n%s%s", subject, len(head), len(head)+len(data), head, data)
 }
 
-// Do sends operations, each followed by a PING, and returns what came before each PONG. The server answers in order, so a refusal is in
-// the reply of its operation. A message from another connection may be in any later one. After an error the last reply is unfinished.
+// Do sends operations, each followed by a PING, and returns what came before each PONG. The server answers in order, so an -ERR is in
+// the reply of its operation. A message from another connection may be in any later reply. After an error the last reply is unfinished.
 func (c *Conn) Do(ops ...string) ([]Reply, error) {
 	replies := make([]Reply, 0, len(ops))
 	for chunk := range slices.Chunk(ops, Batch) {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// The server aborts a snapshot if no chunk is acknowledged for five seconds. While the store stalls, chunks are therefore buffered and
+// The server aborts a snapshot if no chunk is acknowledged for five seconds. While the destination is blocked, chunks are therefore buffered and
 // acknowledged slowly. With 128 KiB chunks the buffer is 16 MiB and lasts four minutes.
 const (
 	bufferedChunks = 128
@@ -16,7 +16,7 @@ const (
 type buffer struct {
 	pace    time.Duration
 	chunks  chan []byte
-	written chan struct{} // a token for each chunk
+	written chan struct{} // receives one signal for each chunk that was written
 	pending int
 	done    chan struct{}
 	err     error // valid once done is closed

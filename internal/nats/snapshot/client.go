@@ -28,10 +28,10 @@ func Reading() []string {
 	return []string{"$JS.API.STREAM.NAMES", "$JS.API.STREAM.INFO.*", "$JS.API.CONSUMER.LIST.*", "$JS.API.STREAM.SNAPSHOT.*", Acks}
 }
 
-// Deleting returns Reading and the subject for deleting streams.
+// Deleting returns the subjects of [Reading], plus the subject for deleting streams.
 func Deleting() []string { return append(Reading(), "$JS.API.STREAM.DELETE.*") }
 
-// Restoring returns Deleting and the subjects for restoring streams.
+// Restoring returns the subjects of [Deleting], plus the subjects for restoring streams.
 func Restoring() []string {
 	return append(Deleting(), "$JS.API.STREAM.RESTORE.*", "$JS.API.STREAM.CREATE.*", "$JS.API.CONSUMER.CREATE.*.*", "$JS.API.CONSUMER.RESET.*.*", Chunks)
 }

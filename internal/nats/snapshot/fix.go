@@ -66,8 +66,8 @@ func readEntry(r io.Reader, size int64) ([]byte, error) {
 // the old one would source all messages again.
 var originID = lazy.Regexp(`(\nNats-Stream-Source: (?:\S+ ){4}\S+) \S+\r\n`)
 
-// keepStart moves a durable back to its configured start. A cluster saves a durable with no acknowledged message as being at zero. It would
-// then deliver messages from before its start, which it must never see.
+// keepStart moves a durable back to its configured start. If a durable has acknowledged nothing, a cluster saves its position as zero. The
+// durable would then deliver messages from before its start, which it must never see.
 func keepStart(durable []byte, lastSeq uint64) ([]byte, error) {
 	var d struct {
 		Config struct {

@@ -19,7 +19,7 @@ import (
 )
 
 // Restore creates a stream from its snapshot, and returns once every replica has the data. A failed restore may leave a partial stream.
-// rewound names the durables that the snapshot lacked and that will redeliver acknowledged messages.
+// rewound lists the durables that had to be created anew, because the snapshot lacked them, and that will redeliver acknowledged messages.
 func (c *Client) Restore(ctx context.Context, s Stream, snapshot io.Reader) (rewound []string, err error) {
 	if s = s.Kept(); s.Bare {
 		err = c.request(ctx, "STREAM.CREATE."+s.Name, s.Config, nil, c.Timeout)
@@ -49,8 +49,8 @@ func (c *Client) prove(ctx context.Context, s Stream) error {
 	})
 }
 
-// Sizes of restore chunks, before compression. The server aborts if one chunk takes five seconds. Durables come first and are created one
-// at a time, so their chunks are small.
+// Sizes of restore chunks, before compression. The server aborts if one chunk takes five seconds. Durables come first in a snapshot and are
+// created one at a time, so their chunks are small.
 const (
 	durableChunk = 8 << 10
 	messageChunk = 256 << 10
@@ -195,7 +195,7 @@ func (c *Client) remake(ctx context.Context, s Stream, d Durable) (placed bool, 
 		c.request(ctx, "CONSUMER.RESET."+id, map[string]uint64{"seq": from}, nil, c.Timeout) == nil, nil
 }
 
-// stallTime is the time after which a server has aborted a restore whose client was killed.
+// stallTime is how long after its client was killed a server is sure to have aborted a restore.
 const stallTime = 7 * time.Second
 
 // Settle waits until a cluster has aborted any interrupted restores of these streams. An abort deletes the stream by name, and would

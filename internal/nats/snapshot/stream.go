@@ -23,7 +23,7 @@ type Stream struct {
 
 	Server  string `json:"server,omitempty"`  // version of the server that took the snapshot
 	Changed bool   `json:"changed,omitempty"` // clients changed the stream during the snapshot
-	Bare    bool   `json:"bare,omitempty"`    // there is no snapshot, only its configuration
+	Bare    bool   `json:"bare,omitempty"`    // only the configuration is backed up, without a snapshot
 
 	lagging bool // a replica is not current
 }
@@ -71,7 +71,7 @@ func settingsOf(config json.RawMessage) (s Settings) {
 // Settings reads the configuration.
 func (s Stream) Settings() Settings { return settingsOf(s.Config) }
 
-// Kept returns the stream as its backup has it: a Bare stream has no messages.
+// Kept returns the state that a backup of the stream contains. For a Bare stream, that state has no messages.
 func (s Stream) Kept() Stream {
 	if s.Bare {
 		s.State, s.Changed = State{}, true
@@ -99,7 +99,7 @@ func with(config json.RawMessage, fields map[string]any) (json.RawMessage, error
 	return json.Marshal(fields)
 }
 
-// WithReplicas returns the stream with n replicas. It fails if a durable's own number conflicts with n.
+// WithReplicas returns the stream with n replicas. It fails if the replica count of one of its durables conflicts with n.
 func (s Stream) WithReplicas(n int) (_ Stream, err error) {
 	for _, d := range s.Durables {
 		if own := settingsOf(d.Config).Replicas; own > n || own != 0 && own != n && s.Settings().Retention != "limits" {
@@ -192,7 +192,7 @@ func (s Stream) durable(name string) (Durable, bool) {
 	return s.Durables[i], true
 }
 
-// In fails unless got has all messages and durables of s, except expired ones, and none of its durables skips a message.
+// In returns an error unless got has all messages and durables of s, except expired ones. No durable of got may skip a message.
 func (s Stream) In(got Stream) error {
 	set, was, is := s.Settings(), s.State, got.State
 	grows := s.Changed || s.Copies() || set.Schedules || set.TTL // the server itself writes markers and scheduled messages

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// formatSince is the first server version whose snapshots contain messages rather than one server's files. These snapshots include all
-// durables of a cluster and memory streams. Earlier versions cannot read them.
+// formatSince is the first server version whose snapshots contain messages rather than one server's files. Such snapshots cover memory streams,
+// and durables on any server of a cluster. Earlier versions cannot read them.
 const formatSince = "2.15"
 
 // resetSince is the first version that can move a durable to a sequence.
@@ -28,7 +28,7 @@ func atLeast(version, floor string) bool {
 
 func newFormat(version string) bool { return atLeast(version, formatSince) }
 
-// ReadBy fails unless a server of a version can restore the stream.
+// ReadBy returns an error unless a server of the given version can restore the stream's snapshot.
 func (s Stream) ReadBy(version string) error {
 	if newFormat(s.Server) && !newFormat(version) {
 		return fmt.Errorf("nats-server %s cannot read the snapshots of %s; use %s or newer", version, s.Server, formatSince)
@@ -61,7 +61,7 @@ func (c *Client) Take(ctx context.Context, name string, w io.Writer) (Stream, er
 		_, found := after.durable(d.Name)
 		return !found
 	})
-	for i, d := range s.Durables { // the snapshot's count lies between the two
+	for i, d := range s.Durables { // the count in the snapshot is between the counts before and after it
 		later, _ := after.durable(d.Name)
 		s.Durables[i].Waiting = min(d.Waiting, later.Waiting)
 	}

@@ -33,7 +33,7 @@ func OfDomain(p Pattern) bool {
 	return len(t) < 3 || t[2] == "API" || !slices.Contains([]string{"API", "ACK", "FC", "EVENT", "SNAPSHOT"}, t[1])
 }
 
-// otherTree reports whether p overlaps family only by accident: if a domain were named like a stream or like another tree below $JS.
+// otherTree reports whether p overlaps family only in theory: a JetStream domain would need the name of a stream or of a $JS subtree.
 func otherTree(p, family Pattern) bool {
 	switch {
 	case strings.HasPrefix(string(family), LongAck):

@@ -84,7 +84,7 @@ func (p Permissions) subAllow(subject, queue string) Decision {
 		return Decision{Allowed: true, List: Unlisted, Why: "no sub.allow: everything is allowed"}
 	}
 	plain, queued := match(p.Sub.Allow, subject)
-	// Queue entries are restrictions: where one matches the subject, plain entries no longer admit a queue SUB.
+	// Queue entries restrict: if one matches the subject, entries without a queue do not admit a queue SUB.
 	if queue != "" && len(queued) > 0 {
 		if by := admitting(queued, queue); len(by) > 0 {
 			return Decision{Allowed: true, List: SubAllow, By: by, Why: "allowed and not denied"}

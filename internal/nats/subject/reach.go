@@ -99,7 +99,7 @@ func (p *Permissions) Denied(g Grant) []Pattern {
 	return out
 }
 
-// Reaches returns a subject of family that the grant admits, that no deny withholds and that no pattern of except matches.
+// Reaches returns a subject within the pattern family that the grant allows, that no deny blocks, and that no pattern in except matches.
 func (p *Permissions) Reaches(g Grant, family Pattern, except ...Pattern) (witness string, ok bool) {
 	if wide := g.Wide(); !Overlaps(wide, family) || otherTree(wide, family) {
 		return "", false
@@ -126,7 +126,7 @@ func (p *Permissions) ReachesAny(g Grant, families ...Pattern) (witness string, 
 	return "", false
 }
 
-// MaySome returns a subject of the families that some allow entry of the direction reaches.
+// MaySome returns a subject that matches one of the patterns in families and that some allow entry of the direction admits.
 func (p *Permissions) MaySome(d Dir, families ...Pattern) (witness string, ok bool) {
 	for g := range p.Allows(d) {
 		if w, ok := p.ReachesAny(g, families...); ok {
@@ -136,7 +136,7 @@ func (p *Permissions) MaySome(d Dir, families ...Pattern) (witness string, ok bo
 	return "", false
 }
 
-// Admits returns the grant's pattern, widened where its final "*" admits deeper subjects that no deny takes back.
+// Admits returns the grant's pattern. It widens a final "*" to ">" if the grant admits deeper subjects that no deny blocks.
 func (p *Permissions) Admits(g Grant) Pattern {
 	closing, open := Closing(g.Entry)
 	if g.Dir == Pub || !open || CoveredBy(closing.Pattern, p.Denied(g)) {

@@ -20,9 +20,9 @@ func (p Pattern) Witness() string {
 // WitnessOutside returns a literal subject that p matches and no pattern of set does, the shortest one; false when the union of
 // set covers p. The answer is exact.
 //
-// No search is needed. Where p leaves a token free, a token that no pattern of the set names is at least as good as any other:
-// it keeps alive only patterns with a wildcard there, and those survive every choice. So the walk takes that token, drops the
-// patterns that no longer match, and only the length under a final ">" is tried, one token at a time. Every step drops the
+// No search is needed. Where p has a wildcard, the best choice is a token that no pattern of the set names. After that token, only patterns
+// with a wildcard at that place still match, and those match any choice. So the walk takes that token and drops the
+// patterns that do not match. For a final ">" it tries each length, one token at a time. Every step drops the
 // patterns that end there, so it stops after the longest pattern; the cost is the number of tokens of p and set.
 func WitnessOutside(p Pattern, set []Pattern) (string, bool) {
 	tokens := p.Tokens()

@@ -11,14 +11,14 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Denied reports whether err is a server's refusal to publish or subscribe to the subject. Such an error arrives apart from the call: at
-// the error handler, or as the connection's last error.
+// Denied reports whether err is a server's refusal to publish or subscribe to the subject. The call itself does not return such an error. It
+// arrives at the error handler, or as the connection's last error.
 func Denied(err error, subject string) bool {
 	return errors.Is(err, nats.ErrPermissionViolation) && strings.Contains(err.Error(), strconv.Quote(subject))
 }
 
-// Broadcast sends one request and passes each answer to take, until take has enough or fails, or ctx ends. ctx must have a deadline. If the
-// server denies the subject, the error says so at once: see [Denied].
+// Broadcast sends one request and passes each answer to take, until take says that it has enough, take fails, or ctx ends. ctx must have a
+// deadline. If the server denies the subject, the error says so at once: see [Denied].
 func Broadcast(ctx context.Context, nc *nats.Conn, subject string, body []byte, take func(*nats.Msg) (enough bool, err error)) error {
 	sub, err := nc.SubscribeSync(nc.NewInbox() + rand.Text()) // the library's inboxes are predictable
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package batch reads JSON lines from a file or stream in rounds, and reports the result of each line. The caller interprets the lines.
+// Package batch reads JSON lines from a file or stream in groups ("rounds"), and reports each line's result. The caller interprets them.
 // Start in lines.go.
 package batch
 

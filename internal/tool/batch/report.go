@@ -21,7 +21,7 @@ const (
 	Done      = "done"
 	Unchanged = "unchanged" // the work was already done
 	Planned   = "planned"
-	Refused   = "refused" // on its own, the command would exit with code 3
+	Refused   = "refused" // run as a single command, the line would exit with code 3
 	Failed    = "failed"
 	Skipped   = "skipped" // the line was not tried
 )
@@ -38,7 +38,7 @@ type Result struct {
 	UID       string    `json:"uid,omitempty"`
 	Out       string    `json:"out,omitempty"`
 	User      string    `json:"user,omitempty"`
-	Replaced  string    `json:"replaced,omitempty"` // the user of the overwritten file, who is not revoked by this
+	Replaced  string    `json:"replaced,omitempty"` // the user whose credential file was overwritten; that user is not revoked
 	Expires   time.Time `json:"expires,omitzero"`
 	Inbox     string    `json:"inbox,omitempty"`
 	Error     string    `json:"error,omitempty"`
@@ -57,7 +57,7 @@ type Report struct {
 	err     error
 }
 
-// Add takes the result of the nth line, counted from 0 without blank ones.
+// Add takes the result of the nth line, counting from 0 and skipping blank lines.
 func (r *Report) Add(n int, result Result) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -1,5 +1,5 @@
 // Package calls knows which grants a client's call needs, and which lines of a policy or a server configuration grant them. forms.go lists
-// the calls; client-calls.yaml has their measured subjects.
+// the calls; client-calls.yaml has the subjects that real clients were measured to use for each.
 package calls
 
 import (
@@ -96,7 +96,7 @@ func formsOf(op string) []form {
 	return slice.Filter(forms, func(f form) bool { return f.op == op })
 }
 
-// form returns the first form of the operation whose last argument is set, or else the shortest.
+// form returns the operation's first form for which c has a value for the last argument, or else its shortest form.
 func (c Call) form() (f form) {
 	for _, f = range formsOf(c.Op) {
 		if names := strings.Fields(f.args); len(names) > 0 && *c.field(names[len(names)-1]) != "" {

@@ -49,7 +49,7 @@ func (c Call) needsOf(m Measurement) (needs []decision.Need) {
 	return needs
 }
 
-// Differences names, for each other client, the grants that it needs beyond those of Needs.
+// Differences lists the extra grants that each other client library needs for this call, beyond those that Needs returns.
 func (c Call) Differences() (lines []string) {
 	own := c.Needs()
 	for _, c.Client = range []Client{Go, GoLegacy, CLI, JS} {
@@ -94,7 +94,7 @@ func (c Call) Policy() []string {
 	return strings.Split(text, "\n")
 }
 
-// Line returns the policy line of the call itself, without those for the calls that a client makes before it. write turns each argument,
+// Line returns the policy line for this call only, not for the calls that a client makes to prepare it. write turns each argument,
 // named as in the forms table, into YAML. The key is empty if no operation of a policy grants the call.
 func (c Call) Line(write func(name, value string) string) (key, value string) {
 	text := strings.TrimSuffix(c.form().policy, "\ninspect: names")

@@ -36,7 +36,7 @@ var Measured = sync.OnceValue(func() (all []Measurement) {
 	return all
 })
 
-// measurement returns the first of the named calls that was measured for the client, or else the first for any client.
+// measurement returns the first of the named calls that was measured with this client. Failing that, it accepts any client.
 func measurement(client Client, names []string) Measurement {
 	for _, anyClient := range []bool{false, true} {
 		for _, name := range names {

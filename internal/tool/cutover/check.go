@@ -115,7 +115,7 @@ func ended(u *inventory.User, now time.Time) string {
 	return ""
 }
 
-// judge finds the overlaps of every credential, and says what to do with it.
+// judge finds the parts of the new space that each credential can reach, and says what to do with the credential.
 func (c *Cut) judge(r *Report, placed *grantee.Contract, target NewSpace) error {
 	if placed.Space(r.Space); len(placed.Problems) > 0 {
 		return placed.Problems.Err()

@@ -73,7 +73,7 @@ func within(c *grantee.Contract, p *contract.Profile, u *inventory.User, space s
 	return true
 }
 
-// complete reports whether the user has what every holder of the profile has. Without this, anything would fit a profile that allows all.
+// complete reports whether the user has the grants common to all users of the profile. Otherwise any user would fit a profile that allows all.
 func (m *matcher) complete(c *grantee.Contract, p *contract.Profile, u *inventory.User, space string) bool {
 	key := [2]string{c.Placed.Name, p.Name}
 	if m.always[key] == nil {
@@ -141,7 +141,7 @@ func (c *Cut) classify(u *inventory.User, old, next *matcher) *Credential {
 	return cred
 }
 
-// generations lists the old generations whose marks the user has.
+// generations lists the older generations whose typical subjects (marks) all appear among the user's publish grants.
 func (c *Cut) generations(u *inventory.User, space *grantee.Space) []string {
 	lacks := func(mark subject.Pattern) bool {
 		return !slices.ContainsFunc(allowed(u, subject.Pub), func(p subject.Pattern) bool { return subject.Covers(mark, p) })

@@ -45,7 +45,7 @@ type Credential struct {
 	Notes    []*Overlap `json:"notes"`
 
 	user *inventory.User
-	ops  []probe.Op // one per target: an operation that reaches it, or else one that must be refused
+	ops  []probe.Op // for each target, an allowed operation on it, or else one that the server must refuse
 }
 
 // Overlap is a part of the new space that a credential can reach.
@@ -55,7 +55,7 @@ type Overlap struct {
 	How     string `json:"how"` // publish, subscribe or api
 	Witness string `json:"witness"`
 	Says    string `json:"says,omitempty"`
-	Shown   bool   `json:"shown"` // true if the effect was seen
+	Shown   bool   `json:"shown"` // true if a test broker confirmed the access
 
 	op     probe.Op
 	store  *deputy.Store   // the stream that delivers the message

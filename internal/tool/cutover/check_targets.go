@@ -26,7 +26,7 @@ type target struct {
 	of       string // the contract or generation that a note applies to
 }
 
-// surface is everything that is checked for the users of one account of the new space.
+// surface holds all targets in one account of the new space. Each user of that account is checked against them.
 type surface struct {
 	account string
 	stores  *deputy.Stores
@@ -34,7 +34,7 @@ type surface struct {
 	targets []target
 }
 
-// surface resolves the cut for an account. Errors are recorded in placed.
+// surface lists the targets that the contract's cutover section declares for an account. Errors are recorded in placed.
 func (c *Cut) surface(placed *grantee.Contract, account string) *surface {
 	space := placed.Space(placed.SampleSpace)
 	s := &surface{account: account, stores: space.Stores}
@@ -72,7 +72,7 @@ func (s *surface) add(kind, name, how string, dir subject.Dir, families []subjec
 	}
 }
 
-// addPlane adds a plane. If only other accounts store it, just the subjects shared with this account count.
+// addPlane adds a plane's subjects as targets. If only other accounts have streams for them, it adds just those exported or imported here.
 func (s *surface) addPlane(name string, families []subject.Pattern) {
 	s.planes = append(s.planes, families...)
 	near := s.stores.Near(families...)
@@ -106,7 +106,7 @@ func (s *surface) addStore(st *deputy.Store) {
 	s.add(kindStore, st.ID, howAPI, subject.Pub, requests)
 }
 
-// shared returns the parts of the families that the chosen shares carry.
+// shared returns the parts of the subject patterns that cross accounts through a share for which chosen returns true.
 func (s *surface) shared(families []subject.Pattern, chosen func(deputy.Share) bool) (parts []subject.Pattern) {
 	for _, share := range s.stores.Shares {
 		for _, family := range families {

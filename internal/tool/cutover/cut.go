@@ -1,5 +1,5 @@
-// Package cutover moves a space from one contract to its successor (docs/design/keys.md#cutover). check.go finds what old credentials still reach, of the parts
-// that the new contract declares under the key cutover, and tries that on a broker. plan.go plans and verifies the steps.
+// Package cutover moves a space from one contract to its successor (docs/design/keys.md#cutover). check.go takes the parts
+// listed under the successor's key "cutover", and tests which ones old credentials still reach. plan.go plans and verifies the steps.
 package cutover
 
 import (
@@ -26,7 +26,7 @@ type Cut struct {
 	Name     string // the name or path that New was loaded from
 }
 
-// Load finds the new contract: the chosen one, else that of the space if it replaces another, else the default.
+// Load finds the new contract: the one in choice; else the space's contract, if that is a successor of another; else the default.
 func Load(choice space.Choice, rec space.Record) (*Cut, error) {
 	name := cmp.Or(choice.Contract, rec.Contract, choice.Default)
 	next, _, err := space.Choice{Contract: choice.Contract, Default: choice.Default}.Load(rec)

@@ -79,7 +79,7 @@ type planner struct {
 
 const besideHint = "for a new space beside an old one: cotalctl cutover plan --space NEW --beside OLD"
 
-// openOld reads the record of the space that is cut. Unlike other commands, it does not suggest making a missing one.
+// openOld reads the record of the old space. If that space is missing, the error does not suggest creating it, as other commands do.
 func openOld(dir, name string) (*keydir.Dir, space.Record, error) {
 	if names, err := space.SpacesIn(dir); err == nil && len(names) > 0 && name != "" && !slices.Contains(names, name) {
 		return nil, space.Record{},
@@ -88,7 +88,7 @@ func openOld(dir, name string) (*keydir.Dir, space.Record, error) {
 	return space.OpenRecorded(dir, name)
 }
 
-// Open loads the cut of a space that can be, or has been, cut in place.
+// Open loads the old and the new contract for a cutover in place. It works both before and after the cutover.
 func Open(choice space.Choice, dir, name string) (*Cut, space.Record, error) {
 	_, rec, err := openOld(dir, name)
 	if err != nil {
@@ -169,7 +169,7 @@ func (p *planner) everywhere() string {
 	return strings.TrimSpace(flags)
 }
 
-// planStores fills the steps delete and provision from what provisioning would do now.
+// planStores fills in the steps "delete" and "provision" from what provisioning would do now.
 func (p *planner) planStores() error {
 	if p.check.State == Failed { // streams may not answer, and that error would hide which server is at fault
 		p.delete.say("this step and the next are checked once verify passes")

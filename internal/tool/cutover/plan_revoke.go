@@ -27,8 +27,8 @@ type Server struct {
 	State string `json:"state"`
 }
 
-// planRevoke plans to revoke "*", because other programs may have minted credentials that are not on record. A revocation older than the
-// cut or an old credential does not count.
+// planRevoke plans to revoke "*", because other programs may have minted credentials that are not on record. An earlier revocation is ignored
+// if it is older than the cutover, or older than one of the old credentials.
 func (p *planner) planRevoke() error {
 	records, err := p.dir.Issued(p.old.Space, p.env.Now())
 	if err != nil {

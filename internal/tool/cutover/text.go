@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
-// Write prints the report. verbose lists every overlap with its witness.
+// Write prints the report. verbose lists every overlap with an example subject.
 func (r *Report) Write(w io.Writer, verbose bool) {
 	fmt.Fprintf(w, "%s to %s, space %s (%s): %s\n", r.From, r.To, r.Space, r.Topology,
 		map[string]string{InPlace: "cutover in place", Beside: "a new space beside the old one", "": "no old credential is for this space"}[r.Cut])

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// placed is a contract in one topology, while it is added to a side.
+// placed is the working state while one topology of a contract is added to a [Side].
 type placed struct {
 	*grantee.Contract
 	side *Side
@@ -103,7 +103,7 @@ func (c placed) listedUsers(of *profile) {
 	}
 }
 
-// storeSwitches maps stream settings to the value at which they make existing permissions more powerful.
+// storeSwitches maps each boolean stream setting to the value that lets users do more with the same permissions.
 var storeSwitches = map[string]bool{"allow_direct": true, "mirror_direct": true, "allow_rollup_hdrs": true, "allow_msg_schedules": true,
 	"allow_msg_ttl": true, "deny_delete": false, "deny_purge": false}
 

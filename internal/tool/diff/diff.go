@@ -96,7 +96,7 @@ func (r *Report) match(old, next *Side) {
 	}
 }
 
-// moves adds the profiles whose account keeps its name but becomes another account. With a new name they are different parties anyway.
+// moves reports the profiles that move to a different account with the same name. A move to another name already shows as a new party.
 func (r *Report) moves(old, next *contract.Contract) {
 	for _, item := range apply.MovesByPlace(old, next) {
 		if was := old.Profiles[item.Name]; was != nil && was.Home == next.Profiles[item.Name].Home {

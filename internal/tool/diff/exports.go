@@ -73,7 +73,7 @@ func (p *party) export(x inventory.Export) {
 	}
 }
 
-// restriction records an export that restricts part of a wider export. If it is removed, the wider export's settings apply.
+// restriction adds a fact for an export that restricts part of a wider one. Removing it would apply the wider export's settings.
 func (p *party) restriction(x inventory.Export, all []inventory.Export) {
 	if slices.ContainsFunc(all, func(o inventory.Export) bool {
 		return o.Kind == x.Kind && o.Subject != x.Subject && subject.Covers(o.Subject, x.Subject) &&

@@ -21,7 +21,7 @@ const (
 	decides               // any change may be a gain
 )
 
-// fact is anything other than a permission that affects access. A fact is unchanged if its extent is covered by facts of the other version
+// fact is anything other than a permission that affects access. A fact is unchanged if the other version covers its extent with facts
 // that have the same kind and key, and at least the same level.
 type fact struct {
 	kind, text string
@@ -30,7 +30,7 @@ type fact struct {
 	extent     subject.Pattern // "" means everything
 	level      int64
 	span       int64 // seconds from issue to expiry, if the fact is an expiry
-	subjects   bool  // the extent is made of real subjects, so it has a witness
+	subjects   bool  // the extent is a real subject pattern, so an example subject can be shown
 	usual      bool  // not reported when the whole party is added or removed
 }
 
@@ -39,7 +39,7 @@ func (f fact) renews(o fact) bool { return f.span > 0 && f.span-o.span <= o.span
 
 func (p *party) note(f fact) { p.facts = append(p.facts, f) }
 
-// grant notes a fact that opens access and is identified by its text.
+// grant adds a fact whose presence widens access. Its text is also its key.
 func (p *party) grant(kind, text string) { p.note(fact{kind: kind, text: text, key: text}) }
 
 // setting adds a fact for a value whose changes cannot be ranked as wider or narrower. The value is never printed.

@@ -64,7 +64,7 @@ func OutlineOf(old, next *contract.Contract) *Outline {
 				item.Change = removed
 			case !existed:
 				item.Change = added
-			case slices.Equal(was, is), kind == kindBucket && min(len(was), len(is)) == 0: // no row states the keys
+			case slices.Equal(was, is), kind == kindBucket && min(len(was), len(is)) == 0: // in one version, no row names the bucket's keys
 				continue
 			case len(item.Before) > 0 && len(item.After) > 0 && !slices.Equal(keyings(item.Before), keyings(item.After)):
 				item.Change = rekeyed
@@ -88,7 +88,7 @@ func ownForms(forms, others []string) []string {
 
 var variablePart = regexp.MustCompile(`\{[^}]*\}|\*`)
 
-// keyings returns the distinct sequences of placeholders and "*" in forms.
+// keyings returns the variable parts (placeholders and "*") of each form, joined into one string, without duplicates.
 func keyings(forms []string) (out []string) {
 	for _, form := range forms {
 		out = append(out, strings.Join(variablePart.FindAllString(form, -1), ""))

@@ -68,8 +68,8 @@ func layoutOf(c *contract.Contract) layout {
 	return l
 }
 
-// fillFrom adds the items of other that l lacks. Publish rows describe a rail most precisely, so subscriptions and streams are used only
-// for rails without one.
+// fillFrom adds the items of other that l lacks. Publish rows describe a rail best, so subscriptions and streams are used only
+// for rails that have no publish row.
 func (l layout) fillFrom(other layout) {
 	for kind, items := range other {
 		for name, forms := range items {
@@ -103,7 +103,7 @@ func rootOf(subject string) string {
 	return ""
 }
 
-// stem replaces everything from the first placeholder on by "*", so that a name stays the same when its key changes.
+// stem replaces everything from the first placeholder on by "*", so that a name matches across versions even if its placeholders change.
 func stem(name string) string {
 	if fixed, _, ok := strings.Cut(name, "{"); ok {
 		return fixed + "*"
@@ -155,7 +155,7 @@ func (b bindings) expand(templates ...contract.Template) (all []string) {
 		for _, part := range t.Parts {
 			name := strings.Join(part.Path, ".")
 			bound := b[name]
-			b[name] = nil // two profiles may derive two names from each other
+			b[name] = nil // prevents endless recursion: two names may be derived from each other
 			values := b.expand(bound...)
 			b[name] = bound
 			if len(values) == 0 || len(values)*len(texts) > maxForms {

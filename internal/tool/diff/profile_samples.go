@@ -84,7 +84,7 @@ func (p *profile) samples(values map[string]string) []compile.Sample {
 	return samples
 }
 
-// holders returns the samples of both versions, each as the input for a and for b.
+// holders returns one pair for each sample of either version: the sample's values adapted to a, and adapted to b.
 func (n *standIns) holders(a, b *profile) (out [][2]map[string]any) {
 	versions, seen := [2]*profile{a, b}, map[string]bool{}
 	samples := [2][]compile.Sample{a.samples(n.values), b.samples(n.values)}
@@ -102,7 +102,7 @@ func (n *standIns) holders(a, b *profile) (out [][2]map[string]any) {
 	return out
 }
 
-// adapt turns the input of one version into that of another. A parameter that only the other has takes its value from full.
+// adapt converts parameter values for the profile from into values for the profile to. Parameters that from lacks are taken from full.
 func adapt(values map[string]any, from, to *profile, full map[string]any) map[string]any {
 	out := maps.Clone(values)
 	for _, p := range from.Params {
@@ -119,7 +119,7 @@ func adapt(values map[string]any, from, to *profile, full map[string]any) map[st
 	return out
 }
 
-// restore replaces the sample values with their placeholders, except in witnesses.
+// restore replaces the sample values with their placeholders, except in example subjects.
 func (n *standIns) restore(changes []Change) []Change {
 	var pairs []string
 	for _, name := range sorted.Keys(n.values) {

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// profile is a profile in one account of one topology. A nil profile does not exist.
+// profile is a profile in one account of one topology. nil means that this version lacks the profile.
 type profile struct {
 	*contract.Profile
 	in             *grantee.Contract

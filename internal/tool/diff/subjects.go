@@ -81,7 +81,7 @@ func reach(p *subject.Permissions, dir subject.Dir, queue string) (allow, deny [
 	if list.Open() {
 		return []subject.Pattern{">"}, deny
 	}
-	refusePlain := slices.Clone(deny) // where a queue entry matches, plain entries admit no queue group
+	refusePlain := slices.Clone(deny) // if an entry with a queue matches a subject, entries without one admit no queue group
 	for _, e := range list.Allow {
 		if e.Queue != "" && queue != "" {
 			refusePlain = append(refusePlain, e.Pattern)
@@ -101,8 +101,8 @@ func reach(p *subject.Permissions, dir subject.Dir, queue string) (allow, deny [
 	return allow, deny
 }
 
-// widestSubscription returns the broadest subscription that an entry allows, if any. The server matches a subscription as literal text, so
-// a wildcard in it is accepted wherever an unlisted token is. The shortest such text is the broadest.
+// widestSubscription returns the broadest subscription that an entry allows, if any. The server checks a subscription as literal text, so
+// it accepts a wildcard wherever it accepts a token that no list names. The shortest accepted subject is the broadest.
 func widestSubscription(entry subject.Pattern, refused []subject.Pattern) []subject.Pattern {
 	text, ok := subject.WitnessOutside(entry, refused)
 	if !ok {
@@ -120,7 +120,7 @@ const maxRegions = 4096
 
 var errTooComplex = errors.New("its wildcards overlap in too many ways to compare")
 
-// queueClasses splits all queue names into regions whose names every entry treats alike. The most general comes first.
+// queueClasses splits all queue names into regions, so that no entry distinguishes two names of one region. The most general comes first.
 func queueClasses(sets []*subject.Permissions) ([]region, error) {
 	classes, seen := []region{{">", []subject.Pattern{"_sys_"}}}, map[string]bool{"": true} // the server keeps _sys_ for itself
 	for _, p := range sets {

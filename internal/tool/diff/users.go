@@ -32,7 +32,7 @@ func (s *Side) estate(e *inventory.Estate) {
 	var expired []*inventory.User
 	for _, u := range e.Users {
 		switch {
-		case u.JWT == nil && u.Server != nil: // added with its server
+		case u.JWT == nil && u.Server != nil: // this user is added together with its server's configuration
 		case u.JWT != nil && u.Account != nil && u.Account.JWT.IsClaimRevoked(u.JWT):
 		case u.JWT != nil && u.JWT.Expires != 0 && u.JWT.Expires < s.now.Unix():
 			expired = append(expired, u)

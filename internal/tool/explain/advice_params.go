@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
 )
 
-// paramMend gives advice if the one missing subject differs from the user's nearest entries in a parameter. Otherwise it returns "".
+// paramMend gives advice if only one subject is missing, and it differs from the user's closest entry in a parameter's value, or else "".
 func (u *User) paramMend(c change) string {
 	if len(c.add) != 1 || !u.Known() || u.Input.Contract == nil || u.Input.Contract.Profiles[u.Profile] == nil {
 		return ""

@@ -21,7 +21,7 @@ import (
 
 const notCompared = "It may grant more than the call needs: cotalctl diff OLD NEW shows what."
 
-// policyMend suggests the policy lines of a call. Where the policy is known, it first loads a copy that has them.
+// policyMend suggests the policy lines of a call. If the policy is known, it first tests them in a copy of the policy.
 func (u *User) policyMend(call calls.Call, c change) string {
 	added := call.Policy()
 	if c.add == nil || added == nil || u.Input.Contract != nil && !u.Input.Contract.IsPolicy() {

@@ -101,7 +101,7 @@ func (u *User) causes(failed []finding) string {
 	return cmp.Or(lines(causes...), u.Called+" may do all that the call needs")
 }
 
-// otherClients names the clients for which the answer is the opposite, because they make the call in another way.
+// otherClients names the client libraries for which the verdict is reversed, because they use other subjects for the call.
 func (u *User) otherClients(call calls.Call, works bool) (text string) {
 	if call.Client != "" {
 		return ""

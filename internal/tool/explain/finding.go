@@ -59,8 +59,8 @@ func receivesMessages(call calls.Call, needs []decision.Need) bool {
 	})
 }
 
-// try checks one operation. It checks the allow and deny lists separately, because a fix has to satisfy both. A "*" in text matches only
-// wildcards, just like a name that the client generates.
+// try checks one operation. It checks the allow and deny lists separately, because a fix has to satisfy both. A "*" in text stands for a name
+// that the client generates, so only a wildcard in an entry matches it.
 func (f *finding) try(may subject.Permissions, dir subject.Dir, text, queue string) {
 	decide := func(l subject.List) subject.Decision {
 		if dir == subject.Pub {

@@ -33,7 +33,7 @@ type serverView struct {
 
 var loginError = regexp.MustCompile(`(?i)authorization violation|authentication (expired|revoked)|maximum [a-z ]+ exceeded`)
 
-// Consult logs in and asks the server for the user's permissions. Later decisions use those instead of the files. It publishes only that
+// Consult logs in and asks the server for the user's permissions. Later decisions use them instead of the files. It sends only this one
 // request.
 func (u *User) Consult(ctx context.Context, dial func() (*nats.Conn, error), inbox string, wait time.Duration) error {
 	nc, err := connect.Interruptible(ctx, dial)

@@ -20,7 +20,7 @@ const defaultConnectLine = 4096
 
 const issueAgain = "Issue the credential again."
 
-// loginMends replaces the checks' advice, which is written for auditors, with advice for a user who wants to log in.
+// loginMends replaces the advice of the audit checks, which is written for auditors, with advice for a user who wants to log in.
 var loginMends = map[string]string{
 	"A031": "Issue the credential again with a later expiry.",
 	"A035": "Wait until it is valid, or change that limit and sign the user or account again.",

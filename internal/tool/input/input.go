@@ -110,7 +110,7 @@ func (s *Input) chooseContract() error {
 	return nil
 }
 
-// adoptSpace replaces the sample space name with the first one found in a credential.
+// adoptSpace replaces the sample space name with the first space name found in a credential.
 func (s *Input) adoptSpace() {
 	for _, u := range s.Users {
 		if space := u.Space(); u.Profile != "" && s.Contract.IsSpace(space) {

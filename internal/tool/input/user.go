@@ -118,7 +118,7 @@ func (u *User) refusal() (why checks.Hit) {
 	alone, ctx := *u.User, checks.Context{Estate: u.given.Estate, Now: u.given.Now}
 	alone.Servers = nil
 	for _, hit := range ctx.Run(&alone) {
-		// A revocation is checked last and overrides other reasons. A user outside its login hours still has access.
+		// A revocation is checked last and overrides other reasons. Being outside the login hours does not count, because that is temporary.
 		if hit.Ended || hit.LocksOut && why.Says == "" && !hit.OffHours {
 			why = hit
 		}

@@ -31,7 +31,7 @@ type operationKey struct {
 	folded, queue string
 }
 
-// NewJudge returns a judge. It fails if the holder names a profile that does not compile with its values.
+// NewJudge returns a judge. It fails if h names a profile that does not compile with its values.
 func NewJudge(p *Policy, h Role) (*Judge, error) {
 	_, err := p.permissions(h)
 	return &Judge{policy: p, holder: h, perms: map[record.Client]*subject.Permissions{}, refused: map[operationKey]string{}}, err
@@ -61,7 +61,7 @@ func (j *Judge) Observe(e record.Event) {
 	}
 }
 
-// programs pairs each recorded program with its profile. If any subject of an operation was refused, that subject becomes its example.
+// programs pairs each recorded program with its profile. If the policy refused a subject of an operation, that subject becomes the example.
 func (j *Judge) programs(seen record.Seen) (all []*program, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -54,7 +54,7 @@ func (j *Judge) Learn(ctx context.Context, seen record.Seen, o Options) (*Result
 	if err := l.addProfiles(); err != nil {
 		return nil, err
 	}
-	// addInbox runs twice: serve lines depend on the requesters' inboxes, and a new placeholder changes a private inbox.
+	// addInbox runs twice: first because serve lines need the requesters' inboxes, and last because a new placeholder changes a private inbox.
 	for _, step := range []func(*program){l.prepare, l.askRefused, l.askGrants, l.askWords, l.compareRuns, l.addCalls, l.addInbox,
 		l.addServices, l.addRest, l.addInbox} {
 		for _, p := range programs {

@@ -38,7 +38,7 @@ func (l *learner) addCalls(p *program) {
 	}
 	all = merge(all)
 	slices.SortStableFunc(all, func(a, b proposal) int {
-		group := func(pr proposal) int { return max(1, slices.Index(lineOrder, pr.key)) } // request and publish grant the same
+		group := func(pr proposal) int { return max(1, slices.Index(lineOrder, pr.key)) } // both kinds grant the same subjects
 		return cmp.Or(group(a)-group(b), b.width()-a.width(), slices.Index(lineOrder, a.key)-slices.Index(lineOrder, b.key))
 	})
 	for _, pr := range all {
@@ -59,7 +59,7 @@ func (pr proposal) width() int {
 	return width
 }
 
-// mainCall returns the call whose line grants the need. It returns a zero Call for a need that another call's line usually grants.
+// mainCall returns the call whose line grants the need. It returns a zero Call if the need is usually granted as part of another call.
 func (n *need) mainCall(watches []*need) (c calls.Call, comment string) {
 	c = n.call
 	switch creates := n.isAPI("CONSUMER.CREATE"); {

@@ -16,7 +16,7 @@ import (
 func (l *learner) addRest(p *program) {
 	for _, step := range []func(*program, *need){l.addBound, l.addInfo, l.addStoreInfo, l.addAccountInfo, l.addRow} {
 		for _, n := range p.open() {
-			if n.left = p.blocked[n.store().name]; n.left == nil { // rows must not get around a check of the policy
+			if n.left = p.blocked[n.store().name]; n.left == nil { // if the policy rejected a line for this store, do not bypass that with a row
 				step(p, n)
 			}
 		}
@@ -44,7 +44,7 @@ func (l *learner) addBound(p *program, n *need) {
 	denies := slices.ContainsFunc(l.policy.Contract.Statements, func(s contract.Statement) bool {
 		return s.Name == p.Profile && s.Key == "deny"
 	})
-	// The line fails if another line describes this consumer, or if apply cannot create it. A row works then, but it ignores denies.
+	// The line fails if another line describes this consumer, or if apply cannot create it. Use a row then, but not if it would ignore a deny.
 	if _, err := l.try(p, pr); err != nil && !denies {
 		pr.key, pr.comment = "rows", ""
 		pr.value = fmt.Sprintf("{consume: {stream: %s, name: %s, verbs: [info, next, ack, ack-v2]}}", scalar(n.call.Stream),

@@ -38,7 +38,7 @@ func (p *program) served() map[string][]*need {
 	return served
 }
 
-// addServices adds the serve lines. It runs after all request lines are added, because a requesting profile makes askers: unnecessary.
+// addServices adds the serve lines. It runs after all request lines are added, because only an unrequested service needs "askers:".
 func (l *learner) addServices(p *program) {
 	served := p.served()
 	subjects := sorted.Keys(served)

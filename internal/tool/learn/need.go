@@ -34,7 +34,7 @@ type need struct {
 
 func (n *need) leave(why, hint string) { n.left = &problem.Problem{What: why, Hint: hint} }
 
-// admittedBy reports whether perms allow the operation with any value in each folded token.
+// admittedBy reports whether perms allow the operation whatever the values of the tokens that the record replaced with "*".
 func (n *need) admittedBy(perms *subject.Permissions) bool {
 	return decide(perms, n.dir, n.Example, n.Queue).Allowed &&
 		(n.exact || len(n.Folds) == 0 || n.isAck() || n.isFlow() || decide(perms, n.dir, n.Subject, n.Queue).Allowed)
@@ -76,7 +76,7 @@ func (n *need) recognise() {
 	}
 }
 
-// screen leaves out an operation whose subject would have a different meaning in a policy.
+// screen marks an operation as left out if its subject, written into a policy, would have a different meaning.
 func (n *need) screen() {
 	_, malformed := subject.Parse(n.Subject)
 	literal := n.Example
@@ -95,7 +95,7 @@ func (n *need) screen() {
 	}
 }
 
-// dataStart is the position of the first token of the subject, filter or key that the program chose.
+// dataStart returns the token position at which the program's own subject, filter or key begins, after any API prefix.
 func (n *need) dataStart() int {
 	if data := cmp.Or(n.call.Key, n.call.Subject); data != "" {
 		return strings.Count(n.Subject, ".") - strings.Count(data, ".")

@@ -93,7 +93,7 @@ func Name(text string) string {
 	return strings.TrimRight(name[:min(len(name), 64)], "-_")
 }
 
-// permissions compiles the holder's profile. An unknown profile gets no permissions.
+// permissions compiles the profile of h. An unknown profile gets no permissions.
 func (p *Policy) permissions(h Role) (*subject.Permissions, error) {
 	profile := p.profile(h.Profile)
 	if profile == nil {

@@ -49,7 +49,7 @@ func (l *learner) confirm(p *program, topic, format string, args ...any) bool {
 	return answer == Yes
 }
 
-// askGrants asks about the two operations whose grants reach much further than the operation.
+// askGrants asks before two broad grants: acknowledging on a consumer without a durable name, and creating or updating a store.
 func (l *learner) askGrants(p *program) {
 	for _, n := range p.open() {
 		switch st := n.store(); {
@@ -135,8 +135,8 @@ func (l *learner) askPlace(p *program, place string, needs []*need, i int) {
 	}
 }
 
-// compareRuns finds tokens that differ between two runs: the profile has a grant that this run did not use, and that differs from a
-// missing subject in one token. The grant may also be hand-written, so only tokens that look random are widened without a question.
+// compareRuns finds tokens that change from run to run. The sign is an unused grant that differs in one token from a subject that this run
+// needs. That grant may also be hand-written, so only tokens that look random become wildcards without a question.
 func (l *learner) compareRuns(p *program) {
 	unused := p.unused()
 	for _, n := range p.open() {

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
-// movedFile has a line for each page name of an earlier release: the name, and then the places that have its text today.
+// movedFile lists the page names of earlier releases. Each line has an old name, followed by the places that now contain its text.
 const movedFile = "moved.txt"
 
 var (

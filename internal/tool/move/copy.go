@@ -13,15 +13,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space/backup"
 )
 
-// folder returns the folder that contains only the copy. Its name is not a valid space name, so --via may be a folder of backups.
+// folder returns the folder for the move's backup. Its name is not a valid space name, so it cannot clash with other backups under --via.
 func (m *Move) folder() string { return filepath.Join(m.record.Via, m.name+".moving") }
 
 func (m *Move) removeCopy() error {
 	return errors.Join(os.RemoveAll(m.folder()), files.Remove(m.files.path(".key")))
 }
 
-// copy backs up the source and restores it at the target. It reuses an earlier run's complete backup, because the source has been shut
-// since.
+// copy backs up the source and restores it at the target. It reuses an earlier run's complete backup, because the source has been closed
+// to clients since then.
 func (m *Move) copy() error {
 	if m.Via != "" && m.Via != m.record.Via { // --via changed, e.g. after a full disk
 		err := m.removeCopy()
@@ -54,7 +54,7 @@ func (m *Move) copy() error {
 	return change.Apply()
 }
 
-// readCopy opens and verifies the copy. Decrypting it proves that this move wrote it, because only this move knows the recipient.
+// readCopy opens and verifies the copy. Decrypting it proves that this move wrote it, because only this move knows the encryption key.
 func (m *Move) readCopy(store backup.Store) (*backup.Reader, error) {
 	identities, err := backup.Identities(m.files.path(".key"), source.ReadFile)
 	if err != nil {

@@ -75,7 +75,7 @@ func (f recordFiles) current() (record, error) {
 // Close unlocks the move.
 func (m *Move) Close() { m.unlock() }
 
-// The Away marks of the source, and of the target until it is opened.
+// The texts of the Away mark, which says why a space is not served here. The target has one too, until it is opened to clients.
 func movingTo(dir string) string   { return "it is being moved to " + dir }
 func movedTo(dir string) string    { return "it has moved to " + dir }
 func movingFrom(dir string) string { return "it is being moved here from " + dir }

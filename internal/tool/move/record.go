@@ -28,7 +28,7 @@ type record struct {
 	To     string `json:"to"`     // the target's directory
 	Via    string `json:"via"`    // folder of the copy
 	Next   string `json:"next"`   // the next step
-	Served bool   `json:"served"` // a plane ran for the space
+	Served bool   `json:"served"` // an authority plane was running for the space
 
 	Servers []string `json:"servers"` // names of the target's servers
 }

@@ -68,7 +68,7 @@ func (m *Move) arriving() (bool, error) {
 	return found.Away == movingFrom(m.From.Dir), err
 }
 
-// giveUp removes from the target what this source has copied there.
+// giveUp removes from the target the data that was copied there from this source.
 func (m *Move) giveUp() error {
 	if ours, err := m.arriving(); !ours {
 		return err

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// Undo plans to reopen the source. It works without the target, which was never opened.
+// Undo plans to reopen the source. It works even if the target is unreachable, because the target has not admitted clients yet.
 func (m *Move) Undo() (*space.Change, error) {
 	if err := m.sameTarget(); err != nil {
 		return nil, err
@@ -32,7 +32,7 @@ func (m *Move) Undo() (*space.Change, error) {
 }
 
 func (m *Move) undo() error {
-	// The copy goes first: it may have filled the disk.
+	// Remove the copy before writing the record, because the copy may have filled the disk.
 	if err := errors.Join(m.removeCopy(), m.goTo(undoing)); err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (m *Move) Drop() (*space.Change, error) {
 }
 
 func (m *Move) drop(at space.Request) error {
-	at.Unread = true // a killed run may have removed its policy
+	at.Unread = true // do not read the space's policy: a killed run may have removed it
 	if err := m.on(at, (*space.Space).Drop); err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 // Ack is the verb of a [Call] that acknowledges a message.
 const Ack = "ACK"
 
-// Call is a request of the JetStream API with a body that makes it take effect. Each verb uses only the fields that it needs.
+// Call is a JetStream API request, with a valid body so that the server executes it. Each verb uses only the fields that it needs.
 type Call struct {
 	Verb             string // an API verb such as STREAM.PURGE, or Ack
 	Stream, Consumer string
@@ -76,7 +76,7 @@ func (c Call) Body() string {
 	return ""
 }
 
-// Targets returns the streams and consumers that the API grants of a user name, as calls without a verb.
+// Targets returns the streams and consumers that are named in a user's JetStream API grants. Each is a Call without a verb.
 func Targets(may subject.Permissions) (targets []Call) {
 	for _, verb := range contract.APIVerbs() {
 		for _, e := range may.Pub.Allow {

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// Neighbours returns the operations near an entry, its witness first. Each token of the witness and of the pattern is changed, made a
+// Neighbours returns operations like an entry, first a matching subject. Each token of that subject and of the pattern is changed, made a
 // wildcard, split in two or dropped; a token is added at each place; the queue of a subscription is removed, changed or added.
 func Neighbours(g subject.Grant) (ops []Op) {
 	add := func(tokens ...string) {
@@ -68,7 +68,7 @@ func witnesses(may subject.Permissions) (ops []Op) {
 	return ops
 }
 
-// APIReplies are reply subjects that would turn the server's answer into a request of its own.
+// APIReplies returns JetStream API subjects to use as reply subjects. The server's answer to one would itself be an API request.
 func APIReplies(stream, consumer string) (replies []string) {
 	for _, verb := range []string{"STREAM.PURGE", Ack, "CONSUMER.DELETE"} {
 		replies = append(replies, Call{Verb: verb, Stream: stream, Consumer: consumer, Seq: 1}.Subject())

@@ -67,7 +67,7 @@ func NewPlan(c *contract.Contract, t *contract.Topology, space string, rand io.R
 	return p, nil
 }
 
-// witnessesOf returns the subjects of the nth sample holder. A sample that does not compile has none: Add reports it if it is probed.
+// witnessesOf returns the subjects of a profile's nth sample user, or none if that does not compile. Add reports the error if it matters.
 func (p *Plan) witnessesOf(profile *contract.Profile, space string, n int) (ops []Op) {
 	for _, sample := range compile.Samples(p.Contract, profile, space, n) {
 		for _, account := range compile.Accounts(p.Contract, p.Topology, profile) {
@@ -126,8 +126,8 @@ func (p *Plan) Add(profile *contract.Profile, inputs ...compile.Input) error {
 	return nil
 }
 
-// Operations returns the distinct operations to try with a user: those near its own entries and the entries of others, and the subjects of
-// other users and streams. It skips the latter if the report already has them from another sample of the profile.
+// Operations returns the distinct operations to try with a user: variations of its own entries and of those in others, and the subjects of
+// other users and streams. It skips those subjects if the report already has them from another sample of the profile.
 func (p *Plan) Operations(u *User, r *Report, others ...subject.Permissions) []Op {
 	ops := Around(u.Expected)
 	for _, may := range others {
@@ -144,7 +144,7 @@ func (p *Plan) Operations(u *User, r *Report, others ...subject.Permissions) []O
 	return Distinct(ops)
 }
 
-// Redirects returns each allowed publish of a user with replies that point at a stream, a bucket and the API.
+// Redirects returns a user's allowed publishes, each with reply subjects that lead into a stream, a bucket and the JetStream API.
 func (p *Plan) Redirects(u *User) (ops []Op) {
 	var replies []string
 	stream := anyName

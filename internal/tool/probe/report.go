@@ -22,12 +22,12 @@ type Report struct {
 	NotTried      []Omission     `json:"not_tried"`
 	Complete      bool           `json:"complete"` // the run reached its end
 
-	user     string // the user that counted belongs to
+	user     string // the user whose operations are in the map counted
 	counted  map[question]bool
 	reported map[[4]string]bool
 }
 
-// Effects counts what was seen to happen. These are not added to the operations.
+// Effects counts the messages seen delivered or stored, and the requests seen executed. They are not in the count of operations.
 type Effects struct {
 	Delivered int `json:"delivered"`
 	Stored    int `json:"stored"`
@@ -59,7 +59,7 @@ type Omission struct {
 	Of   []string `json:"of,omitempty"`
 }
 
-// question is the key by which operations are counted: once per profile and account, whatever the number of samples and servers.
+// question is the key for counting operations. Each counts once per profile and account, however many samples and servers try it.
 type question struct {
 	Op
 	allowed bool

@@ -26,7 +26,7 @@ func Deputies(c *contract.Contract) (string, error) {
 	return d.String(), nil
 }
 
-// deputies writes the stores that the users of each account reach together, then what each profile reaches.
+// deputies writes the stores that users can make the server write to: first for each account, then for each profile.
 func (d *document) deputies(list []audit.Deputy) {
 	stores, free := map[string][]string{}, map[string][]string{}
 	for _, deputy := range list {

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// naming formats names of one kind, such as "Profile". Use [links] on the page that has their headings, and [plain] elsewhere.
+// naming formats names of one kind, such as "Profile". Use [links] if the page has a heading for each name, and [plain] otherwise.
 type naming func(kind string, names []string) string
 
 func plain(_ string, names []string) string { return strings.Join(names, ", ") }

@@ -83,7 +83,7 @@ func leastTemplate(c *contract.Contract, topology *contract.Topology, profile *c
 	return nil, why
 }
 
-// lists returns the sorted names of the list parameters that holder sets.
+// lists returns the sorted names of the list parameters that have a value in the map holder.
 func lists(profile *contract.Profile, holder map[string]any) []string {
 	var out []string
 	for _, param := range profile.Params {

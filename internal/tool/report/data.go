@@ -47,7 +47,7 @@ type Resource struct {
 	ReadNote  string   `json:"readNote,omitempty"`
 }
 
-// Group is the users of an account that have the same rights. {x} in its subjects stands for each member's Own["x"].
+// Group is the users of an account that have the same rights. In its subjects, {x} stands for the member's value Own["x"].
 type Group struct {
 	Account    int       `json:"account"`
 	Name       string    `json:"name"`
@@ -91,7 +91,7 @@ type Line struct {
 	Means  whocan.Means  `json:"means"`
 	Parts  []whocan.Part `json:"parts,omitempty"`
 	Label  string        `json:"label,omitempty"`
-	Hidden bool          `json:"hidden,omitempty"` // a row about the whole account already shows it
+	Hidden bool          `json:"hidden,omitempty"` // the table row for the whole account already shows this access
 	New    bool          `json:"new,omitempty"`
 }
 

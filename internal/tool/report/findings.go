@@ -72,7 +72,7 @@ func (r *Report) concerns() (list []concern) {
 			continue
 		}
 		users, ofUser := usersOf(f)
-		if f.Entry != "" || plainWords[f.Code].says != "" { // other findings may explain the refused login, so they keep their users
+		if f.Entry != "" || plainWords[f.Code].says != "" { // other findings keep such users, because they may say why the login fails
 			if users = slice.Filter(users, func(u *user) bool { return !u.group.Refused }); ofUser && len(users) == 0 {
 				continue
 			}

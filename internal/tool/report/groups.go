@@ -45,7 +45,7 @@ func (r *Report) findUsers() {
 		r.tellApart(namesakes)
 	}
 	slices.SortStableFunc(r.users, func(a, b *user) int { return byName(a.Name, b.Name) })
-	// Users with equal entries stay together, even if one of them is named like a token of these entries.
+	// Users with identical permissions must end up in one group, even if the name of one of them occurs as a token in those permissions.
 	for _, equal := range collect(r.users, func(u *user) string { return keyOf(u.person.Account, u.rights) }) {
 		keepOwn(equal, true)
 	}
@@ -105,7 +105,7 @@ func (r *Report) tellApart(users []*user) {
 	}
 }
 
-// group fills Groups. Access is found for each user, because its own name may lead it to a stream that the others do not reach.
+// group fills Groups. It computes access per user, because a subject with one user's name may reach a stream that the others cannot.
 func (r *Report) group() {
 	for _, u := range r.users {
 		u.writes, u.reads = r.survey.AccessOf(u.person)

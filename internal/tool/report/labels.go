@@ -8,10 +8,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/whocan"
 )
 
-// itself is the set of means by which a user sends or receives messages directly.
+// itself holds the whocan.Means bits for direct access, in which the user itself sends or receives the messages.
 const itself = whocan.Direct | whocan.Selected
 
-// thingID identifies a thing, also in another report.
+// thingID identifies a Resource (a "thing") by name, so that it can be found in another report too.
 type thingID struct{ account, kind, name string }
 
 func (d *Data) idOf(thing int) thingID {
@@ -30,7 +30,7 @@ func (id thingID) every() thingID {
 	return thingID{id.account, whocan.EveryStream, ""}
 }
 
-// reach is the lines of one group in one direction.
+// reach maps each resource to the Line that says how one group writes it, or reads it.
 type reach map[thingID]*Line
 
 func (d *Data) reachOf(lines []*Line) reach {
@@ -52,7 +52,7 @@ func (r reach) of(id thingID) *Line {
 	return &Line{}
 }
 
-// to is like of, but a stream with unknown subjects also gets the Parts of the account-wide line, whose denies may apply to it.
+// to is like [reach.of], but a stream with unknown subjects also gets the Parts of the account-wide line, whose denies may apply to it.
 func (r reach) to(id thingID, t *Resource) *Line {
 	l := r.of(id)
 	if r[id] == nil && t.Subjects == nil {
@@ -130,7 +130,7 @@ func labelOf(means whocan.Means, parts []whocan.Part, wide, excepted bool) strin
 	return strings.Join(words, " · ")
 }
 
-// note returns the text that a cell shows after its names, or instead of them.
+// note returns the text that a cell shows after its list of users, or instead of that list.
 func (d *Data) note(t *Resource, dir direction, shown, reached bool) string {
 	system := func(prefix string) bool { return t.Kind == whocan.Subject && strings.HasPrefix(t.Name, prefix) }
 	switch {

@@ -31,7 +31,7 @@ type name struct {
 // names is a list of names. First is always visible, and Rest is shown on demand.
 type names struct {
 	First, Rest  []name
-	More, Beyond string // the count after First, and the count after Rest
+	More, Beyond string // how many names follow First, and how many are left out after Rest
 	Href         string // link to the full list, or ""
 }
 
@@ -135,7 +135,7 @@ func choose(n int, one, many string) string {
 	return many
 }
 
-// inflect resolves each [one|many] of a text of this package.
+// inflect replaces each [singular|plural] in text with the form that fits n. The text must come from this package, not from the input.
 func inflect(n int, text string) string {
 	before, rest, found := strings.Cut(text, "[")
 	if !found {

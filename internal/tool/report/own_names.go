@@ -116,7 +116,7 @@ func rightsOf(p *whocan.Person) (list []Rights) {
 		for g := range u.May.Allows(subject.Sub) {
 			r.Sub = append(r.Sub, g.Entry.String())
 		}
-		// With several inboxes, some are those of other users.
+		// Mask the inbox only if there is exactly one. If there are several, some belong to other users.
 		if len(slice.Filter(r.Sub, func(entry string) bool { return maskInbox(entry) != entry })) == 1 {
 			r.Sub = slice.Map(r.Sub, maskInbox)
 		}

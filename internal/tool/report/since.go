@@ -112,7 +112,7 @@ func (c *comparison) user(was, m *Member) {
 	say(&c.less, was.Ends == never && m.Ends > 0, "now [has|have] an expiry date")
 }
 
-// sentences says each change once, with all users who have it.
+// sentences returns one sentence for each distinct change, which names all users that it affects.
 func (c *comparison) sentences(list []change) [][]phrase {
 	sets := collect(list, func(ch change) string { return keyOf(ch.says, ch.things) })
 	rank := func(says string) int {

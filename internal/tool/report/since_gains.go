@@ -41,7 +41,7 @@ func (c *comparison) gains(a, b version, m *Member, prefix string) (list []chang
 	return list
 }
 
-// subjectName masks the user's own names again, so that a whole group has one sentence.
+// subjectName puts placeholders back for the user's own names in a subject, so that one sentence can cover a whole group.
 func (v version) subjectName(g diff.Change) name {
 	var own ownNames
 	for _, slot := range slices.Sorted(maps.Keys(v.Own)) {
@@ -54,7 +54,7 @@ func (v version) subjectName(g diff.Change) name {
 	return n
 }
 
-// gainedLines returns the things to which b has more access than a, by what it can do with them.
+// gainedLines returns the resources to which b has more access than a, keyed by the verb that describes the gain.
 func (c *comparison) gainedLines(a, b version, dir direction) map[string][]name {
 	had, has := a.reachOf(a.group.lines()[dir]), b.reachOf(b.group.lines()[dir])
 	var things []int
@@ -129,7 +129,7 @@ func (v version) sets(l *Line, t *Resource) []Rights {
 	return []Rights{{Pub: t.Subjects}}
 }
 
-// verbsOf returns the verbs that describe means. partly is true if the other report has some access too.
+// verbsOf returns the verbs, such as "indirectly write", for the bits in means. partly is true if the other report has some access too.
 func verbsOf(means whocan.Means, dir direction, partly, gain bool) (verbs []string) {
 	verb := []string{"write", "read"}[dir]
 	switch {

@@ -66,7 +66,7 @@ func shownEdges(g *Group, lines []*Line) []edge {
 	return slice.Map(slice.Filter(lines, func(l *Line) bool { return !l.Hidden }), func(l *Line) edge { return edge{l, g} })
 }
 
-// tables returns the table of each account that has rows. The first ones are open.
+// tables returns the table of each account that has rows. The first tables are shown expanded.
 func (l *layout) tables(of func(account, room int) table) (tables []table) {
 	drawn := 0
 	for account, name := range l.Accounts {
@@ -150,7 +150,7 @@ func (l *layout) groupRow(g *Group) row {
 	return row{ID: n.Href[1:], Name: n, Left: side(g.Reads), Right: side(g.Writes)}
 }
 
-// cell lists the other ends of the edges. end returns the name and account of an edge's other end.
+// cell lists the groups of a resource, or the resources of a group. end returns the name and account to show for an edge.
 func (l *layout) cell(edges []edge, href, note string, end func(edge) (name, int)) cell {
 	slices.SortStableFunc(edges, func(a, b edge) int { return a.rank() - b.rank() })
 	c := cell{Note: note, Names: listOf(edges, href, func(e edge) name {

@@ -41,7 +41,7 @@ type Grantee struct {
 	Refused  string            `json:"refused"`
 }
 
-// Can answers a question. It fails only if the question names a store, subject or account that the site cannot have.
+// Can answers a question. It fails only if the question names a store, subject or account that cannot exist in the input.
 func Can(s *input.Input, q Question) (*Holders, error) {
 	x, err := newSearch(s, q)
 	if err != nil {

@@ -107,7 +107,7 @@ func references(written string, source subject.Pattern) (pairs [][2]int) {
 	return pairs
 }
 
-// rename translates the part of p that the link covers to its name at the other end. exact is false if a token of p is lost.
+// rename translates the part of p that the link covers into the subject at the link's other end. exact is false if that drops a token of p.
 func (l link) rename(p subject.Pattern) (renamed subject.Pattern, exact bool) {
 	both, ok := subject.Intersect(p, l.from)
 	if !ok {

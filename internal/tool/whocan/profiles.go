@@ -39,14 +39,14 @@ func (x *search) ofProfile(p *contract.Profile) ([]*Grantee, error) {
 	return sorted.Values(best), nil
 }
 
-// guess is a sample with some of its values replaced.
+// guess is a profile's sample parameters, with some values replaced by ones that might match the question.
 type guess struct {
 	profile *contract.Profile
 	sample  compile.Input
 	values  map[string]string
 }
 
-// try compiles a guess, leaving the kept parameters unchanged. It returns the holders and the parameters that it changed.
+// try compiles a guess, leaving the kept parameters unchanged. It returns the grantees with access, and the parameters that it changed.
 func (x *search) try(g guess, kept map[string]bool) (holders []*Grantee, params map[string]string) {
 	params = map[string]string{}
 	changed := rewrite(g.sample.Values, "", func(path, text string) string {
@@ -78,7 +78,7 @@ func (x *search) needed(g guess, h *Grantee, params map[string]string) map[strin
 	kept, left := map[string]bool{}, maps.Clone(params)
 	names := sorted.Keys(params)
 	for i, a := range names {
-		for _, b := range names[i:] { // a list and one that must cover it can only be dropped together
+		for _, b := range names[i:] { // try pairs too: a list that must cover another can be dropped only with it
 			if params[a] != params[b] || kept[a] && kept[b] {
 				continue
 			}
@@ -223,7 +223,7 @@ func (x *search) guesses(users []*input.User, m markers) (all []map[string]strin
 	return all
 }
 
-// shapes are the subjects of the question, and the API requests that end in them.
+// shapes returns the subjects of the question, and the JetStream API subjects that have one of them as their suffix.
 func (x *search) shapes(api string) []subject.Pattern {
 	shapes := slices.Clone(x.target.parts)
 	for _, t := range append([]*target{x.target}, x.copies...) {
@@ -262,7 +262,7 @@ func (m markers) fit(entry, asked string, values map[string]string) bool {
 	return entry[0] == asked[0] && m.fit(entry[1:], asked[1:], values)
 }
 
-// valueOf undoes the replacements that make one token of a dotted name.
+// valueOf recovers a parameter's value from a subject token, in which characters such as dots may have been replaced.
 func (k marker) valueOf(text string) string {
 	if compile.CheckGrammar(k.grammar, text) != nil {
 		for _, from := range sorted.Keys(k.grammar.AsToken) {

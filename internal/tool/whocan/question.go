@@ -1,5 +1,5 @@
 // Package whocan answers who can publish, subscribe, read or write something (start in question.go and grantees.go), and lists the users of a
-// site (users.go). survey.go asks the same about everything at once, for the HTML report.
+// deployment (users.go). survey.go answers this for all resources at once, for the HTML report.
 package whocan
 
 import (
@@ -114,7 +114,7 @@ func (q Question) target(s *input.Input) (*target, error) {
 	return t, nil
 }
 
-// storeKind decides what a name without a kind is: what the contract declares, else what the grants name, else a stream.
+// storeKind finds the kind of a store that was named without one. It asks the contract, then the grants, and assumes a stream otherwise.
 func (q Question) storeKind(s *input.Input) (kind, name string) {
 	stream := kinds[q.kind].stream + q.name
 	switch store := s.Store(q.name); {

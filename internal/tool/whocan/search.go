@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
 
-// search evaluates one question on one site. Its maps are keyed by account id.
+// search evaluates one question on one input. Its maps are keyed by account id.
 type search struct {
 	Question
 	given  *input.Input
@@ -111,7 +111,7 @@ func (x *search) asked(id string) bool {
 	return x.Account == "" || x.Account == id || x.Account == x.names[id]
 }
 
-// holds reports whether the files allow the target to be in the given account.
+// holds reports whether the target could be in the account with this id, as far as the files show.
 func (x *search) holds(t *target, id string) bool {
 	switch {
 	case !x.asked(id):
@@ -135,7 +135,7 @@ func (x *search) hasStreams(u *input.User, v view) bool {
 	})
 }
 
-// waysOf returns a user's grants for the question or, if it has none, its indirect ways, the strongest first.
+// waysOf returns how a user can do what was asked, the strongest way first: its direct grants, and indirect ways that add to them.
 func (x *search) waysOf(u *input.User, views []view) (ways []Way) {
 	for _, v := range views {
 		p, streams := &wayFinder{view: v, user: u}, x.hasStreams(u, v)

@@ -10,8 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
 
-// Survey asks the questions of [Can] about every stream and subject of a site. For speed, an index finds the things that a user's entries
-// name, and only those are checked. One answer per account covers all other things.
+// Survey asks the questions of [Can] about every stream and subject in the input. For speed, an index finds the resources that a user's entries
+// name, and only those are checked. One answer per account covers all other resources.
 type Survey struct {
 	People      []*Person
 	Things      []*Resource // set by FindThings
@@ -32,7 +32,7 @@ type Person struct {
 	Samples       map[string]string // maps a profile's sample values to their parameters; nil for a user
 }
 
-// NewSurvey finds the people of a site.
+// NewSurvey lists each [Person] in the input.
 func NewSurvey(s *input.Input) *Survey {
 	v := &Survey{Partial: partial(s), OtherLogins: otherLogins(s), search: searchOf(s), areas: map[string]*area{}}
 	v.search.noDeputies = true
@@ -97,7 +97,7 @@ func (p *Person) Everything() bool {
 	})
 }
 
-// Anonymous reports whether a connection without credentials becomes this person.
+// Anonymous reports whether a connection without credentials is logged in as this person.
 func (p *Person) Anonymous() bool {
 	return slices.ContainsFunc(p.Logins, func(u *input.User) bool { return login(u) == "open" })
 }

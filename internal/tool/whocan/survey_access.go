@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
 
-// Means is a set of ways to write or read a thing. Reports store these numbers.
+// Means is a set of ways to write or read a [Resource]. Reports store these numbers.
 type Means uint8
 
 // The means.
@@ -28,14 +28,14 @@ const (
 // Part is a pattern, followed by the patterns that are denied in it.
 type Part []string
 
-// Access is how a person reaches one thing. With zero Means it marks an exception to EveryStream or EverySubject.
+// Access is how a person reaches one Resource. Zero Means says that the access to EveryStream or EverySubject excludes this one.
 type Access struct {
 	Thing int // an index into Survey.Things
 	Means Means
 	Parts []Part // the subjects that Direct reaches; nil for all
 }
 
-// presence is one login in one account.
+// presence is one credential of a person, with its permissions in one account.
 type presence struct {
 	user *input.User
 	view view

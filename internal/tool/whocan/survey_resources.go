@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// The kinds of things. Each account has one unnamed thing of each of the first three kinds.
+// The kinds of [Resource]. For each of the first three kinds, every account has one Resource without a name.
 const (
 	CopyTarget   = "copies"   // any subject, as the destination of stored messages
 	EveryStream  = "streams"  // each stream, bucket and object store for which a person has no Access of its own

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
 
-// Users is the inventory of a site, the riskiest user first.
+// Users lists the users of the input, the riskiest user first.
 type Users struct {
 	Schema  string   `json:"schema"`
 	Users   []*Row   `json:"users"`

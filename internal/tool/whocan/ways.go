@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
 
-// The kinds of ways. All but the first are indirect.
+// The values of Way.Kind. The first is a direct grant; all others are indirect access.
 const (
 	viaGrant        = "grant"
 	viaImport       = "import"
@@ -28,7 +28,7 @@ const (
 	viaInbox        = "shared inbox"
 )
 
-// strongest orders the kinds.
+// strongest lists the kinds of [Way], from the most direct to the least.
 var strongest = []string{viaGrant, viaImport, viaMapping, viaStream, viaSubscription, viaConfig, viaSchedule, viaConsumer, viaResponse,
 	viaDeliver, viaReply, viaInbox, viaServer}
 
@@ -129,7 +129,7 @@ func (p *wayFinder) reads(kind string, t *target) {
 			reached := within(t.parts, r.Filter)
 			switch {
 			case reached == nil:
-			case t.stream == unnamedStream && r.Filter != ">": // a filter does not fit every stream
+			case t.stream == unnamedStream && r.Filter != ">": // a grant with a filter cannot apply to every stream
 			case r.Consumer != "" && p.pinned(t, g, r.Consumer):
 			case !p.hears():
 				p.add(viaReply, "have its messages sent to another subject; they may subscribe to nothing themselves", g, "")
@@ -226,7 +226,7 @@ func (p *wayFinder) has(kind string) bool {
 	return slices.ContainsFunc(p.ways, func(w Way) bool { return w.Kind == kind })
 }
 
-// repeats is a fast path for the most common grants. It reports whether g can only add kinds of ways that were already found.
+// repeats is a fast path for the most common grants. It reports whether g can be skipped, because all kinds of Way that it could add were found.
 func (p *wayFinder) repeats(g subject.Grant) bool {
 	return p.has(viaReply) && (strings.HasPrefix(string(g.Pattern), subject.Ack) && !subject.OfDomain(g.Pattern) ||
 		p.has(viaDeliver) && strings.HasPrefix(string(g.Pattern), subject.API+"CONSUMER."))

@@ -30,10 +30,10 @@ const (
 
 	Identity Rule = "identity" // (source, id) identifies exactly one event
 	Order    Rule = "order"    // the positions of a session rise
-	Terminal Rule = "terminal" // a run and a session end once
+	Terminal Rule = "terminal" // a run or a session ends only once
 	Pending  Rule = "pending"  // a session ends without an open request
 	Ack      Rule = "ack"      // a command has one acknowledgement
-	Choice   Rule = "choice"   // a closed select is answered with its choices
+	Choice   Rule = "choice"   // a select without "other" is answered with its own choices
 )
 
 var clauses = map[Rule]string{

@@ -18,7 +18,7 @@ import (
 )
 
 // Callout starts an auth callout that admits what p verifies, and returns the function that logs in through it. The token
-// is the unsigned credential, and the user may do nothing. It needs the topology split.
+// is the unsigned credential, and the user gets no permissions. The rig must use the topology "split".
 func (r *Rig) Callout(t testing.TB, p *Process) (login func(cotal.Credential) (*nats.Conn, error)) {
 	t.Helper()
 	account, curve := r.accounts["callout"], natstest.Must(nkeys.CreateCurveKeys())(t)

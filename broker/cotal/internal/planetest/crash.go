@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-// Scenario is an operation that is to be interrupted. It must write the same entries each time: use [Rig.Now] and fixed ids.
+// Scenario is an operation for a test to interrupt. It must write the same entries on every run, so use [Rig.Now] and fixed ids.
 type Scenario struct {
 	Setup func(testing.TB, *Process) // runs on an empty space; may be nil
 	Do    func(*Process) error       // must use Process.Ctx
@@ -19,7 +19,7 @@ type Scenario struct {
 	Recover func(*Process) error
 	Check   func(testing.TB, *Process) // after the recovery; may be nil
 
-	Durable bool // after the first write, Resume alone must reach the end state
+	Durable bool // if true, Resume alone must reach the end state once the first write is stored
 	Varies  bool // the end state depends on the kill point, so only Check verifies it
 }
 
@@ -103,7 +103,7 @@ func (s Scenario) Resume(p *Process) error {
 	return s.Do(p)
 }
 
-// KillAfter lets run make n writes, and kills the process before the next or when run returns. An interrupted run must fail.
+// KillAfter lets run make n writes, and kills the process before the next write or when run returns. An interrupted run must fail.
 func (p *Process) KillAfter(t testing.TB, n int, run func(*Process) error) {
 	t.Helper()
 	defer p.Kill()

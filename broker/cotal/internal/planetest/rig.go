@@ -83,7 +83,7 @@ func New(t testing.TB, topology string) *Rig {
 	return r
 }
 
-// NewFleet starts three stock servers, which can be frozen. The plane waits as long as patience, the evictor a tenth of it.
+// NewFleet starts three stock servers, which can be frozen. The plane's timeout is patience, and the evictor's is a tenth of that.
 func NewFleet(t testing.TB, patience time.Duration) *Rig {
 	t.Helper()
 	r := newRig(t, "split", patience)
@@ -140,7 +140,7 @@ func (r *Rig) space(timeout time.Duration, options ...nats.Option) *provision.Sp
 	return sp
 }
 
-// Home is the account of a resource.
+// Home returns the account that contains a resource.
 func (r *Rig) Home(resource string) string {
 	return r.Topology.Account(resource, r.Contract.Resources[resource].Home)
 }

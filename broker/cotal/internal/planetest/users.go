@@ -22,7 +22,7 @@ import (
 
 func (r *Rig) sign(label, account, profile string, params cotal.Params, now time.Time) (*mint.Credential, error) {
 	seed, p := mint.FixtureSeed(label), *r.Contract.Profiles[profile]
-	if p.Trust == contract.TrustSealed { // login removes the expiry again
+	if p.Trust == contract.TrustSealed { // the function login removes this expiry again
 		p.Trust, p.Lifetime = contract.TrustSinglePurpose, r.Contract.Profiles["auth"].Lifetime
 	}
 	in := compile.Input{Values: cotal.Params{compile.SpaceParam: Space}, UserKey: UserKey(label)}
@@ -64,7 +64,7 @@ func optionsOf(c *mint.Credential) []nats.Option {
 		nats.Timeout(time.Minute), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}
 }
 
-// Connect connects a client that does not reconnect. It is closed with the test, or before the next case.
+// Connect connects a client that does not reconnect. The connection is closed when the test ends, or before the next crash case.
 func (r *Rig) Connect(c *mint.Credential) (*nats.Conn, error) {
 	nc, err := nats.Connect(r.URL, optionsOf(c)...)
 	if err == nil {

@@ -14,7 +14,7 @@ import (
 // Root is the source of a credential that derives from no handle or session.
 const Root = "root"
 
-// Cred is cred.<lifecycleUid>.<credentialId> or epcred.<endpoint>.<instanceId>.<credentialId>.
+// Cred is the credential entry, at cred.<lifecycleUid>.<credentialId> or epcred.<endpoint>.<instanceId>.<credentialId>.
 type Cred struct {
 	ID       string   `json:"credentialId"`
 	Holder   string   `json:"holderPrincipal"`
@@ -43,15 +43,15 @@ func (c Cred) Family() Family {
 // Key is the key of the entry.
 func (c Cred) Key() string { return c.Family().Cred(c.ID) }
 
-// BearerRoot reports whether this is the one entry behind all root login tokens of an incarnation. It is renewed and has no TTL.
+// BearerRoot reports whether this is the entry that all root login tokens of one incarnation share. It is renewed and has no TTL.
 func (c Cred) BearerRoot() bool {
 	return slices.Equal(c.Sources, []string{Root}) && c.Static == Static{} && c.Endpoint == ""
 }
 
-// Handles returns <issuerKeyId>.<id> of each handle in the lineage.
+// Handles returns <issuerKeyId>.<id> of each handle that the credential derives from.
 func (c Cred) Handles() []string { return c.sources("handle.") }
 
-// Sessions returns the ids of the sessions in the lineage: one or none.
+// Sessions returns the id of the session that the credential derives from, if there is one.
 func (c Cred) Sessions() []string { return c.sources("session.") }
 
 func (c Cred) sources(prefix string) (names []string) {
@@ -96,7 +96,7 @@ func (c Cred) follows(old Cred) error {
 	return unchanged(old, c)
 }
 
-// BySource is bysrc.<issuerKeyId>.<id>.<lifecycleUid>.<credentialId>.
+// BySource is the entry bysrc.<issuerKeyId>.<id>.<lifecycleUid>.<credentialId>. It lists a credential under a handle that it derives from.
 type BySource struct {
 	Cred string `json:"cred"` // the key of the credential's entry
 }

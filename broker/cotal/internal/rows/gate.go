@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Op names the operation that holds a gate or a head.
+// Op identifies the operation that is changing a gate or a [Head].
 type Op struct {
 	ID        string `json:"opId"`
 	Kind      string `json:"kind"`
@@ -21,7 +21,7 @@ func (o Op) wellFormed() bool {
 		(o.Kind == Takeover || o.Kind == Registration || o.Successor == "" && (o.Kind == Activation || o.Kind == Retirement))
 }
 
-// Gate is gate.<lifecycleUid> or, with Coordinates, epgate.<endpoint>.<instanceId>.
+// Gate is the entry gate.<lifecycleUid> or, with Coordinates, epgate.<endpoint>.<instanceId>. Credentials are issued only while it is open.
 type Gate struct {
 	State      string `json:"state"`
 	Generation uint64 `json:"generation"`
@@ -72,7 +72,7 @@ func (g Gate) follows(old Gate) error {
 	return cmp.Or(mayMove(old.Op.Kind, Frozen, g.State), unchanged(want, g))
 }
 
-// after returns c with those changes of next that an operation of that kind may make.
+// after returns c, updated with the fields of next that an operation of the given kind may change.
 func (c Coordinates) after(kind string, next Coordinates) Coordinates {
 	if kind == Takeover {
 		c.Epoch++
@@ -82,7 +82,7 @@ func (c Coordinates) after(kind string, next Coordinates) Coordinates {
 	return c
 }
 
-// Outcome is stage.<opId>.outcome: the coordinates at which that operation reopens an endpoint's gate.
+// Outcome is the entry stage.<opId>.outcome. It has the Coordinates that the operation writes when it reopens an endpoint's gate.
 type Outcome struct {
 	OpID string `json:"opId"`
 	Coordinates
@@ -90,7 +90,7 @@ type Outcome struct {
 
 func (o Outcome) valid(key string) error { return at(key, "stage."+o.OpID+".outcome") }
 
-// SourceGate is srcgate.<issuerKeyId>.<id>.
+// SourceGate is the entry srcgate.<issuerKeyId>.<id>. Credentials can be derived from that handle only while it is open.
 type SourceGate struct {
 	State string `json:"state"`
 }

@@ -29,7 +29,7 @@ func (s Signer) Anchor() (*wire.Anchor, error) {
 	return wire.ParseAnchor(data)
 }
 
-// Replaces reports whether s is the same anchor as old, with the same or an earlier end.
+// Replaces reports whether s is the same anchor as old, with the same or an earlier ValidTo.
 func (s Signer) Replaces(old Signer) bool { return s.follows(old) == nil }
 
 // follows allows one change: an earlier ValidTo, for a key rotation.
@@ -41,7 +41,7 @@ func (s Signer) follows(old Signer) error {
 	return unchanged(old, s)
 }
 
-// Handle is handle.<issuerKeyId>.<id>.spec: the signed handle itself.
+// Handle is the entry handle.<issuerKeyId>.<id>.spec. Its value is the signed handle.
 type Handle struct{ json.RawMessage }
 
 func (h Handle) valid(key string) error {

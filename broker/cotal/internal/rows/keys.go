@@ -20,7 +20,7 @@ func OfInstance(endpoint, instance string) Family {
 	return Family{"epgate." + name, "epcred." + name + "."}
 }
 
-// Cred is the key of a credential; for the id "*" it matches all.
+// Cred returns the key of a credential's entry. For the id "*" it returns a pattern that matches the whole family.
 func (f Family) Cred(id string) string { return f.prefix + id }
 
 // ValidPrincipal reports whether s is <owner>.<actor>. The rules for owners exclude endpoint names such as com.acme.

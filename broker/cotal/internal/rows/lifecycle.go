@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Reservation is uid.<lifecycleUid>.
+// Reservation is the entry uid.<lifecycleUid>. It keeps a lifecycle UID from being used twice.
 type Reservation struct {
 	Owner    string `json:"owner"`
 	Actor    string `json:"actor"`
@@ -20,7 +20,7 @@ func (r Reservation) valid(key string) error {
 		need(ValidPrincipal(r.Owner+"."+r.Actor) && r.MintedBy != "", "it needs an alias and mintedBy"))
 }
 
-// Head is lifecycle.<owner>.<actor>, the current mapping of an alias.
+// Head is the entry lifecycle.<owner>.<actor>. It says which lifecycle an alias currently refers to.
 type Head struct {
 	Owner        string `json:"owner"`
 	Actor        string `json:"actor"`
@@ -36,8 +36,8 @@ type Head struct {
 func (h Head) valid(key string) error {
 	return cmp.Or(at(key, "lifecycle."+h.Owner+"."+h.Actor),
 		need(ep.ValidUID(h.UID), "lifecycleUid is malformed"),
-		need(h.State == Retiring || h.Op == Op{}, "only a retiring head has an op"),
-		need(h.State != Retiring || h.Op.Kind == Retirement && h.Op.wellFormed(), "a retiring head needs the op of a retirement"))
+		need(h.State == Retiring || h.Op == Op{}, "op is set, but the state is not retiring"),
+		need(h.State != Retiring || h.Op.Kind == Retirement && h.Op.wellFormed(), "the state is retiring, but op does not describe a retirement"))
 }
 
 func (h Head) born() error {
@@ -58,7 +58,7 @@ func (h Head) follows(old Head) error {
 	return unchanged(old, h)
 }
 
-// Frontier is frontier.<lifecycleUid>: the last sequence of each stream at the retirement.
+// Frontier is the entry frontier.<lifecycleUid>. It has the last sequence of each stream when the lifecycle was retired.
 type Frontier struct {
 	UID     string            `json:"lifecycleUid"`
 	OpID    string            `json:"opId"`
@@ -69,7 +69,7 @@ func (f Frontier) valid(key string) error {
 	return cmp.Or(at(key, "frontier."+f.UID), need(ep.ValidID(f.OpID) && len(f.Streams) > 0, "it needs opId and streams"))
 }
 
-// Grants is stage.<lifecycleUid>.grants: the parameters of the profile agent that the lifecycle was activated with.
+// Grants is the entry stage.<lifecycleUid>.grants. It has the parameters of the profile "agent" that the lifecycle was activated with.
 type Grants struct {
 	UID    string         `json:"lifecycleUid"`
 	Params map[string]any `json:"params"`
@@ -79,7 +79,7 @@ func (g Grants) valid(key string) error {
 	return cmp.Or(at(key, "stage."+g.UID+".grants"), need(g.Params != nil, "params must be an object"))
 }
 
-// Intent is stage.<opId>.intent.
+// Intent is the entry stage.<opId>.intent. It records an operation, so that the operation can be resumed after a crash.
 type Intent ledger.Intent
 
 func (in Intent) valid(key string) error { return at(key, "stage."+in.ID+".intent") }

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/ledger"
 )
 
-// Value is the value of an entry of some family.
+// Value is implemented by the value type of each kind of entry.
 type Value interface{ valid(key string) error }
 
 // Parse decodes a stored entry, rejects unknown and missing fields, and checks the entry against its key. Its error wraps [ledger.ErrCorrupt].

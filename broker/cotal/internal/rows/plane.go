@@ -6,7 +6,7 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// Plane is the claim entry (SPEC 13.13). It names only the scanners' connections; the one that writes cannot scan.
+// Plane is the claim entry (SPEC 13.13). It names only the two scanners' connections, not the connection that writes, which cannot scan.
 type Plane struct {
 	V          int        `json:"v"`
 	Generation uint64     `json:"generation"`

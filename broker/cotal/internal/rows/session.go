@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Session is session.<sessionId>. The caller's credential is in the holder's family, the serving one in the instance's.
+// Session is the entry session.<sessionId>. The caller's credential is stored under its lifecycle, and the server's under its instance.
 type Session struct {
 	ID            string `json:"sessionId"`
 	Endpoint      string `json:"endpoint"`

@@ -20,7 +20,7 @@ const (
 	Released   = "released"
 )
 
-// Kinds of operation that can hold a gate.
+// Kinds of operation that can freeze or close a gate.
 const (
 	Activation   = "activation"
 	Takeover     = "takeover"
@@ -44,7 +44,7 @@ var (
 	}
 )
 
-// gateKinds says which operations may make each move of a gate (SPEC 13.1, "Allowed transitions are also per-kind").
+// gateKinds says which operations may make each change of a gate's state (SPEC 13.1, "Allowed transitions are also per-kind").
 var gateKinds = map[[2]string][]string{
 	{"", Frozen}:      {Activation, Registration},
 	{Open, Frozen}:    {Takeover, Registration, Retirement},

@@ -34,7 +34,7 @@ type fileCheck struct {
 type checkedSpace struct {
 	contract *contract.Contract
 	topology *contract.Topology
-	err      error // already reported at the space's first line
+	err      error // if set, it was reported at the first line that names this space
 }
 
 // ending identifies the user, credential file or principal that a line revokes or retires.

@@ -25,11 +25,11 @@ type batchLine struct {
 	n      int                    // index from 0, not counting blank lines
 	result batch.Result
 
-	needs []*batchLine // the lines that provision the space and the holder of a mint line
+	needs []*batchLine // for a mint line: the earlier lines that provision its space and user
 	ahead bool         // true under --plan if an earlier line would write the input file
 }
 
-// holderCmd is provision principal or provision endpoint.
+// holderCmd is the command "provision principal" or "provision endpoint".
 type holderCmd struct{ lifecycle string }
 
 // batchCommands maps a command's name to its constructor, which also returns the destination of each JSON key.

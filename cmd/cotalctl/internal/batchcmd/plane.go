@@ -28,7 +28,7 @@ const (
 	retirementsAtOnce = 32
 )
 
-// batchPlane is the plane of a space, for the lines of one step.
+// batchPlane calls the authority plane of one space, for the lines of one step of the batch.
 type batchPlane struct {
 	*batchRun
 	client   *api.Client
@@ -93,7 +93,7 @@ func (p *batchPlane) do(l *batchLine) (changed bool, err error) {
 	return p.addEndpoint(l, l.cmd.(*cotalcmd.EndpointAddCmd))
 }
 
-// show returns the principals of a name; there may be none.
+// show returns the principals that match a name; there may be none.
 func (p *batchPlane) show(who api.Who) ([]api.Principal, error) {
 	list, err := api.Show.Call(p.app.Ctx, p.client, who)
 	if cotalcmd.NotFound(err) {

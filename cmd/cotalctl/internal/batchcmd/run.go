@@ -32,7 +32,7 @@ type batchRun struct {
 	app    *app.App
 	shared *space.Batch
 	report *batch.Report
-	ends   map[ending]int // the line that revokes or retires each; nil for standard input
+	ends   map[ending]int // the number of the line that revokes or retires the key; nil for standard input
 
 	files   map[string]writtenBy
 	earlier map[string]earlierLines // keyed by space
@@ -43,7 +43,7 @@ type writtenBy struct {
 	digest  [sha256.Size]byte
 }
 
-// earlierLines are the last lines that provision a space, and a holder in it.
+// earlierLines are the latest line that provisions a space, and the latest that provisions a principal or endpoint in it.
 type earlierLines struct{ space, holder *batchLine }
 
 func (r *batchRun) run(rounds iter.Seq[[]batch.Line]) {

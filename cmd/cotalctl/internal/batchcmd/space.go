@@ -30,7 +30,7 @@ func (r *batchRun) spaceRequest(l *batchLine, c *spacecmd.ProvisionSpaceCmd) (sp
 	return req, err
 }
 
-// carryOut applies the change of a line as its single command does.
+// carryOut applies a line's change in the same way as the command does outside a batch.
 func (r *batchRun) carryOut(l *batchLine, change *space.Change, err error) (changed bool, _ error) {
 	if err = (flags.PlanFlags{Plan: r.Plan}).Finish(r.app, change, err); err != nil {
 		return false, err
@@ -54,7 +54,7 @@ func (r *batchRun) provisionSpace(l *batchLine, c *spacecmd.ProvisionSpaceCmd) {
 	r.finish(l, changed, err)
 }
 
-// holders provisions and mints in the order of the lines, and then writes all credentials.
+// holders runs the lines that provision or mint for principals and endpoints, in order, and then writes all credentials.
 func (r *batchRun) holders(lines []*batchLine) {
 	name := lines[0].result.Space
 	var opened *space.Space

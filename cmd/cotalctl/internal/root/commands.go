@@ -25,7 +25,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/cotalcmd"
 )
 
-// cli lists the commands. Each is in the file of its name. The help and the manual page are made from the tags:
+// cli lists the commands. Each is in a file named after it. The help and the manual page are made from the struct tags:
 //
 //   - group is the heading under which cotalctl --help lists the command.
 //   - brief is the command's short description in that list. A group without descriptions is shown as a line or two of names.
@@ -87,8 +87,8 @@ type cli struct {
 	Complete    completeCmd `cmd:"" hidden:"" help:"Print what the last of the words may become."`
 }
 
-// otherCommands makes the parser ignore all commands but the named one: parsing the tags of all takes a third of a short run. All are kept
-// for an unknown command, and for help, man and complete.
+// otherCommands makes the parser ignore all commands except the one in args, because parsing all tags takes a third of a short run.
+// It ignores none for an unknown command, or for help, man and complete.
 func otherCommands(args []string) kong.Option {
 	var others []string
 	named := false

@@ -77,7 +77,7 @@ func (c *completeCmd) Run(a *app.App, parser *kong.Kong) error {
 // candidate is a possible completion, with its help.
 type candidate struct{ text, help string }
 
-// complete returns the completions of the last word, or none if the command tree has none, as for a file name.
+// complete returns the completions of the last word. It returns none for a word that the command tree cannot complete, such as a file name.
 func complete(node *kong.Node, words []string) []candidate {
 	if len(words) == 0 {
 		words = []string{""}
@@ -128,7 +128,7 @@ func complete(node *kong.Node, words []string) []candidate {
 	return matching(out, "", last)
 }
 
-// pageNames are the arguments of explain.
+// pageNames returns the page names that cotalctl explain accepts.
 func pageNames() []candidate {
 	pages, _ := manual.Read(docs.Files) // completion cannot show errors; explain reports this one
 	out := make([]candidate, len(pages.Pages))

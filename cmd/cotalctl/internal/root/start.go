@@ -37,7 +37,7 @@ type folder struct {
 	spaces []string
 }
 
-// start is cotalctl without arguments: it says what the working directory holds, and the one command to type.
+// start runs when cotalctl has no arguments. It describes the files in the working directory, and suggests one command to run next.
 // It changes nothing, and its exit code is that of a missing command.
 func start(a *app.App) error {
 	f, err := readFolder()
@@ -135,7 +135,7 @@ func (f *folder) contents() []string {
 	return append([]string{"This folder has:"}, lines...)
 }
 
-// advice picks the next command, without the program's name. A policy comes first: it is the file that its owner works on.
+// advice picks the next command, without the program's name. It prefers a command for a policy file, because that is what users edit.
 func (f *folder) advice(a *app.App) (why, command string) {
 	files := slices.Concat(f.configs, f.creds, f.unreadable)
 	switch {

@@ -25,14 +25,14 @@ type Stored struct {
 	Names    map[string]string             // the target's names of these accounts, where they differ
 }
 
-// Operator is the callout of servers that use JWTs.
+// Operator is the planned callout setup for servers in operator mode, which use JWTs.
 type Operator struct {
 	*Secrets
 	Record      keydir.Callout // the record to store after this run
 	newSentinel bool
 }
 
-// ForOperator plans the keys, the users and the record.
+// ForOperator plans the callout for servers in operator mode: the service's keys, its user, the sentinels, and the record of the keys.
 func ForOperator(req Request, plan *Plan, had Stored) (*Operator, error) {
 	if had.Callout == nil {
 		had.Callout = &jwt.AccountClaims{}
@@ -137,7 +137,7 @@ func (o *Operator) sentinel(key string, bearer bool) *jwt.UserClaims {
 	return c
 }
 
-// Delegate configures c as the callout's account.
+// Delegate edits c, the claims of the callout's own account, so that the server hands its logins to the callout service.
 func (o *Operator) Delegate(c *jwt.AccountClaims) {
 	c.Authorization = jwt.ExternalAuthorization{AuthUsers: []string{o.User()}, XKey: o.Curve()}
 	for _, signer := range sorted.Values(o.keys.Accounts) {
@@ -162,7 +162,7 @@ func (o *Operator) Commit(account string, sentinelKey nkeys.KeyPair, record func
 	return target.InTurn(o.signService, func() error { return o.signSentinels(sentinelKey) }, o.Write, mark(true), accounts, mark(false))
 }
 
-// signService signs the service's user with the key that signs answers. Rotating that key then disconnects any process with the old keys.
+// signService signs the service's user JWT with the key that signs callout answers, so rotating that key disconnects the old service.
 func (o *Operator) signService() error {
 	key, err := nkeys.FromSeed([]byte(o.keys.Callout.Seed))
 	if err != nil || o.keys.UserJWT != "" {

@@ -106,7 +106,7 @@ func ForConfig(req Request, plan *Plan, account string, trusted bool, accounts m
 	return s, nil
 }
 
-// updateSigners gives the keys a signer for each account that the rules use, and removes all others.
+// updateSigners makes s hold one signing key for each account that the callout's rules use, and none for other accounts.
 func (s *Secrets) updateSigners(labels map[string]string, signer func(name string) calloutkeys.Signer) {
 	next := map[string]calloutkeys.Signer{}
 	for _, name := range s.req.Accounts {

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// What a callout needs of a server.
+// The settings and subjects that an auth callout needs on a server.
 const (
 	ControlLine = 65536 // bytes; the default of 4096 leaves about 3,100 for a token
 	AuthTimeout = 2     // seconds, which is the server's default
@@ -20,18 +20,18 @@ const (
 	Answers  = "$SYS._INBOX.>"      // the only subjects that the service publishes to
 )
 
-// Request asks for a callout. Its Policy may be any contract.
+// Request holds the options of one run of callout provision. Its Policy field may hold any contract, not only a policy.
 type Request struct {
 	target.Request
 	Space      string
 	Topology   *contract.Topology
 	Accounts   []string // the accounts that the rules use, sorted
-	MQTT, Leaf bool     // true if some rule grants a profile that connects this way
+	MQTT, Leaf bool     // true if a rule grants a profile that connects over MQTT, or as a leaf node
 	Rotate     bool     // replace all keys of the service
 	Write      bool     // edit the server configuration
 }
 
-// Target is a place that can hold a callout.
+// Target is a space directory, nsc store or server configuration in which an auth callout can be set up.
 type Target interface {
 	// PlanCallout compares the request with the target, which stays locked until the rollout is closed.
 	PlanCallout(Request) (Rollout, error)
@@ -59,7 +59,7 @@ type Plan struct {
 	Servers  []string  `json:"servers"` // the servers on which the callout is active
 }
 
-// Setting is text for a server configuration.
+// Setting is a piece of text that the user must put into a server configuration.
 type Setting struct {
 	Where string   `json:"where"`
 	Lines []string `json:"lines"`
@@ -71,18 +71,18 @@ func NewPlan(space, target string) *Plan {
 		Changes: []string{}, Notes: []string{}, Settings: []Setting{}, Servers: []string{}}
 }
 
-// Change adds a line that starts with +, - or ~.
+// Change adds one line to the plan's list of changes. The line starts with +, - or ~.
 func (p *Plan) Change(format string, args ...any) {
 	p.Changes = append(p.Changes, fmt.Sprintf(format, args...))
 }
 
-// Note adds something that the user has to know.
+// Note adds a message for the user to the plan.
 func (p *Plan) Note(text string) { p.Notes = append(p.Notes, text) }
 
 // Pending reports whether there is anything to apply.
 func (p *Plan) Pending() bool { return len(p.Changes) > 0 }
 
-// Lines are the plan as text.
+// Lines returns the plan as lines of text.
 func (p *Plan) Lines() []string {
 	lines := slices.Clone(p.Changes)
 	if !p.Pending() {

@@ -55,7 +55,7 @@ func (r *rollout) chooseAccounts() error {
 	return nil
 }
 
-// planMoves adds to the plan the profiles that move to another account of the configuration.
+// planMoves adds a plan item for each profile that moves to another account of the configuration.
 func (r *rollout) planMoves() error {
 	was := func(name string) string {
 		return cmp.Or(r.rec.Accounts[name], r.accounts[name], r.accounts[r.topology.Accounts[0]])
@@ -89,7 +89,7 @@ func (r *rollout) noAccount(name string) error {
 		"add "+name+": {} to its accounts block; if that block is new, the users outside it lose JetStream at the next restart")
 }
 
-// checkAccounts refuses accounts in which the server would not enforce the policy, and a change that locks out anonymous clients.
+// checkAccounts refuses an account in which the server would not enforce the policy. It also refuses to lock out anonymous clients.
 func (r *rollout) checkAccounts() error {
 	callout := r.conf.callout()
 	delegated := callout.Get("allowed_accounts").Items()

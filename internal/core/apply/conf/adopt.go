@@ -42,7 +42,7 @@ func (r *rollout) adoptions() (map[string]string, error) {
 	return out, nil
 }
 
-// adopt assigns the existing login id to a user of the policy.
+// adopt gives u, a user of the policy, the login with this id that already exists in the configuration.
 func (r *rollout) adopt(u contract.User, id string) error {
 	e := r.adoptable(id)
 	switch p := r.Policy.Profiles[u.Profile]; {
@@ -67,7 +67,7 @@ func (r *rollout) adopt(u contract.User, id string) error {
 	return nil
 }
 
-// adoptable returns the entry with this id, if it belongs to no user of the policy. Otherwise the entry's Node is nil.
+// adoptable returns the configuration's login with this id, unless a user of the policy has it. In that case the result's Node is nil.
 func (r *rollout) adoptable(id string) entry { return cmp.Or(r.outside[id], r.strays[id]) }
 
 // ignoresSharedInbox reports whether a profile serves requests, but may not answer on the default inbox.
@@ -84,11 +84,11 @@ func (r *rollout) ignoresSharedInbox(profile string) (serves bool) {
 	return serves
 }
 
-// identityKeys are the fields that an adopted entry keeps.
+// identityKeys are the fields that a user's entry in the configuration keeps when the policy adopts it.
 var identityKeys = []string{"user", "username", "pass", "password", "nkey", "proxy_required"}
 
 // adoptedIdentity returns the identity fields of an adopted entry as written, so that a password can stay a variable. If the entry is
-// outside the marks, it is scheduled to move inside.
+// outside the policy's marker comments, it is scheduled to move between them.
 func (r *rollout) adoptedIdentity(l *login) (string, error) {
 	e, moved := r.inside[l.ID]
 	if !moved {

@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
-// calloutAccount holds only the service's user.
+// calloutAccount is the name of the account whose only user is the callout service.
 const calloutAccount = "CALLOUT"
 
 // calloutRollout is a run of callout provision against a configuration.
@@ -75,7 +75,7 @@ func (r *calloutRollout) checkSite() error {
 	return nil
 }
 
-// findExempt lists the logins that allowed_accounts does not protect: those of the global account, and leaf nodes.
+// findExempt lists the logins that would go to the callout despite allowed_accounts: users of the global account, and leaf nodes.
 func (r *calloutRollout) findExempt() error {
 	var ids []*natsconf.Node
 	leaves := r.conf.takesLeaves()
@@ -159,7 +159,7 @@ func (r *calloutRollout) Conclude() error {
 	return nil
 }
 
-// try fails unless a server admits the service and hands it a login with a large token.
+// try fails unless the server at url accepts the callout service's login, and sends it a request for a trial login with a large token.
 func (r *calloutRollout) try(url string) (server, error) {
 	dial := func(login ...nats.Option) (*nats.Conn, error) {
 		options := slices.Concat(login, []nats.Option{nats.Timeout(r.Timeout), connect.Reach(r.Timeout), nats.NoReconnect(),

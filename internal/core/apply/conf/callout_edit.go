@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
-// calloutSetting is one key of a block, as the callout needs it.
+// calloutSetting is one setting that the callout needs in the server configuration.
 type calloutSetting struct {
 	block, key string // block is "" at the top level
 	had        *natsconf.Node
@@ -58,7 +58,7 @@ func tooShort(n *natsconf.Node) bool {
 	return d > 0 && d < calloutsetup.AuthTimeout*time.Second
 }
 
-// planEdits finds the place of each setting, and proves that the server would read them there.
+// planEdits finds where in the files each missing setting goes, and checks that the server would read it there.
 func (r *calloutRollout) planEdits() error {
 	r.change = &change{}
 	var splices []splice

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
-// change is a draft with the files that result from it.
+// change holds the new content of the policy's sections (a draft), and the configuration files that result from it.
 type change struct {
 	draft
 	digest string
@@ -27,7 +27,7 @@ func (r *rollout) changeTo(revision int, kept map[place][]string) (c change, err
 	return c, err
 }
 
-// planChange edits the configuration in memory, if it differs from the draft, and proves the result.
+// planChange edits the configuration in memory if it differs from the draft, and checks that nothing else has changed.
 func (r *rollout) planChange() error {
 	kept := r.keptVariables()
 	r.rec.Deletes = r.rec.Deletes || r.DeleteConsumers
@@ -86,7 +86,7 @@ func (s *config) defines(variable string) bool {
 	return false
 }
 
-// keep adds each named variable to kept, for every list whose entries referred to it. It reports whether it added any.
+// keep adds each named variable to kept, under every list in which a replaced entry used it. It reports whether it added any.
 func (r *rollout) keep(kept map[place][]string, names []string) (added bool) {
 	for _, name := range names {
 		for _, e := range slices.Concat(r.draft.cuts, sorted.Values(r.inside)) {

@@ -19,13 +19,13 @@ const (
 	importsKey = "imports"
 )
 
-// place names a list. The users of the authorization block are those of the global account.
+// place names a list of users, exports or imports in an account. The authorization block's users belong to the global account.
 type place struct{ account, key string }
 
 // String names the list in messages and in the record.
 func (p place) String() string { return p.key + " of account " + p.account }
 
-// config is a configuration as the server reads it, with the sections of one policy.
+// config is a server configuration, parsed as the server would, with the sections that one policy has written into it.
 type config struct {
 	*natsconf.Config
 	path, policy string
@@ -113,7 +113,7 @@ func (s *config) checkRepeats() error {
 	return nil
 }
 
-// block is the block of an account, or nil.
+// block returns the configuration block of an account, or nil.
 func (s *config) block(account string) *natsconf.Node {
 	if account == natsconf.GlobalAccount {
 		return s.Root.Get("authorization")
@@ -144,7 +144,7 @@ func (s *config) open() bool {
 	return !slices.ContainsFunc(s.places(), func(p place) bool { return p.key == usersKey && len(s.list(p).Items()) > 0 })
 }
 
-// entry is an element of a list.
+// entry is one user, export or import in a list of the configuration.
 type entry struct {
 	*natsconf.Node
 	span  *natsconf.Span
@@ -163,7 +163,7 @@ func (s *config) entries(p place) (out []entry) {
 	return out
 }
 
-// logins returns the users between the policy's marks and all others, by id.
+// logins returns, by id, the users inside the policy's marker comments and the users outside them.
 func (s *config) logins() (inside, outside map[string]entry) {
 	inside, outside = map[string]entry{}, map[string]entry{}
 	for _, p := range s.places() {

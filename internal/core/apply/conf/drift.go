@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
-// review compares the sections with the record, and notes the logins that were edited or deleted by hand.
+// review compares the policy's sections with what apply last wrote, and notes the logins that were edited or deleted by hand.
 func (r *rollout) review() error {
 	r.inside, r.outside = r.conf.logins()
 	r.strays = map[string]entry{}
@@ -84,7 +84,7 @@ func (r *rollout) restoreLeaving() {
 	r.rec.Leaving = nil
 }
 
-// reportStrays reports the logins between the marks that will be removed because they belong to no user.
+// reportStrays reports the logins in the policy's sections that belong to none of its users. The run will remove them.
 func (r *rollout) reportStrays() error {
 	for _, l := range r.rec.Logins {
 		if l.Kind == adopted || l.Kind == ownKey {
@@ -107,7 +107,7 @@ func (r *rollout) reportStrays() error {
 	return nil
 }
 
-// reportEdits says how the grants of an entry differ from those of the last policy, if that is known.
+// reportEdits reports how a hand-edited entry's permissions differ from those in the last applied policy, if that policy is known.
 func (r *rollout) reportEdits(l *login, e entry) {
 	if r.old == nil || r.old.Profiles[l.profile()] == nil {
 		return

@@ -11,11 +11,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
-// draft is the content that a policy wants between its marks.
+// draft is the text that should be between the policy's marker comments after the run.
 type draft struct {
 	revision int
 	lines    map[place][]string // entries and comments
-	cuts     []entry            // logins that move between the marks
+	cuts     []entry            // logins to move into the policy's sections
 }
 
 // splice replaces a range of a file.
@@ -60,7 +60,7 @@ func (s *config) spliced(splices []splice) map[string]string {
 	return texts
 }
 
-// insert puts a new section at the top of its list. A missing list is made outside the marks, so that other policies can share it.
+// insert puts a new section at the top of its list. It creates a missing list outside the marker comments, so other policies can share it.
 func (s *config) insert(p place, lines []string) (splice, error) {
 	block, list := s.block(p.account), s.list(p)
 	switch {
@@ -108,7 +108,7 @@ func (s *config) cut(span *natsconf.Span) splice {
 
 func lineStart(text string, at int) int { return strings.LastIndexByte(text[:at], '\n') + 1 }
 
-// lineEnd is the line end of the first line.
+// lineEnd returns the line ending (LF or CRLF) that the first line of text uses.
 func lineEnd(text string) string {
 	if first, _, _ := strings.Cut(text, "\n"); strings.HasSuffix(first, "\r") {
 		return "\r\n"

@@ -14,8 +14,8 @@ import (
 
 const connections = "$SYS.REQ.ACCOUNT.PING.CONNZ"
 
-// staleLeaf is a leaf node login that was changed or revoked. A reload checks clients again, but a leaf node keeps its connection
-// and its old grants.
+// staleLeaf is a leaf node login that was changed or revoked. On a reload the server checks the logins of clients again, but a connected
+// leaf node stays connected with its old permissions.
 type staleLeaf struct {
 	User    string    `json:"user"`
 	Account string    `json:"account"`
@@ -26,7 +26,7 @@ func (s *config) takesLeaves() bool {
 	return cmp.Or(s.Root.Get("leafnodes", "port"), s.Root.Get("leafnodes", "listen")) != nil
 }
 
-// planLeaves drops the stale logins that no leaf node uses any more, and adds those of this change.
+// planLeaves forgets the stale leaf logins that no connection uses any more, and records those that this run changes or revokes.
 func (r *rollout) planLeaves() error {
 	r.lingering = r.checkLeaves()
 	if r.change == nil || !r.conf.takesLeaves() {
@@ -57,8 +57,8 @@ func (r *rollout) markStale(id, user, account string) {
 	r.say(apply.Look, apply.Note, user, "a leaf node with this login keeps its old grants until it reconnects")
 }
 
-// settleLeaves moves each stale login's cutoff to now. It runs after the reload, because until then a leaf node could still connect with
-// the old grants.
+// settleLeaves sets the Before time of each stale leaf login to now. It runs after the reload, because until then a leaf node could still
+// connect with the old permissions.
 func (r *rollout) settleLeaves() {
 	for id, stale := range r.rec.Stale {
 		stale.Before = r.Now()

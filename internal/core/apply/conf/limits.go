@@ -68,7 +68,7 @@ func (r *rollout) checkLimits() error {
 	return nil
 }
 
-// checkListeners refuses a login that its listener would not look up in the list.
+// checkListeners refuses a login if the listener that it connects to would not look for it in this users list.
 func (s *config) checkListeners(l *login, p *contract.Profile) error {
 	own := s.Root.Get("leafnodes", "authorization")
 	if n := cmp.Or(own.Get("user"), own.Get("nkey"), own.Get(usersKey)); n != nil && p.Leaf() {

@@ -52,7 +52,7 @@ func (s *config) otherSettings(d draft) (settings []setting, nodes []*natsconf.N
 
 func byKey(a, b *natsconf.Node) int { return cmp.Compare(a.Key, b.Key) }
 
-// unused returns the variables that only the replaced text referred to. The server rejects an unused variable as an unknown key.
+// unused returns the variables that nothing refers to after the edit. The server rejects an unused variable as an unknown key.
 func unused(before, after *config, d draft) (names []string) {
 	was, _ := before.otherSettings(d)
 	is, _ := after.otherSettings(d)
@@ -64,7 +64,7 @@ func unused(before, after *config, d draft) (names []string) {
 	return names
 }
 
-// prove fails unless the server would read the draft from the edited configuration, and everything else as before.
+// prove fails unless the edited configuration parses to the draft in the policy's sections, and to the old values everywhere else.
 func prove(before, after *config, d draft) error {
 	const hint = "write the list directly in its block, and use it nowhere else"
 	was, nodes := before.otherSettings(d)

@@ -33,7 +33,7 @@ const (
 	replaced     = "replaced" // only in comments: see login.Old
 )
 
-// record is the intended content of the sections. It is written to logins.json before the sections are.
+// record is what the policy's sections should contain. apply writes it to logins.json before it edits the configuration.
 type record struct {
 	Version  int               `json:"version"`
 	Revision int               `json:"revision"`
@@ -121,7 +121,7 @@ func (r *rollout) readRecord() (err error) {
 	return r.checkSameSite()
 }
 
-// checkSameSite keeps two configurations in one folder from getting the same logins.
+// checkSameSite refuses a policy that was applied to another configuration in this folder, because both would get the same logins.
 func (r *rollout) checkSameSite() error {
 	for _, name := range r.rec.Files {
 		path := filepath.Join(filepath.Dir(r.Path), name)

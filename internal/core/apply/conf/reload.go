@@ -71,7 +71,7 @@ func (r *rollout) await(limit time.Duration, done func() bool) {
 	}
 }
 
-// serverThat returns the URL of the first server that fits, or "".
+// serverThat returns the URL of the first server for which fits returns true, or "".
 func (r *rollout) serverThat(fits func(server) bool) string {
 	if i := slices.IndexFunc(r.servers, fits); i >= 0 {
 		return r.servers[i].url

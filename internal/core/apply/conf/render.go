@@ -20,7 +20,7 @@ import (
 
 const userInfo = "$SYS.REQ.USER.INFO"
 
-// lookups are permissions that let apply plan a stream or consumer that the current policy does not declare yet. They expose no messages.
+// lookups are the permissions that apply needs to inspect a stream or consumer that is new in the policy. They expose no messages.
 var lookups = []string{"$JS.API.STREAM.INFO.*", "$JS.API.CONSUMER.INFO.*.*", "$JS.API.CONSUMER.LIST.*"}
 
 func quoted(texts []string) string {
@@ -139,7 +139,7 @@ func (r *rollout) identity(l *login) (string, error) {
 	return keyIdentity(l.ID), nil
 }
 
-// draftExports drafts each export, restricted to its importers, and the matching imports.
+// draftExports adds each export to the draft, limited to the accounts that import it, together with the matching imports.
 func (r *rollout) draftExports() error {
 	for _, row := range r.Policy.Rows {
 		op := row.Op
@@ -182,14 +182,14 @@ func (r *rollout) checkExport(row *contract.Row) error {
 	return nil
 }
 
-// proofSubject returns a subject that contains the digest. A server allows apply's own login to subscribe to it only after loading that
-// version.
+// proofSubject returns a subject that contains the digest of one version of the sections. apply's own login may subscribe to it only on a
+// server that has loaded that version.
 func (r *rollout) proofSubject(digest string) string {
 	return "_cotalctl." + r.Policy.Name + "." + digest
 }
 
-// withOwnLogins completes the draft with apply's own logins, whose permissions contain the digest. The digest includes the revision, so that a
-// server which loaded a hand edit differs from one that loaded its repair. kept lists the variables that each list must keep using.
+// withOwnLogins adds apply's own logins to the draft. Their permissions contain the digest, which covers the revision, so that apply can
+// tell whether a server has loaded a hand edit or its repair. kept lists the variables that each list must keep using.
 func (r *rollout) withOwnLogins(revision int, kept map[place][]string) (d draft, digest string, err error) {
 	d = draft{revision, maps.Clone(r.draft.lines), r.draft.cuts}
 	all := []string{strconv.Itoa(revision)}

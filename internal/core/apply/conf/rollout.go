@@ -50,7 +50,7 @@ type rollout struct {
 	strays          map[string]entry // logins between the marks that are not on record, by id
 
 	draft  draft
-	change *change // nil if the configuration stays
+	change *change // nil if the configuration needs no edit
 
 	addresses  []string
 	servers    []server
@@ -99,7 +99,7 @@ func (r *rollout) warn(effect apply.Effect, text string) {
 
 func (r *rollout) step(name string) func() error { return func() error { return r.Step(name) } }
 
-// finishPlan adds the policy's own changes to the plan. If there is work to do but no item for it, it adds one.
+// finishPlan adds the edits of the policy file to the plan. If the run has work to do but the plan shows none, it adds an item for it.
 func (r *rollout) finishPlan() error {
 	if names := sorted.Values(r.accounts); len(names) > 1 {
 		r.plan.Target = "accounts " + apply.Names(names) + " of " + r.Path
@@ -134,8 +134,8 @@ func (r *rollout) Close() {
 	r.unlock()
 }
 
-// Apply implements target.Rollout. New secrets are on record before the configuration names them, and stay there until their files
-// are written, so the next run can finish a killed one.
+// Apply implements target.Rollout. New secrets go into logins.json before the configuration refers to them, and stay there until their own
+// files are written. If the run is killed, the next one can therefore finish it.
 func (r *rollout) Apply() error {
 	if len(r.undelivered()) > 0 {
 		if err := r.Out.Prepare(); err != nil {

@@ -90,12 +90,12 @@ func (l *login) matchesSecret(text []byte) bool {
 	return public == l.ID || l.Old != nil && public == l.Old.ID
 }
 
-// undelivered are the logins whose files are yet to be written.
+// undelivered returns the logins whose secret files have not been written yet.
 func (r *rollout) undelivered() []*login {
 	return slices.DeleteFunc(sorted.Values(r.rec.Logins), func(l *login) bool { return l.Secret == "" })
 }
 
-// planFiles refuses to replace a file that holds anything but a secret of the same user.
+// planFiles checks the secret files to be written. It refuses to overwrite a file unless it holds a secret of the same user.
 func (r *rollout) planFiles() error {
 	due := r.undelivered()
 	for _, l := range due {

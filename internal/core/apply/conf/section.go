@@ -19,7 +19,7 @@ const (
 
 var markLine = regexp.MustCompile(`^([ \t]*)# cotalctl (begin|end) (\S+)(?: revision (\d{1,9})\b)?`)
 
-// section is the lines from a begin mark to its end mark.
+// section is the part of a file that one policy manages: the lines from its begin marker comment to its end marker comment.
 type section struct {
 	policy, file string
 	start, end   int
@@ -32,7 +32,7 @@ func (c *section) holds(span *natsconf.Span) bool {
 	return c != nil && c.file == span.File && c.start <= span.From && span.End <= c.end
 }
 
-// within reports whether the section consists of whole elements of a list.
+// within reports whether the section lies inside list and cuts through none of its elements.
 func (c *section) within(list *natsconf.Span) bool {
 	return list != nil && list.File == c.file && list.Start < c.start && c.end < list.End &&
 		!slices.ContainsFunc(list.Children, func(e *natsconf.Span) bool { return e.From < c.end && c.start < e.End && !c.holds(e) })

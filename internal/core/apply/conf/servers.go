@@ -219,7 +219,7 @@ func (r *rollout) hostName(address string) nats.Option {
 	}
 }
 
-// granted reports whether the server lets this login subscribe to the proof subject by name.
+// granted reports whether this login's subscribe permissions list the subject proof itself, and not only a wildcard that covers it.
 func (r *rollout) granted(nc *nats.Conn, proof string) bool {
 	if r.conf.Root.Get("no_system_account").True() { // without a system account, userInfo gets no answer
 		allowed := func(name string) bool {
@@ -253,7 +253,7 @@ func (r *rollout) request(nc *nats.Conn, name string, options map[string]any, da
 	return errors.New(answer.Error.Description)
 }
 
-// lacking names the servers that do not show the digest.
+// lacking returns the names of the servers that have not loaded the current version of the sections.
 func (r *rollout) lacking() (names []string) {
 	for _, s := range r.servers {
 		if s.err != nil {

@@ -39,7 +39,7 @@ func (r *rollout) compareStores(url string) error {
 	return fmt.Errorf("JetStream is not enabled on the server: %w", err)
 }
 
-// checkJetStream refuses stores in an account without JetStream.
+// checkJetStream refuses a policy that has streams or buckets in an account without JetStream.
 func (r *rollout) checkJetStream() error {
 	for _, name := range r.topology.Accounts {
 		account := r.accounts[name]
@@ -111,7 +111,7 @@ func (r *rollout) applyStores() error {
 	return r.Step("stores")
 }
 
-// applyShownStores compares again, now that apply's login has its new permissions. It changes existing streams only as the plan showed.
+// applyShownStores compares the streams again with apply's new permissions. It changes existing streams only as the plan showed.
 func (r *rollout) applyShownStores(url string) error {
 	found, news := apply.NewPlan(r.Policy.Name, r.plan.Target), apply.NewPlan(r.Policy.Name, r.plan.Target)
 	r.stores.Plan = found

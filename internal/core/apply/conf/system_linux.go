@@ -11,7 +11,7 @@ import (
 	"syscall"
 )
 
-// copyAttributes keeps the access control list and the SELinux label, by which the server may be allowed to read the file.
+// copyAttributes copies the access control list and the SELinux label. The server may depend on them to read the file.
 func copyAttributes(from, to string) error {
 	get := func(path, name string) []byte {
 		value := make([]byte, 64<<10)

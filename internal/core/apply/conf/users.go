@@ -96,7 +96,7 @@ func (r *rollout) end(l *login) {
 	}
 }
 
-// kindOf is the kind of login that a user is given.
+// kindOf returns the kind of login that a listed user gets.
 func (r *rollout) kindOf(u contract.User) string {
 	switch {
 	case r.Policy.Profiles[u.Profile].Bearer():
@@ -107,7 +107,7 @@ func (r *rollout) kindOf(u contract.User) string {
 	return madeKey
 }
 
-// planUser plans a user whose present login is l, or nil.
+// planUser plans the login of one listed user. l is the user's current login, or nil.
 func (r *rollout) planUser(u contract.User, l *login) error {
 	var reason string
 	switch named, all := slices.Contains(r.Renew, u.Name), slices.Contains(r.Renew, u.Profile); {

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
-// staged is a new file beside the one that it is to replace.
+// staged is a temporary file that is written next to path, and will be renamed to it.
 type staged struct{ temporary, path string }
 
 func sameFile(a, b string) bool {
@@ -111,7 +111,7 @@ func (r *rollout) stage(path string) (file staged, err error) {
 	return file, cmp.Or(err, files.KeepOwner(f, info), copyAttributes(file.path, file.temporary), f.Chmod(info.Mode()), f.Sync(), f.Close())
 }
 
-// unchanged fails if a file is not as it was read. Editors do not take the lock.
+// unchanged fails if a file has changed since it was read. That can happen because text editors ignore apply's lock.
 func (s *config) unchanged() error {
 	for _, path := range sorted.Keys(s.texts) {
 		if data, err := natsconf.ReadFile(path); err != nil || string(data) != s.texts[path] {

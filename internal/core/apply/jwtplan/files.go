@@ -32,7 +32,7 @@ func credentialIn(path string) (keydir.Issued, error) {
 	return credential.Credential(path)
 }
 
-// checkFiles refuses to replace a file that holds anything but a credential on the roster, or an expired one.
+// checkFiles refuses to overwrite a file unless it holds an expired credential, or one on the roster (the list of what apply issued).
 func (r *Planner) checkFiles() error {
 	if len(r.due) == 0 {
 		return nil
@@ -56,7 +56,7 @@ func (r *Planner) checkFiles() error {
 	return nil
 }
 
-// PrepareOut makes the directory for credentials, if any are due.
+// PrepareOut creates the output directory if the run will write credentials.
 func (r *Planner) PrepareOut() error {
 	if len(r.due) == 0 {
 		return nil

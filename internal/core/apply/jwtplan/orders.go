@@ -14,10 +14,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 )
 
-// SignerID names a signing key of an account. Scoped is a scoped key, or "" for the account's unscoped key.
+// SignerID names a signing key of an account. Scoped is the public key of a scoped signing key, or "" for the unscoped one.
 type SignerID struct{ Account, Scoped string }
 
-// UserOrder is the credential that a listed user is to get.
+// UserOrder describes the credential to mint for a user that the policy lists.
 type UserOrder struct {
 	credential.Order
 	Token  string // the JWT, after Mint
@@ -112,7 +112,7 @@ type Signer struct {
 	Revoked jwt.RevocationList
 }
 
-// Mint signs the orders and puts them on the roster. The target writes the roster before WriteFiles, so that each can be revoked.
+// Mint signs the ordered credentials and adds them to the roster. Store the roster before WriteFiles, so that each can be revoked.
 func (r *Planner) Mint(open func(SignerID) (*Signer, error)) (err error) {
 	r.Roster.Leaving = nil // the accounts already contain their revocations
 	signers := map[SignerID]*Signer{}

@@ -24,9 +24,9 @@ type Planner struct {
 
 	// For PlanProfiles.
 	Keys          []keydir.ScopedKey                   // PlanProfiles replaces them with the keys of the new policy
-	Issued        []keydir.Issued                      // credentials that the accounts admit
+	Issued        []keydir.Issued                      // credentials that are still valid
 	System        string                               // public key of the system account
-	OwnSystemKeys bool                                 // the target plans the keys of that account itself
+	OwnSystemKeys bool                                 // true if the target itself plans the system account's keys
 	Usable        func(keydir.ScopedKey) (bool, error) // false if the key's seed is lost for good
 	NewKey        func(profile string) (string, error) // returns the public key
 
@@ -38,7 +38,7 @@ type Planner struct {
 	Marks    []string            // further tags for each credential
 
 	// The results.
-	Dropped []string // signing keys that leave their account
+	Dropped []string // signing keys to remove from their account
 	Revoke  []keydir.Issued
 	Orders  []UserOrder
 
@@ -55,7 +55,7 @@ func New(req target.Request, plan *apply.Plan, old *contract.Contract) *Planner 
 		Accounts: map[string]*Account{}, Altered: map[string]bool{}, Unfiled: map[string]bool{}, files: map[string][]byte{}}
 }
 
-// Minter uses the clock and the randomness of the request.
+// Minter returns a credential.Minter that uses the request's clock and source of randomness.
 func (r *Planner) Minter() credential.Minter {
 	return credential.Minter{Context: r.Req.Context, Now: r.Req.Now, Rand: r.Req.Rand}
 }
@@ -68,7 +68,7 @@ func (r *Planner) setKey(name string, k *keydir.ScopedKey) {
 	r.Keys = keydir.SpaceInfo{Scoped: r.Keys}.WithScoped(name, k).Scoped
 }
 
-// Account is an account before the run.
+// Account is the state of an account before the run.
 type Account struct {
 	Claims  *jwt.AccountClaims   // the version in the target
 	Held    []*jwt.AccountClaims // the versions on the servers

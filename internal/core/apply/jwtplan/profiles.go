@@ -39,7 +39,7 @@ func (r *Planner) PlanProfiles() error {
 	return nil
 }
 
-// Recorded reports whether a key belongs to a profile.
+// Recorded reports whether key is on record as the scoped signing key of a profile.
 func (r *Planner) Recorded(key string) bool {
 	return slices.ContainsFunc(r.Keys, func(k keydir.ScopedKey) bool { return k.Key == key })
 }
@@ -49,14 +49,14 @@ func (r *Planner) Credentials(match func(keydir.Issued) bool) []keydir.Issued {
 	return slices.DeleteFunc(slices.Clone(r.Issued), func(i keydir.Issued) bool { return !match(i) })
 }
 
-// Reissue adds to the plan that creds must be replaced, unless there are none or their profile was removed.
+// Reissue notes in the plan that creds must be replaced. It does nothing if creds is empty or their profile was removed.
 func (r *Planner) Reissue(creds []keydir.Issued, ended bool, reason string) {
 	if len(creds) > 0 && r.Req.Policy.Profiles[creds[0].Profile] != nil {
 		r.Plan.Reissue = append(r.Plan.Reissue, apply.Reissue{Profile: creds[0].Profile, Credentials: len(creds), Ended: ended, Reason: reason})
 	}
 }
 
-// planFull handles credentials that carry their own permissions. A push cannot change those, so it revokes the ones that allow too much.
+// planFull revokes the credentials that carry their own permissions and allow too much. Pushing the account cannot change those.
 func (r *Planner) planFull() {
 	byProfile := map[string][]keydir.Issued{}
 	for _, i := range r.Credentials(func(i keydir.Issued) bool { return !r.Recorded(i.Issuer) && i.Account != r.System }) {
@@ -74,7 +74,7 @@ func (r *Planner) planFull() {
 	}
 }
 
-// reviewKey keeps a key on record, or drops it together with its users.
+// reviewKey decides whether a recorded scoped key stays. If the key is dropped, the users that it signed stop working.
 func (r *Planner) reviewKey(k keydir.ScopedKey) error {
 	hasSeed, err := r.Usable(k)
 	if err != nil {
@@ -107,8 +107,8 @@ func (r *Planner) reviewKey(k keydir.ScopedKey) error {
 	return nil
 }
 
-// Revived returns why a profile needs a new key, or "": one of its credentials has a tag that the profile did not read and now does. The
-// credential got the tag for a parameter that was removed since, and its old value would fill the new lines.
+// Revived returns why a profile needs a new key, or "". It needs one if a credential still has the tag of a parameter that was removed and
+// is now added again: the new template would fill in that tag's old value.
 func (r *Planner) Revived(profile string, users []keydir.Issued) string {
 	p := r.Req.Policy.Profiles[profile]
 	k := keydir.ScopedKey{Profile: profile, Account: r.Topology.Account(p.Name, p.Home)}
@@ -134,7 +134,7 @@ func (r *Planner) Revived(profile string, users []keydir.Issued) string {
 	return ""
 }
 
-// OldTemplate is the template of a key under the policy as last applied, or nil.
+// OldTemplate returns the permission template of a scoped key under the last applied policy, or nil.
 func (r *Planner) OldTemplate(k keydir.ScopedKey) *compile.Template {
 	if r.Old == nil || r.Old.Profiles[k.Profile] == nil {
 		return nil

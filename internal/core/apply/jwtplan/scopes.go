@@ -26,18 +26,18 @@ func Fixed(k keydir.ScopedKey, space string, pos map[string]problem.Pos) compile
 	return in
 }
 
-// Template compiles the profile of a key, which the policy must declare.
+// Template compiles the permission template for a scoped key's profile. The policy must declare that profile.
 func Template(policy *contract.Contract, k keydir.ScopedKey) (*compile.Template, error) {
 	topology, _ := policy.Topology("")
 	return compile.NewTemplate(policy, topology, policy.Profiles[k.Profile], Fixed(k, policy.Name, nil), k.Account)
 }
 
-// Scope is the entry of a key in its account.
+// Scope returns a scoped key's entry for the signing keys of its account JWT.
 func Scope(c *contract.Contract, t *compile.Template, k keydir.ScopedKey, role string) *jwt.UserScope {
 	return t.Scope(k.Key, role, "profile "+k.Profile+" of "+c.Name, c.Profiles[k.Profile])
 }
 
-// ScopeIn is the scope that an account gives a key, or nil.
+// ScopeIn returns the scope of a signing key in an account's claims, or nil.
 func ScopeIn(claims *jwt.AccountClaims, key string) *jwt.UserScope {
 	scope, _ := claims.SigningKeys[key].(*jwt.UserScope)
 	return scope
@@ -85,7 +85,7 @@ func IsRevoked(list jwt.RevocationList, i keydir.Issued) bool {
 	return false
 }
 
-// NoteScope reports a scope that changes although the lines of its profile do not.
+// NoteScope adds a plan item for a key whose scope changes although its profile was not edited.
 func (r *Planner) NoteScope(profile string, had, next *jwt.UserScope) {
 	if edits := ScopeEdits(had, next); len(edits) > 0 && !r.Edited(apply.KindProfile, profile) {
 		r.Plan.Warn(apply.Change, apply.KindProfile, profile, "changes with the rest of the policy: "+apply.Names(edits))

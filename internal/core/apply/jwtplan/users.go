@@ -81,7 +81,7 @@ func (p *userPlan) say(mark string, effect apply.Effect, name, text string) {
 	p.items = append(p.items, apply.Item{Mark: mark, Kind: apply.KindUser, Name: name, Text: text, Effect: effect})
 }
 
-// takeOff marks a user's credentials for revocation. If they may have leaked, the mark stays even if the run is killed.
+// takeOff marks a user's credentials for revocation. If they may have leaked, they stay marked even if the run is killed.
 func (p *userPlan) takeOff(name string) {
 	if p.Altered[name] || slices.Contains(p.Req.Renew, name) || slices.Contains(p.Req.Renew, p.Roster.Users[name].Newest().Profile) {
 		p.Roster.End(name)
@@ -146,7 +146,7 @@ func (p *userPlan) needsCredential(u contract.User) bool {
 	return reason != ""
 }
 
-// whyReplaced is why a user's credential must stop working, or "".
+// whyReplaced returns why a user's credential must be revoked and replaced, or "".
 func (p *userPlan) whyReplaced(u contract.User, m *keydir.Member) string {
 	newest := m.Newest()
 	switch acc := p.Accounts[newest.Account]; {
@@ -164,7 +164,7 @@ func (p *userPlan) whyReplaced(u contract.User, m *keydir.Member) string {
 	return ""
 }
 
-// whyRenewed is why a user gets a further credential for the same key, or "".
+// whyRenewed returns why a user needs a new credential for the same key, or "".
 func (p *userPlan) whyRenewed(u contract.User, m *keydir.Member) string {
 	switch newest := m.Newest(); {
 	case p.Req.Now().Unix() > m.RenewAt:
@@ -180,7 +180,7 @@ func (p *userPlan) whyRenewed(u contract.User, m *keydir.Member) string {
 	return ""
 }
 
-// revokeEnded revokes every credential in Roster.Ended that its account still admits, including those that a killed run left.
+// revokeEnded revokes every credential in Roster.Ended that is still valid, including those that a killed run did not revoke.
 func (p *userPlan) revokeEnded() {
 	ended := slices.Clone(p.Roster.Ended)
 	for _, m := range sorted.Values(p.Roster.Users) {

@@ -193,7 +193,7 @@ func (r *rollout) planAccounts() error {
 	return nil
 }
 
-// noteSetBack reports the changes of an account that nothing else in the plan explains.
+// noteSetBack adds to the plan those changes of an account that no other plan item explains.
 func (r *rollout) noteSetBack(a *account, changes []string) {
 	if r.Plan().Pending() {
 		edited := r.Edited(apply.KindPolicy, r.state.Policy)
@@ -207,7 +207,7 @@ func (r *rollout) noteSetBack(a *account, changes []string) {
 	}
 }
 
-// compareServers refuses to push if a server's account differs from the store outside the policy's part.
+// compareServers refuses to push an account if a server's copy differs from the store's in claims that the policy does not manage.
 func (r *rollout) compareServers(a *account) error {
 	var unknown, behind []string
 	for _, id := range sorted.Keys(a.held) {
@@ -246,7 +246,7 @@ func moved(a *account, where string) error {
 		"run it again to see the new plan")
 }
 
-// checkUnmoved reads the accounts again, because nsc and other machines do not take the lock.
+// checkUnmoved fails if an account has changed since it was read. nsc and other machines ignore apply's lock.
 func (r *rollout) checkUnmoved() error {
 	for _, a := range r.accounts {
 		if err := cmp.Or(r.checkFile(a), r.checkServerVersions(a)); err != nil {

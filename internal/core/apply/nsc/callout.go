@@ -128,7 +128,7 @@ func (r *calloutRollout) planParts() error {
 	return nil
 }
 
-// planPart drafts the callout's part of an account. The part's name is not a valid policy name, so it owns only the recorded keys.
+// planPart drafts the claims that the callout manages in an account. No policy can have the part's name, so it owns only the recorded keys.
 func (r *calloutRollout) planPart(a *account) error {
 	a.part = part{Policy: r.mark(), Keys: r.callout.Record.Keys(), plain: strings.Fields(r.callout.Record.Signers[a.role])}
 	if a == r.own {
@@ -163,7 +163,7 @@ func (r *calloutRollout) Apply() error {
 	return r.callout.Commit(r.own.stored.Subject, key, record, func() error { return target.InTurn(r.writeAccounts, r.push) })
 }
 
-// makeOwn creates the callout's account, still without its part, because the service's files must refer to the account.
+// makeOwn creates the callout's account without the callout settings. It must exist first, because the service's files refer to it.
 func (r *calloutRollout) makeOwn(operator string) error {
 	if r.own != nil {
 		return nil

@@ -95,7 +95,7 @@ func (r *rollout) connect() error {
 	return nil
 }
 
-// join adds the servers behind a URL, unless an earlier URL led to them.
+// join connects to url and adds the servers that it finds there, unless an earlier URL already led to them.
 func (r *rollout) join(url string, login []nats.Option) error {
 	s, what := &r.servers, "server "+connect.Redacted(url)
 	nc, err := connect.To(r.Req.Context, url, r.options(login)...)

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// planExports puts the policy's exports and imports into the part. Exports are private, so each import has a token of the exporter.
+// planExports adds the policy's exports and imports to a.part. Exports are private, so each import needs an activation token.
 func (r *rollout) planExports(a *account) error {
 	passages, err := jwtplan.Passages(r.Req.Policy, r.Topology, r.state.Policy)
 	if err != nil {
@@ -42,8 +42,8 @@ func (r *rollout) planExports(a *account) error {
 	return nil
 }
 
-// activation returns the activation token for an import, reusing a valid one. A new token takes the importing account's date, so that every
-// run produces the same token.
+// activation returns the activation token for an import, reusing a valid one. A new token gets the issue time of the importing account's
+// JWT, so that every run produces the same token.
 func (r *rollout) activation(in *jwt.Import, from, to *account) (string, error) {
 	for _, had := range to.stored.Imports {
 		if had == nil || had.Name != in.Name || had.Subject != in.Subject || had.Account != in.Account || had.Type != in.Type {

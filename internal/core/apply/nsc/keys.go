@@ -42,7 +42,7 @@ func (r *rollout) planKeys() error {
 	return nil
 }
 
-// readKeys finds the recorded keys of an account, and the users that people have made with them.
+// readKeys finds an account's recorded signing keys, and the users that were created with those keys by hand.
 func (r *rollout) readKeys(a *account) {
 	a.part.Keys = sorted.Values(r.rec.Keys)
 	users := sorted.Keys(a.users)
@@ -79,7 +79,7 @@ func (r *rollout) newKey(profile string) (string, error) {
 	return public, err
 }
 
-// dropStrays finds the keys that have a role of the policy and are not on record.
+// dropStrays finds the signing keys whose role starts with the policy's name but that apply has no record of.
 func (r *rollout) dropStrays(a *account) error {
 	for _, v := range a.versions() {
 		for _, key := range sorted.Keys(v.SigningKeys) {
@@ -99,7 +99,7 @@ func (r *rollout) dropStrays(a *account) error {
 	return nil
 }
 
-// planScopes puts the keys into the part, and says how the store and the servers differ from them.
+// planScopes adds the scoped keys to a.part, and reports how the scopes in the store and on the servers differ from them.
 func (r *rollout) planScopes(a *account) error {
 	changed := map[string]string{} // profile names, by signing key
 	for _, k := range r.Keys {
@@ -150,7 +150,7 @@ func (r *rollout) noPlainKey(a *account, purpose string) error {
 		"add one: nsc edit account "+show.Arg(a.name)+" --sk generate")
 }
 
-// signer opens a profile's key, or the plain key of an account.
+// signer loads a profile's scoped signing key, or an account's unscoped one.
 func (r *rollout) signer(id jwtplan.SignerID) (*jwtplan.Signer, error) {
 	a := r.accountFor(id.Account)
 	public := cmp.Or(id.Scoped, r.plainKey(a.stored))
@@ -166,7 +166,7 @@ func (r *rollout) signer(id jwtplan.SignerID) (*jwtplan.Signer, error) {
 	return &jwtplan.Signer{Issuer: issuer, Revoked: a.next.Revocations}, err
 }
 
-// checkSeeds proves that every order can be signed, before an old credential is revoked.
+// checkSeeds checks that the seeds to sign all new credentials are available. It runs before any old credential is revoked.
 func (r *rollout) checkSeeds() error {
 	tried := map[jwtplan.SignerID]bool{}
 	for n, o := range r.Orders {

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 )
 
-// checkLimits refuses an account whose settings defeat the policy. They belong to the account's owner, so apply does not change them.
+// checkLimits refuses an account whose limits keep the policy from working. apply leaves those limits to the account's owner.
 func (r *rollout) checkLimits(a *account) {
 	refuse := func(defeated bool, why, flags string) {
 		if flags != "" {

@@ -41,7 +41,7 @@ func (p *part) ownsEntry(entry any) bool {
 	return p.owns(fmt.Sprint(object["role"])) || p.owns(fmt.Sprint(object["name"])) || slices.Contains(p.Keys, fmt.Sprint(object["key"]))
 }
 
-// outside returns an account without the part, and the "nats" object in it.
+// outside returns an account's JSON without the claims that the policy manages. body is the "nats" object in that JSON.
 func (p *part) outside(v version) (doc keydir.Document, body map[string]any, err error) {
 	if err := keydir.Payload(v.token, &doc); err != nil {
 		return nil, nil, err
@@ -65,7 +65,7 @@ func (p *part) outside(v version) (doc keydir.Document, body map[string]any, err
 	return doc, body, nil
 }
 
-// differences lists how two versions differ outside of the part.
+// differences lists how two JWTs of an account differ in the claims that the policy does not manage.
 func (p *part) differences(a, b version) ([]string, error) {
 	if a.token == b.token {
 		return nil, nil
@@ -199,7 +199,7 @@ func compact(v any) string {
 
 func date(unix int64) string { return time.Unix(unix, 0).UTC().Format(time.RFC3339) }
 
-// invalid is why a server would reject a version, or nil.
+// invalid returns why a server would reject this account JWT, or nil.
 func (v version) invalid() error {
 	results := jwt.CreateValidationResults()
 	v.Validate(results)

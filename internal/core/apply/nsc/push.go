@@ -85,7 +85,7 @@ func (r *rollout) push() error {
 	return nil
 }
 
-// await asks until every server enforces what it acknowledged, or the time is up.
+// await polls until every server enforces the account JWT that it acknowledged, or until the timeout.
 func (r *rollout) await(a *account) (err error) {
 	ctx, cancel := context.WithTimeout(r.Req.Context, r.Req.Timeout)
 	defer cancel()

@@ -16,7 +16,7 @@ const (
 	recordSchema = "cotalctl/nsc-record/v1"
 )
 
-// record is what apply remembers of a policy. It holds no secret, because stores are often under version control.
+// record is what apply stores about a policy between runs. It holds no secret, because nsc stores are often under version control.
 type record struct {
 	Schema     string            `json:"schema"`
 	Accounts   []string          `json:"accounts"` // names in the store

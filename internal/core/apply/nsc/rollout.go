@@ -92,8 +92,8 @@ func (r *rollout) planRecord() error {
 	return nil
 }
 
-// Apply implements target.Rollout. A seed is stored before an account names its key, an account is written before the old policy is
-// forgotten, and a credential is on record before a file holds it.
+// Apply implements target.Rollout. The order makes a kill safe: seeds are stored before an account names their keys, accounts are written
+// before the old policy is replaced, and credentials are recorded before their files are written.
 func (r *rollout) Apply() error {
 	if r.missing != nil {
 		return r.missing

@@ -78,8 +78,8 @@ func (r *rollout) connected(a *account) (users []keydir.Issued) {
 	return users
 }
 
-// endUnrecorded revokes a credential that apply issued but the record lacks. A user revoked by hand stays revoked. If its JWT is
-// in the store, a revocation of the recorded credential is attributed to a later apply instead.
+// endUnrecorded revokes a credential that apply issued but the record lacks. A user who was revoked by hand stays revoked. If filed is
+// true, the JWT is in the store, and a revocation of the user's recorded credential counts as made by a later apply, not by hand.
 func (r *rollout) endUnrecorded(i keydir.Issued, filed bool) {
 	const text = "has a credential of this policy that " + recordFile + " lacks"
 	if r.Req.Policy.Users == nil {

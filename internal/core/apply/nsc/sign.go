@@ -24,7 +24,7 @@ const (
 	changeSchema = "cotalctl/nsc-change/v1"
 )
 
-// change is the file that goes to the person who has the offline operator key, and comes back signed.
+// change is the file that is sent to the person with the offline operator key, who signs it and sends it back.
 type change struct {
 	Schema   string          `json:"schema"`
 	Accounts []accountChange `json:"accounts"`
@@ -45,7 +45,7 @@ func readChange(path string) (c change, err error) {
 	return c, err
 }
 
-// signersOf are the keys that may sign accounts.
+// signersOf returns the operator's keys that may sign accounts.
 func signersOf(operator *jwt.OperatorClaims) []string {
 	if operator.StrictSigningKeyUsage {
 		return operator.SigningKeys
@@ -53,7 +53,7 @@ func signersOf(operator *jwt.OperatorClaims) []string {
 	return append(slices.Clone(operator.SigningKeys), operator.Subject)
 }
 
-// operatorKey prefers the key that signed an account last, which the servers are known to trust. It is "" if no seed is available.
+// operatorKey returns the key to sign an account with, or "" if no seed is available. It prefers the last signer, which servers trust.
 func (r *rollout) operatorKey(a *account) string {
 	signers := signersOf(r.operator)
 	if slices.Contains(signers, a.stored.Issuer) {
@@ -85,7 +85,7 @@ func (r *rollout) signAccounts() error {
 	return nil
 }
 
-// takeSigned uses the signed file if it holds exactly what this run planned. Otherwise it writes a new one and ends the run.
+// takeSigned uses the signed change file if it matches this run's plan exactly. Otherwise it writes a new one to sign, and ends the run.
 func (r *rollout) takeSigned() error {
 	returned, err := readChange(r.state.Path(changeFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -29,7 +29,7 @@ type Target struct {
 	Account string
 }
 
-// Home implements target.Target. nsc reads nothing beside the operator's JWT and accounts/.
+// Home implements target.Target. The folder does not disturb nsc, which reads only the operator's JWT and accounts/.
 func (t Target) Home() string { return filepath.Join(t.Dir, "cotalctl", t.Account) }
 
 func (t Target) accountFile(name string) string {
@@ -48,7 +48,7 @@ func (t Target) accounts() []string {
 	return namesIn(filepath.Join(t.Dir, "accounts"), func(name string) bool { return exists(t.accountFile(name)) })
 }
 
-// readFile follows links, as nsc does: mounted secrets are links.
+// readFile reads a file and follows symlinks, as nsc does, because mounted secrets are symlinks.
 func readFile(path string) ([]byte, error) {
 	if resolved, err := filepath.EvalSymlinks(path); err == nil {
 		path = resolved
@@ -80,7 +80,7 @@ func inFile(path string, err error) error {
 	return fmt.Errorf("%s: %w", show.Path(path), err)
 }
 
-// tokenIn returns the JWT in the text of a file, which may have the lines of nsc's decoration around it.
+// tokenIn returns the JWT in the text of a file, with or without the BEGIN and END lines that nsc puts around it.
 func tokenIn(data []byte) string {
 	if bytes.Contains(data, []byte("BEGIN ")) {
 		if token, err := jwt.ParseDecoratedJWT(data); err == nil {
@@ -191,7 +191,7 @@ func (t Target) key(public string) (nkeys.KeyPair, error) {
 	return nil, inFile(t.seedFile(public), errors.New("the file does not contain the seed of the key in its name"))
 }
 
-// noSeed refuses a run that needs a key which the key store lacks.
+// noSeed returns the error for a run that needs a key whose seed is not in the key store.
 func (t Target) noSeed(what, otherwise string) error {
 	return exit.Refused(fmt.Errorf("%s lacks %s; nothing was changed", show.Path(t.Keys), what),
 		"name the key store that has it with --nsc-keys, or "+otherwise)

@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
 
-// planStores logs in only to the accounts in which the policy has or had streams or buckets.
+// planStores plans the streams and buckets. It logs in only to the accounts in which the policy has or had some.
 func (r *rollout) planStores() (err error) {
 	if r.stores, err = target.NewStores(r.Req, r.state, r.Plan(), r.Old); err != nil || len(r.Plan().With(apply.Refused)) > 0 {
 		return err

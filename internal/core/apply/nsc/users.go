@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// planUsers runs the shared user planning, and adds the changes that were made to listed users with nsc.
+// planUsers runs the user planning of package jwtplan, and adds to the plan what was changed in listed users with nsc.
 func (r *rollout) planUsers() error {
 	admitted := r.Roster.Admitted()
 	var items []apply.Item
@@ -76,7 +76,7 @@ func (r *rollout) reviewFile(name string, m *keydir.Member) {
 	}
 }
 
-// recordedUsers is the set of names and keys that apply has issued.
+// recordedUsers returns the name and key of every user that apply has issued a credential to.
 func (r *rollout) recordedUsers() map[[2]string]bool {
 	out := map[[2]string]bool{}
 	for _, i := range r.rec.Records() {
@@ -103,8 +103,8 @@ func (r *rollout) planRevocations(a *account) {
 	r.pruneRevocations(a)
 }
 
-// pruneRevocations drops apply's own revocations of expired credentials when it adds others. The account's date serves as the clock,
-// so that a change which waits for its signature stays the same.
+// pruneRevocations drops apply's revocations of expired credentials, but only when it adds others. It takes the account JWT's issue time as
+// the current time, so that the change stays the same while it waits for an offline signature.
 func (r *rollout) pruneRevocations(a *account) {
 	then, needed := time.Unix(min(a.stored.IssuedAt, r.Req.Now().Unix()), 0), map[string]bool{}
 	for _, i := range r.rec.Records() {
@@ -138,7 +138,7 @@ func (r *rollout) issueUsers() error {
 	return r.Req.Step("credentials")
 }
 
-// removeEndedUsers deletes the JWTs of former users, and those whose signing key is gone, which nsc validate would report.
+// removeEndedUsers deletes the JWT files of former users, and of users whose signing key is gone. nsc validate would report the latter.
 func (r *rollout) removeEndedUsers() error {
 	ours := r.recordedUsers()
 	for _, a := range r.accounts {

@@ -118,7 +118,7 @@ func (p *Policy) refusal(plan, confirmed *apply.Plan, forced bool) error {
 	return nil
 }
 
-// DropsUsers reports, without a plan, whether the policy lacks a user that the applied one lists.
+// DropsUsers reports whether the new policy lacks a user that the last applied one lists. It needs no plan.
 func DropsUsers(into target.Target, req target.Request) bool {
 	if req.Policy == nil || req.Policy.Users == nil {
 		return false

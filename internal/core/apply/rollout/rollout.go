@@ -17,7 +17,7 @@ type Options struct {
 	Confirm func(plan []string) error // fails unless the user agrees
 }
 
-// plan is what the loop needs of either kind of plan.
+// plan has the methods that run needs from both apply.Plan and calloutsetup.Plan.
 type plan interface {
 	Pending() bool
 	Lines() []string

@@ -24,16 +24,16 @@ type consumer struct {
 	ours         bool       // apply or a user of the policy made it
 	excess       string     // how it violates the policy, or ""
 	deletable    bool       // it is ours, and apply would not have to make it again
-	madeUnder    []*version // the versions that explain the excess, or an excess that may return
+	madeUnder    []*version // the policy versions that may have allowed a present or future excess
 }
 
 func (c *consumer) id() string { return c.stream + "/" + c.name }
 
-// key identifies the consumer in the history. A client that changes the filters does so under its new grants.
+// key identifies the consumer in the history. It includes the filters, because a client can change those only as its current grants allow.
 func (c *consumer) key() string { return fmt.Sprint(c.id(), c.Config.Filters()) }
 
-// madeUnmarked reports whether apply made a consumer before consumers had marks: the last policy whose consumers were made declares it with
-// exactly its settings, and no run has seen that another client made it.
+// madeUnmarked reports whether apply created a consumer before it marked its consumers in their metadata. The last policy whose consumers
+// were created must declare it with exactly these settings, and no run may have found that another client created it.
 func (s *Stores) madeUnmarked(id string, actual resources.Config) bool {
 	last := s.old
 	if i := slices.IndexFunc(s.history.Versions, (*version).unchecked); i >= 0 {
@@ -108,7 +108,7 @@ func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 	c.deletable = c.ours && !(c.named && lines[0].Standing)
 }
 
-// excess returns subjects that a consumer delivers without a grant, and the versions under which a user may have been granted them.
+// excess returns subjects that a consumer delivers although the policy does not grant them, and the earlier versions that may have.
 func (s *Stores) excess(c resources.Existing, versions []*version) (excess subject.Pattern, under []*version) {
 	for _, v := range versions {
 		if lost := s.shape.Lost(v.shape, c); lost != "" {
@@ -126,7 +126,7 @@ func (c *consumer) loses() uint64 {
 	return c.info.Waiting(c.store)
 }
 
-// deletion is the item for deleting a consumer.
+// deletion returns the plan item for deleting the consumer.
 func (c *consumer) deletion(why string) apply.Item {
 	item := apply.Item{Mark: apply.Remove, Kind: apply.KindConsumer, Name: c.id(), Effect: apply.Change, Text: "deleted, because it " + why}
 	if n := c.loses(); n > 0 {

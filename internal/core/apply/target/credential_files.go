@@ -27,7 +27,7 @@ type Out string
 // Path is a file in the directory.
 func (o Out) Path(name string) string { return filepath.Join(string(o), name) }
 
-// Check fails if something other than a readable directory is there.
+// Check fails if the path exists but is not a readable directory.
 func (o Out) Check() error {
 	if _, err := os.ReadDir(string(o)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return exit.Failed(err, "name a directory for the credentials with --out")

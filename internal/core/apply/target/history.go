@@ -21,7 +21,7 @@ const (
 	maxVersions   = 16 // the list grows with runs that reach no server, and while consumers outlive their grants
 )
 
-// history is what apply remembers about consumers, which outlive the policy that they were made under. Usually it is empty.
+// history is what apply remembers about consumers that may still exist after the policy that allowed them has changed. Usually it is empty.
 type history struct {
 	Schema   string     `json:"schema"`
 	Versions []*version `json:"versions"` // replaced versions of the policy, the oldest first
@@ -58,7 +58,7 @@ func (s State) readHistory(req Request) (*history, error) {
 	if !bytes.Equal(applied, req.Text) && !slices.ContainsFunc(h.Versions, known) {
 		h.Versions = append(h.Versions, &version{Text: applied})
 	}
-	if len(h.Versions) > maxVersions { // keep both ends: the first may be the last one that a server had
+	if len(h.Versions) > maxVersions { // drop from the middle: a server may still have the oldest
 		h.Versions = slices.Delete(h.Versions, maxVersions/2, maxVersions/2+1)
 	}
 	return h, nil

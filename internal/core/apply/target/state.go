@@ -76,8 +76,8 @@ func (s State) Applied() (*contract.Contract, error) {
 	return policy, nil
 }
 
-// Begin must be called before a run's first change. If the run is then killed, --previous undoes it, or finishes it if it was itself a
-// --previous run. The next run also knows under which policy the existing consumers were made.
+// Begin must be called before a run's first change. It lets --previous undo the run after a kill (or finish it, if the run was itself a
+// --previous run). It also tells the next run under which policy the existing consumers were made.
 func (s State) Begin(req Request) error {
 	h, err := s.readHistory(req)
 	switch {
@@ -112,7 +112,7 @@ func (s State) Snapshot(req Request, names ...string) (restore func() error, err
 	return func() error { return InTurn(steps...) }, nil
 }
 
-// Record keeps the policy of the request as the applied one, and the one that it replaces as the previous one.
+// Record stores the request's policy as the applied one, and keeps the policy that it replaces for --previous.
 func (s State) Record(req Request) error {
 	old, err := s.Read(appliedFile)
 	if err == nil {
@@ -127,7 +127,7 @@ func (s State) Record(req Request) error {
 	return s.Write(req, appliedFile, req.Text)
 }
 
-// Settle notes that the run is finished.
+// Settle marks the run as finished, by removing returningFile.
 func (s State) Settle() error {
 	if _, err := os.Lstat(s.Path(returningFile)); err != nil {
 		return nil

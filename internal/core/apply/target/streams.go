@@ -18,7 +18,7 @@ import (
 // clusterReplicas is the replica count of a new stream on a broker with at least that many servers.
 const clusterReplicas = 3
 
-// storeName is the kind and name of a stream in the words of a policy.
+// storeName returns the kind (such as "bucket") and the name by which a policy refers to a JetStream stream.
 func storeName(stream string) (kind, name string) {
 	if name, ok := strings.CutPrefix(stream, "KV_"); ok {
 		return apply.KindBucket, name
@@ -29,7 +29,7 @@ func storeName(stream string) (kind, name string) {
 	return apply.KindStream, stream
 }
 
-// managed returns the configurations of the streams and consumers that a policy makes, by the names of their actions. declared may be nil.
+// managed returns the configurations of the streams and consumers that a policy creates, keyed by provision.Action.Name. declared may be nil.
 func managed(declared *resources.Space) map[string]resources.Config {
 	out := map[string]resources.Config{}
 	if declared == nil {
@@ -46,7 +46,7 @@ func managed(declared *resources.Space) map[string]resources.Config {
 	return out
 }
 
-// Adopted returns the streams and consumers behind the names given with --adopt. A run that deletes consumers may name any consumer.
+// Adopted resolves the names given with --adopt to streams and consumers. If deleting is true, any consumer may be named.
 func Adopted(policy *contract.Contract, names []string, deleting bool) (adopted []string, err error) {
 	declared, err := declare(policy)
 	known := map[string]string{}
@@ -94,7 +94,7 @@ func NewStores(req Request, state State, plan *apply.Plan, old *contract.Contrac
 	return s, err
 }
 
-// Concern reports whether an account may have stores of the policy, or consumers from an earlier version of it.
+// Concern reports whether an account may contain the policy's streams or buckets, or consumers made under an earlier version of it.
 func (s *Stores) Concern(account string) bool {
 	had := func(v *version) bool { return v.shape != nil && v.shape.HasStreams(account, s.isFirst(account)) }
 	return HasStores(s.req.Policy, account) || slices.ContainsFunc(s.history.Versions, had)
@@ -162,7 +162,7 @@ func (s *Stores) Postpone(names []string) (postponed []string) {
 	return postponed
 }
 
-// Apply creates and updates what Compare found.
+// Apply creates and updates the streams, buckets and consumers that Compare found to be missing or different.
 func (s *Stores) Apply() error {
 	if s.steps == nil || len(s.Plan.Undone) > 0 {
 		return nil
@@ -258,7 +258,7 @@ func risky(item apply.Item, risk provision.Risk) apply.Item {
 	return item
 }
 
-// describeNew adds a store or consumer that is created. A fleeting one is in the memory of the broker in this process.
+// describeNew adds the plan item for a new store or consumer. fleeting means that it lives only in the embedded broker's memory.
 func (s *Stores) describeNew(item apply.Item, declaredBefore, fleeting bool) {
 	switch {
 	case declaredBefore && fleeting:

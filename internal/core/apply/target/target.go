@@ -1,6 +1,6 @@
 // Package target has the code that all targets of apply share: the request and the steps of a run (target.go), streams and buckets,
-// credential files, and the copies of the last two policies. The targets are a space directory (internal/core/space), an nsc store (../nsc) and
-// a plain server configuration (../conf).
+// credential files, and the stored copies of the last two policies. The targets are a space directory (internal/core/space), an nsc store
+// (../nsc) and a plain server configuration (../conf).
 package target
 
 import (
@@ -72,7 +72,7 @@ func (r Request) Step(name string) error {
 	return r.Wrote(name)
 }
 
-// InTurn runs steps until one fails.
+// InTurn runs the steps in order, and stops at the first error.
 func InTurn(steps ...func() error) error {
 	for _, step := range steps {
 		if err := step(); err != nil {

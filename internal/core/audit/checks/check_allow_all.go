@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// Codes of findings that are the cause of others.
+// Codes of the findings that cause other findings.
 const (
 	AllowAll     = "A001"
 	RawAuthority = "A004"
@@ -62,7 +62,7 @@ func allowAll(s *Set) (hits []Hit) {
 func rawGrants(s *Set) (hits []Hit) {
 	for _, h := range s.raw {
 		if s.NoJetStream && h.Grant.Entry == (subject.Entry{Pattern: ">"}) {
-			continue // adds nothing to A001
+			continue // A001 already reports this
 		}
 		if s.NoJetStream || begins(h.Grant, "$SYS.") {
 			h.Fix = "name each request and event, such as $SYS.REQ.SERVER.PING.VARZ; outside the system account only $SYS.REQ.USER.INFO is needed"
@@ -78,8 +78,8 @@ func rawGrants(s *Set) (hits []Hit) {
 	return hits
 }
 
-// rawAuthority describes the tree of server subjects that a grant covers, or returns "". It compares sets of subjects, so it finds *.API.>
-// as well as $JS.API.>.
+// rawAuthority describes the whole tree of server subjects, such as $JS.API.>, that a grant covers, or returns "". It compares sets of
+// subjects and not their text, so it also finds *.API.>.
 func (s *Set) rawAuthority(g subject.Grant) (witness, what string) {
 	if r, ok := parseRequest(g); ok && r.verb != "" && r.root == subject.API {
 		return "", ""

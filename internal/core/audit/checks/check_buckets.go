@@ -35,10 +35,10 @@ var headerKeys = []struct{ key, power string }{
 	{"subject_delete_marker_ttl", "marker TTLs turn roll-up on and deny_purge off"},
 }
 
-// MayRollUp is the finding for a bucket whose settings are not known. The report groups these findings apart.
+// MayRollUp is the message for a bucket whose settings are not known. The report lists these findings as a separate group.
 const MayRollUp = "can purge other keys of the bucket with Nats-Rollup, unless roll-up is forbidden there"
 
-// headers assumes that a bucket outside the contract allows roll-up, because clients create buckets that way.
+// headers finds publishes whose headers can affect other messages. For an undeclared bucket it assumes roll-up, which clients turn on.
 func headers(s *Set) (hits []Hit) {
 	var declared []subject.Pattern
 	published := s.allowed()

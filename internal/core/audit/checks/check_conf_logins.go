@@ -54,7 +54,7 @@ var confLoginChecks = []*Check{{
 	Limits: "The audit does not see which clients the callout service admits.",
 }}
 
-// noLogin follows the server's configureAuthorization and configureAccounts.
+// noLogin finds a server that needs no login. Its logic mirrors nats-server's configureAuthorization and configureAccounts.
 func noLogin(_ *Context, s *inventory.Server) []Hit {
 	top, client := s.Conf.Root, s.Listener("client")
 	// An unknown block, such as "authorisation", may be a misspelt login block. A068 reports it.
@@ -194,7 +194,7 @@ func noPasswords(_ *Context, s *inventory.Server) (hits []Hit) {
 		if !lacksPassword(u.Login) || calloutDecides(u) {
 			continue
 		}
-		// If one of its listeners maps certificates, the server refuses the empty password at the others. A061 reports a no_auth_user.
+		// Skip a user with a listener that maps certificates: the other listeners refuse its empty password. Skip a no_auth_user too (see A061).
 		if ports := listenersOf(u); u.Login.Shared || !slices.ContainsFunc(ports, func(l *inventory.Listener) bool {
 			return l.MapsUsers || l.Block.Get("no_auth_user").Text() == u.Label
 		}) {

@@ -70,7 +70,7 @@ func plainLogins(_ *Context, s *inventory.Server) (hits []Hit) {
 // serverBlocks are the top-level blocks that hold secrets of the server itself.
 var serverBlocks = []string{"cluster", "gateway", "leafnodes", "jetstream", "resolver"}
 
-// quotedVariables never prints the value, because the value is the password.
+// quotedVariables finds secrets that look like unexpanded variables. It never prints the value, because that is the actual password.
 func quotedVariables(_ *Context, s *inventory.Server) (hits []Hit) {
 	check := func(name, what string, n *natsconf.Node) {
 		if n != nil && !n.Unset && slices.ContainsFunc(n.Secrets(), unexpanded().MatchString) {
@@ -109,7 +109,7 @@ func calloutInClear(_ *Context, s *inventory.Server) []Hit {
 	var readers []string
 	account := cmp.Or(block.Get("account").Text(), natsconf.GlobalAccount)
 	for _, u := range s.Users {
-		// The server denies the subject to a user that the callout admits, but not to one that bypasses the callout.
+		// The server hides the callout's requests from users that the callout admits, but not from users that bypass the callout.
 		if u.Login.Account == account && !calloutDecides(u) && (u.May == nil || u.May.CanSubscribe(requests, "").Allowed) {
 			readers = append(readers, u.Label)
 		}

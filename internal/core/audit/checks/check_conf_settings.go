@@ -62,7 +62,7 @@ func repeatedKeys(s *inventory.Server) (hits []Hit) {
 	return hits
 }
 
-// ineffective reports a setting as having no effect, if it is present and the condition is true.
+// ineffective returns a hit that says that the setting n has no effect, if n is present and condition is true.
 func ineffective(n *natsconf.Node, condition bool, why, fix string) []Hit {
 	if n == nil || !condition {
 		return nil

@@ -90,7 +90,7 @@ func (s *Set) lacks(deny compile.Grant) []Hit {
 	return nil
 }
 
-// residuals notes each of the user's rows that has an accepted risk.
+// residuals returns a note for each of the user's rows that has a residual, which is a risk that the contract accepts.
 func residuals(s *Set) (hits []Hit) {
 	seen := map[string]bool{}
 	for g := range s.Allows(subject.Pub, subject.Sub) {
@@ -125,7 +125,7 @@ func ResidualText(r *contract.Residual) string {
 	return r.ID + ": " + r.Who + " can " + r.Can + " (bounded by " + r.Bound + ")"
 }
 
-// applies reports whether an entry of the row reaches the subjects of a residual. It returns true if that cannot be decided.
+// applies reports whether a permission from the row overlaps the subjects that the residual r is limited to. If in doubt, it returns true.
 func (s *Set) applies(r *contract.Residual, row string) bool {
 	if len(r.Reaches) == 0 || !s.Contract.IsSpace(s.Space) || s.Contract.Space(s.Space).Scope == nil {
 		return true

@@ -40,8 +40,8 @@ var deputyChecks = []*Check{{
 		"either, although they can be redirected too.",
 }}
 
-// undeclaredWrites reports deputy powers that no residual declares. A sample is reported once per row. A credential is reported only if it
-// is untrusted and a store would keep the messages.
+// undeclaredWrites reports ways to make the server publish (see package deputy) that no residual declares. For a sample user it reports
+// each row once. It reports a real credential only if that is untrusted and a stream or bucket would keep the messages.
 func undeclaredWrites(s *Set) (hits []Hit) {
 	for _, space := range s.DeputySpaces() {
 		byRow := map[string][]deputy.Power{}
@@ -84,8 +84,8 @@ func classesOf(powers []deputy.Power) string {
 	return strings.Join(classes, ", ")
 }
 
-// undeclaredRows lists the rows that give a power without declaring it, and "" where no row gives it. For a credential it is enough that
-// one row of the entry declares it.
+// undeclaredRows lists the rows that grant the power p but have no residual that declares it. The list is just "" if no row grants p. For a
+// real credential, a declaration on any one of the rows is enough.
 func (s *Set) undeclaredRows(space string, p deputy.Power) (missing []string) {
 	rows := s.Rows[p.Grant]
 	if len(rows) == 0 && s.Profile == nil {
@@ -106,8 +106,8 @@ func (s *Set) undeclaredRows(space string, p deputy.Power) (missing []string) {
 	return missing
 }
 
-// rowGives reports whether this row alone gives a sample the deputy class. Several rows can produce one entry, and only some of them may
-// give the class.
+// rowGives reports whether this row alone grants a sample user a power of the deputy class. Several rows can produce the same permission
+// entry, and only some of them may grant such a power.
 func (s *Set) rowGives(space, row, class string) bool {
 	grants, err := compile.Resolve(s.Scope, s.Account)
 	return s.Contract.Fail(err) || slices.ContainsFunc(grants, func(g compile.Grant) bool {
@@ -133,7 +133,7 @@ func staleClasses(ctx *Context, samples []*grantee.Grantee) (hits []Hit) {
 	return hits
 }
 
-// classesByRow returns the deputy classes of each row that gives some sample a publish entry.
+// classesByRow returns the deputy classes of each row that grants a publish permission to one of the sample users.
 func classesByRow(samples []*grantee.Grantee) map[string][]string {
 	given := map[string][]string{}
 	add := func(rows []string, classes ...string) {

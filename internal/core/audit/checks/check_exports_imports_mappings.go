@@ -58,7 +58,7 @@ func about(p subject.Pattern, severity, says string) Hit {
 	return Hit{Grant: subject.Grant{Entry: subject.Entry{Pattern: p}}, Witness: p.Witness(), Severity: severity, Says: says}
 }
 
-// serverFamily returns the reserved tree (server, store or inbox subjects) that a pattern overlaps, or "".
+// serverFamily returns the kind of reserved subjects (of the server, of stores, or inboxes) that a pattern overlaps, or "".
 func serverFamily(p subject.Pattern) string {
 	for _, family := range []subject.Pattern{"$JS.>", "$KV.>", "$O.>", "$SYS.>", "_INBOX.>", "_R_.>", "$MQTT.>", "$NRG.>", "$JSC.>"} {
 		if subject.Overlaps(p, family) {
@@ -96,7 +96,7 @@ func confMappings(ctx *Context, a *inventory.Account) (hits []Hit) {
 	return hits
 }
 
-// changesNothing reports whether a mapping is used, and only by users who may publish both of its ends.
+// changesNothing reports whether a mapping has users, and each of them may publish to both its source and its destination anyway.
 func changesNothing(a *inventory.Account, m inventory.Mapping) bool {
 	from, to := string(m.From), string(m.Lands())
 	used := false

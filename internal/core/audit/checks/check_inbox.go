@@ -75,8 +75,8 @@ func anyInbox(s *Set) []Hit {
 	return s.reaching(slice.Filter(s.server, notEverything), target{subject.Pub, "_INBOX.{}", says}, target{subject.Pub, "_INBOX.{}.>", says})
 }
 
-// declaredInboxes is A002 for a profile with "inbox:". Sharing an inbox is the author's choice and a warning. Any other subscription
-// that reaches an inbox is an error.
+// declaredInboxes runs check A002 for a profile that has "inbox:". A shared inbox is only a warning, because the author chose it. Any other
+// subscription that reaches an inbox is an error.
 func (s *Set) declaredInboxes(own subject.Pattern) (hits []Hit) {
 	for g := range s.Allows(subject.Sub) {
 		if both, _ := subject.Intersect(own, g.Pattern); both == g.Pattern && !strings.Contains(string(own), "*") {

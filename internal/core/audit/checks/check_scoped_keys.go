@@ -62,7 +62,7 @@ func ofScoped(check func(*inventory.User, map[string]*compile.TagRule) []Hit) fu
 
 func unscopedKeys(_ *Context, a *inventory.Account) (hits []Hit) {
 	for _, key := range sorted.Keys(a.JWT.SigningKeys) {
-		first := hits == nil // provisioning creates one unscoped key
+		first := hits == nil // provisioning creates one unscoped key, so the first is expected
 		hits = append(hits, when(a.JWT.SigningKeys[key] == nil,
 			Hit{Says: "the signing key " + key + " has no scope" + asProvisioned(a.Provisioned && first)})...)
 	}
@@ -132,7 +132,7 @@ func refusals(u *inventory.User, tooMany bool) (hits []Hit) {
 	return hits
 }
 
-// injected checks each tag against its profile's rule. A value without a rule must be one literal token.
+// injected checks each tag value of a user against the profile's rule for that tag. Without a rule, the value must be one literal token.
 func injected(u *inventory.User, rules map[string]*compile.TagRule) (hits []Hit) {
 	for _, tag := range u.JWT.Tags {
 		if name, value, _ := strings.Cut(tag, ":"); rules[name] != nil && !rules[name].Fits(value) {

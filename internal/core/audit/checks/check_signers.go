@@ -89,7 +89,7 @@ func misfiled(o inventory.Origin, format, signer string) (hits []Hit) {
 	return hits
 }
 
-// missingSigners reports each signer once. A missing account is a warning where other accounts were given.
+// missingSigners reports each signer that is not in the input, once. A missing account is a warning if the input has other accounts.
 func missingSigners(ctx *Context) (hits []Hit) {
 	e, names, first := ctx.Estate, map[string][]string{}, map[string]string{}
 	add := func(signer, name, file string) {

@@ -114,7 +114,7 @@ func unjudgedSet(ctx *Context, u *inventory.User) []Hit {
 			Was: fmt.Sprintf("was compiled for topology %q, is judged in %s", set.Topology, c.Placed.Name)}))
 }
 
-// untagged returns one note for all users without a profile.
+// untagged returns a single note about all users whose tags name no profile.
 func untagged(ctx *Context) []Hit {
 	users := slices.DeleteFunc(slices.Clone(ctx.Estate.Users), func(u *inventory.User) bool {
 		return grantee.ClaimedProfile(u) != "" || u.May == nil || u.May.Unknown || u.Server != nil && u.May.System

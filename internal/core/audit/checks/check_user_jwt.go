@@ -129,7 +129,7 @@ func issuedInFuture(ctx *Context, u *inventory.User) []Hit {
 	return when(ctx.future(u.JWT.IssuedAt), Hit{Says: "iat is " + clock(u.JWT.IssuedAt) + ", the clock says " + clock(ctx.Now.Unix())})
 }
 
-// tooLong measures the CONNECT of a client without a name.
+// tooLong finds a JWT whose CONNECT line exceeds the server's limit. It assumes a client that sends no name.
 func tooLong(ctx *Context, u *inventory.User) []Hit {
 	n := mint.ConnectBytes(u.Size, "")
 	if ctx.ControlLine > 0 {
@@ -215,7 +215,7 @@ func loginTimes(ctx *Context, limits *jwt.UserPermissionLimits) []Hit {
 	return []Hit{h}
 }
 
-// revoked follows the server: a user is refused if its iat is not later than the revocation.
+// revoked finds revoked users. As on the server, a user is revoked if its iat is not later than the revocation.
 func revoked(ctx *Context, u *inventory.User) (hits []Hit) {
 	if u.Account == nil {
 		return nil

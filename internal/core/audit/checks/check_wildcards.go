@@ -35,7 +35,7 @@ var wildcardChecks = []*Check{{
 	Limits: "This is how nats-server 2.15 reads entries. Another version may differ.",
 }}
 
-// finalStars ignores deeper subjects that other entries grant anyway.
+// finalStars finds subscribe entries whose final "*" also admits deeper subjects, unless other entries grant those anyway.
 func finalStars(s *Set) (hits []Hit) {
 	var granted []subject.Pattern
 	for _, e := range s.Sub.Allow {
@@ -57,7 +57,7 @@ func finalStars(s *Set) (hits []Hit) {
 	return hits
 }
 
-// closesTooMuch finds a closing deny that also blocks what another entry allows.
+// closesTooMuch finds a deny that limits the final "*" of g to one token, but also blocks what another entry allows.
 func (s *Set) closesTooMuch(g subject.Grant, closing subject.Pattern) []Hit {
 	for _, deny := range s.Sub.Deny {
 		if !subject.Overlaps(deny.Pattern, closing) {
@@ -74,7 +74,7 @@ func (s *Set) closesTooMuch(g subject.Grant, closing subject.Pattern) []Hit {
 	return nil
 }
 
-// filterStars checks only keys and filters. As a stream or consumer name, ">" matches nothing.
+// filterStars finds a final "*" in a key or filter, where it also admits ">". Stream and consumer names are safe: ">" matches none.
 func filterStars(s *Set) (hits []Hit) {
 	for g := range s.Allows(subject.Pub) {
 		if s.NoJetStream || s.inOwnDomain(g) || !strings.HasSuffix(string(g.Pattern), ".*") {

@@ -36,7 +36,7 @@ type Check struct {
 	Cite                  string // the measured fact or source that justifies the check
 
 	Brief     string // short text, used when the finding is listed as a consequence of another
-	Under     string // code of the same user's finding under which a finding without an entry is listed
+	Under     string // findings without an entry are listed below the user's finding with this code
 	Door      bool   // a client can log in without a secret; such findings are reported first
 	Shown     bool   // notes of this check are shown without --notes
 	Power     bool   // an error under a contract, unless a residual accepts it
@@ -134,19 +134,19 @@ func call[T any](check func(*Context, T) []Hit, ctx *Context, on any) []Hit {
 	return nil
 }
 
-// PagesURL is where the files of the project are published.
+// PagesURL is the base URL of the project's published files.
 const PagesURL = "https://github.com/cotalctl/cotalctl/blob/main/"
 
-// page links to a page of the manual, and to a heading of it if the name has one after "#".
+// page returns the URL of a page of the manual. name may end in "#" and a heading.
 func page(name string) string {
 	name, anchor, _ := strings.Cut(name, "#")
 	return strings.TrimSuffix(PagesURL+"docs/"+name+".md#"+anchor, "#")
 }
 
-// fact links to a measured fact about nats-server.
+// fact returns the URL of an entry in docs/broker-facts.md, which lists measured behaviour of nats-server.
 func fact(anchor string) string { return page("broker-facts#" + anchor) }
 
-// confFact links to a section of the page on configurations.
+// confFact returns the URL of the section of docs/audit.md with this anchor.
 func confFact(anchor string) string { return page("audit#" + anchor) }
 
 // when returns the hit if the condition holds.

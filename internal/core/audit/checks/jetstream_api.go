@@ -67,8 +67,8 @@ func (r request) misshapen() bool {
 	return r.verb != "" && !subject.Overlaps(r.Pattern, r.below(r.verb+apiArgs[r.verb]))
 }
 
-// inOwnDomain reports whether a grant names the API of its own server's domain. The server maps such requests to $JS.API before it
-// checks permissions, so the grant matches none.
+// inOwnDomain reports whether a grant names the JetStream API under the server's own domain. The server rewrites such requests to $JS.API
+// before it checks permissions, so the grant never matches.
 func (s *Set) inOwnDomain(g subject.Grant) bool {
 	return s.Domain != "" && g.Dir == subject.Pub && begins(g, "$JS."+s.Domain+".API.")
 }
@@ -86,8 +86,8 @@ func (s *Set) verbsReached(g subject.Grant) (witnesses []string) {
 	return witnesses
 }
 
-// apiCall is a pattern of requests below the API root, with the message for a grant that reaches it. In tail, {} is a token that no entry
-// names, and a final {>} is the literal token ">". Only a wildcard admits either.
+// apiCall is a pattern of JetStream API requests, with the message for a grant that reaches it. In tail, {} stands for a token that no
+// permission entry names, and a final {>} for the literal token ">". Only a wildcard entry can match these.
 type apiCall struct{ tail, says string }
 
 // calling returns one hit per API grant, for the first of the calls that the grant reaches.

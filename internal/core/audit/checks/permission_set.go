@@ -56,7 +56,7 @@ func newSet(h *grantee.Grantee) *Set {
 	return s
 }
 
-// accepted lowers a hit to a note if a residual of one of its rows covers its code.
+// accepted lowers a hit to a note if the contract accepts its code, in a residual of one of the rows that grant the entry.
 func (s *Set) accepted(hit Hit) Hit {
 	if hit.Rows == nil {
 		hit.Rows = s.Rows[hit.Grant]
@@ -96,12 +96,12 @@ func (s *Set) reaching(grants []subject.Grant, targets ...target) (hits []Hit) {
 	return hits
 }
 
-// family replaces each {} by a token that no entry names.
+// family turns text into a pattern. It replaces each {} by a token that no permission entry names, so only a wildcard matches it.
 func (s *Set) family(text string) subject.Pattern {
 	return subject.Pattern(strings.ReplaceAll(text, "{}", s.Fresh()))
 }
 
-// publishes reports whether the set may publish some subject of the families.
+// publishes reports whether the permissions allow publishing to some subject of the patterns. See Set.family for {} in them.
 func (s *Set) publishes(families ...string) bool {
 	return slices.ContainsFunc(families, func(f string) bool { _, ok := s.MaySome(subject.Pub, subject.Pattern(f)); return ok })
 }

@@ -67,7 +67,7 @@ func (s *Set) isInherent(hit Hit) bool {
 	return s.fromKeys(hit, keys...)
 }
 
-// fromKeys reports whether one of the policy keys grants the hit's entry, and no long-form row also grants it.
+// fromKeys reports whether the hit's entry comes from one of the given policy keys, such as "kv", and from no long-form row.
 func (s *Set) fromKeys(hit Hit, keys ...string) (found bool) {
 	for _, id := range hit.Rows {
 		row := s.Contract.Row[id]

@@ -32,7 +32,7 @@ var releasedTexts = []struct {
 var releasedExport = strings.NewReplacer("receives the replies between servers", "hears what servers answer each other",
 	"receives the traffic between the servers", "hears the servers", "receives ", "hears ", "can publish in the raft", "can speak in the raft")
 
-// released returns the [Hit.Was] of a hit that quotes such an error.
+// released returns the [Hit.Was] for a message that quotes one of the errors in releasedTexts.
 func released(says string) string {
 	for _, r := range releasedTexts {
 		says = r.text().ReplaceAllString(says, r.was)

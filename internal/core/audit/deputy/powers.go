@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// Power is one class of messages that a publish grant lets its user make the server publish.
+// Power is one kind of message that a user can make the server publish, by using one of the user's publish grants.
 type Power struct {
 	Class   string // one of the contract.Deputy constants
 	Account string // the account in which the server publishes
@@ -119,7 +119,7 @@ func (all *Stores) publishes(may *subject.Permissions, g subject.Grant, account 
 	}
 }
 
-// streamToken returns the token of a request at the position of the form's ">".
+// streamToken returns the stream name in an API request, which is the token at the position where form has ">".
 func streamToken(request, form subject.Pattern) string {
 	if tokens, at := request.Tokens(), form.NumTokens()-1; at < len(tokens) {
 		return tokens[at]

@@ -25,12 +25,12 @@ func (s *Store) On(key string) bool {
 	return s.Config[key] == true || n > 0
 }
 
-// Keeps reports whether the store refuses a second message on a subject, so that existing messages survive.
+// Keeps reports whether the store protects existing messages, by refusing a second message on the same subject.
 func (s *Store) Keeps() bool {
 	return s.Config["max_msgs_per_subject"] == int64(1) && s.Config["discard"] == "new" && s.On("discard_new_per_subject")
 }
 
-// Route is a way from an account into a store: the store's own subjects, or those that a share carries from another account.
+// Route is a way for messages from an account to reach a store: on the store's own subjects, or through an export and import.
 type Route struct {
 	*Store
 	Via     []subject.Pattern
@@ -50,7 +50,7 @@ type Stores struct {
 	byVia     map[string]*subject.Index // positions in routes, keyed by account
 }
 
-// NewStores resolves the resources and shares of a contract in the space of a scope.
+// NewStores resolves a contract's streams, buckets and exports for the space that scope names.
 func NewStores(c *contract.Contract, t *contract.Topology, scope *compile.Scope) (*Stores, error) {
 	all := &Stores{byStream: map[string]*Store{}, routes: map[string][]Route{}, reaches: map[reachKey]*Reach{}}
 	for _, r := range sorted.Values(c.Resources) {
@@ -210,8 +210,8 @@ func (r *Reach) Summary() string {
 	return r.summary
 }
 
-// reachKey identifies a Reach. It covers all subjects of the account, minus the subjects of not if that is set, or just the subjects of
-// only if that is set.
+// reachKey identifies a Reach. By default a Reach covers all subjects of the account. The field not excludes one store's subjects, and the
+// field only limits it to one store's subjects.
 type reachKey struct {
 	account   string
 	not, only *Store

@@ -35,7 +35,7 @@ type Contract struct {
 	words          map[string]bool
 }
 
-// NewContract places a contract in a topology. An empty topology selects the default, and an empty space selects a sample name.
+// NewContract binds a contract to a topology. An empty topology selects the default, and an empty space selects a sample name.
 func NewContract(of *contract.Contract, topology, space string) (*Contract, error) {
 	t, ok := of.Topology(topology)
 	if !ok {
@@ -74,7 +74,7 @@ type Space struct {
 	Stores *deputy.Stores
 }
 
-// MaxCachedSpaces bounds the caches by space: hostile input can name any number of spaces.
+// MaxCachedSpaces limits how many spaces are cached, because hostile input can name any number of them.
 const MaxCachedSpaces = 64
 
 // Space resolves a space.

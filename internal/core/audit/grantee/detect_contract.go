@@ -48,7 +48,7 @@ func (c *Contract) firstOwned(may *inventory.Powers) subject.Pattern {
 	return ""
 }
 
-// Evidence describes the first sign that the estate belongs to the contract, or returns "".
+// Evidence describes the first sign that the audited input was made from this contract, or returns "".
 func (c *Contract) Evidence(e *inventory.Estate) string {
 	for _, u := range e.Users {
 		if u.Set != nil && u.Set.Contract == c.Name {
@@ -97,8 +97,8 @@ func (c *Contract) subjectsOf(a *inventory.Account) []subject.Pattern {
 // MaxSpaces limits the number of spaces in which one credential is checked. A real credential names one.
 const MaxSpaces = 16
 
-// findSpaces finds the space that a grantee states and the spaces that its entries name. A grantee that names none is checked in the sample
-// space, since its wildcards reach every space equally.
+// findSpaces finds the space that a grantee's credential states, and the spaces that its permission entries name. If there are none, the
+// grantee is checked in the sample space, since its wildcards reach every space equally.
 func (h *Grantee) findSpaces() {
 	c, named := h.Contract, map[string]bool{}
 	for _, prefix := range c.spacePrefixes {
@@ -130,8 +130,8 @@ func (h *Grantee) Concerns(g subject.Grant) bool {
 	})
 }
 
-// StatedContract returns the contract that all users with a profile name, in a tag or in a compiled set. It returns "" if they differ, so
-// that one credential cannot choose the rules for the others.
+// StatedContract returns the name of the contract that the users state, in a tag or in a compiled set. Only users with a profile count. It
+// returns "" if they disagree, so that one credential cannot choose the rules for the others.
 func StatedContract(e *inventory.Estate) (name string) {
 	for _, u := range e.Users {
 		stated := u.Tags[contract.Tag]
@@ -149,7 +149,7 @@ func StatedContract(e *inventory.Estate) (name string) {
 	return name
 }
 
-// OtherContract returns the contract that a user's tag names if that is neither this one nor its base, else "". c may be nil.
+// OtherContract returns the contract named in a user's tag. It returns "" if that is c or the contract that c extends. c may be nil.
 func (c *Contract) OtherContract(u *inventory.User) string {
 	name := u.Tags[contract.Tag]
 	if c == nil || c.Policy || name == c.Name || c.Base != nil && name == c.Base.Name {

@@ -135,7 +135,7 @@ func (h *Grantee) Trust() string {
 	return h.Profile.Trust
 }
 
-// AdminRow returns a row that "admin: true" of a policy gives the grantee's profile, or nil.
+// AdminRow returns a row that the grantee's profile has because of "admin: true" in a policy, or nil.
 func (h *Grantee) AdminRow() *contract.Row {
 	if h.Profile == nil || !h.Contract.IsPolicy() {
 		return nil
@@ -215,7 +215,7 @@ func (h *Grantee) DeputyPowers(space string) []deputy.Power {
 	return powers
 }
 
-// DeputySpaces returns the spaces in which the contract covers the grantee's deputy powers.
+// DeputySpaces returns the spaces in which to check what the grantee can make the server publish.
 func (h *Grantee) DeputySpaces() []string {
 	for g := range h.Allows(subject.Pub) {
 		if h.InDataPath() && h.Concerns(g) {

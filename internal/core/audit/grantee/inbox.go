@@ -33,7 +33,7 @@ func (h *Grantee) inboxToken(param string) string {
 	return tokens[at]
 }
 
-// Outline fills in the values of a template. A token with a placeholder that has no literal value becomes "*".
+// Outline turns a template into a pattern by filling in values. A token whose placeholder has no literal value becomes "*".
 func Outline(t contract.Template, values map[string]string) subject.Pattern {
 	var text strings.Builder
 	for _, part := range t.Parts {

@@ -22,7 +22,7 @@ import (
 // still fit their grammars, and it can be undone.
 type Mask struct{ own, standIns []string }
 
-// Class identifies a masked grantee.
+// Class is a hash that is equal for grantees that are the same after masking.
 type Class [sha256.Size]byte
 
 // standInLetters has one letter for each word that a mask can hide. Tests empty it to turn masks off.
@@ -172,7 +172,7 @@ func (m Mask) Undo(text string) string {
 // the contract.
 var glued = lazy.Regexp(`[\pL\d}]\{|\}[\pL\d]`)
 
-// anyWord marks the word set of a contract that has a glued parameter. Such a contract gets no masks.
+// anyWord is put into the word set of a contract whose templates match glued. The users of such a contract are not masked.
 const anyWord = "*"
 
 type contractWords struct {

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// rowsOf indexes the rows that a compiled set names for its entries.
+// rowsOf maps each permission entry of a compiled set to the rows that grant it.
 func rowsOf(set *compile.PermissionSet) map[subject.Grant][]string {
 	rows := make(map[subject.Grant][]string, len(set.Pub.Allow)+len(set.Sub.Allow))
 	for i, list := range [][]compile.Entry{set.Pub.Allow, set.Pub.Deny, set.Sub.Allow, set.Sub.Deny} {
@@ -32,7 +32,7 @@ func (h *Grantee) WasRead() bool {
 	return h.Profile != nil && !h.Unknown && (h.Source == JWT || h.Source == SetFile)
 }
 
-// Join sets h.Rows for a grantee read from a file, by comparing its entries with its profile. Row names in the file are not trusted.
+// Join finds the rows that grant each entry of a grantee read from a file, and sets h.Rows. It does not trust row names in the file.
 func (h *Grantee) Join() {
 	if h.Contract != nil && h.Source == SetFile {
 		h.Rows = nil
@@ -83,7 +83,7 @@ func (h *Grantee) stated() map[string]string {
 	return values
 }
 
-// UntrustedRows lists the rows of all untrusted profiles that give a grant to some holder.
+// UntrustedRows lists the rows, of any untrusted profile, that can produce the grant g for some parameter values.
 func (h *Grantee) UntrustedRows(g subject.Grant) (rows []string) {
 	for _, name := range h.Contract.Untrusted {
 		if set, err := h.Contract.Eval.Open(h.Contract.Profiles[name], cmp.Or(h.Space, h.Contract.SampleSpace), nil); err == nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// families indexes the subject families of all rules of a space, to find those that overlap a grant.
+// families is an index of the subject patterns in all rules of a space. It finds the patterns that overlap a grant.
 type families struct {
 	index   [subject.Sub + 1]index
 	domains index // families in the API of a JetStream domain, which few entries reach

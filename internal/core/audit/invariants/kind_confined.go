@@ -91,7 +91,7 @@ type boundsKey struct {
 	scope *compile.Scope
 }
 
-// boundaries resolves the boundaries that use parameters, for this grantee. A boundary that needs a missing tag admits nothing.
+// boundaries fills in this grantee's parameters in the subjects that a confined rule allows. One that needs a missing tag allows nothing.
 func (j *run) boundaries(r *Rule) []compile.Boundary {
 	if r.ofHolder == nil {
 		return nil

@@ -58,7 +58,7 @@ func ownIn(family subject.Pattern, tokens map[int]string, identity map[string]st
 	return []subject.Pattern{exact, exact + ".>"}
 }
 
-// foreign returns the message for a witness, naming the first token that differs from the grantee's parameter.
+// foreign returns the message for an example subject that belongs to another user. It names the first token that is not the grantee's.
 func foreign(verb, witness string, tokens map[int]string, identity map[string]string) string {
 	text := strings.Split(witness, ".")
 	for _, at := range slices.Sorted(maps.Keys(tokens)) {

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// noDeputy reports a grantee once, with all that it can make the server write into the rule's stores.
+// noDeputy gives one finding per grantee, which lists everything that it can make the server write into the rule's stores.
 var noDeputy = &Kind{
 	Fix:        "remove the entry, or move the stores to an account in which no such user has a credential",
 	NoSubjects: true,

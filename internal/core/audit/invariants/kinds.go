@@ -32,7 +32,7 @@ type Kind struct {
 	title     func(*contract.Invariant) string
 	direction string                            // default direction of the families; "" is publish
 	resolve   func(*grantee.Space, *Rule) error // completes the families of a rule
-	// alsoHolders reports whether the profiles in by: are checked too. They are exempt otherwise.
+	// alsoHolders reports whether the profiles listed in the invariant's "by:" are checked too. By default they are exempt.
 	alsoHolders func(*Rule) bool
 
 	// entry checks an allow entry that may reach a family. It returns an empty message if the entry is allowed.

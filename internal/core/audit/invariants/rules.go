@@ -37,7 +37,7 @@ type Family struct {
 	order int // position among all families of the space
 }
 
-// add appends one copy of like for each pattern.
+// add adds one Family to the rule for each pattern, and copies its other fields from like.
 func (r *Rule) add(like Family, patterns ...subject.Pattern) {
 	for _, p := range patterns {
 		f := like
@@ -101,7 +101,7 @@ func resolve(space *grantee.Space, inv *contract.Invariant) (*Rule, error) {
 	return r, err
 }
 
-// addStated adds families in the directions that the invariant states.
+// addStated adds the patterns to the rule, for the directions (publish, subscribe) that the invariant states.
 func (r *Rule) addStated(patterns ...subject.Pattern) {
 	for _, dir := range directions(r.Invariant, r.kind.direction) {
 		r.add(Family{Dir: dir}, patterns...)

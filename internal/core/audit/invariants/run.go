@@ -118,7 +118,7 @@ func (j *run) excepted(r *Rule, g subject.Grant) bool {
 	})
 }
 
-// ifReached returns a witness and the message if the grant reaches the family outside except. Otherwise it returns empty strings.
+// ifReached returns an example subject and says if the grant allows a subject of f that is not in except. Otherwise both results are "".
 func (j *run) ifReached(g subject.Grant, f *Family, says string, except ...subject.Pattern) (string, string) {
 	if witness, ok := j.Reaches(g, f.Pattern, except...); ok {
 		return witness, says

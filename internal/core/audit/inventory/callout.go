@@ -21,7 +21,7 @@ func (u *User) AnswersCallout() bool {
 		slices.ContainsFunc(block.Get("auth_users").Items(), func(n *natsconf.Node) bool { return n.Text() == u.Label })
 }
 
-// IsSentinel reports whether the user's JWT denies everything and only leads to an auth callout.
+// IsSentinel reports whether the user is a sentinel: its JWT denies everything, and serves only to start a login through an auth callout.
 func (u *User) IsSentinel() bool {
 	if u.JWT == nil || u.May == nil || u.May.Unknown || !u.inCalloutAccount() || u.AnswersCallout() {
 		return false

@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// Estate is everything that was read.
+// Estate holds all operators, accounts, users and servers that were read from the input.
 type Estate struct {
 	Operators []*Operator
 	Accounts  []*Account // one for each different JWT, and for each account of a configuration
@@ -146,7 +146,7 @@ type User struct {
 // AccountKey is the public key of the account that a user JWT names.
 func (u *User) AccountKey() string { return cmp.Or(u.JWT.IssuerAccount, u.JWT.Issuer) }
 
-// Admits reports whether the user may connect by one of these types.
+// Admits reports whether the user may use one of these connection types.
 func (u *User) Admits(types ...string) bool {
 	return len(u.Types) == 0 || slices.ContainsFunc(u.Types, func(t string) bool { return slices.Contains(types, strings.ToUpper(t)) })
 }

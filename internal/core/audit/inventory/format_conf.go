@@ -92,7 +92,7 @@ func loadConf(o natsconf.Options, f *file) (*natsconf.Config, error) {
 	return c, err
 }
 
-// gluedKey reports a text such as "authorization{users", which the server reads as one unknown key.
+// gluedKey returns an error for a missing space, as in "authorization{users", which the server reads as one unknown key.
 func gluedKey(c *natsconf.Config) error {
 	for _, n := range c.Root.Fields() {
 		if key, _, glued := strings.Cut(n.Key, "{"); glued && natsconf.KnownKey(key) {

@@ -49,7 +49,7 @@ var (
 	errTooLarge = fmt.Errorf("is too large for a credential or a compiled set: the limit is %d bytes", MaxCredential)
 )
 
-// decode gives a file to the reader of its format.
+// decode passes a file to the reader for its format.
 func (r *reader) decode(f *file) (err error) {
 	if f.text, err = source.Text(f.name, f.raw); f.text == nil {
 		return errors.Join(err, errForeign)

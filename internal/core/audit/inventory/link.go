@@ -134,8 +134,8 @@ func (a *Account) withoutJetStream(may *Powers) bool {
 		!slices.ContainsFunc(may.Pub.Allow, func(e subject.Entry) bool { return subject.Covers(subject.DomainAPI+">", e.Pattern) })
 }
 
-// serversLackJetStream reports whether none of the user's servers configures JetStream. A grant that names JetStream suggests the flag
-// -js, and is audited as if it were set.
+// serversLackJetStream reports whether none of the user's servers configures JetStream. If a grant names JetStream subjects, it assumes
+// that the server runs with the flag -js, and returns false.
 func (u *User) serversLackJetStream() bool {
 	return len(u.Servers) > 0 && !slices.ContainsFunc(u.Servers, func(s *Server) bool { return !s.NoJetStream }) &&
 		!slices.ContainsFunc(slices.Concat(u.May.Pub.Allow, u.May.Sub.Allow), func(e subject.Entry) bool {

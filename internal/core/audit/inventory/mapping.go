@@ -23,7 +23,7 @@ type Mapping struct {
 
 var wildcardRef = lazy.Regexp(`^(?:\$\d+|\{\{\s*[wW]ildcard\s*\(\s*\d+\s*\)\s*\}\})$`)
 
-// Lands returns a pattern that covers every destination.
+// Lands returns a pattern that covers every subject that the mapping can produce.
 func (m Mapping) Lands() subject.Pattern {
 	tokens := strings.Split(m.To, ".")
 	for i, token := range tokens {

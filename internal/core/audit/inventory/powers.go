@@ -32,12 +32,12 @@ func NewPowers(p jwt.Permissions) *Powers {
 		may.Ignored = append(may.Ignored, err.Error())
 	}
 	if may.Responses && may.Pub.Open() {
-		may.Pub.AllowNone = true // nats-server validateResponsePermissions: responses, and nothing else
+		may.Pub.AllowNone = true // like nats-server's validateResponsePermissions: allow only responses
 	}
 	return may
 }
 
-// AppendKey appends a key that is equal exactly for equal powers.
+// AppendKey appends a cache key for p. Two Powers have the same key exactly if they are equal.
 func (p *Powers) AppendKey(key []byte) []byte {
 	for _, flag := range []bool{p.Pub.AllowNone, p.Sub.AllowNone, p.Responses, p.Unknown, p.System, p.SystemKnown, p.NoJetStream,
 		p.MQTTOnly, p.LongAcks, p.Aliases} {

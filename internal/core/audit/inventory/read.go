@@ -67,7 +67,7 @@ func Read(o Options, paths ...string) (*Estate, error) {
 	return r.finish(), nil
 }
 
-// ReadBytes reads the content of one file. It opens no other.
+// ReadBytes is like Read for the content of one file. It opens no files, not even included ones.
 func ReadBytes(name string, data []byte) *Estate {
 	r := newReader(nil)
 	r.add(&file{name: name, named: true, raw: data})

@@ -45,7 +45,7 @@ type Listener struct {
 	MapsUsers    bool           // verify_and_map: the certificate names the user
 }
 
-// Login is how a user of a configuration, or another server, proves who it is.
+// Login is the name and secret with which a user of a configuration, or another server, authenticates.
 type Login struct {
 	ID      *natsconf.Node // the user name, nkey or token; its Name says which
 	Secret  *natsconf.Node // the password or token, or nil

@@ -55,7 +55,7 @@ func (s *Server) linkImporters() {
 	}
 }
 
-// systemKnown is false if a variable that is not set here names the system account.
+// systemKnown returns false if system_account is a variable that is not set in this process.
 func (s *Server) systemKnown() bool {
 	return !cmp.Or(s.Conf.Root.Get("system_account"), s.Conf.Root.Get("system")).Unknown()
 }

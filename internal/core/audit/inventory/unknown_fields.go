@@ -18,7 +18,7 @@ const maxUnknown = 16
 
 // unknownFields lists the fields of a JWT that jwt/v2 drops. A newer tool may have put permissions in them.
 func unknownFields(token string, claims jwt.Claims) []string {
-	// Neither step can fail: the JWT was decoded before.
+	// Neither call can fail, because the JWT was already decoded once.
 	payload, _ := base64.RawURLEncoding.DecodeString(strings.Split(token, ".")[1])
 	var tree any
 	_ = json.Unmarshal(withoutStringValues(payload), &tree)

@@ -32,7 +32,7 @@ type Consumer struct {
 	filters  []filter
 }
 
-// filter is one form of a consumer's filter, with the values parsed from the consumer's name.
+// filter is one pattern that a consumer's filter may have, with the values parsed from the consumer's name.
 type filter struct {
 	filterForm
 	match match
@@ -53,8 +53,8 @@ func (c *Consumer) close() {
 	}
 }
 
-// Diff compares the broker's configuration with the declaration, sorted by field. For a consumer that starts after a frontier it checks the
-// deliver policy but not the sequence, which is unknown here.
+// Diff compares the broker's configuration with the declaration, sorted by field. If the consumer starts at a recorded sequence, it checks
+// the deliver policy but not that sequence, which is unknown here.
 func (c *Consumer) Diff(actual Config) []Change {
 	var changes []Change
 	if c.Config != nil {

@@ -22,14 +22,14 @@ type namedConsumer struct {
 	bindings        []binding
 }
 
-// binding is one form of a name with the filters that it may have.
+// binding is one pattern for a consumer's name, with the filters that a consumer of that name may have.
 type binding struct {
 	profile *contract.Profile
 	name    form
 	filters []filterForm
 }
 
-// filterForm is one form of a filter for one profile.
+// filterForm is one pattern for a consumer's filter, as expanded for one profile.
 type filterForm struct {
 	profile *contract.Profile
 	form    form
@@ -50,7 +50,7 @@ func (s *Space) Recognize(account, stream, name string) []Consumer {
 		}
 	}
 	if slices.ContainsFunc(out, func(c Consumer) bool { return c.Config != nil }) {
-		// A row that only binds a declared consumer by its name must not excuse one that differs from the declaration.
+		// Drop matches from rows that only use the consumer by name. They would hide a difference from the consumer's declaration.
 		out = slices.DeleteFunc(out, func(c Consumer) bool { return c.bound })
 	}
 	slices.SortStableFunc(out, func(a, b Consumer) int { return strings.Compare(a.ID, b.ID) })
@@ -101,13 +101,13 @@ func (n *namedConsumer) consumer(s *Space, name string, params map[string]string
 	return c
 }
 
-// lastOnly reports whether a consumer's stream keeps one message per subject, which is then both its last and all of it.
+// lastOnly reports whether a consumer's stream keeps one message per subject. Delivering "all" and "last per subject" is then the same.
 func (s *Space) lastOnly(d *contract.Consumer) bool {
 	return s.c.Resources[d.Resource].Config["max_msgs_per_subject"] == int64(1)
 }
 
-// named adds a declared consumer whose name depends on its holder. The possible names come from the rows and lifecycles that create it or,
-// if there are none, from the rows that use it. If nothing refers to it, no name matches.
+// named adds a declared consumer whose name depends on the user's parameters. The possible names come from the rows and lifecycles that
+// create it or, if there are none, from the rows that use it. If nothing refers to it, no name matches.
 func (s *Space) named(d *contract.Consumer) error {
 	n := &namedConsumer{id: d.ID, pos: d.Pos, decl: d, lastOnly: s.lastOnly(d)}
 	var creators, users []mention
@@ -185,7 +185,7 @@ func (s *Space) each(do func(*contract.Row, mention)) {
 	}
 }
 
-// add adds the forms of a name and its filter at one mention. A nil filter allows any.
+// add records the patterns that a consumer's name and filter can have at one place in the contract. A nil filter allows any.
 func (n *namedConsumer) add(at *mention, name contract.Template, text *contract.Template) error {
 	names, err := at.forms(name)
 	if err != nil {

@@ -37,7 +37,7 @@ type Stream struct {
 	Protect []string // settings that no update may weaken
 }
 
-// Declare binds a contract to a space. replicas applies to every stream; 0 means 1.
+// Declare resolves a contract's streams, buckets and consumers for one space. replicas applies to every stream; 0 means 1.
 func Declare(c *contract.Contract, t *contract.Topology, space string, replicas int) (*Space, error) {
 	scope, err := compile.NewScope(c, t, nil, compile.Input{Values: map[string]any{compile.SpaceParam: space}})
 	if err != nil {
@@ -86,7 +86,7 @@ func (s *Space) standing(d *contract.Consumer) error {
 	return nil
 }
 
-// StreamConfig is a resource's complete configuration in the scope of a space.
+// StreamConfig returns the complete configuration of a stream or bucket, with the space's values filled in.
 func StreamConfig(s *compile.Scope, r *contract.Resource, replicas int) (Config, error) {
 	out := Config{}
 	maps.Copy(out, r.Config)
@@ -134,7 +134,7 @@ func ConsumerConfig(s *compile.Scope, d *contract.Consumer, frontier uint64) (st
 		return "", nil, err
 	}
 	if d.Start == contract.StartAfterFrontier {
-		// opt_start_seq is inclusive, and the frontier's own message predates the lifecycle.
+		// opt_start_seq is inclusive, and the message at sequence frontier was published before the lifecycle began, so add 1.
 		out["opt_start_seq"] = json.Number(fmt.Sprint(frontier + 1))
 	}
 	config, err = normalize(out)
@@ -178,7 +178,7 @@ func setFilters(s *compile.Scope, d *contract.Consumer, out Config) (err error) 
 	return nil
 }
 
-// filtersOf is the filter of a configuration that has exactly one.
+// filtersOf returns the filter of a consumer configuration that has exactly one.
 func filtersOf(config Config) []string {
 	if filter, ok := config["filter_subject"].(string); ok {
 		return []string{filter}

@@ -73,7 +73,7 @@ func Diff(actual, declared Config) []Change {
 var serverFilled = []string{"max_ack_pending", "max_waiting", "replay_policy", "num_replicas", "metadata"}
 
 // DiffConsumer is Diff for a consumer. It ignores defaults that the server fills in, but not the start position: a consumer that starts too
-// early reads messages that predate its holder.
+// early reads messages from before its user existed.
 func DiffConsumer(actual, declared Config) []Change {
 	return slices.DeleteFunc(Diff(actual, declared), func(c Change) bool {
 		return c.New == nil && slices.Contains(serverFilled, c.Field)
@@ -149,7 +149,7 @@ func Irreversible(c Change) bool {
 	return false
 }
 
-// opening are settings that each open a way into or out of a stream, or onto its other subjects.
+// opening lists the settings that give messages another way into a stream, out of it, or onto its other subjects.
 var opening = []string{"no_ack", "mirror", "mirror_direct", "sources", "republish", "subject_transform", "subject_delete_marker_ttl"}
 
 // limit converts a retention limit for comparison. No limit counts as infinite, because it keeps the most messages.

@@ -49,7 +49,7 @@ func (c Config) Filters() []subject.Pattern {
 	return []subject.Pattern{">"}
 }
 
-// Uncovered returns the first of the patterns that has a subject outside of all covers, or "".
+// Uncovered returns the first of the patterns that matches a subject which no pattern in covers matches, or "".
 func Uncovered(patterns, covers []subject.Pattern) subject.Pattern {
 	for _, p := range patterns {
 		if !subject.CoveredBy(p, covers) {
@@ -84,7 +84,7 @@ func (s *Space) isIn(st Stream, account string, first bool) bool {
 	return !s.Remote(st) && (st.Account == account || first && st.Account == s.t.Accounts[0])
 }
 
-// Names returns the declarations that have the consumer's name.
+// Names returns the declared consumers whose name matches that of c.
 func (s *Space) Names(c Existing) []Consumer {
 	if st := s.declaration(c); st != nil {
 		return s.Recognize(st.Account, st.Name, fmt.Sprint(c.Config["name"]))
@@ -92,7 +92,7 @@ func (s *Space) Names(c Existing) []Consumer {
 	return nil
 }
 
-// ClientMade reports whether a line lets its client create the consumer, with its name and its filters.
+// ClientMade reports whether a line of the policy lets a client create a consumer with this name and these filters.
 func (s *Space) ClientMade(c Existing) bool {
 	lines := s.Names(c)
 	return len(lines) > 0 && !lines[0].Standing &&
@@ -113,7 +113,7 @@ func (c Existing) parts(filter subject.Pattern) (out []subject.Pattern) {
 	return out
 }
 
-// Starved returns subjects of the consumer that its stream stored under an earlier configuration and no longer does, or "".
+// Starved returns subjects in the consumer's filter that the stream captured under the configuration before, but no longer does, or "".
 func (c Existing) Starved(before Config) subject.Pattern {
 	for _, filter := range c.Config.Filters() {
 		if lost := Uncovered(Existing{Stream: before}.parts(filter), c.parts(filter)); lost != "" {
@@ -123,7 +123,7 @@ func (c Existing) Starved(before Config) subject.Pattern {
 	return ""
 }
 
-// outside reports whether the lines that name a consumer leave out a subject of part.
+// outside reports whether part has a subject that none of the policy lines for a consumer grants.
 func outside(lines []Consumer, part subject.Pattern) bool {
 	var granted []subject.Pattern
 	for _, line := range lines {
@@ -159,8 +159,8 @@ func (s *Space) Excess(c Existing) subject.Pattern {
 	return ""
 }
 
-// leaks reports whether part reaches a user who may not read it. Every reader can guess the name of a durable. A temporary consumer has
-// a random name, and users who share an inbox read each other's messages anyway, so these pass if they can belong to any user.
+// leaks reports whether the subjects in part reach a user who may not read them. Any reader can guess a durable's name. A temporary
+// consumer (its name is random) or one on a shared inbox (its users see each other's messages anyway) passes if any user may have it.
 func (s *Space) leaks(c Existing, named bool, part subject.Pattern) (reached bool) {
 	stream, to := c.stream(), c.deliverTo()
 	if named && (to == "" || subject.Covers(subject.Inbox+".>", to)) {
@@ -188,8 +188,8 @@ func (s *Space) leaks(c Existing, named bool, part subject.Pattern) (reached boo
 	return reached
 }
 
-// Lost returns subjects that a user may have been getting from a consumer under a former version of the policy, can still get from it,
-// and is no longer granted. The server does not say who created a consumer, so it counts if any such user could have.
+// Lost returns subjects that a user can still get from a consumer, although only the former version of the policy granted them. The server
+// does not say who created a consumer, so it is enough that any such user could have.
 func (s *Space) Lost(former *Space, c Existing) subject.Pattern {
 	lines := s.Names(c)
 	c.Pulled = c.Pulled && (!c.Durable() || len(former.Names(c)) > 0)
@@ -206,7 +206,7 @@ func (s *Space) Lost(former *Space, c Existing) subject.Pattern {
 	return ""
 }
 
-// lost reports whether a user of the profile has lost part, which is the stored part of filter. was is the profile's former version.
+// lost reports whether a user of the profile may no longer read part, the subjects of filter that the stream stores. was is the old profile.
 func (r *reader) lost(was *reader, c Existing, named bool, filter, part subject.Pattern) bool {
 	if was == nil || r.account != c.Account {
 		return false
@@ -250,7 +250,7 @@ func (r *reader) lostRows(was *reader) bool {
 	return was != nil && !r.admin && (was.admin || slices.ContainsFunc(was.rows, func(row string) bool { return !slices.Contains(r.rows, row) }))
 }
 
-// MayHaveRead reports whether users can have consumers on a stream from a former version of the policy.
+// MayHaveRead reports whether the former version of the policy may have let users create consumers on a stream.
 func (s *Space) MayHaveRead(former *Space, stream string) bool {
 	return former.Declares(stream) != nil ||
 		slices.ContainsFunc(s.profiles, func(name string) bool { return s.readers[name].lostRows(former.readers[name]) })

@@ -36,7 +36,7 @@ func (s *Space) StreamDiff(st Stream, actual Config) []Change {
 	})
 }
 
-// LeftToClient reports whether a consumer's setting is the choice of its client or its operator. A policy decides only its filter.
+// LeftToClient reports whether a consumer's setting is left to the client or the operator to choose. A policy sets only the filter.
 func (s *Space) LeftToClient(c *Consumer, field string) bool {
 	return s.Policy() && (!strings.HasPrefix(field, "filter_subject") || !c.Standing && len(c.Filters) == 0)
 }

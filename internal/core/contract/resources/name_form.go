@@ -17,7 +17,7 @@ const (
 	maxFilter = 1024
 )
 
-// form is a template expanded for one holder: literal text with placeholders.
+// form is a template as expanded for one profile: literal text with the placeholders that remain.
 type form []seg
 
 // seg is literal text or a placeholder.
@@ -26,7 +26,7 @@ type seg struct {
 	path  string         // the placeholder's name in the contract, such as "r.endpoint"
 	typ   *contract.Type // the placeholder's type; nil matches anything
 	open  string         // text that replaces an absent value, or ""
-	holds bool           // path is a parameter of the holder, and so limits the holder's own subtrees
+	holds bool           // path is a parameter of the user, so it limits the subtrees that the user owns
 }
 
 func (g seg) place() bool { return g.path != "" }
@@ -52,7 +52,7 @@ type match struct {
 	holder  map[string]string // the values of the holder's own parameters
 }
 
-// read calls found for every way in which f matches text without contradicting r.
+// read calls found for every way in which f matches text while keeping the values that r already has.
 func (r match) read(f form, text string, found func(match)) {
 	if len(f) == 0 {
 		if text == "" {

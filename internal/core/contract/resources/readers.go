@@ -98,8 +98,8 @@ func (r *reader) addUser(u contract.User) {
 	}
 }
 
-// listed returns the parameters of the listed users who had all the known values in was, the profile's former version. If there are none,
-// the user may be a minted one, of whom only these values are known.
+// listed returns the current parameters of each listed user who had all the known values in was, the profile's former version. If there are
+// none, the user may have come from "cotalctl mint", and only the known values are returned.
 func (r *reader) listed(known values, was *reader) (users []values) {
 	var candidates [][]string
 	for param, value := range known {
@@ -129,8 +129,8 @@ func (r *reader) reads(stream string, filter subject.Pattern, known values, gues
 	return r.matching(r.filters[stream], filter, known, guess)
 }
 
-// matching returns the values of each user for whom one of the templates covers p. A parameter that is not known matches nothing, or
-// with guess takes its value from p.
+// matching returns the parameters of each user for whom one of the templates covers p. An unknown parameter matches nothing, unless guess
+// is true: it then takes its value from p.
 func (r *reader) matching(templates []string, p subject.Pattern, known values, guess bool) (found []values) {
 	for _, template := range templates {
 		found = append(found, r.match(strings.Split(template, "."), p.Tokens(), known, guess)...)

@@ -81,8 +81,8 @@ func List(ctx context.Context, s Store, space string) (whole []string, err error
 // abandonedAfter is the age at which parts without a manifest count as left by a killed backup.
 const abandonedAfter = 24 * time.Hour
 
-// Prune keeps the backup m and the newest ones before it, keep in total, and returns the ids that it deleted. It counts and deletes only
-// backups signed by m's operator, so an attacker's backups cannot push out real ones. It also deletes abandoned parts.
+// Prune deletes old backups and returns their ids. It keeps m and the newest ones before it, keep backups in all. It counts and deletes
+// only backups signed by m's operator, so an attacker's backups cannot push out real ones. It also deletes abandoned parts.
 func Prune(ctx context.Context, s Store, m Manifest, keep int) (dropped []string, err error) {
 	ids, err := named(ctx, s, m.Space, idForm())
 	if err != nil {

@@ -57,8 +57,8 @@ type Part struct {
 	Name   string `json:"name"`
 	Size   int64  `json:"size"`
 	Digest string `json:"sha256"`
-	// The age header determines the key for the rest. Checking its digest keeps a part that is replaced after Verify from yielding any
-	// data.
+	// The age header determines the key that decrypts the rest. Its digest is checked on reading, so a part that was replaced after Verify
+	// yields no data.
 	HeaderSize   int64  `json:"header_size"`
 	HeaderDigest string `json:"header_sha256"`
 }

@@ -30,7 +30,7 @@ type Request struct {
 	Ours  bool   // Dir is known to belong to this broker
 	Creds string // file of the system credential, if one was given
 
-	Servers      int            // servers in the cluster; 0 requires two sources that agree on the number
+	Servers      int            // servers in the cluster; 0: two independent sources must agree on the number
 	Clusters     map[string]int // servers of further clusters, by name
 	Addresses    map[string]string
 	EqualConfig  bool
@@ -92,7 +92,7 @@ func New(env *space.Env, r Request) (*Case, error) {
 	return c, nil
 }
 
-// Options returns the options for gathering over nc. Further connections use the same proxy and TLS settings as nc.
+// Options returns the options with which the doctor queries the servers over nc. Further connections use nc's proxy and TLS settings.
 func (c *Case) Options(nc *nats.Conn) (doctor.Options, error) {
 	o := c.options
 	way, err := connect.Way(nc)
@@ -107,7 +107,7 @@ func (c *Case) Options(nc *nats.Conn) (doctor.Options, error) {
 	return o, err
 }
 
-// Judge compares a snapshot with what the case expects.
+// Judge compares what the doctor found on the servers with what c expects.
 func (c *Case) Judge(s *doctor.Snapshot) (*doctor.Report, error) {
 	floors, err := c.floors()
 	if err != nil {
@@ -116,8 +116,8 @@ func (c *Case) Judge(s *doctor.Snapshot) (*doctor.Report, error) {
 	return doctor.Judge(s, floors, c.expect), nil
 }
 
-// sealed reports whether the contract has a sealed profile. Only one process at a time may hold such a credential, which relies on the
-// single-server proof.
+// sealed reports whether the contract has a sealed profile. Only one process at a time may have such a credential, and that relies on the
+// doctor's proof that there is a single server.
 func sealed(ct *contract.Contract) bool {
 	for _, p := range ct.Profiles {
 		if p.Trust == contract.TrustSealed {

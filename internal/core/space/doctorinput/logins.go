@@ -5,8 +5,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// declareLogins tells the doctor which accounts may have MQTT clients or leaf nodes. A listener serves all spaces, so every space counts.
-// The contract decides, because another program may have changed the account's JWT.
+// declareLogins tells the doctor which accounts may have MQTT clients or leaf nodes. It covers all spaces, since they share listeners. It
+// reads the contracts, and not the account JWTs, which another program may have changed.
 func (c *Case) declareLogins(d *keydir.Dir, accounts []*keydir.Account) {
 	for _, acc := range accounts {
 		if l := acc.Claims.Limits; l.DisallowBearer && l.LeafNodeConn == 0 {

@@ -20,7 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// inspectTTL is the lifetime of an inspector's credential, enough for one gathering.
+// inspectTTL is the lifetime of the credential with which the doctor reads an account's streams. It is enough for one run.
 const inspectTTL = 5 * time.Minute
 
 // Space connects to a space for the doctor, with credentials that exist only in memory.
@@ -68,7 +68,7 @@ func (s *Space) addSpace(o *doctor.Options, e *doctor.Expect) error {
 	return nil
 }
 
-// inspect connects as the inspector of an account.
+// inspect connects to an account with the profile that may read the metadata of its streams and consumers.
 func (s *Space) inspect(ctx context.Context, p *contract.Profile, account doctor.Account) (*nats.Conn, error) {
 	if !slices.Contains(compile.Accounts(s.contract, s.topology, p), account.Name) {
 		return nil, fmt.Errorf("profile %s has no row in account %s", p.Name, account.Name)
@@ -80,7 +80,7 @@ func (s *Space) inspect(ctx context.Context, p *contract.Profile, account doctor
 	return s.dial(ctx, s.url, user)
 }
 
-// dial connects within ctx.
+// dial connects, and gives up when ctx ends.
 func (s *Space) dial(ctx context.Context, url string, user []nats.Option) (*nats.Conn, error) {
 	_, address, _ := strings.Cut(url, "://")
 	opts := slices.Concat(user, []nats.Option{connect.Like(s.beside, address), nats.NoReconnect(), nats.Name(ClientName), connect.Quiet()})

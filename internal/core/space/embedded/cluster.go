@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// Cluster is a set of servers on loopback that trust one directory. It is for demonstrations: they all stop with the process.
+// Cluster is a set of servers on loopback that trust one space directory's operator. It is for demonstrations: they all stop with the process.
 type Cluster struct {
 	nodes  []*server.Server
 	places []place

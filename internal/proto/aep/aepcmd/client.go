@@ -22,7 +22,7 @@ import (
 // aepDefaultURL is the default address of aep serve.
 const aepDefaultURL = "http://127.0.0.1:8787"
 
-// aepEndpointFlags reach an AEP endpoint over HTTP.
+// aepEndpointFlags are the flags that say how to reach an AEP endpoint over HTTP.
 type aepEndpointFlags struct {
 	URL       string `group:"Connection:" help:"URL of the AEP endpoint. Default: AEP_URL, else http://127.0.0.1:8787." placeholder:"URL"`
 	TokenFile string `group:"Connection:" type:"path" help:"File with the bearer token. Default: the token in AEP_TOKEN." placeholder:"FILE"`
@@ -30,7 +30,7 @@ type aepEndpointFlags struct {
 	TLSCert   string `group:"Connection:" name:"tlscert" type:"path" help:"Client certificate, for a proxy that asks for one." placeholder:"FILE"`
 	TLSKey    string `group:"Connection:" name:"tlskey" type:"path" help:"Key of the client certificate." placeholder:"FILE"`
 
-	localToken string // a file that aep serve writes, for an endpoint on this machine when no token is given
+	localToken string // default token file, written by aep serve; used only for an endpoint on this machine
 }
 
 // aepClientFlags add the retry timeout to aepEndpointFlags.

@@ -145,7 +145,7 @@ func failHook(a *app.App, agent hooks.Agent, asks bool, err error) error {
 	return json.NewEncoder(a.Stdout).Encode(reply)
 }
 
-// HookUsage returns the error for a command line that does not parse. A hook must not exit with 2, which agents treat as a denial.
+// HookUsage returns the error for a command line that does not parse. For aep hook it avoids exit code 2, which agents treat as a denial.
 func HookUsage(a *app.App, args []string, usage error) error {
 	i := slices.IndexFunc(args, func(arg string) bool { return slices.Contains(hooks.Agents(), hooks.Agent(arg)) })
 	switch {
@@ -167,7 +167,7 @@ func (c *aepHookCmd) printSettings(a *app.App) error {
 		"allowedEnvVars": []string{"AEP_TOKEN"},
 	}
 	if !c.HTTP {
-		c.localToken = "agent.token" // only for --settings: the hook itself runs in the agent's folder, which is untrusted
+		c.localToken = "agent.token" // a default only for --settings: the hook runs in the agent's folder, which is untrusted
 		if c.TokenFile = c.tokenFile(endpoint); c.TokenFile == "" {
 			printNote(a, errors.New("warning: the settings name no token file: give --token-file, or set AEP_TOKEN in the agent's environment"))
 		} else if _, err := os.Stat(c.TokenFile); errors.Is(err, os.ErrNotExist) {

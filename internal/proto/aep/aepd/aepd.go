@@ -50,14 +50,14 @@ type Config struct {
 	Listen      string      // HOST:PORT; default 127.0.0.1:0
 	TLS         *tls.Config // the listener's TLS settings; optional
 	Connections int         // maximum open HTTP connections; further clients wait; default 20,000
-	Anonymous   string      // name of the bearer to use for local requests without a token; optional
+	Anonymous   string      // the login for local requests without a token; optional
 	Replay      int         // events replayed per session; default 10,000
 
 	HTTPLimits   endpoint.Limits
 	SocketLimits socket.Limits
 	Hooks        hooks.Policy
 
-	Dangerous []string     // the operator's own dangerous names; optional
+	Dangerous []string     // more names that mark a request as dangerous; optional
 	Calls     calls.Config // webhooks to notify when a request waits; optional
 
 	Reload <-chan os.Signal // reloads the logins file at once
@@ -71,7 +71,7 @@ type Instance struct {
 	Space  aep.Space
 	Logins *aeplogin.Logins
 	Log    *eventlog.Log
-	Relay  *nats.Conn // the instance's own connection in the account of the events
+	Relay  *nats.Conn // the instance's own connection to the account that stores the events
 
 	// Set by mount.
 	Router  *control.Router

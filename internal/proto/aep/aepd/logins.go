@@ -76,7 +76,7 @@ func (i *Instance) reloaded(err error) {
 	}
 }
 
-// connection imitates a native client, which may choose its inbox id, so that the same logins file also works for an auth callout.
+// connection fakes the CONNECT of a NATS client, with a user name as its inbox id, so that the logins file also works for an auth callout.
 func connection(userKey string) login.Connection {
 	return login.Connection{UserKey: userKey, User: strings.ToLower(userKey)}
 }
@@ -119,7 +119,7 @@ func (i *Instance) anonymous(_ context.Context, userKey string) (aeplogin.Grant,
 	return g, nil
 }
 
-// FindBearer returns the identity of the first static bearer with a name.
+// FindBearer returns the identity of the first static token with the given name.
 func FindBearer(rules *login.Rules, name string) (identity.Identity, bool) {
 	for _, issuer := range rules.Issuers {
 		for _, b := range issuer.Bearers {
@@ -131,7 +131,7 @@ func FindBearer(rules *login.Rules, name string) (identity.Identity, bool) {
 	return identity.Identity{}, false
 }
 
-// own returns the Decide for one of the instance's own connections.
+// own returns the function that decides the permissions of one of the instance's own connections.
 func (i *Instance) own(profile, account string) aeplogin.Decide {
 	return func(_ context.Context, userKey string) (aeplogin.Grant, error) {
 		rules := i.rules.Current()

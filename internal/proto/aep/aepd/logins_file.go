@@ -20,7 +20,7 @@ const TokenPrefix = "aep_"
 // tokenIssuer is the issuer of the logins that are added here.
 const tokenIssuer = "tokens"
 
-// NewLogin describes a static bearer with a rule of its own. Its texts must fit the contract's grammars.
+// NewLogin describes a static token and its own rule, to be added to a logins file. Its strings must fit the contract's grammars.
 type NewLogin struct {
 	Name    string
 	Profile string // emitter, consumer or controller
@@ -57,7 +57,7 @@ rules:  # the first match wins; without a match the token is refused
 // RuleID is the id of the login's own rule.
 func (l NewLogin) RuleID() string { return "login-" + l.Name }
 
-// AddTo returns the text of a logins file with the login, and its new token.
+// AddTo adds the login to the text of a logins file. It returns the new text and the login's new token.
 func (l NewLogin) AddTo(text []byte) (_ []byte, token string, err error) {
 	token = TokenPrefix + rand.Text()
 	bearer := fmt.Sprintf(`{name: %s, sha256: "%x"}`, scalar(l.Name), sha256.Sum256([]byte(token)))
@@ -107,7 +107,7 @@ func (l NewLogin) params() string {
 	return strings.Join(params, ", ")
 }
 
-// RemoveLogin returns the text of a logins file without the bearers of a name and their own rule. rules are those of that text.
+// RemoveLogin removes the named login's tokens and its own rule from the text of a logins file. rules must be parsed from that text.
 func RemoveLogin(text []byte, rules *login.Rules, name string) (_ []byte, err error) {
 	own := func(r *login.Rule) bool { return r.ID == NewLogin{Name: name}.RuleID() && r.Kind == identity.Bearers }
 	if n := slices.IndexFunc(rules.List, own); n >= 0 {

@@ -13,19 +13,19 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 )
 
-// Listed describes a static bearer and its permissions, for cotalctl aep login list.
+// Listed describes a static token and its permissions, for cotalctl aep login list.
 type Listed struct {
 	Name     string   `json:"name"`
 	Issuer   string   `json:"issuer"`
 	Rule     string   `json:"rule,omitempty"`
 	Profile  string   `json:"profile,omitempty"`
-	Refused  string   `json:"refused,omitempty"` // the reason, if it has no profile
+	Refused  string   `json:"refused,omitempty"` // why the login is refused, if it gets no profile
 	Emits    []string `json:"emits,omitempty"`
 	Sees     []string `json:"sees,omitempty"`
 	Commands []string `json:"commands,omitempty"`
 }
 
-// ListLogins returns the static bearers, sorted by name. It reads none of the KV entries that rules require.
+// ListLogins returns the static tokens' logins, sorted by name. It does not check the KV entries that rules require.
 func ListLogins(rules *login.Rules, now time.Time) []Listed {
 	list := []Listed{}
 	for _, issuer := range rules.Issuers {
@@ -45,7 +45,7 @@ func ListLogins(rules *login.Rules, now time.Time) []Listed {
 	return list
 }
 
-// HasParty reports whether the rules give a static bearer this party.
+// HasParty reports whether the rules assign this party to any static token.
 func HasParty(rules *login.Rules, party string, now time.Time) bool {
 	return slices.ContainsFunc(rules.Issuers, func(issuer identity.Issuer) bool {
 		return slices.ContainsFunc(issuer.Bearers, func(b identity.Bearer) bool {
@@ -55,7 +55,7 @@ func HasParty(rules *login.Rules, party string, now time.Time) bool {
 	})
 }
 
-// DryRun returns what an instance would give an identity.
+// DryRun returns the permissions that an instance would grant to an identity.
 func DryRun(rules *login.Rules, who identity.Identity, now time.Time) (*login.Grant, error) {
 	return rules.Decide(&who, connection(compile.PlaceholderKey), now)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
 )
 
-// metrics have no label whose value a client chooses.
+// metrics are the instance's metrics. A client cannot choose the value of any label.
 type metrics struct {
 	registry   *prometheus.Registry
 	add        promauto.Factory

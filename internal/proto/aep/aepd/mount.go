@@ -16,8 +16,8 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// mount starts the parts and gives them their paths. i.stopping ends when the instance begins to stop, and
-// i.onStop closes a part after the last request.
+// mount starts the instance's handlers and registers their routes. i.stopping ends when the instance begins to stop, and
+// i.onStop closes a handler after the last request.
 func (i *Instance) mount(mux *http.ServeMux) error {
 	mux.Handle("/", page.Handler())
 	i.mountHTTP(mux)
@@ -37,7 +37,7 @@ func (i *Instance) mountHTTP(mux *http.ServeMux) {
 	}
 }
 
-// mountSocket also starts the router, which the other parts use.
+// mountSocket mounts the WebSocket handler. It also starts the command router, which the other handlers use.
 func (i *Instance) mountSocket(mux *http.ServeMux) (err error) {
 	i.Router, err = control.New(control.Config{Space: i.Space, Conn: i.Relay, Log: i.Log, Logger: i.log})
 	if err != nil {
@@ -52,7 +52,7 @@ func (i *Instance) mountSocket(mux *http.ServeMux) (err error) {
 	return nil
 }
 
-// mountHooks also opens the rule book.
+// mountHooks mounts the hook receiver, and opens the rule book.
 func (i *Instance) mountHooks(mux *http.ServeMux) {
 	i.Book = rules.Open(rules.Config{Log: i.Log, List: danger.NewList(i.config.Dangerous), Maker: i.maker, Logger: i.log})
 	i.onStop(i.Book.Close)
@@ -62,7 +62,7 @@ func (i *Instance) mountHooks(mux *http.ServeMux) {
 	mux.Handle("/hooks/", receiver)
 }
 
-// mountInbox also starts the notifications.
+// mountInbox mounts the inbox, and starts the notifications.
 func (i *Instance) mountInbox(mux *http.ServeMux) {
 	i.Inbox = inbox.New(inbox.Config{Stopping: i.stopping, Log: i.Log, Logins: i.Logins, Router: i.Router, Rules: i.Book, Logger: i.log,
 		Redactor: aep.Redactor{Secrets: i.config.Hooks.Secrets, KeepPII: i.config.Hooks.KeepPII}})

@@ -13,13 +13,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login/rows"
 )
 
-// markOf derives the id of a static bearer for the event log. It reveals neither the token nor the token's hash.
+// markOf derives a static token's mark, the id by which the event log refers to it. It reveals neither the token nor the token's hash.
 func markOf(hash [sha256.Size]byte) string {
 	sum := sha256.Sum256(append([]byte("cotalctl aep mark "), hash[:]...))
 	return hex.EncodeToString(sum[:8])
 }
 
-// makers caches the permissions of the static bearers for one version of the logins file. Each is computed on first use.
+// makers caches the permissions of each static token for one version of the logins file. Each is computed on first use.
 type makers struct {
 	mu     sync.Mutex
 	of     *login.Rules
@@ -37,7 +37,7 @@ func (m maker) HasRows(ctx context.Context) bool {
 	return err == nil
 }
 
-// maker returns nil if the current logins file has no bearer with the mark, or refuses it.
+// maker returns the permissions of the token with this mark, or nil if the current logins file lacks that token or refuses it.
 func (i *Instance) maker(mark string) rules.Maker {
 	i.makers.mu.Lock()
 	if file := i.rules.Current(); file != i.makers.of {

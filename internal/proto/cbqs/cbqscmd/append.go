@@ -64,7 +64,7 @@ func (c *cbqsAppendCmd) Run(a *app.App) error {
 	})
 }
 
-// lane returns the lane of the flag, else the grant's first lane, else 0.
+// lane returns the lane that the flag names, or else the grant's first lane, or else 0.
 func (h *cbqsHolder) lane(flag *uint64) uint64 {
 	if flag != nil {
 		return *flag

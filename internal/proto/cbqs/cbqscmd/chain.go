@@ -54,7 +54,7 @@ func (f cbqsStreamFlags) streamID() (cbqs.ID, error) {
 	return id, err
 }
 
-// streamInFile returns the stream's id if location is a snapshot file, else zero.
+// streamInFile returns the id of the stream in the snapshot file at location. It returns zero if location is not a snapshot file.
 func streamInFile(location string) cbqs.ID {
 	text, _ := source.ReadFile(location) // a read error makes ParseSnapshot fail
 	if s, err := cbqs.ParseSnapshot(text); err == nil {

@@ -43,7 +43,7 @@ func (cbqsConsumeCmd) Help() string {
 		app.Examples("cotalctl cbqs consume", "cotalctl cbqs consume --from 2 --output json", "cotalctl cbqs consume --group 1 -- wc -c")
 }
 
-// cbqsStartFlag is floor, head or a sequence.
+// cbqsStartFlag is where reading starts: "floor" (the oldest retained record), "head" (new records only) or a sequence.
 type cbqsStartFlag struct {
 	cbqs.Start
 	floor bool
@@ -64,7 +64,7 @@ func (f *cbqsStartFlag) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// try calls open with the start position. For "floor" it retries, because only a refusal reveals the floor, which may move meanwhile.
+// try calls open with the start position. For "floor" it retries: only a refusal reveals the oldest retained sequence, which may change.
 func (f cbqsStartFlag) try(open func(cbqs.Start) error) error {
 	err := open(f.Start)
 	for range 20 {
@@ -120,7 +120,7 @@ type cbqsCursor struct {
 	sub     *client.Subscription
 	endless bool
 	last    uint64
-	left    uint64 // sequences up to last not yet received, in any lane
+	left    uint64 // how many sequences up to last have not arrived, in all lanes
 	sparse  bool   // only some lanes are read, so left may never reach 0
 }
 

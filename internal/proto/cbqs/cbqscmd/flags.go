@@ -70,7 +70,7 @@ type cbqsChainFlag struct {
 	Chain string `help:"The chain: a node's URL, or a file or folder of snapshots. Default: COTALCTL_CBQS_CHAIN, else that of cbqs.json." placeholder:"URL|FILE"`
 }
 
-// named returns the chain of the flag or the environment, or "".
+// named returns the chain that the flag or the environment names, or "".
 func (f cbqsChainFlag) named() string { return cmp.Or(f.Chain, os.Getenv("COTALCTL_CBQS_CHAIN")) }
 
 // defaults reads cbqs.json, but ignores it if another chain is named: a trial's CA and loopback setting must not apply to a real provider.
@@ -93,7 +93,7 @@ func (f cbqsChainFlag) location() (string, error) {
 	return d.Chain, err
 }
 
-// cbqsDialFlags reach a stream's provider.
+// cbqsDialFlags are the flags that say how to reach a stream's provider.
 type cbqsDialFlags struct {
 	cbqsChainFlag
 	Endpoint      string `group:"Connection:" name:"url" aliases:"endpoint" help:"The provider's wss:// endpoint. Default: those on the chain." placeholder:"URL"`

@@ -107,7 +107,7 @@ func (c *cbqsGrantSignCmd) checkFlags(a *app.App) error {
 	return nil
 }
 
-// context returns the stream's snapshot. Offline it builds one from the flags, with the longest grant lifetime that any chain may allow.
+// context returns the stream's snapshot. Offline, it makes one up from the flags, allowing the longest grant lifetime that any chain can.
 func (c *cbqsGrantSignCmd) context(a *app.App, admin ed25519.PrivateKey) (*cbqs.Snapshot, error) {
 	if c.Generation == nil {
 		return c.stream(a)
@@ -143,7 +143,7 @@ func maxCBQSGrantTTL(p cbqs.Params) time.Duration {
 	return time.Duration(p.MaxGrantTTLMS) * time.Millisecond
 }
 
-// check verifies the grant as a broker would at the start of its validity.
+// check verifies the grant as a broker would at the moment when the grant becomes valid.
 func (c *cbqsGrantSignCmd) check(a *app.App, g *cbqs.Grant, admin ed25519.PrivateKey, s *cbqs.Snapshot) error {
 	if key := cbqs.KeyOf(admin); key != s.Stream.AdminKey {
 		return exit.Refused(fmt.Errorf("%s is not the stream's admin key: its public key is %s, not %s", c.Key, key, s.Stream.AdminKey), "name it with --key")

@@ -61,7 +61,7 @@ func (c *cbqsKeyShowCmd) Run(a *app.App) error {
 	return c.print(a, key)
 }
 
-// publicKey returns the public key of the flag, else that of the key file, which it creates if necessary.
+// publicKey returns the public key in the flag if it is set. Otherwise it takes the key from the file, which it creates if necessary.
 func publicKey(a *app.App, flag *cbqsPublicKey, file string) (cbqs.Key, error) {
 	if flag != nil {
 		return cbqs.Key(*flag), nil
@@ -94,7 +94,7 @@ func newKey(a *app.App, file string) (ed25519.PrivateKey, error) {
 // cbqsPublicKey is a flag with a public key in either form.
 type cbqsPublicKey cbqs.Key
 
-// UnmarshalText rejects a key that can verify no signature, because the chain would accept it.
+// UnmarshalText parses a key. It rejects one that can never verify a signature, because the chain does not check for that.
 func (k *cbqsPublicKey) UnmarshalText(text []byte) error {
 	key, err := keyfile.ParseKey(string(text))
 	if err == nil && !key.Valid() {

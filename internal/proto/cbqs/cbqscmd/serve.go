@@ -155,7 +155,7 @@ func (c *cbqsServeCmd) configureProvider(config *cbqsd.Config) error {
 		return exit.Usage(errors.New("a provider needs its signing key"), "give --key; cotalctl cbqs key makes one")
 	case c.Cert == "" && !c.BehindProxy:
 		return exit.Usage(errors.New("clients connect only with TLS"), "give --https-cert and --https-key, or --behind-proxy if a proxy terminates TLS")
-	case c.Provider == cbqs.Address{}: // anyone can register a public key under another address
+	case c.Provider == cbqs.Address{}: // required: anyone can register this key at another address
 		return exit.Usage(errors.New("a provider needs its address on the chain"), "give --provider 0x…")
 	}
 	location, err := c.location()

@@ -29,7 +29,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// The files of a trial, in the working directory.
+// The files of a trial (cbqs serve with the local reference chain), in the working directory.
 const (
 	trialFolder   = "cbqs-trial"
 	trialChain    = trialFolder + "/chain.json"
@@ -63,7 +63,7 @@ func checkTrialFlags(a *app.App, host string) error {
 	return nil
 }
 
-// openTrial runs with the directory locked, so that two instances agree on one key, certificate and chain.
+// openTrial sets up the trial. It runs with the directory locked, so that two instances agree on one key, certificate and chain.
 func (s *setup) openTrial(config *cbqsd.Config) error {
 	if err := os.MkdirAll(trialFolder, 0o700); err != nil {
 		return err
@@ -118,7 +118,7 @@ func writeTrialCertificate(now time.Time) error {
 	return files.Replace(trialCert, slices.Concat(leaf.PEM, leaf.KeyPEM))
 }
 
-// findChain joins the reference chain of this folder, or runs it, at the same address as before if that is free.
+// findChain connects to this folder's reference chain. If none is running it starts one, at its previous address if that is free.
 func (s *setup) findChain() (instance cbqs.ID, err error) {
 	last, _ := os.ReadFile(trialChainURL) // no file means that no chain runs
 	location, id, _ := strings.Cut(strings.TrimSpace(string(last)), " ")
@@ -154,7 +154,7 @@ func (s *setup) provide(config *cbqsd.Config, endpoint string) error {
 	return err
 }
 
-// suggest names the next command, until the folder has a stream.
+// suggest prints the command to run next, unless the folder already has a stream.
 func (s *setup) suggest() {
 	if d, err := readCBQSDefaults(); err == nil && d.Stream == (cbqs.ID{}) {
 		s.App.Next("in another terminal in this folder, run cotalctl cbqs stream create")

@@ -100,7 +100,7 @@ func (c *cbqsStreamCreateCmd) complete(remote *refchain.Remote) error {
 	return nil
 }
 
-// remember makes the stream the default of this folder, if the folder's file is about the same chain.
+// remember makes the stream the default in this folder, if the folder's cbqs.json is for the same chain.
 func (c *cbqsStreamCreateCmd) remember(stream cbqs.ID) bool {
 	d, err := readCBQSDefaults()
 	return err == nil && d.Chain != "" && cmp.Or(c.named(), d.Chain) == d.Chain &&
@@ -146,7 +146,7 @@ func (c *cbqsStreamCloseCmd) Run(a *app.App) error {
 	})
 }
 
-// asOwner changes an active stream. With --print it reads no chain, so that an owner can revoke while its node is down.
+// asOwner changes an active stream. With --print it does not read the chain, so that an owner can revoke grants while its node is down.
 func (f cbqsSubmitFlags) asOwner(a *app.App, of cbqsStreamFlags, done, next string, instruction func(cbqs.ID) cbqs.Instruction) error {
 	id, err := of.streamID()
 	if err != nil {
@@ -228,7 +228,7 @@ func (c *cbqsStreamShowCmd) Run(a *app.App) error {
 	})
 }
 
-// describeCBQSAccount subtracts the rent due, because the chain's balance dates from the last settlement.
+// describeCBQSAccount describes the account. It subtracts the rent due, because the balance on the chain is as of the last rent payment.
 func describeCBQSAccount(s *cbqs.Snapshot) string {
 	account := s.Account
 	switch {

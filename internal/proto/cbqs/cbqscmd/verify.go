@@ -23,7 +23,7 @@ type cbqsVerifyCmd struct {
 	File string `arg:"" optional:"" name:"evidence" help:"A file that --save wrote. Default: ask the provider."`
 
 	Save         string  `help:"Keep the receipts and records in this new file, whatever the verdict." placeholder:"FILE"`
-	Anchor       string  `help:"The chain must pass through the receipt in this file, and only later records are fetched. A valid run writes its last receipt there." placeholder:"FILE"`
+	Anchor       string  `help:"Continue from the receipt saved in this file: check that the chain contains it, and fetch only later records. If the chain is valid, save its last receipt there." placeholder:"FILE"`
 	All          bool    `help:"Also fetch what is before the anchor."`
 	ReceiptsOnly bool    `help:"Check only the receipts; missing records are not a fault."`
 	Stream       cbqs.ID `help:"The stream that the evidence must belong to. Default: the one that it names." placeholder:"ID"`
@@ -127,7 +127,7 @@ func (c *cbqsVerifyCmd) fetch(a *app.App, o evidence.Options) (path string, remo
 	return file.Name(), remove, err
 }
 
-// check asks the chain after the fetch, so that the snapshot knows every key that has signed.
+// check verifies the evidence. It reads the chain only after the fetch, so that the snapshot has every key that signed the evidence.
 func (c *cbqsVerifyCmd) check(a *app.App, path string, o evidence.Options) (*evidence.Result, error) {
 	file, err := os.Open(path)
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package cbqsd is the process of cotalctl cbqs serve. An instance is the writer of a space or a standby, and serves the WebSocket and the
+// Package cbqsd is the process of cotalctl cbqs serve. An instance is either a space's writer or a standby. It serves the WebSocket and the
 // probes on one listener. Start in instance.go; term.go connects the parts. Section numbers are those of CIP-39.
 package cbqsd
 
@@ -142,7 +142,7 @@ func (i *Instance) Sockets() socket.Stats {
 	return socket.Stats{}
 }
 
-// Chain returns the snapshots of a writer, else nil.
+// Chain returns the cache of chain snapshots if the instance is the writer, else nil.
 func (i *Instance) Chain() *chain.Cache {
 	if t := i.term.Load(); t != nil {
 		return t.chain

@@ -20,7 +20,7 @@ type series struct {
 
 func (s series) counter() bool { return strings.HasSuffix(s.name, "_total") }
 
-// measure returns the series of a term. For nil they are all 0.
+// measure returns the metrics of a term, which is one period as the writer. If t is nil they are all 0.
 func measure(t *term) []series {
 	var s stats
 	if t != nil {

@@ -16,7 +16,7 @@ import (
 type Status struct {
 	System        string            `json:"system"`
 	Version       string            `json:"version"`
-	Network       string            `json:"network"` // empty: a snapshot does not name it
+	Network       string            `json:"network"` // always empty: snapshots do not name the network
 	Status        string            `json:"status"`  // healthy, degraded or unhealthy
 	UptimeSeconds uint64            `json:"uptime_seconds"`
 	BootID        uint64            `json:"boot_id"`

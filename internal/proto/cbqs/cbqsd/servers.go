@@ -29,7 +29,7 @@ type Servers struct {
 	Space string
 	// Native is true if Dial has a credential for the account front, where holders send requests over NATS.
 	Native bool
-	// Dial connects as the plug-in, in the account "store" or "front". The connection reconnects without end.
+	// Dial connects as the plug-in, in the account "store" or "front". The connection reconnects indefinitely.
 	Dial func(ctx context.Context, account string) (*nats.Conn, error)
 	// Check refuses servers that do not sync every write or whose message size limit is too low. If nil, nothing is checked.
 	Check func(ctx context.Context) error

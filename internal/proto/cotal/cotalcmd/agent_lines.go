@@ -13,7 +13,7 @@ import (
 
 const agentSchema = "cotalctl/agent/v1"
 
-// agentOrder is a line from the program. It has one of channel, to, toService, status, join, leave, ack, nak and roster.
+// agentOrder is an input line from the program. It sets exactly one of channel, to, toService, status, join, leave, ack, nak and roster.
 type agentOrder struct {
 	Tag string `json:"tag"` // echoed in the reply
 
@@ -38,7 +38,7 @@ type agentOrder struct {
 // agentEvent is a line to the program, other than a message.
 type agentEvent struct {
 	Schema   string          `json:"schema"`
-	Event    string          `json:"event"` // ready or warning; done or error, once for each order
+	Event    string          `json:"event"` // ready, warning, or the answer to an input line: done or error
 	Tag      string          `json:"tag,omitzero"`
 	ID       string          `json:"id,omitzero"`
 	Self     string          `json:"self,omitzero"`

@@ -81,7 +81,7 @@ func clientError(err error) error {
 	if outcome == "" {
 		outcome, hint = "outcome unknown", "it may have taken effect: find that out before you repeat it"
 	} else if failure.Outcome == ep.Executed {
-		hint = "" // the hints advise a retry, which would run it twice
+		hint = "" // the hints advise a retry, which would run the command twice
 	}
 	switch failure.Code {
 	case ep.Unavailable, ep.DeadlineExceeded, ep.Cancelled, ep.ResourceExhausted, ep.Internal:

@@ -110,7 +110,7 @@ func (c *HandleCompileCmd) Run(a *app.App) error {
 // handleDocument is a permission document plus the handle's read grants, which have no subject.
 type handleDocument struct {
 	*compile.Document
-	Reads []handleRead `json:"reads"` // record subtrees that the read mediator allows
+	Reads []handleRead `json:"reads"` // record subtrees that the read service allows
 }
 
 type handleRead struct {

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// askerFlags reach the plane as its operator or, with a login token, as a principal.
+// askerFlags say how to call the plane: as its operator or, with a login token, as a principal.
 type askerFlags struct {
 	PlaneFlags
 	Bearer  string `help:"Ask as the principal of this login token. Default: as the operator." placeholder:"FILE"`
@@ -45,7 +45,7 @@ func tellPlane[In any](a *app.App, f askerFlags, route api.Route[In, api.Done], 
 	return err
 }
 
-// readChain parses the handles here too, so that a fault has its file and position.
+// readChain reads a chain of handles. It parses them before the plane does, so that an error can show its file and position.
 func readChain(a *app.App, files []string) (chain api.Chain, leaf *wire.Handle, err error) {
 	for _, file := range files {
 		text, err := a.Files.Text(file, wire.MaxHandleBytes)

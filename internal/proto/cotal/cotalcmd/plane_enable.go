@@ -21,7 +21,7 @@ func (planeEnableCmd) Help() string {
 		app.Examples("cotalctl provision space acme --dir many", "cotalctl plane enable acme --dir many")
 }
 
-// Run checks all spaces before it changes one.
+// Run enables the planes. It checks all spaces before it changes any of them.
 func (c *planeEnableCmd) Run(a *app.App) error {
 	var found []*space.Resident
 	for _, name := range c.Spaces {

@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 )
 
-// Plane is Cotal's plane as an [app.Plane].
+// Plane implements [app.Plane] for Cotal's authority plane.
 type Plane struct{}
 
 // Runs implements [app.Plane].
@@ -67,8 +67,8 @@ func (p planeLedger) Revoke(ctx context.Context, name string, refs []login.Ref) 
 	return out.Principal, rows, err
 }
 
-// WarnOfSystemCreds warns if the space has a plane in the directory from, but dir lacks a plane's system credentials. A directory has only those
-// of the contract that it was made for, and a policy's are not enough.
+// WarnOfSystemCreds warns if the space has a plane in the directory from, but dir lacks the system credentials that a plane needs. A directory
+// has only the system credentials of the contract that it was made for, and those made for a policy are not enough.
 func (Plane) WarnOfSystemCreds(a *app.App, name, from, dir string) {
 	if record, _ := space.Recorded(from, name); record.Plane && !evictord.HasCreds(dir) {
 		app.PrintLines(a.Stderr, fmt.Sprintf("cotalctl: warning: %s lacks the system credentials of a plane; with the space there, run "+
@@ -76,7 +76,7 @@ func (Plane) WarnOfSystemCreds(a *app.App, name, from, dir string) {
 	}
 }
 
-// CheckNotOwned refuses to change the durables and ACL entry of a lifecycle that the plane owns. Lifecycles older than the plane pass.
+// CheckNotOwned refuses to change the durables and ACL entry of a lifecycle that the plane owns. It allows lifecycles that predate the plane.
 func (Plane) CheckNotOwned(a *app.App, dir, space string, values map[string]any) error {
 	f := PlaneFlags{space, flags.DirFlag{Dir: dir}}
 	list, err := askPlane(a, f, api.Show, api.Who{Name: fmt.Sprintf("%v.%v", values["owner"], values["actor"])})

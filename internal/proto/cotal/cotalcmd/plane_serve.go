@@ -102,7 +102,7 @@ func (c *planeServeCmd) serve(a *app.App, p *serve.Process) (err error) {
 	})
 }
 
-// serveAll serves every space that has a plane. Leases carry the machine's name: only one such process serves a directory, so an existing
+// serveAll serves every space that has a plane. It names its leases after the machine. Only one such process serves a directory, so an existing
 // lease of that name is stale.
 func (c *planeServeCmd) serveAll(a *app.App, config plane.Config, p *serve.Process) (err error) {
 	machine, _ := os.Hostname() // leases are not used for fencing, so any name is safe
@@ -122,7 +122,7 @@ func (c *planeServeCmd) serveAll(a *app.App, config plane.Config, p *serve.Proce
 	return all.Run(a.Ctx, func(url string) { fmt.Fprintln(a.Stdout, url) })
 }
 
-// servicesLead gives the services of a departing space time to release their lease before the plane stops.
+// servicesLead is how long the plane waits before it stops, so that the services of a space that is moving away can release their lease.
 const servicesLead = 1500 * time.Millisecond
 
 func (c *planeServeCmd) config(a *app.App, p *serve.Process) (config plane.Config, err error) {

@@ -20,7 +20,7 @@ type GrantFlags struct {
 	AnyTarget bool     `help:"With --call: also the mode any, which reaches the agents of every owner."`
 }
 
-// grant adds the channels and the role to parameters of the profile agent, and returns the calls.
+// grant adds the channels and the role to params, the parameters of the profile agent. It returns the endpoint calls to allow.
 func (f GrantFlags) grant(params map[string]any) (calls []api.Call, err error) {
 	for name, channels := range map[string][]string{"allowPublish": f.Channel, "allowSubscribe": slices.Concat(f.Read, f.Channel)} {
 		if len(channels) > 0 && params[name] != nil {

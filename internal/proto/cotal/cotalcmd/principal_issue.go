@@ -65,7 +65,7 @@ func checkSecretTarget(path string) error {
 	return nil
 }
 
-// Store writes the files of an outcome.
+// Store writes the credential and the secret that the plane has issued to their files.
 func (f IssueFlags) Store(a *app.App, out api.Outcome) error {
 	for _, file := range []struct{ path, text, about string }{
 		{f.Out, out.Creds, "expires " + textfmt.Stamp(out.Expires) + "; connect with the inbox prefix " + out.Inbox},

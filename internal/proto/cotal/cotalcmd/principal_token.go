@@ -26,7 +26,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 )
 
-// exchangeFlags reach the plane's exchange over HTTP.
+// exchangeFlags say how to reach the plane's token exchange over HTTP.
 type exchangeFlags struct {
 	Plane   string `required:"" env:"COTALCTL_PLANE" help:"URL of the plane's exchange." placeholder:"URL"`
 	PlaneCA string `name:"plane-ca" help:"CA certificates that the plane is checked against. Default: the system's." placeholder:"FILE"`

@@ -22,7 +22,7 @@ type peers struct {
 }
 
 // find resolves a name to the agent that was activated under it, even if that agent is offline. It fails if another owner's peer of that
-// name is present, so that a namesake never gets the messages.
+// name is online, so that a message never goes to the wrong one of the two.
 func (p *peers) find(name string) (to cotal.Destination, err error) {
 	usual := wire.FullID(name)
 	if _, invalid := wire.ParsePrincipal(usual); invalid != nil || usual == name {

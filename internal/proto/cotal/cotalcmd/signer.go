@@ -70,7 +70,7 @@ func (c *signerNewCmd) Run(a *app.App) error {
 	return err
 }
 
-// key reads the key, or makes one that is not stored yet.
+// key reads the signing key. If there is none, it generates one without storing it.
 func (c *signerNewCmd) key(a *app.App) (key nkeys.KeyPair, made bool, err error) {
 	if _, err := os.Lstat(c.Key); errors.Is(err, fs.ErrNotExist) && c.Key != source.StdinPath {
 		key, err = nkeys.CreatePairWithRand(nkeys.PrefixByteUser, a.Rand)

@@ -86,7 +86,7 @@ func (c credential) hint() string {
 	return "cotalctl rotate system writes a current creds/" + c.profile + ".creds into the space directory; give it a Cotal space as --space"
 }
 
-// mayRequest fails if the credential may not publish on one of the subjects. At run time a missing grant would only show as a timeout.
+// mayRequest fails unless the credential may publish on all of the subjects. At run time a missing grant would only show as a timeout.
 func (c credential) mayRequest(subjects ...string) error {
 	may, _ := subject.Read(subject.Texts{Allow: c.claims.Pub.Allow, Deny: c.claims.Pub.Deny}, subject.Texts{})
 	for _, s := range subjects {

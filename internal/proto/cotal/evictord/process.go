@@ -40,7 +40,7 @@ type Config struct {
 	LogDropped  func() float64   // optional: the number of lost log lines
 	Reload      <-chan os.Signal // optional: a signal reloads the credentials at once
 
-	// Pool is set if the process has an evictor for each of many spaces. Run then does not wait for its first server.
+	// Pool is set if the process runs evictors for many spaces. Run then does not wait for a server to become reachable.
 	Pool *Pool
 }
 

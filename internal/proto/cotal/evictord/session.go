@@ -23,7 +23,7 @@ const (
 	pingInterval = 5 * time.Second
 )
 
-// session is the service on one set of credentials. A new credential has a new inbox, so it needs a new connection.
+// session is the evictor running with one set of credentials. A new credential has a new inbox, so it needs a new connection.
 type session struct {
 	credentials
 	conns   []*nats.Conn // in the order of credentials.all
@@ -79,7 +79,7 @@ func (p *Process) connect(ctx context.Context, servers string, c credential, clo
 	return nc, nc.Close, err
 }
 
-// wait returns a time longer than the servers' auth timeout. The default timeout is a second longer with TLS.
+// wait returns a duration longer than the servers' auth timeout. The servers' default auth timeout is a second longer with TLS.
 func (p *Process) wait(nc *nats.Conn) time.Duration {
 	if p.config.AuthTimeout > 0 {
 		return p.config.AuthTimeout + time.Second
@@ -90,7 +90,7 @@ func (p *Process) wait(nc *nats.Conn) time.Duration {
 	return evict.DefaultWait
 }
 
-// findLedger checks that one of the scanned accounts contains the ledger. The plane's scanners connect there, so a scan without that
+// findLedger checks that the accounts to scan include the one with the ledger. The plane's scanners connect there, so a scan without that
 // account would report a running plane as gone.
 func (p *Process) findLedger(ctx context.Context, nc *nats.Conn, c credentials) error {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(p.config.Timeout, evict.DefaultTimeout))

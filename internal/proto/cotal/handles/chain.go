@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// Chain is the JSON form of a check.
+// Chain is the result of [CheckChain], in its JSON form.
 type Chain struct {
 	Schema    string     `json:"schema"`
 	Links     []link     `json:"links"`
@@ -34,7 +34,7 @@ type widening struct {
 	Parent  string `json:"parent"` // file of the parent; "" for the first link
 }
 
-// subject returns the path, plus the rule unless the path ends in it: "grants[0].commands[1]: mode", "space".
+// subject returns the JSON path, followed by the broken rule unless the path ends with it: "grants[0].commands[1]: mode", or "space".
 func (w *widening) subject() string {
 	if last := w.Path[strings.LastIndexByte(w.Path, '.')+1:]; last == w.Rule {
 		return w.Path
@@ -63,7 +63,7 @@ func CheckChain(files []string, handles []*wire.Handle) *Chain {
 	return doc
 }
 
-// PrintChain prints the widenings, or that there are none.
+// PrintChain prints each place where a handle grants more than its parent, or says that there is none.
 func PrintChain(w io.Writer, doc *Chain) {
 	for _, f := range doc.Widenings {
 		fmt.Fprintf(w, "%s:%d:%d: %s: %s\n", f.File, f.Line, f.Col, f.subject(), f.What)

@@ -50,7 +50,7 @@ type Watch struct {
 	Away       func() error                            // optional: called when the wait for the space begins
 }
 
-// WhileHere runs serve while the space is not away. Setting the mark cancels serve's context, and clearing it runs serve again.
+// WhileHere runs serve while the space is not marked Away. Setting the mark cancels serve's context, and clearing it runs serve again.
 func (w Watch) WhileHere(ctx context.Context, serve func(context.Context) error) error {
 	dir, found, err := space.OpenRecorded(w.Dir, w.Space)
 	if err != nil {

@@ -109,7 +109,7 @@ func (h *Host) Run(ctx context.Context, ready func(url string)) error {
 }
 
 // awaitLock takes the directory's lock, so that two processes do not split the spaces between two listeners. Safety does not depend on it:
-// each space has its own claim.
+// each plane also takes an exclusive claim on its space.
 func (h *Host) awaitLock(ctx context.Context) (unlock func(), err error) {
 	path := filepath.Join(h.dir.Path(), lockName)
 	if unlock, err = files.TryLock(path); !errors.Is(err, files.ErrLocked) {

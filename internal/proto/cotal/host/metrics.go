@@ -77,7 +77,7 @@ func (h *Host) Endpoints() http.Handler {
 // collector exports the metrics of each running space with the label space.
 type collector struct{ *Host }
 
-// Describe describes nothing, because spaces come and go.
+// Describe sends no descriptors, because the set of spaces changes at run time.
 func (collector) Describe(chan<- *prometheus.Desc) {}
 
 func (c collector) Collect(out chan<- prometheus.Metric) {

@@ -32,7 +32,7 @@ type Parts struct {
 
 	pool   *evictord.Pool
 	renew  time.Duration // how often the lease is renewed
-	paused func()        // called when the start only waits and needs no CPU
+	paused func()        // called when the start begins a wait that needs no CPU
 }
 
 // Space has the running evictor, plane and services of one space.

@@ -19,7 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Act is the claim of a login token that names its entry in the ledger (§10).
+// Act is the JWT claim "act" of a login token. It names the token's entry in the credential ledger (§10).
 type Act struct {
 	Owner        string `json:"owner"`
 	Actor        string `json:"actor"`
@@ -42,7 +42,7 @@ func recode(from, into any) error {
 	return json.Unmarshal(text, into)
 }
 
-// claims builds the claims of a login token, except its times. It fails unless the logins file would admit them with all their parameters.
+// claims builds a login token's claims, except its times. It fails unless the logins file would admit the token with all its parameters.
 func (s *Server) claims(profile string, act Act, params map[string]any) (claims map[string]any, err error) {
 	filled := map[string]any{}
 	for _, rule := range loginRules() {
@@ -89,7 +89,7 @@ func (s *Server) bearer(profile string, act Act, params map[string]any, expires 
 		CredentialID: act.CredentialID, Sentinel: s.sentinel}, err
 }
 
-// claimant returns the credential that the caller has proved to hold, by a signature with the seed of its file or by a login token of one of the
+// claimant returns the credential that the caller has proved to hold: with a signature by its seed, or with a login token for one of the given
 // profiles. It does not check the ledger.
 func (s *Server) claimant(ctx context.Context, profiles ...string) (act Act, err error) {
 	c := callOf(ctx)
@@ -141,7 +141,7 @@ func (a Act) credential() cotal.Credential {
 		Endpoint: ep.Name(a.Endpoint)}
 }
 
-// release signs the login token of a recorded credential.
+// release signs a login token for a credential that the ledger has recorded.
 func (s *Server) release(ctx context.Context, a cotal.Access) (api.Bearer, error) {
 	note(ctx, "credential", a.Credential.ID)
 	return s.bearer(a.Profile, actOf(a.Credential), a.Params, a.Credential.Expires)

@@ -25,7 +25,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// metrics has no label whose value a client can choose.
+// metrics are the plane's metrics. A client cannot choose the value of any label.
 type metrics struct {
 	calls    *prometheus.CounterVec
 	duration *prometheus.HistogramVec

@@ -58,7 +58,7 @@ type readerFile struct {
 	account string // the id of the account's JWT when text was signed
 }
 
-// current returns the credential. It renews it after half its lifetime, and when its account has changed, for example by a new signing key.
+// current returns the credential. It signs a new one after half the lifetime, or when the account has changed, as with a new signing key.
 func (r *readerFile) current() ([]byte, error) {
 	s := r.server
 	account, err := s.space.Dir.Account(s.space.Name, keydir.AccountID(s.space.Topology.Accounts, s.rules.Reader.Account))

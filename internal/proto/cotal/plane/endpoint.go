@@ -37,7 +37,7 @@ func (s *Server) openRegistrar(ctx context.Context) error {
 	return nil
 }
 
-// ownerToken returns an owner token unchanged. Any other name is taken as an agent that is its own owner, and gives that agent's token.
+// ownerToken returns name if it is an owner token. Otherwise it treats name as an agent that is its own owner, and returns that owner token.
 func ownerToken(name string) string {
 	if name == "" || wire.ValidOpenOwner(name) {
 		return name
@@ -45,8 +45,8 @@ func ownerToken(name string) string {
 	return wire.DeriveOwner("", name)
 }
 
-// lockOf serializes "endpoint add" and the manager's takeovers. The manager takes an instance over once it is registered, which would
-// end the epoch whose credential the addition is about to issue.
+// lockOf returns the lock that keeps "endpoint add" and the manager's takeovers apart. The manager takes over a newly registered instance,
+// which would otherwise end the epoch for which "endpoint add" is about to issue a credential.
 func (s *Server) lockOf(endpoint string) *sync.RWMutex {
 	lock, _ := s.adding.LoadOrStore(endpoint, new(sync.RWMutex))
 	return lock.(*sync.RWMutex)
@@ -78,8 +78,8 @@ func (s *Server) addEndpoint(ctx context.Context, in api.Registration) (out api.
 	return out, err
 }
 
-// instanceGrants returns the grants of an instance's agent: the requested ones, plus a capability to call each guard. The agent always gets
-// mediated reads.
+// instanceGrants returns the grants of an instance's agent: the requested ones, plus a capability to call each guard. The agent always
+// reads through the read service.
 func (s *Server) instanceGrants(ctx context.Context, in api.Registration, who wire.Principal, c *ep.Contract, kept cotal.Params,
 	named bool) (cotal.Params, error) {
 	const hint = "grants last as long as the instance: remove it with cotalctl endpoint remove, and add it again"

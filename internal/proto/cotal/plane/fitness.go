@@ -16,7 +16,7 @@ import (
 // verdictLife is how long the plane may rely on the doctor's last verdict when it issues credentials (§13.12).
 const verdictLife = 30 * time.Second
 
-// retryUnfit is the age at which an unfit verdict is checked again by the next login, in case the server was fixed.
+// retryUnfit is how old a failed verdict must be before a login makes the doctor check again, in case the server was fixed.
 const retryUnfit = time.Second
 
 // verdict is what the doctor found.
@@ -38,7 +38,7 @@ func (s *Server) askDoctor() (any, error) {
 	return v, nil
 }
 
-// checkFit fails if a server does not meet the contract. One that does not answer is an error only if isNew: otherwise losing one server
+// checkFit fails if a server does not meet the contract. A server that does not answer is an error only if isNew: otherwise losing one server
 // of a cluster would make every login expire within minutes. That departs from §13.12.
 func (s *Server) checkFit(isNew bool) error {
 	v := s.fitness.last.Load()
@@ -64,7 +64,7 @@ func (s *Server) checkFit(isNew bool) error {
 	return nil
 }
 
-// fitForHolders is checkFit for the exchange. Its error tells clients to try again, and hides the names of the servers.
+// fitForHolders is checkFit for requests for login tokens. Its error tells clients to try again, and hides the names of the servers.
 func (s *Server) fitForHolders(context.Context) error {
 	if err := s.checkFit(false); err != nil {
 		return api.Errorf(api.Unavailable, "", "%v", err)

@@ -35,7 +35,7 @@ func folderPath(r *space.Resident, name string) string {
 	return filepath.Join(r.Dir.Path(), "spaces", r.Name, "plane", name)
 }
 
-// prepareFolder writes the keys and the logins file. At the first start it also provisions the callout and, last, marks the space.
+// prepareFolder writes the keys and the logins file. At the first start it also provisions the callout, then marks the space as having a plane.
 func (s *Server) prepareFolder(ctx context.Context) (err error) {
 	var before keydir.SpaceInfo
 	write := func(info *keydir.SpaceInfo) error { before = *info; return s.writeFiles() }

@@ -101,8 +101,8 @@ func artifacts(chain api.Chain) (all [][]byte) {
 	return all
 }
 
-// grantable returns the commands that a chain may grant: those of the plane's files, and of the registered endpoints that its last
-// handle names. A registration wins over a file.
+// grantable returns the commands that a chain may grant: those in the plane's registry files, and those of the registered endpoints that
+// the chain's last handle names. If an endpoint is in both, its registration is used.
 func (s *Server) grantable(ctx context.Context, chain api.Chain) (wire.Registry, error) {
 	all := wire.Registry{}
 	maps.Copy(all, s.config.Commands)
@@ -115,7 +115,7 @@ func (s *Server) grantable(ctx context.Context, chain api.Chain) (wire.Registry,
 	}
 	seen := map[string]bool{}
 	for _, g := range leaf.Grants {
-		if seen[g.Endpoint] || registration.Reserved(g.Endpoint) { // the services' commands are granted with a lifecycle
+		if seen[g.Endpoint] || registration.Reserved(g.Endpoint) { // a handle cannot grant the services' commands
 			continue
 		}
 		seen[g.Endpoint] = true

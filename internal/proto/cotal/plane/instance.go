@@ -39,7 +39,7 @@ func (s *Server) findInstance(ctx context.Context, in api.InstanceName) (h wire.
 	return s.find(ctx, api.Operation{Who: api.Who{Name: head.Owner + "." + head.Instances[names[0]]}})
 }
 
-// instancesOf returns the instances that a lifecycle serves. They share its epoch.
+// instancesOf returns the endpoint instances that a lifecycle serves. They have the same epoch as the lifecycle.
 func (s *Server) instancesOf(ctx context.Context, h wire.Holder, status cotal.Status) (instances []cotal.Instance, err error) {
 	if endpoint, ok := status.Grants[endpointKey].(string); ok {
 		return []cotal.Instance{{Endpoint: endpoint, ID: h.Actor}}, nil
@@ -70,8 +70,8 @@ func (s *Server) takeoverInstance(ctx context.Context, in api.InstanceOperation)
 	return s.takeover(ctx, api.Operation{Who: api.Who{Name: h.Dot()}, UID: h.LifecycleUID, Epoch: in.Epoch, Creds: in.Creds, TTL: in.TTL})
 }
 
-// takeoverWith takes over a lifecycle together with its instances. If an earlier takeover advanced only some of them, it finishes that one
-// instead.
+// takeoverWith takes over a lifecycle together with its instances. If an earlier takeover has moved only some of them to the next epoch, it
+// finishes that takeover instead.
 func (s *Server) takeoverWith(ctx context.Context, in api.Operation, h wire.Holder, status cotal.Status,
 	instances []cotal.Instance) (none api.Outcome, err error) {
 	if in.ID != "" {

@@ -57,7 +57,7 @@ func (s *Server) issue(ctx context.Context, in api.Operation, h wire.Holder, epo
 	return out, err
 }
 
-// rehearse signs a throwaway credential, so that an operation fails before its first write if its result could not be issued.
+// rehearse signs a throwaway credential. If the real one could not be issued, the operation thus fails before it writes anything.
 func (s *Server) rehearse(ctx context.Context, in api.Operation, who wire.Principal, grants cotal.Params) error {
 	act := Act{Owner: who.Owner, Actor: who.Actor, LifecycleUID: newID(), CredentialID: newID()}
 	if _, err := s.space.Sign(ctx, agentDuty(act.holder(), grants, in.TTL)); err != nil {
@@ -106,7 +106,7 @@ func (s *Server) issueInstance(ctx context.Context, in api.Operation, h wire.Hol
 	return s.issue(ctx, in, h, status.Epoch, changed)
 }
 
-// mintServe mints the serve users of an instance, one for each account in which it has rows.
+// mintServe mints an instance's endpoint-serve users, one for each account in which the contract grants it permissions.
 func (s *Server) mintServe(ctx context.Context, i cotal.Instance, epoch uint64, ttl time.Duration) (users []*space.Minted, err error) {
 	gate, err := s.plane.ShowInstance(ctx, i)
 	if err != nil {

@@ -95,8 +95,8 @@ type incarnation struct {
 	epoch uint64
 }
 
-// secret returns the secret that a managed agent presents at the exchange. It contains its incarnation and an HMAC, so the plane stores
-// nothing.
+// secret returns the secret that a managed agent exchanges for login tokens. The secret contains the incarnation and an HMAC, so the plane
+// need not store it.
 func (k exchangeKeys) secret(i incarnation) string {
 	return k.seal(fmt.Sprintf("%s%s:%s:%s:%d:", api.SecretPrefix, i.Owner, i.Actor, i.uid, i.epoch))
 }
@@ -109,7 +109,7 @@ func (k exchangeKeys) servicesSecret(uid string) string {
 
 func (k exchangeKeys) seal(text string) string { return fmt.Sprintf("%s%x", text, k.mac(text)) }
 
-// sealed reports whether these keys made the secret, for an agent or for the services.
+// sealed reports whether the secret, of an agent or of the services, was made with these keys.
 func (k exchangeKeys) sealed(secret string) bool {
 	return hmac.Equal([]byte(secret), []byte(k.seal(secret[:strings.LastIndexByte(secret, ':')+1])))
 }

@@ -92,7 +92,7 @@ func boundBodies(next http.Handler) http.Handler {
 				return
 			}
 		} else if turns.Acquire(r.Context(), 1) == nil {
-			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(largeBodyWait)) // the wait for a turn does not count
+			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(largeBodyWait)) // restart the timeout: time in the queue does not count
 			body, _ := io.ReadAll(io.LimitReader(r.Body, api.MaxRequest+1))
 			r.Body = io.NopCloser(io.MultiReader(bytes.NewReader(body), r.Body)) // if the read failed, the route gets the error when it reads on
 			turns.Release(1)

@@ -91,7 +91,7 @@ func dutyProfiles(c *contract.Contract) (profiles []*contract.Profile) {
 // dutyName is the claim "profile" of a service's login token.
 func dutyName(profile, account string) string { return profile + "-in-" + account }
 
-// dutyRules returns the rules that admit the services' current incarnation, for each profile and each account in which it has rows.
+// dutyRules returns the login rules for the services' current incarnation: one for each profile and each account where it has permissions.
 func dutyRules(c *contract.Contract, t *contract.Topology) (rules []loginRule) {
 	for _, p := range dutyProfiles(c) {
 		rule := loginRule{profile: p.Name, when: ", act.owner: local, act.actor: manager", must: credentialRow + headRow}

@@ -57,7 +57,7 @@ func (s *Server) offerAttach(ctx context.Context, in api.Attachment) (none sessi
 	if _, err := s.servicesRoot(ctx, in.By); err != nil {
 		return none, err
 	}
-	key, err := nkeys.FromRawSeed(nkeys.PrefixByteUser, s.keys.mac("sessions of the manager")) // no secret has this HMAC input
+	key, err := nkeys.FromRawSeed(nkeys.PrefixByteUser, s.keys.mac("sessions of the manager")) // an HMAC input that no secret uses
 	if err != nil {
 		return none, err
 	}

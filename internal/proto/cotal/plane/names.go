@@ -26,7 +26,7 @@ func (s *Server) parseName(w api.Who) (wire.Principal, error) {
 	return wire.Principal{Owner: wire.DeriveOwner(s.config.People.URL, w.Subject), Actor: w.Name}, nil
 }
 
-// candidates returns the aliases that match a partial name. It includes retired ones only if there is no other match.
+// candidates returns the principals that match a partial name. It includes retired ones only if there is no other match.
 func (s *Server) candidates(ctx context.Context, like wire.Principal) (living []wire.Principal, err error) {
 	all, err := s.plane.Aliases(ctx, like)
 	if err != nil || len(all) < 2 {
@@ -71,7 +71,7 @@ func (s *Server) find(ctx context.Context, o api.Operation) (h wire.Holder, stat
 	return wire.Holder{Principal: found[0], LifecycleUID: status.LifecycleUID}, status, err
 }
 
-// alias returns the principal to activate for a name. A bare name is its own owner, and never refers to another owner's actor.
+// alias returns the principal to activate for a name. A bare name gets an owner derived from it, and never means another owner's actor.
 func (s *Server) alias(ctx context.Context, w api.Who) (wire.Principal, error) {
 	who, err := s.parseName(w)
 	if who == self {

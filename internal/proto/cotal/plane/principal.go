@@ -20,7 +20,7 @@ const (
 // byOperator is the requester recorded for calls over the socket. It has no dot, so it cannot be a principal.
 const byOperator = "operator"
 
-// operationOn returns the Op for an operation on a lifecycle. The id is derived from the current state, so a repeated request continues the
+// operationOn returns the Op (id and requester) for an operation. The id is derived from the lifecycle's state, so a retry continues the
 // same operation.
 func operationOn(status cotal.Status, kind string, more ...string) cotal.Op {
 	if pending(status) == kind {

@@ -23,7 +23,7 @@ const (
 	railQueue     = 1024
 )
 
-// railRequest is the body of a retirement request. §13.9 uses it on this rail instead of the envelope of §13.3.
+// railRequest is the body of a retirement request on ep.one.auth. §13.9 prescribes it there instead of the envelope of §13.3.
 type railRequest struct {
 	ID   string `json:"id"`
 	Op   string `json:"op"`
@@ -106,7 +106,7 @@ func (s *Server) answerRail(nc *nats.Conn, instance string, msg *nats.Msg) error
 	return nc.Publish(fmt.Sprintf("cotal.%s.ep.reply.auth.%s.1.%s", s.space.Name, instance, strings.Join(t[3:], ".")), body)
 }
 
-// retireFor retires target, after checking that the caller serves the instance that it names. It checks every request: knowing an
+// retireFor retires target, after checking that the caller serves the instance named in r. It checks every request: knowing an
 // operation's id grants nothing.
 func (s *Server) retireFor(ctx context.Context, caller string, target wire.Holder, r railRequest) error {
 	serving, err := s.plane.ShowInstance(ctx, cotal.Instance{Endpoint: r.Args.Endpoint, ID: r.Args.Instance})

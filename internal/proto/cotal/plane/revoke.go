@@ -69,8 +69,8 @@ func (s *Server) revokePrincipal(ctx context.Context, name string, out *api.Revo
 	return err
 }
 
-// ensureRoot records the root of an incarnation that has not logged in yet, so that it can be revoked. Only a revoked entry blocks a later
-// exchange.
+// ensureRoot records the root credential of an incarnation that has not logged in yet, so that it can be revoked. Without a revoked ledger
+// entry, the incarnation could still get a login token later.
 func (s *Server) ensureRoot(ctx context.Context, h wire.Holder, status cotal.Status) error {
 	if status.State != active || status.Root != "" || pending(status) != "" {
 		return nil

@@ -95,7 +95,7 @@ type Server struct {
 	unreleased error // why the claim could not be released
 }
 
-// Start takes the claim and returns once the plane answers. A plane that does not get the claim changes nothing.
+// Start takes the exclusive claim on the space, and returns once the plane answers. If it does not get the claim, it changes nothing.
 func Start(c Config) (*Server, error) {
 	if err := c.Web.Check(); err != nil && c.Shared == nil {
 		return nil, err
@@ -157,7 +157,7 @@ func (s *Server) Close() error {
 		defer s.socket.Close()
 	}
 	for listener, web := range s.webs {
-		if listener != s.socket || !s.away() { // keep the socket open: a move takes its closing as proof that the claim is released
+		if listener != s.socket || !s.away() { // a move reads a closed socket as "claim released", so keep it open then
 			_ = web.Shutdown(patience)
 		}
 		defer web.Close()

@@ -177,7 +177,7 @@ func (s *Server) loginService(ctx context.Context, in api.ServiceLogin) (none ap
 	return s.bearer(dutyName(profile.Name, account), actOf(root), params, s.config.Env.Now().Add(dutyLifetime))
 }
 
-// manage runs a takeover or retirement for the manager with the operator's authority, if the calling copy is the current one.
+// manage runs a takeover or retirement for the manager, with the operator's authority. The caller must be the services' current incarnation.
 func (s *Server) manage(ctx context.Context, in api.Management) (none api.Outcome, err error) {
 	note(ctx, "by", registration.Services.Dot(), "do", ep.Cut(in.Do, 16))
 	if _, err := s.servicesRoot(ctx, in.By); err != nil {
@@ -188,7 +188,7 @@ func (s *Server) manage(ctx context.Context, in api.Management) (none api.Outcom
 	case o.Name == registration.Services.Dot() || o.Name == registration.Services.Actor:
 		return none, api.Errorf(api.PermissionDenied, "", "the services cannot take over or retire their own principal")
 	case in.Do == api.DoTakeover && in.Epoch != 0:
-		_, status, _ := s.find(ctx, o) // takeover reports an error
+		_, status, _ := s.find(ctx, o) // on an error, s.takeover below reports it
 		if endpoint, ok := status.Grants[endpointKey].(string); ok {
 			lock := s.lockOf(endpoint).RLocker()
 			lock.Lock()

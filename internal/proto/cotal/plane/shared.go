@@ -22,7 +22,7 @@ import (
 // SpaceName is the placeholder for a space's name in the URL of a [Shared] exchange.
 const SpaceName = "{space}"
 
-// spacePath returns the path of a space's exchange. Every plane also answers below it, so the path stays valid when a space moves.
+// spacePath returns a space's path prefix on a shared listener. Every plane accepts that prefix, so URLs stay valid when a space moves.
 func spacePath(name string) string { return "/spaces/" + name }
 
 // Shared is one listener for the clients of many planes. It only routes requests; each plane authenticates them with its own keys.
@@ -33,7 +33,7 @@ type Shared struct {
 
 	mu     sync.RWMutex
 	planes map[string]*Server // the running planes, by space
-	bare   string             // the space that used this URL before it was shared, and keeps it without a path
+	bare   string             // the space that had this URL before it was shared; it needs no path prefix
 }
 
 // Share opens the port. It calls failed if the listener stops serving.
@@ -100,7 +100,7 @@ func refuse(w http.ResponseWriter, failure api.Error) {
 	_ = json.NewEncoder(w).Encode(failure) // fails only if the client has disconnected
 }
 
-// choose selects the plane by path, then by host, then by the caller's token or proof. The last is for older files and secrets, whose URLs
+// choose selects the plane by path, then by host, then by the caller's token or proof. The last way serves older credential files, whose URLs
 // name no space.
 func (e *Shared) choose(r *http.Request) *Server {
 	e.mu.RLock()

@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// host is the [manager.Plane] of one working copy.
+// host implements [manager.Plane] for the active copy of the services.
 type host struct {
 	programs []Program
 	plane    api.Manager

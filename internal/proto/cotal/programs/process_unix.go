@@ -7,5 +7,5 @@ import (
 	"syscall"
 )
 
-// bind cannot make the process die with the manager on this platform. The successor's takeover revokes its credential.
+// bind cannot make the process die with the manager on this platform. The next manager's takeover revokes the process's credential.
 func bind(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }

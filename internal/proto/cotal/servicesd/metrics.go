@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
 )
 
-// metrics has no label whose value a client can choose.
+// metrics are the services' metrics. A client cannot choose the value of any label.
 type metrics struct {
 	registry  *prometheus.Registry
 	work      *prometheus.CounterVec

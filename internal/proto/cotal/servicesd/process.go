@@ -1,4 +1,4 @@
-// Package servicesd is the process of "cotalctl services serve". It waits for the lease, asks the plane to fence its predecessor, checks the
+// Package servicesd is the process of "cotalctl services serve". It waits for the lease, has the plane lock out the previous copy, checks the
 // stores, and then runs the services. It holds no key. Start at serveTerm in process.go. See docs/design/cotal.md#the-services-logins.
 package servicesd
 
@@ -66,7 +66,7 @@ func New(c Config) *Process {
 	return p
 }
 
-// Working reports whether this is the copy that answers.
+// Working reports whether this is the active copy of the services, not a standby.
 func (p *Process) Working() bool { return p.state.Load() == working }
 
 // Ready reports whether this copy is working, or is waiting for another copy's lease.
@@ -121,7 +121,7 @@ func (p *Process) serveTerm(ctx context.Context) error {
 	if err := p.awaitLease(t); err != nil {
 		return t.cause(err)
 	}
-	// Read again while holding the lease: any earlier copy worked in this incarnation or an older one.
+	// Ask the plane again while holding the lease: any earlier copy then worked in the returned incarnation or in an older one.
 	if joined, err = p.join(ctx); err != nil {
 		return err
 	}
@@ -143,7 +143,7 @@ func (p *Process) join(ctx context.Context) (api.Services, error) {
 	return joined, err
 }
 
-// awaitLease takes the lease. It checks the stores first, so that a copy that cannot work does not end another's epoch.
+// awaitLease takes the lease. It checks the streams and buckets first, so that a copy that cannot work does not displace one that can.
 func (p *Process) awaitLease(t *term) error {
 	if !p.proved {
 		if err := t.proveStores(); err != nil {

@@ -21,7 +21,7 @@ var errBelowFloor = errors.New("it does not meet the contract's requirements")
 
 const (
 	proofWait = time.Minute
-	// scanned limits the search for deletion markers, which costs one request per key. A marker outside that range fails when it is first
+	// scanned is how many of the oldest and of the newest keys are read to find deletion markers. Any other marker causes an error when it is
 	// read.
 	scanned = 500
 )

@@ -35,7 +35,7 @@ type term struct {
 	end    context.CancelCauseFunc
 }
 
-// Env returns the [duty.Env] for one incarnation of the services, without taking the lease. superseded is called when a login is refused
+// Env returns the [duty.Env] for one incarnation of the services, without taking the lease. It calls superseded when a login is refused
 // permanently.
 func Env(c Config, joined api.Services, superseded func(error)) duty.Env {
 	c.Server = cmp.Or(c.Server, joined.Server)
@@ -80,7 +80,7 @@ type logins struct {
 
 func (l logins) bearer(ctx context.Context, login duty.Login) (api.Bearer, error) {
 	bearer, err := api.LoginService.Call(ctx, l.Plane, api.ServiceLogin{By: l.by, Login: login})
-	// Conflict means that the gate is frozen. The takeover may still take a while, but it always ends this epoch.
+	// Conflict means that a takeover has begun and blocks new logins. It may still take a while, but it always ends this epoch.
 	if failure, ok := errors.AsType[*api.Error](err); ok && slices.Contains([]string{api.Expired, api.Conflict, api.Unauthenticated}, failure.Code) {
 		l.superseded(fmt.Errorf("epoch %d is superseded: %w", l.by.Epoch, err))
 	}
@@ -110,7 +110,7 @@ func (l logins) connect(ctx context.Context, login duty.Login) (*nats.Conn, erro
 		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(redialWait), nats.ReconnectJitter(redialWait, redialWait),
 		nats.ReconnectBufSize(-1), nats.PingInterval(pingInterval),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
-			if !errors.Is(err, nats.ErrAuthExpired) && !errors.Is(err, nats.ErrAuthorization) { // the next fetch of a bearer fixes or explains these
+			if !errors.Is(err, nats.ErrAuthExpired) && !errors.Is(err, nats.ErrAuthorization) { // the next token fetch fixes or explains these
 				log.Error("connection error", "error", err)
 			}
 		})}, l.Options)

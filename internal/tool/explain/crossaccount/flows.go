@@ -11,12 +11,12 @@ import (
 
 const api = "$JS.API"
 
-// flow is a subject on which messages of a call cross the border.
+// flow is a subject on which messages of a call pass between two accounts, or between a leaf and its hub.
 type flow struct {
 	dir       subject.Dir     // from the caller's point of view
 	near, far subject.Pattern // the subject on the caller's side and on the other side
 	queue     string
-	replies   bool   // true if the flow carries only replies, which a service import returns by itself
+	replies   bool   // true if the flow carries only replies, which need no import of their own
 	many      bool   // true if one request has several replies
 	only      string // the purpose of an optional flow; "" if the call requires it
 }

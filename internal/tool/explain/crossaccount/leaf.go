@@ -35,7 +35,7 @@ func (p *planner) leafNodes() {
 	p.Nsc = p.Nsc || ends[Hub] != nil && ends[Hub].OperatorMode
 	flows := p.flows(far != nil && far.LongAcks)
 	for _, f := range flows {
-		// Whichever side calls, the leaf's login publishes what goes up to the hub and subscribes to what comes down.
+		// Whichever side calls, the leaf's user on the hub needs publish for messages to the hub, and subscribe for messages to the leaf.
 		up, key := (f.dir == subject.Pub) == (p.From == Leaf), "deny_imports"
 		if f.dir, f.queue = subject.Sub, ""; up {
 			f.dir, key = subject.Pub, "deny_exports"

@@ -179,7 +179,7 @@ func judgeGrant(part *Part, may *inventory.Powers, f flow) {
 	for _, deny := range may.Denied(need) {
 		part.State = Missing
 		part.Change = strings.TrimSpace(fmt.Sprintf("%s Narrow the %s deny %s: it withholds %s.", part.Change, part.Kind, deny, f.near))
-		if allowed { // a first entry in an allow list would refuse everything else
+		if allowed { // suggest no entry: adding one to an empty allow list would refuse all other subjects
 			part.Config, part.Nsc = "", nil
 		}
 	}

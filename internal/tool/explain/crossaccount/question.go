@@ -25,7 +25,7 @@ const (
 var Ops = []string{"publish", "subscribe", "request", "js publish", "stream info", "consume", "kv get", "kv put", "kv watch",
 	"object get", "mirror", "source"}
 
-// Question is a call and the border that it must cross.
+// Question is a call and the two accounts, or the leaf and hub, between which it must work.
 type Question struct {
 	Call     calls.Call // an empty API or Inbox is taken from the files, or generated
 	From, To string     // Leaf and Hub, or two accounts; "account:" before a name is dropped

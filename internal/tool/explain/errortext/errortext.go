@@ -35,7 +35,7 @@ type Answer struct {
 	User string     // the user as named in a server's log, or ""
 
 	refused calls.Call       // the publish or subscription that the text shows as refused
-	beyond  []decision.Other // the causes that remain if the user has all grants
+	beyond  []decision.Other // the causes that are still possible if the user has every needed grant
 }
 
 // log collects the refusals and symptoms found in the pasted text.
@@ -80,7 +80,7 @@ func Explain(text io.Reader, tried string) ([]Answer, error) {
 	return answers, nil
 }
 
-// withoutNames removes the user's names from a call, so that a subject such as account.get is not taken for a remark about accounts.
+// withoutNames removes the call's arguments from tried, so that a subject such as account.get is not taken for a remark about accounts.
 func withoutNames(tried string, c calls.Call) string {
 	for _, name := range []string{c.Subject, c.Stream, c.Consumer, c.Bucket, c.Key} {
 		if len(name) > 2 && name[0] != '$' {

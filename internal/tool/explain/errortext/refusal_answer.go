@@ -16,7 +16,7 @@ import (
 func (l *log) explainRefusals(lang language) (answers []Answer) {
 	for rest := slices.Clone(l.refusals); len(rest) > 0; {
 		r, tried, lang := rest[0], l.call, lang
-		if r.user != "" && r.language < len(languages) && l.tried == "" { // a server's log has many clients
+		if r.user != "" && r.language < len(languages) && l.tried == "" { // a server's log mixes clients, so use this line's language
 			lang = languages[r.language]
 			tried.Client = lang.client
 		}
@@ -60,7 +60,7 @@ func (r refusal) who() string {
 	return "The user" + named(" ", accountKey().ReplaceAllString(r.user, "$1"), "")
 }
 
-// accountKey matches the key of an account where its name follows.
+// accountKey matches an account's public key that is followed by the account's name.
 var accountKey = lazy.Regexp(`^A[A-Z2-7]{55}/([^/]+/)`)
 
 func (r refusal) need() decision.Need {
@@ -112,7 +112,7 @@ func (r refusal) explainGrant(a *Answer) {
 		r.pattern = needs[i].Pattern
 	}
 	a.Call, a.WouldNeed, a.Mend = c, needs, c.Mend(withoutInbox(needs, c))
-	if i < 0 { // the policy line is tested only for the measured grants
+	if i < 0 { // the call was not measured to use this subject, so suggest no policy line
 		a.Mend = calls.Call{}.Mend(withoutInbox(needs, c))
 	}
 	a.Cause = fmt.Sprintf("%s may not %s to %s%s.", r.who(), r.dir, r.pattern, named(" in the queue group ", r.queue, "")) + r.notes(c, fits)
@@ -127,7 +127,7 @@ func (r refusal) explainGrant(a *Answer) {
 	a.Also = append(a.Also, decision.Other{Cause: "A deny covers the subject, and deny wins over allow.", Mend: "Narrow or remove the deny."})
 }
 
-// transfer returns the grant for the data of a backup or a restore, which are not among the measured calls.
+// transfer returns the grant needed to transfer the data of a stream backup or restore. client-calls.yaml lacks these two calls.
 func (r refusal) transfer() []decision.Need {
 	for _, step := range [][2]string{{"SNAPSHOT", "ACK"}, {"RESTORE", "RESTORE"}} {
 		if _, stream, ok := strings.Cut(r.pattern, ".API.STREAM."+step[0]+"."); ok {
@@ -178,7 +178,7 @@ func (r refusal) call(tried calls.Call) (calls.Call, bool) {
 	if fit := r.withClient(c); slices.ContainsFunc(fit.Needs(), r.metBy) {
 		return fit, true
 	}
-	// A client or option that was not measured may send more than the table says.
+	// A client or option that was not measured may use subjects that client-calls.yaml does not list.
 	switch {
 	case c.Op == "stream get" && seen.Op == "stream direct", c.Op == seen.Op:
 	case tried.Bucket != "" && tried.Bucket == seen.Bucket, tried.Stream != "" && tried.Stream == seen.Stream,

@@ -33,7 +33,7 @@ type symptom struct {
 	Grants      bool        // the answer lists the grants that the call needs
 }
 
-// consequence is the rank from which a symptom, such as a timeout, is reported only if nothing of a lower rank was found.
+// consequence is the lowest rank of vague symptoms, such as a timeout. They are reported only if nothing of a lower rank was found.
 const consequence = 10
 
 //go:embed symptoms/*.yaml
@@ -62,7 +62,7 @@ var symptoms = sync.OnceValue(func() (all []*symptom) {
 // finding is a symptom with the first line that showed it.
 type finding struct {
 	*symptom
-	line, rest string // rest follows the matched text
+	line, rest string // rest is the part of line after the matched text
 }
 
 var errorCode = lazy.Regexp(`^(\d+)$|(?:code|jerr|\(|\[)["=: ]*(10\d\d\d)(?:[^\d\]]|\]?$)`)

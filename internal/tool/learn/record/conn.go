@@ -9,7 +9,7 @@ import (
 // HeadBytes is how much of a delivered payload the record looks at.
 const HeadBytes = 256
 
-// DescribesConsumer reports whether a payload that begins with head is an answer to CONSUMER.INFO. The record looks at all of those.
+// DescribesConsumer reports whether a payload that begins with head is an answer to CONSUMER.INFO. The record reads such a payload in full.
 func DescribesConsumer(head []byte) bool {
 	return bytes.HasPrefix(head, []byte(`{"type":"io.nats.jetstream.api.v1.consumer_info_response"`))
 }
@@ -131,7 +131,7 @@ func (c *Conn) Msg(m Message) {
 			c.forget(m.SID)
 		}
 	}
-	// The requester chooses the reply subject. A reply subject in the server's API must not hide the program's own API calls.
+	// The requester chooses the reply subject. Ignore one that starts with "$", or the program's own API calls could be taken for replies.
 	if m.Reply != "" && m.Reply[0] != '$' {
 		r.received.put(p, m.Reply, served)
 	}

@@ -103,7 +103,7 @@ func (p *program) fold(subject string) (string, []Fold) {
 	return string(text[:len(text)-1]), slices.Clip(folds)
 }
 
-// classify is Classify with a limit on the number of words that may follow prefix.
+// classify is Classify with one addition: once maxWords different tokens have followed prefix, each new one is classed as Many.
 func (p *program) classify(prefix []byte, token string) Class {
 	words := p.words[string(prefix)]
 	if words[token] {

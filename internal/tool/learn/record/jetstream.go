@@ -45,7 +45,7 @@ func shortAck(t []string) ([]string, bool) {
 	return t, false
 }
 
-// layout returns the position of the consumer's name in a subject, or 0, and that of the first token that may be an id.
+// layout returns two token positions in a subject: the consumer's name (0 if there is none), and the first token that may be an id.
 func layout(t []string) (consumer, data int) {
 	at := func(i int) string {
 		if i < len(t) {

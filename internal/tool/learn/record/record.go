@@ -166,7 +166,7 @@ func (r *Record) Seen() Seen {
 	return s
 }
 
-// list copies the operations. It joins each violation with its operation, and subscriptions that turned out to be one inbox.
+// list copies the operations. It merges each violation into its operation, and merges subscriptions that belong to the same inbox.
 func (p *program) list() []Operation {
 	var list []Operation
 	index := map[key]int{}

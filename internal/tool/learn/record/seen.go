@@ -41,7 +41,7 @@ type Answer uint8
 
 // The answers.
 const (
-	Unknown  Answer = iota // no reply subject, no answer seen, or too little of it
+	Unknown  Answer = iota // the message had no reply subject, or its answer was unseen or truncated
 	Nobody                 // status 503, no responders
 	Ack                    // a stream acknowledged the message
 	Answered               // any other answer
@@ -53,7 +53,7 @@ type Subscription struct{ Subject, Queue string }
 // Operation is one distinct action of a program, with its count.
 type Operation struct {
 	Kind Kind
-	// Subject has "*" for each of Folds. An inbox is "PREFIX.>". Acknowledgements and flow control are "$JS.ACK.STREAM.CONSUMER.>"
+	// Subject has "*" for each token listed in Folds. An inbox is "PREFIX.>". Acknowledgements and flow control are "$JS.ACK.STREAM.CONSUMER.>"
 	// and "$JS.FC.STREAM.CONSUMER.>", whichever of its two forms the server uses.
 	Subject string
 	Queue   string
@@ -64,7 +64,7 @@ type Operation struct {
 	Request bool         // true if the message had a reply subject
 	Inbox   string       // the inbox prefix of the reply subject, or of Subject for Reply and Inbox; empty if that is no inbox
 	Served  Subscription // the folded subscription that received the request of a Reply; empty if it was not seen
-	// Body is the JSON that creates or updates a stream or consumer, without free text. Of a consumer it has only "config" with
+	// Body is the JSON that creates or updates a stream or consumer, without free text. For a consumer it has only "config" with
 	// durable_name, filter_subject, filter_subjects, ack_policy, deliver_subject, deliver_group and flow_control; subjects are folded.
 	Body string
 
@@ -93,7 +93,7 @@ const (
 	Date      Class = "a date"
 	Hex       Class = "a hexadecimal id"
 	Ephemeral Class = "the name of an ephemeral consumer"
-	// Many replaces every value of a token after the first 256. Those first values have operations of their own.
+	// Many is the class of a token's values after the first 256 different ones. Each of those 256 is recorded as its own operation.
 	Many Class = "one of many words"
 )
 

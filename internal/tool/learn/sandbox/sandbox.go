@@ -78,9 +78,9 @@ func (b *Broker) provision(ctx context.Context, policy *contract.Contract, profi
 	for _, s := range slices.Concat(own, others) {
 		s.Config["num_replicas"] = 1
 		delete(s.Config, "placement")
-		delete(s.Config, "metadata") // a program that creates the same stream must find no difference
+		delete(s.Config, "metadata") // otherwise a program that creates the same stream would get a conflict
 		err := create(ctx, nc, "STREAM.CREATE."+s.Name, s.Config)
-		if err != nil { // this machine may be too small for the reservation
+		if err != nil { // this machine may be too small for the storage that the stream reserves
 			delete(s.Config, "max_bytes")
 			err = create(ctx, nc, "STREAM.CREATE."+s.Name, s.Config)
 		}

@@ -217,7 +217,7 @@ func (c *conn) deliver(l line, args string, headers bool) bool {
 
 func (c *conn) subscribe(l line, args string) bool {
 	f := fields(args, new([6]string))
-	if len(f) < 2 || len(f) > 3 || strings.HasSuffix(args, `"`) { // a quote: the log begins inside a payload
+	if len(f) < 2 || len(f) > 3 || strings.HasSuffix(args, `"`) { // a final quote means that the log begins inside a payload
 		return false
 	}
 	if c.identify(l, true) {

@@ -9,7 +9,7 @@ const (
 	payloadIn  = `<<- MSG_PAYLOAD: ["`
 	payloadOut = `->> MSG_PAYLOAD: ["`
 	cutMark    = `..."]`
-	// maxMQTTPacket is assumed for a payload whose size the log does not give.
+	// maxMQTTPacket is the size to assume for a payload if the log does not give its size.
 	maxMQTTPacket = 256 << 20
 )
 

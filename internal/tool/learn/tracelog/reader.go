@@ -1,7 +1,7 @@
 // Package tracelog reads the logs of nats-server into a record: the protocol trace of TCP, WebSocket and MQTT clients, and the lines
 // that report a permissions violation. Its memory does not grow with the log.
 //
-// Clients write much of a trace. guard.go keeps their payloads from being read as log lines.
+// Much of a trace is text that clients control. guard.go keeps their payloads from being read as log lines.
 package tracelog
 
 import (

@@ -31,7 +31,7 @@ type census struct {
 	cluster  string // the first name of a cluster that was seen
 	polls    int
 	request  int // the number of the last request, which is the last token of its reply subject
-	total    int // the most connections that a server counted in its answer to that request
+	total    int // the highest connection count in the answers to that request
 }
 
 type member struct {
@@ -56,7 +56,7 @@ type connzAnswer struct {
 	}
 }
 
-// readClusters finds the minimum number of servers, and whether their routes may hide subjects.
+// readClusters works out how many servers must answer at least, and whether the cluster's routes may hide subjects from the watcher.
 func (w *Watcher) readClusters(s *input.Input) {
 	c := &w.census
 	if c.cluster = w.nc.ConnectedClusterName(); c.cluster != "" {
@@ -99,7 +99,7 @@ func (w *Watcher) poll() {
 	w.broadcast(fmt.Appendf(nil, askClosed, pageSize))
 }
 
-// broadcast sends a request to all servers, and waits for those that answered the one before.
+// broadcast sends a request to all servers, and waits for the servers that answered the previous request.
 func (w *Watcher) broadcast(body []byte) {
 	c := &w.census
 	c.request, c.total = c.request+1, 0

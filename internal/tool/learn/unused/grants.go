@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
 
-// user is a user of the site, with the observed use of its grants.
+// user is a user from the input files, with the observed use of its grants.
 type user struct {
 	*input.User
 	entries   []*entry
@@ -23,7 +23,7 @@ type entry struct {
 	user     *user
 	denied   []subject.Pattern
 	seen     string // the first subject that used the grant
-	own      bool   // the server named this user
+	own      bool   // CONNZ showed that this user itself used the grant
 	sharedBy int    // how many users may use the subject that was seen
 	blind    string // why a use could have gone unseen
 }
@@ -63,7 +63,7 @@ type grants struct {
 	credits   int
 }
 
-// newGrants lists the grants of a site, and indexes those of the users for which inAccount is true.
+// newGrants lists the grants of all users in s, and indexes those of the users for which inAccount is true.
 func newGrants(s *input.Input, inAccount func(*input.User) bool) *grants {
 	g := &grants{byLogin: map[string][]*entry{}}
 	for _, of := range s.Users {

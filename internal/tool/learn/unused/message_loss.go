@@ -22,7 +22,7 @@ const (
 // gatewayTime is how long to wait for answers from other clusters. An ordinary user cannot find out how many there are.
 const gatewayTime = 2 * time.Second
 
-// findGateways asks all servers for their cluster before any tap starts. A server with a gateway always has a cluster name.
+// findGateways asks all servers for their cluster name before the watcher subscribes. A server with a gateway always has a cluster name.
 func (w *Watcher) findGateways() {
 	c := &w.census
 	if c.answers != nil {
@@ -45,7 +45,7 @@ func (w *Watcher) findGateways() {
 	}
 }
 
-// stopTaps ends all taps and prevents new ones, unless the user accepts the loss.
+// stopTaps ends the watcher's subscriptions (taps) and prevents new ones, unless Options.AcceptLoss is set.
 func (w *Watcher) stopTaps(why string) {
 	if w.opts.AcceptLoss || w.unsafe != "" {
 		return
@@ -78,7 +78,7 @@ func (w *Watcher) findInboxes(s *input.Input) {
 	}
 }
 
-// inboxes returns the subscribe entries that are named like an inbox. If a user may pull and has none, any wildcard can be its inbox.
+// inboxes returns the subscribe entries named like an inbox. If there are none and the user may pull, any wildcard entry may be its inbox.
 func (u *user) inboxes() []*entry {
 	var named, wildcards []*entry
 	pulls, shared := false, u.May.CanSubscribe(subject.Inbox+".id.*", "").Allowed

@@ -16,7 +16,7 @@ import (
 
 const (
 	userInfo = "$SYS.REQ.USER.INFO"
-	// maxMessages is how many messages a tap reads if a deny overlaps its grant, where the first message may not count as a use.
+	// maxMessages is how many messages a tap reads if a deny overlaps its grant. One is not enough then, because it may be on a denied subject.
 	maxMessages = 1000
 
 	notAllowed = "the watcher may not subscribe to all of it"

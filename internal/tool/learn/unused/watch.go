@@ -1,4 +1,4 @@
-// Package unused watches a live account and reports which grants of a site were not used.
+// Package unused watches a live account and reports which of its users' grants were not used.
 //
 // Publishes are seen by one subscription for each granted pattern, which ends at the first use. Subscriptions are seen by polling CONNZ.
 // A grant is reported as unused only if the watcher would have seen any use of it.
@@ -25,7 +25,7 @@ type Options struct {
 	Servers int                                      // how many servers must answer; 0 takes what the files imply
 	Timeout time.Duration                            // the longest wait for an answer
 	Now     func() time.Time
-	// AcceptLoss also watches behind gateways and on custom inboxes, where a consumer may deliver to the watcher.
+	// AcceptLoss also watches behind gateways and on custom inboxes, although the watcher may then receive messages meant for a client.
 	AcceptLoss bool
 }
 

@@ -27,8 +27,8 @@ type Run struct {
 // them.
 var ErrNoPrediction = errors.New("the credential contains no permissions, and the server does not report them")
 
-// User probes one user. written is the permissions in its credential, or nil. Operations are also generated from written and from the
-// permissions that the server reports, to find unexpected grants. For a user without a profile, the first of those two is the prediction.
+// User probes one user. written is the permissions in its credential, or nil. To find unexpected grants, it also tries operations from
+// written and from the permissions that the server reports. Without a profile, the prediction is written, or else the server's report.
 func (r Run) User(ctx context.Context, u *probe.User, written *jwt.Permissions, login ...nats.Option) error {
 	r.Options = slices.Concat(r.Options, login)
 	var known []subject.Permissions
@@ -79,7 +79,7 @@ func (r Run) on(ctx context.Context, server string, u *probe.User, ops []probe.O
 	return err
 }
 
-// withoutSubscription handles a user whose harmless subscriptions were all refused. That is a disagreement if one was expected to pass.
+// withoutSubscription handles a user whose harmless subscriptions were all refused. Each one that should have passed is a disagreement.
 func (r Run) withoutSubscription(u *probe.User, ops []probe.Op, server string) {
 	r.Report.Omit("subscriptions, because every one that the user may make could take messages from other clients", u.Name)
 	for _, op := range ops {

@@ -43,7 +43,7 @@ func (c *Conn) Close() {
 	c.raw.Close()
 }
 
-// Try returns one verdict for each operation, also after an error. It is [probe.NotAsked] for an invalid operation, for a publish with a
+// Try returns one verdict for each operation, also after an error. That is [probe.NotAsked] for an invalid operation, for a publish with a
 // reply, and for all subscriptions if the user may make no harmless one.
 func (c *Conn) Try(ops []probe.Op) ([]probe.Verdict, error) {
 	verdicts := make([]probe.Verdict, len(ops))
@@ -70,7 +70,7 @@ func (c *Conn) Try(ops []probe.Op) ([]probe.Verdict, error) {
 	return verdicts, nil
 }
 
-// risk orders operations. Publishes go one at a time until the server has refused the reserved reply, so the harmless ones come first.
+// risk sorts harmless operations first. Until the server is seen to refuse the reserved reply, a publish might really be executed.
 func risk(op probe.Op) int {
 	switch {
 	case op.Dir == subject.Sub:
@@ -139,7 +139,7 @@ func (c *Conn) harmless(ops []probe.Op) []probe.Op {
 	return slices.Concat(inboxes, private, shared)
 }
 
-// subscribe makes the subscription whose id all others reuse. The first harmless one that the server admits takes the id.
+// subscribe makes the one real subscription, whose id all probes reuse. It is the first harmless subscription that the server admits.
 func (c *Conn) subscribe(ops []probe.Op) error {
 	if c.anchor.Subject != "" {
 		return nil

@@ -178,7 +178,7 @@ func (b *Broker) login(token string, user nkeys.KeyPair) (*raw.Conn, error) {
 	return c, nil
 }
 
-// admin returns the account's unrestricted connection, which is subscribed to the pattern of the first call.
+// admin returns the account's unrestricted connection. The first call for an account opens it and subscribes it to pattern.
 func (b *Broker) admin(account, pattern string) (c *raw.Conn, err error) {
 	if c = b.admins[account]; c != nil {
 		return c, nil

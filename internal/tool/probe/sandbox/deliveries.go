@@ -75,7 +75,7 @@ func (s *session) compare(op probe.Op, what string, got, want bool) {
 	}
 }
 
-// reached lists the accounts in which the user's publish must arrive: its own, and those behind an export. For "" it lists all.
+// reached lists the accounts in which the user's publish must arrive: its own, and those behind an export. "" stands for any subject.
 func (s *session) reached(published string) []string {
 	accounts := []string{s.user.Account}
 	for _, x := range s.core.Passages {

@@ -46,7 +46,7 @@ func (s *scene) createConsumer() {
 	s.ok(s.callAPI("CONSUMER.INFO"))
 }
 
-// clearPending checks that the request settles a message that waits for its acknowledgement.
+// clearPending checks that after the user's request, a delivered message no longer awaits its acknowledgement.
 func (s *scene) clearPending() {
 	s.callAPI("CONSUMER.MSG.NEXT")
 	s.eventually("no message is pending", func() bool { return s.ok(s.callAPI("CONSUMER.INFO")).Pending == 1 })
@@ -69,7 +69,7 @@ func (s *scene) write(headers ...string) {
 	s.expect(string(s.callAPI("STREAM.MSG.GET").Message.Data) == payload, "not stored")
 }
 
-// overwrite replaces a key that the admin wrote, without its revision, and then marks it deleted.
+// overwrite has the user replace a key that the admin wrote, without giving an expected revision, and then mark it deleted.
 func (s *scene) overwrite() {
 	s.expect(strings.HasPrefix(s.subject, "$KV."), "not a bucket")
 	s.prepare()
@@ -104,7 +104,7 @@ func (s *scene) learnMessageID() {
 	s.expect(strings.Contains(refusal.Data, messageID), "the answer did not reveal the message id")
 }
 
-// anyFilter creates a consumer of all that the stream captures.
+// anyFilter has the user create a consumer that receives every subject of the stream.
 func (s *scene) anyFilter() {
 	s.prepare()
 	if s.call.Filter != "" {
@@ -117,7 +117,7 @@ func (s *scene) anyFilter() {
 	s.createConsumer()
 }
 
-// anyConsumer acts on a consumer that the admin created under a name that no grant has.
+// anyConsumer has the user act on a consumer that the admin created, and whose name appears in no grant.
 func (s *scene) anyConsumer() {
 	s.call.Consumer = "of-another"
 	s.subject = s.call.Subject()

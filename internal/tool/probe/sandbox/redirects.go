@@ -50,7 +50,7 @@ func (s *scene) redirectStatus() {
 	s.replyTo(`{"batch":1,"no_wait":true}`)
 }
 
-// redirectDelivery names the target in the body of a consumer create or a snapshot.
+// redirectDelivery has the user create a consumer or a snapshot whose deliver subject leads into another stream.
 func (s *scene) redirectDelivery() {
 	if s.call.Verb == "STREAM.SNAPSHOT" { // only a stream on disk has snapshots
 		s.created = append(s.created, s.store.name)

@@ -23,8 +23,8 @@ var coveredActions = map[string]string{
 	"A021": contract.VerbStreamManage,
 }
 
-// actionsOf returns the actions that reproduce a residual: its probe list, or else its deputy classes and the actions of the checks that it
-// covers.
+// actionsOf returns the actions that reproduce a residual: those in r.Probe if it is set. Otherwise they are the classes in r.Deputy,
+// and the actions of the audit checks in r.Covers.
 func actionsOf(r *contract.Residual) []string {
 	if len(r.Probe) > 0 {
 		return deputy.Union(nil, r.Probe...)
@@ -55,8 +55,8 @@ func (r *run) reportResiduals() {
 	}
 }
 
-// showResiduals tries each residual with the grants of the rows that declare it. These are narrower than the entries of the credential
-// where the compiler has merged rows.
+// showResiduals tries each residual with the grants of the rows that declare it. These grants can be narrower than the credential's
+// entries, because the compiler merges rows.
 func (s *session) showResiduals() error {
 	scope, err := compile.NewScope(s.plan.Contract, s.plan.Topology, s.user.Profile, s.user.Input)
 	if err != nil {

@@ -79,7 +79,7 @@ func (r *run) user(u *probe.User) error {
 	return s.showResiduals()
 }
 
-// session is one user on a broker, beside an unrestricted connection in the same account.
+// session holds the probed user's connection, and an unrestricted connection (the admin) in the same account.
 type session struct {
 	*run
 	user        *probe.User

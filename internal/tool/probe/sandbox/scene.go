@@ -140,7 +140,7 @@ func (s *scene) do() answer { return s.ok(s.request(s.conn, s.subject, s.call.Bo
 // asAdmin makes a request on the admin's connection.
 func (s *scene) asAdmin(c probe.Call) answer { return s.request(s.admin, c.Subject(), c.Body()) }
 
-// callAPI makes an admin request with another verb on the stream and consumer of the user's request.
+// callAPI sends a request with the given verb as the admin. It uses the same stream and consumer as the user's request.
 func (s *scene) callAPI(verb string) answer {
 	c := s.call
 	c.Verb = verb

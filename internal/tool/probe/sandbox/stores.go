@@ -66,7 +66,7 @@ func (st *store) configJSON(fallback string, more resources.Config) string {
 	return string(text)
 }
 
-// victim returns another stream with a subject that the user may not publish to. If none is declared, it is one of the sandbox's own.
+// victim returns another stream with a subject that the user may not publish to. If the contract has no such stream, it makes one up.
 func (s *scene) victim() (*store, string) {
 	for _, st := range s.stores {
 		if limit := resources.Number(st.config["max_msg_size"]); st == s.store || limit > 0 && limit < 1<<16 {

@@ -109,7 +109,7 @@ func storeless(form string) subject.Pattern {
 	return ""
 }
 
-// bind chooses the subject, consumer and filter of a scene. It reports false if the grant does not reach the trial's form.
+// bind chooses the subject, consumer and filter of a scene. It reports false if the grant allows no subject that the trial needs.
 func (s *scene) bind() (ok bool) {
 	may, form := &s.user.Expected, s.trial.form
 	if s.store == nil {

@@ -13,7 +13,7 @@ import (
 //go:embed types
 var files embed.FS
 
-// Field is what a schema says of the shape and the capture level of a value.
+// Field describes a value's shape and capture level, as its schema declares them.
 type Field struct {
 	Type       any               `json:"type"`          // a string, a list of them, or nil for an enum of strings
 	Capture    string            `json:"x-aep-capture"` // the lowest level at which it may be present; "" is metadata

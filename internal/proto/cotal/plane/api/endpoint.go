@@ -16,10 +16,10 @@ const (
 	TransferDomain   Route[Transfer, TransferredDomain] = "/v1/endpoint/transfer"
 )
 
-// Call says what an agent may ask of an endpoint.
+// Call names what an agent is allowed to call on an endpoint.
 type Call = registration.Call
 
-// Registration asks for an instance of an endpoint, and for its credential file.
+// Registration is a request to register an instance of an endpoint, and to issue its credential file.
 type Registration struct {
 	Definition ep.Definition  `json:"definition"`             // if it has no commands, the registered contract is kept
 	Instance   string         `json:"instance,omitempty"`     // the instance's name or id
@@ -73,7 +73,7 @@ type Instance struct {
 	State     string `json:"state,omitempty"`   // the last state that its process reported in this epoch
 }
 
-// Transfer gives a domain to an owner.
+// Transfer is a request to transfer a domain of endpoint names to another owner.
 type Transfer struct {
 	Domain string `json:"domain"`
 	Owner  string `json:"owner"`

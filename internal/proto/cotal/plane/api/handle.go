@@ -8,7 +8,7 @@ const (
 	RevokeSigner Route[SignerName, Done]      = "/v1/signer/revoke"
 )
 
-// Routes for the operator, and for the user who owns the issuing key or is a party to the session.
+// Routes that the operator may call. A user may call them too if it owns the issuing key or is a party to the session.
 const (
 	RegisterHandle Route[Chain, Done]       = "/v1/handle/register"
 	RevokeHandle   Route[HandleName, Done]  = "/v1/handle/revoke"
@@ -22,10 +22,10 @@ const (
 	AcceptSession Route[SessionCall, Bearer]     = "/v1/session/accept"
 )
 
-// SessionEnd tells the user with a session's login token why the session has ended.
+// SessionEnd is the route that returns why a session has ended. The caller authenticates with the session's login token.
 const SessionEnd Route[SessionCall, Ending] = "/v1/session/reason"
 
-// Ending has the reason of a session's end frame, or none while the session lasts.
+// Ending contains the reason why a session has ended. The reason is empty while the session is open.
 type Ending struct {
 	Reason string `json:"reason,omitempty"`
 }
@@ -49,10 +49,10 @@ type Chain struct {
 	Links []json.RawMessage `json:"chain"`
 }
 
-// Redemption asks for the login token that the last handle of a chain confers.
+// Redemption is a request for a login token with the permissions of a chain's last handle.
 type Redemption struct {
 	Chain
-	ID      string `json:"opId,omitempty"` // the same id gives the same credential
+	ID      string `json:"opId,omitempty"` // a repeated id returns the same credential
 	Seconds uint32 `json:"ttlSeconds,omitempty"`
 }
 

@@ -7,7 +7,7 @@ import (
 
 // Routes of the manager. They are served and authenticated like those of the services.
 const (
-	SpawnAgent    Route[Spawning, Outcome]         = "/v1/manager/spawn" // only a new agent gets a file
+	SpawnAgent    Route[Spawning, Outcome]         = "/v1/manager/spawn" // only a new agent gets a credential file
 	SpawnedAgents Route[Done, []Principal]         = "/v1/manager/agents"
 	OfferAttach   Route[Attachment, session.Grant] = "/v1/manager/session/offer"
 	AcceptAttach  Route[ManagerSession, Bearer]    = "/v1/manager/session/accept"
@@ -15,13 +15,13 @@ const (
 	AttachEnd     Route[ManagerSession, Ending]    = "/v1/manager/session/reason"
 )
 
-// Spawning asks for an agent that runs a program.
+// Spawning is a request to activate an agent that runs one of the manager's programs.
 type Spawning struct {
 	By ep.Incarnation `json:"by"` // must be the services' current incarnation
 	Activation
 }
 
-// Attachment asks for the grant of a session with the manager.
+// Attachment is a request for a grant to open a session with the manager.
 type Attachment struct {
 	By     ep.Incarnation `json:"by"`
 	Holder ep.Mapping     `json:"holder"`
@@ -32,5 +32,5 @@ type Attachment struct {
 type ManagerSession struct {
 	By           ep.Incarnation `json:"by"`
 	ID           string         `json:"sessionId"`
-	CredentialID string         `json:"credentialId,omitempty"` // the credential of the serving half, once it is accepted
+	CredentialID string         `json:"credentialId,omitempty"` // the serving side's credential, once it has accepted
 }

@@ -27,7 +27,7 @@ type Who struct {
 	Subject string `json:"subject,omitempty"` // the OIDC subject of the person who owns the principal
 }
 
-// Operation asks for a change of a principal, and says which credentials to issue afterwards.
+// Operation is a request to change a principal. It also says which credentials to issue afterwards.
 type Operation struct {
 	Who
 	ID     string        `json:"opId,omitempty"`         // optional name of a takeover
@@ -41,19 +41,19 @@ type Operation struct {
 // Grants are what a lifecycle may do. They stay the same until its retirement.
 type Grants struct {
 	Params map[string]any `json:"params,omitempty"` // parameters of the profile agent, except owner, actor and uid
-	Views  []string       `json:"views,omitempty"`  // further profiles that its person may log in with
+	Views  []string       `json:"views,omitempty"`  // further profiles that the principal's owner may log in with
 
 	Program string `json:"program,omitempty"` // the program that the manager runs as this principal
 }
 
-// Activation asks for a lifecycle.
+// Activation is a request to start a new lifecycle for a principal.
 type Activation struct {
 	Operation
 	Grants
 	Calls []Call `json:"calls,omitempty"` // converted to capabilities, using the endpoints' current registrations
 }
 
-// Principal is the state of an alias.
+// Principal is the state of a principal's name (owner.actor) and of the lifecycle that has it.
 type Principal struct {
 	Principal   string             `json:"principal"`
 	UID         string             `json:"lifecycleUid"`
@@ -77,19 +77,19 @@ type Outcome struct {
 	Secret    string    `json:"secret,omitempty"`
 }
 
-// Login is the body of an exchange. A managed agent's secret needs none.
+// Login is the body of a request to [Exchange]. A request with a managed agent's secret needs no body.
 type Login struct {
 	Actor string `json:"actor,omitempty"`
 	View  string `json:"view,omitempty"`
 }
 
-// Bearer is all that a user needs to connect.
+// Bearer is a login token, with everything else that a user needs to connect.
 type Bearer = exchange.Bearer
 
 // RevokeLogin is the operator's route that revokes credentials and verifies that their connections are gone.
 const RevokeLogin Route[LoginRevocation, RevokedLogins] = "/v1/login/revoke"
 
-// LoginRevocation names a principal, or else the ledger entries of credentials.
+// LoginRevocation says what to revoke: either a principal's credentials, or the credentials with the given ledger entries.
 type LoginRevocation struct {
 	Name string   `json:"name,omitempty"`
 	Rows []string `json:"rows,omitempty"`

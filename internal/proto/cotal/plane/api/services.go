@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Routes of the services: on the operator's socket, and on the exchange with the services' secret.
+// Routes for the services. They are served on the operator's socket, and on the HTTP listener to callers with the services' secret.
 const (
 	JoinServices     Route[Done, Services]       = "/v1/services/join" // activates their lifecycle and registers their endpoints, if necessary
 	TakeoverServices Route[ep.Incarnation, Done] = "/v1/services/takeover"
@@ -18,7 +18,7 @@ const (
 	Manage           Route[Management, Outcome]  = "/v1/services/manage"
 )
 
-// ServicesSecret is the operator's route that gives the secret of the services. It lasts as long as their lifecycle.
+// ServicesSecret is the operator's route that returns the services' secret. The secret is valid for the services' whole lifecycle.
 const ServicesSecret Route[Done, string] = "/v1/services/secret"
 
 // ServicesSecretPrefix is the prefix of the services' secret.
@@ -54,7 +54,7 @@ type ServiceLogin struct {
 	Login duty.Login     `json:"login"`
 }
 
-// Management is a call of [duty.Plane].
+// Management is a request by the manager to take over or retire a principal; see [duty.Plane].
 type Management struct {
 	By    ep.Incarnation `json:"by"`
 	Do    string         `json:"do"`
