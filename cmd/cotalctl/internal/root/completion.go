@@ -128,7 +128,7 @@ func complete(node *kong.Node, words []string) []candidate {
 	return matching(out, "", last)
 }
 
-// pageNames returns the page names that cotalctl explain accepts.
+// pageNames returns the names of the pages that the explain command can print.
 func pageNames() []candidate {
 	pages, _ := manual.Read(docs.Files) // completion cannot show errors; explain reports this one
 	out := make([]candidate, len(pages.Pages))
