@@ -227,7 +227,7 @@ func TestBadCandidate(t *testing.T) {
 	for want, change := range map[string]func(*claim.Config){
 		"a valid space": func(c *claim.Config) { c.Space = "a.*" },
 		"an oracle":     func(c *claim.Config) { c.Oracle = nil },
-		"apply the given options": func(c *claim.Config) {
+		"must apply the options": func(c *claim.Config) {
 			c.Dial = func(ctx context.Context, profile string, _ ...nats.Option) (*nats.Conn, error) {
 				return dial(ctx, profile)
 			}
