@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
@@ -90,12 +92,12 @@ func (c *participant) history(ctx context.Context, watermark uint64) ([]surfaced
 	if err != nil {
 		return nil, err
 	}
-	batch, err := cons.FetchNoWait(100)
+	msgs, err := fetchStored(ctx, cons)
 	if err != nil {
 		return nil, err
 	}
 	var out []surfaced
-	for msg := range batch.Messages() {
+	for _, msg := range msgs {
 		meta, err := msg.Metadata()
 		if err != nil {
 			return out, err
@@ -112,7 +114,25 @@ func (c *participant) history(ctx context.Context, watermark uint64) ([]surfaced
 			out = append(out, surfaced{x.Message.ID, true})
 		}
 	}
-	return out, errors.Join(batch.Error(), c.js.DeleteConsumer(ctx, "CHAT_main", name))
+	return out, c.js.DeleteConsumer(ctx, "CHAT_main", name)
+}
+
+// fetchStored returns the messages that a new consumer has now. In a cluster, the answer to its creation can reach the client's server
+// before the consumer's subscription does. A pull then finds no responder, and is repeated.
+func fetchStored(ctx context.Context, cons jetstream.Consumer) ([]jetstream.Msg, error) {
+	var msgs []jetstream.Msg
+	for {
+		batch, err := cons.FetchNoWait(100)
+		if err == nil {
+			for msg := range batch.Messages() {
+				msgs = append(msgs, msg)
+			}
+			err = batch.Error()
+		}
+		if !jsapi.Transient(err) || retry.Sleep(ctx, 10*time.Millisecond) != nil {
+			return msgs, err
+		}
+	}
 }
 
 // tail reads the live subscription until the message with the last id.
