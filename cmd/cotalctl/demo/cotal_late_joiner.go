@@ -121,7 +121,7 @@ func (c *participant) history(ctx context.Context, watermark uint64) ([]surfaced
 // before the consumer's subscription does. A pull then finds no responder, and is repeated.
 func fetchStored(ctx context.Context, cons jetstream.Consumer) ([]jetstream.Msg, error) {
 	var msgs []jetstream.Msg
-	for {
+	err := retry.For(ctx, answerWait, 10*time.Millisecond, func() (bool, error) {
 		batch, err := cons.FetchNoWait(100)
 		if err == nil {
 			for msg := range batch.Messages() {
@@ -129,10 +129,9 @@ func fetchStored(ctx context.Context, cons jetstream.Consumer) ([]jetstream.Msg,
 			}
 			err = batch.Error()
 		}
-		if !jsapi.Transient(err) || retry.Sleep(ctx, 10*time.Millisecond) != nil {
-			return msgs, err
-		}
-	}
+		return jsapi.Transient(err), err
+	})
+	return msgs, err
 }
 
 // tail reads the live subscription until the message with the last id.
