@@ -89,6 +89,22 @@ func (s *Service) ReleaseName(ctx context.Context, name string, caller ep.Caller
 	return err
 }
 
+// Migrate stores the inventory that a migration of the endpoint works on, and returns a generation for its names that no other migration
+// gets (§13.7). While id is the latest migration, a repeated call returns the same one. The endpoint needs a journal command.
+func (s *Service) Migrate(ctx context.Context, id string, inventory any) (generation uint64, err error) {
+	data, err := ep.Marshal(inventory)
+	if err != nil {
+		return 0, declined(ep.BadRequest, "the inventory is not I-JSON: %v", err)
+	} else if !s.Contract.Journaled() {
+		return 0, declined(ep.FailedPrecondition, "%s has no journal command, and so no commit path", s.Endpoint)
+	}
+	answer, err := s.settle(ctx, ep.Settle{Step: ep.StepMigrate, ID: id, Data: data})
+	if err != nil {
+		return 0, err
+	}
+	return answer.Manifest.Generation, nil
+}
+
 func closedArgs(in *rail.Request, args any) error {
 	if err := ep.UnmarshalClosed(in.Args, args); err != nil {
 		return ep.Refuse(ep.BadRequest, "args: %v", err)
@@ -119,6 +135,11 @@ func (j *journal) resume(ctx context.Context, in *rail.Request) (any, error) {
 	if err := closedArgs(in, &step.Resume); err != nil {
 		return nil, err
 	}
+	slot, err := ep.ParseSlot(in.Auth)
+	if err != nil {
+		return nil, err
+	}
+	step.Data = slot.Resume
 	answer, err := j.settle(ctx, step)
 	return answer.Checkpoint, err
 }

@@ -75,6 +75,8 @@ func (s *Service) runChecks(ctx context.Context, r *Request) error {
 		return err
 	} else if slot.Receipt && r.run == nil {
 		return ep.Refuse(ep.BadRequest, "%s is ephemeral, and only a journal command has a receipt", r.Command.Name)
+	} else if slot.Resume != nil {
+		return ep.Refuse(ep.BadRequest, "only the command resume takes a signed resume")
 	} else if err := s.attenuate(ctx, r, slot.Handles); err != nil {
 		return err
 	}

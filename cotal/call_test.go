@@ -15,6 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/cotal/session"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -97,10 +98,12 @@ func TestCalls(t *testing.T) {
 	t.Run("outcomes", r.outcomes)
 	t.Run("routes", r.routes)
 	t.Run("targets", r.targets)
+	t.Run("handle targets", r.handleTargets)
 	t.Run("cast", r.cast)
 	t.Run("repeat", r.repeat)
 	t.Run("nested", func(t *testing.T) { r.nested(t, conn) })
 	t.Run("stranger", r.stranger)
+	t.Run("describe", r.describeForms)
 	t.Run("scatter", r.scatter)
 	t.Run("private", func(t *testing.T) { r.private(t, stopServices) })
 
@@ -116,11 +119,13 @@ func TestCalls(t *testing.T) {
 
 func (r *callRig) outcomes(t *testing.T) {
 	for want, h := range map[string]cotal.Handler{
-		"ok":                     rolled,
-		"not-found not-executed": func(context.Context, *cotal.Request) (any, error) { return nil, ep.Refuse(ep.NotFound, "no die") },
-		"conflict executed":      func(context.Context, *cotal.Request) (any, error) { return nil, &cotal.Error{Code: ep.Conflict} },
-		"internal executed":      func(context.Context, *cotal.Request) (any, error) { return 4, nil }, // violates the output schema
-		"internal unknown":       func(context.Context, *cotal.Request) (any, error) { panic("dropped") },
+		"ok":                        rolled,
+		"not-found not-executed":    func(context.Context, *cotal.Request) (any, error) { return nil, ep.Refuse(ep.NotFound, "no die") },
+		"conflict executed":         func(context.Context, *cotal.Request) (any, error) { return nil, &cotal.Error{Code: ep.Conflict} },
+		"internal executed":         func(context.Context, *cotal.Request) (any, error) { return 4, nil }, // violates the output schema
+		"internal unknown":          func(context.Context, *cotal.Request) (any, error) { panic("dropped") },
+		"deadline-exceeded unknown": func(context.Context, *cotal.Request) (any, error) { return nil, context.DeadlineExceeded },
+		"cancelled unknown":         func(context.Context, *cotal.Request) (any, error) { return nil, context.Canceled },
 		"resource-exhausted executed": func(context.Context, *cotal.Request) (any, error) {
 			return strings.Repeat("4", 2<<20), nil
 		},
@@ -129,6 +134,9 @@ func (r *callRig) outcomes(t *testing.T) {
 		ends(t, "handler", r.dice.Call(t.Context(), "roll", nil, nil), want)
 		r.wantRuns(t, want, 1)
 	}
+	r.answer(func(context.Context, *cotal.Request) (any, error) { return nil, errors.New("jammed") })
+	ends(t, "a plain error", r.dice.Call(t.Context(), "roll", nil, nil), "internal executed")
+	r.wantRuns(t, "a plain error", 1)
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	ends(t, "arguments", r.dice.Call(t.Context(), "roll", 6, nil), "bad-request not-executed")
@@ -193,6 +201,7 @@ func (r *callRig) targets(t *testing.T) {
 	former.UID, moved.MappingRevision = strings.Repeat("b", 26), 1<<40
 	nudge(r.dice, "expired not-executed", cotal.Target(ep.Owner, former))
 	nudge(r.dice, "expired not-executed", cotal.Target(ep.Owner, moved))
+	nudge(r.dice, "failed-precondition not-executed", cotal.Target(ep.Owner, former), cotal.Bind(ep.Incarnation{Instance: former.UID, Epoch: 1}))
 	nudge(r.dice, "permission-denied not-executed", cotal.Target(ep.Any, bob))
 	nudge(r.dice, "permission-denied not-executed", cotal.Target(ep.Child, bob))
 	r.wantRuns(t, "targets", 2)
@@ -211,6 +220,27 @@ func (r *callRig) targets(t *testing.T) {
 	nudge(family, "permission-denied not-executed", cotal.Target(ep.Child, r.alice.Self().Target()))
 	nudge(family, "permission-denied not-executed", cotal.Target(ep.Ledger, bob))
 	r.wantRuns(t, "checks", 1)
+}
+
+// handleTargets calls in the mode handle, whose grant pins the whole target. The instance checks only that the target is current.
+func (r *callRig) handleTargets(t *testing.T) {
+	r.answer(rolled)
+	def, self := diceAt("com.acme.pinned"), r.alice.Self()
+	def.Commands[3].Modes = []ep.Mode{ep.Handle}
+	s, _ := runDice(t, r.Connect(r.Endpoint(def)), r.handle)
+	current := r.Agent("pinned", nil).Self().Target()
+	former := current
+	former.UID = strings.Repeat("b", 26)
+	for want, target := range map[string]ep.Target{"ok": current, "expired not-executed": former} {
+		pinned := map[string]any{"handle": map[string]any{"tOwner": target.Owner, "tActor": target.Actor, "tUid": target.UID}}
+		params := granting(map[string]any{"endpoint": def.Endpoint,
+			"commands": []any{map[string]any{"name": "nudge", "class": "ephemeral", "rails": []any{"one"}, "targets": []any{pinned}}}})
+		params["owner"], params["actor"], params["uid"] = self.Principal().Owner, self.Principal().Actor, self.UID
+		caller := cotaltest.Must(rail.NewCaller(r.Dial("agent", "space", params), cotaltest.Name, self))(t)
+		_, err := caller.Call(t.Context(), rail.Call{Op: s.Contract.Commands["nudge"].Op(def.Endpoint), Mode: ep.Handle, Target: &target})
+		ends(t, "nudge", err, want)
+	}
+	r.wantRuns(t, "handle targets", 1)
 }
 
 func (r *callRig) cast(t *testing.T) {
@@ -272,15 +302,16 @@ func (r *callRig) nested(t *testing.T, conn *cotal.Conn) {
 	for inner, want := range map[string]string{"peek": "ok", "cheat": "permission-denied unknown", "melt": "permission-denied unknown"} {
 		r.answer(func(ctx context.Context, req *cotal.Request) (any, error) {
 			if req.Command.Name == "peek" {
-				return req.Correlation.Traceparent + req.Correlation.Baggage, nil
+				return req.Correlation.Traceparent + req.Correlation.Tracestate + req.Correlation.Baggage, nil
 			}
 			var out string
 			err := own.Call(ctx, inner, nil, &out)
 			return out, err
 		})
 		var got string
-		ends(t, inner, r.dice.Call(cotal.WithCorrelation(t.Context(), ep.Correlation{Traceparent: "00-1", Baggage: "k=v"}), "roll", nil, &got), want)
-		if want == "ok" && got != "00-1k=v" {
+		traced := cotal.WithCorrelation(t.Context(), ep.Correlation{Traceparent: "00-1", Tracestate: "s=t", Baggage: "k=v"})
+		ends(t, inner, r.dice.Call(traced, "roll", nil, &got), want)
+		if want == "ok" && got != "00-1s=tk=v" {
 			t.Errorf("the inner call has the correlation %q", got)
 		}
 	}

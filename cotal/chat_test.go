@@ -131,9 +131,10 @@ func TestChat(t *testing.T) {
 			run  func(*room)
 		}{
 			{"each message once", chatOnce}, {"kinds", chatKinds}, {"away", chatAway}, {"answers", chatAnswers}, {"tasks", chatTasks},
-			{"owner local", chatLocal}, {"discarded", chatDiscarded},
+			{"owner local", chatLocal}, {"discarded", chatDiscarded}, {"replayed once", chatReplayedOnce}, {"empty id", chatEmptyID},
 			{"leave", chatLeave}, {"refusals", chatRefusals}, {"history", chatHistory}, {"replay", chatReplay}, {"mentions", chatMentions},
 			{"roster", chatRoster}, {"largest", chatLargest}, {"junk", chatJunk}, {"slow reader", chatSlow}, {"successor", chatSuccessor},
+			{"cut off", chatCutOff},
 		} {
 			t.Run(reads+"/"+c.name, func(t *testing.T) { c.run(newRoom(t, s, fmt.Sprint(reads, i), reads)) })
 		}
@@ -151,6 +152,17 @@ func chatOnce(r *room) {
 	bob.Close()
 	r.send(cotal.Channel(r.name), "again") // only this arrives: the copies of the live messages were acknowledged
 	r.hear(r.space.Connect(r.bob), "again")
+}
+
+// chatReplayedOnce has a message arrive both in the replay of a join and as a durable copy.
+func chatReplayedOnce(r *room) {
+	r.member(r.bob, r.name)
+	r.member(r.bob, r.name+".far")
+	r.send(cotal.Channel(r.name), "away")
+	r.send(cotal.Channel(r.name+".far"), "last") // its copy arrives after that of the first
+	bob := r.space.Connect(r.bob)
+	r.join(bob, r.name)
+	r.hear(bob, "^away", "last")
 }
 
 func chatKinds(r *room) {
@@ -211,6 +223,29 @@ func chatTasks(r *room) {
 	r.hear(carol, "first")
 }
 
+// chatCutOff closes a reader at many moments around the arrival of a message. What it has not acknowledged must not wait for ack_wait,
+// whether it was read, was on its way, or was asked for by a call that the services begin late.
+func chatCutOff(r *room) {
+	other := r.reader("c")
+	for i := range 100 {
+		to, heir := cotal.Peer(r.name+"b"), r.bob
+		if i%2 == 1 {
+			to, heir = cotal.Role(r.name), other
+		}
+		r.send(to, fmt.Sprint(i))
+		bob := r.space.Connect(r.bob)
+		ctx, cancel := context.WithTimeout(r.Context(), time.Duration(i*i)*time.Microsecond/2)
+		for range bob.Messages(ctx) {
+			break
+		}
+		cancel()
+		bob.Close()
+		next := r.space.Connect(heir)
+		r.hear(next, fmt.Sprint(i))
+		next.Close()
+	}
+}
+
 func chatLeave(r *room) {
 	bob, ctx := r.space.Connect(r.bob), r.Context()
 	m := r.join(bob, r.name)
@@ -220,6 +255,9 @@ func chatLeave(r *room) {
 		r.Errorf("after the leave: %v, %v", left, m.Err())
 	}
 	r.send(cotal.Channel(r.name), "gap")
+	if diff := cmp.Diff([]string{"member", "gap"}, r.history(bob, r.name, time.Time{})); diff != "" {
+		r.Errorf("the history after the leave (-want +got)\n%s", diff)
+	}
 	r.member(r.bob, r.name)
 	r.send(cotal.Channel(r.name), "back")
 	r.hear(bob, "member", "back")
@@ -234,9 +272,15 @@ func chatRefusals(r *room) {
 	r.refused(err, ep.PermissionDenied)
 	_, err = bob.Join(ctx, ">")
 	r.refused(err, ep.PermissionDenied)
+	for _, pattern := range []string{r.name + ".>.x", r.name + ".x>", r.name + ".x*"} {
+		_, err = bob.Join(ctx, pattern)
+		r.refused(err, ep.BadRequest)
+	}
+	r.join(bob, r.name+".*.>")
 	r.join(bob, r.name)
 	r.refused(bob.Send(ctx, cotal.Channel(r.name), "no"), ep.PermissionDenied)
-	for _, to := range []cotal.Destination{cotal.Channel(r.name + ".*"), cotal.Channel("$JS.API.INFO"), cotal.Peer("a b"), cotal.Role(">"), {}} {
+	for _, to := range []cotal.Destination{cotal.Channel(r.name + ".*"), cotal.Channel(r.name + ".>"), cotal.Channel("$JS.API.INFO"),
+		cotal.Peer("a b"), cotal.Role(">"), {}} {
 		r.refused(r.alice.Send(ctx, to, "no"), ep.BadRequest)
 	}
 	r.refused(r.alice.Send(ctx, cotal.Channel(r.name), strings.Repeat("x", 9<<20)), ep.ResourceExhausted)

@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/creds"
 	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -35,6 +36,8 @@ type Option func(*options) error
 type options struct {
 	file creds.File
 	nats []nats.Option
+
+	oneTask bool
 
 	plane exchange.Client
 	login *login // set instead of file
@@ -68,6 +71,10 @@ func NATS(more ...nats.Option) Option {
 	return func(o *options) error { o.nats = append(o.nats, more...); return nil }
 }
 
+// OneTask makes [Conn.Messages] fetch a task of the role only after the last one got its [Message.Ack] or [Message.Nak]. Use it if the
+// program reads messages ahead of its work, so that it keeps no tasks from the role's other holders. It needs a single loop over Messages.
+func OneTask() Option { return func(o *options) error { o.oneTask = true; return nil } }
+
 // Conn is an agent's connection to its space. It is safe for concurrent use.
 type Conn struct {
 	options
@@ -90,7 +97,8 @@ type Conn struct {
 	sessions sync.RWMutex // each session holds a read lock until it has told its peer that life has ended
 }
 
-// Connect connects as the credential's principal. If url is empty, it uses the URL in the credential file, or else nats.DefaultURL.
+// Connect connects as the credential's principal. If url is empty, it uses the URL in the credential file, or else nats.DefaultURL. url
+// may be a join link of the credential's space (§10). Its channels are not joined.
 func Connect(url string, opts ...Option) (*Conn, error) {
 	c := new(Conn)
 	for _, opt := range opts {
@@ -112,8 +120,11 @@ func Connect(url string, opts ...Option) (*Conn, error) {
 	if c.space == "" || !c.self.Valid() {
 		return nil, declined(ep.Unauthenticated, "the credential has the profile %.40q; use the credential of an agent or an endpoint", c.agent.Tag("profile"))
 	}
-	c.life, c.end = context.WithCancelCause(context.Background())
 	var err error
+	if c.url, err = c.follow(c.url); err != nil {
+		return nil, err
+	}
+	c.life, c.end = context.WithCancelCause(context.Background())
 	if c.nc, err = c.dial(c.agent); err == nil {
 		c.caller, err = rail.NewCaller(c.nc, c.space, c.self)
 	}
@@ -122,6 +133,23 @@ func Connect(url string, opts ...Option) (*Conn, error) {
 		return nil, err
 	}
 	return c, nil
+}
+
+// follow returns the server of a join link, and any other address unchanged.
+func (c *Conn) follow(address string) (string, error) {
+	if !wire.IsLink(address) {
+		return address, nil
+	}
+	switch link, err := wire.ParseLink(address); {
+	case err != nil:
+		return "", declined(ep.BadRequest, "%v", err)
+	case link.Token+link.User+link.Password != "":
+		return "", declined(ep.BadRequest, "the join link has a login, which cannot be used together with a credential")
+	case link.Space != string(c.space):
+		return "", declined(ep.BadRequest, "the join link is for space %s, but the credential is for %s", link.Space, c.space)
+	default:
+		return link.Server, nil
+	}
 }
 
 // onClose registers a function for Close to run. The functions run in reverse order.

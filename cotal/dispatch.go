@@ -14,8 +14,25 @@ import (
 type Check func(ctx context.Context, r *Request) error
 
 // Authorize sets the check for the mode child or ledger. A grant in those modes only lets a caller send the request (§13.2), so without a
-// check every such call is refused. Call it before [Service.Run].
+// check every such call is refused. The services verify the mode of a submission themselves. Call it before [Service.Run].
 func (s *Service) Authorize(mode ep.Mode, check Check) { s.checks[mode] = check }
+
+// AsRecorded is the [Check] that the services apply to submissions. In the mode child, the caller must have spawned the target through the
+// manager. In the mode ledger, the caller's current grants must have that mode for the command and the target's owner.
+func AsRecorded(ctx context.Context, r *Request) error {
+	if !r.Mode.NeedsRelation() {
+		return errors.New("only the modes child and ledger are recorded")
+	}
+	var answer ep.Related
+	name, err := ep.Marshal(ep.Relation{Mode: r.Mode, Endpoint: r.service.Endpoint, Command: r.Command.Name, Caller: r.Caller, Target: r.Target.Caller()})
+	if err == nil {
+		_, err = r.service.conn.readOne(ctx, ep.OfRelation, string(name), &answer)
+	}
+	if err == nil && !answer.Holds {
+		return errors.New(answer.Why)
+	}
+	return err
+}
 
 // serve returns the function that answers an ephemeral command. This package implements the reserved commands itself.
 func (j *journal) serve(command string) rail.Handler {
@@ -46,7 +63,7 @@ func (s *Service) answer(ctx context.Context, in *rail.Request) (any, error) {
 		if err := check(ctx, r); err != nil {
 			return nil, ep.Refuse(ep.PermissionDenied, "%s may not act on that target: %v", a.Caller.ID, err)
 		}
-	} else if a.Mode == ep.Child || a.Mode == ep.Ledger {
+	} else if a.Mode.NeedsRelation() {
 		return nil, ep.Refuse(ep.PermissionDenied, "this instance has no check for the mode %s", a.Mode)
 	}
 	return s.execute(ctx, r)
@@ -96,7 +113,7 @@ func (s *Service) describe(ctx context.Context, in *rail.Request) (any, error) {
 	d := ep.Descriptor{Endpoint: s.Endpoint, Owner: s.spec.Owner, ClusterDigests: s.spec.ClusterDigests, Protocol: s.spec.Protocol,
 		Public: !s.spec.Private, Commands: s.Contract.Names()}
 	if d.Public {
-		return d, nil
+		return d.Answer(s.Contract), nil
 	}
 	var granted ep.Granted
 	if seq, err := s.conn.readOne(ctx, ep.OfGrants, in.Address.Caller.Tokens(), &granted); err != nil {
@@ -110,5 +127,5 @@ func (s *Service) describe(ctx context.Context, in *rail.Request) (any, error) {
 	d.ClusterDigests = slices.DeleteFunc(slices.Clone(d.ClusterDigests), func(digest string) bool {
 		return !slices.ContainsFunc(d.Commands, func(name string) bool { return s.Contract.Commands[name].Cluster == digest })
 	})
-	return d, nil
+	return d.Answer(s.Contract), nil
 }

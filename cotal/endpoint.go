@@ -42,7 +42,7 @@ func (e *Endpoint) describe(ctx context.Context) error {
 	}
 	if err != nil {
 		return err
-	} else if err := ep.Unmarshal(answer.Data, &e.Descriptor); err != nil || e.Descriptor.Endpoint != e.Name {
+	} else if e.Descriptor, err = ep.ParseDescriptor(answer.Data); err != nil || e.Descriptor.Endpoint != e.Name {
 		return declined(ep.Internal, "the answer of %s to describe is not a descriptor of that endpoint", e.Name)
 	}
 	e.By = answer.By

@@ -89,8 +89,8 @@ func (e *Endpoint) subscribe(topic string) *feed {
 	})
 	full, reconnects := false, c.nc.Stats().Reconnects
 	sub, err := c.nc.Subscribe(subject, func(msg *nats.Msg) {
-		// A client can make JetStream send stored messages to any subscription. Such messages keep their original subject or have a stream
-		// header.
+		// A client can make JetStream send stored messages to any subscription. Those of a consumer keep their original subject. Those
+		// of a Direct Get have a stream header unless it asks for no_hdr, so no untrusted profile has one.
 		if !ep.Covers(subject, msg.Subject) || msg.Header.Get(nats.JSStream) != "" {
 			return
 		}

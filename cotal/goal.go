@@ -3,9 +3,11 @@ package cotal
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"iter"
 	"strconv"
+	"time"
 
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -80,11 +82,12 @@ func withOutcome(failure *Error, fact any) *Error {
 
 // parseEnd parses the terminal fact strictly, and checks that it matches the decision that accepted the submission.
 func (s *Submission) parseEnd(data []byte) (end ep.Result, err error) {
+	sourceSeq := s.Decision.SourceSeq // a goal's result names none
 	switch {
 	case s.Decision.Pool() != "":
-		end, err = poolEnd(data)
+		end, sourceSeq, err = poolEnd(data)
 	case s.GoalID == "":
-		end, err = effectEnd(data)
+		end, sourceSeq, err = effectEnd(data)
 	default:
 		if err = ep.UnmarshalClosed(data, &end); err == nil && end.Data != nil {
 			if digest, _ := ep.DigestOf(end.Data); digest != end.OutcomeDigest {
@@ -92,7 +95,7 @@ func (s *Submission) parseEnd(data []byte) (end ep.Result, err error) {
 			}
 		}
 	}
-	if err == nil && (end.V != 1 || end.Fingerprint != s.Decision.Fingerprint || !end.State.Terminal()) {
+	if err == nil && (end.V != 1 || end.Fingerprint != s.Decision.Fingerprint || sourceSeq != s.Decision.SourceSeq || !end.State.Terminal()) {
 		err = errors.New("it does not match the acceptance")
 	}
 	if err != nil {
@@ -101,26 +104,26 @@ func (s *Submission) parseEnd(data []byte) (end ep.Result, err error) {
 	return end, nil
 }
 
-func poolEnd(data []byte) (ep.Result, error) {
+func poolEnd(data []byte) (_ ep.Result, sourceSeq uint64, err error) {
 	var f ep.Settlement
-	err := ep.UnmarshalClosed(data, &f)
+	err = ep.UnmarshalClosed(data, &f)
 	state := map[string]ep.State{ep.WorkCommitted: ep.GoalSucceeded, ep.WorkExpired: ep.GoalExpired, ep.WorkRetired: ep.GoalCancelled}[f.Disposition]
 	if state == ep.GoalSucceeded && f.Error != nil {
 		state = ep.GoalFailed
 	}
-	return ep.Result{V: f.V, Fingerprint: f.Fingerprint, State: state, Data: f.Data, Error: f.Error, TS: f.TS}, err
+	return ep.Result{V: f.V, Fingerprint: f.Fingerprint, State: state, Data: f.Data, Error: f.Error, TS: f.TS}, f.SourceSeq, err
 }
 
-func effectEnd(data []byte) (ep.Result, error) {
+func effectEnd(data []byte) (end ep.Result, sourceSeq uint64, err error) {
 	var f ep.Effect
-	err := ep.UnmarshalClosed(data, &f)
-	end := ep.Result{V: f.V, Fingerprint: f.Fingerprint, TS: f.TS}
+	err = ep.UnmarshalClosed(data, &f)
+	end = ep.Result{V: f.V, Fingerprint: f.Fingerprint, TS: f.TS}
 	if f.Outcome == "ran" && f.Cancelled == nil {
 		end.State = ep.GoalSucceeded
 	} else if f.Outcome == "cancelled" && f.Cancelled != nil {
 		end.State = ep.GoalCancelled
 	}
-	return end, err
+	return end, f.SourceSeq, err
 }
 
 // Status returns what the work is doing now. Only a goal has intermediate states.
@@ -197,4 +200,16 @@ func (s *Submission) Resume(ctx context.Context, token, answerID string) error {
 // conflict unless it repeats the first call's [ID]. answerID refers to an answer stored elsewhere, and may be "".
 func (e *Endpoint) Resume(ctx context.Context, token, answerID string, opts ...CallOption) error {
 	return e.Call(ctx, ep.Resume, ep.ResumeArgs{Token: token, AnswerID: answerID}, nil, opts...)
+}
+
+// SignResume signs a resume (§13.10), and returns the option with which its holder presents it to [Endpoint.Resume]. It fills in the seal,
+// the times and the nonce. The key's anchor needs the role resume for the endpoint.
+func (i Issuer) SignResume(r ep.SignedResume, lifetime time.Duration) (CallOption, error) {
+	if i.Key == nil {
+		return nil, declined(ep.BadRequest, "the issuer has no key")
+	}
+	signer, now := ep.Signer{Space: ep.Space(i.Space), KeyID: i.KeyID, Key: i.Key}, time.Now()
+	r.Seal, r.IssuedAt, r.Expires, r.Nonce = signer.Seal(), now.UnixMilli(), now.Add(lifetime).UnixMilli(), rand.Text()
+	signed, err := signer.Sign(r)
+	return inSlot(func(s *ep.Slot) { s.Resume = signed }), err
 }

@@ -100,7 +100,11 @@ func (j *journal) stop(patience context.Context) {
 
 // pull passes deliveries to take. It fetches no more than there are free handlers, and leaves the rest to other instances.
 func (j *journal) pull(d *store.Durable, take func(*store.Delivery)) {
-	defer d.Close()
+	defer func() {
+		for _, m := range d.Drain() {
+			j.later(m.Reply, 0)
+		}
+	}()
 	for reconnects := d.Conn.Stats().Reconnects; j.acquire(j.intake) == nil; {
 		<-j.slots
 		batch, err := d.Fetch(j.intake, max(cap(j.slots)-len(j.slots), 1), pullWait)

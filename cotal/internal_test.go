@@ -41,6 +41,33 @@ func TestScatterClasses(t *testing.T) {
 	}
 }
 
+// The contract is put in the cache, because a definition always declares an effect.
+func TestEffectUnderEachProtocol(t *testing.T) {
+	for _, tt := range []struct {
+		v              int
+		declared, want string
+	}{
+		{2, ep.Read, ep.Read}, {2, ep.Write, ep.Write}, {2, "", string(ep.ContractInvalid)},
+		{1, ep.Read, ep.Write}, {1, "", ep.Write},
+	} {
+		contract, _, err := ep.Definition{Endpoint: "com.acme.dice", Commands: []ep.CommandDefinition{{Declaration: ep.Declaration{Name: "roll"}}}}.Build()
+		if err != nil {
+			t.Fatal(err)
+		}
+		contract.Commands["roll"].Effect = tt.declared
+		e := &Endpoint{conn: new(Conn), Descriptor: ep.Descriptor{ClusterDigests: contract.Digests}}
+		e.Descriptor.Protocol.V = tt.v
+		e.conn.contracts.use(contract.Digests, contract)
+		got := string(ep.CodeOf(e.resolve(t.Context())))
+		if got == "" {
+			got = e.Effect("roll")
+		}
+		if diff := cmp.Diff(tt.want, got); diff != "" {
+			t.Errorf("protocol %d with the effect %q (-want +got):\n%s", tt.v, tt.declared, diff)
+		}
+	}
+}
+
 func TestContractCacheIsBounded(t *testing.T) {
 	var k contracts
 	name := func(i int) []string { return []string{fmt.Sprint(i)} }
@@ -50,5 +77,21 @@ func TestContractCacheIsBounded(t *testing.T) {
 	}
 	if len(k.kept) != maxContracts || k.use(name(0), nil) == nil || k.use(name(1), nil) != nil {
 		t.Errorf("got %d contracts, want %d, without the one that was used least recently", len(k.kept), maxContracts)
+	}
+}
+
+// TestEndMatchesItsAcceptance covers terminal facts that the commit service never writes.
+func TestEndMatchesItsAcceptance(t *testing.T) {
+	const spine = `{"v":1,"id":"a","caller":{"id":"local.ann","lifecycleUid":"aaaaaaaaaaaaaaaaaaaaaaaaaa"},"ts":1,"fingerprint":%q,"sourceSeq":%d,%s}`
+	for route, outcome := range map[string]string{"effects": `"outcome":"ran"`, "pool.main": `"disposition":"committed"`} {
+		s := &Submission{ID: "a", Decision: &ep.Decision{Route: route, Fingerprint: "f", SourceSeq: 7}}
+		var got []bool
+		for _, fact := range []string{fmt.Sprintf(spine, "f", 7, outcome), fmt.Sprintf(spine, "f", 8, outcome), fmt.Sprintf(spine, "g", 7, outcome)} {
+			end, err := s.parseEnd([]byte(fact))
+			got = append(got, err == nil && end.State == ep.GoalSucceeded)
+		}
+		if diff := cmp.Diff([]bool{true, false, false}, got); diff != "" {
+			t.Errorf("%s: its own fact, another sequence, another fingerprint (-want +got)\n%s", route, diff)
+		}
 	}
 }

@@ -130,7 +130,8 @@ func (m *Membership) subscribe(ctx context.Context) error {
 	for c.nc.IsConnected() {
 		before := c.nc.LastError()
 		sub, err := c.nc.Subscribe(subject, func(msg *nats.Msg) {
-			// A consumer or a Direct Get can send a stored message to any subscription (§9).
+			// A consumer or a Direct Get can send a stored message to any subscription (§9). A Direct Get with no_hdr passes this check, so
+			// no untrusted profile has one.
 			if ep.Covers(subject, msg.Subject) && !strings.HasPrefix(msg.Reply, "$JS.ACK.") && msg.Header.Get(nats.JSStream) == "" {
 				r.hear(liveMessage{msg, m})
 			}

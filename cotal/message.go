@@ -2,6 +2,7 @@ package cotal
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
@@ -46,6 +47,9 @@ func (m *Message) Ack() error { return m.answer(store.Ack) }
 // Nak asks for immediate redelivery of a durable message. A role's task may then go to any holder of the role.
 func (m *Message) Nak() error { return m.answer(store.Nak) }
 
+// Repeats reports whether m is another delivery of a message that the same connection has yielded before. It needs no id.
+func (m *Message) Repeats(earlier *Message) bool { return m.state != nil && m.state == earlier.state }
+
 func (m *Message) answer(answer string) error {
 	if m.receiver == nil {
 		return nil
@@ -59,7 +63,7 @@ func (c *Conn) open(item ep.Stored) (*Message, error) {
 	d, err := wire.Boundary{Open: true}.Receive(item.Subject, item.Data)
 	if err != nil {
 		return nil, discarded(item, err)
-	} else if d.Subject.Space != string(c.space) || d.Message.ID == "" {
+	} else if d.Subject.Space != string(c.space) || d.Message.ID == "" && !hasID(item.Data) {
 		return nil, discarded(item, errors.New("it has no id, or belongs to another space"))
 	}
 	m := &Message{CotalMessage: d.Message, Kind: d.Kind}
@@ -67,6 +71,12 @@ func (c *Conn) open(item ep.Stored) (*Message, error) {
 		m.To = d.Subject.Recipient.Dot()
 	}
 	return m, nil
+}
+
+// hasID tells an empty id, which the reference implementation delivers, from a missing one.
+func hasID(message []byte) bool {
+	var members map[string]any
+	return json.Unmarshal(message, &members) == nil && members["id"] != nil
 }
 
 // ErrDiscarded is wrapped by the error that reports an invalid message. Such a message is not delivered to any reader (§4).

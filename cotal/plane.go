@@ -3,6 +3,7 @@ package cotal
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"slices"
 	"time"
@@ -37,13 +38,28 @@ func (c *Conn) askPlane(ctx context.Context, route string, in, out any) error {
 }
 
 // dialBearer connects with a login token of the plane. The caller closes the connection, and c outlives it.
-func (c *Conn) dialBearer(b exchange.Bearer) (*nats.Conn, error) {
+func (c *Conn) dialBearer(b exchange.Bearer, more ...nats.Option) (*nats.Conn, error) {
 	_, login := b.Login()
 	nc, err := nats.Connect(c.url, slices.Concat([]nats.Option{nats.Name("cotal bearer"), nats.ReconnectBufSize(-1),
-		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}, c.nats, login,
+		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}, c.nats, login, more,
 		[]nats.Option{nats.ClosedHandler(nil)})...) // the user's ClosedHandler is meant for c, not for this connection
 	if err != nil {
 		return nil, ep.Errorf(ep.Unavailable, ep.Unknown, "connect with the plane's login token: %v", err)
 	}
 	return nc, nil
+}
+
+// dialRenewing is dialBearer for a connection that outlasts its login token. It calls renew at a reconnect, once the token is about to expire.
+func (c *Conn) dialRenewing(b exchange.Bearer, renew func() (exchange.Bearer, error)) (*nats.Conn, error) {
+	id := rand.Text()
+	user := func() (string, string) { // nats.go never calls this concurrently
+		if time.Until(b.Expires) < time.Minute {
+			if next, err := renew(); err == nil {
+				b = next
+			}
+		}
+		return id, b.Token
+	}
+	return c.dialBearer(b, nats.UserInfo("", ""), nats.UserInfoHandler(user), nats.CustomInboxPrefix("_INBOX_"+id), nats.IgnoreAuthErrorAbort(),
+		nats.MaxReconnects(maxReconnects))
 }

@@ -30,7 +30,7 @@ const (
 // SetStatus publishes the principal's presence, and repeats it every 2 s until Close (§6).
 func (c *Conn) SetStatus(ctx context.Context, status wire.PresenceStatus, activity string) error {
 	p := wire.Presence{Status: status, Activity: activity, LifecycleUID: c.self.UID, TS: float64(time.Now().UnixMilli()),
-		Card: wire.AgentCard{ID: c.self.ID, Name: c.self.Principal().Actor, Kind: wire.CardAgent, Role: c.role(ctx), ProtocolVersion: "0.4"}}
+		Card: wire.AgentCard{ID: c.self.ID, Name: c.self.Principal().Actor, Kind: wire.CardAgent, Role: c.role(ctx), ProtocolVersion: wire.ProtocolVersion}}
 	if len(c.file.Users) > 1 {
 		p.Card.Kind = wire.CardEndpoint
 	}
@@ -43,7 +43,9 @@ func (c *Conn) SetStatus(ctx context.Context, status wire.PresenceStatus, activi
 	ch := c.messaging()
 	ch.beating.Lock()
 	defer ch.beating.Unlock()
+	p.Attention = ch.presence.Attention
 	err := c.unlessRefused(ctx, c.presenceSubject(c.self.ID), "publish its presence", func(ctx context.Context) error {
+		body, _ := ep.Marshal(p) // checked above
 		_, err := store.Bucket(c.nc, c.space.Bucket("presence")).Append(ctx, c.self.ID, body, nil)
 		return err
 	})
@@ -54,6 +56,19 @@ func (c *Conn) SetStatus(ctx context.Context, status wire.PresenceStatus, activi
 		c.onClose(c.beat)
 	}
 	ch.presence = p
+	return nil
+}
+
+// SetAttention tells peers which messages the principal prefers, from its next heartbeat or [Conn.SetStatus] on. It filters nothing. Each
+// connection begins as open (§6).
+func (c *Conn) SetAttention(mode wire.AttentionMode) error {
+	if mode != wire.AttentionOpen && mode != wire.AttentionDND && mode != wire.AttentionFocus {
+		return declined(ep.BadRequest, "the attention mode must be open, dnd or focus, not %.32q", mode)
+	}
+	ch := c.messaging()
+	ch.beating.Lock()
+	defer ch.beating.Unlock()
+	ch.presence.Attention = mode
 	return nil
 }
 
@@ -73,7 +88,7 @@ func (c *Conn) beat() {
 	ch.beating.Lock()
 	defer ch.beating.Unlock()
 	if ch.presence.TS = float64(time.Now().UnixMilli()); c.life.Err() != nil {
-		ch.presence.Status, ch.presence.Activity = wire.StatusOffline, ""
+		ch.presence.Status, ch.presence.Activity, ch.presence.Attention = wire.StatusOffline, "", ""
 	}
 	body, _ := ep.Marshal(ch.presence) // cannot fail: SetStatus marshalled the same value
 	_ = c.nc.Publish(c.presenceSubject(c.self.ID), body)
@@ -90,7 +105,9 @@ func (c *Conn) Roster(ctx context.Context) ([]wire.Presence, error) {
 	}
 	err := read(ctx, func(key string, data []byte) {
 		if p, ok := backlog.ParsePresence(key, data); ok {
-			p.Status = p.At(time.Now(), wire.LivenessWindow)
+			if p.Status = p.At(time.Now(), wire.LivenessWindow); p.Status == wire.StatusOffline {
+				p.Attention = ""
+			}
 			peers[key] = p
 		} else {
 			delete(peers, key)

@@ -3,6 +3,7 @@ package cotal
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/cotalctl/cotalctl/cotal/store"
@@ -32,7 +33,7 @@ func (r *receiver) start() {
 // pump reads the durables of one kind. It has unacknowledged messages redelivered at its start (those of an earlier connection) and at its
 // end (its own), so that they do not wait for ack_wait.
 func (r *receiver) pump(of string, limit int, answered <-chan struct{}) {
-	life, release := r.conn.life, true
+	life, release, polled := r.conn.life, true, false
 	for failures, warned := 0, false; life.Err() == nil; {
 		if of == ep.OfTasks && !release { // fetch a task only on demand: a buffered task is unavailable to the role's other holders
 			select {
@@ -46,6 +47,7 @@ func (r *receiver) pump(of string, limit int, answered <-chan struct{}) {
 			q = ep.Query{Of: of, Release: true}
 		}
 		err := r.forward(life, q)
+		polled = polled || !release // even a poll that failed may have taken messages
 		switch {
 		case err == nil:
 			failures, warned, release = 0, false, false
@@ -63,7 +65,7 @@ func (r *receiver) pump(of string, limit int, answered <-chan struct{}) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
 	defer cancel()
-	if <-answered; !release && r.conn.nc.IsConnected() {
+	if <-answered; polled && r.conn.nc.IsConnected() {
 		_, _ = r.conn.readMessages(ctx, ep.Query{Of: of, Release: true})
 	}
 }
@@ -84,10 +86,21 @@ func (r *receiver) forward(ctx context.Context, q ep.Query) error {
 	return err
 }
 
-// resolve fetches the message that a durable copy refers to. If the channel has dropped that message, the item is treated as junk.
+// resolve fetches the message that a durable copy refers to. If the channel has dropped that message, or the principal may no longer read
+// the channel, the item is treated as junk.
 func (r *receiver) resolve(ctx context.Context, item *ep.Stored) error {
 	origin, _ := wire.ParseSubject(item.Subject)
-	if len(item.Data) > 0 || origin.Kind != wire.KindChat {
+	if origin.Kind != wire.KindChat {
+		return nil
+	}
+	if r.conn.messaging().direct() && r.conn.listsGrants() { // the channel may have been dropped since the copy was made (§7)
+		readable, _, _ := r.conn.Channels(ctx) // it reads them from the JWT
+		if !slices.ContainsFunc(readable, func(pattern string) bool { return ep.Covers(pattern, origin.Channel) }) {
+			item.Data = nil
+			return nil
+		}
+	}
+	if len(item.Data) > 0 {
 		return nil
 	}
 	page, err := r.conn.readMessages(ctx, ep.Query{Of: ep.OfChannel, Name: origin.Channel, After: item.Seq - 1, Max: 1})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cotal/backlog"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -28,12 +29,14 @@ type receiver struct {
 
 	live      chan liveMessage
 	liveBytes atomic.Int64
-	dropped   atomic.Int64
+	dropped   atomic.Int64     // since the reader was last told
+	reported  atomic.Int64     // before that
 	durable   chan durableItem // unbuffered: a slow reader leaves the messages in the broker
 	demand    chan struct{}    // ready only while a reader waits
 	notices   chan error
-	wake      chan struct{} // signals a new backfill
-	later     chan answer   // verdicts to send in the background
+	wake      chan struct{}        // signals a new backfill, or that the task is answered
+	later     chan answer          // verdicts to send in the background
+	task      atomic.Pointer[seen] // with [OneTask], the task that the reader has not answered
 
 	mu           sync.Mutex
 	backfills    []*backfill
@@ -61,8 +64,8 @@ func newReceiver(c *Conn) *receiver {
 		notices: make(chan error, maxNotices), wake: make(chan struct{}, 1), later: make(chan answer, store.MaxBatch), recent: map[[16]byte]*seen{}}
 }
 
-// Messages yields the messages of joined channels, direct messages, and the tasks of the principal's role, each id once. It also yields the
-// durable copies of channels that the principal joined on an earlier connection and has not left.
+// Messages yields the messages of joined channels, direct messages, and the tasks of the principal's role. It drops duplicates by their id,
+// unless that is empty. It also yields the durable copies of channels that the principal joined on an earlier connection and has not left.
 //
 // The loop may continue after an error, which reports dropped live messages ([ep.ResourceExhausted]), an unreadable durable,
 // [ErrDiscarded] or [ErrNoBackstop]. The sequence ends with ctx or with the connection, and the last error says which. Concurrent loops each get a share of
@@ -84,9 +87,13 @@ func (c *Conn) Messages(ctx context.Context) iter.Seq2[*Message, error] {
 	}
 }
 
+// Dropped returns how many live messages [Conn.Messages] has reported as dropped so far.
+func (c *Conn) Dropped() int64 { return c.messaging().receiver.reported.Load() }
+
 // next returns the next message or error. Both results may be nil.
 func (r *receiver) next(ctx context.Context) (*Message, error) {
 	if n := r.dropped.Swap(0); n > 0 {
+		r.reported.Add(n)
 		return nil, ep.Errorf(ep.ResourceExhausted, ep.Executed, "the reader is too slow: %d live messages were dropped; durable ones still arrive", n)
 	}
 	select {
@@ -97,11 +104,15 @@ func (r *receiver) next(ctx context.Context) (*Message, error) {
 	if m, busy, err := r.backfill(ctx); busy {
 		return m, err
 	}
+	demand := r.demand
+	if r.task.Load() != nil {
+		demand = nil
+	}
 	select {
 	case <-ctx.Done():
 	case <-r.conn.Done():
 	case <-r.wake:
-	case r.demand <- struct{}{}:
+	case demand <- struct{}{}:
 	case err := <-r.notices:
 		return nil, err
 	case item := <-r.durable:
@@ -144,9 +155,16 @@ func (r *receiver) admit(item durableItem) *Message {
 		r.notify(err)
 		return nil
 	}
-	sum := sha256.Sum256([]byte(item.Subject + " " + m.ID)) // include the subject, so that a sender cannot suppress another's message by reusing its id
+	id := item.Subject + " " + m.ID // include the subject, so that a sender cannot suppress another's message by reusing its id
+	if m.ID == "" {                 // as in the reference implementation it has no duplicates, but its stored copy can be delivered again
+		id = " " + backlog.Entry(item.Receipt)
+	}
+	sum := sha256.Sum256([]byte(id))
 	r.mu.Lock()
-	state, known := r.lookUp([16]byte(sum[:]))
+	state, known := new(seen), false
+	if m.ID != "" || item.Receipt != "" {
+		state, known = r.lookUp([16]byte(sum[:]))
+	}
 	again := state.answer == store.Nak && item.Receipt != "" ||
 		state.answer == "" && item.Receipt != "" && backlog.Entry(item.Receipt) == backlog.Entry(state.receipt)
 	acked := state.answer == store.Ack
@@ -163,7 +181,9 @@ func (r *receiver) admit(item durableItem) *Message {
 	if known && !again {
 		return nil
 	}
-	m.receiver, m.state = r, state
+	if m.receiver, m.state = r, state; r.conn.oneTask && item.of == ep.OfTasks {
+		r.task.Store(state)
+	}
 	return m
 }
 
@@ -190,5 +210,9 @@ func (r *receiver) answer(state *seen, verdict string) error {
 	}
 	state.answer = verdict
 	r.mu.Unlock()
-	return r.send(r.conn.life, a)
+	err := r.send(r.conn.life, a)
+	if r.task.CompareAndSwap(state, nil) {
+		wake.Up(r.wake)
+	}
+	return err
 }

@@ -109,7 +109,7 @@ func (r *run) start(m *store.Delivery) {
 		return
 	}
 	r.runs.Go(func() {
-		answer, err := r.settle(r.intake, r.step(ep.StepClaim))
+		answer, err := r.claim()
 		if err == nil && r.has(answer) {
 			answer, err = r.supervise(answer)
 		} else {
@@ -129,6 +129,27 @@ func (r *run) start(m *store.Delivery) {
 		r.drop(m) // drop first, so that the redelivery finds no active run
 		r.later(m.Reply, pause)
 	})
+}
+
+// claim asks the commit service for the work, and retries until the instance stops. A stop does not cancel the request in flight: if the
+// service granted it, other instances would have to wait for the claim to expire. Instead, claim waits for the answer and yields the work.
+func (r *run) claim() (answer ep.Settled, err error) {
+	err = r.conn.retry(r.intake, 0, func(ctx context.Context) (err error) {
+		deadline, _ := ctx.Deadline()
+		ctx, cancel := context.WithDeadline(r.work, deadline)
+		defer cancel()
+		answer, err = r.settleOnce(ctx, r.step(ep.StepClaim))
+		return err
+	})
+	if err != nil || !r.has(answer) {
+		return answer, err
+	} else if answer.Lease != nil {
+		r.template.Lease.FencingToken = answer.Lease.FencingToken
+	}
+	if stopping := r.intake.Err(); stopping != nil {
+		return r.yield(stopping)
+	}
+	return answer, nil
 }
 
 func (r *run) takeSlot(ctx context.Context) (err error) {
@@ -154,7 +175,7 @@ func (r *run) freeSlot() {
 func (r *run) supervise(granted ep.Settled) (ep.Settled, error) {
 	var changed chan struct{}
 	if l := granted.Lease; l != nil {
-		r.request.Attempt, r.template.Lease.FencingToken = l.FencingToken, l.FencingToken
+		r.request.Attempt = l.FencingToken
 	} else if r.request.Attempt = granted.Claim.Attempt; r.request.GoalID != "" {
 		var stop func()
 		changed, stop = r.changes.listen(r.request.Key)

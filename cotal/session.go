@@ -2,6 +2,7 @@ package cotal
 
 import (
 	"context"
+	"encoding/json"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -53,9 +54,17 @@ func (c *Conn) OpenSession(ctx context.Context, grant session.Grant) (*session.S
 
 // Session calls a command whose answer is a session grant, and opens the session.
 func (e *Endpoint) Session(ctx context.Context, command string, args any, opts ...CallOption) (*session.Session, error) {
-	var grant session.Grant
-	if err := e.Call(ctx, command, args, &grant, opts...); err != nil {
+	var answer json.RawMessage
+	if err := e.Call(ctx, command, args, &answer, opts...); err != nil {
 		return nil, err
+	}
+	var grant session.Grant
+	err := ep.Unmarshal(answer, &grant)
+	if err == nil {
+		_, err = grant.Claims()
+	}
+	if err != nil {
+		return nil, ep.AsReceived(ep.Errorf(ep.ContractInvalid, ep.Executed, "%s has run, but offers no session: %v", command, err))
 	}
 	return e.conn.root().OpenSession(ctx, grant)
 }

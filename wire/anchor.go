@@ -14,7 +14,7 @@ const (
 )
 
 // anchorRoles are all roles of §13.10.
-var anchorRoles = []string{roleHandles, RoleTraits, RoleReceipts, "resume", roleSessions, "authz-slots", RoleObligations, "payments"}
+var anchorRoles = []string{roleHandles, RoleTraits, RoleReceipts, RoleResume, roleSessions, "authz-slots", RoleObligations, "payments"}
 
 var (
 	roleGrammar   = tokenGrammar{"role", lazy.Regexp(`^(` + strings.Join(anchorRoles, "|") + `)$`), 0, "one of " + strings.Join(anchorRoles, ", ")}

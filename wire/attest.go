@@ -7,6 +7,7 @@ const (
 	RoleTraits      = "traits"
 	RoleReceipts    = "receipts"
 	RoleObligations = "obligations"
+	RoleResume      = "resume"
 )
 
 // Attestation holds what a signed artifact says about its own signature. The parser of each artifact type fills it in.

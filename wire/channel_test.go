@@ -94,7 +94,10 @@ func TestResolveRefuses(t *testing.T) {
 			t.Errorf("%+v %+v: got %+v, want an error", tt.channel, tt.defaults, got)
 		}
 	}
-	if _, err := wire.Resolve(&wire.ChannelConfig{Description: strings.Repeat("é", 200)}, nil); err != nil {
-		t.Errorf("description of 200 characters: %v", err)
+	for _, good := range []wire.ChannelConfig{{Description: strings.Repeat("é", 200)}, {Instructions: strings.Repeat("é", 2000)},
+		{ReplayWindow: "90s"}, {ReplayWindow: "5m"}, {ReplayWindow: "24h"}, {ReplayWindow: "7d"}} {
+		if _, err := wire.Resolve(&good, nil); err != nil {
+			t.Errorf("control: %v", err)
+		}
 	}
 }

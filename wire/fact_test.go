@@ -112,6 +112,8 @@ func TestFactsRefused(t *testing.T) {
 			{`"v":1`, `"v":1.0`, "is not a plain integer"},
 			{`"v":1,`, ``, `missing key "v"`},
 			{`"ts":1`, `"ts":"1"`, "has the wrong type"},
+			{`"ts":1`, `"ts":1,"args":{}`, "args: unknown key"},
+			{`"ts":1`, `"ts":1,"request":{}`, "request: unknown key"},
 			{`ed","`, `","`, "is the wrong decision"},
 			{`sha256:0`, `sha256:G`, "is not a valid digest"},
 			{`"code":"`, `"code":"-`, "is not a valid error code"},

@@ -83,6 +83,9 @@ func TestValidateMessage(t *testing.T) {
 		{"toService", func(m *wire.CotalMessage) { m.Channel, m.ToService = "", "reviewer" }, ""},
 		{"no parts but a list", func(m *wire.CotalMessage) { m.Parts = []wire.Part{} }, ""},
 		{"no routing", func(m *wire.CotalMessage) { m.Channel = "" }, "toService, but this one has 0"},
+		{"only a mention", func(m *wire.CotalMessage) { m.Channel, m.Mentions = "", []string{"bob"} }, "toService, but this one has 0"},
+		{"channel and toService", func(m *wire.CotalMessage) { m.ToService = "reviewer" }, "toService, but this one has 2"},
+		{"to and toService", func(m *wire.CotalMessage) { m.Channel, m.To, m.ToService = "", bob.Dot(), "reviewer" }, "toService, but this one has 2"},
 		{"channel and to", func(m *wire.CotalMessage) { m.To = bob.Dot() }, "toService, but this one has 2"},
 		{"all three", func(m *wire.CotalMessage) { m.To, m.ToService = bob.Dot(), "reviewer" }, "toService, but this one has 3"},
 		{"wildcard channel", func(m *wire.CotalMessage) { m.Channel = "team.*" }, "cannot publish to a wildcard"},
@@ -92,6 +95,7 @@ func TestValidateMessage(t *testing.T) {
 		{"no ts", func(m *wire.CotalMessage) { m.TS = 0 }, "ts must be a time in epoch milliseconds, not 0"},
 		{"no space", func(m *wire.CotalMessage) { m.Space = "" }, "space"},
 		{"no from", func(m *wire.CotalMessage) { m.From = wire.EndpointRef{} }, "from.id"},
+		{"no name", func(m *wire.CotalMessage) { m.From.Name = "" }, "from.name"},
 		{"nkey from", func(m *wire.CotalMessage) { m.From.ID = nkey }, "from.id"},
 		{"mention in capitals", func(m *wire.CotalMessage) { m.Mentions = []string{"Bob"} }, "lower-case"},
 		{"no parts", func(m *wire.CotalMessage) { m.Parts = nil }, "parts is missing"},
@@ -134,6 +138,7 @@ func TestParts(t *testing.T) {
 		`{"kind":"data"}`,
 		`{"kind":"artifact","name":"n","mediaType":"m","digest":"sha256:AA","size":3}`,
 		`{"kind":"artifact","name":"n","mediaType":"m","digest":"` + digest + `","size":-1}`,
+		`{"kind":"artifact","name":"n","mediaType":"m","digest":"` + digest + `","size":1.5}`,
 	} {
 		var p wire.Part
 		if err := json.Unmarshal([]byte(text), &p); err != nil {

@@ -3,6 +3,7 @@ package wire
 import (
 	"encoding/json"
 	"fmt"
+	"math"
 	"strings"
 )
 
@@ -62,8 +63,8 @@ func (a Artifact) validate() error {
 	if !ok || len(digits) != 64 || strings.Trim(digits, "0123456789abcdef") != "" {
 		return fmt.Errorf("artifact digest must be sha256: followed by 64 lower-case hex digits, not %q", a.Digest)
 	}
-	if a.Size < 0 {
-		return fmt.Errorf("artifact size must be at least 0, not %v", a.Size)
+	if a.Size < 0 || a.Size != math.Trunc(a.Size) {
+		return fmt.Errorf("artifact size must be a whole number of at least 0, not %v", a.Size)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package wire_test
 
 import (
+	"encoding/json"
 	"errors"
 	"strings"
 	"testing"
@@ -209,6 +210,31 @@ func TestVerifySessionGrant(t *testing.T) {
 		s := newScene(t, tt.text, tt.old, tt.new)
 		_, err := s.verifier().SessionGrant(presenter, s.signed(t, "grant", "a"))
 		wantDenial(t, err, tt.code, tt.words)
+	}
+}
+
+// TestRequiredClaims removes one claim of §13.10 at a time from a signed handle or session grant. The artifact is then invalid, which is
+// decided before its signature is checked.
+func TestRequiredClaims(t *testing.T) {
+	s := newScene(t, "", "", "")
+	chain := s.chain(t)
+	for _, tt := range []struct {
+		signed []byte
+		claims string
+		verify func(data []byte) error
+	}{
+		{chain[1], "space issuer sig id holder grants iat exp",
+			func(data []byte) error { _, err := s.verifier().Chain(presenter, [][]byte{chain[0], data}); return err }},
+		{s.signed(t, "grant", "a"), "space issuer sig sessionId subjects holder serving window iat exp nonce",
+			func(data []byte) error { _, err := s.verifier().SessionGrant(presenter, data); return err }},
+	} {
+		wantDenial(t, tt.verify(tt.signed), "", "")
+		for claim := range strings.FieldsSeq(tt.claims) {
+			var members map[string]json.RawMessage
+			natstest.OK(t, json.Unmarshal(tt.signed, &members))
+			delete(members, claim)
+			wantDenial(t, tt.verify(natstest.Must(json.Marshal(members))(t)), "contract-invalid", `missing key "`+claim+`"`)
+		}
 	}
 }
 

@@ -55,6 +55,16 @@ func (p *Plane) MintRoot(ctx context.Context, h wire.Holder, epoch uint64, expir
 	return credentialOf(c), nil
 }
 
+// GateRevision returns the revision of a lifecycle's gate. Every mint raises it above all revisions that any gate had before the mint began,
+// so it can serve as a fencing token.
+func (p *Plane) GateRevision(ctx context.Context, h wire.Holder) (uint64, error) {
+	if err := checkHolder(h); err != nil {
+		return 0, err
+	}
+	_, revision, err := get[rows.Gate](ctx, p.auth, rows.OfLifecycle(h.LifecycleUID).Gate)
+	return revision, explain(err)
+}
+
 // stampRoot stores the root credential's id in the alias's head entry, unless the lifecycle or epoch has changed. A slow token exchange must not
 // store a revoked credential's id there after a takeover.
 func (p *Plane) stampRoot(ctx context.Context, who wire.Holder, epoch uint64, id string) error {

@@ -117,6 +117,9 @@ func TestRevokedHandleReachesDescendants(t *testing.T) {
 
 	w.doom(t, parent, child)
 	own := natstest.Must(w.Connect(w.Sign(t, "own", "agent", cotal.Params{"owner": "local", "actor": "ben", "uid": w.ben.LifecycleUID})))(t)
+	failing := w.Twin(t, p, beforeEviction(func() error { return errors.New("n2 is silent") }))
+	wantRefusal(t, revokeParent(failing), cotal.Unavailable, "n2 is silent")
+	wantSame(t, "active", stateOf(w.State(t), "handle.acme.parent.status"))
 	natstest.OK(t, revokeParent(p))
 	w.wantRevoked(t, p)
 	wantSame(t, true, stillConnected(own))

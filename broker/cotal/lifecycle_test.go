@@ -1,14 +1,19 @@
 package cotal_test
 
 import (
+	"context"
 	"errors"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
+	"github.com/cotalctl/cotalctl/broker/ledger"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/wire"
 )
 
 // meanwhile calls f once, before p's first write to a family.
@@ -67,6 +72,69 @@ func TestMintThatLosesTheGate(t *testing.T) {
 	wantSame(t, "", natstest.Must(p.Show(p.Ctx, ada))(t).Root)
 }
 
+// The mint has read the gate as open. Before its row exists, a barrier freezes the gate and stops, or retires it.
+func TestMintAtAClosedGate(t *testing.T) {
+	for state, barrier := range map[string]func(*testing.T, *world, *pt.Process) error{
+		"frozen":  func(t *testing.T, w *world, twin *pt.Process) error { twin.KillAfter(t, 2, w.takeover); return nil },
+		"retired": func(_ *testing.T, w *world, twin *pt.Process) error { return w.retire(twin) },
+	} {
+		t.Run(state, func(t *testing.T) {
+			w, p := newWorld(t)
+			twin, late := w.Twin(t, p), w.agent(t, "late", pt.UserKey("late"))
+			w.addStatic(t, p)
+			meanwhile(t, p, "cred", func() error { return barrier(t, w, twin) })
+			wantSame(t, true, errors.Is(errOf(p.MintStatic(p.Ctx, w.ada, 1, late.JWT)), ledger.ErrClosed))
+			s := w.State(t)
+			wantSame(t, state, pt.Row[rows.Gate](s, "gate."+w.ada.LifecycleUID).State)
+			wantSame(t, "revoked", pt.Row[rows.Cred](s, "cred."+w.ada.LifecycleUID+"."+late.PublicKey).State)
+		})
+	}
+}
+
+func TestLifecycleUIDs(t *testing.T) {
+	w, p := newWorld(t)
+	activate := func(p *pt.Process, actor string) (string, error) {
+		h, err := p.Activate(p.Ctx, opID(actor), wire.Principal{Owner: "local", Actor: actor}, nil)
+		return h.LifecycleUID, err
+	}
+	drawing := func(bits string) *pt.Process {
+		return w.Twin(t, p, func(c *cotal.Config) { c.Rand = strings.NewReader(bits) })
+	}
+	zeros, ones := strings.Repeat("\x00", 16), strings.Repeat("\xff", 16)
+
+	// A UID has all of 128 bits, and a reserved one is skipped.
+	wantSame(t, strings.Repeat("a", 26), natstest.Must(activate(drawing(zeros), "first"))(t))
+	wantSame(t, strings.Repeat("7", 25)+"4", natstest.Must(activate(drawing(zeros+ones), "second"))(t))
+
+	// Another activation reserves the UID between the draw and the reservation.
+	const rival = `{"owner":"local","actor":"rival","mintedBy":"local.manager/rival"}`
+	late, key := drawing(zeros[1:]+"\x01"), "uid."+strings.Repeat("a", 25)+"e"
+	meanwhile(t, late, "uid", func() error { w.Put(t, "records", key, rival); return nil })
+	wantRefusal(t, errOf(activate(late, "third")), cotal.Conflict, "reserved by local.manager/rival")
+	s := w.State(t)
+	wantSame(t, []string{rival, ""}, []string{s[key], s["lifecycle.local.third"]})
+
+	// Two planes without a configured source of randomness do not draw the same sequence. If they did, the second would skip a UID that
+	// the first has reserved, so each has a space of its own.
+	var drawn []string
+	for range 2 {
+		drawn = append(drawn, natstest.Must(activate(pt.New(t, "single").Start(t, func(c *cotal.Config) { c.Rand = nil }), "own"))(t))
+	}
+	if drawn[0] == drawn[1] {
+		t.Errorf("two planes have drawn %s", drawn[0])
+	}
+}
+
+// A successor's activation is pinned to the revision of the retired head.
+func TestTwoSuccessorsOfOneAlias(t *testing.T) {
+	w, p := newWorld(t)
+	natstest.OK(t, p.Retire(p.Ctx, opID("end"), w.ada))
+	twin := w.Twin(t, p)
+	meanwhile(t, p, "lifecycle", func() (err error) { w.ada, err = twin.Activate(twin.Ctx, opID("winner"), ada, nil); return err })
+	wantRefusal(t, activateAda(p), cotal.Conflict, "came first")
+	wantSame(t, w.ada, natstest.Must(p.Resolve(p.Ctx, ada))(t).Holder)
+}
+
 func TestTwoActivationsOfOneAlias(t *testing.T) {
 	t.Parallel()
 	w := &world{Rig: pt.New(t, "single")}
@@ -107,6 +175,10 @@ func TestNoTakeoverWithoutRevocationAndEviction(t *testing.T) {
 	keyless := w.Twin(t, p, func(c *cotal.Config) { c.RevokeKeys = nil })
 	wantRefusal(t, errOf(keyless.MintStatic(p.Ctx, w.ada, 1, w.static.JWT)), cotal.FailedPrecondition, "cannot revoke")
 	wantRefusal(t, w.takeover(keyless), cotal.FailedPrecondition, "cannot revoke")
+	unconfirmed := w.Twin(t, p, func(c *cotal.Config) {
+		c.RevokeKeys = func(context.Context, []cotal.UserKey) error { return errors.New("n3 has not confirmed") }
+	})
+	wantRefusal(t, w.takeover(unconfirmed), cotal.Unavailable, "n3 has not confirmed")
 	err := w.takeover(w.Twin(t, p, beforeEviction(func() error { return errors.New("n2 is silent") })))
 	wantRefusal(t, err, cotal.Unavailable, "n2 is silent")
 	wantSame(t, true, errors.Is(err, cotal.ErrUnfinished))
@@ -145,6 +217,8 @@ func TestRetirementWaitsForObligations(t *testing.T) {
 	natstest.OK(t, w.retire(p))
 	wantSame(t, true, errors.Is(p.Retire(p.Ctx, opID("other"), w.ada), cotal.ErrRetired))
 	wantRefusal(t, errOf(p.MintRoot(p.Ctx, w.ada, 1, w.inAnHour())), cotal.Expired, "retired")
+	unused := w.agent(t, "unused", pt.UserKey("unused")) // unlike the root, this key was never revoked
+	wantRefusal(t, errOf(p.MintStatic(p.Ctx, w.ada, 1, unused.JWT)), cotal.Expired, "retired")
 	wantRefusal(t, errOf(p.Takeover(p.Ctx, opID("other"), w.ada)), cotal.Expired, "retired")
 }
 
@@ -164,4 +238,34 @@ func TestSuccessorInheritsNothing(t *testing.T) {
 	wantSame(t, cotal.Params{}, natstest.Must(p.Grants(p.Ctx, next))(t))
 	wantSame(t, 3, natstest.Must(w.Admin("DM").ConsumerInfo("DM_main", "dm_local-Ada-"+next.LifecycleUID))(t).Config.OptStartSeq)
 	natstest.Must(p.MintRoot(p.Ctx, next, 1, w.inAnHour()))(t)
+}
+
+// countedClaim counts the scans of the ledger.
+type countedClaim struct {
+	cotal.Claim
+	scans *atomic.Int32
+}
+
+func (c countedClaim) ScanLedger(ctx context.Context, pattern string) ([]ledger.Row, error) {
+	c.scans.Add(1)
+	return c.Claim.ScanLedger(ctx, pattern)
+}
+
+func TestIdleSweepsDoNotScan(t *testing.T) {
+	w, p := newWorld(t)
+	var scans atomic.Int32
+	idle := w.Twin(t, p, func(c *cotal.Config) { c.Claim = countedClaim{p.Config.Claim, &scans} })
+	sweep := func() int32 {
+		scans.Store(0)
+		natstest.OK(t, errors.Join(idle.Resume(p.Ctx), idle.SweepSessions(p.Ctx)))
+		return scans.Load()
+	}
+	wantSame(t, []int32{2, 0, 0}, []int32{sweep(), sweep(), sweep()})
+
+	// The very next sweep finishes an operation that was left.
+	err := w.takeover(w.Twin(t, p, beforeEviction(func() error { return errors.New("n2 is silent") })))
+	wantSame(t, true, errors.Is(err, cotal.ErrUnfinished))
+	sweep()
+	wantSame(t, 2, natstest.Must(p.Resolve(p.Ctx, ada))(t).Epoch)
+	wantSame(t, []int32{1, 0}, []int32{sweep(), sweep()})
 }

@@ -5,11 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -168,7 +170,10 @@ func (p *Plane) Resume(ctx context.Context) error {
 	if err := errors.Join(p.auth.Prove(ctx), p.records.Prove(ctx)); err != nil {
 		return explain(err)
 	}
-	intents, err := p.config.Claim.ScanLedger(ctx, rows.Intents)
+	intents, err := p.scanOpen(ctx, rows.Intents, &p.settledIntents, func(r ledger.Row) bool {
+		in, err := rows.Parse[rows.Intent](r)
+		return err != nil || in.State != ledger.Done && in.State != ledger.Lost
+	})
 	if err != nil {
 		return explain(fmt.Errorf("find unfinished operations: %w", err))
 	}
@@ -178,6 +183,32 @@ func (p *Plane) Resume(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+// scanOpen returns the entries of a pattern for which open is true. A scan is costly, so it is skipped if the last one found none and no
+// entry was written since. settled is then one more than the newest revision, and otherwise 0.
+func (p *Plane) scanOpen(ctx context.Context, pattern string, settled *atomic.Uint64, open func(ledger.Row) bool) ([]ledger.Row, error) {
+	if next := settled.Load(); next > 0 && p.config.Claim.Err() == nil && !p.writtenAfter(ctx, pattern, next-1) {
+		return nil, nil
+	}
+	settled.Store(0)
+	all, err := p.config.Claim.ScanLedger(ctx, pattern)
+	found, newest := slice.Filter(all, open), uint64(0)
+	for _, r := range all {
+		newest = max(newest, r.Revision)
+	}
+	if err == nil && found == nil {
+		settled.Store(newest + 1)
+	}
+	return found, err
+}
+
+// writtenAfter reports whether an entry of a pattern may be newer than a revision.
+func (p *Plane) writtenAfter(ctx context.Context, pattern string, revision uint64) bool {
+	for range p.auth.ListAfter(ctx, pattern, revision) { // an error counts too
+		return true
+	}
+	return false
 }
 
 // eachRow calls do for all entries concurrently, and joins the errors. A failure does not stop the other calls.
@@ -196,7 +227,7 @@ func eachRow(all []ledger.Row, do func(ledger.Row) error) error {
 
 func (p *Plane) resumeRow(ctx context.Context, r ledger.Row) error {
 	in, err := rows.Parse[rows.Intent](r)
-	if err != nil || in.State == ledger.Done || in.State == ledger.Lost {
+	if err != nil {
 		return err
 	}
 	o, err := p.operation(in)

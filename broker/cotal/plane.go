@@ -11,6 +11,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -41,6 +42,8 @@ type Config struct {
 	// Drain ends all work that is bound to a retiring lifecycle. It returns nil only when the connections that it used for this can no
 	// longer write (SPEC 13.1). It must be idempotent. If it is nil, a retirement waits until the work ends by itself.
 	Drain func(ctx context.Context, opID, lifecycleUID string) error
+	// Dependants lists, for a principal, the further principals that connect with its credentials. They are evicted with it.
+	Dependants map[string][]string
 
 	Now      func() time.Time // time.Now if nil
 	Rand     io.Reader        // the source of UIDs; crypto/rand if nil
@@ -95,6 +98,8 @@ type Plane struct {
 	auth, records *ledger.Store
 	ops           *ledger.Operations
 	clock         brokerClock
+
+	settledIntents, settledSessions atomic.Uint64 // see [Plane.scanOpen]
 }
 
 // keepIntents is how long the id of a finished operation is recognized.

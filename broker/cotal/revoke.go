@@ -175,6 +175,11 @@ func (p *Plane) evict(ctx context.Context, all []eviction) error {
 	var g errgroup.Group
 	g.SetLimit(parallel)
 	for _, e := range all {
+		for _, dependant := range p.config.Dependants[e.principal] {
+			all = append(slices.Clip(all), eviction{dependant, e.only})
+		}
+	}
+	for _, e := range all {
 		g.Go(func() error {
 			if err := p.checkClaim(); err != nil {
 				return err

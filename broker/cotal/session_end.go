@@ -21,7 +21,10 @@ func (p *Plane) CloseSession(ctx context.Context, id string) error {
 // SweepSessions ends the sessions that have expired or whose target has retired, and finishes those that have ended without both
 // revocation marks. Call it on a timer. A session that fails does not hold up the others.
 func (p *Plane) SweepSessions(ctx context.Context) error {
-	all, err := p.config.Claim.ScanLedger(ctx, "session.*")
+	all, err := p.scanOpen(ctx, "session.*", &p.settledSessions, func(r ledger.Row) bool {
+		s, err := rows.Parse[rows.Session](r)
+		return err != nil || !s.CallerRevoked || !s.ServeRevoked
+	})
 	if err != nil {
 		return explain(fmt.Errorf("find sessions: %w", err))
 	}

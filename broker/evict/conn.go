@@ -63,9 +63,9 @@ type query struct {
 	Limit int    `json:"limit"`
 }
 
-// connections lists the connections of the configured accounts on the given servers, for one user name or for all. It requests a single
+// connections lists the connections of some accounts on the given servers, for one user name or for all. It requests a single
 // page: paging by offset skips connections when others close in between.
-func (e *Evictor) connections(ctx context.Context, servers []server, ask query) (conns []Conn, failure error) {
+func (e *Evictor) connections(ctx context.Context, servers []server, accounts []string, ask query) (conns []Conn, failure error) {
 	if len(servers) == 0 {
 		return nil, fmt.Errorf("%w: no server answered", ErrIncomplete)
 	}
@@ -82,7 +82,7 @@ func (e *Evictor) connections(ctx context.Context, servers []server, ask query) 
 	if err != nil {
 		return nil, err
 	}
-	for _, account := range e.config.Accounts {
+	for _, account := range accounts {
 		got, err := e.gather(ctx, "$SYS.REQ.ACCOUNT."+account+".CONNZ", body, allOf(servers))
 		failure = cmp.Or(failure, err)
 		for _, s := range servers {

@@ -25,6 +25,7 @@ func TestPages(t *testing.T) {
 		{[]string{`"cid":7`, ""}, "without an ID"},
 		{[]string{`"server_id":"N1"`, `"server_id":"N2"`}, "another server's ID"},
 		{[]string{`"id":"N1"`, `"id":"N1.x"`}, "names no server"},
+		{[]string{`{"id":"N1","name":"n1","ver":"2.15.3"}`, "{}"}, "names no server"},
 		{[]string{`"id":"N1"`, `"id":"N0"`}, "answered twice"},
 		{[]string{`"ver"`, `"cluster":1,"ver"`}, "unreadable"},
 		{[]string{`"data"`, `"error":{"description":"busy"},"data"`}, "busy"},

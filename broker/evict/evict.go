@@ -48,6 +48,10 @@ type Config struct {
 
 	Wait    time.Duration // time between the first complete scan and the last; must exceed the auth timeout of every server
 	Timeout time.Duration // how long to wait for the answers to one request
+
+	// Only for [Evictor.Listeners].
+	Listening string  // the one of Accounts in which it looks; "" means all
+	Roster    *Roster // shared by the evictors of a process; may be nil
 }
 
 // Evictor scans the connections of some accounts. It is safe for concurrent use.
@@ -82,7 +86,7 @@ func New(c Config) (*Evictor, error) {
 // returns the connections seen so far. A match that reads tags must check [Conn.TagsUnknown], as [Evictor.Find] does.
 func (e *Evictor) Sweep(ctx context.Context, match func(Conn) bool) ([]Conn, error) {
 	servers, rosterErr := e.roster(ctx)
-	conns, err := e.connections(ctx, servers, query{Auth: true})
+	conns, err := e.connections(ctx, servers, e.config.Accounts, query{Auth: true})
 	if match != nil {
 		conns = slices.DeleteFunc(conns, func(c Conn) bool { return !match(c) })
 	}

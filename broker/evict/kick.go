@@ -42,7 +42,7 @@ func (v *eviction) first(ctx context.Context) error {
 		if user != "" && v.target.match != nil {
 			continue
 		}
-		found, err := v.target.filter(v.connections(ctx, servers, query{User: user, Auth: true}))
+		found, err := v.target.filter(v.connections(ctx, servers, v.config.Accounts, query{User: user, Auth: true}))
 		failure = cmp.Or(failure, err, v.drop(ctx, found))
 	}
 	return failure

@@ -6,6 +6,7 @@ package backlog
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/nats-io/nats.go"
 
@@ -38,6 +39,34 @@ func Config(ctx context.Context, nc *nats.Conn, space ep.Space, channel string) 
 		return wire.Effective{}, err
 	}
 	return wire.Resolve(own, defaults)
+}
+
+// Classes remembers the delivery classes of channels. Clear it to notice a change.
+type Classes map[string]wire.DeliveryClass
+
+// Live reports whether a channel has the class live. A pattern never has, because it can match a durable channel.
+func (known Classes) Live(ctx context.Context, nc *nats.Conn, space ep.Space, channel string) (bool, error) {
+	if known[channel] == "" && wire.ValidateChannel(channel) == nil {
+		config, err := Config(ctx, nc, space, channel)
+		if err != nil {
+			return false, err
+		}
+		known[channel] = config.DeliveryClass
+	}
+	return known[channel] == wire.ClassLive, nil
+}
+
+// Durable returns the memberships that are in force: those that are not left, and whose channel has not become live (§7).
+func (known Classes) Durable(ctx context.Context, nc *nats.Conn, space ep.Space, all ep.Memberships) (ep.Memberships, error) {
+	var failure error
+	open := all.Open()
+	open.Memberships = slices.DeleteFunc(open.Memberships, func(m ep.Membership) (live bool) {
+		if failure == nil {
+			live, failure = known.Live(ctx, nc, space, m.Channel)
+		}
+		return live
+	})
+	return open, failure
 }
 
 func entry[T interface{ Validate() error }](ctx context.Context, registry store.Store, key string) (*T, error) {

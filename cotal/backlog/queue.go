@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -26,12 +27,15 @@ type Queue struct {
 	conn     *nats.Conn
 	durables []*durable
 
+	releasing sync.Mutex // keeps a slow release from giving back what was read after a later one
+
 	mu       sync.Mutex
 	held     []ep.Stored     // delivered, and not yet taken
 	lent     map[string]loan // delivered, and not yet answered, by [Entry]
 	failure  error
 	releases int
-	changed  chan struct{} // closed and replaced when any of these changes
+	released time.Time      // when the latest release arrived; a write holds releasing too
+	changed  wake.Broadcast // sent when any of these changes
 }
 
 type loan struct {
@@ -51,19 +55,25 @@ func NewQueue(nc *nats.Conn, space ep.Space, who ep.Caller, acl *ep.ACL, of stri
 	if len(durables) == 0 {
 		return nil
 	}
-	return &Queue{conn: nc, durables: durables, lent: map[string]loan{}, changed: make(chan struct{})}
+	return &Queue{conn: nc, durables: durables, lent: map[string]loan{}}
 }
 
 // Read sends the query's acknowledgements and then returns items. If none is ready, it waits for one until the given time.
 func (q *Queue) Read(ctx context.Context, query ep.Query, until time.Time) ([]ep.Stored, error) {
+	return q.ReadAsked(ctx, query, time.Now(), until)
+}
+
+// ReadAsked is [Queue.Read] for a service whose handlers may start out of order. asked is when the query arrived. It returns no items if a
+// query with Release arrived later, because the caller is then gone, and a message that it took would wait for ack_wait.
+func (q *Queue) ReadAsked(ctx context.Context, query ep.Query, asked, until time.Time) ([]ep.Stored, error) {
 	err := q.answer(ctx, map[string][]string{store.Ack: query.Ack, store.Nak: query.Nak, store.Term: query.Term})
 	if err == nil && query.Release {
-		err = q.release(ctx)
+		err = q.release(ctx, asked)
 	}
 	if err != nil || query.OnlyAnswers() {
 		return nil, err
 	}
-	return q.take(ctx, query.Limit(), until)
+	return q.take(ctx, query.Limit(), asked, until)
 }
 
 // PutBack returns items to the front of the queue.
@@ -72,21 +82,16 @@ func (q *Queue) PutBack(items []ep.Stored) {
 		q.mu.Lock()
 		defer q.mu.Unlock()
 		q.held = slices.Concat(items, q.held)
-		q.wake()
+		q.changed.Send()
 	}
 }
 
-func (q *Queue) wake() {
-	close(q.changed)
-	q.changed = make(chan struct{})
-}
-
-func (q *Queue) take(ctx context.Context, limit int, until time.Time) (items []ep.Stored, err error) {
+func (q *Queue) take(ctx context.Context, limit int, asked, until time.Time) (items []ep.Stored, err error) {
 	over := time.NewTimer(time.Until(until))
 	defer over.Stop()
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for first, releases := true, q.releases; releases == q.releases && ctx.Err() == nil; first = false {
+	for first, releases := true, q.releases; releases == q.releases && !asked.Before(q.released) && ctx.Err() == nil; first = false {
 		if n := min(limit, len(q.held)); n > 0 {
 			items = slices.Clone(q.held[:n])
 			q.held = slices.Delete(q.held, 0, n)
@@ -103,7 +108,7 @@ func (q *Queue) take(ctx context.Context, limit int, until time.Time) (items []e
 		if !waiting && !slices.ContainsFunc(q.durables, func(d *durable) bool { return d.pull != nil && !d.pull.ends.After(until) }) {
 			break
 		}
-		changed := q.changed
+		changed := q.changed.Next()
 		q.mu.Unlock()
 		select {
 		case <-changed:
@@ -127,8 +132,7 @@ func (q *Queue) start(d *durable, limit int, until time.Time) {
 		defer cancel()
 		batch, err := d.Fetch(ctx, limit, wait)
 		if ctx.Err() != nil {
-			err = nil
-			d.Close() // the broker drops a pull that has no listener
+			batch, err = append(batch, d.Drain()...), nil // the broker drops a pull that has no listener
 		}
 		q.mu.Lock()
 		defer q.mu.Unlock()
@@ -136,7 +140,7 @@ func (q *Queue) start(d *durable, limit int, until time.Time) {
 		if d.pull = nil; err != nil {
 			q.failure = err
 		}
-		q.wake()
+		q.changed.Send()
 	}()
 }
 
@@ -180,7 +184,15 @@ func (q *Queue) answer(ctx context.Context, receipts map[string][]string) error 
 
 // release makes the broker redeliver unacknowledged messages: all of those in the lifecycle's own durables, and from a role's durable only
 // those that this queue took.
-func (q *Queue) release(ctx context.Context) error {
+func (q *Queue) release(ctx context.Context, asked time.Time) error {
+	q.releasing.Lock()
+	defer q.releasing.Unlock()
+	if asked.Before(q.released) { // a later release has done the work
+		return nil
+	}
+	q.mu.Lock()
+	q.released = asked
+	q.mu.Unlock()
 	q.stop()
 	q.mu.Lock()
 	lent := q.lent
@@ -208,10 +220,12 @@ func (q *Queue) stop() {
 		}
 	}
 	q.releases++
-	q.wake()
+	q.changed.Send()
 	q.mu.Unlock()
 	for _, p := range pulls {
 		p.cancel()
+	}
+	for _, p := range pulls {
 		<-p.done
 	}
 }

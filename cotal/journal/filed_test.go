@@ -53,8 +53,10 @@ func TestNotices(t *testing.T) {
 		}
 		return notices
 	}
-	n := journal.Notification{RequestID: "q1", Step: "s", Addressees: []string{"ann", "bob"}, Fact: raw(`[1,2]`), Bound: ep.Size{Bytes: 9, Depth: 1, Items: 1}}
-	w.fails(r.Notify(w.ctx, n))
+	n := journal.Notification{RequestID: "q1", Step: "s", Addressees: []string{"ann", "bob"}, Fact: raw(`[1,2]`)}
+	for _, n.Bound = range []ep.Size{{Bytes: 4, Depth: 2, Items: 3}, {Bytes: 9, Depth: 0, Items: 3}, {Bytes: 9, Depth: 1, Items: 1}} {
+		w.fails(r.Notify(w.ctx, n))
+	}
 	w.equal(len(list("ann")), 0)
 	n.Bound.Items = 2
 	ok(w, r.Notify(w.ctx, n))

@@ -113,7 +113,8 @@ func read(data []byte, id string, by ep.Incarnation, bind *ep.Incarnation) (Answ
 	return answer, nil
 }
 
-// Replayed reports whether the message is the answer to a Direct Get. The server sends those to any subject that the requester names.
+// Replayed reports whether the message has the headers of an answer to a Direct Get. The server sends those to any subject that the
+// requester names. A requester can turn the headers off, so false does not prove who sent the message.
 func Replayed(msg *nats.Msg) bool {
 	return msg.Header.Get(nats.JSStream) != "" || msg.Header.Get(nats.JSSequence) != ""
 }

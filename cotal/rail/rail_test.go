@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"runtime"
 	"strings"
 	"sync"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
@@ -39,6 +41,7 @@ type rig struct {
 	runs     atomic.Int64
 	released chan struct{}
 	observed chan *ep.Error
+	sent     cotaltest.Transcript // what the caller sends
 }
 
 func newRig(t *testing.T) *rig {
@@ -53,19 +56,70 @@ func newRig(t *testing.T) *rig {
 			"commands": []any{map[string]any{"name": "roll", "class": "ephemeral"}}})}
 	cotaltest.OK(t, r.server.Listen(t.Context(), command, r.handle, ep.All, ep.Inst))
 	cotaltest.OK(t, r.server.Conn.Flush())
-	nc := s.Dial("agent", "space", map[string]any{"owner": "local", "actor": "alice", "uid": alice.UID, "capabilities": []any{cotaltest.GrantInstance(dice, self.Instance)}})
+	params := map[string]any{"owner": "local", "actor": "alice", "uid": alice.UID,
+		"capabilities": []any{cotaltest.GrantInstance(dice, self.Instance)}}
+	nc := cotaltest.Must(s.Env(r.sent.Option()).Connect(t.Context(), duty.Login{Profile: "agent", Account: duty.InSpace, Params: params}))(t)
+	t.Cleanup(nc.Close)
 	r.caller = cotaltest.Must(rail.NewCaller(nc, cotaltest.Name, alice))(t)
 	return r
 }
 
 func TestRail(t *testing.T) {
 	r := newRig(t)
+	t.Run("subscriptions", r.subscriptions)
 	t.Run("bodies", r.bodies)
 	t.Run("nonces", r.nonces)
 	t.Run("earlier recipient", r.earlierRecipient)
 	t.Run("lines", r.lines)
 	t.Run("flood", r.flood)
 	t.Run("end", r.end)
+}
+
+// TestRepeatBacksOff repeats a call that is always refused. The deadline is the caller's own, and it ends the repeats.
+func TestRepeatBacksOff(t *testing.T) {
+	r := newRig(t)
+	r.server.Drain(t.Context())
+	var attempts atomic.Int64
+	var overlong atomic.Bool
+	busy := &rail.Server{Conn: r.server.Conn, Space: r.server.Space, Endpoint: dice.Endpoint, Self: self}
+	cotaltest.OK(t, busy.Listen(t.Context(), r.command, func(_ context.Context, req *rail.Request) (any, error) {
+		if attempts.Add(1); req.DeadlineMs > 1000 {
+			overlong.Store(true)
+		}
+		return nil, ep.Refuse(ep.Unavailable, "not now")
+	}, ep.Inst))
+	cotaltest.OK(t, busy.Conn.Flush())
+	call := r.call
+	call.Rail, call.Instance, call.Repeat = ep.Inst, self.Instance, true
+	cotaltest.Await(t, "a repeat", func() bool { // a busy machine may have no time for one
+		before, began := attempts.Load(), time.Now()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := r.caller.Call(ctx, call)
+		n := attempts.Load() - before
+		if err == nil || n > 15 || overlong.Load() || time.Since(began) > patience { // 15 random pauses do not fit into a second
+			t.Fatalf("got %v after %d attempts and %v; a deadline beyond the caller's: %t", err, n, time.Since(began), overlong.Load())
+		}
+		return n > 1
+	})
+}
+
+// subscriptions reads what the caller sends. A call first subscribes to its own nonce, and a cast subscribes to nothing.
+func (r *rig) subscriptions(t *testing.T) {
+	operations := regexp.MustCompile(`(?m)^(SUB|PUB) cotal\S+`)
+	sent := func() string { <-r.observed; return strings.Join(operations.FindAllString(r.sent.Take(), -1), ", ") }
+	const publish = "PUB cotal.main.ep.one.com_acme_dice.roll."
+	tail, call := "local.alice."+alice.UID+".", r.call
+	cotaltest.OK(t, r.caller.Cast(call))
+	if got := sent(); !strings.HasPrefix(got, publish+tail) || strings.Contains(got, "SUB ") {
+		t.Errorf("a cast: got %s", got)
+	}
+	call.ID = "own" // the subscription ends with the call
+	nonce := strings.Trim(string(cotaltest.Must(r.caller.Call(t.Context(), call))(t).Data), `" `)
+	if got, want := sent(), "SUB cotal.main.ep.reply.com_acme_dice.*.*."+tail+nonce+", "+publish+tail+nonce; got != want {
+		t.Errorf("a call: got %s, want %s", got, want)
+	}
+	r.runs.Store(0)
 }
 
 // bodies sends requests that claim more than their subjects say.
@@ -100,7 +154,7 @@ func (r *rig) bodies(t *testing.T) {
 		cotaltest.OK(t, json.Unmarshal(msg.Data, &reply))
 		<-r.observed
 		if refused := tt.want != ""; reply.Error.Code != tt.want || refused != (reply.Error.Outcome == ep.NotExecuted) ||
-			refused != (r.runs.Swap(0) == 0) || msg.Subject != a.Reply(self) || !refused && reply.ID != request.ID {
+			refused != (r.runs.Swap(0) == 0) || msg.Subject != a.Reply(self) || tt.want != ep.BadRequest && reply.ID != request.ID {
 			t.Errorf("%s: got %s on %s, want %q", tt.new, msg.Data, msg.Subject, tt.want)
 		}
 	}

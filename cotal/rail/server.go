@@ -23,6 +23,7 @@ type Request struct {
 	ep.Request
 	Address ep.Address // authenticated by the broker
 	Command *ep.Command
+	Arrived time.Time // handlers run concurrently; this gives the order in which the calls of a command arrived
 }
 
 // Handler runs a command. Its context ends at the call's deadline. An [*ep.Error] is sent to the caller as it is. Its outcome defaults to
@@ -117,17 +118,17 @@ func (s *Server) receive(ctx context.Context, c *ep.Command, handle Handler, msg
 		}
 		return
 	}
-	began, r := time.Now(), &Request{Address: a, Command: c}
+	r := &Request{Address: a, Command: c, Arrived: time.Now()}
 	if refusal := s.admit(a.Caller, len(msg.Data)); refusal != nil {
 		_ = ep.Unmarshal(msg.Data, &r.Request) // only to echo the id
-		s.answer(r, began, nil, refusal)
+		s.answer(r, nil, refusal)
 		return
 	}
 	job := func() {
 		defer s.running.Done()
 		data, failure := s.run(ctx, r, handle, msg.Data)
 		s.release(r.Address.Caller, len(msg.Data))
-		s.answer(r, began, data, failure)
+		s.answer(r, data, failure)
 	}
 	select {
 	case s.jobs <- job:
@@ -237,7 +238,7 @@ func failureOf(err error) *ep.Error {
 }
 
 // answer replies on the subject derived from the request's subject. It never uses a reply subject that the sender chose (§13.2).
-func (s *Server) answer(r *Request, began time.Time, data []byte, failure *ep.Error) {
+func (s *Server) answer(r *Request, data []byte, failure *ep.Error) {
 	var body []byte
 	if r.ReplyExpected == nil || *r.ReplyExpected {
 		var err error
@@ -249,7 +250,7 @@ func (s *Server) answer(r *Request, began time.Time, data []byte, failure *ep.Er
 		}
 	}
 	if s.Observe != nil {
-		s.Observe(r.Address, failure, time.Since(began))
+		s.Observe(r.Address, failure, time.Since(r.Arrived))
 	}
 	if body != nil {
 		_ = s.Conn.Publish(r.Address.Reply(s.Self), body) // if it fails, the caller's outcome is unknown

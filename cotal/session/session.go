@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -27,7 +28,7 @@ type Session struct {
 	closeErr error         // the plane's answer
 
 	mu        sync.Mutex
-	changed   chan struct{} // closed and replaced when a frame arrives, the window opens, or the session ends
+	changed   wake.Broadcast // sent when a frame arrives, the window opens, or the session ends
 	in        inbox
 	sent      count
 	confirmed uint64 // frames that the other side has taken
@@ -69,7 +70,7 @@ func (s *Session) SendOrDrop(data []byte) {
 func (s *Session) Wait(ctx context.Context) error {
 	for {
 		s.mu.Lock()
-		err, changed := s.blocked(), s.changed
+		err, changed := s.blocked(), s.changed.Next()
 		s.mu.Unlock()
 		if ep.CodeOf(err) != ep.ResourceExhausted {
 			return err
@@ -98,7 +99,7 @@ func (s *Session) Receive(ctx context.Context) (Frame, error) {
 }
 
 // take returns the next frame or, if there is none, a channel to wait on.
-func (s *Session) take() (Frame, chan struct{}, error) {
+func (s *Session) take() (Frame, <-chan struct{}, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f, ok := s.in.pop()
@@ -107,7 +108,7 @@ func (s *Session) take() (Frame, chan struct{}, error) {
 		s.confirm()
 		return f, nil, nil
 	case s.reason == "":
-		return f, s.changed, nil
+		return f, s.changed.Next(), nil
 	case s.endTaken:
 		return f, nil, io.EOF
 	}
@@ -147,7 +148,7 @@ func (s *Session) finish(reason string, tell bool) {
 	}
 	s.reason = reason
 	close(s.ended)
-	s.wake()
+	s.changed.Send()
 }
 
 // arrive handles a message from the peer. It ignores a message without a valid flow header.
@@ -165,7 +166,7 @@ func (s *Session) arrive(msg *nats.Msg) bool {
 			s.reportDropped()
 		}
 		s.confirm()
-		s.wake()
+		s.changed.Send()
 	}
 	s.mu.Unlock()
 	if f.Kind == End {
@@ -210,9 +211,4 @@ func (s *Session) publish(f Frame) {
 	}
 	s.told = s.in.taken()
 	_ = s.nc.PublishMsg(&nats.Msg{Subject: s.subject, Data: payload, Header: nats.Header{flowHeader: {flow{s.sent, s.told}.String()}}})
-}
-
-func (s *Session) wake() {
-	close(s.changed)
-	s.changed = make(chan struct{})
 }

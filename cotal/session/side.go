@@ -61,7 +61,7 @@ func (side Side) Open(ctx context.Context) (*Session, error) {
 		return nil, err
 	}
 	s := &Session{side: side, claims: claims, in: inbox{window: uint64(claims.Window)},
-		heard: make(chan struct{}), ended: make(chan struct{}), released: make(chan struct{}), changed: make(chan struct{})}
+		heard: make(chan struct{}), ended: make(chan struct{}), released: make(chan struct{})}
 	if err := s.connect(); err != nil {
 		_ = s.closeAtPlane(ctx) // on failure the session expires
 		return nil, err
@@ -70,7 +70,9 @@ func (side Side) Open(ctx context.Context) (*Session, error) {
 	case <-s.heard:
 	case <-s.ended: // Receive has the reason
 	case <-ctx.Done():
-		s.finish(wire.EndClosed, true)
+		if side.Life.Err() == nil { // otherwise watch ends the session, and tells why
+			s.finish(wire.EndClosed, true)
+		}
 		return nil, ep.Errorf(ep.DeadlineExceeded, ep.Executed, "the other side has not connected to the session")
 	}
 	return s, nil

@@ -248,6 +248,23 @@ func (d *Durable) Close() {
 	}
 }
 
+// Drain is [Durable.Close] after a cancelled [Durable.Fetch]. It returns the messages that the server had already sent for that pull, which
+// would otherwise wait for ack_wait. On a cluster it misses a message that is still between two servers.
+func (d *Durable) Drain() (late []*Delivery) {
+	if d.sub == nil || !d.Conn.IsConnected() || d.sub.Drain() != nil {
+		d.Close()
+		return nil
+	}
+	d.sub = nil
+	_ = d.Conn.FlushTimeout(time.Second) // if it fails, the messages are redelivered after ack_wait
+	for range len(d.msgs) {
+		if m := d.delivery(<-d.msgs); m != nil {
+			late = append(late, m)
+		}
+	}
+	return late
+}
+
 // Consume passes batches to handle in stream order, until ctx ends or handle fails. handle must answer each message. The caller must be the
 // consumer's sole reader, because Consume gives back pending messages at its start and whenever it is idle.
 func (d *Durable) Consume(ctx context.Context, limit int, handle func(context.Context, []*Delivery) error) error {
@@ -281,6 +298,6 @@ func (d *Durable) Consume(ctx context.Context, limit int, handle func(context.Co
 				return err
 			}
 		}
-		wait = min(4*wait, longPull)
+		wait = retry.Aligned(min(4*wait, longPull))
 	}
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -16,6 +17,8 @@ type Mirror[T any] struct {
 	Parse func(Entry) (T, bool) // an entry for which Parse returns false counts as absent
 	Stale func(T) bool          // optional: reports entries that the bucket has expired without a marker
 
+	Pattern string // optional: only the keys that match it; then a refresh reads all changes
+
 	mu   sync.Mutex
 	seen uint64
 	rows map[string]T
@@ -29,7 +32,7 @@ func (m *Mirror[T]) Rows(ctx context.Context) (map[string]T, error) {
 		m.rows = map[string]T{}
 	}
 	read := 0
-	for e, err := range m.Store.List(ctx, ">", m.seen) {
+	for e, err := range m.Store.List(ctx, cmp.Or(m.Pattern, ">"), m.seen) {
 		if e.Seq == 0 {
 			return nil, err
 		}
@@ -37,7 +40,7 @@ func (m *Mirror[T]) Rows(ctx context.Context) (map[string]T, error) {
 		if row, ok := m.Parse(e); ok && err == nil {
 			m.rows[e.Key] = row
 		}
-		if m.seen, read = e.Seq, read+1; read == maxRefresh {
+		if m.seen, read = e.Seq, read+1; read == maxRefresh && m.Pattern == "" {
 			break
 		}
 	}

@@ -12,10 +12,12 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 var ok = cotaltest.OK
@@ -106,5 +108,34 @@ func testGiveBack(t *testing.T, s *cotaltest.Space) {
 	other.MaxAckPending = 1
 	if _, err := other.Info(ctx); !errors.Is(err, store.ErrEdited) {
 		t.Errorf("a durable with another limit: got %v", err)
+	}
+}
+
+// A consumer that was deleted and created again under its name must not pass for the declared one.
+func TestSubstitutedDurable(t *testing.T) {
+	s := natstest.Start(t)
+	everything := jwt.Permission{Allow: []string{">"}}
+	nc := s.Connect(t, s.User(t, jwt.Permissions{Pub: everything, Sub: everything}))
+	js := cotaltest.Must(nc.JetStream(nats.MaxWait(time.Minute)))(t)
+	cotaltest.Must(js.AddStream(&nats.StreamConfig{Name: "WORK", Subjects: []string{"work.>"}, Storage: nats.MemoryStorage}))(t)
+	d := &store.Durable{Conn: nc, Stream: "WORK", Name: "pool", Filter: "work.jobs.>"}
+	for name, edit := range map[string]func(*nats.ConsumerConfig){
+		"the same":         func(*nats.ConsumerConfig) {},
+		"push":             func(c *nats.ConsumerConfig) { c.DeliverSubject = "elsewhere" },
+		"headers only":     func(c *nats.ConsumerConfig) { c.HeadersOnly = true },
+		"ack all":          func(c *nats.ConsumerConfig) { c.AckPolicy = nats.AckAllPolicy },
+		"ack none":         func(c *nats.ConsumerConfig) { c.AckPolicy = nats.AckNonePolicy },
+		"a ceiling":        func(c *nats.ConsumerConfig) { c.MaxDeliver = 3 },
+		"a narrow filter":  func(c *nats.ConsumerConfig) { c.FilterSubject = "work.jobs.one" },
+		"a wide filter":    func(c *nats.ConsumerConfig) { c.FilterSubject = "work.>" },
+		"removed if quiet": func(c *nats.ConsumerConfig) { c.InactiveThreshold = time.Hour },
+	} {
+		config := &nats.ConsumerConfig{Durable: d.Name, FilterSubject: d.Filter, AckPolicy: nats.AckExplicitPolicy, MaxDeliver: -1}
+		edit(config)
+		cotaltest.Must(js.AddConsumer(d.Stream, config))(t)
+		if _, err := d.Info(t.Context()); !errors.Is(err, map[bool]error{false: store.ErrEdited}[name == "the same"]) {
+			t.Errorf("%s: got %v", name, err)
+		}
+		ok(t, js.DeleteConsumer(d.Stream, d.Name))
 	}
 }

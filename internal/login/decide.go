@@ -49,6 +49,9 @@ func (r *Rules) Apply(rule *Rule, claims map[string]any, conn Connection) (g Gra
 		}
 	}
 	if rule.ClientID {
+		if r.ChosenID != nil {
+			conn.User = r.ChosenID(claims, conn)
+		}
 		param := InboxParam(rule.Profile)
 		if err := checkClientID(param, conn.User); err != nil {
 			return g, rule.refuse(BadConnection, err)

@@ -29,6 +29,9 @@ type Rules struct {
 	Signs    []string // extra accounts for which the service gets a signing key, even if no rule uses them
 	Files    []string // the files and directories that it was loaded from
 
+	// ChosenID returns the inbox id that a client has chosen. If it is nil, that is the user name.
+	ChosenID func(claims map[string]any, conn Connection) string
+
 	judges judges
 	cache  cache
 }
@@ -62,6 +65,7 @@ const (
 // Connection is what the server reports of a connection.
 type Connection struct {
 	User    string // the user name of CONNECT, which the client chooses freely
+	Name    string // the connection name of CONNECT, likewise
 	UserKey string // the user key that the server generated; "" in a dry run
 }
 

@@ -89,6 +89,24 @@ func TestLongestSubject(t *testing.T) {
 	if !a.Valid() || len(a.Subject()) > 1024 || len(a.Reply(Incarnation{long(32), MaxInteger})) > 1024 {
 		t.Errorf("valid %v, %d bytes", a.Valid(), len(a.Subject()))
 	}
+	for i, token := range []*string{(*string)(&a.Space), &a.Endpoint, &a.Instance, &a.Command, &a.Target.Owner, &a.Target.Actor, &a.Target.UID,
+		&a.Caller.ID, &a.Caller.UID, &a.Nonce} {
+		longest := *token
+		if *token += "a"; a.Valid() {
+			t.Errorf("token %d may have %d bytes", i, len(*token))
+		}
+		*token = longest
+	}
+}
+
+// A subject writes the dots of a name as underscores, so a label with an underscore would share the subject of another name.
+func TestLabelHasNoUnderscore(t *testing.T) {
+	a := address(One, Untargeted, Target{})
+	for name, want := range map[string]bool{"com.acme.my-dice": true, "com.acme.my_dice": false, "com_acme.dice": false, "my_dice": false} {
+		if a.Endpoint = name; a.Valid() != want {
+			t.Errorf("%s: got valid %t, want %t", name, a.Valid(), want)
+		}
+	}
 }
 
 func TestReplySubject(t *testing.T) {

@@ -55,6 +55,9 @@ type Declaration struct {
 
 	Reauthorize bool `json:"reauthorize,omitzero"` // the action fails at a checkpoint if its caller has lost the grant
 
+	// ModesAlias is Modes under the key that the reference implementation needs. Set either; setting this one changes the cluster's digest.
+	ModesAlias []Mode `json:"modes,omitempty"`
+
 	Ceiling             Size   `json:"admissionCeiling,omitzero"` // the largest submission
 	ReadinessDeadlineMs uint64 `json:"readinessDeadlineMs,omitzero"`
 }
@@ -87,16 +90,6 @@ type EventType struct {
 	PayloadDigest string `json:"payloadDigest"`
 
 	Payload *Schema `json:"-"`
-}
-
-// Descriptor is the answer to describe.
-type Descriptor struct {
-	Endpoint       string   `json:"endpoint"`
-	Owner          string   `json:"owner"`
-	ClusterDigests []string `json:"clusterDigests"`
-	Protocol       Protocol `json:"protocol"`
-	Public         bool     `json:"public"`
-	Commands       []string `json:"commands"` // only the commands that the caller may ask for, unless the endpoint is public
 }
 
 // Contract holds all commands and events of an endpoint, verified and compiled. It is not changed after [Resolve].
@@ -226,8 +219,13 @@ func (r resolver) resolveCommand(c *Command) (err error) {
 }
 
 func (c *Command) check() error {
+	if len(c.Modes) == 0 {
+		c.Modes = c.ModesAlias
+	}
 	journal := c.Class == wire.ClassJournal
 	switch {
+	case len(c.ModesAlias) > 0 && !slices.Equal(c.Modes, c.ModesAlias):
+		return errors.New("authz and modes are two names of one list, and must not differ")
 	case !wire.ValidCommand(c.Name):
 		return errors.New("the name must be 1 to 32 characters from a-z 0-9 -")
 	case slices.Contains(reservedNames, c.Name):

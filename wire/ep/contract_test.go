@@ -151,6 +151,7 @@ func TestDeclarations(t *testing.T) {
 		{Declaration{Name: "roll", Class: "record"}, "must be ephemeral or journal"},
 		{Declaration{Name: "roll", Effect: "idempotent"}, "must be read or write"},
 		{Declaration{Name: "roll", Modes: []Mode{"admin"}}, "authz"},
+		{Declaration{Name: "roll", ModesAlias: []Mode{"admin"}}, "authz"},
 		{Declaration{Name: "roll", Class: "ephemeral", Action: true}, "have the class journal"},
 	} {
 		c, _, err := Definition{Endpoint: "com.acme.dice", Commands: []CommandDefinition{{Declaration: tt.d}}}.Build()
@@ -162,7 +163,12 @@ func TestDeclarations(t *testing.T) {
 			t.Errorf("%+v: got %s, want %s", tt.d, got, tt.want)
 		}
 	}
+	const journal = `"class":"journal","inputDigest":"D","outputDigest":"D","admissionCeiling":`
 	for command, want := range map[string]string{
+		journal + `{"maxBytes":1,"maxDepth":1,"maxItems":1}`:     "",
+		journal + `{"maxDepth":1,"maxItems":1}`:                  "admissionCeiling",
+		journal + `{"maxBytes":1,"maxItems":1}`:                  "admissionCeiling",
+		journal + `{"maxBytes":1,"maxDepth":1}`:                  "admissionCeiling",
 		`"class":"journal","inputDigest":"D","outputDigest":"D"`: "admissionCeiling",
 		`"class":"ephemeral","inputDigest":"D"`:                  "output",
 		`"class":"ephemeral","outputDigest":"D"`:                 "input",
@@ -170,8 +176,8 @@ func TestDeclarations(t *testing.T) {
 		a := Artifacts{}
 		command = strings.ReplaceAll(command, `"D"`, `"`+must(a.Close([]byte(Void)))+`"`)
 		_, err := Resolve([]string{must(a.Close([]byte(`{"urn":"com.acme.dice","commands":[{"name":"roll",` + command + `}]}`)))}, a.Fetch)
-		if CodeOf(err) != ContractInvalid || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want %s", command, err, want)
+		if want == "" && err != nil || want != "" && (CodeOf(err) != ContractInvalid || !strings.Contains(err.Error(), want)) {
+			t.Errorf("%s: got %v, want %q", command, err, want)
 		}
 	}
 }

@@ -84,6 +84,9 @@ func (d Definition) store(a Artifacts) (digest string, err error) {
 }
 
 func (d CommandDefinition) store(a Artifacts) (c *Command, err error) {
+	if len(d.Modes) == 0 {
+		d.Modes = d.ModesAlias // released programs read only authz
+	}
 	c = &Command{Declaration: d.Declaration, Targeted: len(d.Modes) > 0, Capability: d.Name}
 	if c.Action || c.Pool != "" || c.Priced {
 		c.Class = cmp.Or(c.Class, wire.ClassJournal)

@@ -36,46 +36,57 @@ func TestRequestCheck(t *testing.T) {
 	}{
 		{},
 		{old: `"args"`, new: `"later":[1],"args"`},
-		{old: `"v":1`, new: `"v":2`, want: UnsupportedVersion},
-		{old: `"v":1,`, want: UnsupportedVersion},
-		{old: `"r1"`, new: `"r.1"`, want: BadRequest},
-		{old: `"r1"`, new: `"` + strings.Repeat("r", 65) + `"`, want: BadRequest},
-		{old: `"replyExpected":true,`, want: BadRequest},
-		{old: `,"deadlineMs":1000`, want: BadRequest},
-		{old: `1000`, new: `9007199254740992`, want: BadRequest},
+		{old: `"v":1`, new: `"v":2`, want: "unsupported-version"},
+		{old: `"v":1,`, want: "unsupported-version"},
+		{old: `"r1"`, new: `"r.1"`, want: "bad-request"},
+		{old: `"id":"r1",`, want: "bad-request"},
+		{old: `"op"`, new: `"other"`, want: "op-mismatch"},
+		{old: `"class":"ephemeral",`, want: "class-mismatch"},
+		{old: `"from"`, new: `"other"`, want: "sender-mismatch"},
+		{rail: All},
+		{rail: All, old: `,"deadlineMs":1000`, want: "bad-request"},
+		{old: `"r1"`, new: `"` + strings.Repeat("r", 65) + `"`, want: "bad-request"},
+		{old: `"replyExpected":true,`, want: "bad-request"},
+		{old: `,"deadlineMs":1000`, want: "bad-request"},
+		{old: `1000`, new: `9007199254740992`, want: "bad-request"},
 		{old: `true,"from":{"id":"local.alice","name":"alice"},"deadlineMs":1000`, new: `false,"from":{"id":"local.alice"}`},
-		{old: `"roll"`, new: `"cheat"`, want: OpMismatch},
-		{old: `acme.dice`, new: `acme.coin`, want: OpMismatch},
-		{old: `ephemeral`, new: `journal`, want: ClassMismatch},
-		{old: `ephemeral`, new: `record`, want: ClassMismatch},
-		{rail: Journal, want: ClassMismatch},
-		{rail: Journal, old: `ephemeral`, new: `journal`, want: BadRequest},
-		{rail: Journal, old: `ephemeral","replyExpected":true`, new: `journal","replyExpected":false`, want: ClassMismatch},
-		{old: `local.alice`, new: `local.bob`, want: SenderMismatch},
-		{old: `"args"`, new: `"goalId":"g","args"`, want: BadRequest},
-		{old: `inputDigest`, new: `other`, want: ContractMismatch},
-		{old: `outputDigest`, new: `other`, want: ContractMismatch},
-		{old: `"sides":6`, new: `"sides":1`, want: BadRequest},
+		{old: `"roll"`, new: `"cheat"`, want: "op-mismatch"},
+		{old: `acme.dice`, new: `acme.coin`, want: "op-mismatch"},
+		{old: `ephemeral`, new: `journal`, want: "class-mismatch"},
+		{old: `ephemeral`, new: `record`, want: "class-mismatch"},
+		{rail: Journal, want: "class-mismatch"},
+		{rail: Journal, old: `ephemeral`, new: `journal`, want: "bad-request"},
+		{rail: Journal, old: `ephemeral","replyExpected":true`, new: `journal","replyExpected":false`, want: "class-mismatch"},
+		{old: `local.alice`, new: `local.bob`, want: "sender-mismatch"},
+		{old: `"args"`, new: `"goalId":"g","args"`, want: "bad-request"},
+		{old: `inputDigest`, new: `other`, want: "contract-mismatch"},
+		{old: `outputDigest`, new: `other`, want: "contract-mismatch"},
+		{old: command.InputDigest, new: Digest(nil), want: "contract-mismatch"},
+		{old: `"outputDigest":"` + command.OutputDigest, new: `"outputDigest":"` + Digest(nil), want: "contract-mismatch"},
+		{old: `"sides":6`, new: `"sides":1`, want: "bad-request"},
 
-		{old: `"args"`, new: target("local", "bob", otherUID), want: TargetMismatch},
+		{old: `"args"`, new: target("local", "bob", otherUID), want: "target-mismatch"},
 		{mode: Self},
-		{mode: Self, old: `"args"`, new: target("local", "alice", uid), want: TargetMismatch},
+		{mode: Self, old: `"args"`, new: target("local", "alice", uid), want: "target-mismatch"},
 		{mode: Owner, old: `"args"`, new: target("local", "bob", otherUID)},
-		{mode: Owner, want: TargetMismatch},
-		{mode: Owner, old: `"args"`, new: target("u_"+uid, "bob", otherUID), want: TargetMismatch},
-		{mode: Owner, old: `"args"`, new: target("local", "*", otherUID), want: BadRequest},
-		{mode: Any, old: `"args"`, new: target("local", "bob", otherUID), want: TargetMismatch}, // the command does not admit it
+		{mode: Owner, want: "target-mismatch"},
+		{mode: Owner, old: `"args"`, new: target("u_"+uid, "bob", otherUID), want: "target-mismatch"},
+		{mode: Owner, old: `"args"`, new: target("local", "*", otherUID), want: "bad-request"},
+		{mode: Any, old: `"args"`, new: target("local", "bob", otherUID), want: "target-mismatch"}, // the command does not admit it
 		{mode: Handle, old: `"args"`, new: target("local", "bob", otherUID)},
-		{mode: Handle, old: `"args"`, new: target("local", "eve", otherUID), want: TargetMismatch},
-		{mode: Handle, old: `"args"`, new: target("local", "bob", uid), want: TargetMismatch},
+		{mode: Handle, old: `"args"`, new: target("local", "eve", otherUID), want: "target-mismatch"},
+		{mode: Handle, old: `"args"`, new: target("local", "bob", uid), want: "target-mismatch"},
+		{mode: Handle, old: `"args"`, new: target("u_"+uid, "bob", otherUID), want: "target-mismatch"},
+		{mode: Handle, want: "target-mismatch"},
 
 		{old: `"args"`, new: bind(instance, "3")},
-		{old: `"args"`, new: bind(instance, "2"), want: Expired},
-		{old: `"args"`, new: bind(uid, "3"), want: FailedPrecondition},
-		{old: `"args":{"sides":6`, new: bind(uid, "3") + `:{"sides":1`, want: FailedPrecondition}, // the bind is checked before the arguments
+		{old: `"args"`, new: bind(instance, "2"), want: "expired"},
+		{old: `"args"`, new: bind(instance, "4"), want: "expired"},
+		{old: `"args"`, new: bind(uid, "3"), want: "failed-precondition"},
+		{old: `"args":{"sides":6`, new: bind(uid, "3") + `:{"sides":1`, want: "failed-precondition"}, // the bind is checked before the arguments
 		{rail: Inst, old: `"args"`, new: bind(instance, "3")},
-		{rail: Inst, old: `"args"`, new: bind(uid, "3"), want: BadRequest},
-		{rail: All, old: `"args"`, new: bind(instance, "3"), want: BadRequest},
+		{rail: Inst, old: `"args"`, new: bind(uid, "3"), want: "bad-request"},
+		{rail: All, old: `"args"`, new: bind(instance, "3"), want: "bad-request"},
 	} {
 		c, body := *command, strings.Replace(request(command), tt.old, tt.new, 1)
 		if tt.mode != Untargeted {
@@ -86,8 +97,44 @@ func TestRequestCheck(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := cmp.Or(r.Check(address(cmp.Or(tt.rail, One), tt.mode, Target{Owner: "local", Actor: "bob", UID: otherUID}), &c, self), &Error{})
-		if got.Code != tt.want || tt.want != "" && got.Outcome != NotExecuted || got.Has(BindRefused) != (tt.want == Expired || tt.want == FailedPrecondition) {
+		if got.Code != tt.want || tt.want != "" && got.Outcome != "not-executed" ||
+			got.Has("ai.cotal.ep.bind-refused") != (tt.want == "expired" || tt.want == "failed-precondition") {
 			t.Errorf("%s %s with %s for %s: got %#v, want %q", tt.rail, tt.mode, tt.new, tt.old, got, tt.want)
+		}
+	}
+}
+
+func TestTargetInEveryMode(t *testing.T) {
+	for _, mode := range []Mode{"owner", "any", "child", "ledger", "handle"} {
+		c, bob := *roll(), Target{Owner: "local", Actor: "bob", UID: otherUID}
+		c.Targeted, c.Modes = true, []Mode{mode}
+		for target, want := range map[*Target]Code{&bob: "", nil: "target-mismatch",
+			{Owner: "u_" + uid, Actor: "bob", UID: otherUID}: "target-mismatch"} {
+			var r Request
+			if err := Unmarshal([]byte(request(&c)), &r); err != nil {
+				t.Fatal(err)
+			}
+			r.Target = target
+			if got := cmp.Or(r.Check(address(One, mode, bob), &c, self), &Error{}); got.Code != want {
+				t.Errorf("%s with the target %v: got %#v, want %q", mode, target, got, want)
+			}
+		}
+	}
+}
+
+// The JSON is written out from §13.3.
+func TestEnvelopeFieldNames(t *testing.T) {
+	for want, value := range map[string]any{
+		`{"v":1,"id":"r","op":{"endpoint":"e","command":"c","inputDigest":"i","outputDigest":"o"},"class":"journal","replyExpected":false,` +
+			`"goalId":"g","from":{"id":"local.a","name":"a"},"deadlineMs":5,"correlation":{"traceparent":"p","tracestate":"s","baggage":"b"},` +
+			`"auth":"x"}`: Request{V: 1, ID: "r", Op: Op{"e", "c", "i", "o"}, Class: "journal", ReplyExpected: new(false), GoalID: "g",
+			From: Sender{ID: "local.a", Name: "a"}, DeadlineMs: 5, Correlation: Correlation{"p", "s", "b"}, Auth: "x"},
+		`{"v":1,"id":"r","ok":true,"data":4}`: Reply{V: 1, ID: "r", OK: true, Data: []byte("4")},
+		`{"v":1,"id":"r","ok":false,"error":{"code":"conflict","message":"m","details":[{"kind":"com.acme.why"}],"outcome":"executed"}}`: Reply{
+			V: 1, ID: "r", Error: &Error{Code: Conflict, Message: "m", Details: []Detail{{Kind: "com.acme.why"}}, Outcome: Executed}},
+	} {
+		if got := string(must(Marshal(value))); got != want {
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 }
@@ -121,6 +168,10 @@ func TestParseReply(t *testing.T) {
 		`{"v":1,"id":"r","ok":false}`:                                          "internal unknown",
 		`{"v":1,"id":"other","ok":true}`:                                       "internal unknown",
 		`{"v":2,"id":"r","ok":true}`:                                           "internal unknown",
+		`{"id":"r","ok":true}`:                                                 "internal unknown",
+		`{"v":1,"ok":true}`:                                                    "internal unknown",
+		`{"v":1,"id":"r"}`:                                                     "internal unknown",
+		strings.Replace(failed, "false", "true", 1) + `}}`:                     "internal unknown",
 		`{"v":1,"id":"r","ok":false,"ok":true}`:                                "internal unknown",
 		"{\"v\":1,\"id\":\"r\",\"ok\":true,\"data\":\"\xff\"}":                 "internal unknown",
 	} {

@@ -163,6 +163,16 @@ type GoalBind struct {
 	Fingerprint string `json:"fingerprint"`
 }
 
+// OpenGoal is the record goalidx, which exists until its goal has a result (§13.7).
+type OpenGoal struct {
+	V           int    `json:"v"`
+	Caller      Caller `json:"caller"`
+	GoalID      string `json:"goalId"`
+	ID          string `json:"id"` // the submission's id
+	Fingerprint string `json:"fingerprint"`
+	Command     string `json:"command"`
+}
+
 // State is the state of a goal (§13.6).
 type State string
 

@@ -26,6 +26,11 @@ func TestFingerprint(t *testing.T) {
 				`"target":{"actor":"bob","lifecycleUid":"u","mappingRevision":7,"owner":"local"}}`},
 		{"what is absent is left out", Untargeted, `{"id":"r1","goalId":null,"op":7}`,
 			`{` + caller + `,"command":"build","endpoint":"com.acme","id":"r1"}`},
+		{"auth is digested as it is carried", Untargeted, `{"id":"r1","auth":" {\"b\":1.0, \"a\":\"\u00e9\"}"}`,
+			fmt.Sprintf(`{"authDigest":"sha256:%x",`, sha256.Sum256([]byte(` {"b":1.0, "a":"é"}`))) +
+				caller + `,"command":"build","endpoint":"com.acme","id":"r1"}`},
+		{"an empty auth is present", Untargeted, `{"id":"r1","auth":""}`,
+			fmt.Sprintf(`{"authDigest":"sha256:%x",`, sha256.Sum256(nil)) + caller + `,"command":"build","endpoint":"com.acme","id":"r1"}`},
 		{"self has a mode and no target", Self, `{"id":"r1"}`,
 			`{"authz":"self",` + caller + `,"command":"build","endpoint":"com.acme","id":"r1"}`},
 	} {

@@ -20,6 +20,8 @@ const (
 	OfRoster    = "roster"
 	OfChannels  = "channels"
 	OfGrants    = "grants"
+	OfPeer      = "peer"     // the state of a principal, as a JSON string
+	OfRelation  = "relation" // a [Related]; the name is a [Relation] as JSON
 )
 
 // Query is the arguments of the command read.

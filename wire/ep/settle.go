@@ -20,6 +20,7 @@ const (
 	StepName       = "name"       // uses Caller, ID and Name
 	StepUnname     = "unname"     // uses Caller, ID and Name
 	StepReceipt    = "receipt"    // uses Caller and ID; Data is the signed form of [Settled.Unsigned]
+	StepMigrate    = "migrate"    // uses ID, and Data as the inventory
 	StepChanges    = "changes"    // waits for a cancel or for the end of a checkpoint; uses Cursor and ForMs
 )
 
@@ -64,6 +65,7 @@ type Settled struct {
 	Lease      *Lease            `json:"lease,omitzero"`
 	Retiring   bool              `json:"retiring,omitzero"` // the target is being retired, which will end the work
 	Unsigned   *Receipt          `json:"unsigned,omitzero"` // a receipt that the instance must sign and send back before the work is done
+	Manifest   *Manifest         `json:"manifest,omitzero"`
 
 	// Of StepChanges:
 	Cursor  uint64   `json:"cursor,omitzero"`
@@ -153,4 +155,12 @@ type CommitArgs struct {
 type Position struct {
 	Stream   uint64 `json:"stream"`
 	Consumer uint64 `json:"consumer"`
+}
+
+// Manifest is the record epmig: an endpoint's latest migration (§13.7).
+type Manifest struct {
+	V          int             `json:"v"`
+	ID         string          `json:"id"`
+	Generation uint64          `json:"generation"` // from 1; never used twice
+	Inventory  json.RawMessage `json:"inventory"`
 }

@@ -16,6 +16,8 @@ type Slot struct {
 	Handles Chain  `json:"handles,omitzero"`
 	Payment string `json:"payment,omitzero"` // a proof, in the form that the endpoint's author has chosen
 	Receipt bool   `json:"receipt,omitzero"` // asks for the receipt of a journal command that is not priced
+
+	Resume json.RawMessage `json:"resume,omitzero"` // a [SignedResume]; only with the command resume
 }
 
 // ParseSlot parses an auth slot, and refuses unknown fields. An empty slot is the zero value.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/aep/internal/quota"
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -54,7 +55,7 @@ type table struct {
 	sessions map[string]map[claimant]*Claim
 	peers    map[peerKey]*peer
 	bytes    *quota.Quota
-	added    chan struct{} // closed by the next new claim; nil if no caller waits
+	added    wake.Broadcast // sent for each new claim
 }
 
 func newTable() *table {
@@ -65,10 +66,7 @@ func newTable() *table {
 func (t *table) of(session string) ([]*Claim, <-chan struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.added == nil {
-		t.added = make(chan struct{})
-	}
-	return slices.Collect(maps.Values(t.sessions[session])), t.added
+	return slices.Collect(maps.Values(t.sessions[session])), t.added.Next()
 }
 
 func (t *table) all() []*Claim {
@@ -210,10 +208,7 @@ func (t *table) add(c *Claim) bool {
 		t.sessions[c.Session] = map[claimant]*Claim{}
 	}
 	t.sessions[c.Session][c.claimant()] = c
-	if t.added != nil {
-		close(t.added)
-		t.added = nil
-	}
+	t.added.Send()
 	return true
 }
 

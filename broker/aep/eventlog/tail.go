@@ -7,6 +7,8 @@ import (
 	"sort"
 	"sync"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 )
 
 const (
@@ -86,7 +88,7 @@ type recent struct {
 	start, end uint64
 	entries    []*Entry
 	bytes      int
-	grown      chan struct{} // closed by announce; nil while no goroutine waits
+	grown      wake.Broadcast // sent by announce
 }
 
 func size(e *Entry) int { return entryBytes + len(e.Bytes()) }
@@ -122,10 +124,7 @@ func (r *recent) add(stored uint64, e *Entry) {
 func (r *recent) announce() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.grown != nil {
-		close(r.grown)
-		r.grown = nil
-	}
+	r.grown.Send()
 }
 
 // await waits until the tail has read a sequence.
@@ -137,10 +136,7 @@ func (l *Log) await(ctx context.Context, stored uint64) error {
 			r.mu.Unlock()
 			return nil
 		}
-		if r.grown == nil {
-			r.grown = make(chan struct{})
-		}
-		grown := r.grown
+		grown := r.grown.Next()
 		r.mu.Unlock()
 		select {
 		case <-grown:

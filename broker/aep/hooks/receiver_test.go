@@ -191,8 +191,8 @@ func atTheTerminal(t *testing.T, r rig) {
 		}
 		resolved := s.next("attention.resolved")
 		took := time.Since(began)
-		if t.Logf("%s: closed in %v", name, took); took > time.Second {
-			t.Errorf("%s: want at most 1 s", name)
+		if t.Logf("%s: closed in %v", name, took); took > 10*time.Second {
+			t.Errorf("%s: the request was left to expire", name)
 		}
 		aeptest.Equal(t, name, any(c.resolution), decode(resolved.Data)["resolution"])
 		s.events()

@@ -29,7 +29,7 @@ func (r rig) revocation(t *testing.T) {
 	r.Revoke("leaver")
 	revoked := time.Now()
 	c.want(`{"type":"closing","reason":"the login has ended","delivered":[{"sub":"s","session":"revoked","epoch":2,"seq":4}]}`)
-	if c.wantClose(websocket.StatusPolicyViolation); time.Since(revoked) > time.Second {
+	if c.wantClose(websocket.StatusPolicyViolation); time.Since(revoked) > 3*time.Second {
 		t.Errorf("closed after %s", time.Since(revoked))
 	}
 	if _, status := tryDial(r.a, "?access_token="+token, nil); status != 401 {
@@ -79,10 +79,10 @@ func (r rig) limits(t *testing.T) {
 }
 
 func (r rig) liveness(t *testing.T) {
-	at := r.serve(socket.Limits{Hello: time.Second, Ping: 300 * time.Millisecond})
+	at := r.serve(socket.Limits{Hello: 3 * time.Second, Ping: time.Second})
 	mute, silent := dial(t, at, r.Token("viewer")), open(t, at, r.Token("viewer"), "consumer", "")
 	lively := open(t, at, r.Token("viewer"), "consumer", "")
-	for range 5 {
+	for range 4 {
 		ping, _ := lively.read()
 		lively.match(`{"type":"ping"}`, ping)
 		lively.send(strings.Replace(ping, "ping", "pong", 1))

@@ -96,6 +96,9 @@ func (s *Subscription) register() error {
 	return nil
 }
 
+// SetWindow changes the window. Credit that was granted stays. Call it from the goroutine that calls Next.
+func (s *Subscription) SetWindow(window uint32) { s.window = int64(window) }
+
 // ID returns the subscription's id.
 func (s *Subscription) ID() cbqs.ID { return s.id }
 

@@ -96,13 +96,12 @@ func (q *Queue) commit(lane uint64, payload []byte, refusal, failure error, done
 		return
 	}
 	answer := func(sequence uint64, err error) {
-		drained := q.endAppend(lane)
 		if err != nil {
 			done(nil, err)
 		} else {
 			done(&cbqs.Appended{Sequence: sequence}, nil)
 		}
-		for _, f := range drained {
+		for _, f := range q.endAppend(lane) { // only now, or a CloseLane could be answered before this append
 			f()
 		}
 	}

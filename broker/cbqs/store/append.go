@@ -6,15 +6,13 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"time"
 
-	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
 const (
 	maxRunBytes     = 64 << 10 // size limit of a run; small, because a search reads whole runs
-	maxBatchBytes   = 8 << 20  // a batch of this size closes before its window ends
+	maxBatchBytes   = 8 << 20
 	maxPendingBytes = 32 << 20
 	pendingOverhead = 128 // memory counted for each pending record, beyond its payload
 )
@@ -23,7 +21,6 @@ const (
 type pending struct {
 	lane    uint64
 	payload []byte
-	arrived time.Time
 	done    func(uint64, error)
 }
 
@@ -33,7 +30,7 @@ type pending struct {
 func (l *Log) Append(lane uint64, payload []byte, done func(sequence uint64, err error)) {
 	err := l.store.stalled()
 	if err == nil {
-		err = l.enqueue(pending{lane, payload, time.Now(), done})
+		err = l.enqueue(pending{lane, payload, done})
 	}
 	if err != nil {
 		done(0, err)
@@ -41,7 +38,6 @@ func (l *Log) Append(lane uint64, payload []byte, done func(sequence uint64, err
 }
 
 func (l *Log) enqueue(p pending) error {
-	whole := l.config.Snapshot().Params.CommitBatchMaxRecords
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.pendingBytes >= maxPendingBytes {
@@ -51,43 +47,23 @@ func (l *Log) enqueue(p pending) error {
 	l.store.counts.waiting.Add(1)
 	if !l.batching {
 		l.batching = true
-		l.store.work(func() {
-			for l.awaitBatch() {
-				l.commitBatch()
-			}
-		})
-	} else if l.isWhole(whole) {
-		wake.Up(l.filled)
+		l.store.work(l.commitAll)
 	}
 	return nil
 }
 
-func (l *Log) isWhole(records uint64) bool {
-	return uint64(len(l.pending)) >= records || l.pendingBytes >= maxBatchBytes
-}
-
-// awaitBatch waits until the batch is full or its window has ended. It reports false if no record is pending.
-func (l *Log) awaitBatch() bool {
+// commitAll writes batches until no record is pending. A batch is whatever arrived while the last one was written. No record waits for
+// others, since the window of §10 is only a maximum.
+func (l *Log) commitAll() {
 	for {
-		params := &l.config.Snapshot().Params
 		l.mu.Lock()
 		if len(l.pending) == 0 {
 			l.pending, l.batching = nil, false
 			l.mu.Unlock()
-			return false
+			return
 		}
-		left := time.Duration(params.CommitBatchMaxMS)*time.Millisecond - time.Since(l.pending[0].arrived)
-		whole := l.isWhole(params.CommitBatchMaxRecords)
 		l.mu.Unlock()
-		if whole || left <= 0 {
-			return true
-		}
-		select {
-		case <-l.filled:
-		case <-time.After(left):
-		case <-l.store.closing:
-			return true
-		}
+		l.commitBatch()
 	}
 }
 
@@ -175,8 +151,7 @@ func (l *Log) commit(runs []run, messages []message) error {
 	}
 	l.tail = tail
 	l.remember(runs)
-	close(l.grown)
-	l.grown = make(chan struct{})
+	l.grown.Send()
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
@@ -44,11 +45,10 @@ type Log struct {
 	mu           sync.Mutex
 	tail         checkpoint // the last checkpoint; its receipt is nil before the first batch
 	floor        mark       // mark of the first retained record, or of the tail if none is retained
-	grown        chan struct{}
+	grown        wake.Broadcast
 	pending      []pending
 	pendingBytes int
 	batching     bool
-	filled       chan struct{} // signals that pending holds a full batch
 	recent       recent
 	hints        map[cbqs.ID]uint64 // JetStream sequences of the predecessors of recently requested receipts
 
@@ -64,7 +64,7 @@ func (s *Store) Log(ctx context.Context, c LogConfig) (*Log, error) {
 		c.Now = time.Now
 	}
 	l := &Log{store: s, config: c, prefix: s.prefix + "log." + token(c.Stream) + ".",
-		grown: make(chan struct{}), filled: make(chan struct{}, 1), hints: map[cbqs.ID]uint64{}}
+		hints: map[cbqs.ID]uint64{}}
 	l.tail.Sequence = 1
 	var last *message
 	err := s.retry(ctx, func(ctx context.Context) (err error) {
@@ -116,7 +116,7 @@ func (l *Log) closeTornBatch(ctx context.Context) error {
 func (l *Log) Head() (next Place, grown <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.tail.next().Place, l.grown
+	return l.tail.next().Place, l.grown.Next()
 }
 
 // next returns the mark of the record after the checkpoint.

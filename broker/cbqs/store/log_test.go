@@ -5,9 +5,11 @@ package store
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -107,6 +109,16 @@ func TestLogAgainstModel(t *testing.T) {
 	}
 }
 
+func TestNoRecordWaitsForTheWindow(t *testing.T) {
+	r := newRig(t)
+	r.snapshot.Params.CommitBatchMaxMS = uint64(time.Hour.Milliseconds())
+	l := r.log(r.acquire(), 0)
+	natstest.OK(t, add(l, Record{Payload: []byte("alone")}))
+	if got := len(r.receipts(l)); got != 1 {
+		t.Errorf("got %d receipts, want 1", got)
+	}
+}
+
 func TestBatchCloses(t *testing.T) {
 	for name, c := range map[string]struct {
 		records, lanes, size int
@@ -118,11 +130,20 @@ func TestBatchCloses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t)
-			r.snapshot.Params.CommitBatchMaxMS = 1000
 			l, records := r.log(r.acquire(), 0), make([]Record, c.records)
 			for i := range records {
 				records[i] = Record{Lane: uint64(i % c.lanes), Payload: make([]byte, c.size)}
 			}
+			l.batching = true // as if a write were under way, until all records wait
+			go func() {
+				natstest.Await(t, func() string {
+					if waiting := l.store.counts.waiting.Load(); waiting < int64(c.records) {
+						return fmt.Sprint(waiting, " records wait")
+					}
+					return ""
+				})
+				l.commitAll()
+			}()
 			natstest.OK(t, add(l, records...))
 			var got []uint64
 			for _, receipt := range r.receipts(l) {

@@ -40,7 +40,6 @@ func newRig(t *testing.T) *rig {
 	must.Get(meta.PutString(t.Context(), "cbqs/store-format", "2"))
 	r.snapshot = &cbqs.Snapshot{Height: 5, Params: cbqs.DefaultParams(), Stream: cbqs.Stream{StreamID: cbqs.ID{1}},
 		Provider: cbqs.Provider{SigningKey: cbqs.KeyOf(r.key)}}
-	r.snapshot.Params.CommitBatchMaxMS = 1
 	r.clockMS.Store(1_000_000)
 	return r
 }

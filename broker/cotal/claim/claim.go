@@ -101,8 +101,6 @@ func (c *Claim) read(ctx context.Context) (row ledger.Row, r rows.Plane, err err
 
 // watch checks the claim periodically, so that an idle plane notices when another has replaced it.
 func (c *Claim) watch(every time.Duration) {
-	tick := time.NewTicker(every)
-	defer tick.Stop()
 	ledgerClosed, recordsClosed := c.ledger.conn.StatusChanged(nats.CLOSED), c.records.conn.StatusChanged(nats.CLOSED)
 	for {
 		select {
@@ -110,7 +108,7 @@ func (c *Claim) watch(every time.Duration) {
 			return
 		case <-ledgerClosed:
 		case <-recordsClosed:
-		case <-tick.C:
+		case <-time.After(retry.Aligned(every)):
 		}
 		_ = c.Check(c.alive) // Err reports a lost claim; the next tick retries a failed read
 	}

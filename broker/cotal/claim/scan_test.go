@@ -16,6 +16,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/broker/cotal/claim"
+	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
@@ -150,19 +151,35 @@ func TestScansTakeTurns(t *testing.T) {
 func TestClaimIsReadAroundScans(t *testing.T) {
 	r := single(t)
 	r.fill(authPrefix+"cred.a", 3, active)
-	for _, during := range []bool{false, true} {
-		r.put("plane", repaired)
-		p := r.holder()
-		swapped := r.stored()
-		swapped.Records.CID++
-		rewrite := func() { r.put("plane", string(ledger.Row{}.With(swapped).Value)) }
-		if p.before(1, "MSG.NEXT", rewrite); !during {
-			p.before(1, "CONSUMER", func() { t.Error("it scans without its claim") })
-			rewrite()
-		}
-		found, err := p.ScanLedger(t.Context(), "cred.>")
-		if r.want(err, claim.ErrFenced, "rewritten"); found != nil {
-			t.Error("the rows were not discarded")
+	r.fill("$KV.cotal_records_main.oblig.a", 3, active)
+	for _, c := range []struct {
+		change        func(*rows.Plane)
+		scan          func(*claim.Claim, context.Context, string) ([]ledger.Row, error)
+		pattern, want string
+	}{
+		{func(p *rows.Plane) { p.Records.CID++ }, (*claim.Claim).ScanLedger, "cred.>", "rewritten"},
+		{func(p *rows.Plane) { p.Ledger.CID++ }, (*claim.Claim).ScanRecords, "oblig.>", "rewritten"},
+		{func(p *rows.Plane) { p.Generation++ }, (*claim.Claim).ScanLedger, "cred.>", "rewritten"},
+		{func(p *rows.Plane) { p.State = rows.Released }, (*claim.Claim).ScanRecords, "oblig.>", "rewritten"},
+		{func(p *rows.Plane) { p.ClaimID = "other" }, (*claim.Claim).ScanLedger, "cred.>", "another plane"},
+	} {
+		for _, during := range []bool{false, true} {
+			r.put("plane", repaired)
+			p := r.holder()
+			if found, err := c.scan(p.Claim, t.Context(), c.pattern); len(found) != 3 {
+				t.Fatalf("with its claim: got %d rows and %v, want 3", len(found), err)
+			}
+			swapped := r.stored()
+			c.change(&swapped)
+			rewrite := func() { r.put("plane", string(ledger.Row{}.With(swapped).Value)) }
+			if p.before(1, "MSG.NEXT", rewrite); !during {
+				p.before(1, "CONSUMER", func() { t.Error("it scans without its claim") })
+				rewrite()
+			}
+			found, err := c.scan(p.Claim, t.Context(), c.pattern)
+			if r.want(err, claim.ErrFenced, c.want); found != nil {
+				t.Error("the rows were not discarded")
+			}
 		}
 	}
 }

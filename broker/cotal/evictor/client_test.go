@@ -61,6 +61,10 @@ func TestClientRefusesAnswers(t *testing.T) {
 	}
 	answers <- good
 	r.want("gone gone <nil>")(r.client.PlaneLiveness(t.Context(), query.Ledger, query.Records))
+	for complete, want := range map[string]string{"true": "gone <nil>", "false": "unknown the evictor cannot tell"} {
+		answers <- `{"query":{"principal":"local.alice"},"verdict":"gone","complete":` + complete + `,"reason":""}`
+		r.want(want)(r.client.PrincipalLiveness(t.Context(), alice))
+	}
 	answers <- `{"query":{"principal":"local.bob"},"verdict":"gone","complete":true,"reason":""}`
 	r.want("unknown " + errForeign.Error())(r.client.PrincipalLiveness(t.Context(), alice))
 	answers <- `{"query":{"principal":"local.alice","only":["uid:x"]},"evicted":0}`

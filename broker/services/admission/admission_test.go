@@ -5,8 +5,10 @@ package admission_test
 import (
 	"context"
 	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -75,10 +77,15 @@ func TestMediator(t *testing.T) {
 	t.Run("heads", w.testHeads)
 	t.Run("join", w.testJoin)
 	t.Run("recheck", w.testRecheck)
+	t.Run("moved head", w.testMovedHead)
 	t.Run("commit", w.testCommit)
+	t.Run("stored rows", w.testStoredRows)
+	t.Run("commit rejected", w.testCommitRejected)
 	t.Run("commit killed", w.testCommitKilled)
 	t.Run("forged commit", w.testForgedCommit)
 	t.Run("executor", w.testExecutor)
+	t.Run("executor without pool work", w.testExecutorWithoutPoolWork)
+	t.Run("completions", w.testCompletions)
 	t.Run("sweep", w.testSweep)
 }
 
@@ -104,6 +111,11 @@ func (w world) testCreateFence(t *testing.T) {
 	undo = w.govern(t, func(g *ep.Govern) { g.EnforcedPolicyKey, g.EnforcedPolicyRevision = key, forged.Seq })
 	refused("other-bytes", admission.Claim{Under: anyPolicy}, ep.Internal)
 	undo()
+	key = ep.PolicyKey(endpoint, []byte(`{"capacity":2}`))
+	deleted := cotaltest.Must(w.registration.Append(t.Context(), key, nil, nats.Header{"KV-Operation": {"DEL"}}))(t)
+	undo = w.govern(t, func(g *ep.Govern) { g.EnforcedPolicyKey, g.EnforcedPolicyRevision = key, deleted })
+	refused("deleted", admission.Claim{Under: anyPolicy}, ep.Internal)
+	undo()
 	refused("enforced", admission.Claim{Under: anyPolicy}, "")
 	other := admission.New(w.Records.Conn, cotaltest.Name, "com.acme.other", time.Now) // the endpoint comes from the mediator, not from the claim
 	_, err := other.Admit(t.Context(), admission.Claim{Caller: w.alice, Under: anyPolicy}, w.acceptance("other"))
@@ -124,7 +136,7 @@ func (w world) testHeads(t *testing.T) {
 		want      ep.Code
 	}{
 		{"", "", nil, ""}, {"active", "retiring", nil, ep.Expired}, {"active", "retired", nil, ep.Expired},
-		{"zed", "eve", nil, ep.Internal}, {sound, "", marker, ep.Internal},
+		{"zed", "eve", nil, ep.Internal}, {"local", "u_" + zed.UID, nil, ep.Internal}, {sound, "", marker, ep.Internal},
 	} {
 		revision := cotaltest.Must(heads.Append(ctx, ep.MappingKey(zed.ID), []byte(strings.Replace(sound, c.old, c.next, 1)), c.header))(t)
 		if head, err := w.Mediator.Current(ctx, zed.Target()); ep.CodeOf(err) != c.want || err == nil && head.Revision != revision {
@@ -189,6 +201,32 @@ func (w world) testRecheck(t *testing.T) {
 	}
 }
 
+// testMovedHead writes a head again after the mediator's first read. It stays active, as after a takeover.
+func (w world) testMovedHead(t *testing.T) {
+	ctx, yan := t.Context(), ep.Caller{ID: "local.yan", UID: strings.Repeat("y", 26)}
+	minter := w.space.Dial("lifecycle-minter", "authority", map[string]any{"owner": "local", "actor": "yan", "uid": yan.UID})
+	write := func() error {
+		head := `{"owner":"local","actor":"yan","lifecycleUid":"` + yan.UID + `","processEpoch":1,"state":"active"}`
+		_, err := store.Bucket(minter, cotaltest.Name.Bucket("records")).Append(ctx, ep.MappingKey(yan.ID), []byte(head), nil)
+		return err
+	}
+	ok(t, write())
+	for _, c := range []struct {
+		id      string
+		between func() error
+		want    []any
+	}{
+		{"unmoved", func() error { return nil }, []any{ep.Code(""), true, ep.Provisional}},
+		{"moved", write, []any{ep.Expired, false, ep.Rejected}},
+	} {
+		claim := admission.Claim{Caller: w.alice, Target: new(yan.Target()), Under: func(ep.Policy, uint64) error { return c.between() }}
+		proof, err := w.Mediator.Admit(ctx, claim, w.acceptance(c.id))
+		if diff := cmp.Diff(c.want, []any{ep.CodeOf(err), proof != nil, w.states(t, c.id)}); diff != "" {
+			t.Errorf("%s: %s", c.id, diff)
+		}
+	}
+}
+
 func (w world) writer(name string) admission.Claim {
 	return admission.Claim{Caller: ep.Caller{ID: "local." + name, UID: w.alice.UID}, Under: anyPolicy}
 }
@@ -219,6 +257,59 @@ func (w world) testCommit(t *testing.T) {
 	if diff := cmp.Diff(`{"b":1, "a":2} terminal terminal`, w.result(t, key, c)); diff != "" {
 		t.Error(diff)
 	}
+	ok(t, w.Mediator.Commit(ctx, c, next, w.own.Update)) // the refused value on another base is another intent
+	if diff := cmp.Diff(`{} terminal terminal terminal`, w.result(t, key, c)); diff != "" {
+		t.Error(diff)
+	}
+}
+
+// testStoredRows compares a row of each class with §13.8. It decodes without the package's types, so that the names are checked too.
+func (w world) testStoredRows(t *testing.T) {
+	type object = map[string]any
+	ctx, c, d := t.Context(), w.writer("stored"), w.acceptance("stored")
+	mapping, head := cotaltest.Must(w.Mediator.Current(ctx, w.alice.Target()))(t), ep.Govern{}
+	cotaltest.Must(duty.Read(ctx, w.own, "govern.com_acme_jobs", &head))(t)
+	policy := float64(head.EnforcedPolicyRevision)
+	cotaltest.Must(w.Mediator.Admit(ctx, admission.Claim{Caller: c.Caller, Target: d.Target, Under: anyPolicy}, d))(t)
+	// The value is not canonical, and its standard base64 has "+", "/" and padding.
+	ok(t, w.Mediator.Commit(ctx, c, admission.Intent{Key: "cp.com_acme_jobs.stored.status", Value: []byte(`{"b":"???>>>", "a":2.0}`)}, w.own.Update))
+	for key, want := range map[string]object{
+		"oblig." + w.alice.UID + ".com_acme_jobs.local.stored." + c.Caller.UID + ".stored": {"state": "provisional", "decision": "epf",
+			"mappingRevision": float64(mapping.Revision), "policyRevision": policy, "fingerprint": d.Fingerprint, "sourceSeq": 7.0, "route": "effects"},
+		"oblig.ep.com_acme_jobs.local.stored." + c.Caller.UID + ".*": {"state": "terminal", "decision": "self", "policyRevision": policy,
+			"commitKey": "cp.com_acme_jobs.stored.status", "commitBaseRevision": 0.0, "commitDigest": ep.Digest([]byte(`{"a":2,"b":"???>>>"}`)),
+			"commitValue": object{"enc": "b64u", "bytes": "eyJiIjoiPz8_Pj4-IiwgImEiOjIuMH0"}},
+	} {
+		var got object
+		ok(t, json.Unmarshal(cotaltest.Must(w.Records.Get(ctx, key))(t).Data, &got))
+		want["opId"] = got["opId"]
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", key, diff)
+		}
+	}
+}
+
+// testCommitRejected rejects a writer's row between its proof and its acceptance, as a drain would.
+func (w world) testCommitRejected(t *testing.T) {
+	ctx, b, c, key := t.Context(), cotaltest.NewBreaker(), w.writer("late"), "cp.com_acme_jobs.late.status"
+	login := duty.Login{Profile: admission.Profile, Account: duty.InAuthority, Params: duty.Params{"endpoint": endpoint}}
+	nc := cotaltest.Must(w.space.Env(b.Option()).Connect(ctx, login))(t)
+	defer nc.Close()
+	b.FreezeBefore(2) // write 2 accepts the row
+	ended := make(chan error, 1)
+	go func() {
+		ended <- admission.New(nc, cotaltest.Name, endpoint, time.Now).Commit(ctx, c, admission.Intent{Key: key, Value: []byte(`{}`)}, w.own.Update)
+	}()
+	select {
+	case <-b.Tripped():
+	case err := <-ended:
+		t.Fatalf("the commit has ended before its second write: %v", err)
+	}
+	ok(t, w.Mediator.Recover(ctx, c.Caller, w.own.Update))
+	b.Thaw()
+	if diff := cmp.Diff([]any{ep.FailedPrecondition, " rejected"}, []any{ep.CodeOf(<-ended), w.result(t, key, c)}); diff != "" {
+		t.Error(diff)
+	}
 }
 
 func (w world) testCommitKilled(t *testing.T) {
@@ -236,6 +327,11 @@ func (w world) testCommitKilled(t *testing.T) {
 		go func() { <-b.Tripped(); cancel() }()
 		if err := m.Commit(ctx, c, admission.Intent{Key: key, Value: []byte(`{}`)}, own.Update); err == nil {
 			t.Fatalf("write %d has not come", n+1)
+		}
+		left := w.result(t, key, c)
+		ok(t, w.Mediator.Recover(t.Context(), w.writer("stranger").Caller, w.own.Update))
+		if got := w.result(t, key, c); got != left {
+			t.Errorf("another writer's recovery has changed %q to %q", left, got)
 		}
 		ok(t, w.Mediator.Recover(t.Context(), c.Caller, w.own.Update))
 		if diff := cmp.Diff(want, w.result(t, key, c)); diff != "" {
@@ -261,6 +357,12 @@ func (w world) testForgedCommit(t *testing.T) {
 		{"cp.com_acme_jobs.x.status", ep.CommitValue{Enc: "b64u", Bytes: "e30"}, false},
 		{"cp.com_acme_other.x.status", inline, false},
 		{"cp.com_acme_jobs.*.status", inline, false},
+		{"cp.com_acme_jobs.status", inline, false},
+		{"cp.com_acme_jobs.x.y.status", inline, false},
+		{"cp.com_acme_jobs.x.spec", inline, false},
+		{"svc.com_acme_jobs." + strings.Repeat("i", 26) + ".spec", inline, false},
+		{"policy.com_acme_jobs.x.status", inline, false},
+		{"lifecycle.com_acme_jobs.status", inline, false},
 		{"lifecycle.local.status", inline, false},
 		{"govern.com_acme_jobs", inline, false},
 	} {
@@ -303,6 +405,57 @@ func (w world) testExecutor(t *testing.T) {
 		for _, kind := range []string{"lease", "wrk"} {
 			if c.want == "" && (err == nil || got[kind] != "") || c.want != "" && !strings.Contains(got[kind], `"disposition":"`+c.want) {
 				t.Errorf("%+v: got %v and the %s %s", c, err, kind, got[kind])
+			}
+		}
+	}
+}
+
+// The first case of testExecutor is the control.
+func (w world) testExecutorWithoutPoolWork(t *testing.T) {
+	rejected := w.acceptance("rejected-item")
+	rejected.Decision, rejected.Route, rejected.Request, rejected.Error = ep.Rejected, "pool.main", nil, &ep.Reason{Code: ep.Expired}
+	for _, d := range []*ep.Decision{w.acceptance("effect-item"), rejected} {
+		work := w.work(d.ID)
+		w.publish(t, w.Facts, work.Fact("dec"), d)
+		err := admission.SettleItem(t.Context(), w.Commit, work, "main", &ep.Retirement{OpID: "op", Target: w.alice.UID}, time.Now())
+		if got := w.Stored(t, work); ep.CodeOf(err) != ep.FailedPrecondition || got["lease"]+got["wrk"] != "" {
+			t.Errorf("%s: got %v and %v", d.ID, err, got)
+		}
+	}
+}
+
+// testCompletions changes one field of each kind of terminal fact at a time. Only the unchanged fact ends the work.
+func (w world) testCompletions(t *testing.T) {
+	type fields = map[string]any
+	facts, n := store.Stream(w.Commit, cotaltest.Name.Stream("EPF")), 0
+	own, foreign := ep.Retirement{OpID: "op", Target: w.alice.UID}, ep.Retirement{OpID: "op", Target: strings.Repeat("f", 26)}
+	identity := []fields{{"v": 2}, {"id": "other"}, {"caller": ep.Caller{ID: "local.eve", UID: w.alice.UID}}, {"fingerprint": ep.Digest(nil)},
+		{"sourceSeq": 8}}
+	for _, c := range []struct {
+		route, goal string
+		sound       fields
+		damage      []fields
+	}{
+		{ep.Effects, "", fields{"outcome": "ran"}, append(identity, fields{"outcome": nil}, fields{"cancelled": own}, fields{"unknown": 1})},
+		{ep.Effects, "", fields{"outcome": "cancelled", "cancelled": own}, append(identity, fields{"cancelled": nil}, fields{"cancelled": foreign})},
+		{"pool.main", "", fields{"disposition": ep.WorkCommitted}, append(identity, fields{"disposition": nil}, fields{"disposition": ep.WorkRetired})},
+		{ep.Effects, "goal", fields{"state": ep.GoalSucceeded},
+			[]fields{{"v": 2}, {"goalId": "other"}, {"fingerprint": ep.Digest(nil)}, {"state": ep.GoalRunning}}},
+	} {
+		for _, damage := range append([]fields{nil}, c.damage...) {
+			n++
+			d := w.acceptance(fmt.Sprint("completion", n))
+			fact := fields{"v": 1, "id": d.ID, "caller": d.Caller, "fingerprint": d.Fingerprint, "sourceSeq": d.SourceSeq, "ts": 1}
+			if d.Route = c.route; c.goal != "" {
+				d.Request.GoalID, fact = d.ID, fields{"v": 1, "goalId": d.ID, "fingerprint": d.Fingerprint, "ts": 1}
+			}
+			maps.Copy(fact, c.sound)
+			maps.Copy(fact, damage)
+			maps.DeleteFunc(fact, func(_ string, value any) bool { return value == nil })
+			w.publish(t, facts, admission.Completion(cotaltest.Name, endpoint, d), fact)
+			end, err := w.Mediator.End(t.Context(), d)
+			if (end == admission.Ended) != (damage == nil) || errors.Is(err, admission.ErrDamaged) != (damage != nil) {
+				t.Errorf("%v with %v: got %v, %v", c.sound, damage, end, err)
 			}
 		}
 	}

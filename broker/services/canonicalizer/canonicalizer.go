@@ -14,6 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/services/admission"
 	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/broker/services/internal/goalindex"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -33,6 +34,9 @@ func Start(ctx context.Context, g *duty.Group, _ *duty.Delivery) error {
 		}
 		g.Go(service, c.run)
 		g.Go("admission", (&admission.Sweeper{Mediator: c.mediator, Damaged: c.report}).Run)
+		if c.goals != nil {
+			g.Go(service, c.goals.Sweep)
+		}
 		return nil
 	})
 }
@@ -46,6 +50,7 @@ type canonicalizer struct {
 	facts, items store.Store
 	pools        map[string]*pool
 	mediator     *admission.Mediator
+	goals        *goalindex.Index // nil without an action
 }
 
 func open(ctx context.Context, g *duty.Group, e *duty.Endpoint) (*canonicalizer, error) {
@@ -76,6 +81,9 @@ func open(ctx context.Context, g *duty.Group, e *duty.Endpoint) (*canonicalizer,
 		if _, err := c.pools[name].durable.Info(ctx); err != nil {
 			return nil, err
 		}
+	}
+	if c.goals, err = goalindex.Open(ctx, g, e); err != nil {
+		return nil, err
 	}
 	return c, c.submissions.Ensure(ctx)
 }

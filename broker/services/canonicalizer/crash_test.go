@@ -4,6 +4,7 @@ package canonicalizer_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -21,7 +22,7 @@ import (
 // writes lists, in order, the writes of one submission for each command.
 var writes = map[string]string{
 	"effect":    "dec ack",
-	"action":    "bind dec ack",
+	"action":    "goalidx bind dec ack",
 	"on-effect": "oblig dec oblig ack",
 	"on-job":    "oblig dec epw oblig ack",
 }
@@ -29,7 +30,7 @@ var writes = map[string]string{
 func kindsOfWrites(subjects []string) string {
 	var kinds []string
 	for _, subject := range subjects {
-		for _, kind := range []string{"oblig", "bind", "dec", "epw", "ack"} {
+		for _, kind := range []string{"oblig", "goalidx", "bind", "dec", "quar", "epw", "ack"} {
 			if strings.Contains(strings.ToLower(subject)+".", "."+kind+".") {
 				kinds = append(kinds, kind)
 			}
@@ -84,7 +85,7 @@ func (w world) stopBeforeEachWrite(t *testing.T, command string) {
 			s := w.Submission(w.alice, command, fmt.Sprintf("%s-%s-%d", command, how, n+1))
 			decided.Store(0)
 			seq := w.interrupt(t, s, n+1, how == "frozen", &decided)
-			if diff := cmp.Diff(w.Stored(t, whole.Work()), w.Stored(t, s.Work())); diff != "" {
+			if diff := cmp.Diff(w.Stored(t, whole.Work()), w.Stored(t, s.Work())) + cmp.Diff(w.indexed(t, whole), w.indexed(t, s)); diff != "" {
 				t.Errorf("%s: %s", s.ID, diff)
 			}
 			if got := w.Decision(t, s.Work()).SourceSeq; got != seq || decided.Load() != 1 {
@@ -115,6 +116,19 @@ func (w world) interrupt(t *testing.T, s *submission, n int, freeze bool, decide
 		w.AwaitAnswer(t, poison.Send(t))
 	}
 	return seq
+}
+
+// A submission that cannot be read is terminated only after its quarantine fact is stored.
+func TestQuarantineComesFirst(t *testing.T) {
+	w := newWorld(t, 1, 1)
+	b, stop := w.start(new(atomic.Int32))
+	s := w.Submission(w.alice, "effect", "poison")
+	s.Body = []byte("poison")
+	w.quarantined(t, s.Send(t))
+	stop()
+	if diff := cmp.Diff("quar ack", kindsOfWrites(slices.Compact(b.Writes()))); diff != "" {
+		t.Error(diff)
+	}
 }
 
 // TestReconciliation checks what a redelivered submission does to the pool.
@@ -155,5 +169,23 @@ func TestReconciliation(t *testing.T) {
 	w.AwaitAnswer(t, seq)
 	if got := w.Stored(t, late.Work()); got["item"] != "" || !strings.Contains(got["wrk"], `"disposition":"expired"`) || got["lease"] == "" {
 		t.Errorf("expired work has: %v", got)
+	}
+}
+
+// A copy is killed between the quarantine fact and its acknowledgement. The next one finds the fact, and terminates the submission.
+func TestQuarantineIsTerminal(t *testing.T) {
+	w := newWorld(t, 1, 1)
+	b, stop := w.start(new(atomic.Int32))
+	b.KillBefore(2)
+	s := w.Submission(w.alice, "effect", "poison")
+	s.Body = []byte("poison")
+	seq := s.Send(t)
+	tripped(t, b)
+	go stop() // stop waits for the dead connections; the test's cleanup waits for stop
+	var sent cotaltest.Transcript
+	w.space.ServicesIn(w.space.Env(sent.Option()), canonicalizer.Start)
+	w.quarantined(t, seq)
+	if got := sent.Take(); !strings.Contains(got, "\r\n+TERM") || strings.Contains(got, "\r\n+ACK") {
+		t.Error("the acknowledgement is not +TERM")
 	}
 }

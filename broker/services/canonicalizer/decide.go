@@ -98,6 +98,9 @@ func (c *canonicalizer) accept(ctx context.Context, s *submission, r *ep.Request
 	if t := r.TargetOf(s.address); t != nil {
 		d.Target = new(*t)
 	}
+	if err := c.checkMode(ctx, s, d); err != nil {
+		return nil, err
+	}
 	if s.command.Pool != "" {
 		d.Route = "pool." + s.command.Pool
 	}
@@ -113,6 +116,19 @@ func (c *canonicalizer) accept(ctx context.Context, s *submission, r *ep.Request
 		err = c.bind(ctx, d)
 	}
 	return d, err
+}
+
+// checkMode verifies the modes child and ledger. An obligation shows that a killed attempt has done so, and that answer stands.
+func (c *canonicalizer) checkMode(ctx context.Context, s *submission, d *ep.Decision) error {
+	if !s.address.Mode.NeedsRelation() {
+		return nil
+	}
+	if admitted, err := c.Registry.Records.Get(ctx, s.work().ObligationKey(d.Target.UID)); admitted.Seq != 0 {
+		return nil // admit refuses one that is damaged, or is for other work
+	} else if err != nil {
+		return err
+	}
+	return c.CheckRelation(ctx, ep.Relation{Mode: s.address.Mode, Endpoint: c.endpoint, Command: s.command.Name, Caller: d.Caller, Target: d.Target.Caller()})
 }
 
 // fits reports whether an acceptance fits max_payload. For a short submission it skips the trial encoding: the canonical form is at most
@@ -148,6 +164,9 @@ func (c *canonicalizer) admit(ctx context.Context, s *submission, d *ep.Decision
 func (c *canonicalizer) bind(ctx context.Context, d *ep.Decision) error {
 	want := ep.GoalBind{V: 1, GoalID: d.Request.GoalID, ID: d.ID, Fingerprint: d.Fingerprint}
 	data, err := ep.MarshalCanonical(want)
+	if err == nil {
+		err = c.goals.Add(ctx, d)
+	}
 	if err != nil {
 		return err
 	}

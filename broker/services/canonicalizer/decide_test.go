@@ -91,6 +91,7 @@ func TestDecisions(t *testing.T) {
 func (w world) testAccepted(t *testing.T) {
 	for command, kinds := range map[string]string{"effect": "dec", "spawn": "bind dec", "on-effect": "dec oblig", "on-job": "dec item oblig"} {
 		s := w.Submission(w.alice, command, "a-"+command)
+		s.Correlation = ep.Correlation{Traceparent: "00-1", Tracestate: "s=t", Baggage: "k=v"}
 		seq := s.Send(t)
 		w.AwaitAnswer(t, seq)
 		got, head := w.Decision(t, s.Work()), cotaltest.Must(w.Mediator.Current(t.Context(), w.alice.Target()))(t)
@@ -101,6 +102,14 @@ func (w world) testAccepted(t *testing.T) {
 		if s.Address.Mode == ep.Self {
 			want.Target = new(w.alice.Target())
 			want.Target.MappingRevision = head.Revision
+		}
+		stored := func(family, tail string) string {
+			subject := "cotal.main.epf.com_acme_jobs." + family + "." + w.alice.ID + "." + w.alice.UID + "." + tail
+			return string(cotaltest.Must(w.Facts.Get(t.Context(), subject))(t).Data)
+		}
+		if fingerprint := `"fingerprint":"` + want.Fingerprint; !strings.Contains(stored("dec", s.ID), fingerprint) ||
+			command == "spawn" && !strings.Contains(stored("goal", s.GoalID+".bind"), fingerprint) {
+			t.Errorf("%s: the decision or the goal's binding is not on its subject with the fingerprint", command)
 		}
 		switch command {
 		case "spawn":
@@ -141,6 +150,7 @@ func (w world) testRejected(t *testing.T) {
 		{"a reply is expected", "effect", func(s *submission) { s.ReplyExpected = new(true) }, ep.BadRequest},
 		{"a message id", "effect", func(s *submission) { s.Header = nats.Header{nats.MsgIdHdr: {"1"}} }, ep.BadRequest},
 		{"an action without a goal", "action", func(s *submission) { s.GoalID = "" }, ep.BadRequest},
+		{"a malformed goal", "action", func(s *submission) { s.GoalID = "a.b" }, ep.BadRequest},
 		{"args outside the schema", "small", func(s *submission) { s.Args = []byte(`"` + strings.Repeat("é", 600) + `"`) }, ep.BadRequest},
 		{"another caller", "effect", func(s *submission) { s.From.ID = w.bob.ID }, ep.SenderMismatch},
 		{"another command", "effect", func(s *submission) { s.Op.Command = "job" }, ep.OpMismatch},
@@ -154,7 +164,7 @@ func (w world) testRejected(t *testing.T) {
 		{"an old lifecycle", "on-action", func(s *submission) { s.Target.UID = strings.Repeat("a", 26) }, ep.Expired},
 		{"an old mapping", "on-effect", func(s *submission) { s.Target.MappingRevision = 1 << 40 }, ep.Expired},
 		{"nobody", "on-job", func(s *submission) { s.Target.Actor = "nobody" }, ep.Expired},
-		{"a child", "on-effect", func(s *submission) {
+		{"a child, without a plane", "on-effect", func(s *submission) {
 			s.Address.Mode, s.Target, s.Address.Target = ep.Child, new(w.alice.Target()), w.alice.Target()
 		}, ep.PermissionDenied},
 		{"a fact beyond max_payload", "large", func(s *submission) {
@@ -170,6 +180,7 @@ func (w world) testRejected(t *testing.T) {
 			if d := w.want(t, s, string(c.want)); d.Fingerprint != cotaltest.Must(ep.Fingerprint(s.Address, s.Bytes()))(t) || w.kinds(t, s) != "dec" {
 				t.Errorf("got the fingerprint %s, and stored: %s", d.Fingerprint, w.kinds(t, s))
 			}
+			ok(t, wire.CheckRejectionFact(cotaltest.Must(w.Facts.Get(t.Context(), s.Work().Fact("dec")))(t).Data)) // it has no field for the args
 		})
 	}
 	w.want(t, w.Submission(w.alice, "on-action", "r-control", w.bob.Caller), ep.Accepted)
@@ -178,7 +189,7 @@ func (w world) testRejected(t *testing.T) {
 func (w world) quarantined(t *testing.T, seq uint64) (d ep.Decision) {
 	t.Helper()
 	w.AwaitAnswer(t, seq)
-	e := cotaltest.Must(w.Facts.Get(t.Context(), ep.QuarantineSubject(cotaltest.Name, w.Definition.Endpoint, seq)))(t)
+	e := cotaltest.Must(w.Facts.Get(t.Context(), fmt.Sprint("cotal.main.epf.com_acme_jobs.quar.", seq)))(t)
 	ok(t, wire.CheckQuarantineFact(e.Data))
 	ok(t, ep.UnmarshalClosed(e.Data, &d))
 	return d
@@ -211,6 +222,9 @@ func (w world) testQuarantined(t *testing.T) {
 		s.Body = []byte(c.body)
 		seq := s.Send(t)
 		got := w.quarantined(t, seq)
+		if c.body != "" && strings.Contains(got.Error.Detail, c.body[:min(len(c.body), 6)]) {
+			t.Errorf("%s: the fact quotes the submission: %s", name, got.Error.Detail)
+		}
 		want := ep.Decision{V: 1, Decision: ep.Quarantined, SourceSeq: seq, SubmissionDigest: ep.Digest(s.Body), Caller: w.alice.Caller, TS: got.TS,
 			Error: &ep.Reason{Code: c.want, Detail: got.Error.Detail}}
 		if diff := cmp.Diff(want, got); diff != "" {
@@ -383,4 +397,8 @@ func (w world) testEditedDurable(t *testing.T) {
 	restore()
 	w.AwaitAnswer(t, seq)
 	w.Decision(t, s.Work())
+
+	provisioner := w.space.Dial("provisioner", "authority", map[string]any{"endpoint": w.Definition.Endpoint, "pools": []any{"main"}})
+	ok(t, store.Request(t.Context(), provisioner, &nats.Msg{Subject: ep.Join("$JS.API.CONSUMER.DELETE", pool.Stream, pool.Name)}, nil))
+	w.want(t, w.Submission(w.alice, "job", "deleted-pool"), string(ep.Unavailable))
 }

@@ -41,6 +41,7 @@ func newSubmission(msg *nats.Msg, contract *ep.Contract) (s *submission, fault *
 	}
 	if msg.Header.Get(nats.JSStream) != "" || msg.Header.Get(nats.JSSubject) != "" {
 		// A client made the broker send a stored message here as the reply to a read. The subject does not prove who sent it.
+		// A Direct Get with no_hdr passes this check, so no untrusted profile has one.
 		return s, ep.Refuse(ep.Unauthenticated, "it is the broker's answer to a read, not a submission")
 	}
 	s.address, s.command = a, contract.Commands[a.Command]
@@ -133,14 +134,20 @@ func (s *submission) check() (*ep.Request, *ep.Error) {
 		return nil, ep.Refuse(ep.NotFound, "%s has no command %s", s.address.Endpoint, s.address.Command)
 	}
 	if refusal := r.Check(s.address, s.command, ep.Incarnation{}); refusal != nil {
-		return nil, refusal
-	}
-	if mode := s.address.Mode; mode == ep.Child || mode == ep.Ledger {
-		// A grant for these modes only allows sending the request (§13.2), and no record shows who spawned whom or who may escalate.
-		return nil, ep.Refuse(ep.PermissionDenied, "the mode %s cannot be verified: no record shows the relation between caller and target", mode)
+		return nil, withoutArgs(refusal)
 	}
 	return r, nil
 }
+
+// withoutArgs removes the value that a schema's message may quote. A rejection is kept, and must not hold the arguments (§13.4).
+func withoutArgs(refusal *ep.Error) *ep.Error {
+	if m := schemaMessage.FindStringSubmatch(refusal.Message); m != nil && !strings.HasPrefix(m[2], "missing propert") {
+		refusal.Message = m[1] + "the value does not match the schema"
+	}
+	return refusal
+}
+
+var schemaMessage = regexp.MustCompile(`^(args: (?:at '[^']*': )?)(.*)`)
 
 func (s *submission) work() ep.Work {
 	return ep.Work{Space: s.address.Space, Endpoint: s.address.Endpoint, Caller: s.address.Caller, ID: s.id}

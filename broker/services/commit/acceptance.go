@@ -1,10 +1,12 @@
 package commit
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 
 	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -84,6 +86,9 @@ func (e *endpoint) follow(ctx context.Context, d *ep.Decision, end ep.Settled) (
 		*status = ep.GoalStatus{State: end.Result.State}
 		return nil
 	})
+	if err == nil && e.goals != nil {
+		err = e.goals.Remove(ctx, d.Goal(e.Space, e.name))
+	}
 	return end, err
 }
 
@@ -106,4 +111,26 @@ func (e *endpoint) claimName(ctx context.Context, r *request) (none ep.Settled, 
 		return nil
 	})
 	return none, err
+}
+
+// migrate stores the manifest of a migration under the next generation (§13.7 epmig). A repeated request gets the stored one.
+func (e *endpoint) migrate(ctx context.Context, r *request) (answer ep.Settled, err error) {
+	inventory, err := ep.Canonical(r.Data)
+	if err != nil || !ep.ValidID(r.ID) {
+		return answer, ep.Refuse(ep.BadRequest, "a migration needs an inventory, and an id of 1 to 64 characters from A-Z a-z 0-9 _ -")
+	}
+	_, err = e.records.Edit(ctx, ep.Join("epmig", ep.Token(e.name)), func(stored store.Entry) ([]byte, error) {
+		answer.Manifest = new(ep.Manifest)
+		switch err := decode(stored, answer.Manifest); {
+		case err != nil:
+			return nil, err
+		case answer.Manifest.ID != r.ID:
+			answer.Manifest = &ep.Manifest{V: 1, ID: r.ID, Generation: answer.Manifest.Generation + 1, Inventory: inventory}
+			return ep.MarshalCanonical(answer.Manifest)
+		case !bytes.Equal(answer.Manifest.Inventory, inventory):
+			return nil, ep.Refuse(ep.Conflict, "the migration %s has another inventory", r.ID)
+		}
+		return nil, nil
+	})
+	return answer, err
 }

@@ -182,14 +182,18 @@ func testReadiness(t *testing.T, w *world) {
 	w.serve(w.creds, handlers{"spawn": newGate().handle})
 	goal := w.submit("spawn", nil)
 	w.ends(goal, "uncertain deadline-exceeded")
-	if took := cotaltest.Must(goal.Wait(w.ctx))(t).TS - goal.Decision.TS; took < 500 {
-		t.Errorf("uncertain after %d ms, want 500", took)
+	if took := cotaltest.Must(goal.Wait(w.ctx))(t).TS - goal.Decision.TS; took < 500 || took >= int64(goal.Decision.Request.DeadlineMs) {
+		t.Errorf("uncertain after %d ms, want 500, and not the submission's deadline", took)
 	}
 	w.drained()
 	var status ep.GoalStatus
 	record := cotaltest.Must(w.alice.Record(w.ctx, goal.Decision.Goal(cotaltest.Name, w.def.Endpoint).Key("goal")))(t)
 	cotaltest.OK(t, ep.Unmarshal(record.Status, &status))
 	equal(t, ep.GoalUncertain, status.State)
+	_, records := w.stores() // the result fact counts, even if the record contradicts it
+	key := goal.Decision.Goal(cotaltest.Name, w.def.Endpoint).Key("goal", "status")
+	cotaltest.Must(records.Append(w.ctx, key, []byte(`{"state":"running"}`), nil))(t)
+	equal(t, ep.GoalUncertain, cotaltest.Must(goal.Status(w.ctx))(t).State)
 }
 
 func testConcurrency(t *testing.T, w *world) {
@@ -209,7 +213,7 @@ func testConcurrency(t *testing.T, w *world) {
 	}
 	receive(w, g.started)
 	receive(w, g.started)
-	equal(t, 5, pending()) // no submission is acknowledged before its fact is stored
+	cotaltest.Await(t, "five unacknowledged submissions", func() bool { return pending() == 5 }) // none is acknowledged before its fact is stored
 	busy, cancel := context.WithTimeout(w.ctx, 50*time.Millisecond)
 	defer cancel()
 	if i.Idle(busy, time.Millisecond) == nil {

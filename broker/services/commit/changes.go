@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -22,12 +23,12 @@ type changes struct {
 	mu     sync.Mutex
 	first  uint64 // the cursor before names[0]
 	names  []string
-	wakeup chan struct{}
+	wakeup wake.Broadcast
 }
 
 // newChanges starts the cursor at the current time, so that the cursors of an earlier copy of the services are out of range.
 func newChanges(life context.Context, now time.Time) *changes {
-	return &changes{life: life, first: uint64(now.UnixMicro()), wakeup: make(chan struct{})}
+	return &changes{life: life, first: uint64(now.UnixMicro())}
 }
 
 func (c *changes) add(name string) {
@@ -36,8 +37,7 @@ func (c *changes) add(name string) {
 	if c.names = append(c.names, name); len(c.names) > maxChanges {
 		c.first, c.names = c.first+1, c.names[1:]
 	}
-	close(c.wakeup)
-	c.wakeup = make(chan struct{})
+	c.wakeup.Send()
 }
 
 func (c *changes) since(cursor uint64) (ep.Settled, <-chan struct{}) {
@@ -47,7 +47,7 @@ func (c *changes) since(cursor uint64) (ep.Settled, <-chan struct{}) {
 	if answer.Missed = cursor < c.first || cursor > answer.Cursor; !answer.Missed {
 		answer.Changed = slices.Clone(c.names[cursor-c.first:])
 	}
-	return answer, c.wakeup
+	return answer, c.wakeup.Next()
 }
 
 func (e *endpoint) awaitChanges(ctx context.Context, r *request) (ep.Settled, error) {

@@ -94,7 +94,7 @@ func (e *endpoint) resume(ctx context.Context, r *request) (none ep.Settled, err
 	if !ep.ValidID(token) || !ep.ValidID(r.ID) || answerID != "" && !ep.ValidID(answerID) {
 		return none, ep.Refuse(ep.BadRequest, "token, id and answerId must be 1 to 64 characters from A-Z a-z 0-9 _ -")
 	}
-	over, err := e.checkHolder(ctx, token, r.Caller)
+	over, err := e.checkHolder(ctx, r)
 	if err != nil {
 		return none, err
 	}
@@ -119,15 +119,26 @@ func (e *endpoint) resume(ctx context.Context, r *request) (none ep.Settled, err
 	return answer, nil
 }
 
-// checkHolder refuses any caller but the checkpoint's holder. over is true if the goal has ended or its target is retiring.
-func (e *endpoint) checkHolder(ctx context.Context, token string, presenter ep.Caller) (over bool, err error) {
+// checkHolder refuses any caller but the checkpoint's holder, and a signed resume that does not verify. over is true if the goal has ended
+// or its target is retiring.
+func (e *endpoint) checkHolder(ctx context.Context, r *request) (over bool, err error) {
+	token := r.Resume.Token
 	spec, err := get[ep.CheckpointSpec](ctx, e.records, ep.CheckpointKey(e.name, token, "spec"))
 	if err != nil {
 		return false, err
 	} else if spec == nil {
 		return false, ep.Refuse(ep.NotFound, "%s has no checkpoint %s", e.name, token)
-	} else if spec.Holder != presenter {
+	} else if spec.Holder != r.Caller {
 		return false, ep.Refuse(ep.PermissionDenied, "checkpoint %s has another holder", token)
+	}
+	if r.Data != nil {
+		status, err := get[ep.CheckpointStatus](ctx, e.records, ep.CheckpointKey(e.name, token, "status"))
+		if err == nil && (status == nil || status.ResumeID != r.ID) { // a repeated call gets its first answer, even if it has expired since
+			err = e.Registry.Trust(ctx, e.Now()).Resume(r.Data, e.name, r.Resume, *spec)
+		}
+		if err != nil {
+			return false, err
+		}
 	}
 	d, err := e.acceptance(ctx, spec.Caller, spec.ID)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/broker/services/internal/goalindex"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -29,6 +30,7 @@ type endpoint struct {
 	contract       *ep.Contract
 	facts, records store.Store
 	changes        *changes
+	goals          *goalindex.Index // nil without an action
 }
 
 // request is a call of the command "settle" by an instance whose epoch is current.
@@ -66,6 +68,7 @@ var steps = map[string]struct {
 	ep.StepName:       {anyWork, (*endpoint).claimName},
 	ep.StepUnname:     {anyWork, (*endpoint).claimName},
 	ep.StepReceipt:    {anyWork, (*endpoint).storeReceipt},
+	ep.StepMigrate:    {noWork, (*endpoint).migrate},
 	ep.StepChanges:    {noWork, (*endpoint).awaitChanges},
 }
 
@@ -79,9 +82,13 @@ func Start(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
 		}
 		name := registered.Endpoint
 		nc, err := g.Dial(ctx, "commit", duty.InAuthority, duty.Params{"endpoint": name})
+		if err != nil {
+			return err
+		}
+		goals, err := goalindex.Open(ctx, g, registered)
 		if err == nil {
 			s.endpoints.Store(name, &endpoint{g.Env, name, registered.Contract, store.Stream(nc, g.Space.Stream("EPF")),
-				store.Bucket(nc, g.Space.Bucket("records")), newChanges(g.Context(), g.Now())})
+				store.Bucket(nc, g.Space.Bucket("records")), newChanges(g.Context(), g.Now()), goals})
 		}
 		return err
 	})

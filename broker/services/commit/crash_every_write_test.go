@@ -7,7 +7,7 @@ import "testing"
 func TestLongServicesStopped(t *testing.T) {
 	for _, servers := range []int{1, 3} {
 		for _, freeze := range []bool{false, true} {
-			together(t, breakServices, servers, freeze, "effect", "pool", "expiry", "resume", "cancel")
+			together(t, breakServices, servers, freeze, "effect", "pool", "goal", "expiry", "resume", "cancel")
 		}
 	}
 }

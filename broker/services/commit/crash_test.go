@@ -5,6 +5,7 @@ package commit_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -111,7 +112,12 @@ func (tr *trial) handlers() handlers {
 func (tr *trial) play(b *cotaltest.Breaker, replace func()) (tripped bool) {
 	ctx := tr.renew()
 	tr.effects.Store(0)
-	tr.marks = [2]uint64{cotaltest.Must(tr.facts.Get(ctx, ">"))(tr.t).Seq, cotaltest.Must(tr.records.Get(ctx, ">"))(tr.t).Seq}
+	for i, from := range []store.Store{tr.facts, tr.records} {
+		last, err := from.Get(ctx, ">")
+		if tr.marks[i] = last.Seq; !removedIndex(last, err) {
+			cotaltest.OK(tr.t, err)
+		}
+	}
 	done := make(chan error, 1)
 	go func() {
 		s, err := tr.scenario(tr.world)
@@ -135,12 +141,20 @@ func (tr *trial) play(b *cotaltest.Breaker, replace func()) (tripped bool) {
 	return tripped
 }
 
+// removedIndex reports whether a read has found the deletion marker of a record goalidx.
+func removedIndex(e store.Entry, err error) bool {
+	return errors.Is(err, store.ErrMarker) && strings.HasPrefix(e.Key, "goalidx.")
+}
+
 // state returns what the run has stored: the values without volatile fields, and their sequences.
 func (tr *trial) state() (values []string, seqs []uint64) {
 	name := ep.Token(tr.def.Endpoint)
 	for i, from := range []store.Store{tr.facts, tr.records} {
 		prefix := []string{cotaltest.Name.Subject("epf", name, ""), ""}[i]
 		for e, err := range from.List(tr.ctx, []string{prefix + ">", "*." + name + ".>"}[i], tr.marks[i]) {
+			if removedIndex(e, err) {
+				e.Data, err = []byte(`"removed"`), nil
+			}
 			cotaltest.OK(tr.t, err)
 			var value any
 			cotaltest.OK(tr.t, json.Unmarshal(e.Data, &value))

@@ -16,7 +16,7 @@ import (
 
 func TestRestarts(t *testing.T) {
 	shared(t, map[string]func(*testing.T, *world){"own work": testOwnWork, "once": testOnce, "takeover": testTakeover,
-		"retired target": testRetiredTarget, "stored events": testStoredEvents})
+		"retired target": testRetiredTarget, "stored events": testStoredEvents, "cut off": testCutOff})
 }
 
 // A restarted instance gets its predecessor's work back, and takes none from a live instance.
@@ -49,6 +49,24 @@ func testOwnWork(t *testing.T, w *world) {
 	}
 	w.drained()
 	equal(t, 0, len(next.started)+len(live.started)+len(live.causes))
+}
+
+// An instance stops at many moments around the arrival of work. The work must not wait for ack_wait or for a claim to end.
+func testCutOff(t *testing.T, w *world) {
+	all := handlers{"build": answer(1), "job": answer(1)}
+	w.serve(w.instance("second"), all)
+	for i := range 60 {
+		w.renew()
+		leaving := w.serve(w.creds, all)
+		work := []*cotal.Submission{w.submit("build", 1), w.submit("job", 1)} // the other instance's pulls move to the end of the queue
+		for _, s := range work {
+			w.ends(s, "succeeded 1")
+		}
+		stopped := make(chan struct{})
+		time.AfterFunc(time.Duration(i*i)*2*time.Microsecond, func() { leaving.stop(); leaving.conn.Close(); close(stopped) })
+		w.ends(w.submit([]string{"build", "job"}[i%2], 1), "succeeded 1")
+		receive(w, stopped)
+	}
 }
 
 func testOnce(t *testing.T, w *world) {
@@ -148,7 +166,8 @@ func TestServicesAway(t *testing.T) {
 	stop()
 	close(g.open)
 	cotaltest.Await(t, "the handlers", func() bool { return returned.Load() == 3 })
-	equal(t, 3, w.pending()())
+	pending := w.pending()
+	cotaltest.Await(t, "three unacknowledged submissions", func() bool { return pending() == 3 })
 
 	// A stored but undecided submission has an unknown outcome; submitting it again later joins it.
 	brief, cancel := context.WithTimeout(w.ctx, 300*time.Millisecond)

@@ -3,19 +3,22 @@
 package commit_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/creds"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 func TestSettle(t *testing.T) {
-	shared(t, map[string]func(*testing.T, *world){"foreign": testForeign, "fires": testFires, "damage": testDamage})
+	shared(t, map[string]func(*testing.T, *world){"foreign": testForeign, "fires": testFires, "damage": testDamage,
+		"answer ids": testAnswerIDs})
 }
 
 // settler returns a function that calls settle directly, as a program in another language would.
@@ -52,6 +55,7 @@ func testForeign(t *testing.T, w *world) {
 	refused(t, second(settle(theirs)), ep.PermissionDenied)
 	refused(t, second(w.settler(other.creds)(good)), ep.PermissionDenied)
 	refused(t, second(settle(map[string]any{"step": ep.StepFinish, "fingerprint": ep.Digest(nil)})), ep.BadRequest)
+	refused(t, second(w.e.Submit(w.ctx, "build", 1, cotal.ID("rejected"), cotal.GoalID(goal.GoalID))), ep.Conflict)
 	for name, c := range map[string]struct {
 		change func(*ep.Settle)
 		want   ep.Code
@@ -59,6 +63,7 @@ func testForeign(t *testing.T, w *world) {
 		"endpoint":      {func(s *ep.Settle) { s.Endpoint = theirs.Endpoint }, ep.PermissionDenied},
 		"epoch":         {func(s *ep.Settle) { s.Epoch++ }, ep.Expired},
 		"caller":        {func(s *ep.Settle) { s.Caller = theirs.Caller }, ep.NotFound},
+		"rejected":      {func(s *ep.Settle) { s.ID = "rejected" }, ep.NotFound},
 		"wildcard":      {func(s *ep.Settle) { s.ID = "*" }, ep.BadRequest},
 		"step":          {func(s *ep.Settle) { s.Step = "accept" }, ep.BadRequest},
 		"route":         {func(s *ep.Settle) { s.ID = job.ID }, ep.FailedPrecondition},
@@ -105,6 +110,7 @@ func testDamage(t *testing.T, w *world) {
 	for name, damage := range map[string]func(*ep.Effect){
 		"no outcome":        func(f *ep.Effect) { f.Outcome = "" },
 		"both members":      func(f *ep.Effect) { f.Cancelled = &ep.Retirement{} },
+		"half a member":     func(f *ep.Effect) { f.Outcome = "cancelled" },
 		"other fingerprint": func(f *ep.Effect) { f.Fingerprint = ep.Digest(nil) },
 	} {
 		note := w.submit("note", 1)
@@ -116,6 +122,11 @@ func testDamage(t *testing.T, w *world) {
 			t.Errorf("an effect with %s is believed", name)
 		}
 	}
+	d := w.submit("note", 1).Decision // only the service compares the sequence
+	other := ep.Effect{V: 1, ID: d.ID, Fingerprint: d.Fingerprint, Caller: d.Caller, SourceSeq: d.SourceSeq + 1, Outcome: "ran"}
+	cotaltest.Must(facts.Create(w.ctx, d.Work(cotaltest.Name, w.def.Endpoint).Fact("eff"), cotaltest.Must(ep.Marshal(other))(t)))(t)
+	equal(t, ep.Internal, ep.CodeOf(second(settle(w.step(ep.StepFinish, d.ID)))))
+
 	step := with(w.step(ep.StepCheckpoint, w.submit("build", 1).ID), func(s *ep.Settle) { s.Name, s.ForMs = "a", long })
 	status := cotaltest.Must(settle(step))(t).Checkpoint
 	status.State, status.SettledAnswerID = ep.CheckpointExpired, "yes"
@@ -130,5 +141,33 @@ func testDamage(t *testing.T, w *world) {
 	step.Step, step.Resume.Token = ep.StepResume, status.Timer.ID
 	if _, err := settle(step); err == nil || !strings.Contains(err.Error(), "unknown") {
 		t.Errorf("a settlement with an unknown key: %v", err)
+	}
+}
+
+// testAnswerIDs stores the status and the fact of a settled checkpoint as another implementation would, and lets the service read them.
+func testAnswerIDs(t *testing.T, w *world) {
+	settle := w.settler(w.creds)
+	facts, records := w.stores()
+	step := with(w.step(ep.StepCheckpoint, w.submit("build", 1).ID), func(s *ep.Settle) { s.ForMs = long })
+	for _, c := range []struct {
+		name, state, inStatus, inFact string
+		want                          ep.Code
+	}{
+		{"resumed", "resumed", `,"settledAnswerId":"yes"`, `,"answerId":"yes"`, ""},
+		{"expired", "expired", ``, ``, ""},
+		{"expired-status", "expired", `,"settledAnswerId":"yes"`, ``, ep.Internal},
+		{"expired-fact", "expired", ``, `,"answerId":"yes"`, ep.Internal},
+		{"expired-both", "expired", `,"settledAnswerId":"yes"`, `,"answerId":"yes"`, ep.Internal},
+		{"no-token", "resumed", `,"settledAnswerId":"y.es"`, `,"answerId":"y.es"`, ep.Internal},
+		{"open-status", "resumed", `,"answer":1`, ``, ep.Internal},
+		{"open-fact", "resumed", ``, `,"answer":1`, ep.Internal},
+	} {
+		step.Name = c.name
+		token := cotaltest.Must(settle(step))(t).Checkpoint.Timer.ID
+		status := fmt.Appendf(nil, `{"state":%q,"timer":{"timerId":%q,"generation":1,"deadline":1},"settledAt":1%s}`, c.state, token, c.inStatus)
+		fact := fmt.Appendf(nil, `{"v":1,"token":%q,"state":%q,"generation":1,"ts":1%s}`, token, c.state, c.inFact)
+		cotaltest.Must(records.Append(w.ctx, ep.CheckpointKey(w.def.Endpoint, token, "status"), status, nil))(t)
+		cotaltest.Must(facts.Create(w.ctx, cotaltest.Name.Subject("epf", ep.Token(w.def.Endpoint), "cp", token), fact))(t)
+		equal(t, []any{c.name, c.want}, []any{c.name, ep.CodeOf(second(settle(step)))})
 	}
 }

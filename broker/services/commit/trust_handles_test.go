@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -152,7 +153,16 @@ func testRevokedHandle(t *testing.T, s *cotaltest.Space) {
 	parent := w.sturdy(issuer, w.alice, w.terms(w.alice, "ping"))
 	child := cotaltest.Must(issuer.Attenuate(parent, w.terms(w.alice, "ping")))(t)
 	r := w.redeem(w.alice, child)
+	bob, _ := w.caller("bob")
+	refused(t, bob.RevokeHandle(w.ctx, parent), ep.PermissionDenied) // bob is not the issuer
 	effects.gives(t, "in force", own.Call(w.ctx, "ping", 2, nil, cotal.WithHandle(child)), "ok")
+	records := store.Bucket(w.Dial("handle-writer", "authority", nil), cotaltest.Name.Bucket("records"))
+	key := ep.Join("handle", issuer.KeyID, cotaltest.Must(wire.ParseHandle(parent[0]))(t).ID, "status")
+	_, reader := w.stores()
+	sound := cotaltest.Must(reader.Get(w.ctx, key))(t)
+	cotaltest.Must(records.Append(w.ctx, key, []byte(`{"state":1}`), nil))(t)
+	effects.gives(t, "its parent's status is unreadable", own.Call(w.ctx, "ping", 2, nil, cotal.WithHandle(child)), "unavailable not-executed")
+	cotaltest.Must(records.Append(w.ctx, key, sound.Data, nil))(t)
 	cotaltest.OK(t, w.alice.RevokeHandle(w.ctx, parent))
 	effects.gives(t, "its parent is revoked", own.Call(w.ctx, "ping", 2, nil, cotal.WithHandle(child)), denied)
 	refused(t, second(w.alice.Redeem(w.ctx, child, 0)), ep.PermissionDenied)

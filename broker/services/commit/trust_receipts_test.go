@@ -65,6 +65,7 @@ func testPayments(t *testing.T, s *cotaltest.Space) {
 func testReceiptRoutes(t *testing.T, s *cotaltest.Space) {
 	w := newWorld(t, s, priced(routes...))
 	i := w.sell(w.creds, new(counter).all())
+	facts, _ := w.stores()
 	for _, command := range routes {
 		paid := w.submit(command, 2, cotal.WithPayment("paid:"+command))
 		got, c := cotaltest.Must(paid.Receipt(w.ctx))(t), w.e.Contract.Commands[command]
@@ -75,6 +76,8 @@ func testReceiptRoutes(t *testing.T, s *cotaltest.Space) {
 			want.ResultDigest = ep.Digest([]byte("4"))
 		}
 		equal(t, want, got.Receipt)
+		subject := fmt.Sprintf("cotal.main.epf.%s.receipt.%s.%s.%s.%d", ep.Token(w.def.Endpoint), want.Caller.ID, want.Caller.UID, paid.ID, want.SourceSeq)
+		equal(t, string(got.Signed), string(cotaltest.Must(facts.Get(w.ctx, subject))(t).Data))
 		equal(t, ep.ReceiptOutcome{Code: ep.PermissionDenied}, cotaltest.Must(w.submit(command, 2).Receipt(w.ctx))(t).Outcome)
 	}
 	target := targetOf(w)
@@ -124,6 +127,8 @@ func testForgedReceipts(t *testing.T, s *cotaltest.Space) {
 		"another role":        {by(w.Signer("com.acme", map[string]any{"traits": []string{w.def.Endpoint}}), same), 2, 4, ep.PermissionDenied},
 		"another's key":       {by(w.Signer(w.alice.Self().ID, map[string]any{"receipts": []string{w.def.Endpoint}}), same), 2, 4, ep.PermissionDenied},
 		"no signature":        {bytes.Replace(genuine.Signed, []byte(genuine.Sig), nil, 1), 2, 4, ep.ContractInvalid},
+		"no space":            {by(own, func(r *ep.Receipt) { r.Space = "" }), 2, 4, ep.ContractInvalid},
+		"no signer":           {by(own, func(r *ep.Receipt) { r.Signer = ep.Key{} }), 2, 4, ep.ContractInvalid},
 		"another type":        {cotaltest.Must(own.Sign(ep.GuardObligation{Seal: own.Seal()}))(t), 2, 4, ep.ContractInvalid},
 	} {
 		if _, err := auditor.VerifyReceipt(w.ctx, c.signed, c.args, c.result); ep.CodeOf(err) != c.want {

@@ -33,6 +33,8 @@ type service struct {
 	// reading a cursor and storing it.
 	routing sync.RWMutex
 	routed  uint64 // the last sequence of CHAT whose recipients may have been chosen
+
+	fetched nats.SequenceInfo // the newest message that the fan-out has fetched; only the fan-out uses it
 }
 
 // Start checks the durables fanout and reader, and adds the commands join, leave and list.
@@ -49,7 +51,8 @@ func Start(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
 	} else if _, err := reader.Info(ctx); err != nil {
 		return err
 	}
-	s := &service{Group: g, conn: d.Conn, routed: info.Delivered.Stream, members: duty.Members(authority, g.Space), roster: duty.Roster(d.Conn, g.Space),
+	s := &service{Group: g, conn: d.Conn, routed: info.Delivered.Stream, fetched: info.Delivered,
+		members: duty.Members(authority, g.Space), roster: duty.Roster(d.Conn, g.Space),
 		acls:     &store.Cache[*ep.ACL]{Store: store.Bucket(authority, g.Space.Bucket("acl")), Pattern: ">", Parse: parse[ep.ACL]},
 		mappings: &store.Cache[*ep.Mapping]{Store: g.Registry.Records, Pattern: ep.MappingKey("*.*"), Parse: parse[ep.Mapping]}}
 	if err := s.renewLease(ctx); err != nil {
@@ -91,7 +94,7 @@ func (s *service) mayRead(ctx context.Context, who ep.Caller, channel string) (b
 }
 
 func (s *service) upkeep(ctx context.Context) error {
-	for retry.Sleep(ctx, upkeepTime) == nil {
+	for retry.Sleep(ctx, retry.Aligned(upkeepTime)) == nil {
 		if err := errors.Join(s.renewLease(ctx), s.sweep(ctx)); err != nil {
 			return err
 		}

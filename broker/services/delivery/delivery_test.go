@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -32,12 +33,14 @@ type world struct {
 	t                *testing.T
 	alice            *cotal.Conn
 	space, authority *nats.Conn
+	inspector        *nats.Conn
 }
 
 func newWorld(t *testing.T, servers int) *world {
 	w := &world{Space: cotaltest.New(t, cotaltest.Options{Servers: servers}), t: t}
 	own := map[string]any{"instance": strings.Repeat("a", 26), "epoch": "1"}
 	w.alice, w.space, w.authority = w.Agent("alice", map[string]any{"allowPublish": []any{"team.>"}}), w.Dial("delivery", "space", own), w.Dial("delivery", "authority", own)
+	w.inspector = w.Dial("inspector", "space", nil)
 	cotaltest.Must(store.Bucket(w.Dial("channel-writer", "space", nil), "cotal_channels_main").Append(t.Context(), "team.live", []byte(`{"deliveryClass":"live"}`), nil))(t)
 	return w
 }
@@ -64,14 +67,16 @@ func (w *world) frontier() uint64 {
 	return cotaltest.Must(backlog.Frontier(w.t.Context(), w.space, cotaltest.Name))(w.t)
 }
 
-// settle waits until both durables of the service have nothing left, up to the last message of CHAT.
+// settle waits until both durables of the service have nothing left, up to the last message of CHAT. It does not trust num_pending, which
+// the server raises a moment after it has stored a message.
 func (w *world) settle() {
 	w.t.Helper()
-	last := w.frontier()
 	for _, d := range []store.Durable{{Conn: w.space, Stream: "CHAT_main", Name: "fanout"}, {Conn: w.space, Stream: "INBOX_main", Name: "reader"}} {
+		var stream nats.StreamInfo
+		ok(w.t, store.Request(w.t.Context(), w.inspector, &nats.Msg{Subject: "$JS.API.STREAM.INFO." + d.Stream}, &stream))
 		cotaltest.Await(w.t, d.Name+" to be idle", func() bool {
 			info := cotaltest.Must(d.Info(w.t.Context()))(w.t)
-			return info.NumPending == 0 && info.NumAckPending == 0 && (d.Name == "reader" || info.Delivered.Stream >= last)
+			return info.NumPending == 0 && info.NumAckPending == 0 && info.Delivered.Stream >= stream.State.LastSeq
 		})
 	}
 }
@@ -128,6 +133,19 @@ func TestDelivery(t *testing.T) {
 	}
 	w.send("team.live", "mention", "bob", "eve")
 	w.send("team.b", "mention on a durable channel", "bob")
+
+	// The fan-out terminates invalid messages, and writes no copy that the reader would have to refuse.
+	odd := w.Dial("operator", "space", map[string]any{"owner": "local", "actor": "odd", "allowPublish": []any{"team.a"}})
+	for _, body := range []string{"{", `{"id":"1","from":{"id":"local.other"}}`} {
+		cotaltest.Must(odd.RequestWithContext(ctx, "cotal.main.chat.local.odd.team.a", []byte(body)))(t)
+	}
+	w.settle()
+	reader := store.Durable{Conn: w.space, Stream: "INBOX_main", Name: "reader"}
+	var written uint64
+	cotaltest.Await(t, "bob's copies", func() bool { written = cotaltest.Must(reader.Info(ctx))(t).Delivered.Stream; return written >= 2 })
+	if written != 2 {
+		t.Errorf("INBOX has had %d copies, want only bob's 2", written)
+	}
 	want(bob, "member", "mention")
 	want(outsider)
 
@@ -141,6 +159,7 @@ func TestDelivery(t *testing.T) {
 	entry(bob, "team.a", "1", "", "before the join")
 	entry(bob, "team.end", "900", "", "after the leave")
 	entry(bob, "team.b", "901", "", "never a member")
+	entry(bob, "team.a", "no number", "", "invalid")
 	entry(bob, "team.a", "902", "", "allowed")
 	entry(outsider, "team.live", "903", "1", "a mention outside the ACL")
 	entry(carol, "team.a", "904", "", "dropped from the ACL")
@@ -188,5 +207,28 @@ func TestEditedDurable(t *testing.T) {
 	ok(t, store.Request(ctx, s.Dial("provisioner", "space", nil), edit, nil))
 	if _, err := services.Start(ctx, s.Env(), delivery.Start); !errors.Is(err, store.ErrEdited) || !strings.Contains(err.Error(), "fanout") {
 		t.Errorf("got %v", err)
+	}
+}
+
+// TestOverrunIsReported sends more than a channel keeps of one sender, while the services are down.
+func TestOverrunIsReported(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	for _, c := range []struct{ sent, lost int }{{3, 0}, {1005, 5}} {
+		for range c.sent {
+			w.send("team.live", "text")
+		}
+		var log strings.Builder
+		env := w.Env()
+		env.Log = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+		stop := w.ServicesIn(env, delivery.Start)
+		w.settle()
+		stop()
+		cotaltest.Await(t, "the last pull to end", func() bool { // it would count the next message as delivered
+			return cotaltest.Must((&store.Durable{Conn: w.space, Stream: "CHAT_main", Name: "fanout"}).Info(t.Context()))(t).NumWaiting == 0
+		})
+		if got := log.String(); c.lost == 0 && strings.Contains(got, "dropped") || c.lost > 0 && !strings.Contains(got, fmt.Sprintf("messages=%d\n", c.lost)) {
+			t.Errorf("after %d messages, got the log %q, want %d lost", c.sent, got, c.lost)
+		}
 	}
 }

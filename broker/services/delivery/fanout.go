@@ -28,6 +28,7 @@ type post struct {
 
 // fanOut stores the copies of a batch, and then acknowledges it. Each recipient gets its copies in order.
 func (s *service) fanOut(ctx context.Context, batch []*store.Delivery) error {
+	s.reportLost(batch)
 	posts, err := s.posts(ctx, batch)
 	if err != nil {
 		return err
@@ -57,9 +58,27 @@ func (s *service) fanOut(ctx context.Context, batch []*store.Delivery) error {
 	})
 }
 
+// reportLost warns of messages that CHAT has dropped before the fan-out fetched them: it keeps only the newest of each sender in a channel
+// (§8). The durable skips those, so the stream's sequence advances further than its own.
+func (s *service) reportLost(batch []*store.Delivery) {
+	var lost int64
+	for _, m := range batch {
+		if m.Seq > s.fetched.Stream {
+			if m.ConsumerSeq > s.fetched.Consumer {
+				lost += max(int64(m.Seq-s.fetched.Stream)-int64(m.ConsumerSeq-s.fetched.Consumer), 0)
+			}
+			s.fetched = nats.SequenceInfo{Stream: m.Seq, Consumer: m.ConsumerSeq}
+		}
+	}
+	if lost > 0 {
+		s.Count("fanout", "overrun")
+		s.Log.Warn("channel messages were dropped or purged before members got their copies", "service", "fanout", "messages", lost)
+	}
+}
+
 // posts parses a batch, and skips the invalid messages (the "permanent anomalies" of §4).
 func (s *service) posts(ctx context.Context, batch []*store.Delivery) (posts []*post, err error) {
-	classes := map[string]wire.DeliveryClass{}
+	classes := backlog.Classes{}
 	for _, m := range batch {
 		d, err := wire.Boundary{Open: true}.Receive(m.Subject, m.Data)
 		channel := d.Subject.Channel
@@ -67,14 +86,10 @@ func (s *service) posts(ctx context.Context, batch []*store.Delivery) (posts []*
 			s.Log.Warn("discarded", "service", "fanout", "subject", ep.Cut(m.Subject, 200), "seq", m.Seq, "error", ep.Cut(err.Error(), 200))
 			continue
 		}
-		if classes[channel] == "" {
-			config, err := backlog.Config(ctx, s.conn, s.Space, channel)
-			if err != nil {
-				return nil, err
-			}
-			classes[channel] = config.DeliveryClass
+		p := &post{Stored: ep.Stored{Subject: m.Subject, Seq: m.Seq, Data: m.Data}, channel: channel}
+		if p.live, err = classes.Live(ctx, s.conn, s.Space, channel); err != nil {
+			return nil, err
 		}
-		p := &post{Stored: ep.Stored{Subject: m.Subject, Seq: m.Seq, Data: m.Data}, channel: channel, live: classes[channel] == wire.ClassLive}
 		if posts = append(posts, p); p.live {
 			p.mentions = slices.Compact(slices.Sorted(slices.Values(d.Message.Mentions)))
 		}

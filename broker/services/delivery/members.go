@@ -110,7 +110,10 @@ func (s *service) list(ctx context.Context, r *rail.Request) (any, error) {
 		return nil, duty.Refusal(err)
 	}
 	row, _, err := s.row(ctx, r.Address.Caller.Dash())
-	return row.Open(), duty.Refusal(err)
+	if err == nil {
+		row, err = backlog.Classes{}.Durable(ctx, s.conn, s.Space, row)
+	}
+	return row, duty.Refusal(err)
 }
 
 // sweep deletes the memberships of lifecycles whose ACL entry was deleted. A retired lifecycle never returns (§13.1).

@@ -3,13 +3,17 @@
 package drain_test
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -125,6 +129,8 @@ func (w world) leave(t *testing.T, target ep.Caller, stage string) {
 		d.Route, d.WorkExpiry, row.PolicyRevision = "pool.main", time.Now().Add(time.Hour).UnixMilli(), 1
 	} else if stage == "action" {
 		d.Request.GoalID = work.ID
+	} else if stage == "untargeted" {
+		d.Target = nil
 	}
 	row.Decision, row.Fingerprint, row.SourceSeq, row.Route = ep.ByFact, d.Fingerprint, d.SourceSeq, d.Route
 	if put(t, w.Records, work.ObligationKey(target.UID), row); stage != "provisional" {
@@ -214,6 +220,13 @@ func TestDrain(t *testing.T) {
 	t.Run("shared pool", w.testSharedPool)
 	t.Run("policy", w.testPolicy)
 	t.Run("damage", w.testDamage)
+	t.Run("foreign acceptance", w.testForeignAcceptance)
+	t.Run("order of a settlement", w.testSettlementOrder)
+	t.Run("another writer comes first", w.testLostWrite)
+	t.Run("repair of a pool", w.testRepair)
+	t.Run("lost acknowledgement", w.testLostAck)
+	t.Run("edited durable", w.testEditedDurable)
+	t.Run("damaged terminal", w.testDamagedTerminal)
 	t.Run("far behind", w.testFarBehind)
 	t.Run("pool without a durable", w.testNoDurable)
 }
@@ -318,11 +331,179 @@ func (w world) testDamage(t *testing.T) {
 	put(t, store.Stream(w.Commit, w.Facts.Name), w.work(bare, "effect").Fact("eff"), map[string]int{"v": 1})
 	open := w.target(t, "open")
 	put(t, w.Records, w.work(open, "x").ObligationKey(open.UID), map[string]string{"state": "terminal"})
-	for _, target := range []ep.Caller{bare, open} {
+	for _, target := range []ep.Caller{bare, open, w.target(t, "untargeted", "untargeted")} {
 		err := w.attempt(t).Retire(t.Context(), "op", target.UID)
 		if !errors.Is(err, ledger.ErrCorrupt) || !errors.Is(err, admission.ErrDamaged) || !strings.Contains(err.Error(), target.UID) {
 			t.Errorf("%s: got %v", target.UID, err)
 		}
+	}
+}
+
+// An entry under the retiring lifecycle does not let the drain end work whose acceptance names another target, or is not the entry's.
+func (w world) testForeignAcceptance(t *testing.T) {
+	for _, stage := range []string{"effect", "action", "job"} {
+		for name, change := range map[string]func(*ep.Obligation){
+			"target":      func(*ep.Obligation) {},
+			"fingerprint": func(row *ep.Obligation) { row.Fingerprint = ep.Digest(nil) },
+			"sequence":    func(row *ep.Obligation) { row.SourceSeq++ },
+			"route":       func(row *ep.Obligation) { row.Route = "pool.other" },
+		} {
+			target := w.target(t, name+stage, stage)
+			work := w.work(target, stage)
+			var row ep.Obligation
+			cotaltest.Must(duty.Read(t.Context(), w.Records, work.ObligationKey(target.UID), &row))(t)
+			if change(&row); name == "target" {
+				target = w.target(t, "other"+stage)
+			}
+			cotaltest.Must(w.Records.Append(t.Context(), work.ObligationKey(target.UID), cotaltest.Must(ep.Marshal(row))(t), nil))(t)
+			err := w.attempt(t).Retire(t.Context(), "op", target.UID)
+			if got := w.Stored(t, work); !errors.Is(err, admission.ErrDamaged) || got["eff"]+got["result"]+got["lease"]+got["wrk"] != "" {
+				t.Errorf("%s with another %s: got %v and %v", stage, name, err, got)
+			}
+		}
+	}
+}
+
+// The lease is settled first, then its fact is stored, and only then is the item acknowledged.
+func (w world) testSettlementOrder(t *testing.T) {
+	target, b := w.target(t, "settlement", "job"), cotaltest.NewBreaker()
+	ok(t, w.attempt(t, b.Option()).Retire(t.Context(), "op", target.UID))
+	var got []string
+	for _, subject := range b.Writes() {
+		for _, kind := range []string{"lease", "wrk", "ACK", "oblig"} {
+			if strings.Contains(subject, "."+kind+".") {
+				got = append(got, kind)
+			}
+		}
+	}
+	if diff := cmp.Diff([]string{"lease", "wrk", "ACK", "oblig"}, slices.Compact(got)); diff != "" {
+		t.Errorf("writes (-want +got):\n%s", diff)
+	}
+}
+
+// Another writer stores its value between the drain's read and the drain's write. That value stands, and is not written again.
+func (w world) testLostWrite(t *testing.T) {
+	facts, own := store.Stream(w.Commit, w.Facts.Name), store.Bucket(w.Commit, cotaltest.Name.Bucket("records"))
+	for i, c := range []struct{ stage, value, want string }{
+		{"self-accepted", `"other"`, `terminal "other"`},
+		{"self-accepted", `{}`, "terminal {}"},
+		{"effect", "", "terminal eff:ran"},
+	} {
+		target, b, ended := w.target(t, fmt.Sprint("lost", i, "x"), c.stage), cotaltest.NewBreaker(), make(chan error, 1)
+		work := w.work(target, c.stage)
+		in, key, value := own, commitKey(work), []byte(c.value)
+		if c.stage == "effect" {
+			ran := ep.Effect{V: 1, ID: work.ID, Fingerprint: ep.Digest([]byte(work.ID)), Caller: work.Caller, SourceSeq: 1, Outcome: "ran"}
+			in, key, value = facts, work.Fact("eff"), cotaltest.Must(ep.Marshal(ran))(t)
+		}
+		b.FreezeBefore(1)
+		go func() { ended <- w.attempt(t, b.Option()).Retire(t.Context(), "op", target.UID) }()
+		select {
+		case <-b.Tripped():
+		case err := <-ended:
+			t.Fatalf("%s: the drain has ended without a write: %v", c.stage, err)
+		}
+		first := cotaltest.Must(in.Update(t.Context(), key, value, 0))(t)
+		b.Thaw()
+		ok(t, <-ended)
+		w.awaitEnds(t, target, map[string]string{c.stage: c.want})
+		if last := cotaltest.Must(in.Get(t.Context(), key))(t).Seq; last != first {
+			t.Errorf("%s: got revision %d, want the other writer's %d", key, last, first)
+		}
+	}
+}
+
+// The drain enqueues the item of an acceptance only if that acceptance matches its entry and has not expired.
+func (w world) testRepair(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*ep.Obligation)
+		later  time.Duration
+		want   error
+	}{
+		"sound":    {func(*ep.Obligation) {}, 0, nil},
+		"expired":  {func(*ep.Obligation) {}, 2 * time.Hour, nil},
+		"other":    {func(row *ep.Obligation) { row.Fingerprint = ep.Digest(nil) }, 0, nil},
+		"sequence": {func(row *ep.Obligation) { row.SourceSeq++ }, 0, admission.ErrDamaged},
+		"route":    {func(row *ep.Obligation) { row.Route = "pool.other" }, 0, admission.ErrDamaged},
+	} {
+		target, a := w.target(t, "repair"+name, "decided-job"), w.attempt(t)
+		work, row, got, want := w.work(target, "decided-job"), ep.Obligation{}, "", ""
+		cotaltest.Must(duty.Read(t.Context(), w.Records, work.ObligationKey(target.UID), &row))(t)
+		c.change(&row)
+		cotaltest.Must(w.Records.Append(t.Context(), work.ObligationKey(target.UID), cotaltest.Must(ep.Marshal(row))(t), nil))(t)
+		scan := a.Scan
+		a.Now = func() time.Time { return time.Now().Add(c.later) }
+		a.Scan = func(ctx context.Context, pattern string) ([]ledger.Row, error) { // the last scan follows the repair, and precedes the cleaner
+			got = string(cotaltest.Must(w.Items.Get(ctx, work.Item("main")))(t).Data)
+			return scan(ctx, pattern)
+		}
+		if name == "sound" {
+			want = string(cotaltest.Must(w.Decision(t, work).Item())(t))
+		}
+		if err := a.Retire(t.Context(), "op", target.UID); !errors.Is(err, c.want) || got != want {
+			t.Errorf("%s: got %v and the item %q, want %v and %q", name, err, got, c.want, want)
+		}
+	}
+}
+
+// ackLoser is a dialer whose connections lose one acknowledgement in all.
+type ackLoser struct{ lost atomic.Bool }
+
+type ackLosingConn struct {
+	net.Conn
+	loser *ackLoser
+}
+
+func (l *ackLoser) Dial(network, address string) (net.Conn, error) {
+	conn, err := net.Dial(network, address)
+	return ackLosingConn{conn, l}, err
+}
+
+func (c ackLosingConn) Write(data []byte) (int, error) {
+	if ack := []byte("\r\n+ACK\r\n"); bytes.Contains(data, ack) && !c.loser.lost.Swap(true) {
+		data = bytes.Replace(data, []byte("PUB $JS.ACK."), []byte("PUB $JS.XXX."), 1) // the cleaner may not publish there
+	}
+	return c.Conn.Write(data)
+}
+
+// The cleaner waits for the broker to confirm an acknowledgement, and so repeats one that was lost.
+func (w world) testLostAck(t *testing.T) {
+	target, loser := w.target(t, "ack", "job"), new(ackLoser)
+	quiet := nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})
+	ok(t, w.attempt(t, nats.SetCustomDialer(loser), quiet).Retire(t.Context(), "op", target.UID))
+	if w.awaitEnds(t, target, map[string]string{"job": retired["job"]}); !loser.lost.Load() {
+		t.Error("no acknowledgement was lost")
+	}
+}
+
+// The cleaner refuses a pool whose durable was edited, and goes on when it is restored.
+func (w world) testEditedDurable(t *testing.T) {
+	target, pool := w.target(t, "edited", "job"), w.Owner()
+	provisioner := w.space.Dial("provisioner", "authority", map[string]any{"endpoint": endpoint, "pools": []any{"main"}})
+	config := cotaltest.Must(pool.Info(t.Context()))(t).Config
+	for _, c := range []struct {
+		maxDeliver int
+		want       error
+		end        string
+	}{{3, store.ErrEdited, "accepted lease:retired wrk:retired in the pool"}, {-1, nil, retired["job"]}} {
+		config.MaxDeliver = c.maxDeliver
+		body := cotaltest.Must(json.Marshal(map[string]any{"stream_name": pool.Stream, "config": config}))(t)
+		subject := ep.Join("$JS.API.CONSUMER.CREATE", pool.Stream, pool.Name, config.FilterSubject)
+		ok(t, store.Request(t.Context(), provisioner, &nats.Msg{Subject: subject, Data: body}, nil))
+		if err := w.attempt(t).Retire(t.Context(), "op", target.UID); !errors.Is(err, c.want) {
+			t.Errorf("max_deliver %d: got %v, want %v", c.maxDeliver, err, c.want)
+		}
+		w.awaitEnds(t, target, map[string]string{"job": c.end})
+	}
+}
+
+// The cleaner reads the terminal fact itself, and acknowledges nothing if that fact is malformed. testSettlementOrder is the control.
+func (w world) testDamagedTerminal(t *testing.T) {
+	target, b := w.target(t, "terminal", "job"), cotaltest.NewBreaker()
+	put(t, store.Stream(w.Commit, w.Facts.Name), w.work(target, "job").Fact("wrk.main"), map[string]int{"v": 1})
+	err := w.attempt(t, b.Option()).Retire(t.Context(), "op", target.UID)
+	if !errors.Is(err, admission.ErrDamaged) || strings.Contains(fmt.Sprint(b.Writes()), "$JS.ACK.") {
+		t.Errorf("got %v after the writes %v", err, b.Writes())
 	}
 }
 

@@ -122,12 +122,13 @@ func TestWithThePlane(t *testing.T) {
 	w := newWorld(t, 1)
 	t.Run("fence", w.testFence)
 	t.Run("new policy", w.testNewPolicy)
+	t.Run("stalled policy", w.testStalledPolicy)
 }
 
 // testFence stalls a retirement with a damaged row, and then connects as the principals of an earlier attempt.
 func (w world) testFence(t *testing.T) {
 	ctx, bob := t.Context(), w.space.Submitter("bob")
-	for _, stage := range []string{"provisional", "effect", "job"} {
+	for _, stage := range []string{"provisional", "effect", "job", "self-accepted"} {
 		w.leave(t, bob.Caller, stage)
 	}
 	key := w.work(bob.Caller, "provisional").ObligationKey(bob.UID)
@@ -143,7 +144,7 @@ func (w world) testFence(t *testing.T) {
 	}
 	cotaltest.Must(duty.Read(ctx, w.Records, ep.MappingKey(bob.ID), &head))(t)
 	var stale []*nats.Conn
-	for _, role := range []string{"epcan", "eprec", "epcln", "epexe"} {
+	for _, role := range []string{"epapl", "epcan", "eprec", "epcln", "epexe"} {
 		params := duty.Params{"actor": role + "_" + ep.Digest([]byte(head.Op.ID))[7:39], "endpoint": endpoint, "pools": []any{"main"}}
 		login := duty.Login{Profile: "retirement-cleaner", Account: duty.InAuthority, Params: params}
 		nc := cotaltest.Must(w.space.Env(nats.NoReconnect()).Connect(ctx, login))(t)
@@ -183,5 +184,34 @@ func (w world) testNewPolicy(t *testing.T) {
 	first, second := w.Decide(t, w.Submission(w.alice, "job", "first")), w.Decide(t, w.Submission(w.alice, "job", "second"))
 	if first.Decision != ep.Accepted || second.Decision != ep.Rejected {
 		t.Errorf("under the capacity 1: got %v and %v", first.Error, second.Error)
+	}
+}
+
+// testStalledPolicy stalls the drain of a policy change with a damaged row. The new policy must stay pending until the drain has finished.
+func (w world) testStalledPolicy(t *testing.T) {
+	ctx, target := t.Context(), w.target(t, "stalled", "self-provisional")
+	policies := func() (values [2]string) {
+		var head ep.Govern
+		cotaltest.Must(duty.Read(ctx, w.Records, ep.GovernKey(endpoint), &head))(t)
+		for i, key := range []string{head.EnforcedPolicyKey, head.PendingPolicyKey} {
+			if key != "" {
+				values[i] = string(cotaltest.Must(w.Records.Get(ctx, key))(t).Data)
+			}
+		}
+		return values
+	}
+	key, old := w.work(target, "self-provisional").ObligationKey(target.UID), policies()[0]
+	sound := cotaltest.Must(w.Records.Get(ctx, key))(t)
+	cotaltest.Must(w.Records.Append(ctx, key, []byte("{}"), nil))(t)
+	def := w.Definition
+	def.Policy = ep.Policy{Capacity: 2}
+	const next = `{"capacity":2}`
+	if _, err := w.space.Register(def, cotaltest.JournalInstance, nil); err == nil || policies() != [2]string{old, next} {
+		t.Fatalf("during the drain: got %v and the policies %q", err, policies())
+	}
+	cotaltest.Must(w.Records.Append(ctx, key, sound.Data, nil))(t)
+	cotaltest.Await(t, "the registration", func() bool { _, err := w.space.Register(def, cotaltest.JournalInstance, nil); return err == nil })
+	if got, state := policies(), w.Rows(t, key)[0].State; got != [2]string{next, ""} || state != ep.Rejected {
+		t.Errorf("after the drain: got the policies %q and a row that is %s", got, state)
 	}
 }

@@ -66,7 +66,7 @@ func (e *Env) Describe(endpoint string, contract func() *ep.Contract) rail.Handl
 	return func(context.Context, *rail.Request) (any, error) {
 		c := contract()
 		return ep.Descriptor{Endpoint: endpoint, Owner: e.Self.Principal().Owner, ClusterDigests: c.Digests, Protocol: ep.Protocol{V: 2},
-			Public: true, Commands: c.Names()}, nil
+			Public: true, Commands: c.Names()}.Answer(c), nil
 	}
 }
 

@@ -17,8 +17,8 @@ import (
 const pollInterval = 200 * time.Millisecond
 
 // If [Env.Registered] is set, each notification is followed by eagerPolls polls. After those, the registry is polled only every
-// quietInterval, to catch registrations that the plane resumed by itself.
-const eagerPolls, quietInterval = 5, 5 * time.Second
+// quietInterval, in case a notification was missed.
+const eagerPolls, quietInterval = 5, time.Minute
 
 // StartFunc starts the work for one endpoint in a group of its own.
 type StartFunc func(ctx context.Context, g *Group, e *Endpoint) error
@@ -80,7 +80,7 @@ func (all *endpoints) pause() error {
 		all.registered, all.eager = g.Registered(), eagerPolls
 	case <-all.ended:
 		return retry.Sleep(g.ctx, pollInterval)
-	case <-time.After(quietInterval):
+	case <-time.After(retry.Aligned(quietInterval)):
 	case <-g.ctx.Done():
 	}
 	return g.ctx.Err()

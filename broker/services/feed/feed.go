@@ -15,6 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
 	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/cotal/backlog"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire"
@@ -35,15 +36,17 @@ type Row struct {
 
 type feed struct {
 	*duty.Group
-	rows    store.Store
-	members *store.Mirror[duty.Member]
-	evictor *evictor.Client
-	written map[string]*Row // nil for a key that is deleted
-	blind   bool            // the evictor failed in the last round, and the warning was logged
+	rows     store.Store
+	members  *store.Mirror[duty.Member]
+	evictor  *evictor.Client
+	delivery *nats.Conn      // reads the channels' configuration
+	classes  backlog.Classes // cleared for each full rewrite
+	written  map[string]*Row // nil for a key that is deleted
+	blind    bool            // the evictor failed in the last round, and the warning was logged
 }
 
 // Start begins to write the feed.
-func Start(ctx context.Context, g *duty.Group, _ *duty.Delivery) error {
+func Start(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
 	var conns [3]*nats.Conn
 	for i, l := range []duty.Login{{Profile: "membership-rw", Account: duty.InSpace}, {Profile: "membership-rw", Account: duty.InAuthority},
 		{Profile: "supervisor", Account: duty.InSpace}} {
@@ -53,13 +56,14 @@ func Start(ctx context.Context, g *duty.Group, _ *duty.Delivery) error {
 		}
 	}
 	f := &feed{Group: g, rows: store.Bucket(conns[0], g.Space.Bucket("membership")), members: duty.Members(conns[1], g.Space),
-		evictor: evictor.NewClient(conns[2], string(g.Space), g.Self.Principal(), g.Self.UID), written: map[string]*Row{}}
+		evictor: evictor.NewClient(conns[2], string(g.Space), g.Self.Principal(), g.Self.UID), written: map[string]*Row{},
+		delivery: d.Conn, classes: backlog.Classes{}}
 	g.Go("feed", func(ctx context.Context) error {
 		for round := 0; ctx.Err() == nil; round++ {
 			if err := f.write(ctx, round%fullEvery == 0); err != nil {
 				return err
 			}
-			_ = retry.Sleep(ctx, interval)
+			_ = retry.Sleep(ctx, retry.Aligned(interval))
 		}
 		return nil
 	})
@@ -79,7 +83,11 @@ func (f *feed) observe(ctx context.Context) (map[string]*Row, error) {
 		rows[id] = &Row{Live: channels, ObservedAt: now}
 	}
 	for _, member := range members {
-		for _, m := range member.Open().Memberships {
+		durable, err := f.classes.Durable(ctx, f.delivery, f.Space, member.Memberships)
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range durable.Memberships {
 			if rows[member.ID] == nil {
 				rows[member.ID] = &Row{ObservedAt: now}
 			}
@@ -95,6 +103,9 @@ func (f *feed) observe(ctx context.Context) (map[string]*Row, error) {
 
 // write stores the changed entries, or all entries if full is set, and deletes entries that no longer apply.
 func (f *feed) write(ctx context.Context, full bool) error {
+	if full {
+		clear(f.classes)
+	}
 	rows, err := f.observe(ctx)
 	if full && err == nil {
 		err = f.findStale(ctx)

@@ -60,6 +60,12 @@ func TestFeed(t *testing.T) {
 	round("KeyValuePutOp [team.>] [ops team.>] true")            // the evictor knows the connection by now
 	round("KeyValuePutOp [] [ops team.>] true", "local.unknown") // the evictor does not answer this caller
 
+	registry := s.Dial("channel-writer", "space", nil)
+	for _, tt := range []struct{ class, want string }{{"live", "[team.>]"}, {"durable", "[ops team.>]"}} {
+		cotaltest.Must(registry.RequestWithContext(ctx, "$KV.cotal_channels_main.ops", []byte(`{"deliveryClass":"`+tt.class+`"}`)))(t)
+		round("KeyValuePutOp [team.>] " + tt.want + " true")
+	}
+
 	stop = s.Services(delivery.Start)
 	for channel := range strings.FieldsSeq("ops team.>") {
 		cotaltest.OK(t, bob.Leave(ctx, channel))

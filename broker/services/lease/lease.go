@@ -51,6 +51,15 @@ func (l *Lease) read(ctx context.Context, nc *nats.Conn) (r row, revision uint64
 	return r, e.Seq, err
 }
 
+// Holder returns the name of the active copy, or "" if there is none. A killed copy counts for another 10 s.
+func Holder(ctx context.Context, nc *nats.Conn, space ep.Space) (string, error) {
+	r, _, err := (&Lease{Space: space}).read(ctx, nc)
+	if r.Released != (ep.Incarnation{}) {
+		return "", err
+	}
+	return r.Holder, err
+}
+
 func (l *Lease) write(ctx context.Context, nc *nats.Conn, released ep.Incarnation, over uint64) error {
 	value, err := ep.Marshal(row{l.Holder, released})
 	if err != nil {
@@ -98,7 +107,7 @@ func (l *Lease) Confirm(ctx context.Context, nc *nats.Conn) error {
 // again. That is safe because any copy that had it meanwhile ends this copy's epoch before working.
 func (l *Lease) Keep(ctx context.Context, nc *nats.Conn) error {
 	for {
-		if err := retry.Sleep(ctx, cmp.Or(l.Renew, renewInterval)); err != nil {
+		if err := retry.Sleep(ctx, retry.Aligned(cmp.Or(l.Renew, renewInterval))); err != nil {
 			return err
 		} else if err := l.set(ctx, nc, ep.Incarnation{}); err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire"
@@ -95,7 +96,7 @@ func (m *manager) spawn(ctx context.Context, r *rail.Request) (any, error) {
 	} else if err := who.Validate(); err != nil {
 		return nil, ep.Refuse(ep.BadRequest, "%v", err)
 	}
-	u, before, err := m.admit(ctx, who.Dot(), p)
+	u, before, err := m.admit(ctx, r.Address.Caller, who.Dot(), p)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +104,7 @@ func (m *manager) spawn(ctx context.Context, r *rail.Request) (any, error) {
 }
 
 // admit creates a new agent, or wakes a stopped one. It returns the last epoch in which the agent ran.
-func (m *manager) admit(ctx context.Context, principal string, p Program) (*unit, uint64, error) {
+func (m *manager) admit(ctx context.Context, parent ep.Caller, principal string, p Program) (*unit, uint64, error) {
 	m.spawning.Lock()
 	defer m.spawning.Unlock()
 	units, err := m.all(ctx)
@@ -113,7 +114,12 @@ func (m *manager) admit(ctx context.Context, principal string, p Program) (*unit
 	if others := slices.DeleteFunc(units, func(u *unit) bool { return u.Program != p.Name || u.ID == principal }); len(others) >= p.Max {
 		return nil, 0, ep.Refuse(ep.ResourceExhausted, "%s has %d agents, which is its max: despawn one", p.Name, len(others))
 	}
-	first, err := m.Own.Spawn(m.work.Context(), principal, p.Name) // not the call's context: a spawned agent needs its unit even if the caller has gone
+	var first duty.Issued // not with the call's context: a spawned agent needs its unit even if the caller has gone
+	if lineage, ok := m.Own.(Lineage); ok {
+		first, err = lineage.SpawnChild(m.work.Context(), parent, principal, p.Name)
+	} else {
+		first, err = m.Own.Spawn(m.work.Context(), principal, p.Name)
+	}
 	if err != nil {
 		return nil, 0, err
 	}

@@ -52,6 +52,11 @@ type Plane interface {
 	session.Authority
 }
 
+// Lineage is a [Plane] that records who has spawned an agent, for the mode child. Without it no agent has a parent.
+type Lineage interface {
+	SpawnChild(ctx context.Context, parent ep.Caller, principal, program string) (duty.Issued, error)
+}
+
 // Process is a running program.
 type Process interface {
 	io.Writer              // the process's input; a write fails once it has exited

@@ -52,9 +52,10 @@ func TestRestartNotes(t *testing.T) {
 func TestDamagedStatusIsRefused(t *testing.T) {
 	for text, sound := range map[string]bool{
 		`{"state":"escalated","retiredAt":1,"restarts":[{"epoch":1,"at":1},{"epoch":2,"at":1}]}`: true,
-		`{"state":"ready","retiredAt":1}`:                                      false,
-		`{"state":"ready","restarts":[{"epoch":1,"at":1},{"epoch":1,"at":2}]}`: false,
-		`{"stream":"DM","seq":1}`:                                              false,
+		`{"state":"escalated","retiredAt":1.5}`:                                                  false,
+		`{"state":"ready","retiredAt":1}`:                                                        false,
+		`{"state":"ready","restarts":[{"epoch":1,"at":1},{"epoch":1,"at":2}]}`:                   false,
+		`{"stream":"DM","seq":1}`:                                                                false,
 	} {
 		if _, err := parseStatus(store.Entry{Seq: 1, Data: []byte(text)}); (err == nil) != sound {
 			t.Errorf("%s: %v", text, err)

@@ -34,7 +34,7 @@ func (s *service) pending(ctx context.Context, c *call) error {
 	}
 	return s.logins.with(ctx, c, accountOf[c.Of], func(l *login) error {
 		queue, dropped := l.queues[c.Of], ep.Query{}
-		items, err := queue.Read(ctx, c.Query, c.until)
+		items, err := queue.ReadAsked(ctx, c.Query, c.began, c.until)
 		if err == nil {
 			err = s.confirm(ctx, c, len(items))
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -141,4 +142,33 @@ func (s *service) mapping(ctx context.Context, c *call) error {
 		return err
 	}
 	return c.page.addValue(ep.MappingKey(c.Name), m.Revision, m)
+}
+
+// peer tells any principal whether another is active or retired, because a message to a retired one is lost.
+func (s *service) peer(ctx context.Context, c *call) error {
+	m, err := duty.Mapping(ctx, s.Registry.Records, c.Name)
+	if err != nil || m.Revision == 0 {
+		return err
+	}
+	return c.page.addValue(c.Name, 1, m.State)
+}
+
+// relation answers an instance about a call to its own endpoint.
+func (s *service) relation(ctx context.Context, c *call) error {
+	var r ep.Relation
+	if ep.UnmarshalClosed([]byte(c.Name), &r) != nil || !r.Mode.NeedsRelation() || !r.Caller.Valid() || !r.Target.Valid() {
+		return ep.Refuse(ep.BadRequest, "%.200q is not a relation", c.Name)
+	}
+	if served, err := s.instances.served(ctx, c.who); err != nil {
+		return err
+	} else if !slices.Contains(served, r.Endpoint) {
+		return denied(c)
+	}
+	answer, err := ep.Related{Holds: true}, s.CheckRelation(ctx, r)
+	if refusal, ok := errors.AsType[*ep.Error](err); ok && refusal.Code == ep.PermissionDenied {
+		answer = ep.Related{Why: refusal.Message}
+	} else if err != nil {
+		return err
+	}
+	return c.page.addValue(string(r.Mode), 1, answer)
 }

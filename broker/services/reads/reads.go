@@ -71,7 +71,7 @@ func start(ctx context.Context, g *duty.Group, d *duty.Delivery, loginLimit int)
 }
 
 func (s *service) read(ctx context.Context, r *rail.Request) (any, error) {
-	c := &call{who: r.Address.Caller, began: time.Now()}
+	c := &call{who: r.Address.Caller, began: r.Arrived}
 	err := ep.UnmarshalClosed(r.Args, &c.Query)
 	if err != nil {
 		return nil, ep.Refuse(ep.BadRequest, "the query is unreadable: %v", err)
@@ -108,6 +108,10 @@ func (s *service) fill(ctx context.Context, c *call) error {
 		return s.artifact(ctx, c)
 	case ep.OfMapping:
 		return s.mapping(ctx, c)
+	case ep.OfPeer:
+		return s.peer(ctx, c)
+	case ep.OfRelation:
+		return s.relation(ctx, c)
 	case ep.OfGrants:
 		return s.grants(ctx, c)
 	case ep.OfChannel:

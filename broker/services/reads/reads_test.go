@@ -280,7 +280,7 @@ func TestLogins(t *testing.T) {
 	connect := env.Connect
 	env.Connect = func(ctx context.Context, l duty.Login) (*nats.Conn, error) {
 		if l.Params["callers"] != nil {
-			opened.Add(1)
+			defer opened.Add(1)
 		}
 		return connect(ctx, l)
 	}

@@ -29,9 +29,21 @@ type kind struct {
 	next func(r request, old []byte) (any, error) // the status after the request; old is nil if there is none
 }
 
-// Start starts one writer for each kind, with its own logins and its own durable.
+func kinds() []kind {
+	return []kind{{"svc", ownService, nextService}, {"goal", validGoal, nextGoal}, {"cp", validCheckpoint, nextCheckpoint}}
+}
+
+// Kinds names the kinds of record that have a writer.
+func Kinds() (names []string) {
+	for _, k := range kinds() {
+		names = append(names, k.name)
+	}
+	return names
+}
+
+// Start starts one writer for each kind, with its own principal and its own durable.
 func Start(ctx context.Context, g *duty.Group, _ *duty.Delivery) error {
-	for _, k := range []kind{{"svc", ownService, nextService}, {"goal", validGoal, nextGoal}, {"cp", validCheckpoint, nextCheckpoint}} {
+	for _, k := range kinds() {
 		params := duty.Params{"kind": k.name}
 		ingress, err := g.Dial(ctx, "record-writer", duty.InSpace, params)
 		if err != nil {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -58,6 +59,16 @@ func (s *space) bucket(kind string) store.Store {
 	return store.Bucket(s.Dial("record-writer", "authority", map[string]any{"kind": kind}), cotaltest.Name.Bucket("records"))
 }
 
+// moveHead changes the state of the instance's lifecycle, and nothing else.
+func (s *space) moveHead(from, to string) {
+	self := s.Connect(s.creds).Self()
+	minter := s.Dial("lifecycle-minter", "authority", map[string]any{"owner": self.Principal().Owner, "actor": self.Principal().Actor, "uid": self.UID})
+	heads := store.Bucket(minter, cotaltest.Name.Bucket("records"))
+	cotaltest.Must(heads.Edit(s.t.Context(), ep.MappingKey(self.ID), func(old store.Entry) ([]byte, error) {
+		return []byte(strings.Replace(string(old.Data), `"state":"`+from, `"state":"`+to, 1)), nil
+	}))(s.t)
+}
+
 func TestWriters(t *testing.T) {
 	s := newSpace(t)
 	s.startWriters()
@@ -89,6 +100,9 @@ func TestWriters(t *testing.T) {
 		{"escalated by the instance", 1, svc, "", status(1, "escalated", ""), "bad-request", "", nil},
 		{"forged restarts", 1, svc, "", status(1, "ready", restarts+`,"retiredAt":1,"sourceSeq":999`), "ok", status(1, "ready", seq), nil},
 		{"the manager's restarts", 1, svc, status(1, "ready", restarts), status(1, "stopped", ""), "ok", status(1, "stopped", seq+restarts), nil},
+		{"forged restarts in an update", 1, svc, status(1, "ready", restarts), status(1, "stopped", `,"restarts":[{"epoch":9,"at":9}],"retiredAt":1`),
+			"ok", status(1, "stopped", seq+restarts), nil},
+		{"escalated in an update", 1, svc, status(1, "ready", ""), status(1, "escalated", ""), "bad-request", "", nil},
 		{"a lower sequence", 1, svc, status(1, "ready", `,"sourceSeq":999`), status(1, "stopped", ""), "ok", "", nil},
 		{"below the stored epoch", 1, svc, status(2, "ready", ""), status(1, "ready", ""), "conflict", "", nil},
 		{"after an escalation", 1, svc, status(1, "escalated", ""), status(1, "ready", ""), "failed-precondition", "", nil},
@@ -105,9 +119,12 @@ func TestWriters(t *testing.T) {
 		{"an extension", 1, cp, "", timer("waiting", 2, ""), "ok", timer("waiting", 2, seq), nil},
 		{"after the expiry", 1, cp, timer("expired", 2, ""), timer("waiting", 3, ""), "expired", "", nil},
 
+		{"retiring", 1, svc, status(1, "ready", ""), status(1, "stopped", ""), "expired", "", func() { s.moveHead("active", "retiring") }},
+		{"active again", 1, svc, "", status(1, "ready", ""), "ok", status(1, "ready", seq), func() { s.moveHead("retiring", "active") }},
 		{"superseded", 1, svc, status(1, "ready", ""), status(1, "stopped", ""), "expired", "", func() { s.TakeoverInstance(name, "first") }},
 		{"the successor", 2, svc, "", status(2, "ready", ""), "ok", status(2, "ready", seq), nil},
-		{"retired", 2, svc, "", status(2, "stopped", ""), "expired", "", func() { cotaltest.OK(t, s.RemoveInstance(name, "first")) }},
+		{"a later epoch after an escalation", 2, svc, status(1, "escalated", ""), status(2, "ready", ""), "failed-precondition", "", nil},
+		{"retired", 2, svc, status(2, "ready", ""), status(2, "stopped", ""), "expired", "", func() { cotaltest.OK(t, s.RemoveInstance(name, "first")) }},
 	} {
 		kind, _, _ := strings.Cut(c.key, ".")
 		if c.do != nil {
@@ -177,7 +194,10 @@ func TestWatchRecord(t *testing.T) {
 	}
 	put("spec", "1")
 	var got []string
-	for record, err := range s.Connect(s.creds).WatchRecord(t.Context(), key) {
+	c := s.Connect(s.creds)
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	for record, err := range c.WatchRecord(ctx, key) {
 		switch got = append(got, string(record.Spec)+string(record.Status)+string(ep.CodeOf(err))); len(got) {
 		case 1:
 			put("status", "2")
@@ -189,5 +209,27 @@ func TestWatchRecord(t *testing.T) {
 	}
 	if want := "1 34 conflict"; strings.Join(got, " ") != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// A reader that finds the status ahead of the spec reads again. A status that is behind is valid.
+func TestRecordCatchesUp(t *testing.T) {
+	s := newSpace(t)
+	bucket, key, c := s.bucket("cp"), ep.Join("cp", token, "t"), s.Connect(s.creds)
+	first := cotaltest.Must(bucket.Append(t.Context(), key+".spec", []byte("1"), nil))(t)
+	status := fmt.Sprintf(`{"observedSpecRevision":%d}`, first+1)
+	cotaltest.Must(bucket.Append(t.Context(), key+".status", []byte(status), nil))(t)
+	var answers atomic.Int32
+	env := s.Env()
+	env.Count = func(service, _ string) { // runs before the answer is sent
+		if service == ep.ReadCommand && answers.Add(1) == 2 {
+			if _, err := bucket.Append(t.Context(), key+".spec", []byte("2"), nil); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+	s.ServicesIn(env, reads.Start)
+	if r, err := c.Record(t.Context(), key); err != nil || string(r.Spec) != "2" || string(r.Status) != status {
+		t.Errorf("got %s and %s, %v, want the second spec", r.Spec, r.Status, err)
 	}
 }

@@ -34,6 +34,7 @@ type Call struct {
 	Commands []string `json:"commands,omitempty"` // empty means all; an action also brings cancel and resume
 	Instance string   `json:"instance,omitempty"` // an instance that the agent may also address directly
 	Any      bool     `json:"any,omitempty"`      // also grant the mode any, which is meant for operators (§13.2)
+	Ledger   []string `json:"ledger,omitempty"`   // also grant the mode ledger, for the agents of these owners
 }
 
 // Capability returns an entry for the parameter capabilities of the profile agent. call.Instance must be an id. The entry lists no reads: a
@@ -48,7 +49,7 @@ func Capability(c *ep.Contract, call Call) (cotal.Params, error) {
 		if grant := call.grant(c.Commands[name]); grant != nil {
 			commands = append(commands, grant)
 		} else if len(call.Commands) > 0 {
-			return nil, refuse(ep.BadRequest, "the mode any needs --any-target; the modes ledger and handle are granted only by a handle",
+			return nil, refuse(ep.BadRequest, "the mode any needs --any-target, and ledger needs --ledger-owner; only a handle grants the mode handle",
 				"%s of %s has only the modes %v", name, call.Endpoint, c.Commands[name].Modes)
 		}
 	}
@@ -83,6 +84,10 @@ func (call Call) grant(c *ep.Command) cotal.Params {
 	for _, mode := range c.Modes {
 		if mode == ep.Self || mode == ep.Owner || mode == ep.Child || mode == ep.Any && call.Any {
 			targets = append(targets, cotal.Params{string(mode): cotal.Params{}})
+		} else if mode == ep.Ledger {
+			for _, owner := range call.Ledger {
+				targets = append(targets, cotal.Params{string(mode): cotal.Params{"tOwner": owner}})
+			}
 		}
 	}
 	if !c.Targeted {

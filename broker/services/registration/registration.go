@@ -120,6 +120,9 @@ func (r *Registrar) Resume(ctx context.Context) error {
 	return err
 }
 
+// Resumed returns the revision up to which [Registrar.Resume] has finished the registrations. Do not call the two concurrently.
+func (r *Registrar) Resumed() uint64 { return r.resumed }
+
 func (r *Registrar) finishPending(ctx context.Context, endpoint string) error {
 	unlock, err := r.lock(ctx, endpoint, exclusive)
 	if err != nil {

@@ -4,6 +4,7 @@ package timers_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,7 +21,8 @@ func TestWriter(t *testing.T) {
 	s, ctx, results := cotaltest.New(t, cotaltest.Options{}), t.Context(), make(chan string, 16)
 	instance := s.InstanceOf(s.Endpoint(ep.Definition{Endpoint: name,
 		Commands: []ep.CommandDefinition{{Declaration: ep.Declaration{Name: "build", Action: true}}}}))
-	env := s.Env()
+	b := cotaltest.NewBreaker()
+	env := s.Env(b.Option())
 	env.Count = func(_, result string) { results <- result }
 	s.ServicesIn(env, timers.Start)
 	records := store.Bucket(s.Dial("commit", "authority", map[string]any{"endpoint": name}), cotaltest.Name.Bucket("records"))
@@ -53,6 +55,10 @@ func TestWriter(t *testing.T) {
 		{"another deadline", nil, 1, ep.Timer{ID: "t", Generation: 1, Deadline: 1}, nil, "expired", false},
 		{"another epoch", nil, 2, first, nil, "expired", false},
 		{"a scheduling header", nil, 1, first, nats.Header{"nats-schedule-target": {stem(2) + "fire"}}, "bad-request", false},
+		{"a schedule", nil, 1, first, nats.Header{"nats-schedule": {"@at 2000-01-01T00:00:00Z"}}, "bad-request", false}, // the broker itself refuses Nats-Schedule
+		{"a schedule's target", nil, 1, first, nats.Header{"Nats-Schedule-Target": {stem(2) + "fire"}}, "bad-request", false},
+		{"a schedule's source", nil, 1, first, nats.Header{"Nats-Schedule-Source": {stem(2) + "armed"}}, "bad-request", false},
+		{"a schedule's TTL", nil, 1, first, nats.Header{"Nats-Schedule-TTL": {"1s"}}, "bad-request", false},
 		{"the timer", nil, 1, first, nil, "ok", true},
 		{"the same again", nil, 1, first, nil, "ok", false},
 		{"the next generation", waits(second), 1, second, nil, "ok", true},
@@ -73,4 +79,24 @@ func TestWriter(t *testing.T) {
 	cotaltest.Await(t, "the fire", func() bool {
 		return string(cotaltest.Must(schedules.Get(ctx, stem(1)+"fire"))(t).Data) == `{"timerId":"t","generation":3,"deadline":1}`
 	})
+
+	// Another writer arms a later generation after this one has checked the record. This one's write must lose.
+	slow, newer := ep.Timer{ID: "t", Generation: 4, Deadline: later}, ep.Timer{ID: "t", Generation: 5, Deadline: later}
+	put := func(in store.Store, key string, value any) {
+		cotaltest.Must(in.Append(ctx, key, cotaltest.Must(ep.Marshal(value))(t), nil))(t)
+	}
+	durable := &store.Durable{Conn: s.Dial("timer-writer", "space", nil), Stream: requests[1].Name, Name: "timerw_main",
+		Filter: "cotal.main.ept.*.*.*.*.schedule"}
+	cotaltest.Await(t, "the last acknowledgement", func() bool { return cotaltest.Must(durable.Info(ctx))(t).NumAckPending == 0 })
+	put(records, ep.CheckpointKey(name, "t", "status"), waits(slow))
+	b.FreezeBefore(1)
+	put(requests[1], stem(1)+"schedule", slow)
+	<-b.Tripped()
+	put(records, ep.CheckpointKey(name, "t", "status"), waits(newer))
+	put(schedules, stem(1)+"armed", newer)
+	b.Thaw()
+	result := <-results
+	if armed := string(cotaltest.Must(schedules.Get(ctx, stem(1)+"armed"))(t).Data); result != "expired" || !strings.Contains(armed, `"generation":5`) {
+		t.Errorf("after the writes %v: got %s and the schedule %s, want expired and generation 5", b.Writes(), result, armed)
+	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
@@ -20,7 +22,8 @@ func (s *Space) Activate(name string, params map[string]any) []byte {
 // Connect connects with a credential file, until the test ends.
 func (s *Space) Connect(creds []byte, more ...cotal.Option) *cotal.Conn {
 	s.t.Helper()
-	c := Must(cotal.Connect(s.URL, append(more, cotal.Credentials(creds))...))(s.t)
+	options := append([]cotal.Option{cotal.NATS(nats.Timeout(time.Minute)), cotal.Credentials(creds)}, more...)
+	c := Must(cotal.Connect(s.URL, options...))(s.t)
 	s.t.Cleanup(c.Close)
 	return c
 }

@@ -21,13 +21,14 @@ type Breaker struct {
 	writes  []string
 	left    int // writes left until the breaker trips; 0 means never
 	freeze  bool
+	held    []func() // writes that wait for Thaw
+	thawed  bool
 	tripped chan struct{}
-	thawed  chan struct{}
 }
 
 // NewBreaker returns a breaker that lets everything pass until it is set.
 func NewBreaker() *Breaker {
-	return &Breaker{tripped: make(chan struct{}), thawed: make(chan struct{})}
+	return &Breaker{tripped: make(chan struct{})}
 }
 
 // Option sends a connection through the breaker.
@@ -53,7 +54,14 @@ func (b *Breaker) Disarm() {
 }
 
 // Thaw sends what was held.
-func (b *Breaker) Thaw() { close(b.thawed) }
+func (b *Breaker) Thaw() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, write := range b.held {
+		write()
+	}
+	b.held, b.thawed = nil, true
+}
 
 // Tripped is closed when the process attempts the write chosen by KillBefore or FreezeBefore.
 func (b *Breaker) Tripped() <-chan struct{} { return b.tripped }
@@ -94,22 +102,23 @@ type breakerConn struct {
 	b *Breaker
 }
 
-// Write assumes that data contains whole protocol operations, as nats.go writes them.
+// Write assumes that data contains whole protocol operations, as nats.go writes them. It does not block while frozen: nats.go would
+// stop reading at the server's next PING, and a call that has long timed out would arrive after the thaw with all of its deadline.
 func (c *breakerConn) Write(data []byte) (int, error) {
+	c.b.mu.Lock()
+	defer c.b.mu.Unlock()
 	n, err := c.b.pass(c.Conn, data)
 	if err != nil || n == len(data) {
 		return n, err
 	}
-	<-c.b.thawed
-	rest, err := c.Conn.Write(data[n:])
-	return n + rest, err
+	rest := slices.Clone(data[n:])
+	c.b.held = append(c.b.held, func() { _, _ = c.Conn.Write(rest) }) // the reader notices a closed connection
+	return len(data), nil
 }
 
 // pass forwards the data up to the chosen write.
 func (b *Breaker) pass(conn net.Conn, data []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if closed(b.tripped) && b.freeze && !closed(b.thawed) {
+	if closed(b.tripped) && b.freeze && !b.thawed {
 		return 0, nil
 	}
 	for at := 0; at < len(data) && !closed(b.tripped); {

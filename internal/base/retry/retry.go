@@ -15,6 +15,15 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	return ctx.Err()
 }
 
+// Aligned shortens a pause of two seconds or more, so that it ends on a whole second. The periodic jobs of many spaces then wake their
+// process and the server together, and waking costs more than most of those jobs.
+func Aligned(d time.Duration) time.Duration {
+	if d < 2*time.Second {
+		return d
+	}
+	return time.Until(time.Now().Add(d).Truncate(time.Second))
+}
+
 // Backoff is a pause that doubles each time it is taken.
 type Backoff struct{ first, last, next time.Duration }
 

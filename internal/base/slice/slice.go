@@ -39,3 +39,13 @@ func AppendNew[T comparable](list []T, values ...T) []T {
 	}
 	return list
 }
+
+// Group sorts the items into lists by their keys. Each list keeps the order of the items.
+func Group[T any, K comparable](list []T, key func(T) K) map[K][]T {
+	groups := map[K][]T{}
+	for _, item := range list {
+		k := key(item)
+		groups[k] = append(groups[k], item)
+	}
+	return groups
+}

@@ -31,7 +31,15 @@ type Files struct {
 	// is noticed. Without a pause, a small file could be read completely between two writes.
 	Settle func(changed time.Time)
 
-	read bool // standard input has been consumed
+	read bool              // standard input has been consumed
+	kept map[string][]byte // what pipes have given since the first Rewind
+}
+
+// Rewind lets a command start again: from the first call on, a pipe gives the same bytes whenever it is read.
+func (f *Files) Rewind() {
+	if f.read = false; f.kept == nil {
+		f.kept = map[string][]byte{}
+	}
 }
 
 // Read reads a whole file. It fails if the file is larger than most bytes.
@@ -80,6 +88,9 @@ func Streams(mode fs.FileMode) bool { return mode&(fs.ModeNamedPipe|fs.ModeCharD
 // wait reads from a source that may block forever, until it ends or the context is done. Even opening a pipe blocks until a writer appears.
 // After a cancellation the goroutine lingers until the process exits.
 func (f *Files) wait(name string, open func() (io.ReadCloser, error), most int64, begins func([]byte) bool) ([]byte, error) {
+	if data, ok := f.kept[name]; ok {
+		return data, nil
+	}
 	ctx := f.Context
 	if ctx == nil {
 		ctx = context.Background()
@@ -107,6 +118,9 @@ func (f *Files) wait(name string, open func() (io.ReadCloser, error), most int64
 	}
 	select {
 	case r := <-done:
+		if f.kept != nil && r.err == nil {
+			f.kept[name] = r.data
+		}
 		return r.data, r.err
 	case <-ctx.Done():
 		return nil, fmt.Errorf("%s: %w", name, ctx.Err())

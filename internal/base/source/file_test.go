@@ -106,3 +106,13 @@ func TestSlowWriter(t *testing.T) {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }
+
+func TestRewindRepeatsAPipe(t *testing.T) {
+	f := &Files{Stdin: strings.NewReader("once")}
+	for range 2 {
+		f.Rewind()
+		if got, err := f.Read(StdinPath, 8); err != nil || string(got) != "once" {
+			t.Errorf("got %q, %v", got, err)
+		}
+	}
+}

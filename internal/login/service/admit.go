@@ -35,7 +35,8 @@ func (s *Service) handle(ctx context.Context, request *jwt.AuthorizationRequest)
 // admit runs one login: it verifies the identity, applies the rules, checks limits and rows, and mints the JWT. On an error, answer.Attrs
 // still holds what was learned so far, for the log.
 func (s *Service) admit(ctx context.Context, request *jwt.AuthorizationRequest) (answer callout.Grant, err error) {
-	grant, err := s.rules.Decide(ctx, presented(request), login.Connection{User: request.ConnectOptions.Username, UserKey: request.UserNkey})
+	grant, err := s.rules.Decide(ctx, presented(request),
+		login.Connection{User: request.ConnectOptions.Username, Name: request.ConnectOptions.Name, UserKey: request.UserNkey})
 	if who := grant.Who; who.Issuer != "" {
 		answer.Attrs = append(make([]slog.Attr, 0, 8), slog.String("issuer", who.Issuer), slog.String("subject", live.ForLog(who.Subject)))
 	}

@@ -87,7 +87,7 @@ func newRig(t *testing.T, operatorMode bool, policy, logins string) *rig {
 	if rules.Reader != nil {
 		r.readers, admin = r.site.AddRows(rules, t.TempDir())
 	}
-	r.server = must.Get(r.site.Start())
+	r.server = must.Get(r.site.Start(patient))
 	t.Cleanup(func() { r.server.Shutdown() })
 	if admin != nil {
 		r.makeBucket(admin)
@@ -102,6 +102,9 @@ func newRig(t *testing.T, operatorMode bool, policy, logins string) *rig {
 	r.await("ready")
 	return r
 }
+
+// patient keeps a server from ending a login that takes 2 s on a busy machine.
+func patient(o *server.Options) { o.AuthTimeout, o.DisableShortFirstPing = patience.Seconds(), true }
 
 func (r *rig) Write(line []byte) (int, error) {
 	r.lines <- string(line)

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/broker/ledger"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/live"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
@@ -87,7 +88,7 @@ func (s *Service) pauseReader(ctx context.Context) bool {
 		select {
 		case <-ctx.Done():
 		case <-r.used:
-		case <-time.After(s.config.Rest):
+		case <-time.After(retry.Aligned(s.config.Rest)):
 		}
 	}
 	select {

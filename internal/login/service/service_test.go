@@ -60,7 +60,7 @@ func TestRefusals(t *testing.T) {
 			for _, token := range tokens {
 				began := time.Now()
 				_, err := r.site.Login(r.server.ClientURL(), token)
-				if took := time.Since(began); fmt.Sprint(err) != "nats: Authorization Violation" || took >= server.AUTH_TIMEOUT {
+				if took := time.Since(began); fmt.Sprint(err) != "nats: Authorization Violation" || took >= patience {
 					t.Fatalf("%s: got %v after %s, want a refusal in time and without a reason", reason, err, took)
 				}
 				if got := r.await("refused").Reason; got != reason {
@@ -151,7 +151,7 @@ func TestReconnect(t *testing.T) {
 	r.await("disconnected")
 	r.wantLine("/readyz", 503, "unavailable")
 	r.wantLine("/healthz", 200, "ok")
-	r.server = must.Get(r.site.Start(func(o *server.Options) { o.Port = port }))
+	r.server = must.Get(r.site.Start(patient, func(o *server.Options) { o.Port = port }))
 	r.await("reconnected")
 	r.wantLine("/readyz", 200, "ok")
 	r.login(r.token("alice", "web"))

@@ -207,13 +207,16 @@ func (c *peekedConn) CloseWrite() error {
 	return errors.ErrUnsupported
 }
 
-// Info is the part of a server's INFO that identifies it.
+// Info is the part of a server's INFO that identifies it, and two of its settings.
 type Info struct {
 	ID      string `json:"server_id"`
 	Name    string `json:"server_name"`
 	Version string `json:"version"`
 	Cluster string `json:"cluster"`
 	TLS     bool   `json:"tls_required"`
+
+	MaxPayload int  `json:"max_payload"`
+	JetStream  bool `json:"jetstream"`
 }
 
 // Read reads an INFO line.

@@ -1,6 +1,10 @@
 package subject
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+)
 
 // Index finds the patterns of a long list that overlap a pattern. The zero value is empty.
 type Index struct {
@@ -46,4 +50,79 @@ func (x *Index) collect(tokens []string, ids []int) []int {
 		}
 	}
 	return ids
+}
+
+// Covering returns the numbers of the patterns that cover p, in ascending order. Unlike Overlapping, it is fast for any wildcard in p.
+func (x *Index) Covering(p Pattern) []int {
+	ids := x.covering(string(p), nil)
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+func (x *Index) covering(text string, ids []int) []int {
+	if x == nil {
+		return ids
+	}
+	if text == "" {
+		return append(ids, x.ids...)
+	}
+	token, rest, _ := cut(text)
+	if ids = x.next[">"].covering("", ids); token == ">" {
+		return ids
+	}
+	if token != "*" {
+		ids = x.next[token].covering(rest, ids)
+	}
+	return x.next["*"].covering(rest, ids)
+}
+
+// Table finds values by their patterns. Its results are in the order of Add, and have each value once. The zero value is empty.
+type Table[T any] struct {
+	index  Index
+	values []T
+}
+
+// Add records a value under some patterns.
+func (t *Table[T]) Add(value T, patterns ...Pattern) {
+	for _, p := range patterns {
+		t.index.Add(p, len(t.values))
+	}
+	t.values = append(t.values, value)
+}
+
+// Overlapping returns the values that have a pattern which overlaps one of the patterns.
+func (t *Table[T]) Overlapping(patterns ...Pattern) []T {
+	var ids []int
+	for _, p := range patterns {
+		ids = t.index.collect(p.Tokens(), ids)
+	}
+	return t.at(ids)
+}
+
+// Covering returns the values that have a pattern which covers p.
+func (t *Table[T]) Covering(p Pattern) []T { return t.at(t.index.covering(string(p), nil)) }
+
+func (t *Table[T]) at(ids []int) (values []T) {
+	slices.Sort(ids)
+	for _, id := range slices.Compact(ids) {
+		values = append(values, t.values[id])
+	}
+	return values
+}
+
+// TableOf returns a table whose values are the patterns themselves.
+func TableOf(patterns []Pattern) *Table[Pattern] {
+	t := &Table[Pattern]{}
+	for _, p := range patterns {
+		t.Add(p, p)
+	}
+	return t
+}
+
+// In puts the name of an account before a pattern, so that one Table can keep many accounts apart.
+func (p Pattern) In(account string) Pattern { return Pattern(account+".") + p }
+
+// InAccount is [Pattern.In] for a list.
+func InAccount(account string, patterns ...Pattern) []Pattern {
+	return slice.Map(patterns, func(p Pattern) Pattern { return p.In(account) })
 }

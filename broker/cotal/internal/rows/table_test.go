@@ -115,7 +115,8 @@ var writes = []struct {
 	key, old, next string
 	edits          []string
 }{
-	{headKey, "", head, []string{`"a"`, `"b"`, "}", `,"revision":1}`, `"managerInstance":"m",`, "", "owner", "Owner", `"m"`, "null",
+	{headKey, "", head, []string{`"a"`, `"b"`, "local", "u_" + uid, "}", `,"revision":1}`,
+		`"managerInstance":"m",`, "", "owner", "Owner", `"m"`, "null",
 		"}", `,"op":{"opId":"p","kind":"retirement"}}`, "}", `,"currentCredentialId":"c"}`, "active", "retired"}},
 	{headKey, head, with(head, ":1", `:2,"lastTakeoverOpId":"p"`), []string{`,"lastTakeoverOpId":"p"`, "", ":2", ":1", ":2", ":3"}},
 	{headKey, head, with(head, `active"`, `retiring","op":{"opId":"p","kind":"retirement"}`),

@@ -5,10 +5,12 @@ package spacetest_test
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
 )
 
@@ -141,6 +143,18 @@ func scan(t *testing.T, h *spacetest.Holder, stream, name, filter string) []stri
 	return out
 }
 
+// scanFor scans until it finds the subject last, because the consumer may be on a replica that lags.
+func scanFor(t *testing.T, h *spacetest.Holder, stream, name, filter, last string) (found []string) {
+	t.Helper()
+	natstest.Await(t, func() string {
+		if found = scan(t, h, stream, name, filter); slices.Contains(found, last) {
+			return ""
+		}
+		return last
+	})
+	return found
+}
+
 func contains(t *testing.T, got []string, want ...string) {
 	t.Helper()
 	at := map[string]bool{}
@@ -165,7 +179,7 @@ func ledgerScan(t *testing.T, s *spacetest.Space) {
 	h := s.Open(t, "auth-scanner", nil)
 	h.API("INFO", nil, nil)
 	h.API("STREAM.INFO."+authStream, nil, nil)
-	contains(t, scan(t, h, authStream, "cotal-ledger-scan", authKV+">"), authKV+"cred.scanneduid.a", authKV+"cred.scanneduid.b", authKV+"stage.scanned")
+	contains(t, scanFor(t, h, authStream, "cotal-ledger-scan", authKV+">", authKV+"stage.scanned"), authKV+"cred.scanneduid.a", authKV+"cred.scanneduid.b")
 	h.Refuses("PUB $JS.API.CONSUMER.CREATE."+recStream+".cotal-records-scan."+recKV+"oblig.>", "PUB $JS.API.CONSUMER.CREATE."+authStream+".other."+authKV+">",
 		"PUB $JS.API.STREAM.MSG.GET."+authStream, "PUB "+authKV+"plane", "PUB $JS.ACK."+authStream+".cotal-ledger-scan.1.1.1.1.0")
 	h.Admits("PUB $JS.API.CONSUMER.INFO." + authStream + ".cotal-ledger-scan")
@@ -183,9 +197,7 @@ func obligationScan(t *testing.T, s *spacetest.Space) {
 	h := s.Open(t, "records-scanner", nil)
 	h.API("INFO", nil, nil)
 	h.API("STREAM.INFO."+recStream, nil, nil)
-	found := scan(t, h, recStream, "cotal-records-scan", recKV+"oblig.>")
-	contains(t, found, row)
-	for _, subject := range found {
+	for _, subject := range scanFor(t, h, recStream, "cotal-records-scan", recKV+"oblig.>", row) {
 		if subject == recKV+"govern.com_acme_scan" {
 			t.Errorf("enumerated %s, want obligations only", subject)
 		}

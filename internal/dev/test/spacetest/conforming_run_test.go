@@ -26,7 +26,7 @@ func runDriver(t *testing.T, s *spacetest.Space) {
 	var want []string
 	for n, takeover := range []string{"t-1", "t-2"} {
 		h := s.Open(t, "run-driver", map[string]any{"runId": "run-1", "takeoverId": takeover})
-		if diff := cmp.Diff(want, replay(t, h, "run-1", takeover)); diff != "" {
+		if diff := cmp.Diff(want, replay(t, h, "run-1", takeover, len(want))); diff != "" {
 			t.Errorf("replay of takeover %s (-want +got):\n%s", takeover, diff)
 		}
 		for i := range 2 {
@@ -46,7 +46,7 @@ func runDriver(t *testing.T, s *spacetest.Space) {
 }
 
 // replay reads a run's whole journal with the takeover's durable, then deletes the durable.
-func replay(t *testing.T, h *spacetest.Holder, run, takeover string) []string {
+func replay(t *testing.T, h *spacetest.Holder, run, takeover string, records int) []string {
 	t.Helper()
 	name, filter := "wfj_"+run+"_"+takeover, "cotal.main.wfj."+run
 	h.API("CONSUMER.CREATE.WFJ_main."+name+"."+filter, map[string]any{"stream_name": "WFJ_main", "action": "create", "config": map[string]any{"name": name,
@@ -54,7 +54,12 @@ func replay(t *testing.T, h *spacetest.Holder, run, takeover string) []string {
 	var info struct {
 		Pending int `json:"num_pending"`
 	}
-	h.API("CONSUMER.INFO.WFJ_main."+name, nil, &info)
+	natstest.Await(t, func() string { // the consumer's leader may be a replica that lags
+		if h.API("CONSUMER.INFO.WFJ_main."+name, nil, &info); info.Pending < records {
+			return "the records of " + run
+		}
+		return ""
+	})
 	var out []string
 	for range info.Pending {
 		msg := h.Next("WFJ_main", name)

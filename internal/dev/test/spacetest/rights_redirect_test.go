@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/jwt/v2"
+	natsserver "github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -173,13 +174,19 @@ func TestDoctorSpreadsClaims(t *testing.T) {
 	if got := state(); got != "new new stale" {
 		t.Errorf("after an honest lookup: %s", got)
 	}
-	if errs := h.Do(natstest.PubOp(lookup, "$SYS.REQ.CLAIMS.UPDATE", ""))[0].Errs; len(errs) != 0 {
-		t.Fatal(errs)
-	}
+	// All three servers answer, and the last update stays. So an attempt may end with the new JWT everywhere.
+	var asked time.Time
 	for start := time.Now(); holds(0) != "stale" && holds(1) != "stale"; {
 		if time.Since(start) > spacetest.Patience {
 			t.Fatalf("%s, want the stale JWT on a server that had the new one", state())
+		} else if time.Since(asked) < 500*time.Millisecond {
+			continue
 		}
+		natstest.OK(t, s.Servers[2].AccountResolver().(*natsserver.DirAccResolver).SaveAcc(account.PublicKey(), stale))
+		if errs := h.Do(natstest.PubOp(lookup, "$SYS.REQ.CLAIMS.UPDATE", ""))[0].Errs; len(errs) != 0 {
+			t.Fatal(errs)
+		}
+		asked = time.Now()
 	}
 }
 

@@ -82,7 +82,7 @@ func endpointCommand(n source.Node) ep.CommandDefinition {
 	if !n.IsMap() {
 		return ep.CommandDefinition{Declaration: ep.Declaration{Name: n.Text()}}
 	}
-	m := n.Map("name", "input", "output", "effect", "authz", "class", "action", "pool", "guard", "priced", "reauthorize",
+	m := n.Map("name", "input", "output", "effect", "authz", "modes", "class", "action", "pool", "guard", "priced", "reauthorize",
 		"admissionCeiling", "readinessDeadlineMs")
 	ceiling := m.Get("admissionCeiling").Map("maxBytes", "maxDepth", "maxItems")
 	bound := func(key string) int { return int(ceiling.Get(key).Int(1, math.MaxInt32)) }
@@ -91,10 +91,15 @@ func endpointCommand(n source.Node) ep.CommandDefinition {
 		Guard: m.Get("guard").Text(), Priced: m.Get("priced").Bool(), Reauthorize: m.Get("reauthorize").Bool(),
 		ReadinessDeadlineMs: positive(m.Get("readinessDeadlineMs")),
 		Ceiling:             ep.Size{Bytes: bound("maxBytes"), Depth: bound("maxDepth"), Items: bound("maxItems")}}
-	for _, mode := range m.Get("authz").Items() {
-		d.Modes = append(d.Modes, ep.Mode(mode.OneOf("self", "owner", "any", "child", "ledger", "handle")))
-	}
+	d.Modes, d.ModesAlias = endpointModes(m.Get("authz")), endpointModes(m.Get("modes"))
 	return ep.CommandDefinition{Declaration: d, Input: schemaOf(m.Get("input")), Output: schemaOf(m.Get("output"))}
+}
+
+func endpointModes(n source.Node) (modes []ep.Mode) {
+	for _, mode := range n.Items() {
+		modes = append(modes, ep.Mode(mode.OneOf("self", "owner", "any", "child", "ledger", "handle")))
+	}
+	return modes
 }
 
 func endpointEvent(n source.Node) ep.EventDefinition {

@@ -5,6 +5,8 @@ import (
 	"sync"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/evict"
 )
 
 // Pool lets the evictors of a process share their two connections in the system account. It is safe for concurrent use.
@@ -17,7 +19,8 @@ type Pool struct {
 
 type pooled struct {
 	*nats.Conn
-	users int
+	users  int
+	roster evict.Roster
 }
 
 // get returns the open connection for key, or dials one. The last release closes it.
@@ -46,4 +49,19 @@ func (p *Pool) get(key string, dial func() (*nats.Conn, error)) (_ *nats.Conn, r
 		}
 		c.Close()
 	}, nil
+}
+
+// rosterOf returns the roster that the users of a connection share. It is nil if p is nil, or does not have the connection.
+func (p *Pool) rosterOf(nc *nats.Conn) *evict.Roster {
+	if p == nil {
+		return nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, c := range p.conns {
+		if c.Conn == nc {
+			return &c.roster
+		}
+	}
+	return nil
 }

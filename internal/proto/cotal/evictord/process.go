@@ -127,7 +127,7 @@ func (p *Process) await(ctx context.Context, servers string) (*session, error) {
 }
 
 func (p *Process) watch(ctx context.Context, servers string) error {
-	for tick := time.Tick(watchInterval); ; {
+	for {
 		s := p.current.Load()
 		for _, c := range s.all() {
 			if c.used(0.8) {
@@ -139,7 +139,7 @@ func (p *Process) watch(ctx context.Context, servers string) error {
 			return nil
 		case err := <-s.closed:
 			return err
-		case <-tick:
+		case <-time.After(retry.Aligned(watchInterval)):
 		case <-p.config.Reload:
 		}
 		if i := slices.IndexFunc(s.conns[1:], (*nats.Conn).IsClosed); i >= 0 { // pooled connections do not report to s.closed

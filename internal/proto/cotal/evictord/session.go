@@ -61,7 +61,7 @@ func (p *Process) start(ctx context.Context, servers string, s *session) (err er
 	config := s.identity
 	config.Callers, config.Observe = p.config.Callers, p.observe
 	config.Evictor, err = evict.New(evict.Config{Observer: observer, Kicker: kicker, Accounts: s.accounts,
-		Wait: p.wait(observer), Timeout: p.config.Timeout})
+		Wait: p.wait(observer), Timeout: p.config.Timeout, Listening: s.serve.account(), Roster: p.config.Pool.rosterOf(observer)})
 	if err == nil {
 		s.service, err = evictor.Serve(serve, config)
 	}

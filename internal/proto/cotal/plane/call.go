@@ -89,8 +89,17 @@ func (s *Server) asOperator(r *http.Request, handle func(context.Context) error)
 	return s.answer(&call{route: r.URL.Path}, handle)
 }
 
-// Registered returns a channel that is closed after the operator's next call about endpoints.
+// Registered returns a channel that is closed after the operator's next call about endpoints, or a registration that was resumed.
 func (s *Server) Registered() <-chan struct{} { return *s.registered.Load() }
+
+func (s *Server) resumeRegistrations(ctx context.Context) error {
+	before := s.registrar.Resumed()
+	err := s.registrar.Resume(ctx)
+	if err != nil || s.registrar.Resumed() != before {
+		s.noteRegistration()
+	}
+	return err
+}
 
 func (s *Server) noteRegistration() {
 	if old := s.registered.Swap(new(make(chan struct{}))); old != nil {

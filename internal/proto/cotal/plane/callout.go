@@ -3,8 +3,11 @@ package plane
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/files"
@@ -86,4 +89,26 @@ func (r *readerFile) current() ([]byte, error) {
 		s.log.Error("cannot write the renewed credential for additional callouts", "error", err)
 	}
 	return r.text, nil
+}
+
+// acceptNamesAsIDs lets a client give its inbox id as the reference implementation does: in the connection's name, and longer than the
+// contract's 64 characters. Only the rules' own copy of the contract changes, because a wider grammar would change every fixture.
+func acceptNamesAsIDs(rules *login.Rules) {
+	if g := rules.Contract.Grammars["connId"]; g != nil {
+		g.Source = strings.Replace(g.Source, "{22,64}", "{22,120}", 1)
+		g.Token = regexp.MustCompile("^(?:" + g.Source + ")$")
+	}
+	rules.ChosenID = chosenID
+}
+
+// chosenID takes the name only if there is no user name. It must be <owner>-<actor>-<nonce>, or two programs with the same ordinary name
+// would share an inbox.
+func chosenID(claims map[string]any, conn login.Connection) string {
+	const shortestNonce = 22
+	act, _ := claims["act"].(map[string]any)
+	nonce, own := strings.CutPrefix(conn.Name, fmt.Sprintf("%v-%v-", act["owner"], act["actor"]))
+	if conn.User == "" && own && len(nonce) >= shortestNonce {
+		return conn.Name
+	}
+	return conn.User
 }

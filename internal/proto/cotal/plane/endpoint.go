@@ -86,6 +86,11 @@ func (s *Server) instanceGrants(ctx context.Context, in api.Registration, who wi
 	const hint = "grants last as long as the instance: remove it with cotalctl endpoint remove, and add it again"
 	grants := paramsOf(in.Params)
 	grants["reads"], grants[endpointKey] = "mediated", in.Definition.Endpoint
+	if in.Runs && kept != nil && named && kept[runsKey] != true {
+		return nil, api.Errorf(api.Conflict, hint, "instance %s was added without --runs", who.Actor)
+	} else if in.Runs || kept[runsKey] == true {
+		grants[runsKey] = true
+	}
 	for _, guard := range registration.Guards(c) {
 		capability := registration.GuardCapability(guard)
 		if kept != nil && !strings.Contains(fingerprint(kept), fingerprint(capability)) {
@@ -121,8 +126,16 @@ func withCapability(params, capability cotal.Params) cotal.Params {
 	return more
 }
 
-// withCalls adds a capability for each call.
+// withCalls adds a capability for each call. It refuses params that would make the mode handle a standing grant (§13.2).
 func (s *Server) withCalls(ctx context.Context, params cotal.Params, calls []api.Call) (cotal.Params, error) {
+	for _, capability := range capabilitiesOf(params) {
+		for _, command := range capability.Commands {
+			if slices.ContainsFunc(command.Targets, func(target grantedTarget) bool { _, ok := target[ep.Handle]; return ok }) {
+				return nil, api.Errorf(api.BadRequest, "issue a handle with cotalctl handle sign",
+					"%.64q cannot be granted in the mode handle, which only redeeming a handle gives", command.Name)
+			}
+		}
+	}
 	for _, call := range calls {
 		head, names, err := s.selectInstances(ctx, api.InstanceName{Endpoint: call.Endpoint, Instance: call.Instance})
 		if err != nil {

@@ -3,6 +3,7 @@
 package plane_test
 
 import (
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -84,7 +85,7 @@ func TestRegister(t *testing.T) {
 	head, revision := s.head("com.acme.ci")
 	policy := Must(s.records.Get(t.Context(), head.EnforcedPolicyKey))(t)
 	expect(t, "policy", []any{string(policy.Data), policy.Seq, policy.Key},
-		[]any{`{"capacity":1024}`, head.EnforcedPolicyRevision, ep.PolicyKey("com.acme.ci", policy.Data)})
+		[]any{`{"capacity":1024}`, head.EnforcedPolicyRevision, fmt.Sprintf("policy.com_acme_ci.%x", sha256.Sum256(policy.Data))})
 
 	again := Must(s.add("com.acme.ci", job, api.Registration{Creds: true}))(t)
 	_, unchanged := s.head("com.acme.ci")
@@ -116,6 +117,17 @@ func TestRegister(t *testing.T) {
 		_, after := s.head(c.endpoint)
 		expect(t, fmt.Sprint(c), []any{codeOf(err), after > before}, []any{c.want, c.want == ""})
 	}
+
+	// A registration refuses a policy whose bytes were changed, and does not take a deletion marker for an absent head.
+	damage := store.Bucket(s.Dial("registration", "authority", map[string]any{"endpoint": "com.acme.ci", "instance": strings.Repeat("a", 26)}),
+		Name.Bucket("records"))
+	Must(damage.Append(t.Context(), policy.Key, []byte(`{"capacity":1}`), nil))(t)
+	_, err := s.add("com.acme.ci", `"commands":[]`, api.Registration{Instance: "third"})
+	expect(t, fmt.Sprint("a changed policy: ", err), strings.Contains(fmt.Sprint(err), policy.Key+" is missing or damaged"), true)
+	marker := Must(damage.Append(t.Context(), ep.GovernKey("com.acme.ci"), nil, nats.Header{"KV-Operation": {"DEL"}}))(t)
+	_, err = s.add("com.acme.ci", job, api.Registration{Owner: "ann"})
+	last, _ := s.records.Get(t.Context(), ep.GovernKey("com.acme.ci")) // the error is the marker
+	expect(t, fmt.Sprint("a deleted head: ", err), []any{strings.Contains(fmt.Sprint(err), "deletion marker"), last.Seq}, []any{true, marker})
 }
 
 func TestInstanceLife(t *testing.T) {

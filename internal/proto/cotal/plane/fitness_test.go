@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 )
 
@@ -41,4 +44,23 @@ func TestVerdictAges(t *testing.T) {
 	want(t, "an activation by a young pass", activate("eva"), "ok")
 	plant(31*time.Second, nil)
 	want(t, "an activation after an old pass", activate("joe"), api.Unavailable)
+}
+
+// TestLoginOutlastsAMissingServer shows that a connection ends with its login token, so that a client stays only if it gets the next one.
+func TestLoginOutlastsAMissingServer(t *testing.T) {
+	r := newRig(t, "split")
+	ann := r.agent("local.ann")
+	first := natstest.Must(r.exchanged(ann.Secret, api.Login{}))(t)
+	r.config.Fit.Servers = 2 // from now on the doctor misses a server
+	r.fitness.last.Store(nil)
+
+	act := Act{Owner: "local", Actor: "ann", LifecycleUID: first.UID, CredentialID: first.CredentialID}
+	var nc *nats.Conn
+	await(t, "a login with a brief token", func() bool {
+		brief := natstest.Must(r.bearer(agentProfile, act, r.loginParams(api.Grants{}), time.Now().Add(2*time.Second)))(t)
+		nc, _ = r.connect(withBearer(brief)...)
+		return nc != nil
+	})
+	await(t, "the connection to end with its token", nc.IsClosed)
+	r.admitted(withBearer(natstest.Must(r.exchanged(ann.Secret, api.Login{}))(t)))
 }

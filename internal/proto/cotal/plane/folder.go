@@ -45,6 +45,7 @@ func (s *Server) prepareFolder(ctx context.Context) (err error) {
 	if s.rules, err = loader.Load(s.path(loginsName), loader.Options{Dir: s.space.Dir.Path()}); err != nil {
 		return err
 	}
+	acceptNamesAsIDs(s.rules)
 	if hasOtherCallout(s.space, before) {
 		return exit.Refused(fmt.Errorf("space %s has a callout, and the plane does not have its keys", s.space.Name),
 			"replace it, which disconnects its logins: "+s.provisionCommand()+" --rotate")

@@ -10,13 +10,16 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // Extra keys in the stored grants of a lifecycle. No parameter can have such a name.
 const (
 	viewsKey    = "cotalctl.views"
 	endpointKey = "cotalctl.endpoint" // the endpoint that the lifecycle is an instance of
+	runsKey     = "cotalctl.runs"     // the instance may drive workflow runs
 	programKey  = "cotalctl.program"
+	spawnerKey  = "cotalctl.spawner" // no change of grants touches it
 )
 
 func encodeGrants(g api.Grants) cotal.Params {
@@ -27,6 +30,9 @@ func encodeGrants(g api.Grants) cotal.Params {
 	if g.Program != "" {
 		stored[programKey] = g.Program
 	}
+	if g.Spawner.Valid() {
+		stored[spawnerKey] = map[string]any{"id": g.Spawner.ID, "lifecycleUid": g.Spawner.UID}
+	}
 	return stored
 }
 
@@ -36,6 +42,9 @@ func decodeGrants(stored cotal.Params) api.Grants {
 	if recode(stored[viewsKey], &g.Views) != nil {
 		g.Views = nil
 	}
+	if recode(stored[spawnerKey], &g.Spawner) != nil {
+		g.Spawner = ep.Caller{}
+	}
 	return g
 }
 
@@ -43,9 +52,9 @@ func decodeGrants(stored cotal.Params) api.Grants {
 func paramsOf(stored cotal.Params) cotal.Params {
 	params := cotal.Params{}
 	maps.Copy(params, stored)
-	delete(params, viewsKey)
-	delete(params, endpointKey)
-	delete(params, programKey)
+	for _, key := range []string{viewsKey, endpointKey, runsKey, programKey, spawnerKey} {
+		delete(params, key)
+	}
 	return params
 }
 

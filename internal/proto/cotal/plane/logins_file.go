@@ -65,6 +65,8 @@ func loginRules() []loginRule {
 		{"REDEEMED", "redeemed", "", nil, []string{"capabilities", "reads"}, credentialRow, ""},
 		{"SESSION-CALLER", "session-caller", "", session, nil, credentialRow + sessionRow, ""},
 		{"SESSION-SERVE", "session-serve", "", session, nil, endpointRow + sessionRow, ""},
+		{"RUN-RECORDS", runRecords, "", []string{"endpoint"}, nil, credentialRow + headRow, ""},
+		{"RUN-DRIVER", runDriver, "", []string{"runId", "takeoverId"}, nil, credentialRow + headRow, ""},
 	}
 	for _, view := range views {
 		rules = append(rules, loginRule{id: "VIEW-" + strings.ToUpper(view), profile: view, must: credentialRow + headRow})
@@ -124,7 +126,11 @@ func loginsFile(c *contract.Contract, t *contract.Topology, space, url string) [
 			claim, account = dutyName(r.profile, r.account), "  account: "+r.account+"\n"
 		}
 		text = fmt.Appendf(text, "- id: %s\n  issuer: plane\n  when: {profile: %s%s}\n  profile: %s\n%s", r.id, claim, r.when, r.profile, account)
-		text = append(text, "  params:\n    owner: \"{act.owner}\"\n    actor: \"{act.actor}\"\n    credential: \"{act.credentialId}\"\n"...)
+		actor := "{act.actor}"
+		if r.profile == recordWriter {
+			actor = writerOf("{params.kind}").Actor
+		}
+		text = fmt.Appendf(text, "  params:\n    owner: \"{act.owner}\"\n    actor: %q\n    credential: \"{act.credentialId}\"\n", actor)
 		if strings.HasPrefix(r.must, credentialRow) {
 			text = append(text, "    uid: \"{act.lifecycleUid}\"\n"...)
 		}

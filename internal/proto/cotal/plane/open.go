@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/broker/cotal/claim"
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
+	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -74,7 +75,7 @@ func (s *Server) openPlane(ctx context.Context) error {
 	s.drainer = s.newDrainer(oracle)
 	s.plane, err = cotal.Open(ctx, cotal.Config{Space: s.space.Name, Claim: s.claim, Evictor: oracle, RevokeKeys: s.revokeKeys,
 		Provisioner: provisioner{s.space.Holders(space.Principal)}, Now: s.config.Env.Now, MaxSturdy: s.config.MaxSturdy, Drain: s.drainer.Retire,
-		Connect: s.connect})
+		Connect: s.connect, Dependants: map[string][]string{registration.Services.Dot(): writers()}})
 	if err == nil {
 		s.onClose(s.plane.Close)
 	}

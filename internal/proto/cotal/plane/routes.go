@@ -44,6 +44,9 @@ func (s *Server) routes() {
 	api.CloseSession.Handle(s.holders, s.closeOwnSession)
 	api.SessionEnd.Handle(s.holders, s.sessionEnd)
 
+	api.LoginRunRecords.Handle(s.holders, behind(s.fitForHolders, s.loginRunRecords))
+	api.LeaseRun.Handle(s.holders, behind(s.fitForHolders, s.leaseRun))
+
 	api.Exchange.Handle(s.holders, behind(s.fitForHolders, s.exchange))
 	api.Fetch.Handle(s.holders, behind(s.fitForHolders, s.fetch))
 	s.holders.Handle("GET /"+keySetName, document(json.RawMessage(s.keySet)))

@@ -122,7 +122,7 @@ func Start(c Config) (*Server, error) {
 		s.webs[s.port] = serveHTTP(s.port, boundBodies(http.HandlerFunc(s.serveHolder)), s.log, s.end)
 	}
 	s.sweep("operations", s.plane.Resume)
-	s.sweep("registrations", s.registrar.Resume)
+	s.sweep("registrations", s.resumeRegistrations)
 	s.sweep("sessions", s.plane.SweepSessions)
 	return s, nil
 }
@@ -232,7 +232,7 @@ func (s *Server) sweep(name string, job func(context.Context) error) {
 				failing.Set(0)
 				s.log.Info("sweep recovered", "sweep", name)
 			}
-			if retry.Sleep(s.life, sweepInterval) != nil {
+			if retry.Sleep(s.life, retry.Aligned(sweepInterval)) != nil {
 				return
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/broker/services/records"
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -38,6 +39,21 @@ func servicesHolder(uid string) wire.Holder {
 	return wire.Holder{Principal: registration.Services, LifecycleUID: uid}
 }
 
+const recordWriter = "record-writer"
+
+// writerOf returns the principal that writes one kind of record (§13.9). It has no lifecycle of its own: its logins depend on the root
+// credential of the services.
+func writerOf(kind string) wire.Principal {
+	return wire.Principal{Owner: registration.Services.Owner, Actor: "records_" + kind}
+}
+
+func writers() (principals []string) {
+	for _, kind := range records.Kinds() {
+		principals = append(principals, writerOf(kind).Dot())
+	}
+	return principals
+}
+
 // serveServices registers the routes of the services. admit authenticates each caller.
 func (s *Server) serveServices(mux *api.Mux, admit func(context.Context) error) {
 	api.JoinServices.Handle(mux, behind(admit, s.joinServices))
@@ -45,6 +61,7 @@ func (s *Server) serveServices(mux *api.Mux, admit func(context.Context) error) 
 	api.LoginService.Handle(mux, behind(admit, s.loginService))
 	api.StoreFloors.Handle(mux, behind(admit, s.storeFloors))
 	api.Manage.Handle(mux, behind(admit, s.manage))
+	api.CheckRelation.Handle(mux, behind(admit, s.relation))
 }
 
 func behind[In, Out any](admit func(context.Context) error, handle func(context.Context, In) (Out, error)) func(context.Context, In) (Out, error) {
@@ -156,6 +173,8 @@ func (s *Server) loginService(ctx context.Context, in api.ServiceLogin) (none ap
 	profile := s.space.Contract.Profiles[in.Login.Profile]
 	if profile == nil || !slices.Contains(dutyProfiles(s.space.Contract), profile) {
 		return none, api.Errorf(api.PermissionDenied, "", "%.64q is not a profile of the services", in.Login.Profile)
+	} else if kind, _ := in.Login.Params["kind"].(string); profile.Name == recordWriter && !slices.Contains(records.Kinds(), kind) {
+		return none, api.Errorf(api.PermissionDenied, "", "the services have no writer for records of the kind %.64q", kind)
 	}
 	root, err := s.servicesRoot(ctx, in.By)
 	if err != nil {

@@ -104,6 +104,22 @@ func TestFirstStartIsNoRestart(t *testing.T) {
 	equal(t, "restarts", len(r.awaitStatus(t, key, "managed", at(ep.Ready, 2)).Restarts), 0)
 }
 
+// A deleted status may have been an escalation, so the manager neither starts the program nor takes the instance for retired.
+func TestDeletedStatusIsNoAbsence(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	deleted, def := r.instance("deleted", "instance", ep.Policy{}, "")
+	sound, soundDef := r.instance("sound", "instance", ep.Policy{}, "")
+	key := r.statusKey(def.Endpoint)
+	statuses := store.Bucket(r.Dial("record-writer", duty.InAuthority, duty.Params{"kind": "svc"}), cotaltest.Name.Bucket("records"))
+	r.ServicesIn(r.env())
+	cotaltest.Must(statuses.Append(t.Context(), key, nil, nats.Header{"KV-Operation": {"DEL"}}))(t)
+	r.ServicesIn(r.env(), Manager([]Program{deleted, sound}))
+	cotaltest.Await(t, "the report", func() bool { return strings.Contains(r.log.String(), key+": it has a deletion marker") })
+	r.awaitStatus(t, r.statusKey(soundDef.Endpoint), "the other instance", at(ep.Ready, 2))
+	equal(t, "starts", []int{r.starts("deleted"), r.starts("sound")}, []int{0, 1})
+}
+
 func TestVirtualEndpoint(t *testing.T) {
 	t.Parallel()
 	r, ctx := newRig(t, 1), t.Context()

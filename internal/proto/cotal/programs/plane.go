@@ -56,9 +56,13 @@ func (h host) Agents(ctx context.Context) (agents []manager.Holder, err error) {
 }
 
 func (h host) Spawn(ctx context.Context, principal, program string) (duty.Issued, error) {
+	return h.SpawnChild(ctx, ep.Caller{}, principal, program)
+}
+
+func (h host) SpawnChild(ctx context.Context, parent ep.Caller, principal, program string) (duty.Issued, error) {
 	p := h.program(program)
 	out, err := api.SpawnAgent.CallForService(ctx, h.plane.Client, api.Spawning{By: h.plane.By, Activation: api.Activation{Calls: p.Calls,
-		Operation: api.Operation{Who: api.Who{Name: principal}, Creds: true}, Grants: api.Grants{Params: p.Params, Program: program}}})
+		Operation: api.Operation{Who: api.Who{Name: principal}, Creds: true}, Grants: api.Grants{Params: p.Params, Program: program, Spawner: parent}}})
 	return out.Issued(), err
 }
 

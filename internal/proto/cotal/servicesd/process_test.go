@@ -69,6 +69,11 @@ func TestLogins(t *testing.T) {
 		return "admitted"
 	}
 	first := joined(t, s)
+	for profile, want := range map[string]string{"auth-scanner": api.PermissionDenied, "records-scanner": api.PermissionDenied, "mapping-reader": "admitted"} {
+		if got := login(secret, profile, first); got != want {
+			t.Errorf("%s: got %s, want %s", profile, got, want)
+		}
+	}
 	reader := Must(old.Connect(ctx, duty.Login{Profile: "mapping-reader", Account: duty.InAuthority}))(t)
 	defer reader.Close()
 	bob := s.Agent("bob", nil).Self()

@@ -27,6 +27,7 @@ type Registration struct {
 	Params     map[string]any `json:"params,omitempty"`       // the parameters of the instance's agent
 	Revise     []string       `json:"reviseTraits,omitempty"` // the commands whose governed traits may be stripped or changed
 	Calls      []Call         `json:"calls,omitempty"`
+	Runs       bool           `json:"runs,omitempty"` // the instance may drive the endpoint's workflow runs
 	Creds      bool           `json:"creds,omitempty"`
 	TTL        time.Duration  `json:"ttl,omitempty"`
 	Secret     bool           `json:"secret,omitempty"`
@@ -85,4 +86,24 @@ type Transfer struct {
 type TransferredDomain struct {
 	Owner   string `json:"owner"`
 	Changed bool   `json:"changed"`
+}
+
+// The routes of an instance that drives workflow runs.
+const (
+	LoginRunRecords Route[Done, Bearer]       = "/v1/run/records"
+	LeaseRun        Route[RunName, LeasedRun] = "/v1/run/lease"
+)
+
+// RunName names a run of the caller's endpoint.
+type RunName struct {
+	Run string `json:"run"`
+}
+
+// LeasedRun is a lease, and a login token of the profile run-driver for it.
+type LeasedRun struct {
+	Holder       string `json:"holder"`
+	Epoch        uint64 `json:"epoch"`
+	FencingToken uint64 `json:"fencingToken"`
+	TakeoverID   string `json:"takeoverId"`
+	Bearer       Bearer `json:"bearer"`
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/cotal/exchange"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // The operator's routes for principals.
@@ -53,7 +54,8 @@ type Grants struct {
 	Params map[string]any `json:"params,omitempty"` // parameters of the profile agent, except owner, actor and uid
 	Views  []string       `json:"views,omitempty"`  // further profiles that the principal's owner may log in with
 
-	Program string `json:"program,omitempty"` // the program that the manager runs as this principal
+	Program string    `json:"program,omitempty"` // the program that the manager runs as this principal
+	Spawner ep.Caller `json:"spawner,omitzero"`  // the lifecycle that has first spawned it
 }
 
 // Activation is a request to start a new lifecycle for a principal.

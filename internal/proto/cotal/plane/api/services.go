@@ -11,11 +11,12 @@ import (
 
 // Routes for the services. They are served on the operator's socket, and on the HTTP listener to callers with the services' secret.
 const (
-	JoinServices     Route[Done, Services]       = "/v1/services/join" // activates their lifecycle and registers their endpoints, if necessary
-	TakeoverServices Route[ep.Incarnation, Done] = "/v1/services/takeover"
-	LoginService     Route[ServiceLogin, Bearer] = "/v1/services/login"
-	StoreFloors      Route[Done, Floors]         = "/v1/services/floors"
-	Manage           Route[Management, Outcome]  = "/v1/services/manage"
+	JoinServices     Route[Done, Services]          = "/v1/services/join" // activates their lifecycle and registers their endpoints, if necessary
+	TakeoverServices Route[ep.Incarnation, Done]    = "/v1/services/takeover"
+	LoginService     Route[ServiceLogin, Bearer]    = "/v1/services/login"
+	StoreFloors      Route[Done, Floors]            = "/v1/services/floors"
+	Manage           Route[Management, Outcome]     = "/v1/services/manage"
+	CheckRelation    Route[ep.Relation, ep.Related] = "/v1/services/relation"
 )
 
 // ServicesSecret is the operator's route that returns the services' secret. The secret is valid for the services' whole lifecycle.
@@ -87,6 +88,11 @@ func (m Manager) Takeover(ctx context.Context, who ep.Caller, epoch uint64) (dut
 func (m Manager) Retire(ctx context.Context, who ep.Caller) error {
 	_, err := m.call(ctx, Management{Do: DoRetire, Name: who.ID, UID: who.UID})
 	return err
+}
+
+// Relation implements [duty.Relations].
+func (m Manager) Relation(ctx context.Context, r ep.Relation) (ep.Related, error) {
+	return CheckRelation.Call(ctx, m.Client, r)
 }
 
 // CallForService is [Route.Call] for the services: it returns the plane's refusals as [*ep.Error].
