@@ -104,9 +104,10 @@ func closingProblem(g, other *Grant, why string) *problem.Problem {
 // The folded grant lists the rows of both grants in Rows. It keeps its own Row, which supplies the position for error messages.
 func fold(grants []Grant) []Grant {
 	var out []Grant // copied on the first change
+	covers := mayCover(grants)
 	for i := 0; i < len(grants); i++ {
 		short, ok := strings.CutSuffix(string(grants[i].Entry.Pattern), "*.>")
-		if !ok || short != "" && !strings.HasSuffix(short, ".") || grants[i].Entry.Queue != "" {
+		if !ok || short != "" && !strings.HasSuffix(short, ".") || grants[i].Entry.Queue != "" || !covers(short) {
 			continue
 		}
 		other := slices.IndexFunc(grants, func(h Grant) bool {
@@ -122,7 +123,19 @@ func fold(grants []Grant) []Grant {
 		g := &grants[i]
 		g.Entry.Pattern = subject.Pattern(short + ">")
 		g.Rows = slices.Concat(g.Rows, grants[other].Rows)
-		i = -1 // start over: the new pattern may allow further folds
+		i, covers = -1, mayCover(grants) // start over: the new pattern may allow further folds
 	}
 	return grants
+}
+
+// mayCover returns a quick test that is false if no grant covers prefix + "*".
+func mayCover(grants []Grant) func(prefix string) bool {
+	if len(grants) <= shortList {
+		return func(string) bool { return true }
+	}
+	var index subject.Index
+	for i := range grants {
+		index.Add(grants[i].Entry.Pattern, i)
+	}
+	return func(prefix string) bool { return index.Covering(subject.Pattern(prefix+"*")) != nil }
 }

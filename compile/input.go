@@ -15,6 +15,7 @@ type Input struct {
 	Values  map[string]any
 	Pos     map[string]problem.Pos // file positions by dotted path; nil for a generated sample
 	UserKey string                 // public user key for parameters that default to it; "" leaves them at PlaceholderKey
+	Rows    []*contract.Row        // if not nil, they replace the profile's rows; provisioning uses this to split a large credential
 }
 
 // PlaceholderKey replaces the user's key in a compile that mints nothing. It is as long as a real public key, so sizes are exact.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -38,6 +39,9 @@ type candidate struct {
 // reduce drops the covered entries of a sorted list. The rows of a dropped entry go to the first remaining entry that covers it. Such an
 // entry exists, because distinct patterns never cover each other.
 func reduce(list []*candidate) []Entry {
+	if len(list) > shortList {
+		return reduceByIndex(list)
+	}
 	for i, wide := range list {
 		if !wide.covered { // otherwise a wider entry marks everything that this one covers
 			for c := range coveredBy(list, i) {
@@ -50,6 +54,29 @@ func reduce(list []*candidate) []Entry {
 			for c := range coveredBy(list, i) {
 				wide.rows, c.rows = append(wide.rows, c.rows...), nil
 			}
+		}
+	}
+	return entriesOf(slices.DeleteFunc(list, func(c *candidate) bool { return c.covered }))
+}
+
+// shortList is the length up to which comparing entries with each other is faster than building an index.
+const shortList = 100
+
+// reduceByIndex is reduce for a long list.
+func reduceByIndex(list []*candidate) []Entry {
+	var plain subject.Table[*candidate]
+	for _, c := range list {
+		if c.entry.Queue == "" {
+			plain.Add(c, c.entry.Pattern)
+		}
+	}
+	for _, c := range list {
+		c.covered = c.entry.Queue == "" && len(plain.Covering(c.entry.Pattern)) > 1 // an entry covers itself
+	}
+	for _, c := range list {
+		if c.covered {
+			wide := slice.Find(plain.Covering(c.entry.Pattern), func(wide *candidate) bool { return !wide.covered })
+			wide.rows = append(wide.rows, c.rows...)
 		}
 	}
 	return entriesOf(slices.DeleteFunc(list, func(c *candidate) bool { return c.covered }))

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -177,4 +178,30 @@ func checkArity(t *rapid.T, grants []Grant, list List, subjects, subs []string) 
 		}
 	}
 	return len(subjects)
+}
+
+// A long list is folded and reduced with an index. Entries that overlap nothing must not change what becomes of the others.
+func TestLongListsMinimizeAlike(t *testing.T) {
+	var padding []Grant
+	for i := range 2 * (shortList + 1) {
+		entry := subject.Entry{Pattern: subject.Pattern(fmt.Sprint("pad.", i))}
+		padding = append(padding, Grant{Rows: []string{"PAD"}, Dir: Pub, Deny: i%2 == 1, Entry: entry})
+	}
+	below := func(grants []Grant) (List, List) {
+		pub, sub := Minimize(fold(grants))
+		padded := func(e Entry) bool { return e.Rows[0] == "PAD" }
+		pub.Allow, pub.Deny = slices.DeleteFunc(pub.Allow, padded), slices.DeleteFunc(pub.Deny, padded)
+		return pub, sub
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		grants := append(drawGrants(t), drawGrants(t)...)
+		for i := range grants {
+			grants[i].Entry.Pattern = "own." + grants[i].Entry.Pattern
+		}
+		wantPub, wantSub := below(slices.Concat(grants, padding[:1]))
+		gotPub, gotSub := below(slices.Concat(grants, padding))
+		if diff := cmp.Diff([]List{wantPub, wantSub}, []List{gotPub, gotSub}); diff != "" {
+			t.Fatal(diff)
+		}
+	})
 }

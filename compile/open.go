@@ -104,9 +104,12 @@ func (e *Evaluator) compile(p *contract.Profile, late, fixed map[string]string) 
 		return nil, cmp.Or(plain, err)
 	}
 	set := newOpenSet(grants, hs)
-	for _, row := range e.c.Rows {
-		if appliesTo(row, p.Name, e.topology.Name) && !Idle(e.c, p, row) &&
-			!slices.ContainsFunc(grants, func(g Grant) bool { return g.Row == row }) {
+	reached := map[*contract.Row]bool{}
+	for _, g := range grants {
+		reached[g.Row] = true
+	}
+	for row := range granting(e.c, e.topology, p) {
+		if !reached[row] && !Idle(e.c, p, row) {
 			set.unreached = append(set.unreached, row.ID)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 // OpenSet holds the grants that rows can produce for one user, with holes for unknown parameters. It is immutable.
 type OpenSet struct {
 	grants    []openGrant
-	byToken   map[string][]int // indexes of grants, by indexKey
+	index     *subject.Index // positions in grants, by their outline
 	unreached []string
 }
 
@@ -46,7 +46,7 @@ func newOpenSet(grants []Grant, hs holes) *OpenSet {
 		deny           bool
 		pattern, queue string
 	}
-	s, seen := &OpenSet{byToken: map[string][]int{}}, map[identity]bool{}
+	s, seen := &OpenSet{index: &subject.Index{}}, map[identity]bool{}
 	add := func(from Grant, deny bool, e subject.Entry) {
 		g := openGrant{row: from.Row, dir: from.Dir, deny: deny, tokens: e.Pattern.Tokens()}
 		for i, token := range g.tokens {
@@ -56,8 +56,8 @@ func newOpenSet(grants []Grant, hs holes) *OpenSet {
 			g.queue = oneToken
 		}
 		if id := (identity{g.row, deny, strings.Join(g.tokens, "."), g.queue}); !seen[id] {
-			key := g.indexKey()
-			seen[id], s.byToken[key], s.grants = true, append(s.byToken[key], len(s.grants)), append(s.grants, g)
+			s.index.Add(g.outline(), len(s.grants))
+			seen[id], s.grants = true, append(s.grants, g)
 		}
 	}
 	for _, g := range grants {
@@ -87,20 +87,18 @@ func (g *openGrant) token(hs holes, at int, text string) string {
 	return text
 }
 
-// indexAt is the position of the token that indexes grants: the first after the prefix that most of them share.
-const indexAt = 3
-
-// indexKey is the token that an entry must have at indexAt to match the grant; "" if there is no single one.
-func (g *openGrant) indexKey() string {
-	if len(g.tokens) <= indexAt || slices.ContainsFunc(g.tokens[:indexAt+1], isHole) || strings.ContainsAny(g.tokens[indexAt], "*>{") {
-		return ""
+// outline returns a pattern that covers every entry that the grant can match, whatever its holes and late tokens become.
+func (g *openGrant) outline() subject.Pattern {
+	tokens := g.tokens
+	if i := slices.IndexFunc(tokens, func(t string) bool { return isHole(t) || strings.Contains(t, "{") }); i >= 0 {
+		tokens = append(tokens[:i:i], ">")
 	}
-	return g.tokens[indexAt]
+	return subject.Pattern(strings.Join(tokens, "."))
 }
 
 // filled returns a copy in which each lateToken has the user's values. Text in those values is never treated as a hole.
 func (s *OpenSet) filled(values map[string]string) *OpenSet {
-	out := &OpenSet{slices.Clone(s.grants), s.byToken, s.unreached}
+	out := &OpenSet{slices.Clone(s.grants), s.index, s.unreached}
 	for i := range out.grants {
 		g := &out.grants[i]
 		if g.late != nil {
@@ -211,19 +209,14 @@ const maxTokens = 2 * MaxSubjectTokens
 
 // candidates calls do, with the entry's tokens, for each grant that admits the entry's queue and may match it.
 func (s *OpenSet) candidates(dir Dir, deny bool, e subject.Entry, do func(*openGrant, []string)) {
-	tokens, lists := e.Pattern.Tokens(), [2][]int{s.byToken[""]}
+	tokens := e.Pattern.Tokens()
 	if len(tokens) > maxTokens {
 		return
 	}
-	if len(tokens) > indexAt {
-		lists[1] = s.byToken[tokens[indexAt]]
-	}
-	for _, list := range lists {
-		for _, i := range list {
-			g := &s.grants[i]
-			if g.deny == deny && g.dir == dir && (g.queue == "" || g.queue == e.Queue || g.queue == oneToken && subject.IsToken(e.Queue)) {
-				do(g, tokens)
-			}
+	for _, i := range s.index.Covering(e.Pattern) {
+		g := &s.grants[i]
+		if g.deny == deny && g.dir == dir && (g.queue == "" || g.queue == e.Queue || g.queue == oneToken && subject.IsToken(e.Queue)) {
+			do(g, tokens)
 		}
 	}
 }

@@ -12,7 +12,7 @@ var readVerbs = map[string]bool{"DIRECT.GET": true, "STREAM.MSG.GET": true, "STR
 // republish anywhere, so the stream name in the subject limits nothing.
 var configVerbs = []string{"STREAM.CREATE", "STREAM.UPDATE"}
 
-// deputyVerbs make the server publish stored messages, with headers, on any subject of the account: a direct get on its reply subject
+// deputyVerbs make the server publish stored messages on any subject of the account: a direct get on its reply subject
 // (measured), a snapshot on a subject in its body, a restore through its configuration. A client that can also store messages can then
 // publish anything anywhere.
 var deputyVerbs = []string{"DIRECT.GET", "STREAM.SNAPSHOT", "STREAM.RESTORE"}

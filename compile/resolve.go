@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -52,10 +53,11 @@ type Grant struct {
 func Resolve(s *Scope, account string) ([]Grant, error) {
 	r := &resolver{account: account, grants: make([]Grant, 0, 64)}
 	s = s.clone()
-	for _, row := range s.c.Rows {
-		if !appliesTo(row, s.profile.Name, s.topology.Name) {
-			continue
-		}
+	rows := granting(s.c, s.topology, s.profile)
+	if s.in.Rows != nil {
+		rows = slices.Values(s.in.Rows)
+	}
+	for row := range rows {
 		r.row, r.rows, r.from = row, nil, nil
 		if err := s.bindings(row.Each, r.binding); err != nil {
 			if errors.Is(err, errTooMany) {
@@ -69,9 +71,15 @@ func Resolve(s *Scope, account string) ([]Grant, error) {
 	return r.grants, r.probs.Err()
 }
 
-// appliesTo reports whether a row can grant anything to a profile. A "share" row configures accounts and grants nothing.
-func appliesTo(row *contract.Row, profile, topology string) bool {
-	return row.In(topology) && row.Holds(profile) && row.Op.Kind != contract.OpShare
+// granting yields the rows that can grant something to a profile. A "share" row configures accounts and grants nothing.
+func granting(c *contract.Contract, t *contract.Topology, p *contract.Profile) iter.Seq[*contract.Row] {
+	return func(yield func(*contract.Row) bool) {
+		for row := range c.RowsOf(p.Name) {
+			if row.In(t.Name) && row.Op.Kind != contract.OpShare && !yield(row) {
+				return
+			}
+		}
+	}
 }
 
 type resolver struct {
@@ -152,7 +160,7 @@ func (r *resolver) add(dir Dir, text, queue string, stored ...subject.Pattern) e
 			return err
 		}
 	}
-	if len(r.grants) >= MaxGrants {
+	if len(r.grants) >= MaxGrants && !r.row.Builtin { // a built-in row has only a few grants
 		return errTooMany
 	}
 	if r.rows == nil {

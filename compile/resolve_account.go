@@ -18,8 +18,8 @@ func Accounts(c *contract.Contract, t *contract.Topology, p *contract.Profile) [
 func accounts(c *contract.Contract, t *contract.Topology, p *contract.Profile, some func(*contract.Row) bool) []string {
 	home := t.Account(p.Name, p.Home)
 	var rest []string
-	for _, row := range c.Rows {
-		if !slices.Contains(row.Profiles, p.Name) || !appliesTo(row, p.Name, t.Name) || !some(row) {
+	for row := range granting(c, t, p) {
+		if slices.Equal(row.Profiles, []string{"*"}) || !some(row) {
 			continue
 		}
 		for _, a := range rowAccounts(c, t, p, row) {

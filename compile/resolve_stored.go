@@ -54,8 +54,17 @@ func (s *Scope) storedBy(p subject.Pattern) ([]subject.Pattern, error) {
 // resourcesMatching returns the resources whose stream name matches one of the tokens, sorted by id. It skips a name that does not
 // evaluate: the row that uses the resource reports that error.
 func (s *Scope) resourcesMatching(tokens ...string) (out []*contract.Resource) {
-	for _, r := range s.c.Resources {
-		if !slices.ContainsFunc(tokens, func(token string) bool { return mayMatch(token, r) }) {
+	resources := s.c.Resources
+	if s.c.Policy && !slices.Contains(tokens, "*") && !slices.Contains(tokens, ">") { // in a policy, a store's id is its name
+		resources = map[string]*contract.Resource{}
+		for _, token := range tokens {
+			for _, id := range []string{token, strings.TrimPrefix(token, "KV_"), strings.TrimPrefix(token, "OBJ_")} {
+				resources[id] = s.c.Resources[id]
+			}
+		}
+	}
+	for _, r := range resources {
+		if r == nil || !slices.ContainsFunc(tokens, func(token string) bool { return mayMatch(token, r) }) {
 			continue
 		}
 		stream, err := s.StreamName(r.ID)

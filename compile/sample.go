@@ -87,8 +87,8 @@ func widen(p *contract.Profile, full Input) (Input, bool) {
 
 // widensByAbsence reports whether a row of the profile uses a wildcard for a field that is missing from a list element.
 func widensByAbsence(c *contract.Contract, p *contract.Profile) bool {
-	return slices.ContainsFunc(c.Rows, func(row *contract.Row) bool {
-		return row.Unbound != "" && row.Holds(p.Name) && slices.ContainsFunc(row.Each, func(e contract.Each) bool { return e.Path != nil })
+	return slices.ContainsFunc(slices.Collect(c.RowsOf(p.Name)), func(row *contract.Row) bool {
+		return row.Unbound != "" && slices.ContainsFunc(row.Each, func(e contract.Each) bool { return e.Path != nil })
 	})
 }
 

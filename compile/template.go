@@ -75,7 +75,7 @@ func NewTemplate(c *contract.Contract, topology *contract.Topology, profile *con
 			out.Keys = append(out.Keys, name)
 		}
 	}
-	for _, row := range c.Rows {
+	for row := range c.RowsOf(profile.Name) {
 		out.row[row.ID] = row
 	}
 	return out, t.queues(out).Err()

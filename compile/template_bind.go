@@ -56,15 +56,13 @@ func newTags(c *contract.Contract, topology *contract.Topology, p *contract.Prof
 			t.open[param.Name] = &openParam{param: param}
 		}
 	}
-	for _, row := range c.Rows {
-		if appliesTo(row, p.Name, topology.Name) {
-			if j := t.join(row); j != nil {
-				if t.byName[j.tag.Name] != nil {
-					j.tag.Name += "-row"
-				}
-				t.joined = append(t.joined, j)
-				t.byName[j.tag.Name] = j.tag
+	for row := range granting(c, topology, p) {
+		if j := t.join(row); j != nil {
+			if t.byName[j.tag.Name] != nil {
+				j.tag.Name += "-row"
 			}
+			t.joined = append(t.joined, j)
+			t.byName[j.tag.Name] = j.tag
 		}
 	}
 	return t

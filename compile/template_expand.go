@@ -176,15 +176,15 @@ func (t *Template) Same(s *Scope, tags []string, userKey string) error {
 // union of the plain entries.
 func (t *Template) differs(what string, list, from []Entry) problem.Problems {
 	var plain []subject.Pattern
+	has := map[[2]string]bool{}
 	for _, f := range from {
-		if f.Queue == "" {
+		if has[[2]string{f.Pattern, f.Queue}] = true; f.Queue == "" {
 			plain = append(plain, subject.Pattern(f.Pattern))
 		}
 	}
 	var probs problem.Problems
 	for _, e := range list {
-		same := slices.ContainsFunc(from, func(f Entry) bool { return f.Pattern == e.Pattern && f.Queue == e.Queue })
-		if same || e.Queue == "" && subject.CoveredBy(subject.Pattern(e.Pattern), plain) {
+		if has[[2]string{e.Pattern, e.Queue}] || e.Queue == "" && subject.CoveredBy(subject.Pattern(e.Pattern), plain) {
 			continue
 		}
 		row := t.row[e.Rows[0]]

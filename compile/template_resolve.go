@@ -21,10 +21,7 @@ type templater struct {
 // entry for a user without the tag, which implements the row's condition.
 func (t *templater) resolve(account string) ([]Grant, error) {
 	r := &resolver{account: account}
-	for _, row := range t.c.Rows {
-		if !appliesTo(row, t.profile.Name, t.topology.Name) {
-			continue
-		}
+	for row := range granting(t.c, t.topology, t.profile) {
 		own, guards, err := t.opened(row)
 		before := len(r.grants)
 		r.row, r.rows, r.from = row, nil, nil

@@ -66,8 +66,8 @@ func (s *Scope) nearest(v *value) string {
 			all = append(all, f.best)
 		}
 	}
-	for _, row := range s.c.Rows {
-		if appliesTo(row, s.profile.Name, s.topology.Name) && !row.Deny {
+	for row := range granting(s.c, s.topology, s.profile) {
+		if !row.Deny {
 			try(row.ID, row.Each, row.When)
 		}
 	}

@@ -65,7 +65,7 @@ residuals:                               # a contract gets those that one of its
     deputy: [status, stored]
   BASE-REDIRECT-GET:
     who: whoever may send a direct get
-    can: have the stored message, with its headers, sent to any subject of its account
+    can: have the stored message, with its headers or without any, sent to any subject of its account
     bound: one account; the messages that it may read
     deputy: [payload]
   BASE-REDIRECT-SYS:

@@ -49,15 +49,28 @@ func (l *loader) duty(role string, m source.Map) {
 	switch role {
 	case contract.RoleProvision:
 		d.Gate = l.c.Broker.MostGate() // use the highest size limit: the credential grows with the number of streams
-		l.provisionAccounts(d.Profile)
+		l.accountRequests(d.Profile, "INFO", "STREAM.LIST", "STREAM.NAMES")
 		l.provisionStores(d.Profile)
 		l.provisionConsumers(d.Profile)
 	case contract.RoleInspect:
 		d.Gate = l.c.Broker.MostGate()
-		for _, r := range sorted.Values(l.c.Resources) {
-			l.storeRequest("INSPECT-"+r.ID, d.Profile, r.ID, "STREAM.INFO")
-			l.storeRequest("INSPECT-CONSUMERS-"+r.ID, d.Profile, r.ID, "CONSUMER.LIST")
-		}
+		l.inspectStores(d.Profile)
+	}
+}
+
+// The inspector's credential names this many stores at most. A policy's fits the default max_control_line of a server; a contract states
+// its own limit.
+const namedInPolicy, namedInContract = 16, 200
+
+// inspectStores lets the inspector read the metadata of each store, or of any stream if there are too many to name.
+func (l *loader) inspectStores(p *contract.Profile) {
+	if n := len(l.c.Resources); n > namedInContract || l.c.Policy && n > namedInPolicy {
+		l.accountRequests(p, "STREAM.INFO.>", "CONSUMER.LIST.>")
+		return
+	}
+	for _, r := range sorted.Values(l.c.Resources) {
+		l.storeRequest("INSPECT-"+r.ID, p, r.ID, "STREAM.INFO")
+		l.storeRequest("INSPECT-CONSUMERS-"+r.ID, p, r.ID, "CONSUMER.LIST")
 	}
 }
 
@@ -68,15 +81,15 @@ func (l *loader) storeRequest(name string, p *contract.Profile, resource, verb s
 	row.Each = []contract.Each{{As: "baseStore", Literals: []contract.Literal{{Resource: resource}}}}
 }
 
-// provisionAccounts lets the provisioner read the limits and list the streams of every account, even one without declared streams.
-func (l *loader) provisionAccounts(p *contract.Profile) {
+// accountRequests grants requests for metadata in every account, even one without declared streams.
+func (l *loader) accountRequests(p *contract.Profile, requests ...string) {
 	var all []string
 	for _, t := range l.c.Topologies {
 		all = append(all, t.Accounts...)
 	}
 	slices.Sort(all)
 	for _, account := range slices.Compact(all) {
-		for _, request := range []string{"INFO", "STREAM.LIST", "STREAM.NAMES"} {
+		for _, request := range requests {
 			op := contract.Op{Kind: contract.OpAPI, Subject: contract.Lit(request)}
 			row := l.addRow(request+"-"+account, p.Pos, []string{p.Name}, op)
 			row.Account, row.Residuals = account, []string{seesMetadata}

@@ -103,15 +103,22 @@ func publishClasses(r *contract.Resource) (classes []string) {
 	return classes
 }
 
-// storing lists the streams and buckets whose subjects may overlap the patterns.
+// storing lists the streams and buckets whose subjects may overlap the patterns, sorted by id.
 func (l *loader) storing(published []subject.Pattern) []*contract.Resource {
-	return slices.DeleteFunc(sorted.Values(l.c.Resources), func(r *contract.Resource) bool {
-		stored := r.Subjects
-		if r.Bucket {
-			stored = []contract.Template{joinTemplate("$KV.", r.Name.Source, ".>")}
+	if l.stored == nil {
+		l.stored = &subject.Table[*contract.Resource]{}
+		for _, r := range sorted.Values(l.c.Resources) {
+			subjects, patterns := r.Subjects, []subject.Pattern(nil)
+			if r.Bucket {
+				subjects = []contract.Template{joinTemplate("$KV.", r.Name.Source, ".>")}
+			}
+			for _, t := range subjects {
+				patterns = append(patterns, l.coveringPatterns(t, nil)...)
+			}
+			l.stored.Add(r, patterns...)
 		}
-		return !slices.ContainsFunc(stored, func(t contract.Template) bool { return subject.AnyOverlap(published, l.coveringPatterns(t, nil)) })
-	})
+	}
+	return l.stored.Overlapping(published...)
 }
 
 // coveringPatterns returns patterns that cover every subject the template can expand to in one space. A parameter may be several tokens, so

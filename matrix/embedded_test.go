@@ -4,19 +4,22 @@ import (
 	"maps"
 	"os"
 	"regexp"
+	"slices"
 	"sync"
 	"testing"
 	"testing/fstest"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/codec"
+	"github.com/cotalctl/cotalctl/internal/core/mint/fixtures"
 )
 
 // diffContracts compares all fields, including positions. Regular expressions are compared by their text.
 func diffContracts(want, got *contract.Contract) string {
-	return cmp.Diff(want, got, cmp.Comparer(func(a, b *regexp.Regexp) bool {
+	return cmp.Diff(want, got, cmpopts.IgnoreUnexported(contract.Contract{}), cmp.Comparer(func(a, b *regexp.Regexp) bool {
 		return a == b || a != nil && b != nil && a.String() == b.String()
 	}))
 }
@@ -26,10 +29,7 @@ func TestEncoded(t *testing.T) {
 	const file, outOfDate = "contracts.bin", "%s is out of date for %s, want what go generate ./matrix writes"
 	var all []byte
 	for _, name := range EmbeddedNames() {
-		want, err := fromYAML(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		want := asEncoded(t, name)
 		source, err := sourceOf(name)
 		if err != nil {
 			t.Fatal(err)
@@ -58,6 +58,38 @@ func TestEncoded(t *testing.T) {
 		}
 	} else if encoded != string(all) {
 		t.Errorf(outOfDate, file, "some contract")
+	}
+}
+
+// asEncoded loads a contract from its YAML, and adds what is computed only for contracts.bin.
+func asEncoded(t *testing.T, name string) *contract.Contract {
+	c, err := fromYAML(name)
+	if err == nil && c.Fixtures != nil {
+		c.Fixtures.LargestConnect, _, err = fixtures.LargestConnect(c)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// The index gives each profile the rows that a search of all rows finds.
+func TestIndexRows(t *testing.T) {
+	for _, name := range EmbeddedNames() {
+		plain := asEncoded(t, name)
+		indexed := *plain
+		indexed.IndexRows()
+		shortened := indexed
+		shortened.Rows = indexed.Rows[1:]
+		for profile := range plain.Profiles {
+			want := slices.Collect(plain.RowsOf(profile))
+			if got := slices.Collect(indexed.RowsOf(profile)); !slices.Equal(want, got) {
+				t.Errorf("%s, %s: got %d rows, want %d", name, profile, len(got), len(want))
+			}
+			if slices.Contains(slices.Collect(shortened.RowsOf(profile)), plain.Rows[0]) {
+				t.Errorf("%s, %s: the index still has a row that was removed", name, profile)
+			}
+		}
 	}
 }
 
@@ -131,10 +163,7 @@ func TestEmbeddedIsTheCallers(t *testing.T) {
 		})
 	}
 	all.Wait()
-	want, err := fromYAML(name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	want := asEncoded(t, name)
 	got, err := Embedded(name)
 	if err != nil {
 		t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/profiles"
 )
 
@@ -28,6 +29,7 @@ type loader struct {
 	r            *source.Report  // collects the errors of the current files
 	parts        []string        // the parts that "base:" asks for
 	defaultInbox source.Node
+	stored       *subject.Table[*contract.Resource] // see storing; nil until needed, and again after the contract is done
 	// deferred holds checks that need declarations which are read later.
 	deferred []func()
 }
@@ -75,12 +77,18 @@ func (l *loader) done(r *source.Report) (*contract.Contract, error) {
 	for _, check := range l.deferred {
 		check()
 	}
-	l.deferred = nil
+	l.deferred, l.stored = nil, nil
 	if err := r.Err(); err != nil {
 		return nil, err
 	}
+	if l.c.Policy || len(l.c.Profiles) > fewProfiles {
+		l.c.IndexRows()
+	}
 	return l.c, nil
 }
+
+// fewProfiles is the size up to which a contract needs no index of its rows. The embedded contracts are encoded without one.
+const fewProfiles = 100
 
 // own reads a contract that is not an overlay.
 func (l *loader) own(b *bundle) {

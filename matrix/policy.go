@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // LoadFile reads a policy: a contract in one file. Positions carry path as it is given. On error ([source.Errors], sorted by position)
@@ -46,6 +47,10 @@ func ParsePolicy(file string, data []byte) (*contract.Contract, error) {
 	c, err := p.longForm(r).load()
 	if err == nil {
 		p.checkAges(c)
+		c.Topologies[0].Limits = p.limits
+		for _, overrun := range c.Overruns(1) {
+			r.Add(*overrun)
+		}
 		c.Statements, c.Tests = policyStatements(root), policyTests(p.m.Get("tests"), c)
 		if p.m.Has("users") {
 			c.Users = policyUsers(p.m.Get("users"), c)
@@ -60,16 +65,22 @@ func ParsePolicy(file string, data []byte) (*contract.Contract, error) {
 
 // policy translates a policy file into the long form (the format of a contract directory), which the loader reads like any other contract.
 type policy struct {
-	m         source.Map
-	accounts  []string // the first is the default
-	stores    map[string]*policyStore
-	exports   []policyExport
-	profiles  []*policyProfile
-	consumers []*policyConsumer
-	rows      []policyRow
-	warnings  []*problem.Problem
-	rowCount  map[string]int    // the number of rows so far, by id prefix, such as WEB-KV
-	rowOwner  map[string]string // how messages name the owner of each row id, such as "profile web"
+	m        source.Map
+	accounts []string // the first is the default
+	limits   map[string]map[string]contract.Limit
+	stores   map[string]*policyStore
+	profiles []*policyProfile
+	rows     []policyRow
+	warnings []*problem.Problem
+	rowCount map[string]int    // the number of rows so far, by id prefix, such as WEB-KV
+	rowOwner map[string]string // how messages name the owner of each row id, such as "profile web"
+
+	// These tables are keyed by account and subject, see [subject.Pattern.In].
+	captured subject.Table[storedPhrase]
+	served   subject.Table[*policyProfile]
+	asking   subject.Table[*policyProfile] // an admin asks for everything
+	exported subject.Table[policyExport]   // only services; by the account that exports
+	imported subject.Table[policyExport]   // the same, by the accounts that import
 }
 
 // policyRow is a row of the long form and the key of the policy that it comes from.
@@ -103,9 +114,7 @@ func (p *policy) read(root source.Node) {
 	}
 	p.m = root.Map(policyKeys...)
 	matching(p.m.Need("policy"), policyName(), `lower-case letters, digits and '-', such as "shop"`)
-	if p.accounts = accounts(asList(p.m.Get("accounts"))); len(p.accounts) == 0 {
-		p.accounts = []string{"main"}
-	}
+	p.readAccounts(p.m.Get("accounts"))
 	for _, kind := range []*storeKind{kindStream, kindBucket, kindObject} {
 		for _, f := range namedEntries(p.m.Get(kind.section)) {
 			p.readStore(f, kind)
@@ -150,7 +159,10 @@ func (p *policy) readExport(n source.Node) {
 	if e.from == contract.SystemAccount || slices.Contains(e.to, contract.SystemAccount) {
 		n.Reject("the system account has no exports or imports in a policy", "give a profile account: system instead")
 	}
-	p.exports = append(p.exports, e)
+	if e.service {
+		p.exported.Add(e, s.reach.In(e.from))
+		p.imported.Add(e, slice.Map(e.to, s.reach.In)...)
+	}
 	share := source.Object{"type": key, "subject": s.at, "from": e.from, "to": asList(m.Get("to"))}
 	p.rows = append(p.rows, policyRow{n.Build(source.Object{"id": p.rowID("export", "exports"), "share": share}), "exports"})
 }
@@ -187,6 +199,7 @@ func (p *policy) expand(l *loader) {
 		}
 	}
 	p.checkInboxes(c)
+	p.indexRequests()
 	for _, pr := range p.profiles {
 		pr.checkReads(c)
 		pr.checkFirstTokens(c)

@@ -132,6 +132,6 @@ func (pr *policyProfile) rawRow(n source.Node) {
 	p.rows = append(p.rows, policyRow{node: n.Build(row)})
 	c := m.Get("consume")
 	if st := p.stores[c.Peek("stream")]; st != nil && c.Peek("name") != "" && !m.Has("effect") {
-		p.consumers = append(p.consumers, &policyConsumer{at: c, owner: pr, store: st, name: c.Peek("name"), raw: true})
+		st.consumers = append(st.consumers, &policyConsumer{at: c, owner: pr, store: st, name: c.Peek("name"), raw: true})
 	}
 }

@@ -45,7 +45,7 @@ func (pr *policyProfile) consume(n source.Node) {
 	if !c.readName(m.Get("consumer")) || !c.creatable() || !c.agrees() {
 		return
 	}
-	pr.policy.consumers = append(pr.policy.consumers, c)
+	st.consumers = append(st.consumers, c)
 	for _, s := range filters {
 		pr.reads = append(pr.reads, policyRead{n, st, s})
 	}
@@ -122,8 +122,8 @@ func (c *policyConsumer) agrees() bool {
 		word, _, _ := strings.Cut(name, "__")
 		return word + strings.Repeat("__", strings.Count(placeholder().ReplaceAllString(name, ""), "__"))
 	}
-	for _, o := range c.owner.policy.consumers {
-		if o.raw || o.store != c.store || form(o.name) != form(c.name) || o.name != c.name && !o.perHolder() && !c.perHolder() {
+	for _, o := range c.store.consumers {
+		if o.raw || form(o.name) != form(c.name) || o.name != c.name && !o.perHolder() && !c.perHolder() {
 			continue
 		}
 		if o.name != c.name || o.create != c.create || !slices.Equal(o.filters, c.filters) {
@@ -142,8 +142,11 @@ func (c *policyConsumer) id() string { return c.store.name + "__" + c.name }
 
 // standingConsumers declares the consumers that are made with the space.
 func (p *policy) standingConsumers() []source.Field {
-	byID := map[string]source.Field{}
-	for _, c := range slices.Backward(p.consumers) { // backwards, so that the first mention supplies the position
+	byID, all := map[string]source.Field{}, []*policyConsumer(nil)
+	for _, st := range sorted.Values(p.stores) {
+		all = append(all, st.consumers...)
+	}
+	for _, c := range slices.Backward(all) { // backwards, so that the first mention supplies the position
 		if !c.standing() {
 			continue
 		}
@@ -172,8 +175,8 @@ func (pr *policyProfile) protectConsumers() {
 			r.filter.fail("can be bypassed with inspect, which lists other readers' consumers to pull from",
 				"move inspect to another profile")
 		}
-		for _, c := range pr.policy.consumers {
-			if c.store != r.store || done[c.id()] {
+		for _, c := range r.store.consumers {
+			if done[c.id()] {
 				continue
 			}
 			done[c.id()] = true
@@ -204,7 +207,7 @@ func (pr *policyProfile) hasFellowReaders(r policyRead) bool {
 
 // deniedVerbs returns the API verbs on a named consumer that a reader must be denied: those that no other line of its profile grants.
 func (pr *policyProfile) deniedVerbs(c *policyConsumer) []string {
-	for _, own := range pr.policy.consumers {
+	for _, own := range c.store.consumers {
 		switch {
 		case own.owner != pr || own.id() != c.id():
 		case own.raw:

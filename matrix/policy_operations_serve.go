@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -18,10 +19,6 @@ type policyService struct {
 	subject  phrase
 	patterns []subject.Pattern // the subject and the service's discovery subjects
 	askers   []string          // inboxes of requesters that the policy does not list
-}
-
-func (s policyService) hears(request phrase) bool {
-	return slices.ContainsFunc(s.patterns, request.overlaps)
 }
 
 func (pr *policyProfile) serve(n source.Node) {
@@ -80,17 +77,27 @@ func (pr *policyProfile) answer(c *contract.Contract) {
 	}
 }
 
-func (pr *policyProfile) askersOf(c *contract.Contract, s policyService) []string {
-	inboxes := slices.Clone(s.askers)
-	for _, asker := range pr.policy.profiles {
-		if asker.account == pr.account && (asker.admin || slices.ContainsFunc(asker.requests, s.hears)) {
-			inboxes = append(inboxes, c.Profiles[asker.name].InboxFamily())
+// indexRequests fills the tables of who serves and who requests a subject.
+func (p *policy) indexRequests() {
+	for _, pr := range p.profiles {
+		for _, s := range pr.services {
+			p.served.Add(pr, subject.InAccount(pr.account, s.patterns...)...)
 		}
+		asked := slice.Map(pr.requests, func(s phrase) subject.Pattern { return s.reach })
+		if pr.admin {
+			asked = append(asked, ">")
+		}
+		p.asking.Add(pr, subject.InAccount(pr.account, asked...)...)
 	}
-	for _, e := range pr.policy.exports {
-		if e.service && e.from == pr.account && s.hears(e.phrase) {
-			inboxes = append(inboxes, "_R_.>") // the server's reply subjects for requests from other accounts
-		}
+}
+
+func (pr *policyProfile) askersOf(c *contract.Contract, s policyService) []string {
+	inboxes, heard := slices.Clone(s.askers), subject.InAccount(pr.account, s.patterns...)
+	for _, asker := range pr.policy.asking.Overlapping(heard...) {
+		inboxes = append(inboxes, c.Profiles[asker.name].InboxFamily())
+	}
+	if pr.policy.exported.Overlapping(heard...) != nil {
+		inboxes = append(inboxes, "_R_.>") // the server's reply subjects for requests from other accounts
 	}
 	return inboxes
 }
@@ -98,8 +105,8 @@ func (pr *policyProfile) askersOf(c *contract.Contract, s policyService) []strin
 func (pr *policyProfile) warnUnserved() {
 	for _, s := range pr.requests {
 		served := s.firstToken() == "$SYS" || pr.policy.answers(pr.account, s)
-		for _, e := range pr.policy.exports {
-			served = served || e.service && slices.Contains(e.to, pr.account) && s.overlaps(e.reach) && pr.policy.answers(e.from, s)
+		for _, e := range pr.policy.imported.Overlapping(s.reach.In(pr.account)) {
+			served = served || pr.policy.answers(e.from, s)
 		}
 		if !served {
 			pr.warn(s, "no profile serves %q", "write serve in the answering profile; subscribe alone grants no answer")
@@ -109,12 +116,7 @@ func (pr *policyProfile) warnUnserved() {
 
 // answers reports whether a service or a stream of an account answers a request.
 func (p *policy) answers(account string, request phrase) bool {
-	for _, pr := range p.profiles {
-		if pr.account == account && slices.ContainsFunc(pr.services, func(s policyService) bool { return s.hears(request) }) {
-			return true
-		}
-	}
-	return slices.ContainsFunc(p.storedIn(account), func(s phrase) bool { return s.overlaps(request.reach) })
+	return p.served.Overlapping(request.reach.In(account)) != nil || p.captured.Overlapping(request.reach.In(account)) != nil
 }
 
 func (pr *policyProfile) warn(s phrase, format, hint string) {

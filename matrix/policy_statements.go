@@ -28,6 +28,17 @@ func policyStatements(root source.Node) []contract.Statement {
 					add(top.Name, owner.Name, f)
 				}
 			}
+		case "accounts":
+			if !top.Value.IsMap() {
+				add("", "", top)
+				continue
+			}
+			for _, account := range top.Value.Entries() {
+				out = append(out, contract.Statement{Key: top.Name, Value: account.Name})
+				for _, f := range account.Value.Entries() {
+					add(top.Name, account.Name, f)
+				}
+			}
 		default:
 			add("", "", top)
 		}

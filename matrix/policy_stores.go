@@ -25,9 +25,16 @@ type policyStore struct {
 	key                   source.Node
 	name, account, domain string
 	subjects              []phrase
+	consumers             []*policyConsumer
 	keys                  []phrase               // the keys of a bucket that profiles name
 	stated                map[string]source.Node // the author's settings, by their names in the long form
 	implied               source.Object          // settings that the profiles' lines need; stated ones win
+}
+
+// storedPhrase is one subject of a stream.
+type storedPhrase struct {
+	phrase
+	store *policyStore
 }
 
 func (st *policyStore) states(key string) bool { return st.stated[key].Given() }
@@ -101,14 +108,12 @@ func (p *policy) capture(st *policyStore, n source.Node) {
 	if !ok || !s.fixed() || !subject.Covers("$JS.EVENT.>", s.reach) && !s.ordinary() {
 		return
 	}
-	for _, other := range sorted.Values(p.stores) {
-		for _, t := range other.subjects {
-			if other.account == st.account && other.domain == st.domain && s.overlaps(t.reach) {
-				s.fail(fmt.Sprintf("overlaps %s of stream %s", t.text, other.name),
-					"the server stores a subject once; copy it with sources:")
-			}
+	for _, other := range p.captured.Overlapping(s.reach.In(st.account)) {
+		if other.store.domain == st.domain {
+			s.fail(fmt.Sprintf("overlaps %s of stream %s", other.text, other.store.name), "the server stores a subject once; copy it with sources:")
 		}
 	}
+	p.captured.Add(storedPhrase{s, st}, s.reach.In(st.account))
 	st.subjects = append(st.subjects, s)
 }
 
@@ -124,17 +129,6 @@ func (p *policy) checkAges(c *contract.Contract) {
 			st.key.Reject(what+" has a duplicate_window longer than it keeps messages", "lower duplicate_window, or remove it")
 		}
 	}
-}
-
-// storedIn lists the subjects that the streams of an account capture.
-func (p *policy) storedIn(account string) []phrase {
-	var out []phrase
-	for _, st := range sorted.Values(p.stores) {
-		if st.account == account {
-			out = append(out, st.subjects...)
-		}
-	}
-	return out
 }
 
 // resources builds the long form's resources.yaml.

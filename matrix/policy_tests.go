@@ -3,7 +3,6 @@ package matrix
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -44,8 +43,8 @@ func policyTests(n source.Node, c *contract.Contract) []contract.Test {
 func testUser(f source.Field, params source.Node, c *contract.Contract) (contract.Test, bool) {
 	profile, name, _ := strings.Cut(f.Name, ".")
 	test := contract.Test{User: f.Name, Profile: profile}
-	known := contract.DeclaredProfiles(c)
-	if !slices.Contains(known, profile) {
+	if p := c.Profiles[profile]; p == nil || p.Builtin {
+		known := contract.DeclaredProfiles(c)
 		f.Key.Undeclared(fmt.Sprintf("test %s: profile %q", f.Name, profile), "",
 			cmp.Or(source.Suggest(profile, known), "write PROFILE or PROFILE.USER with one of "+strings.Join(known, ", ")))
 		return test, false
@@ -100,6 +99,9 @@ func testLine(n source.Node, test contract.Test, c *contract.Contract) contract.
 // testStore returns the id of the stream or bucket that a test names.
 func testStore(n source.Node, test contract.Test, name string, c *contract.Contract) string {
 	kind := strings.ToLower(strings.Fields(testForms[test.Op])[0])
+	if r := c.Resources[name]; r != nil && r.Bucket == (kind == "bucket") && r.Name.Source == name {
+		return r.ID
+	}
 	var known []string
 	for _, r := range sorted.Values(c.Resources) {
 		if r.Bucket != (kind == "bucket") {

@@ -627,8 +627,8 @@ residuals:
     cite: "§9 Consumer-delivery confused deputy; §13.9 Mediated reads"
   REDIRECT-STORED-GET:
     who: a holder of a direct get
-    can: "have the stored message, with its stored headers, published on any subject of the account"
-    bound: "messages below the key of the grant: contract artifacts, which are public and compared with their digest"
+    can: "have the stored message, with its headers or without any, published on any subject of the account"
+    bound: "messages below the key of the grant: contract artifacts, which are public. Only trusted services hold such a grant"
     deputy: [payload]
     cite: "§13.9 Mediated reads"
   REDIRECT-SCHEDULE:

@@ -44,6 +44,8 @@ type Contract struct {
 	Users      []User             // nil if the policy has no "users" key
 	Statements []Statement        // set only for a policy
 	Warnings   []*problem.Problem // policy lines that are valid but probably mistakes
+
+	index *rowIndex // see IndexRows
 }
 
 // Base describes the contract that an overlay extends. The overlay's additions are marked by their Overlay fields.
@@ -113,6 +115,9 @@ type Topology struct {
 	Accounts []string
 	Closed   []string          // accounts in which an overlay may place nothing
 	Place    map[string]string // the account of each resource or profile id; "*" covers the rest
+
+	// Limits has the limits that a policy states, by account and key, such as [LimitDisk]. It is nil if its accounts are not a map.
+	Limits map[string]map[string]Limit
 }
 
 // Account returns the account of a resource or profile: its entry in Place, else home if the topology has that account, else the entry for

@@ -6,7 +6,7 @@ const (
 	DeputyAck      = "ack"      // the acknowledgement of a publish that a stream captures, or the text of its refusal
 	DeputyAPI      = "api"      // the JSON that answers a JetStream API request
 	DeputyConfig   = "config"   // messages that a stream's configuration republishes, sources or restores
-	DeputyPayload  = "payload"  // a stored message with its headers, under the redirected subject
+	DeputyPayload  = "payload"  // a stored message, with its headers or without any, under the redirected subject
 	DeputySchedule = "schedule" // any bytes, at a chosen time, on a subject of a stream that allows schedules
 	DeputySnapshot = "snapshot" // the contents of a stream, in chunks
 	DeputyStatus   = "status"   // an empty message: the status of a pull, or the confirmation of an acknowledgement

@@ -13,6 +13,8 @@ type Fixtures struct {
 	Credentials []*Fixture
 	Payloads    []*Payload
 	Tables      []*SizeTable
+	// LargestConnect is the size of the longest CONNECT line of the credentials. It is 0 unless the contract is embedded.
+	LargestConnect int
 }
 
 // Fixture is one credential. A profile that no fixture names gets one per account, with generated parameters.

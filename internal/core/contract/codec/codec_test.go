@@ -6,15 +6,16 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// compareExpressions compares regular expressions by their text, since their fields are unexported.
-var compareExpressions = cmp.Comparer(func(a, b *regexp.Regexp) bool {
+// compareContracts compares regular expressions by their text, since their fields are unexported.
+var compareContracts = cmp.Options{cmpopts.IgnoreUnexported(contract.Contract{}), cmp.Comparer(func(a, b *regexp.Regexp) bool {
 	return a == b || a != nil && b != nil && a.String() == b.String()
-})
+})}
 
 // values returns contracts that together contain every type of value.
 func values() map[string]*contract.Contract {
@@ -52,7 +53,7 @@ func TestRoundTrip(t *testing.T) {
 			if !ok {
 				t.Fatal("got no contract")
 			}
-			if diff := cmp.Diff(want, got, compareExpressions); diff != "" {
+			if diff := cmp.Diff(want, got, compareContracts); diff != "" {
 				t.Errorf("contract (-encoded +decoded):\n%s", diff)
 			}
 			again, err := Encode(got, 7)
@@ -120,7 +121,7 @@ func TestSeveral(t *testing.T) {
 	}
 	for source, name := range []string{"text", "any", "text"} {
 		got, ok := Decode(string(all), uint32(source))
-		if diff := cmp.Diff(values()[name], got); !ok || diff != "" {
+		if diff := cmp.Diff(values()[name], got, compareContracts); !ok || diff != "" {
 			t.Errorf("source %d: found %t (-want +got):\n%s", source, ok, diff)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
@@ -38,14 +39,9 @@ type filterForm struct {
 // Recognize returns the declared consumers, including standing ones, that match a name on a stream. There is one result for each way to
 // parse the name, sorted by id. No result means that the consumer is undeclared.
 func (s *Space) Recognize(account, stream, name string) []Consumer {
-	var out []Consumer
-	for _, d := range s.Durables {
-		if d.Account == account && d.Stream == stream && d.Name == name {
-			out = append(out, d)
-		}
-	}
-	for _, n := range s.namedConsumers {
-		if n.account == account && n.stream == stream && len(name) <= maxName {
+	out := slice.Filter(s.DurablesNamed(stream+"/"+name), func(d Consumer) bool { return d.Account == account })
+	for _, n := range s.namedConsumers[[2]string{account, stream}] {
+		if len(name) <= maxName {
 			out = append(out, n.read(s, name)...)
 		}
 	}
@@ -172,15 +168,12 @@ func (s *Space) rows() error {
 
 // each calls do for every allow row of the topology, once for each profile that has the row.
 func (s *Space) each(do func(*contract.Row, mention)) {
-	profiles := sorted.Values(s.c.Profiles)
 	for _, row := range s.c.Rows {
 		if row.Deny || !row.In(s.t.Name) {
 			continue
 		}
-		for _, p := range profiles {
-			if row.Holds(p.Name) {
-				do(row, mention{s: s, profile: p, each: row.Each, when: row.When, unbound: row.Unbound})
-			}
+		for _, name := range s.c.HoldersOf(row) {
+			do(row, mention{s: s, profile: s.c.Profiles[name], each: row.Each, when: row.When, unbound: row.Unbound})
 		}
 	}
 }
@@ -223,7 +216,8 @@ func (s *Space) place(n *namedConsumer, resource string) error {
 	var err error
 	n.account = s.scope.Account(resource)
 	n.stream, err = s.scope.StreamName(resource)
-	s.namedConsumers = append(s.namedConsumers, n)
+	on := [2]string{n.account, n.stream}
+	s.namedConsumers[on] = append(s.namedConsumers[on], n)
 	return err
 }
 

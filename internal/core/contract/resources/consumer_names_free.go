@@ -25,10 +25,8 @@ func (s *Space) Open() []string {
 			return // a subject that cannot be expanded opens nothing
 		}
 		for _, f := range forms {
-			for _, st := range s.Streams {
-				if f.creates(st.Name) {
-					out = append(out, st.Name)
-				}
+			if stream := f.creates(); s.streamsNamed[stream] != nil {
+				out = append(out, stream)
 			}
 		}
 	})
@@ -36,20 +34,21 @@ func (s *Space) Open() []string {
 	return slices.Compact(out)
 }
 
-// creates reports whether f, a JetStream API subject without its prefix, can create a consumer of any name on stream.
-func (f form) creates(stream string) bool {
+// creates returns the stream on which f, a JetStream API subject without its prefix, can create a consumer of any name, or "".
+func (f form) creates() string {
 	if len(f) == 0 || f[0].place() {
-		return false
+		return ""
 	}
 	for _, api := range []string{"CONSUMER.CREATE.", "CONSUMER.DURABLE.CREATE."} {
-		name, ok := strings.CutPrefix(f[0].text, api+stream)
+		rest, ok := strings.CutPrefix(f[0].text, api)
+		stream, name, named := strings.Cut(rest, ".")
 		switch {
 		case !ok:
-		case name == "" && len(f) == 1: // the request body or the server picks the name
-			return true
-		case strings.HasPrefix(name, ".>"), name == ".*", strings.HasPrefix(name, ".*."):
-			return true
+		case !named && len(f) == 1: // the request body or the server picks the name
+			return stream
+		case strings.HasPrefix(name, ">"), name == "*", strings.HasPrefix(name, "*."):
+			return stream
 		}
 	}
-	return false
+	return ""
 }

@@ -7,8 +7,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // Space is what a contract declares for one space in one topology. It is safe for concurrent use.
@@ -20,9 +22,14 @@ type Space struct {
 	t              *contract.Topology
 	scope          *compile.Scope
 	replicas       int
-	namedConsumers []*namedConsumer
-	readers        map[string]*reader // of a policy, by profile
-	profiles       []string           // the keys of readers, sorted
+	streamsNamed   map[string][]Stream
+	streamsIn      map[string][]Stream            // by account
+	durablesNamed  map[string][]Consumer          // by STREAM/NAME
+	namedConsumers map[[2]string][]*namedConsumer // by account and stream
+	readers        map[string]*reader             // of a policy, by profile
+	reading        map[string][]string            // the profiles that have a filter, by stream
+	readingAny     []string                       // the profiles whose filters do not show all that they read
+	byInbox        subject.Table[string]          // the profiles, by their inboxes
 }
 
 // Stream is a declared stream, or the one that backs a bucket.
@@ -43,7 +50,7 @@ func Declare(c *contract.Contract, t *contract.Topology, space string, replicas 
 	if err != nil {
 		return nil, err
 	}
-	s := &Space{c: c, t: t, scope: scope, replicas: replicas}
+	s := &Space{c: c, t: t, scope: scope, replicas: replicas, namedConsumers: map[[2]string][]*namedConsumer{}}
 	for _, r := range sorted.Values(c.Resources) {
 		config, err := StreamConfig(scope, r, replicas)
 		if err != nil {
@@ -68,11 +75,20 @@ func Declare(c *contract.Contract, t *contract.Topology, space string, replicas 
 			return nil, fmt.Errorf("%s: consumer %s: %w", d.Pos, d.ID, err)
 		}
 	}
+	s.streamsNamed = slice.Group(s.Streams, func(st Stream) string { return st.Name })
+	s.streamsIn = slice.Group(s.Streams, func(st Stream) string { return st.Account })
+	s.durablesNamed = slice.Group(s.Durables, func(d Consumer) string { return d.Stream + "/" + d.Name })
 	if c.Policy {
 		s.addReaders()
 	}
 	return s, s.rows()
 }
+
+// StreamsIn returns those of Streams that belong to an account.
+func (s *Space) StreamsIn(account string) []Stream { return s.streamsIn[account] }
+
+// DurablesNamed returns those of Durables that are called STREAM/NAME.
+func (s *Space) DurablesNamed(id string) []Consumer { return s.durablesNamed[id] }
 
 // standing adds a durable that is created with the space.
 func (s *Space) standing(d *contract.Consumer) error {

@@ -61,8 +61,8 @@ func Uncovered(patterns, covers []subject.Pattern) subject.Pattern {
 
 // Declares returns the declaration of a stream, or nil.
 func (s *Space) Declares(stream string) *Stream {
-	if i := slices.IndexFunc(s.Streams, func(st Stream) bool { return st.Name == stream }); i >= 0 {
-		return &s.Streams[i]
+	if named := s.streamsNamed[stream]; named != nil {
+		return &named[0]
 	}
 	return nil
 }
@@ -166,7 +166,11 @@ func (s *Space) leaks(c Existing, named bool, part subject.Pattern) (reached boo
 	if named && (to == "" || subject.Covers(subject.Inbox+".>", to)) {
 		return false
 	}
-	for _, name := range s.profiles {
+	concerned := s.mayRead(stream)
+	if to != "" {
+		concerned = s.byInbox.Overlapping(to)
+	}
+	for _, name := range concerned {
 		r := s.readers[name]
 		switch {
 		case r.account != c.Account:
@@ -198,7 +202,7 @@ func (s *Space) Lost(former *Space, c Existing) subject.Pattern {
 			lost := func(name string) bool {
 				return s.readers[name].lost(former.readers[name], c, len(lines) > 0, filter, part)
 			}
-			if outside(lines, part) || slices.ContainsFunc(s.profiles, lost) {
+			if outside(lines, part) || slices.ContainsFunc(former.mayRead(c.stream()), lost) {
 				return part
 			}
 		}
@@ -208,7 +212,7 @@ func (s *Space) Lost(former *Space, c Existing) subject.Pattern {
 
 // lost reports whether a user of the profile may no longer read part, the subjects of filter that the stream stores. was is the old profile.
 func (r *reader) lost(was *reader, c Existing, named bool, filter, part subject.Pattern) bool {
-	if was == nil || r.account != c.Account {
+	if r == nil || r.account != c.Account {
 		return false
 	}
 	stream, receivers := c.stream(), []values{nil}
@@ -235,7 +239,7 @@ func (r *reader) lost(was *reader, c Existing, named bool, filter, part subject.
 // Outlives reports whether a temporary or push consumer may have been made under a grant that was removed. Even if no user can reach it
 // now, a later version can again grant its creator the inbox or the pull requests.
 func (s *Space) Outlives(former *Space, c Existing) bool {
-	return (!c.Durable() || c.deliverTo() != "") && slices.ContainsFunc(former.profiles, func(name string) bool {
+	return (!c.Durable() || c.deliverTo() != "") && slices.ContainsFunc(former.mayRead(c.stream()), func(name string) bool {
 		now := s.readers[name]
 		return slices.ContainsFunc(c.Config.Filters(), func(filter subject.Pattern) bool {
 			return slices.ContainsFunc(former.readers[name].reads(c.stream(), filter, nil, true), func(creator values) bool {
@@ -247,18 +251,18 @@ func (s *Space) Outlives(former *Space, c Existing) bool {
 
 // lostRows reports whether the profile has lost grants that may have reached any stream.
 func (r *reader) lostRows(was *reader) bool {
-	return was != nil && !r.admin && (was.admin || slices.ContainsFunc(was.rows, func(row string) bool { return !slices.Contains(r.rows, row) }))
+	return r != nil && !r.admin && (was.admin || slices.ContainsFunc(was.rows, func(row string) bool { return !slices.Contains(r.rows, row) }))
 }
 
 // MayHaveRead reports whether the former version of the policy may have let users create consumers on a stream.
 func (s *Space) MayHaveRead(former *Space, stream string) bool {
 	return former.Declares(stream) != nil ||
-		slices.ContainsFunc(s.profiles, func(name string) bool { return s.readers[name].lostRows(former.readers[name]) })
+		slices.ContainsFunc(former.readingAny, func(name string) bool { return s.readers[name].lostRows(former.readers[name]) })
 }
 
 // ToOwnInbox reports whether a consumer delivers to an inbox that only users of the policy have.
 func (s *Space) ToOwnInbox(c Existing) bool {
-	return c.deliverTo() != "" && slices.ContainsFunc(s.profiles, func(name string) bool {
+	return c.deliverTo() != "" && slices.ContainsFunc(s.byInbox.Overlapping(c.deliverTo()), func(name string) bool {
 		r := s.readers[name]
 		return r.account == c.Account && r.inbox != subject.Inbox+".>" && r.matching([]string{r.inbox}, c.deliverTo(), nil, true) != nil
 	})

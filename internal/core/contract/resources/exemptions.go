@@ -15,8 +15,8 @@ func (s *Space) Remote(st Stream) bool {
 
 // Unmanaged reports whether a stream is declared with manage: false, which leaves its settings and consumers to its owner.
 func (s *Space) Unmanaged(account, stream string) bool {
-	return s.c != nil && slices.ContainsFunc(s.Streams, func(st Stream) bool {
-		return st.Account == account && st.Name == stream && s.c.Resources[st.ID] != nil && s.c.Resources[st.ID].Unmanaged
+	return s.c != nil && slices.ContainsFunc(s.streamsNamed[stream], func(st Stream) bool {
+		return st.Account == account && s.c.Resources[st.ID] != nil && s.c.Resources[st.ID].Unmanaged
 	})
 }
 

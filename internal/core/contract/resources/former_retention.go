@@ -34,9 +34,7 @@ func SetReplicas(config Config, d *contract.Consumer, ofStream int) {
 // Former reports whether a stream of the account still has its former retention. If so, the account's consumers inherit their stream's
 // replicas, whatever they declare. held returns a stream's configuration, or nil.
 func (s *Space) Former(account string, held func(stream string) Config) bool {
-	return s.c != nil && slices.ContainsFunc(s.Streams, func(st Stream) bool {
-		return st.Account == account && IsFormer(s.c.Resources[st.ID], held(st.Name))
-	})
+	return slices.ContainsFunc(s.streamsIn[account], func(st Stream) bool { return IsFormer(s.c.Resources[st.ID], held(st.Name)) })
 }
 
 // StatesReplicas reports whether a consumer declares its number of replicas. See also [Space.Former].

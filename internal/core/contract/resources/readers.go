@@ -1,6 +1,7 @@
 package resources
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -51,7 +52,27 @@ func (s *Space) addReaders() {
 	for _, u := range s.c.Users {
 		byName[u.Profile].addUser(u)
 	}
-	s.readers, s.profiles = byName, sorted.Keys(byName)
+	s.readers = byName
+	s.indexReaders()
+}
+
+func (s *Space) indexReaders() {
+	s.reading = map[string][]string{}
+	for _, name := range sorted.Keys(s.readers) {
+		r := s.readers[name]
+		if r.admin || len(r.rows) > 0 {
+			s.readingAny = append(s.readingAny, name)
+		}
+		for stream := range r.filters {
+			s.reading[stream] = append(s.reading[stream], name)
+		}
+		s.byInbox.Add(name, subject.Pattern(cmp.Or(s.c.Profiles[name].InboxFamily(), ">")))
+	}
+}
+
+// mayRead returns the names of the profiles that may read some of a stream.
+func (s *Space) mayRead(stream string) []string {
+	return slices.Concat(s.reading[stream], s.readingAny)
 }
 
 // addRow adds what a row grants. streams has the name of each store's stream.
