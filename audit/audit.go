@@ -46,6 +46,10 @@ type Config struct {
 	Rules       Ruler // the user's own rules; may be nil
 	// NoDeputies leaves Report.Deputies empty. That table lists every store for every user; the findings do not need it.
 	NoDeputies bool
+	// Cache is for a caller in this module that reads the same files itself. It may be nil.
+	Cache *inventory.Cache
+	// Others is for a caller in this module that knows another implementation's files. It may be nil.
+	Others inventory.Recognizer
 }
 
 // Paths audits files and directories: .creds files, JWTs, nsc stores, server configurations, ConfigMaps and compiled sets. Their order does
@@ -56,7 +60,8 @@ func Paths(cfg Config, paths []string) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	estate, err := inventory.Read(inventory.Options{Stdin: cfg.Stdin, Stream: cfg.Stream, Provisioned: cfg.Provisioned}, paths...)
+	estate, err := inventory.Read(inventory.Options{Stdin: cfg.Stdin, Stream: cfg.Stream, Provisioned: cfg.Provisioned, Cache: cfg.Cache,
+		Others: cfg.Others}, paths...)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -34,6 +35,27 @@ func findCauses(found []Finding) (everything bool) {
 		}
 	}
 	return everything
+}
+
+// oncePerCause shortens the findings of a credential that another implementation has made, and that its user cannot change. The entries
+// that this implementation is known to add become one finding. Any other entry without a row keeps all its findings. The contract's notes
+// and warnings are left out, because they describe our own stores and services.
+func oncePerCause(h *grantee.Grantee, found []Finding) []Finding {
+	added := false
+	found = slices.DeleteFunc(found, func(f Finding) bool {
+		if f.Entry == "" || len(h.Rows[f.grant]) > 0 {
+			return f.Severity != Error || f.Entry != "" && f.Cause != f.Code
+		}
+		known := h.Maker.Adds(f.grant, h.Identity["principal"])
+		added = added || known
+		return known
+	})
+	if !added {
+		return found
+	}
+	says := "has entries that " + h.Maker.Name + " grants beyond the specification"
+	return append(found, newFinding(h, checks.Lookup(checks.NotAsCompiled).Complete(checks.Hit{Says: says, Brief: says,
+		Fix: "its clients need them, so accept them with --write-baseline; they are listed by cotalctl explain " + h.Maker.Page})))
 }
 
 // explains reports whether a finding can be the cause or a consequence of another finding about the same permission entry.

@@ -67,10 +67,11 @@ func deputiesOf(h *grantee.Grantee) []Deputy {
 			if !known {
 				d = Deputy{Topology: h.Contract.Placed.Name, Account: p.Account, Targets: deputy.Union(nil, p.Targets...), Except: deputy.Union(nil, p.Except...)}
 				for route := range p.Routes {
-					if d.Stores = deputy.Union(d.Stores, route.ID); route.Keeps() {
-						d.FreeOnly = deputy.Union(d.FreeOnly, route.ID)
+					if d.Stores = append(d.Stores, route.ID); route.Keeps() {
+						d.FreeOnly = append(d.FreeOnly, route.ID)
 					}
 				}
+				d.Stores, d.FreeOnly = sorted.Set(d.Stores), sorted.Set(d.FreeOnly)
 				seen[p.Reach] = d
 			}
 			d.Class, d.Rows = p.Class, deputy.Union(nil, h.Rows[p.Grant]...)

@@ -141,7 +141,9 @@ func (r *run) judge(h *grantee.Grantee) *verdict {
 	for _, hit := range append(checks.RunSet(h), r.violations(h)...) {
 		v.findings = append(v.findings, newFinding(h, hit))
 	}
-	v.everything = findCauses(v.findings)
+	if v.everything = findCauses(v.findings); h.Maker != nil && h.Profile != nil && !v.everything {
+		v.findings = oncePerCause(h, v.findings)
+	}
 	var codes []string
 	for i := range v.findings {
 		if f := &v.findings[i]; f.followsFromRawGrant() {
@@ -172,7 +174,7 @@ func (r *run) record(o *owner, u *inventory.User, v *verdict, mask grantee.Mask)
 		r.deputies.add(o, v.deputies)
 	}
 	for _, space := range h.Spaces {
-		if h.InDataPath() {
+		if h.InDataPath() && h.Maker == nil { // another implementation has its own lifetimes, and A008 reports a missing one
 			r.addHits(o, r.rulesOf(space).RunJWT(h, u))
 		}
 	}

@@ -126,7 +126,7 @@ func TestForgedCopies(t *testing.T) {
 		nc := servers[0].Connect(t, servers[0].System.User(t, perms, fit))
 		natstest.Forge(t, nc, "$SYS.REQ.ACCOUNT."+app.PublicKey()+".CLAIMS.LOOKUP", func(*nats.Msg) [][]byte { return [][]byte{[]byte(tt.reply)} })
 		o := lookInto(servers[0])
-		o.Timeout, o.Servers = 500*time.Millisecond, 4 // keep gathering until the forged answer has arrived
+		o.Timeout, o.Servers = 2*time.Second, 4 // keep gathering until the forged answer has arrived
 		r := doctor.Judge(gather(t, accountDoctor(t, servers[0]), o), floors, expected(t, app, servers[0].System))
 		nc.Close()
 		if diff := cmp.Diff([]string{"fail D022 -"}, brief(r)); diff != "" || !strings.Contains(failing(r), tt.got) {

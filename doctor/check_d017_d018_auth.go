@@ -47,7 +47,7 @@ func judgeSystemAccount(j *judging) []Result {
 		if m.varz.SystemAccount != account {
 			f.fail("system account "+orNone(m.varz.SystemAccount), "set system_account: "+account+" on this server and restart it")
 		}
-		if got := strings.Join(m.varz.Operators, ", "); got != trusted {
+		if got := strings.Join(m.varz.Operators, ", "); got != trusted && (got == "" || got != j.expect.Signer) {
 			f.fail("trusts operator "+orNone(got),
 				"set operator on this server to the JWT of "+orNone(trusted)+" and restart it: another operator can issue any account")
 		}

@@ -110,9 +110,15 @@ func judgeSigners(j *judging) []Result {
 				return c.verdict(idSigners, a, unknown, "this key can sign any user: find out who added it, and "+hintPush)
 			}
 			var lost []string
+			seedless := map[string]bool{}
+			for _, s := range c.want.Signers {
+				seedless[s.Key] = true
+			}
+			for _, key := range c.expect.Known {
+				delete(seedless, key)
+			}
 			for _, s := range a.Claims.Signers {
-				named := slices.ContainsFunc(c.want.Signers, func(w Signer) bool { return w.Key == s.Key })
-				if named && !slices.Contains(c.expect.Known, s.Key) && !contract.IsFixtureKey(s.Key) {
+				if seedless[s.Key] && !contract.IsFixtureKey(s.Key) {
 					lost = append(lost, "signing key "+s.Key+", whose seed is not in the directory")
 				}
 			}
@@ -136,7 +142,8 @@ func judgeUsable(j *judging) []Result {
 			case a.Claims != nil && (a.Expired || a.Claims.expired(c.now)):
 				return c.verdict(idUsable, a, []string{"expired at " + stamp(a.Claims.Expires)}, renew)
 			case !a.Complete:
-				return "incomplete", Fail, "this server does not know an account that it imports from: push or preload that account too"
+				return "incomplete", Fail, "this server does not know an account that it imports from: push or preload that account too; " +
+					"or the account's storage limits exceed the server's: lower them"
 			case a.Claims != nil && a.Claims.JetStream && !a.JetStream && m.varz.JetStream != nil:
 				return "JetStream is off for the account", Fail, "its JWT allows JetStream: see the server's log for why it is off"
 			}

@@ -46,10 +46,8 @@ func judgeRoom(j *judging) []Result {
 
 // claimsOf returns the expected claims of h's account, or nil.
 func (j *judging) claimsOf(h *seenAccount) *Claims {
-	for _, c := range j.accounts() {
-		if c.Key == j.expect.Keys[h.account] {
-			return c.want
-		}
+	if c := j.account(h.account); c != nil {
+		return c.want
 	}
 	return nil
 }

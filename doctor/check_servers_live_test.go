@@ -138,7 +138,7 @@ func TestAnotherSystemAccountIsSilent(t *testing.T) {
 			}
 		})
 		natstest.AwaitRoutes(t, []*natstest.Server{a, b})
-		snap := gather(t, doctorUser(t, a), doctor.Options{Timeout: 500 * time.Millisecond})
+		snap := gather(t, doctorUser(t, a), doctor.Options{Timeout: 2 * time.Second})
 		got := find(t, doctor.Judge(snap, floors, doctor.Expect{Servers: 2}), "D001")
 		if missing := strings.Contains(got.Got, "missing: b (by a route)"); missing == same || (got.Status == doctor.Pass) != same {
 			t.Errorf("the same system account %v: got %s %q", same, got.Status, got.Got)

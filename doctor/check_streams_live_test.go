@@ -227,6 +227,7 @@ func noServers(in []string) []string {
 func TestLiveClusterFaults(t *testing.T) {
 	s := newSite(t, "split", 3)
 	s.expect.Proof = true
+	s.awaitPass() // provisioning waits only for a quorum
 	// 1. Healthy, idle and at work.
 	for name, o := range map[string]doctor.Options{"servers": s.opts, "inspectors": s.inspectors()} {
 		r := s.judge(o)

@@ -47,6 +47,7 @@ type Expect struct {
 	LeafAccounts  map[string]bool // whether an account, by public key, admits leaf nodes; true is assumed for an unlisted account
 	SystemAccount string          // public key
 	Operator      string          // public key of the only operator to trust
+	Signer        string          // public key that signs the accounts; a server may trust it in place of Operator
 	EqualConfig   bool            // every server is meant to have one and the same configuration file
 
 	MQTT         bool     // a contract has a profile for MQTT clients, so servers may listen for them

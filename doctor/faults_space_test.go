@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"reflect"
 	"regexp"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -14,20 +15,30 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-// awaitReplicas waits until every replica of every stream is configured as the others are.
+// awaitReplicas waits until every replica of every stream is configured as the others are, and has the same consumers.
 func (s *rig) awaitReplicas() {
 	s.t.Helper()
 	natstest.Await(s.t, func() string {
-		held := map[string][]server.StreamConfig{}
+		held, consumers := map[string][]server.StreamConfig{}, map[string]int{}
 		for _, n := range s.servers {
-			z, err := n.Jsz(&server.JSzOptions{Accounts: true, Streams: true, Config: true})
+			z, err := n.Jsz(&server.JSzOptions{Accounts: true, Streams: true, Consumer: true, Config: true})
 			if err != nil {
 				return err.Error()
 			}
 			for _, a := range z.AccountDetails {
 				for _, st := range a.Streams {
 					held[a.Id+st.Name] = append(held[a.Id+st.Name], *st.Config)
+					for _, c := range st.Consumer {
+						if c.Config != nil && c.Config.Replicas == 0 {
+							consumers[a.Id+st.Name+" "+c.Name]++
+						}
+					}
 				}
+			}
+		}
+		for name, n := range consumers {
+			if stream, _, _ := strings.Cut(name, " "); n != len(held[stream]) {
+				return "the replicas of " + name
 			}
 		}
 		for name, configs := range held {

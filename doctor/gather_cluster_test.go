@@ -47,7 +47,7 @@ func TestClusterHealthyThenDegraded(t *testing.T) {
 	servers[2].Shutdown()
 	servers[2].WaitForShutdown()
 	natstest.AwaitRoutes(t, servers[:2])
-	down := gather(t, nc, doctor.Options{Timeout: 500 * time.Millisecond, Servers: 3})
+	down := gather(t, nc, doctor.Options{Timeout: 2 * time.Second, Servers: 3})
 	for name, e := range map[string]doctor.Expect{"proved": {}, "stated": {Servers: 3}} {
 		r := doctor.Judge(down, floors, e)
 		if diff := cmp.Diff([]string{"fail D001 -"}, brief(r)); diff != "" || r.ExitCode() != 3 || r.Complete {

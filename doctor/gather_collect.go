@@ -30,6 +30,7 @@ type gathering struct {
 	dialed  map[string]bool
 	snap    *Snapshot
 	rounds  []round
+	paged   map[round]*AccountView // by its first page of connections
 	begun   time.Time
 	count   int
 	bytes   int
@@ -37,7 +38,7 @@ type gathering struct {
 
 func newGathering(nc *nats.Conn, o Options) *gathering {
 	g := &gathering{
-		nc: nc, o: o, inbox: nc.NewInbox(), begun: o.Now(), dialed: map[string]bool{},
+		nc: nc, o: o, inbox: nc.NewInbox(), begun: o.Now(), dialed: map[string]bool{}, paged: map[round]*AccountView{},
 		in: make(chan *nats.Msg, queued), refused: make(chan string, queued), results: make(chan func()),
 		down: nc.StatusChanged(nats.RECONNECTING, nats.DISCONNECTED, nats.CLOSED),
 	}
@@ -57,6 +58,9 @@ func newGathering(nc *nats.Conn, o Options) *gathering {
 	}
 	for _, a := range o.Accounts {
 		g.snap.Accounts = append(g.snap.Accounts, newAccountView(a))
+	}
+	for i, a := range g.snap.Accounts {
+		g.paged[a.Connz[0]] = &g.snap.Accounts[i]
 	}
 	return g
 }
@@ -233,8 +237,8 @@ func (g *gathering) take(ctx context.Context, m *nats.Msg) {
 
 // follow requests the remaining pages of an answer.
 func (g *gathering) follow(r round) {
-	for i := range g.snap.Accounts {
-		for _, next := range g.snap.Accounts[i].more(r) {
+	if a := g.paged[r]; a != nil {
+		for _, next := range a.more() {
 			if err := g.broadcast(next); err != nil {
 				next.refuse(Explain(err))
 			}

@@ -89,6 +89,7 @@ type inspector struct {
 	in      chan *nats.Msg
 	refused chan string
 	waiting map[string]asked // keyed by the last token of the reply subject
+	next    int              // the first stream that was not asked about
 	sent    int
 	bytes   int
 }
@@ -114,15 +115,18 @@ func (p *inspector) run(ctx context.Context) error {
 		return err
 	}
 	defer sub.Unsubscribe() //nolint:errcheck // the connection is closed next
-	for i, s := range p.out.Streams {
-		if err := p.request(asked{"$JS.API.STREAM.INFO." + s.Stream, i, false}, nil); err != nil {
-			return err
-		}
-		if err := p.page(i, 0); err != nil {
+	return p.collect(ctx)
+}
+
+// ask sends the requests for more streams, while few are pending. The client would drop the answers that do not fit into p.in.
+func (p *inspector) ask() error {
+	for ; p.next < len(p.out.Streams) && len(p.waiting) < queued/2; p.next++ {
+		info := asked{"$JS.API.STREAM.INFO." + p.out.Streams[p.next].Stream, p.next, false}
+		if err := cmp.Or(p.request(info, nil), p.page(p.next, 0)); err != nil {
 			return err
 		}
 	}
-	return p.collect(ctx)
+	return nil
 }
 
 // request sends a request and keeps it in p.waiting until it is answered or refused.
@@ -140,7 +144,10 @@ func (p *inspector) page(stream, offset int) error {
 }
 
 func (p *inspector) collect(ctx context.Context) error {
-	for len(p.waiting) > 0 {
+	for {
+		if err := p.ask(); err != nil || len(p.waiting) == 0 {
+			return err
+		}
 		select {
 		case m := <-p.in:
 			p.bytes += len(m.Data)
@@ -163,11 +170,13 @@ func (p *inspector) collect(ctx context.Context) error {
 			p.failAll("no answer in time")
 		}
 	}
-	return nil
 }
 
-// failAll fails all pending requests.
+// failAll fails all pending requests, and those that were not sent yet.
 func (p *inspector) failAll(why string) {
+	for ; p.next < len(p.out.Streams); p.next++ {
+		p.out.Streams[p.next].Refused, p.out.Streams[p.next].Partial = why, why
+	}
 	for token := range p.waiting {
 		p.fail(token, why)
 	}

@@ -179,7 +179,7 @@ func TestAccountAnswersThatDoNotCount(t *testing.T) {
 		o := s.opts
 		o.Timeout = 2 * time.Second
 		if tt.forged != nil {
-			o.Timeout, o.Servers = 300*time.Millisecond, 2 // ensures that the forged answer arrives in time
+			o.Servers = 2 // ensures that the forged answer arrives in time
 		}
 		r := doctor.Judge(gather(t, tt.nc, o), floors, s.expect)
 		undo()

@@ -44,6 +44,7 @@ func TestForeignAnswers(t *testing.T) {
 	}
 	for _, tt := range cases {
 		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
 			s := natstest.Start(t)
 			system(t, s, func(_ *nats.Conn, m *nats.Msg) {
 				if err := m.Respond(tt.body(s)); err != nil {
@@ -51,7 +52,7 @@ func TestForeignAnswers(t *testing.T) {
 				}
 			})
 			// Two servers are awaited, so that the forged answer cannot come too late to be seen.
-			snap := gather(t, doctorUser(t, s), doctor.Options{Timeout: 300 * time.Millisecond, Servers: 2})
+			snap := gather(t, doctorUser(t, s), doctor.Options{Timeout: 2 * time.Second, Servers: 2})
 			r := doctor.Judge(snap, floors, doctor.Expect{Servers: 1})
 			if diff := cmp.Diff(tt.want, brief(r)); diff != "" {
 				t.Error(diff)

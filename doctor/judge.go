@@ -14,8 +14,10 @@ type judging struct {
 	floors Floors
 	expect Expect
 
-	space []*seenAccount // cache for seenAccounts
-	open  []string       // streams on which the contract lets clients choose consumer names
+	cases  []*accountCase          // cache for accounts
+	caseOf map[string]*accountCase // the same by key
+	space  []*seenAccount          // cache for seenAccounts
+	open   []string                // streams on which the contract lets clients choose consumer names
 }
 
 // Judge compares a snapshot with the floors and the expectations. It reads no clock and no network: the same input gives the same report.

@@ -27,16 +27,18 @@ func (c *accountCase) hasExpectedJWT() bool { return c.expect != nil && c.expect
 
 // accounts returns the accounts in the snapshot, followed by the expected accounts that it lacks.
 func (j *judging) accounts() []*accountCase {
+	if j.cases != nil {
+		return j.cases
+	}
 	var out []*accountCase
-	known := map[string]bool{}
+	expected := map[string]*ExpectAccount{}
+	for i := range j.expect.Accounts {
+		expected[j.expect.Accounts[i].Key] = &j.expect.Accounts[i]
+	}
+	j.caseOf = map[string]*accountCase{}
 	for i := range j.snap.Accounts {
-		known[j.snap.Accounts[i].Key] = true
 		c := &accountCase{AccountView: &j.snap.Accounts[i], now: j.snap.Taken, all: j.snap.Accounts}
-		for k := range j.expect.Accounts {
-			if e := &j.expect.Accounts[k]; e.Key == c.Key {
-				c.expect = e
-			}
-		}
+		c.expect, j.caseOf[c.Key] = expected[c.Key], cmp.Or(j.caseOf[c.Key], c)
 		if c.hasExpectedJWT() {
 			c.want = &c.expect.Claims
 		} else {
@@ -45,11 +47,19 @@ func (j *judging) accounts() []*accountCase {
 		out = append(out, c)
 	}
 	for i := range j.expect.Accounts {
-		if e := &j.expect.Accounts[i]; !known[e.Key] {
-			out = append(out, &accountCase{AccountView: &AccountView{Name: e.Name, Key: e.Key}, expect: e, want: &e.Claims, absent: true})
+		if e := &j.expect.Accounts[i]; j.caseOf[e.Key] == nil {
+			j.caseOf[e.Key] = &accountCase{AccountView: &AccountView{Name: e.Name, Key: e.Key}, expect: e, want: &e.Claims, absent: true}
+			out = append(out, j.caseOf[e.Key])
 		}
 	}
+	j.cases = out
 	return out
+}
+
+// account returns the one of accounts that the topology calls name, or nil.
+func (j *judging) account(name string) *accountCase {
+	j.accounts()
+	return j.caseOf[j.expect.Keys[name]]
 }
 
 // newest is the newest JWT that a server or a resolver holds.

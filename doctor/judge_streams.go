@@ -55,8 +55,8 @@ func (j *judging) perDeclared(want string, judge func(h *seenAccount) finding) [
 // declared returns an account's declared streams, sorted by name. A stream of another JetStream domain is included only if it was seen.
 func (j *judging) declared(h *seenAccount) []resources.Stream {
 	var out []resources.Stream
-	for _, s := range j.expect.Shape.Streams {
-		if s.Account == h.account && (!j.expect.Shape.Remote(s) || h.streams[s.Name] != nil) {
+	for _, s := range j.expect.Shape.StreamsIn(h.account) {
+		if !j.expect.Shape.Remote(s) || h.streams[s.Name] != nil {
 			out = append(out, s)
 		}
 	}

@@ -62,14 +62,13 @@ func (j *judging) seenAccounts() []*seenAccount {
 	for _, name := range sortedSet(names) {
 		h := &seenAccount{account: name, streams: map[string]*seenStream{}}
 		out = append(out, h)
-		key := j.expect.Keys[name]
-		at := slices.IndexFunc(j.snap.Accounts, func(a AccountView) bool { return a.Key == key })
-		if at < 0 {
+		c := j.account(name)
+		if c == nil || c.absent {
 			h.absent, h.unseen = true, notInSnapshot
 			continue
 		}
 		h.gone = j.gone()
-		j.addStreams(h, &j.snap.Accounts[at])
+		j.addStreams(h, c.AccountView)
 	}
 	j.space = out
 	return out

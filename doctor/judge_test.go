@@ -266,6 +266,7 @@ func serverFaults() []fault {
 		{"CONNECT line apart from the others", set(func(a *doctor.Answer[doctor.Varz]) { a.Data.MaxControlLine, a.Data.MaxConnectLine = 4096, 65536 }),
 			three, []string{}, ""},
 		{"control line", set(func(a *doctor.Answer[doctor.Varz]) { a.Data.MaxControlLine = 4096 }), three, []string{"fail D004 n2"}, ""},
+		{"control line one byte short", set(func(a *doctor.Answer[doctor.Varz]) { a.Data.MaxControlLine = 65535 }), three, []string{"fail D004 n2"}, ""},
 		{"payload", set(func(a *doctor.Answer[doctor.Varz]) { a.Data.MaxPayload = 4096 }), three, []string{"fail D005 n2"}, ""},
 		{"a policy that is not enforced", func(*doctor.Snapshot) {}, doctor.Expect{Servers: 3, Enforcement: &doctor.Enforcement{Hint: "apply it",
 			Differences: []doctor.Difference{{Object: "stream ORDERS", Text: "is missing"}}}}, []string{"fail D046 -"}, ""},

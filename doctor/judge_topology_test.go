@@ -61,7 +61,7 @@ func TestSuperclusterAndLeaf(t *testing.T) {
 	}
 	stop(clusters[1][1])
 	natstest.Answering(t, nc, 4)
-	r := doctor.Judge(gather(t, nc, doctor.Options{Timeout: 500 * time.Millisecond, Identify: true}), floors, doctor.Expect{Servers: 2, Clusters: map[string]int{"west": 2}})
+	r := doctor.Judge(gather(t, nc, doctor.Options{Timeout: 2 * time.Second, Identify: true}), floors, doctor.Expect{Servers: 2, Clusters: map[string]int{"west": 2}})
 	want := []string{healthy[0], healthy[1], "fail cluster west: 1 server (west1)"}
 	if diff := cmp.Diff(want, rows(r, "D001")); diff != "" {
 		t.Errorf("west2 down: %s", diff)

@@ -89,11 +89,8 @@ func (a *AccountView) page() *Round[Connz] {
 	return &r
 }
 
-// more returns the requests for the remaining pages, up to maxPages, if r is the first page.
-func (a *AccountView) more(r round) []round {
-	if len(a.Connz) == 0 || r != round(a.Connz[0]) {
-		return nil
-	}
+// more returns the requests for the remaining pages, up to maxPages, after an answer for the first page.
+func (a *AccountView) more() []round {
 	last := a.Connz[0].Answers[len(a.Connz[0].Answers)-1]
 	if last.Data == nil {
 		return nil

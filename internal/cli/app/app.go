@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login/access"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 // App is the environment of every command: streams, clock, randomness and the given flags.
@@ -30,6 +31,7 @@ type App struct {
 	Given  map[string]bool   // given flags by name, and given arguments as <name>
 	Values map[string]string // values of the given string flags
 	Plane  Plane
+	State  *state.Session // nil unless the command works on a shared state
 
 	Signals []os.Signal // the signals that cancel Ctx
 	release func()      // stops handling those signals

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync/atomic"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
@@ -19,34 +20,57 @@ import (
 // Output is a writer that remembers its first error. Most printing code ignores write errors, so a full disk would otherwise truncate the
 // result with exit code 0.
 type Output struct {
-	To  io.Writer
-	err error
+	To    io.Writer
+	err   atomic.Pointer[error]
+	names *strings.Replacer // see App.Rename
+}
+
+// Rename replaces paths in all later output, given as old and new in turn.
+func (a *App) Rename(pairs ...string) {
+	for _, w := range []*io.Writer{&a.Stdout, &a.Stderr} {
+		o, ok := (*w).(*Output)
+		if !ok {
+			o = &Output{To: *w}
+		}
+		*w, o.names = o, strings.NewReplacer(pairs...)
+	}
 }
 
 // Write implements io.Writer.
 func (o *Output) Write(p []byte) (int, error) {
-	n, err := o.To.Write(p)
-	if o.err == nil {
-		o.err = err
+	text := p
+	if o.names != nil {
+		text = []byte(o.names.Replace(string(p)))
 	}
-	return n, err
+	n, err := o.To.Write(text)
+	if err == nil {
+		return len(p), nil
+	}
+	o.err.CompareAndSwap(nil, &err)
+	return min(n, len(p)), err
 }
 
 // Complete returns the command's error, or an error saying that the output is truncated.
 func (o *Output) Complete(err error) error {
-	if o.err == nil || err != nil && !errors.Is(err, o.err) && !errors.Is(err, exit.ErrFindings) {
+	failed := o.err.Load()
+	if failed == nil || err != nil && !errors.Is(err, *failed) && !errors.Is(err, exit.ErrFindings) {
 		return err
 	}
-	return exit.Failed(fmt.Errorf("the result is incomplete: %w", o.err),
+	return exit.Failed(fmt.Errorf("the result is incomplete: %w", *failed),
 		"write it elsewhere, or free some space, and run it again; the command's changes are kept")
+}
+
+// Unwrapped is the writer behind a stream. A child process that gets it can use the terminal.
+func Unwrapped(w io.Writer) io.Writer {
+	if o, ok := w.(*Output); ok {
+		return o.To
+	}
+	return w
 }
 
 // FileOf is the file behind a stream, or nil.
 func FileOf(w io.Writer) *os.File {
-	if o, ok := w.(*Output); ok {
-		w = o.To
-	}
-	f, _ := w.(*os.File)
+	f, _ := Unwrapped(w).(*os.File)
 	return f
 }
 

@@ -2,6 +2,7 @@
 package applycmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -12,15 +13,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
 type ApplyCmd struct {
-	File     string   `arg:"" optional:"" help:"Policy file. With --previous it only names the policy." placeholder:"FILE"`
+	File     string   `arg:"" optional:"" help:"Policy file. With --previous or --stored it only names the policy, as its name does too." placeholder:"FILE"`
 	Yes      bool     `short:"y" help:"Apply without asking."`
 	Force    bool     `help:"With --yes: also make changes that can lose messages, widen access in ways that the plan cannot show, delete an adopted password or revoke most users."`
-	Out      string   `default:"creds" help:"Directory for the credentials of the listed users." placeholder:"DIR"`
+	Out      string   `default:"creds" help:"Directory for the credentials of the listed users. A shared state keeps them itself, and copies them here only if you give this flag." placeholder:"DIR"`
 	Renew    []string `help:"Replace the credential of a listed user, or of all of a profile (with --force also the revoked ones); repeatable." placeholder:"NAME"`
 	Adopt    []string `help:"Take over a declared stream, bucket or STREAM/CONSUMER that this policy did not make; repeatable." placeholder:"NAME"`
 	Creds    string   `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the target's own." placeholder:"FILE"`
@@ -31,6 +33,7 @@ type ApplyCmd struct {
 	flags.DirFlag
 	NSCFlags
 	confFlags
+	teamFlags
 	flags.ServerFlags `set:"or_servers=; those that the store or configuration names"`
 	flags.FitFlags
 }
@@ -50,29 +53,40 @@ func (c *ApplyCmd) Run(a *app.App) error {
 	if err != nil {
 		return c.stillAdmitted(a, rollout.DropsUsers(into, req), err)
 	}
-	run := rollout.Policy{Options: c.Rollout(a, c.Yes, "apply?"), Target: into, NoServer: c.noServer(a),
-		Wrote: func(plan *apply.Plan) { c.showPasswords(a.Stdout, plan) }}
+	delivery, err := c.withSecrets(into)
+	if err != nil {
+		return err
+	}
+	run := rollout.Policy{Options: c.Rollout(a, c.Yes, "apply?"), Target: delivery, NoServer: c.noServer(a)}
+	run.Wrote = func(plan *apply.Plan) {
+		_ = a.State.Then(func() error { c.showPasswords(a.Stdout, plan); return nil }) // the step cannot fail
+		run.Print(delivery.Report...)
+	}
 	plan, err := run.Run(req)
-	err = c.stillAdmitted(a, run.Revokes, err)
+	err = cmp.Or(c.stillAdmitted(a, run.Revokes, err), c.handOut(a, delivery, req))
 	if plan != nil && c.JSON() {
 		return errors.Join(err, app.WriteJSON(a.Stdout, plan))
 	}
 	if err == nil && plan.Pending() && !c.Plan {
-		c.suggest(a, req.Policy)
+		c.suggest(a, req)
 	}
 	return err
 }
 
 // suggest prints the next step after a change. It suggests mint only for a space directory.
-func (c *ApplyCmd) suggest(a *app.App, policy *contract.Contract) {
+func (c *ApplyCmd) suggest(a *app.App, req target.Request) {
+	policy := req.Policy
 	profiles := contract.DeclaredProfiles(policy)
 	switch {
-	case c.Conf != "" && c.Previous: // the file is not the policy in force
+	case c.Conf != "" && (c.Previous || c.Stored): // the file is not the policy in force
 		a.Next("cotalctl users %s", show.Arg(c.Conf))
 	case c.Conf != "":
 		a.Next("cotalctl audit %s %s", show.Arg(c.File), show.Arg(c.Conf))
+	case len(policy.Users) > 0 && c.Nsc != "": // the permissions are in the account
+		store, _ := c.Search().Find(c.Nsc) // it has just been written
+		a.Next("cotalctl users %s %s", show.Arg(string(req.Out)), show.Arg(store.Dir))
 	case len(policy.Users) > 0:
-		a.Next("cotalctl users %s%s", show.Arg(c.Out), a.Repeat("dir"))
+		a.Next("cotalctl users %s%s", show.Arg(string(req.Out)), a.Repeat("dir"))
 	case c.Nsc == "" && len(profiles) > 0:
 		where := a.Repeat("dir")
 		if spaces, _ := space.SpacesIn(c.Dir); len(spaces) > 1 {

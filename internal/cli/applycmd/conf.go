@@ -8,22 +8,34 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/apply/conf"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 type confFlags struct {
 	Conf       string        `group:"Other targets:" help:"Apply to this nats-server configuration, which uses no JWTs." placeholder:"FILE"`
 	Account    string        `group:"Other targets:" help:"With --conf: the account for the users, if the configuration has several." placeholder:"NAME"`
 	AdoptLogin []string      `group:"Other targets:" sep:"none" help:"With --conf or --nsc: put an existing user under the policy; repeatable." placeholder:"LOGIN[=USER]"`
-	Without    []string      `group:"Other targets:" help:"With --conf: apply the policy without its max_payload, max_subscriptions, source_networks or expires." placeholder:"KEY"`
+	Without    []string      `group:"Other targets:" help:"With --conf: apply the policy without its max_payload, max_subscriptions, source_networks, expires or limits." placeholder:"KEY"`
 	Wait       time.Duration `group:"Other targets:" default:"1m" help:"With --conf: longest wait for you to reload the servers." placeholder:"DURATION"`
 }
 
-func (c *ApplyCmd) confTarget() (target.Target, error) {
+func (c *ApplyCmd) confTarget(a *app.App) (target.Target, error) {
 	if c.Wait < 0 {
 		return nil, exit.Usage(fmt.Errorf("--wait must be 0 or more, not %s", c.Wait), "")
 	}
-	path := show.Path(kong.ExpandPath(c.Conf))
-	return conf.Target{Path: path, Account: c.Account, AdoptLogins: c.AdoptLogin, Without: c.Without, Wait: c.Wait}, nil
+	t := ConfTarget(a, c.Conf)
+	t.Account, t.AdoptLogins, t.Without, t.Wait = c.Account, c.AdoptLogin, c.Without, c.Wait
+	return t, nil
+}
+
+// ConfTarget returns the configuration that --conf names. Its records are in the shared state, if the command has one.
+func ConfTarget(a *app.App, path string) conf.Target {
+	t := conf.Target{Path: show.Path(kong.ExpandPath(path))}
+	if a.State != nil && a.State.Pointer.Conf != "" {
+		t.Records = a.State.Path(state.Records)
+	}
+	return t
 }

@@ -37,7 +37,7 @@ func (c *ApplyCmd) target(a *app.App) (target.Target, error) {
 		if err := CheckTargetFlags(a, "conf"); err != nil {
 			return nil, err
 		}
-		return c.confTarget()
+		return c.confTarget(a)
 	case c.Nsc != "":
 		store, err := c.StoreTarget(a)
 		store.AdoptLogins = c.AdoptLogin
@@ -79,8 +79,8 @@ func (c *ApplyCmd) load(a *app.App, into target.Target) (req target.Request, err
 	}
 	req.Returning, req.Renew, req.Force, req.Servers, req.Creds = c.Previous, c.Renew, c.Force, c.Servers, c.Creds
 	file := c.File
-	if c.Previous {
-		if file, err = c.previousFile(a, into.Home()); err != nil {
+	if c.Previous || c.Stored {
+		if file, err = c.keptFile(a, into.Home()); err != nil {
 			return req, err
 		}
 	}
@@ -88,7 +88,9 @@ func (c *ApplyCmd) load(a *app.App, into target.Target) (req target.Request, err
 		return req, err
 	}
 	req.DeleteConsumers = c.DeleteConsumers
-	err = rollout.Check(&req, c.Adopt)
+	if err = rollout.Check(&req, c.Adopt); err == nil {
+		err = c.share(a, into.Home(), &req)
+	}
 	return req, err
 }
 
@@ -105,23 +107,30 @@ func readPolicy(a *app.App, file string) (*contract.Contract, []byte, error) {
 	return policy, text, err
 }
 
-// previousFile returns the previously applied version of the policy that c.File names, or of the only applied policy if c.File is "".
-func (c *ApplyCmd) previousFile(a *app.App, home string) (string, error) {
-	if c.File != "" {
+// keptFile returns the previous or the stored version of the policy that c.File names, or of the only applied policy if c.File is "".
+func (c *ApplyCmd) keptFile(a *app.App, home string) (string, error) {
+	version, flag := target.State.Previous, "--previous"
+	if c.Stored {
+		version, flag = target.State.Current, "--stored"
+	}
+	names, err := target.Policies(home)
+	switch {
+	case c.Stored && c.Previous:
+		return "", exit.Usage(errors.New("--stored and --previous cannot be used together"), "")
+	case slices.Contains(names, c.File):
+		return version(target.State{Home: home, Policy: c.File})
+	case c.File != "":
 		policy, _, err := readPolicy(a, c.File)
 		if err != nil {
 			return "", err
 		}
-		return target.State{Home: home, Policy: policy.Name}.Previous()
-	}
-	switch names, err := target.Policies(home); {
+		return version(target.State{Home: home, Policy: policy.Name})
 	case err != nil:
 		return "", err
 	case len(names) == 0:
 		return "", exit.Refused(fmt.Errorf("%s holds no applied policy", show.Path(home)), "name the target with --dir, --nsc or --conf")
 	case len(names) > 1:
-		return "", exit.Usage(fmt.Errorf("the target has the policies %s", apply.Names(names)), "name one: cotalctl apply FILE --previous")
-	default:
-		return target.State{Home: home, Policy: names[0]}.Previous()
+		return "", exit.Usage(fmt.Errorf("the target has the policies %s", apply.Names(names)), "name one: cotalctl apply FILE "+flag)
 	}
+	return version(target.State{Home: home, Policy: names[0]})
 }

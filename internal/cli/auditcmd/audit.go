@@ -54,7 +54,9 @@ func (c *AuditCmd) Run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	cfg, err := flags.InputFlags{Space: c.Space, DirFlag: c.DirFlag, ContractFlags: c.ContractFlags}.Config(a, c.Paths)
+	input := flags.InputFlags{Space: c.Space, DirFlag: c.DirFlag, ContractFlags: c.ContractFlags}
+	c.Paths = input.OrMesh(a, c.Paths)
+	cfg, err := input.Config(a, c.Paths)
 	if err != nil {
 		return err
 	}
@@ -62,6 +64,7 @@ func (c *AuditCmd) Run(a *app.App) error {
 		return flags.ErrNothingNamed
 	}
 	cfg.ControlLine, cfg.Rules = c.ControlLine, ruler
+	cfg.NoDeputies = c.Output != "json" && !c.Deputies && !c.Verbose
 	if c.List {
 		return c.list(a, audit.AllRules(cfg.Contract, ruler))
 	}

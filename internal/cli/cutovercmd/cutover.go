@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/cli/mesh"
 	"github.com/cotalctl/cotalctl/internal/cli/probecmd"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -116,7 +117,7 @@ func (c *cutoverCheckCmd) check(a *app.App, newSpace cutover.NewSpace, jwts []st
 	if err != nil {
 		return nil, err
 	}
-	estate, err := inventory.Read(inventory.Options{Stream: a.Files.Read, Provisioned: jwts, NoUnknownFields: true}, c.Paths...)
+	estate, err := inventory.Read(inventory.Options{Stream: a.Files.Read, Provisioned: jwts, NoUnknownFields: true, Others: mesh.Reference{}}, c.Paths...)
 	switch {
 	case err != nil:
 		return nil, err

@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/cli/mesh"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -61,11 +62,12 @@ func (DoctorCmd) Help() string {
 }
 
 func (c *DoctorCmd) Run(a *app.App) error {
-	began := a.Now()
 	if err := c.check(a); err != nil {
 		return err
 	}
-	if err := c.chooseContext(a); err != nil {
+	if mesh.Is(c.Dir) && a.FirstGiven("creds", "context", "from", "contract") == "" && !c.hasPassword() {
+		return c.greetMesh(a)
+	} else if err := c.chooseContext(a); err != nil {
 		return err
 	}
 	c.implyPolicy(a)
@@ -101,12 +103,12 @@ func (c *DoctorCmd) Run(a *app.App) error {
 			return err
 		}
 	}
-	g := &doctorRounds{cmd: c, app: a, contract: ct, request: request, progress: app.ProgressOf(a.Stderr, os.Getenv), began: began}
+	g := &doctorRounds{cmd: c, app: a, contract: ct, request: request, progress: app.ProgressOf(a.Stderr, os.Getenv)}
 	defer g.close()
 	if err := g.refresh(); err != nil {
 		return err
 	}
-	if c.Watch {
+	if g.began = a.Now(); c.Watch { // reading a large policy must not use up the time for the servers
 		if app.Steers(a.Stdout, os.Getenv) { // the live view redraws the whole terminal
 			g.progress = &app.ProgressLine{}
 		}
@@ -132,7 +134,7 @@ type doctorRounds struct {
 	*doctorinput.Case
 	progress *app.ProgressLine
 	nc       *nats.Conn
-	began    time.Time // start of the command; zero after the first round
+	began    time.Time // start of the first round; zero after it
 }
 
 // refresh renews what is due, and reads the directory again if its accounts have changed.
@@ -272,7 +274,7 @@ func (c *DoctorCmd) Credential(ct *contract.Contract) (string, error) {
 	d, err := keydir.Open(c.Dir)
 	if err != nil {
 		return "", exit.Failed(fmt.Errorf("no system credential: %w", err),
-			"name one with --creds FILE, --context NAME or --server nats://USER:PASSWORD@HOST, or the space directory with --dir D")
+			"name one with --creds FILE, --context NAME or a login in the URL of --server, or the space directory with --dir D")
 	}
 	return space.SystemCreds(d, ct, contract.RoleDoctor)
 }

@@ -58,7 +58,7 @@ func (c *DoctorCmd) policyTarget(a *app.App, policy string, inDirectory bool) (t
 	}
 	switch {
 	case path != "":
-		return conf.Target{Path: path}, " --conf " + show.Arg(path), nil
+		return applycmd.ConfTarget(a, path), " --conf " + show.Arg(path), nil
 	case store.Nsc != "":
 		into, err := store.Search().Find(store.Nsc)
 		return into, " --nsc " + show.Arg(store.Nsc) + a.Repeat("nsc-store", "nsc-keys"), err

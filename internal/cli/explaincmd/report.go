@@ -110,7 +110,7 @@ func (c *ReportCmd) checkOut(a *app.App) error {
 }
 
 func (c *ReportCmd) build(a *app.App, since *report.Data) (*report.Report, error) {
-	s, cfg, paths, err := c.Load(a, flags.ReadOnce(a.Files.Read), c.Paths)
+	s, cfg, paths, err := c.Load(a, c.Paths)
 	if err != nil {
 		return nil, err
 	}

@@ -55,7 +55,7 @@ func (c *UsersCmd) Run(a *app.App) error {
 }
 
 func (c *UsersCmd) list(a *app.App) (*whocan.Users, error) {
-	s, cfg, paths, err := c.Load(a, flags.ReadOnce(a.Files.Read), c.Paths)
+	s, cfg, paths, err := c.Load(a, c.OrMesh(a, c.Paths))
 	if err != nil {
 		return nil, err
 	}

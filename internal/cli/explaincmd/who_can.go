@@ -30,7 +30,7 @@ func (c *WhoCanCmd) Run(a *app.App) error {
 		return exit.Usage(err, "name a subject such as orders.created, a stream such as ORDERS, or a key such as sessions/alice.cart")
 	}
 	q.Account, q.NoRows = c.Account, !c.JSON()
-	s, err := c.Open(a, c.Paths...)
+	s, err := c.Open(a, c.OrMesh(a, c.Paths)...)
 	if err != nil {
 		return err
 	}

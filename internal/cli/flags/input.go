@@ -2,6 +2,7 @@ package flags
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -12,6 +13,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/mesh"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
@@ -28,15 +31,30 @@ type InputFlags struct {
 // ErrNothingNamed is the error for a command line that names neither a contract nor a path.
 var ErrNothingNamed = exit.Usage(errors.New("--contract none needs a path to check"), "name credentials, or a directory of them")
 
+// OrMesh returns the paths. If there are none and the directory is a mesh of the reference implementation, it returns that, and says so.
+func (c InputFlags) OrMesh(a *app.App, paths []string) []string {
+	if len(paths) > 0 || c.Contract != "" && c.Contract != noContract || !mesh.Is(c.Dir) {
+		return paths
+	}
+	app.PrintLines(a.Stderr, "cotalctl: note: "+show.Path(c.Dir)+" is a mesh of "+mesh.Maker+". Credentials that it mints on demand are in "+
+		"no file, and are not checked. Its services and its v0.3 credentials get the general checks only; see cotalctl explain "+mesh.Page)
+	return []string{show.Path(c.Dir)}
+}
+
 // Open reads the paths, or the contract if there are none. A policy file among the paths is the contract.
 func (c InputFlags) Open(a *app.App, paths ...string) (*input.Input, error) {
-	s, _, _, err := c.Load(a, ReadOnce(a.Files.Read), paths)
+	s, _, _, err := c.load(a, readOnce(a.Files.Read), nil, paths)
 	return s, err
 }
 
-// Load is Open that also returns the configuration and the paths that it read. If no contract is named and the paths contain exactly
-// one policy, it uses that policy.
-func (c InputFlags) Load(a *app.App, read func(string, int64) ([]byte, error), paths []string) (*input.Input, audit.Config, []string, error) {
+// Load is Open that also returns the configuration and the paths for an audit of the same files.
+func (c InputFlags) Load(a *app.App, paths []string) (*input.Input, audit.Config, []string, error) {
+	return c.load(a, readOnce(a.Files.Read), &inventory.Cache{}, paths)
+}
+
+// load reads the paths. If no contract is named and they contain exactly one policy, it uses that policy.
+func (c InputFlags) load(a *app.App, read func(string, int64) ([]byte, error), cache *inventory.Cache,
+	paths []string) (*input.Input, audit.Config, []string, error) {
 	cfg, rest, err := c.resolve(a, paths)
 	if err != nil {
 		return nil, cfg, nil, err
@@ -48,7 +66,7 @@ func (c InputFlags) Load(a *app.App, read func(string, int64) ([]byte, error), p
 			return nil, cfg, nil, err
 		}
 	}
-	cfg.Stream = read
+	cfg.Stream, cfg.Cache = read, cache
 	s, err := input.Open(cfg, rest...)
 	if err != nil || s.Estate == nil || c.Contract != "" || len(rest) < len(paths) {
 		return s, cfg, rest, err
@@ -56,7 +74,7 @@ func (c InputFlags) Load(a *app.App, read func(string, int64) ([]byte, error), p
 	unused := unusedPolicies(s)
 	if len(unused) == 1 && s.Contract == nil {
 		c.Contract = unused[0]
-		return c.Load(a, read, paths)
+		return c.load(a, read, cache, paths)
 	}
 	for _, path := range unused {
 		s.Partial = append(s.Partial, path+": this policy was not used; choose one with --contract FILE, or --contract none")
@@ -91,7 +109,7 @@ func (c InputFlags) resolve(a *app.App, paths []string) (audit.Config, []string,
 
 // Config returns how the paths are to be read.
 func (c InputFlags) Config(a *app.App, paths []string) (audit.Config, error) {
-	cfg := audit.Config{Now: a.Now(), Stream: a.Files.Read}
+	cfg := audit.Config{Now: a.Now(), Stream: a.Files.Read, Others: mesh.Reference{}}
 	if err := c.contract(a, &cfg); err != nil {
 		return cfg, err
 	}
@@ -125,6 +143,13 @@ func (c InputFlags) contract(a *app.App, cfg *audit.Config) error {
 			return exit.Usage(errors.New("--contract none cannot be used with --topology, --space or --dir, which need a contract"), "leave them out")
 		}
 		return nil
+	}
+	if c.Contract == "" && mesh.Is(c.Dir) {
+		ct, err := matrix.Embedded(DefaultContract)
+		if cfg.Contract, cfg.Topology, cfg.Unnamed = ct, cmp.Or(c.Topology, mesh.Topology), true; err == nil {
+			mesh.Adapt(ct)
+		}
+		return err
 	}
 	ct, topology, name, err := c.LoadFor(a, c.Dir, c.Space, space.MustExist)
 	if err != nil {
@@ -199,8 +224,8 @@ func SameStatements(a, b *contract.Contract) bool {
 	return a.Name == b.Name && slices.Equal(a.Statements, b.Statements)
 }
 
-// ReadOnce caches the results of read, because a pipe can be read only once.
-func ReadOnce(read func(string, int64) ([]byte, error)) func(string, int64) ([]byte, error) {
+// readOnce caches the results of read, because a pipe can be read only once.
+func readOnce(read func(string, int64) ([]byte, error)) func(string, int64) ([]byte, error) {
 	kept := map[string][]byte{}
 	return func(path string, most int64) (data []byte, err error) {
 		if _, ok := kept[path]; !ok {

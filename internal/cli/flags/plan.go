@@ -8,6 +8,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/cotalctl/cotalctl/internal/base/effect"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
@@ -58,6 +59,11 @@ func (f PlanFlags) CarryOut(a *app.App, change *space.Change, err error) error {
 	}
 	if err := change.Apply(); err != nil {
 		return err
+	}
+	if a.Given["offline"] && change.Plan.Pending() > 0 { // the output is this run's only effect
+		if err := effect.Before(a.Ctx); err != nil {
+			return err
+		}
 	}
 	return f.print(a.Stdout, planDocument{change.Plan, true, append([]string{}, change.Told()...)})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
@@ -23,7 +24,12 @@ type TLSFlags struct {
 	TLSCert  string `group:"Connection:" name:"tlscert" type:"path" help:"Client certificate." placeholder:"FILE"`
 	TLSKey   string `group:"Connection:" name:"tlskey" type:"path" help:"Key of the client certificate." placeholder:"FILE"`
 	TLSFirst bool   `group:"Connection:" name:"tlsfirst" help:"Start with the TLS handshake, for a server with handshake_first. Default: detected."`
+
+	pinned string // see PinBroker
 }
+
+// PinBroker makes connections accept the certificate of the built-in broker that runs on a directory, and no other.
+func (f *TLSFlags) PinBroker(dir string) { f.pinned = dir }
 
 // TLS returns the settings.
 func (f TLSFlags) TLS() connect.TLS {
@@ -31,7 +37,16 @@ func (f TLSFlags) TLS() connect.TLS {
 }
 
 // Options reads the files, and returns the options of a connection.
-func (f TLSFlags) Options() ([]nats.Option, error) { return f.TLS().Options() }
+func (f TLSFlags) Options() ([]nats.Option, error) {
+	options, err := f.TLS().Options()
+	if f.pinned != "" {
+		options = append(options, connect.Pinned(func() (string, string) {
+			broker := keydir.RecordedBroker(f.pinned)
+			return broker.Pin, broker.Client
+		}))
+	}
+	return options, err
+}
 
 // ReadCAs reads the PEM file that a flag names. Without a file it returns nil, which means the system's CAs.
 func ReadCAs(file, flag string) (*x509.CertPool, error) {
@@ -55,6 +70,10 @@ type ServerFlags struct {
 	Offline bool     `group:"Connection:" help:"Change only the files. A later run with --server updates the servers."`
 	Timeout WaitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
 	TLSFlags
+
+	// Package statecmd carries these two out, before the command runs.
+	Context  string `group:"Connection:" help:"Take the URLs and TLS files from this context of the nats command, but not its login." placeholder:"NAME|FILE.json"`
+	Remember bool   `group:"Connection:" help:"Remember the URLs and TLS files for later commands on this target."`
 }
 
 // Request returns a request for the named space of dir, on these servers.

@@ -5,15 +5,12 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/alecthomas/kong"
-
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/applycmd"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
-	"github.com/cotalctl/cotalctl/internal/core/apply/conf"
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
@@ -63,7 +60,7 @@ func (c *calloutProvisionCmd) Run(a *app.App) error {
 		if a.Given["out"] {
 			serve += " --keys " + show.Arg(filepath.Join(c.Out, calloutkeys.KeysFile))
 		}
-		if !a.Given["server"] && c.Conf+c.Nsc != "" {
+		if !a.Given["server"] && c.Conf+c.Nsc+c.Server != "" {
 			serve += " --server URL"
 		}
 		a.Next("%s", serve)
@@ -74,7 +71,9 @@ func (c *calloutProvisionCmd) Run(a *app.App) error {
 func (c *calloutProvisionCmd) target(a *app.App) (calloutsetup.Target, error) {
 	switch {
 	case c.Conf != "":
-		return conf.Target{Path: show.Path(kong.ExpandPath(c.Conf)), Account: c.Account}, applycmd.CheckTargetFlags(a, "conf")
+		into := applycmd.ConfTarget(a, c.Conf)
+		into.Account = c.Account
+		return into, applycmd.CheckTargetFlags(a, "conf")
 	case c.Nsc != "":
 		return c.StoreTarget(a)
 	}

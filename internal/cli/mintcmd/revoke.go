@@ -1,10 +1,13 @@
 package mintcmd
 
 import (
+	"cmp"
+
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/secrets"
 )
 
 type RevokeCmd struct {
@@ -38,5 +41,13 @@ func (c *RevokeCmd) Run(a *app.App) error {
 	if err := c.CarryOut(a, change, err); err != nil || c.Plan {
 		return err
 	}
-	return s.Unproven() // revoke on the reachable servers first, then report missing ones
+	return cmp.Or(s.Unproven(), c.PruneSecrets(a)) // revoke on the reachable servers first, then report missing ones
+}
+
+// PruneSecrets deletes the Secrets of the listed users who are revoked.
+func (f TrustFlags) PruneSecrets(a *app.App) error {
+	if f.Offline || f.Plan {
+		return nil
+	}
+	return secrets.Prune(a.Ctx, f.Dir)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -114,6 +115,8 @@ type rotateOperatorCmd struct {
 	Server  string         `group:"Connection:" help:"Running servers, to keep the revocations that only they know. Restart them afterwards." placeholder:"URL[,URL…]"`
 	Offline bool           `help:"Change the directory even if it has servers elsewhere. Restart them afterwards."`
 	Timeout flags.WaitFlag `default:"10s" help:"Longest wait for another command that edits the directory. Default: ${default}." placeholder:"DURATION"`
+
+	TakeRoot string `type:"path" help:"Keep the root key offline: write a new one to this file only. The first time, nothing else changes and no server needs a restart." placeholder:"FILE"`
 	flags.DirFlag
 	flags.TLSFlags
 	flags.PlanFlags
@@ -131,7 +134,7 @@ func (c *rotateOperatorCmd) Run(a *app.App) error {
 		return err
 	}
 	req.PlanOnly, req.Restart = c.Plan, true
-	change, release, err := space.RotateOperator(a.Env(), req)
+	change, release, err := space.RotateOperator(a.Env(), req, c.TakeRoot)
 	if err != nil {
 		return err
 	}
@@ -139,7 +142,11 @@ func (c *rotateOperatorCmd) Run(a *app.App) error {
 	if err := c.CarryOut(a, change, nil); err != nil || c.Plan {
 		return err
 	}
-	nextRestart(a)
+	if c.TakeRoot != "" && len(change.Plan.Actions) == 1 { // no account was signed again
+		a.Next("move %s to an offline place; the servers need no restart", show.Arg(c.TakeRoot))
+	} else {
+		nextRestart(a)
+	}
 	return nil
 }
 

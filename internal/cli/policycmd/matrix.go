@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/describe"
@@ -51,6 +52,13 @@ func (c *matrixCheckCmd) Run(a *app.App) error {
 			return err
 		}
 		if ct.Policy {
+			warnings, err := jwtplan.CheckSize(ct, 0)
+			if err != nil {
+				return err
+			}
+			for _, text := range warnings {
+				fmt.Fprintf(a.Stderr, "cotalctl: warning: %s\n", text)
+			}
 			printPolicyCheck(a, ct)
 			continue
 		}

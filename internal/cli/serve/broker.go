@@ -11,6 +11,7 @@ import (
 
 	"github.com/alecthomas/kong"
 	"github.com/nats-io/nats-server/v2/logger"
+	"gopkg.in/yaml.v3"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
@@ -31,9 +32,13 @@ type BrokerFlags struct {
 	Listen string `default:"127.0.0.1:4222" help:"Address to listen on; port -1 is any free one." placeholder:"HOST:PORT"`
 	Name   string `help:"Server name. Default: the server's id." placeholder:"NAME"`
 
-	WebSocket string `name:"websocket" help:"Also listen for WebSocket clients, without TLS." placeholder:"HOST:PORT"`
-	MQTT      string `name:"mqtt" help:"Also listen for MQTT clients, without TLS." placeholder:"HOST:PORT"`
-	LeafNodes string `name:"leafnodes" help:"Also listen for leaf nodes, without TLS." placeholder:"HOST:PORT"`
+	WebSocket string `name:"websocket" help:"Also listen for WebSocket clients." placeholder:"HOST:PORT"`
+	MQTT      string `name:"mqtt" help:"Also listen for MQTT clients." placeholder:"HOST:PORT"`
+	LeafNodes string `name:"leafnodes" help:"Also listen for leaf nodes." placeholder:"HOST:PORT"`
+
+	BrokerCert string `group:"TLS:" type:"path" help:"Certificate of the broker. Every listener then requires TLS." placeholder:"FILE"`
+	BrokerKey  string `group:"TLS:" type:"path" help:"Key of that certificate." placeholder:"FILE"`
+	ClientCA   string `group:"TLS:" name:"client-ca" type:"path" help:"Also require client certificates that one of these CAs signed." placeholder:"FILE"`
 }
 
 // ListenAddress parses the HOST:PORT of a flag. The host defaults to loopback; usual is the port that the hint suggests.
@@ -63,7 +68,10 @@ func (f BrokerFlags) listen(a *app.App, o keydir.ServerOptions) (_ keydir.Server
 		}
 		*l.into = net.JoinHostPort(host, strconv.Itoa(port))
 	}
-	o.ServerName = f.Name
+	if (f.BrokerCert == "") != (f.BrokerKey == "") || f.ClientCA != "" && f.BrokerCert == "" {
+		return o, exit.Usage(errors.New("TLS needs both --broker-cert and --broker-key"), "")
+	}
+	o.ServerName, o.Cert, o.Key, o.ClientCA = f.Name, f.BrokerCert, f.BrokerKey, f.ClientCA
 	o.Host, o.Port, err = ListenAddress("listen", f.Listen, keydir.DefaultPort)
 	return o, err
 }
@@ -132,7 +140,8 @@ func printURLs(a *app.App, s *embedded.Server) error {
 
 type brokerConfigCmd struct {
 	BrokerFlags
-	Store string `help:"Data directory of this server, made if missing. Each server of a cluster needs its own. Default: the space directory." placeholder:"DIR"`
+	Store  string `help:"Data directory of this server, made if missing. Each server of a cluster needs its own. Default: the space directory." placeholder:"DIR"`
+	Output string `short:"o" enum:"conf,helm" default:"conf" help:"Output format: conf, or helm for the values of the Helm chart of NATS."`
 }
 
 func (brokerConfigCmd) Help() string {
@@ -152,16 +161,38 @@ func (c *brokerConfigCmd) Run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	opts.Store = c.Store
-	text, err := d.ServerConfig(opts)
+	opts.Store, opts.Detached = c.Store, a.State != nil
+	text, err := c.text(a, d, opts)
 	if err != nil {
 		return err
 	}
-	if _, err := a.Stdout.Write(text); err != nil {
+	if err := a.State.Then(func() error {
+		_, err := a.Stdout.Write(text)
+		return err
+	}); err != nil {
 		return err
 	}
 	if err := space.RecordConfig(a.Env(), d, c.Listen, c.Store); err != nil { // for example, a read-only directory
 		app.PrintLines(a.Stderr, fmt.Sprintf("cotalctl: warning: cannot record in the space directory that a server runs elsewhere: %s", err))
 	}
 	return nil
+}
+
+func (c *brokerConfigCmd) text(a *app.App, d *keydir.Dir, opts keydir.ServerOptions) ([]byte, error) {
+	if c.Output != "helm" {
+		if opts.Detached && c.Store == "" {
+			return nil, exit.Usage(errors.New("a server cannot keep its data in a shared state"), "name its folder with --store DIR, or use -o helm")
+		}
+		return d.ServerConfig(opts)
+	}
+	if err := a.RefuseFlags("cannot be used with -o helm", "the chart has values of its own for that",
+		"listen", "name", "store", "websocket", "mqtt", "leafnodes", "broker-cert"); err != nil {
+		return nil, err
+	}
+	c.Listen = "0.0.0.0:4222" // as the chart does
+	values, err := d.HelmValues(opts)
+	if err != nil {
+		return nil, err
+	}
+	return yaml.Marshal(values)
 }

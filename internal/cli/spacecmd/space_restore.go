@@ -174,7 +174,7 @@ func (c *spaceRestoreCmd) confirm(a *app.App, found []*restoration) error {
 func (c *spaceRestoreCmd) warnOfOperators(a *app.App, found []*restoration) {
 	known := slices.Clone(c.Operator)
 	if d, _ := space.OpenIfMade(c.Dir); d != nil {
-		known = append(known, d.OperatorKey())
+		known = append(known, d.SignerKey())
 	}
 	for _, r := range found {
 		if !slices.Contains(known, r.Operator) {

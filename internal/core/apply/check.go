@@ -3,6 +3,7 @@ package apply
 import (
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/cotalctl/cotalctl/audit"
@@ -16,7 +17,7 @@ import (
 
 // Audit audits a policy, and refuses it if the audit finds errors.
 func Audit(c *contract.Contract, now time.Time) error {
-	report, err := audit.Contract(audit.Config{Contract: c, Space: c.Name, Now: now})
+	report, err := audit.Contract(audit.Config{Contract: c, Space: c.Name, Now: now, NoDeputies: true})
 	if err != nil {
 		return err
 	}
@@ -74,8 +75,9 @@ func SystemUser(c *contract.Contract) (contract.User, bool) {
 // RunTests refuses a policy that fails one of its tests. A test that cannot be run is an error in the file, not a refusal.
 func RunTests(c *contract.Contract) error {
 	var failed problem.Problems
+	stores := sync.OnceValues(func() (*stores, error) { return storesOf(c) })
 	for _, t := range c.Tests {
-		failure, err := runTest(c, t)
+		failure, err := runTest(c, t, stores)
 		if err != nil {
 			return Invalid(t.Pos, "test "+t.User, err)
 		}
@@ -87,28 +89,28 @@ func RunTests(c *contract.Contract) error {
 }
 
 // runTest runs one test of a policy. It returns a problem that describes the failure, or nil if the test passes.
-func runTest(c *contract.Contract, t contract.Test) (*problem.Problem, error) {
+func runTest(c *contract.Contract, t contract.Test, stores func() (*stores, error)) (*problem.Problem, error) {
 	u, err := userWith(c, t.Profile, t.Values)
 	if err != nil {
 		return nil, err
 	}
-	stores, err := u.stores()
-	if err != nil {
+	if u.stores, err = stores(); err != nil {
 		return nil, err
 	}
-	parts, err := testedSubjects(t, stores[t.Resource])
+	s := u.stores.byID[t.Resource]
+	parts, err := testedSubjects(t, s)
 	if err != nil {
 		return nil, err
 	}
 	test := fmt.Sprintln(t.User, t.Can, t.Op, t.Target)
 	for _, part := range parts {
 		if t.Can {
-			if witness := u.refused(t, part, stores[t.Resource]); witness != "" {
+			if witness := u.refused(t, part, s); witness != "" {
 				return &problem.Problem{Pos: t.Pos, About: test,
 					What: fmt.Sprintf("test failed: %s must be able to %s %s, but %s is not granted for that", t.User, t.Op, t.Target, witness),
 					Hint: fmt.Sprintf("grant it with %s in profile %s at %s, or correct the test", t.Op, t.Profile, c.Profiles[t.Profile].Pos)}, nil
 			}
-		} else if p := u.admitted(t, part, stores); p != nil {
+		} else if p := u.admitted(t, part, s); p != nil {
 			return &problem.Problem{Pos: t.Pos, About: test,
 				What: fmt.Sprintf("test failed: %s must not be able to %s %s, but can %s", t.User, t.Op, t.Target, p.does),
 				Hint: grantedBy(p.row)}, nil
@@ -144,7 +146,7 @@ func testedSubjects(t contract.Test, s *store) ([]subject.Pattern, error) {
 // refused returns a subject within the pattern part on which the user may not do the test's operation, or "" if there is none.
 func (u *user) refused(t contract.Test, part subject.Pattern, s *store) string {
 	switch {
-	case s != nil && !s.local:
+	case s != nil && s.account != u.account:
 		return part.Witness()
 	case t.Op == "publish":
 		return u.lacks(subject.Pub, part)
@@ -171,17 +173,16 @@ func (u *user) refused(t contract.Test, part subject.Pattern, s *store) string {
 
 // admitted returns proof that the user may do the test's operation on some subject within the pattern part, or nil. The messages of another
 // account's store count under the subjects that they have in the user's account.
-func (u *user) admitted(t contract.Test, part subject.Pattern, stores map[string]*store) *proof {
-	s := stores[t.Resource]
-	if s == nil || s.local {
-		return u.admittedHere(t, part, stores)
+func (u *user) admitted(t contract.Test, part subject.Pattern, s *store) *proof {
+	if s == nil || s.account == u.account {
+		return u.admittedHere(t, part, s)
 	}
-	for _, v := range u.flows.Around(travel.Place{Account: s.account, Stream: s.stream}, []subject.Pattern{part}) {
+	for _, v := range u.stores.flows.Around(travel.Place{Account: s.account, Stream: s.stream}, []subject.Pattern{part}) {
 		if v.Place != (travel.Place{Account: u.account}) || v.Passing && t.Op == "kv write" {
 			continue
 		}
 		for g := range v.May.Allows(subject.Sub) {
-			if p := u.admittedHere(t, g.Pattern, stores); p != nil {
+			if p := u.admittedHere(t, g.Pattern, s); p != nil {
 				return p
 			}
 		}
@@ -189,12 +190,12 @@ func (u *user) admitted(t contract.Test, part subject.Pattern, stores map[string
 	return nil
 }
 
-func (u *user) admittedHere(t contract.Test, part subject.Pattern, stores map[string]*store) *proof {
+func (u *user) admittedHere(t contract.Test, part subject.Pattern, s *store) *proof {
 	switch t.Op {
 	case "publish", "request":
 		return u.some(subject.Pub, part)
 	case "kv write":
-		return u.some(subject.Pub, part, stores[t.Resource].written(part))
+		return u.some(subject.Pub, part, s.written(part))
 	case "serve":
 		return u.some(subject.Sub, part)
 	case "subscribe", "kv read":
@@ -202,5 +203,5 @@ func (u *user) admittedHere(t contract.Test, part subject.Pattern, stores map[st
 			return p
 		}
 	}
-	return u.readsStored(part, stores)
+	return u.readsStored(part)
 }

@@ -5,38 +5,52 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// store is a stream or bucket as one user sees it.
+// store is a stream or bucket of a policy.
 type store struct {
 	*contract.Resource
 	stream, account string
 	subjects        []subject.Pattern
-	local           bool // true if it is in the user's account
 }
 
-// stores returns the policy's streams and buckets, by id, and sets u.flows. A store without declared subjects is assumed to capture every
-// subject.
-func (u *user) stores() (map[string]*store, error) {
-	topology, _ := u.policy.Topology("")
-	all, err := deputy.NewStores(u.policy, topology, u.scope)
+// stores has the streams and buckets of a policy.
+type stores struct {
+	byID  map[string]*store
+	flows *travel.Map
+	// near finds the stores by account and subject. The first store of each JetStream domain matches every subject, because a user who may
+	// configure streams there can capture anything.
+	near subject.Table[*store]
+}
+
+// storesOf resolves a policy's stores. A store without declared subjects is assumed to capture every subject.
+func storesOf(c *contract.Contract) (*stores, error) {
+	topology, _ := c.Topology("")
+	scope, err := compile.NewScope(c, topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: c.Name}})
 	if err != nil {
 		return nil, err
 	}
-	out := map[string]*store{}
-	u.flows = travel.OfContract(all)
+	all, err := deputy.NewStores(c, topology, scope)
+	if err != nil {
+		return nil, err
+	}
+	out, domains := &stores{byID: map[string]*store{}, flows: travel.OfContract(all)}, map[[2]string]bool{}
 	for _, declared := range all.All {
-		s := &store{Resource: declared.Resource, stream: declared.Stream, account: declared.Account, local: declared.Account == u.account}
+		s := &store{Resource: declared.Resource, stream: declared.Stream, account: declared.Account}
 		at := travel.Place{Account: s.account, Stream: s.stream}
-		if s.subjects = u.flows.Holds(at); u.flows.Streams[at].Unsure {
+		if s.subjects = out.flows.Holds(at); out.flows.Streams[at].Unsure {
 			s.subjects = append(slices.Clip(s.subjects), ">")
 		}
-		out[s.ID] = s
+		found := s.subjects
+		if domain := [2]string{s.account, s.Domain}; !domains[domain] {
+			domains[domain], found = true, []subject.Pattern{">"}
+		}
+		out.byID[s.ID] = s
+		out.near.Add(s, subject.InAccount(s.account, found...)...)
 	}
 	return out, nil
 }
@@ -115,11 +129,8 @@ func (u *user) pulled(g compile.Grant) []subject.Pattern {
 }
 
 // readsStored finds a subject of p that the user can read out of a store, or returns nil.
-func (u *user) readsStored(p subject.Pattern, stores map[string]*store) *proof {
-	for _, s := range sorted.Values(stores) {
-		if !s.local {
-			continue
-		}
+func (u *user) readsStored(p subject.Pattern) *proof {
+	for _, s := range u.stores.near.Overlapping(p.In(u.account)) {
 		name := "stream " + s.stream
 		if s.Bucket {
 			name = "bucket " + s.Name.Source

@@ -7,7 +7,6 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -17,7 +16,7 @@ type user struct {
 	policy  *contract.Contract
 	scope   *compile.Scope
 	account string
-	flows   *travel.Map
+	stores  *stores             // set only for a test
 	grants  []compile.Grant     // the grants of the rows, without the denies that the compiler adds
 	perms   subject.Permissions // the effective permissions, as the server reads them
 }

@@ -16,7 +16,7 @@ func Compiles(c *contract.Contract) error {
 		err := compile.EachSample(c, t, func(p *contract.Profile, scope *compile.Scope, err error) error {
 			probs = append(probs, problemsOf(err, t, p)...)
 			for _, account := range compile.Accounts(c, t, p) {
-				if scope != nil {
+				if scope != nil && !(c.Policy && p.Builtin) { // no line of a policy can break a built-in profile
 					_, err := compile.Compile(scope, account)
 					probs = append(probs, problemsOf(err, t, p)...)
 				}

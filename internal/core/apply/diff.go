@@ -9,7 +9,7 @@ import (
 )
 
 var kindOfSection = map[string]string{"": KindPolicy, "profiles": KindProfile, "streams": KindStream, "buckets": KindBucket,
-	"objects": KindObjects}
+	"objects": KindObjects, "accounts": KindAccount}
 
 // Diff lists the statements that next adds to old or removes from it. old is nil if no policy was applied before.
 func Diff(old, next *contract.Contract) []Item {
@@ -30,7 +30,7 @@ func onlyIn(a, b []contract.Statement, mark, policy string) []Item {
 		case has[s]:
 		case s.Key == "":
 			out = append(out, item)
-		case has[contract.Statement{Section: s.Section, Name: s.Name}]:
+		case has[contract.Statement{Section: s.Section, Name: s.Name}] || item.Kind == KindAccount:
 			item.Text = s.Key + " " + s.Value
 			out = append(out, item)
 		}

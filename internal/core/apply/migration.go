@@ -42,8 +42,8 @@ func Adoptions(c *contract.Contract, args []string) (map[string]string, error) {
 // AdoptionNotes says what a program that was written without the profile may lose under it.
 func AdoptionNotes(c *contract.Contract, p *contract.Profile) (notes []string) {
 	var asks, serves, answersShared bool
-	for _, row := range c.Rows {
-		if !row.Holds(p.Name) || row.Deny || row.Builtin {
+	for row := range c.RowsOf(p.Name) {
+		if row.Deny || row.Builtin {
 			continue
 		}
 		to := row.Op.Subject.Source

@@ -35,7 +35,7 @@ func Notes(old, next *contract.Contract) []Item {
 	}
 	var shared []string
 	for _, p := range Profiles(next) {
-		admin := slices.ContainsFunc(next.Rows, func(r *contract.Row) bool { return r.Short == "admin" && r.Holds(p.Name) })
+		admin := next.AdminRow(p.Name) != nil
 		if p.Inbox.Source == "_INBOX" && !admin {
 			shared = append(shared, p.Name)
 		}

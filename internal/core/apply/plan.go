@@ -5,6 +5,7 @@ package apply
 import (
 	"cmp"
 	"slices"
+	"sort"
 	"strings"
 )
 
@@ -28,9 +29,10 @@ const (
 	KindObjects  = "object store"
 	KindConsumer = "consumer"
 	KindUser     = "user"
+	KindSecret   = "secret"
 )
 
-var kinds = []string{KindPolicy, KindAccount, KindProfile, KindStream, KindBucket, KindObjects, KindConsumer, KindUser}
+var kinds = []string{KindPolicy, KindAccount, KindProfile, KindStream, KindBucket, KindObjects, KindConsumer, KindUser, KindSecret}
 
 // Effect says what an item means for the run.
 type Effect string
@@ -103,6 +105,9 @@ type Plan struct {
 	// ConfDigest is the config_digest of a server that has loaded the target's configuration, or "" if it is not known.
 	// It is set only for the doctor's plan.
 	ConfDigest string `json:"-"`
+
+	// AtLimit is true if the stores cannot be reached, and a limit of their account may be the cause.
+	AtLimit bool `json:"-"`
 }
 
 // NewPlan returns an empty plan.
@@ -114,12 +119,16 @@ func NewPlan(policy, target string) *Plan {
 // Add adds items, keeping the list sorted and free of duplicates.
 func (p *Plan) Add(items ...Item) {
 	const marks = Look + Remove + Add
-	p.Items = append(p.Items, items...)
-	slices.SortStableFunc(p.Items, func(a, b Item) int {
-		return cmp.Or(strings.Index(marks, a.Mark)-strings.Index(marks, b.Mark), slices.Index(kinds, a.Kind)-slices.Index(kinds, b.Kind),
-			cmp.Compare(a.Name, b.Name), cmp.Compare(a.Text, b.Text))
-	})
-	p.Items = slices.CompactFunc(p.Items, Item.Same)
+	for _, a := range items {
+		at := sort.Search(len(p.Items), func(i int) bool {
+			b := &p.Items[i]
+			return cmp.Or(strings.Index(marks, a.Mark)-strings.Index(marks, b.Mark), slices.Index(kinds, a.Kind)-slices.Index(kinds, b.Kind),
+				cmp.Compare(a.Name, b.Name), cmp.Compare(a.Text, b.Text)) < 0
+		})
+		if at == 0 || !p.Items[at-1].Same(a) {
+			p.Items = slices.Insert(p.Items, at, a)
+		}
+	}
 }
 
 // Warn adds an item marked "!".
@@ -160,9 +169,10 @@ func (p *Plan) Revokes() bool {
 }
 
 // Urgent reports whether the plan has work that a problem with a stream or bucket must not delay: it revokes or renews a credential, or
-// repairs something other than a store, such as a server that lacks a revocation.
+// repairs something other than a store, such as a server that lacks a revocation. With AtLimit all work is urgent, or
+// nobody could change the limit.
 func (p *Plan) Urgent() bool {
-	return p.Revokes() || slices.ContainsFunc(p.Items, func(i Item) bool {
+	return p.AtLimit || p.Revokes() || slices.ContainsFunc(p.Items, func(i Item) bool {
 		return i.Effect == Repair && !i.AboutStore() || i.Work() && i.Kind == KindUser && i.Text != ""
 	})
 }

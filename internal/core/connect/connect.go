@@ -138,6 +138,12 @@ func Explained(what string, err error) error {
 	return exit.Failed(&explained{what + ": " + cause.What, err}, cause.Hint)
 }
 
+// AccountFull reports whether an error of [Explained] says that the account is at its limit of connections.
+func AccountFull(err error) bool {
+	var e *explained
+	return errors.As(err, &e) && natserr.Is(e.cause, nats.ErrMaxAccountConnectionsExceeded)
+}
+
 type explained struct {
 	text  string
 	cause error

@@ -2,7 +2,10 @@ package connect
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"crypto/tls"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/nats-io/nats.go"
@@ -70,4 +73,21 @@ func (f TLS) Way() (greeting.Way, error) {
 		}
 	}
 	return WayOf(&o)
+}
+
+// Pinned is an option that accepts only the certificate with a SHA-256 digest, whatever names it has. client is a certificate and its key
+// in PEM, or "". current is called for each handshake, so a broker may restart with other certificates.
+func Pinned(current func() (digest, client string)) nats.Option {
+	return nats.Secure(&tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, // VerifyConnection verifies instead
+		VerifyConnection: func(state tls.ConnectionState) error {
+			if digest, _ := current(); digest != fmt.Sprintf("%x", sha256.Sum256(state.PeerCertificates[0].Raw)) {
+				return errors.New("the server's certificate is not that of the broker that runs on the directory")
+			}
+			return nil
+		},
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			_, client := current()
+			pair, err := tls.X509KeyPair([]byte(client), []byte(client))
+			return &pair, err
+		}})
 }

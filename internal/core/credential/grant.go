@@ -32,7 +32,9 @@ type keptJudge struct {
 }
 
 func (j *Judge) compiled(cfg audit.Config, scope *compile.Scope, p *contract.Profile, set *compile.PermissionSet) ([]audit.Finding, error) {
-	if j == nil {
+	if len(cfg.Contract.Invariants) == 0 {
+		return nil, nil
+	} else if j == nil {
 		return audit.Compiled(cfg, scope, p, set)
 	}
 	kept, _ := j.idle.Get().(*keptJudge)

@@ -1,6 +1,7 @@
 package keydir
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -116,11 +117,17 @@ func (d *Dir) Account(space, account string) (*Account, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := d.decodeAccount(string(text))
+	token := string(text)
+	c, err := d.decodeAccount(token)
+	if errors.Is(err, jwt.ErrTokenTooLarge) {
+		if token, err = d.shrink(token); err == nil {
+			c, err = d.decodeAccount(token)
+		}
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", d.join(accountRel(space, account)), err)
 	}
-	a := &Account{Space: space, Account: account, Name: c.Name, Public: c.Subject, JWT: string(text), Claims: c}
+	a := &Account{Space: space, Account: account, Name: c.Name, Public: c.Subject, JWT: token, Claims: c}
 	if err := d.readMerged(a); err != nil { // read after the JWT, because it is written before the JWT
 		return nil, err
 	}
@@ -169,11 +176,19 @@ func (d *Dir) SigningKey(space, account string) (nkeys.KeyPair, *Account, error)
 	if err != nil {
 		return nil, nil, err
 	}
-	key, err := d.key(a.Signing)
-	if err != nil {
-		return nil, nil, fmt.Errorf("signing key of account %s: %w", a.Name, err)
+	key, err := d.SignerOf(a, a.Signing)
+	return key, a, err
+}
+
+// SignerOf returns one of an account's signing keys, scoped or not. The caller wipes the key.
+func (d *Dir) SignerOf(a *Account, public string) (key nkeys.KeyPair, err error) {
+	if err = ErrNotFound; a.Claims.SigningKeys.Contains(public) {
+		key, err = d.key(public)
 	}
-	return key, a, nil
+	if err != nil {
+		return nil, fmt.Errorf("signing key of account %s: %w", a.Name, err)
+	}
+	return key, nil
 }
 
 // eachAccount calls fn for every account of every space, ordered by space and then by file name.

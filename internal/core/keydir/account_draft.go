@@ -1,6 +1,7 @@
 package keydir
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -8,10 +9,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/nats-io/jwt/v2"
+
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 )
 
-// ErrTooLarge is returned for an account JWT that exceeds a server's max_payload.
+// ErrTooLarge is returned for an account JWT that exceeds a server's max_payload, or what jwt/v2 decodes.
 var ErrTooLarge = errors.New("account JWT is too large")
 
 // AccountPlan is what [Dir.EnsureAccount] would do.
@@ -73,7 +76,7 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 		}
 		return next, nil
 	}
-	next.text, err = out.entries.revised(revision).unsigned(d.operator.Subject, later(s.Now, max(old.Claims.IssuedAt, base.Claims.IssuedAt)))
+	next.text, err = out.entries.revised(revision).unsigned(d.SignerKey(), later(s.Now, max(old.Claims.IssuedAt, base.Claims.IssuedAt)))
 	if err != nil {
 		return nil, withOthers(err, next.Kept)
 	}
@@ -120,9 +123,14 @@ func (s AccountSpec) threeWay(old *Account, news []*Account, base *Account) (thr
 
 // fits refuses a JWT that is too large for the servers.
 func (s AccountSpec) fits(text string) error {
-	if size := len(text) + 1 + signatureSize; s.MaxJWT > 0 && size > s.MaxJWT {
-		return exit.WithHint(fmt.Errorf("account %s: %w: it would have %d bytes, but the limit is %d", accountName(s.Space, s.Account), ErrTooLarge, size, s.MaxJWT),
-			"raise max_payload on every server; revocations are dropped once their credentials have expired")
+	size, most := len(text)+1+signatureSize, min(jwt.MaxTokenSize, cmp.Or(s.MaxJWT, jwt.MaxTokenSize))
+	if size <= most {
+		return nil
 	}
-	return nil
+	hint := "move some profiles to another account; revocations are dropped once their credentials have expired"
+	if size <= jwt.MaxTokenSize {
+		hint = "raise max_payload on every server; revocations are dropped once their credentials have expired"
+	}
+	return exit.WithHint(fmt.Errorf("account %s: %w: it would have %d bytes, but the limit is %d", accountName(s.Space, s.Account), ErrTooLarge, size, most),
+		hint)
 }

@@ -50,7 +50,7 @@ func (d *Dir) makeAccount(s AccountSpec) (*Account, Change, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	next, err := s.first(keys, d.operator.Subject)
+	next, err := s.first(keys, d.SignerKey())
 	if err != nil {
 		return nil, "", err
 	}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net/url"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
@@ -25,6 +26,10 @@ type Running struct {
 	ServerID string `json:"server_id"` // detects another server on a reused port
 
 	WebSocket string `json:"websocket,omitempty"` // ws://host:port, if that listener is open
+
+	// A broker with TLS has a certificate for its public name. Commands on this machine dial an address, and so compare its digest.
+	Pin    string `json:"pin,omitempty"`    // SHA-256 of the certificate, in hex
+	Client string `json:"client,omitempty"` // a client certificate and its key in PEM, which only this run of the broker accepts
 }
 
 // BrokerLock is the lock that a process must hold to run a broker on the directory.
@@ -90,10 +95,21 @@ type brokerRecord struct {
 	Dir string `json:"dir,omitempty"` // where the directory was when the broker started
 }
 
+// readBroker returns the zero value if the directory at path has no usable record.
+func readBroker(path string) (r brokerRecord) {
+	if text, err := readRegular(filepath.Join(path, brokerFile)); err != nil || json.Unmarshal(text, &r) != nil {
+		return brokerRecord{}
+	}
+	return r
+}
+
+// RecordedBroker is [Dir.Announced] without the check that the broker answers. It returns the zero value if there is no record.
+func RecordedBroker(path string) Running { return readBroker(path).Running }
+
 // MovedFrom returns the directory's old path, if the directory was moved and the running broker still keeps its stores there.
 func (d *Dir) MovedFrom(ctx context.Context) string {
-	var r brokerRecord
-	if text, err := d.readFile(brokerFile); err != nil || json.Unmarshal(text, &r) != nil {
+	r := readBroker(d.path)
+	if r.URL == "" {
 		return ""
 	}
 	there, _ := os.Stat(r.Dir) // on an error the info is nil, which SameFile treats as different
@@ -129,16 +145,9 @@ func (l *BrokerLock) Release() error {
 
 // Announced returns the recorded broker if it answers with the recorded id. It returns nil for a stale record.
 func (d *Dir) Announced(ctx context.Context) *Running {
-	text, err := d.readFile(brokerFile)
-	if err != nil {
-		return nil
-	}
-	var r Running
-	if err := json.Unmarshal(text, &r); err != nil {
-		return nil
-	}
+	r := RecordedBroker(d.path)
 	u, err := url.Parse(r.URL)
-	if err != nil {
+	if err != nil || r.URL == "" {
 		return nil
 	}
 	info, err := askServer(ctx, u.Host)

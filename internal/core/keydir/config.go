@@ -36,8 +36,12 @@ type ServerOptions struct {
 	// Store is the folder for the server's JetStream and resolver stores and its pid and ports files. "" means the space directory, where
 	// other commands find the server. Each server of a cluster needs its own.
 	Store string
-	// HOST:PORT of further listeners, none with TLS; "" opens none.
+	// HOST:PORT of further listeners; "" opens none.
 	WebSocket, MQTT, LeafNodes string
+	// With Cert and Key, every listener requires TLS. With ClientCA, it also requires a client certificate. All are absolute paths.
+	Cert, Key, ClientCA string
+	// Detached is for a server that cannot read the directory: the configuration then contains the operator's JWT, not its path.
+	Detached bool
 }
 
 func (o ServerOptions) withDefaults(operator string) ServerOptions {
@@ -63,31 +67,68 @@ func (o ServerOptions) check() error {
 	return nil
 }
 
-// ServerConfig returns a configuration that a stock nats-server runs unchanged. It has the listener, limits, operator, accounts, JetStream,
-// and the pid and ports files that AcquireBroker looks for. The output is deterministic and all paths are absolute. A caller that runs it
-// under a BrokerLock must clear PidFile and PortsFileDir.
-func (d *Dir) ServerConfig(o ServerOptions) ([]byte, error) {
+// settings are what every form of a server's configuration contains.
+type settings struct {
+	ServerOptions
+	operator, system, sentinel string // JWTs
+	accounts                   []preload
+}
+
+func (d *Dir) settings(o ServerOptions) (s settings, err error) {
 	if o.MaxPayload == 0 { // use the limits that provisioning wrote into server.conf
 		asked := d.ConfigOptions()
 		o.MaxPayload, o.SyncAlways = asked.MaxPayload, o.SyncAlways || asked.SyncAlways
 	}
-	o = o.withDefaults(d.OperatorKey())
-	if err := o.check(); err != nil {
-		return nil, err
+	s.ServerOptions = o.withDefaults(d.SignerKey())
+	operator, noOperator := d.readFile(operatorFile)
+	system, noSystem := d.readFile(systemFile)
+	if err := cmp.Or(s.check(), noOperator, noSystem); err != nil {
+		return s, err
 	}
-	system, err := d.readFile(systemFile)
-	if err != nil {
-		return nil, err
+	s.operator, s.system = string(operator), string(system)
+	if s.accounts, err = d.preloads(); err == nil {
+		s.sentinel, _, err = d.DefaultSentinel()
 	}
-	accounts, err := d.preloads()
-	if err != nil {
-		return nil, err
+	return s, err
+}
+
+// HelmValues returns values for the Helm chart of NATS. They preload the accounts as [Dir.ServerConfig] does: after a new operator, nothing
+// else replaces the JWTs in a server's resolver.
+func (d *Dir) HelmValues(options ServerOptions) (map[string]any, error) {
+	type values = map[string]any
+	o, err := d.settings(options)
+	preloads := values{d.SystemAccount(): o.system}
+	merge := values{operatorKey: o.operator, "system_account": d.SystemAccount(), "resolver_preload": preloads,
+		"max_control_line": o.MaxControlLine, "max_payload": o.MaxPayload}
+	if o.MaxPayload > maxPayloadForDefaultPending {
+		merge["max_pending"] = 2 * o.MaxPayload
 	}
-	sentinel, _, err := d.DefaultSentinel()
+	if o.sentinel != "" {
+		merge["default_sentinel"] = o.sentinel
+	}
+	for _, a := range o.accounts {
+		preloads[a.public] = a.jwt
+	}
+	jetStream := values{"enabled": true, "memoryStore": values{"enabled": true}}
+	if o.SyncAlways {
+		jetStream["merge"] = values{"sync_interval": "always"}
+	}
+	resolver := values{"enabled": true, "merge": values{"type": "full", "allow_delete": false, "interval": "2s"}}
+	return values{"config": values{"jetstream": jetStream, "resolver": resolver, "merge": merge}}, err
+}
+
+// ServerConfig returns a configuration that a stock nats-server runs unchanged. It has the listener, limits, operator, accounts, JetStream,
+// and the pid and ports files that AcquireBroker looks for. The output is deterministic and all paths are absolute. A caller that runs it
+// under a BrokerLock must clear PidFile and PortsFileDir.
+func (d *Dir) ServerConfig(options ServerOptions) ([]byte, error) {
+	o, err := d.settings(options)
 	if err != nil {
 		return nil, err
 	}
 	store := cmp.Or(o.Store, d.path)
+	if !o.Detached {
+		o.operator = d.join(operatorFile)
+	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "server_name: %s\n", quote(o.ServerName))
 	fmt.Fprintf(&b, "listen: %s\n", quote(net.JoinHostPort(o.Host, strconv.Itoa(o.Port))))
@@ -96,14 +137,14 @@ func (d *Dir) ServerConfig(o ServerOptions) ([]byte, error) {
 	if o.MaxPayload > maxPayloadForDefaultPending {
 		fmt.Fprintf(&b, "max_pending: %d\n", 2*o.MaxPayload)
 	}
-	fmt.Fprintf(&b, "\n%s: %s\nsystem_account: %s\n", operatorKey, quote(d.join(operatorFile)), quote(d.SystemAccount()))
-	if sentinel != "" {
-		fmt.Fprintf(&b, "default_sentinel: %s\n", quote(sentinel))
+	fmt.Fprintf(&b, "\n%s: %s\nsystem_account: %s\n", operatorKey, quote(o.operator), quote(d.SystemAccount()))
+	if o.sentinel != "" {
+		fmt.Fprintf(&b, "default_sentinel: %s\n", quote(o.sentinel))
 	}
 	// A server that returns admits revoked users until it has compared its accounts with its peers', which it does at this interval.
 	fmt.Fprintf(&b, "resolver: {\n  type: full\n  dir: %s\n  allow_delete: false\n  interval: \"2s\"\n}\n", quote(filepath.Join(store, "resolver")))
-	fmt.Fprintf(&b, "resolver_preload: {\n  # system\n  %s: %s\n", quote(d.SystemAccount()), quote(string(system)))
-	for _, a := range accounts {
+	fmt.Fprintf(&b, "resolver_preload: {\n  # system\n  %s: %s\n", quote(d.SystemAccount()), quote(o.system))
+	for _, a := range o.accounts {
 		fmt.Fprintf(&b, "  # %s\n  %s: %s\n", a.name, quote(a.public), quote(a.jwt))
 	}
 	// The server keeps its store in the directory "jetstream" below store_dir.
@@ -119,14 +160,24 @@ func (d *Dir) ServerConfig(o ServerOptions) ([]byte, error) {
 
 // writeListeners writes each block on one line, so that only the client listener's line starts with "listen".
 func (o ServerOptions) writeListeners(b *strings.Builder) {
+	var tls string
+	if o.Cert != "" {
+		verify := ""
+		if o.ClientCA != "" {
+			verify = ", ca_file: " + quote(o.ClientCA) + ", verify: true"
+		}
+		block := fmt.Sprintf("tls: {cert_file: %s, key_file: %s%s}", quote(o.Cert), quote(o.Key), verify)
+		fmt.Fprintln(b, block)
+		tls = ", " + block
+	}
 	if o.WebSocket != "" {
-		fmt.Fprintf(b, "websocket: {listen: %s, no_tls: true}\n", quote(o.WebSocket))
+		fmt.Fprintf(b, "websocket: {listen: %s%s}\n", quote(o.WebSocket), cmp.Or(tls, ", no_tls: true"))
 	}
 	if o.MQTT != "" {
-		fmt.Fprintf(b, "mqtt: {listen: %s}\n", quote(o.MQTT))
+		fmt.Fprintf(b, "mqtt: {listen: %s%s}\n", quote(o.MQTT), tls)
 	}
 	if o.LeafNodes != "" {
-		fmt.Fprintf(b, "leafnodes: {listen: %s}\n", quote(o.LeafNodes))
+		fmt.Fprintf(b, "leafnodes: {listen: %s%s}\n", quote(o.LeafNodes), tls)
 	}
 }
 
@@ -136,8 +187,8 @@ func (d *Dir) WriteServerConfig(o ServerOptions) (path string, changed bool, err
 	if err != nil {
 		return "", false, err
 	}
-	changed, err = d.write(serverFile, text)
-	return d.join(serverFile), changed, err
+	changed, err = d.write(ServerFile, text)
+	return d.join(ServerFile), changed, err
 }
 
 // quote quotes a string for a server configuration, whose parser knows only the escapes \t, \r, \", \\, \xNN and the newline escape.
@@ -172,11 +223,28 @@ func (d *Dir) preloads() (all []preload, err error) {
 			return err
 		}
 		var claims jwt.ClaimsData
-		if err := Payload(string(text), &claims); err != nil {
+		token := string(text)
+		if len(token) > jwt.MaxTokenSize {
+			token, err = d.shrink(token)
+		}
+		if err := cmp.Or(err, Payload(token, &claims)); err != nil {
 			return fmt.Errorf("%s: %w", d.join(accountRel(space, id)), err)
 		}
-		all = append(all, preload{accountName(space, id), claims.Subject, string(text)})
+		all = append(all, preload{accountName(space, id), claims.Subject, token})
 		return nil
+	})
+	return all, err
+}
+
+// ClaimsOutside returns the claims of the accounts of all other spaces. Like preloads, it does not verify them.
+func (d *Dir) ClaimsOutside(space string) (all []*jwt.AccountClaims, err error) {
+	err = d.eachAccount(func(other, id string) error {
+		if other == space {
+			return nil
+		}
+		text, err := d.readFile(accountRel(other, id))
+		all = append(all, &jwt.AccountClaims{})
+		return cmp.Or(err, Payload(string(text), all[len(all)-1]))
 	})
 	return all, err
 }

@@ -13,7 +13,7 @@ import (
 
 // ConfigHolds reports whether server.conf preloads the current JWT of each of a space's accounts.
 func (d *Dir) ConfigHolds(space string) (bool, error) {
-	config, err := d.readFile(serverFile)
+	config, err := d.readFile(ServerFile)
 	if errors.Is(err, ErrNotFound) {
 		return false, nil
 	}
@@ -33,7 +33,7 @@ func (d *Dir) ConfigHolds(space string) (bool, error) {
 // ConfigOptions returns the limits in server.conf, or zero values if there is no such file.
 func (d *Dir) ConfigOptions() ServerOptions {
 	var o ServerOptions
-	text, err := d.readFile(serverFile)
+	text, err := d.readFile(ServerFile)
 	if err != nil {
 		return o
 	}
@@ -58,7 +58,7 @@ func (d *Dir) address() (listen, name string) {
 	if d.CopiedFrom() != "" {
 		return "", ""
 	}
-	text, err := d.readFile(serverFile)
+	text, err := d.readFile(ServerFile)
 	if err != nil {
 		return "", ""
 	}
@@ -82,7 +82,7 @@ const (
 // CopiedFrom returns the directory's old path if it was copied, restored or moved, and otherwise "". server.conf then still names the old
 // keys, and a nats-server started with it would use the old stores.
 func (d *Dir) CopiedFrom() string {
-	path := d.join(serverFile)
+	path := d.join(ServerFile)
 	if regular(path) != nil {
 		return ""
 	}
@@ -91,13 +91,31 @@ func (d *Dir) CopiedFrom() string {
 		return ""
 	}
 	defer f.Close()
-	for lines := bufio.NewScanner(io.LimitReader(f, configHead)); lines.Scan(); {
+	if from := writtenIn(f); !sameFile(from, d.path) {
+		return from
+	}
+	return ""
+}
+
+// Relocate returns the text of a server.conf for a directory at another path.
+func Relocate(config []byte, to string) []byte {
+	from := writtenIn(bytes.NewReader(config))
+	if from == "" {
+		return config
+	}
+	open := func(path string) []byte { return []byte(strings.TrimSuffix(quote(path), `"`)) }
+	return bytes.ReplaceAll(config, open(from), open(to))
+}
+
+// writtenIn returns the directory that a server.conf was written for, or "".
+func writtenIn(config io.Reader) string {
+	for lines := bufio.NewScanner(io.LimitReader(config, configHead)); lines.Scan(); {
 		value, ok := strings.CutPrefix(lines.Text(), operatorKey+": ")
 		if !ok {
 			continue
 		}
 		operator, err := strconv.Unquote(value)
-		if err != nil || !filepath.IsAbs(operator) || sameFile(filepath.Dir(operator), d.path) {
+		if err != nil || !filepath.IsAbs(operator) {
 			return ""
 		}
 		return filepath.Dir(operator)

@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,11 +20,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/files"
 )
 
+// ServerFile is the directory's configuration for a stock server.
+const ServerFile = "server.conf"
+
 // Files of the directory.
 const (
 	operatorFile = "operator.jwt"
 	systemFile   = "system.jwt"
-	serverFile   = "server.conf"
 	ignoreFile   = ".gitignore"
 	lockFile     = "lock"
 	brokerLock   = "jetstream.lock"
@@ -35,11 +39,18 @@ const (
 	maxName   = 64
 )
 
+// IsLocal reports whether a name at the top of the directory belongs to the processes of one machine, and not to the keys and records.
+func IsLocal(name string) bool {
+	return slices.Contains([]string{"jetstream", "resolver", lockFile, brokerFile, pidFile}, name) ||
+		strings.HasSuffix(name, ".lock") || strings.HasSuffix(name, portsSuffix)
+}
+
 // Dir is an open space directory. Methods that write need the lock, except RecordIssued and AppendLog. Readers need no lock, because files
 // are replaced atomically.
 type Dir struct {
 	path     string // an absolute path
 	operator *jwt.OperatorClaims
+	rootAway bool // see RootOffline
 	system   *jwt.AccountClaims
 	held     atomic.Bool
 	onWrite  func(rel string) error
@@ -95,6 +106,14 @@ func (d *Dir) Path() string { return d.path }
 
 // OperatorKey is the public key of the operator.
 func (d *Dir) OperatorKey() string { return d.operator.Subject }
+
+// SignerKey is the public key that signs accounts and backups. It is the operator's own, unless the root key is offline.
+func (d *Dir) SignerKey() string {
+	if d.rootAway {
+		return d.operator.SigningKeys[0]
+	}
+	return d.operator.Subject
+}
 
 // SystemAccount is the public key of the system account.
 func (d *Dir) SystemAccount() string { return d.system.Subject }
@@ -179,7 +198,8 @@ func (d *Dir) load() error {
 	if !op.IsSelfSigned() {
 		return fmt.Errorf("%s is signed by %s, not by the operator %s itself", d.join(operatorFile), op.Issuer, op.Subject)
 	}
-	d.operator = op
+	there, err := d.exists(keyPath(op.Subject))
+	d.operator, d.rootAway = op, len(op.SigningKeys) > 0 && !there && err == nil // whoever needs the seed reports the error
 	if text, err = d.readFile(systemFile); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package keydir
 
 import (
+	"bytes"
 	"crypto/ed25519"
 	"crypto/sha512"
 	"encoding/base32"
@@ -22,7 +23,7 @@ const claimsVersion = 2
 // signatureSize is the length of a signature in a JWT.
 var signatureSize = base64.RawURLEncoding.EncodedLen(ed25519.SignatureSize)
 
-// encode produces the same bytes as jwt/v2's Encode, but takes the time as an argument instead of reading the clock. The caller sets the
+// encode produces the same bytes as jwt/v2's Encode, apart from [ClaimsJSON], but takes the time as an argument. The caller sets the
 // claims' type and version. data must point to the claims' own ClaimsData.
 func encode(claims any, data *jwt.ClaimsData, key nkeys.KeyPair, now time.Time) (string, error) {
 	issuer, err := key.PublicKey()
@@ -62,8 +63,20 @@ func seal(text string, key nkeys.KeyPair) (string, error) {
 	return text + "." + base64.RawURLEncoding.EncodeToString(sig), nil
 }
 
-func part(v any) (string, error) {
+// plainWildcard undoes how encoding/json writes ">", which takes six bytes.
+var plainWildcard = strings.NewReplacer(`\\`, `\\`, `\u003e`, ">")
+
+// ClaimsJSON is json.Marshal, but shorter for claims with scoped signing keys. Those have many wildcards, and can reach the size limit.
+func ClaimsJSON(v any) ([]byte, error) {
 	text, err := json.Marshal(v)
+	if bytes.Contains(text, []byte(`"kind":"user_scope"`)) {
+		text = []byte(plainWildcard.Replace(string(text)))
+	}
+	return text, err
+}
+
+func part(v any) (string, error) {
+	text, err := ClaimsJSON(v)
 	if err != nil {
 		return "", fmt.Errorf("claims: %w", err)
 	}

@@ -91,9 +91,9 @@ func (d *Dir) checkKeys() error {
 	})
 }
 
-// OperatorSigner returns the operator's key, which signs accounts and backup manifests. The caller wipes it.
+// OperatorSigner returns the key that [Dir.SignerKey] names. The caller wipes it.
 func (d *Dir) OperatorSigner() (nkeys.KeyPair, error) {
-	key, err := d.key(d.operator.Subject)
+	key, err := d.key(d.SignerKey())
 	if err != nil {
 		return nil, fmt.Errorf("operator key: %w", err)
 	}

@@ -74,9 +74,10 @@ func (d *Dir) dropOperators(public string) error {
 // keys.
 func (d *Dir) nextOperator(now time.Time, rand io.Reader) (nkeys.KeyPair, string, error) {
 	for _, public := range d.operator.SigningKeys {
-		key, err := d.key(public)
-		if err == nil || !errors.Is(err, ErrNotFound) {
+		if key, err := d.key(public); public != d.SignerKey() && !errors.Is(err, ErrNotFound) {
 			return key, public, err
+		} else if err == nil {
+			key.Wipe()
 		}
 	}
 	old, err := d.OperatorSigner()
@@ -92,8 +93,28 @@ func (d *Dir) nextOperator(now time.Time, rand io.Reader) (nkeys.KeyPair, string
 		return nil, "", err
 	}
 	c := *d.operator
-	c.SigningKeys = jwt.StringList{public}
+	c.Subject, c.SigningKeys = d.SignerKey(), jwt.StringList{public} // an offline root is dropped here, so its seed is not needed
 	return key, public, d.sign(operatorFile, &c, old, later(now, c.IssuedAt))
+}
+
+// RootOffline reports whether the directory has only a signing key of its operator.
+func (d *Dir) RootOffline() bool { return d.rootAway }
+
+// OneOperatorKey reports whether the operator has no signing key: its root is not offline, and no rotation is unfinished.
+func (d *Dir) OneOperatorKey() bool { return len(d.operator.SigningKeys) == 0 }
+
+// SetRoot makes root the operator's key without storing its seed. The key that has signed the accounts so far becomes a signing key, so
+// that servers accept them with the old operator and with the new one.
+func (d *Dir) SetRoot(root nkeys.KeyPair, now time.Time) (err error) {
+	c := *d.operator
+	if c.Subject, err = root.PublicKey(); err != nil {
+		return err
+	}
+	c.SigningKeys = jwt.StringList{d.SignerKey()}
+	if err := d.sign(operatorFile, &c, root, later(now, c.IssuedAt)); err != nil {
+		return err
+	}
+	return errors.Join(d.load(), d.dropOperators(c.SigningKeys[0]))
 }
 
 // Resolved returns the JWTs of accounts in the resolver folder of a server's store. The store "" is the directory itself.

@@ -10,8 +10,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
 // After a kill at any write the directory can still sign. The next run leaves one operator key, which has signed every account, and the
@@ -169,5 +171,44 @@ func TestRotateOperatorOfCopy(t *testing.T) {
 	}
 	if got := open(t, path).CopiedFrom(); got != original {
 		t.Errorf("copied from %q, want %q", got, original)
+	}
+}
+
+// With its root offline, a directory rotates without the root. After a kill at any write a server can start, and the directory does not
+// look as if it had one operator key until the stolen one is gone.
+func TestRotateOperatorWithoutRoot(t *testing.T) {
+	t.Parallel()
+	for kill, killed := 1, true; killed; kill++ {
+		path, writes := fresh(t), 0
+		var stolen string
+		var accounts []string
+		edit(t, ensure(t, path), func(d *keydir.Dir) {
+			stolen = d.SignerKey()
+			must.OK(d.SetRoot(must.Get(nkeys.CreateOperator()), start()))
+			for _, space := range []string{"main", "other"} {
+				a, _, err := d.EnsureAccount(spec(space, ""))
+				must.OK(err)
+				accounts = append(accounts, a.Public)
+			}
+			_, _, err := d.WriteServerConfig(keydir.ServerOptions{MaxPayload: 2 << 20})
+			must.OK(err)
+		})
+		if d := open(t, path); !d.RootOffline() || d.SignerKey() != stolen || d.OperatorKey() == stolen {
+			t.Fatalf("got operator %s with the signer %s, want another operator with %s", d.OperatorKey(), d.SignerKey(), stolen)
+		}
+		killed = errors.Is(rotateOperator(t, path, func(string) error {
+			if writes++; writes == kill {
+				return errKilled
+			}
+			return nil
+		}), errKilled)
+		wantAccepted(t, path, kill)
+		if d := open(t, path); d.OneOperatorKey() && d.SignerKey() == stolen {
+			t.Fatalf("killed after write %d: the next --take-root would keep the stolen key", kill)
+		}
+		if killed {
+			must.OK(rotateOperator(t, path, nil))
+		}
+		wantOperator(t, path, stolen, accounts)
 	}
 }

@@ -40,7 +40,8 @@ func (s SpaceInfo) WithScoped(name string, key *ScopedKey) SpaceInfo {
 
 func checkScoped(keys []ScopedKey) error {
 	var errs []error
-	for i, k := range keys {
+	seen := map[string]bool{}
+	for _, k := range keys {
 		errs = append(errs, checkName("scoped key", k.Name))
 		if k.Profile == "" || k.Account == "" {
 			errs = append(errs, fmt.Errorf("scoped key %q needs a profile and an account", k.Name))
@@ -48,9 +49,10 @@ func checkScoped(keys []ScopedKey) error {
 		if !nkeys.IsValidPublicAccountKey(k.Key) {
 			errs = append(errs, fmt.Errorf("scoped key %q: %q is not a public account key", k.Name, k.Key))
 		}
-		if slices.ContainsFunc(keys[:i], func(o ScopedKey) bool { return o.Name == k.Name }) {
+		if seen[k.Name] {
 			errs = append(errs, fmt.Errorf("scoped key %q is listed twice", k.Name))
 		}
+		seen[k.Name] = true
 	}
 	return errors.Join(errs...)
 }

@@ -67,7 +67,7 @@ func (d *Dir) signAccount(c *jwt.AccountClaims, now time.Time) (string, error) {
 	if err := validClaims(c); err != nil {
 		return "", err
 	}
-	text, err := unsigned(c, &c.ClaimsData, d.operator.Subject, now)
+	text, err := unsigned(c, &c.ClaimsData, d.SignerKey(), now)
 	if err != nil {
 		return "", err
 	}
@@ -139,7 +139,7 @@ func (d *Dir) signAgain(token string, revoked jwt.RevocationList, at time.Time) 
 			all[p] = json.Number(strconv.FormatInt(since, 10))
 		}
 	}
-	text, err := all.revised(revisionOf(token)).unsigned(d.operator.Subject, at)
+	text, err := all.revised(revisionOf(token)).unsigned(d.SignerKey(), at)
 	if err != nil {
 		return "", err
 	}

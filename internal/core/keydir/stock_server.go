@@ -23,7 +23,7 @@ func (d *Dir) findStockServer(ctx context.Context) (*Running, error) {
 		return nil, err
 	}
 	listen, written := d.address()
-	mine := []string{written, ServerOptions{}.withDefaults(d.OperatorKey()).ServerName}
+	mine := []string{written, ServerOptions{}.withDefaults(d.SignerKey()).ServerName}
 	var locked error
 	for _, c := range claims {
 		s := d.judge(c)

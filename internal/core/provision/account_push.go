@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/base/effect"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 )
 
@@ -34,6 +35,9 @@ func Push(ctx context.Context, nc *nats.Conn, accountJWT string, servers []strin
 	if err != nil {
 		return fmt.Errorf("account JWT: %w", err)
 	}
+	if err := effect.Before(ctx); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, nc.Opts.Timeout)
 	defer cancel()
 	caches, skipped, err := sendJWT(ctx, nc, claimsUpdate, claims.Subject, accountJWT, servers)
@@ -54,6 +58,9 @@ func Push(ctx context.Context, nc *nats.Conn, accountJWT string, servers []strin
 // PushToRunning sends an account's JWT to however many servers run, and waits until all that answer a lookup return it. nc may have the
 // permission for all accounts, or for this one only.
 func PushToRunning(ctx context.Context, nc *nats.Conn, account, accountJWT string) error {
+	if err := effect.Before(ctx); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, nc.Opts.Timeout)
 	defer cancel()
 	_, _, err := sendJWT(ctx, nc, fmt.Sprintf(oneUpdate, account), account, accountJWT, nil)

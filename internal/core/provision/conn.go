@@ -19,6 +19,7 @@ import (
 type Conn struct {
 	nc     *nats.Conn
 	denied chan error
+	batch  int // for the built-in provisioner, see [batches]
 
 	streamsRead map[string]*streamInfo // cache of stream info for one holder's plan; nil disables it
 }

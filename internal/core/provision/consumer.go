@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
@@ -15,10 +16,10 @@ import (
 )
 
 // consumers plans the durables that are created with the space.
-func (p *planner) consumers(ctx context.Context) error {
+func (p *planner) consumers(ctx context.Context, declared []*contract.Consumer) error {
 	first := len(p.actions)
-	for _, d := range sorted.Values(p.space.Contract.Consumers) {
-		if !d.Standing || !p.here(d.Resource) {
+	for _, d := range declared {
+		if !d.Standing {
 			continue
 		}
 		if err := p.durable(ctx, d, p.scope, 0); err != nil {
@@ -46,6 +47,9 @@ func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.
 	owner := p.store(stream).Ownership
 	var actual *ConsumerInfo
 	if p.conn != nil && owner != Remote && owner != Absent {
+		if err := p.turnTo(ctx, a.Name); err != nil {
+			return err
+		}
 		if actual, err = p.conn.consumer(ctx, stream, name); err != nil {
 			return err
 		}
@@ -57,7 +61,7 @@ func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.
 	}
 	verb := "create"
 	a.apply = func(ctx context.Context) error {
-		c, err := p.lazy(ctx)
+		c, err := p.lazy(ctx, stream+"/"+name)
 		if err != nil {
 			return err
 		}
@@ -80,10 +84,13 @@ func (p *planner) setReplicas(ctx context.Context, d *contract.Consumer, declare
 		return nil
 	}
 	for _, r := range sorted.Values(p.space.Contract.Resources) {
-		if r.FormerRetention == "" || p.conn == nil || !p.here(r.ID) {
+		if r.FormerRetention == "" || p.conn == nil || p.scope.Account(r.ID) != p.account {
 			continue
 		}
 		name, err := p.scope.StreamName(r.ID)
+		if err == nil {
+			err = p.turnTo(ctx, name)
+		}
 		if err != nil {
 			return err
 		}
@@ -145,29 +152,28 @@ func (c *Conn) consumer(ctx context.Context, stream, name string) (*ConsumerInfo
 	return info, nil
 }
 
-// consumerRole is the role that lists or deletes consumers. In a policy that is the provisioner, see [WithConsumerGrants].
-func (s *Session) consumerRole(usual string) string {
+// consumerConn returns a connection that lists or deletes consumers. In a policy that is the provisioner's, see [ConsumerRequests].
+func (s *Session) consumerConn(ctx context.Context, account, usual string) (*Conn, error) {
 	if s.space.Contract.Policy {
-		return contract.RoleProvision
+		return s.conn(ctx, account, "")
 	}
-	return usual
+	return s.connAs(ctx, account, usual)
 }
 
-// WithConsumerGrants returns a policy whose provisioner may inspect all streams and consumers and, if deletes is true, delete consumers.
-// Wildcards are needed because a consumer can still exist after its line was removed from the policy.
-func WithConsumerGrants(policy *contract.Contract, deletes bool) *contract.Contract {
-	requests, out := []string{"CONSUMER.LIST.>", "STREAM.INFO.>"}, *policy
+// ConsumerRequests returns the requests with which a policy's provisioner inspects all streams and consumers and, if deletes is true,
+// deletes consumers. Wildcards are needed because a consumer can still exist after its line was removed from the policy.
+func ConsumerRequests(deletes bool) []string {
+	requests := []string{"CONSUMER.LIST.>", "STREAM.INFO.>"}
 	if deletes {
 		requests = append(requests, "CONSUMER.DELETE.>")
 	}
-	topology, _ := policy.Topology("")
-	for _, account := range topology.Accounts {
-		for _, request := range requests {
-			out.Rows = append(slices.Clip(out.Rows), &contract.Row{ID: "BASE-CONSUMERS", Builtin: true, Account: account,
-				Profiles: []string{policy.Roles[contract.RoleProvision]}, Op: contract.Op{Kind: contract.OpAPI, Subject: contract.Lit(request)}})
-		}
-	}
-	return &out
+	return requests
+}
+
+func (sp *Space) requestRows() []*contract.Row {
+	return slice.Map(sp.Requests, func(request string) *contract.Row {
+		return &contract.Row{ID: "BASE-CONSUMERS", Builtin: true, Op: contract.Op{Kind: contract.OpAPI, Subject: contract.Lit(request)}}
+	})
 }
 
 // Consumers reads the configuration of every consumer of a stream.
@@ -181,7 +187,7 @@ func (s *Session) Consumers(ctx context.Context, account, stream string) (config
 
 // ConsumerInfos reads every consumer of a stream.
 func (s *Session) ConsumerInfos(ctx context.Context, account, stream string) ([]ConsumerInfo, error) {
-	c, err := s.connAs(ctx, account, s.consumerRole(contract.RoleInspect))
+	c, err := s.consumerConn(ctx, account, contract.RoleInspect)
 	if err != nil {
 		return nil, err
 	}
@@ -209,7 +215,7 @@ func (s *Session) ConsumerInfos(ctx context.Context, account, stream string) ([]
 func (s *Session) DeleteConsumer(account, stream, name string) Action {
 	a := Action{Kind: KindConsumer, Name: stream + "/" + name, Account: account, Action: Delete, Diff: []string{}}
 	a.apply = func(ctx context.Context) error {
-		c, err := s.connAs(ctx, account, s.consumerRole(contract.RoleTeardown))
+		c, err := s.consumerConn(ctx, account, contract.RoleTeardown)
 		if err != nil {
 			return err
 		}

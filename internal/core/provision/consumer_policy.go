@@ -131,11 +131,11 @@ func refiltered(actual, declared resources.Config) resources.Config {
 
 // refilter updates a consumer, unless it is no longer as the plan saw it.
 func (p *planner) refilter(ctx context.Context, stream string, d *Durable, planned resources.Config) error {
-	c, err := p.lazy(ctx)
+	name := fmt.Sprint(planned["name"])
+	c, err := p.lazy(ctx, stream+"/"+name)
 	if err != nil {
 		return err
 	}
-	name := fmt.Sprint(planned["name"])
 	now, err := c.consumer(ctx, stream, name)
 	switch {
 	case err != nil:

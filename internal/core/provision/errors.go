@@ -46,8 +46,8 @@ var remedies = map[int]string{
 	jsapi.CodeNoResources: "free space where the broker keeps its stores, or raise max_ha_assets in the limits of its jetstream block where that " +
 		"is reached; then run it again: finished steps are kept",
 	jsapi.CodeNoMemory:      "raise max_memory_store in the server's jetstream block, or the memory of the account; then run it again",
-	jsapi.CodeAccountFull:   "the account is at its limit of stored bytes: cotalctl provision space NAME brings its limits up to date",
-	jsapi.CodeMostStreams:   "the account is at its limit of streams: cotalctl provision space NAME brings its limits up to date",
+	jsapi.CodeAccountFull:   "the account is at its limit of stored bytes: raise that in the policy; for a contract, cotalctl provision space NAME resets it",
+	jsapi.CodeMostStreams:   "the account is at its limit of streams: raise that in the policy; for a contract, cotalctl provision space NAME resets it",
 	jsapi.CodeMostConsumers: hintConsumers,
 	jsapi.CodeNoPeers:       "the cluster needs as many servers with JetStream, and with room, as there are replicas: add one, or ask for fewer with --replicas",
 	jsapi.CodeNoCluster:     "more than one replica needs a cluster: name its servers with --server, or ask for --replicas 1",

@@ -45,7 +45,7 @@ func (s *Session) PlanLifecycle(ctx context.Context, name string, in compile.Inp
 		if p.conn, err = l.conn(ctx, p.account); err != nil {
 			return err
 		}
-		p.lazy = func(ctx context.Context) (*Conn, error) { return l.conn(ctx, p.account) }
+		p.lazy = func(ctx context.Context, _ string) (*Conn, error) { return l.conn(ctx, p.account) }
 		if err := p.durable(ctx, c, scope, frontiers[c.Resource]); err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/cotalctl/cotalctl/internal/base/effect"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
@@ -132,6 +133,11 @@ func (p *Plan) Apply(ctx context.Context, after func(Action)) error {
 	for _, a := range p.Actions {
 		if a.apply == nil || a.Action == None {
 			continue
+		}
+		if done+len(growing) == 0 {
+			if err := effect.Before(ctx); err != nil {
+				return err
+			}
 		}
 		err := a.apply(ctx)
 		if a.growth != nil && (err == nil || timedOut(ctx, err)) {

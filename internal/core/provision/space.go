@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
@@ -24,6 +25,7 @@ type Space struct {
 	Adopt    []string          // policy only: existing streams, and consumers as STREAM/NAME, to take over
 	Single   bool              // policy only: use one replica, whatever is declared
 	Servers  int               // policy only: number of servers; 0 if unknown
+	Requests []string          // policy only: further JetStream API requests that the provisioner may send; see [ConsumerRequests]
 	// MadeUnmarked reports whether a policy made the consumer STREAM/NAME before cotalctl marked its consumers. It may be nil.
 	MadeUnmarked func(name string, actual resources.Config) bool
 	// Standstill is how long to wait for new replicas without progress. 0 means a minute, or the connect timeout if that is longer.
@@ -51,16 +53,29 @@ type planner struct {
 	scope   *compile.Scope
 	account string
 	conn    *Conn
-	lazy    func(context.Context) (*Conn, error) // connects when the plan is applied
+	// lazy returns a connection that may read and change what an [Action] of this name is about. It may close the last one.
+	lazy    func(ctx context.Context, name string) (*Conn, error)
 	actions []Action
+
+	resources []*contract.Resource // those of the account, sorted by id
+	stores    map[string]*Store    // policy only: by stream
+}
+
+// turnTo makes p.conn fit for the name of an [Action], unless it is nil.
+func (p *planner) turnTo(ctx context.Context, name string) (err error) {
+	if p.conn != nil {
+		p.conn, err = p.lazy(ctx, name)
+	}
+	return err
 }
 
 // Session holds the connections of its plans, opened when first needed.
 type Session struct {
-	space  *Space
-	conns  map[string]*Conn          // keyed by role and account
-	pinned []*Conn                   // each works for only one user's lifecycle
-	shared map[[2]string]*sharedConn // keyed by profile and account; may be nil, see ShareConnections
+	space   *Space
+	conns   map[string]*Conn          // keyed by role and account
+	batches map[string]*batches       // by account; nil until needed, and unless the provisioner is built in
+	pinned  []*Conn                   // each works for only one user's lifecycle
+	shared  map[[2]string]*sharedConn // keyed by profile and account; may be nil, see ShareConnections
 }
 
 // Open returns a session; Close it after the plan is applied.
@@ -85,10 +100,31 @@ func (s *Session) CloseHolders() {
 	s.pinned = nil
 }
 
-// conn returns a connection to an account with the provisioning profile. It reconnects if the server closed the last one, as it does when
-// the credential expires.
-func (s *Session) conn(ctx context.Context, account string) (*Conn, error) {
-	return s.connAs(ctx, account, contract.RoleProvision)
+// conn returns a connection to an account with the provisioning profile. name is that of an [Action], or "" for requests about the whole
+// account. It reconnects if the server closed the last one, as it does when the credential expires, or if name is in another batch.
+func (s *Session) conn(ctx context.Context, account, name string) (*Conn, error) {
+	if p := s.space.Contract.Profiles[s.space.Contract.Roles[contract.RoleProvision]]; p == nil || !p.Builtin {
+		return s.connAs(ctx, account, contract.RoleProvision)
+	}
+	if s.batches == nil {
+		scope, err := s.space.scope()
+		if err == nil {
+			s.batches, err = s.space.splitRows(scope)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	key, position := contract.RoleProvision+"/"+account, s.batches[account].position[name]
+	if c := s.conns[key]; c != nil && !c.nc.IsClosed() && (name == "" || c.batch == position/batchSize) {
+		return c, nil
+	}
+	s.conns[key].Close()
+	c, err := s.space.connect(ctx, account, contract.RoleProvision, append(s.batches[account].of(position/batchSize), s.space.requestRows()...)...)
+	if err == nil {
+		c.batch, s.conns[key] = position/batchSize, c
+	}
+	return c, err
 }
 
 func (s *Session) connAs(ctx context.Context, account, role string) (*Conn, error) {
@@ -104,10 +140,10 @@ func (s *Session) connAs(ctx context.Context, account, role string) (*Conn, erro
 	return c, nil
 }
 
-// connect connects to an account with the profile that the contract assigns to role.
-func (sp *Space) connect(ctx context.Context, account, role string) (*Conn, error) {
+// connect connects to an account with the profile that the contract assigns to role. Any rows replace those of the profile.
+func (sp *Space) connect(ctx context.Context, account, role string, rows ...*contract.Row) (*Conn, error) {
 	profile := sp.Contract.Roles[role]
-	c, err := sp.Connect(ctx, account, profile, compile.Input{Values: map[string]any{compile.SpaceParam: sp.Name}})
+	c, err := sp.Connect(ctx, account, profile, compile.Input{Values: map[string]any{compile.SpaceParam: sp.Name}, Rows: rows})
 	if err != nil {
 		return nil, fmt.Errorf("connect to account %s as %s: %w", account, profile, err)
 	}
@@ -122,21 +158,23 @@ func (s *Session) Plan(ctx context.Context, fresh []string) (*Plan, error) {
 		return nil, err
 	}
 	plan := &Plan{Schema: PlanSchema, Space: s.space.Name, Actions: []Action{}}
+	stores := slice.Group(sorted.Values(s.space.Contract.Resources), func(r *contract.Resource) string { return scope.Account(r.ID) })
+	consumers := slice.Group(sorted.Values(s.space.Contract.Consumers), func(d *contract.Consumer) string { return scope.Account(d.Resource) })
 	for _, account := range s.space.Topology.Accounts {
-		p := &planner{space: s.space, scope: scope, account: account}
-		if p.nothing() && !s.space.Contract.Policy {
+		p := &planner{space: s.space, scope: scope, account: account, resources: stores[account]}
+		if p.resources == nil && !s.space.Contract.Policy {
 			continue // nothing to provision, so no credential is needed
 		}
-		p.lazy = func(ctx context.Context) (*Conn, error) { return s.conn(ctx, account) }
+		p.lazy = func(ctx context.Context, name string) (*Conn, error) { return s.conn(ctx, account, name) }
 		if !slices.Contains(fresh, account) {
-			if p.conn, err = s.conn(ctx, account); err != nil {
+			if p.conn, err = s.conn(ctx, account, ""); err != nil {
 				return nil, err
 			}
 		}
-		if err := p.resources(ctx); err != nil {
+		if err := p.streams(ctx); err != nil {
 			return nil, err
 		}
-		if err := p.consumers(ctx); err != nil {
+		if err := p.consumers(ctx, consumers[account]); err != nil {
 			return nil, err
 		}
 		if err := p.records(ctx); err != nil {
@@ -147,24 +185,9 @@ func (s *Session) Plan(ctx context.Context, fresh []string) (*Plan, error) {
 	return plan, nil
 }
 
-// nothing reports whether the account has no declared stream or bucket, and hence no durable or initial record.
-func (p *planner) nothing() bool {
-	for id := range p.space.Contract.Resources {
-		if p.here(id) {
-			return false
-		}
-	}
-	return true
-}
-
-func (p *planner) here(id string) bool { return p.scope.Account(id) == p.account }
-
 // records plans the initial entries of buckets. An entry that exists is left alone: from then on it belongs to its writers.
 func (p *planner) records(ctx context.Context) error {
-	for _, r := range sorted.Values(p.space.Contract.Resources) {
-		if !p.here(r.ID) {
-			continue
-		}
+	for _, r := range p.resources {
 		for i := range r.Initial {
 			if err := p.record(ctx, r, &r.Initial[i]); err != nil {
 				return fmt.Errorf("%s: resource %s: %w", r.Initial[i].Pos, r.ID, err)
@@ -193,7 +216,9 @@ func (p *planner) record(ctx context.Context, r *contract.Resource, initial *con
 	}
 	a := Action{Kind: KindRecord, Name: bucket + "/" + key, Account: p.account, Action: Create, Diff: []string{}}
 	var existing *row
-	if p.conn != nil {
+	if err := p.turnTo(ctx, "KV_"+bucket); err != nil {
+		return err
+	} else if p.conn != nil {
 		if existing, err = p.conn.get(ctx, bucket, key); err != nil && jsapi.CodeOf(err) != jsapi.CodeNoStream {
 			return err
 		}
@@ -202,7 +227,7 @@ func (p *planner) record(ctx context.Context, r *contract.Resource, initial *con
 		}
 	}
 	a.apply = func(ctx context.Context) error {
-		c, err := p.lazy(ctx)
+		c, err := p.lazy(ctx, "KV_"+bucket)
 		if err != nil {
 			return err
 		}

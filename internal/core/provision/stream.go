@@ -6,20 +6,16 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
-func (p *planner) resources(ctx context.Context) error {
+func (p *planner) streams(ctx context.Context) error {
 	if p.space.Contract.Policy {
 		return p.policyResources(ctx)
 	}
-	for _, r := range sorted.Values(p.space.Contract.Resources) {
-		if !p.here(r.ID) {
-			continue
-		}
+	for _, r := range p.resources {
 		if err := p.resource(ctx, r); err != nil {
 			return fmt.Errorf("%s: resource %s: %w", r.Pos, r.ID, err)
 		}
@@ -33,7 +29,9 @@ func (p *planner) resource(ctx context.Context, r *contract.Resource) error {
 		return err
 	}
 	var actual *streamInfo
-	if p.conn != nil {
+	if err := p.turnTo(ctx, declared["name"].(string)); err != nil {
+		return err
+	} else if p.conn != nil {
 		if actual, err = p.conn.stream(ctx, declared["name"].(string)); err != nil {
 			return err
 		}
@@ -159,7 +157,7 @@ func (c *Conn) streamOnce(ctx context.Context, name string) (*streamInfo, error)
 }
 
 func (p *planner) write(ctx context.Context, verb, name string, declared resources.Config) error {
-	c, err := p.lazy(ctx)
+	c, err := p.lazy(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -169,7 +167,7 @@ func (p *planner) write(ctx context.Context, verb, name string, declared resourc
 // raise adds replicas to a stream that may not otherwise be updated. The update permission covers all settings, so raise uses a separate
 // profile for this one request. It sends the stream's current configuration with only the replicas changed.
 func (p *planner) raise(ctx context.Context, name string, declared resources.Config) error {
-	c, err := p.lazy(ctx)
+	c, err := p.lazy(ctx, name)
 	if err != nil {
 		return err
 	}

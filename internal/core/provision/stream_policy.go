@@ -76,10 +76,7 @@ func (p *planner) policyResources(ctx context.Context) error {
 		return err
 	}
 	declared := map[string]resources.Config{}
-	for _, r := range sorted.Values(p.space.Contract.Resources) {
-		if !p.here(r.ID) {
-			continue
-		}
+	for _, r := range p.resources {
 		config, err := resources.StreamConfig(p.scope, r, p.space.Replicas)
 		if err != nil {
 			return fmt.Errorf("%s: resource %s: %w", r.Pos, r.ID, err)
@@ -95,6 +92,10 @@ func (p *planner) policyResources(ctx context.Context) error {
 			p.leave(name, Undeclared, info)
 		}
 	}
+	p.stores = map[string]*Store{}
+	for _, a := range p.actions {
+		p.stores[a.Name] = a.Store
+	}
 	p.refuseOverlaps(declared)
 	// Updates come before creates: a new stream may take over subjects that an existing one gives up.
 	slices.SortStableFunc(p.actions, func(a, b Action) int { return cmp.Compare(b.Action, a.Action) })
@@ -104,10 +105,17 @@ func (p *planner) policyResources(ctx context.Context) error {
 
 // orderUpdates moves a stream that gives up a subject ahead of the stream that takes it. It refuses a cycle.
 func (p *planner) orderUpdates(declared map[string]resources.Config) {
+	var holding subject.Table[string]
+	waiting := map[string]bool{}
+	for _, a := range p.actions {
+		if waiting[a.Name] = a.Action == Update; waiting[a.Name] {
+			holding.Add(a.Name, a.Store.Actual.Patterns("subjects")...)
+		}
+	}
 	for rest := p.actions; len(rest) > 0 && rest[0].Action == Update; rest = rest[1:] {
 		next := slices.IndexFunc(rest, func(a Action) bool {
-			return a.Action == Update && !slices.ContainsFunc(rest, func(b Action) bool {
-				return b.Action == Update && b.Name != a.Name && sharesSubjects(declared[a.Name], b.Store.Actual)
+			return a.Action == Update && !slices.ContainsFunc(holding.Overlapping(declared[a.Name].Patterns("subjects")...), func(other string) bool {
+				return other != a.Name && waiting[other]
 			})
 		})
 		if next < 0 {
@@ -115,6 +123,7 @@ func (p *planner) orderUpdates(declared map[string]resources.Config) {
 			return
 		}
 		rest[0], rest[next] = rest[next], rest[0]
+		delete(waiting, rest[0].Name)
 	}
 }
 
@@ -193,26 +202,23 @@ func (p *planner) leave(name string, why Ownership, info *streamInfo) *Store {
 
 // store returns the plan's Store for a stream. Only a policy's plan has these; for any other contract, every stream counts as Owned.
 func (p *planner) store(stream string) *Store {
-	if i := slices.IndexFunc(p.actions, func(a Action) bool { return a.Name == stream && a.Store != nil }); i >= 0 {
-		return p.actions[i].Store
-	}
-	return &Store{Ownership: Owned}
+	return cmp.Or(p.stores[stream], &Store{Ownership: Owned})
 }
 
 // refuseOverlaps refuses declared subjects that an unchanged stream already captures. Otherwise the server would refuse them mid-run.
 func (p *planner) refuseOverlaps(declared map[string]resources.Config) {
-	for i := range p.actions {
-		a := &p.actions[i]
-		for _, other := range p.actions {
-			if a.Action != None && other.apply == nil && sharesSubjects(declared[a.Name], other.Store.Actual) {
-				a.Action, a.Reason = Refuse, "its subjects overlap those of stream "+other.Name+": change or remove that one first"
-			}
+	var unchanged subject.Table[string]
+	for _, a := range p.actions {
+		if a.apply == nil {
+			unchanged.Add(a.Name, a.Store.Actual.Patterns("subjects")...)
 		}
 	}
-}
-
-func sharesSubjects(a, b resources.Config) bool {
-	return subject.AnyOverlap(a.Patterns("subjects"), b.Patterns("subjects"))
+	for i := range p.actions {
+		a := &p.actions[i]
+		if others := unchanged.Overlapping(declared[a.Name].Patterns("subjects")...); a.Action != None && others != nil {
+			a.Action, a.Reason = Refuse, "its subjects overlap those of stream "+others[len(others)-1]+": change or remove that one first"
+		}
+	}
 }
 
 // streams reads every stream of the account, by name. It returns none if c is nil, which means that the account does not exist yet.
@@ -242,7 +248,7 @@ func (c *Conn) streams(ctx context.Context) (map[string]*streamInfo, error) {
 // HoldsOthers reports whether a stream has messages on subjects that it no longer captures, as happens after a subject is removed from its
 // configuration. After an error it returns true.
 func (s *Session) HoldsOthers(ctx context.Context, account string, config resources.Config) bool {
-	c, err := s.conn(ctx, account)
+	c, err := s.conn(ctx, account, "")
 	all, within := math.MaxInt, 0
 	for _, filter := range config.Patterns("subjects") {
 		var info struct {

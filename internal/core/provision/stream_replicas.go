@@ -104,7 +104,7 @@ func (p *planner) follow(a *Action, actual *streamInfo, changes []resources.Chan
 	}
 	a.growth = &growth{declared: declared, want: want, left: math.MaxInt64, patience: p.space.Standstill}
 	a.growth.poll = func(ctx context.Context) (*streamInfo, error) {
-		c, err := p.lazy(ctx)
+		c, err := p.lazy(ctx, name)
 		if err != nil {
 			return nil, err
 		}

@@ -1,6 +1,7 @@
 package space
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -10,9 +11,11 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
@@ -22,8 +25,45 @@ import (
 type accountUpdate struct {
 	*Space
 	edit     accountEdit
-	accounts []accountState // filled by inspectAccounts
-	shareErr error          // from the AccountSpec.Claims callback, which cannot return one
+	accounts []accountState           // filled by inspectAccounts
+	shareErr error                    // from the AccountSpec.Claims callback, which cannot return one
+	parts    map[string]*accountParts // by account; filled on first use
+}
+
+// accountParts is what the contract and the record put into one account.
+type accountParts struct {
+	logins   Logins
+	passages []jwtplan.Passage // those that it exports or imports
+	scoped   []keydir.ScopedKey
+}
+
+// partsOf deals out profiles, exports and scoped keys to all accounts at once, and returns those of one.
+func (u *accountUpdate) partsOf(account string) *accountParts {
+	first := u.parts == nil
+	if first {
+		u.parts = map[string]*accountParts{}
+	}
+	of := func(name string) *accountParts {
+		u.parts[name] = cmp.Or(u.parts[name], &accountParts{})
+		return u.parts[name]
+	}
+	if !first {
+		return of(account)
+	}
+	for _, p := range u.contract.Profiles {
+		for _, name := range compile.Accounts(u.contract, u.topology, p) {
+			of(name).logins.add(p)
+		}
+	}
+	passages, err := jwtplan.Passages(u.contract, u.topology, u.name)
+	u.shareErr = errors.Join(u.shareErr, err)
+	for _, x := range passages {
+		of(x.From).passages, of(x.To).passages = append(of(x.From).passages, x), append(of(x.To).passages, x)
+	}
+	for _, k := range u.info.Scoped {
+		of(k.Account).scoped = append(of(k.Account).scoped, k)
+	}
+	return of(account)
 }
 
 // planAccounts inspects every account of the space for an edit.
@@ -105,9 +145,11 @@ func (u *accountUpdate) inspectAccounts() error {
 	if err := u.checkCalloutName(); err != nil {
 		return err
 	}
-	u.accounts = nil
+	u.accounts, u.parts = nil, nil
+	most := u.maxPayload()
 	for _, name := range u.topology.Accounts {
 		acc := accountState{name: name, spec: u.accountSpec(name), change: keydir.Create, fresh: true}
+		acc.spec.MaxJWT = most
 		if u.dir != nil {
 			if err := u.inspect(&acc); err != nil {
 				return err
@@ -162,12 +204,17 @@ func (s *Space) lookUp(acc *accountState, held *keydir.Account) error {
 	}
 	acc.fresh = !slices.ContainsFunc(acc.spec.Held, func(token string) bool { return token != "" })
 	acc.had, acc.stale = held, !slices.Equal(acc.spec.Held, []string{held.JWT})
-	if s.system != nil {
-		acc.spec.MaxJWT = int(s.system.MaxPayload())
-	} else if s.broker != nil {
-		acc.spec.MaxJWT = s.dir.ConfigOptions().MaxPayload
-	}
 	return nil
+}
+
+// maxPayload returns the largest message that the servers accept, or 0 if no server was reached.
+func (s *Space) maxPayload() int {
+	if s.system != nil {
+		return int(s.system.MaxPayload())
+	} else if s.broker != nil {
+		return s.dir.ConfigOptions().MaxPayload
+	}
+	return 0
 }
 
 // checkNeverCreated refuses to create an account for a space that is already provisioned. space.yaml is written after the accounts, so the
@@ -203,7 +250,10 @@ func (u *accountUpdate) accountSpec(name string) keydir.AccountSpec {
 		Reclaim: u.edit.reclaim, Adopt: u.edit.adopt,
 		Claims: func(claims *jwt.AccountClaims) {
 			if !u.unread {
-				LoginsOf(u.contract, u.topology, name).allow(claims)
+				u.partsOf(name).logins.allow(claims)
+				for key, limit := range u.topology.Limits[name] {
+					*jwtplan.LimitIn(claims, key) = limit.Value
+				}
 				u.shareErr = errors.Join(u.shareErr, u.share(name, claims), u.scopes(name, claims))
 			}
 			for _, i := range u.edit.outdated {

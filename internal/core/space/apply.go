@@ -18,7 +18,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
 
 // Target is a space directory as the target of apply. A policy is applied to the space that has the policy's name.
@@ -52,6 +51,9 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 	s.topology, _ = s.contract.Topology("")
 	where := show.Path(t.Dir)
 	if isVacant(t.Dir) {
+		if _, err := jwtplan.CheckSize(req.Policy, 0); err != nil { // before the directory is made
+			return nil, err
+		}
 		where += " (new, with an operator of its own)"
 	}
 	r := &Rollout{plan: apply.NewPlan(s.name, where), req: req, s: &accountUpdate{Space: s, edit: accountEdit{reclaim: true}},
@@ -59,8 +61,8 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 	if err := errors.Join(CheckName(s.contract, s.name), s.checkDirMade()); err != nil {
 		return nil, err
 	}
-	if err := target.InTurn(s.openDir, r.readRecord, r.noteOthers, r.connect, r.checkHistory, r.planProfiles, r.planUsers, r.planAccounts, r.planSystem,
-		r.planStores, r.planRecord); err != nil {
+	if err := target.InTurn(s.openDir, r.readRecord, r.noteOthers, r.connect, r.checkHistory, r.planProfiles, r.planUsers, r.planAccounts,
+		r.planLimits, r.planSystem, r.planStores, r.planRecord); err != nil {
 		r.Close()
 		return nil, err
 	}
@@ -72,6 +74,9 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 
 // Plan implements target.Rollout.
 func (r *Rollout) Plan() *apply.Plan { return r.plan }
+
+// Holders implements target.Rollout.
+func (r *Rollout) Holders() map[string]apply.Credential { return r.planner.Holders() }
 
 // Close unlocks the directory and ends the connections.
 func (r *Rollout) Close() {
@@ -122,7 +127,7 @@ func (r *Rollout) keepAccounts() error {
 	for i, name := range was.Accounts {
 		if (i > 0) != slices.Contains(further, name) {
 			return exit.Refused(fmt.Errorf("account %s was removed or moved in the list, but apply never deletes an account", name),
-				"begin the list with accounts: ["+strings.Join(was.Accounts, ", ")+"]; an account without profiles admits no user")
+				"begin the accounts with "+strings.Join(was.Accounts, ", ")+"; an account without profiles admits no user")
 		}
 	}
 	r.s.edit.added = slices.DeleteFunc(slices.Clone(further), func(name string) bool { return slices.Contains(was.Accounts, name) })
@@ -175,9 +180,7 @@ func (r *Rollout) planStores() (err error) {
 		return err
 	}
 	s, sp := r.s, r.s.space()
-	if s.dialer != nil {
-		s.dialer.contract = provision.WithConsumerGrants(s.contract, r.req.DeleteConsumers)
-	}
+	s.env.keys = map[string]signingKey{}       // apply replaces no account's own key, and needs it for each batch of stores
 	offline := s.dir == nil || s.broker != nil // only the directory's own stores change
 	sp.Single, sp.Servers = offline, len(s.servers)
 	if offline {
@@ -188,6 +191,7 @@ func (r *Rollout) planStores() (err error) {
 	if err = r.stores.Compare(sp, s.freshAccounts()); err == nil && !r.stores.Exist() {
 		s.info.Replicas = sp.Replicas
 	}
+	r.judgeStores(err)
 	return r.stores.Refuse(err)
 }
 

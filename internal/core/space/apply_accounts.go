@@ -90,7 +90,7 @@ func (r *Rollout) heldClaims(acc *accountState) []*jwt.AccountClaims {
 				"a server does not have the policy as last applied, so the account needs a push")
 			continue
 		}
-		for _, k := range r.s.info.Scoped {
+		for _, k := range r.s.partsOf(acc.name).scoped {
 			r.planner.NoteDrift(k.Profile, jwtplan.ScopeIn(acc.had.Claims, k.Key), jwtplan.ScopeIn(claims, k.Key))
 		}
 	}
@@ -100,7 +100,7 @@ func (r *Rollout) heldClaims(acc *accountState) []*jwt.AccountClaims {
 // planScopes finds the keys whose scope changes, and counts their connected users.
 func (r *Rollout) planScopes(acc *accountState, held []*jwt.AccountClaims) error {
 	changed := map[string]string{} // profiles, by key
-	for _, k := range r.s.info.Scoped {
+	for _, k := range r.s.partsOf(acc.name).scoped {
 		had := jwtplan.ScopeIn(acc.had.Claims, k.Key)
 		if had == nil {
 			continue

@@ -1,15 +1,17 @@
 package space
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
-	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
@@ -21,7 +23,8 @@ import (
 // planProfiles decides which scoped keys the space keeps, gets and loses.
 func (r *Rollout) planProfiles() error {
 	s, p := r.s, r.planner
-	p.Keys, p.Usable, p.OwnSystemKeys = s.info.Scoped, s.usable, true
+	p.AddKeys(s.info.Scoped...)
+	p.MaxJWT, p.Usable, p.OwnSystemKeys = s.maxPayload(), s.usable, true
 	p.NewKey = func(string) (string, error) {
 		key, public, err := s.newSigningKey()
 		if err == nil {
@@ -30,7 +33,7 @@ func (r *Rollout) planProfiles() error {
 		return public, err
 	}
 	err := target.InTurn(r.readAccounts, p.PlanProfiles)
-	s.info.Scoped, s.edit.dropped = p.Keys, p.Dropped
+	s.info.Scoped, s.edit.dropped = p.Keys(), p.Dropped
 	return err
 }
 
@@ -46,6 +49,7 @@ func (r *Rollout) readAccounts() error {
 	}
 	p.Issued = slices.DeleteFunc(slices.Clone(records), func(i keydir.Issued) bool { return !s.signedBySystemKey(i) })
 	p.System = s.dir.SystemAccount()
+	byAccount := slice.Group(records, func(i keydir.Issued) string { return i.Account })
 	for _, name := range s.topology.Accounts {
 		acc, err := s.account(name)
 		if errors.Is(err, keydir.ErrNotFound) {
@@ -54,7 +58,7 @@ func (r *Rollout) readAccounts() error {
 			return err
 		}
 		p.Accounts[acc.Public] = &jwtplan.Account{Claims: acc.Claims, Signing: acc.Signing}
-		for _, i := range records {
+		for _, i := range byAccount[acc.Public] {
 			if acc.Claims.SigningKeys.Contains(i.Issuer) && !jwtplan.IsRevoked(acc.Claims.Revocations, i) {
 				p.Issued = append(p.Issued, i)
 			}
@@ -110,27 +114,32 @@ func (r *Rollout) readRoster() (err error) {
 	return nil
 }
 
-func (s *Space) userSigner(id jwtplan.SignerID) (*jwtplan.Signer, error) {
-	var (
-		key nkeys.KeyPair
-		acc *keydir.Account
-		err error
-	)
-	if account := keydir.AccountID(s.topology.Accounts, id.Account); id.Scoped == "" {
-		key, acc, err = s.dir.SigningKey(s.name, account)
-	} else {
-		key, acc, _, err = s.dir.ScopedSigner(s.name, account, id.Scoped)
+// userSigners returns a function that opens the signing keys of the space. It reads each account once.
+func (s *Space) userSigners() func(jwtplan.SignerID) (*jwtplan.Signer, error) {
+	accounts := map[string]*keydir.Account{}
+	return func(id jwtplan.SignerID) (_ *jwtplan.Signer, err error) {
+		acc := accounts[id.Account]
+		if acc == nil {
+			if acc, err = s.account(id.Account); err != nil {
+				return nil, err
+			}
+			accounts[id.Account] = acc
+		}
+		if id.Scoped != "" && jwtplan.ScopeIn(acc.Claims, id.Scoped) == nil { // its users would have no limits
+			return nil, fmt.Errorf("account %s: scoped signing key %s: %w", acc.Name, id.Scoped, keydir.ErrNotFound)
+		}
+		key, err := s.dir.SignerOf(acc, cmp.Or(id.Scoped, acc.Signing))
+		if err != nil {
+			return nil, err
+		}
+		defer key.Wipe()
+		issuer, err := credential.IssuerFrom(key, acc.Public)
+		return &jwtplan.Signer{Issuer: issuer, Revoked: acc.Claims.Revocations}, err
 	}
-	if err != nil {
-		return nil, err
-	}
-	defer key.Wipe()
-	issuer, err := credential.IssuerFrom(key, acc.Public)
-	return &jwtplan.Signer{Issuer: issuer, Revoked: acc.Claims.Revocations}, err
 }
 
 func (r *Rollout) issueUsers() error {
-	if err := r.planner.Mint(r.s.userSigner); err != nil {
+	if err := r.planner.Mint(r.s.userSigners()); err != nil {
 		return err
 	}
 	return target.InTurn(r.writeRoster, r.planner.WriteFiles, r.planner.RemoveEndedFiles)

@@ -21,11 +21,13 @@ func LoginsOf(c *contract.Contract, t *contract.Topology, account string) Logins
 	var l Logins
 	for _, p := range c.Profiles {
 		if (p.Bearer() || p.Leaf()) && (account == "" || slices.Contains(compile.Accounts(c, t, p), account)) {
-			l.MQTT, l.Leaf = l.MQTT || p.Bearer(), l.Leaf || p.Leaf()
+			l.add(p)
 		}
 	}
 	return l
 }
+
+func (l *Logins) add(p *contract.Profile) { l.MQTT, l.Leaf = l.MQTT || p.Bearer(), l.Leaf || p.Leaf() }
 
 // allow enables these logins in the claims. Claims are rebuilt with both disabled, so a kind that no profile needs is disabled again.
 func (l Logins) allow(claims *jwt.AccountClaims) {

@@ -12,17 +12,13 @@ import (
 
 // share adds an account's exports and imports from the contract's cross-account rows. Exports are private, so an import needs the
 // exporter's activation token. An import from an account that does not exist yet is left for the next pass.
-func (s *Space) share(account string, claims *jwt.AccountClaims) error {
-	all, err := jwtplan.Passages(s.contract, s.topology, s.name)
-	if err != nil {
-		return err
-	}
-	for _, x := range all {
+func (u *accountUpdate) share(account string, claims *jwt.AccountClaims) error {
+	for _, x := range u.partsOf(account).passages {
 		if account == x.From {
 			addExport(claims, x)
 		}
 		if account == x.To {
-			if err := s.addImport(claims, x); err != nil {
+			if err := u.addImport(claims, x); err != nil {
 				return err
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/mint/fixtures"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
 
 // FloorsFor returns the minimum requirements that the doctor checks for a contract. max_control_line must fit the largest credential among
@@ -47,7 +48,8 @@ func gateChecksOf(ct *contract.Contract) []string {
 func largestSample(ct *contract.Contract, t *contract.Topology) (int, error) {
 	largest := 0
 	err := compile.EachSample(ct, t, func(p *contract.Profile, scope *compile.Scope, err error) error {
-		if err != nil {
+		// The provisioner's rows are never minted all at once. In a policy, the other built-in profiles stay small too.
+		if err != nil || p.Builtin && provision.Batched(ct) && (ct.Policy || p.Name == ct.Roles[contract.RoleProvision]) {
 			return err
 		}
 		for _, account := range compile.Accounts(ct, t, p) {
@@ -59,7 +61,7 @@ func largestSample(ct *contract.Contract, t *contract.Topology) (int, error) {
 			if err != nil {
 				return err
 			}
-			largest = max(largest, doc.ConnectBytes)
+			largest = max(largest, min(doc.ConnectBytes, ct.GateOf(p)+contract.ConnectOverhead)) // mint refuses a larger one
 		}
 		return nil
 	})

@@ -6,7 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
@@ -138,6 +141,9 @@ func (r hosted) restore(env *Env, h *Hosted, broker *embedded.Server) error {
 	}
 	s := &Space{env: env, name: r.Space, contract: r.contract, topology: topology, info: r.SpaceInfo, dir: h.dir, brokerLink: brokerLink{broker: broker}}
 	s.dialer = &dialer{env: env, dir: h.dir, contract: r.contract, topology: topology, space: r.Space, url: broker.ClientURL(), timeout: restoreTime}
+	if pin, _ := broker.Pin(); pin != "" {
+		s.dialer.opts = []nats.Option{connect.Pinned(broker.Pin)}
+	}
 	s.session = s.space().Open()
 	defer s.session.Close()
 	return s.restoreMemory()

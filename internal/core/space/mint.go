@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/effect"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -116,7 +117,9 @@ func (m minting) mint(r MintRequest) (_ *Minted, err error) {
 		return nil, err
 	}
 	if m.record.Plane && Ledgered(m.profile) {
-		return nil, onlyByPlane(m.record.Space, m.profile)
+		return nil, onlyByPlane(m.record.Space, m.profile, activateHint)
+	} else if m.record.Plane && ofInstance(m.profile) {
+		return nil, onlyByPlane(m.record.Space, m.profile, "ask the plane: cotalctl endpoint add NAME -o FILE")
 	}
 	if p := *m.profile; r.MaxPayload > 0 && (p.MaxPayload <= 0 || r.MaxPayload < p.MaxPayload) {
 		p.MaxPayload = r.MaxPayload
@@ -149,9 +152,16 @@ func Ledgered(p *contract.Profile) bool {
 	return p.Trust == contract.TrustUntrusted && slices.Contains(p.Tags, Principal)
 }
 
-func onlyByPlane(space string, p *contract.Profile) error {
+// ofInstance reports whether a profile belongs to an endpoint's instance. The plane has a gate and ledger entries for those too.
+func ofInstance(p *contract.Profile) bool {
+	return slices.Contains(p.Tags, Endpoint) && slices.Contains(p.Tags, Instance) && !slices.Contains(p.Tags, "uid")
+}
+
+const activateHint = "ask the plane: cotalctl principal activate NAME -o FILE"
+
+func onlyByPlane(space string, p *contract.Profile, hint string) error {
 	return exit.Refused(fmt.Errorf("space %s has an authority plane, and a minted %s would have no entry in its ledger", space, p.Name),
-		"ask the plane: cotalctl principal activate NAME -o FILE; see cotalctl explain plane")
+		hint+"; see cotalctl explain plane")
 }
 
 // plain mints a credential that carries its permissions.
@@ -263,7 +273,10 @@ func (m *minting) putOnRecord(all ...*Minted) error {
 	if err := m.dir.AppendLog(m.record.Space, m.env.Now(), logged...); err != nil {
 		return err
 	}
-	return m.dir.RecordIssued(m.record.Space, m.env.Now(), records...)
+	if err := m.dir.RecordIssued(m.record.Space, m.env.Now(), records...); err != nil {
+		return err
+	}
+	return effect.Before(m.env.Context)
 }
 
 // input reads the parameters once, because standard input cannot be read twice. For a policy it reports all missing ones in one error.

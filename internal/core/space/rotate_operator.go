@@ -3,10 +3,16 @@ package space
 import (
 	"errors"
 	"fmt"
+	"os"
 
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/effect"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -15,7 +21,10 @@ import (
 
 // RotateOperator plans to replace the key that signs the directory's accounts. A server trusts the new key only after a restart with the
 // new configuration. The returned function unlocks the directory.
-func RotateOperator(env *Env, req Request) (*Change, func(), error) {
+//
+// With a rootFile, the operator also gets a new root key, whose seed is written only there. If the root was not offline before, that is
+// the only change, and no server needs a restart.
+func RotateOperator(env *Env, req Request, rootFile string) (*Change, func(), error) {
 	d, err := keydir.Open(req.Dir)
 	if errors.Is(err, keydir.ErrNotMade) {
 		return nil, nil, NoDir(req.Dir, keydir.ErrNotMade)
@@ -27,17 +36,15 @@ func RotateOperator(env *Env, req Request) (*Change, func(), error) {
 	if err := s.lock(); err != nil {
 		return nil, nil, err
 	}
-	running, err := d.RunningBroker(env.Context)
-	if err == nil && running != nil {
-		err = exit.Refused(fmt.Errorf("a broker runs on %s: %s", show.Path(req.Dir), connect.Redacted(running.URL)),
-			"stop it first: it would keep trusting the old operator, and refuse every account that the new one signs")
-	}
-	if err == nil && req.Server == "" {
-		err = s.checkNoRemoteServers("")
-	}
-	var change *Change
-	if err = errors.Join(err, allHere(d)); err == nil {
+	change := &Change{Plan: newPlan(""), Told: func() []string { return nil }, Apply: func() error { return nil }}
+	switch {
+	case rootFile == "" && d.RootOffline():
+		err = exit.Refused(errors.New("the root key is offline, and a rotation replaces it too"), "name a file for the new one with --take-root FILE")
+	case rootFile == "" || !d.OneOperatorKey():
 		change, err = s.planOperator()
+	}
+	if err == nil && rootFile != "" {
+		err = s.planRoot(change, rootFile)
 	}
 	if err != nil {
 		s.unlock()
@@ -46,7 +53,50 @@ func RotateOperator(env *Env, req Request) (*Change, func(), error) {
 	return change, s.unlock, nil
 }
 
+// planRoot extends a change so that it ends with a new root key, whose seed is in file.
+func (s *Space) planRoot(change *Change, file string) error {
+	if files.Inside(s.dir.Path(), file) {
+		return exit.Usage(errors.New("--take-root names a file inside the directory"), "name a file that you can move to an offline place")
+	}
+	if _, err := os.Lstat(file); err == nil && s.dir.RootOffline() {
+		return exit.Refused(fmt.Errorf("%s exists, and the root key is already offline", show.Path(file)),
+			"with a new file, this replaces the signing key too, and every server needs a restart")
+	} else if err == nil {
+		return exit.Refused(fmt.Errorf("%s exists", show.Path(file)), "name a new file; it may have the only copy of a key")
+	}
+	change.Plan.Actions = append(change.Plan.Actions, provision.Action{Kind: provision.KindKey, Name: "root key", Action: provision.Create,
+		Diff: []string{"its seed is only in " + show.Path(file) + "; the directory keeps a signing key"}})
+	rotate := change.Apply
+	change.Apply = func() error {
+		root, err := nkeys.CreatePairWithRand(nkeys.PrefixByteOperator, s.env.Rand)
+		if err != nil {
+			return err
+		}
+		defer root.Wipe()
+		seed, _ := root.Seed() // a new pair has one
+		return target.InTurn(func() error { return effect.Before(s.env.Context) }, func() error { return files.Create(file, seed) }, rotate,
+			func() error { return s.dir.SetRoot(root, s.env.Now()) }, s.writeConfig)
+	}
+	return nil
+}
+
+// checkRestartable refuses a new operator while a broker runs on the directory, or while servers elsewhere may be forgotten.
+func (s *Space) checkRestartable() error {
+	running, err := s.dir.RunningBroker(s.env.Context)
+	if err == nil && running != nil {
+		err = exit.Refused(fmt.Errorf("a broker runs on %s: %s", show.Path(s.req.Dir), connect.Redacted(running.URL)),
+			"stop it first: it would keep trusting the old operator, and refuse every account that the new one signs")
+	}
+	if err == nil && s.req.Server == "" {
+		err = s.checkNoRemoteServers("")
+	}
+	return errors.Join(err, allHere(s.dir))
+}
+
 func (s *Space) planOperator() (*Change, error) {
+	if err := s.checkRestartable(); err != nil {
+		return nil, err
+	}
 	accounts, err := s.dir.Accounts()
 	if err != nil {
 		return nil, err
@@ -56,7 +106,7 @@ func (s *Space) planOperator() (*Change, error) {
 		return nil, err
 	}
 	actions := []provision.Action{{Kind: provision.KindKey, Name: "operator key", Action: provision.Create,
-		Diff: []string{s.dir.OperatorKey() + " → a new one; the old seed is removed"}}}
+		Diff: []string{s.dir.SignerKey() + " → a new one; the old seed is removed"}}}
 	if warning != "" {
 		actions[0].Diff = append(actions[0].Diff, "warning: "+warning)
 	}

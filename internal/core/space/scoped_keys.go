@@ -38,7 +38,7 @@ func (s *Space) ProvisionScoped(r ScopedRequest) (*Change, error) {
 	}
 	known := slices.ContainsFunc(s.info.Scoped, func(k keydir.ScopedKey) bool { return k.Name == r.Name && k.Profile == profile.Name })
 	if s.info.Plane && Ledgered(profile) && !known {
-		return nil, onlyByPlane(s.name, profile)
+		return nil, onlyByPlane(s.name, profile, activateHint)
 	}
 	account, err := AccountOf(s.contract, s.topology, profile, r.Account)
 	if err != nil {
@@ -104,6 +104,7 @@ func (s *Space) usable(k keydir.ScopedKey) (bool, error) {
 // editScoped plans to bring the key's account in line with u.info. made is the action on the key, and seed stores or deletes its seed.
 func (u *accountUpdate) editScoped(k keydir.ScopedKey, made string, seed func() error) (*Change, error) {
 	acc := accountState{name: k.Account, spec: u.accountSpec(k.Account)}
+	acc.spec.MaxJWT = u.maxPayload()
 	had, err := u.dir.Account(u.name, acc.spec.Account)
 	if err != nil {
 		return nil, err
@@ -204,10 +205,7 @@ func (u *accountUpdate) scopes(account string, claims *jwt.AccountClaims) error 
 	if u.edit.onlyDrop { // a removal must work even if another key's template no longer compiles
 		return nil
 	}
-	for _, k := range u.info.Scoped {
-		if k.Account != account {
-			continue
-		}
+	for _, k := range u.partsOf(account).scoped {
 		scope, err := u.scopeOf(k)
 		if err != nil {
 			return fmt.Errorf("scoped key %s: %w", k.Name, err)

@@ -145,7 +145,8 @@ func noSpace(dir, space string, names []string) error {
 	remedy := "make it with cotalctl provision space " + space + " --dir " + show.Arg(dir)
 	switch {
 	case slices.Contains(names, space): // no record yet: provisioning was killed
-		return exit.Usage(fmt.Errorf("space %q has no record in %s: its provisioning did not finish", space, show.Path(dir)), remedy)
+		return exit.Usage(fmt.Errorf("space %q has no record in %s: its provisioning did not finish", space, show.Path(dir)),
+			"run the command again that began it: cotalctl apply FILE for a policy, else cotalctl provision space "+space+" --dir "+show.Arg(dir))
 	case len(names) == 0:
 		return exit.Usage(fmt.Errorf("%s has no spaces, so none named %q", show.Path(dir), space), remedy+"; or name its directory with --dir")
 	}

@@ -109,6 +109,7 @@ func commonGrants(c *grantee.Contract, p *contract.Profile) map[string][]subject
 
 // classify determines which contract a user belongs to.
 func (c *Cut) classify(u *inventory.User, old, next *matcher) *Credential {
+	u.Maker = nil // the audit spares such a user the contract, but a cutover compares every user with both contracts
 	cred := newCredential(u)
 	if u.May == nil || u.May.Unknown {
 		cred.Why = "its permissions are not known: give the JWT of its account too"
@@ -126,6 +127,8 @@ func (c *Cut) classify(u *inventory.User, old, next *matcher) *Credential {
 		cred.Class, cred.Of = Old, []string{c.From}
 	case is != nil:
 		cred.Class, cred.Of = New, []string{c.New.Name}
+	case u.Generation == c.From: // another implementation's, which has more than the profile
+		cred.Class, cred.Of, cred.Profiles = Old, []string{c.From}, []string{u.JWT.Name}
 	case u.Tags[contract.Tag] != "":
 		cred.Why = "its contract tag names neither contract, or its permissions do not fit the one that it names"
 	default:

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
@@ -68,6 +69,7 @@ func (c placed) party(kind, name, account string) *party {
 }
 
 func (c placed) profiles() {
+	users := slice.Group(c.Users, func(u contract.User) string { return u.Profile })
 	for _, of := range apply.Profiles(c.Contract.Contract) {
 		for _, account := range c.AccountsOf(of) {
 			p := c.party("profile", of.Name, account)
@@ -81,16 +83,13 @@ func (c placed) profiles() {
 			p.note(life)
 			made := &profile{of, c.Contract, account, p.label}
 			c.side.profiles[fmt.Sprintf("%q", p.identity)] = made
-			c.listedUsers(made)
+			c.listedUsers(made, users[of.Name])
 		}
 	}
 }
 
-func (c placed) listedUsers(of *profile) {
-	for _, u := range c.Users {
-		if u.Profile != of.Name {
-			continue
-		}
+func (c placed) listedUsers(of *profile, users []contract.User) {
+	for _, u := range users {
 		p := c.party("user", u.Name, of.account)
 		p.setting("its key", u.Key)
 		in, err := apply.Input(c.Contract.Contract, of.Profile, u.Values)

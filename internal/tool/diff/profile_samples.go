@@ -23,14 +23,14 @@ type standIns struct {
 
 func newStandIns(versions ...*profile) *standIns {
 	n := &standIns{values: map[string]string{}, dotted: map[string]bool{}}
-	grammars, taken := map[string][]*contract.Grammar{}, ""
+	grammars, taken := map[string][]*contract.Grammar{}, &strings.Builder{}
 	for _, p := range versions {
 		if p == nil {
 			continue
 		}
-		taken += fingerprint(p.Derive, p.Inbox, p.in.Symbols)
+		taken.WriteString(fingerprint(p.Derive, p.Inbox, p.in.Symbols))
 		for _, row := range p.rows() {
-			taken += fingerprint(row.Op, row.Each, row.When)
+			taken.WriteString(fingerprint(row.Op, row.Each, row.When))
 		}
 		for _, param := range p.Params {
 			if g := cmp.Or(param.Type.Elem, param.Type).Grammar; g != nil {
@@ -39,8 +39,9 @@ func newStandIns(versions ...*profile) *standIns {
 		}
 	}
 	for _, name := range sorted.Keys(grammars) {
-		if value := freshValue(name, grammars[name], taken); value != "" {
-			n.values[name], taken = value, taken+" "+value
+		if value := freshValue(name, grammars[name], taken.String()); value != "" {
+			n.values[name] = value
+			taken.WriteString(" " + value)
 		} else {
 			n.incomplete = true
 		}

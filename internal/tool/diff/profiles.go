@@ -86,7 +86,7 @@ func unprovenRows(p, other *profile, deny, allTried bool) (out []Change) {
 }
 
 func (p *profile) rows() []*contract.Row {
-	return slices.DeleteFunc(slices.Clone(p.in.Rows), func(row *contract.Row) bool { return !row.Holds(p.Name) || !row.In(p.in.Placed.Name) })
+	return slices.DeleteFunc(slices.Collect(p.in.RowsOf(p.Name)), func(row *contract.Row) bool { return !row.In(p.in.Placed.Name) })
 }
 
 // liftedDenies finds removed denies that applied only to some parameter values, such as a.admin beside an allow of a.{user}.

@@ -16,10 +16,11 @@ type region struct {
 
 // without returns the region with more exceptions, or nothing if that leaves no subject.
 func (r region) without(more ...subject.Pattern) []region {
-	out := region{pattern: r.pattern}
+	out, kept := region{pattern: r.pattern}, subject.TableOf(nil)
 	for _, p := range slices.Concat(r.except, more) {
-		if both, ok := subject.Intersect(p, r.pattern); ok && !subject.CoveredBy(both, out.except) {
+		if both, ok := subject.Intersect(p, r.pattern); ok && !subject.CoveredBy(both, kept.Overlapping(both)) {
 			out.except = append(out.except, both)
+			kept.Add(both, both)
 		}
 	}
 	if subject.CoveredBy(out.pattern, out.except) {
@@ -36,31 +37,19 @@ func (r region) within(p subject.Pattern) []region {
 	return nil
 }
 
-// overlapping indexes a list, and returns a search for its patterns that overlap another.
-func overlapping(list []subject.Pattern) func(subject.Pattern) []subject.Pattern {
-	var index subject.Index
-	for i, p := range list {
-		index.Add(p, i)
-	}
-	return func(p subject.Pattern) (found []subject.Pattern) {
-		for _, i := range index.Overlapping(p) {
-			found = append(found, list[i])
-		}
-		return found
-	}
-}
-
 // subtract removes the subjects that are allowed and not denied.
 func subtract(from []region, allow, deny []subject.Pattern) (rest []region) {
-	allows, denies := overlapping(allow), overlapping(deny)
+	allows, denies := subject.TableOf(allow), subject.TableOf(deny)
 	for _, r := range from {
-		near := allows(r.pattern)
-		if len(near) == 0 {
-			rest = append(rest, r)
-			continue
+		if allows.Covering(r.pattern) == nil {
+			near := allows.Overlapping(r.pattern)
+			if len(near) == 0 {
+				rest = append(rest, r)
+				continue
+			}
+			rest = append(rest, r.without(near...)...)
 		}
-		rest = append(rest, r.without(near...)...)
-		for _, p := range denies(r.pattern) {
+		for _, p := range denies.Overlapping(r.pattern) {
 			rest = append(rest, r.within(p)...)
 		}
 	}
@@ -87,7 +76,7 @@ func reach(p *subject.Permissions, dir subject.Dir, queue string) (allow, deny [
 			refusePlain = append(refusePlain, e.Pattern)
 		}
 	}
-	refused, denies := overlapping(refusePlain), overlapping(deny)
+	refused, denies := subject.TableOf(refusePlain).Overlapping, subject.TableOf(deny).Overlapping
 	for _, e := range list.Allow {
 		switch {
 		case dir == subject.Pub:
@@ -195,7 +184,7 @@ func widest(changes []Change) (out []Change) {
 func onlyIn(these, others []*subject.Permissions, dir subject.Dir, queue string) (regions []region, ok bool) {
 	for _, p := range these {
 		allow, deny := reach(p, dir, queue)
-		denies := overlapping(deny)
+		denies := subject.TableOf(deny).Overlapping
 		for _, pattern := range allow {
 			regions = append(regions, region{pattern, denies(pattern)}.without()...)
 		}
@@ -212,6 +201,6 @@ func onlyIn(these, others []*subject.Permissions, dir subject.Dir, queue string)
 
 // partOf reports whether o already names all subjects of c, without a queue group or for the same groups.
 func (c Change) partOf(o Change) bool {
-	return c.Dir == o.Dir && (o.Queue == "" || c.Queue != "" && subject.Covers(o.Queue, c.Queue)) && subject.Overlaps(c.Pattern, o.Pattern) &&
+	return c.Dir == o.Dir && (o.Queue == "" || c.Queue != "" && subject.Covers(o.Queue, c.Queue)) && o.Pattern.Matches(c.Witness) &&
 		len(subtract([]region{{c.Pattern, c.Except}}, []subject.Pattern{o.Pattern}, o.Except)) == 0
 }

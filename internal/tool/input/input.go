@@ -61,7 +61,8 @@ func (s *Input) UseSpace(name string) {
 }
 
 func (s *Input) read(cfg audit.Config, paths []string) (err error) {
-	options := inventory.Options{Stdin: cfg.Stdin, Stream: cfg.Stream, Provisioned: cfg.Provisioned, NoUnknownFields: true, Streams: true}
+	options := inventory.Options{Stdin: cfg.Stdin, Stream: cfg.Stream, Provisioned: cfg.Provisioned, NoUnknownFields: true, Streams: true,
+		Cache: cfg.Cache, Others: cfg.Others}
 	s.Estate, err = inventory.Read(options, paths...)
 	if err != nil {
 		return err

@@ -48,7 +48,7 @@ func (l *learner) describeSharing(p *program) {
 }
 
 func (l *learner) rowsOf(p *contract.Profile) []*contract.Row {
-	return slice.Filter(l.policy.Contract.Rows, func(r *contract.Row) bool { return r.Holds(p.Name) && !r.Builtin && !r.Deny })
+	return slice.Filter(slices.Collect(l.policy.Contract.RowsOf(p.Name)), func(r *contract.Row) bool { return !r.Builtin && !r.Deny })
 }
 
 // answered lists the requests and stores whose answers reach a profile's inbox.
@@ -76,7 +76,7 @@ func (l *learner) separate(p *program, profile *contract.Profile) (changes []yam
 		own += "-own"
 	}
 	changes = []yamledit.Change{{Path: []string{"profiles", p.Profile, "account"}, Value: own, Replace: true},
-		{Path: []string{"accounts"}, Value: list(append(slices.Clone(l.policy.Contract.Topologies[0].Accounts), own)), Replace: true}}
+		l.policy.withAccount(own, yamledit.Change{Value: list(append(slices.Clone(l.policy.Contract.Topologies[0].Accounts), own)), Replace: true})}
 	crossing := map[string][]subject.Pattern{} // keyed by the type of export and the exporting account
 	for _, row := range l.rowsOf(profile) {
 		kind, from, to := "service", profile.Home, own

@@ -44,6 +44,15 @@ func (p *Policy) account(name string) string {
 	return ""
 }
 
+// withAccount returns the change that adds an account: ofList, or else a new key if the accounts are a map.
+func (p *Policy) withAccount(name string, ofList yamledit.Change) yamledit.Change {
+	if p.Contract.Topologies[0].Limits != nil {
+		return yamledit.Change{Path: []string{"accounts", name}, Value: "{}"}
+	}
+	ofList.Path = []string{"accounts"}
+	return ofList
+}
+
 // addAccount puts a new profile into the account of its program. A policy that names no accounts keeps its one.
 func (l *learner) addAccount(p *program) {
 	names := p.accounts()
@@ -52,7 +61,7 @@ func (l *learner) addAccount(p *program) {
 	}
 	named := l.old.Contract == nil || slices.ContainsFunc(l.old.Contract.Statements, states("", "accounts"))
 	if named && l.policy.account(names[0]) == "" {
-		l.edit(yamledit.Change{Path: []string{"accounts"}, Value: names[0], Before: "profiles"})
+		l.edit(l.policy.withAccount(names[0], yamledit.Change{Value: names[0], Before: "profiles"}))
 		if l.old.Contract != nil {
 			l.note("account %s is new in the policy; if the server's %[1]s is your first account, remove it and the profile's account", names[0])
 		}

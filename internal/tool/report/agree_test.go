@@ -35,11 +35,18 @@ func randomUsers(r *rand.Rand, prefix string, n int) string {
 		return key + ": [" + list + "]\n"
 	}
 	var b strings.Builder
+	var padding string
+	for i := range 64 {
+		padding += fmt.Sprintf(`"_INBOX_pad.%d",`, i)
+	}
 	for i := range n {
 		all := slices.Concat(plain, api)
 		rights := fmt.Sprintf("publish: {%s%s}, subscribe: {%s%s}", pick("allow", all, r.IntN(4)), pick("deny", all, r.IntN(2)),
 			pick("allow", plain, r.IntN(4)), pick("deny", plain, r.IntN(2)))
 		for _, twin := range []string{"a", "b"} {
+			if twin == "b" && i%2 == 0 { // a long list is divided among the rows
+				rights = strings.Replace(rights, "allow: [", "allow: ["+padding, 1)
+			}
 			b.WriteString(strings.ReplaceAll("{user: NAME, password: secret, permissions: {"+rights+"}}\n", "NAME", fmt.Sprint(prefix, i, twin)))
 		}
 	}

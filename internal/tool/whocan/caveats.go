@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
@@ -68,10 +69,9 @@ func (x *search) notes(a *Holders) (notes []string) {
 		notes = append(notes, "Parameters that are subtrees or records were tried with samples only. Name credentials for an exact answer.")
 	}
 	var in []string
+	ids := slice.Group(sorted.Keys(x.names), func(id string) string { return x.names[id] })
 	for _, h := range a.Holders {
-		if h.Ways[0].Kind != viaServer && slices.ContainsFunc(sorted.Keys(x.names), func(id string) bool {
-			return x.names[id] == h.Ways[0].Account && x.holds(t, id)
-		}) {
+		if h.Ways[0].Kind != viaServer && slices.ContainsFunc(ids[h.Ways[0].Account], func(id string) bool { return x.holds(t, id) }) {
 			in = deputy.Union(in, h.Ways[0].Account)
 		}
 	}

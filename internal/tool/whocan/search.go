@@ -133,18 +133,19 @@ func (x *search) asked(id string) bool {
 	return x.Account == "" || x.Account == id || x.Account == x.names[id]
 }
 
-// homes returns the accounts that may have a store, as far as the files show. If none was read, it returns the contract's name for it.
-func (x *search) homes(store *deputy.Store) []string {
-	ids := slice.Filter(sorted.Keys(x.names), func(id string) bool {
-		if x.roles[id] != "" {
-			return x.roles[id] == store.Account
+// homes returns a function that gives the accounts that may have a store, as far as the files show. If none was read, that is the
+// contract's name for it.
+func (x *search) homes() func(*deputy.Store) []string {
+	byRole := slice.Group(sorted.Keys(x.names), func(id string) string { return x.roles[id] })
+	return func(store *deputy.Store) []string {
+		ids := sorted.Set(byRole[store.Account], slice.Filter(byRole[""], func(id string) bool {
+			return x.Account != "" && x.asked(id) || !x.filled[store.Account] && !x.plain[id]
+		}))
+		if len(ids) == 0 {
+			return []string{store.Account}
 		}
-		return x.Account != "" && x.asked(id) || !x.filled[store.Account] && !x.plain[id]
-	})
-	if len(ids) == 0 {
-		return []string{store.Account}
+		return ids
 	}
-	return ids
 }
 
 // holds reports whether the target could be in the account with this id, and that account is asked about.

@@ -40,6 +40,49 @@ type Access struct {
 type presence struct {
 	user *input.User
 	view travel.View
+
+	// For a long list of grants, see [Survey.divide]. naming is nil otherwise.
+	general []subject.Grant
+	naming  map[int][]subject.Grant // by thing
+}
+
+// manyGrants is the length from which a list is divided among the things, instead of being tried in full on each.
+const manyGrants = 64
+
+// divide finds the grants that can matter for each thing: those that name it, and those that apply to any stream or subject.
+func (v *Survey) divide(in *presence) {
+	a, configures := v.areas[in.view.Account], false
+	in.naming = map[int][]subject.Grant{}
+	for g := range in.view.May.Allows(subject.Dirs[:]...) {
+		alone := presence{user: in.user, view: withGrants(in.view, g)}
+		p := &wayFinder{View: alone.view, user: in.user}
+		p.requests(viaConfig, "", deputy.Configuring)
+		if p.ways != nil && !configures || v.isGeneral(a, alone, g) { // one grant to configure streams gives what all of them give
+			in.general, configures = append(in.general, g), configures || p.ways != nil
+			continue
+		}
+		for _, i := range sorted.Set(v.named(a, alone.view.May)) {
+			in.naming[i] = append(in.naming[i], g)
+		}
+	}
+}
+
+// isGeneral reports whether g, the only grant of alone, reaches streams that it does not name, or all subjects.
+func (v *Survey) isGeneral(a *area, alone presence, g subject.Grant) bool {
+	t, p := v.Things[a.streams].target, &wayFinder{View: alone.view, user: alone.user}
+	p.overhears(t)
+	p.changes(t)
+	return p.ways != nil || p.May.Admits(g) == ">" || g.Dir == subject.Pub && t.reader(apiOf(g)).Reads(p.May, g) != nil
+}
+
+// withGrants returns a view that has the same denies, but only these allow entries.
+func withGrants(view travel.View, grants ...subject.Grant) travel.View {
+	view.May = &subject.Permissions{Pub: subject.List{Deny: view.May.Pub.Deny, AllowNone: true}, Sub: subject.List{Deny: view.May.Sub.Deny, AllowNone: true}}
+	for _, g := range grants {
+		list := view.May.List(g.Dir)
+		list.Allow, list.AllowNone = append(list.Allow, g.Entry), false
+	}
+	return view
 }
 
 // presences has the presences of a person by the name of their stream, which is "" for the subjects of an account.
@@ -50,7 +93,10 @@ func (v *Survey) AccessOf(p *Person) (writes, reads []Access) {
 	here, named, copies := presences{}, map[string][]int{}, map[string]bool{}
 	for _, u := range p.InForce() {
 		for _, in := range v.search.views(u) {
-			at := presence{u, in}
+			at := presence{user: u, view: in}
+			if in.Stream == "" && in.May.Len() >= manyGrants {
+				v.divide(&at)
+			}
 			here[in.Stream], copies[in.Account] = append(here[in.Stream], at), copies[in.Account] || v.copiesAnywhere(at)
 			for _, i := range v.candidates(at) {
 				named[v.Things[i].area.id] = append(named[v.Things[i].area.id], i)
@@ -94,6 +140,11 @@ func (v *Survey) candidates(in presence) (found []int) {
 	if len(a.near) > 0 && v.accessTo(a.streams, presences{"": {in}}).Means != 0 {
 		found = slices.Clone(a.near)
 	}
+	return append(found, v.named(a, may)...)
+}
+
+// named returns the things that some entry names.
+func (v *Survey) named(a *area, may *subject.Permissions) (found []int) {
 	for g := range may.Written() {
 		p := g.Pattern
 		if !g.Deny {
@@ -131,6 +182,9 @@ func (v *Survey) accessTo(i int, here presences) Access {
 		asking = slices.Concat(asking, here[t.target.stream])
 	}
 	for _, in := range asking {
+		if in.naming != nil && t.Name != "" && in.view.Account == t.area.id {
+			in.view = withGrants(in.view, slices.Concat(in.general, in.naming[i])...)
+		}
 		ways := x.waysOf(in.user, []travel.View{in.view})
 		for _, w := range ways { // the strongest first
 			parts := partsOf(w.Only)
@@ -222,10 +276,14 @@ func partsOf(only string) (parts []Part) {
 func widestParts(parts []Part) (widest []Part) {
 	slices.SortFunc(parts, slices.Compare)
 	parts = slices.CompactFunc(parts, slices.Equal)
+	var whole subject.Table[Part]
 	for _, p := range parts {
-		if !slices.ContainsFunc(parts, func(other Part) bool {
-			return len(other) == 1 && !slices.Equal(other, p) && subject.Covers(subject.Pattern(other[0]), subject.Pattern(p[0]))
-		}) {
+		if len(p) == 1 && len(parts) > 1 {
+			whole.Add(p, subject.Pattern(p[0]))
+		}
+	}
+	for _, p := range parts {
+		if !slices.ContainsFunc(whole.Covering(subject.Pattern(p[0])), func(other Part) bool { return !slices.Equal(other, p) }) {
 			widest = append(widest, p)
 		}
 	}

@@ -26,7 +26,7 @@ func (x *search) buildMap() {
 		}
 		x.jetStream = slices.ContainsFunc(s.Estate.Servers, func(s *inventory.Server) bool { return s.Conf.Root.Get("jetstream") != nil })
 	}
-	x.flows.AddStreams(slices.Concat(travel.StreamsOf(s.Estate), travel.StoresOf(s.Stores, x.homes)))
+	x.flows.AddStreams(slices.Concat(travel.StreamsOf(s.Estate), travel.StoresOf(s.Stores, x.homes())))
 }
 
 // places returns where a target is, in the accounts that are asked about. A stream is a place of its own only if a file gives its

@@ -61,8 +61,9 @@ type Way struct {
 // wayFinder collects the ways for one view of a user.
 type wayFinder struct {
 	travel.View
-	user *input.User
-	ways []Way
+	user  *input.User
+	ways  []Way
+	found map[Way]bool // the kind, grant and limit of each way
 
 	streams map[travel.Place]*travel.Stream // may be nil
 }
@@ -73,7 +74,11 @@ func (p *wayFinder) add(kind, how string, g subject.Grant, only string) {
 		kind = cmp.Or(via, kind)
 	}
 	g = p.Own(g)
-	if !slices.ContainsFunc(p.ways, func(w Way) bool { return w.Kind == kind && w.grant == g && (w.Only == "" || w.Only == only) }) {
+	if p.found == nil {
+		p.found = map[Way]bool{}
+	}
+	if key := (Way{Kind: kind, Only: only, grant: g}); !p.found[key] && !p.found[Way{Kind: kind, grant: g}] {
+		p.found[key] = true
 		p.ways = append(p.ways, Way{Kind: kind, How: how, Grant: g.String(), Only: only, grant: g, through: through})
 	}
 }

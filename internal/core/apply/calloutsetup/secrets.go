@@ -16,6 +16,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/base/effect"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -149,6 +150,9 @@ func (s *Secrets) Login() nats.Option { return s.keys.Login() }
 
 // Write stores the files. Call it before the target starts to trust the keys.
 func (s *Secrets) Write() error {
+	if err := effect.Before(s.req.Context); err != nil {
+		return err
+	}
 	text, err := json.MarshalIndent(s.keys, "", "  ")
 	if err := errors.Join(err, s.err, os.MkdirAll(string(s.req.Out), 0o700)); err != nil {
 		return err

@@ -127,8 +127,8 @@ func TestListener(t *testing.T) {
 		`listen: "[::]:7"`: "nats://localhost:7", "net: a.test, port: 7": "nats://a.test:7", "port: -1": "", "listen: $L": "", "port: $P": "",
 	} {
 		s, err := readSite("nats.conf", "shop", func(string) ([]byte, error) { return []byte(config), nil })
-		if err != nil || s.listener() != want {
-			t.Errorf("%s: got %q (%v), want %q", config, s.listener(), err, want)
+		if err != nil || ClientURL(s.Config) != want {
+			t.Errorf("%s: got %q (%v), want %q", config, ClientURL(s.Config), err, want)
 		}
 	}
 }

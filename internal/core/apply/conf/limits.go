@@ -14,7 +14,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-const expiresKey = "expires"
+// Further values of --without.
+const (
+	expiresKey  = "expires"
+	accountsKey = "limits"
+)
 
 // limits are the profile settings that a configuration without JWTs cannot enforce for one user.
 var limits = map[string]func(*contract.Profile) bool{
@@ -42,13 +46,25 @@ func (r *rollout) position(keys ...string) problem.Pos {
 
 // checkLimits refuses each unenforceable limit that is not named in --without.
 func (r *rollout) checkLimits() error {
-	known := append(sorted.Keys(limits), expiresKey)
+	known := append(sorted.Keys(limits), expiresKey, accountsKey)
 	for _, key := range r.Without {
 		if !slices.Contains(known, key) {
 			return exit.Usage(fmt.Errorf("--without must be one of %s, not %q", strings.Join(known, ", "), key), source.Suggest(key, known))
 		}
 	}
 	var probs problem.Problems
+	stated := r.Policy.Topologies[0].Limits
+	for _, account := range sorted.Keys(stated) {
+		switch {
+		case len(stated[account]) == 0:
+		case slices.Contains(r.Without, accountsKey) || r.Checking:
+			r.plan.Warn(apply.Note, apply.KindAccount, account, "its limits are not enforced (--without)")
+		default:
+			probs = append(probs, &problem.Problem{Pos: r.position("accounts", account),
+				What: "account " + account + ": apply does not write the limits of an account into a configuration",
+				Hint: "set them there yourself, and add --without " + accountsKey})
+		}
+	}
 	for _, p := range apply.Profiles(r.Policy) {
 		for _, key := range sorted.Keys(limits) {
 			switch {

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -124,12 +125,27 @@ func (r *rollout) readRecord() (err error) {
 
 // AppliedTo returns the file in a folder that holds a policy's users, or "" if there is none or several.
 func AppliedTo(dir, policy string) string {
-	var rec record
-	data, _ := target.State{Home: Target{Path: filepath.Join(dir, "any")}.Home(), Policy: policy}.Read(recordFile)
-	if json.Unmarshal(data, &rec) != nil || len(rec.Files) != 1 {
-		return ""
+	if files := (Target{Path: filepath.Join(dir, "any")}).filesOf(policy); len(files) == 1 {
+		return filepath.Join(dir, files[0])
 	}
-	return filepath.Join(dir, rec.Files[0])
+	return ""
+}
+
+// filesOf returns none if the policy has no readable record.
+func (t Target) filesOf(policy string) []string {
+	var rec struct{ Files []string }
+	data, _ := target.State{Home: t.Home(), Policy: policy}.Read(recordFile)
+	_ = json.Unmarshal(data, &rec)
+	return rec.Files
+}
+
+// Files returns the files into which any policy has written, relative to the configuration's folder.
+func (t Target) Files() (all []string) {
+	policies, _ := os.ReadDir(t.Home()) // there are none before the first run
+	for _, policy := range policies {
+		all = sorted.Set(all, t.filesOf(policy.Name()))
+	}
+	return all
 }
 
 // checkSameSite refuses a policy that was applied to another configuration in this folder, because both would get the same logins.

@@ -39,6 +39,9 @@ func (r *rollout) reload() error {
 	if r.Offline || r.change == nil && len(r.lacking()) == 0 && !r.unreached {
 		return nil
 	}
+	if err := r.beforeEffect(); err != nil {
+		return err
+	}
 	for i := range r.servers {
 		r.servers[i].holds = false
 	}

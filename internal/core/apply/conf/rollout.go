@@ -4,11 +4,13 @@
 package conf
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/effect"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
@@ -23,10 +25,13 @@ type Target struct {
 	AdoptLogins []string      // LOGIN or LOGIN=USER
 	Without     []string      // profile settings that the user agrees not to enforce
 	Wait        time.Duration // how long to wait for the user to reload the servers
+	Records     string        // the folder for apply's records; "" means cotalctl, beside Path
 }
 
 // Home implements target.Target.
-func (t Target) Home() string { return filepath.Join(filepath.Dir(t.Path), "cotalctl") }
+func (t Target) Home() string {
+	return cmp.Or(t.Records, filepath.Join(filepath.Dir(t.Path), "cotalctl"))
+}
 
 type rollout struct {
 	Target
@@ -96,6 +101,8 @@ func (r *rollout) say(mark string, effect apply.Effect, user, text string) {
 func (r *rollout) warn(effect apply.Effect, text string) {
 	r.plan.Warn(effect, apply.KindPolicy, r.Policy.Name, text)
 }
+
+func (r *rollout) beforeEffect() error { return effect.Before(r.Context) }
 
 func (r *rollout) step(name string) func() error { return func() error { return r.Step(name) } }
 

@@ -166,3 +166,18 @@ func (r *rollout) removeEnded() error {
 	r.rec.Ended = waiting
 	return nil
 }
+
+// Holders implements target.Rollout. It leaves out the users whose secret apply did not make.
+func (r *rollout) Holders() map[string]apply.Credential {
+	out := map[string]apply.Credential{}
+	for name, l := range r.rec.Logins {
+		if l.file() == "" {
+			continue
+		}
+		out[name] = apply.Credential{}
+		if text, err := target.ReadFile(r.Out.Path(l.file())); err == nil && l.matchesSecret(text) {
+			out[name] = apply.Credential{File: r.Out.Path(l.file())}
+		}
+	}
+	return out
+}

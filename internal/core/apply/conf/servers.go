@@ -20,6 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/greeting"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -43,8 +44,8 @@ func (s server) String() string {
 	return s.name
 }
 
-// listener returns the URL of the configuration's client port, or "" if the file does not determine it.
-func (s *config) listener() string {
+// ClientURL returns the URL of a configuration's client port, or "" if the file does not determine it.
+func ClientURL(s *natsconf.Config) string {
 	host, port, listen := s.Root.Get("host"), s.Root.Get("port"), s.Root.Get("listen")
 	name, number := host.Text(), strconv.FormatInt(cmp.Or(listen.Int(), port.Int(), nats.DefaultPort), 10)
 	if listen.Text() != "" {
@@ -62,7 +63,7 @@ func (s *config) listener() string {
 // urls returns the URLs of --server, or else that of the configuration's client port. It strips user and password, which would override
 // apply's own login.
 func (r *rollout) urls() []string {
-	return strings.Fields(strings.ReplaceAll(connect.Redacted(cmp.Or(r.Server, r.conf.listener())), ",", " "))
+	return strings.Fields(strings.ReplaceAll(connect.Redacted(cmp.Or(r.Server, ClientURL(r.conf.Config))), ",", " "))
 }
 
 const noAnswer = "no server answers, so it is unknown whether the policy is applied"

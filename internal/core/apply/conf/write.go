@@ -33,6 +33,9 @@ func (r *rollout) writeChange() error {
 
 // withStaged stages all files of the change, and afterwards removes those that were not renamed.
 func (r *rollout) withStaged(then func([]staged) error) error {
+	if err := r.beforeEffect(); err != nil { // other runs use the same temporary names
+		return err
+	}
 	var files []staged
 	for _, path := range r.change.order {
 		file, err := r.stage(path)
@@ -54,7 +57,7 @@ func (r *rollout) replace(files []staged) error {
 		return err
 	}
 	begin := func() error { return r.state.Begin(r.Request) }
-	if err := target.InTurn(r.step("staged"), begin, r.recordChange); err != nil {
+	if err := target.InTurn(r.step("staged"), begin, r.recordChange, r.beforeEffect); err != nil {
 		return err
 	}
 	if err := r.conf.unchanged(); err != nil {

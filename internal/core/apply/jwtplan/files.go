@@ -86,3 +86,22 @@ func (r *Planner) RemoveEndedFiles() error {
 	}
 	return errors.Join(errs...)
 }
+
+// Holders implements target.Rollout.
+func (r *Planner) Holders() map[string]apply.Credential {
+	out := map[string]apply.Credential{}
+	for _, u := range r.due {
+		out[u.Name] = apply.Credential{}
+	}
+	for name, m := range r.Roster.Admitted() {
+		out[name] = apply.Credential{Key: m.Newest().User}
+	}
+	for _, u := range r.Req.Policy.Users {
+		if held := out[u.Name]; held.Key != "" {
+			if text, err := target.ReadFile(r.fileOf(u)); err == nil && Digest(text) == r.Roster.Users[u.Name].Digest {
+				out[u.Name] = apply.Credential{Key: held.Key, File: r.fileOf(u)}
+			}
+		}
+	}
+	return out
+}

@@ -77,7 +77,7 @@ func (r *Planner) orderFor(u contract.User, templates map[string]*compile.Templa
 	if o.inbox, err = scope.Text(p.Inbox); err != nil {
 		return o, err
 	}
-	if k, ok := r.keyNamed(p.Name); ok {
+	if k, ok := r.keys[p.Name]; ok {
 		if templates[p.Name] == nil {
 			if templates[p.Name], err = Template(r.Req.Policy, k); err != nil {
 				return o, err

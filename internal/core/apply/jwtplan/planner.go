@@ -7,6 +7,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -23,8 +24,8 @@ type Planner struct {
 	Diff     []apply.Item       // the changes from Old to the new policy
 
 	// For PlanProfiles.
-	Keys          []keydir.ScopedKey                   // PlanProfiles replaces them with the keys of the new policy
 	Issued        []keydir.Issued                      // credentials that are still valid
+	MaxJWT        int                                  // the servers' max_payload; 0 if it is not known
 	System        string                               // public key of the system account
 	OwnSystemKeys bool                                 // true if the target itself plans the system account's keys
 	Usable        func(keydir.ScopedKey) (bool, error) // false if the key's seed is lost for good
@@ -47,17 +48,25 @@ type Planner struct {
 	Orders    []UserOrder
 	LockedOut []string // users who were removed, or whose credential may have leaked
 
-	due     []contract.User // the user of each entry in Orders
-	files   map[string][]byte
-	written []apply.Credential
+	keys     map[string]keydir.ScopedKey // by name
+	recorded map[string]bool             // the public keys in keys
+	edited   map[[2]string]bool          // the kinds and names in Diff
+	due      []contract.User             // the user of each entry in Orders
+	files    map[string][]byte
+	written  []apply.Credential
 }
 
 // New starts a plan. old is nil if the policy was never applied.
 func New(req target.Request, plan *apply.Plan, old *contract.Contract) *Planner {
 	topology, _ := req.Policy.Topology("")
 	plan.Add(append(apply.Notes(old, req.Policy), apply.MovesByPlace(old, req.Policy)...)...)
-	return &Planner{Req: req, Plan: plan, Topology: topology, Old: old, Diff: apply.Diff(old, req.Policy), Roster: &keydir.Roster{},
-		Accounts: map[string]*Account{}, Altered: map[string]bool{}, Unfiled: map[string]bool{}, files: map[string][]byte{}}
+	r := &Planner{Req: req, Plan: plan, Topology: topology, Old: old, Diff: apply.Diff(old, req.Policy), Roster: &keydir.Roster{},
+		Accounts: map[string]*Account{}, Altered: map[string]bool{}, Unfiled: map[string]bool{}, files: map[string][]byte{},
+		keys: map[string]keydir.ScopedKey{}, recorded: map[string]bool{}, edited: map[[2]string]bool{}}
+	for _, item := range r.Diff {
+		r.edited[[2]string{item.Kind, item.Name}] = true
+	}
+	return r
 }
 
 // Minter returns a credential.Minter that uses the request's clock and source of randomness.
@@ -65,13 +74,18 @@ func (r *Planner) Minter() credential.Minter {
 	return credential.Minter{Context: r.Req.Context, Now: r.Req.Now, Rand: r.Req.Rand}
 }
 
-func (r *Planner) keyNamed(name string) (keydir.ScopedKey, bool) {
-	return keydir.SpaceInfo{Scoped: r.Keys}.ScopedKey(name)
+// AddKeys records scoped keys. The target adds those that it has, and PlanProfiles replaces them with the keys of the new policy.
+func (r *Planner) AddKeys(keys ...keydir.ScopedKey) {
+	for _, k := range keys {
+		r.keys[k.Name], r.recorded[k.Key] = k, true
+	}
 }
 
-func (r *Planner) setKey(name string, k *keydir.ScopedKey) {
-	r.Keys = keydir.SpaceInfo{Scoped: r.Keys}.WithScoped(name, k).Scoped
-}
+// Keys returns the scoped keys, sorted by name.
+func (r *Planner) Keys() []keydir.ScopedKey { return sorted.Values(r.keys) }
+
+// Recorded reports whether key is on record as the scoped signing key of a profile.
+func (r *Planner) Recorded(key string) bool { return r.recorded[key] }
 
 // Account is the state of an account before the run.
 type Account struct {

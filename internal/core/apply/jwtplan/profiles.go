@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
@@ -16,9 +17,20 @@ import (
 
 // PlanProfiles decides which scoped keys the policy keeps, gets and loses, and which credentials stop working.
 func (r *Planner) PlanProfiles() error {
+	if r.Old != nil && len(r.Diff) == 0 { // the servers need no new JWT for the policy's sake
+		r.MaxJWT = 0
+	}
+	warnings, err := CheckSize(r.Req.Policy, r.MaxJWT)
+	if err != nil {
+		return err
+	}
+	for _, text := range warnings {
+		r.Plan.Warn(apply.Note, apply.KindPolicy, r.Req.Policy.Name, text)
+	}
+	byProfile := slice.Group(r.Issued, func(i keydir.Issued) string { return i.Profile })
 	for _, item := range r.Diff {
 		if item.Kind == apply.KindProfile && item.Mark == apply.Remove && item.Text == "" {
-			n := len(r.Credentials(func(i keydir.Issued) bool { return i.Profile == item.Name }))
+			n := len(byProfile[item.Name])
 			item.Text, item.Ends = "profile removed: "+textfmt.Count(n, "credential")+" will be refused permanently", true
 		}
 		if !item.AboutStore() {
@@ -26,8 +38,9 @@ func (r *Planner) PlanProfiles() error {
 		}
 	}
 	r.planFull()
-	for _, k := range slices.Clone(r.Keys) {
-		if err := r.reviewKey(k); err != nil {
+	byIssuer := slice.Group(r.Issued, func(i keydir.Issued) string { return i.Issuer })
+	for _, k := range r.Keys() {
+		if err := r.reviewKey(k, byIssuer[k.Key]); err != nil {
 			return err
 		}
 	}
@@ -37,11 +50,6 @@ func (r *Planner) PlanProfiles() error {
 		}
 	}
 	return nil
-}
-
-// Recorded reports whether key is on record as the scoped signing key of a profile.
-func (r *Planner) Recorded(key string) bool {
-	return slices.ContainsFunc(r.Keys, func(k keydir.ScopedKey) bool { return k.Key == key })
 }
 
 // Credentials returns the entries of Issued that match.
@@ -58,10 +66,8 @@ func (r *Planner) Reissue(creds []keydir.Issued, ended bool, reason string) {
 
 // planFull revokes the credentials that carry their own permissions and allow too much. Pushing the account cannot change those.
 func (r *Planner) planFull() {
-	byProfile := map[string][]keydir.Issued{}
-	for _, i := range r.Credentials(func(i keydir.Issued) bool { return !r.Recorded(i.Issuer) && i.Account != r.System }) {
-		byProfile[i.Profile] = append(byProfile[i.Profile], i)
-	}
+	full := r.Credentials(func(i keydir.Issued) bool { return !r.Recorded(i.Issuer) && i.Account != r.System })
+	byProfile := slice.Group(full, func(i keydir.Issued) string { return i.Profile })
 	for _, name := range sorted.Keys(byProfile) {
 		switch creds := byProfile[name]; {
 		case r.Old != nil && len(r.Diff) == 0:
@@ -75,7 +81,7 @@ func (r *Planner) planFull() {
 }
 
 // reviewKey decides whether a recorded scoped key stays. If the key is dropped, the users that it signed stop working.
-func (r *Planner) reviewKey(k keydir.ScopedKey) error {
+func (r *Planner) reviewKey(k keydir.ScopedKey, users []keydir.Issued) error {
 	hasSeed, err := r.Usable(k)
 	if err != nil {
 		return err
@@ -84,7 +90,6 @@ func (r *Planner) reviewKey(k keydir.ScopedKey) error {
 	if !slices.Contains(r.Topology.Accounts, k.Account) && k.Account != contract.SystemAccount { // the first account was renamed
 		k.Account = r.Topology.Accounts[0]
 	}
-	users := r.Credentials(func(i keydir.Issued) bool { return i.Issuer == k.Key })
 	is, reason := r.nextTemplate(k, was)
 	if reason == "" && !hasSeed {
 		reason = "the seed of the profile's signing key is lost"
@@ -93,12 +98,13 @@ func (r *Planner) reviewKey(k keydir.ScopedKey) error {
 		reason = r.Revived(k.Profile, users)
 	}
 	if reason != "" {
-		r.setKey(k.Name, nil)
+		delete(r.keys, k.Name)
+		delete(r.recorded, k.Key)
 		r.Dropped = append(r.Dropped, k.Key)
 		r.Reissue(users, true, reason)
 		return nil
 	}
-	r.setKey(k.Name, &k)
+	r.AddKeys(k)
 	if added := apply.NewParams(r.Old, r.Req.Policy, k.Profile); added != "" {
 		r.Reissue(users, false, "the profile has the new parameter "+added)
 	} else if !slices.EqualFunc(was.Tags, is.Tags, func(a, b *compile.Tag) bool { return a.Name == b.Name }) {
@@ -177,7 +183,7 @@ func (r *Planner) nextTemplate(k keydir.ScopedKey, was *compile.Template) (*comp
 // ensureKey generates a scoped key for a profile that has none, if the profile can be a template.
 func (r *Planner) ensureKey(p *contract.Profile) error {
 	k := keydir.ScopedKey{Name: p.Name, Profile: p.Name, Account: r.Topology.Account(p.Name, p.Home)}
-	if _, has := r.keyNamed(p.Name); has || k.Account == contract.SystemAccount && r.OwnSystemKeys {
+	if _, has := r.keys[p.Name]; has || k.Account == contract.SystemAccount && r.OwnSystemKeys {
 		return nil
 	}
 	var probs problem.Problems
@@ -195,7 +201,7 @@ func (r *Planner) ensureKey(p *contract.Profile) error {
 		return err
 	}
 	k.Key = public
-	r.setKey(k.Name, &k)
+	r.AddKeys(k)
 	if !r.Edited(apply.KindProfile, p.Name) {
 		r.Plan.Warn(apply.Repair, apply.KindProfile, p.Name, "gets a new signing key")
 	}
@@ -203,6 +209,4 @@ func (r *Planner) ensureKey(p *contract.Profile) error {
 }
 
 // Edited reports whether the policy's lines for a profile or store have changed since the last apply.
-func (r *Planner) Edited(kind, name string) bool {
-	return slices.ContainsFunc(r.Diff, func(item apply.Item) bool { return item.Kind == kind && item.Name == name })
-}
+func (r *Planner) Edited(kind, name string) bool { return r.edited[[2]string{kind, name}] }

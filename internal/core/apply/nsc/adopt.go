@@ -93,11 +93,11 @@ func (r *rollout) listOutsiders() error {
 	plan, ours := r.Plan(), r.recordedUsers()
 	plan.Outside = []apply.Outsider{}
 	for _, a := range r.accounts {
-		next := jwtplan.Account{Claims: a.next.AccountClaims}
+		next, used := jwtplan.Account{Claims: a.next.AccountClaims}, len(r.profilesIn(a.role)) > 0
 		for _, name := range sorted.Keys(a.users) {
 			u := a.users[name]
 			var claims jwt.UserClaims
-			if len(r.profilesIn(a.role)) == 0 || keydir.Payload(u.token, &claims) != nil || ours[[2]string{name, u.User}] || r.Recorded(u.Issuer) ||
+			if !used || keydir.Payload(u.token, &claims) != nil || ours[[2]string{name, u.User}] || r.Recorded(u.Issuer) ||
 				!next.Trusts(u.Issuer) || next.Revokes(u.Issued) || u.Expires < r.Req.Now().Unix() {
 				continue
 			}

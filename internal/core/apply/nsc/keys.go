@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
@@ -20,6 +22,9 @@ import (
 func (r *rollout) planKeys() error {
 	for _, a := range r.accounts {
 		r.readKeys(a)
+	}
+	for _, l := range r.servers.links {
+		r.MaxJWT = min(int(l.nc.MaxPayload()), cmp.Or(r.MaxJWT, jwt.MaxTokenSize))
 	}
 	r.NewKey = r.newKey
 	r.Usable = func(k keydir.ScopedKey) (bool, error) { // a seed that is missing here may be in a colleague's key store
@@ -45,7 +50,7 @@ func (r *rollout) planKeys() error {
 // readKeys finds an account's recorded signing keys, and the users that were created with those keys by hand.
 func (r *rollout) readKeys(a *account) {
 	a.part.Keys = sorted.Values(r.rec.Keys)
-	users := sorted.Keys(a.users)
+	byIssuer := slice.Group(sorted.Keys(a.users), func(name string) string { return a.users[name].Issuer })
 	for _, profile := range sorted.Keys(r.rec.Keys) {
 		key := r.rec.Keys[profile]
 		if !a.stored.SigningKeys.Contains(key) {
@@ -54,10 +59,10 @@ func (r *rollout) readKeys(a *account) {
 		if a.role == "" {
 			r.Dropped = append(r.Dropped, key)
 		} else {
-			r.Keys = append(r.Keys, keydir.ScopedKey{Name: profile, Profile: profile, Account: a.role, Key: key})
+			r.AddKeys(keydir.ScopedKey{Name: profile, Profile: profile, Account: a.role, Key: key})
 		}
-		for _, name := range users {
-			if u := a.users[name]; u.Issuer == key && r.rec.Users[name] == nil {
+		for _, name := range byIssuer[key] {
+			if u := a.users[name]; r.rec.Users[name] == nil {
 				u.Profile = profile
 				r.Issued = append(r.Issued, u.Issued)
 			}
@@ -102,7 +107,7 @@ func (r *rollout) dropStrays(a *account) error {
 // planScopes adds the scoped keys to a.part, and reports how the scopes in the store and on the servers differ from them.
 func (r *rollout) planScopes(a *account) error {
 	changed := map[string]string{} // profile names, by signing key
-	for _, k := range r.Keys {
+	for _, k := range r.Keys() {
 		if k.Account != a.role {
 			continue
 		}

@@ -4,8 +4,11 @@ import (
 	"fmt"
 
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // checkLimits refuses an account whose limits keep the policy from working. apply leaves those limits to the account's owner.
@@ -22,8 +25,10 @@ func (r *rollout) checkLimits(a *account) {
 		refuse(true, "with the policy it would be invalid: "+err.Error(), "")
 	}
 	for _, l := range r.servers.links {
-		refuse(a.changes && int64(len(a.next.token)) > l.nc.MaxPayload(), "its JWT would be larger than the servers' max_payload", "")
+		refuse(a.changes && int64(len(a.next.token)) > l.nc.MaxPayload(),
+			fmt.Sprintf("its JWT would have %d bytes, but the servers' max_payload is %d; raise that", len(a.next.token), l.nc.MaxPayload()), "")
 	}
+	r.compareLimits(a)
 	const jetStream = "--js-disk-storage -1 --js-mem-storage -1"
 	limits := a.stored.Limits
 	if target.HasStores(r.Req.Policy, a.role) && !limits.IsJSEnabled() { // reported as a stream problem, so that it blocks no revocation
@@ -42,4 +47,32 @@ func (r *rollout) checkLimits(a *account) {
 			r.Plan().Warn(apply.Note, apply.KindProfile, p.Name, "account "+a.name+" has a lower limit on payload or subscriptions, which applies")
 		}
 	}
+}
+
+// limitFlags are the flags of nsc edit account, by the policy's name for a limit.
+var limitFlags = map[string]string{contract.LimitConnections: "--conns", contract.LimitDisk: "--js-disk-storage",
+	contract.LimitMemory: "--js-mem-storage", contract.LimitStreams: "--js-streams", contract.LimitConsumers: "--js-consumer"}
+
+// compareLimits reports the policy's limits that the account does not have. They stop nothing else.
+func (r *rollout) compareLimits(a *account) {
+	stated, flags := r.Topology.Limits[a.role], ""
+	for _, key := range sorted.Keys(stated) {
+		if *jwtplan.LimitIn(a.stored.AccountClaims, key) != stated[key].Value {
+			flags += fmt.Sprintf(" %s %d", limitFlags[key], stated[key].Value)
+		}
+	}
+	if r.Old != nil {
+		for key := range r.Old.Topologies[0].Limits[a.role] {
+			if _, stays := stated[key]; !stays {
+				r.Plan().Warn(apply.Note, apply.KindAccount, a.name, "keeps its limit on "+key+": nsc edit account "+show.Arg(a.name)+" "+limitFlags[key]+" -1")
+			}
+		}
+	}
+	if flags == "" {
+		return
+	}
+	if len(a.stored.Limits.JetStreamTieredLimits) > 0 {
+		flags += ", after removing its tiers with --rm-js-tier"
+	}
+	r.Plan().Warn(apply.Unmet, apply.KindAccount, a.name, "its limits differ from the policy's: nsc edit account "+show.Arg(a.name)+flags)
 }

@@ -164,7 +164,7 @@ func (r *rollout) recordPolicy() error {
 		return err
 	}
 	r.rec.Keys, r.rec.Drawn = map[string]string{}, nil
-	for _, k := range r.Keys {
+	for _, k := range r.Keys() {
 		r.rec.Keys[k.Profile] = k.Key
 	}
 	return r.writeRecord()

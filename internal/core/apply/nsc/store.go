@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
@@ -213,4 +214,26 @@ func writeFiles(req target.Request, step string, files map[string][]byte) error 
 		return err
 	}
 	return req.Step(step)
+}
+
+var publicKey = regexp.MustCompile(`\b[OAUX][A-Z2-7]{55}\b`)
+
+// NamedKeys returns the public keys that the operator's JWTs and apply's records name. A key store may serve other operators too.
+func (t Target) NamedKeys() (map[string]bool, error) {
+	named := map[string]bool{}
+	err := fs.WalkDir(os.DirFS(t.Dir), ".", func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(name) != ".jwt" && filepath.Base(name) != recordFile {
+			return err
+		}
+		text, err := readFile(filepath.Join(t.Dir, name))
+		var claims json.RawMessage
+		if keydir.Payload(string(text), &claims) == nil {
+			text = claims
+		}
+		for _, key := range publicKey.FindAll(text, -1) {
+			named[string(key)] = true
+		}
+		return err
+	})
+	return named, err
 }

@@ -85,7 +85,7 @@ func (r *rollout) dialAccount(ctx context.Context, role, profile string, in comp
 	if err != nil {
 		return nil, err
 	}
-	policy := provision.WithConsumerGrants(r.Req.Policy, r.Req.DeleteConsumers)
+	policy := r.Req.Policy
 	cred, err := r.Minter().Issue(credential.Order{Contract: policy, Topology: r.Topology, Profile: policy.Profiles[profile],
 		Account: role, Input: in, After: signer.Revoked[jwt.All]}, signer.Issuer)
 	if err != nil {

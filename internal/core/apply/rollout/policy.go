@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cotalctl/cotalctl/internal/base/effect"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
@@ -75,6 +76,11 @@ func (p *Policy) attempt(req target.Request, confirmed *apply.Plan) (*apply.Plan
 	p.Revokes = false
 	if plan.Pending() {
 		err := rollout.Apply()
+		if err == nil && req.Offline { // the output is this run's only effect
+			if err := effect.Before(req.Context); err != nil {
+				return plan, err
+			}
+		}
 		p.Print(plan.Files(string(req.Out))...)
 		p.Wrote(plan)
 		if err != nil {

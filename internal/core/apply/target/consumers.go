@@ -40,9 +40,7 @@ func (s *Stores) madeUnmarked(id string, actual resources.Config) bool {
 		last = s.history.Versions[i].shape
 	}
 	return last != nil && actual.Metadata()[resources.PolicyMark] == nil && !slices.Contains(s.history.Foreign, id) &&
-		slices.ContainsFunc(last.Durables, func(d resources.Consumer) bool {
-			return d.Stream+"/"+d.Name == id && len(resources.DiffConsumer(actual, d.Config)) == 0
-		})
+		slices.ContainsFunc(last.DurablesNamed(id), func(d resources.Consumer) bool { return len(resources.DiffConsumer(actual, d.Config)) == 0 })
 }
 
 // readConsumers checks the consumers of the streams that the policy's users can or could read. The consumers in planned, by account and

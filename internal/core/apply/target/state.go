@@ -61,6 +61,12 @@ func (s State) WriteJSON(req Request, name string, v any) error {
 	return s.Write(req, name, append(data, '\n'))
 }
 
+// AppliedText is the text of the policy as it was last applied, or nil.
+func (s State) AppliedText() ([]byte, error) { return s.Read(appliedFile) }
+
+// Current is the path of that text.
+func (s State) Current() (string, error) { return show.Path(s.Path(appliedFile)), nil }
+
 // Applied is the policy as it was last applied, or nil.
 func (s State) Applied() (*contract.Contract, error) {
 	text, err := s.Read(appliedFile)

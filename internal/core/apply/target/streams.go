@@ -3,10 +3,12 @@ package target
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
@@ -72,8 +74,8 @@ type Stores struct {
 	req        Request
 	state      State
 	history    *history
-	old, shape *resources.Space // the policy as last applied, which may be nil, and the new one
-	diff       []apply.Item
+	old, shape *resources.Space        // the policy as last applied, which may be nil, and the new one
+	diff       map[string][]apply.Item // by name
 
 	session   *provision.Session
 	steps     *provision.Plan
@@ -83,7 +85,7 @@ type Stores struct {
 
 // NewStores reads the history of a policy. old is the policy as last applied, or nil.
 func NewStores(req Request, state State, plan *apply.Plan, old *contract.Contract) (s *Stores, err error) {
-	s = &Stores{Plan: plan, req: req, state: state, diff: apply.Diff(old, req.Policy)}
+	s = &Stores{Plan: plan, req: req, state: state, diff: slice.Group(apply.Diff(old, req.Policy), func(i apply.Item) string { return i.Name })}
 	var errs [3]error
 	s.history, errs[0] = state.readHistory(req)
 	s.old, errs[1] = declare(old)
@@ -110,7 +112,7 @@ func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 	if space.Servers >= clusterReplicas {
 		space.Replicas = max(space.Replicas, clusterReplicas)
 	}
-	space.Adopt, space.MadeUnmarked = s.req.Adopt, s.madeUnmarked
+	space.Adopt, space.MadeUnmarked, space.Requests = s.req.Adopt, s.madeUnmarked, provision.ConsumerRequests(s.req.DeleteConsumers)
 	s.session = space.Open()
 	if s.steps, err = s.session.Plan(s.req.Context, fresh); err != nil {
 		return err
@@ -140,6 +142,22 @@ func (s *Stores) Refuse(err error) error {
 // Exist reports whether Compare found any store.
 func (s *Stores) Exist() bool {
 	return slices.ContainsFunc(s.steps.Actions, func(a provision.Action) bool { return a.Store != nil && a.Store.Actual != nil })
+}
+
+// Growing returns how many stores an account will have, for each account in which Apply creates one.
+func (s *Stores) Growing() map[string]int64 {
+	if s.steps == nil {
+		return nil
+	}
+	all, creates := map[string]int64{}, map[string]bool{}
+	for _, a := range s.steps.Actions {
+		if a.Store != nil && (a.Store.Actual != nil || a.Action == provision.Create) {
+			all[a.Account]++
+			creates[a.Account] = creates[a.Account] || a.Action == provision.Create
+		}
+	}
+	maps.DeleteFunc(all, func(account string, _ int64) bool { return !creates[account] })
+	return all
 }
 
 // Postpone keeps Apply from updating the named stores and consumers, and from touching the consumers of those stores. It returns the
@@ -174,8 +192,11 @@ func (s *Stores) Apply() error {
 // enforce the policy: until then, clients can make consumers with their old grants.
 func (s *Stores) Conclude() error {
 	if len(s.Plan.Undone) > 0 {
-		return exit.Refused(fmt.Errorf("the users and grants are applied, but the changes of %s were skipped", apply.Names(s.Plan.Undone)),
-			"the lines with ! say why; correct the policy, or add --force if you intend the change")
+		hint := "the lines with ! say why; correct the policy, or add --force if you intend the change"
+		if s.Plan.AtLimit {
+			hint = "the account's limits are applied too; run apply again when it is below them"
+		}
+		return exit.Refused(fmt.Errorf("the users and grants are applied, but the changes of %s were skipped", apply.Names(s.Plan.Undone)), hint)
 	}
 	if err := s.settleConsumers(); err != nil {
 		return err
@@ -185,7 +206,10 @@ func (s *Stores) Conclude() error {
 		return nil
 	}
 	hint := "the lines with ! say why; change that on the server, or take the stream or bucket over with --adopt, without manage: false"
-	if s.Plan.Items[first].Kind == apply.KindConsumer {
+	switch s.Plan.Items[first].Kind {
+	case apply.KindAccount:
+		hint = "the lines with ! have the commands that set its limits; then run nsc push"
+	case apply.KindConsumer:
 		hint = "the lines with ! say what to do before you run apply again; nats consumer rm deletes any consumer, on an interest stream with its messages"
 	}
 	return exit.Refused(fmt.Errorf("the grants are applied, but the policy is not enforced for %s", apply.Names(s.Plan.With(apply.Unmet))), hint)
@@ -276,9 +300,7 @@ func (s *Stores) describeNew(item apply.Item, declaredBefore, fleeting bool) {
 
 // addEdits adds the settings of a store that were edited in the file, and reports whether there are any.
 func (s *Stores) addEdits(store apply.Item) bool {
-	edits := slices.DeleteFunc(slices.Clone(s.diff), func(i apply.Item) bool {
-		return i.Kind != store.Kind || i.Name != store.Name || i.Text == ""
-	})
+	edits := slice.Filter(s.diff[store.Name], func(i apply.Item) bool { return i.Kind == store.Kind && i.Text != "" })
 	s.Plan.Add(edits...)
 	return len(edits) > 0
 }

@@ -34,6 +34,8 @@ type Rollout interface {
 	Apply() error
 	// Conclude adds the servers' names to a plan that was applied or is empty. It fails if a server does not have the policy.
 	Conclude() error
+	// Holders returns the listed users that the plan leaves admitted. File is "" unless it has the user's current credential now.
+	Holders() map[string]apply.Credential
 	Close()
 }
 

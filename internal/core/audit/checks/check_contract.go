@@ -48,7 +48,9 @@ func notAsCompiled(s *Set) (hits []Hit) {
 		hits = append(hits, when(len(expected.Unreached()) == 0, Hit{Grant: g, Witness: g.Pattern.Witness(),
 			Says: fmt.Sprintf("no row of profile %s grants this %s entry", s.Profile.Name, g.Dir)})...)
 	}
-	if len(s.Contract.AccountsOf(s.Profile)) != 1 {
+	if s.Maker != nil {
+		return hits // other checks report what a missing deny admits
+	} else if len(s.Contract.AccountsOf(s.Profile)) != 1 {
 		return hits // the credential does not say which of the profile's accounts it is for
 	}
 	for _, deny := range expected.Denies() {

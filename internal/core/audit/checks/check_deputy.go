@@ -34,7 +34,8 @@ var deputyChecks = []*Check{{
 	Code: "A072", Severity: Warning, Title: "can make the server publish stored messages anywhere", Cite: fact("redirected-replies"),
 	Brief: "can copy stored messages anywhere", Set: redirects,
 	Why: "Direct gets, snapshots and push consumers send stored messages to a subject that the requester chooses, and a stream can be " +
-		"configured to republish and source. Permissions restrict none of this. For users of a contract, A070 names the stores instead.",
+		"configured to republish and source. Permissions restrict none of this. With `no_hdr` a direct get sends the bare payload, so a user who may also write " +
+		"the store can publish anything, and no receiver can tell. For users of a contract, A070 names the stores instead.",
 	Fix: "read through a trusted service, or move the data that this user must not write to another account",
 	Limits: "Pulls are not reported, because their messages keep their subject. Other API replies and acknowledgements are not reported " +
 		"either, although they can be redirected too.",
@@ -56,7 +57,35 @@ func undeclaredWrites(s *Set) (hits []Hit) {
 			hits = append(hits, s.undeclared(row, byRow[row]))
 		}
 	}
+	if s.Maker == nil || s.Profile == nil {
+		return hits
+	}
+	// The contract's allow_direct says nothing about another implementation's buckets. Without a grant, the hit is a cause of its own.
+	if p, stored := s.forgery(); stored != "" {
+		const says = "can publish anything as any sender"
+		hits = append(hits, Hit{Says: says + ": " + forges(p, stored), Was: says, Brief: says, Cite: fact("a-direct-get-can-drop-all-headers"),
+			Fix: "give its credentials only to programs that you trust with the whole space"})
+	}
 	return hits
+}
+
+// forgery returns the first direct get with which the user can send bytes of its own, and a subject on which it can store them.
+func (s *Set) forgery() (none deputy.Power, stored string) {
+	for g := range s.Allows(subject.Pub) {
+		if !strings.Contains(string(g.Pattern), "DIRECT.GET.") {
+			continue
+		}
+		for _, p := range new(deputy.Stores).Requests(&s.Permissions, g, "") {
+			if stored, ok := p.Forges(&s.Permissions); ok {
+				return p, stored
+			}
+		}
+	}
+	return none, ""
+}
+
+func forges(p deputy.Power, stored string) string {
+	return fmt.Sprintf("it stores bytes on %s, and %s with no_hdr sends them to any subject, without a header that shows it", stored, p.Grant.Pattern)
 }
 
 func (s *Set) undeclared(row string, powers []deputy.Power) Hit {
@@ -172,6 +201,9 @@ func redirects(s *Set) []Hit {
 	if len(powers) == 0 {
 		return nil
 	}
-	return []Hit{{Grant: powers[0].Grant, Witness: powers[0].Request,
-		Says: "can make the server publish stored messages on any subject of the account (deputy classes " + classesOf(powers) + ")"}}
+	says := "can make the server publish stored messages on any subject of the account (deputy classes " + classesOf(powers) + ")"
+	if p, stored := s.forgery(); stored != "" {
+		says += "; " + forges(p, stored)
+	}
+	return []Hit{{Grant: powers[0].Grant, Witness: powers[0].Request, Says: says}}
 }

@@ -2,6 +2,7 @@ package checks_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -94,6 +95,32 @@ func TestRedirects(t *testing.T) {
 		Must(t, err)
 		if diff := cmp.Diff(tt.want, deputyCodes(r)); diff != "" {
 			t.Errorf("%s: codes (-want +got):\n%s", tt.name, diff)
+		}
+	}
+}
+
+// A072 says that a user can choose the bytes only if it may write what it may get.
+func TestRedirectsOfOwnBytes(t *testing.T) {
+	for _, tt := range []struct{ get, put, stored string }{
+		{"KV_b.$KV.b.k", "$KV.b.k", "$KV.b.k"},
+		{"KV_b.>", "$KV.b.k", "$KV.b.k"},
+		{"KV_b", "$KV.b.k", "$KV.b.k"},
+		{"KV_b.$KV.b.k", "$KV.b.*", "$KV.b.k"},
+		{"KV_b.>", "orders.new", ""},
+		{"KV_b.>", "$KV.other.k", ""},
+		{"KV_b.$KV.b.k", "$KV.b.other", ""},
+	} {
+		allow := []string{"$JS.API.DIRECT.GET." + tt.get, tt.put}
+		uc := User(t, DeputyContract(t), "worker", Worker(), func(uc *jwt.UserClaims) { uc.Pub.Allow = allow })
+		r, err := audit.Bytes(audit.Config{Now: Now()}, "user.jwt", Signed(t, uc))
+		Must(t, err)
+		at := slices.IndexFunc(r.Findings, func(f audit.Finding) bool { return f.Code == "A072" })
+		if at < 0 {
+			t.Fatalf("%v: got no A072", tt)
+		}
+		_, rest, _ := strings.Cut(r.Findings[at].Message, "; it stores bytes on ")
+		if got, _, _ := strings.Cut(rest, ","); got != tt.stored {
+			t.Errorf("get %s and put %s: got %q, want the subject %q", tt.get, tt.put, r.Findings[at].Message, tt.stored)
 		}
 	}
 }

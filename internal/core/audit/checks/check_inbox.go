@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
-	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -85,7 +84,7 @@ func (s *Set) declaredInboxes(own subject.Pattern) (hits []Hit) {
 			continue
 		}
 		targets := []target{{subject.Sub, "_INBOX.{}.>", readsAnswers}, {subject.Sub, "_INBOX_{}.>", readsAnswers}}
-		for _, p := range s.inboxesUnder(g.Pattern) {
+		for _, p := range s.Contract.InboxesUnder(g.Pattern) {
 			if family := p.InboxFamily(); family != "" {
 				targets = append(targets, target{subject.Sub, family, "reads the answers that users of profile " + p.Name + " get"})
 			}
@@ -102,18 +101,6 @@ func (s *Set) declaredInboxes(own subject.Pattern) (hits []Hit) {
 	return hits
 }
 
-// inboxesUnder lists, by name, the profiles whose inbox can begin with the first token of a pattern.
-func (s *Set) inboxesUnder(pattern subject.Pattern) []*contract.Profile {
-	first, _, _ := strings.Cut(string(pattern), ".")
-	open, found := strings.ContainsAny(first, "*>{"), map[string]*contract.Profile{}
-	for name, p := range s.Contract.Profiles {
-		if open || strings.HasPrefix(p.Inbox.Source, first) {
-			found[name] = p
-		}
-	}
-	return sorted.Values(found)
-}
-
 // inboxSharing returns a message and a fix if users with different grants share the profile's inbox.
 func (s *Set) inboxSharing() (says, fix string) {
 	const private = "write inbox: private, and give each client the inbox prefix that mint prints"
@@ -122,7 +109,7 @@ func (s *Set) inboxSharing() (says, fix string) {
 		return "inbox: shared lets every user read the answers that other clients get", private
 	}
 	all := func(p *contract.Profile) subject.Pattern { return grantee.Outline(p.Inbox, nil) + ".>" }
-	for _, other := range s.inboxesUnder(all(p)) {
+	for _, other := range s.Contract.InboxesUnder(all(p)) {
 		if other != p && other.InboxFamily() != "" && s.accountOf(other) == s.accountOf(p) && subject.Overlaps(all(p), all(other)) {
 			return "its inbox overlaps that of profile " + other.Name + ", so one can read the answers that the other gets", private
 		}

@@ -221,7 +221,7 @@ func pullingAcks(s *Set) (hits []Hit) {
 
 func (s *Set) publishesAll(text string) bool {
 	family := subject.Pattern(text)
-	near := slices.DeleteFunc(s.allowed(), func(p subject.Pattern) bool { return !subject.Overlaps(p, family) })
+	near := slice.Map(s.publishing(family), func(g subject.Grant) subject.Pattern { return g.Pattern })
 	return subject.CoveredBy(family, near) && len(s.Denied(subject.Allow(subject.Pub, family))) == 0
 }
 

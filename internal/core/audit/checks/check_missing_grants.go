@@ -61,10 +61,13 @@ func (s *Set) reached(g subject.Grant, verb, tail string) (stream, consumer stri
 func (s *Set) pullLacks(g subject.Grant) (lacks []string) {
 	const create = subject.API + "CONSUMER.CREATE."
 	stream, name, ok := s.reached(g, "CONSUMER.MSG.NEXT", "")
+	if !ok {
+		return nil
+	}
 	id := stream + "." + name
 	acks := subject.Ack + strings.Replace(id+".>", "*.*.>", ">", 1)
 	durable := s.publishes(subject.API + "CONSUMER.DURABLE.CREATE." + id)
-	if !ok || !durable && s.publishes(create+stream, create+id, create+id+".>") { // ordered consumers need no acknowledgements
+	if !durable && s.publishes(create+stream, create+id, create+id+".>") { // ordered consumers need no acknowledgements
 		return nil
 	}
 	if info := subject.API + "CONSUMER.INFO." + id; !durable && subject.IsToken(stream) && subject.IsToken(name) && !s.publishes(info) {

@@ -16,6 +16,8 @@ type Set struct {
 	narrow   []subject.Grant // all other grants
 	server   []subject.Grant // the narrow grants that may reach a server subject or an inbox
 	requests []request       // the server grants that reach the JetStream API
+
+	published *subject.Table[subject.Grant] // see publishing
 }
 
 // RunSet runs all checks that have a Set function on the permissions of a grantee.
@@ -103,7 +105,30 @@ func (s *Set) family(text string) subject.Pattern {
 
 // publishes reports whether the permissions allow publishing to some subject of the patterns. See Set.family for {} in them.
 func (s *Set) publishes(families ...string) bool {
-	return slices.ContainsFunc(families, func(f string) bool { _, ok := s.MaySome(subject.Pub, subject.Pattern(f)); return ok })
+	return slices.ContainsFunc(families, func(f string) bool {
+		family := subject.Pattern(f)
+		return slices.ContainsFunc(s.publishing(family), func(g subject.Grant) bool { _, ok := s.Reaches(g, family); return ok })
+	})
+}
+
+// publishing returns the publish allow entries that overlap a family of subjects.
+func (s *Set) publishing(family subject.Pattern) (near []subject.Grant) {
+	const few = 64 // trying these is faster than indexing them
+	if len(s.Pub.Allow) <= few {
+		for g := range s.Allows(subject.Pub) {
+			if subject.Overlaps(g.Pattern, family) {
+				near = append(near, g)
+			}
+		}
+		return near
+	}
+	if s.published == nil {
+		s.published = &subject.Table[subject.Grant]{}
+		for g := range s.Allows(subject.Pub) {
+			s.published.Add(g, g.Pattern)
+		}
+	}
+	return s.published.Overlapping(family)
 }
 
 // allowed lists the patterns of the publish allow list.

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -20,6 +22,20 @@ type Power struct {
 	Grant   subject.Grant
 	Request string // an example request that uses the power
 	*Reach
+}
+
+// Forges returns a subject on which the user can store bytes that the direct get of p then sends anywhere. With no_hdr they arrive without
+// any header, so no receiver can tell them from a publish. Only buckets are considered, because their name gives their subjects.
+func (p Power) Forges(may *subject.Permissions) (stored string, ok bool) {
+	_, rest, isGet := strings.Cut(string(p.Grant.Pattern), "DIRECT.GET.KV_")
+	if !isGet || p.Class != contract.DeputyPayload {
+		return "", false
+	}
+	bucket, keys, _ := strings.Cut(rest, ".")
+	if keys == "" || keys == ">" {
+		keys = "$KV." + bucket + ".>"
+	}
+	return may.MaySome(subject.Pub, subject.Pattern(keys))
 }
 
 // verb is a request of the JetStream API with the classes of messages that it makes the server publish.
@@ -162,6 +178,9 @@ func (w Writes) String() string {
 
 // Union adds members to a sorted set and returns the result. It does not modify set.
 func Union[S ~string](set []string, more ...S) []string {
+	if len(more) > 2 {
+		return sorted.Set(set, slice.Map(more, func(member S) string { return string(member) }))
+	}
 	for _, member := range more {
 		if at, found := slices.BinarySearch(set, string(member)); !found {
 			set = slices.Insert(slices.Clip(set), at, string(member))

@@ -153,3 +153,35 @@ func TestDeputyClasses(t *testing.T) {
 		})
 	}
 }
+
+// A direct get with no_hdr looks like a publish, so checking the headers is no defence against an untrusted user.
+func TestNoUntrustedProfileRedirectsPayloads(t *testing.T) {
+	holders := map[string][]string{}
+	for _, name := range matrix.EmbeddedNames() {
+		c, err := matrix.Embedded(name)
+		Must(t, err)
+		topologies := []string{""}
+		for _, topology := range c.Topologies {
+			topologies = append(topologies, topology.Name)
+		}
+		holders[name] = nil
+		for _, topology := range topologies[min(1, len(c.Topologies)):] {
+			deputies, err := audit.Deputies(audit.Config{Contract: c, Topology: topology})
+			Must(t, err)
+			for _, d := range deputies {
+				if d.Class != contract.DeputyPayload {
+					continue
+				}
+				holders[name] = sorted.Set(holders[name], []string{d.Profile})
+				if c.Profiles[d.Profile].Trust == contract.TrustUntrusted {
+					t.Errorf("%s, topology %s: the untrusted profile %s has a direct get by the rows %v", name, topology, d.Profile, d.Rows)
+				}
+			}
+		}
+	}
+	want := map[string][]string{"aep-0.1": nil, "cbqs-v2": {"plugin"}, "cotal-v0.3": {"manager"},
+		"cotal-v0.5": {"contract-publisher", "read-mediator"}}
+	if diff := cmp.Diff(want, holders); diff != "" {
+		t.Errorf("profiles with a direct get (-want +got):\n%s", diff)
+	}
+}

@@ -46,7 +46,7 @@ type Stores struct {
 	routes   map[string][]Route // keyed by account
 	reaches  map[reachKey]*Reach
 
-	byCapture subject.Index             // gives positions in All
+	byCapture subject.Table[*Store]
 	byVia     map[string]*subject.Index // positions in routes, keyed by account
 }
 
@@ -60,6 +60,7 @@ func NewStores(c *contract.Contract, t *contract.Topology, scope *compile.Scope)
 		}
 		s := &Store{r, stream, scope.Account(r.ID), captures}
 		all.All, all.byStream[stream] = append(all.All, s), s
+		all.byCapture.Add(s, captures...)
 		all.routes[s.Account] = append(all.routes[s.Account], Route{Store: s, Via: captures, acksIn: s.Account})
 	}
 	var err error
@@ -72,11 +73,6 @@ func NewStores(c *contract.Contract, t *contract.Topology, scope *compile.Scope)
 }
 
 func (all *Stores) index() {
-	for i, s := range all.All {
-		for _, p := range s.Captures {
-			all.byCapture.Add(p, i)
-		}
-	}
 	all.byVia = map[string]*subject.Index{}
 	for account, routes := range all.routes {
 		all.byVia[account] = &subject.Index{}
@@ -89,16 +85,8 @@ func (all *Stores) index() {
 }
 
 // Near returns the stores that capture some subject of the patterns, in the order of All.
-func (all *Stores) Near(patterns ...subject.Pattern) (stores []*Store) {
-	var found []int
-	for _, p := range patterns {
-		found = append(found, all.byCapture.Overlapping(p)...)
-	}
-	slices.Sort(found)
-	for _, i := range slices.Compact(found) {
-		stores = append(stores, all.All[i])
-	}
-	return stores
+func (all *Stores) Near(patterns ...subject.Pattern) []*Store {
+	return all.byCapture.Overlapping(patterns...)
 }
 
 // Share is a subject that one account of a space exports to another.
@@ -133,7 +121,7 @@ func (all *Stores) carry(share Share) {
 	if share.Service {
 		from, into = into, from
 	}
-	for _, s := range all.All {
+	for _, s := range all.Near(share.Subject) {
 		route := Route{Store: s, acksIn: share.To}
 		for _, p := range s.Captures {
 			if both, ok := subject.Intersect(p, share.Subject); ok && s.Account == into {

@@ -3,6 +3,7 @@ package grantee
 import (
 	"cmp"
 	"iter"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,6 +35,7 @@ type Contract struct {
 	tagRules       map[string]map[string]*compile.TagRule
 	words          map[string]bool
 	listed         map[string][]listedUser // the users of a policy, by [permissionsKey]; filled on first use
+	byInbox        []*contract.Profile     // sorted by inbox; filled on first use
 }
 
 // NewContract binds a contract to a topology. An empty topology selects the default, and an empty space selects a sample name.
@@ -128,6 +130,21 @@ func (c *Contract) AccountsOf(p *contract.Profile) []string {
 		c.accounts[p.Name] = compile.Accounts(c.Contract, c.Placed, p)
 	}
 	return c.accounts[p.Name]
+}
+
+// InboxesUnder lists, by name, the profiles whose inbox can begin with the first token of a pattern.
+func (c *Contract) InboxesUnder(pattern subject.Pattern) []*contract.Profile {
+	first, _, _ := strings.Cut(string(pattern), ".")
+	if strings.ContainsAny(first, "*>{") {
+		return sorted.Values(c.Profiles)
+	}
+	byText := func(p *contract.Profile, text string) int { return strings.Compare(p.Inbox.Source, text) }
+	if c.byInbox == nil {
+		c.byInbox = slices.SortedFunc(maps.Values(c.Profiles), func(a, b *contract.Profile) int { return byText(a, b.Inbox.Source) })
+	}
+	from, _ := slices.BinarySearchFunc(c.byInbox, first, byText)
+	to, _ := slices.BinarySearchFunc(c.byInbox, first+"\xff", byText)
+	return slices.SortedFunc(slices.Values(c.byInbox[from:to]), func(a, b *contract.Profile) int { return strings.Compare(a.Name, b.Name) })
 }
 
 // ProfileOf returns the profile that a user claims, or nil. The contract may be nil.

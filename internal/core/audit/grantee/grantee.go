@@ -14,7 +14,6 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -42,6 +41,7 @@ type Grantee struct {
 	inventory.Powers
 	Source  Source
 	Callout bool // the user is an auth callout service
+	Maker   *inventory.Maker
 
 	Contract    *Contract         // nil without a contract
 	Profile     *contract.Profile // nil where none is known: the grantee is then untrusted
@@ -87,7 +87,11 @@ func (c *Contract) NameOf(u *inventory.User) string {
 
 // New returns the grantee for a user. c may be nil.
 func New(c *Contract, u *inventory.User) *Grantee {
-	h := &Grantee{Powers: *cmp.Or(u.May, &inventory.Powers{Unknown: true}), Contract: c, Profile: c.ProfileOf(u), Callout: u.AnswersCallout()}
+	if u.Maker != nil && c.ProfileOf(u) == nil { // a service of another implementation, which the contract does not describe
+		c = nil
+	}
+	h := &Grantee{Powers: *cmp.Or(u.May, &inventory.Powers{Unknown: true}), Contract: c, Profile: c.ProfileOf(u), Callout: u.AnswersCallout(),
+		Maker: u.Maker}
 	if u.JWT != nil {
 		h.Source = JWT
 	}
@@ -140,7 +144,7 @@ func (h *Grantee) AdminRow() *contract.Row {
 	if h.Profile == nil || !h.Contract.IsPolicy() {
 		return nil
 	}
-	return slice.Find(h.Contract.Rows, func(row *contract.Row) bool { return row.Short == "admin" && row.Holds(h.Profile.Name) })
+	return h.Contract.AdminRow(h.Profile.Name)
 }
 
 // InDataPath reports whether the grantee is a user with known permissions that can reach stored data. A system user without a profile

@@ -33,7 +33,7 @@ var natsWord = lazy.Regexp(`^([A-Z]{1,16}|(any|rest)\d*|msgs|rmsgs|sess|out|qos2
 
 // Mask returns the mask for a user's names and the class of the masked grantee.
 func (h *Grantee) Mask(u *inventory.User) (Mask, Class) {
-	key := fmt.Appendf(h.AppendKey(make([]byte, 0, 100*h.Len())), "%d %q %q %q %v", h.Source, h.ProfileName(), h.Space, h.Account, h.Rows)
+	key := fmt.Appendf(h.AppendKey(make([]byte, 0, 100*h.Len())), "%d %t %q %q %q %v", h.Source, h.Maker != nil, h.ProfileName(), h.Space, h.Account, h.Rows)
 	for _, name := range sorted.Keys(h.tags) {
 		key = fmt.Appendf(key, " %q %q %q", name, h.tags[name], h.Identity[name])
 	}

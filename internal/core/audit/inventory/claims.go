@@ -2,6 +2,7 @@ package inventory
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"maps"
 	"slices"
 	"strings"
@@ -97,13 +98,13 @@ func (r *reader) provision(texts []string) {
 	for _, text := range texts {
 		if c, err := jwt.DecodeOperatorClaims(strings.TrimSpace(text)); err == nil {
 			r.knowOperator(Origin{}, c)
-			r.made[strings.TrimSpace(text)] = true
+			r.made[sha256.Sum256([]byte(strings.TrimSpace(text)))] = true
 		}
 	}
 	for _, text := range texts {
 		if c, err := jwt.DecodeAccountClaims(strings.TrimSpace(text)); err == nil && r.signer(c) != nil {
 			r.knowAccount(Origin{}, c)
-			r.made[strings.TrimSpace(text)] = true
+			r.made[sha256.Sum256([]byte(strings.TrimSpace(text)))] = true
 		}
 	}
 }

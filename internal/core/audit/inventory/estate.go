@@ -155,8 +155,20 @@ type User struct {
 	Scope       *jwt.UserScope            // scope of the user's signing key, or nil
 	Expansion   *Expansion                // result of expanding the scope's template, or nil
 
+	// Set by a [Recognizer]:
+	Maker      *Maker // nil unless another implementation of the contract has made the credential
+	Generation string // the earlier contract that such a credential is for
+
 	Set   *compile.PermissionSet
 	Reads int // number of reads in a compiled handle; they are not permission entries
+}
+
+// Maker is another implementation of a contract.
+type Maker struct {
+	Name string
+	Page string // of the manual
+	// Adds reports whether it is known to grant a principal an entry that the contract does not.
+	Adds func(g subject.Grant, principal string) bool
 }
 
 // AccountKey is the public key of the account that a user JWT names.

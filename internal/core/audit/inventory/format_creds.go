@@ -27,11 +27,11 @@ func readCreds(r *reader, f *file) error {
 }
 
 func (r *reader) readUser(f *file, text []byte) error {
-	creds, err := mint.ReadCreds(text)
+	d, err := r.decodeText(text, true)
 	if parts := bytes.SplitN(text, userArmour, 3); err != nil && len(parts) == 3 {
 		return errSecond(f.text, len(f.text)-len(parts[2])-len(userArmour), "user")
 	} else if err != nil {
 		return err
 	}
-	return r.addClaims(Origin{At: problem.Pos{File: f.name}}, creds.JWT, creds.Claims)
+	return r.addClaims(Origin{At: problem.Pos{File: f.name}}, d)
 }

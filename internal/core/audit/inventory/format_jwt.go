@@ -3,7 +3,6 @@ package inventory
 import (
 	"bytes"
 	"cmp"
-	"crypto/sha256"
 	"fmt"
 	"strings"
 
@@ -41,11 +40,11 @@ func readJWT(r *reader, f *file) error {
 
 // addJWT decodes the JWT in text and adds its user, account or operator.
 func (r *reader) addJWT(o Origin, text []byte) (jwt.Claims, error) {
-	token, claims, err := decodeJWT(text)
+	d, err := r.decodeText(text, false)
 	if err != nil {
 		return nil, err
 	}
-	return claims, r.addClaims(o, token, claims)
+	return d.claims, r.addClaims(o, d)
 }
 
 // decodeJWT reads one JWT, bare or armoured, and checks its signature. The errors of jwt/v2 may quote it, so they are not passed on.
@@ -108,13 +107,13 @@ func checkVersion(claims jwt.Claims) error {
 }
 
 // addClaims adds decoded claims to the estate. For a duplicate JWT it only records the file in Copies, since nsc stores each user twice.
-func (r *reader) addClaims(o Origin, token string, claims jwt.Claims) error {
-	if err := checkVersion(claims); err != nil {
+func (r *reader) addClaims(o Origin, d *decoded) error {
+	if err := checkVersion(d.claims); err != nil {
 		return err
 	}
 	r.Documents++
 	r.Files[o.At.File] = true
-	sum := sha256.Sum256([]byte(token))
+	sum := d.sum
 	if first := r.tokens[sum]; first != nil {
 		if first.At.File != o.At.File {
 			first.Copies = append(first.Copies, o.At.File)
@@ -122,19 +121,19 @@ func (r *reader) addClaims(o Origin, token string, claims jwt.Claims) error {
 		return nil
 	}
 	if !r.noUnknownFields {
-		o.UnknownFields = unknownFields(token, claims)
+		o.UnknownFields = d.unknown
 	}
-	switch c := claims.(type) {
+	switch c := d.claims.(type) {
 	case *jwt.UserClaims:
-		u := newUser(o, c, len(token))
+		u := newUser(o, new(*c), d.size) // a copy, because linking changes it
 		r.Users, r.tokens[sum] = append(r.Users, u), &u.Origin
 	case *jwt.AccountClaims:
 		a := r.knowAccount(o, c)
-		a.Provisioned = r.made[token]
+		a.Provisioned = r.made[sum]
 		r.Accounts, r.tokens[sum] = append(r.Accounts, a), &a.Origin
 	case *jwt.OperatorClaims:
 		op := r.knowOperator(o, c)
-		op.Provisioned = r.made[token]
+		op.Provisioned = r.made[sum]
 		r.Operators, r.tokens[sum] = append(r.Operators, op), &op.Origin
 	}
 	return nil

@@ -42,8 +42,9 @@ func hasConfigMap(f *file) bool {
 
 // isYAML recognises YAML, and Kubernetes manifests in JSON.
 func isYAML(f *file) bool {
-	return Ext(f.name) != ".conf" && (Ext(f.name) == ".yaml" || Ext(f.name) == ".yml" || yamlBlock().Match(f.text[:min(len(f.text), 64<<10)]) ||
-		hasConfigMap(f))
+	head := f.text[:min(len(f.text), 64<<10)]
+	hasKeys := bytes.Contains(head, []byte(":")) && yamlBlock().Match(head)
+	return Ext(f.name) != ".conf" && (Ext(f.name) == ".yaml" || Ext(f.name) == ".yml" || hasKeys || hasConfigMap(f))
 }
 
 // deployment is what a YAML file says about NATS.

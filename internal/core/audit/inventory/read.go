@@ -14,6 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
@@ -30,6 +31,16 @@ type Options struct {
 	NoUnknownFields bool
 	// Streams also reads the configurations of streams, which are otherwise skipped, and passes over apply's earlier versions of a policy.
 	Streams bool
+	Cache   *Cache     // may be nil
+	Others  Recognizer // may be nil
+}
+
+// Recognizer knows the files of another implementation of a contract.
+type Recognizer interface {
+	// Ignores reports whether an entry of a directory must not be opened.
+	Ignores(path string, isDir bool) bool
+	// Adopt completes a user if that implementation has made it.
+	Adopt(*User)
 }
 
 // reader is the state of one Read.
@@ -38,10 +49,14 @@ type reader struct {
 	visited map[string]bool               // records whether each real path contained any input
 	tokens  map[[sha256.Size]byte]*Origin // the JWTs already added, by hash
 	owners  map[string]string             // maps a folder of an nsc store to the key of its operator or account
-	made    map[string]bool               // the set of Options.Provisioned
+	made    map[[sha256.Size]byte]bool    // the set of Options.Provisioned, by hash
 	applied map[lineOf]*Applied
 	confs   confState
 	nack    []*value // the resources of NACK
+
+	others Recognizer
+	cache  *Cache
+	shared bool // another Read uses the cache too
 
 	noUnknownFields, streams bool
 }
@@ -51,12 +66,15 @@ type reader struct {
 // for pipes.
 func Read(o Options, paths ...string) (*Estate, error) {
 	r := newReader(o.Provisioned)
-	r.noUnknownFields, r.streams = o.NoUnknownFields, o.Streams
+	r.noUnknownFields, r.streams, r.others = o.NoUnknownFields, o.Streams, o.Others
+	if r.shared = o.Cache != nil; r.shared {
+		r.cache = o.Cache
+	}
 	stream := o.Stream
 	if stream == nil {
 		stream = (&source.Files{Stdin: o.Stdin}).Read
 	}
-	for i, path := range paths {
+	for i, path := range r.decodingAhead(paths) {
 		name, skipped := o.streamName(path), len(r.Skipped)
 		if name == "" && !r.visit(path, true) {
 			r.Unread = append(r.Unread, nothingIn(path, r.Skipped[skipped:]))
@@ -83,8 +101,8 @@ func newReader(provisioned []string) *reader {
 	r := &reader{
 		Estate: &Estate{Files: map[string]bool{}, OperatorByKey: map[string]*Operator{}, AccountByKey: map[string]*Account{},
 			signers: map[string][]*Operator{}},
-		visited: map[string]bool{}, tokens: map[[sha256.Size]byte]*Origin{}, owners: map[string]string{}, made: map[string]bool{},
-		applied: map[lineOf]*Applied{},
+		visited: map[string]bool{}, tokens: map[[sha256.Size]byte]*Origin{}, owners: map[string]string{}, made: map[[sha256.Size]byte]bool{},
+		applied: map[lineOf]*Applied{}, cache: &Cache{},
 	}
 	r.provision(provisioned)
 	return r
@@ -98,6 +116,11 @@ func (r *reader) finish() *Estate {
 	}
 	r.link()
 	r.placeStreams()
+	if r.others != nil {
+		for _, u := range r.Users {
+			r.others.Adopt(u)
+		}
+	}
 	return r.Estate
 }
 
@@ -179,8 +202,14 @@ func (r *reader) directory(path, real string) (held bool) {
 	if err != nil {
 		return r.fail(path, err)
 	}
-	for _, e := range entries {
-		switch below := filepath.Join(path, e.Name()); {
+	if r.others != nil {
+		entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { // behind a link, only one of the two paths has the known name
+			return r.others.Ignores(filepath.Join(real, e.Name()), e.IsDir()) ||
+				path != real && r.others.Ignores(filepath.Join(path, e.Name()), e.IsDir())
+		})
+	}
+	for i, below := range r.decodingAhead(slice.Map(entries, func(e fs.DirEntry) string { return filepath.Join(path, e.Name()) })) {
+		switch e := entries[i]; {
 		case source.Junk(e.Name()):
 		case e.IsDir() || e.Type().IsRegular():
 			held = r.visitReal(below, filepath.Join(real, e.Name()), false) || held

@@ -61,8 +61,12 @@ func (b *bucket) explain(err error) error {
 func readChunk(chunk *bytes.Buffer, r io.Reader) (sum string, err error) {
 	chunk.Reset()
 	_, err = chunk.ReadFrom(io.LimitReader(r, chunkSize))
-	digest := md5.Sum(chunk.Bytes())
-	return base64.StdEncoding.EncodeToString(digest[:]), err
+	return checksum(chunk.Bytes()), err
+}
+
+func checksum(data []byte) string {
+	digest := md5.Sum(data)
+	return base64.StdEncoding.EncodeToString(digest[:])
 }
 
 func (b *bucket) put(ctx context.Context, key string, r io.Reader) error {

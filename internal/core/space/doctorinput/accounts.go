@@ -45,6 +45,10 @@ func accountsOf(d *keydir.Dir, ct *contract.Contract, t *contract.Topology, name
 		if err != nil {
 			return nil, nil, err
 		}
+		crossing := map[string][]jwtplan.Passage{}
+		for _, x := range all {
+			crossing[x.From], crossing[x.To] = append(crossing[x.From], x), append(crossing[x.To], x)
+		}
 		for _, account := range t.Accounts {
 			acc := accounts[account]
 			kept, err := keptSigners(d, info, acc)
@@ -52,7 +56,7 @@ func accountsOf(d *keydir.Dir, ct *contract.Contract, t *contract.Topology, name
 				return nil, nil, err
 			}
 			known := func(key string) bool { return slices.Contains(kept, key) }
-			if err := add(account, acc.JWT, known, space.DeclaredClaims(all, accounts, account)); err != nil {
+			if err := add(account, acc.JWT, known, space.DeclaredClaims(crossing[account], accounts, account)); err != nil {
 				return nil, nil, err
 			}
 		}

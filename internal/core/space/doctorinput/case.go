@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/doctor"
@@ -44,11 +45,12 @@ type Request struct {
 
 // Case holds what the doctor examines and what it expects to find.
 type Case struct {
-	req     Request
-	floors  func() (doctor.Floors, error) // computed in the background, because it compiles and signs every fixture
-	expect  doctor.Expect
-	options doctor.Options
-	space   *Space // nil if the directory holds no space of that name
+	largestJWT int // of the directory's accounts, in bytes
+	req        Request
+	floors     func() (doctor.Floors, error) // computed in the background, because it compiles and signs every fixture
+	expect     doctor.Expect
+	options    doctor.Options
+	space      *Space // nil if the directory holds no space of that name
 }
 
 // New prepares a run for a contract. It uses the space directory only if that belongs to the broker.
@@ -75,6 +77,9 @@ func New(env *space.Env, r Request) (*Case, error) {
 		return nil, err
 	}
 	if d != nil {
+		for _, a := range accounts {
+			c.largestJWT = max(c.largestJWT, len(a.JWT))
+		}
 		c.addAccountNeeds(accounts)
 		c.declareLogins(d, accounts)
 		env.WarnCopied(d, r.Space)
@@ -120,6 +125,9 @@ func (c *Case) Judge(s *doctor.Snapshot) (*doctor.Report, error) {
 	if err != nil {
 		return nil, err
 	}
+	if c.largestJWT > largeJWT { // a server must take the account's next JWT as one message, or nobody can be revoked
+		floors.Payload = max(floors.Payload, min(c.largestJWT+largeJWT, jwt.MaxTokenSize))
+	}
 	return doctor.Judge(s, floors, c.expect), nil
 }
 
@@ -160,7 +168,7 @@ func (r Request) directory() (*keydir.Dir, error) {
 func (c *Case) addDirectory(env *space.Env, d *keydir.Dir) error {
 	ct, t, name := c.req.Contract, c.req.Topology, c.req.Space
 	e := &c.expect
-	e.SystemAccount, e.Operator = d.SystemAccount(), d.OperatorKey()
+	e.SystemAccount, e.Operator, e.Signer = d.SystemAccount(), d.OperatorKey(), d.SignerKey()
 	names, err := d.Spaces()
 	if err != nil {
 		return err
@@ -247,3 +255,6 @@ func addStreamNeeds(e *doctor.Expect) {
 		e.AckPending = max(e.AckPending, int(shapes.Number(d.Config["max_ack_pending"])))
 	}
 }
+
+// largeJWT is the size from which an account's JWT sets a floor for max_payload. The floor leaves as much room for revocations.
+const largeJWT = 16 << 10

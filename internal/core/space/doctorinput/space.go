@@ -50,34 +50,43 @@ func (s *Space) addSpace(o *doctor.Options, e *doctor.Expect) error {
 			return fmt.Errorf("account %s of space %s: %w", name, s.name, err)
 		}
 		e.Keys[name] = acc.Public
-		for _, st := range e.Shape.Streams {
-			switch {
-			case st.Account != name:
-			case e.Shape.Remote(st): // reached over a leaf node connection
+		for _, st := range e.Shape.StreamsIn(name) {
+			if e.Shape.Remote(st) { // reached over a leaf node connection
 				e.LeafDeclared = append(e.LeafDeclared, acc.Public)
-			default:
+			} else {
 				o.Streams[acc.Public] = append(o.Streams[acc.Public], st.Name)
 			}
 		}
 	}
 	if p := s.contract.Profiles[s.contract.Roles[contract.RoleInspect]]; p != nil {
-		o.Inspect = func(ctx context.Context, account doctor.Account) (*nats.Conn, error) {
-			return s.inspect(ctx, p, account)
-		}
+		o.Inspect = s.inspector(p)
 	}
 	return nil
 }
 
-// inspect connects to an account with the profile that may read the metadata of its streams and consumers.
-func (s *Space) inspect(ctx context.Context, p *contract.Profile, account doctor.Account) (*nats.Conn, error) {
-	if !slices.Contains(compile.Accounts(s.contract, s.topology, p), account.Name) {
-		return nil, fmt.Errorf("profile %s has no row in account %s", p.Name, account.Name)
+// inspector returns a function that connects to an account with the profile that may read the metadata of its streams and consumers.
+func (s *Space) inspector(p *contract.Profile) func(context.Context, doctor.Account) (*nats.Conn, error) {
+	accounts := compile.Accounts(s.contract, s.topology, p)
+	rows := map[string][]*contract.Row{} // by the account that they state, so that one account's credential skips those of the others
+	for row := range s.contract.RowsOf(p.Name) {
+		stated := ""
+		if row.Account != "" {
+			stated = s.topology.Account(row.ID, row.Account)
+		}
+		if row.In(s.topology.Name) && row.Op.Kind != contract.OpShare {
+			rows[stated] = append(rows[stated], row)
+		}
 	}
-	user, err := s.mint(p, account.Name, inspectTTL)
-	if err != nil {
-		return nil, err
+	return func(ctx context.Context, account doctor.Account) (*nats.Conn, error) {
+		if !slices.Contains(accounts, account.Name) {
+			return nil, fmt.Errorf("profile %s has no row in account %s", p.Name, account.Name)
+		}
+		user, err := s.mint(p, account.Name, inspectTTL, slices.Concat(rows[""], rows[account.Name])...)
+		if err != nil {
+			return nil, err
+		}
+		return s.dial(ctx, s.url, user)
 	}
-	return s.dial(ctx, s.url, user)
 }
 
 // dial connects, and gives up when ctx ends.
@@ -90,10 +99,10 @@ func (s *Space) dial(ctx context.Context, url string, user []nats.Option) (*nats
 	return connect.To(ctx, url, opts...)
 }
 
-func (s *Space) mint(p *contract.Profile, account string, ttl time.Duration) ([]nats.Option, error) {
+func (s *Space) mint(p *contract.Profile, account string, ttl time.Duration, rows ...*contract.Row) ([]nats.Option, error) {
 	s.minting.Lock()
 	defer s.minting.Unlock()
-	in := compile.Input{Values: map[string]any{compile.SpaceParam: s.name}}
+	in := compile.Input{Values: map[string]any{compile.SpaceParam: s.name}, Rows: rows}
 	cred, _, err := s.env.IssueIn(s.dir, s.name, account, credential.Order{Contract: s.contract, Topology: s.topology, Profile: p, Input: in, TTL: ttl})
 	if err != nil {
 		return nil, err

@@ -52,7 +52,8 @@ type Server struct {
 	once   sync.Once
 	err    error
 
-	stopping func(consumers int)
+	stopping    func(consumers int)
+	pin, client string // see Pin
 }
 
 // Start runs a directory's broker until Shutdown, and returns once clients can connect. ctx applies only to the start. It returns a
@@ -89,7 +90,10 @@ func (s *Server) start(ctx context.Context, o Options) error {
 	}
 	opts.NoSigs = true
 	opts.PidFile, opts.PortsFileDir = "", "" // these files would suggest a stock server
-	if s.srv, err = server.NewServer(opts); err != nil {
+	if err = s.admitLocal(opts.TLSConfig); err == nil {
+		s.srv, err = server.NewServer(opts)
+	}
+	if err != nil {
 		opts.AccountResolver.Close()
 		return fmt.Errorf("server: %w", err)
 	}
@@ -110,7 +114,8 @@ func (s *Server) Announce() error {
 	if err != nil {
 		return err
 	}
-	return s.lock.Announce(keydir.Running{PID: os.Getpid(), URL: s.ClientURL(), ServerID: s.srv.ID(), WebSocket: l.WebSocket})
+	return s.lock.Announce(keydir.Running{PID: os.Getpid(), URL: s.ClientURL(), ServerID: s.srv.ID(), WebSocket: l.WebSocket, Pin: s.pin,
+		Client: s.client})
 }
 
 // Broken delivers the first error that disables a store, such as a full disk. The store then accepts no writes until the server restarts,
@@ -140,13 +145,13 @@ func (s *Server) ready(ctx context.Context, failed <-chan error) error {
 	}
 }
 
-// ClientURL returns nats://host:port for clients on this machine.
+// ClientURL returns the URL for clients on this machine.
 func (s *Server) ClientURL() string {
 	addr, ok := s.srv.Addr().(*net.TCPAddr)
 	if !ok {
 		return ""
 	}
-	return localURL("nats", addr.IP.String(), addr.Port)
+	return localURL(s.scheme("nats", "tls"), addr.IP.String(), addr.Port)
 }
 
 // Shutdown closes connections and stores, waits for that, and releases the broker lock. Later calls return the same result.

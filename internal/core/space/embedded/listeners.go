@@ -18,10 +18,17 @@ func (s *Server) Listeners() (Listeners, error) {
 		return Listeners{}, fmt.Errorf("listeners: %w", err)
 	}
 	return Listeners{
-		WebSocket: localURL("ws", v.Websocket.Host, v.Websocket.Port),
-		MQTT:      localURL("mqtt", v.MQTT.Host, v.MQTT.Port),
-		LeafNodes: localURL("nats-leaf", v.LeafNode.Host, v.LeafNode.Port),
+		WebSocket: localURL(s.scheme("ws", "wss"), v.Websocket.Host, v.Websocket.Port),
+		MQTT:      localURL(s.scheme("mqtt", "mqtts"), v.MQTT.Host, v.MQTT.Port),
+		LeafNodes: localURL(s.scheme("nats-leaf", "tls"), v.LeafNode.Host, v.LeafNode.Port),
 	}, nil
+}
+
+func (s *Server) scheme(plain, secure string) string {
+	if s.pin != "" {
+		return secure
+	}
+	return plain
 }
 
 func localURL(scheme, host string, port int) string {

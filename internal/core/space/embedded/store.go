@@ -199,3 +199,16 @@ func hasData(dir, ending string) (bool, error) {
 	}
 	return false, nil
 }
+
+// Room is the size of one kind of storage, and how much of it the streams have reserved, in bytes.
+type Room struct{ Max, Reserved int64 }
+
+// Rooms returns the broker's storage.
+func (s *Server) Rooms() (disk, memory Room, err error) {
+	inMemory, onDisk, err := s.srv.JetStreamReservedResources()
+	if err != nil {
+		return disk, memory, fmt.Errorf("storage of the broker: %w", err)
+	}
+	config := s.srv.JetStreamConfig()
+	return Room{config.MaxStore, onDisk}, Room{config.MaxMemory, inMemory}, nil
+}

@@ -173,12 +173,12 @@ func TestConformKeyRotation(t *testing.T) {
 // §12. A record counts its header of 41 bytes and its payload, and a receipt 245 bytes.
 func TestConformRetention(t *testing.T) {
 	const record, receipt = 41 + 59, 245
-	b := newSpecBroker(t, map[string]uint64{"commit_batch_max_records": 3, "commit_batch_max_ms": 1000})
+	b := newSpecBroker(t, map[string]uint64{"commit_batch_max_records": 3})
 	batch := slices.Repeat([]string{strings.Repeat("a", 59)}, 3)
 	b.run(t, "bytes", func(t *testing.T, st *specStream) {
 		st.put(0, batch...)
 		st.put(0, batch...)
-		receipts := st.receipts() // two, unless the machine stalled for a whole batch window
+		receipts := st.receipts() // two to six, by how fast the disk is
 		for floor := uint64(1); floor <= 6; floor++ {
 			kept := slices.DeleteFunc(slices.Clone(receipts), func(r *cbqs.Receipt) bool { return r.LastSequence < floor })
 			size := (7-floor)*record + uint64(len(kept))*receipt

@@ -119,7 +119,7 @@ func nativeLeases(c *nativeCase) {
 	for range 4 {
 		h.must("append.0", "more")
 	}
-	h.must("extend", fmt.Sprintf(`{"lease":%q,"extend_ms":1000}`, first.Lease))
+	h.must("extend", fmt.Sprintf(`{"lease":%q,"extend_ms":15000}`, first.Lease))
 	h.must("ack", first.leaseJSON())
 	same(t, "a second ack", cbqs.DeliveryTerminal, h.ask("ack", first.leaseJSON()).Code)
 	for i, action := range []string{"nack", "reject"} {

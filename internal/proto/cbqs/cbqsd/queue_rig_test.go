@@ -3,8 +3,10 @@
 package cbqsd_test
 
 import (
+	"bytes"
 	"context"
 	"crypto/ed25519"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -51,6 +53,7 @@ type queueRig struct {
 	grant  *cbqs.Grant
 	queues *queue.Queues
 	nowMS  atomic.Int64
+	held   atomic.Pointer[chan struct{}] // see hold
 
 	mu       sync.Mutex
 	snapshot *cbqs.Snapshot
@@ -62,7 +65,6 @@ func (s *queueSpace) rig(t testing.TB) *queueRig {
 	r.grant, _ = r.stream.Grant()
 	r.snapshot = r.stream.Snapshot()
 	r.nowMS.Store(time.Now().UnixMilli())
-	r.edit(func(s *cbqs.Snapshot) { s.Params.CommitBatchMaxMS = 1 })
 	r.restart()
 	t.Cleanup(func() { r.queues.Close() })
 	return r
@@ -76,10 +78,16 @@ func (r *queueRig) Get(_ context.Context, stream cbqs.ID) (*cbqs.Snapshot, error
 }
 
 func (r *queueRig) Latest(cbqs.ID) *cbqs.Snapshot {
+	if held := r.held.Load(); held != nil && bytes.Contains(debug.Stack(), []byte("commitBatch")) {
+		<-*held
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.snapshot
 }
+
+// hold keeps the log from closing a batch, as a slow disk would, until send has made all its requests.
+func (r *queueRig) hold() { r.held.Store(new(make(chan struct{}))) }
 
 func (r *queueRig) Changed(cbqs.ID) <-chan struct{} {
 	r.mu.Lock()
@@ -129,6 +137,9 @@ func (r *queueRig) send(requests ...cbqs.RequestBody) []queueAnswer {
 			answers[i] = queueAnswer{response, err}
 			answered <- struct{}{}
 		})
+	}
+	if held := r.held.Swap(nil); held != nil {
+		close(*held)
 	}
 	patience := time.After(cbqstest.Patience)
 	for range requests {

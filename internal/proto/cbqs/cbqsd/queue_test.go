@@ -86,8 +86,9 @@ func queueCompaction(r *queueRig) {
 }
 
 func queueFloorInBatch(r *queueRig) {
-	r.edit(func(s *cbqs.Snapshot) { s.Params.CommitBatchMaxMS, s.Params.CommitBatchMaxRecords = 60_000, 5 })
-	r.must(append(queueAppends(0, 5, 59), queueGroup(0, cbqs.At(1)))...)
+	r.must(queueGroup(0, cbqs.At(1))) // also creates the journal, for which the appends would wait outside the batch
+	r.hold()
+	r.must(queueAppends(0, 5, 59)...)
 	leases, cursor := r.receive(r.join(0, 1), 1, 2, 3, 4, 5), r.subscribe(replayFrom(1))
 	if _, needed, err := r.next(cursor, 0); needed == 0 { // the cursor has now buffered the records
 		r.Fatal(err)
@@ -140,12 +141,12 @@ func queueUnused(r *queueRig) {
 }
 
 func queueCloseLane(r *queueRig) {
-	r.edit(func(s *cbqs.Snapshot) { s.Params.CommitBatchMaxMS = 100 })
 	order := make(chan cbqs.Code, 3)
 	note := func(request cbqs.RequestBody, as cbqs.Code) {
 		r.Do(r.Context(), r.grant, r.Latest(r.stream.ID), request, func(_ cbqs.ResponseBody, err error) { order <- as + cbqs.CodeOf(err) })
 	}
 	r.must(&cbqs.CreateLane{})
+	r.hold()
 	note(&cbqs.Append{LaneID: 1}, 1)
 	note(&cbqs.CloseLane{LaneID: 1}, 2)
 	r.refused(cbqs.LaneClosed, &cbqs.Append{LaneID: 1})
@@ -283,7 +284,7 @@ func BenchmarkQueue(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			r := space.rig(b)
 			r.edit(func(s *cbqs.Snapshot) {
-				s.Params.CommitBatchMaxMS, s.Params.MaxAppendBytesPerSec, s.Params.MaxDeliveredBytesPerSec = 20, 1<<30, 1<<32
+				s.Params.MaxAppendBytesPerSec, s.Params.MaxDeliveredBytesPerSec = 1<<30, 1<<32
 			})
 			r.must(queueGroup(0, cbqs.At(1)))
 			s, request, slots := r.Latest(r.stream.ID), &cbqs.Append{Payload: make([]byte, 128)}, make(chan struct{}, 1024)

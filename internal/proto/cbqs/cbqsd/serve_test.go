@@ -181,7 +181,6 @@ func (s *served) awaitStatus(i *cbqstest.Instance, holds func(cbqsd.Status) bool
 
 func TestServeStopAnswersWhatIsInTheWindow(t *testing.T) {
 	s := newServed(t)
-	s.SetParam("cbqs.commit_batch_max_ms", 1000)
 	i := s.Serve()
 	session := s.session(i)
 	var calls []*client.Call
@@ -285,7 +284,9 @@ func TestServeIsUnreadyWhileTheServerIsFull(t *testing.T) {
 		}
 	}
 	// The server has stored the last record and refused its receipt, so the writer starts anew from the log.
-	s.awaitStatus(i, func(r cbqsd.Status) bool { return r.Gauges["writer"] == 1 && r.Counters["commit_failures_total"] > 0 })
+	s.awaitStatus(i, func(r cbqsd.Status) bool {
+		return r.Detail.Role == cbqsd.Writer && r.Counters["commit_failures_total"] > 0
+	})
 	same(s.t, "reasons", []string{"the store takes no writes"}, s.probes(i, 503, "unhealthy").Detail.Reasons)
 	session = s.session(i)
 	_, err := session.Append(t.Context(), 0, nil)

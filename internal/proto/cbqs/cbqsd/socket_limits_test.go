@@ -255,7 +255,6 @@ func TestSocketLimitsAndStop(t *testing.T) {
 	c.id = c.open(grant, holder).id
 	c.ok(replayFrom(1))
 
-	r.SetParam("cbqs.commit_batch_max_ms", 100)
 	running := c.send(&cbqs.Append{})
 	c.ok(&cbqs.GetStreamSettings{}) // a round trip, so the broker has read the append
 	a.writeBelow(0x82)

@@ -3,20 +3,14 @@
 package errortext
 
 import (
-	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/nats-io/jwt/v2"
-	"golang.org/x/text/runes"
-	"golang.org/x/text/transform"
-
-	"github.com/cotalctl/cotalctl/internal/base/source"
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/tool/calls"
@@ -75,7 +69,7 @@ func Explain(text io.Reader, tried string) ([]Answer, error) {
 		return nil, ErrEmpty
 	}
 	if _, remark, ok := strings.Cut(tried, ";"); ok && len(l.refusals)+len(l.findings) == 0 && !strings.Contains(remark, "(") {
-		l.add(remark) // for example "msg.Ack(); the messages come again and again"
+		l.note(l.parse(remark)) // for example "msg.Ack(); the messages come again and again"
 	}
 	answers := l.answers()
 	if len(answers) == 0 {
@@ -105,84 +99,22 @@ func withoutNames(tried string, c calls.Call) string {
 	return strings.ToLower(tried)
 }
 
-// plainSpace undoes what web pages, chats and terminals do to spaces and line ends.
-func plainSpace(r rune) rune {
-	switch {
-	case r == '\r' || r == '\u2028':
-		return '\n'
-	case r > unicode.MaxASCII && unicode.IsSpace(r):
-		return ' '
-	}
-	return r
-}
-
-func (l *log) read(text io.Reader) error {
-	r := bufio.NewReaderSize(transform.NewReader(source.Decoded(text), runes.Map(plainSpace)), maxLine)
-	for skip := false; ; {
-		line, more, err := r.ReadLine()
-		if errors.Is(err, io.EOF) {
-			return nil
-		} else if err != nil {
-			return fmt.Errorf("reading the text: %w", err)
-		}
-		if !skip {
-			l.add(string(line))
-			if more {
-				l.long++
-			}
-		}
-		skip = more
-	}
-}
-
-var (
-	colour   = lazy.Regexp(`\x1b\[[0-9;]*m`)
-	entities = strings.NewReplacer(`\u003e`, ">", `\u0022`, `"`, "&gt;", ">", "&quot;", `"`, "“", `"`, "”", `"`, "\uFEFF", "", "\u200B", "")
-	unescape = strings.NewReplacer(`\\`, `\`, `\"`, `"`)
-	// wrapped matches an escaped opening quote, as in a line that a JSON log has quoted. No subject has a space before a quote.
-	wrapped = lazy.Regexp(`[ (]\\+"`)
-	// stackFrame matches stack frames and quoted source code, whose identifiers look like errors.
-	stackFrame = lazy.Regexp(`^(?:at |File "|(?:throw|return|\?) new |raise |async with |return await |\w+ = await )`)
-	foreign    = lazy.Regexp(`sql|postgres|\bpq:|redis|mongo|kafka|amqp|nginx|upstream|https?://|http/|sshd|kernel:|rpc error|:(?:5432|3306|6379)\b`)
-)
-
-func (l *log) add(line string) {
-	line = colour().ReplaceAllString(line, "")
-	for strings.Contains(line, `\"`) && wrapped().MatchString(line) {
-		line = unescape.Replace(line)
-	}
-	if line = strings.TrimSpace(entities.Replace(line)); line == "" {
+// note adds what one line says.
+func (l *log) note(line *line) {
+	if line == nil {
 		return
 	}
-	lower := strings.ToLower(line)
-	ofNATS := containsAny(lower, "nats", "jetstream", " cid:", " lid:", ":4222", ".conf:", " [ftl] ")
-	l.lines, l.ofNATS, l.language = l.lines+1, l.ofNATS || ofNATS, min(l.language, languageOf(line))
-	if _, subj, ok := strings.Cut(line, `Sending request on "`); ok && l.call.Op == "" {
-		l.call = calls.New("request", strings.TrimSuffix(subj, `"`))
+	l.lines, l.ofNATS, l.language = l.lines+1, l.ofNATS || line.ofNATS, min(l.language, line.language)
+	if line.requested != "" && l.call.Op == "" {
+		l.call = calls.New("request", line.requested)
 	}
-	if found := findRefusals(line, lower, l.tried); found != nil {
-		for _, r := range found {
-			l.addRefusal(r)
-		}
-		return
+	for _, r := range line.refusals {
+		l.addRefusal(r)
 	}
-	if stackFrame().MatchString(line) || containsAny(line, "[TRC]", "onnection closed: Client Closed") {
-		return
+	l.unknown = cmp.Or(l.unknown, line.unknown)
+	if f := line.finding; f.symptom != nil && !slices.ContainsFunc(l.findings, func(old finding) bool { return old.symptom == f.symptom }) {
+		l.findings = append(l.findings, f)
 	}
-	if containsAny(lower, "deadline exceeded", "timeout") { // no answer came, so nothing says that the stream is missing
-		lower = strings.Replace(lower, "could not pick a ", "", 1)
-	}
-	f, ok := findSymptom(line, lower, l.context)
-	if !ok && l.unknown == "" && containsAny(line, "[ERR]", "[FTL]") {
-		l.unknown = line
-	}
-	if !ok || slices.ContainsFunc(l.findings, func(old finding) bool { return old.symptom == f.symptom }) {
-		return
-	}
-	if f.Common && containsAny(line, "[INF]", "[DBG]") || (f.Common || f.Rank > 0) && !ofNATS && foreign().MatchString(lower) {
-		return
-	}
-	l.findings = append(l.findings, f)
 }
 
 func (l *log) addRefusal(r refusal) {

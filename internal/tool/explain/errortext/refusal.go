@@ -38,16 +38,17 @@ var (
 	customInbox = lazy.Regexp(`^([^$].*?)\.[A-Za-z0-9]{22}(\.(?:\*|\w{8}|\w{22}))?$`)
 )
 
-func findRefusals(line, lower, tried string) (found []refusal) {
+func findRefusals(line, lower, tried string, language int) (found []refusal) {
 	if !containsAny(lower, "violation", `publish to "`, `subscription to "`, `- subject "`) || strings.Contains(lower, "too many tokens") {
 		return nil
 	}
-	for _, m := range violation().FindAllStringSubmatch(line, -1) {
+	matches, user := violationsIn(line, lower)
+	for _, m := range matches {
 		verb := m[1] + m[2]
 		if verb == "" && !strings.Contains(m[0], `- Subject "`) {
 			continue
 		}
-		r := refusal{dir: publish, subject: m[5], queue: m[6], cut: m[4] != "" && !strings.Contains(m[0], m[5]+"'"), language: languageOf(line),
+		r := refusal{dir: publish, subject: m[5], queue: m[6], cut: m[4] != "" && !strings.Contains(m[0], m[5]+"'"), language: language,
 			leaf: containsAny(" "+lower, " lid:", "leafnode error")}
 		if m[3] != "" {
 			r.subject, r.cut = unquote(m[3])
@@ -61,17 +62,44 @@ func findRefusals(line, lower, tried string) (found []refusal) {
 		if r.lower = m[0] == strings.ToLower(m[0]); r.lower {
 			r.subject, r.queue = restoreCase(r.subject, tried), restoreCase(r.queue, tried)
 		}
-		if u := loggedUser().FindStringSubmatch(line); u != nil {
-			r.user = u[1] + u[2]
-		}
-		r.pattern = generalise(r.subject, tried)
-		if r.inbox = inboxPrefix(r.subject, tried); r.inbox != "" {
+		if r.user, r.inbox = user, inboxPrefix(r.subject, tried); r.inbox != "" {
 			r.pattern, r.cut = r.inbox+".>", false
+		} else {
+			r.pattern = generalise(r.subject, tried)
 		}
 		r.cut = r.cut && !strings.HasSuffix(r.pattern, ".>")
 		found = append(found, r)
 	}
 	return found
+}
+
+// violationsIn returns the matches of violation in a line, and the user that it names.
+func violationsIn(line, lower string) (matches [][]string, user string) {
+	if m, user := plainViolation(line, lower); m != nil {
+		return [][]string{m}, user
+	}
+	if u := loggedUser().FindStringSubmatch(line); u != nil {
+		user = u[1] + u[2]
+	}
+	return violation().FindAllStringSubmatch(line, -1), user
+}
+
+// plainViolation is violationsIn without the slow expressions, for the usual line of a server's log. It returns nil for any other.
+//
+//	[1] 2026/01/02 03:04:05.678 [ERR] 127.0.0.1:50000 - cid:7 - "v1.55.0:go" - "APP/user:web" - Publish Violation - Subject "a.b"
+func plainViolation(line, lower string) (match []string, user string) {
+	parts := strings.Split(line, `"`)
+	if len(parts) != 7 || line[0] != '[' || strings.Count(lower, "violation") != 1 || strings.Contains(line, `\`) {
+		return nil, ""
+	}
+	client, user, subj, sid := parts[1], parts[3], parts[5], parts[6]
+	verb := map[string]string{" - Publish Violation - Subject ": "Publish", " - Subscription Violation - Subject ": "Subscription"}[parts[4]]
+	if verb == "" || subj == "" || strings.ContainsAny(subj, " \t\f") || sid != "" && !strings.HasPrefix(sid, ", SID ") ||
+		!strings.HasSuffix(parts[0], " - ") || parts[2] != " - " || containsAny(client, "user:", "nkey:", "jwt:") ||
+		!containsAny(user, "/user:", "/nkey:", "/jwt:") || strings.HasSuffix(user, ":") {
+		return nil, ""
+	}
+	return []string{parts[4], "", verb, `"` + subj + `"`, "", "", "", sid}, user
 }
 
 // unquote reads a subject as the server quotes it, and reports whether the closing quote is missing.

@@ -1,0 +1,118 @@
+package secrets
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"gopkg.in/yaml.v3"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+// WriteManifests makes a folder have one manifest for each of Holders. The digest in a manifest shows which to seal again.
+func (t *Target) WriteManifests(ctx context.Context, policy *contract.Contract, folder string) error {
+	contents, err := t.Settings.contents(policy, t.Holders)
+	if err != nil {
+		return err
+	}
+	want := map[string][]byte{}
+	for user := range t.Holders {
+		m, data := t.Settings.metadata(policy.Name, user), map[string]string{}
+		if want[m.Name+".yaml"] = nil; contents[user] == nil {
+			continue
+		}
+		for key, value := range contents[user] {
+			data[key] = base64.StdEncoding.EncodeToString(value)
+		}
+		m.Annotations[digestNote] = fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, m.Namespace, data))) // fmt sorts the keys
+		metadata := map[string]any{"name": m.Name, "labels": m.Labels, "annotations": m.Annotations}
+		if m.Namespace != "" {
+			metadata["namespace"] = m.Namespace
+		}
+		if want[m.Name+".yaml"], err = yaml.Marshal(map[string]any{"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": data}); err != nil {
+			return err
+		}
+	}
+	return mirror(ctx, folder, policy.Name+".manifests", want)
+}
+
+// WriteCopies makes a folder have the files of Holders.
+func (t *Target) WriteCopies(ctx context.Context, policy, folder string) (err error) {
+	want := map[string][]byte{}
+	for _, held := range t.Holders {
+		if held.File != "" && err == nil {
+			want[filepath.Base(held.File)], err = target.ReadFile(held.File)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return mirror(ctx, folder, policy+".copies", want)
+}
+
+// mirror writes the files that differ, and removes those that an earlier call wrote and that are no longer wanted. A nil text keeps a file
+// as it is. A hidden list in the folder names the files that it may change, and is written before them.
+func mirror(ctx context.Context, folder, list string, want map[string][]byte) error {
+	list = filepath.Join(folder, ".cotalctl-"+list)
+	listed, err := target.ReadFile(list)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	ours, changed := sorted.Set(strings.Fields(string(listed))), map[string][]byte{}
+	for _, name := range sorted.Keys(want) {
+		path := filepath.Join(folder, name)
+		had, err := target.ReadFile(path)
+		if want[name] == nil || bytes.Equal(had, want[name]) {
+			continue
+		}
+		if _, own := slices.BinarySearch(ours, name); !own && !errors.Is(err, fs.ErrNotExist) {
+			return exit.Refused(fmt.Errorf("the policy is applied, but %s is in the way of its files", show.Path(path)), "move it away, and run it again")
+		}
+		changed[path] = want[name]
+	}
+	writeList := func(names []string) error {
+		text := []byte(strings.Join(names, "\n") + "\n")
+		if bytes.Equal(text, listed) {
+			return nil
+		}
+		listed = text
+		return files.Replace(list, text)
+	}
+	if err := target.InTurn(func() error { return makeIgnored(folder) }, func() error { return writeList(sorted.Set(ours, sorted.Keys(want))) },
+		func() error { return target.WriteFiles(ctx, changed) }); err != nil {
+		return err
+	}
+	for _, name := range ours {
+		if _, wanted := want[name]; !wanted {
+			if err := files.Remove(filepath.Join(folder, filepath.Base(name))); err != nil {
+				return err
+			}
+		}
+	}
+	return writeList(sorted.Keys(want))
+}
+
+// makeIgnored makes a missing folder, and keeps it out of git.
+func makeIgnored(folder string) error {
+	if _, err := os.Stat(folder); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := os.MkdirAll(folder, files.DirMode); err != nil {
+		return err
+	}
+	return files.Replace(filepath.Join(folder, ".gitignore"), []byte("# These files have private keys.\n*\n"))
+}
