@@ -1,5 +1,5 @@
 # Every target needs Go, git, bash and make; test-race also needs a C compiler,
-# clients and bench need Node.js and Chromium, and clients SeaweedFS and mosquitto's clients.
+# clients and bench need Node.js and Chromium, and clients SeaweedFS and mosquitto's clients; team needs the programs that .ci/run installs from conda-forge.
 GO       ?= go
 BIN      ?= bin/cotalctl
 FUZZTIME ?= 10s
@@ -15,7 +15,7 @@ absolute = $(if $1,$(if $(filter /%,$(firstword $1)),,$(CURDIR)/)$1)
 PAGE := internal/tool/report/testdata/browser
 
 .DEFAULT_GOAL := build
-.PHONY: build tour test test-integration test-race test-long doctor-faults lint release installed fuzz bench mutants demo interop clients browser pictures fixtures drift api check clean
+.PHONY: build tour test test-integration test-race test-long doctor-faults lint release installed fuzz bench mutants demo interop clients team browser pictures fixtures drift api check clean
 
 # Leaves out the debugger's symbols, which are a quarter of the size. Stack traces and profiles keep their function names.
 build:
@@ -97,17 +97,24 @@ interop: build
 # Then runs the JavaScript of docs/callout.md#clients, and its Python where nats-py is installed.
 # The ten programs of docs/learn.md#from-operations-to-lines are learned and run again here too.
 # Programs that others wrote are moved to a policy, and run with the recipes of examples/programs.
+# The official TypeScript SDK of MCP drives cotalctl mcp.
 # A lost broker is brought back from SeaweedFS; naming its program keeps that test from skipping.
-WEED ?= $(or $(shell command -v weed),$(CURDIR)/bin/seaweedfs/bin/weed)
+WEED ?= $(or $(shell command -v weed),$(PROGRAMS)/weed)
 JS := internal/dev/test/clientcalls/testdata/js
 CLIENTS := -nats "$(CURDIR)/interop/bin/nats" -node node
 FOREIGN := interop/testdata/programs
-clients: $(JS)/node_modules $(FOREIGN)/node_modules browser
+MCP := cmd/cotalctl/internal/root/testdata/mcp
+clients: $(JS)/node_modules $(FOREIGN)/node_modules $(MCP)/node_modules browser
 	cd interop && $(GO) build -buildvcs=false -o bin/ github.com/nats-io/natscli/nats
 	$(TAGGED) integration,clients ./internal/dev/test/clientcalls -count=1 -vet=off $(CLIENTS)
 	$(TAGGED) integration,clients ./cmd/cotalctl/internal/root -count=1 -vet=off -v $(CLIENTS) -weed "$(WEED)"
 	cd interop && $(GO) test -count=1 -v -run TestScriptClients . -node-modules "$(CURDIR)/$(JS)/node_modules"
 	cd interop && $(GO) test -tags clients -count=1 -parallel 4 -run TestForeignPrograms .
+
+# A team's clones with git, SeaweedFS and a Kubernetes API server. TEAM=long races 100 times on each store.
+PROGRAMS := $(CURDIR)/bin/programs/bin
+team:
+	PATH="$$PATH:$(PROGRAMS)" $(GO) test -tags integration,clients$(TEAM:long=,long) -count=1 -vet=off -parallel 4 -timeout 60m ./internal/dev/test/team
 
 # Checks the types of the scripts of the report and of the AEP page, lints them, and tests both in the chromium of PATH or CHROMIUM.
 # SHOTS=DIR also saves screenshots and PDFs of every size.
@@ -139,4 +146,4 @@ api:
 check: lint test drift
 
 clean:
-	rm -rf bin dist interop/bin $(JS)/node_modules $(FOREIGN)/node_modules $(PAGE)/node_modules
+	rm -rf bin dist interop/bin $(JS)/node_modules $(FOREIGN)/node_modules $(MCP)/node_modules $(PAGE)/node_modules

@@ -1,4 +1,4 @@
-//go:build bench
+//go:build bench && unix
 
 package interop
 
@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -153,4 +154,41 @@ func syncFiles(b *testing.B, n int) {
 		natstest.Must(f.Write(make([]byte, 1024)))(b)
 		check(b, errors.Join(f.Sync(), f.Close()))
 	}
+}
+
+// BenchmarkAddUsers measures the CPU time to make the credentials of 200 users, with apply into a new directory and with the stock nsc.
+func BenchmarkAddUsers(b *testing.B) {
+	users, built := timing.Size(200, 2), build(b)
+	measured := func(add func(*testing.B, *deployment)) func(*testing.B) {
+		return func(b *testing.B) {
+			for b.Loop() {
+				d := deploy(b, built, "nsc store", "APP")
+				before := childrenCPU(b)
+				add(b, d)
+				timing.Figures{"cpu-s": (childrenCPU(b) - before).Seconds()}.Report(b)
+			}
+		}
+	}
+	timing.Turns(b, 3, timing.Ways{
+		"nsc": measured(func(b *testing.B, d *deployment) {
+			for i := range users {
+				d.call(b, built.nsc, "add", "user", fmt.Sprint("u", i), "--allow-sub", fmt.Sprintf("in.u%d.>", i))
+			}
+		}),
+		"apply": measured(func(b *testing.B, d *deployment) {
+			policy := "policy: shop\nprofiles: {web: {subscribe: \"in.{user}.>\"}}\nusers:\n  web:\n"
+			for i := range users {
+				policy += fmt.Sprintf("    - u%d\n", i)
+			}
+			d.write(b, "policy.yaml", policy)
+			d.must(b, "apply", "policy.yaml", "--yes", "--out", "credentials")
+		}),
+	})
+}
+
+// childrenCPU is the CPU time of the child processes that have ended.
+func childrenCPU(b *testing.B) time.Duration {
+	var usage syscall.Rusage
+	check(b, syscall.Getrusage(syscall.RUSAGE_CHILDREN, &usage))
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }

@@ -5,9 +5,11 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -128,7 +130,10 @@ func (s *loginSite) logged(t *testing.T, msg, reason string) {
 func (s *loginSite) publishNATS(t *testing.T, c identityCase, url string) {
 	refused, err := nats.Connect(url, s.natsOptions(c.bad)...)
 	defer refused.Close()
-	equal(t, "the client's error", fmt.Sprint(err), "nats: Authorization Violation")
+	// Over a websocket nats.go logs in with four writes. If the server refuses after the second, the fourth fails before the reason is read.
+	if cutOff := errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE); !cutOff || !strings.HasPrefix(url, "ws") {
+		equal(t, "the client's error", fmt.Sprint(err), "nats: Authorization Violation")
+	}
 	s.logged(t, "refused", c.reason)
 
 	sender := dial(t, url, s.natsOptions(c.good)...)

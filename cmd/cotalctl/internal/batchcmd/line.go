@@ -63,7 +63,7 @@ var batchCommands = map[string]func(l *batchLine) (cmd any, keys map[string]any)
 		c := &cotalcmd.EndpointAddCmd{}
 		return c, joinKeys(grantKeys(&c.GrantFlags), map[string]any{"endpoint": &c.Endpoint, "commands": &c.Commands, "action": &c.Action,
 			"pool": &c.Pool, "file": &c.File, "instance": &c.Instance, "owner": &c.Owner, "revise-traits": &c.ReviseTraits,
-			"out": &c.Out, "ttl": &c.TTL})
+			"runs": &c.Runs, "out": &c.Out, "ttl": &c.TTL})
 	},
 }
 

@@ -227,7 +227,7 @@ func (r *batchRun) revoke(lines []*batchLine, account string) {
 			return nil
 		}
 		servers = append([]string{}, change.Told()...)
-		return s.Unproven()
+		return cmp.Or(s.Unproven(), flags.PruneSecrets(r.app))
 	})
 	for i, l := range lines {
 		l.result.Servers = servers

@@ -41,11 +41,16 @@ func TestLongSecretOutlivesExpiry(t *testing.T) {
 	s.run("cotalctl principal activate ann --call com.acme.counter --secret-out ann.secret")
 	s.serveCounter("counter.secret")
 	ann, before := s.lineAgent("--creds ann.secret"), s.count("ann.secret")
+	s.run("cotalctl principal activate coder --secret-out coder.secret")
+	coder := startMCP(t, s.work, "--creds", "coder.secret", "--plane", s.exchange).connected()
+	defer coder.close()
 	s.run("cotalctl principal activate ann -o later.creds")
 	s.refuses("later.creds")
 	ann.connected()
 	s.say("@ann", "afterwards")
 	ann.hears("afterwards")
+	s.say("@coder", "afterwards")
+	coder.hears("@coder sender: afterwards")
 	if after := s.count("ann.secret"); after <= before {
 		t.Errorf("the program has counted %d and then %d, want the same process", before, after)
 	}

@@ -60,6 +60,9 @@ func TestSecretOutlivesKeys(t *testing.T) {
 	s.say("stays", "history")
 	s.serveCounter("counter.secret")
 	ann, ben := s.lineAgent("--creds ann.secret --manual-ack --channel stays,left"), s.lineAgent("--creds ben.secret")
+	s.run("cotalctl principal activate coder --secret-out coder.secret")
+	coder := startMCP(t, s.work, "--creds", "coder.secret", "--plane", s.exchange).connected()
+	defer coder.close()
 	ann.do(`"join": "joined.later"`)
 	ann.do(`"leave": "left"`)
 	ann.do(`"status": "working", "activity": "reading"`)
@@ -80,6 +83,8 @@ func TestSecretOutlivesKeys(t *testing.T) {
 		}
 		ann.connected()
 		ben.connected()
+		s.say("@coder", text("direct"))
+		coder.hears("@coder sender: " + text("direct"))
 		s.say("left", text("left"))
 		for _, to := range []string{"@ann", "stays", "joined.later"} {
 			s.say(to, text(to))

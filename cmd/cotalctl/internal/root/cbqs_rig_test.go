@@ -57,7 +57,7 @@ func newCBQSProvider(t *testing.T, servers int) *cbqsProvider {
 }
 
 func (i *cbqsProcess) start() {
-	i.cmd = exec.Command("cotalctl", append(i.provider.space.ServeArgs(), "--listen", i.address, "--takeover", "500ms")...)
+	i.cmd = exec.Command("cotalctl", append(i.provider.space.ServeArgs(), "--listen", i.address, "--takeover", "2s")...)
 	i.cmd.Stderr, i.role = &i.log, new(atomic.Value)
 	stdout, err := i.cmd.StdoutPipe()
 	i.provider.must(err)

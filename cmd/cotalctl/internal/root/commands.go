@@ -20,6 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/probecmd"
 	"github.com/cotalctl/cotalctl/internal/cli/serve"
 	"github.com/cotalctl/cotalctl/internal/cli/spacecmd"
+	"github.com/cotalctl/cotalctl/internal/cli/statecmd"
 	"github.com/cotalctl/cotalctl/internal/proto/aep/aepcmd"
 	"github.com/cotalctl/cotalctl/internal/proto/cbqs/cbqscmd"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/cotalcmd"
@@ -45,6 +46,7 @@ type cli struct {
 	Batch   batchcmd.BatchCmd   `cmd:"" group:"Manage users and spaces" brief:"mint or revoke in bulk" next:"audit,principal show" help:"Make many spaces, principals, endpoints, credentials and revocations from JSON lines."`
 	Rotate  mintcmd.RotateCmd   `cmd:"" group:"Manage users and spaces" brief:"replace signing keys" help:"Replace the signing key of a space, of the system account or of the operator."`
 	Space   spacecmd.SpaceCmd   `cmd:"" group:"Manage users and spaces" brief:"back up, restore or move" help:"Back up a space, restore it, or move it to another broker."`
+	State   statecmd.StateCmd   `cmd:"" group:"Manage users and spaces" brief:"share the keys in a team" help:"Share the keys and records with a team and its jobs, as one encrypted object."`
 
 	Init    policycmd.InitCmd    `cmd:"" group:"State a policy" brief:"write a first policy" next:"matrix check,apply,learn" help:"Write a policy file to start from, or a contract directory."`
 	Learn   learncmd.LearnCmd    `cmd:"" group:"State a policy" brief:"add what a program needs" next:"diff,apply" help:"Watch a program, or read a server's log, and write the policy lines that it needs."`
@@ -69,8 +71,11 @@ type cli struct {
 	Serve     cotalcmd.ServeCmd     `cmd:"" group:"Cotal" next:"call" help:"Let a program in any language answer the calls of an endpoint."`
 	Call      cotalcmd.CallCmd      `cmd:"" group:"Cotal" next:"serve,endpoint show" help:"Call a command of an endpoint, or list its commands."`
 	Agent     cotalcmd.AgentCmd     `cmd:"" group:"Cotal" next:"say,history" help:"Take part in a space: print the messages that arrive, and send the lines that are typed."`
+	MCP       cotalcmd.MCPCmd       `cmd:"" group:"Cotal" next:"principal activate,agent" help:"Let a coding agent such as Claude Code or Codex take part in a space."`
 	Say       cotalcmd.SayCmd       `cmd:"" group:"Cotal" next:"history,agent" help:"Send one message to a channel, a peer or a role."`
 	History   cotalcmd.HistoryCmd   `cmd:"" group:"Cotal" next:"agent,say" help:"Print the stored messages of a channel."`
+	Channel   cotalcmd.ChannelCmd   `cmd:"" group:"Cotal" next:"agent,history" help:"List the channels that have settings, or change those of one."`
+	Status    cotalcmd.StatusCmd    `cmd:"" group:"Cotal" next:"principal show,endpoint show" help:"Show the health of a space, who is online, and what runs."`
 	Plane     cotalcmd.PlaneCmd     `cmd:"" group:"Cotal" help:"Run the authority plane of a Cotal space, which issues and revokes its credentials."`
 	Services  cotalcmd.ServicesCmd  `cmd:"" group:"Cotal" help:"Run the trusted services of a Cotal space."`
 	Handle    cotalcmd.HandleCmd    `cmd:"" group:"Cotal" help:"Sign, check, redeem and revoke capability handles."`

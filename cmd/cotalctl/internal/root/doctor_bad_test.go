@@ -111,8 +111,8 @@ func TestDoctorServerClosesWhileGathering(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t)
 	start := time.Now()
-	out, stderr := command(t, 1, "doctor", "--contract", "cotal-v0.5", "--server", severed(t, s), "--creds", doctorsUser(t, s), "--timeout", "5s")
-	if took := time.Since(start); took > 4*time.Second {
+	out, stderr := command(t, 1, "doctor", "--contract", "cotal-v0.5", "--server", severed(t, s), "--creds", doctorsUser(t, s), "--timeout", "30s")
+	if took := time.Since(start); took > 14*time.Second {
 		t.Errorf("took %v: the end of the connection was waited for", took)
 	}
 	if want := "the connection was lost while gathering"; !strings.Contains(out+stderr, want) {

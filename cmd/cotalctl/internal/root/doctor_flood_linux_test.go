@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -41,8 +42,9 @@ func TestDoctorRepliesThatNeverEnd(t *testing.T) {
 	for _, size := range []int{2, 1 << 10, 512 << 10} {
 		flood := s.Connect(t, s.System.User(t, jwt.Permissions{}))
 		ended, stop := make(chan struct{}), make(chan struct{})
+		end := sync.OnceFunc(func() { close(ended) }) // after a silence, the doctor asks again
 		if _, err := flood.Subscribe("$SYS.REQ.SERVER.PING.VARZ", func(m *nats.Msg) {
-			defer close(ended)
+			defer end()
 			for reply := bytes.Repeat([]byte("x"), size); ; {
 				select {
 				case <-stop:

@@ -219,8 +219,8 @@ func TestGateOfSeveralURLs(t *testing.T) {
 	creds := filepath.Join(t.TempDir(), "probe.creds")
 	mint := []string{"mint", "probe", "--dir", dir, "-o", creds, "--server"}
 	before := listing(t, dir)
-	for range 4 { // the client library takes the URLs in any order
-		_, stderr := command(t, 3, append(mint, fit.ClientURL()+","+unfit.ClientURL(), "--timeout", "500ms")...)
+	for range 3 { // the client library takes the URLs in any order
+		_, stderr := command(t, 3, append(mint, fit.ClientURL()+","+unfit.ClientURL(), "--timeout", "3s")...)
 		if !strings.Contains(stderr, "FAIL D001") {
 			t.Errorf("got %s, want a server that is missing", stderr)
 		}

@@ -38,6 +38,7 @@ func TestExamples(t *testing.T) {
 			// With a plane, mint agent is refused. TestPlanePage runs them.
 		case "cotalctl serve", "cotalctl call": // these need the services; call.txtar runs them
 		case "cotalctl agent", "cotalctl say", "cotalctl history": // these need the services; chat.txtar runs them
+		case "cotalctl mcp": // it would change the settings of Claude Code; the manual's cotal.txtar runs it with a stand-in
 		case "cotalctl up", "cotalctl services serve", "cotalctl services secret", "cotalctl endpoint add", "cotalctl endpoint show",
 			"cotalctl endpoint takeover", "cotalctl endpoint remove", "cotalctl endpoint transfer": // registration.txtar and services_test.go run them
 		case "cotalctl aep emit", "cotalctl aep tail", "cotalctl aep replay": // these need an endpoint; aep_terminal.txtar runs them
@@ -48,6 +49,8 @@ func TestExamples(t *testing.T) {
 		case "cotalctl cbqs stream create", "cotalctl cbqs stream show", "cotalctl cbqs stream revoke", "cotalctl cbqs stream close",
 			"cotalctl cbqs stream topup", "cotalctl cbqs grant sign", "cotalctl cbqs grant show": // these need a chain; cbqs_owner.txtar runs them
 		case "cotalctl cbqs serve", "cotalctl cbqs creds": // cbqs_serve.txtar and cbqs_creds.txtar run them
+		case "cotalctl status", "cotalctl channel": // these need the services; cotal_verbs.txtar runs them
+		case "cotalctl state init", "cotalctl state keys", "cotalctl state run": // these need a git remote; state.txtar runs them
 		case "cotalctl space move": // needs a second broker; covered by space_move.txtar
 		case "cotalctl learn": // needs a program; covered by TestLearnDoc
 		case "cotalctl demo", "cotalctl aep demo", "cotalctl cbqs demo": // demo.txtar, aep_demo.txtar and cbqs_demo.txtar run them

@@ -9,7 +9,7 @@ import (
 
 var (
 	learnNats = flag.String("nats", "nats", "the nats command, for TestLearnedPolicyOfClients")
-	learnNode = flag.String("node", "node", "Node.js, for TestLearnedPolicyOfClients")
+	learnNode = flag.String("node", "node", "Node.js")
 )
 
 func TestLearnedPolicyOfClients(t *testing.T) {

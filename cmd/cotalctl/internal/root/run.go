@@ -12,6 +12,7 @@ import (
 	_ "github.com/cotalctl/cotalctl/internal/base/lategc"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/cli/statecmd"
 	"github.com/cotalctl/cotalctl/internal/proto/aep/aepcmd"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/cotalcmd"
 )
@@ -67,7 +68,7 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		}
 	}
 	if err == nil {
-		err = command.Run(a)
+		err = statecmd.Run(a, command)
 	}
 	return a.Report(result.Complete(err))
 }

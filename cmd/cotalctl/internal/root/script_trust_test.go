@@ -64,6 +64,9 @@ func ageSystem(t testing.TB, dir string, days int, url string) {
 	natstest.OK(t, d.StageSystem(keydir.Options{Now: then, Rand: rand.Reader, MintSystem: env.MintSystem(contract, topology, name)}))
 	push()
 	natstest.OK(t, d.AdoptSystem())
+	if url != "" { // the push does not wait for a server that answers late
+		awaitAdmitted(t, strings.Split(url, ","), d.Rescuers()[0].Path)
+	}
 	natstest.OK(t, d.DropSystem(then))
 	push()
 	natstest.OK(t, d.EndSystem())

@@ -77,12 +77,16 @@ func fillEveryKind(t *testing.T, js jetstream.JetStream, replicas int) {
 	for _, d := range transferDurables {
 		d.config.AckWait = 200 * time.Millisecond
 		durable := cotaltest.Must(js.CreateConsumer(ctx, d.stream, d.config))(t)
-		if d.acked > 0 {
-			readTransfer(t, durable, d.acked, true)
+		take := func(n int, ack bool) { // on a cluster, the first pull may come before the consumer's subscription
+			cotaltest.Await(t, "the messages of "+d.config.Durable, func() bool {
+				if n > 0 {
+					n -= len(readTransfer(t, durable, n, ack))
+				}
+				return n <= 0
+			})
 		}
-		if d.unacked > 0 {
-			readTransfer(t, durable, d.unacked, false)
-		}
+		take(d.acked, true)
+		take(d.unacked, false)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -35,6 +36,7 @@ type folder struct {
 
 	dir    *keydir.Dir // nil without a space directory
 	spaces []string
+	shared *state.Pointer // nil without a shared state, which is not opened
 }
 
 // start runs when cotalctl has no arguments. It describes the files in the working directory, and suggests one command to run next.
@@ -72,7 +74,10 @@ func readFolder() (*folder, error) {
 		}
 	}
 	f.classify(candidates)
-	if f.dir, err = space.OpenIfMade(localSpaceDir); f.dir != nil {
+	if f.shared, err = state.ReadPointer(localSpaceDir); f.shared == nil && err == nil {
+		f.dir, err = space.OpenIfMade(localSpaceDir)
+	}
+	if f.dir != nil {
 		f.spaces, err = f.dir.Spaces()
 	}
 	if err != nil {
@@ -120,6 +125,9 @@ func (f *folder) contents() []string {
 		row("contract", "contract.yaml")
 	}
 	row("space", f.spaces...)
+	if f.shared != nil {
+		row("shared state", f.shared.String())
+	}
 	row("configuration", f.configs...)
 	row("credentials", f.creds...)
 	if f.nscStore {
@@ -139,6 +147,8 @@ func (f *folder) contents() []string {
 func (f *folder) advice(a *app.App) (why, command string) {
 	files := slices.Concat(f.configs, f.creds, f.unreadable)
 	switch {
+	case f.shared != nil:
+		return "See how to work with a shared state", "explain team"
 	case len(f.policies) > 0:
 		return f.policyAdvice(a)
 	case len(f.spaces) > 0:

@@ -56,7 +56,7 @@ func TestKilledRenewalConverges(t *testing.T) {
 }
 
 // awaitAdmitted waits until each of the servers admits a credential.
-func awaitAdmitted(t *testing.T, urls []string, file string) {
+func awaitAdmitted(t testing.TB, urls []string, file string) {
 	t.Helper()
 	options, _, err := connect.File(file)
 	natstest.OK(t, err)

@@ -143,8 +143,8 @@ func BenchmarkProbe(b *testing.B) {
 }
 
 func BenchmarkLongHost(b *testing.B) {
-	// An idle pull is long after 10 s.
-	rest, watch := time.Duration(timing.Size(12, 0))*time.Second, time.Duration(timing.Size(10, 1))*time.Second
+	// An idle pull is long after 10 s, and every periodic job runs within a minute.
+	rest, watch := time.Duration(timing.Size(12, 0))*time.Second, time.Duration(timing.Size(60, 1))*time.Second
 	s, broker := shell(b.TempDir()), cotaltest.NewBroker(b, 1)
 	broker.Grow(timing.Size(100, 2), timing.Size(100, 2))
 	enable, server := s.command("plane enable --dir", broker.Dir), broker.Processes[0]

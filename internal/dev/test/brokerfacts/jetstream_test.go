@@ -1,9 +1,11 @@
 package brokerfacts_test
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -118,4 +120,38 @@ func TestWriteOnceProtectsOnlyUsedSubjects(t *testing.T) {
 	b.redirect("in.a", "out.free", "")
 	contains(t, "free subject", `"stream":"in"`, string(b.stored(out, "out.free").Data))
 	equal(t, "used subject", "data of out.used", string(b.stored(out, "out.used").Data))
+}
+
+func TestDirectGetDropsHeaders(t *testing.T) {
+	t.Parallel()
+	b := start(t)
+	b.stream(jetstream.StreamConfig{Name: "in", AllowDirect: true})
+	out := b.stream(jetstream.StreamConfig{Name: "out"})
+	b.put("in.a", "Own-Header: kept")
+	for _, tt := range []struct {
+		request, body, reply string
+		bare                 bool
+	}{
+		{"DIRECT.GET.in", `{"seq":1}`, "out.control", false},
+		{"DIRECT.GET.in", `{"seq":1,"no_hdr":true}`, "out.seq", true},
+		{"DIRECT.GET.in", `{"last_by_subj":"in.a","no_hdr":true}`, "out.last", true},
+		{"DIRECT.GET.in.in.a", `{"no_hdr":true}`, "out.subject", true},
+		{"DIRECT.GET.in", `{"multi_last":["in.a"],"no_hdr":true}`, "out.multi", false},
+	} {
+		listener := b.Connect(t, b.User(t, jwt.Permissions{}))
+		sub := natstest.Must(listener.SubscribeSync(tt.reply))(t)
+		natstest.OK(t, listener.FlushTimeout(patience))
+		b.redirect(api+tt.request, tt.reply, tt.body)
+		m := natstest.Must(sub.NextMsg(patience))(t)
+		equal(t, tt.reply, "data of in.a", string(m.Data))
+		equal(t, tt.reply+" has no header", tt.bare, m.Header == nil)
+		equal(t, tt.reply+" is stored without a header", tt.bare, len(b.stored(out, tt.reply).Header) == 0)
+	}
+	b.redirect(api+"STREAM.MSG.GET.in", "out.get", `{"seq":1,"no_hdr":true}`)
+	contains(t, "message get", `"type":"io.nats.jetstream.api.v1.stream_msg_get_response"`, string(b.stored(out, "out.get").Data))
+
+	b.stream(jetstream.StreamConfig{Name: "closed"})
+	b.put("closed.a")
+	_, err := b.Connect(t, b.User(t, jwt.Permissions{})).Request(api+"DIRECT.GET.closed", []byte(`{"seq":1,"no_hdr":true}`), patience)
+	equal(t, "without allow_direct nothing answers", true, errors.Is(err, nats.ErrNoResponders))
 }

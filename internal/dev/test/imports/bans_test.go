@@ -80,6 +80,7 @@ var bans = []ban{
 		why: "OPA brings 183 packages; only the audit's own rules need it, and the login path must not link it"},
 	{packages: "...", except: commands, links: []string{"github.com/alecthomas/kong", "github.com/nats-io/jsm.go"},
 		why: "only commands read flags and contexts of the nats command"},
+	{packages: "...", except: commands, links: []string{"github.com/modelcontextprotocol"}, why: "only the command mcp speaks that protocol"},
 	{packages: "...", links: []string{"testing", "github.com/google/go-cmp", "pgregory.net/rapid", "github.com/rogpeppe/go-internal",
 		"honnef.co/go/tools", "golang.org/x/exp/apidiff", "golang.org/x/tools"}, why: "it is for tests and tools only"},
 	{packages: "...", links: []string{"plugin"}, why: "no code is loaded at run time"},

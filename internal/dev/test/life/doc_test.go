@@ -27,13 +27,19 @@
 // servers, a command that exits with 1 gets a second try. So does a command of the plane whose evictor was still connecting again, once
 // the plane has finished the operation. The log counts these repeats, and says why.
 //
-// There are two scenarios. A policy has listed and minted users. A Cotal space has a plane, whose principals have files or secrets. The test
-// judges a secret by whether the plane gives a login token for it, and the step fetch turns it into a file. The test restarts the plane only
-// after it has killed it, and the plane must work while a majority of the servers runs.
+// There are three scenarios. A policy has listed and minted users. A Cotal space has a plane, whose principals have files or secrets. The
+// test judges a secret by whether the plane gives a login token for it, and the step fetch turns it into a file. The test restarts the plane
+// only after it has killed it, and the plane must work while a majority of the servers runs.
+//
+// A team has the policy's steps, but its directory is a shared state in a branch of a bare git repository. The steps take turns in two
+// lasting clones and a fresh one. The policy is committed before apply, only a state's first change gets --server, and credentials come from
+// --out. A copy is an earlier version of the branch, and a restore begins with a new state. A team also runs apply --stored, tries an old
+// checkout, and repairs servers that have lost their stores and start on an old configuration. After rotate system they get a new one.
 //
 // The test does not cover users with their own keys, endpoints, people, connections that stay open, stored messages, what a grant allows, or
 // commands that are killed. A plane gets no stale copies and no new signing keys. A copy is not used after a restore of the directory, after
-// rotate system, or once its rescue credential may have expired.
+// rotate system, after a new signing key of the operator, or once its rescue credential may have expired. A team has no runs at the same
+// time, no other store than git, no Secrets and only one recipient.
 //
 // To add a kind of step, put it into a file steps_*_test.go and list its group in scenarios. It must tell the model what it issued
 // (world.record) and revoked (world.markRevoked), and do nothing where it does not fit.
@@ -47,10 +53,10 @@
 // Without settings, it runs some short histories that once showed a fault, and four seeds. These environment variables change that:
 //
 //	LIFE_SEEDS=1-20,37          run only these seeds
-//	LIFE_STEPS='day 31; probe'  run only these steps; for a plane, also set LIFE_SPACE
+//	LIFE_STEPS='day 31; probe'  run only these steps; for a team or a plane, also set LIFE_SPACE
 //	LIFE_YEARS=2                the simulated years of each seed, before its ending; the default is 1
 //	LIFE_FOR=30m                stop the seeds of each space and number of servers after this real time
-//	LIFE_SPACE=plane            policy or plane; the default is both
+//	LIFE_SPACE=plane            policy, team or plane; the default is all
 //	LIFE_SERVERS=3              1 or 3 servers; the default is both
 //	LIFE_WITHOUT=restore,kill   kinds of step that seeds leave out
 //	LIFE_SHRINK=10m             the time for shrinking each kind of fault; the default is 5m for seeds, and none for given steps

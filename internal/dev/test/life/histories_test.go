@@ -32,6 +32,22 @@ var histories = map[string][]string{
 		"copy; revoke web.alice; day 40; probe; stale-remove web.bob",
 		// The remedy for a gap.
 		"backup; mint api.grace; restore-end; renew web.alice; remove web.bob",
+		// The root key goes offline, and then both keys are replaced. Only the servers know one revocation.
+		"copy; take-root; probe; stale-revoke web.bob; take-root; probe; day 31; apply",
+	},
+	"team": {
+		// The servers lose their stores, and start on the configuration of day 0. Its system account is from before the renewals.
+		"day 16; nightly; lose-stores apply; probe",
+		"revoke web.bob; day 16; nightly; day 32; nightly; day 48; nightly; lose-stores nightly; probe",
+		"day 16; nightly; day 400; lose-stores apply; probe",
+		"day 1000; nightly; lose-stores apply; probe",
+		// An old checkout is refused, but its revocation is not.
+		"old-checkout; edit; edit; revoke web.bob; nightly",
+		// An earlier version of the branch is put back.
+		"copy; add job.carol; stale-remove web.bob; adopt; nightly; apply",
+		// The state is lost.
+		"backup; add job.carol; restore; nightly; remove web.bob",
+		"copy; take-root; lose-stores apply; stale-revoke web.bob; take-root; probe; day 31; lose-stores nightly",
 	},
 	"plane": {
 		"day 31; probe",

@@ -46,14 +46,14 @@ func (r runner) replay(steps []step) *world {
 func TestLife(t *testing.T) {
 	without := list("LIFE_WITHOUT", "")
 	for _, name := range without {
-		_, ofPolicy := scenarios["policy"].kindNamed(name)
+		_, ofTeam := scenarios["team"].kindNamed(name) // it has all kinds of a policy
 		_, ofPlane := scenarios["plane"].kindNamed(name)
-		if !ofPolicy && !ofPlane || name == "day" {
+		if !ofTeam && !ofPlane || name == "day" {
 			t.Fatalf("LIFE_WITHOUT: %q is not a kind of step that can be left out", name)
 		}
 	}
 	p := build(t, cmp.Or(os.Getenv("LIFE_SOURCE"), "../../../.."))
-	spaces := "policy,plane"
+	spaces := "policy,team,plane"
 	if os.Getenv("LIFE_STEPS") != "" {
 		spaces = "policy"
 	}
@@ -63,7 +63,7 @@ func TestLife(t *testing.T) {
 				r := runner{t, scenarios[space], p, natstest.Must(strconv.Atoi(servers))(t), without}
 				switch steps := os.Getenv("LIFE_STEPS"); {
 				case r.scenario == nil:
-					t.Fatalf("LIFE_SPACE must be policy or plane, not %s", space)
+					t.Fatalf("LIFE_SPACE must be policy, team or plane, not %s", space)
 				case r.servers != 1 && r.servers != 3:
 					t.Fatalf("LIFE_SERVERS must be 1 or 3, not %d", r.servers)
 				case steps != "":

@@ -57,6 +57,7 @@ type directory struct {
 	lifecycles  map[string]int  // the active principals
 	gapEnd      time.Time       // until then, credentials that the directory does not know may be valid
 	key, oldKey int             // the numbers of the signing keys; they differ during a rotation
+	rootOffline bool            // the operator's root key has been taken
 }
 
 func newDirectory() directory {

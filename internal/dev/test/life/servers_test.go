@@ -84,6 +84,7 @@ const resolverInterval = 2 * time.Second
 
 // installServers starts the servers on what broker config prints.
 func (w *world) installServers() error {
+	w.systemReplaced = false
 	var routes []string
 	for _, s := range w.servers {
 		routes = append(routes, fmt.Sprintf("'nats://127.0.0.1:%d'", s.route))

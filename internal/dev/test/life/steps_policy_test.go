@@ -58,6 +58,10 @@ func (w *world) writePolicy() {
 	for _, profile := range slices.Sorted(maps.Keys(byProfile)) {
 		lists = append(lists, fmt.Sprintf("%s: [%s]", profile, strings.Join(byProfile[profile], ", ")))
 	}
+	if w.team != nil {
+		w.git("work", "pull", "--ff-only", "origin", "main")
+		defer w.publish("policy.yaml")
+	}
 	writeFile(w.path("work", "policy.yaml"), fmt.Sprintf(policyText, w.policy.edits, strings.Join(lists, ", ")))
 	w.note("the policy lists %v and has had %d other edits", users, w.policy.edits)
 }
@@ -127,6 +131,9 @@ func (w *world) applyIsIncomplete(d directory, renew string) (locksOut answer) {
 func (w *world) runApply(renew string) result {
 	w.writePolicy()
 	args := []string{"apply", "policy.yaml", "--yes", "--force"}
+	if w.team != nil {
+		args = append(args, "--out", "creds")
+	}
 	if renew != "" {
 		args = append(args, "--renew", renew)
 	}

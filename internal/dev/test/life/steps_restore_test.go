@@ -37,7 +37,7 @@ func (w *world) takeBackup(string) error {
 var restoreArgs = []string{"space", "restore", spaceName, "--from", "../backups", "--identity", "../backup.key", "--yes"}
 
 // restore loses the directory, creds/ and the servers' stores, and restores the newest backup. The first restore makes the directory, so
-// that broker config can print the servers' configurations. The second fills the servers.
+// that broker config can print the servers' configurations. The second fills the servers. A team makes a new state instead of the first.
 func (w *world) restore(flags ...string) error {
 	if w.backup == nil {
 		return nil
@@ -48,6 +48,7 @@ func (w *world) restore(flags ...string) error {
 	must.OK(os.Mkdir(w.path("work"), 0o700))
 
 	w.directory, w.copied, w.renewed = w.backup.clone(), nil, w.clock.now()
+	w.directory.rootOffline = false // the operator is new
 	for _, c := range w.credentials {
 		if c.unrecorded = ""; !w.backup.recorded[c] {
 			c.unrecorded = afterBackup
@@ -62,7 +63,11 @@ func (w *world) restore(flags ...string) error {
 			c.state = unknown
 		}
 	}
-	if r := w.cotalctl(slices.Concat(restoreArgs, flags, []string{"--replicas", "1"})...); r.code != 0 {
+	if w.team != nil {
+		if err := w.newState(); err != nil {
+			return err
+		}
+	} else if r := w.cotalctl(slices.Concat(restoreArgs, flags, []string{"--replicas", "1"})...); r.code != 0 {
 		return r.expect(no)
 	}
 	w.beginGap()
@@ -76,13 +81,18 @@ func (w *world) restoreStores(flags ...string) error {
 	}
 	w.note("the servers' stores are lost")
 	w.wipeServers()
+	w.forgetStores()
+	return w.refillServers(flags)
+}
+
+// forgetStores notes that the servers have lost what they knew.
+func (w *world) forgetStores() {
 	for _, c := range w.credentials {
 		if c.state == revoked && strings.HasPrefix(c.revokedBy, "stale-revoke") { // perhaps only the servers knew
 			c.state = unknown
 		}
 	}
 	w.behind = max(w.behind, perhaps)
-	return w.refillServers(flags)
 }
 
 func (w *world) refillServers(flags []string) error {

@@ -23,6 +23,10 @@ var staleKinds = []kind{
 func (w *world) copyDirectory(string) error {
 	w.note("copy the directory and creds/")
 	w.copied, w.behind = w.snapshot(), no
+	if w.team != nil {
+		w.git("origin.git", "update-ref", copyRef, stateRef)
+		return nil
+	}
 	must.OK(os.RemoveAll(w.path("copy")))
 	return exec.Command("cp", "-a", w.path("work"), w.path("copy")).Run()
 }
@@ -30,6 +34,10 @@ func (w *world) copyDirectory(string) error {
 // swap exchanges the folders "work" and "copy". So the copy runs under the original's path, as it would on another machine.
 func (w *world) swap(note string) {
 	w.note("%s", note)
+	if w.team != nil {
+		w.swapStates()
+		return
+	}
 	must.OK(os.Rename(w.path("work"), w.path("swap")))
 	must.OK(os.Rename(w.path("copy"), w.path("work")))
 	must.OK(os.Rename(w.path("swap"), w.path("copy")))

@@ -48,6 +48,10 @@ var scenarios = map[string]*scenario{
 		(*world).beginPolicy, slices.Concat(policyKinds, revokeKinds, systemKinds, keyKinds, restoreKinds, staleKinds, eventKinds),
 		allUsers, "revoke", []string{"edit", "probe"}, 120 * day,
 	},
+	"team": {
+		(*world).beginTeam, slices.Concat(policyKinds, revokeKinds, systemKinds, keyKinds, restoreKinds, staleKinds, eventKinds, teamKinds),
+		allUsers, "revoke", []string{"edit", "probe"}, 120 * day,
+	},
 	"plane": {
 		(*world).beginPlane, slices.Concat(planeKinds, systemKinds, restoreKinds, eventKinds),
 		principals, "retire", []string{"probe"}, 30 * day,
@@ -69,6 +73,9 @@ func oneOf(list ...string) func(*world, *rand.Rand) string {
 func (w *world) do(s step) bool {
 	w.steps = append(w.steps, s)
 	k, _ := w.scenario.kindNamed(s.kind)
+	if w.team != nil {
+		w.nextClone()
+	}
 	var err error
 	if k.needs == allServers && !w.allRunning() || k.needs == oneServer && len(w.running()) == 0 {
 		if err = w.startServers(); err == nil {

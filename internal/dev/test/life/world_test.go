@@ -31,6 +31,7 @@ type world struct {
 	clock    *clock
 	servers  []*server
 	plane    *plane // nil for a policy
+	team     *team  // nil for a plain directory
 
 	policy      policy
 	credentials []*credential
@@ -40,6 +41,8 @@ type world struct {
 	keys        int       // the number of signing keys made so far
 	behind      answer    // whether that copy has missed a change other than a revocation
 	renewed     time.Time // about when the system credentials were last renewed
+
+	systemReplaced bool // rotate system has run since the servers got their configurations
 
 	steps      []step
 	transcript []string
@@ -79,6 +82,9 @@ func (w *world) command(program string, args ...string) *exec.Cmd {
 	cmd := exec.Command(program, args...)
 	cmd.Dir = w.path("work")
 	cmd.Env = []string{"HOME=" + w.path("home"), "TMPDIR=" + w.path("home"), "GOGC=400", "LIFE_CLOCK=" + w.clock.path}
+	if w.team != nil {
+		cmd.Env = append(cmd.Env, w.teamEnv()...)
+	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	return cmd
 }
@@ -106,7 +112,7 @@ func (w *world) cotalctl(args ...string) result {
 	hung.Stop()
 
 	r := result{args[0], cmd.ProcessState.ExitCode(), stdout.String(), stderr.String()}
-	if slices.Contains([]string{"space", "rotate", "broker", "principal", "plane", "provision"}, r.name) {
+	if slices.Contains([]string{"space", "rotate", "broker", "principal", "plane", "provision", "state"}, r.name) {
 		r.name += " " + args[1]
 	}
 	line := strings.NewReplacer(w.urls(), "$SERVERS", "*", "'*'").Replace("cotalctl " + strings.Join(args, " "))
@@ -123,7 +129,9 @@ func (w *world) online(args ...string) result {
 	if now := w.clock.now(); now.Sub(w.renewed) > systemLifetime/2 {
 		w.renewed = now
 	}
-	args = append(args, "--server", w.urls())
+	if w.team == nil || !w.team.remembered {
+		args = append(args, "--server", w.urls())
+	}
 	r := w.cotalctl(args...)
 	if len(w.servers) > 1 && r.code == exitFailed && w.awaitServers() == nil {
 		w.noteRepeat(r)
@@ -131,6 +139,9 @@ func (w *world) online(args ...string) result {
 		if w.awaitServers() == nil {
 			r = w.cotalctl(args...)
 		}
+	}
+	if w.team != nil && r.code == 0 {
+		w.team.remembered = true
 	}
 	return r
 }

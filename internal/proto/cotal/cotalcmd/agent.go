@@ -21,7 +21,7 @@ import (
 
 type AgentCmd struct {
 	clientFlags
-	Channel   []string `help:"Channel or pattern to join; repeatable. Default: all that the principal may read." placeholder:"CHANNEL"`
+	Channel   []string `help:"Channel or pattern to join; repeatable. Default: those of the join link, else all that the principal may read." placeholder:"CHANNEL"`
 	NoReplay  bool     `help:"Do not print the history of the channels."`
 	Count     uint     `help:"Exit after this many messages." placeholder:"N"`
 	Lines     bool     `help:"Write and read one JSON object a line, for a program. Exit when the input ends, unless --count is given."`
@@ -55,6 +55,18 @@ type agentRun struct {
 	failure error // why the last unsent line failed
 }
 
+func newAgentRun(a *app.App, c *AgentCmd, command string) (*agentRun, error) {
+	if link, err := wire.ParseLink(c.Server); err == nil && c.Channel == nil {
+		c.Channel = link.Channels
+	}
+	for _, channel := range c.Channel {
+		if err := checkChannel(channel); err != nil {
+			return nil, exit.Usage(err, "cotalctl "+command+" --help")
+		}
+	}
+	return &agentRun{AgentCmd: c, app: a, channels: map[string]bool{}, status: agentOrder{Status: cotal.Idle}, held: map[uint64]heldMessage{}}, nil
+}
+
 // errEnough signals that --count messages were printed, or that the input has ended.
 var errEnough = errors.New("enough")
 
@@ -62,12 +74,10 @@ func (c *AgentCmd) Run(a *app.App) error {
 	if c.ManualAck && !c.Lines {
 		return exit.Usage(errors.New("--manual-ack needs --lines"), "cotalctl agent --help")
 	}
-	for _, channel := range c.Channel {
-		if err := checkChannel(channel); err != nil {
-			return exit.Usage(err, "cotalctl agent --help")
-		}
+	r, err := newAgentRun(a, c, "agent")
+	if err != nil {
+		return err
 	}
-	r := &agentRun{AgentCmd: c, app: a, channels: map[string]bool{}, status: agentOrder{Status: cotal.Idle}, held: map[uint64]heldMessage{}}
 	ctx, end := context.WithCancelCause(a.Ctx)
 	defer end(nil)
 	r.online.Lock()
@@ -75,7 +85,7 @@ func (c *AgentCmd) Run(a *app.App) error {
 		defer func() { go r.readInput(ctx, end) }()
 		return r.announce()
 	})
-	err := c.stay(ctx, a, r.warn, func(conn *cotal.Conn, ready func()) error {
+	err = c.stay(ctx, a, r.warn, func(conn *cotal.Conn, ready func()) error {
 		r.conn, r.peers = conn, peers{app: a, flags: c.clientFlags, conn: conn}
 		if err := r.enter(); err != nil {
 			return err

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -15,8 +16,13 @@ const maxHeld = 4096
 // messageID includes the sender and the channel, so that a sender cannot suppress another's message by reusing its id.
 type messageID [sha256.Size]byte
 
+// idOf goes by the content if the id is empty. That recognizes a redelivery, but such a message never counts as handled.
 func idOf(m *cotal.Message) messageID {
-	return sha256.Sum256([]byte(m.From.ID + " " + string(m.Kind) + " " + m.Channel + " " + m.ID))
+	id := m.ID
+	if id == "" {
+		id = app.JSONLine(messageJSON(m))
+	}
+	return sha256.Sum256([]byte(m.From.ID + " " + string(m.Kind) + " " + m.Channel + " " + id))
 }
 
 // handledMessages are the latest messages that the agent is done with. A connection drops duplicates itself, but the next one starts afresh.
@@ -38,7 +44,7 @@ func (h *handledMessages) has(m *cotal.Message) bool {
 	id := idOf(m)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.recent[id] || h.past[id]
+	return m.ID != "" && (h.recent[id] || h.past[id])
 }
 
 // heldMessage waits for the program's ack or nak.
@@ -48,18 +54,18 @@ type heldMessage struct {
 	conn *cotal.Conn // the connection that it came on
 }
 
-// keep returns what an answer to m needs, without the content.
-func (r *agentRun) keep(m *cotal.Message) heldMessage {
+// keepMessage returns what an answer to m needs, without the content.
+func keepMessage(m *cotal.Message, conn *cotal.Conn) heldMessage {
 	kept := *m
 	kept.CotalMessage = wire.CotalMessage{}
-	return heldMessage{&kept, idOf(m), r.conn}
+	return heldMessage{&kept, idOf(m), conn}
 }
 
 // hold remembers a message until the program acks or naks it. Beyond maxHeld the oldest is dropped, and redelivered if it is durable.
 func (r *agentRun) hold(m *cotal.Message, ref uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.held[ref] = r.keep(m)
+	r.held[ref] = keepMessage(m, r.conn)
 	delete(r.held, ref-maxHeld)
 }
 
@@ -70,7 +76,7 @@ func (r *agentRun) holdAgain(m *cotal.Message) bool {
 	id := idOf(m)
 	for ref, held := range r.held {
 		if held.conn != r.conn && held.id == id {
-			r.held[ref] = r.keep(m)
+			r.held[ref] = keepMessage(m, r.conn)
 			return true
 		}
 	}

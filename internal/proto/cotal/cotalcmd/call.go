@@ -28,8 +28,14 @@ type CallCmd struct {
 
 	All      bool   `xor:"route" help:"Call every instance that is ready."`
 	Instance string `xor:"route" help:"Call the instance with this name or id." placeholder:"NAME|ID"`
-	Target   string `help:"Whom the command acts on: self, or a lifecycle. The mode is by default the command's first." placeholder:"self|[MODE:]OWNER.ACTOR.UID"`
+	Target   string `help:"Whom the command acts on: self, a peer that is online, or OWNER.ACTOR.UID. The mode is by default the command's first." placeholder:"self|[MODE:]PEER"`
 	ID       string `name:"id" help:"Id of the request, its idempotency key. A journal command runs once for one id." placeholder:"ID"`
+
+	Handle    []string `sep:"none" help:"Call with the rights of this signed handle; repeat it for a chain, parents first." placeholder:"FILE"`
+	Attach    bool     `help:"Open the session that the command offers, on standard input and output."`
+	Follow    string   `help:"Instead of a command: wait for your submission with this id." placeholder:"ID"`
+	Cancel    string   `help:"Instead of a command: cancel your action with this id, and wait for its end." placeholder:"ID"`
+	Terminate bool     `help:"With --cancel: end it at once, and let its handler undo nothing."`
 }
 
 func (CallCmd) Help() string {
@@ -53,20 +59,37 @@ func (c *CallCmd) Run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	conn, err := c.connect(a)
+	chain, _, err := readChain(a, c.Handle)
+	var options []cotal.Option
+	if err == nil && (c.Attach || c.Handle != nil) {
+		options, err = c.planeOptions()
+	}
 	if err != nil {
 		return err
 	}
-	defer conn.Close()
+	conn, err := c.connect(a, options...)
+	if err != nil {
+		return err
+	}
+	defer conn.Close() // a redeemed connection ends with it
+	return c.runOn(a, conn, chain.Links, args)
+}
+
+func (c *CallCmd) runOn(a *app.App, conn *cotal.Conn, chain ep.Chain, args any) error {
 	ctx, cancel := c.bounded(a)
 	defer cancel()
-	e, err := conn.Endpoint(ctx, c.Endpoint)
+	e, err := c.lookUp(ctx, conn, chain)
+	if err == nil {
+		err = c.findTarget(a, conn)
+	}
 	if err == nil && c.Instance != "" && !ep.ValidUID(c.Instance) {
 		c.Instance, err = e.InstanceID(ctx, c.Instance)
 	}
 	switch {
 	case err != nil:
 		return c.end(a, nil, err)
+	case c.Follow+c.Cancel != "":
+		return c.pickUp(ctx, a, e)
 	case c.Command == "":
 		return c.list(a, e)
 	}
@@ -74,6 +97,38 @@ func (c *CallCmd) Run(a *app.App) error {
 	if coded, ok := errors.AsType[*exit.Error](err); ok && e.Contract.Commands[c.Command] == nil {
 		coded.Hint = e.Name + " has the commands " + strings.Join(e.Contract.Names(), ", ")
 	}
+	return err
+}
+
+// lookUp returns the endpoint, with the rights of the chain's last handle if there is one.
+func (c *CallCmd) lookUp(ctx context.Context, conn *cotal.Conn, chain ep.Chain) (*cotal.Endpoint, error) {
+	if len(chain) == 0 {
+		return conn.Endpoint(ctx, c.Endpoint)
+	}
+	redeemed, err := conn.Redeem(ctx, chain, 0)
+	if err != nil {
+		return nil, err
+	}
+	return redeemed.Endpoint(ctx, c.Endpoint)
+}
+
+// peer returns the name in --target if that is ACTOR or OWNER.ACTOR.
+func (c *CallCmd) peer() string {
+	name := c.Target[strings.Index(c.Target, ":")+1:]
+	if _, err := wire.ParsePrincipal(wire.FullID(name)); err != nil || c.Target == string(ep.Self) {
+		return ""
+	}
+	return name
+}
+
+// findTarget completes a peer's name from the roster. The roster is not trusted: the endpoint refuses a lifecycle that is not current.
+func (c *CallCmd) findTarget(a *app.App, conn *cotal.Conn) error {
+	name := c.peer()
+	if name == "" {
+		return nil
+	}
+	target, err := (&peers{app: a, flags: c.clientFlags, conn: conn}).present(name)
+	c.Target = strings.TrimSuffix(c.Target, name) + target.Caller().Tokens()
 	return err
 }
 
@@ -86,16 +141,24 @@ func (c *CallCmd) check(a *app.App) (args any, err error) {
 	switch {
 	case !wire.ValidEndpoint(c.Endpoint):
 		return usage("the endpoint must be a name such as com.acme.dice, not %.80q", c.Endpoint)
-	case c.Command == "" && (c.All || c.Instance+c.Target+c.ID+c.Args != ""):
-		return usage("arguments, --all, --instance, --target and --id need a command")
+	case c.Command == "" && (c.All || c.Attach || c.Instance+c.Target+c.ID+c.Args != ""):
+		return usage("arguments, --all, --instance, --target, --attach and --id need a command")
+	case a.FirstGiven("follow", "cancel") != "" && (c.Command != "" || !ep.ValidID(c.Follow+c.Cancel)):
+		return usage("--follow and --cancel take the id that call has printed, and no command")
+	case a.Given["follow"] && a.Given["cancel"]:
+		return usage("--follow and --cancel cannot be used together")
+	case c.Terminate && c.Cancel == "":
+		return usage("--terminate needs --cancel")
+	case c.Attach && (c.All || c.JSON() || c.Args == source.StdinPath):
+		return usage("--attach needs standard input and output, and one instance")
 	case c.Command != "" && !wire.ValidCommand(c.Command):
 		return usage("the command %.40q must be 1 to 32 characters from a-z 0-9 -", c.Command)
 	case a.Given["id"] && !ep.ValidID(c.ID):
 		return usage("--id %.80q must be 1 to 64 characters from A-Z a-z 0-9 _ -", c.ID)
 	case a.Given["instance"] && !ep.ValidUID(c.Instance) && !wire.ValidCommand(c.Instance):
 		return usage("--instance must be an id or a name such as main, not %.80q", c.Instance)
-	case a.Given["target"] && c.Target != string(ep.Self) && !target.Caller().Valid():
-		return usage("--target must be self or [MODE:]OWNER.ACTOR.UID, not %.200q", c.Target)
+	case a.Given["target"] && c.Target != string(ep.Self) && !target.Caller().Valid() && c.peer() == "":
+		return usage("--target must be self, [MODE:]PEER or [MODE:]OWNER.ACTOR.UID, not %.200q", c.Target)
 	case c.Args == "":
 		return nil, nil
 	}
@@ -140,6 +203,8 @@ func (c *CallCmd) callOptions(command *ep.Command) ([]cotal.CallOption, error) {
 	switch {
 	case command.Class == wire.ClassJournal && (c.All || c.Instance != ""):
 		return nil, exit.Usage(fmt.Errorf("%s is a journal command, which takes neither --all nor --instance", c.Command), "")
+	case command.Class == wire.ClassJournal && c.Attach:
+		return nil, exit.Usage(fmt.Errorf("%s is a journal command, which offers no session", c.Command), "leave --attach out")
 	case c.Target == "" && !command.Targeted:
 		return options, nil
 	case c.Target == string(ep.Self) && command.Admits(ep.Self):
@@ -160,6 +225,8 @@ func (c *CallCmd) send(ctx context.Context, a *app.App, e *cotal.Endpoint, args 
 	}
 	result := json.RawMessage("null")
 	switch {
+	case c.Attach:
+		return c.attach(ctx, a, e, args, options)
 	case c.All:
 		gathered, err := e.Scatter(ctx, c.Command, args, options...)
 		if gathered != nil {
@@ -174,22 +241,12 @@ func (c *CallCmd) send(ctx context.Context, a *app.App, e *cotal.Endpoint, args 
 	return c.end(a, result, err)
 }
 
-// submit submits a journal command and waits for its result, without a limit unless --timeout is given.
 func (c *CallCmd) submit(ctx context.Context, a *app.App, e *cotal.Endpoint, args any, options []cotal.CallOption) error {
 	id, result := cmp.Or(c.ID, rand.Text()), json.RawMessage("null")
 	s, err := e.Submit(ctx, c.Command, args, append(options, cotal.ID(id))...)
 	if err == nil {
-		defer s.Close()
-		if fmt.Fprintf(a.Stderr, "cotalctl: accepted with the id %s\n", id); !a.Given["timeout"] {
-			ctx = a.Ctx
-		}
-		for event, err := range s.Progress(ctx) {
-			if err != nil { // only actions have progress; Result reports any real error
-				break
-			}
-			fmt.Fprintf(a.Stderr, "cotalctl: progress: %s\n", app.ResultText(event.Data))
-		}
-		err = s.Result(ctx, &result)
+		fmt.Fprintf(a.Stderr, "cotalctl: accepted with the id %s\n", id)
+		err = await(ctx, a, s, &result)
 	}
 	failure, _ := errors.AsType[*cotal.Error](err)
 	err = c.end(a, result, err)
@@ -197,6 +254,43 @@ func (c *CallCmd) submit(ctx context.Context, a *app.App, e *cotal.Endpoint, arg
 		coded.Hint = "the work may still be running: the same call with --id " + id + " waits for it, and does not run it again"
 	}
 	return err
+}
+
+// await prints the progress of accepted work and waits for its result, without a limit unless --timeout is given.
+func await(ctx context.Context, a *app.App, s *cotal.Submission, result *json.RawMessage) error {
+	defer s.Close()
+	if !a.Given["timeout"] {
+		ctx = a.Ctx
+	}
+	for event, err := range s.Progress(ctx) {
+		if err != nil { // only actions have progress; Result reports any real error
+			break
+		}
+		fmt.Fprintf(a.Stderr, "cotalctl: progress: %s\n", app.ResultText(event.Data))
+	}
+	return s.Result(ctx, result)
+}
+
+// pickUp follows or cancels earlier work. A cancel succeeds if the goal ends as cancelled.
+func (c *CallCmd) pickUp(ctx context.Context, a *app.App, e *cotal.Endpoint) error {
+	result, mode := json.RawMessage("null"), map[bool]string{false: ep.Graceful, true: ep.Terminate}[c.Terminate]
+	s, err := e.Submitted(ctx, c.Follow+c.Cancel)
+	if ep.CodeOf(err) == ep.NotFound {
+		return c.end(a, nil, ep.Refuse(ep.NotFound, "%s has no submission %s of this principal", e.Name, c.Follow+c.Cancel))
+	} else if err == nil && c.Cancel != "" {
+		err = s.Cancel(ctx, mode)
+	}
+	if err != nil {
+		return c.end(a, nil, err)
+	}
+	err = await(ctx, a, s, &result)
+	switch failure, _ := errors.AsType[*cotal.Error](err); {
+	case c.Cancel != "" && err == nil:
+		err = ep.Errorf(ep.FailedPrecondition, ep.Executed, "%s has succeeded before it could be cancelled", c.Cancel)
+	case c.Cancel != "" && failure != nil && failure.Code == ep.Cancelled && failure.Has(ep.CachedOutcome):
+		result, err = json.RawMessage(`{"state": "cancelled"}`), nil
+	}
+	return c.end(a, result, err)
 }
 
 // end prints the result of a call, or returns its error.

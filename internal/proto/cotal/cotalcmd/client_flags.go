@@ -1,7 +1,9 @@
 package cotalcmd
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"strings"
@@ -17,15 +19,22 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // clientFlags are for commands that join a space with only a credential file.
 type clientFlags struct {
-	Creds   string         `required:"" type:"path" help:"Credential file or secret, from principal activate or endpoint add." placeholder:"FILE"`
-	Plane   string         `group:"Connection:" env:"COTALCTL_PLANE" help:"With a secret: URL of the plane's exchange." placeholder:"URL"`
+	Creds string `required:"" type:"path" help:"Credential file or secret, from principal activate or endpoint add." placeholder:"FILE"`
+	reachFlags
+}
+
+// reachFlags say where a space is.
+type reachFlags struct {
+	Plane   string         `group:"Connection:" env:"COTALCTL_PLANE" help:"URL of the plane's exchange, which a secret needs." placeholder:"URL"`
 	PlaneCA string         `group:"Connection:" name:"plane-ca" help:"CA certificates that the plane is checked against. Default: the system's." placeholder:"FILE"`
-	Server  string         `group:"Connection:" help:"Server URLs. Default: those that the credential file names." placeholder:"URL[,URL…]"`
+	Server  string         `group:"Connection:" help:"Server URLs, or a join link. Default: those that the credential file names." placeholder:"URL[,URL…]"`
 	Timeout flags.WaitFlag `group:"Connection:" default:"15s" help:"Longest wait for an answer. Default: 15s." placeholder:"DURATION"`
 	flags.TLSFlags
 }
@@ -40,6 +49,16 @@ func (f clientFlags) connect(a *app.App, more ...cotal.Option) (*cotal.Conn, err
 	return conn, clientError(err)
 }
 
+// planeOptions are for a connection that asks the plane itself.
+func (f reachFlags) planeOptions() ([]cotal.Option, error) {
+	roots, err := flags.ReadCAs(f.PlaneCA, "--plane-ca")
+	options := []cotal.Option{cotal.PlaneTLS(&tls.Config{RootCAs: roots})}
+	if f.Plane != "" {
+		return append(options, cotal.Plane(f.Plane)), cmp.Or(err, api.CheckURL(f.Plane))
+	}
+	return options, err
+}
+
 func (f clientFlags) read() ([]byte, error) {
 	text, err := source.ReadFileUpTo(f.Creds, creds.MaxBytes)
 	if decoded, failed := source.Text(f.Creds, text); err == nil && failed == nil { // PowerShell writes UTF-16
@@ -50,6 +69,9 @@ func (f clientFlags) read() ([]byte, error) {
 
 // connectWith is connect for the text of the file. Its error has yet to pass [clientError].
 func (f clientFlags) connectWith(a *app.App, text []byte, more ...cotal.Option) (_ *cotal.Conn, err error) {
+	if _, err := wire.ParseLink(f.Server); err != nil && wire.IsLink(f.Server) {
+		return nil, exit.Usage(err, "")
+	}
 	if isSecret(text) {
 		if text, err = f.fetch(a, text); err != nil {
 			return nil, err
@@ -82,7 +104,7 @@ func (f clientFlags) connectWith(a *app.App, text []byte, more ...cotal.Option) 
 }
 
 // bounded returns a context with the timeout for one request.
-func (f clientFlags) bounded(a *app.App) (context.Context, context.CancelFunc) {
+func (f reachFlags) bounded(a *app.App) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(a.Ctx, f.Timeout.Duration())
 }
 

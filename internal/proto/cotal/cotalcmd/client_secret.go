@@ -47,7 +47,7 @@ func refused(err error) bool {
 // stay calls use with a connection, and again with a new one whenever the broker has refused the old credential and there is another: a
 // renewed file, or one that a secret fetches. After the first time, use is also repeated if it fails before it has called ready. Once
 // it has been ready, the end of ctx is no error.
-func (f clientFlags) stay(ctx context.Context, a *app.App, warn func(error), use func(conn *cotal.Conn, ready func()) error) error {
+func (f clientFlags) stay(ctx context.Context, a *app.App, warn func(error), use func(conn *cotal.Conn, ready func()) error, options ...cotal.Option) error {
 	var self ep.Caller // set once use has been ready
 	var ended error    // why the last file was refused
 	var last []byte    // that file
@@ -59,7 +59,7 @@ func (f clientFlags) stay(ctx context.Context, a *app.App, warn func(error), use
 			return err
 		}
 		ready := false
-		conn, err := f.connectWith(a, text)
+		conn, err := f.connectWith(a, text, options...)
 		if err == nil {
 			if self.Valid() && conn.Self() != self {
 				conn.Close()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/endpointfile"
@@ -43,6 +44,7 @@ type EndpointAddCmd struct {
 	Instance     string   `help:"Name or id of the instance; a new name adds one. Default: main." placeholder:"NAME"`
 	Owner        string   `help:"Owner token, or the name of an agent. Default: the domain's owner." placeholder:"NAME"`
 	ReviseTraits []string `help:"Command whose guard or price this contract may remove or change; repeatable." placeholder:"COMMAND"`
+	Runs         bool     `help:"Let the instance drive the endpoint's workflow runs. It can then read all records of the space."`
 	GrantFlags
 	instanceFileFlags
 	PlaneFlags
@@ -88,7 +90,7 @@ func (c *EndpointAddCmd) definition(a *app.App) (def ep.Definition, err error) {
 // Registration returns what the flags ask the plane to register.
 func (c *EndpointAddCmd) Registration(a *app.App) (in api.Registration, err error) {
 	in = api.Registration{Instance: c.Instance, Owner: c.Owner, Params: map[string]any{}, Creds: c.Out != "", TTL: time.Duration(c.TTL)}
-	in.Revise, in.Secret = c.ReviseTraits, c.SecretOut != ""
+	in.Revise, in.Secret, in.Runs = c.ReviseTraits, c.SecretOut != "", c.Runs
 	if in.Definition, err = c.definition(a); err == nil {
 		in.Calls, err = c.grant(in.Params)
 	}
@@ -130,7 +132,7 @@ func (f instanceFileFlags) store(a *app.App, out api.Outcome) error {
 	if err := f.Issue().Store(a, out); err != nil || f.Out+f.SecretOut == "" {
 		return err
 	}
-	a.Next("cotalctl serve %s -- PROGRAM", f.Issue().credsArgs(out))
+	a.Next("cotalctl serve %s -- PROGRAM", f.Issue().credsArgs(out, show.Arg))
 	return nil
 }
 

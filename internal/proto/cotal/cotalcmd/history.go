@@ -75,10 +75,17 @@ func checkChannel(channel string) error {
 	return nil
 }
 
-// messageText formats a message. It shows the sender's authenticated id, never the name that the message claims.
-func messageText(m *cotal.Message) string {
+func messageText(m *cotal.Message) string { return messageOrigin(m) + messageBody(m) }
+
+// messageOrigin says where a message was sent, and by whom. It shows the sender's authenticated id, never the name that the message claims.
+func messageOrigin(m *cotal.Message) string {
 	to := map[wire.DeliveryKind]string{wire.DeliveryChannel: "#" + m.Channel, wire.DeliveryDM: "@" + wire.ShortID(m.To), wire.DeliveryAnycast: "%" + m.ToService}
-	words := []string{to[m.Kind], wire.ShortID(m.From.ID) + ":"}
+	return textfmt.Clean(to[m.Kind] + " " + wire.ShortID(m.From.ID) + ":")
+}
+
+// messageBody has a space before each part.
+func messageBody(m *cotal.Message) string {
+	words := []string{""}
 	for _, p := range m.Parts {
 		switch p.Kind {
 		case wire.PartText:

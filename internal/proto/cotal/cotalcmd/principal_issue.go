@@ -90,7 +90,9 @@ func (f IssueFlags) storeAgent(a *app.App, out api.Outcome, subject string) erro
 	}
 	switch {
 	case f.Out+f.SecretOut != "":
-		a.Next("cotalctl agent %s", f.credsArgs(out))
+		a.Next("cotalctl agent %s", f.credsArgs(out, show.Arg))
+		a.Next("or add it to claude or codex: claude mcp add cotal -- cotalctl mcp %s",
+			f.credsArgs(out, func(path string) string { return show.Word(kong.ExpandPath(path)) })) // they start it in any folder
 	case out.Changed && subject == "":
 		a.Next("unless it logs in by OIDC, it needs a new file: cotalctl principal activate %s with -o FILE or --secret-out FILE",
 			out.Principal.Principal)
@@ -99,9 +101,9 @@ func (f IssueFlags) storeAgent(a *app.App, out api.Outcome, subject string) erro
 }
 
 // credsArgs returns the flags with which a client uses the written file.
-func (f IssueFlags) credsArgs(out api.Outcome) string {
+func (f IssueFlags) credsArgs(out api.Outcome, file func(path string) string) string {
 	if f.Out != "" {
-		return "--creds " + show.Arg(f.Out)
+		return "--creds " + file(f.Out)
 	}
-	return "--creds " + show.Arg(f.SecretOut) + " --plane " + show.Arg(cmp.Or(out.Plane, "URL"))
+	return "--creds " + file(f.SecretOut) + " --plane " + show.Arg(cmp.Or(out.Plane, "URL"))
 }

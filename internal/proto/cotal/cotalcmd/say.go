@@ -27,13 +27,12 @@ type SayCmd struct {
 func (SayCmd) Help() string {
 	return "Exits when the broker has stored the message, and prints nothing; -o json prints its id. " +
 		"For a peer that is not present, or a role, it does not check that the message is received. The exit code is 3 if the sender may not post " +
-		"there.\n\n" +
+		"there, or the peer is retired.\n\n" +
 		app.Examples("cotalctl say --creds alice.creds team.backend I rolled a 4", "cotalctl say --creds alice.creds @bob are you there")
 }
 
 func (c *SayCmd) Run(a *app.App) error {
-	to, err := destination(c.To)
-	if err != nil {
+	if _, err := destination(c.To); err != nil {
 		return exit.Usage(err, "cotalctl say --help")
 	}
 	text := strings.Join(c.Text, " ")
@@ -52,14 +51,7 @@ func (c *SayCmd) Run(a *app.App) error {
 		return err
 	}
 	defer conn.Close()
-	if name, ok := strings.CutPrefix(c.To, "@"); ok {
-		if to, err = (&peers{app: a, flags: c.clientFlags, conn: conn}).find(name); err != nil {
-			return clientError(err)
-		}
-	}
-	ctx, cancel := c.bounded(a)
-	defer cancel()
-	id, err := conn.Post(ctx, to, text, cotal.Mention(c.Mention...), cotal.ReplyTo(c.ReplyTo))
+	id, err := c.post(a, conn, text)
 	if err == nil && c.JSON() {
 		return app.WriteJSON(a.Stdout, struct {
 			Schema string `json:"schema"`
@@ -67,6 +59,19 @@ func (c *SayCmd) Run(a *app.App) error {
 		}{"cotalctl/say/v1", id})
 	}
 	return clientError(err)
+}
+
+func (c *SayCmd) post(a *app.App, conn *cotal.Conn, text string) (id string, err error) {
+	to, err := destination(c.To)
+	if name, ok := strings.CutPrefix(c.To, "@"); ok && err == nil {
+		to, err = (&peers{app: a, flags: c.clientFlags, conn: conn}).find(name)
+	}
+	if err != nil {
+		return "", err
+	}
+	ctx, cancel := c.bounded(a)
+	defer cancel()
+	return conn.Post(ctx, to, text, cotal.Mention(c.Mention...), cotal.ReplyTo(c.ReplyTo))
 }
 
 // destination reads #channel, @peer or %role. The # may be left out.

@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 type ServeCmd struct {
@@ -61,6 +62,8 @@ func (c *ServeCmd) Run(a *app.App) error {
 		if err != nil {
 			return err
 		}
+		s.Authorize(ep.Child, cotal.AsRecorded)
+		s.Authorize(ep.Ledger, cotal.AsRecorded)
 		commands := runner.Serve(s)
 		return runService(a.Ctx, s, func() {
 			if ready(); !announced {

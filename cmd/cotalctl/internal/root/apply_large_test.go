@@ -1,0 +1,161 @@
+//go:build integration
+
+package root
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+	"github.com/cotalctl/cotalctl/internal/dev/test/large"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+)
+
+// One credential for these 60 streams and 60 consumers would be five times too long for the server.
+func TestManyStoresFitADefaultControlLine(t *testing.T) {
+	t.Parallel()
+	s := nscSiteOf(t, natstest.Start(t, natstest.FullResolver(t), func(o *server.Options) { o.MaxControlLine = server.MAX_CONTROL_LINE_SIZE }))
+	policy := strings.TrimPrefix(large.Stores(60), "policy: big\n")
+	s.apply(0, policy, "--yes")
+	s.apply(0, strings.ReplaceAll(policy, ".events.>}", ".events.>, max_age: 1d}"), "--yes")
+	streams := 0
+	for info := range must.Get(connectWith(t, s.URL(), s.credsOf("svc0.one"), nats.CustomInboxPrefix("_INBOX_svc0")).JetStream()).StreamsInfo() {
+		if info.State.Consumers == 1 && info.Config.MaxAge == 24*time.Hour {
+			streams++
+		}
+	}
+	if streams != 60 {
+		t.Errorf("got %d streams with their consumer and their new limit, want 60", streams)
+	}
+}
+
+// wideProfiles has profiles whose keys take about 100 KB each in the account's JWT.
+func wideProfiles(n int, account string) (lines string) {
+	var subjects []string
+	for i := range 400 {
+		subjects = append(subjects, fmt.Sprint(strings.Repeat(strings.Repeat("w", 59)+".", 3), i))
+	}
+	for i := range n {
+		lines += fmt.Sprintf("  %s%d: {account: %[1]s, publish: [%[3]s]}\n", account, i, strings.Join(subjects, ", "))
+	}
+	return lines
+}
+
+func TestAccountSizeIsCheckedFirst(t *testing.T) {
+	t.Parallel()
+	p := newPolicyDir(t)
+	const head = "accounts: [a, b]\nprofiles:\n  web: {publish: web}\n"
+	p.apply(3, head+wideProfiles(11, "a"), "--yes")
+	_, errs := command(t, 3, "matrix", "check", p.dir+".yaml")
+	if _, err := os.Stat(p.dir); err == nil || !strings.Contains(errs, "hint: move some profiles") {
+		t.Errorf("the directory was made, or the hint is missing:\n%s", errs)
+	}
+	p.apply(0, head+wideProfiles(10, "a")+wideProfiles(1, "b"), "--yes", `account a would have about \d+ bytes .* room for \d+ revocations`)
+	stored := must.Get(must.Get(keydir.Open(p.dir)).Account("shop", "")).JWT
+	_, errs = command(t, 0, "matrix", "check", p.dir+".yaml")
+	var estimate int
+	_, figure, _ := strings.Cut(errs, "about ")
+	if _, err := fmt.Sscan(figure, &estimate); err != nil || estimate < len(stored) || estimate > len(stored)+1500 {
+		t.Errorf("the JWT has %d bytes, but: %s", len(stored), errs)
+	}
+	p.apply(3, head+wideProfiles(11, "a"), "--plan")
+}
+
+// Release 90d63bd0 stored an account's JWT of any size, and then failed before it stored the new keys and the policy.
+func TestOversizedAccountRecovers(t *testing.T) {
+	t.Parallel()
+	p := newPolicyDir(t)
+	const policy = "profiles: {web: {publish: web}}"
+	p.apply(0, policy, "--yes")
+	kept, revoked := p.mint("web"), p.mint("web")
+	command(t, 0, "revoke", revoked, "--dir", p.dir)
+
+	d := must.Get(keydir.Open(p.dir))
+	claims := must.Get(d.Account("shop", "")).Claims
+	for _, scope := range claims.SigningKeys {
+		if scope != nil {
+			scope.(*jwt.UserScope).Template.Pub.Allow.Add("wider", strings.Repeat("x", jwt.MaxTokenSize))
+		}
+	}
+	unstored := jwt.NewUserScope()
+	unstored.Key, unstored.Role = must.Get(must.Get(nkeys.CreateAccount()).PublicKey()), "shop/new"
+	claims.SigningKeys.AddScopedSigner(unstored)
+	file := filepath.Join(p.dir, "spaces", "shop", "account.jwt")
+	store := func(key nkeys.KeyPair) {
+		var doc keydir.Document
+		p.check(json.Unmarshal(must.Get(json.Marshal(claims)), &doc))
+		p.check(os.WriteFile(file, []byte(must.Get(doc.Sign(key, time.Now(), claims.IssuedAt))), 0o600))
+	}
+	store(must.Get(nkeys.CreateOperator()))
+	p.apply(1, policy, "--yes")
+
+	store(must.Get(d.OperatorSigner()))
+	p.apply(0, policy, "--yes")
+	p.apply(0, policy, "--plan")
+	if size := must.Get(os.Stat(file)).Size(); size > 4000 {
+		t.Errorf("the JWT still has %d bytes", size)
+	}
+	visit(t, p.dir, func(_ *keydir.Dir, url string) {
+		p.publishes(connectWith(t, url, kept), "web", "wider")
+		wantRefused(t, url, revoked)
+	})
+}
+
+func TestDoctorInspectsManyStreams(t *testing.T) {
+	t.Parallel()
+	p := newPolicyDir(t)
+	p.apply(0, strings.TrimPrefix(large.Stores(300), "policy: big\n"), "--yes")
+	visit(t, p.dir, func(*keydir.Dir, string) {
+		file := filepath.Join(t.TempDir(), "snapshot.json")
+		command(t, 0, "doctor", "--dir", p.dir, "--save", file, "--timeout", patience.String())
+		var snapshot doctor.Snapshot
+		p.check(json.Unmarshal(must.Get(os.ReadFile(file)), &snapshot))
+		inspected := 0
+		for _, account := range snapshot.Accounts {
+			for _, s := range cmp.Or(account.Inspection, &doctor.Inspection{}).Streams {
+				if s.Data != nil && len(s.Consumers) == 1 {
+					inspected++
+				}
+			}
+		}
+		if inspected != 300 {
+			t.Errorf("the inspector read %d streams with their consumer, want 300", inspected)
+		}
+	})
+}
+
+func TestAccountLargerThanMaxPayload(t *testing.T) {
+	t.Parallel()
+	p := newPolicyDir(t)
+	policy := "accounts: [a, b]\nstreams:\n"
+	for i := range 20 {
+		policy += fmt.Sprintf("  S%d: {subjects: s%[1]d, account: %c}\n", i, 'a'+i%2)
+	}
+	policy += "profiles:\n" + wideProfiles(1, "a")
+	p.apply(0, policy, "--yes")
+	command(t, 0, "compile", "cotalctl-inspector", "--contract", p.dir+".yaml", "--account", "b")
+	for payload, code := range map[int]int{64 << 10: 3, 128 << 10: 0} {
+		s := must.Get(embedded.Start(bounded(t), embedded.Options{Dir: must.Get(keydir.Open(p.dir)),
+			Config: keydir.ServerOptions{Port: -1, MaxPayload: payload}, Announce: true}))
+		if out, _ := command(t, code, "doctor", "--dir", p.dir, "--timeout", patience.String()); strings.Contains(out, "FAIL D005") != (code != 0) {
+			t.Errorf("max_payload %d:\n%s", payload, out)
+		}
+		p.apply(0, policy, "--plan")
+		p.apply(code, policy+"  more: {publish: more}\n", "--plan")
+		p.check(s.Shutdown())
+	}
+}

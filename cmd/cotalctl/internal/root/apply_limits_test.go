@@ -1,0 +1,195 @@
+//go:build integration
+
+package root
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+)
+
+func withLimits(limits string) string {
+	return "accounts: {main: {" + limits + "}}\nstreams: {S: {subjects: s}}\nprofiles: {ops: {admin: true}}\nusers: {ops: [a, b, c]}\n"
+}
+
+func TestAccountLimitsAreEnforced(t *testing.T) {
+	t.Parallel()
+	fill := func(storage nats.StorageType) func(nats.JetStreamContext) error {
+		return func(js nats.JetStreamContext) error {
+			_, err := js.AddStream(&nats.StreamConfig{Name: "F", Subjects: []string{"f"}, Storage: storage})
+			for range 8 {
+				if err == nil {
+					_, err = js.Publish("f", make([]byte, 256<<10))
+				}
+			}
+			return err
+		}
+	}
+	for _, c := range []struct {
+		limit  string
+		exceed func(nats.JetStreamContext) error
+		want   server.ErrorIdentifier
+	}{
+		{"disk: 1MiB", fill(nats.FileStorage), server.JSAccountResourcesExceededErr},
+		{"memory: 1MiB", fill(nats.MemoryStorage), server.JSAccountResourcesExceededErr},
+		{"memory: 0", fill(nats.MemoryStorage), server.JSMemoryResourcesExceededErr},
+		{"streams: 1", fill(nats.FileStorage), server.JSMaximumStreamsLimitErr},
+		{"consumers_per_stream: 1", func(js nats.JetStreamContext) error {
+			must.Get(js.AddConsumer("S", &nats.ConsumerConfig{Durable: "one"}))
+			_, err := js.AddConsumer("S", &nats.ConsumerConfig{Durable: "two"})
+			return err
+		}, server.JSMaximumConsumersLimitErr},
+	} {
+		t.Run(c.limit, func(t *testing.T) {
+			t.Parallel()
+			p := newPolicyDir(t)
+			p.apply(0, withLimits(c.limit), "--yes")
+			visit(t, p.dir, func(_ *keydir.Dir, url string) {
+				command(t, 0, "doctor", "--dir", p.dir, "--timeout", patience.String())
+				js := must.Get(connectWith(t, url, p.handOut("ops.a.creds")).JetStream(nats.MaxWait(patience)))
+				var refusal *nats.APIError
+				if err := c.exceed(js); !errors.As(err, &refusal) || server.ErrorIdentifier(refusal.ErrorCode) != c.want {
+					t.Errorf("got %v, want error %d", err, c.want)
+				}
+				p.apply(0, withLimits(c.limit), "--plan", "nothing to do")
+				p.apply(0, withLimits(""), "--yes", `^- main +`+strings.ReplaceAll(c.limit, ":", ""))
+				p.check(c.exceed(js))
+			})
+		})
+	}
+}
+
+func TestApplyAtTheLimitOfConnections(t *testing.T) {
+	t.Parallel()
+	p := newPolicyDir(t)
+	p.apply(0, withLimits("connections: 2")+"buckets: {a: {}, b: {}, c: {}, d: {}, e: {}, f: {}, g: {}, h: {}, i: {}}\n", "--yes")
+	p.apply(0, withLimits("connections: 3"), "--yes")
+	visit(t, p.dir, func(_ *keydir.Dir, url string) {
+		a, b, c := p.handOut("ops.a.creds"), p.handOut("ops.b.creds"), p.handOut("ops.c.creds")
+		closed := make(chan struct{})
+		connectWith(t, url, a)
+		connectWith(t, url, b)
+		connectWith(t, url, c, nats.ClosedHandler(func(*nats.Conn) { close(closed) }))
+		if _, err := nats.Connect(url, nats.UserCredentials(a), connect.Quiet()); !errors.Is(err, nats.ErrMaxAccountConnectionsExceeded) {
+			t.Fatalf("a fourth connection: got %v", err)
+		}
+		withoutC := func(limit string) string { return strings.Replace(withLimits(limit), ", c]", "]", 1) }
+		p.apply(3, withoutC("connections: 3"), "--yes", "connection limit")
+		select {
+		case <-closed:
+		case <-bounded(t).Done():
+			t.Fatal("the removed user is still connected")
+		}
+		wantRefused(t, url, c)
+
+		connectWith(t, url, a)
+		p.apply(3, withoutC("connections: 9"), "--yes", `^\+ main +connections 9`, "connection limit")
+		p.apply(0, withoutC("connections: 9"), "--yes", "nothing to do")
+		connectWith(t, url, a)
+		p.apply(3, withoutC("connections: 4"), "--yes", "limit on connections is lowered", "consumers cannot be checked")
+		p.apply(3, withoutC("connections: 9"), "--yes")
+		p.apply(1, withoutC("connections: 2")+"buckets: {late: {}}\n", "--yes")
+	})
+}
+
+func TestLeftoverStreamsCount(t *testing.T) {
+	t.Parallel()
+	p := newPolicyDir(t)
+	p.apply(0, withLimits("streams: 2")+"buckets: {old: {}}\n", "--yes")
+	p.apply(3, withLimits("streams: 2")+"buckets: {new: {}}\n", "--yes", "would have 3, but allows 2")
+	p.apply(0, withLimits("streams: 3")+"buckets: {new: {}}\n", "--yes")
+}
+
+// A single server takes such a JWT, and then leaves the account without JetStream.
+func TestLimitsBeyondTheServer(t *testing.T) {
+	t.Parallel()
+	p := newPolicyDir(t)
+	p.apply(3, withLimits("disk: 9999999GiB"), "--yes", "raise its max_file_store")
+	p.apply(1, withLimits("disk: 9999999GiB"), "--yes --offline")
+	p.apply(3, withLimits("disk: 1MiB"), "--yes")
+	p.apply(0, withLimits("disk: 1MiB"), "--yes")
+	visit(t, p.dir, func(_ *keydir.Dir, url string) {
+		p.apply(3, withLimits("memory: 9999999GiB"), "--yes", "raise its max_memory_store")
+		p.apply(3, withLimits("disk: 9999999GiB"), "--yes", `would reserve \d+ bytes of disk`)
+		p.apply(0, withLimits("disk: 2MiB"), "--yes")
+		other := p.dir + "-other.yaml"
+		p.check(os.WriteFile(other, []byte("policy: other\n"+withLimits("disk: 9999999GiB")), 0o600))
+		out, _ := command(t, 3, "apply", other, "--dir", p.dir, "--out", p.out()+"2", "--yes", "--timeout", patience.String())
+		if sum := fmt.Sprint("would reserve ", int64(9999999<<30+2<<20)); !strings.Contains(out, sum) {
+			t.Errorf("want %q, the limits of both policies, in:\n%s", sum, out)
+		}
+	})
+}
+
+func TestNscLimitsAreCompared(t *testing.T) {
+	t.Parallel()
+	s := newNscSite(t)
+	policy := "accounts: {main: {connections: 50, streams: 7}}\n" + nscWeb
+	s.apply(3, policy, "--yes", "nsc edit account APP --conns 50 --js-streams 7$")
+	s.publishes(s.login("web.alice"), "a.alice", "chat")
+	theirs := s.edited(func(c *jwt.AccountClaims) { c.Limits.Conn, c.Limits.Streams = 50, 7 })
+	s.store(theirs)
+	s.push(theirs)
+	s.apply(0, policy, "--plan", "nothing to do")
+	s.apply(0, strings.Replace(policy, ", streams: 7", "", 1), "--yes", "keeps its limit on streams: nsc edit account APP --js-streams -1")
+}
+
+// Whatever apply accepts, the server enforces at once and after a restart.
+func TestLimitsOnASmallServer(t *testing.T) {
+	t.Parallel()
+	p := newPolicyDir(t)
+	policy := func(a, b, reserved int) string {
+		disk := func(n int) string { return strings.TrimPrefix(fmt.Sprintf("disk: %dMiB", n), "disk: 0MiB") }
+		return fmt.Sprintf("accounts: {a: {%s}, b: {%s}}\nstreams: {S: {subjects: s, max_bytes: %dMiB}}\n", disk(a), disk(b), reserved) +
+			"profiles: {a: {admin: true}, b: {admin: true, account: b}}\nusers: {a: [x], b: [x]}\n"
+	}
+	p.apply(0, policy(0, 0, 1), "--yes")
+	start := func() *server.Server {
+		text := must.Get(must.Get(keydir.Open(p.dir)).ServerConfig(keydir.ServerOptions{Port: -1, Store: p.dir + "-store"}))
+		o := &server.Options{NoSigs: true, NoLog: true}
+		p.check(o.ProcessConfigString(strings.Replace(string(text), "jetstream: {", "jetstream: {\nmax_file_store: 10485760", 1)))
+		s := must.Get(server.NewServer(o))
+		t.Cleanup(s.Shutdown)
+		if s.Start(); !s.ReadyForConnections(patience) {
+			t.Fatal("the server did not start")
+		}
+		return s
+	}
+	p.check(os.MkdirAll(p.dir+"-store", 0o700))
+	s := start()
+	enforced := func(a, b int) {
+		t.Helper()
+		for name, want := range map[string]int{"a": a, "b": b} {
+			nc := connectWith(t, s.ClientURL(), p.handOut(name+".x.creds"))
+			if got := must.Get(must.Get(nc.JetStream(nats.MaxWait(patience))).AccountInfo()).Limits.MaxStore; got != cmp.Or(int64(want)<<20, -1) {
+				t.Errorf("account %s has the limit %d, want %d MiB", name, got, want)
+			}
+		}
+	}
+	for _, step := range []struct{ code, a, b, reserved int }{
+		{0, 0, 0, 1}, {3, 5, 5, 1}, {3, 0, 6, 6}, {0, 2, 7, 1}, {3, 7, 2, 1}, {0, 2, 2, 1}, {0, 7, 2, 1}, {0, 0, 2, 1}, {3, 0, 2, 9}, {0, 0, 2, 7},
+	} {
+		p.apply(step.code, policy(step.a, step.b, step.reserved), "--yes --server "+s.ClientURL())
+		if step.code == 0 {
+			enforced(step.a, step.b)
+		}
+	}
+	p.apply(0, policy(0, 9, 7), "--yes --offline")
+	p.apply(3, policy(0, 9, 7), "--yes --server "+s.ClientURL(), "raise its max_file_store")
+	p.apply(0, policy(0, 2, 7), "--yes --server "+s.ClientURL())
+	s.Shutdown()
+	s.WaitForShutdown()
+	s = start()
+	enforced(0, 2)
+}

@@ -1,0 +1,199 @@
+package cotalcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/wake"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+type MCPCmd struct {
+	clientFlags
+	Channel []string `help:"Channel or pattern to join; repeatable. Default: those of the join link, else all that the principal may read." placeholder:"CHANNEL"`
+}
+
+func (MCPCmd) Help() string {
+	return "The coding agent starts it, and speaks the Model Context Protocol on its standard input and output. It has the tools inbox, send, " +
+		"peers, history and call, and runs until its input ends. While it cannot connect, it keeps trying, and each tool says why.\n\n" +
+		app.Examples("claude mcp add cotal -- cotalctl mcp --creds /home/bob/bob.creds", "cotalctl mcp --creds bob.creds --channel team")
+}
+
+// mcpServer is the state of a running cotalctl mcp. It outlives its connections to the broker.
+type mcpServer struct {
+	agent    *agentRun // joins the channels, and remembers which messages are handled
+	inbox    *inbox
+	host     *mcpStdio
+	retry    chan struct{} // asks for the next attempt to connect at once
+	lastCall atomic.Int64  // when a tool last returned, in Unix seconds
+	away     atomic.Bool   // the connection has lost the broker, and is reconnecting
+
+	mu      sync.Mutex
+	conn    *cotal.Conn
+	failure error // why conn is nil
+	changed wake.Broadcast
+}
+
+func (c *MCPCmd) Run(a *app.App) error {
+	agent, err := newAgentRun(a, &AgentCmd{clientFlags: c.clientFlags, Channel: c.Channel, NoReplay: true}, "mcp")
+	if err != nil {
+		return err
+	}
+	s := &mcpServer{agent: agent, inbox: &inbox{handled: &agent.handled}, retry: make(chan struct{}, 1), failure: errConnecting}
+	s.host = newMCPStdio(a.Stdin, a.Stdout, s.inbox)
+	ctx, stop := context.WithCancel(a.Ctx)
+	var connected sync.WaitGroup
+	connected.Go(func() { s.stayConnected(ctx) })
+	err = s.tools().Run(ctx, s.host)
+	stop()
+	if connected.Wait(); a.Ctx.Err() != nil {
+		return nil
+	}
+	return err
+}
+
+var (
+	errConnecting = exit.Failed(errors.New("the connection to the space is not ready yet"), "try again in a few seconds")
+	errAway       = exit.Failed(errors.New("the connection to the broker is lost"), "it reconnects by itself: try again in a few seconds")
+)
+
+// stayConnected never gives up, because a host shows only "connection closed" for a server that exits. Each attempt reads the file again.
+func (s *mcpServer) stayConnected(ctx context.Context) {
+	for pause := retry.NewBackoff(500*time.Millisecond, 30*time.Second); ctx.Err() == nil; {
+		s.setConn(nil, s.agent.stay(ctx, s.agent.app, func(err error) { s.setConn(nil, clientError(err)) }, func(conn *cotal.Conn, ready func()) error {
+			return s.use(ctx, conn, func() { ready(); pause.Reset() })
+		}, cotal.OneTask(), cotal.NATS(nats.DisconnectErrHandler(func(nc *nats.Conn, _ error) { s.away.Store(nc.IsReconnecting()) }),
+			nats.ReconnectHandler(func(*nats.Conn) { s.away.Store(false) }))))
+		select {
+		case <-ctx.Done():
+		case <-s.retry:
+		case <-time.After(pause.Next()):
+		}
+	}
+}
+
+// use takes part in the space until the connection or ctx ends.
+func (s *mcpServer) use(ctx context.Context, conn *cotal.Conn, ready func()) error {
+	if last := s.agent.conn; last != nil && last.Self().ID != conn.Self().ID { // the inbox holds the other's messages
+		return exit.Refused(errors.New("the credential file now belongs to another principal"), "start this server again")
+	}
+	unlock, err := lockLifecycle(conn.Self())
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	s.agent.conn = conn
+	if err := s.agent.enter(); err != nil {
+		return err
+	}
+	ready()
+	s.away.Store(false)
+	s.setConn(conn, nil)
+	ctx, stop := context.WithCancel(ctx)
+	var tending sync.WaitGroup
+	tending.Go(func() { s.tend(ctx, conn) })
+	s.listen(ctx, conn)
+	s.setConn(nil, errConnecting)
+	stop()
+	tending.Wait()
+	s.inbox.acknowledge(0)
+	s.inbox.returnTasks(0)
+	return conn.Err()
+}
+
+// lockLifecycle keeps a second server of this user from taking a share of the principal's messages. The lock is not on the credential
+// file, which a renewal replaces, and not below XDG_CACHE_HOME, which only some hosts pass on.
+func lockLifecycle(self ep.Caller) (unlock func(), err error) {
+	home, err := os.UserHomeDir()
+	dir := filepath.Join(home, ".cache", "cotalctl")
+	if err != nil || os.MkdirAll(dir, 0o700) != nil {
+		dir = os.TempDir()
+	}
+	if unlock, err = files.TryLock(filepath.Join(dir, "mcp-"+self.UID+".lock")); errors.Is(err, files.ErrLocked) {
+		err = exit.Refused(fmt.Errorf("another cotalctl mcp runs as %s, and the two would share its messages", wire.ShortID(self.ID)),
+			"close the other window, or activate a principal for this one")
+	}
+	return unlock, err
+}
+
+func (s *mcpServer) listen(ctx context.Context, conn *cotal.Conn) {
+	var counted int64
+	for m, err := range conn.Messages(ctx) {
+		switch dropped := conn.Dropped(); {
+		case err != nil && (ctx.Err() != nil || conn.Err() != nil):
+			return
+		case ep.CodeOf(err) == ep.ResourceExhausted && dropped > counted:
+			s.inbox.countDropped(dropped - counted)
+			counted = dropped
+		case err != nil:
+			s.inbox.warn(err)
+		case m.From.ID == conn.Self().ID && m.Kind == wire.DeliveryChannel, !s.inbox.add(m, conn.Self()):
+			s.agent.warn(m.Ack())
+		}
+	}
+}
+
+// tend does what depends on time. The principal is idle while inbox waits, and after a minute without a call.
+func (s *mcpServer) tend(ctx context.Context, conn *cotal.Conn) {
+	for shown := cotal.Idle; retry.Sleep(ctx, 250*time.Millisecond) == nil; {
+		s.inbox.acknowledge(cancelGrace)
+		s.inbox.returnTasks(taskHold)
+		if n := s.inbox.dueForWaking(s.host.initialized.Load()); n > 0 {
+			s.agent.warn(s.host.wake(ctx, n))
+		}
+		status := cotal.Working
+		if s.inbox.readers.Load() > 0 || time.Since(time.Unix(s.lastCall.Load(), 0)) > time.Minute {
+			status = cotal.Idle
+		}
+		if status != shown && conn.SetStatus(ctx, status, "") == nil {
+			shown = status
+		}
+	}
+}
+
+func (s *mcpServer) setConn(conn *cotal.Conn, failure error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if conn == nil && failure == nil { // the server is stopping
+		failure = errConnecting
+	} else if failure != nil && failure != errConnecting && fmt.Sprint(s.failure) != failure.Error() {
+		s.agent.warn(failure)
+	}
+	s.conn, s.failure = conn, failure
+	s.changed.Send()
+}
+
+// connection returns the connection. If there is none, it waits for the outcome of one more attempt.
+func (s *mcpServer) connection(ctx context.Context) (*cotal.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.agent.Timeout.Duration())
+	defer cancel()
+	for tried := false; ; tried = true {
+		s.mu.Lock()
+		conn, failure, changed := s.conn, s.failure, s.changed.Next()
+		s.mu.Unlock()
+		if conn != nil && s.away.Load() {
+			return nil, errAway
+		} else if conn != nil || ctx.Err() != nil || tried && failure != errConnecting {
+			return conn, failure
+		}
+		wake.Up(s.retry)
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+}
