@@ -23,7 +23,7 @@ sentences:
       - {client: "refuses a command by POST", of: service}
       - {test: broker/aep/endpoint.TestEndpoint}
       - {test: broker/aep/socket.TestSocket}
-      - {decision: "docs/design/aep.md#authority-is-in-the-subject"}
+      - {departure: a-nats-connection-may-carry-commands}
   - id: "3.5-004"
     digest: "b0e616b4958b"
     must: SHOULD
@@ -31,6 +31,7 @@ sentences:
     answers:
       - {client: "sends closing before it ends a socket", of: service}
       - {test: broker/aep/socket.TestSocket}
+      - {departure: the-closing-frame-is-bounded}
   - id: "3.5-005"
     digest: "867214588776"
     must: MUST NOT

@@ -50,6 +50,7 @@ sentences:
     answers:
       - {client: "lists each claim", of: service}
       - {test: broker/aep/socket.TestSocket}
+      - {departure: the-roster-has-only-visible-sessions}
   - id: "4.1-008"
     digest: "783d2ed14072"
     must: MUST NOT

@@ -21,6 +21,7 @@ sentences:
       - {test: wire/aep.TestAdapter}
       - {test: broker/aep/hooks.TestReceiver}
       - {script: aep_files}
+      - {departure: requests-of-hooks-are-at-most-redacted}
   - id: "9-003"
     digest: "25ed68421dc5"
     must: MUST

@@ -54,7 +54,7 @@ sentences:
       - {test: cbqsd.TestConformPrecedence}
       - {test: broker/cbqs/group.TestModel}
       - {decision: "docs/design/cbqs.md#groups-and-rates"}
-      - {open: "a superseded lease of a terminal cycle gets DeliveryTerminal, as §9.2 says; by the order of §14 it would get LeaseStale"}
+      - {departure: deliveryterminal-comes-before-leasestale}
   - id: "19-006"
     digest: "bd1d3738aff3"
     must: item 6
@@ -67,6 +67,7 @@ sentences:
       - {test: wire/cbqs.TestBlame}
       - {test: root.TestCBQSKilled}
       - {resource: LOG}
+      - {departure: only-signatures-put-the-blame-on-the-provider}
   - id: "19-007"
     digest: "689ddac92e67"
     must: item 7
@@ -97,7 +98,11 @@ sentences:
       - {test: broker/cbqs/chain.TestOnlyRefreshesThatStopMakeItUnready}
       - {decision: "docs/design/cbqs.md#groups-and-rates"}
       - {decision: "docs/design/cbqs.md#the-websocket"}
-      - {open: "the WebSocket never sends Backpressure or HolderInFlightLimitExceeded: the subscription waits. The tag of GetCursorProgress is our guess"}
+      - {departure: a-subscription-without-room-waits}
+      - {departure: open-records-are-limited}
+      - {departure: a-connection-starts-at-the-upgrade}
+      - {departure: deliveryterminal-comes-before-leasestale}
+      - {decision: "conformance/departures.md#getcursorprogress-has-tag-19-cip-39-111"}
   - id: "19-009"
     digest: "8cf66a66d2af"
     must: item 9

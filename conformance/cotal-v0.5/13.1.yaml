@@ -18,6 +18,7 @@ sentences:
       - {grammar: uid}
       - {lifecycle: principal}
       - {script: principal}
+      - {test: broker/cotal.TestLifecycleUIDs}
       - {client: "minting authority: 128 random bits per UID", of: service}
   - id: "13.1-003"
     digest: "5f0ee7648359"
@@ -38,7 +39,10 @@ sentences:
       - {test: broker/cotal.TestOrderOfWrites}
       - {test: rows.TestClosedSchemas}
       - {test: ledger.TestRefusedWrites}
-      - {open: "in a space without a plane, `provision principal` begins a lifecycle without a reservation"}
+      - {test: broker/cotal.TestDamagedRowsAreNeverAbsence}
+      - {test: broker/cotal.TestLifecycleUIDs}
+      - {test: broker/cotal.TestWhichRowsExpire}
+      - {planeless: "`provision principal` begins a lifecycle without a reservation"}
   - id: "13.1-005"
     digest: "d2e12e2cb093"
     must: never
@@ -58,7 +62,8 @@ sentences:
       - {client: "minting authority: reserve, map, then mint", of: service}
       - {test: broker/cotal.TestOrderOfWrites}
       - {test: broker/cotal.TestRefusalsWriteNothing}
-      - {open: "in a space without a plane, `provision principal` writes no mapping"}
+      - {test: rows.TestClosedSchemas}
+      - {planeless: "`provision principal` writes no mapping"}
   - id: "13.1-007"
     digest: "d22cd9c67a29"
     must: MUST
@@ -131,6 +136,8 @@ sentences:
       - {client: "minter: create, or CAS on a retired head", of: service}
       - {test: broker/cotal.TestTwoActivationsOfOneAlias}
       - {test: rows.TestClosedSchemas}
+      - {test: broker/cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestTwoSuccessorsOfOneAlias}
   - id: "13.1-015"
     digest: "e5acda6c302d"
     must: never
@@ -146,6 +153,7 @@ sentences:
       - {lifecycle: principal}
       - {script: principal}
       - {client: "lifecycle minter: retired is terminal", of: service}
+      - {test: rows.TestClosedSchemas}
   - id: "13.1-017"
     digest: "31a9a9b6e18e"
     must: only
@@ -153,6 +161,9 @@ sentences:
     answers:
       - {lifecycle: principal}
       - {script: principal}
+      - {test: broker/cotal.TestSuccessorInheritsNothing}
+      - {test: rows.TestClosedSchemas}
+      - {test: broker/cotal.TestLifecycleUIDs}
   - id: "13.1-018"
     digest: "a02d3d033f23"
     must: never
@@ -170,6 +181,8 @@ sentences:
       - {client: "superseded process: stops serving", of: endpoint}
       - {test: cotal.TestEndOfCredentials}
       - {test: broker/services/commit.TestRestarts}
+      - {test: broker/services/commit.TestSettle}
+      - {test: broker/services/records.TestWriters}
   - id: "13.1-020"
     digest: "011366949033"
     must: only
@@ -198,6 +211,12 @@ sentences:
       - {row: EVICT}
       - {test: broker/cotal.TestOrderOfWrites}
       - {test: broker/cotal.TestNoTakeoverWithoutRevocationAndEviction}
+      - {test: broker/cotal.TestHandlesAcrossTakeoverAndRetirement}
+      - {test: broker/cotal.TestLongEachServerFrozenAtEveryWrite}
+      - {test: provision.TestPush}
+      - {test: evict.TestUnrevokedCredentialReturns}
+      - {departure: the-evictor-is-its-own-service}
+      - {departure: eviction-can-be-narrowed-by-tags}
   - id: "13.1-023"
     digest: "6a2009dc103f"
     must: only
@@ -232,6 +251,8 @@ sentences:
     answers:
       - {row: LEDGER-PUT}
       - {test: broker/cotal.TestRedeemedHoldsExactlyTheGrants}
+      - {test: rows.TestClosedSchemas}
+      - {departure: eviction-can-be-narrowed-by-tags}
   - id: "13.1-028"
     digest: "fc5faf10f529"
     must: only
@@ -255,12 +276,15 @@ sentences:
       - {row: LEDGER-PUT}
       - {row: LEDGER-EVICT}
       - {test: broker/cotal.TestRevokedHandleReachesDescendants}
+      - {test: broker/cotal.TestOrderOfWrites}
+      - {departure: eviction-can-be-narrowed-by-tags}
   - id: "13.1-031"
     digest: "1755c11293b7"
     must: only
     words: "revocation acknowledged after the eviction"
     answers:
       - {test: broker/cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestRevokedHandleReachesDescendants}
   - id: "13.1-032"
     digest: "90b1a4672974"
     must: MUST NOT
@@ -269,13 +293,17 @@ sentences:
       - {row: LEDGER-PUT}
       - {test: broker/cotal.TestOrderOfWrites}
       - {test: broker/cotal.TestMintsAgainstAFreeze}
-      - {open: "in a space without a plane, `mint` writes no row"}
+      - {planeless: "`mint` writes no row"}
+      - {script: plane_runs}
+      - {departure: the-planes-own-credentials-have-no-ledger-entry}
+      - {departure: host-profiles-can-be-minted-beside-a-plane}
   - id: "13.1-033"
     digest: "73ec162b721d"
     must: MUST
     words: "a frozen gate names its operation"
     answers:
       - {test: rows.TestClosedSchemas}
+      - {test: broker/cotal.TestOrderOfWrites}
   - id: "13.1-034"
     digest: "6e53fb22caa3"
     must: MUST NOT
@@ -284,6 +312,7 @@ sentences:
       - {invariant: C273}
       - {test: broker/cotal.TestNoTakeoverWithoutRevocationAndEviction}
       - {test: broker/cotal.TestReconcilerNeedsProofOfDeath}
+      - {test: rows.TestClosedSchemas}
   - id: "13.1-035"
     digest: "bbf63aab2857"
     must: ONLY
@@ -291,6 +320,7 @@ sentences:
     answers:
       - {row: LEDGER-EVICT}
       - {test: broker/cotal.TestReconcilerNeedsProofOfDeath}
+      - {departure: registration-creates-an-instances-gate}
   - id: "13.1-036"
     digest: "f97ae7e5cad2"
     must: MUST
@@ -303,6 +333,8 @@ sentences:
     words: "a timeout proves no death"
     answers:
       - {test: evictor.TestSilenceIsUnknown}
+      - {test: broker/cotal.TestReconcilerNeedsProofOfDeath}
+      - {test: evictor.TestIncompleteScanIsUnknown}
   - id: "13.1-038"
     digest: "4e64577dfd97"
     must: never
@@ -335,7 +367,7 @@ sentences:
     answers:
       - {test: rows.TestEveryMoveOfAGate}
       - {test: broker/cotal.TestOrderOfWrites}
-      - {decision: "docs/design/cotal.md#the-ledger"}
+      - {departure: registration-creates-an-instances-gate}
   - id: "13.1-043"
     digest: "68d69c59facc"
     must: NEVER
@@ -360,6 +392,8 @@ sentences:
     words: "an opId grants nothing"
     answers:
       - {test: plane.TestRailAuthorizesEveryRequest}
+      - {test: broker/cotal.TestNoTakeoverWithoutRevocationAndEviction}
+      - {test: broker/cotal.TestReconcilerNeedsProofOfDeath}
   - id: "13.1-047"
     digest: "46bb4ff7d7e9"
     must: never
@@ -367,7 +401,7 @@ sentences:
     answers:
       - {script: principal}
       - {test: broker/cotal.TestRetirementWaitsForObligations}
-      - {open: "in a space without a plane, `mint` does not know which lifecycles are retired"}
+      - {planeless: "`mint` does not know which lifecycles are retired"}
   - id: "13.1-048"
     digest: "fb1ad8c54bc2"
     must: only
@@ -375,6 +409,7 @@ sentences:
     answers:
       - {test: broker/cotal.TestOrderOfWrites}
       - {test: rows.TestEveryMoveOfAGate}
+      - {test: broker/cotal.TestNoTakeoverWithoutRevocationAndEviction}
   - id: "13.1-049"
     digest: "be4be8e76cb6"
     must: never
@@ -389,6 +424,9 @@ sentences:
       - {row: LEDGER-PUT}
       - {test: broker/cotal.TestLifeOfAnInstance}
       - {test: broker/cotal.TestOrderOfWrites}
+      - {test: rows.TestEveryMoveOfAGate}
+      - {test: broker/cotal.TestReconcilerNeedsProofOfDeath}
+      - {test: broker/cotal.TestDamagedRowsAreNeverAbsence}
   - id: "13.1-051"
     digest: "9d23ed1a374d"
     must: never
@@ -414,6 +452,7 @@ sentences:
     answers:
       - {row: LEDGER-PUT}
       - {test: rows.TestClosedSchemas}
+      - {test: broker/cotal.TestOrderOfWrites}
   - id: "13.1-054"
     digest: "122aa475010f"
     must: never
@@ -427,6 +466,8 @@ sentences:
     answers:
       - {resource: auth, setting: allow_direct}
       - {test: broker/cotal.TestMintThatLosesTheGate}
+      - {test: ledger.TestFreezeSeesEveryRelease}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.1-056"
     digest: "da0ce8518b10"
     must: only
@@ -435,6 +476,8 @@ sentences:
       - {resource: auth, setting: allow_direct}
       - {test: broker/cotal.TestMintThatLosesTheGate}
       - {test: broker/cotal.TestMintsAgainstAFreeze}
+      - {test: ledger.TestFreezeSeesEveryRelease}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.1-057"
     digest: "b25a2090846b"
     must: only
@@ -443,22 +486,24 @@ sentences:
       - {row: LEDGER-PUT}
       - {test: broker/cotal.TestOrderOfWrites}
       - {test: broker/cotal.TestMintThatLosesTheGate}
+      - {test: broker/cotal.TestMintAtAClosedGate}
   - id: "13.1-058"
     digest: "862a64f5faef"
     must: never
     words: "a lost CAS releases nothing"
     answers:
       - {test: broker/cotal.TestMintThatLosesTheGate}
-      - {decision: "docs/design/cotal.md#the-ledger"}
+      - {test: broker/cotal.TestMintAtAClosedGate}
+      - {departure: a-mint-retries-at-the-gate}
   - id: "13.1-059"
     digest: "86d9042c0d11"
     must: only
     words: "freeze precedes enumeration"
     answers:
-      - {row: SCAN-AUTH}
       - {row: LEDGER-PUT}
       - {test: broker/cotal.TestOrderOfWrites}
       - {test: broker/cotal.TestMintsAgainstAFreeze}
+      - {departure: credentials-are-listed-from-the-leader}
   - id: "13.1-060"
     digest: "f25853bf7a5e"
     must: never
@@ -487,8 +532,9 @@ sentences:
       - {row: LEDGER-PUT}
       - {row: HEAD-PUT}
       - {test: broker/cotal.TestOrderOfWrites}
-      - {decision: "docs/design/cotal.md#the-ledger"}
-      - {open: "in a space without a plane, `provision principal` reserves no UID, makes no gate and no head"}
+      - {test: broker/cotal.TestLifecycleUIDs}
+      - {planeless: "`provision principal` reserves no UID, makes no gate and no head"}
+      - {departure: the-intent-precedes-the-uid}
   - id: "13.1-064"
     digest: "f05f4c150d99"
     must: never
@@ -502,6 +548,7 @@ sentences:
     words: "a crash resumes the same activation"
     answers:
       - {test: broker/cotal.TestLongKilledAtEveryWrite}
+      - {test: broker/cotal.TestOrderOfWrites}
   - id: "13.1-066"
     digest: "024b7df9563b"
     must: only
@@ -512,6 +559,7 @@ sentences:
       - {client: "lifecycle minter: no other transition", of: service}
       - {test: rows.TestClosedSchemas}
       - {test: broker/cotal.TestOrderOfWrites}
+      - {departure: an-exchange-writes-the-head}
   - id: "13.1-067"
     digest: "2c3504a9704e"
     must: never
@@ -521,6 +569,8 @@ sentences:
       - {row: REG-PUT}
       - {client: "provisioner: fresh id, create-only service record", of: service}
       - {test: internal/proto/cotal/plane.TestInstanceLife}
+      - {test: internal/proto/cotal/plane.TestRegister}
+      - {test: broker/cotal.TestLifeOfAnInstance}
   - id: "13.1-068"
     digest: "e51458553ddc"
     must: MUST NOT
@@ -537,6 +587,7 @@ sentences:
       - {row: PROV-DM}
       - {test: provision.TestFrontierSurvives}
       - {test: provision.TestDurableThatStartsEarlier}
+      - {test: matrix.TestDurablesAreAsSpecified}
   - id: "13.1-070"
     digest: "52a8232ae476"
     must: never
@@ -548,12 +599,13 @@ sentences:
       - {script: principal}
       - {row: FRONTIER-PUT}
       - {test: broker/cotal.TestSuccessorInheritsNothing}
+      - {test: matrix.TestDurablesAreAsSpecified}
   - id: "13.1-071"
     digest: "3a8d478668a0"
     must: Only
     words: "local files: handler deletes if current"
     answers:
-      - {client: "manager: checks UID and revision first", of: service}
+      - {client: "manager: each process has its own folder", of: service}
       - {test: programs.TestAgentFromSpawnToDespawn}
   - id: "13.1-072"
     digest: "dddc73934720"
@@ -566,6 +618,7 @@ sentences:
       - {test: provision.TestRemovalIsExact}
       - {test: broker/cotal.TestSuccessorInheritsNothing}
       - {test: broker/cotal.TestRetirementWaitsForObligations}
+      - {test: broker/cotal.TestOrderOfWrites}
   - id: "13.1-073"
     digest: "a4bac671856f"
     must: MUST
@@ -577,6 +630,7 @@ sentences:
       - {profile: drain-canceller}
       - {client: "barrier: repair connections do not reconnect", of: service}
       - {test: drain.TestDrain}
+      - {decision: "conformance/departures.md#the-services-settle-obligations-131"}
   - id: "13.1-074"
     digest: "08eaf7dce52d"
     must: ONLY
@@ -608,7 +662,7 @@ sentences:
       - {client: "barrier: evicts the cleaner before frontiers", of: service}
       - {test: drain.TestDrain}
       - {test: drain.TestWithThePlane}
-      - {decision: "docs/design/cotal.md#retirement"}
+      - {departure: a-retirement-does-not-wait-for-empty-pools}
   - id: "13.1-077"
     digest: "c71aeb0fe3e1"
     must: never
@@ -627,6 +681,10 @@ sentences:
       - {invariant: C260}
       - {test: drain.TestDrain}
       - {test: drain.TestWithThePlane}
+      - {test: broker/cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestRetirementWaitsForObligations}
+      - {test: broker/cotal.TestDamagedRowsAreNeverAbsence}
+      - {test: rows.TestClosedSchemas}
   - id: "13.1-079"
     digest: "bff8c2a396e7"
     must: never
@@ -634,6 +692,8 @@ sentences:
     answers:
       - {test: rows.TestEveryMoveOfAGate}
       - {test: broker/cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestRetirementWaitsForObligations}
+      - {test: rows.TestClosedSchemas}
   - id: "13.1-080"
     digest: "448d58ea17c3"
     must: only
@@ -641,6 +701,7 @@ sentences:
     answers:
       - {test: broker/cotal.TestLongKilledAtEveryWrite}
       - {test: broker/cotal.TestRetirementWaitsForObligations}
+      - {test: broker/cotal.TestOrderOfWrites}
   - id: "13.1-081"
     digest: "b004fb30e87b"
     must: only
@@ -648,4 +709,3 @@ sentences:
     answers:
       - {consumer: dmD, setting: start}
       - {consumer: dlvD, setting: filter}
-      - {client: "whoever transfers: a separately authorized operation", of: service, stranger: "nothing here transfers a mailbox; only a program that does is bound"}

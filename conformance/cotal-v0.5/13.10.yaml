@@ -28,6 +28,7 @@ sentences:
       - {resource: EPF, setting: discard_new_per_subject}
       - {invariant: C245}
       - {test: broker/services/commit.TestReceipts}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.10-004"
     digest: "43b13f9b77b1"
     must: never
@@ -53,6 +54,8 @@ sentences:
       - {client: "verifier: resolves keys in its own space", of: endpoint}
       - {test: broker/services/commit.TestBeforeTheEffect}
       - {test: broker/services/commit.TestReceipts}
+      - {test: wire.TestVerifyChain}
+      - {test: wire.TestVerifySessionGrant}
   - id: "13.10-007"
     digest: "cdd6accf4b85"
     must: never
@@ -62,6 +65,10 @@ sentences:
       - {client: "verifier: checks type, space, key, signature", of: endpoint}
       - {test: broker/services/commit.TestReceipts}
       - {test: broker/services/commit.TestGuards}
+      - {test: broker/services/commit.TestSignedResume}
+      - {test: wire.TestVerifyPresentation}
+      - {test: wire.TestRequiredClaims}
+      - {departure: a-resume-need-not-be-signed}
   - id: "13.10-008"
     digest: "24dbaec0d8ce"
     must: only
@@ -72,7 +79,8 @@ sentences:
       - {resource: EPF, setting: max_msgs_per_subject}
       - {resource: EPF, setting: discard_new_per_subject}
       - {test: broker/services/commit.TestCheckpoints}
-      - {decision: "docs/design/cotal.md#guards-and-receipts"}
+      - {test: broker/services/commit.TestSignedResume}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.10-009"
     digest: "09f93a133511"
     must: only
@@ -87,3 +95,38 @@ sentences:
     answers:
       - {client: "verifier: takes receipts as evidence alone", of: caller}
       - {test: broker/services/commit.TestReceipts}
+  - id: "13.10-011"
+    digest: "43e3d920a0c9"
+    must: row
+    words: "a handle is for one holder, until it expires or is revoked"
+    answers:
+      - {kind: handle}
+      - {client: "verifier: checks holder, time and revocation", of: endpoint}
+      - {test: broker/services/commit.TestBeforeTheEffect}
+      - {test: broker/services/commit.TestHandlesInTheClient}
+      - {test: wire.TestRequiredClaims}
+  - id: "13.10-012"
+    digest: "0e655b19d4a7"
+    must: row
+    words: "a session grant works once, in both epochs"
+    answers:
+      - {row: LEDGER-PUT}
+      - {client: "plane: redeems once, and checks both epochs", of: service}
+      - {test: broker/cotal.TestSessionGrantHasOneUse}
+      - {test: broker/cotal.TestOrderOfWrites}
+      - {test: wire.TestVerifySessionGrant}
+      - {test: wire.TestRequiredClaims}
+  - id: "13.10-013"
+    digest: "35d6e05d8fa2"
+    must: row
+    words: "a guard's obligation is for one request"
+    answers:
+      - {client: "verifier: checks the request and the expiry", of: endpoint}
+      - {test: broker/services/commit.TestGuards}
+  - id: "13.10-014"
+    digest: "92ee7a817ff1"
+    must: row
+    words: "a payment pays for one request"
+    answers:
+      - {client: "endpoint: spends a proof once", of: endpoint}
+      - {test: broker/services/commit.TestBeforeTheEffect}

@@ -30,3 +30,4 @@ sentences:
     answers:
       - {test: wire.TestPresence}
       - {client: "participant: advertises the version", of: caller}
+      - {test: cotal.TestOwnPresence}

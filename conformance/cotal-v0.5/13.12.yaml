@@ -8,6 +8,7 @@ sentences:
     answers:
       - {test: doctor.TestExplainRealErrors}
       - {client: "client: bounds its reconnects", of: caller}
+      - {test: cotal.TestDial}
   - id: "13.12-002"
     digest: "53189fd6e66a"
     must: never
@@ -20,7 +21,9 @@ sentences:
       - {test: doctor.TestClusterHealthyThenDegraded}
       - {script: fixtures}
       - {test: fixtures.TestConnectLines}
+      - {test: space.TestControlLineFloor}
       - {decision: "docs/fixtures.md#why-fixtures-are-reproducible"}
+      - {departure: a-silent-server-does-not-stop-logins}
   - id: "13.12-003"
     digest: "ae923e22c7ef"
     must: Only
@@ -39,7 +42,9 @@ sentences:
       - {resource: EPJ, setting: duplicate_window}
       - {residual: DEDUP-SQUAT}
       - {client: "submitter: sets no message id header", of: caller}
-      - {test: broker/services/commit.TestSubmit}
+      - {test: broker/services/commit.TestSubmissionHasNoMessageID}
+      - {test: canonicalizer.TestDecisions}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.12-005"
     digest: "5d53deb2b773"
     must: only
@@ -47,6 +52,7 @@ sentences:
     answers:
       - {resource: EPJ, setting: duplicate_window}
       - {test: subject.TestJ5}
+      - {test: matrix.TestStoresAreAsSpecified}
       - {residual: DEDUP-SQUAT}
   - id: "13.12-006"
     digest: "9226e97dd0ce"
@@ -59,6 +65,7 @@ sentences:
       - {row: CANON-DECIDE}
       - {client: "canonicalizer: publishes with expected sequence zero", of: service}
       - {test: canonicalizer.TestDecisions}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.12-007"
     digest: "c7bef1477753"
     must: only
@@ -84,6 +91,8 @@ sentences:
       - {invariant: C253}
       - {row: TIMERW-ARM}
       - {test: spacetest.TestConforming}
+      - {test: compile.TestControlProfiles}
+      - {test: audit.TestShippedContracts}
   - id: "13.12-010"
     digest: "56023e47b6e4"
     must: never
@@ -148,6 +157,8 @@ sentences:
       - {test: admission.TestMediator}
       - {test: broker/cotal.TestRetirementWaitsForObligations}
       - {test: servicesd.TestDamagedStoreIsNamed}
+      - {test: canonicalizer.TestDecisions}
+      - {test: internal/proto/cotal/plane.TestRegister}
       - {residual: HEAD-REWRITE}
       - {residual: GOVERN-REWRITE}
       - {residual: OBLIG-REWRITE}
@@ -165,6 +176,11 @@ sentences:
       - {row: EXECUTOR-RECORDS-INFO}
       - {client: "trusted binders: verify the shape", of: service}
       - {script: provision_drift}
+      - {test: broker/cotal.TestBucketOfTheWrongShape}
+      - {test: servicesd.TestDamagedStoreIsNamed}
+      - {test: ledger.TestWrongShapes}
+      - {test: ledger.TestShapeIsProvedAfterReconnect}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.12-017"
     digest: "5cc790de5d76"
     must: ONLY
@@ -181,7 +197,8 @@ sentences:
       - {row: SCAN-AUTH}
       - {row: LISTENER-GATE-GET}
       - {row: PROV-AUTH}
-      - {decision: "conformance/departures.md#contradictions"}
+      - {departure: the-provisioner-creates-the-auth-store}
+      - {departure: one-profile-may-update-protected-stores}
   - id: "13.12-018"
     digest: "8f336b9f3d4f"
     must: only
@@ -191,7 +208,8 @@ sentences:
       - {resource: auth, setting: max_age}
       - {residual: LEDGER-WRITE}
       - {test: broker/cotal.TestWhichRowsExpire}
-      - {decision: "docs/design/cotal.md#the-ledger"}
+      - {test: matrix.TestStoresAreAsSpecified}
+      - {departure: the-root-entry-has-no-ttl}
   - id: "13.12-019"
     digest: "16ae12195eaa"
     must: never
@@ -211,6 +229,8 @@ sentences:
       - {invariant: C250}
       - {test: spacetest.TestConforming}
       - {client: "publisher: sends expected sequence zero", of: service}
+      - {test: broker/services/commit.TestArtifactsAreCreateOnly}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.12-021"
     digest: "1bb0519921c3"
     must: never
@@ -228,6 +248,7 @@ sentences:
       - {script: provision_drift}
       - {decision: "docs/design/keys.md#protected-stores"}
       - {test: spacetest.TestSettings}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.12-022"
     digest: "fca4c970a984"
     must: only
@@ -241,6 +262,8 @@ sentences:
       - {resource: EPF, setting: protect}
       - {invariant: C331}
       - {test: spacetest.TestSettings}
+      - {test: matrix.TestStoresAreAsSpecified}
+      - {test: matrix.TestRetentionIsProtected}
   - id: "13.12-023"
     digest: "7e619bc5e7d6"
     must: MUST
@@ -257,6 +280,7 @@ sentences:
       - {resource: auth, setting: allow_msg_ttl}
       - {residual: LEDGER-WRITE}
       - {test: spacetest.TestSettings}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.12-024"
     digest: "a97608ce0260"
     must: never
@@ -265,6 +289,7 @@ sentences:
       - {resource: auth, setting: allow_msg_ttl}
       - {residual: LEDGER-WRITE}
       - {test: broker/cotal.TestWhichRowsExpire}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.12-025"
     digest: "54bae7fea10a"
     must: only
@@ -279,8 +304,12 @@ sentences:
       - {script: provision_drift}
       - {decision: "docs/design/keys.md#protected-stores"}
       - {residual: SCALE-BODY}
-      - {decision: "docs/design/keys.md#replicas"}
       - {test: spacetest.TestSettings}
+      - {test: audit.TestShippedContracts}
+      - {test: matrix.TestRetentionIsProtected}
+      - {test: resources.TestWeakens}
+      - {departure: one-profile-may-update-protected-stores}
+      - {departure: a-move-deletes-the-old-streams}
   - id: "13.12-026"
     digest: "20aadca5bee4"
     must: never
@@ -300,6 +329,8 @@ sentences:
       - {test: ledger.TestRefusedWrites}
       - {test: broker/cotal.TestDamagedRowsAreNeverAbsence}
       - {test: admission.TestMediator}
+      - {test: canonicalizer.TestDecisions}
+      - {test: internal/proto/cotal/plane.TestRegister}
       - {residual: KV-BLIND}
       - {residual: HEAD-REWRITE}
       - {residual: GOVERN-REWRITE}
@@ -324,6 +355,9 @@ sentences:
       - {row: POOL-BIND}
       - {invariant: C300}
       - {invariant: C301}
+      - {test: store.TestSubstitutedDurable}
+      - {test: matrix.TestDurablesAreAsSpecified}
+      - {test: compile.TestControlProfiles}
   - id: "13.12-030"
     digest: "101e33bee118"
     must: never
@@ -334,6 +368,7 @@ sentences:
       - {invariant: C267}
       - {client: "owner: acknowledges after the committed terminal", of: endpoint}
       - {test: broker/services/commit.TestPools}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.12-031"
     digest: "8051bfdaca99"
     must: only
@@ -347,6 +382,8 @@ sentences:
       - {invariant: C254}
       - {client: "timer writer: rejects requests with scheduling headers", of: service}
       - {test: broker/services/timers.TestWriter}
+      - {test: matrix.TestStoresAreAsSpecified}
+      - {test: compile.TestControlProfiles}
   - id: "13.12-032"
     digest: "b65ca88a6f11"
     must: only
@@ -354,8 +391,29 @@ sentences:
     answers:
       - {row: TIMER-FIRE-BIND}
       - {invariant: C254}
-      - {decision: "docs/design/cotal.md#timers"}
       - {row: MANAGER-TIMER-FIRE-BIND}
-      - {test: spacetest.TestConforming}
-      - {test: spacetest.TestFiresAreStoredOnly}
-      - {client: "fire handler: checks generation and scheduler origin", of: service}
+      - {client: "instance: checks the scheduler origin", of: endpoint}
+      - {client: "commit service: checks generation and deadline", of: service}
+      - {test: broker/services/commit.TestCheckpoints}
+      - {test: broker/services/commit.TestFireMustMatchItsTimer}
+  - id: "13.12-033"
+    digest: "fd7c6aec7252"
+    must: row
+    words: "the settings of EPE"
+    answers:
+      - {resource: EPE, setting: subjects}
+      - {resource: EPE, setting: retention}
+      - {resource: EPE, setting: max_age}
+      - {test: spacetest.TestSettings}
+      - {test: matrix.TestStoresAreAsSpecified}
+  - id: "13.12-034"
+    digest: "4de4c4745004"
+    must: row
+    words: "EPT_REQ schedules nothing"
+    answers:
+      - {resource: EPT_REQ, setting: subjects}
+      - {resource: EPT_REQ, setting: retention}
+      - {resource: EPT_REQ, setting: allow_msg_schedules}
+      - {resource: EPT_REQ, setting: max_age}
+      - {test: spacetest.TestSettings}
+      - {test: matrix.TestStoresAreAsSpecified}

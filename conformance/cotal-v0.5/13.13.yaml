@@ -14,6 +14,9 @@ sentences:
       - {resource: auth, setting: deny_purge}
       - {test: claim.TestReleaseOrder}
       - {test: claim.TestRowNamesOnlyTheScanners}
+      - {test: matrix.TestStoresAreAsSpecified}
+      - {test: claim.TestDamagedClaim}
+      - {test: claim.TestFrozenHolder}
   - id: "13.13-002"
     digest: "14334e6765af"
     must: never
@@ -21,7 +24,7 @@ sentences:
     answers:
       - {row: PLANE-PUT}
       - {invariant: C274}
-      - {test: spacetest.TestConforming}
+      - {test: compile.TestControlProfiles}
   - id: "13.13-003"
     digest: "2823c1203095"
     must: only
@@ -45,6 +48,7 @@ sentences:
       - {profile: records-scanner}
       - {invariant: C350}
       - {test: mint.TestRefused}
+      - {test: internal/core/mint/fixtures.TestCoverage}
       - {decision: "docs/design/compiler.md#lifetimes"}
       - {residual: SEALED-SCAN}
   - id: "13.13-006"
@@ -53,6 +57,7 @@ sentences:
     words: "reclaiming looks at liveness"
     answers:
       - {test: claim.TestFrozenHolder}
+      - {test: claim.TestReclaimNeedsTwoGone}
   - id: "13.13-007"
     digest: "2355c6b71e9b"
     must: only
@@ -61,16 +66,22 @@ sentences:
       - {invariant: C407}
       - {residual: PLANE-SEIZE}
       - {test: claim.TestReclaimNeedsTwoGone}
+      - {test: evictor.TestPlaneLiveness}
+      - {test: claim.TestFrozenHolder}
       - {row: LEDGER-EVICT}
+      - {departure: the-evictor-is-its-own-service}
   - id: "13.13-008"
     digest: "c255f9b283cc"
     must: ONLY
     words: "gone counts on a single server alone"
     answers:
-      - {decision: "docs/design/cotal.md#the-claim"}
       - {test: claim.TestLongServerFrozenDeadRestarted}
       - {check: D040}
       - {test: doctor.TestLiveProof}
+      - {test: evict.TestDeadServerRefuses}
+      - {test: evict.TestLeafNodeRefuses}
+      - {test: evict.TestLongGatewayRefuses}
+      - {departure: the-claim-works-on-a-cluster}
   - id: "13.13-009"
     digest: "003f4822d45c"
     must: Only
@@ -117,7 +128,8 @@ sentences:
     must: never
     words: "a foreign pidfile is not taken"
     answers:
-      - {client: "launcher: steals no unattributable slot", of: service, stranger: "only a launcher that keeps a pidfile has such a slot"}
+      - {test: api.TestSocket}
+      - {departure: a-socket-replaces-the-pidfile}
   - id: "13.13-016"
     digest: "38293582b47b"
     must: only

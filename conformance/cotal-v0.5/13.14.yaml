@@ -23,6 +23,9 @@ sentences:
       - {invariant: C222}
       - {client: "endpoint: registers before it serves", of: endpoint}
       - {test: cotal.TestEndOfCredentials}
+      - {test: compile.TestControlProfiles}
+      - {test: broker/services/records.TestRunRegistersFirst}
+      - {test: cotal.TestCalls}
   - id: "13.14-003"
     digest: "7f28c660466b"
     must: only
@@ -74,6 +77,7 @@ sentences:
       - {client: "endpoint: commits through its mediated writer", of: endpoint}
       - {test: broker/services/commit.TestSubmit}
       - {test: broker/services/commit.TestSettle}
+      - {test: matrix.TestDurablesAreAsSpecified}
   - id: "13.14-008"
     digest: "8e503d51c2ed"
     must: only
@@ -88,13 +92,20 @@ sentences:
       - {test: broker/services/commit.TestCheckpoints}
       - {test: broker/services/commit.TestAttachments}
       - {test: broker/services/commit.TestGuards}
+      - {departure: a-handle-is-verified-before-the-first-effect}
+      - {test: broker/services/commit.TestFireMustMatchItsTimer}
+      - {test: canonicalizer.TestModeAfterAKill}
+      - {test: broker/services/commit.TestRestarts}
+      - {test: cotal/session.TestSession}
+      - {test: cotal/session.TestEveryEndHasItsReason}
   - id: "13.14-009"
     digest: "0ee4c776d3ac"
     must: never
     words: "operator tooling asserts the control line"
     answers:
       - {check: D004}
-      - {script: broker}
+      - {test: doctor.TestEveryFaultAloneIsReported}
+      - {script: doctor_output}
   - id: "13.14-010"
     digest: "c30564c23213"
     must: only
@@ -102,6 +113,7 @@ sentences:
     answers:
       - {test: mint.TestConnectBytesIsWhatTheBrokerCounts}
       - {test: fixtures.TestConnectProof}
+      - {test: fixtures.TestClientWithTheLargestCredentials}
   - id: "13.14-011"
     digest: "a0218f34f138"
     must: MUST
@@ -115,6 +127,7 @@ sentences:
       - {invariant: C210}
       - {client: "caller: presents its own lifecycle's artifacts", of: caller, stranger: "the author chooses which handle to present"}
       - {test: broker/services/commit.TestHandlesInTheClient}
+      - {test: compile.TestAppendixB}
   - id: "13.14-012"
     digest: "65ed1ecab7ab"
     must: only
@@ -122,8 +135,12 @@ sentences:
     answers:
       - {grammar: id}
       - {grammar: goalId}
-      - {test: compile.TestRefusedRows}
       - {client: "caller: reuses ids by the rules", of: caller}
+      - {test: broker/services/commit.TestSubmit}
+      - {test: ep.TestLongestSubject}
+      - {test: cotal.TestCalls}
+      - {test: rail.TestRail}
+      - {test: ep.TestRequestCheck}
   - id: "13.14-013"
     digest: "d03d0f6a86d0"
     must: never
@@ -132,3 +149,29 @@ sentences:
       - {client: "caller: refuses descriptors of an unknown protocol", of: caller}
       - {client: "caller: repeats no write without proof", of: caller}
       - {test: cotal.TestCalls}
+  - id: "13.14-014"
+    digest: "c6c526d9cf6a"
+    must: item
+    words: "artifacts never change, and payloads are checked"
+    answers:
+      - {row: CONTRACT-PUBLISH}
+      - {resource: EPC, setting: discard_new_per_subject}
+      - {client: "endpoint: checks arguments and results", of: endpoint}
+      - {test: broker/services/commit.TestArtifactsAreCreateOnly}
+      - {test: ep.TestRequestCheck}
+      - {test: cotal.TestCalls}
+      - {test: matrix.TestStoresAreAsSpecified}
+      - {test: ep.TestSchemaProfile}
+      - {test: ep.TestValidate}
+      - {departure: schema-budgets-count-work}
+  - id: "13.14-015"
+    digest: "7f6faf742a65"
+    must: item
+    words: "each commit is checked, and a loser is told"
+    answers:
+      - {row: COMMIT-FACTS}
+      - {client: "commit service: checks token, lease and epoch", of: service}
+      - {test: broker/services/commit.TestPools}
+      - {test: broker/services/commit.TestSettle}
+      - {test: broker/services/commit.TestRestarts}
+      - {test: broker/services/commit.TestFireLosesToAnExtension}

@@ -7,7 +7,8 @@ sentences:
     words: "no underscore in a label"
     answers:
       - {grammar: endpoint}
-      - {test: compile.TestGolden}
+      - {test: ep.TestLabelHasNoUnderscore}
+      - {test: wire.TestGrammarsAreTheContracts}
   - id: "13.2-002"
     digest: "c1620e27a093"
     must: MUST
@@ -18,7 +19,8 @@ sentences:
       - {invariant: C144}
       - {invariant: C230}
       - {test: internal/proto/cotal/plane.TestRegister}
-      - {open: "`endpoint add` refuses a name of one label, but `compile` and `mint` take one that is no core name"}
+      - {script: plane_runs}
+      - {planeless: "`mint` accepts a name of one label that is not a core name"}
   - id: "13.2-003"
     digest: "787e07a92f6d"
     must: only
@@ -27,7 +29,8 @@ sentences:
       - {client: "whoever mints: compares the domain claim", of: service}
       - {test: internal/proto/cotal/plane.TestRegister}
       - {decision: "docs/design/cotal.md#registration"}
-      - {open: "`endpoint add` compares the claim, but `mint` with the account's keys reads none"}
+      - {script: plane_runs}
+      - {planeless: "no domain claims exist, so `mint endpoint-serve` compares none"}
   - id: "13.2-004"
     digest: "da245c1e729c"
     must: never
@@ -61,7 +64,8 @@ sentences:
       - {row: SERVE-ONE}
       - {row: MANAGER-SERVE-ONE}
       - {row: DELIVERY-SERVE-ONE}
-      - {test: compile.TestLiveProfiles}
+      - {test: compile.TestControlProfiles}
+      - {test: compile.TestHostProfiles}
   - id: "13.2-008"
     digest: "9aa47f7f0460"
     must: MUST
@@ -113,6 +117,8 @@ sentences:
       - {test: compile.TestRefusedRows}
       - {client: "endpoint: refuses longer subjects", of: endpoint}
       - {client: "caller: sends no longer subject", of: caller}
+      - {test: ep.TestLongestSubject}
+      - {test: ep.TestSubjectWithoutSender}
   - id: "13.2-015"
     digest: "d3322905ed9c"
     must: never
@@ -154,7 +160,7 @@ sentences:
       - {invariant: C132}
       - {row: CALL-MANAGER-ANY}
       - {residual: TARGET-ANY}
-      - {open: "an agent's capabilities file may state the mode any, which the audit only notes"}
+      - {decision: "conformance/departures.md#the-operator-grants-the-mode-any-132"}
   - id: "13.2-019"
     digest: "a5065751790a"
     must: only
@@ -189,7 +195,9 @@ sentences:
       - {invariant: C375}
       - {invariant: C376}
       - {grammar: owner}
-      - {open: "an agent's capabilities file may state a handle target, which is then a standing grant"}
+      - {test: internal/proto/cotal/plane.TestNoStandingHandleGrant}
+      - {script: plane_runs}
+      - {planeless: "`mint` accepts an agent whose capabilities state a handle target, which is then a standing grant"}
   - id: "13.2-021"
     digest: "2e789f413d12"
     must: only
@@ -205,6 +213,9 @@ sentences:
     answers:
       - {client: "endpoint handler: fresh check of the spawner", of: endpoint}
       - {test: cotal.TestCalls}
+      - {test: broker/services/canonicalizer.TestModeChild}
+      - {test: internal/proto/cotal/programs.TestSpawnerIsRecorded}
+      - {test: broker/services/commit.TestAsRecorded}
   - id: "13.2-023"
     digest: "ffe88aa42c23"
     must: MUST
@@ -212,6 +223,9 @@ sentences:
     answers:
       - {client: "endpoint handler: fresh read of its ledger", of: endpoint}
       - {test: cotal.TestCalls}
+      - {test: broker/services/canonicalizer.TestModeLedger}
+      - {test: broker/services/canonicalizer.TestModeChild}
+      - {test: broker/services/commit.TestAsRecorded}
   - id: "13.2-024"
     digest: "e3b60eaf7e14"
     must: only
@@ -229,7 +243,7 @@ sentences:
       - {invariant: C106}
       - {invariant: C205}
       - {invariant: C207}
-      - {test: compile.TestLiveProfiles}
+      - {test: compile.TestGrantsOfParameters}
   - id: "13.2-026"
     digest: "93b09616c6d5"
     must: MUST
@@ -238,13 +252,16 @@ sentences:
       - {client: "endpoint handler: resolves, refuses mismatch and expiry", of: endpoint}
       - {test: ep.TestRequestCheck}
       - {test: cotal.TestCalls}
+      - {test: ep.TestTargetInEveryMode}
   - id: "13.2-027"
     digest: "9a41faa0b623"
     must: never
     words: "the subject is the boundary"
     answers:
-      - {test: compile.TestLiveProfiles}
       - {client: "endpoint handler: authority from the subject alone", of: endpoint}
+      - {test: ep.TestRequestCheck}
+      - {test: compile.TestGrantsOfParameters}
+      - {test: rail.TestRail}
   - id: "13.2-028"
     digest: "608ff2af17a7"
     must: only
@@ -267,6 +284,7 @@ sentences:
     answers:
       - {row: REPLY}
       - {test: compile.TestClosingOnBroker}
+      - {test: compile.TestAppendixB}
       - {hygiene: A005}
   - id: "13.2-031"
     digest: "6dd36fea5633"
@@ -286,6 +304,7 @@ sentences:
       - {residual: REPLY-ADDRESS}
       - {residual: REPLY-UNTRUSTED}
       - {invariant: C140}
+      - {decision: "conformance/departures.md#a-nonce-is-reused-after-its-answer-132"}
   - id: "13.2-033"
     digest: "64deb2cce71f"
     must: only
@@ -294,6 +313,7 @@ sentences:
       - {client: "responder: refuses a foreign bind first", of: endpoint}
       - {test: ep.TestRequestCheck}
       - {test: rail.TestRail}
+      - {test: cotal.TestCalls}
   - id: "13.2-034"
     digest: "6d445c09383b"
     must: never
@@ -353,7 +373,7 @@ sentences:
       - {invariant: C253}
       - {invariant: C254}
       - {resource: EPT_REQ, setting: allow_msg_schedules}
-      - {decision: "docs/design/cotal.md#timers"}
+      - {departure: a-serve-credential-gets-only-the-rows-that-it-uses}
   - id: "13.2-041"
     digest: "1ac90fdd4915"
     must: only
@@ -376,3 +396,130 @@ sentences:
       - {invariant: C244}
       - {invariant: C245}
       - {invariant: C246}
+  - id: "13.2-043"
+    digest: "078213538ac4"
+    must: row
+    words: "a class request with no target"
+    answers:
+      - {row: EP-ONE}
+      - {variant: target}
+      - {test: ep.TestSubjectForms}
+  - id: "13.2-044"
+    digest: "143bea53c49f"
+    must: row
+    words: "a class request with the mode self"
+    answers:
+      - {row: EP-ONE}
+      - {variant: target}
+      - {test: ep.TestSubjectForms}
+  - id: "13.2-045"
+    digest: "61c18851c6cf"
+    must: row
+    words: "a class request with the modes owner and any"
+    answers:
+      - {row: EP-ONE}
+      - {variant: target}
+      - {test: ep.TestSubjectForms}
+  - id: "13.2-046"
+    digest: "c210d4b48b4f"
+    must: row
+    words: "a class request with the modes child and ledger"
+    answers:
+      - {row: EP-ONE}
+      - {variant: target}
+      - {test: ep.TestSubjectForms}
+  - id: "13.2-047"
+    digest: "06058ac34a67"
+    must: row
+    words: "a class request with the mode handle"
+    answers:
+      - {row: EP-ONE}
+      - {variant: target}
+      - {test: ep.TestSubjectForms}
+  - id: "13.2-048"
+    digest: "83f28de8db91"
+    must: row
+    words: "the subject of a scatter"
+    answers:
+      - {row: EP-ALL}
+      - {variant: target}
+      - {test: ep.TestSubjectForms}
+  - id: "13.2-049"
+    digest: "7c7c3da53b13"
+    must: row
+    words: "the subject of a request to one instance"
+    answers:
+      - {row: EP-INST}
+      - {variant: target}
+      - {test: ep.TestSubjectForms}
+  - id: "13.2-050"
+    digest: "80360f51a0f8"
+    must: row
+    words: "the subject of a reply"
+    answers:
+      - {row: SERVE-REPLY}
+      - {row: REPLY}
+      - {test: ep.TestReplySubject}
+  - id: "13.2-051"
+    digest: "f7da03600031"
+    must: row
+    words: "the subject of an event"
+    answers:
+      - {row: EVENTS}
+      - {resource: EPE, setting: subjects}
+  - id: "13.2-052"
+    digest: "afbfa5236a39"
+    must: row
+    words: "the subject of a fact"
+    answers:
+      - {row: CANON-DECIDE}
+      - {row: COMMIT-FACTS}
+      - {resource: EPF, setting: subjects}
+  - id: "13.2-053"
+    digest: "0678805fd032"
+    must: row
+    words: "the subject of a submission"
+    answers:
+      - {row: EP-SUBMIT}
+      - {resource: EPJ, setting: subjects}
+      - {test: ep.TestSubjectForms}
+      - {test: broker/services/commit.TestAsRecorded}
+      - {test: matrix.TestStoresAreAsSpecified}
+  - id: "13.2-054"
+    digest: "49ff87d9dee5"
+    must: row
+    words: "the three subjects of a timer"
+    answers:
+      - {row: TIMER-REQUEST}
+      - {row: TIMERW-ARM}
+      - {row: TIMER-FIRE}
+      - {resource: EPT_REQ, setting: subjects}
+      - {resource: EPT, setting: subjects}
+  - id: "13.2-055"
+    digest: "e6f48056e1cc"
+    must: row
+    words: "an artifact is stored under its digest"
+    answers:
+      - {row: CONTRACT-PUBLISH}
+      - {grammar: digest}
+      - {resource: EPC, setting: subjects}
+      - {resource: EPC, setting: max_msgs_per_subject}
+      - {test: broker/services/commit.TestArtifactsAreCreateOnly}
+      - {test: matrix.TestStoresAreAsSpecified}
+  - id: "13.2-056"
+    digest: "67fd4a120120"
+    must: row
+    words: "a pool item is stored under its acceptance"
+    answers:
+      - {row: CANON-ENQUEUE}
+      - {row: RECONCILE-ITEM}
+      - {resource: EPW, setting: subjects}
+      - {resource: EPW, setting: max_msgs_per_subject}
+  - id: "13.2-057"
+    digest: "3653c595af48"
+    must: row
+    words: "the two subjects of a session"
+    answers:
+      - {row: SESSION-IN}
+      - {row: SESSION-OUT}
+      - {test: broker/cotal.TestSessionHalves}

@@ -8,6 +8,7 @@ sentences:
     answers:
       - {client: "endpoint: refuses other envelope versions", of: endpoint}
       - {test: ep.TestRequestCheck}
+      - {test: rail.TestRail}
   - id: "13.3-002"
     digest: "4137b01e1395"
     must: MUST
@@ -16,6 +17,7 @@ sentences:
       - {grammar: id}
       - {client: "caller: one id per request", of: caller}
       - {test: rail.TestRail}
+      - {test: ep.TestRequestCheck}
   - id: "13.3-003"
     digest: "21ae26c2ffa8"
     must: never
@@ -25,6 +27,8 @@ sentences:
       - {row: CANON-DECIDE}
       - {client: "canonicalizer: keys decisions by the id", of: service}
       - {test: canonicalizer.TestDecisions}
+      - {test: broker/services/commit.TestSubmit}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.3-004"
     digest: "4137b01e1395"
     must: MUST
@@ -32,6 +36,8 @@ sentences:
     answers:
       - {client: "caller: names endpoint, command, digests", of: caller}
       - {test: rail.TestRail}
+      - {test: ep.TestRequestCheck}
+      - {test: ep.TestEnvelopeFieldNames}
   - id: "13.3-005"
     digest: "def67ba2e144"
     must: MUST
@@ -48,6 +54,8 @@ sentences:
       - {row: DESCRIBE}
       - {client: "caller: pins both digests", of: caller}
       - {test: rail.TestRail}
+      - {test: ep.TestRequestCheck}
+      - {test: ep.TestDescribeTakesNoDigestsAndNoBind}
   - id: "13.3-007"
     digest: "36769dcfa606"
     must: never
@@ -63,6 +71,7 @@ sentences:
     answers:
       - {client: "caller: declares the class", of: caller}
       - {test: rail.TestRail}
+      - {test: ep.TestRequestCheck}
   - id: "13.3-009"
     digest: "8472b400ba21"
     must: MUST
@@ -85,6 +94,8 @@ sentences:
     answers:
       - {client: "caller: states call or cast", of: caller}
       - {test: cotal.TestCalls}
+      - {test: ep.TestRequestCheck}
+      - {test: rail.TestRail}
   - id: "13.3-012"
     digest: "0f9b95e69e02"
     must: MUST NOT
@@ -108,6 +119,9 @@ sentences:
       - {grammar: goalId}
       - {client: "caller: generates the goal id", of: caller}
       - {test: broker/services/commit.TestSubmit}
+      - {test: ep.TestRequestCheck}
+      - {test: canonicalizer.TestDecisions}
+      - {test: ep.TestEnvelopeFieldNames}
   - id: "13.3-015"
     digest: "a4b7c14c5970"
     must: never
@@ -116,6 +130,7 @@ sentences:
       - {variant: target}
       - {client: "endpoint: refuses a supplied target", of: endpoint}
       - {test: ep.TestRequestCheck}
+      - {test: rail.TestRail}
   - id: "13.3-016"
     digest: "79d843f63524"
     must: MUST
@@ -123,6 +138,7 @@ sentences:
     answers:
       - {client: "endpoint: compares body and subject", of: endpoint}
       - {test: ep.TestRequestCheck}
+      - {test: ep.TestTargetInEveryMode}
   - id: "13.3-017"
     digest: "c362e604e725"
     must: MUST
@@ -131,6 +147,7 @@ sentences:
       - {variant: target}
       - {client: "endpoint: compares with the current mapping", of: endpoint}
       - {test: cotal.TestCalls}
+      - {test: ep.TestRequestCheck}
   - id: "13.3-018"
     digest: "64ab3e568045"
     must: MUST
@@ -160,6 +177,7 @@ sentences:
     answers:
       - {client: "caller: names itself", of: caller}
       - {test: rail.TestRail}
+      - {test: ep.TestRequestCheck}
   - id: "13.3-022"
     digest: "d2c59a375e24"
     must: MUST
@@ -178,6 +196,8 @@ sentences:
     answers:
       - {client: "caller: states a deadline", of: caller}
       - {test: cotal.TestCalls}
+      - {test: ep.TestRequestCheck}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.3-024"
     digest: "89a9bf7ef1ef"
     must: never
@@ -185,6 +205,7 @@ sentences:
     answers:
       - {client: "endpoint: refuses an unbounded deadline", of: endpoint}
       - {test: ep.TestRequestCheck}
+      - {test: cotal.TestCalls}
   - id: "13.3-025"
     digest: "b2657b35d939"
     must: never
@@ -206,6 +227,7 @@ sentences:
     answers:
       - {client: "responder: states the version", of: endpoint}
       - {test: rail.TestRail}
+      - {test: ep.TestParseReply}
   - id: "13.3-028"
     digest: "4137b01e1395"
     must: MUST
@@ -213,6 +235,7 @@ sentences:
     answers:
       - {client: "responder: echoes the id", of: endpoint}
       - {test: rail.TestRail}
+      - {test: ep.TestParseReply}
   - id: "13.3-029"
     digest: "4137b01e1395"
     must: MUST
@@ -220,6 +243,8 @@ sentences:
     answers:
       - {client: "responder: states ok", of: endpoint}
       - {test: rail.TestRail}
+      - {test: ep.TestParseReply}
+      - {test: ep.TestEnvelopeFieldNames}
   - id: "13.3-030"
     digest: "46e8b6b6a805"
     must: only
@@ -227,6 +252,8 @@ sentences:
     answers:
       - {client: "responder: states whether the handler ran", of: endpoint}
       - {test: cotal.TestCalls}
+      - {test: ep.TestEnvelopeFieldNames}
+      - {test: rail.TestRail}
   - id: "13.3-031"
     digest: "941c264c6d90"
     must: MUST
@@ -241,6 +268,7 @@ sentences:
     answers:
       - {client: "caller: reads omission as unknown", of: caller}
       - {test: ep.TestParseReply}
+      - {test: cotal.TestCalls}
   - id: "13.3-033"
     digest: "f0da81c11067"
     must: only
@@ -342,3 +370,47 @@ sentences:
       - {client: "extensions: prefix their error codes", of: endpoint}
       - {test: ep.TestParseReply}
       - {test: program.TestOneProcessForEachRequest}
+  - id: "13.3-047"
+    digest: "f4eec7907996"
+    must: row
+    words: "arguments are checked first"
+    answers:
+      - {client: "endpoint: checks them against the input schema", of: endpoint}
+      - {test: ep.TestRequestCheck}
+      - {test: cotal.TestCalls}
+  - id: "13.3-048"
+    digest: "9be037db0d0d"
+    must: row
+    words: "the trace context is passed on"
+    answers:
+      - {client: "endpoint: passes it to calls and events", of: endpoint}
+      - {test: cotal.TestCalls}
+      - {test: broker/services/commit.TestSubmit}
+      - {test: ep.TestEnvelopeFieldNames}
+      - {test: canonicalizer.TestDecisions}
+      - {departure: effects-and-receipts-have-no-trace-context}
+  - id: "13.3-049"
+    digest: "40d495e5b930"
+    must: row
+    words: "only a success has data, which fits its schema"
+    answers:
+      - {client: "responder: checks the output schema", of: endpoint}
+      - {client: "caller: refuses data beside an error", of: caller}
+      - {test: cotal.TestCalls}
+      - {test: ep.TestParseReply}
+  - id: "13.3-050"
+    digest: "e602b7514067"
+    must: row
+    words: "the members of a failure"
+    answers:
+      - {client: "responder: states code and outcome", of: endpoint}
+      - {client: "caller: refuses a failure without an error", of: caller}
+      - {test: cotal.TestCalls}
+      - {test: ep.TestParseReply}
+      - {test: ep.TestEnvelopeFieldNames}
+  - id: "13.3-051"
+    digest: "580a98ae90cc"
+    must: row
+    words: "a reply may have a receipt"
+    answers:
+      - {states: "an optional field, unused here"}

@@ -10,7 +10,7 @@ sentences:
       - {variant: commit-key}
       - {invariant: C265}
       - {invariant: C266}
-      - {decision: "conformance/departures.md#contradictions"}
+      - {decision: "conformance/departures.md#the-record-writer-may-write-a-spec-139"}
   - id: "13.4-002"
     digest: "ec212c85d100"
     must: never
@@ -18,6 +18,7 @@ sentences:
     answers:
       - {client: "reader: re-reads a lagging spec, bounded", of: caller}
       - {test: broker/services/records.TestWatchRecord}
+      - {test: broker/services/records.TestRecordCatchesUp}
   - id: "13.4-003"
     digest: "f8e8d509f36b"
     must: MUST
@@ -43,6 +44,9 @@ sentences:
       - {residual: DEDUP-SQUAT}
       - {test: subject.TestJ5}
       - {client: "submitter: no Nats-Msg-Id", of: caller}
+      - {test: broker/services/commit.TestSubmissionHasNoMessageID}
+      - {test: canonicalizer.TestDecisions}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.4-006"
     digest: "fd5c3bcd39e6"
     must: MUST NOT
@@ -57,6 +61,7 @@ sentences:
     answers:
       - {client: "canonicalizer: RFC 8785, absent fields omitted", of: service}
       - {test: wire/ep.TestFingerprint}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.4-008"
     digest: "45b3074bad93"
     must: never
@@ -65,6 +70,9 @@ sentences:
       - {resource: EPF, setting: discard_new_per_subject}
       - {client: "canonicalizer: compares fingerprints, refuses loudly", of: service}
       - {test: canonicalizer.TestDecisions}
+      - {test: broker/services/commit.TestSubmit}
+      - {test: wire/ep.TestFingerprint}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.4-009"
     digest: "4620ef898b13"
     must: ONLY
@@ -74,6 +82,8 @@ sentences:
       - {row: CANON-CONSUME}
       - {client: "canonicalizer: acknowledges after both exist", of: service}
       - {test: canonicalizer.TestStoppedBeforeEachWrite}
+      - {test: canonicalizer.TestReconciliation}
+      - {test: matrix.TestDurablesAreAsSpecified}
   - id: "13.4-010"
     digest: "309db4f55316"
     must: never
@@ -90,6 +100,9 @@ sentences:
       - {client: "canonicalizer: validates, then decides by CAS", of: service}
       - {test: canonicalizer.TestDecisions}
       - {test: canonicalizer.TestStoppedBeforeEachWrite}
+      - {test: matrix.TestStoresAreAsSpecified}
+      - {test: broker/services/canonicalizer.TestModeChild}
+      - {test: broker/services/canonicalizer.TestModeLedger}
   - id: "13.4-012"
     digest: "765c106ae63d"
     must: only
@@ -101,6 +114,7 @@ sentences:
       - {client: "canonicalizer: binds the goal first", of: service}
       - {test: canonicalizer.TestDecisions}
       - {test: canonicalizer.TestStoppedBeforeEachWrite}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.4-013"
     digest: "44754b9e7ae3"
     must: never
@@ -110,6 +124,7 @@ sentences:
       - {row: CANON-OCCUPANCY}
       - {client: "deployment: one canonicalizer per endpoint", of: service}
       - {test: canonicalizer.TestDecisions}
+      - {test: matrix.TestDurablesAreAsSpecified}
   - id: "13.4-014"
     digest: "e5c80dc346d4"
     must: never
@@ -128,6 +143,9 @@ sentences:
       - {row: CANON-DECIDE}
       - {client: "canonicalizer: fact first, then terminal ack", of: service}
       - {test: canonicalizer.TestDecisions}
+      - {test: canonicalizer.TestQuarantineComesFirst}
+      - {test: matrix.TestStoresAreAsSpecified}
+      - {test: canonicalizer.TestQuarantineIsTerminal}
   - id: "13.4-016"
     digest: "1d112b22cc8c"
     must: never
@@ -177,6 +195,7 @@ sentences:
     answers:
       - {test: wire.TestFactsRefused}
       - {client: "canonicalizer: fingerprint and error alone", of: service}
+      - {test: canonicalizer.TestRejectionQuotesNoValue}
       - {test: canonicalizer.TestDecisions}
   - id: "13.4-022"
     digest: "2cb580dff2fa"
@@ -195,6 +214,8 @@ sentences:
       - {invariant: C304}
       - {client: "effecting instance: reads no submission", of: endpoint}
       - {test: broker/services/commit.TestSubmit}
+      - {test: matrix.TestDurablesAreAsSpecified}
+      - {test: compile.TestControlProfiles}
   - id: "13.4-024"
     digest: "fa9de6ed09f6"
     must: only

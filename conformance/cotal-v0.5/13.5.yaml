@@ -18,6 +18,7 @@ sentences:
       - {row: POOL-BIND}
       - {invariant: C300}
       - {invariant: C301}
+      - {departure: any-instance-acknowledges-a-leased-item}
   - id: "13.5-003"
     digest: "6802d5ab419b"
     must: only
@@ -37,6 +38,7 @@ sentences:
       - {invariant: C244}
       - {client: "owning endpoint: validates the lease, then commits", of: endpoint}
       - {test: broker/services/commit.TestPools}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.5-005"
     digest: "ccf323a2fc7e"
     must: Only
@@ -53,6 +55,7 @@ sentences:
     answers:
       - {invariant: C300}
       - {invariant: C301}
+      - {departure: any-instance-acknowledges-a-leased-item}
   - id: "13.5-007"
     digest: "c487fc38afbb"
     must: never
@@ -63,6 +66,9 @@ sentences:
       - {row: CANON-POOL-PROBE}
       - {client: "canonicalizer: no terminal, no item, then re-enqueue", of: service}
       - {test: canonicalizer.TestReconciliation}
+      - {test: broker/services/commit.TestPools}
+      - {test: matrix.TestStoresAreAsSpecified}
+      - {test: matrix.TestDurablesAreAsSpecified}
   - id: "13.5-008"
     digest: "05feb491c1ab"
     must: only
@@ -72,6 +78,7 @@ sentences:
       - {row: CANON-FACTS-GET}
       - {client: "canonicalizer: compares both before re-enqueue", of: service}
       - {test: canonicalizer.TestReconciliation}
+      - {test: canonicalizer.TestStoppedBeforeEachWrite}
   - id: "13.5-009"
     digest: "12c6bc3bbeba"
     must: only
@@ -80,10 +87,11 @@ sentences:
       - {kind: svc}
       - {row: REG-PUT}
       - {row: READER-REC-BIND}
-      - {decision: "conformance/departures.md#contradictions"}
       - {client: "caller: freezes the set at send time", of: caller}
       - {test: cotal.TestCalls}
       - {test: cotal.TestScatterClasses}
+      - {test: cotal.TestScatterCompletion}
+      - {decision: "conformance/departures.md#the-record-writer-may-write-a-spec-139"}
   - id: "13.5-010"
     digest: "bc8702b953fd"
     must: never
@@ -91,6 +99,7 @@ sentences:
     answers:
       - {client: "caller: classifies duplicates, drops none", of: caller}
       - {test: cotal.TestScatterClasses}
+      - {test: cotal.TestScatterCompletion}
   - id: "13.5-011"
     digest: "499ab32ffc91"
     must: never
@@ -98,6 +107,7 @@ sentences:
     answers:
       - {client: "caller: counts no churn", of: caller}
       - {test: cotal.TestScatterClasses}
+      - {test: cotal.TestScatterCompletion}
   - id: "13.5-012"
     digest: "73e864314b7e"
     must: never
@@ -105,3 +115,4 @@ sentences:
     answers:
       - {client: "caller: classifies as unexpected", of: caller}
       - {test: cotal.TestScatterClasses}
+      - {test: cotal.TestScatterCompletion}

@@ -9,6 +9,7 @@ sentences:
       - {record: serve-command}
       - {record: command-grant}
       - {script: serve_bad_input}
+      - {test: ep.TestDeclarations}
   - id: "13.6-002"
     digest: "2524e7b09a8f"
     must: only
@@ -23,10 +24,11 @@ sentences:
     must: only
     words: "readiness deadline, apart from the decision's"
     answers:
-      - {row: MANAGER-TIMER-REQUEST}
       - {row: TIMER-REQUEST}
       - {client: "owner: persists the readiness bound at acceptance", of: endpoint}
       - {test: broker/services/commit.TestActions}
+      - {test: canonicalizer.TestDecisions}
+      - {departure: spawn-is-a-call}
   - id: "13.6-004"
     digest: "ee4c765ea7bd"
     must: never
@@ -62,6 +64,7 @@ sentences:
     answers:
       - {client: "endpoint: rejects them on an expiry", of: endpoint}
       - {test: broker/services/commit.TestSettle}
+      - {test: broker/services/commit.TestCheckpoints}
   - id: "13.6-009"
     digest: "a24dacfbefd7"
     must: MUST
@@ -91,6 +94,7 @@ sentences:
     answers:
       - {client: "endpoint: applies every obligation", of: endpoint}
       - {test: broker/services/commit.TestGuards}
+      - {test: broker/services/commit.TestBeforeTheEffect}
   - id: "13.6-013"
     digest: "5f16ae0d39c8"
     must: MUST
@@ -147,6 +151,8 @@ sentences:
     answers:
       - {test: compile.TestLiveProfiles}
       - {client: "handler: honors no reach beyond the credential", of: endpoint}
+      - {test: broker/services/commit.TestHandlesInTheClient}
+      - {test: broker/services/commit.TestBeforeTheEffect}
   - id: "13.6-020"
     digest: "e253c9786bee"
     must: only
@@ -156,6 +162,9 @@ sentences:
       - {test: root.TestHandleGoldens}
       - {test: broker/cotal.TestRedeemedHoldsExactlyTheGrants}
       - {test: wire.TestVerifyChain}
+      - {test: broker/cotal.TestHandlesAcrossTakeoverAndRetirement}
+      - {test: broker/services/commit.TestHandlesInTheClient}
+      - {departure: a-handle-extends-its-holders-grants}
   - id: "13.6-021"
     digest: "8015357952fc"
     must: only
@@ -163,6 +172,7 @@ sentences:
     answers:
       - {test: broker/cotal.TestRevokedHandleReachesDescendants}
       - {client: "handlers: check every link too", of: endpoint}
+      - {test: broker/services/commit.TestHandlesInTheClient}
   - id: "13.6-022"
     digest: "88ca87141814"
     must: only
@@ -191,6 +201,7 @@ sentences:
     words: "names a subset, modes no higher"
     answers:
       - {test: wire.TestContainmentOfEveryPair}
+      - {decision: "conformance/departures.md#the-mode-owner-does-not-include-self-136"}
   - id: "13.6-026"
     digest: "c409d116b197"
     must: only
@@ -206,7 +217,8 @@ sentences:
       - {test: wire.TestParseHandleRefuses}
       - {test: broker/cotal.TestHandlesAcrossTakeoverAndRetirement}
       - {test: wire.TestVerifyChain}
-      - {client: "holder: persists no live handle", of: caller}
+      - {test: broker/cotal.TestSignerAndHandleRecords}
+      - {client: "holder: persists no live handle", of: caller, stranger: "the program decides what it stores"}
   - id: "13.6-028"
     digest: "87f9604ed719"
     must: only
@@ -223,6 +235,9 @@ sentences:
       - {kind: handle}
       - {test: broker/cotal.TestRedemptionRefuses}
       - {client: "handlers: unreadable revocation refuses", of: endpoint}
+      - {test: broker/services/commit.TestBeforeTheEffect}
+      - {test: broker/services/commit.TestHandlesInTheClient}
+      - {test: wire.TestVerifyChain}
   - id: "13.6-030"
     digest: "84d81d09665f"
     must: only
@@ -249,6 +264,7 @@ sentences:
       - {client: "holder: a bounded window", of: caller}
       - {test: session.TestSession}
       - {test: session.TestInboxLosesNothingSilently}
+      - {departure: sessions-have-a-flow-header}
   - id: "13.6-033"
     digest: "13b42164c67c"
     must: only
@@ -257,6 +273,8 @@ sentences:
       - {row: LEDGER-PUT}
       - {test: broker/cotal.TestSessionHalves}
       - {test: broker/cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestSessionGrantHasOneUse}
+      - {test: rows.TestClosedSchemas}
   - id: "13.6-034"
     digest: "daaf8023bfe6"
     must: only
@@ -264,6 +282,9 @@ sentences:
     answers:
       - {row: LEDGER-PUT}
       - {test: broker/cotal.TestSessionEndedWhileOpening}
+      - {test: broker/cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestIssuingSessionConfersNothing}
+      - {test: broker/cotal.TestSessionGrantHasOneUse}
   - id: "13.6-035"
     digest: "3c111d5d6691"
     must: ONLY
@@ -276,6 +297,8 @@ sentences:
     words: "no half of a pair stays alive"
     answers:
       - {test: broker/cotal.TestSessionEndedWhileOpening}
+      - {test: broker/cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestIssuingSessionConfersNothing}
   - id: "13.6-037"
     digest: "5e20b7bf275a"
     must: only
@@ -308,6 +331,7 @@ sentences:
       - {client: "registration and canonicalizer: refuse the rest", of: service}
       - {test: internal/proto/cotal/plane.TestRegister}
       - {test: canonicalizer.TestDecisions}
+      - {test: matrix.TestDurablesAreAsSpecified}
   - id: "13.6-041"
     digest: "2f3d28e85f02"
     must: never
@@ -318,6 +342,8 @@ sentences:
       - {test: resources.TestDiffConsumer}
       - {client: "canonicalizer: re-proves both at every read", of: service}
       - {test: canonicalizer.TestDecisions}
+      - {test: store.TestSubstitutedDurable}
+      - {test: matrix.TestDurablesAreAsSpecified}
   - id: "13.6-042"
     digest: "1eb1d45e3003"
     must: never
@@ -336,7 +362,7 @@ sentences:
       - {row: OBLIG-RECORDS-GET}
       - {client: "mediator: serves its own endpoint's policy", of: service}
       - {test: admission.TestMediator}
-      - {decision: "docs/design/cotal.md#decisions"}
+      - {departure: the-admission-mediator-takes-no-requests}
   - id: "13.6-044"
     digest: "3076bb6043bb"
     must: MUST
@@ -346,6 +372,9 @@ sentences:
       - {row: REG-PUT}
       - {client: "registration: a new key per version", of: service}
       - {test: internal/proto/cotal/plane.TestRegistrationKilledWithAStagedPolicy}
+      - {test: internal/proto/cotal/plane.TestRegister}
+      - {test: admission.TestMediator}
+      - {test: drain.TestWithThePlane}
   - id: "13.6-045"
     digest: "63408e283aee"
     must: only
@@ -357,6 +386,8 @@ sentences:
       - {invariant: C261}
       - {client: "readers: digest the value again", of: service}
       - {test: admission.TestMediator}
+      - {test: internal/proto/cotal/plane.TestRegister}
+      - {test: drain.TestWithThePlane}
   - id: "13.6-046"
     digest: "b6ee3acd887c"
     must: only
@@ -379,6 +410,8 @@ sentences:
       - {row: REG-PUT}
       - {client: "registration: drains, then promotes", of: service}
       - {test: drain.TestWithThePlane}
+      - {test: drain.TestDrain}
+      - {test: internal/proto/cotal/plane.TestRegistrationKilledWithAStagedPolicy}
   - id: "13.6-049"
     digest: "dcca667026c8"
     must: only
@@ -400,6 +433,7 @@ sentences:
       - {kind: govern}
       - {client: "registration: resumes the sequence", of: service}
       - {test: internal/proto/cotal/plane.TestRegistrationKilledWithAStagedPolicy}
+      - {test: drain.TestWithThePlane}
   - id: "13.6-052"
     digest: "661290a3f96a"
     must: only
@@ -427,6 +461,7 @@ sentences:
       - {client: "readers: closed parse, marker fails", of: service}
       - {test: manager.TestDamagedStatusIsRefused}
       - {test: store.TestStores}
+      - {test: programs.TestDeletedStatusIsNoAbsence}
   - id: "13.6-055"
     digest: "2b030aed4a58"
     must: never
@@ -437,6 +472,8 @@ sentences:
       - {hygiene: A002}
       - {client: "activator: re-proves the durable at every read", of: service}
       - {test: programs.TestVirtualEndpoint}
+      - {test: store.TestSubstitutedDurable}
+      - {test: compile.TestControlProfiles}
   - id: "13.6-056"
     digest: "6c5211fb9693"
     must: never
@@ -456,6 +493,8 @@ sentences:
       - {invariant: C287}
       - {client: "owner: acknowledges after the terminal", of: endpoint}
       - {test: broker/services/commit.TestPools}
+      - {test: canonicalizer.TestReconciliation}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.6-058"
     digest: "f1a8a3f6cb55"
     must: only
@@ -478,6 +517,7 @@ sentences:
     answers:
       - {client: "canonicalizer and reconciler: identity and input alone", of: service}
       - {test: canonicalizer.TestDecisions}
+      - {test: canonicalizer.TestReconciliation}
   - id: "13.6-061"
     digest: "ace1f9757f4e"
     must: never
@@ -502,6 +542,8 @@ sentences:
       - {residual: RECORD-FORGE}
       - {client: "record writer: replaces no escalated status", of: service}
       - {test: broker/services/records.TestWriters}
+      - {test: cotal.TestScatterCompletion}
+      - {test: broker/services/manager.TestRestartNotes}
   - id: "13.6-064"
     digest: "0314a3d4fe30"
     must: MUST
@@ -518,6 +560,7 @@ sentences:
       - {client: "serving endpoint: answers with a signed grant", of: endpoint}
       - {test: session.TestSession}
       - {test: session.TestEveryEndHasItsReason}
+      - {test: wire.TestVerifySessionGrant}
   - id: "13.6-066"
     digest: "44babe0102b2"
     must: only
@@ -543,6 +586,7 @@ sentences:
       - {invariant: C226}
       - {invariant: C227}
       - {test: matrix.TestCoreRailsAreNotCaptured}
+      - {test: broker/cotal.TestSessionHalves}
   - id: "13.6-069"
     digest: "0c04d417c847"
     must: never

@@ -17,6 +17,7 @@ sentences:
       - {client: "contract author: declares it", of: endpoint}
       - {client: "registration: refuses a missing one", of: service}
       - {test: ep.TestDeclarations}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.7-003"
     digest: "d302e171b09e"
     must: never
@@ -76,6 +77,7 @@ sentences:
     answers:
       - {client: "instance: registers and describes version 2", of: endpoint}
       - {test: cotal.TestCalls}
+      - {test: cotal.TestEffectUnderEachProtocol}
   - id: "13.7-012"
     digest: "7af1fcf2aacd"
     must: MUST
@@ -83,6 +85,7 @@ sentences:
     answers:
       - {client: "caller: treats them as writes", of: caller}
       - {test: cotal.TestCalls}
+      - {test: cotal.TestEffectUnderEachProtocol}
   - id: "13.7-013"
     digest: "4c29304af640"
     must: MUST
@@ -122,6 +125,9 @@ sentences:
     answers:
       - {client: "registration: validates under this profile", of: service}
       - {test: ep.TestSchemaProfile}
+      - {test: ep.TestValidate}
+      - {test: ep.TestClosureDigest}
+      - {departure: schema-budgets-count-work}
   - id: "13.7-019"
     digest: "48ec1bda3f6f"
     must: MUST NOT
@@ -170,8 +176,10 @@ sentences:
       - {row: GOAL-INDEX}
       - {row: PROV-RECORDS}
       - {invariant: C269}
-      - {client: "goal writer: creates before, deletes at terminal", of: service}
-      - {decision: "docs/design/cotal.md#decisions"}
+      - {test: broker/services/canonicalizer.TestGoalIndex}
+      - {test: broker/services/canonicalizer.TestStoppedBeforeEachWrite}
+      - {test: broker/services/commit.TestIndexAndManifest}
+      - {test: broker/services/commit.TestServicesKilled}
   - id: "13.7-025"
     digest: "092c8ed89136"
     must: never
@@ -189,6 +197,7 @@ sentences:
       - {invariant: C268}
       - {client: "effects executor: create, then revision CAS", of: endpoint}
       - {test: broker/services/commit.TestRestarts}
+      - {departure: every-effect-has-a-goaleff-record}
   - id: "13.7-027"
     digest: "aaa9018d834c"
     must: only
@@ -231,7 +240,8 @@ sentences:
     words: "epmig: generations are not reused"
     answers:
       - {kind: epmig}
-      - {client: "commit path: advances the generation", of: service, stranger: "only an endpoint that migrates names writes one"}
+      - {test: broker/services/commit.TestIndexAndManifest}
+      - {test: broker/services/commit.TestMigrationKilled}
   - id: "13.7-033"
     digest: "977fafde4417"
     must: ONLY
@@ -246,6 +256,7 @@ sentences:
     answers:
       - {kind: epmig}
       - {row: COMMIT-MIGRATION}
+      - {test: broker/services/commit.TestIndexAndManifest}
   - id: "13.7-035"
     digest: "b00be011d41c"
     must: ONLY
@@ -269,6 +280,7 @@ sentences:
       - {client: "readers: a marker is corruption", of: service}
       - {test: broker/cotal.TestDamagedRowsAreNeverAbsence}
       - {test: admission.TestMediator}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.7-037"
     digest: "2ec19c03bc2e"
     must: only
@@ -280,6 +292,8 @@ sentences:
       - {client: "minting authority: creates, never updates", of: service}
       - {test: rows.TestClosedSchemas}
       - {test: ledger.TestRefusedWrites}
+      - {test: broker/cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestDamagedRowsAreNeverAbsence}
   - id: "13.7-038"
     digest: "7af58f04acc2"
     must: only
@@ -289,6 +303,7 @@ sentences:
       - {row: REG-PUT}
       - {client: "registration: creates, never updates", of: service}
       - {test: internal/proto/cotal/plane.TestRegister}
+      - {test: admission.TestMediator}
   - id: "13.7-039"
     digest: "3fd65dba3569"
     must: only
@@ -316,6 +331,7 @@ sentences:
       - {residual: OBLIG-REWRITE}
       - {client: "mediator: create-only, monotonic states", of: service}
       - {test: admission.TestMediator}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.7-042"
     digest: "7f46187955f8"
     must: never
@@ -334,6 +350,8 @@ sentences:
       - {client: "lifecycle minter: records once", of: service}
       - {test: rows.TestClosedSchemas}
       - {test: broker/cotal.TestDamagedRowsAreNeverAbsence}
+      - {test: broker/cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestSuccessorInheritsNothing}
   - id: "13.7-044"
     digest: "cab53cdd1204"
     must: never
@@ -341,6 +359,8 @@ sentences:
     answers:
       - {consumer: dmD, setting: start}
       - {test: provision.TestFrontierSurvives}
+      - {test: broker/cotal.TestSuccessorInheritsNothing}
+      - {test: matrix.TestDurablesAreAsSpecified}
   - id: "13.7-045"
     digest: "9928622c4656"
     must: ONLY
@@ -357,6 +377,8 @@ sentences:
       - {row: REG-PUT}
       - {client: "registration: drains, then promotes", of: service}
       - {test: drain.TestWithThePlane}
+      - {test: drain.TestDrain}
+      - {test: internal/proto/cotal/plane.TestRegistrationKilledWithAStagedPolicy}
   - id: "13.7-047"
     digest: "524cd5705dca"
     must: ONLY
@@ -388,6 +410,8 @@ sentences:
       - {residual: RUN-FORGE}
       - {client: "run driver: spec written once", of: endpoint}
       - {test: cotal/journal.TestRunRecord}
+      - {test: cotal/journal.TestStoredSpec}
+      - {test: cotal/journal.TestStoredShapes}
   - id: "13.7-051"
     digest: "7adbec5ff925"
     must: never
@@ -396,6 +420,7 @@ sentences:
       - {grammar: runId}
       - {client: "run driver: mints, never reuses", of: endpoint}
       - {test: cotal/journal.TestRunRecord}
+      - {departure: run-and-takeover-ids-have-no-underscore}
   - id: "13.7-052"
     digest: "a767c058ef77"
     must: never
@@ -420,6 +445,7 @@ sentences:
       - {residual: RUN-FORGE}
       - {client: "run driver: creates, never updates", of: endpoint}
       - {test: cotal/journal.TestAnswers}
+      - {test: cotal/journal.TestStoredShapes}
   - id: "13.7-055"
     digest: "36f5edb04588"
     must: ONLY
@@ -444,6 +470,7 @@ sentences:
       - {row: RUN-RECORDS}
       - {client: "run driver: creates each half once", of: endpoint}
       - {test: cotal/journal.TestNotices}
+      - {test: cotal/journal.TestStoredShapes}
   - id: "13.7-058"
     digest: "e191ec369f89"
     must: never
@@ -468,6 +495,7 @@ sentences:
       - {row: RUN-RECORDS}
       - {client: "run driver: report create-only", of: endpoint}
       - {test: cotal/journal.TestMigrations}
+      - {test: cotal/journal.TestStoredShapes}
   - id: "13.7-061"
     digest: "7aad845c8c22"
     must: only
@@ -506,7 +534,7 @@ sentences:
     answers:
       - {kind: svc}
       - {row: REG-PUT}
-      - {decision: "conformance/departures.md#contradictions"}
+      - {decision: "conformance/departures.md#the-record-writer-may-write-a-spec-139"}
   - id: "13.7-066"
     digest: "4603ee52152a"
     must: MUST
@@ -544,6 +572,8 @@ sentences:
       - {client: "endpoint: rejects their absence", of: endpoint}
       - {test: ep.TestRequestCheck}
       - {test: rail.TestRail}
+      - {test: ep.TestDescribeTakesNoDigestsAndNoBind}
+      - {test: cotal.TestCalls}
   - id: "13.7-070"
     digest: "22ad6a411475"
     must: MUST
@@ -558,3 +588,51 @@ sentences:
     words: "changes are additive, with defaults"
     answers:
       - {client: "contract author: additive changes, defaults given", of: endpoint, stranger: "the author of a contract decides how it evolves"}
+  - id: "13.7-072"
+    digest: "5f3e2f89a45c"
+    must: row
+    words: "the key of an instance"
+    answers:
+      - {kind: svc}
+  - id: "13.7-073"
+    digest: "cc209d13ff34"
+    must: row
+    words: "the key of a trust anchor"
+    answers:
+      - {kind: signer}
+  - id: "13.7-074"
+    digest: "d02761932e6c"
+    must: row
+    words: "the key of a sturdy handle"
+    answers:
+      - {kind: handle}
+  - id: "13.7-075"
+    digest: "533f651650f7"
+    must: row
+    words: "the key of the browse index"
+    answers:
+      - {kind: contracts}
+  - id: "13.7-076"
+    digest: "e1ac1bfe166d"
+    must: row
+    words: "the key of a goal"
+    answers:
+      - {kind: goal}
+  - id: "13.7-077"
+    digest: "166a0bb72ae3"
+    must: row
+    words: "the key of a checkpoint"
+    answers:
+      - {kind: cp}
+  - id: "13.7-078"
+    digest: "25cde38c131d"
+    must: row
+    words: "the key of a lease"
+    answers:
+      - {kind: lease}
+  - id: "13.7-079"
+    digest: "2eac0f680364"
+    must: row
+    words: "the key of a lifecycle's audit record"
+    answers:
+      - {kind: lifecycle}

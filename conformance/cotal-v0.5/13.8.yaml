@@ -15,6 +15,8 @@ sentences:
       - {row: CANON-FACTS-GET}
       - {client: "canonicalizer: compares the whole fingerprint", of: service}
       - {test: canonicalizer.TestDecisions}
+      - {test: broker/services/commit.TestSubmit}
+      - {test: wire/ep.TestFingerprint}
   - id: "13.8-003"
     digest: "137f61cf9b9f"
     must: only
@@ -23,6 +25,8 @@ sentences:
       - {resource: EPF, setting: max_age}
       - {client: "responder: keeps results for the ephemeral horizon", of: endpoint}
       - {test: rail.TestRail}
+      - {test: canonicalizer.TestDecisions}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.8-004"
     digest: "23764b5f592f"
     must: MUST
@@ -50,6 +54,8 @@ sentences:
       - {invariant: C281}
       - {client: "admission mediator: refuses unless the target is active", of: service}
       - {test: admission.TestMediator}
+      - {test: canonicalizer.TestDecisions}
+      - {departure: the-admission-mediator-takes-no-requests}
   - id: "13.8-007"
     digest: "abf098471717"
     must: only
@@ -95,6 +101,7 @@ sentences:
     answers:
       - {client: "admission mediator and drains: parse the value closed", of: service}
       - {test: admission.TestMediator}
+      - {test: ep.TestCommitValueIsClosed}
   - id: "13.8-013"
     digest: "4c206592b6f5"
     must: Never
@@ -102,6 +109,7 @@ sentences:
     answers:
       - {client: "writer: stores the value itself", of: service}
       - {test: admission.TestMediator}
+      - {test: ep.TestCommitValueIsClosed}
   - id: "13.8-014"
     digest: "eadff38b9d7a"
     must: never
@@ -163,6 +171,7 @@ sentences:
       - {row: SCAN-RECORDS}
       - {client: "admission mediator: keeps the row until cleanup", of: service}
       - {test: admission.TestMediator}
+      - {test: canonicalizer.TestStoppedBeforeEachWrite}
   - id: "13.8-022"
     digest: "1f8b99690c29"
     must: NEVER
@@ -191,6 +200,7 @@ sentences:
       - {client: "admission mediator and drains: settle by class", of: service}
       - {test: admission.TestMediator}
       - {test: drain.TestDrain}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.8-025"
     digest: "e04b278af09e"
     must: only
@@ -244,6 +254,7 @@ sentences:
       - {consumer: recordsScanD, setting: filter}
       - {client: "drain: enumerates again before it records completion", of: service}
       - {test: drain.TestDrain}
+      - {test: drain.TestWithThePlane}
   - id: "13.8-032"
     digest: "125a269e1196"
     must: never
@@ -260,6 +271,7 @@ sentences:
     answers:
       - {client: "admission mediator: issues no proof after the drain", of: service}
       - {test: admission.TestMediator}
+      - {test: drain.TestDrain}
   - id: "13.8-034"
     digest: "5287ca3b1ec9"
     must: never
@@ -277,7 +289,7 @@ sentences:
       - {invariant: C616}
       - {client: "admission mediator: requires both endpoints to be equal", of: service}
       - {test: admission.TestMediator}
-      - {decision: "docs/design/cotal.md#decisions"}
+      - {departure: the-admission-mediator-takes-no-requests}
   - id: "13.8-036"
     digest: "f70b7371ebe9"
     must: Only
@@ -286,6 +298,7 @@ sentences:
       - {client: "caller: retries idempotent operations with bounded backoff", of: caller}
       - {test: cotal.TestCalls}
       - {test: rail.TestBackoff}
+      - {test: rail.TestRepeatBacksOff}
   - id: "13.8-037"
     digest: "00ea6463ed50"
     must: never
@@ -295,6 +308,7 @@ sentences:
       - {client: "caller: always sets a deadline", of: caller}
       - {test: cotal.TestCalls}
       - {test: ep.TestRequestCheck}
+      - {test: rail.TestRepeatBacksOff}
   - id: "13.8-038"
     digest: "33cc3cb49c0c"
     must: only
@@ -317,15 +331,19 @@ sentences:
       - {resource: EPF, setting: discard_new_per_subject}
       - {client: "canonicalizer: finds the earlier decision", of: service}
       - {test: canonicalizer.TestReconciliation}
+      - {test: canonicalizer.TestDecisions}
+      - {test: matrix.TestStoresAreAsSpecified}
   - id: "13.8-041"
     digest: "5ed05c5e9815"
     must: MUST
     words: "a store below the floors is not served"
     answers:
       - {script: provision_drift}
-      - {client: "endpoint: refuses to start", of: endpoint}
       - {check: D031}
       - {test: doctor.TestLiveClusterFaults}
+      - {client: "services: refuse to start", of: service}
+      - {test: servicesd.TestDamagedStoreIsNamed}
+      - {departure: an-instance-does-not-check-its-stores}
   - id: "13.8-042"
     digest: "063dc411259a"
     must: only

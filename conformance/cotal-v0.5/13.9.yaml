@@ -13,8 +13,11 @@ sentences:
       - {row: DELIVERY-SERVE-ONE}
       - {row: LISTENER-SERVE}
       - {test: subject.TestP6}
+      - {test: compile.TestControlProfiles}
+      - {test: compile.TestHostProfiles}
       - {residual: REPLY-ADDRESS}
       - {residual: REPLY-UNTRUSTED}
+      - {decision: "conformance/departures.md#a-nonce-is-reused-after-its-answer-132"}
   - id: "13.9-002"
     digest: "8067194896ba"
     must: never
@@ -47,6 +50,7 @@ sentences:
       - {invariant: C208}
       - {invariant: C213}
       - {test: cotal.TestCalls}
+      - {test: compile.TestGrantsOfParameters}
   - id: "13.9-004"
     digest: "66ca2c5e1181"
     must: only
@@ -56,6 +60,11 @@ sentences:
       - {residual: REQUEST-UNTRUSTED}
       - {client: "endpoint's validator: refuses what it cannot prove", of: endpoint}
       - {test: cotal.TestCalls}
+      - {test: canonicalizer.TestModeChild}
+      - {test: canonicalizer.TestModeLedger}
+      - {test: broker/services/commit.TestAsRecorded}
+      - {test: broker/services/commit.TestSettle}
+      - {test: broker/services/commit.TestPools}
   - id: "13.9-005"
     digest: "a944ebf535e1"
     must: only
@@ -90,6 +99,8 @@ sentences:
       - {row: LEDGER-EVICT}
       - {row: EVICT}
       - {test: broker/cotal.TestLifeOfAnInstance}
+      - {test: compile.TestControlProfiles}
+      - {test: broker/services/records.TestWriters}
   - id: "13.9-008"
     digest: "8837dc9a622f"
     must: only
@@ -152,6 +163,7 @@ sentences:
       - {script: mint}
       - {test: mint.TestGateIsExact}
       - {test: mint.TestGateOrder}
+      - {script: max_agent}
       - {profile: agent}
       - {profile: endpoint-serve}
   - id: "13.9-013"
@@ -177,6 +189,7 @@ sentences:
       - {row: DELIVERY-SERVE-ONE}
       - {invariant: C140}
       - {test: compile.TestHostProfiles}
+      - {test: compile.TestControlProfiles}
       - {hygiene: A011}
   - id: "13.9-015"
     digest: "4dfb8699213a"
@@ -222,6 +235,7 @@ sentences:
       - {grammar: gid}
       - {consumer: eveD, setting: name}
       - {test: matrix.TestConsumerNamesAreInjective}
+      - {test: compile.TestTokensOfGrants}
   - id: "13.9-019"
     digest: "12acc4bd4653"
     must: ONLY
@@ -244,6 +258,8 @@ sentences:
       - {invariant: C392}
       - {invariant: C393}
       - {test: spacetest.TestConforming}
+      - {test: compile.TestControlProfiles}
+      - {test: compile.TestGrantsOfParameters}
   - id: "13.9-020"
     digest: "d6dec45aa7db"
     must: never
@@ -256,7 +272,10 @@ sentences:
       - {row: DEPROV-EVE}
       - {row: DEPROV-REC}
       - {test: matrix.TestConsumerNamesAreInjective}
+      - {test: compile.TestGrantsOfParameters}
+      - {test: compile.TestTokensOfGrants}
       - {client: "provisioner: assigns grant ids and sorts subtrees", of: service}
+      - {decision: "conformance/departures.md#the-provisioner-is-told-the-grant-id-139"}
   - id: "13.9-021"
     digest: "44591497ffee"
     must: never
@@ -292,6 +311,7 @@ sentences:
       - {invariant: C302}
       - {test: audit.TestShippedContracts}
       - {test: compile.TestAppendixB}
+      - {test: reads.TestNoRawReads}
   - id: "13.9-023"
     digest: "2095e7951da8"
     must: only
@@ -321,6 +341,8 @@ sentences:
       - {invariant: C302}
       - {client: "read mediator: re-authorizes each read", of: service}
       - {test: reads.TestReads}
+      - {test: compile.TestControlProfiles}
+      - {test: compile.TestGrantsOfParameters}
   - id: "13.9-025"
     digest: "3cf322eb8ac1"
     must: only
@@ -331,6 +353,10 @@ sentences:
       - {residual: READER-ALL}
       - {client: "read mediator: answers the authorized caller alone", of: service}
       - {test: reads.TestReads}
+      - {test: compile.TestControlProfiles}
+      - {departure: the-read-mediator-has-no-row-for-receipts}
+      - {departure: reads-by-name-use-the-profile-commit}
+      - {departure: most-services-share-one-principal}
   - id: "13.9-026"
     digest: "af730634b1a8"
     must: never
@@ -345,6 +371,7 @@ sentences:
       - {invariant: C302}
       - {test: audit.TestShippedContracts}
       - {test: compile.TestAppendixB}
+      - {test: reads.TestNoRawReads}
   - id: "13.9-027"
     digest: "f9cec3bfcf2d"
     must: MUST
@@ -360,6 +387,8 @@ sentences:
       - {invariant: C295}
       - {test: compile.TestRefusedRows}
       - {test: audit.TestShippedContracts}
+      - {test: compile.TestControlProfiles}
+      - {test: compile.TestGrantsOfParameters}
       - {invariant: C390}
       - {invariant: C391}
   - id: "13.9-028"
@@ -417,6 +446,7 @@ sentences:
       - {row: RECW-GET}
       - {invariant: C159}
       - {invariant: C160}
+      - {departure: reads-by-name-use-the-profile-commit}
   - id: "13.9-030"
     digest: "65daa8f3d8bb"
     must: ONLY
@@ -430,16 +460,21 @@ sentences:
       - {client: "record writer: refuses unless the mapping is active", of: service}
       - {test: broker/services/records.TestWriters}
       - {test: broker/services/timers.TestWriter}
+      - {test: compile.TestControlProfiles}
   - id: "13.9-031"
     digest: "6070e8a72bff"
     must: never
     words: "the fire handler settles without a records read"
     answers:
+      - {departure: the-commit-service-writes-leases-and-settles-timers}
       - {invariant: C281}
       - {row: TIMER-FIRE-BIND}
       - {row: MANAGER-TIMER-FIRE-BIND}
       - {client: "fire handler: settles by a revision-pinned write", of: service}
       - {test: broker/services/commit.TestSettle}
+      - {test: compile.TestControlProfiles}
+      - {test: store.TestStores}
+      - {test: broker/services/commit.TestFireLosesToAnExtension}
   - id: "13.9-032"
     digest: "4717059d2187"
     must: never
@@ -474,6 +509,8 @@ sentences:
       - {resource: records, setting: protect}
       - {resource: auth, setting: protect}
       - {test: resources.TestWeakens}
+      - {test: matrix.TestStatedStores}
+      - {test: ledger.TestWrongShapes}
   - id: "13.9-035"
     digest: "a5ce5670729c"
     must: only
@@ -490,6 +527,8 @@ sentences:
     answers:
       - {invariant: C287}
       - {test: compile.TestSoleHolders}
+      - {test: compile.TestControlProfiles}
+      - {test: store.TestStores}
   - id: "13.9-037"
     digest: "9caf4025e9ac"
     must: never
@@ -500,6 +539,7 @@ sentences:
       - {test: ledger.TestRefusedWrites}
       - {test: broker/cotal.TestMintThatLosesTheGate}
       - {test: store.TestStores}
+      - {test: broker/services/commit.TestFireLosesToAnExtension}
   - id: "13.9-038"
     digest: "3b4ad59c4ace"
     must: only
@@ -508,6 +548,7 @@ sentences:
       - {row: REPLY}
       - {test: compile.TestAppendixB}
       - {test: compile.TestHostProfiles}
+      - {test: compile.TestControlProfiles}
   - id: "13.9-039"
     digest: "0281b8389115"
     must: ONLY
@@ -519,7 +560,8 @@ sentences:
       - {row: SERVE-ONE-DESCRIBE}
       - {row: SERVE-ONE-CANCEL}
       - {invariant: C140}
-      - {test: compile.TestLiveProfiles}
+      - {test: compile.TestControlProfiles}
+      - {test: compile.TestHostProfiles}
   - id: "13.9-040"
     digest: "baf9f53daeca"
     must: only
@@ -533,6 +575,8 @@ sentences:
       - {invariant: C335}
       - {client: "canonicalizer: acknowledges after decision and enqueue", of: service}
       - {test: canonicalizer.TestStoppedBeforeEachWrite}
+      - {test: compile.TestControlProfiles}
+      - {test: canonicalizer.TestQuarantineComesFirst}
   - id: "13.9-041"
     digest: "d704ff5f6ba6"
     must: only
@@ -558,6 +602,8 @@ sentences:
       - {residual: BODY-READ}
       - {client: "canonicalizer: reads its own families", of: service}
       - {test: canonicalizer.TestReconciliation}
+      - {test: compile.TestControlProfiles}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.9-043"
     digest: "c0d87838407e"
     must: only
@@ -575,7 +621,7 @@ sentences:
       - {row: EP-GOAL}
       - {row: EP-EVENTS}
       - {residual: EVENT-READ}
-      - {test: compile.TestLiveProfiles}
+      - {test: compile.TestGrantsOfParameters}
   - id: "13.9-045"
     digest: "ae5486b104b7"
     must: never
@@ -593,6 +639,7 @@ sentences:
       - {invariant: C303}
       - {invariant: C314}
       - {test: spacetest.TestConforming}
+      - {test: compile.TestControlProfiles}
   - id: "13.9-046"
     digest: "deeefc873973"
     must: only
@@ -607,6 +654,11 @@ sentences:
       - {invariant: C298}
       - {invariant: C299}
       - {test: spacetest.TestConforming}
+      - {test: compile.TestControlProfiles}
+      - {test: compile.TestGrantsOfParameters}
+      - {test: matrix.TestStatedConsumers}
+      - {test: compile.TestHostProfiles}
+      - {departure: a-serve-credential-gets-only-the-rows-that-it-uses}
   - id: "13.9-047"
     digest: "57e16db5761a"
     must: never
@@ -631,6 +683,7 @@ sentences:
       - {residual: EFFECT-ONCE}
       - {test: broker/services/commit.TestActions}
       - {test: broker/services/commit.TestInstanceKilled}
+      - {test: broker/services/commit.TestServicesAway}
   - id: "13.9-050"
     digest: "3a0e5cf40c2b"
     must: only
@@ -648,6 +701,7 @@ sentences:
       - {residual: EFFECT-ONCE}
       - {test: broker/services/commit.TestActions}
       - {test: broker/services/commit.TestInstanceKilled}
+      - {test: broker/services/commit.TestServicesAway}
   - id: "13.9-052"
     digest: "4d1947c7c3ed"
     must: never
@@ -678,6 +732,7 @@ sentences:
       - {invariant: C282}
       - {invariant: C287}
       - {residual: BODY-READ}
+      - {departure: reads-by-name-use-the-profile-commit}
   - id: "13.9-055"
     digest: "fa0dbbe0bb82"
     must: only
@@ -742,6 +797,7 @@ sentences:
       - {row: RECORD-INGRESS}
       - {client: "record writer: takes no epoch from payloads", of: service}
       - {test: broker/services/records.TestWriters}
+      - {test: compile.TestControlProfiles}
   - id: "13.9-062"
     digest: "91115ad28ea4"
     must: never
@@ -755,6 +811,11 @@ sentences:
       - {invariant: C292}
       - {invariant: C306}
       - {invariant: C307}
+      - {client: "services: one writer for each kind", of: service}
+      - {test: broker/services/records.TestOneWriterForEachKind}
+      - {test: spacetest.TestConforming}
+      - {test: compile.TestControlProfiles}
+      - {test: internal/proto/cotal/plane.TestRecordWriterPrincipals}
   - id: "13.9-063"
     digest: "c697642cb695"
     must: ONLY
@@ -765,6 +826,7 @@ sentences:
       - {invariant: C287}
       - {client: "record writer: refuses unless the mapping is active", of: service}
       - {test: broker/services/records.TestWriters}
+      - {test: compile.TestControlProfiles}
   - id: "13.9-064"
     digest: "ffb641aac158"
     must: MUST
@@ -787,6 +849,7 @@ sentences:
       - {invariant: C289}
       - {invariant: C290}
       - {script: reader_kinds}
+      - {test: compile.TestGrantsOfParameters}
   - id: "13.9-065"
     digest: "98b8ccdd2a75"
     must: only
@@ -809,6 +872,9 @@ sentences:
       - {invariant: C253}
       - {invariant: C254}
       - {test: spacetest.TestConforming}
+      - {test: compile.TestControlProfiles}
+      - {test: compile.TestHostProfiles}
+      - {departure: a-serve-credential-gets-only-the-rows-that-it-uses}
   - id: "13.9-067"
     digest: "988e33d0cd0a"
     must: ONLY
@@ -822,6 +888,7 @@ sentences:
       - {client: "timer writer: refuses requests with scheduling headers", of: service}
       - {row: TIMERW-CONSUME}
       - {test: broker/services/timers.TestWriter}
+      - {test: compile.TestControlProfiles}
   - id: "13.9-068"
     digest: "9023f8f19fae"
     must: never
@@ -841,6 +908,8 @@ sentences:
       - {residual: LEDGER-WRITE}
       - {residual: KV-BLIND}
       - {test: rows.TestClosedSchemas}
+      - {test: broker/cotal.TestSessionGrantHasOneUse}
+      - {test: broker/cotal.TestSessionEndedWhileOpening}
   - id: "13.9-070"
     digest: "1f323353c38e"
     must: never
@@ -850,6 +919,7 @@ sentences:
       - {invariant: C273}
       - {test: rows.TestFamilies}
       - {test: broker/cotal.TestMintThatLosesTheGate}
+      - {test: compile.TestControlProfiles}
   - id: "13.9-071"
     digest: "3ff199bf3b1a"
     must: NEVER
@@ -878,6 +948,9 @@ sentences:
       - {invariant: C339}
       - {row: SCAN-AUTH}
       - {test: subject.TestJ3}
+      - {test: compile.TestControlProfiles}
+      - {test: audit.TestShippedContracts}
+      - {departure: credentials-are-listed-from-the-leader}
   - id: "13.9-074"
     digest: "04cafcdd2204"
     must: only
@@ -885,6 +958,8 @@ sentences:
     answers:
       - {invariant: C288}
       - {test: subject.TestJ3}
+      - {test: compile.TestControlProfiles}
+      - {test: audit.TestShippedContracts}
   - id: "13.9-075"
     digest: "0920d45fe036"
     must: NEVER
@@ -895,6 +970,9 @@ sentences:
       - {invariant: C288}
       - {invariant: C350}
       - {test: mint.TestRefused}
+      - {test: compile.TestControlProfiles}
+      - {test: matrix.TestScannersAreSealed}
+      - {test: servicesd.TestLogins}
       - {decision: "docs/design/compiler.md#lifetimes"}
       - {residual: SEALED-SCAN}
   - id: "13.9-076"
@@ -905,6 +983,8 @@ sentences:
       - {residual: SEALED-SCAN}
       - {invariant: C350}
       - {test: mint.TestRefused}
+      - {test: matrix.TestScannersAreSealed}
+      - {test: servicesd.TestLogins}
       - {decision: "docs/design/compiler.md#lifetimes"}
   - id: "13.9-077"
     digest: "277904b33dff"
@@ -920,6 +1000,7 @@ sentences:
       - {test: claim.TestTamperedConsumer}
       - {test: claim.TestScansTakeTurns}
       - {test: claim.TestScannerIsBonded}
+      - {test: matrix.TestStatedConsumers}
   - id: "13.9-078"
     digest: "0b9d1867f1d1"
     must: never
@@ -927,6 +1008,7 @@ sentences:
     answers:
       - {resource: auth, setting: history}
       - {test: claim.TestOverwriteIsSeen}
+      - {test: matrix.TestStatedStores}
   - id: "13.9-079"
     digest: "4b4dc8ed0570"
     must: NEVER
@@ -935,6 +1017,9 @@ sentences:
       - {profile: auth-scanner}
       - {invariant: C350}
       - {test: mint.TestRefused}
+      - {test: compile.TestControlProfiles}
+      - {test: matrix.TestScannersAreSealed}
+      - {test: servicesd.TestLogins}
       - {residual: SEALED-SCAN}
       - {row: SCAN-API-INFO}
       - {row: SCAN-AUTH-INFO}
@@ -957,6 +1042,8 @@ sentences:
       - {row: PROV-REC}
       - {record: reader}
       - {test: audit.TestShippedContracts}
+      - {test: compile.TestControlProfiles}
+      - {departure: the-provisioner-reads-its-durables-metadata}
   - id: "13.9-081"
     digest: "bd8f06e12e20"
     must: NEVER
@@ -966,6 +1053,9 @@ sentences:
       - {invariant: C289}
       - {invariant: C350}
       - {test: mint.TestRefused}
+      - {test: compile.TestControlProfiles}
+      - {test: matrix.TestScannersAreSealed}
+      - {test: servicesd.TestLogins}
       - {residual: SEALED-SCAN}
       - {row: SCAN-API-INFO}
       - {row: SCAN-RECORDS-INFO}
@@ -977,6 +1067,8 @@ sentences:
     answers:
       - {consumer: recordsScanD, setting: name}
       - {test: claim.TestScansTakeTurns}
+      - {test: compile.TestControlProfiles}
+      - {test: claim.TestTwoAtOnce}
   - id: "13.9-083"
     digest: "60453794f53e"
     must: only
@@ -988,6 +1080,7 @@ sentences:
       - {residual: ENQUEUE-ANY}
       - {client: "canonicalizer: enqueues what it accepted", of: service}
       - {test: canonicalizer.TestStoppedBeforeEachWrite}
+      - {test: compile.TestControlProfiles}
   - id: "13.9-084"
     digest: "485f69294bdf"
     must: never
@@ -1000,6 +1093,8 @@ sentences:
       - {resource: EPW, setting: allow_direct}
       - {client: "canonicalizer: settles expired items instead", of: service}
       - {test: canonicalizer.TestReconciliation}
+      - {test: compile.TestControlProfiles}
+      - {test: matrix.TestStatedStores}
   - id: "13.9-085"
     digest: "20219ce08aca"
     must: MUST
@@ -1007,6 +1102,7 @@ sentences:
     answers:
       - {client: "worker: checks the expiry before effect", of: endpoint}
       - {test: broker/services/commit.TestPools}
+      - {test: cotal.TestWorkerRefusesExpiredWork}
   - id: "13.9-086"
     digest: "c40a3a05cd32"
     must: never
@@ -1024,6 +1120,7 @@ sentences:
       - {row: ACTIVATION-WATCH}
       - {client: "supervisor: starts on its own authority", of: service}
       - {test: programs.TestVirtualEndpoint}
+      - {test: compile.TestControlProfiles}
   - id: "13.9-088"
     digest: "0e97eeb09218"
     must: never
@@ -1057,6 +1154,9 @@ sentences:
       - {invariant: C290}
       - {test: spacetest.TestConforming}
       - {client: "owner: acknowledges after the terminal", of: endpoint}
+      - {test: broker/services/commit.TestPools}
+      - {test: compile.TestControlProfiles}
+      - {test: compile.TestGrantsOfParameters}
   - id: "13.9-091"
     digest: "78bf4ab352b0"
     must: only
@@ -1087,6 +1187,7 @@ sentences:
       - {residual: KV-BLIND}
       - {client: "admission mediator: writes with expected revisions", of: service}
       - {test: admission.TestMediator}
+      - {test: compile.TestControlProfiles}
   - id: "13.9-094"
     digest: "e0d15b3e715c"
     must: never
@@ -1095,6 +1196,7 @@ sentences:
       - {kind: oblig}
       - {client: "admission mediator: derives keys from the subject", of: service}
       - {test: canonicalizer.TestDecisions}
+      - {departure: the-admission-mediator-takes-no-requests}
   - id: "13.9-095"
     digest: "bffdf6e14043"
     must: only
@@ -1113,6 +1215,7 @@ sentences:
       - {residual: BODY-READ}
       - {client: "admission mediator: reads its own endpoint's heads", of: service}
       - {test: admission.TestMediator}
+      - {test: compile.TestControlProfiles}
   - id: "13.9-097"
     digest: "5a3deb74698a"
     must: only
@@ -1123,6 +1226,8 @@ sentences:
       - {residual: FORGE-ACCEPT}
       - {client: "admission mediator: publishes terminal rejections alone", of: service}
       - {test: admission.TestMediator}
+      - {test: compile.TestControlProfiles}
+      - {test: drain.TestDrain}
   - id: "13.9-098"
     digest: "cdaa2aede94e"
     must: only
@@ -1141,6 +1246,9 @@ sentences:
       - {invariant: C289}
       - {invariant: C350}
       - {test: mint.TestRefused}
+      - {test: compile.TestControlProfiles}
+      - {test: matrix.TestScannersAreSealed}
+      - {test: servicesd.TestLogins}
       - {residual: SEALED-SCAN}
   - id: "13.9-100"
     digest: "560e8c4590c8"
@@ -1156,6 +1264,10 @@ sentences:
       - {test: spacetest.TestConforming}
       - {test: claim.TestForcedConsumer}
       - {test: claim.TestScannerIsBonded}
+      - {test: compile.TestControlProfiles}
+      - {test: matrix.TestStatedConsumers}
+      - {test: claim.TestTamperedConsumer}
+      - {test: claim.TestScanRefuses}
   - id: "13.9-101"
     digest: "84d5b91a2fa3"
     must: never
@@ -1177,6 +1289,8 @@ sentences:
       - {client: "readers: refuse a deletion marker", of: service}
       - {test: canonicalizer.TestDecisions}
       - {test: drain.TestWithThePlane}
+      - {test: compile.TestControlProfiles}
+      - {test: matrix.TestStatedStores}
   - id: "13.9-103"
     digest: "18a3cb995276"
     must: ONLY
@@ -1188,7 +1302,9 @@ sentences:
       - {invariant: C301}
       - {test: drain.TestDrain}
       - {test: drain.TestWithThePlane}
-      - {decision: "docs/design/cotal.md#retirement"}
+      - {test: compile.TestControlProfiles}
+      - {test: matrix.TestStatedLifetimes}
+      - {departure: a-retirement-does-not-wait-for-empty-pools}
   - id: "13.9-104"
     digest: "1e6f10fb2717"
     must: never
@@ -1196,6 +1312,7 @@ sentences:
     answers:
       - {test: drain.TestDrain}
       - {test: drain.TestWithThePlane}
+      - {test: drain.TestRetirementUnderLoad}
   - id: "13.9-105"
     digest: "d0fa90785c45"
     must: only
@@ -1217,6 +1334,9 @@ sentences:
       - {hygiene: A002}
       - {residual: BODY-READ}
       - {test: spacetest.TestConforming}
+      - {test: compile.TestControlProfiles}
+      - {test: drain.TestDrain}
+      - {test: store.TestSubstitutedDurable}
   - id: "13.9-107"
     digest: "d2f7e8409c5c"
     must: never
@@ -1228,7 +1348,9 @@ sentences:
       - {residual: ACK-SUPPRESS}
       - {client: "cleaner: acknowledges durably terminal items alone", of: service}
       - {test: drain.TestDrain}
-      - {decision: "docs/design/cotal.md#retirement"}
+      - {test: compile.TestControlProfiles}
+      - {test: admission.TestMediator}
+      - {departure: a-retirement-does-not-wait-for-empty-pools}
   - id: "13.9-108"
     digest: "3bbfee1d6108"
     must: ONLY
@@ -1239,6 +1361,8 @@ sentences:
       - {row: EXECUTOR-TERMINAL}
       - {test: drain.TestDrain}
       - {test: drain.TestWithThePlane}
+      - {test: compile.TestControlProfiles}
+      - {test: drain.TestRetirementUnderLoad}
   - id: "13.9-109"
     digest: "eb2d6e400953"
     must: never
@@ -1256,6 +1380,8 @@ sentences:
       - {residual: SETTLE-FORGE}
       - {row: EXECUTOR-FACTS-GET}
       - {test: admission.TestMediator}
+      - {test: drain.TestDrain}
+      - {test: compile.TestControlProfiles}
   - id: "13.9-111"
     digest: "b3fc8533f3b7"
     must: ONLY
@@ -1266,6 +1392,7 @@ sentences:
       - {resource: EPF, setting: discard_new_per_subject}
       - {client: "executor: lets a settled lease dominate", of: service}
       - {test: admission.TestMediator}
+      - {test: compile.TestControlProfiles}
   - id: "13.9-112"
     digest: "07a698d9322d"
     must: never
@@ -1288,6 +1415,10 @@ sentences:
       - {invariant: C272}
       - {client: "drain: checks the key before minting", of: service}
       - {test: admission.TestMediator}
+      - {test: compile.TestControlProfiles}
+      - {test: matrix.TestStatedLifetimes}
+      - {test: drain.TestDrain}
+      - {test: drain.TestWithThePlane}
   - id: "13.9-114"
     digest: "beba840c41b1"
     must: never
@@ -1313,6 +1444,7 @@ sentences:
       - {profile: drain-applier}
       - {client: "drain: connects without reconnecting", of: service}
       - {test: drain.TestDrain}
+      - {test: drain.TestWithThePlane}
   - id: "13.9-117"
     digest: "5c42724a0286"
     must: only
@@ -1321,6 +1453,10 @@ sentences:
       - {row: RECONCILE-ITEM}
       - {client: "admission mediator: derives the item from its acceptance", of: service}
       - {test: drain.TestDrain}
+      - {test: compile.TestControlProfiles}
+      - {test: matrix.TestStatedLifetimes}
+      - {test: drain.TestWithThePlane}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.9-118"
     digest: "784ccab71340"
     must: never
@@ -1329,6 +1465,8 @@ sentences:
       - {row: RECONCILE-ITEM}
       - {client: "reconciler: re-validates the item's shape", of: service}
       - {test: drain.TestDrain}
+      - {test: compile.TestControlProfiles}
+      - {test: compile.TestTokensOfGrants}
   - id: "13.9-119"
     digest: "c01105211499"
     must: only
@@ -1349,6 +1487,7 @@ sentences:
       - {profile: drain-reconciler}
       - {client: "drain: connects without reconnecting", of: service}
       - {test: drain.TestDrain}
+      - {test: drain.TestWithThePlane}
   - id: "13.9-121"
     digest: "89e0879d91fe"
     must: only
@@ -1359,6 +1498,9 @@ sentences:
       - {variant: completion}
       - {client: "admission mediator: derives the completion from its acceptance", of: service}
       - {test: drain.TestDrain}
+      - {test: compile.TestControlProfiles}
+      - {test: matrix.TestStatedLifetimes}
+      - {test: drain.TestWithThePlane}
   - id: "13.9-122"
     digest: "b15839925793"
     must: only
@@ -1385,6 +1527,7 @@ sentences:
       - {profile: drain-canceller}
       - {client: "drain: connects without reconnecting", of: service}
       - {test: drain.TestDrain}
+      - {test: drain.TestWithThePlane}
   - id: "13.9-125"
     digest: "e6c0497cb7f4"
     must: never
@@ -1404,6 +1547,7 @@ sentences:
       - {residual: ALIAS-GATE}
       - {client: "listener: compares principal and epoch per request", of: service}
       - {test: plane.TestRailAuthorizesEveryRequest}
+      - {test: compile.TestControlProfiles}
   - id: "13.9-127"
     digest: "38784688316c"
     must: never
@@ -1462,7 +1606,7 @@ sentences:
       - {invariant: C214}
       - {invariant: C215}
       - {invariant: C216}
-      - {test: compile.TestLiveProfiles}
+      - {test: compile.TestControlProfiles}
   - id: "13.9-133"
     digest: "cbac3518e65d"
     must: only
@@ -1473,6 +1617,7 @@ sentences:
       - {residual: RETIRE-ASK}
       - {client: "listener: checks each request's gate row", of: service}
       - {test: plane.TestRailAuthorizesEveryRequest}
+      - {test: compile.TestControlProfiles}
   - id: "13.9-134"
     digest: "a7d1efa418f4"
     must: only
@@ -1481,7 +1626,9 @@ sentences:
       - {variant: target}
       - {test: broker/cotal.TestRedeemedHoldsExactlyTheGrants}
       - {test: broker/cotal.TestRedemptionRefuses}
-      - {open: "a capabilities file may state a handle target, which is then a standing grant"}
+      - {test: internal/proto/cotal/plane.TestNoStandingHandleGrant}
+      - {script: plane_runs}
+      - {planeless: "`mint` accepts an agent whose capabilities state a handle target, which is then a standing grant"}
   - id: "13.9-135"
     digest: "8427843e92cc"
     must: ONLY
@@ -1491,6 +1638,7 @@ sentences:
       - {row: RETIRE-REQUEST}
       - {client: "listener: checks the mapping's currency", of: service}
       - {test: plane.TestRailAuthorizesEveryRequest}
+      - {test: compile.TestGrantsOfParameters}
   - id: "13.9-136"
     digest: "9aefeb4f98c4"
     must: never
@@ -1511,6 +1659,7 @@ sentences:
       - {residual: GOVERN-REWRITE}
       - {client: "readers: compare a policy with its digest", of: service}
       - {test: admission.TestMediator}
+      - {test: internal/proto/cotal/plane.TestRegister}
   - id: "13.9-138"
     digest: "f28f0bc79042"
     must: NEVER
@@ -1529,6 +1678,7 @@ sentences:
     answers:
       - {client: "readers: refuse a deletion marker", of: service}
       - {test: admission.TestMediator}
+      - {test: internal/proto/cotal/plane.TestRegister}
       - {residual: GOVERN-REWRITE}
   - id: "13.9-140"
     digest: "60c0e34579df"
@@ -1551,6 +1701,7 @@ sentences:
     answers:
       - {client: "commit path and readers: close-parse effect facts", of: service}
       - {test: broker/services/commit.TestSettle}
+      - {test: admission.TestMediator}
   - id: "13.9-142"
     digest: "d967863876e5"
     must: never
@@ -1567,6 +1718,8 @@ sentences:
       - {row: COMMIT-FACTS}
       - {client: "commit path: copies identity from the decision", of: service}
       - {test: broker/services/commit.TestSettle}
+      - {test: admission.TestMediator}
+      - {test: drain.TestDrain}
   - id: "13.9-144"
     digest: "d843f8c95c06"
     must: ONLY
@@ -1578,6 +1731,7 @@ sentences:
       - {client: "canceller: refuses another target's acceptance", of: service}
       - {test: drain.TestDrain}
       - {test: drain.TestRetirementUnderLoad}
+      - {test: compile.TestControlProfiles}
   - id: "13.9-145"
     digest: "f42695835e8d"
     must: never
@@ -1585,6 +1739,7 @@ sentences:
     answers:
       - {client: "drain: parses the completion fact", of: service}
       - {test: drain.TestDrain}
+      - {test: admission.TestMediator}
   - id: "13.9-146"
     digest: "7bd639cde602"
     must: only
@@ -1608,6 +1763,10 @@ sentences:
       - {invariant: C339}
       - {invariant: C340}
       - {test: compile.TestSoleHolders}
+      - {test: compile.TestGrantsOfParameters}
+      - {test: compile.TestHostProfiles}
+      - {test: compile.TestControlProfiles}
+      - {test: audit.TestShippedContracts}
   - id: "13.9-147"
     digest: "37dd5e87456f"
     must: only
@@ -1619,6 +1778,9 @@ sentences:
       - {invariant: C272}
       - {client: "mediated writers: enforce schema, fences and digests", of: service}
       - {test: broker/services/commit.TestSettle}
+      - {test: compile.TestControlProfiles}
+      - {test: rail.TestRail}
+      - {departure: most-services-share-one-principal}
   - id: "13.9-148"
     digest: "5e7c08a24d8b"
     must: only
@@ -1626,8 +1788,10 @@ sentences:
     answers:
       - {residual: KV-BLIND}
       - {residual: INGRESS-JUNK}
+      - {test: compile.TestAppendixB}
       - {client: "readers of direct rows: fail loud", of: caller}
       - {test: journal.TestReplay}
+      - {test: broker/services/records.TestWriters}
   - id: "13.9-149"
     digest: "d15bd185e4f4"
     must: only
@@ -1637,6 +1801,8 @@ sentences:
       - {invariant: C250}
       - {test: audit.TestShippedContracts}
       - {test: compile.TestSoleHolders}
+      - {test: compile.TestControlProfiles}
+      - {test: compile.TestHostProfiles}
   - id: "13.9-150"
     digest: "4afa21aa8ba8"
     must: never
@@ -1648,6 +1814,8 @@ sentences:
       - {invariant: C295}
       - {client: "readers: compare an artifact with its digest", of: caller}
       - {test: ep.TestClosureDigest}
+      - {test: compile.TestControlProfiles}
+      - {test: matrix.TestStatedStores}
   - id: "13.9-151"
     digest: "3eabfdf241cb"
     must: only
@@ -1662,6 +1830,10 @@ sentences:
       - {resource: EPC, setting: deny_delete}
       - {resource: EPC, setting: deny_purge}
       - {test: compile.TestSoleHolders}
+      - {test: matrix.TestStatedStores}
+      - {test: compile.TestHostProfiles}
+      - {test: audit.TestShippedContracts}
+      - {departure: one-profile-may-update-protected-stores}
   - id: "13.9-152"
     digest: "4058a5b42ea9"
     must: never
@@ -1674,6 +1846,7 @@ sentences:
       - {invariant: C265}
       - {client: "record writer: requires the mapping's current epoch", of: service}
       - {test: broker/services/records.TestWriters}
+      - {test: compile.TestControlProfiles}
   - id: "13.9-153"
     digest: "8ea4046bcbb3"
     must: only
@@ -1701,6 +1874,7 @@ sentences:
       - {residual: HANDLE-FORGE}
       - {client: "handle writer: creates with an expected revision", of: service}
       - {test: broker/cotal.TestSignerAndHandleRecords}
+      - {test: compile.TestControlProfiles}
   - id: "13.9-156"
     digest: "ece663ff2be6"
     must: never
@@ -1711,6 +1885,7 @@ sentences:
       - {residual: HANDLE-FORGE}
       - {client: "handle writer: never un-revokes", of: service}
       - {test: broker/cotal.TestRevokedHandleReachesDescendants}
+      - {test: broker/services/commit.TestHandlesInTheClient}
   - id: "13.9-157"
     digest: "b99dab6ea48d"
     must: only
@@ -1724,6 +1899,7 @@ sentences:
       - {client: "lifecycle minter: writes with expected revisions", of: service}
       - {test: broker/cotal.TestTwoActivationsOfOneAlias}
       - {test: ledger.TestRefusedWrites}
+      - {test: compile.TestControlProfiles}
   - id: "13.9-158"
     digest: "7b36db52d7e9"
     must: only
@@ -1735,3 +1911,105 @@ sentences:
       - {residual: GOVERN-REWRITE}
       - {client: "registration: writes with expected revisions", of: service}
       - {test: internal/proto/cotal/plane.TestStaleRegistrationLoses}
+      - {test: compile.TestControlProfiles}
+  - id: "13.9-159"
+    digest: "3250224a4332"
+    must: row
+    words: "a caller publishes only the requests of its capabilities"
+    answers:
+      - {row: EP-ONE}
+      - {row: EP-ALL}
+      - {row: EP-INST}
+      - {variant: target}
+      - {residual: REQUEST-UNTRUSTED}
+  - id: "13.9-160"
+    digest: "372e4f31f51e"
+    must: row
+    words: "a reply names its instance and epoch"
+    answers:
+      - {row: SERVE-REPLY}
+      - {invariant: C141}
+      - {residual: REPLY-ADDRESS}
+  - id: "13.9-161"
+    digest: "3fbf279e72a1"
+    must: row
+    words: "a caller appends its own submissions"
+    answers:
+      - {row: EP-SUBMIT}
+      - {variant: target}
+      - {residual: INGRESS-JUNK}
+  - id: "13.9-162"
+    digest: "48ad7b223126"
+    must: row
+    words: "callers fetch artifacts through the mediator"
+    answers:
+      - {row: CONTRACT-READ}
+      - {row: READER-REPLY}
+      - {invariant: C286}
+      - {test: reads.TestReads}
+      - {test: compile.TestControlProfiles}
+  - id: "13.9-163"
+    digest: "f4305de9b56d"
+    must: row
+    words: "an instance publishes events in its own epoch"
+    answers:
+      - {row: EVENTS}
+      - {invariant: C221}
+  - id: "13.9-164"
+    digest: "66b6dad2174d"
+    must: row
+    words: "an instance receives and checks its own fires"
+    answers:
+      - {row: TIMER-FIRE}
+      - {row: TIMER-FIRE-BIND}
+      - {invariant: C253}
+      - {invariant: C254}
+      - {client: "instance: checks the origin and the timer", of: endpoint}
+      - {test: broker/services/commit.TestCheckpoints}
+      - {test: broker/services/commit.TestFireMustMatchItsTimer}
+      - {test: compile.TestControlProfiles}
+      - {test: compile.TestHostProfiles}
+      - {departure: an-instance-pulls-its-fired-timers}
+  - id: "13.9-165"
+    digest: "546bd366c674"
+    must: row
+    words: "the caller sends into a session"
+    answers:
+      - {row: SESSION-IN}
+      - {test: broker/cotal.TestSessionHalves}
+      - {test: compile.TestControlProfiles}
+  - id: "13.9-166"
+    digest: "b69f07304bf7"
+    must: row
+    words: "the instance receives from a session"
+    answers:
+      - {row: SESSION-IN-READ}
+      - {test: broker/cotal.TestSessionHalves}
+      - {test: compile.TestControlProfiles}
+  - id: "13.9-167"
+    digest: "2d6196d923d2"
+    must: row
+    words: "the instance sends into a session"
+    answers:
+      - {row: SESSION-OUT}
+      - {test: broker/cotal.TestSessionHalves}
+      - {test: compile.TestControlProfiles}
+  - id: "13.9-168"
+    digest: "1233af0ce21f"
+    must: row
+    words: "the caller receives from a session"
+    answers:
+      - {row: SESSION-OUT-READ}
+      - {test: broker/cotal.TestSessionHalves}
+      - {test: compile.TestControlProfiles}
+  - id: "13.9-169"
+    digest: "fecb33c9727d"
+    must: row
+    words: "leases are records that a trusted writer stores"
+    answers:
+      - {departure: the-commit-service-writes-leases-and-settles-timers}
+      - {kind: lease}
+      - {row: COMMIT-RECORDS}
+      - {invariant: C267}
+      - {test: broker/services/commit.TestPools}
+      - {test: compile.TestControlProfiles}

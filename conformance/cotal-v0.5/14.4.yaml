@@ -20,6 +20,7 @@ sentences:
       - {residual: PURGE-JOURNALS}
       - {row: RUN-PURGE}
       - {test: spacetest.TestSettings}
+      - {test: matrix.TestStatedStores}
   - id: "14.4-002"
     digest: "e77873dfe9ee"
     must: MUST
@@ -35,6 +36,7 @@ sentences:
     answers:
       - {client: "driver: activates before any step", of: endpoint}
       - {test: cotal/journal.TestBarrier}
+      - {test: cotal/journal.TestStoredShapes}
   - id: "14.4-004"
     digest: "3b176173e425"
     must: MUST NOT
@@ -42,6 +44,7 @@ sentences:
     answers:
       - {client: "wire layer: carries entries verbatim", of: endpoint}
       - {test: cotal/journal.TestReplay}
+      - {test: cotal/journal.TestStoredShapes}
   - id: "14.4-005"
     digest: "b5bfe9fdc097"
     must: MUST
@@ -58,6 +61,7 @@ sentences:
       - {invariant: C256}
       - {client: "driver: stamps its own run", of: endpoint}
       - {test: cotal/journal.TestReplay}
+      - {test: compile.TestControlProfiles}
   - id: "14.4-007"
     digest: "faef5af5fdb4"
     must: MUST
@@ -79,7 +83,10 @@ sentences:
       - {consumer: wfjD, setting: name}
       - {profile: run-driver}
       - {row: RUN-REPLAY}
-      - {client: "whoever hands the lease over: mints it", of: service, stranger: "no service here leases runs; their host mints the id"}
+      - {departure: run-and-takeover-ids-have-no-underscore}
+      - {client: "plane: mints an id for each lease", of: service}
+      - {test: internal/proto/cotal/plane.TestLeasesOfARun}
+      - {planeless: "no service leases runs, so whoever mints `run-driver` must choose a new takeover id"}
   - id: "14.4-009"
     digest: "75f83d3230eb"
     must: only
@@ -88,6 +95,7 @@ sentences:
       - {row: RUN-REPLAY}
       - {client: "driver: takes its head from the replay", of: endpoint}
       - {test: cotal/journal.TestBarrier}
+      - {test: cotal/journal.TestStoredShapes}
   - id: "14.4-010"
     digest: "c3c5b177fa79"
     must: MUST NOT
@@ -102,6 +110,7 @@ sentences:
     answers:
       - {client: "driver: stops and does not retry", of: endpoint}
       - {test: cotal/journal.TestBarrier}
+      - {departure: an-append-is-resent-after-error-10164}
   - id: "14.4-012"
     digest: "dbd51f24e623"
     must: only
@@ -116,7 +125,7 @@ sentences:
     answers:
       - {client: "driver: sends nothing behind an unknown outcome", of: endpoint}
       - {test: cotal/journal.TestQueue}
-      - {decision: "docs/design/cotal.md#workflow-runs"}
+      - {departure: an-append-is-resent-after-error-10164}
   - id: "14.4-014"
     digest: "47078837f9b6"
     must: MUST
@@ -125,3 +134,4 @@ sentences:
       - {client: "driver: keeps durability failures from effects", of: endpoint}
       - {test: cotal/journal.TestPerform}
       - {test: cotal/journal.TestKilledAndFrozenDrivers}
+      - {language: "the entries, and the failure L5010"}

@@ -11,8 +11,10 @@ sentences:
       - {invariant: C271}
       - {residual: RUN-FORGE}
       - {client: "driver: files answers with expected revision", of: endpoint}
-      - {client: "driver: presents the token afterwards", of: endpoint, stranger: "the handler of the language presents it"}
       - {test: cotal/journal.TestAnswers}
+      - {test: compile.TestControlProfiles}
+      - {test: cotal/journal.TestStoredShapes}
+      - {language: "the handler that presents the token after filing the answer"}
   - id: "14.5-002"
     digest: "01f4bfe18462"
     must: REQUIRED
@@ -27,6 +29,7 @@ sentences:
     answers:
       - {client: "driver: records the answerer", of: endpoint}
       - {test: cotal/journal.TestAnswers}
+      - {test: cotal/journal.TestStoredShapes}
   - id: "14.5-004"
     digest: "d9d758bc56c7"
     must: only
@@ -37,6 +40,8 @@ sentences:
       - {invariant: C271}
       - {client: "driver: creates specs once", of: endpoint}
       - {test: cotal/journal.TestNotices}
+      - {test: compile.TestControlProfiles}
+      - {test: cotal/journal.TestStoredShapes}
   - id: "14.5-005"
     digest: "bf5f363d370d"
     must: only
@@ -46,12 +51,14 @@ sentences:
       - {invariant: C271}
       - {client: "driver: checks the bound before writing", of: endpoint}
       - {test: cotal/journal.TestNotices}
+      - {test: cotal/journal.TestStoredShapes}
+      - {language: "the form and the bound of a decision record"}
   - id: "14.5-006"
     digest: "f385a30228a0"
     must: MUST
     words: "a notice is rendered, not sent to a channel"
     answers:
-      - {client: "driver: renders notices ahead of turns", of: endpoint, stranger: "turns and their rendering belong to the workflow language"}
+      - {language: "turns, and how a notice is rendered"}
   - id: "14.5-007"
     digest: "80c5e003e352"
     must: only
@@ -62,6 +69,8 @@ sentences:
       - {invariant: C271}
       - {client: "driver: creates both halves once", of: endpoint}
       - {test: cotal/journal.TestMigrations}
+      - {test: compile.TestControlProfiles}
+      - {test: cotal/journal.TestStoredShapes}
   - id: "14.5-008"
     digest: "3634d83f40a4"
     must: never

@@ -12,6 +12,7 @@ sentences:
       - {consumer: wfjD, setting: name}
       - {invariant: C256}
       - {test: spacetest.TestConforming}
+      - {test: compile.TestControlProfiles}
   - id: "14.6-002"
     digest: "ccc75472a280"
     must: never
@@ -25,7 +26,7 @@ sentences:
       - {invariant: C310}
       - {invariant: C311}
       - {invariant: C340}
-      - {test: compile.TestLiveProfiles}
+      - {test: compile.TestControlProfiles}
   - id: "14.6-003"
     digest: "62d0783cac11"
     must: never

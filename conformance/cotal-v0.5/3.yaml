@@ -6,9 +6,9 @@ sentences:
     must: MUST NOT
     words: "sanitized tokens are one-way, not names to show"
     answers:
-      - {decision: "docs/design/compiler.md#strict-parsing"}
       - {client: "reader: never turns a token into a name", of: caller}
       - {test: cotal.TestChat}
+      - {departure: invalid-names-are-refused}
   - id: "3-002"
     digest: "7a7fccf58770"
     must: MUST
@@ -30,6 +30,7 @@ sentences:
       - {invariant: C102}
       - {invariant: C103}
       - {script: demo}
+      - {test: compile.TestAppendixB}
   - id: "3-004"
     digest: "b767d9e47b91"
     must: MUST
@@ -38,12 +39,14 @@ sentences:
       - {test: wire.TestParseVectors}
       - {test: wire.TestNoSender}
       - {test: wire.TestSurfaceable}
+      - {test: cotal.TestSubjectsThatAreNotDelivered}
   - id: "3-005"
     digest: "32e0d87ac32f"
     must: only
     words: "parsing splits and judges no owner"
     answers:
       - {test: wire.TestSplitOnly}
+      - {test: cotal.TestSubjectsThatAreNotDelivered}
   - id: "3-006"
     digest: "db006ae871f5"
     must: only
@@ -51,6 +54,9 @@ sentences:
     answers:
       - {test: wire.TestChannels}
       - {grammar: channel}
+      - {departure: a-channel-cannot-end-in-a-star}
+      - {test: cotal.TestChat}
+      - {script: compile_bad_input}
   - id: "3-007"
     digest: "e3550a86bc53"
     must: only
@@ -58,6 +64,8 @@ sentences:
     answers:
       - {test: wire.TestChannels}
       - {grammar: channel}
+      - {test: cotal.TestChat}
+      - {script: compile_bad_input}
   - id: "3-008"
     digest: "f5c226c59e81"
     must: MUST
@@ -72,6 +80,49 @@ sentences:
     must: MUST NOT
     words: "system prefixes are not for applications"
     answers:
-      - {test: wire.TestReserved}
       - {client: "application: publishes below the prefix of its space", of: caller}
+      - {test: wire.TestReserved}
       - {test: cotal.TestChat}
+      - {test: cotal.TestSentMessages}
+  - id: "3-010"
+    digest: "70c60fdda8e2"
+    must: row
+    words: "the subject of a channel message"
+    answers:
+      - {row: CHAT-POST}
+      - {resource: CHAT, setting: subjects}
+      - {test: wire.TestParseVectors}
+      - {test: cotal.TestSentMessages}
+      - {test: matrix.TestStoresAreAsSpecified}
+  - id: "3-011"
+    digest: "7fe9f18ee2e9"
+    must: row
+    words: "the subject of a direct message"
+    answers:
+      - {row: DM-SEND}
+      - {resource: DM, setting: subjects}
+      - {test: wire.TestParseVectors}
+      - {test: cotal.TestSentMessages}
+      - {test: matrix.TestStoresAreAsSpecified}
+  - id: "3-012"
+    digest: "05a37d7b9f51"
+    must: row
+    words: "the subject of a message to a role"
+    answers:
+      - {row: ANYCAST-SEND}
+      - {resource: TASK, setting: subjects}
+      - {test: wire.TestParseVectors}
+      - {test: cotal.TestSentMessages}
+      - {test: matrix.TestStoresAreAsSpecified}
+  - id: "3-013"
+    digest: "f50427a3e4aa"
+    must: row
+    words: "where the control surface has its subjects"
+    answers:
+      - {states: "refers to §13.2"}
+  - id: "3-014"
+    digest: "5037fb1f144f"
+    must: row
+    words: "trace subjects are set aside"
+    answers:
+      - {states: "reserves a subject"}

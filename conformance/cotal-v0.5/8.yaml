@@ -11,6 +11,7 @@ sentences:
       - {row: AGENT-DENY-CREATE}
       - {invariant: C155}
       - {script: demo}
+      - {test: compile.TestAppendixB}
   - id: "8-002"
     digest: "8e80b78e2061"
     must: never
@@ -20,6 +21,9 @@ sentences:
       - {lifecycle: principal}
       - {test: provision.TestLifecycle}
       - {test: provision.TestDurableThatStartsEarlier}
+      - {test: matrix.TestStatedConsumers}
+      - {test: cotal.TestSentMessages}
+      - {test: broker/cotal.TestSuccessorInheritsNothing}
   - id: "8-003"
     digest: "c159d3fd9f99"
     must: only
@@ -30,6 +34,7 @@ sentences:
       - {row: AGENT-DENY-CREATE}
       - {invariant: C154}
       - {script: principal}
+      - {test: compile.TestAppendixB}
   - id: "8-004"
     digest: "b4638b697cd4"
     must: never
@@ -40,6 +45,7 @@ sentences:
       - {test: provision.TestFrontierSurvives}
       - {row: FRONTIER-PUT}
       - {test: broker/cotal.TestSuccessorInheritsNothing}
+      - {test: cotal.TestChat}
   - id: "8-005"
     digest: "0c241c22c787"
     must: never
@@ -55,6 +61,9 @@ sentences:
       - {script: principal}
       - {client: "delivery: keys membership rows by lifecycle", of: service}
       - {test: cotal.TestChat}
+      - {test: cotal.TestHistoryConsumer}
+      - {test: broker/cotal.TestSuccessorInheritsNothing}
+      - {test: matrix.TestDurablesAreAsSpecified}
   - id: "8-006"
     digest: "06594b620a29"
     must: MUST NOT
@@ -65,6 +74,7 @@ sentences:
       - {resource: DLV, setting: retention}
       - {client: "delivery: acknowledges once the copy is stored", of: service}
       - {test: delivery.TestKilled}
+      - {test: matrix.TestStatedConsumers}
   - id: "8-007"
     digest: "c7af941330c0"
     must: never
@@ -78,6 +88,8 @@ sentences:
       - {test: cotal.TestChat}
       - {invariant: C120}
       - {invariant: C121}
+      - {decision: "conformance/departures.md#earlier-messages-arrive-after-a-leave-7-8"}
+      - {test: cotal.TestCopyOfDroppedChannel}
   - id: "8-008"
     digest: "7cf1ca22d0a8"
     must: MUST
@@ -89,6 +101,8 @@ sentences:
       - {invariant: C122}
       - {invariant: C400}
       - {test: compile.TestAppendixB}
+      - {test: delivery.TestDelivery}
+      - {test: compile.TestSoleHolders}
   - id: "8-009"
     digest: "6da775b0fd6e"
     must: MUST
@@ -100,6 +114,7 @@ sentences:
       - {client: "publisher: sets the header to its id", of: caller}
       - {test: cotal.TestChat}
       - {script: demo}
+      - {test: cotal.TestSentMessages}
   - id: "8-010"
     digest: "211f7855ce2f"
     must: only
@@ -107,6 +122,8 @@ sentences:
     answers:
       - {row: CHAT-LIVE}
       - {script: demo}
+      - {test: compile.TestAppendixB}
+      - {test: cotal.TestChat}
   - id: "8-011"
     digest: "33025be05259"
     must: MUST
@@ -118,6 +135,8 @@ sentences:
       - {test: wire.TestReceive}
       - {client: "receiver: acknowledges after surfacing, terms invalid messages", of: caller}
       - {test: cotal.TestChat}
+      - {test: matrix.TestStatedConsumers}
+      - {test: cotal.TestInvalidMessagesAreTerminated}
   - id: "8-012"
     digest: "5d3bb823b91c"
     must: MUST NOT
@@ -128,6 +147,7 @@ sentences:
       - {resource: DM, setting: protect}
       - {resource: TASK, setting: protect}
       - {test: compile.TestSoleHolders}
+      - {test: matrix.TestStatedStores}
   - id: "8-013"
     digest: "02c48992a2b2"
     must: only
@@ -150,3 +170,77 @@ sentences:
       - {row: READER-ACL-GET}
       - {row: MEMBERS-GET}
       - {residual: DISPLAY-FORGE}
+  - id: "8-015"
+    digest: "6e2b86b166c8"
+    must: row
+    words: "the settings of CHAT"
+    answers:
+      - {resource: CHAT, setting: subjects}
+      - {resource: CHAT, setting: retention}
+      - {resource: CHAT, setting: storage}
+      - {resource: CHAT, setting: max_msgs_per_subject}
+      - {resource: CHAT, setting: discard}
+      - {resource: CHAT, setting: allow_direct}
+      - {test: spacetest.TestSettings}
+      - {test: matrix.TestStatedStores}
+  - id: "8-016"
+    digest: "dd891563371f"
+    must: row
+    words: "the settings of DM"
+    answers:
+      - {resource: DM, setting: subjects}
+      - {resource: DM, setting: retention}
+      - {resource: DM, setting: storage}
+      - {resource: DM, setting: allow_direct}
+      - {test: spacetest.TestSettings}
+      - {test: matrix.TestStatedStores}
+  - id: "8-017"
+    digest: "16ff9e718d1f"
+    must: row
+    words: "the settings of TASK"
+    answers:
+      - {resource: TASK, setting: subjects}
+      - {resource: TASK, setting: retention}
+      - {resource: TASK, setting: storage}
+      - {resource: TASK, setting: allow_direct}
+      - {test: spacetest.TestSettings}
+      - {test: matrix.TestStatedStores}
+  - id: "8-018"
+    digest: "a8e70a3703ff"
+    must: row
+    words: "a history read has a short-lived consumer for one channel"
+    answers:
+      - {consumer: chatHistD, setting: name}
+      - {consumer: chatHistD, setting: ephemeral}
+      - {consumer: chatHistD, setting: ack}
+      - {row: CHAT-HISTORY}
+      - {row: READER-HISTORY}
+      - {test: subject.TestJ2}
+      - {test: compile.TestAppendixB}
+      - {test: matrix.TestStatedConsumers}
+      - {test: cotal.TestHistoryConsumer}
+      - {test: cotal.TestChat}
+  - id: "8-019"
+    digest: "059e59877010"
+    must: row
+    words: "presence expires after six seconds"
+    answers:
+      - {resource: presence, setting: ttl}
+      - {test: spacetest.TestSettings}
+      - {test: matrix.TestStatedStores}
+  - id: "8-020"
+    digest: "2f1ee9821999"
+    must: row
+    words: "the registry never expires"
+    answers:
+      - {resource: channels, setting: ttl}
+      - {test: spacetest.TestSettings}
+      - {test: matrix.TestStatedStores}
+  - id: "8-021"
+    digest: "74e43cd59fab"
+    must: row
+    words: "the membership feed never expires"
+    answers:
+      - {resource: membership, setting: ttl}
+      - {test: spacetest.TestSettings}
+      - {test: matrix.TestStatedStores}

@@ -8,6 +8,7 @@ sentences:
     answers:
       - {script: provision}
       - {test: keydir.TestEnsureAccount}
+      - {departure: three-accounts-instead-of-one}
   - id: "9-002"
     digest: "ca29d5628eb9"
     must: MUST
@@ -55,6 +56,7 @@ sentences:
       - {invariant: C154}
       - {invariant: C155}
       - {script: demo}
+      - {test: compile.TestAppendixB}
   - id: "9-007"
     digest: "47935695b70a"
     must: only
@@ -66,6 +68,7 @@ sentences:
       - {script: demo}
       - {invariant: C388}
       - {invariant: C389}
+      - {test: compile.TestAppendixB}
   - id: "9-008"
     digest: "eb90f520191f"
     must: MUST
@@ -108,6 +111,9 @@ sentences:
       - {script: demo}
       - {residual: REDIRECT-ACK}
       - {invariant: C104}
+      - {test: compile.TestAppendixB}
+      - {test: cotal.TestChat}
+      - {test: delivery.TestDelivery}
   - id: "9-011"
     digest: "7b8f096b316c"
     must: only
@@ -122,6 +128,7 @@ sentences:
       - {residual: REDIRECT-STORED}
       - {residual: REDIRECT-STATUS}
       - {decision: "docs/design/compiler.md#agent-reads"}
+      - {decision: "conformance/departures.md#agents-read-jetstream-directly-by-default-9-appendix-b"}
   - id: "9-012"
     digest: "dfc8ab88469d"
     must: never
@@ -140,3 +147,42 @@ sentences:
       - {residual: REDIRECT-STORED}
       - {residual: REDIRECT-STATUS}
       - {test: compile.TestAppendixB}
+      - {test: spacetest.TestRedirects}
+  - id: "9-014"
+    digest: "b48c472bcf11"
+    must: row
+    words: "an observer reads channels, and no direct message"
+    answers:
+      - {profile: observer}
+      - {row: OBSERVE-CHAT}
+      - {row: OBSERVE-CHAT-CREATE}
+      - {row: OBSERVE-PRESENCE-WATCH}
+      - {row: OBSERVE-CHANNELS-WATCH}
+      - {invariant: C127}
+  - id: "9-015"
+    digest: "9521dbe43fce"
+    must: row
+    words: "an admin also reads direct messages"
+    answers:
+      - {profile: admin}
+      - {row: OBSERVE-CHAT}
+      - {row: ADMIN-DM-LIVE}
+      - {row: ADMIN-ANYCAST-LIVE}
+      - {row: ADMIN-DM-CREATE}
+      - {invariant: C131}
+      - {decision: "conformance/departures.md#an-admin-taps-only-the-messaging-plane-9-appendix-b"}
+  - id: "9-016"
+    digest: "d1413e1b59bf"
+    must: row
+    words: "host duties have separate profiles, and none may do everything"
+    answers:
+      - {profile: supervisor}
+      - {profile: provisioner}
+      - {profile: delivery}
+      - {profile: membership-rw}
+      - {profile: operator}
+      - {profile: purger}
+      - {profile: teardown}
+      - {profile: channel-writer}
+      - {hygiene: A001}
+      - {hygiene: A004}

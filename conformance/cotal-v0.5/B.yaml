@@ -30,6 +30,8 @@ sentences:
       - {row: SERVE-REPLY}
       - {invariant: C231}
       - {test: compile.TestAppendixB}
+      - {test: compile.TestControlProfiles}
+      - {test: compile.TestHostProfiles}
   - id: "B-004"
     digest: "83515bdff34c"
     must: only
@@ -45,6 +47,7 @@ sentences:
       - {invariant: C132}
       - {invariant: C219}
       - {test: compile.TestAppendixB}
+      - {test: compile.TestGrantsOfParameters}
   - id: "B-005"
     digest: "1b9ccfb85d84"
     must: only
@@ -66,6 +69,7 @@ sentences:
       - {invariant: C314}
       - {test: compile.TestAppendixB}
       - {test: audit.TestShippedContracts}
+      - {test: compile.TestGrantsOfParameters}
   - id: "B-006"
     digest: "312a850f2ecb"
     must: only
@@ -103,6 +107,8 @@ sentences:
       - {invariant: C156}
       - {test: subject.TestJ2}
       - {script: demo}
+      - {test: compile.TestAppendixB}
+      - {test: cotal.TestHistoryConsumer}
       - {invariant: C388}
       - {invariant: C389}
   - id: "B-010"
@@ -114,6 +120,7 @@ sentences:
       - {row: AGENT-DENY-CREATE}
       - {invariant: C155}
       - {script: demo}
+      - {test: compile.TestAppendixB}
   - id: "B-011"
     digest: "8776c58f26b6"
     must: ONLY
@@ -236,6 +243,7 @@ sentences:
       - {test: compile.TestHostProfiles}
       - {test: provision.TestRemovalIsExact}
       - {script: principal}
+      - {test: compile.TestGrantsOfParameters}
   - id: "B-021"
     digest: "1a887346da59"
     must: ONLY
@@ -249,6 +257,8 @@ sentences:
       - {invariant: C406}
       - {test: compile.TestSoleHolders}
       - {script: admin_commands}
+      - {test: compile.TestHostProfiles}
+      - {departure: nothing-serves-reloadcreds}
   - id: "B-022"
     digest: "369f692f6a2c"
     must: ONLY
@@ -263,6 +273,7 @@ sentences:
       - {test: evictor.TestIncompleteScanIsUnknown}
       - {test: evictor.TestEvictPrincipal}
       - {test: evictor.TestClientRefusesAnswers}
+      - {departure: the-evictor-is-its-own-service}
   - id: "B-023"
     digest: "118369b4e5c4"
     must: never
@@ -279,8 +290,8 @@ sentences:
       - {profile: connection-evictor}
       - {test: keydir.TestSystemSeedIsNotKept}
       - {script: mint}
-      - {decision: "docs/design/keys.md#system-credentials"}
-      - {decision: "conformance/departures.md#system-credentials-renew-without-a-restart-appendix-b"}
+      - {test: matrix.TestStatedLifetimes}
+      - {departure: system-credentials-renew-without-a-restart}
   - id: "B-025"
     digest: "07ca6ee21432"
     must: only
@@ -288,6 +299,8 @@ sentences:
     answers:
       - {test: plane.TestExchange}
       - {script: plane_serve}
+      - {departure: credential-files-remain}
+      - {test: plane.TestEachViewGetsItsProfile}
   - id: "B-026"
     digest: "eba62b443d39"
     must: never
@@ -302,6 +315,9 @@ sentences:
       - {row: CHAT-LIVE}
       - {invariant: C120}
       - {script: demo}
+      - {test: compile.TestAppendixB}
+      - {test: cotal.TestChatWithoutServices}
+      - {test: compile.TestSoleHolders}
   - id: "B-028"
     digest: "5e2c69afedc6"
     must: never
@@ -310,5 +326,8 @@ sentences:
       - {test: compile.TestHostProfiles}
       - {test: grantee.TestShippedRowsAreReached}
       - {script: matrix}
+      - {test: compile.TestControlProfiles}
       - {hygiene: A004}
       - {hygiene: A011}
+      - {departure: the-provisioner-reads-its-durables-metadata}
+      - {departure: the-inspector-lists-consumers}

@@ -1,22 +1,29 @@
 # The table of contents of the specification, by which citations are checked; and the decisions where it is open or contradicts itself.
 document: Cotal Wire Specification
 version: "0.5"
+rows: true
 sections:
   - id: "1"
     title: "Scope and terminology"
+    accounted: true
   - id: "2"
     title: "Identity"
+    accounted: true
   - id: "3"
     title: "Subject layout"
     accounted: true
   - id: "4"
     title: "Delivery modes"
+    accounted: true
   - id: "5"
     title: "Envelopes"
+    accounted: true
   - id: "6"
     title: "Presence and discovery"
+    accounted: true
   - id: "7"
     title: "Channels"
+    accounted: true
   - id: "8"
     title: "NATS + JetStream binding"
     accounted: true
@@ -25,12 +32,16 @@ sections:
     accounted: true
   - id: "10"
     title: "Connection and onboarding"
+    accounted: true
   - id: "11"
     title: "Versioning and extensibility"
+    accounted: true
   - id: "12"
     title: "Conformance"
+    accounted: true
   - id: "13"
     title: "Endpoint control surface (v0.4)"
+    accounted: true
   - id: "13.1"
     title: "Lifecycle identity"
     accounted: true
@@ -75,12 +86,16 @@ sections:
     accounted: true
   - id: "14"
     title: "Workflow runs (v0.5)"
+    accounted: true
   - id: "14.1"
     title: "Roles and identity"
+    accounted: true
   - id: "14.2"
     title: "The language and its version"
+    accounted: true
   - id: "14.3"
     title: "The run record"
+    accounted: true
   - id: "14.4"
     title: "The step journal on the wire"
     accounted: true
@@ -92,15 +107,19 @@ sections:
     accounted: true
   - id: "14.7"
     title: "Conformance (workflow runs)"
+    accounted: true
   - id: "A"
     title: "Reference implementation map"
+    accounted: true
   - id: "B"
     title: "Profile ACLs"
     accounted: true
   - id: "C"
     title: "Normative references"
+    accounted: true
   - id: "D"
     title: "Change log"
+    accounted: true
 decisions:
   D1: "what the normative largest credential holds"
   D2: "'*' in the endpoint and command positions"

@@ -11,6 +11,8 @@ type Book struct {
 	Name    string // the name of the contract that implements the specification
 	Outline *Outline
 	Sheets  []*Sheet // in the outline's order
+
+	Departures *Departures
 }
 
 // Sheet lists the normative sentences of one section.
@@ -66,18 +68,24 @@ const (
 	groupDecided
 	groupClient
 	groupStates
+	groupDeparture
+	groupLanguage
+	groupNoPlane
 	groupOpen
 )
 
 // groups names the columns, in order.
 var groups = []struct{ head, means string }{
-	groupData:    {"contract", "a row, grammar, record kind, resource, consumer, invariant, profile or residual of the contract"},
-	groupShown:   {"shown", "a Go test or a script test shows it, on a live broker where the broker decides"},
-	groupChecked: {"checked", "`audit` finds the violation in a credential, or `doctor` in a cluster"},
-	groupDecided: {"decided", "a section of the manual, or a [departure](departures.md), gives the decision and its reason"},
-	groupClient:  {"client", "a duty of a caller, an endpoint or a trusted service at run time: whose, and what"},
-	groupStates:  {"states", "the sentence asserts nothing of its own: a definition, a description, a reason"},
-	groupOpen:    {"open", "nothing answers it yet, or not all of it"},
+	groupData:      {"contract", "a row, grammar, record kind, resource, consumer, invariant, profile or residual of the contract"},
+	groupShown:     {"shown", "a Go test or a script test shows it, on a live broker where the broker decides"},
+	groupChecked:   {"checked", "`audit` finds the violation in a credential, or `doctor` in a cluster"},
+	groupDecided:   {"decided", "the text leaves room, and the manual or a [choice](departures.md) gives the decision and its reason"},
+	groupClient:    {"client", "a duty of a caller, an endpoint or a trusted service at run time: whose, and what"},
+	groupStates:    {"states", "the sentence asserts nothing of its own: a definition, a description, a reason"},
+	groupDeparture: {"departure", "cotalctl does not do what the sentence says, and [says why](departures.md)"},
+	groupLanguage:  {"language", "it needs the workflow language, a separate specification that belongs to a run's driver"},
+	groupNoPlane:   {"needs a plane", "it holds in a space with an authority plane, and is open in one without"},
+	groupOpen:      {"open", "nothing answers it yet, or not all of it"},
 }
 
 // kind is a kind of answer.
@@ -111,5 +119,8 @@ var kinds = map[string]kind{
 	"decision":  {group: groupDecided, label: "decided:"},
 	"client":    {group: groupClient, label: "client:", words: 8},
 	"states":    {group: groupStates, label: "states:", words: 6},
+	"departure": {group: groupDeparture, label: "**departure:**"},
+	"language":  {group: groupLanguage, label: "language:", words: 12},
+	"planeless": {group: groupNoPlane, label: "without a plane:", words: 30},
 	"open":      {group: groupOpen, label: "open:", words: 30, issue: true},
 }

@@ -99,6 +99,7 @@ func TestBrokenFixtures(t *testing.T) {
 		{"script", grants, "script: drift", "script: drifts", `script "drifts" does not exist`},
 		{"check", "docs/doctor/D001.md", "D001", "D002", `check "D001" does not exist`},
 		{"hygiene", "internal/core/audit/checks/codes.go", "A001", "A002", `hygiene "A001" does not exist`},
+		{"departure", keys, "keys-return", "shelves-are-numbered", `departure "shelves-are-numbered" does not exist`},
 		{"decision", grants, "#who-reads", "#who-writes", `decision "docs/design/depot.md#who-writes" does not exist`},
 		{"section of another file", keys, `section: "2.1"`, "section: A", `section "A" stands in 2.1.yaml`},
 		{"section not accounted for", outline, "title: Grants, accounted: true", "title: Grants", `section "A" is not accounted for`},
@@ -241,13 +242,17 @@ func TestPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if err := known.Verify(b); err != nil {
+		t.Fatal(err)
+	}
 	got := string(Page([]*Book{b}, map[string]*Known{"depot": known}))
 	for _, want := range []string{
 		"## depot: Depot Protocol 1\n",
-		"| §2.1 Keys | 4 | 2 | 1 | 1 | 0 | 0 | 1 | 1 |\n| Appendix A: Grants | 2 | 1 | 1 | 0 | 1 | 1 | 0 | 0 |\n" +
-			"| **all** | **6** | **3** | **2** | **1** | **1** | **1** | **1** | **1** |\n",
+		"| §2.1 Keys | 4 | 2 | 1 | 1 | 0 | 0 | 1 | 1 | 0 | 0 | 1 |\n| Appendix A: Grants | 2 | 1 | 1 | 0 | 1 | 1 | 0 | 0 | 0 | 0 | 0 |\n" +
+			"| **all** | **6** | **3** | **2** | **1** | **1** | **1** | **1** | **1** | **0** | **0** | **1** |\n",
 		"| 2.1-001 | MUST | a\\|b &lt;c> \\* | row `KEY-PUT`; invariant `C101` |\n",
-		"| 2.1-002 | never | no reuse | resource `shelf` `deny_delete`; test `depot.TestKeys` |\n",
+		"| 2.1-002 | never | no reuse | resource `shelf` `deny_delete`; test `depot.TestKeys`; " +
+			"**departure:** [Keys return (§2.1)](departures.md#keys-return-21) |\n",
 		"| A-001 | SHALL | the keeper | script `drift`; decided: [Who reads](../docs/design/depot.md#who-reads); consumer `pullD` `filter` |\n",
 		"| A-002 | REQUIRED | others | client: readers compare digests (caller) |\n",
 		"| caller | 1 | 0 | 0 | 1 |\n| endpoint | 0 | 0 | 0 | 0 |\n",
@@ -279,5 +284,22 @@ func TestLoadNeedsAnOutline(t *testing.T) {
 	t.Parallel()
 	if _, err := Load(fstest.MapFS{}, sampleDir); err == nil || errors.As(err, new(problem.Problems)) {
 		t.Errorf("got %v, want a missing file", err)
+	}
+}
+
+func TestRowsWithoutAKeyWord(t *testing.T) {
+	t.Parallel()
+	const text = "1. Scope\n\nField\tType\nid\tstring\nts\tnever empty\n\nA client MUST:\n\nConnect.\nSend only text.\nLeave.\n\nThat is all.\n"
+	sections, err := (&Outline{Rows: true}).Extract(text, []string{"1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, s := range sections[0].Sentences {
+		got = append(got, s.Must+": "+s.Text)
+	}
+	want := []string{"never: never empty", "MUST: A client MUST:", "only: Send only text.", "row: id\tstring", "item: Connect.", "item: Leave."}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
 	}
 }

@@ -21,6 +21,8 @@ type Section struct {
 	Name      string // "13.9", "B"
 	Title     string
 	Sentences []Sentence
+
+	lines []string
 }
 
 var (
@@ -55,6 +57,7 @@ func (o *Outline) Extract(text string, wanted []string) ([]Section, error) {
 		}
 		if current != nil {
 			o.add(current, line)
+			current.lines = append(current.lines, line)
 		}
 	}
 	var out []Section
@@ -62,6 +65,9 @@ func (o *Outline) Extract(text string, wanted []string) ([]Section, error) {
 		s, ok := found[name]
 		if !ok {
 			return nil, fmt.Errorf("the text has no section %s", name)
+		}
+		if o.Rows {
+			s.addRows()
 		}
 		out = append(out, *s)
 	}
@@ -84,6 +90,24 @@ func (o *Outline) add(s *Section, line string) {
 		text := strings.TrimSpace(line[start:end[1]])
 		s.sentence(text, words.FindString(text))
 		start = end[1]
+	}
+}
+
+// addRows appends the rows of tables, and the items of a list that begins with "MUST:", that have no key word. They come last, so that
+// they change no sentence's id.
+func (s *Section) addRows() {
+	var previous, lead string // lead is the last line before the present block
+	for _, line := range s.lines {
+		switch {
+		case line == "" && previous != "":
+			lead = previous
+		case line == "" || keywords.MatchString(line):
+		case strings.Contains(line, "\t") && strings.Contains(previous, "\t"): // the first line is the table's head
+			s.sentence(line, "row")
+		case strings.HasSuffix(lead, "MUST:"):
+			s.sentence(line, "item")
+		}
+		previous = line
 	}
 }
 

@@ -41,7 +41,7 @@ const sampleKeys = `section: "2.1"
 title: Keys
 sentences:
   - {id: "2.1-001", digest: "DIGEST1", must: MUST, words: uniqueness, answers: [{row: KEY-PUT}, {invariant: C101}]}
-  - {id: "2.1-002", digest: "DIGEST2", must: never, words: no reuse, answers: [{resource: shelf, setting: deny_delete}, {test: depot.TestKeys}]}
+  - {id: "2.1-002", digest: "DIGEST2", must: never, words: no reuse, answers: [{resource: shelf, setting: deny_delete}, {test: depot.TestKeys}, {departure: keys-return}]}
   - {id: "2.1-003", digest: "DIGEST3", must: only, words: readers, answers: [{states: a description}]}
   - {id: "2.1-004", digest: "DIGEST4", must: MUST NOT, words: writers, answers: [{open: nobody looks, issue: 4}, {check: D001}, {hygiene: A001}]}
 `
@@ -53,12 +53,20 @@ sentences:
   - {id: "A-002", digest: "DIGEST6", must: REQUIRED, words: others, answers: [{client: readers compare digests, of: caller}]}
 `
 
+const sampleDepartures = `title: Depot
+departures:
+  - {title: Keys return, at: §2.1, basis: measurement, reason: The store fills up.}
+choices:
+  - {title: Shelves are numbered, at: App. A, reason: The text has no names.}
+`
+
 // sample returns the files of the made-up tree with the digests filled in, after one replacement in one file.
 func sample(t *testing.T, file, from, to string) fstest.MapFS {
 	t.Helper()
 	files := map[string]string{
 		"conformance/depot/sections.yaml":     sampleOutline,
 		"conformance/depot/2.1.yaml":          sampleKeys,
+		"conformance/depot/departures.yaml":   sampleDepartures,
 		"conformance/depot/A.yaml":            sampleGrants,
 		"conformance/depot/sentences.lock":    sampleLock(t),
 		"docs/design/depot.md":                "# Depot\n\n## Who reads\n",

@@ -133,7 +133,7 @@ func (k *Known) tree(tree fs.FS) error {
 			return k.grep(tree, file, checkHead, func(m string) { k.add("check", m, file) })
 		case strings.HasPrefix(file, "testdata/script/") && path.Ext(name) == ".txtar":
 			k.add("script", strings.TrimSuffix(name, ".txtar"), file)
-		case path.Ext(name) == ".md" && (path.Dir(file) == "docs" || path.Dir(file) == "docs/design" || strings.HasPrefix(file, "conformance/departures")):
+		case path.Ext(name) == ".md" && (path.Dir(file) == "docs" || path.Dir(file) == "docs/design"):
 			return k.grep(tree, file, subheading, func(m string) { k.add("decision", file+"#"+manual.Anchor(m), m) })
 		}
 		return nil
@@ -151,8 +151,14 @@ func (k *Known) grep(tree fs.FS, file string, re *regexp.Regexp, found func(stri
 	return nil
 }
 
-// Verify reports every answer of the book that names something that does not exist.
+// Verify reports every answer of the book that names something that does not exist. It adds the book's departures and choices to k.
 func (k *Known) Verify(b *Book) error {
+	for _, d := range b.Departures.Differ {
+		k.add("departure", manual.Anchor(d.Title), d.heading())
+	}
+	for _, d := range b.Departures.Choices {
+		k.add("decision", DeparturesPage+"#"+manual.Anchor(d.heading()), d.heading())
+	}
 	var out problem.Problems
 	for _, s := range b.Sheets {
 		for _, e := range s.Entries {

@@ -23,10 +23,10 @@ const maxWords = 120 // in bytes: enough to find a sentence, too little to copy 
 
 var (
 	digestForm = regexp.MustCompile(`^[0-9a-f]{12}$`)
-	wholeMust  = regexp.MustCompile(`^(?:` + advice.String() + `|item (?:\d+|[A-Z]))$`)
+	wholeMust  = regexp.MustCompile(`^(?:` + advice.String() + `|item (?:\d+|[A-Z])|row|item)$`)
 )
 
-// Load reads a book: sections.yaml and one sheet per section that it marks as accounted for. It reports everything that is wrong
+// Load reads a book: sections.yaml, departures.yaml and one sheet per section that it marks as accounted for. It reports everything that is wrong
 // at once.
 func Load(fsys fs.FS, dir string) (*Book, error) {
 	r := &source.Report{}
@@ -35,12 +35,15 @@ func Load(fsys fs.FS, dir string) (*Book, error) {
 		return nil, err
 	}
 	b := &Book{Name: path.Base(dir), Outline: parseOutline(r, path.Join(dir, outlineFile), data)}
+	if b.Departures, err = LoadDepartures(fsys, dir); err != nil {
+		return nil, err
+	}
 	files, err := fs.Glob(fsys, path.Join(dir, "*.yaml"))
 	if err != nil {
 		return nil, err
 	}
 	for _, file := range files {
-		if path.Base(file) == outlineFile {
+		if name := path.Base(file); name == outlineFile || name == departuresFile {
 			continue
 		}
 		data, err := fs.ReadFile(fsys, file)
@@ -82,7 +85,7 @@ func (b *Book) parseSheet(r *source.Report, file string, data []byte) *Sheet {
 	case s.Title != h.Title:
 		m.Get("title").Fail("title", fmt.Sprintf("%q", s.Title), fmt.Sprintf("%q", h.Title), "")
 	}
-	for _, n := range m.Need("sentences").Items() {
+	for _, n := range m.Get("sentences").Items() {
 		s.Entries = append(s.Entries, parseEntry(n, s.Section, len(s.Entries)+1))
 	}
 	return s

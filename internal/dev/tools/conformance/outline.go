@@ -21,6 +21,7 @@ type Outline struct {
 	Companions        []string          // other documents that a citation may begin with; their sections are not checked
 	Markdown          bool              // the text is Markdown, not plain
 	Advice            bool              // SHOULD, RECOMMENDED, MAY and OPTIONAL are key words too
+	Rows              bool              // a table's row, and an item of a list that begins with "MUST:", is an entry even without a key word
 	Items             bool              // an entry is a whole numbered or lettered item of a list, with or without a key word
 }
 
@@ -36,9 +37,10 @@ var (
 )
 
 func parseOutline(r *source.Report, file string, data []byte) *Outline {
-	m := source.Parse(r, file, data).Map("document", "version", "sections", "decisions", "companions", "markdown", "advice", "items")
+	m := source.Parse(r, file, data).Map("document", "version", "sections", "decisions", "companions", "markdown", "advice", "items", "rows")
 	o := &Outline{Document: m.Need("document").Text(), Version: m.Need("version").Text(), Decisions: map[string]string{}}
 	o.Markdown, o.Advice, o.Items = m.Get("markdown").Bool(), m.Get("advice").Bool(), m.Get("items").Bool()
+	o.Rows = m.Get("rows").Bool()
 	for _, n := range m.Get("companions").Items() {
 		o.Companions = append(o.Companions, n.Text())
 	}

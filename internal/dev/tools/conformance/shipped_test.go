@@ -67,6 +67,30 @@ func TestShipped(t *testing.T) {
 	}
 }
 
+// The page of departures is up to date, and has every shipped contract.
+func TestDeparturesPage(t *testing.T) {
+	t.Parallel()
+	all, err := conformance.AllDepartures(os.DirFS(root))
+	if err != nil || len(all) != len(names)+1 { // Cotal v0.3 has no sheets
+		t.Fatalf("got %d contracts, %v", len(all), err)
+	}
+	page, err := os.ReadFile(path.Join(root, conformance.DeparturesPage))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(string(page), string(conformance.RenderDepartures(all))); diff != "" {
+		t.Errorf("run go generate ./internal/dev/tools/conformance\n%s", diff)
+	}
+}
+
+// The page claims all of Cotal v0.5.
+func TestEverySectionOfCotalHasASheet(t *testing.T) {
+	t.Parallel()
+	if b, _ := shipped(t, "cotal-v0.5"); len(b.Sheets) != len(b.Outline.Sections) || !b.Outline.Rows {
+		t.Errorf("%d of %d sections have a sheet; rows count: %t", len(b.Sheets), len(b.Outline.Sections), b.Outline.Rows)
+	}
+}
+
 func holdToLock(t *testing.T, b *conformance.Book) {
 	t.Helper()
 	file := path.Join("conformance", b.Name, conformance.LockFile)

@@ -1,4 +1,4 @@
-// Command gen writes conformance/README.md from the data below conformance, renews the lock of a book, and compares a book with
+// Command gen writes the pages of conformance from the data below conformance, renews the lock of a book, and compares a book with
 // the text of its specification.
 //
 // Exit codes: 0 done, 1 could not run, 2 usage, 3 the data contradicts the tree, the lock or the text.
@@ -94,6 +94,13 @@ func write(root string, relock bool) error {
 				return err
 			}
 		}
+	}
+	departures, err := conformance.AllDepartures(tree)
+	if err == nil {
+		err = os.WriteFile(path.Join(root, conformance.DeparturesPage), conformance.RenderDepartures(departures), 0o644)
+	}
+	if err != nil {
+		return err
 	}
 	return os.WriteFile(path.Join(root, "conformance/README.md"), conformance.Page(all, known), 0o644)
 }

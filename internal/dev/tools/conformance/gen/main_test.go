@@ -61,6 +61,7 @@ func TestRun(t *testing.T) {
 	}
 	for _, tt := range tests { // the order matters: each case uses the files of the previous one
 		put(filepath.Join(dir, "sections.yaml"), outline)
+		put(filepath.Join(dir, "departures.yaml"), "title: Depot\n")
 		put(keys, tt.sheet)
 		var stdout, stderr strings.Builder
 		code := run(append([]string{"-root", root}, tt.args...), &stdout, &stderr)

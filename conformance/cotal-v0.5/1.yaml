@@ -1,0 +1,2 @@
+section: "1"
+title: "Scope and terminology"

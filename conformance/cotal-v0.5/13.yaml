@@ -1,0 +1,2 @@
+section: "13"
+title: "Endpoint control surface (v0.4)"
