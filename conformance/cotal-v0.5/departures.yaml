@@ -36,11 +36,14 @@ departures:
       (`TestLoginOutlastsAMissingServer`). A token lasts 15 minutes by default.
   - title: "The evictor is its own service"
     at: "§13.1"
-    basis: judgment
+    basis: contradiction
     reason: |
-      §13.1 and Appendix B assign eviction to the delivery daemon. Here the profile `evictor` serves it, on the class rail only, so that other
-      delivery instances need no system credential. Its observer may request STATSZ, and sees the stream names of all accounts (`ROSTER-VIEW`). It
-      ignores a request with a stream's headers. That stops only accidents, because a Direct Get can drop them; no untrusted profile has one.
+      Appendix B assigns eviction to the delivery daemon, which §13 makes an ordinary endpoint and §13.9 a singleton. But §13.1 lets a restarted
+      instance serve only after a verified eviction of its predecessor. So the daemon's own restart would wait for a command that nothing serves.
+
+      Here the profile `evictor` serves eviction, on the class rail only, and starts without a takeover. Other delivery instances need no system
+      credential. Its observer may request STATSZ, and sees the stream names of all accounts (`ROSTER-VIEW`). It ignores a request with a stream's
+      headers. That stops only accidents, because a Direct Get can drop them; no untrusted profile has one.
   - title: "Eviction can be narrowed by tags"
     at: "§13.1"
     basis: measurement
@@ -95,15 +98,19 @@ departures:
       revokes their keys in the account. A file is signed before it is recorded, or it could be newer than its revocation.
   - title: "System credentials renew without a restart"
     at: "Appendix B"
-    basis: judgment
+    basis: measurement
     reason: |
-      Appendix B gives the observer's and the evictor's credentials 30 days, and renews them only by a rotation and a restart of the broker.
-      Followed strictly, that means an outage every month. If the month is missed, then from day 31 no user can be revoked and no backup made,
-      while agents keep working.
+      Appendix B gives the observer's and the evictor's credentials 30 days, and renews them only by a rotation of the system account and a
+      restart of the broker. When its server stopped, the plane was fenced as §13.13 demands, and refused a login (`TestLongRestartAndFence`). So
+      the rule means an outage every month. If the month is missed, then from day 31 no user can be revoked and no backup made, while agents keep
+      working.
 
-      cotalctl [renews them](../docs/design/keys.md#renewal) on running servers, with a new signing key each time. Old credentials stay valid
-      until they expire. As Appendix B demands, it stores no seed of that key. It does store a rescue credential for five years, which can only
-      look up and push the system account.
+      A rotation that replaces the account itself also loses data. In one trial, a cluster of three (nats-server 2.15.3) restarted with a new
+      system account, and deleted every replica of a stream within about 30 s. With the same account, it kept the stream.
+
+      cotalctl [renews the credentials](../docs/design/keys.md#renewal) on running servers, with a new signing key each time. Old credentials stay
+      valid until they expire. As Appendix B demands, it stores no seed of that key. It does store a rescue credential for five years, which can
+      only look up and push the system account.
   - title: "The claim works on a cluster"
     at: "§13.13"
     basis: contradiction
@@ -151,10 +158,12 @@ departures:
       be valid at the receipt's `ts`. An expired key can backdate a receipt, but cannot store it.
   - title: "Every effect has a goaleff record"
     at: "§13.7"
-    basis: judgment
+    basis: measurement
     reason: |
-      The specification needs the record only for an action that must not start twice. Here it also says which run has the work. It stores a
-      failed handler's code too, because the fact `eff` has a closed schema and says only `ran`.
+      The specification needs the record only for an action that must not start twice. Other effects have only the fact `eff`, whose closed schema
+      says `ran` and cannot report a failure. With the outcome taken from that fact, a caller saw a failed command as succeeded (`TestSubmit`). A
+      command that was refused for lack of payment got a signed receipt with `ok: true` (`TestReceipts`). So here the record stores a failed
+      handler's code. It also says which run has the work.
   - title: "A retirement does not wait for empty pools"
     at: "§13.1"
     basis: measurement
@@ -188,11 +197,15 @@ departures:
       canonicalizer would permanently reject what an idle one accepts.
   - title: "Sessions have a flow header"
     at: "§13.6"
-    basis: judgment
+    basis: measurement
     reason: |
-      The specification demands order and a bounded window, but has no sequence numbers or confirmations. Frames keep their form, and the header
-      `Cotal-Flow` carries the counts. A message without it is ignored, so other clients must send it. An idle session costs two messages a
-      second.
+      The specification demands order and a bounded window, but has no sequence numbers or confirmations. Without confirmations, the window never
+      reopened and the session stalled (`TestSession`). When the broker's answer to a flush reopened it instead, the sender never saw an overflow.
+      With a window of 4, a reader that paused 1 ms after each frame then got 4 to 20 of 500 frames in three runs. With the header, it got all
+      500.
+
+      Frames keep their form, and the header `Cotal-Flow` carries the counts. A message without it is ignored, so other clients must send it. An
+      idle session costs two messages a second.
   - title: "An append is resent after error 10164"
     at: "§14.4"
     basis: measurement
@@ -224,13 +237,15 @@ departures:
     basis: judgment
     reason: |
       The matrix lets it create and delete durables, but not see which exist. It also gets `CONSUMER.INFO` for them, with literal names, so that a
-      second run can see that nothing must change.
+      plan can show what must change. Provisioning works without that read: the broker accepts a repeated create, and refuses one with other
+      settings.
   - title: "The inspector lists consumers"
     at: "§13.12"
     basis: judgment
     reason: |
       Appendix B gives a profile without a row in the matrix no access to the control surface, and no row lists consumers. The extra profile
-      `inspector` may list and inspect them, but read no message. This is the only way to find an undeclared consumer (residual `META`).
+      `inspector` may list and inspect them, but read no message (residual `META`). It lets the doctor ask each stream's leader. The servers'
+      reports to the system account also show an undeclared consumer (`TestLiveSpaceFaults`).
   - title: "A channel cannot end in a star"
     at: "§3"
     basis: measurement
@@ -279,17 +294,24 @@ departures:
       rows. So it has no goal and no terminal fact.
   - title: "One profile may update protected stores"
     at: "§13.9, §13.12"
-    basis: judgment
+    basis: measurement
     reason: |
-      §13.9 lets no profile update EPC, and §13.12 gives host profiles no grant on the auth store. The profile `replica-scaler` may update both,
-      and the other protected stores, because [adding replicas](../docs/design/keys.md#replicas) needs that (D13). Its credential lasts 60 s.
-      cotalctl changes only the number of replicas, but no permission can stop the holder from weakening a store.
+      §13.9 lets no profile update EPC, and §13.12 gives host profiles no grant on the auth store. Without an update, a store cannot gain replicas
+      in place. In one trial on a cluster of three (nats-server 2.15.3), a second create with three replicas was refused (error 10058). When the
+      server with the only replica stopped, reads and writes failed. After an update to three replicas, both worked without that server.
+
+      So the profile `replica-scaler` may update all protected stores, to [add replicas](../docs/design/keys.md#replicas) (D13). Its credential
+      lasts 60 s. cotalctl changes only the number of replicas, but no permission can stop the holder from weakening a store.
   - title: "A move deletes the old streams"
     at: "§13.12"
     basis: judgment
     reason: |
-      §13.12 lets no principal delete a protected stream. After a move, cotalctl deletes the source's copy, because the space continues at the
-      target. A second run of an interrupted restore also deletes the streams that the first did not finish, and restores them again.
+      §13.12 lets no principal delete a protected stream. After a move, cotalctl deletes the source's copy if the operator asks for that, or moves
+      the space back. The copy could otherwise stay, but the space continues at the target.
+
+      A second run of an interrupted restore also deletes the streams that the first did not finish, and restores them again. That delete is
+      necessary. In one trial, an interrupted restore left 95 of 200 messages, and the server refused another (error 10130) until the stream was
+      deleted.
   - title: "The owner local is accepted"
     at: "§2, §12"
     basis: contradiction
@@ -342,10 +364,14 @@ departures:
       another implementation.
   - title: "The commit service writes leases and settles timers"
     at: "§13.9"
-    basis: judgment
+    basis: contradiction
     reason: |
-      The text sends a lease through a record writer, and gives the handler of a timer no read of the records. Here the commit service
-      does both jobs, with its own grants. It must read a lease and write it conditionally in one step, which a record writer does not offer.
+      §13.9 has the handler of a timer settle it by a compare-and-set on its status. Under "Read service", a read that guards such a write must
+      come from the leader. But "Mediated reads" denies that handler `STREAM.MSG.GET` on the records. Here the commit service settles timers,
+      because it has that read.
+
+      The row for issuing a lease sends it through a record writer, but the row for claims gives the `lease` keys to the commit path. cotalctl
+      follows the second, so that one service reads a lease and writes it conditionally.
 choices:
   - title: "An obligation has no horizon"
     at: "§13.9"
