@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
@@ -76,7 +77,10 @@ func (c *Conn) request(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
 	}()
 	reply, err := c.send(ctx, msg)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return nil, fmt.Errorf("%s: no answer in time: %w", msg.Subject, err)
+		if err = fmt.Errorf("%s: no answer in time: %w", msg.Subject, err); c.nc.ConnectedClusterName() != "" {
+			err = exit.WithHint(err, hintElection)
+		}
+		return nil, err
 	}
 	if cause := context.Cause(ctx); err != nil && cause != nil {
 		return nil, fmt.Errorf("%s: %w", msg.Subject, cause)

@@ -3,14 +3,17 @@
 package provision
 
 import (
+	"fmt"
 	"net"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
@@ -46,5 +49,21 @@ func TestLostStreamInfoIsSentAgain(t *testing.T) {
 	err = c.api(t.Context(), "STREAM.INFO.none", nil, nil)
 	if c.Close(); jsapi.CodeOf(err) != jsapi.CodeNoStream || !dialer.dropped {
 		t.Errorf("got %v, dropped %t; want stream not found after a dropped request", err, dialer.dropped)
+	}
+}
+
+// The first server of a cluster cannot elect a leader alone. For 10 s it drops requests, and then it refuses them.
+func TestNoLeaderIsExplained(t *testing.T) {
+	t.Parallel()
+	s := natstest.Start(t, func(o *server.Options) {
+		port := natstest.FreePorts(t, 1)[0]
+		o.Cluster = server.ClusterOpts{Name: "test", Host: "127.0.0.1", Port: port}
+		o.Routes = server.RoutesFromStr(fmt.Sprint("nats://127.0.0.1:", port))
+	})
+	c, err := Dial(s.URL(), s.User(t, jwt.Permissions{}).Option(), nats.Timeout(5*time.Second))
+	natstest.OK(t, err)
+	defer c.Close()
+	if err := c.api(t.Context(), "STREAM.INFO.none", nil, nil); exit.HintOf(err) != hintElection {
+		t.Errorf("got %v with the hint %q, want the hint about an election", err, exit.HintOf(err))
 	}
 }

@@ -51,6 +51,7 @@ var remedies = map[int]string{
 	jsapi.CodeMostConsumers: hintConsumers,
 	jsapi.CodeNoPeers:       "the cluster needs as many servers with JetStream, and with room, as there are replicas: add one, or ask for fewer with --replicas",
 	jsapi.CodeNoCluster:     "more than one replica needs a cluster: name its servers with --server, or ask for --replicas 1",
+	jsapi.CodeUnavailable:   hintElection,
 }
 
 const (
@@ -58,6 +59,7 @@ const (
 	hintTooOld    = "the server is too old for this setting: upgrade it, or remove the setting from the contract; see cotalctl explain D010"
 	hintLimits    = "raise it in the limits of the server's jetstream block, or ask for less in the contract; see cotalctl explain D008"
 	hintConsumers = "cotalctl provision space NAME brings the account's limit up to date; where the stream has one of its own, raise its max_consumers in the contract"
+	hintElection  = "JetStream may have no leader yet: an election needs most of the servers, and can take 20 s; run it again, or raise --timeout"
 )
 
 // Hint says what to do next, or returns "" if no remedy is known.

@@ -20,6 +20,7 @@ func TestHints(t *testing.T) {
 		server.JSInsufficientResourcesErr:      "max_ha_assets",
 		server.JSMemoryResourcesExceededErr:    "max_memory_store",
 		server.JSStorageResourcesExceededErr:   "free space",
+		server.JSClusterNotAvailErr:            "no leader yet",
 		server.JSClusterNoPeersErrF:            "as many servers",
 		server.JSStreamReplicasNotSupportedErr: "needs a cluster",
 		server.JSStreamNotFoundErr:             "",
