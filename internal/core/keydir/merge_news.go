@@ -13,6 +13,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 )
 
+// CheckSigned fails if a JWT in held is not for the account, or if this directory's operator has not signed it.
+func (d *Dir) CheckSigned(a *Account, held []string) error {
+	_, err := d.news(AccountSpec{Held: held}, a)
+	return err
+}
+
 // news returns the account JWTs on the servers that other programs wrote and that are not merged yet, the newest last.
 func (d *Dir) news(s AccountSpec, old *Account) ([]*Account, error) {
 	var out []*Account
@@ -25,7 +31,9 @@ func (d *Dir) news(s AccountSpec, old *Account) ([]*Account, error) {
 			err = fmt.Errorf("it is for account %s, not %s", c.Subject, old.Public)
 		}
 		if err != nil {
-			return nil, exit.WithHint(fmt.Errorf("account %s: a JWT that the servers hold: %w", old.Name, err), "see what cotalctl doctor says of that account")
+			return nil, exit.WithHint(fmt.Errorf("account %s: a JWT that the servers hold: %w", old.Name, err),
+				"after rotate operator, use the directory that ran it, and restart the servers on the output of its broker config; "+
+					"otherwise see what cotalctl doctor says of that account")
 		}
 		if old.isNews(token) {
 			out = append(out, &Account{JWT: token, Claims: c})

@@ -112,11 +112,14 @@ func (i *importer) settleCredentials() error {
 }
 
 // checkCurrent fails with [keydir.ErrStale] if another copy of the directory has changed one of the space's accounts.
-func (s *Space) checkCurrent() error {
+func (s *Space) checkCurrent() error { return s.checkHeld(s.dir.CheckCurrent) }
+
+// checkHeld runs a check on each account of the space and the servers' JWTs of it.
+func (s *Space) checkHeld(check func(a *keydir.Account, held []string) error) error {
 	for _, name := range s.topology.Accounts {
 		a, held, err := s.withHeld(name)
 		if err == nil {
-			err = s.dir.CheckCurrent(a, held)
+			err = check(a, held)
 		}
 		if err != nil {
 			return err
@@ -140,6 +143,9 @@ func (s *Space) withHeld(name string) (*keydir.Account, []string, error) {
 func (s *Space) Adopt() (*Change, error) {
 	if !s.provisioned() {
 		return nil, exit.Usage(fmt.Errorf("there is no space %s to adopt", s.name), "leave --adopt out")
+	}
+	if err := s.checkHeld(s.dir.CheckSigned); err != nil { // checkCurrent ignores the revisions of another operator
+		return nil, err
 	}
 	if err := s.checkCurrent(); !errors.Is(err, keydir.ErrStale) {
 		return s.newChange(newPlan(s.name), func() error { return nil }), err
