@@ -151,6 +151,34 @@ func judgeUsable(j *judging) []Result {
 		})
 	for _, c := range j.accounts() {
 		out = append(out, j.connectionLimit(c)...)
+		out = append(out, j.storageLimits(c)...)
+	}
+	return out
+}
+
+// storageLimits reports an account that uses 90 % of its disk or memory. A server refuses the message that would exceed the limit, so a
+// full account stays just below it. It therefore fails as soon as a message of max_payload no longer fits.
+func (j *judging) storageLimits(c *accountCase) (out []Result) {
+	if c.absent || c.want == nil {
+		return nil
+	}
+	used, largest := map[string]int64{}, int64(0)
+	for _, m := range j.usable() {
+		if z, _ := c.Streams.good(m.ID); z != nil && z.Account == c.Key {
+			used["disk"], used["memory"] = max(used["disk"], clamp(z.Store)), max(used["memory"], clamp(z.Memory))
+			largest += int64(m.varz.MaxPayload) // each replica counts
+		}
+	}
+	for _, kind := range []string{"disk", "memory"} {
+		most := c.want.Limits[kind]
+		if left := most - used[kind]; most > 0 && left <= most/10 {
+			r := Result{Object: c.object(), Status: Pass, Got: fmt.Sprintf("%s: %s of %s in use", kind, size(used[kind]), size(most)),
+				Want: "room for a message of max_payload", Hint: "raise the account's limit, or purge or shrink its streams"}
+			if left < largest {
+				r.Status = Fail
+			}
+			out = append(out, r)
+		}
 	}
 	return out
 }

@@ -14,6 +14,10 @@ type Jsz struct {
 	Disabled bool     `json:"disabled"` // JetStream is off on the server
 	Account  string   `json:"account"`  // public key, or "" where the server holds nothing of the account
 	Streams  []Stream `json:"streams"`  // sorted by name
+
+	// The bytes that the account uses on all servers, as far as this server has heard.
+	Store  uint64 `json:"store,omitempty"`
+	Memory uint64 `json:"memory,omitempty"`
 }
 
 // Stream is one copy of a stream.
@@ -77,6 +81,8 @@ type jszData struct {
 	Disabled bool   `json:"disabled"`
 	Accounts []struct {
 		ID      string       `json:"id"`
+		Store   uint64       `json:"storage"`
+		Memory  uint64       `json:"memory"`
 		Streams []streamData `json:"stream_detail"`
 	} `json:"account_details"`
 }
@@ -146,7 +152,7 @@ func (z *Jsz) decode(s Server, data []byte) string {
 	}
 	*z = Jsz{Disabled: d.Disabled, Streams: []Stream{}}
 	for _, a := range d.Accounts {
-		z.Account = a.ID
+		z.Account, z.Store, z.Memory = a.ID, a.Store, a.Memory
 		for _, st := range a.Streams {
 			z.Streams = append(z.Streams, st.read())
 		}

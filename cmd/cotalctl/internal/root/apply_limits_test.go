@@ -70,6 +70,39 @@ func TestAccountLimitsAreEnforced(t *testing.T) {
 	}
 }
 
+// The doctor fails while the server refuses the account's messages, and apply can still raise the limit.
+func TestDoctorSeesAFullAccount(t *testing.T) {
+	t.Parallel()
+	for limit, storage := range map[string]nats.StorageType{"disk": nats.FileStorage, "memory": nats.MemoryStorage} {
+		t.Run(limit, func(t *testing.T) {
+			t.Parallel()
+			p := newPolicyDir(t)
+			policy := func(size string) string {
+				return strings.Replace(withLimits(limit+": "+size), "subjects: s", "subjects: s, storage: "+strings.ToLower(storage.String()), 1)
+			}
+			p.apply(0, policy("1MiB"), "--yes")
+			visit(t, p.dir, func(_ *keydir.Dir, url string) {
+				p.apply(0, policy("1MiB"), "--yes") // creates a stream in memory again
+				js := must.Get(connectWith(t, url, p.handOut("ops.a.creds")).JetStream(nats.MaxWait(patience)))
+				for _, step := range []struct {
+					size           string
+					messages, code int
+				}{{"1MiB", 32, 0}, {"1MiB", 32, 3}, {"512KiB", 1, 3}, {"2MiB", 1, 0}} {
+					p.apply(0, policy(step.size), "--yes")
+					var refusal error
+					for range step.messages {
+						_, refusal = js.Publish("s", make([]byte, 16<<10))
+					}
+					out, _ := command(t, step.code, "doctor", "--dir", p.dir, "--timeout", patience.String())
+					if strings.Contains(out, "FAIL D026") != (refusal != nil) {
+						t.Errorf("%+v: the server answers %v, but the doctor says:\n%s", step, refusal, out)
+					}
+				}
+			})
+		})
+	}
+}
+
 func TestApplyAtTheLimitOfConnections(t *testing.T) {
 	t.Parallel()
 	p := newPolicyDir(t)
