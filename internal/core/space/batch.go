@@ -2,8 +2,10 @@ package space
 
 import (
 	"fmt"
+	"path/filepath"
 	"sync"
 
+	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -115,6 +117,10 @@ func (e *Env) load(f Choice, rec Record) (*contract.Contract, *contract.Topology
 		return f.Load(rec)
 	}
 	key := [3]string{fmt.Sprint(f), rec.Contract + "\n" + rec.Name, rec.Topology}
+	if rec.applied() { // apply may replace the policy between two lines
+		text, _ := source.ReadFile(filepath.Join(rec.Dir, rec.Contract)) // Load reports the error
+		key[1] += "\n" + string(text)
+	}
 	l, err := e.batch.contracts.get(key, func() (l loaded, err error) {
 		l.contract, l.topology, err = f.Load(rec)
 		return l, err

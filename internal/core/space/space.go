@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"reflect"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -15,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -128,34 +130,48 @@ func Prepare(env *Env, req Request) (*Space, error) {
 	if err != nil {
 		return nil, err
 	}
-	if recorded.applied() && req.Contract != "" {
-		return nil, exit.Refused(fmt.Errorf("space %s is managed by cotalctl apply", req.Name), "change it with cotalctl apply FILE")
-	}
-	if recorded, err = inCopy(recorded); err != nil {
-		return nil, err
-	}
-	if s.contract, s.topology, err = env.load(req.Choice, recorded); err != nil {
-		return nil, err
-	}
-	if err := errors.Join(CheckName(s.contract, req.Name), s.requireRole(contract.RoleProvision)); err != nil {
-		return nil, err
-	}
-	s.was = recorded.Contract
-	if s.info, err = s.record(recorded); err != nil {
+	if err := s.resolve(recorded); err != nil { // a wrong request must not make a directory
 		return nil, err
 	}
 	if err := s.checkDirMade(); err != nil {
 		return nil, err
 	}
-	if err := s.prepare(); err != nil {
+	if err := s.prepare(recorded); err != nil {
 		s.Close()
 		return nil, err
 	}
 	return s, nil
 }
 
-func (s *Space) prepare() error {
+// resolve loads the contract, and merges the request into the space's record.
+func (s *Space) resolve(recorded Record) (err error) {
+	if recorded.applied() && s.req.Contract != "" {
+		return exit.Refused(fmt.Errorf("space %s is managed by cotalctl apply", s.name), "change it with cotalctl apply FILE")
+	}
+	if recorded, err = inCopy(recorded); err != nil {
+		return err
+	}
+	if s.contract, s.topology, err = s.env.load(s.req.Choice, recorded); err != nil {
+		return err
+	}
+	if err := errors.Join(CheckName(s.contract, s.name), s.requireRole(contract.RoleProvision)); err != nil {
+		return err
+	}
+	s.was = recorded.Contract
+	s.info, err = s.record(recorded)
+	return err
+}
+
+// prepare locks the directory and connects. Another command may have changed the record, or the applied policy, since before was read.
+func (s *Space) prepare(before Record) error {
 	if err := s.openDir(); err != nil {
+		return err
+	}
+	recorded, err := Recorded(s.req.Dir, s.name)
+	if err == nil && (recorded.applied() || !reflect.DeepEqual(recorded, before)) {
+		err = s.resolve(recorded)
+	}
+	if err != nil {
 		return err
 	}
 	if s.dir == nil {
@@ -177,25 +193,28 @@ func Open(env *Env, req Request) (*Space, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Space{env: env, req: req, name: rec.Space, dir: d, info: rec.SpaceInfo}
-	s.contract, s.topology, err = env.load(req.Choice, rec)
-	if err != nil && req.Unread {
-		err = s.useWithoutContract(err)
-	}
-	if err != nil {
-		return nil, err
-	}
+	s := &Space{env: env, req: req, name: rec.Space, dir: d}
 	if err := s.lock(); err != nil {
 		return nil, err
 	}
-	if err = s.start(); err == nil {
-		err = s.checkFitness()
-	}
-	if err != nil {
+	if err := target.InTurn(s.loadRecorded, s.start, s.checkFitness); err != nil {
 		s.Close()
 		return nil, err
 	}
 	return s, nil
+}
+
+// loadRecorded reads the space's record and its contract. It needs the lock: the accounts are rebuilt from both, so an earlier reading
+// would undo the changes of a command that had the lock meanwhile.
+func (s *Space) loadRecorded() (err error) {
+	if s.info, err = s.dir.Space(s.name); err != nil {
+		return err
+	}
+	s.contract, s.topology, err = s.env.load(s.req.Choice, Record{s.info, s.req.Dir, s.name})
+	if err != nil && s.req.Unread {
+		return s.useWithoutContract(err)
+	}
+	return err
 }
 
 func (s *Space) openDir() error {
