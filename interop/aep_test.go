@@ -11,7 +11,7 @@ import (
 
 // checkAEP serves an AEP space on a running server. It tests conditional appends by hooks, reading a batch back, and a replay of both.
 func checkAEP(t *testing.T, p *product, server string) {
-	p.must(t, "provision", "space", "agents", "--contract", "aep-0.1", "--server", server, "--servers", "1")
+	p.must(t, "provision", "space", "agents", "--contract", "aep-0.1", "--max-bytes", "32MiB", "--server", server, "--servers", "1")
 	serve := p.command(t.Context(), "aep", "serve", "--dir", p.dir, "--space", "agents", "--server", server, "--listen", "127.0.0.1:-1")
 	var log strings.Builder
 	serve.Stderr = &log

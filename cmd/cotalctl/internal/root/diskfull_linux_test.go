@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -128,4 +129,14 @@ func TestFullDiskEndsUp(t *testing.T) {
 	s.ends(s.start("cotalctl history --creds alice.creds team"), 0, "#team alice: before\n#team alice: after")
 	s.ok(up.Process.Signal(syscall.SIGTERM))
 	s.ends(up, 0, "")
+}
+
+// A broker reserves the full size of the event log, and the demo has no flag for it.
+func TestAEPDemoOnASmallDisk(t *testing.T) {
+	t.Parallel()
+	demo := exec.CommandContext(t.Context(), "cotalctl", "aep", "demo")
+	demo.Env = append(os.Environ(), "TMPDIR="+smallDisk(t, 256<<10))
+	if out, err := demo.CombinedOutput(); err != nil {
+		t.Errorf("%v:\n%s", err, out)
+	}
 }

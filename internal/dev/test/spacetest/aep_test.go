@@ -31,6 +31,7 @@ func newAEP(t *testing.T, servers int) aepSpace {
 	if err != nil {
 		t.Fatal(err)
 	}
+	c.Resources["EVENTS"].Config["max_bytes"] = int64(32 << 20) // a server reserves it on the disk
 	return aepSpace{spacetest.New(t, c, "single", servers)}
 }
 

@@ -60,6 +60,9 @@ func New(t testing.TB, o Options) *Space {
 	s := &Space{t: t, Dir: filepath.Join(folder, ".cotal"), Context: life, port: -1,
 		Env: &space.Env{Context: life, Now: time.Now, Rand: rand.Reader, Notes: io.Discard}}
 	s.Request = space.Request{Dir: s.Dir, Name: o.Name, Timeout: Patience, Settings: o.Settings, Choice: space.Choice{Contract: o.Contract, Topology: o.Topology}}
+	if o.Contract == "aep-0.1" {
+		s.Request.Limits.MaxBytes = 1 << 30 // the contract's 8 GiB would need 11 GiB of free disk
+	}
 	s.startServers(cmp.Or(o.Servers, 1), o.Processes, folder)
 	s.Request.Server = s.URL
 	s.Resident = natstest.Must(space.Reside(s.Env, s.Request))(s.t)

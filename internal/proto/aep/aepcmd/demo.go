@@ -31,6 +31,7 @@ func (c *aepDemoCmd) Run(a *app.App) error {
 	start := func(logins, dir, broker string) (demo.Instance, error) {
 		cmd := &AEPServeCmd{Logins: logins, DirFlag: flags.DirFlag{Dir: dir}, Listen: "127.0.0.1:-1", Broker: broker}
 		cmd.HookCapture = []string{"redacted"}
+		cmd.MaxBytes = smallestLog // the broker reserves the log's full size on the disk
 		return cmd.start(a, &serve.Process{Buffer: log, Probes: &daemon.ProbeListener{}})
 	}
 	doc, err := demo.RunAEP(a.Env(), a.Stdout, start, c.Page)

@@ -95,13 +95,16 @@ func (s *setup) findSpace() error {
 	return nil
 }
 
+// smallestLog is the least that the event log keeps unless the user says otherwise, in bytes.
+const smallestLog = 32 << 20
+
 // provision creates or completes the space. If the disk is too small on the first start, it retries with a smaller event log. Later starts
 // never shrink the log, which could drop events.
 func (s *setup) provision(server string) error {
 	request := space.Request{Dir: s.Dir, Name: s.name, Server: server, Timeout: serve.Wait, Limits: s.Limits(),
 		Choice: space.Choice{Default: aepd.Contract}}
 	err := serve.ProvisionQuietly(s.App, request)
-	for size := int64(2 << 30); provision.NoRoom(err) && s.MaxBytes == 0 && s.lacksLogins() && size >= 32<<20; size /= 4 {
+	for size := int64(2 << 30); provision.NoRoom(err) && s.MaxBytes == 0 && s.lacksLogins() && size >= smallestLog; size /= 4 {
 		request.Limits.MaxBytes = size
 		if err = serve.ProvisionQuietly(s.App, request); err == nil {
 			fmt.Fprintf(s.App.Stderr, "cotalctl: the disk is small, so the log keeps %dMiB of events; --max-bytes changes that\n", size>>20)
