@@ -157,7 +157,7 @@ func judgeUsable(j *judging) []Result {
 }
 
 // storageLimits reports an account that uses 90 % of its disk or memory. A server refuses the message that would exceed the limit, so a
-// full account stays just below it. It therefore fails as soon as a message of max_payload no longer fits.
+// full account stays just below it. It therefore fails from 98 %, if a message of max_payload no longer fits.
 func (j *judging) storageLimits(c *accountCase) (out []Result) {
 	if c.absent || c.want == nil {
 		return nil
@@ -174,7 +174,7 @@ func (j *judging) storageLimits(c *accountCase) (out []Result) {
 		if left := most - used[kind]; most > 0 && left <= most/10 {
 			r := Result{Object: c.object(), Status: Pass, Got: fmt.Sprintf("%s: %s of %s in use", kind, size(used[kind]), size(most)),
 				Want: "room for a message of max_payload", Hint: "raise the account's limit, or purge or shrink its streams"}
-			if left < largest {
+			if left < largest && left <= most/50 {
 				r.Status = Fail
 			}
 			out = append(out, r)

@@ -87,7 +87,7 @@ func TestDoctorSeesAFullAccount(t *testing.T) {
 				for _, step := range []struct {
 					size           string
 					messages, code int
-				}{{"1MiB", 32, 0}, {"1MiB", 32, 3}, {"512KiB", 1, 3}, {"2MiB", 1, 0}} {
+				}{{"1MiB", 32, 0}, {"1MiB", 29, 0}, {"1MiB", 3, 3}, {"512KiB", 1, 3}, {"2MiB", 1, 0}} {
 					p.apply(0, policy(step.size), "--yes")
 					var refusal error
 					for range step.messages {
