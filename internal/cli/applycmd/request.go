@@ -83,6 +83,7 @@ func (c *ApplyCmd) load(a *app.App, into target.Target) (req target.Request, err
 		if file, err = c.keptFile(a, into.Home()); err != nil {
 			return req, err
 		}
+		req.Kept = file
 	}
 	if req.Policy, req.Text, err = readPolicy(a, file); err != nil {
 		return req, err

@@ -54,8 +54,7 @@ func (d *Dir) IssuedComplete(space string) (bool, error) {
 
 func issuedRel(space string) string { return filepath.Join("issued", space) }
 
-// RecordIssued stores a record of each credential and deletes the expired records. It needs no lock, because each record has its own
-// file. Minting therefore never waits for another command.
+// RecordIssued stores a record of each credential and deletes the expired records. It needs no lock, because each record has its own file.
 func (d *Dir) RecordIssued(space string, now time.Time, all ...Issued) error {
 	if err := checkName("space", space); err != nil {
 		return err

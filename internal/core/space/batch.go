@@ -2,10 +2,8 @@ package space
 
 import (
 	"fmt"
-	"path/filepath"
 	"sync"
 
-	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -16,7 +14,7 @@ import (
 // concurrently.
 type Batch struct {
 	env       Env
-	contracts *memo[[3]string, loaded]
+	contracts *memo[[4]string, loaded]
 	fitness   *memo[[2]any, *Fitness] // keyed by contract and topology
 
 	editing sync.Mutex // unlike the directory's lock, this one has no timeout
@@ -42,7 +40,7 @@ func NewBatch(env *Env) *Batch {
 
 // Forget drops the cached contracts and doctor results. No command of the batch may be running.
 func (b *Batch) Forget() {
-	b.contracts, b.fitness = &memo[[3]string, loaded]{}, &memo[[2]any, *Fitness]{}
+	b.contracts, b.fitness = &memo[[4]string, loaded]{}, &memo[[2]any, *Fitness]{}
 }
 
 // Rest stops the embedded broker and unlocks the directory. No command of the batch may be running. The batch stays usable.
@@ -116,11 +114,7 @@ func (e *Env) load(f Choice, rec Record) (*contract.Contract, *contract.Topology
 	if e.batch == nil {
 		return f.Load(rec)
 	}
-	key := [3]string{fmt.Sprint(f), rec.Contract + "\n" + rec.Name, rec.Topology}
-	if rec.applied() { // apply may replace the policy between two lines
-		text, _ := source.ReadFile(filepath.Join(rec.Dir, rec.Contract)) // Load reports the error
-		key[1] += "\n" + string(text)
-	}
+	key := [4]string{fmt.Sprint(f), rec.Contract + "\n" + rec.Name, rec.Topology, f.digest(rec)} // the files may change between two lines
 	l, err := e.batch.contracts.get(key, func() (l loaded, err error) {
 		l.contract, l.topology, err = f.Load(rec)
 		return l, err

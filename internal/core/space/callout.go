@@ -48,8 +48,8 @@ func (t Target) PlanCallout(req calloutsetup.Request) (calloutsetup.Rollout, err
 // Plan implements calloutsetup.Rollout.
 func (r *calloutRollout) Plan() *calloutsetup.Plan { return r.plan }
 
-// check compares the rules with the space, and rereads the space's record now that the directory is locked.
-func (r *calloutRollout) check() (err error) {
+// check compares the rules with the space.
+func (r *calloutRollout) check() error {
 	if r.want.Policy.Name != r.contract.Name || r.want.Topology.Name != r.topology.Name {
 		return exit.Refused(fmt.Errorf("space %s has contract %s in topology %s, but the rules use %s in %s", r.name,
 			r.contract.Name, r.topology.Name, r.want.Policy.Name, r.want.Topology.Name), "name those of the space with --contract and --topology")
@@ -58,9 +58,6 @@ func (r *calloutRollout) check() (err error) {
 		if !slices.Contains(r.topology.Accounts, name) {
 			return exit.Refused(fmt.Errorf("space %s has no account %s yet", r.name, name), "apply the policy first")
 		}
-	}
-	if r.info, err = r.dir.Space(r.name); err != nil {
-		return err
 	}
 	r.info.Callout = true
 	return r.checkCalloutName()

@@ -2,8 +2,11 @@ package space
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -20,6 +23,25 @@ type Choice struct {
 	Contract string // an embedded name, a policy file or a directory
 	Topology string
 	Default  string // contract to use if neither Contract nor the record names one
+}
+
+// digest identifies the files from which [Choice.Load] reads the contract, without the base of an overlay. It ignores those that cannot be
+// read, because Load reports them.
+func (f Choice) digest(rec Record) string {
+	path := cmp.Or(f.Contract, rec.Contract, f.Default)
+	if slices.Contains(matrix.EmbeddedNames(), path) {
+		return path
+	} else if f.Contract == "" && rec.applied() {
+		path = filepath.Join(rec.Dir, path)
+	}
+	parts, _ := fs.Glob(os.DirFS(path), "*.yaml") // the patterns are valid, and match nothing below a file
+	profiles, _ := fs.Glob(os.DirFS(path), "profiles/*.yaml")
+	sum := sha256.New()
+	for _, name := range slices.Concat([]string{"."}, parts, profiles) {
+		text, _ := source.ReadFile(filepath.Join(path, name)) // it leaves a pipe unread
+		fmt.Fprintf(sum, "%q %d %s", name, len(text), text)
+	}
+	return string(sum.Sum(nil))
 }
 
 // LoadContract loads an embedded contract by name, a policy file, or a contract directory.

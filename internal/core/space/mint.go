@@ -73,6 +73,8 @@ type minting struct {
 	profile  *contract.Profile
 	given    *compile.Input // the parameters, once read
 
+	policyDigest string // of the applied policy, from before it was loaded; "" for any other contract
+
 	key       string          // taken from KeyFile or User
 	seed      []byte          // the seed of key, if known
 	earlier   *jwt.UserClaims // the JWT in KeyFile; nil for a seed file
@@ -101,6 +103,9 @@ func openMinting(env *Env, dir, space string) (m *minting, err error) {
 		return nil, err
 	}
 	env.WarnCopied(m.dir, m.record.Space)
+	if m.record.applied() {
+		m.policyDigest = Choice{}.digest(m.record)
+	}
 	m.contract, m.topology, err = env.load(Choice{}, m.record)
 	return m, err
 }
@@ -270,10 +275,12 @@ func (m *minting) putOnRecord(all ...*Minted) error {
 	for _, one := range all {
 		logged, records = append(logged, one.logged...), append(records, one.record)
 	}
-	if err := m.dir.AppendLog(m.record.Space, m.env.Now(), logged...); err != nil {
-		return err
-	}
-	if err := m.dir.RecordIssued(m.record.Space, m.env.Now(), records...); err != nil {
+	if err := m.rechecked(all, func() error {
+		if err := m.dir.AppendLog(m.record.Space, m.env.Now(), logged...); err != nil {
+			return err
+		}
+		return m.dir.RecordIssued(m.record.Space, m.env.Now(), records...)
+	}); err != nil {
 		return err
 	}
 	return effect.Before(m.env.Context)

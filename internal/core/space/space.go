@@ -130,13 +130,14 @@ func Prepare(env *Env, req Request) (*Space, error) {
 	if err != nil {
 		return nil, err
 	}
+	digest := req.digest(recorded)
 	if err := s.resolve(recorded); err != nil { // a wrong request must not make a directory
 		return nil, err
 	}
 	if err := s.checkDirMade(); err != nil {
 		return nil, err
 	}
-	if err := s.prepare(recorded); err != nil {
+	if err := s.prepare(recorded, digest); err != nil {
 		s.Close()
 		return nil, err
 	}
@@ -162,13 +163,13 @@ func (s *Space) resolve(recorded Record) (err error) {
 	return err
 }
 
-// prepare locks the directory and connects. Another command may have changed the record, or the applied policy, since before was read.
-func (s *Space) prepare(before Record) error {
+// prepare locks the directory and connects. Another command may have changed the record or the contract since they were read.
+func (s *Space) prepare(before Record, digest string) error {
 	if err := s.openDir(); err != nil {
 		return err
 	}
 	recorded, err := Recorded(s.req.Dir, s.name)
-	if err == nil && (recorded.applied() || !reflect.DeepEqual(recorded, before)) {
+	if err == nil && (!reflect.DeepEqual(recorded, before) || s.req.digest(recorded) != digest) {
 		err = s.resolve(recorded)
 	}
 	if err != nil {

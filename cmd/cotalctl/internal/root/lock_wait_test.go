@@ -6,13 +6,17 @@ import (
 	"context"
 	"crypto/rand"
 	"io"
+	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/alecthomas/kong"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
@@ -79,4 +83,92 @@ func TestWaitingCommandKeepsTheNewRecord(t *testing.T) {
 	if diff := cmp.Diff(keydir.Limits{MaxBytes: 64 << 20}, must.Get(space.Recorded(dir, "main")).Limits); diff != "" {
 		t.Error(diff)
 	}
+}
+
+// pause is a piece of input during which another command runs.
+type pause func()
+
+func (p pause) Read([]byte) (int, error) {
+	p()
+	return 0, io.EOF
+}
+
+// mint reads the policy and the revocations before its parameters.
+func TestOvertakenMint(t *testing.T) {
+	t.Parallel()
+	// No template can express this queue, so the credentials carry their permissions.
+	const wide = `profiles: {q: {publish: [kept, dropped], subscribe: {subject: "j.{u}", queue: w}}}`
+	for name, c := range map[string]struct {
+		other func(p policyDir, held string)
+		code  int
+		says  string
+	}{
+		"same policy": {func(p policyDir, _ string) { p.apply(0, wide, "--yes") }, 0, ""},
+		"narrowed":    {func(p policyDir, _ string) { p.apply(0, strings.Replace(wide, ", dropped", "", 1), "--yes") }, 3, "was applied while"},
+		"revoked": {func(p policyDir, held string) {
+			command(p, 0, "revoke", held, "--dir", p.dir, "--timeout", patience.String())
+		}, 3, "is revoked"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPolicyDir(t)
+			p.apply(0, wide, "--yes")
+			held, out := p.mint("q", "--set", "u=a"), filepath.Join(t.TempDir(), "new.creds")
+			args := []string{"mint", "q", "--dir", p.dir, "-f", "-", "-o", out}
+			if name != "narrowed" {
+				args = append(args, "--key", held)
+			}
+			var said strings.Builder
+			code := Run(args, io.MultiReader(pause(func() { c.other(p, held) }), strings.NewReader("u: a")), io.Discard, &said)
+			if _, absent := os.Stat(out); code != c.code || (absent == nil) != (code == 0) || !strings.Contains(said.String(), c.says) {
+				t.Errorf("exit %d, file: %v; want exit %d and %q in:\n%s", code, absent, c.code, c.says, &said)
+			}
+		})
+	}
+}
+
+func TestBatchSeesAChangedContract(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"shop.yaml", "shop"} {
+		path, batch := filepath.Join(t.TempDir(), name), space.NewBatch(&space.Env{})
+		command(t, 0, "init", path)
+		load := func() any {
+			c, _, err := batch.Load(space.Choice{Contract: path}, space.Record{})
+			must.OK(err)
+			return c
+		}
+		if first := load(); first != load() {
+			t.Errorf("%s is not cached", name)
+		}
+		must.OK(filepath.WalkDir(path, func(file string, _ os.DirEntry, err error) error {
+			if before := load(); filepath.Ext(file) == ".yaml" {
+				must.OK(os.WriteFile(file, append(must.Get(os.ReadFile(file)), '\n'), 0o600))
+				if load() == before {
+					t.Errorf("a change of %s is not noticed", file)
+				}
+			}
+			return err
+		}))
+	}
+}
+
+// The nightly apply --stored must not undo the apply of a merge.
+func TestOvertakenApplyStored(t *testing.T) {
+	t.Parallel()
+	p := newPolicyDir(t)
+	const narrow = "profiles: {web: {publish: kept}}\n"
+	p.apply(0, "profiles: {web: {publish: [kept, dropped]}}\n", "--yes")
+	a := app.New(nil, strings.NewReader(""), io.Discard, io.Discard)
+	defer a.Close()
+	a.Ctx = overtaken{a.Ctx, sync.OnceFunc(func() { p.apply(0, narrow, "--yes") })}
+	stored := []string{"apply", "--stored", "--yes", "--dir", p.dir, "--out", p.out(), "--timeout", patience.String()}
+	if err := must.Get(kong.Must(&cli{}).Parse(stored)).Run(a); err == nil || app.CodeOf(err) != 3 {
+		t.Errorf("got %v, want exit code 3", err)
+	}
+	command(t, 0, stored...)
+	p.apply(0, narrow, "--plan", "nothing to do")
+
+	p.check(os.WriteFile(p.dir+".yaml", []byte("\ufeffpolicy: shop\r\nprofiles: {web: {publish: other}}\r\n"), 0o600)) // as Windows saves it
+	command(t, 0, append([]string{"apply", p.dir + ".yaml"}, stored[2:]...)...)
+	command(t, 0, stored...)
 }

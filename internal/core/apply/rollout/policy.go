@@ -1,12 +1,14 @@
 package rollout
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/effect"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -60,6 +62,9 @@ func (p *Policy) attempt(req target.Request, confirmed *apply.Plan) (*apply.Plan
 		return nil, err
 	}
 	defer rollout.Close()
+	if err := checkStillKept(req); err != nil {
+		return nil, err
+	}
 	plan := rollout.Plan()
 	if p.Yes && !req.Force && !p.Plan {
 		plan.LeaveStores(apply.Refused, apply.Deletes, apply.Widens, apply.Revokes)
@@ -96,6 +101,19 @@ func (p *Policy) attempt(req target.Request, confirmed *apply.Plan) (*apply.Plan
 		p.Print(plan.Outcome(p.NoServer))
 	}
 	return plan, err
+}
+
+// checkStillKept refuses a stored policy that another run has replaced before this one got the target's lock. Applying it would undo that run.
+func checkStillKept(req target.Request) error {
+	if req.Kept == "" {
+		return nil
+	}
+	text, err := source.ReadFileUpTo(req.Kept, source.MaxBytes)
+	if err == nil && !bytes.Equal(text, req.Text) {
+		return exit.Refused(fmt.Errorf("another version of policy %s was applied while this command ran; nothing was changed", req.Policy.Name),
+			"run it again")
+	}
+	return err
 }
 
 // refusal returns the reason why the plan must not be applied (exit code 3), or nil.

@@ -43,6 +43,7 @@ type Rollout interface {
 type Request struct {
 	Policy    *contract.Contract
 	Text      []byte   // the source of Policy
+	Kept      string   // the target's own file that Text was read from, or ""
 	Returning bool     // true for --previous
 	Adopt     []string // streams and consumers to take over, see Adopted
 	Out       Out

@@ -1,0 +1,61 @@
+package space
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// recheckWait is how long a mint waits for the directory's lock. It outlasts the apply of a large policy.
+const recheckWait = time.Minute
+
+// rechecked calls record, unless a command that ran during the mint has withdrawn what the credentials grant. Only two kinds can undo
+// such a command, so the others never wait for the lock. A reused key gets a JWT that is newer than its revocation. And apply revokes
+// only those full credentials that are on record when it plans.
+func (m *minting) rechecked(all []*Minted, record func() error) error {
+	reused := slices.ContainsFunc(all, func(one *Minted) bool { return one.record.KeyReused })
+	full := m.policyDigest != "" && slices.ContainsFunc(all, func(one *Minted) bool { return !one.claims.HasEmptyPermissions() })
+	if !reused && !full {
+		return record()
+	}
+	if b := m.env.batch; b != nil {
+		b.editing.Lock()
+		defer b.editing.Unlock()
+	}
+	s := &Space{env: m.env, req: Request{Dir: m.record.Dir, Timeout: recheckWait}, name: m.record.Space, dir: m.dir}
+	if err := s.lock(); err != nil {
+		return err
+	} else if s.unlock != nil { // otherwise the batch holds the lock
+		defer s.unlock()
+	}
+	if full && m.policyDigest != (Choice{}).digest(m.record) {
+		return exit.Refused(fmt.Errorf("another version of policy %s was applied while this command ran; no credential was written", s.name),
+			"run it again")
+	}
+	if reused {
+		if err := m.noneRevoked(all, &keydir.Account{Claims: s.dir.SystemClaims()}); err != nil {
+			return err
+		}
+	}
+	return record()
+}
+
+// noneRevoked reads the space's accounts again, and fails if one of them or the system account revokes a reused key.
+func (m *minting) noneRevoked(all []*Minted, system *keydir.Account) error {
+	accounts, err := m.accountsByKey()
+	if err != nil {
+		return err
+	}
+	accounts[system.Claims.Subject] = system
+	for _, one := range all {
+		for _, acc := range accounts {
+			if err := one.from.notRevoked(acc); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
