@@ -22,6 +22,8 @@ var whenLowered = map[string]string{
 	contract.LimitConnections: "the newest clients beyond it are disconnected",
 	contract.LimitDisk:        "stored messages stay, but writes fail while the account is above it",
 	contract.LimitMemory:      "stored messages stay, but writes fail while the account is above it",
+	contract.LimitStreams:     "streams beyond it stay, but none can be created, not even one in memory after a restart",
+	contract.LimitConsumers:   "consumers beyond it stay, but none can be added to their stream",
 }
 
 // storageSetting names the server's setting for each limit on storage.
@@ -34,7 +36,7 @@ func (r *Rollout) planLimits() error {
 		held := acc.inForce()
 		for key, limit := range r.s.topology.Limits[acc.name] {
 			was := *jwtplan.LimitIn(held, key)
-			if acc.had != nil && whenLowered[key] != "" && (was < 0 || limit.Value < was) {
+			if acc.had != nil && (was < 0 || limit.Value < was) {
 				r.plan.Warn(apply.Note, apply.KindAccount, acc.name, "the limit on "+key+" is lowered: "+whenLowered[key])
 			}
 			total[key] = contract.Sum(total[key], max(was, limit.Value)) // an account that gives up room may be pushed last

@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -90,11 +89,7 @@ func (s *Space) eachAccount(subjects []string, streams Inventory, do func(*keydi
 		if !a.Claims.Limits.IsJSEnabled() || s.info.Callout && a.Account == keydir.CalloutAccount {
 			continue
 		}
-		var work time.Duration
-		for _, stream := range streams[a.Name] {
-			work += stream.Work()
-		}
-		c, err := s.streamsOf(a, subjects, work)
+		c, err := s.streamsOf(a, subjects, streams[a.Name])
 		if err == nil {
 			err = do(a, c)
 			c.Conn.Close()

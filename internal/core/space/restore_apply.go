@@ -166,7 +166,7 @@ func (i *importer) fill() error {
 		return i.reach(keydir.RestoreStreams)
 	})
 	if err != nil {
-		return exit.Failed(err, "the space stays closed to clients: run the command again to continue, or abandon the restore")
+		return exit.Failed(err, "the space stays closed to clients: run the command again to continue, or abandon the restore with --undo")
 	}
 	return i.reach(keydir.RestoreProven)
 }

@@ -72,7 +72,7 @@ func (s *Space) Shut() error {
 	return s.asDoctor(func(nc *nats.Conn) error { return s.awaitEmpty(nc, accounts) })
 }
 
-func (s *Space) shut(accountJWT string, held []string, visitor nkeys.KeyPair) error {
+func (s *Space) shut(accountJWT string, held []string, visitor *keydir.Restorer) error {
 	c, err := jwt.DecodeAccountClaims(accountJWT)
 	if err != nil {
 		return err
@@ -153,7 +153,11 @@ const (
 
 // streamsOf connects to an account's JetStream, whether the account is open or shut. The credential may publish only to subjects. The
 // caller closes the connection.
-func (s *Space) streamsOf(a *keydir.Account, subjects []string, work time.Duration) (*snapshot.Client, error) {
+func (s *Space) streamsOf(a *keydir.Account, subjects []string, streams []snapshot.Stream) (*snapshot.Client, error) {
+	var work time.Duration
+	for _, stream := range streams {
+		work += stream.Work()
+	}
 	held, err := s.heldByServers(a.Public)
 	if err != nil {
 		return nil, err
@@ -171,7 +175,11 @@ func (s *Space) streamsOf(a *keydir.Account, subjects []string, work time.Durati
 	var key nkeys.KeyPair
 	if slices.ContainsFunc(held, keydir.IsShut) {
 		client.Prefix = passagePrefix
-		key, err = s.visit(a, held, slices.Contains(subjects, snapshot.Chunks), time.Unix(c.Expires, 0))
+		var restorer *keydir.Restorer
+		if slices.Contains(subjects, snapshot.Chunks) {
+			restorer = &keydir.Restorer{Disk: roomFor(streams, "file"), Memory: roomFor(streams, "memory")}
+		}
+		key, err = s.visit(a, held, restorer, time.Unix(c.Expires, 0))
 	} else {
 		c.IssuerAccount, now = a.Public, time.Unix(max(now.Unix(), a.Claims.Revocations[jwt.All]+1), 0)
 		key, _, err = s.dir.SigningKey(s.name, a.Account)
@@ -196,14 +204,16 @@ func (s *Space) streamsOf(a *keydir.Account, subjects []string, work time.Durati
 }
 
 // visit pushes a temporary account that imports from a, which accepts no connections itself. It returns the temporary account's key.
-func (s *Space) visit(a *keydir.Account, held []string, writes bool, until time.Time) (nkeys.KeyPair, error) {
+// restorer is nil unless the account writes streams.
+func (s *Space) visit(a *keydir.Account, held []string, restorer *keydir.Restorer, until time.Time) (nkeys.KeyPair, error) {
 	key, token, err := s.dir.Visitor(a, passage, passagePrefix, s.env.Now(), until, s.env.Rand)
 	if err != nil {
 		return nil, err
 	}
 	public, _ := key.PublicKey()
-	if err = cmp.Or(s.pushQuietly(a.Name+" (transfer)", public, token), s.uncached); err == nil && writes {
-		err = s.shut(a.JWT, held, key)
+	if err = cmp.Or(s.pushQuietly(a.Name+" (transfer)", public, token), s.uncached); err == nil && restorer != nil {
+		restorer.Key = key
+		err = s.shut(a.JWT, held, restorer)
 	}
 	if err != nil {
 		key.Wipe()

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	gocmp "github.com/google/go-cmp/cmp"
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
@@ -17,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 func withLimits(limits string) string {
@@ -225,4 +227,42 @@ func TestLimitsOnASmallServer(t *testing.T) {
 	s.WaitForShutdown()
 	s = start()
 	enforced(0, 2)
+}
+
+// An account can be above its limits: they were lowered, or a cluster has let it overshoot.
+func TestRestoreAboveTheLimits(t *testing.T) {
+	t.Parallel()
+	p := newPolicyDir(t)
+	p.apply(0, withLimits(""), "--yes")
+	jetStream := func(url string) nats.JetStreamContext {
+		return must.Get(connectWith(t, url, p.handOut("ops.a.creds")).JetStream(nats.MaxWait(patience)))
+	}
+	var was nats.Tier
+	visit(t, p.dir, func(_ *keydir.Dir, url string) {
+		js := jetStream(url)
+		must.Get(js.AddStream(&nats.StreamConfig{Name: "OTHER", MaxBytes: 4 << 20}))
+		for i := range 8 {
+			must.Get(js.Publish("s", make([]byte, 256<<10)))
+			must.Get(js.AddConsumer("S", &nats.ConsumerConfig{Durable: fmt.Sprint("c", i)}))
+		}
+		p.apply(0, withLimits("disk: 1MiB, streams: 1, consumers_per_stream: 1"), "--yes", "limit on streams is lowered",
+			"limit on consumers_per_stream is lowered")
+		was = must.Get(js.AccountInfo()).Tier
+	})
+	source, target := transferSite{t: t, dir: p.dir, name: "shop"}, transferSite{t: t, dir: p.dir + "-restored", name: "shop"}
+	p.check(target.restore(target.env(), source.export(), 0))
+	visit(t, target.dir, func(_ *keydir.Dir, url string) {
+		if diff := gocmp.Diff(was, must.Get(jetStream(url).AccountInfo()).Tier); diff != "" {
+			t.Error(diff)
+		}
+	})
+
+	running, _ := newTransferSite(t, "other", 3)
+	p.check(running.of(t, "shop").restore(running.env(), source.export(), 3))
+	natstest.Await(t, func() string { return gocmp.Diff(was.Limits, must.Get(jetStream(running.url).AccountInfo()).Limits) })
+
+	// A cluster takes any limit, but a single server must have room for it.
+	policyDir{t, running.dir}.apply(0, withLimits("disk: 9999999GiB"), "--yes --server "+running.url)
+	small := transferSite{t: t, dir: p.dir + "-small", name: "shop"}
+	wantTransferRefused(t, small.restore(small.env(), running.of(t, "shop").export(), 1), "limits on disk")
 }
