@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -91,13 +92,16 @@ func (c *Conn) request(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
 	return reply, nil
 }
 
-// resendEvery is how long an unanswered STREAM.INFO waits before it is sent again.
+// resendEvery is how long an unanswered read waits before it is sent again.
 const resendEvery = time.Second
 
-// send returns the first answer to msg. It repeats STREAM.INFO, which a cluster silently drops while it elects its JetStream leader.
+// reads are the beginnings of the requests that change nothing.
+var reads = []string{"INFO", "STREAM.INFO.", "STREAM.LIST", "STREAM.MSG.GET.", "CONSUMER.INFO.", "CONSUMER.LIST."}
+
+// send returns the first answer to msg. It repeats a read, because a cluster silently drops requests while it elects a leader.
 // The earlier requests stay open, so a slow server keeps the whole timeout. The caller must cancel ctx.
 func (c *Conn) send(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
-	if !strings.HasPrefix(msg.Subject, "$JS.API.STREAM.INFO.") {
+	if !slices.ContainsFunc(reads, func(read string) bool { return strings.HasPrefix(msg.Subject, "$JS.API."+read) }) {
 		return c.nc.RequestMsgWithContext(ctx, msg)
 	}
 	type answer struct {

@@ -15,10 +15,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
-// lossy drops the first STREAM.INFO request, as a cluster without a JetStream leader does.
+// lossy drops the first request, as a cluster without a JetStream leader does.
 type lossy struct {
 	net.Conn
 	dropped bool
@@ -30,7 +29,7 @@ func (c *lossy) Dial(network, address string) (_ net.Conn, err error) {
 }
 
 func (c *lossy) Write(b []byte) (int, error) {
-	before, _, found := strings.Cut(string(b), "PUB $JS.API.STREAM.INFO.")
+	before, _, found := strings.Cut(string(b), "PUB $JS.API.")
 	if !found || c.dropped {
 		return c.Conn.Write(b)
 	}
@@ -39,16 +38,23 @@ func (c *lossy) Write(b []byte) (int, error) {
 	return len(b), err
 }
 
-func TestLostStreamInfoIsSentAgain(t *testing.T) {
+func TestLostReadIsSentAgain(t *testing.T) {
 	t.Parallel()
-	s, dialer := natstest.Start(t), &lossy{}
-	admin := s.Connect(t, s.NewAccount(t, "main").User(t, jwt.Permissions{}))
-	c, err := Dial(admin.ConnectedUrl(), nats.UserJWT(admin.Opts.UserJWT, admin.Opts.SignatureCB), nats.Timeout(20*time.Second),
-		nats.SetCustomDialer(dialer))
-	natstest.OK(t, err)
-	err = c.api(t.Context(), "STREAM.INFO.none", nil, nil)
-	if c.Close(); jsapi.CodeOf(err) != jsapi.CodeNoStream || !dialer.dropped {
-		t.Errorf("got %v, dropped %t; want stream not found after a dropped request", err, dialer.dropped)
+	s := natstest.Start(t)
+	for _, request := range []string{"INFO", "STREAM.LIST", "STREAM.INFO.none", "STREAM.MSG.GET.none", "CONSUMER.INFO.none.c", "CONSUMER.LIST.none"} {
+		t.Run(request, func(t *testing.T) {
+			t.Parallel()
+			answer := func(dialer *lossy) string {
+				c, err := Dial(s.URL(), s.User(t, jwt.Permissions{}).Option(), nats.Timeout(20*time.Second), nats.SetCustomDialer(dialer))
+				natstest.OK(t, err)
+				defer c.Close()
+				return fmt.Sprint(c.api(t.Context(), request, nil, nil))
+			}
+			dialer := &lossy{}
+			if want, got := answer(&lossy{dropped: true}), answer(dialer); got != want || !dialer.dropped {
+				t.Errorf("got %s, dropped %t; want %s after a dropped request", got, dialer.dropped, want)
+			}
+		})
 	}
 }
 
