@@ -181,6 +181,9 @@ func (s *Space) removal(k *keyRotation, abandon bool) (provision.Action, error) 
 		return act, nil
 	}
 	act.Action, act.Diff = provision.Delete, []string{fmt.Sprintf("%s → %s", k.rotation.Old, k.rotation.New)}
+	if slices.ContainsFunc(s.info.Scoped, func(scoped keydir.ScopedKey) bool { return scoped.Account == k.name }) {
+		act.Diff = append(act.Diff, "the scoped keys of profiles stay, and so do their users; cotalctl deprovision scoped NAME removes one")
+	}
 	if k.dropped {
 		return act, nil // an earlier run checked the holders before it dropped the key
 	}
