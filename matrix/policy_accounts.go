@@ -1,6 +1,7 @@
 package matrix
 
 import (
+	"fmt"
 	"math"
 
 	"github.com/cotalctl/cotalctl/internal/base/source"
@@ -41,6 +42,8 @@ func accountLimits(f source.Field) map[string]contract.Limit {
 		if n := m.Get(key); n.Given() {
 			if limits[key] = (contract.Limit{Pos: n.Pos(), Value: size(n)}); limits[key].Value < 0 {
 				n.Reject(key+" cannot be negative", "leave it out for no limit")
+			} else if bytes := limits[key].Value; bytes > 0 && bytes < 1024 {
+				n.Reject(fmt.Sprintf("%s would allow only %d bytes", key, bytes), fmt.Sprintf("add a unit, as in %dGiB", bytes))
 			}
 		}
 	}

@@ -42,7 +42,7 @@ func (e *DeniedError) Hint() string {
 
 // remedies maps JetStream error codes (nats-server errors.json) to what the operator can do about them.
 var remedies = map[int]string{
-	jsapi.CodeNoStorage: hintSpace,
+	jsapi.CodeNoStorage: "raise the account's limit on disk, if it has one; otherwise " + hintSpace,
 	jsapi.CodeNoResources: "free space where the broker keeps its stores, or raise max_ha_assets in the limits of its jetstream block where that " +
 		"is reached; then run it again: finished steps are kept",
 	jsapi.CodeNoMemory:      "raise max_memory_store in the server's jetstream block, or the memory of the account; then run it again",
@@ -58,8 +58,9 @@ const (
 	hintSpace     = "free space where the broker keeps its stores, then run it again: finished steps are kept"
 	hintTooOld    = "the server is too old for this setting: upgrade it, or remove the setting from the contract; see cotalctl explain D010"
 	hintLimits    = "raise it in the limits of the server's jetstream block, or ask for less in the contract; see cotalctl explain D008"
-	hintConsumers = "cotalctl provision space NAME brings the account's limit up to date; where the stream has one of its own, raise its max_consumers in the contract"
-	hintElection  = "JetStream may have no leader yet: an election needs most of the servers, and can take 20 s; run it again, or raise --timeout"
+	hintConsumers = "raise the stream's max_consumers, or consumers_per_stream in the policy; for a contract, cotalctl provision space NAME " +
+		"resets the account's limit"
+	hintElection = "JetStream may have no leader yet: an election needs most of the servers, and can take 20 s; run it again, or raise --timeout"
 )
 
 // Hint says what to do next, or returns "" if no remedy is known.
