@@ -115,7 +115,7 @@ func (s *Space) standaloneRooms() (rooms map[string]embedded.Room, err error) {
 		if nc.ConnectedClusterName() != "" {
 			return nil
 		}
-		snapshot, err := doctor.Gather(s.env.Context, nc, doctor.Options{Timeout: s.dialer.timeout, Now: s.env.Now})
+		snapshot, err := gather(s.env.Context, nc, doctor.Options{Timeout: s.dialer.timeout, Now: s.env.Now})
 		if err != nil {
 			return connect.Explained("ask the server for its storage", err)
 		}

@@ -167,7 +167,7 @@ func (s *Space) begin(plan *provision.Plan) error {
 func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect) (func(doctor.Floors) *doctor.Report, error) {
 	ctx, cancel := context.WithTimeout(env.Context, 2*wait)
 	defer cancel()
-	snapshot, err := doctor.Gather(ctx, nc, doctor.Options{Timeout: wait, Now: env.Now, Servers: expect.Servers, Clusters: expect.Clusters})
+	snapshot, err := gather(ctx, nc, doctor.Options{Timeout: wait, Now: env.Now, Servers: expect.Servers, Clusters: expect.Clusters})
 	if err != nil {
 		return nil, connect.Explained("gather", err)
 	}
@@ -322,4 +322,14 @@ func (d *dialer) withoutNeededListeners(report *doctor.Report) *doctor.Report {
 		return l.Leaf && r.ID == leafCheck || l.MQTT && r.ID == mqttCheck
 	})
 	return &out
+}
+
+// gather is [doctor.Gather] with nc's proxy and TLS settings, which it needs to dial the other addresses of --server.
+func gather(ctx context.Context, nc *nats.Conn, o doctor.Options) (*doctor.Snapshot, error) {
+	way, err := connect.Way(nc)
+	if err != nil {
+		return nil, err
+	}
+	o.TLS, o.Dial = way.TLS, way.Dial
+	return doctor.Gather(ctx, nc, o)
 }

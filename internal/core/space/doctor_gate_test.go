@@ -2,10 +2,14 @@ package space
 
 import (
 	"bytes"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
@@ -99,5 +103,26 @@ func TestOnlyLookedAt(t *testing.T) {
 		} else if tt.code != code {
 			t.Errorf("%s: got no error, want exit %d", tt.name, tt.code)
 		}
+	}
+}
+
+// A server logs an error for each handshake that the client refuses.
+func TestGatherTrustsTheConnectionsCA(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	natstest.OK(t, natstest.WriteCertificate(dir, "127.0.0.1", "localhost"))
+	cert := filepath.Join(dir, "cert.pem")
+	secure := func(o *server.Options) {
+		o.TLSConfig = natstest.Must(server.GenTLSConfig(&server.TLSConfigOpts{CertFile: cert, KeyFile: filepath.Join(dir, "key.pem")}))(t)
+		o.TLSTimeout = 60
+	}
+	s := natstest.Start(t, secure)
+	urls := s.URL() + "," + strings.Replace(s.URL(), "127.0.0.1", "localhost", 1)
+	nc := natstest.Must(nats.Connect(urls, s.System.User(t, jwt.Permissions{}).Option(), nats.RootCAs(cert),
+		nats.DontRandomize(), nats.Timeout(time.Minute)))(t)
+	defer nc.Close()
+	named := natstest.Must(gather(t.Context(), nc, doctor.Options{Timeout: time.Minute}))(t).Named
+	if len(named) != 2 || named[0].Error+named[1].Error != "" {
+		t.Errorf("got %+v, want two addresses without an error", named)
 	}
 }

@@ -28,7 +28,7 @@ func CheckStorage(ctx context.Context, nc *nats.Conn, c *contract.Contract) erro
 	if floors == (doctor.Floors{}) {
 		return nil
 	}
-	snapshot, err := doctor.Gather(ctx, nc, doctor.Options{Timeout: min(nc.Opts.Timeout, storageWait)})
+	snapshot, err := gather(ctx, nc, doctor.Options{Timeout: min(nc.Opts.Timeout, storageWait)})
 	if err != nil {
 		return connect.Explained("ask the servers for their settings", err)
 	}

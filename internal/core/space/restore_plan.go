@@ -212,7 +212,7 @@ func (i *importer) checkServers() error {
 	}
 	var found *doctor.Snapshot
 	err := i.asDoctor(func(nc *nats.Conn) (err error) {
-		found, err = doctor.Gather(i.env.Context, nc, doctor.Options{Timeout: i.req.Timeout, Now: i.env.Now, Servers: max(1, len(i.servers))})
+		found, err = gather(i.env.Context, nc, doctor.Options{Timeout: i.req.Timeout, Now: i.env.Now, Servers: max(1, len(i.servers))})
 		return err
 	})
 	if err != nil {

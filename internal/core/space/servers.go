@@ -214,7 +214,7 @@ func (s *Space) findServers(stated int) error {
 	}
 	var snapshot *doctor.Snapshot
 	err := s.asDoctor(func(nc *nats.Conn) (err error) {
-		if snapshot, err = doctor.Gather(s.env.Context, nc, doctor.Options{Timeout: s.dialer.timeout, Now: s.env.Now, Servers: stated}); err != nil {
+		if snapshot, err = gather(s.env.Context, nc, doctor.Options{Timeout: s.dialer.timeout, Now: s.env.Now, Servers: stated}); err != nil {
 			return connect.Explained("gather", err)
 		}
 		return nil
