@@ -4,6 +4,7 @@ package subject_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go/jetstream"
@@ -13,8 +14,8 @@ import (
 
 func TestJ6(t *testing.T) {
 	t.Parallel()
-	s := natstest.StartCluster(t, 3)[0]
-	js, err := jetstream.New(s.Connect(t, s.User(t, jwt.Permissions{})))
+	s := natstest.Loaded(t, natstest.StartCluster(t, 3))[0]
+	js, err := jetstream.New(s.Connect(t, s.User(t, jwt.Permissions{})), jetstream.WithDefaultTimeout(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -64,7 +64,7 @@ func start(t *testing.T) *broker {
 
 func inAccount(t *testing.T, s *natstest.Server, a *natstest.Account) *broker {
 	t.Helper()
-	return &broker{s, t, natstest.Must(jetstream.New(s.Connect(t, a.User(t, jwt.Permissions{}))))(t)}
+	return &broker{s, t, natstest.Must(jetstream.New(s.Connect(t, a.User(t, jwt.Permissions{})), jetstream.WithDefaultTimeout(time.Minute)))(t)}
 }
 
 // stream creates a memory stream that captures the subjects below its own name.

@@ -70,6 +70,21 @@ func StartSupercluster(t testing.TB, clusters []Cluster, edit ...func(*server.Op
 	return out
 }
 
+// Loaded returns the servers once each has loaded the account APP. A server loads it on first use, and meanwhile answers that the account
+// has no JetStream. Use it before a JetStream request that is not retried.
+func Loaded(t testing.TB, servers []*Server) []*Server {
+	t.Helper()
+	Await(t, func() string {
+		for _, s := range servers {
+			if a, err := s.LookupAccount(s.Account.PublicKey()); err != nil || !a.JetStreamEnabled() {
+				return fmt.Sprintf("JetStream for the account on %s: %v", s.Name(), err)
+			}
+		}
+		return ""
+	})
+	return servers
+}
+
 // clustered makes a server the i-th member of a cluster.
 func clustered(opts *server.Options, name string, ports []int, i int) {
 	opts.Cluster = server.ClusterOpts{Name: name, Host: "127.0.0.1", Port: ports[i]}

@@ -4,6 +4,7 @@ package natstest_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/jwt/v2"
@@ -15,9 +16,9 @@ import (
 
 func TestClusterHasOneJetStream(t *testing.T) {
 	t.Parallel()
-	servers := natstest.StartCluster(t, 3)
+	servers := natstest.Loaded(t, natstest.StartCluster(t, 3))
 	nc := servers[2].Connect(t, servers[0].User(t, jwt.Permissions{}))
-	js, err := nc.JetStream()
+	js, err := nc.JetStream(nats.MaxWait(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
