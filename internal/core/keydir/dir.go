@@ -144,14 +144,9 @@ func notMade(path string) error {
 // Lock takes the exclusive lock for edits; it waits until ctx ends. Only one Lock of one Dir is held at a time. The returned
 // function releases it and may be called more than once.
 func (d *Dir) Lock(ctx context.Context) (unlock func(), err error) {
-	if err := regular(d.join(lockFile)); err != nil { // opening a named pipe would block regardless of ctx
-		return nil, fmt.Errorf("lock: %w", err)
-	}
-	release, err := files.Lock(ctx, d.join(lockFile))
-	if errors.Is(err, files.ErrLocked) {
-		return nil, exit.WithHint(fmt.Errorf("%s: %w: another command is editing it (%w)", d.path, ErrLocked, ctx.Err()), "wait for it to finish, then try again")
-	} else if err != nil {
-		return nil, fmt.Errorf("lock: %w", err)
+	release, err := d.Pause(ctx)
+	if err != nil {
+		return nil, err
 	}
 	if err := d.sweep(); err != nil {
 		release()
@@ -159,6 +154,20 @@ func (d *Dir) Lock(ctx context.Context) (unlock func(), err error) {
 	}
 	d.held.Store(true)
 	return sync.OnceFunc(func() { d.held.Store(false); release() }), nil
+}
+
+// Pause is [Dir.Lock] for a caller that only needs others not to edit. It leaves temporary files alone, which may be those of a mint.
+func (d *Dir) Pause(ctx context.Context) (release func(), err error) {
+	if err := regular(d.join(lockFile)); err != nil { // opening a named pipe would block regardless of ctx
+		return nil, fmt.Errorf("lock: %w", err)
+	}
+	release, err = files.Lock(ctx, d.join(lockFile))
+	if errors.Is(err, files.ErrLocked) {
+		return nil, exit.WithHint(fmt.Errorf("%s: %w: another command is editing it (%w)", d.path, ErrLocked, ctx.Err()), "wait for it to finish, then try again")
+	} else if err != nil {
+		return nil, fmt.Errorf("lock: %w", err)
+	}
+	return release, nil
 }
 
 // Locked reports whether this Dir has the lock.

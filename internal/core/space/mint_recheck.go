@@ -1,6 +1,8 @@
 package space
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -25,18 +27,21 @@ func (m *minting) rechecked(all []*Minted, record func() error) error {
 		b.editing.Lock()
 		defer b.editing.Unlock()
 	}
-	s := &Space{env: m.env, req: Request{Dir: m.record.Dir, Timeout: recheckWait}, name: m.record.Space, dir: m.dir}
-	if err := s.lock(); err != nil {
-		return err
-	} else if s.unlock != nil { // otherwise the batch holds the lock
-		defer s.unlock()
+	if !m.env.batch.holds() {
+		ctx, cancel := context.WithTimeout(m.env.Context, recheckWait)
+		defer cancel()
+		release, err := m.dir.Pause(ctx)
+		if err != nil {
+			return err
+		}
+		defer release()
 	}
 	if full && m.policyDigest != (Choice{}).digest(m.record) {
-		return exit.Refused(fmt.Errorf("another version of policy %s was applied while this command ran; no credential was written", s.name),
+		return exit.Refused(fmt.Errorf("another version of policy %s was applied while this command ran; no credential was written", m.record.Space),
 			"run it again")
 	}
 	if reused {
-		if err := m.noneRevoked(all, &keydir.Account{Claims: s.dir.SystemClaims()}); err != nil {
+		if err := m.noneRevoked(all); err != nil {
 			return err
 		}
 	}
@@ -44,12 +49,12 @@ func (m *minting) rechecked(all []*Minted, record func() error) error {
 }
 
 // noneRevoked reads the space's accounts again, and fails if one of them or the system account revokes a reused key.
-func (m *minting) noneRevoked(all []*Minted, system *keydir.Account) error {
+func (m *minting) noneRevoked(all []*Minted) error {
 	accounts, err := m.accountsByKey()
-	if err != nil {
+	if err := cmp.Or(err, m.dir.ReloadSystem()); err != nil {
 		return err
 	}
-	accounts[system.Claims.Subject] = system
+	accounts[m.dir.SystemAccount()] = &keydir.Account{Claims: m.dir.SystemClaims()}
 	for _, one := range all {
 		for _, acc := range accounts {
 			if err := one.from.notRevoked(acc); err != nil {

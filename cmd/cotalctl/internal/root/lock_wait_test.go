@@ -5,6 +5,7 @@ package root
 import (
 	"context"
 	"crypto/rand"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -93,18 +94,39 @@ func (p pause) Read([]byte) (int, error) {
 	return 0, io.EOF
 }
 
+// No template can express this queue, so the credentials carry their permissions.
+const fullCredentials = `profiles: {q: {publish: [kept, dropped], subscribe: {subject: "j.{u}", queue: w}}}`
+
+// Their temporary files must survive each other's turns at the lock, also inside the directory.
+func TestMintsSideBySide(t *testing.T) {
+	t.Parallel()
+	p := newPolicyDir(t)
+	p.apply(0, fullCredentials, "--yes")
+	var mints sync.WaitGroup
+	for i := range 8 {
+		mints.Go(func() {
+			var said strings.Builder
+			out := filepath.Join(p.dir, "creds", fmt.Sprint(i, ".creds"))
+			line := fmt.Sprintf(`{"command": "mint", "space": "shop", "profile": "q", "set": {"u": "a"}, "out": %q}`, out)
+			code := Run([]string{"batch", "-", "--dir", p.dir}, strings.NewReader(line), &said, io.Discard)
+			if _, absent := os.Stat(out); code != 0 || absent != nil {
+				t.Errorf("exit %d, file: %v\n%s", code, absent, &said)
+			}
+		})
+	}
+	mints.Wait()
+}
+
 // mint reads the policy and the revocations before its parameters.
 func TestOvertakenMint(t *testing.T) {
 	t.Parallel()
-	// No template can express this queue, so the credentials carry their permissions.
-	const wide = `profiles: {q: {publish: [kept, dropped], subscribe: {subject: "j.{u}", queue: w}}}`
 	for name, c := range map[string]struct {
 		other func(p policyDir, held string)
 		code  int
 		says  string
 	}{
-		"same policy": {func(p policyDir, _ string) { p.apply(0, wide, "--yes") }, 0, ""},
-		"narrowed":    {func(p policyDir, _ string) { p.apply(0, strings.Replace(wide, ", dropped", "", 1), "--yes") }, 3, "was applied while"},
+		"same policy": {func(p policyDir, _ string) { p.apply(0, fullCredentials, "--yes") }, 0, ""},
+		"narrowed":    {func(p policyDir, _ string) { p.apply(0, strings.Replace(fullCredentials, ", dropped", "", 1), "--yes") }, 3, "was applied while"},
 		"revoked": {func(p policyDir, held string) {
 			command(p, 0, "revoke", held, "--dir", p.dir, "--timeout", patience.String())
 		}, 3, "is revoked"},
@@ -112,7 +134,7 @@ func TestOvertakenMint(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := newPolicyDir(t)
-			p.apply(0, wide, "--yes")
+			p.apply(0, fullCredentials, "--yes")
 			held, out := p.mint("q", "--set", "u=a"), filepath.Join(t.TempDir(), "new.creds")
 			args := []string{"mint", "q", "--dir", p.dir, "-f", "-", "-o", out}
 			if name != "narrowed" {
