@@ -75,12 +75,10 @@ func (r *Rollout) checkRoom(key string, total, added int64) error {
 		return err
 	}
 	others, err := r.s.dir.ClaimsOutside(r.s.name)
-	for _, claims := range others {
-		total = contract.Sum(total, *jwtplan.LimitIn(claims, key))
-	}
+	elsewhere, _ := sumOfLimits(others, key)
 	limited, unlimited := r.s.contract.Reserved(key)
 	room := rooms[key]
-	atStart, atPush := contract.Sum(total, max(unlimited, room.Reserved-limited)), contract.Sum(room.Reserved, added)
+	atStart, atPush := contract.Sum(total, elsewhere, max(unlimited, room.Reserved-limited)), contract.Sum(room.Reserved, added)
 	if need := max(atStart, atPush); need >= room.Max { // for an account that had no limit, the server wants one byte more
 		r.plan.Warn(apply.Refused, apply.KindPolicy, r.s.name, fmt.Sprintf("refused: the server would reserve %d bytes of %s for the limits of all "+
 			"accounts and for streams, and must stay below %d: raise its %s, or lower some limits in a run of their own", need, key, room.Max,
@@ -121,12 +119,15 @@ func (s *Space) standaloneRooms() (rooms map[string]embedded.Room, err error) {
 		}
 		for _, a := range snapshot.Varz.Answers {
 			if a.Server.ID == nc.ConnectedServerId() && a.Data != nil && a.Data.JetStream != nil {
-				js := a.Data.JetStream
-				rooms = map[string]embedded.Room{contract.LimitDisk: {Max: js.MaxStore, Reserved: int64(js.ReservedStore)},
-					contract.LimitMemory: {Max: js.MaxMemory, Reserved: int64(js.ReservedMemory)}}
+				rooms = roomsOf(a.Data.JetStream)
 			}
 		}
 		return nil
 	})
 	return rooms, err
+}
+
+func roomsOf(js *doctor.JetStream) map[string]embedded.Room {
+	return map[string]embedded.Room{contract.LimitDisk: {Max: js.MaxStore, Reserved: int64(js.ReservedStore)},
+		contract.LimitMemory: {Max: js.MaxMemory, Reserved: int64(js.ReservedMemory)}}
 }

@@ -16,9 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
-	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
@@ -231,7 +229,7 @@ func (i *importer) checkServers() error {
 		}
 		if answer.Data != nil && answer.Data.JetStream != nil {
 			js := answer.Data.JetStream
-			if answer.Server.Cluster == "" && !i.note.Keep { // a directory that keeps its accounts has its own limits
+			if answer.Server.Cluster == "" {
 				if err := i.checkLimits(js); err != nil {
 					return err
 				}
@@ -248,36 +246,6 @@ func (i *importer) checkServers() error {
 
 func need(s snapshot.Stream) int64 {
 	return max(int64(min(s.State.Bytes, math.MaxInt64)), s.Settings().MaxBytes)
-}
-
-// roomFor returns a limit on one kind of storage within which an account can restore the streams. The server counts a snapshot, with its
-// metadata, in addition to what the stream reserves and stores.
-func roomFor(streams []snapshot.Stream, storage string) (bytes int64) {
-	const metadata = 1 << 20
-	for _, s := range streams {
-		if set := s.Settings(); set.Storage == storage {
-			for range max(1, set.Replicas) {
-				bytes = contract.Sum(bytes, need(s), int64(s.State.Bytes), metadata)
-			}
-		}
-	}
-	return bytes
-}
-
-// checkLimits fails if a server without a cluster cannot reserve the limits of the accounts. It would leave them without JetStream.
-func (i *importer) checkLimits(js *doctor.JetStream) error {
-	most := map[string]int64{contract.LimitDisk: js.MaxStore, contract.LimitMemory: js.MaxMemory}
-	for _, key := range sorted.Keys(most) {
-		var total int64
-		for _, claims := range i.claims() {
-			total = contract.Sum(total, *jwtplan.LimitIn(claims, key))
-		}
-		if most[key] >= 0 && total > most[key] {
-			return exit.Refused(fmt.Errorf("the accounts' limits on %s add up to %d bytes, but the server can reserve only %d", key, total, most[key]),
-				"restore to a cluster, or to a stock server with a higher "+storageSetting[key])
-		}
-	}
-	return nil
 }
 
 func room(most int64, used, reserved uint64) int64 {

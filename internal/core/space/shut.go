@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
@@ -177,7 +178,7 @@ func (s *Space) streamsOf(a *keydir.Account, subjects []string, streams []snapsh
 		client.Prefix = passagePrefix
 		var restorer *keydir.Restorer
 		if slices.Contains(subjects, snapshot.Chunks) {
-			restorer = &keydir.Restorer{Disk: roomFor(streams, "file"), Memory: roomFor(streams, "memory")}
+			restorer = &keydir.Restorer{Disk: s.roomFor(a, streams, contract.LimitDisk), Memory: s.roomFor(a, streams, contract.LimitMemory)}
 		}
 		key, err = s.visit(a, held, restorer, time.Unix(c.Expires, 0))
 	} else {

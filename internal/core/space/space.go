@@ -69,6 +69,8 @@ type Space struct {
 	was      string // the contract that the record named before this run; "" for a new space, and after Open
 	unread   bool   // the contract failed to load, see useWithoutContract
 
+	spare map[string]int64 // how far a restore may raise each account's limits on storage; nil on a cluster, which takes any limit
+
 	brokerLink
 }
 

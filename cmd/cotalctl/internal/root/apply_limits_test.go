@@ -180,6 +180,20 @@ func TestNscLimitsAreCompared(t *testing.T) {
 	s.apply(0, strings.Replace(policy, ", streams: 7", "", 1), "--yes", "keeps its limit on streams: nsc edit account APP --js-streams -1")
 }
 
+// smallServer starts a server for the directory that has 10 MiB of disk.
+func (p policyDir) smallServer() *server.Server {
+	p.check(os.MkdirAll(p.dir+"-store", 0o700))
+	text := must.Get(must.Get(keydir.Open(p.dir)).ServerConfig(keydir.ServerOptions{Port: -1, Store: p.dir + "-store"}))
+	o := &server.Options{NoSigs: true, NoLog: true}
+	p.check(o.ProcessConfigString(strings.Replace(string(text), "jetstream: {", "jetstream: {\nmax_file_store: 10485760", 1)))
+	s := must.Get(server.NewServer(o))
+	p.Cleanup(s.Shutdown)
+	if s.Start(); !s.ReadyForConnections(patience) {
+		p.Fatal("the server did not start")
+	}
+	return s
+}
+
 // Whatever apply accepts, the server enforces at once and after a restart.
 func TestLimitsOnASmallServer(t *testing.T) {
 	t.Parallel()
@@ -190,19 +204,7 @@ func TestLimitsOnASmallServer(t *testing.T) {
 			"profiles: {a: {admin: true}, b: {admin: true, account: b}}\nusers: {a: [x], b: [x]}\n"
 	}
 	p.apply(0, policy(0, 0, 1), "--yes")
-	start := func() *server.Server {
-		text := must.Get(must.Get(keydir.Open(p.dir)).ServerConfig(keydir.ServerOptions{Port: -1, Store: p.dir + "-store"}))
-		o := &server.Options{NoSigs: true, NoLog: true}
-		p.check(o.ProcessConfigString(strings.Replace(string(text), "jetstream: {", "jetstream: {\nmax_file_store: 10485760", 1)))
-		s := must.Get(server.NewServer(o))
-		t.Cleanup(s.Shutdown)
-		if s.Start(); !s.ReadyForConnections(patience) {
-			t.Fatal("the server did not start")
-		}
-		return s
-	}
-	p.check(os.MkdirAll(p.dir+"-store", 0o700))
-	s := start()
+	s := p.smallServer()
 	enforced := func(a, b int) {
 		t.Helper()
 		for name, want := range map[string]int{"a": a, "b": b} {
@@ -225,7 +227,7 @@ func TestLimitsOnASmallServer(t *testing.T) {
 	p.apply(0, policy(0, 2, 7), "--yes --server "+s.ClientURL())
 	s.Shutdown()
 	s.WaitForShutdown()
-	s = start()
+	s = p.smallServer()
 	enforced(0, 2)
 }
 
@@ -256,6 +258,21 @@ func TestRestoreAboveTheLimits(t *testing.T) {
 			t.Error(diff)
 		}
 	})
+
+	// A single server ignores limits that it cannot reserve beside those of other spaces.
+	for taken, fits := range map[string]bool{"3MiB": true, "9500KiB": false} {
+		host := newPolicyDir(t)
+		p.check(os.WriteFile(host.dir+".yaml", []byte("policy: other\n"+withLimits("disk: "+taken)), 0o600))
+		apply := []string{"apply", host.dir + ".yaml", "--dir", host.dir, "--out", host.out(), "--yes", "--timeout", patience.String()}
+		command(t, 0, apply...)
+		tight := transferSite{t, host.dir, host.smallServer().ClientURL(), "shop"}
+		command(t, 0, append(apply, "--server", tight.url)...)
+		if err := tight.restore(tight.env(), source.export(), 0); !fits {
+			wantTransferRefused(t, err, "limits on disk")
+		} else if p.check(err); must.Get(jetStream(tight.url).AccountInfo()).Tier != was {
+			t.Errorf("on a small server, the account differs from %+v", was)
+		}
+	}
 
 	running, _ := newTransferSite(t, "other", 3)
 	p.check(running.of(t, "shop").restore(running.env(), source.export(), 3))

@@ -1,0 +1,76 @@
+package space
+
+import (
+	"fmt"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
+)
+
+// checkLimits fails if a server without a cluster cannot reserve the limits of the accounts. It would leave them without JetStream. What
+// remains is divided among the accounts that have a limit.
+func (i *importer) checkLimits(js *doctor.JetStream) error {
+	own := i.claims()
+	for id := range own {
+		if a, err := i.dir.Account(i.name, id); err == nil && i.note.Keep {
+			own[id] = a.Claims
+		}
+	}
+	rooms := roomsOf(js)
+	i.spare = map[string]int64{}
+	for _, key := range sorted.Keys(rooms) {
+		need, accounts := sumOfLimits(sorted.Values(own), key)
+		if accounts == 0 {
+			continue
+		}
+		others, err := i.dir.ClaimsOutside(i.name)
+		if err != nil {
+			return err
+		}
+		taken, _ := sumOfLimits(others, key)
+		if i.note.Before == nil && !i.again { // otherwise the reserved bytes include the space's own
+			taken = max(taken, rooms[key].Reserved)
+		}
+		left := room(rooms[key].Max, 0, uint64(taken))
+		if need > max(0, left) {
+			return exit.Refused(fmt.Errorf("the accounts' limits on %s add up to %d bytes, but the server can reserve only %d more", key, need, max(0, left)),
+				"use a cluster, or a stock server with a higher "+storageSetting[key])
+		}
+		i.spare[key] = min(left-need, room(rooms[key].Max, 0, uint64(rooms[key].Reserved))) / accounts
+	}
+	return nil
+}
+
+// sumOfLimits adds up one limit of the accounts, and counts those that have it.
+func sumOfLimits(all []*jwt.AccountClaims, key string) (sum, accounts int64) {
+	for _, claims := range all {
+		if limit := *jwtplan.LimitIn(claims, key); limit >= 0 && claims.Limits.IsJSEnabled() {
+			sum, accounts = contract.Sum(sum, limit), accounts+1
+		}
+	}
+	return sum, accounts
+}
+
+// roomFor returns a limit on disk or memory within which an account can restore the streams, as far as the server can reserve it. It is
+// generous, because a server counts a snapshot of the older format, with its metadata, in addition to what the stream reserves.
+func (s *Space) roomFor(a *keydir.Account, streams []snapshot.Stream, key string) (bytes int64) {
+	const metadata = 1 << 20
+	for _, stream := range streams {
+		if set := stream.Settings(); (set.Storage == "memory") == (key == contract.LimitMemory) {
+			for range max(1, set.Replicas) {
+				bytes = contract.Sum(bytes, need(stream), int64(stream.State.Bytes), metadata)
+			}
+		}
+	}
+	if s.spare == nil {
+		return bytes
+	}
+	return min(bytes, contract.Sum(*jwtplan.LimitIn(a.Claims, key), s.spare[key]))
+}
