@@ -34,33 +34,29 @@ func newest(tokens ...string) (issued int64) {
 type Passage struct {
 	Services []string
 	Out, In  string // subjects of the stream export and the stream import
-}
 
-// Restorer is a temporary account that restores streams into a shut account.
-type Restorer struct {
-	Key          nkeys.KeyPair
-	Disk, Memory int64 // the bytes that the streams need
+	Disk, Memory int64 // the bytes that the streams need which a visitor restores through In
 }
 
 // makeRoom raises an account's limits, because its backup may exceed them: they were lowered, or a cluster let the account overshoot.
 // Storage stays finite. A single server always accepts that a limit is lowered again, but may ignore one that replaces "unlimited".
-func (r *Restorer) makeRoom(l *jwt.JetStreamLimits) {
+func (p Passage) makeRoom(l *jwt.JetStreamLimits) {
 	if l.DiskStorage == 0 && l.MemoryStorage == 0 { // no JetStream, or limits by tier
 		return
 	}
 	l.Streams, l.Consumer = jwt.NoLimit, max(l.Consumer, MaxConsumers)
 	if l.DiskStorage >= 0 {
-		l.DiskStorage = max(l.DiskStorage, r.Disk)
+		l.DiskStorage = max(l.DiskStorage, p.Disk)
 	}
 	if l.MemoryStorage >= 0 {
-		l.MemoryStorage = max(l.MemoryStorage, r.Memory)
+		l.MemoryStorage = max(l.MemoryStorage, p.Memory)
 	}
 }
 
 // Shut returns a JWT, newer than those in held, with which the account accepts no connections. Its users stay valid, so their clients keep
 // retrying. All exports and imports are replaced by the passage, which needs an activation token. p.In is imported only from visitor, which
 // may be nil.
-func (d *Dir) Shut(token string, held []string, p Passage, visitor *Restorer, now time.Time) (string, error) {
+func (d *Dir) Shut(token string, held []string, p Passage, visitor nkeys.KeyPair, now time.Time) (string, error) {
 	c, err := jwt.DecodeAccountClaims(token)
 	if err != nil {
 		return "", err
@@ -74,12 +70,12 @@ func (d *Dir) Shut(token string, held []string, p Passage, visitor *Restorer, no
 	}
 	if visitor != nil {
 		in := &jwt.Import{Subject: jwt.Subject(p.In), Type: jwt.Stream}
-		in.Account, _ = visitor.Key.PublicKey()
-		if in.Token, err = SignActivation(visitor.Key, "", c.Subject, in.Subject, in.Type, now); err != nil {
+		in.Account, _ = visitor.PublicKey()
+		if in.Token, err = SignActivation(visitor, "", c.Subject, in.Subject, in.Type, now); err != nil {
 			return "", err
 		}
 		c.Limits.Imports, c.Imports = jwt.NoLimit, jwt.Imports{in}
-		visitor.makeRoom(&c.Limits.JetStreamLimits)
+		p.makeRoom(&c.Limits.JetStreamLimits)
 	}
 	return d.signAccount(c, later(now, max(c.IssuedAt, newest(held...))))
 }

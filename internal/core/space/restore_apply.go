@@ -78,7 +78,7 @@ func (i *importer) unpack() error {
 		for id, c := range i.claims() {
 			held, err := i.heldByServers(c.Subject)
 			if err == nil {
-				err = i.shut(i.Bundle.Accounts[id], held, nil)
+				err = i.shut(i.Bundle.Accounts[id], held, passage, nil)
 			}
 			if err != nil {
 				return err

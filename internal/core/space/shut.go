@@ -61,7 +61,7 @@ func (s *Space) Shut() error {
 	for _, a := range slices.Backward(accounts) { // the callout first: without its service, logins would fail as unauthorized
 		a, held, err := s.takeOver(a)
 		if err == nil {
-			err = s.shut(a.JWT, held, nil)
+			err = s.shut(a.JWT, held, passage, nil)
 		}
 		if err != nil {
 			return err
@@ -73,12 +73,12 @@ func (s *Space) Shut() error {
 	return s.asDoctor(func(nc *nats.Conn) error { return s.awaitEmpty(nc, accounts) })
 }
 
-func (s *Space) shut(accountJWT string, held []string, visitor *keydir.Restorer) error {
+func (s *Space) shut(accountJWT string, held []string, p keydir.Passage, visitor nkeys.KeyPair) error {
 	c, err := jwt.DecodeAccountClaims(accountJWT)
 	if err != nil {
 		return err
 	}
-	token, err := s.dir.Shut(accountJWT, held, passage, visitor, s.env.Now())
+	token, err := s.dir.Shut(accountJWT, held, p, visitor, s.env.Now())
 	if err != nil {
 		return err
 	}
@@ -176,11 +176,7 @@ func (s *Space) streamsOf(a *keydir.Account, subjects []string, streams []snapsh
 	var key nkeys.KeyPair
 	if slices.ContainsFunc(held, keydir.IsShut) {
 		client.Prefix = passagePrefix
-		var restorer *keydir.Restorer
-		if slices.Contains(subjects, snapshot.Chunks) {
-			restorer = &keydir.Restorer{Disk: s.roomFor(a, streams, contract.LimitDisk), Memory: s.roomFor(a, streams, contract.LimitMemory)}
-		}
-		key, err = s.visit(a, held, restorer, time.Unix(c.Expires, 0))
+		key, err = s.visit(a, held, streams, slices.Contains(subjects, snapshot.Chunks), time.Unix(c.Expires, 0))
 	} else {
 		c.IssuerAccount, now = a.Public, time.Unix(max(now.Unix(), a.Claims.Revocations[jwt.All]+1), 0)
 		key, _, err = s.dir.SigningKey(s.name, a.Account)
@@ -205,16 +201,17 @@ func (s *Space) streamsOf(a *keydir.Account, subjects []string, streams []snapsh
 }
 
 // visit pushes a temporary account that imports from a, which accepts no connections itself. It returns the temporary account's key.
-// restorer is nil unless the account writes streams.
-func (s *Space) visit(a *keydir.Account, held []string, restorer *keydir.Restorer, until time.Time) (nkeys.KeyPair, error) {
+// With writes, a also gets room for the streams.
+func (s *Space) visit(a *keydir.Account, held []string, streams []snapshot.Stream, writes bool, until time.Time) (nkeys.KeyPair, error) {
 	key, token, err := s.dir.Visitor(a, passage, passagePrefix, s.env.Now(), until, s.env.Rand)
 	if err != nil {
 		return nil, err
 	}
 	public, _ := key.PublicKey()
-	if err = cmp.Or(s.pushQuietly(a.Name+" (transfer)", public, token), s.uncached); err == nil && restorer != nil {
-		restorer.Key = key
-		err = s.shut(a.JWT, held, restorer)
+	if err = cmp.Or(s.pushQuietly(a.Name+" (transfer)", public, token), s.uncached); err == nil && writes {
+		p := passage
+		p.Disk, p.Memory = s.roomFor(a, streams, contract.LimitDisk), s.roomFor(a, streams, contract.LimitMemory)
+		err = s.shut(a.JWT, held, p, key)
 	}
 	if err != nil {
 		key.Wipe()
