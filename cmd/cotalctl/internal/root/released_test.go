@@ -48,6 +48,7 @@ func TestReleased(t *testing.T) {
 				Dir:                 scripts,
 				RequireExplicitExec: true,
 				RequireUniqueNames:  true,
+				Condition:           sinceYear,
 				Cmds: map[string]func(*testscript.TestScript, bool, []string){
 					"broker": broker, "exits": exits, "fields": fields, "holds": holds, "messages": messages, "plans": plans,
 					"unpack": unpack, "edit": edit, "job": releasedJob, "starts": startService, "natsserver": natsServer, "reloads": reloads,
@@ -62,6 +63,16 @@ func TestReleased(t *testing.T) {
 			})
 		})
 	}
+}
+
+// sinceYear is the condition [since:YEAR], for the lines of a script that depend on whether a stored credential has expired.
+func sinceYear(condition string) (bool, error) {
+	text, known := strings.CutPrefix(condition, "since:")
+	year, err := strconv.Atoi(text)
+	if !known || err != nil {
+		return false, errors.New("usage: [since:YEAR]")
+	}
+	return time.Now().Year() >= year, nil
 }
 
 // unpack NAME...: restore archives of the release, with the modes of their files.
