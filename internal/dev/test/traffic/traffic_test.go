@@ -24,7 +24,7 @@ const (
 // fixedSeeds are the seeds of a run without settings. Each once showed a miss or a missed gain. Any change to the drawing gives them
 // other estates.
 var fixedSeeds = []uint64{4, 6, 8, 9, 13, 16, 18, 20, 24, 25, 27, 29, 30, 43, 44, 57, 62, 70, 79, 103, 110, 116, 117, 127, 132, 183, 383,
-	406, 436, 484, 540, 991, 1112, 1257, 1459, 1511, 2071}
+	406, 436, 484, 540, 991, 1112, 1257, 1459, 1511, 2071, 9530487}
 
 // triedWays must each give a fact in the fixed seeds. Otherwise a mistake in the test could leave users without facts, and nothing would fail.
 var triedWays = []string{"subscription", "message get", "direct get", "new consumer", "existing consumer", "acknowledgement that pulls",
