@@ -105,6 +105,10 @@ var streamSwitches = map[string]bool{"allow_direct": true, "mirror_direct": true
 	"allow_msg_ttl": true, "allow_msg_counter": true, "deny_delete": false, "deny_purge": false, "sealed": false, "no_ack": false,
 	"discard_new_per_subject": false}
 
+// streamRefusals says what a stream refuses while a switch is on. No update turns these switches off, so they also restrict a user who may
+// update the stream. With a source, that user could read every other stream of the account.
+var streamRefusals = map[string]string{"allow_msg_schedules": "sources", "allow_msg_counter": "messages other than increments"}
+
 // harmlessStreamKeys say how much a stream keeps and where. subjects, sources and mirror are compared by the messages that they bring, and
 // subject_delete_marker_ttl by the switches that it turns on.
 var harmlessStreamKeys = strings.Fields(`name description metadata subjects subject_delete_marker_ttl storage compression persist_mode
@@ -116,6 +120,9 @@ func (p *party) streamSettings(config map[string]any) {
 	for _, key := range sorted.Keys(streamSwitches) {
 		if on := config[key] == true; on == streamSwitches[key] {
 			p.note(fact{kind: "stream", text: fmt.Sprint(key, ": ", on), key: key, usual: true})
+		}
+		if refused := streamRefusals[key]; refused != "" && config[key] == true {
+			p.note(fact{kind: "stream", text: "refuses " + refused + " (" + key + ")", key: refused, effect: closes, usual: true})
 		}
 	}
 	// Under these two, an acknowledgement or a new message removes stored messages.
