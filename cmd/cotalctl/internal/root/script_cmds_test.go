@@ -4,8 +4,10 @@ import (
 	"encoding/json"
 	"os"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/rogpeppe/go-internal/testscript"
@@ -82,6 +84,30 @@ func edit(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("%s does not hold %q", args[0], args[2])
 	}
 	ts.Check(os.WriteFile(ts.MkAbs(args[1]), []byte(strings.ReplaceAll(text, args[2], args[3])), 0o600))
+}
+
+// hasmode MODE FILE: FILE has exactly the octal permissions MODE.
+func hasMode(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 {
+		ts.Fatalf("usage: hasmode MODE FILE")
+	}
+	want, err := strconv.ParseUint(args[0], 8, 9)
+	ts.Check(err)
+	info, err := os.Lstat(ts.MkAbs(args[1]))
+	ts.Check(err)
+	if got := info.Mode() &^ os.ModeType; got != os.FileMode(want) {
+		ts.Fatalf("%s has mode %v, want %v", args[1], got, os.FileMode(want))
+	}
+}
+
+// dayafter DAYS NAME: set the variable NAME to the date that is DAYS after today in UTC, such as 2026-01-31.
+func dayAfter(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 {
+		ts.Fatalf("usage: dayafter DAYS NAME")
+	}
+	days, err := strconv.Atoi(args[0])
+	ts.Check(err)
+	ts.Setenv(args[1], time.Now().UTC().AddDate(0, 0, days).Format(time.DateOnly))
 }
 
 // certificate DIR HOST…: write a self-signed cert.pem, and key.pem.

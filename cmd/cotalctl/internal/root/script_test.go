@@ -52,6 +52,7 @@ func scriptParams(t *testing.T, dir string) testscript.Params {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exits, "lacks": lacks, "onlynone": onlyNone, "sameas": sameAs, "truncate": truncate, "edit": edit, "encode": encode,
 			"nscstore": nscStore, "certificate": certificate, "identities": identities, "refmesh": referenceMesh,
+			"hasmode": hasMode, "dayafter": dayAfter,
 		},
 		Condition: func(name string) (bool, error) {
 			holds, known := map[string]bool{"root": os.Geteuid() == 0, "long": tier.Long}[name]
