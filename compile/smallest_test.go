@@ -61,8 +61,14 @@ func spelled(texts []string) []string {
 // checkUntil repeats a property check until enough returns true. One check may draw too few cases.
 func checkUntil(t *testing.T, enough func() bool, property func(*rapid.T)) {
 	t.Helper()
-	for range 50 {
-		if rapid.Check(t, property); enough() || t.Failed() {
+	for round := range 50 {
+		rapid.Check(t, func(t *rapid.T) {
+			for range round { // with RAPID_SEED, every round would otherwise draw the same cases
+				rapid.Uint64().Draw(t, "skipped")
+			}
+			property(t)
+		})
+		if enough() || t.Failed() {
 			return
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"os/exec"
@@ -27,16 +26,17 @@ func TestAEPKilled(t *testing.T) { onOneAndThree(t, sized(3, 20), killAEP) }
 
 // killAEP kills, in each round, a server and one of two instances at random moments.
 func killAEP(t *testing.T, servers, rounds int) {
+	random := newKillRandom("kills", servers)
 	underAEPLoad(t, servers, func(k *aepKills) {
 		for range rounds {
 			k.awaitProgress()
-			server, i := k.space.Processes[rand.N(servers)], rand.N(2)
+			server, i := k.space.Processes[random.IntN(servers)], random.IntN(2)
 			kills := []func(){server.Kill, func() { _, _ = k.instances[i].Process.Kill(), k.instances[i].Wait() }}
-			for _, n := range rand.Perm(2) {
-				time.Sleep(rand.N(200 * time.Millisecond))
+			for _, n := range random.Perm(2) {
+				random.sleepUpTo(200 * time.Millisecond)
 				kills[n]()
 			}
-			time.Sleep(rand.N(time.Duration(servers) * time.Second)) // sometimes long enough for an election
+			random.sleepUpTo(time.Duration(servers) * time.Second) // sometimes long enough for an election
 			server.Restart()
 			k.instances[i] = k.serve(i)
 		}
@@ -149,14 +149,15 @@ func (k *aepKills) call(ctx context.Context, instance int, path string, body []b
 
 func (k *aepKills) emit(ctx context.Context, session int, enough *atomic.Bool) {
 	s := &k.sessions[session]
+	random := newKillRandom("emitter", session)
 	for !enough.Load() && ctx.Err() == nil {
-		first, n := s.accepted.Load(), 1+rand.Int64N(20)
+		first, n := s.accepted.Load(), 1+random.Int64N(20)
 		var body []byte
 		for seq := first; seq < first+n; seq++ {
 			body = fmt.Appendf(body, `{"aep":"0.1","id":"%[2]d","type":"progress.status","time":"2026-07-03T10:00:00Z",`+
 				`"source":"aep://host/%[1]d","agent":"coder","session":"%[1]d","seq":%[2]d}`+"\n", session, seq)
 		}
-		for k.call(ctx, rand.N(2), "/events", body, nil) != http.StatusAccepted && ctx.Err() == nil {
+		for k.call(ctx, random.IntN(2), "/events", body, nil) != http.StatusAccepted && ctx.Err() == nil {
 			for seq := first; seq < first+n; seq++ {
 				s.repeated.Store(seq, true)
 			}
@@ -165,18 +166,19 @@ func (k *aepKills) emit(ctx context.Context, session int, enough *atomic.Bool) {
 		}
 		s.accepted.Add(n)
 		k.total.Add(n)
-		time.Sleep(rand.N(20 * time.Millisecond))
+		random.sleepUpTo(20 * time.Millisecond)
 	}
 }
 
 func (k *aepKills) subscribe(ctx context.Context) {
+	random := newKillRandom("subscriber", 0)
 	for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
 		var from []aep.Position
 		for session := range k.sessions {
 			from = append(from, aep.Position{Session: fmt.Sprint(session), Seq: k.sessions[session].delivered.Load() - 1})
 		}
 		positions, _ := json.Marshal(from)
-		k.call(ctx, rand.N(2), "/stream?from="+url.QueryEscape(string(positions)), nil, func(session int, seq int64) {
+		k.call(ctx, random.IntN(2), "/stream?from="+url.QueryEscape(string(positions)), nil, func(session int, seq int64) {
 			s := &k.sessions[session]
 			if _, repeated := s.repeated.Load(seq); repeated && seq < s.delivered.Load() {
 				k.again.Add(1) // §5: a redelivery must pass

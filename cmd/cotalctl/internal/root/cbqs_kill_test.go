@@ -5,7 +5,6 @@ package root
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -27,23 +26,26 @@ func killCBQS(t *testing.T, servers, rounds int) {
 	producing, enough := context.WithCancel(ctx)
 	var producers, consumers sync.WaitGroup
 	defer func() { enough(); stop(); producers.Wait(); consumers.Wait() }()
-	for range 4 {
-		producers.Go(func() { p.inSessions(producing, load.produce) })
+	for i := range 4 {
+		random := newKillRandom("producer", i)
+		produce := func(ctx context.Context, s *client.Session) error { return load.produce(ctx, s, random) }
+		producers.Go(func() { p.inSessions(producing, produce) })
 	}
 	consumers.Go(func() { p.inSessions(ctx, load.follow) })
 	consumers.Go(func() { p.inSessions(ctx, load.work) })
 
+	random := newKillRandom("kills", servers)
 	for round := range rounds {
 		load.awaitProgress()
-		time.Sleep(rand.N(100 * time.Millisecond))
-		writer, server := p.writer(), p.space.Processes[rand.N(servers)]
+		random.sleepUpTo(100 * time.Millisecond)
+		writer, server := p.writer(), p.space.Processes[random.IntN(servers)]
 		kills := [][]func(){{writer.kill}, {server.Kill}, {writer.kill, server.Kill}, {server.Kill, writer.kill}}[round%4]
 		for _, kill := range kills {
 			kill()
-			time.Sleep(rand.N(30 * time.Millisecond))
+			random.sleepUpTo(30 * time.Millisecond)
 		}
 		if round%4 > 0 {
-			time.Sleep(rand.N(time.Duration(servers*servers) * 300 * time.Millisecond)) // sometimes long enough for an election
+			random.sleepUpTo(time.Duration(servers*servers) * 300 * time.Millisecond) // sometimes long enough for an election
 			server.Restart()
 		}
 		if round%4 != 1 {
@@ -72,12 +74,12 @@ func (l *cbqsLoad) tell(sequence uint64, payload []byte) {
 	}
 }
 
-func (l *cbqsLoad) produce(ctx context.Context, s *client.Session) error {
+func (l *cbqsLoad) produce(ctx context.Context, s *client.Session, random killRandom) error {
 	for {
 		calls := map[*client.Call][]byte{}
-		for range 1 + rand.N(20) {
-			payload := fmt.Append(nil, l.sent.Add(1), strings.Repeat(".", rand.N(400)))
-			call, err := s.Send(ctx, &cbqs.Append{LaneID: rand.Uint64N(2), Payload: payload})
+		for range 1 + random.IntN(20) {
+			payload := fmt.Append(nil, l.sent.Add(1), strings.Repeat(".", random.IntN(400)))
+			call, err := s.Send(ctx, &cbqs.Append{LaneID: random.Uint64N(2), Payload: payload})
 			if err != nil {
 				return err
 			}

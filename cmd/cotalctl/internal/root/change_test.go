@@ -3,6 +3,7 @@
 package root
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -12,11 +13,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
 
 var (
 	changeCount     = flag.Int("changes", 30, "changes for each target of TestChange")
-	changeSeed      = flag.Uint64("seed", 1, "seed of the first history of TestChange; each further history takes the next number")
+	changeSeed      = flag.Uint64("seed", 0, "seed of the first history of TestChange, in place of RAPID_SEED or 1; each further history takes the next number")
 	changeKeepGoing = flag.Bool("keep-going", false, "TestChange goes on after a failure, and shrinks one failure of each kind")
 	changeKinds     = flag.String("shrink", "", "TestChange shrinks only the failures whose kind contains this text")
 )
@@ -66,7 +69,7 @@ func TestChange(t *testing.T) {
 
 func changeExplore(t *testing.T, target string, findings map[string]*changeFinding) {
 	counts, start := map[string]int{}, time.Now()
-	for seed := *changeSeed; counts["changes"] < *changeCount; seed++ {
+	for seed := cmp.Or(*changeSeed, tier.Seed()); counts["changes"] < *changeCount; seed++ {
 		if len(findings) > 0 && !*changeKeepGoing {
 			t.Skip("stopped at the first failure")
 		}

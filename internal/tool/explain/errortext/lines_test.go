@@ -28,8 +28,8 @@ func drawLine(t *rapid.T) string {
 
 func TestPlainViolationAgreesWithTheExpressions(t *testing.T) {
 	plain := 0
-	for range 10 {
-		rapid.Check(t, func(t *rapid.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		for range 10 {
 			text := drawLine(t)
 			lower := strings.ToLower(text)
 			if m, _ := plainViolation(text, lower); m != nil {
@@ -39,8 +39,8 @@ func TestPlainViolationAgreesWithTheExpressions(t *testing.T) {
 			if diff := cmp.Diff(slow, findRefusals(text, lower, "", 0), cmp.AllowUnexported(refusal{})); diff != "" && text[0] == '[' {
 				t.Fatalf("%s\n%s", text, diff)
 			}
-		})
-	}
+		}
+	})
 	if plain == 0 {
 		t.Error("no line was plain")
 	}
