@@ -46,7 +46,7 @@ type AccountSpec struct {
 	// name, the directory's signing keys and revocations, deny-all default permissions, JetStream limited only by [MaxConsumers], and no
 	// leaf nodes, bearer tokens, exports, imports or mappings.
 	Claims func(*jwt.AccountClaims)
-	// Keep leaves the account as the directory last wrote it, except for signing keys and revocations.
+	// Keep leaves the account as the directory last wrote it, except for signing keys, revocations and the tokens of its imports.
 	Keep     bool
 	Rotation *Rotation // the result of [Dir.BeginRotation]; adds the new signing key next to the old one
 	DropOld  bool      // removes the rotation's old key

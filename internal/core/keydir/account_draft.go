@@ -112,7 +112,13 @@ func (s AccountSpec) threeWay(old *Account, news []*Account, base *Account) (thr
 	m.last, m.next, m.held, m.defaults = last.stated(defaults, others), next.stated(defaults, nil), held, defaults
 	m.inForce = inForce
 	if s.Keep {
-		m.next = m.next.over(m.last, signingKeys, revocations)
+		kept := m.next.over(m.last, signingKeys, revocations)
+		for p, value := range m.next {
+			if p.claim == imports && kept[p] != nil { // its token may be from a new key
+				kept[p] = value
+			}
+		}
+		m.next = kept
 	}
 	// Earlier releases set no consumer limit. Adding the limit is not the user's change, so it must not cause a conflict.
 	if consumers := (position{claim: limits, name: "consumer"}); reflect.DeepEqual(m.last[consumers], any(json.Number("-1"))) {

@@ -236,7 +236,7 @@ type accountEdit struct {
 	outdated  []keydir.Issued         // credentials that apply revokes
 	added     []string                // accounts that a policy adds to its space
 	dropped   []string                // scoped signing keys to remove
-	onlyDrop  bool                    // leave the other scoped keys unchanged
+	keep      bool                    // change no grant, limit or export: the contract's file may not be what was last provisioned
 	reclaim   bool                    // see keydir.AccountSpec
 	adopt     bool                    // see keydir.AccountSpec
 	stale     bool                    // the directory is stale, so only add the revocations to the servers' JWTs
@@ -245,16 +245,21 @@ type accountEdit struct {
 // accountSpec returns the desired state of an account: the contract's settings with the edit applied.
 func (u *accountUpdate) accountSpec(name string) keydir.AccountSpec {
 	rotation := u.edit.rotations[name]
+	keep := u.edit.keep || u.unread
 	return keydir.AccountSpec{Space: u.name, Account: keydir.AccountID(u.topology.Accounts, name), Now: u.env.Now(), Rand: u.env.Rand,
-		Rotation: rotation, DropOld: u.edit.dropOld && rotation != nil, Untrust: u.edit.untrust[name], Keep: u.unread,
+		Rotation: rotation, DropOld: u.edit.dropOld && rotation != nil, Untrust: u.edit.untrust[name], Keep: keep,
 		Reclaim: u.edit.reclaim, Adopt: u.edit.adopt,
 		Claims: func(claims *jwt.AccountClaims) {
-			if !u.unread {
+			claims.SigningKeys.Remove(u.edit.dropped...)
+			switch {
+			case !keep:
 				u.partsOf(name).logins.allow(claims)
 				for key, limit := range u.topology.Limits[name] {
 					*jwtplan.LimitIn(claims, key) = limit.Value
 				}
 				u.shareErr = errors.Join(u.shareErr, u.share(name, claims), u.scopes(name, claims))
+			case len(u.edit.rotations) > 0: // imports need tokens from the exporter's new key
+				u.shareErr = errors.Join(u.shareErr, u.share(name, claims))
 			}
 			for _, i := range u.edit.outdated {
 				if i.Account == claims.Subject {

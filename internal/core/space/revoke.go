@@ -189,7 +189,7 @@ func (s *Space) Untrust(key, account string) (*Change, error) {
 		}
 		untrust[name] = []string{key}
 	}
-	u, err := s.planAccounts(accountEdit{untrust: untrust})
+	u, err := s.planAccounts(accountEdit{untrust: untrust, keep: true})
 	if err != nil {
 		return nil, err
 	}
@@ -221,7 +221,7 @@ func (s *Space) planRevocations(users []string, known []keydir.Issued, names []s
 			}
 		}
 	}
-	return s.planAccounts(accountEdit{revoke: out, stale: stale})
+	return s.planAccounts(accountEdit{revoke: out, stale: stale, keep: true})
 }
 
 // revocationIn returns a user's revocation in one account. It is needed if the user is unknown, or has an unrevoked credential there. With

@@ -51,7 +51,7 @@ func (s *Space) keyAction(k *keyRotation) provision.Action {
 
 // refresh sets o.edit to the rotations in progress, and inspects the accounts again.
 func (o *rotation) refresh(dropOld bool) error {
-	o.edit = accountEdit{rotations: map[string]*keydir.Rotation{}, dropOld: dropOld}
+	o.edit = accountEdit{rotations: map[string]*keydir.Rotation{}, dropOld: dropOld, keep: true}
 	for _, k := range o.keys {
 		if k.rotation != nil && k.seed && (!dropOld || k.overlap || k.dropped) {
 			o.edit.rotations[k.name] = k.rotation

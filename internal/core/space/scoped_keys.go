@@ -165,7 +165,7 @@ func (s *Space) DeprovisionScoped(name string) (*Change, error) {
 		return nil, err
 	}
 	s.info = s.info.WithScoped(name, nil)
-	u := &accountUpdate{Space: s, edit: accountEdit{dropped: []string{k.Key}, onlyDrop: true}}
+	u := &accountUpdate{Space: s, edit: accountEdit{dropped: []string{k.Key}, keep: true}}
 	return u.editScoped(k, provision.Delete, func() error { return s.dir.DropSigningKey(k.Key) })
 }
 
@@ -201,10 +201,6 @@ func (s *Space) template(k keydir.ScopedKey, pos map[string]problem.Pos) (*compi
 
 // scopes adds the record's scoped keys to the claims of their account.
 func (u *accountUpdate) scopes(account string, claims *jwt.AccountClaims) error {
-	claims.SigningKeys.Remove(u.edit.dropped...)
-	if u.edit.onlyDrop { // a removal must work even if another key's template no longer compiles
-		return nil
-	}
 	for _, k := range u.partsOf(account).scoped {
 		scope, err := u.scopeOf(k)
 		if err != nil {
