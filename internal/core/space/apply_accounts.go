@@ -64,6 +64,10 @@ func (r *Rollout) planSystem() (err error) {
 		return err
 	}
 	for _, a := range r.system.actions {
+		if a.Kind == provision.KindAccount {
+			r.plan.Warn(apply.Repair, apply.KindAccount, a.Name, "a server lacks revocations of the system account, so it needs a push")
+			continue
+		}
 		_, name, _ := strings.Cut(a.Name, "/")
 		if !r.planner.Edited(apply.KindProfile, name) {
 			r.plan.Warn(apply.Repair, apply.KindProfile, name, "its key in the system account differs from the policy: "+a.Action+"d")

@@ -94,10 +94,10 @@ func (s *Space) applySystem(e *systemEdit) error {
 }
 
 // systemKeys plans one scoped key for each of a policy's profiles in the system account, and the removal of the space's other system keys.
-// The rekeyed profiles get a new key.
+// The rekeyed profiles get a new key. It also plans a push if a server lacks one of the directory's revocations.
 func (s *Space) systemKeys(rekeyed ...string) (*systemEdit, error) {
 	prefix := systemRole(s.name, "")
-	if !s.contract.Policy && (s.dir == nil || len(keydir.ScopesByRole(s.dir.SystemClaims(), prefix)) == 0) {
+	if !s.contract.Policy && (s.dir == nil || len(keydir.ScopesByRole(s.dir.SystemClaims(), prefix))+len(s.dir.SystemClaims().Revocations) == 0) {
 		return &systemEdit{}, nil
 	}
 	e, err := s.editSystem()
@@ -122,7 +122,22 @@ func (s *Space) systemKeys(rekeyed ...string) (*systemEdit, error) {
 	for _, role := range sorted.Keys(gone) {
 		e.actions = append(e.actions, systemKeyAction(role, provision.Delete, "the users of the key are disconnected"))
 	}
+	e.planRevocations()
 	return e, e.check()
+}
+
+// planRevocations adds an action if the directory or a server lacks a revocation of the edit.
+func (e *systemEdit) planRevocations() {
+	var diff []string
+	for _, user := range sorted.Keys(e.next.Revocations) {
+		if slices.ContainsFunc(e.held, func(c *jwt.AccountClaims) bool { return c.Revocations[user] < e.next.Revocations[user] }) {
+			diff = append(diff, "revocations: + "+user)
+		}
+	}
+	if len(diff) > 0 {
+		e.actions = append(e.actions, provision.Action{Kind: provision.KindAccount, Name: "SYS", Account: contract.SystemAccount,
+			Action: provision.Update, Diff: diff})
+	}
 }
 
 func (s *Space) planSystemKey(e *systemEdit, p *contract.Profile, rekey bool) error {
@@ -193,15 +208,11 @@ func (s *Space) revokeInSystem(users []string, account string, known []keydir.Is
 	if err != nil {
 		return nil, err
 	}
-	var diff []string
 	for _, i := range known {
 		if slices.ContainsFunc(e.held, func(c *jwt.AccountClaims) bool { return !jwtplan.IsRevoked(c.Revocations, i) }) {
 			e.next.RevokeAt(i.User, time.Unix(max(s.env.Now().Unix(), i.IssuedAt), 0))
-			diff = append(diff, "revocations: + "+i.User)
 		}
 	}
-	if len(diff) > 0 {
-		e.actions = []provision.Action{{Kind: provision.KindAccount, Name: "SYS", Account: contract.SystemAccount, Action: provision.Update, Diff: diff}}
-	}
+	e.planRevocations()
 	return e, e.check()
 }
