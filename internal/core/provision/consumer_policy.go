@@ -18,6 +18,8 @@ const narrowedMark = "cotalctl.narrowed"
 
 // ConsumerInfo is an answer to CONSUMER.INFO.
 type ConsumerInfo struct {
+	Name      string           `json:"name"` // Config has no name if the client gave none
+	Created   string           `json:"created"`
 	Config    resources.Config `json:"config"`
 	Pending   uint64           `json:"num_pending"`
 	Unacked   uint64           `json:"num_ack_pending"`
@@ -99,7 +101,7 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 	if gained != "" && d.Ownership == Adopted {
 		a.Risks = append(a.Risks, Risk{Text: "its present readers would also get " + string(gained), Widens: true})
 	}
-	a.apply = func(ctx context.Context) error { return p.refilter(ctx, stream, d, actual.Config) }
+	a.apply = func(ctx context.Context) error { return p.refilter(ctx, stream, actual.Name, d, actual.Config) }
 }
 
 var narrowingRisks = map[any]string{
@@ -130,8 +132,7 @@ func refiltered(actual, declared resources.Config) resources.Config {
 }
 
 // refilter updates a consumer, unless it is no longer as the plan saw it.
-func (p *planner) refilter(ctx context.Context, stream string, d *Durable, planned resources.Config) error {
-	name := fmt.Sprint(planned["name"])
+func (p *planner) refilter(ctx context.Context, stream, name string, d *Durable, planned resources.Config) error {
 	c, err := p.lazy(ctx, stream+"/"+name)
 	if err != nil {
 		return err

@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
@@ -31,6 +33,11 @@ func (c *consumer) id() string { return c.stream + "/" + c.name }
 
 // key identifies the consumer in the history. It includes the filters, because a client can change those only as its current grants allow.
 func (c *consumer) key() string { return fmt.Sprint(c.id(), c.Config.Filters()) }
+
+// listedIn reports whether a list of the history has the consumer. Release 1dee6012 wrote "<nil>" for one that was created without a name.
+func (c *consumer) listedIn(keys []string) bool {
+	return slices.Contains(keys, c.key()) || c.info.Config["name"] == nil && slices.Contains(keys, fmt.Sprint(c.stream+"/<nil>", c.Config.Filters()))
+}
 
 // madeUnmarked reports whether apply created a consumer before it marked its consumers in their metadata. The last policy whose consumers
 // were created must declare it with exactly these settings, and no run may have found that another client created it.
@@ -60,7 +67,7 @@ func (s *Stores) readConsumers(planned map[[2]string]*provision.Durable) {
 		}
 		holdsOthers := sync.OnceValue(func() bool { return s.session.HoldsOthers(s.req.Context, a.Account, a.Store.Next()) })
 		for _, info := range found {
-			c := &consumer{info: info, store: a.Store, stream: a.Name, name: fmt.Sprint(info.Config["name"]),
+			c := &consumer{info: info, store: a.Store, stream: a.Name, name: info.Name,
 				Existing: resources.Existing{Account: a.Account, First: s.isFirst(a.Account), Stream: a.Store.Next(), Config: info.Config}}
 			if d := planned[[2]string{a.Account, c.id()}]; d != nil && d.Ownership != provision.Unmarked {
 				c.Config = d.Declared
@@ -74,11 +81,11 @@ func (s *Stores) readConsumers(planned map[[2]string]*provision.Durable) {
 // judge finds out whether a consumer violates the policy, and whether apply may delete it.
 func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 	versions := slices.DeleteFunc(slices.Clone(s.history.Versions), func(v *version) bool {
-		return v.shape == nil || !v.unchecked() && !slices.Contains(v.Suspects, c.key())
+		return v.shape == nil || !v.unchecked() && !c.listedIn(v.Suspects)
 	})
 	ours := c.Config.Metadata()[resources.PolicyMark] == s.req.Policy.Name ||
 		c.store.Ownership.TookConsumers() && s.madeUnmarked(c.id(), c.Config) ||
-		slices.Contains(s.req.Adopt, c.id()) || slices.Contains(s.history.Own, c.key()) || s.shape.ToOwnInbox(c.Existing) ||
+		slices.Contains(s.req.Adopt, c.id()) || c.listedIn(s.history.Own) || s.shape.ToOwnInbox(c.Existing) ||
 		slices.ContainsFunc(versions, func(v *version) bool { return v.shape.ClientMade(c.Existing) })
 	c.Pulled = c.info.Pulls > 0 && (ours || !c.Durable())
 	excess, under := s.excess(c.Existing, versions)
@@ -219,20 +226,47 @@ func (s *Stores) checkLimits() {
 // deleteExcess deletes the deletable consumers that violate the policy. It skips a deletion that loses messages, unless the plan showed it.
 func (s *Stores) deleteExcess() error {
 	announced := s.Plan.With(apply.Deletes)
-	var deleted []apply.Item
-	defer func() { s.Plan.Add(deleted...) }()
+	var asked []*consumer
+	var err error
 	for _, c := range s.consumers {
 		if c.excess == "" || !c.deletable || c.loses() > 0 && !slices.Contains(announced, c.id()) {
 			continue
 		}
 		step := provision.Plan{Actions: []provision.Action{s.session.DeleteConsumer(c.Account, c.stream, c.name)}}
-		if err := step.Apply(s.req.Context, nil); err != nil {
-			return err
+		if err = step.Apply(s.req.Context, nil); err != nil {
+			break
 		}
-		deleted = append(deleted, c.deletion(c.excess))
-		c.excess, c.deletable, c.madeUnder = "", false, nil
+		asked = append(asked, c)
 	}
-	return nil
+	return cmp.Or(err, s.confirmDeleted(asked))
+}
+
+// confirmDeleted reports each consumer as deleted once its stream no longer lists it. A client may create another of the same name.
+func (s *Stores) confirmDeleted(asked []*consumer) error {
+	var deleted []apply.Item
+	defer func() { s.Plan.Add(deleted...) }()
+	return retry.For(s.req.Context, s.req.Timeout, time.Second, func() (again bool, err error) {
+		created := map[*provision.Store]map[string]string{} // when each consumer of a stream was created, by name
+		for ; len(asked) > 0; asked = asked[1:] {
+			c := asked[0]
+			if created[c.store] == nil {
+				listed, err := s.session.ConsumerInfos(s.req.Context, c.Account, c.stream)
+				if err != nil {
+					return true, fmt.Errorf("cannot confirm that consumer %s is deleted: %w", c.id(), err)
+				}
+				created[c.store] = map[string]string{}
+				for _, info := range listed {
+					created[c.store][info.Name] = info.Created
+				}
+			}
+			if at, there := created[c.store][c.name]; there && at == c.info.Created {
+				return true, fmt.Errorf("the server still lists consumer %s after its deletion", c.id())
+			}
+			deleted = append(deleted, c.deletion(c.excess))
+			c.excess, c.deletable, c.madeUnder = "", false, nil
+		}
+		return false, nil
+	})
 }
 
 // remember trims the history to what a later run needs to find the consumers that violate the policy, or may come to violate it.

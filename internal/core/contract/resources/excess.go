@@ -84,10 +84,14 @@ func (s *Space) isIn(st Stream, account string, first bool) bool {
 	return !s.Remote(st) && (st.Account == account || first && st.Account == s.t.Accounts[0])
 }
 
-// Names returns the declared consumers whose name matches that of c.
+// Names returns the declared consumers whose name matches the one that c was created with.
 func (s *Space) Names(c Existing) []Consumer {
-	if st := s.declaration(c); st != nil {
-		return s.Recognize(st.Account, st.Name, fmt.Sprint(c.Config["name"]))
+	name, named := c.Config["name"].(string)
+	if !named {
+		name, named = c.Config["durable_name"].(string)
+	}
+	if st := s.declaration(c); st != nil && named {
+		return s.Recognize(st.Account, st.Name, name)
 	}
 	return nil
 }
