@@ -21,7 +21,7 @@ func judgeFanOut(j *judging) []Result {
 	out := []Result{}
 	for _, name := range append([]string{v.home}, names...) {
 		c := v.cluster(name)
-		r := c.judge(e.statedServers(v, name), v.faults(c))
+		r := c.judge(v.statedServers(e, name), v.faults(c))
 		if s.Interrupted != "" || s.Varz.Endless != "" {
 			r.Status, r.Hint = Skip, "run it again: the answers were cut off, so they prove nothing"
 			r.Got = strings.Join(nonEmpty(s.Interrupted, s.Varz.Endless), "; ") + "; until then: " + r.Got

@@ -56,7 +56,7 @@ type Expect struct {
 }
 
 // statedServers returns the number of servers that the operator stated for a cluster, or 0.
-func (e Expect) statedServers(v *view, cluster string) int {
+func (v *view) statedServers(e Expect, cluster string) int {
 	if n := e.Clusters[cluster]; n > 0 {
 		return n
 	}

@@ -50,7 +50,7 @@ func Judge(s *Snapshot, f Floors, e Expect) *Report {
 		}
 	}
 	if why == "" {
-		r.conclude(j)
+		j.conclude(r)
 	}
 	return r
 }
@@ -63,13 +63,13 @@ func serverOf(r Result) string {
 }
 
 // conclude sets Complete and ExpectedServers.
-func (r *Report) conclude(j *judging) {
+func (j *judging) conclude(r *Report) {
 	v := j.view
 	r.Complete = true
 	for _, c := range r.Checks {
 		r.Complete = r.Complete && (c.ID != idFanOut || c.Status == Pass)
 	}
-	r.ExpectedServers = j.expect.statedServers(v, v.home)
+	r.ExpectedServers = v.statedServers(j.expect, v.home)
 	if c := v.clusters[v.home]; r.ExpectedServers == 0 && r.Complete && c != nil {
 		r.ExpectedServers = len(c.members)
 	}

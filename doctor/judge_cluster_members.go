@@ -141,7 +141,7 @@ func (v *view) adopt(e Expect) {
 	for _, name := range v.orphans {
 		into := v.cluster(v.home)
 		for _, other := range slices.Sorted(maps.Keys(v.clusters)) {
-			if c := v.clusters[other]; e.statedServers(v, other) > len(c.members)+len(c.absent()) {
+			if c := v.clusters[other]; v.statedServers(e, other) > len(c.members)+len(c.absent()) {
 				into = c
 				break
 			}

@@ -275,7 +275,7 @@ func noAnswer[T any](j *judging, r *Round[T], key string, read func(*T) (disable
 // missing returns the servers that did not answer VARZ, by name where it is known.
 func (j *judging) missing() []string {
 	out := j.gone()
-	if n := j.expect.statedServers(j.view, j.view.home); n > 0 && len(out) == 0 {
+	if n := j.view.statedServers(j.expect, j.view.home); n > 0 && len(out) == 0 {
 		if c := j.view.clusters[j.view.home]; c == nil || len(c.members) < n {
 			out = append(out, "an unidentified server")
 		}

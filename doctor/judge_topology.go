@@ -198,7 +198,7 @@ func (v *view) settled(unanswered func(id string) string, e Expect) bool {
 		v.cluster(name)
 	}
 	for name, c := range v.clusters {
-		stated := e.statedServers(v, name)
+		stated := v.statedServers(e, name)
 		switch {
 		case len(c.absent()) > 0 || len(c.members) < stated:
 			return false

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -89,11 +90,12 @@ func (r *Round[T]) malformed(id string) bool {
 
 // sort orders the answers independently of when they arrived.
 func (r *Round[T]) sort() {
-	slices.SortStableFunc(r.Answers, func(a, b Answer[T]) int {
+	sort.SliceStable(r.Answers, func(i, k int) bool { // a generic sort would be compiled for each T, in each package that uses a Snapshot
+		a, b := r.Answers[i], r.Answers[k]
 		if by := cmp.Or(cmp.Compare(a.Server.Name, b.Server.Name), cmp.Compare(a.Server.ID, b.Server.ID)); by != 0 {
-			return by
+			return by < 0
 		}
-		return cmp.Compare(a.content(), b.content())
+		return a.content() < b.content()
 	})
 }
 

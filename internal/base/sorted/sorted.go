@@ -21,9 +21,14 @@ func Keys[V any](m map[string]V) []string {
 	for k := range m {
 		keys = append(keys, k)
 	}
-	slices.Sort(keys)
+	sortStrings(keys)
 	return keys
 }
+
+// sortStrings is not inlined, because the sort would then be compiled again in every package that calls Keys.
+//
+//go:noinline
+func sortStrings(list []string) { slices.Sort(list) }
 
 // Set returns the members of the lists in order, each once, or nil if there is none. It leaves the lists as they are.
 func Set[T cmp.Ordered](lists ...[]T) []T {

@@ -18,8 +18,8 @@ type remoteResolver struct {
 
 func (r *remoteResolver) IsReadOnly() bool { return r.readOnly }
 
-// start validates the options with server.NewServer, which does not listen yet.
-func (c *Config) start(o *server.Options) (err error) {
+// tryStart validates the options with server.NewServer, which does not listen yet.
+func tryStart(c *Config, o *server.Options) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("the server panics: %v", p)
@@ -38,11 +38,11 @@ func (c *Config) start(o *server.Options) (err error) {
 	} else if !remote || !strings.HasPrefix(err.Error(), "error resolving system account") {
 		return err
 	}
-	return cmp.Or(c.resolverError(o), c.startError(o), portError(o))
+	return cmp.Or(resolverError(c, o), startError(c, o), portError(o))
 }
 
 // resolverError reimplements the server's resolver checks. The originals would create a directory or make a request.
-func (c *Config) resolverError(o *server.Options) error {
+func resolverError(c *Config, o *server.Options) error {
 	r := c.Root.Get("resolver")
 	switch full := strings.EqualFold(r.Get("type").Text(), "full"); {
 	case r == nil && len(o.TrustedOperators) == 1 && o.TrustedOperators[0].AccountServerURL == "": // the server would fetch an empty URL
@@ -65,7 +65,7 @@ func (c *Config) resolverError(o *server.Options) error {
 }
 
 // startError repeats the checks of Server.Start that depend on the configuration alone.
-func (c *Config) startError(o *server.Options) error {
+func startError(c *Config, o *server.Options) error {
 	system := cmp.Or(o.SystemAccount, DefaultSystemAccount)
 	clustered := o.JetStream && (o.Cluster.Port != 0 || o.Gateway.Port != 0) &&
 		!slices.ContainsFunc(o.LeafNode.Remotes, func(r *server.RemoteLeafOpts) bool { return r.LocalAccount == system })

@@ -25,11 +25,11 @@ const maxRounds = 64
 // Refusals runs the server's option reader and then its startup checks. The result is sorted by position.
 func (c *Config) Refusals() []Refusal {
 	index := c.index()
-	opts, wrong, relations := c.options(index)
+	opts, wrong, relations := optionsOf(c, index)
 	out := append(wrong, c.duplicateUsers()...)
 	if len(out) == 0 && opts != nil && c.complete() {
 		if out = firstStage(relations); len(out) == 0 {
-			if err := c.start(opts); err != nil {
+			if err := tryStart(c, opts); err != nil {
 				out = []Refusal{c.refusal(err.Error(), &writer{}, index)}
 			}
 		}
@@ -38,10 +38,10 @@ func (c *Config) Refusals() []Refusal {
 	return slices.CompactFunc(out, func(a, b Refusal) bool { return a.At == b.At && a.Reason == b.Reason })
 }
 
-// options runs the server's option reader. That reader ranges over maps and often stops at the first invalid value of a block, so one pass
+// optionsOf runs the server's option reader. That reader ranges over maps and often stops at the first invalid value of a block, so one pass
 // returns a random subset of the errors. options therefore drops the invalid values and repeats until it finds no more. opts is nil if that
 // takes too many rounds.
-func (c *Config) options(index map[string][]*Node) (opts *server.Options, wrong, relations []Refusal) {
+func optionsOf(c *Config, index map[string][]*Node) (opts *server.Options, wrong, relations []Refusal) {
 	e := c.offline()
 	for round, read := 0, 0; round < maxRounds && read < 2*MaxBytes; round++ {
 		w := &writer{edits: e, written: map[*Node]bool{}}

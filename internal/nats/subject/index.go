@@ -103,11 +103,18 @@ func (t *Table[T]) Overlapping(patterns ...Pattern) []T {
 func (t *Table[T]) Covering(p Pattern) []T { return t.at(t.index.covering(string(p), nil)) }
 
 func (t *Table[T]) at(ids []int) (values []T) {
-	slices.Sort(ids)
-	for _, id := range slices.Compact(ids) {
+	for _, id := range distinct(ids) {
 		values = append(values, t.values[id])
 	}
 	return values
+}
+
+// distinct sorts ids and drops repeats. Inlined or generic, the sort would be compiled again in every package that uses a Table.
+//
+//go:noinline
+func distinct(ids []int) []int {
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }
 
 // TableOf returns a table whose values are the patterns themselves.

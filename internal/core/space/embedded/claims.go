@@ -12,7 +12,7 @@ import (
 
 // LookupAccount returns the account JWT that the broker's resolver holds, or "".
 func (s *Server) LookupAccount(_ context.Context, account string) (string, error) {
-	store, ok := s.srv.AccountResolver().(*server.DirAccResolver)
+	store, ok := natsServer(s).AccountResolver().(*server.DirAccResolver)
 	if !ok {
 		return "", errors.New("resolver is not a directory")
 	}
@@ -29,7 +29,7 @@ func (s *Server) PushAccount(_ context.Context, accountJWT string) error {
 	if err != nil {
 		return fmt.Errorf("account JWT: %w", err)
 	}
-	if err := s.srv.AccountResolver().Store(claims.Subject, accountJWT); err != nil {
+	if err := natsServer(s).AccountResolver().Store(claims.Subject, accountJWT); err != nil {
 		return fmt.Errorf("store account %s: %w", claims.Subject, err)
 	}
 	return nil

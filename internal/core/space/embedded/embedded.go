@@ -46,7 +46,7 @@ func (e *RunningError) Hint() string {
 
 // Server is a running broker.
 type Server struct {
-	srv    *server.Server
+	srv    any // see natsServer
 	lock   *keydir.BrokerLock
 	broken chan error
 	once   sync.Once
@@ -54,6 +54,13 @@ type Server struct {
 
 	stopping    func(consumers int)
 	pin, client string // see Pin
+}
+
+// natsServer returns the server inside s. No field or method of Server names its type, because Go would then compile the generic code of
+// nats-server again in every package that uses a space.
+func natsServer(s *Server) *server.Server {
+	srv, _ := s.srv.(*server.Server)
+	return srv
 }
 
 // Start runs a directory's broker until Shutdown, and returns once clients can connect. ctx applies only to the start. It returns a
@@ -98,7 +105,7 @@ func (s *Server) start(ctx context.Context, o Options) error {
 		return fmt.Errorf("server: %w", err)
 	}
 	log := &serverLog{Logger: o.Logger, failed: make(chan error, 1), broken: s.broken}
-	s.srv.SetLogger(log, false, false)
+	natsServer(s).SetLogger(log, false, false)
 	if err := s.ready(ctx, log.failed); err != nil {
 		return err
 	}
@@ -114,7 +121,7 @@ func (s *Server) Announce() error {
 	if err != nil {
 		return err
 	}
-	return s.lock.Announce(keydir.Running{PID: os.Getpid(), URL: s.ClientURL(), ServerID: s.srv.ID(), WebSocket: l.WebSocket, Pin: s.pin,
+	return s.lock.Announce(keydir.Running{PID: os.Getpid(), URL: s.ClientURL(), ServerID: natsServer(s).ID(), WebSocket: l.WebSocket, Pin: s.pin,
 		Client: s.client})
 }
 
@@ -127,8 +134,8 @@ const readyPoll = 250 * time.Millisecond
 
 // ready waits until clients can connect, the server reports a fatal error, or ctx ends.
 func (s *Server) ready(ctx context.Context, failed <-chan error) error {
-	go s.srv.Start()
-	for !s.srv.ReadyForConnections(readyPoll) {
+	go natsServer(s).Start()
+	for !natsServer(s).ReadyForConnections(readyPoll) {
 		select {
 		case err := <-failed:
 			return err
@@ -147,7 +154,7 @@ func (s *Server) ready(ctx context.Context, failed <-chan error) error {
 
 // ClientURL returns the URL for clients on this machine.
 func (s *Server) ClientURL() string {
-	addr, ok := s.srv.Addr().(*net.TCPAddr)
+	addr, ok := natsServer(s).Addr().(*net.TCPAddr)
 	if !ok {
 		return ""
 	}
@@ -157,11 +164,11 @@ func (s *Server) ClientURL() string {
 // Shutdown closes connections and stores, waits for that, and releases the broker lock. Later calls return the same result.
 func (s *Server) Shutdown() error {
 	s.once.Do(func() {
-		if s.srv != nil {
+		if natsServer(s) != nil {
 			s.notifyStopping()
-			s.srv.Shutdown()
-			s.srv.WaitForShutdown()
-			s.srv.AccountResolver().Close()
+			natsServer(s).Shutdown()
+			natsServer(s).WaitForShutdown()
+			natsServer(s).AccountResolver().Close()
 		}
 		s.err = s.lock.Release()
 	})
@@ -173,7 +180,7 @@ func (s *Server) notifyStopping() {
 		return
 	}
 	consumers := 0
-	if info, err := s.srv.Jsz(nil); err == nil {
+	if info, err := natsServer(s).Jsz(nil); err == nil {
 		consumers = info.Consumers
 	}
 	s.stopping(consumers)

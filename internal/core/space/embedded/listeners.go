@@ -13,7 +13,7 @@ type Listeners struct{ WebSocket, MQTT, LeafNodes string }
 
 // Listeners returns the addresses that were bound.
 func (s *Server) Listeners() (Listeners, error) {
-	v, err := s.srv.Varz(nil)
+	v, err := natsServer(s).Varz(nil)
 	if err != nil {
 		return Listeners{}, fmt.Errorf("listeners: %w", err)
 	}

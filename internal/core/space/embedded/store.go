@@ -205,10 +205,10 @@ type Room struct{ Max, Reserved int64 }
 
 // Rooms returns the broker's storage.
 func (s *Server) Rooms() (disk, memory Room, err error) {
-	inMemory, onDisk, err := s.srv.JetStreamReservedResources()
+	inMemory, onDisk, err := natsServer(s).JetStreamReservedResources()
 	if err != nil {
 		return disk, memory, fmt.Errorf("storage of the broker: %w", err)
 	}
-	config := s.srv.JetStreamConfig()
+	config := natsServer(s).JetStreamConfig()
 	return Room{config.MaxStore, onDisk}, Room{config.MaxMemory, inMemory}, nil
 }
