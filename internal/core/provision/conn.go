@@ -5,13 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
@@ -21,7 +21,8 @@ import (
 type Conn struct {
 	nc     *nats.Conn
 	denied chan error
-	batch  int // for the built-in provisioner, see [batches]
+	batch  int         // for the built-in provisioner, see [batches]
+	gaveUp atomic.Bool // a request has used up its time
 
 	streamsRead map[string]*streamInfo // cache of stream info for one holder's plan; nil disables it
 }
@@ -55,10 +56,8 @@ func (c *Conn) Close() {
 // NATS returns the underlying connection.
 func (c *Conn) NATS() *nats.Conn { return c.nc }
 
-// request sends msg and waits for the answer. It gives up when ctx ends, the connect timeout passes, or the broker denies the subject.
+// request sends msg and waits for the answer. It gives up when ctx ends, or the broker denies the subject.
 func (c *Conn) request(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
-	ctx, stop := context.WithTimeout(ctx, c.nc.Opts.Timeout)
-	defer stop()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	done := make(chan struct{})
@@ -76,7 +75,7 @@ func (c *Conn) request(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
 			}
 		}
 	}()
-	reply, err := c.send(ctx, msg)
+	reply, err := jsapi.FirstAnswer(ctx, c.nc, "", msg)
 	if errors.Is(err, context.DeadlineExceeded) {
 		if err = fmt.Errorf("%s: no answer in time: %w", msg.Subject, err); c.nc.ConnectedClusterName() != "" {
 			err = exit.WithHint(err, hintElection)
@@ -92,49 +91,29 @@ func (c *Conn) request(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
 	return reply, nil
 }
 
-// resendEvery is how long an unanswered read waits before it is sent again.
-const resendEvery = time.Second
-
-// reads are the beginnings of the requests that change nothing.
-var reads = []string{"INFO", "STREAM.INFO.", "STREAM.LIST", "STREAM.MSG.GET.", "CONSUMER.INFO.", "CONSUMER.LIST."}
-
-// send returns the first answer to msg. It repeats a read, because a cluster silently drops requests while it elects a leader.
-// The earlier requests stay open, so a slow server keeps the whole timeout. The caller must cancel ctx.
-func (c *Conn) send(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
-	if !slices.ContainsFunc(reads, func(read string) bool { return strings.HasPrefix(msg.Subject, "$JS.API."+read) }) {
-		return c.nc.RequestMsgWithContext(ctx, msg)
+// call lets do make the request on subject, with a client that retries until the timeout: the leader may not know a new account yet. On a
+// cluster it outlasts an election, until one such wait has been in vain.
+func (c *Conn) call(ctx context.Context, subject string, do func(jsapi.Client) error) error {
+	limit := c.nc.Opts.Timeout
+	clustered := jsapi.Clustered(c.nc)
+	if clustered && !c.gaveUp.Load() {
+		limit = retry.Limit(ctx, limit)
+		defer retry.Announce(ctx, "JetStream, which may be electing a leader, to accept "+subject, limit)()
 	}
-	type answer struct {
-		reply *nats.Msg
-		err   error
+	began := time.Now()
+	err := do(jsapi.Client{Send: c.request, Wait: limit, Patience: limit, NewAccount: true, MayBeOff: !clustered})
+	if err != nil && time.Since(began) > limit-time.Second {
+		c.gaveUp.Store(true)
 	}
-	first := make(chan answer, 1)
-	for {
-		go func() {
-			reply, err := c.nc.RequestMsgWithContext(ctx, msg)
-			select {
-			case first <- answer{reply, err}:
-			default:
-			}
-		}()
-		select {
-		case a := <-first:
-			return a.reply, a.err
-		case <-time.After(resendEvery):
-		}
-	}
-}
-
-// client returns a JetStream API client that retries until the timeout, because the leader may not know a new account yet.
-func (c *Conn) client() jsapi.Client {
-	return jsapi.Client{Send: c.request, Patience: c.nc.Opts.Timeout, NewAccount: true, MayBeOff: true}
+	return refusedOn(subject, err)
 }
 
 // api calls a JetStream API subject, such as "STREAM.INFO.x", and decodes the answer into out. Numbers stay as they are written.
 func (c *Conn) api(ctx context.Context, tail string, body, out any) error {
 	var answer json.RawMessage
-	if err := c.client().Call(ctx, tail, body, &answer); err != nil || out == nil {
-		return refusedOn("$JS.API."+tail, err)
+	err := c.call(ctx, "$JS.API."+tail, func(js jsapi.Client) error { return js.Call(ctx, tail, body, &answer) })
+	if err != nil || out == nil {
+		return err
 	}
 	if err := resources.Unmarshal(answer, out); err != nil {
 		return fmt.Errorf("$JS.API.%s: answer is not as expected: %w", tail, err)

@@ -1,6 +1,7 @@
 package provision
 
 import (
+	"bytes"
 	"context"
 	"strconv"
 
@@ -28,10 +29,23 @@ func (c *Conn) del(ctx context.Context, bucket, key string, over *row) error {
 
 func (c *Conn) write(ctx context.Context, bucket, key string, value []byte, header nats.Header) error {
 	m := &nats.Msg{Subject: "$KV." + bucket + "." + key, Data: value, Header: header}
-	js := c.client()
-	js.MayBeOff = false // this server may not have heard of a new bucket yet
-	_, err := js.Publish(ctx, "KV_"+bucket, m)
-	return refusedOn(m.Subject, err)
+	resent := false
+	err := c.call(ctx, m.Subject, func(js jsapi.Client) error {
+		js.MayBeOff = false        // this server may not have heard of a new bucket yet
+		if jsapi.Clustered(c.nc) { // an election drops a write, and its condition keeps it from being stored twice
+			js.Resend, js.Wait, js.MaxWait = true, jsapi.ResendWrite, 2*jsapi.ResendWrite
+		}
+		_, err := js.Publish(ctx, "KV_"+bucket, m)
+		resent = jsapi.Unanswered(err)
+		return err
+	})
+	if resent && jsapi.CodeOf(err) == jsapi.CodeWrongSequence { // only the answer to an earlier attempt may have been lost
+		now, _ := c.get(ctx, bucket, key) // if that fails, the refusal stands
+		if now != nil && bytes.Equal(now.value, value) && now.deleted == (header.Get(headerOperation) != "") {
+			return nil
+		}
+	}
+	return err
 }
 
 // row is a KV entry as read through STREAM.MSG.GET.
@@ -54,9 +68,13 @@ func (r *row) sequence() string {
 
 // get reads the last value of a KV entry; a missing one is (nil, nil).
 func (c *Conn) get(ctx context.Context, bucket, key string) (*row, error) {
-	m, err := c.client().Get(ctx, "KV_"+bucket, jsapi.Query{LastFor: "$KV." + bucket + "." + key})
+	var m jsapi.Message
+	err := c.call(ctx, "$JS.API.STREAM.MSG.GET.KV_"+bucket, func(js jsapi.Client) (err error) {
+		m, err = js.Get(ctx, "KV_"+bucket, jsapi.Query{LastFor: "$KV." + bucket + "." + key})
+		return err
+	})
 	if err != nil || m.Seq == 0 {
-		return nil, refusedOn("$JS.API.STREAM.MSG.GET.KV_"+bucket, err)
+		return nil, err
 	}
 	return &row{value: m.Data, deleted: m.IsMarker(), seq: m.Seq}, nil
 }

@@ -163,11 +163,20 @@ func (s *Space) begin(plan *provision.Plan) error {
 	return err
 }
 
-// consult queries the servers once, and returns a function that checks their answers against given minimum requirements.
+// consult queries the servers, and returns a function that checks their answers against given minimum requirements. It waits for an
+// election only if the servers cannot be counted before its end.
 func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect) (func(doctor.Floors) *doctor.Report, error) {
-	ctx, cancel := context.WithTimeout(env.Context, 2*wait)
-	defer cancel()
-	snapshot, err := gather(ctx, nc, doctor.Options{Timeout: wait, Now: env.Now, Servers: expect.Servers, Clusters: expect.Clusters})
+	var snapshot *doctor.Snapshot
+	err := AfterElection(env.Context, wait, func() (electing bool, err error) {
+		ctx, cancel := context.WithTimeout(env.Context, 2*wait)
+		defer cancel()
+		snapshot, err = gather(ctx, nc, doctor.Options{Timeout: wait, Now: env.Now, Servers: expect.Servers, Clusters: expect.Clusters})
+		if err != nil {
+			return false, err
+		}
+		report := doctor.Judge(snapshot, doctor.Floors{}, expect)
+		return !report.Complete && Electing(snapshot, report), nil
+	})
 	if err != nil {
 		return nil, connect.Explained("gather", err)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -232,9 +233,9 @@ func (s *Space) openDir() error {
 		}
 	} else {
 		ctx, cancel := s.lockContext()
-		defer cancel()
 		s.dir, _, err = keydir.Ensure(ctx, s.req.Dir, keydir.Options{Now: s.env.Now(), Rand: s.env.Rand, OnWrite: s.env.Wrote,
 			MintSystem: s.env.MintSystem(s.contract, s.topology, s.name)})
+		cancel()
 	}
 	if err != nil {
 		return err
@@ -267,8 +268,15 @@ func (s *Space) lock() (err error) {
 	return err
 }
 
+// lockContext limits the wait for the lock. The command that has it may be waiting for an election.
 func (s *Space) lockContext() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(s.env.Context, s.req.Timeout)
+	limit := retry.Limit(s.env.Context, s.req.Timeout)
+	ctx, cancel := context.WithTimeout(s.env.Context, limit)
+	done := retry.Announce(ctx, "another command that is editing the directory", limit)
+	return ctx, func() {
+		cancel()
+		done()
+	}
 }
 
 // start finds the broker: the named server, the one that runs on the directory, else an embedded one.

@@ -1,7 +1,7 @@
 // Package jsapi calls the JetStream API and needs only the permission for the call itself. The jetstream package of nats.go would also ask for
 // STREAM.INFO, read from followers, and retry without telling the caller.
 //
-// client.go sends, retry.go says what is sent again, and message.go reads and writes the messages of a stream.
+// client.go sends, retry.go and election.go say what is sent again, and message.go reads and writes the messages of a stream.
 package jsapi
 
 import (

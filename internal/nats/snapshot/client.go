@@ -52,7 +52,7 @@ func Gone(err error) bool { return jsapi.CodeOf(err) == jsapi.CodeNoStream }
 // request calls the JetStream API, and waits up to wait for an answer.
 func (c *Client) request(ctx context.Context, api string, body, into any, wait time.Duration) error {
 	send := func(ctx context.Context, m *nats.Msg) (*nats.Msg, error) {
-		return c.Conn.RequestWithContext(ctx, c.Prefix+m.Subject, m.Data)
+		return jsapi.FirstAnswer(ctx, c.Conn, c.Prefix, m)
 	}
 	return jsapi.Client{Send: send, Wait: wait, Patience: c.Timeout, NewAccount: true}.Call(ctx, api, body, into)
 }

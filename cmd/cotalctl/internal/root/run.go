@@ -68,6 +68,7 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		}
 	}
 	if err == nil {
+		a.SetPatience()
 		err = statecmd.Run(a, command)
 	}
 	return a.Report(result.Complete(err))

@@ -1,0 +1,110 @@
+//go:build integration
+
+package root
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+)
+
+const unsettledPolicy = `policy: shop
+streams: {ORDERS: {subjects: orders.>}}
+profiles: {billing: {consume: {stream: ORDERS, create: false}}}
+`
+
+var requestKind = regexp.MustCompile(`^\$KV|^\$JS.API.[A-Z]+(\.[A-Z]+)?`)
+
+// unsettledSpace returns a directory with the space main, the URL of one server of its empty cluster, and a policy's file.
+func unsettledSpace(t *testing.T) (dir, url, policy string) {
+	dir, d := provisioned(t, "main")
+	_, urls := cluster(t, d)
+	url, _, _ = strings.Cut(urls, ",")
+	policy = filepath.Join(t.TempDir(), "policy.yaml")
+	natstest.OK(t, os.WriteFile(policy, []byte(unsettledPolicy), 0o600))
+	return dir, url, policy
+}
+
+// The first request of each kind meets a symptom, and each command must still succeed in its one run, without --timeout.
+func TestUnsettledCluster(t *testing.T) {
+	t.Parallel()
+	for name, meets := range map[string]symptom{
+		"silence": silence, "lost answer": lostAnswer, "no responders": noResponders,
+		"10005": refusedWith(server.NewJSClusterNoPeersError(errors.New("no suitable peers for placement, peer offline"))),
+		"10008": refusedWith(server.NewJSClusterNotAvailError()),
+		"10039": refusedWith(server.NewJSNotEnabledForAccountError()),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir, url, policy := unsettledSpace(t)
+			var met sync.Map
+			proxy := unsettle(t, url, func(subject string) symptom {
+				if _, before := met.LoadOrStore(requestKind.FindString(subject), true); before {
+					return settled
+				}
+				return meets
+			})
+			for _, step := range []struct {
+				args  []string
+				sends string
+			}{
+				{[]string{"provision", "space", "main"}, "$KV"},
+				{[]string{"doctor"}, "$JS.API.STREAM.INFO"},
+				{[]string{"apply", policy, "--yes"}, "$JS.API.STREAM.CREATE"},
+			} {
+				met.Clear()
+				command(t, 0, append(step.args, "--dir", dir, "--server", proxy)...)
+				if _, sent := met.Load(step.sends); !sent {
+					t.Errorf("%s: the proxy saw no %s", step.args[0], step.sends)
+				}
+			}
+			plan, _ := command(t, 0, "provision", "space", "main", "--dir", dir, "--server", url, "--plan", "-o", "json")
+			wantOnlyNone(t, plan)
+		})
+	}
+}
+
+// Servers without a leader drop requests for 10 s, and then refuse them. docs/cluster.md says that an election can take 20 s.
+func TestDefaultPatienceCoversAnElection(t *testing.T) {
+	t.Parallel()
+	dir, url, _ := unsettledSpace(t)
+	var began atomic.Pointer[time.Time]
+	proxy := unsettle(t, url, func(string) symptom {
+		began.CompareAndSwap(nil, new(time.Now()))
+		switch lasted := time.Since(*began.Load()); {
+		case lasted < 10*time.Second:
+			return silence
+		case lasted < 20*time.Second:
+			return refusedWith(server.NewJSClusterNotAvailError())
+		}
+		return settled
+	})
+	args := []string{"provision", "space", "main", "--dir", dir, "--server", proxy}
+	if _, said := command(t, 1, append(args, "--timeout", "3s")...); !strings.Contains(said, "JetStream may have no leader yet") {
+		t.Errorf("with --timeout: got %q, want the hint about an election", said)
+	}
+	began.Store(nil)
+	if _, said := command(t, 0, args...); !strings.Contains(said, "cotalctl: note: waiting up to 30s for JetStream, which may be electing a leader") {
+		t.Errorf("got %q, want a note about the wait", said)
+	}
+}
+
+// Too few servers are no election, so the refusal must not wait for one.
+func TestTooManyReplicasAreNoElection(t *testing.T) {
+	t.Parallel()
+	dir, url, _ := unsettledSpace(t)
+	_, said := command(t, 1, "provision", "space", "main", "--dir", dir, "--server", url, "--replicas", "5", "--timeout", "1h")
+	if !strings.Contains(said, "ask for fewer with --replicas") {
+		t.Errorf("got %q, want the hint about replicas", said)
+	}
+}

@@ -1,0 +1,25 @@
+package app
+
+import (
+	"fmt"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/cotalctl/cotalctl/internal/base/retry"
+)
+
+// electionWait covers an election of JetStream, which can take 20 s after a cluster's start.
+const electionWait = 30 * time.Second
+
+// SetPatience lets the command outlast an election, unless the user gave --timeout, and makes it say what it waits for.
+func (a *App) SetPatience() {
+	notes := rate.Sometimes{Interval: 10 * time.Second} // many steps may wait at once
+	p := retry.Patience{Tell: func(what string, limit time.Duration) {
+		notes.Do(func() { fmt.Fprintf(Escaped{a.Stderr}, "cotalctl: note: waiting up to %v for %s\n", limit, what) })
+	}}
+	if !a.Given["timeout"] {
+		p.Least = electionWait
+	}
+	a.Ctx = retry.WithPatience(a.Ctx, p)
+}
