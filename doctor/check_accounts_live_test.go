@@ -107,7 +107,9 @@ func userKey(t *testing.T) string { return publicKey(t, nkeys.CreateUser) }
 
 func TestAccountsHealthy(t *testing.T) {
 	t.Parallel()
-	for name, servers := range map[string][]*natstest.Server{"memory": natstest.StartCluster(t, 3, domains), "full": fullCluster(t)} {
+	memory := natstest.StartCluster(t, 3, domains)
+	memory[0].Account = memory[0].NewAccount(t, "APP") // one that no server has loaded
+	for name, servers := range map[string][]*natstest.Server{"memory": memory, "full": fullCluster(t)} {
 		nc, app := accountDoctor(t, servers[0]), servers[0].Account
 		if _, err := servers[2].Accountz(&server.AccountzOptions{Account: app.PublicKey()}); err == nil {
 			t.Errorf("%s: n3 holds the account before anybody asked", name)

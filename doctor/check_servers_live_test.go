@@ -137,7 +137,7 @@ func TestAnotherSystemAccountIsSilent(t *testing.T) {
 				o.TrustedOperators, o.SystemAccount = []*jwt.OperatorClaims{&claims}, claims.SystemAccount
 			}
 		})
-		natstest.AwaitRoutes(t, []*natstest.Server{a, b})
+		natstest.AwaitReady(t, []*natstest.Server{a, b})
 		snap := gather(t, doctorUser(t, a), doctor.Options{Timeout: 2 * time.Second})
 		got := find(t, doctor.Judge(snap, floors, doctor.Expect{Servers: 2}), "D001")
 		if missing := strings.Contains(got.Got, "missing: b (by a route)"); missing == same || (got.Status == doctor.Pass) != same {

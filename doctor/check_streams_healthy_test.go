@@ -13,7 +13,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
-	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -40,9 +39,6 @@ func siteOf(t *testing.T, space *spacetest.Space) *site {
 	t.Helper()
 	s, c, servers := &site{Space: space, t: t}, space.Contract, len(space.Servers)
 	var err error
-	if servers > 1 {
-		natstest.AwaitRoutes(t, s.Servers)
-	}
 	s.expect = doctor.Expect{Servers: servers, Keys: map[string]string{}}
 	if s.expect.Shape, err = resources.Declare(c, s.Topology, s.Name, servers); err != nil {
 		t.Fatal(err)

@@ -261,7 +261,7 @@ func TestLiveClusterFaults(t *testing.T) {
 	// 3. A server stops.
 	s.Servers[2].Shutdown()
 	s.Servers[2].WaitForShutdown()
-	natstest.AwaitRoutes(t, s.Servers[:2])
+	natstest.AwaitReady(t, s.Servers[:2])
 	for name, o := range map[string]doctor.Options{"servers": s.opts, "inspectors": s.inspectors()} {
 		o.Timeout = 2 * time.Second
 		r := s.judge(o)

@@ -314,7 +314,7 @@ func nodeStopped() injected {
 		n3 := s.server("n3")
 		n3.Shutdown()
 		n3.WaitForShutdown()
-		natstest.AwaitRoutes(s.t, s.servers[:2])
+		natstest.AwaitReady(s.t, s.servers[:2])
 		s.missing()
 	}, []string{"D001 -"}, with(), 0}
 }

@@ -139,7 +139,7 @@ func configFaults() []injected {
 		restart("an MQTT listener", "`mqtt: { listen }`", "D013 n2", add(`mqtt: { listen: "127.0.0.1:-1" }`)),
 		restart("a flag that moves acknowledgements", "`feature_flags: { js_ack_fc_v2: true }`", "D014 n2", add("feature_flags: { js_ack_fc_v2: true }")),
 		restart("a store that is too small", "`max_file_store: 1MB`", "D008 n2", func(config string) string {
-			return strings.Replace(config, "jetstream: {", "jetstream: { max_file_store: 1MB,", 1)
+			return strings.Replace(config, "store_dir:", "max_file_store: 1MB, store_dir:", 1)
 		}),
 	}
 }

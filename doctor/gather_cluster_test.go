@@ -46,7 +46,7 @@ func TestClusterHealthyThenDegraded(t *testing.T) {
 	// 3. A stopped server is named, whether or not the number is stated.
 	servers[2].Shutdown()
 	servers[2].WaitForShutdown()
-	natstest.AwaitRoutes(t, servers[:2])
+	natstest.AwaitReady(t, servers[:2])
 	down := gather(t, nc, doctor.Options{Timeout: 2 * time.Second, Servers: 3})
 	for name, e := range map[string]doctor.Expect{"proved": {}, "stated": {Servers: 3}} {
 		r := doctor.Judge(down, floors, e)

@@ -126,7 +126,7 @@ func TestScratch(t *testing.T) {
 // A probe that is cancelled while it creates its stream leaves no stream behind.
 func TestScratchInterrupted(t *testing.T) {
 	t.Parallel()
-	s := natstest.Loaded(t, natstest.StartCluster(t, 3))[0]
+	s := natstest.StartCluster(t, 3)[0]
 	nc := s.Connect(t, s.User(t, jwt.Permissions{}))
 	js, err := nc.JetStream()
 	if err != nil {

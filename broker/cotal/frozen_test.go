@@ -22,16 +22,6 @@ const (
 
 func needsAllServers(write string) bool { return write == "evict" || write == "revoke keys" }
 
-func eventuallyDone(t testing.TB, f func() error) {
-	t.Helper()
-	natstest.Await(t, func() string {
-		if err := f(); err != nil {
-			return err.Error()
-		}
-		return ""
-	})
-}
-
 // runFrozen freezes a server before write number at, and thaws it when the operation has answered or has waited long.
 // It returns the writes sent meanwhile, and whether the operation had "finished", "refused" or "waited".
 func runFrozen(p *pt.Process, s pt.Scenario, server *natstest.Process, at int) (during []string, outcome string) {
@@ -86,7 +76,8 @@ func TestLongEachServerFrozenAtEveryWrite(t *testing.T) {
 						during, outcome := runFrozen(p, s, server, at)
 						outcomes[outcome]++
 						wantStopped(t, during, outcome)
-						eventuallyDone(t, func() error { return s.Resume(p) })
+						w.Fleet.AwaitReady(t)
+						natstest.OK(t, s.Resume(p))
 						w.Judge(t, s, p, want)
 					})
 				}
@@ -129,7 +120,8 @@ func TestLongStalledLeader(t *testing.T) {
 			t.Fatal("a mint passed the frozen gate")
 		}
 	}
-	eventuallyDone(t, func() error { return p.Resume(p.Ctx) })
+	w.Fleet.AwaitReady(t)
+	natstest.OK(t, p.Resume(p.Ctx))
 	w.wantDropped(t, p)
 	natstest.Must(p.MintRoot(p.Ctx, w.ada, 2, w.inAnHour()))(t)
 	w.State(t).Check(t)

@@ -23,7 +23,7 @@ func TestDeadServerRefuses(t *testing.T) {
 		conns = append(conns, at.Connect(t, tagged(t, s.Account, aliceTag), nats.NoReconnect()))
 	}
 	e := evictorAt(t, s, s.System, s.Account)
-	awaitEviction(t, e)
+	wantEvicted(t, e, 3)
 	for i, nc := range conns {
 		if alive(nc) {
 			t.Errorf("still connected to server %d", i+1)
@@ -45,19 +45,22 @@ func TestLongFrozenAndKilledServers(t *testing.T) {
 	for i, p := range fleet.All() {
 		e := evictorAt(t, fleet.All()[(i+1)%3], fleet.System, fleet.Account)
 		own := evictorAt(t, p, fleet.System, fleet.Account)
-		awaitEviction(t, e)
+		wantEvicted(t, e, 0)
 		nc := p.Connect(t, tagged(t, fleet.Account, aliceTag), nats.NoReconnect())
 		p.Freeze()
 		wantRefused(t, e, ErrIncomplete, "no answer from "+p.Name())
 		wantRefused(t, own, ErrIncomplete, "no answer from "+p.Name())
 		p.Thaw()
-		if awaitEviction(t, e); alive(nc) {
+		fleet.AwaitReady(t)
+		evictPatiently(t, e)
+		if alive(nc) {
 			t.Errorf("still connected to %s after the thaw", p.Name())
 		}
 		p.Kill()
 		wantRefused(t, e, ErrIncomplete, "no answer from "+p.Name())
 		p.Restart()
-		awaitEviction(t, e)
+		fleet.AwaitReady(t)
+		evictPatiently(t, e)
 	}
 }
 
@@ -66,7 +69,7 @@ func TestLongRemovedServer(t *testing.T) {
 	servers := natstest.StartCluster(t, 3)
 	s := servers[0]
 	e := evictorAt(t, s, s.System, s.Account)
-	awaitEviction(t, e)
+	wantEvicted(t, e, 0)
 	admin := s.Connect(t, tagged(t, s.System))
 	natstest.Await(t, func() string {
 		for _, left := range servers[:2] {
@@ -81,7 +84,8 @@ func TestLongRemovedServer(t *testing.T) {
 	natstest.OK(t, servers[2].DisableJetStream()) // as n3 does itself, but only if it hears of its removal
 	wantRefused(t, e, ErrTopology, "n3")          // the server still accepts clients
 	servers[2].Shutdown()
-	awaitEviction(t, e)
+	natstest.AwaitReady(t, servers[:2])
+	evictPatiently(t, e)
 }
 
 func TestLongGatewayRefuses(t *testing.T) {
@@ -107,14 +111,9 @@ func TestNoJetStreamRefuses(t *testing.T) {
 	wantRefused(t, evictorAt(t, s, s.System, s.Account), ErrTopology, "without JetStream")
 }
 
-// awaitEviction repeats an eviction while a cluster is electing or spreading subscriptions.
-func awaitEviction(t *testing.T, e *Evictor) {
+// evictPatiently undoes the short timeout of wantRefused, and fails unless one eviction succeeds.
+func evictPatiently(t *testing.T, e *Evictor) {
 	t.Helper()
-	e.config.Timeout = 3 * time.Second
-	natstest.Await(t, func() string {
-		if _, err := e.Evict(t.Context(), alice); err != nil {
-			return err.Error()
-		}
-		return ""
-	})
+	e.config.Timeout = patience
+	natstest.Must(e.Evict(t.Context(), alice))(t)
 }

@@ -9,5 +9,5 @@ import (
 )
 
 func TestLongFreezeOnThreeServers(t *testing.T) {
-	raceFreeze(rigOn(t, natstest.Loaded(t, natstest.StartCluster(t, 3))[0], 3), 20)
+	raceFreeze(rigOn(t, natstest.StartCluster(t, 3)[0], 3), 20)
 }

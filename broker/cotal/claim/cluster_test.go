@@ -74,6 +74,7 @@ func TestLongServerFrozenDeadRestarted(t *testing.T) {
 	first.awaitFence()
 	r.wantSilence()
 	server.Restart()
+	r.space.Fleet.AwaitReady(t)
 	r.want(r.intend(r.successor(0), "a"), nil)
 }
 
@@ -140,13 +141,6 @@ func TestLongScansUnderWrites(t *testing.T) {
 	stop()
 	writer.Wait()
 	server.Stop()
-	natstest.Await(t, func() string {
-		found, err := p.ScanLedger(t.Context(), "cred.a.>")
-		if err != nil {
-			return err.Error()
-		} else if len(found) != n {
-			t.Errorf("on two servers: got %d rows", len(found))
-		}
-		return ""
-	})
+	r.space.Fleet.AwaitReady(t)
+	r.wantRows(p.ScanLedger, "cred.a.>", n)
 }

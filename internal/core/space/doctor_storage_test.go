@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/spaceservers"
 )
 
 // syncingSpace provisions a space whose contract asks for sync and a large payload.
@@ -67,10 +68,8 @@ func TestCheckStorage(t *testing.T) {
 func TestCheckStorageOnThreeReplicas(t *testing.T) {
 	t.Parallel()
 	env, req, dir := syncingSpace(t)
-	cluster, err := embedded.StartCluster(t.Context(), dir, t.TempDir(), 3)
-	natstest.OK(t, err)
-	defer cluster.Shutdown()
-	req.Server, req.Replicas, req.Fit = strings.Join(cluster.URLs(), ","), 3, &FitRequest{Servers: 3, Wait: req.Timeout}
+	cluster := natstest.StartServers(t, spaceservers.Plan(t, dir, 3))
+	req.Server, req.Replicas, req.Fit = cluster.URL(), 3, &FitRequest{Servers: 3, Wait: req.Timeout}
 	provisionSpace(t, env, req)
 	natstest.OK(t, checkStorageOf(t, env, req))
 

@@ -173,7 +173,7 @@ func (r *rig) clustered() { r.conf += "cluster {name: c, listen: \"127.0.0.1:-1\
 func (r *rig) join() *server.Server {
 	r.edit("name: c,", fmt.Sprintf(`name: c, routes: ["nats://%s"],`, r.server.ClusterAddr()))
 	peer := r.run("n2", r.conf)
-	r.await("a route", func() bool { return r.server.NumRoutes() > 0 && peer.NumRoutes() > 0 })
+	natstest.AwaitReady(r.t, natstest.Nodes(r.server, peer))
 	if peer.SystemAccount().Name == r.server.SystemAccount().Name {
 		r.await("the peer's subscriptions", func() bool { return r.server.SystemAccount().Interest("$SYS.REQ.SERVER.PING.STATSZ") > 1 })
 	}

@@ -14,7 +14,7 @@ import (
 
 func TestJ6(t *testing.T) {
 	t.Parallel()
-	s := natstest.Loaded(t, natstest.StartCluster(t, 3))[0]
+	s := natstest.StartCluster(t, 3)[0]
 	js, err := jetstream.New(s.Connect(t, s.User(t, jwt.Permissions{})), jetstream.WithDefaultTimeout(time.Minute))
 	if err != nil {
 		t.Fatal(err)

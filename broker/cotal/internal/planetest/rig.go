@@ -72,12 +72,7 @@ func New(t testing.TB, topology string) *Rig {
 		a := server.NewAccount(t, name)
 		r.accounts[name] = a
 		natstest.OK(t, server.AccountResolver().Store(a.PublicKey(), a.JWT(t)))
-		natstest.Await(t, func() string {
-			if held, err := server.LookupAccount(a.PublicKey()); err != nil || !held.JetStreamEnabled() {
-				return "JetStream in " + name
-			}
-			return ""
-		})
+		natstest.AwaitReady(t, []*natstest.Server{server}, a.User(t, jwt.Permissions{}))
 	}
 	r.setUp()
 	return r
@@ -96,7 +91,6 @@ func NewFleet(t testing.TB, patience time.Duration) *Rig {
 	for _, server := range r.Fleet.All() {
 		r.URL = server.URL()
 		r.serverIDs = append(r.serverIDs, r.standing("space", "probe", nil).ConnectedServerId())
-		r.standing("authority", "mapping-reader", nil) // makes the server load the account authority too
 	}
 	r.setUp()
 	return r

@@ -4,7 +4,6 @@ package root
 
 import (
 	"fmt"
-	"net/url"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -14,54 +13,41 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/spaceservers"
 )
 
-// cluster runs three servers that trust one directory, each with its own stores. It returns them and their client URLs once JetStream has a
-// leader and three peers.
+// cluster runs three servers that trust one directory, each with its own stores. It returns them and their client URLs once they are ready.
 func cluster(t *testing.T, d *keydir.Dir) ([]*server.Server, string) {
 	t.Helper()
-	const n = 3
-	ports := natstest.FreePorts(t, n) // a JetStream cluster needs its routes before it starts
-	var routes []*url.URL
-	for _, port := range ports {
-		routes = append(routes, &url.URL{Scheme: "nats-route", Host: fmt.Sprint("127.0.0.1:", port)})
-	}
+	plan := spaceservers.Plan(t, d, 3)
+	config := plan.Config
+	plan.Config = func(at natstest.Place, store string) string { return withoutSync(config(at, store)) }
+	started := natstest.StartServers(t, plan)
 	var servers []*server.Server
-	var urls []string
-	for i := range n {
-		opts := nodeOptions(t, d, fmt.Sprintf("n%d", i+1))
-		opts.Cluster, opts.Routes = server.ClusterOpts{Name: "test", Host: "127.0.0.1", Port: ports[i]}, routes
-		s := startNode(t, opts)
-		servers, urls = append(servers, s), append(urls, s.ClientURL())
+	for _, s := range started.Embedded {
+		nodeOpts.Store(s.Server, s.Options())
+		servers = append(servers, s.Server)
 	}
-	natstest.AwaitLeader(t, servers)
-	return servers, strings.Join(urls, ",")
+	return servers, started.URL()
 }
 
-// nodeOpts are the options that each server of startNode was started with, for a reload.
+// withoutSync keeps a server's resolver from synchronizing, so that a test can give one server another JWT.
+func withoutSync(config string) string {
+	return strings.Replace(config, `interval: "2s"`, `interval: "1h"`, 1)
+}
+
+// nodeOpts are the options that each server of cluster and startNode was started with, for a reload.
 var nodeOpts sync.Map // maps each *server.Server to its *server.Options
 
 // startNode starts a server that is stopped with the test.
 func startNode(t *testing.T, opts *server.Options) *server.Server {
 	t.Helper()
-	asked := opts.Clone()
-	s, err := server.NewServer(opts)
-	natstest.OK(t, err)
-	nodeOpts.Store(s, asked)
-	s.Start()
-	t.Cleanup(func() {
-		s.Shutdown()
-		s.WaitForShutdown()
-		s.AccountResolver().Close()
-	})
-	if !s.ReadyForConnections(patience) {
-		t.Fatalf("server %s is not ready", opts.ServerName)
-	}
-	return s
+	s := natstest.Run(t, opts)
+	nodeOpts.Store(s.Server, s.Options())
+	return s.Server
 }
 
-// nodeOptions returns the directory's server configuration, with separate stores. Its resolver does not sync, so that a test can give one
-// server another JWT.
+// nodeOptions returns the directory's server configuration, with separate stores. Its resolver does not sync.
 func nodeOptions(t *testing.T, d *keydir.Dir, name string) *server.Options {
 	t.Helper()
 	text, err := d.ServerConfig(keydir.ServerOptions{Port: -1, ServerName: name})
@@ -73,7 +59,7 @@ func nodeOptions(t *testing.T, d *keydir.Dir, name string) *server.Options {
 		t.Fatalf("the configuration names its stores otherwise:\n%s", text)
 	}
 	opts := &server.Options{}
-	natstest.OK(t, opts.ProcessConfigString(strings.Replace(own, `interval: "2s"`, `interval: "1h"`, 1)))
+	natstest.OK(t, opts.ProcessConfigString(withoutSync(own)))
 	opts.NoSigs, opts.NoLog = true, true
 	return opts
 }

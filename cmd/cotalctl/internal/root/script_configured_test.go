@@ -9,11 +9,13 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/spaceservers"
 )
 
 // configured FILE VAR…: run a server on each configuration until the script ends, and put its host and port into its VAR. Several
-// servers must form a cluster, and the command waits for its JetStream leader.
+// servers must form a cluster that trusts ./.cotal, and the command waits until it is ready.
 func configuredServer(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) == 0 || len(args)%2 != 0 {
 		ts.Fatalf("usage: configured FILE VAR [FILE VAR...]")
@@ -26,6 +28,7 @@ func configuredServer(ts *testscript.TestScript, neg bool, args []string) {
 		servers = append(servers, s)
 	}
 	if len(servers) > 1 {
-		natstest.AwaitLeader(t, servers)
+		d := natstest.Must(keydir.Open(ts.MkAbs(".cotal")))(t)
+		natstest.AwaitReady(t, natstest.Nodes(servers...), spaceservers.Users(t, d)...)
 	}
 }

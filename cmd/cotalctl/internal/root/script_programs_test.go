@@ -80,19 +80,10 @@ func onStage(n int, do func(*stage, *testscript.TestScript, []string) error) fun
 // node FILE: run a server on a configuration, which may have a log_file, and wait for its routes. $ADDR is then its host and port.
 func (s *stage) node(ts *testscript.TestScript, args []string) error {
 	opts := natstest.Must(server.ProcessConfigFile(ts.MkAbs(args[0])))(s)
-	opts.NoLog, opts.NoSigs = opts.LogFile == "", true
-	node := natstest.Must(server.NewServer(opts))(s)
-	node.ConfigureLogger()
-	node.Start()
-	ts.Defer(func() { node.Shutdown(); node.WaitForShutdown() })
-	if !node.ReadyForConnections(patience) {
-		return errors.New("the server is not ready")
-	}
-	s.servers = append(s.servers, node)
-	routes := (len(s.servers) - 1) * (server.DEFAULT_ROUTE_POOL_SIZE + 1) // the system account has its own
-	for _, one := range s.servers {
-		natstest.Await(s, func() string { return strings.Repeat("a route ", max(0, routes-one.NumRoutes())) })
-	}
+	node := natstest.Run(s, opts)
+	ts.Defer(node.Stop) // before the script's folder is removed
+	s.servers = append(s.servers, node.Server)
+	natstest.AwaitReady(s, natstest.Nodes(s.servers...))
 	ts.Setenv("ADDR", node.Addr().String())
 	return nil
 }

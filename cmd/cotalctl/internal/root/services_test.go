@@ -23,7 +23,9 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/cli/serve"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/spaceservers"
 	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
 
@@ -61,28 +63,17 @@ func (s *planeShell) agent(file string) *cotal.Conn {
 }
 
 // stockCluster runs three servers as processes, so that one can be frozen.
-func (s *planeShell) stockCluster() (servers []*natstest.Process) {
-	var routes, urls []string
-	for _, port := range natstest.FreePorts(s.T, 3) { // routes must be known before any server runs
-		routes = append(routes, fmt.Sprint("127.0.0.1:", port))
-	}
+func (s *planeShell) stockCluster() []*natstest.Process {
 	s.run("cotalctl provision space main") // makes the directory that the servers trust
-	for i, route := range routes {
-		path := filepath.Join(s.work, fmt.Sprintf("n%d.conf", i))
-		config := s.run(fmt.Sprintf("cotalctl broker config --listen 127.0.0.1:-1 --name n%d --store store%[1]d 2>/dev/null", i))
-		config += fmt.Sprintf("\ncluster {name: test, listen: %q, routes: [\"nats://%s\"]}\n", route, strings.Join(routes, `", "nats://`))
-		s.ok(os.WriteFile(path, []byte(config), 0o600))
-		servers = append(servers, natstest.StartStock(s.T, path))
-		urls = append(urls, servers[i].URL())
+	plan := spaceservers.Plan(s.T, natstest.Must(keydir.Open(filepath.Join(s.work, ".cotal")))(s), 3)
+	plan.Processes = true
+	plan.Config = func(at natstest.Place, store string) string {
+		return s.run(fmt.Sprintf("cotalctl broker config --listen %s --name %s --store '%s' 2>/dev/null", at.Address(), at.Name, store))
 	}
-	s.broker = strings.Join(urls, ",")
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(time.Second) { // until the servers have a leader
-		if job := s.start("cotalctl provision space main --replicas 3 --servers 3 --server " + s.broker); job.Wait() == nil {
-			return servers
-		} else if s.Log(job.output()); time.Now().After(deadline) {
-			s.Fatal("the cluster does not form")
-		}
-	}
+	servers := natstest.StartServers(s.T, plan)
+	s.broker = servers.URL()
+	s.run("cotalctl provision space main --replicas 3 --servers 3 --server " + s.broker)
+	return servers.Processes
 }
 
 // load submits actions one after another, and counts how often each has run.

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/testspace"
 )
 
 // wantRenewed checks that no system credential is due, and that the server admits them all.
@@ -106,6 +107,7 @@ func TestRenewalInCluster(t *testing.T) {
 	servers.StartServer(0)
 	awaitAdmitted(t, urls, pusher)
 	wantServed(t, user)
+	testspace.AwaitServers(servers)
 	command(t, 0, "revoke", second, "--dir", dir, "--server", site.url, "--servers", "3")
 	wantRefused(t, site.url, second)
 }

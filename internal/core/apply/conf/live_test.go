@@ -38,19 +38,13 @@ func TestSeveralAtOnce(t *testing.T) {
 
 func TestServerThatDidNotReloadIsNamed(t *testing.T) {
 	t.Parallel()
-	f, routes := newFixture(t, ""), ""
+	f, places := newFixture(t, ""), natstest.Places(t, 3)
 	f.write("users.conf", twoUsers)
 	for i, file := range []string{"nats.conf", "n2.conf", "n3.conf"} {
-		f.write(file, fmt.Sprintf("%sserver_name: n%d\ninclude users.conf\ncluster {name: c, %s%s}", listen, i+1, listen, routes))
+		f.write(file, fmt.Sprintf("%sserver_name: %s\ninclude users.conf\n%s", listen, places[i].Name, places[i].Links()))
 		f.start(file)
-		routes = fmt.Sprintf("routes: ['nats://%s']", f.servers[0].ClusterAddr())
 	}
-	natstest.Await(t, func() string {
-		if len(f.connect(siteUser("admin")).Servers()) < 3 {
-			return "three servers"
-		}
-		return ""
-	})
+	natstest.AwaitReady(t, natstest.Nodes(f.servers...))
 	two := func(t *Target, r *target.Request) {
 		t.Wait, r.Notes = 0, natstest.Reloader(f, f.servers[0], f.servers[2])
 	}

@@ -52,7 +52,7 @@ func TestUnderscoreJoinsReplayDurables(t *testing.T) {
 // acknowledgement. That depends on timing, so the test demands only that a resend stores each record once.
 func TestSoleAppenderMeets10164(t *testing.T) {
 	t.Parallel()
-	servers := natstest.Loaded(t, natstest.StartCluster(t, 3))
+	servers := natstest.StartCluster(t, 3)
 	js := inAccount(t, servers[0], servers[0].Account).js
 	s := natstest.Must(js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "WFJ", Subjects: []string{"run.*"}, Replicas: 3}))(t)
 	var stored, refused atomic.Uint64

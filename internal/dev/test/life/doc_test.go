@@ -24,8 +24,8 @@
 // The model is lenient where the manual is. A restore may undo later revocations, and a returning server gets two resolver intervals to
 // catch up. A name does not cover keys from a gap, or what mint made in another copy. An apply in a gap must print a note, but promises
 // nothing about users that the directory never knew. The operator starts dead servers before every command except mint and revoke. On three
-// servers, a command that exits with 1 gets a second try. So does a command of the plane whose evictor was still connecting again, once
-// the plane has finished the operation. The log counts these repeats, and says why.
+// servers, a command first waits until they are ready. Only a command of the plane whose evictor was still connecting again gets a second
+// try, once the plane has finished the operation. The log counts these repeats, and says why.
 //
 // There are three scenarios. A policy has listed and minted users. A Cotal space has a plane, whose principals have files or secrets. The
 // test judges a secret by whether the plane gives a login token for it, and the step fetch turns it into a file. The test restarts the plane

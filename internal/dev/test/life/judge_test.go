@@ -106,7 +106,7 @@ func (w *world) judgeOn(s *server, c *credential, wantIn bool) {
 	if err != nil {
 		answer = "answers: " + err.Error()
 	}
-	w.report(fault{kind, fmt.Sprintf("%s on day %.2f: server %s %s", c.file, days(w.clock.age()), s.name, answer)})
+	w.report(fault{kind, fmt.Sprintf("%s on day %.2f: server %s %s", c.file, days(w.clock.age()), s.Name, answer)})
 	c.state = unknown
 }
 
@@ -118,7 +118,7 @@ func (w *world) connect(s *server, c *credential) error {
 		}
 		return err
 	}
-	nc, err := nats.Connect(s.url(), nats.UserCredentials(w.path("work", c.file)), nats.NoReconnect(), nats.IgnoreDiscoveredServers(),
+	nc, err := nats.Connect(s.URL(), nats.UserCredentials(w.path("work", c.file)), nats.NoReconnect(), nats.IgnoreDiscoveredServers(),
 		nats.Timeout(5*time.Second), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
 	if err == nil {
 		nc.Close()

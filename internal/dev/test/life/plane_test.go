@@ -42,7 +42,7 @@ func (w *world) supervisePlane() error {
 		if !w.planeMustWork() {
 			return nil
 		}
-		if get(p.metrics, "readyz", nil) && w.planeAnswers() {
+		if get(p.metrics, "readyz") && w.planeAnswers() {
 			return nil
 		}
 	}

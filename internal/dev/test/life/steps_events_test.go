@@ -51,7 +51,7 @@ func (w *world) kill(arg string) error {
 		return err
 	}
 	s := w.servers[(int(n)+len(w.servers)-1)%len(w.servers)]
-	w.note("kill -9 server %s", s.name)
+	w.note("kill -9 server %s", s.Name)
 	s.kill()
 	return w.awaitServers()
 }

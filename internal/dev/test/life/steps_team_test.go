@@ -66,7 +66,7 @@ func (w *world) loseStores(repair string) error {
 	w.note("the servers' stores are lost, but not their configurations")
 	for _, s := range w.servers {
 		s.kill()
-		must.OK(os.RemoveAll(w.path("servers", s.name)))
+		must.OK(os.RemoveAll(w.path("servers", s.Name)))
 	}
 	w.forgetStores()
 	start := w.startServers

@@ -54,9 +54,8 @@ type world struct {
 func newWorld(t *testing.T, s *scenario, p programs, servers int) *world {
 	w := &world{t: t, scenario: s, programs: p, root: t.TempDir(), policy: newPolicy(), directory: newDirectory()}
 	w.clock = newClock(w.path("clock"))
-	for i := range servers {
-		ports := natstest.FreePorts(t, 3)
-		w.servers = append(w.servers, &server{name: fmt.Sprintf("n%d", i+1), port: ports[0], route: ports[1], monitor: ports[2]})
+	for _, at := range natstest.Places(t, servers) {
+		w.servers = append(w.servers, &server{Place: at})
 	}
 	w.renewed = w.clock.now()
 	must.OK(os.Mkdir(w.path("home"), 0o700))
@@ -123,8 +122,8 @@ func (w *world) cotalctl(args ...string) result {
 	return r
 }
 
-// online runs a command against the servers. On a cluster it repeats a command that could not run, because an election may have been under
-// way. It never repeats a refusal.
+// online runs a command against the servers. On a cluster it first waits until they are ready, because a jump of the clock may have
+// started an election.
 func (w *world) online(args ...string) result {
 	if now := w.clock.now(); now.Sub(w.renewed) > systemLifetime/2 {
 		w.renewed = now
@@ -132,14 +131,12 @@ func (w *world) online(args ...string) result {
 	if w.team == nil || !w.team.remembered {
 		args = append(args, "--server", w.urls())
 	}
-	r := w.cotalctl(args...)
-	if len(w.servers) > 1 && r.code == exitFailed && w.awaitServers() == nil {
-		w.noteRepeat(r)
-		w.clock.jump(10 * time.Second)
-		if w.awaitServers() == nil {
-			r = w.cotalctl(args...)
+	if len(w.servers) > 1 {
+		if err := w.awaitServers(); err != nil {
+			return result{name: "the wait for the servers", code: exitFailed, stderr: err.Error()}
 		}
 	}
+	r := w.cotalctl(args...)
 	if w.team != nil && r.code == 0 {
 		w.team.remembered = true
 	}

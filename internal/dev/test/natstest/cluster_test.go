@@ -16,7 +16,7 @@ import (
 
 func TestClusterHasOneJetStream(t *testing.T) {
 	t.Parallel()
-	servers := natstest.Loaded(t, natstest.StartCluster(t, 3))
+	servers := natstest.StartCluster(t, 3)
 	nc := servers[2].Connect(t, servers[0].User(t, jwt.Permissions{}))
 	js, err := nc.JetStream(nats.MaxWait(time.Minute))
 	if err != nil {

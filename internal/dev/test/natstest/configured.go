@@ -13,8 +13,8 @@ import (
 func StartConfigured(t testing.TB, path string) *server.Server {
 	t.Helper()
 	opts := Must(server.ProcessConfigFile(path))(t)
-	opts.NoLog, opts.NoSigs = true, true
-	return runServer(t, opts, "on "+path)
+	opts.NoLog = true
+	return Run(t, opts).Server
 }
 
 // Reloader returns a writer that acts as an administrator: it reloads the servers whenever "--signal reload" is written to it.

@@ -44,7 +44,7 @@ func Push(t testing.TB, nc *nats.Conn, token string, n int) {
 		t.Fatal(err)
 	}
 	for i := range n {
-		msg, err := sub.NextMsg(ready)
+		msg, err := sub.NextMsg(Patience)
 		if err != nil {
 			t.Fatalf("push: got %d answers, want %d: %v", i, n, err)
 		}
@@ -69,7 +69,7 @@ func Forge(t testing.TB, nc *nats.Conn, subject string, reply func(request *nats
 		}
 	}))(t)
 	t.Cleanup(func() { _ = sub.Unsubscribe() })
-	if err := nc.FlushTimeout(ready); err != nil {
+	if err := nc.FlushTimeout(Patience); err != nil {
 		t.Fatal(err)
 	}
 }

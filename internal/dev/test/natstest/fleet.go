@@ -2,13 +2,11 @@ package natstest
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"testing"
 
+	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 )
 
@@ -47,8 +45,8 @@ func StartProcesses(t testing.TB, n int, edit ...func(server, config string) str
 	}})
 }
 
-// StartFleet runs the servers of a layout and returns once they are connected and one JetStream spans them. Servers of a single cluster are
-// named n1, n2 and so on; otherwise they are named after their cluster, as in east1.
+// StartFleet runs the servers of a layout and returns once they are ready. Servers of a single cluster are named n1, n2 and so on;
+// otherwise they are named after their cluster, as in east1.
 func StartFleet(t testing.TB, layout Layout) *Fleet {
 	t.Helper()
 	o := newOperator(t)
@@ -56,26 +54,28 @@ func StartFleet(t testing.TB, layout Layout) *Fleet {
 	for _, name := range layout.Accounts {
 		o.account(t, name)
 	}
-	// Another process may take a port between the probe and the server's own listen: try again with others.
-	for attempt := 1; ; attempt++ {
-		err := f.launch(t)
-		if err == nil {
-			break
-		}
-		f.kill()
-		if attempt == 5 || !strings.Contains(err.Error(), "address already in use") {
-			t.Fatal(err)
+	f.launch(t)
+	f.AwaitReady(t)
+	return f
+}
+
+// AwaitReady is [AwaitReady] for the servers that run, with all accounts. None may be frozen.
+func (f *Fleet) AwaitReady(t testing.TB) {
+	t.Helper()
+	var users []Creds
+	for _, a := range f.operator.accounts {
+		if a != f.System {
+			users = append(users, a.User(t, jwt.Permissions{}))
 		}
 	}
-	f.awaitWhole(t)
-	return f
+	AwaitReady(t, runningNodes(f.All()), users...)
 }
 
 // Server returns the server with the given name.
 func (f *Fleet) Server(t testing.TB, name string) *Process {
 	t.Helper()
 	for _, p := range f.All() {
-		if p.name == name {
+		if p.Name() == name {
 			return p
 		}
 	}
@@ -111,46 +111,34 @@ func (p *Process) Connect(t testing.TB, c Creds, opts ...nats.Option) *nats.Conn
 	return connect(t, p.URL(), c, opts...)
 }
 
-// launch starts every server on fresh ports; on error some may run.
-func (f *Fleet) launch(t testing.TB) error {
+func (f *Fleet) launch(t testing.TB) {
 	t.Helper()
-	f.Clusters, f.Leaf = make([][]*Process, len(f.layout.Clusters)), nil
-	sites := make([]clusterPorts, len(f.layout.Clusters))
-	for i, c := range f.layout.Clusters {
-		ports := FreePorts(t, 2*c.Size)
-		sites[i] = clusterPorts{c, ports[:c.Size], ports[c.Size:]}
-	}
+	f.Clusters = make([][]*Process, len(f.layout.Clusters))
 	leafPort := FreePorts(t, 1)[0]
-	for i, s := range sites {
-		for k := range s.Size {
-			name, text := s.member(k, sites)
-			if f.layout.Leaf != "" && i == 0 && k == 0 {
-				text += fmt.Sprintf("leafnodes: { listen: \"127.0.0.1:%d\" }\n", leafPort)
-			}
-			f.Clusters[i] = append(f.Clusters[i], f.run(t, name, true, text))
+	for i, at := range layOut(t, f.layout.Clusters) {
+		text := at.Links()
+		if f.layout.Leaf != "" && i == 0 {
+			text += fmt.Sprintf("leafnodes: { listen: %q }\n", loopback(leafPort))
 		}
+		f.Clusters[at.cluster] = append(f.Clusters[at.cluster], f.run(t, at, true, text))
 	}
 	if f.layout.Leaf != "" {
 		a := f.AccountNamed(t, f.layout.Leaf)
-		f.Leaf = f.run(t, "leaf", false, fmt.Sprintf(
+		at := Places(t, 1)[0]
+		at.Name = "leaf"
+		f.Leaf = f.run(t, at, false, fmt.Sprintf(
 			"leafnodes: { remotes: [{ url: \"nats-leaf://127.0.0.1:%d\", account: %s, credentials: %q }] }\n",
 			leafPort, a.PublicKey(), a.leafUser(t).File(t)))
 	}
-	for _, p := range f.All() {
-		if err := p.awaitReady(); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // run writes the configuration of one server and starts it.
-func (f *Fleet) run(t testing.TB, name string, jetStream bool, listeners string) *Process {
+func (f *Fleet) run(t testing.TB, at Place, jetStream bool, listeners string) *Process {
 	t.Helper()
 	dir := t.TempDir()
-	text := fmt.Sprintf("server_name: %q\nlisten: \"127.0.0.1:-1\"\nmax_control_line: 65536\n", name)
+	text := fmt.Sprintf("server_name: %q\nlisten: %q\nmax_control_line: 65536\n", at.Name, at.Address())
 	if jetStream {
-		text += fmt.Sprintf("jetstream: { store_dir: %q }\n", filepath.Join(dir, "jetstream"))
+		text += Limited(fmt.Sprintf("jetstream: { store_dir: %q }\n", filepath.Join(dir, "jetstream")))
 	}
 	text += fmt.Sprintf("operator: %q\nsystem_account: %s\n", Must(f.operator.claims.Encode(f.operator.key))(t), f.System.PublicKey())
 	if f.layout.FullResolver {
@@ -165,59 +153,7 @@ func (f *Fleet) run(t testing.TB, name string, jetStream bool, listeners string)
 	}
 	text += "}\n" + listeners
 	if f.layout.Edit != nil {
-		text = f.layout.Edit(name, text)
+		text = f.layout.Edit(at.Name, text)
 	}
-	config := filepath.Join(dir, "nats.conf")
-	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	p := &Process{t: t, name: name, config: config}
-	if err := p.launch(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(p.Kill)
-	return p
-}
-
-func (f *Fleet) kill() {
-	for _, p := range f.All() {
-		p.Kill()
-	}
-}
-
-// clusterPorts is a cluster with the ports of its routes and gateways.
-type clusterPorts struct {
-	Cluster
-	routePorts, gatewayPorts []int
-}
-
-// member returns the name of the site's i-th server and the configuration that joins it to the others.
-func (s clusterPorts) member(i int, all []clusterPorts) (name, text string) {
-	if len(all) > 1 { // JetStream with a gateway requires routes, even if only to itself
-		return s.Name + strconv.Itoa(i+1), s.routes(i) + s.gateway(i, all)
-	}
-	if s.Size > 1 {
-		text = s.routes(i)
-	}
-	return fmt.Sprintf("n%d", i+1), text
-}
-
-func (s clusterPorts) routes(i int) string {
-	return fmt.Sprintf("cluster: { name: %q, listen: \"127.0.0.1:%d\", routes: [%s] }\n", s.Name, s.routePorts[i], quoted("nats-route", s.routePorts))
-}
-
-func (s clusterPorts) gateway(i int, all []clusterPorts) string {
-	var remotes []string
-	for _, r := range all {
-		remotes = append(remotes, fmt.Sprintf("{ name: %q, urls: [%s] }", r.Name, quoted("nats", r.gatewayPorts)))
-	}
-	return fmt.Sprintf("gateway: { name: %q, listen: \"127.0.0.1:%d\", gateways: [%s] }\n", s.Name, s.gatewayPorts[i], strings.Join(remotes, ", "))
-}
-
-func quoted(scheme string, ports []int) string {
-	var out []string
-	for _, u := range urls(scheme, ports) {
-		out = append(out, strconv.Quote(u.String()))
-	}
-	return strings.Join(out, ", ")
+	return startAt(t, at, text)
 }

@@ -2,6 +2,7 @@ package natstest
 
 import (
 	"fmt"
+	"io"
 	"strings"
 	"sync"
 	"testing"
@@ -43,11 +44,26 @@ func (l *Log) Await(t testing.TB, want string) {
 // Warnings returns the warnings and errors that a server logs from now on.
 func Warnings(s *server.Server) *Log {
 	l := new(Log)
-	s.SetLogger(warnings{l}, false, false)
+	var to io.Writer = l
+	if before, ok := s.Logger().(warnings); ok {
+		to = io.MultiWriter(before.to, l)
+	}
+	s.SetLogger(warnings{to}, false, false)
 	return l
 }
 
-type warnings struct{ to *Log }
+// showOnFailure puts the last lines of a server's log into the output of a test that fails.
+func showOnFailure(t testing.TB, name string, log func() string) {
+	const most = 40
+	t.Cleanup(func() {
+		if t.Failed() && log() != "" {
+			lines := strings.Split(strings.TrimSpace(log()), "\n")
+			t.Logf("the log of server %s ends with:\n%s", name, strings.Join(lines[max(0, len(lines)-most):], "\n"))
+		}
+	})
+}
+
+type warnings struct{ to io.Writer }
 
 func (w warnings) Warnf(format string, v ...any)  { fmt.Fprintf(w.to, format+"\n", v...) }
 func (w warnings) Errorf(format string, v ...any) { w.Warnf(format, v...) }

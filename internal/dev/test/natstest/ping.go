@@ -47,7 +47,7 @@ func Ping(t testing.TB, nc *nats.Conn, kind, body string, n int, wait time.Durat
 func Answering(t testing.TB, nc *nats.Conn, want int) map[string]string {
 	t.Helper()
 	out := map[string]string{}
-	for began := time.Now(); len(out) < want && time.Since(began) < ready; { // a ping may come before a new server's subscription
+	for began := time.Now(); len(out) < want && time.Since(began) < Patience; { // a ping may come before a new server's subscription
 		for _, a := range Ping(t, nc, "VARZ", "", want, 2*time.Second) {
 			out[a.Server.Name] = a.Server.Cluster
 		}

@@ -4,37 +4,78 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"sync/atomic"
+	"slices"
+	"sync"
 	"testing"
 )
 
-// nextPort cycles through ports below the ephemeral range, so that no outgoing connection takes a port between the probe and the server's
-// listen. The random start keeps concurrent test binaries apart.
-var nextPort = startPort()
+const (
+	// The ports lie below the ephemeral range, so that no outgoing connection takes one before its server listens.
+	firstPort, blocks, blockSize = 10_000, 200, 100
+	// restingPorts is how many ports of ended tests stay unused, because a client of such a test may still try to reconnect.
+	restingPorts = 1000
+)
 
-func startPort() *atomic.Int64 {
-	var n atomic.Int64
-	n.Store(rand.Int64N(portSpan))
-	return &n
+// portPool hands out the ports of the blocks that it has claimed. It claims a block by listening on its first port until the process ends,
+// so two test binaries never have the same one.
+type portPool struct {
+	mu              sync.Mutex
+	claims          []net.Listener // kept, because the garbage collector would close them
+	fresh, returned []int
 }
 
-const firstPort, portSpan = 10_000, 20_000
+var ownPorts portPool
 
-// FreePorts returns ports that were free a moment ago: a cluster needs the addresses of its routes before it starts.
+// FreePorts returns free ports on loopback, which no other test gets until this one ends, not even in another process.
 func FreePorts(t testing.TB, n int) []int {
 	t.Helper()
+	return ownPorts.take(t, n)
+}
+
+func (p *portPool) take(t testing.TB, n int) []int {
+	t.Helper()
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	var ports []int
-	for range portSpan {
-		port := firstPort + int(nextPort.Add(1)%portSpan)
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
+	for len(ports) < n {
+		if len(p.fresh) == 0 && !p.refill() {
+			t.Fatalf("free ports: got %d, want %d", len(ports), n)
+		}
+		port := p.fresh[0]
+		p.fresh = p.fresh[1:]
+		if l, err := net.Listen("tcp", loopback(port)); err == nil { // another program may use it
+			l.Close()
+			ports = append(ports, port)
+		}
+	}
+	t.Cleanup(func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.returned = append(p.returned, ports...)
+	})
+	return slices.Clone(ports)
+}
+
+// refill adds fresh ports, and reports whether it found any.
+func (p *portPool) refill() bool {
+	if len(p.returned) > restingPorts {
+		p.fresh = append(p.fresh, p.returned[0])
+		p.returned = p.returned[1:]
+		return true
+	}
+	for _, block := range rand.Perm(blocks) {
+		first := firstPort + block*blockSize
+		claim, err := net.Listen("tcp", loopback(first))
 		if err != nil {
 			continue
 		}
-		l.Close()
-		if ports = append(ports, port); len(ports) == n {
-			return ports
+		p.claims = append(p.claims, claim)
+		for port := first + 1; port < first+blockSize; port++ {
+			p.fresh = append(p.fresh, port)
 		}
+		return true
 	}
-	t.Fatalf("free ports: got %d, want %d", len(ports), n)
-	return nil
+	return false
 }
+
+func loopback(port int) string { return fmt.Sprint("127.0.0.1:", port) }

@@ -2,10 +2,12 @@ package natstest
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -35,8 +37,9 @@ var BuildStock = sync.OnceValues(func() (string, error) {
 type Process struct {
 	Patience time.Duration // timeout for a restart or stop; the default suits a small store
 
-	t            testing.TB
-	name, config string
+	t      testing.TB
+	config string
+	place  Place // zero for StartStock
 
 	mu     sync.Mutex
 	cmd    *exec.Cmd
@@ -50,15 +53,37 @@ type Process struct {
 // StartStock runs nats-server on a configuration file until the test ends, and returns when it is ready.
 func StartStock(t testing.TB, config string) *Process {
 	t.Helper()
-	p := &Process{t: t, config: config}
-	if err := p.launch(); err != nil {
-		t.Fatal(err)
-	}
+	return startProcess(t, Place{}, config)
+}
+
+// startAt runs nats-server in a place, on the text of a configuration.
+func startAt(t testing.TB, at Place, text string) *Process {
+	t.Helper()
+	config := filepath.Join(t.TempDir(), "nats.conf")
+	OK(t, os.WriteFile(config, []byte(text), 0o600))
+	return startProcess(t, at, config)
+}
+
+func startProcess(t testing.TB, at Place, config string) *Process {
+	t.Helper()
+	p := &Process{t: t, place: at, config: config}
+	OK(t, p.launch())
+	showOnFailure(t, cmp.Or(at.Name, config), p.Log)
 	t.Cleanup(p.Kill)
-	if err := p.awaitReady(); err != nil {
-		t.Fatal(err)
-	}
+	OK(t, p.awaitReady())
 	return p
+}
+
+// runningNodes returns the places of the processes that have not ended.
+func runningNodes(processes []*Process) (nodes []Node) {
+	for _, p := range processes {
+		select {
+		case <-p.ended:
+		default:
+			nodes = append(nodes, p.place)
+		}
+	}
+	return nodes
 }
 
 // launch starts the process and follows its log.
@@ -68,6 +93,9 @@ func (p *Process) launch() error {
 		return err
 	}
 	cmd := exec.Command(bin, "-c", p.config)
+	if p.place.Monitor != 0 {
+		cmd.Args = append(cmd.Args, "-m", strconv.Itoa(p.place.Monitor)) // on the host of the client listener
+	}
 	log, err := cmd.StderrPipe()
 	if err != nil {
 		return err
@@ -103,7 +131,7 @@ func (p *Process) heard(line string) bool {
 	return strings.Contains(line, "Server is ready")
 }
 
-func (p *Process) patience() time.Duration { return max(p.Patience, ready) }
+func (p *Process) patience() time.Duration { return max(p.Patience, Patience) }
 
 func (p *Process) awaitReady() error {
 	select {
@@ -124,7 +152,7 @@ func (p *Process) URL() string {
 }
 
 // Name is the server's name in a fleet.
-func (p *Process) Name() string { return p.name }
+func (p *Process) Name() string { return p.place.Name }
 
 // PID returns the process id.
 func (p *Process) PID() int { return p.cmd.Process.Pid }

@@ -3,6 +3,7 @@
 package natstest_test
 
 import (
+	"fmt"
 	"net"
 	"strings"
 	"testing"
@@ -46,13 +47,12 @@ func TestProcessesFormOneCluster(t *testing.T) {
 	if got := natstest.Ping(t, nc, "VARZ", "", 3, time.Second); len(got) != 2 {
 		t.Errorf("answers with n3 stopped: got %d, want 2", len(got))
 	}
+	url := n3.URL()
 	n3.Restart()
-	natstest.Await(t, func() string {
-		if len(natstest.Ping(t, nc, "VARZ", "", 3, time.Second)) < 3 {
-			return "n3 after its restart"
-		}
-		return ""
-	})
+	f.AwaitReady(t)
+	if got := natstest.Ping(t, nc, "VARZ", "", 3, natstest.Patience); len(got) != 3 || n3.URL() != url {
+		t.Errorf("after a restart: got %d answers and n3 at %s, want 3 and %s", len(got), n3.URL(), url)
+	}
 }
 
 func TestProcessesOfSuperclusterWithLeaf(t *testing.T) {
@@ -67,22 +67,14 @@ func TestProcessesOfSuperclusterWithLeaf(t *testing.T) {
 	}
 }
 
+// Another program listens on the port that comes next. The test is not parallel, so that no other test gets to that port first.
 func TestProcessesTryOtherPorts(t *testing.T) {
-	t.Parallel()
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer taken.Close()
-	tries := 0
-	f := natstest.StartProcesses(t, 1, func(_, config string) string {
-		if tries++; tries == 1 {
-			config = strings.Replace(config, "127.0.0.1:-1", taken.Addr().String(), 1)
+	last := natstest.FreePorts(t, 1)[0]
+	for port := last + 1; port <= last+2; port++ { // the first is for a leaf node
+		if taken, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port)); err == nil {
+			defer taken.Close()
 		}
-		return config
-	})
-	f.Server(t, "n1").Connect(t, f.Account.User(t, jwt.Permissions{}))
-	if tries != 2 {
-		t.Errorf("tries: got %d, want 2", tries)
 	}
+	f := natstest.StartProcesses(t, 1)
+	f.Server(t, "n1").Connect(t, f.Account.User(t, jwt.Permissions{}))
 }

@@ -42,9 +42,9 @@ func (s *Server) Login(t testing.TB, c Creds) []string {
 
 func (s *Server) dial(t testing.TB, c Creds) (*Raw, Reply) {
 	t.Helper()
-	conn := Must(net.DialTimeout("tcp", s.Addr().String(), ready))(t)
+	conn := Must(net.DialTimeout("tcp", s.Addr().String(), Patience))(t)
 	t.Cleanup(func() { conn.Close() })
-	r := &Raw{Must(raw.Open(conn, ready))(t), t}
+	r := &Raw{Must(raw.Open(conn, Patience))(t), t}
 	sig := base64.RawURLEncoding.EncodeToString(c.sign(t, []byte(r.Info.Nonce)))
 	connect := Must(json.Marshal(server.ClientOpts{Echo: true, Headers: true, NoResponders: true, Protocol: 1, JWT: c.JWT, Sig: sig}))(t)
 	return r, r.Do("CONNECT " + string(connect))[0]

@@ -2,15 +2,11 @@ package natstest
 
 import (
 	"testing"
-	"time"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 )
-
-// ready is the timeout for a server's start and for one answer. It is generous even for a loaded machine.
-const ready = 30 * time.Second
 
 // Server is a running broker. Account is the account APP, with JetStream; System is the system account.
 type Server struct {
@@ -35,30 +31,53 @@ func (o *operator) start(t testing.TB, app *Account, edit ...func(*server.Option
 	opts := &server.Options{
 		ServerName: "test", Host: "127.0.0.1", Port: -1,
 		JetStream: true, StoreDir: t.TempDir(), MaxControlLine: 65536,
-		NoLog: true, NoSigs: true,
 		TrustedOperators: []*jwt.OperatorClaims{o.claims}, AccountResolver: o.resolver, SystemAccount: o.system.PublicKey(),
 	}
 	for _, f := range edit {
 		f(opts)
 	}
-	asked := opts.Clone()
-	return &Server{Server: runServer(t, opts, opts.ServerName), Account: app, System: o.system, operator: o, options: asked}
+	s := Run(t, opts)
+	s.Account, s.System, s.operator = app, o.system, o
+	return s
 }
 
-// runServer starts a server in this process until the test ends, and waits until it is ready.
-func runServer(t testing.TB, opts *server.Options, name string) *server.Server {
+// Run runs a server in this process on the caller's options until the test ends, and returns when it accepts clients. It has neither
+// Account nor System.
+func Run(t testing.TB, opts *server.Options) *Server {
 	t.Helper()
-	s := Must(server.NewServer(opts))(t)
-	s.Start()
-	t.Cleanup(func() {
-		s.Shutdown()
-		s.WaitForShutdown()
-	})
-	if !s.ReadyForConnections(ready) {
-		t.Fatalf("server %s not ready within %v", name, ready)
+	s := launch(t, opts)
+	t.Cleanup(s.Stop)
+	return s
+}
+
+func launch(t testing.TB, opts *server.Options) *Server {
+	t.Helper()
+	opts.NoLog, opts.NoSigs = opts.NoLog || opts.LogFile == "", true
+	asked := opts.Clone()
+	s := &Server{Server: Must(server.NewServer(opts))(t), options: asked}
+	log := new(Log)
+	s.SetLogger(warnings{log}, false, false)
+	s.ConfigureLogger() // replaces that logger only by a log file
+	showOnFailure(t, s.Name(), log.String)
+	startLimited(s.Server, opts)
+	if !s.ReadyForConnections(Patience) {
+		s.Stop()
+		t.Fatalf("server %s not ready within %v", s.Name(), Patience)
 	}
 	return s
 }
+
+// Stop shuts the server down, if it runs, and waits for that.
+func (s *Server) Stop() {
+	s.Shutdown()
+	s.WaitForShutdown()
+	if resolver := s.AccountResolver(); resolver != nil {
+		resolver.Close()
+	}
+}
+
+// Options returns a copy of the options that the server was started with.
+func (s *Server) Options() *server.Options { return s.options.Clone() }
 
 // URL is the client URL.
 func (s *Server) URL() string { return s.ClientURL() }
@@ -94,7 +113,7 @@ func (s *Server) Connect(t testing.TB, c Creds, opts ...nats.Option) *nats.Conn 
 func connect(t testing.TB, url string, c Creds, opts ...nats.Option) *nats.Conn {
 	t.Helper()
 	quiet := nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})
-	nc := Must(nats.Connect(url, append([]nats.Option{c.Option(), quiet}, opts...)...))(t)
+	nc := Must(Dial(url, append([]nats.Option{c.Option(), quiet}, opts...)...))(t)
 	t.Cleanup(nc.Close)
 	return nc
 }

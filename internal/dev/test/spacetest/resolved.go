@@ -3,6 +3,8 @@ package spacetest
 import (
 	"testing"
 
+	"github.com/nats-io/jwt/v2"
+
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
@@ -16,22 +18,21 @@ func NewResolved(t testing.TB, c *contract.Contract, topology string, n int) *Sp
 			if err := server.AccountResolver().Store(s.accounts[name].PublicKey(), s.accounts[name].JWT(t)); err != nil {
 				t.Fatal(err)
 			}
-			awaitJetStream(t, server, s.accounts[name])
 		}
 	}
+	s.awaitServers(t)
 	if err := s.Plan(t).Apply(bounded(t), nil); err != nil {
 		t.Fatal(err)
 	}
 	return s
 }
 
-// awaitJetStream makes a server load the account and waits until its JetStream is enabled. Earlier requests would be refused.
-func awaitJetStream(t testing.TB, server *natstest.Server, a *natstest.Account) {
+// awaitServers waits until the servers are ready for the space's accounts.
+func (s *Space) awaitServers(t testing.TB) {
 	t.Helper()
-	natstest.Await(t, func() string {
-		if held, err := server.LookupAccount(a.PublicKey()); err != nil || !held.JetStreamEnabled() {
-			return "JetStream in " + a.Claims.Name + " on " + server.Name()
-		}
-		return ""
-	})
+	var users []natstest.Creds
+	for _, name := range s.Topology.Accounts {
+		users = append(users, s.accounts[name].User(t, jwt.Permissions{}))
+	}
+	natstest.AwaitReady(t, s.Servers, users...)
 }

@@ -74,6 +74,9 @@ func signed(t testing.TB, c *contract.Contract, topology string, n int, own bool
 	for _, name := range s.Topology.Accounts {
 		s.accounts[name] = s.Servers[0].NewAccount(t, name)
 	}
+	if n > 1 && !own {
+		s.awaitServers(t)
+	}
 	for _, name := range sorted.Keys(c.Settings) {
 		maps.Copy(s.settings, c.Settings[name].Values[c.Settings[name].Default])
 	}

@@ -10,7 +10,6 @@ import (
 	"net/url"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/spaceservers"
 )
 
 // Patience is how long a test waits for what must happen, on a busy machine.
@@ -48,7 +48,7 @@ type Space struct {
 	dir     *keydir.Dir
 	server  *embedded.Server
 	port    int
-	cluster *embedded.Cluster
+	cluster *natstest.Servers
 }
 
 // New provisions a space and starts its servers.
@@ -63,7 +63,7 @@ func New(t testing.TB, o Options) *Space {
 	if o.Contract == "aep-0.1" {
 		s.Request.Limits.MaxBytes = 1 << 30 // the contract's 8 GiB would need 11 GiB of free disk
 	}
-	s.startServers(cmp.Or(o.Servers, 1), o.Processes, folder)
+	s.startServers(cmp.Or(o.Servers, 1), o.Processes)
 	s.Request.Server = s.URL
 	s.Resident = natstest.Must(space.Reside(s.Env, s.Request))(s.t)
 	return s
@@ -74,14 +74,10 @@ func Warnings(t testing.TB) *slog.Logger {
 	return slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 }
 
-func (s *Space) startServers(n int, processes bool, folder string) {
+func (s *Space) startServers(n int, processes bool) {
 	natstest.OK(s.t, s.provision(s.Request)) // first, because the servers read their operator and settings from the directory
 	s.dir = natstest.Must(keydir.Open(s.Dir))(s.t)
-	if processes {
-		s.startProcesses(n, folder)
-		return
-	}
-	if n == 1 {
+	if n == 1 && !processes { // the built-in broker, which commands find by the directory
 		s.StartServer(0)
 		s.t.Cleanup(func() { s.StopServer(0) })
 		s.URL = s.server.ClientURL()
@@ -89,9 +85,10 @@ func (s *Space) startServers(n int, processes bool, folder string) {
 		s.port, _ = strconv.Atoi(address.Port())
 		return
 	}
-	s.cluster = natstest.Must(embedded.StartCluster(s.Context, s.dir, filepath.Join(folder, "stores"), n))(s.t)
-	s.t.Cleanup(s.cluster.Shutdown)
-	s.URL = strings.Join(s.cluster.URLs(), ",")
+	plan := spaceservers.Plan(s.t, s.dir, n)
+	plan.Processes = processes
+	s.cluster = natstest.StartServers(s.t, plan)
+	s.URL, s.Processes = s.cluster.URL(), s.cluster.Processes
 	s.Request.Server, s.Request.Replicas = s.URL, n
 	natstest.OK(s.t, s.provision(s.Request))
 }
@@ -130,10 +127,18 @@ func (s *Space) StopServer(i int) {
 // StartServer starts a stopped server on its store and port. It waits for no leader and no instance.
 func (s *Space) StartServer(i int) {
 	if s.cluster != nil {
-		natstest.OK(s.t, s.cluster.Start(s.Context, i))
+		s.cluster.Start(i)
 		return
 	}
 	s.server = natstest.Must(embedded.Start(s.Context, embedded.Options{Dir: s.dir, Announce: true, Config: keydir.ServerOptions{Port: s.port}}))(s.t)
+}
+
+// AwaitServers waits until the servers that run are ready again, after one has stopped or started.
+func AwaitServers(s *Space) {
+	s.t.Helper()
+	if s.cluster != nil {
+		s.cluster.AwaitReady()
+	}
 }
 
 // Creds mints a native credential of a profile, and returns the text of its file. An empty account is the

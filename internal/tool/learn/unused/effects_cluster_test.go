@@ -19,7 +19,7 @@ import (
 func TestConsumersThatDeliverToTheWatcher(t *testing.T) {
 	t.Parallel()
 	clusters := natstest.StartSupercluster(t, []natstest.Cluster{{Name: "east", Size: 2}, {Name: "west", Size: 2}})
-	east, west := natstest.Loaded(t, clusters[0])[0], natstest.Loaded(t, clusters[1])[0]
+	east, west := clusters[0][0], clusters[1][0]
 	user, admin := east.User(t, jwt.Permissions{Pub: jwt.Permission{Allow: []string{"push", "replies.>"}}}), east.User(t, jwt.Permissions{})
 	noCensus := east.User(t, jwt.Permissions{Pub: jwt.Permission{Allow: []string{"$SYS.REQ.USER.INFO"}}})
 	for _, login := range []nats.Option{admin.Option(), noCensus.Option()} {

@@ -54,7 +54,7 @@ func createStreams(t *testing.T, js nats.JetStreamContext, replicas int) {
 // TestChangesNothing asks as a user who may do everything, while a queue worker and a push consumer receive messages.
 func TestChangesNothing(t *testing.T) {
 	t.Parallel()
-	servers := natstest.Loaded(t, natstest.StartCluster(t, 3))
+	servers := natstest.StartCluster(t, 3)
 	nc := servers[0].Connect(t, servers[0].User(t, jwt.Permissions{}))
 	js := must.Get(nc.JetStream(nats.MaxWait(time.Minute)))
 	receivers := []*nats.Subscription{must.Get(nc.QueueSubscribeSync("jobs", "workers")), must.Get(nc.QueueSubscribeSync("push.busy", "group"))}
