@@ -33,7 +33,7 @@ type dmBench struct {
 func newDMBench(t *testing.T) *dmBench {
 	t.Helper()
 	s := natstest.Start(t)
-	js, err := jetstream.New(s.Connect(t, s.User(t, jwt.Permissions{})))
+	js, err := natstest.JetStream(s.Connect(t, s.User(t, jwt.Permissions{})))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -53,7 +53,7 @@ func TestLongestNamesOnTheBroker(t *testing.T) {
 	topology, _ := c.Topology("single")
 	id := rapid.Custom(drawIdentity).Example(1)
 	s := natstest.Start(t)
-	js, err := jetstream.New(s.Connect(t, s.User(t, jwt.Permissions{})))
+	js, err := natstest.JetStream(s.Connect(t, s.User(t, jwt.Permissions{})))
 	if err != nil {
 		t.Fatal(err)
 	}

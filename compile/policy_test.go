@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/jwt/v2"
@@ -103,7 +102,7 @@ func TestPolicyValues(t *testing.T) {
 func TestLongAckReachesNoOtherConsumer(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t)
-	js, err := jetstream.New(s.Connect(t, s.User(t, jwt.Permissions{})))
+	js, err := natstest.JetStream(s.Connect(t, s.User(t, jwt.Permissions{})))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -124,7 +123,7 @@ func TestLongAckReachesNoOtherConsumer(t *testing.T) {
 	if err := errors.Join(err, loose.PublishRequest(foreign, "next", []byte("+NXT"))); err != nil {
 		t.Fatal(err)
 	}
-	if msg, err := next.NextMsg(10 * time.Second); err != nil || string(msg.Data) != "private" {
+	if msg, err := next.NextMsg(natstest.Patience); err != nil || string(msg.Data) != "private" {
 		t.Errorf("with the shorter grant, got %v and %v, want the other consumer's message", msg, err)
 	}
 }

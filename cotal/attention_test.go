@@ -6,12 +6,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -22,7 +22,7 @@ func TestAttention(t *testing.T) {
 	s.Services()
 	r := newRoom(t, s, "team", "direct")
 	bob := s.Connect(r.bob)
-	js := cotaltest.Must(s.Dial("observer", "space", nil).JetStream(nats.MaxWait(time.Minute)))(t)
+	js := cotaltest.Must(natstest.LegacyJetStream(s.Dial("observer", "space", nil)))(t)
 	watch := cotaltest.Must(cotaltest.Must(js.KeyValue("cotal_presence_main"))(t).WatchAll(nats.UpdatesOnly()))(t)
 	published := func(status string, attention any) {
 		t.Helper()

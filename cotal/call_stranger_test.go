@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/creds"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -23,7 +24,7 @@ func (r *callRig) stranger(t *testing.T) {
 	s := cotaltest.Must(r.Connect(file).Serve(t.Context(), &def))(t)
 	users := cotaltest.Must(creds.Parse(file))(t).Users
 	u := users[slices.IndexFunc(users, func(u creds.User) bool { return strings.Contains(strings.Join(u.Publish, " "), ".ep.reply.") })]
-	nc := cotaltest.Must(nats.Connect(r.URL, nats.UserJWTAndSeed(u.JWT, u.Seed)))(t)
+	nc := cotaltest.Must(natstest.Dial(r.URL, nats.UserJWTAndSeed(u.JWT, u.Seed)))(t)
 	defer nc.Close()
 	var reply atomic.Value
 	for _, command := range []string{"describe", "roll", "peek"} {

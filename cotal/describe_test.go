@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/creds"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -35,7 +36,7 @@ func (r *callRig) describeForms(t *testing.T) {
 
 	users := cotaltest.Must(creds.Parse(file))(t).Users
 	u := users[slices.IndexFunc(users, func(u creds.User) bool { return strings.Contains(strings.Join(u.Publish, " "), ".ep.reply.") })]
-	instance := cotaltest.Must(nats.Connect(r.URL, nats.UserJWTAndSeed(u.JWT, u.Seed)))(t)
+	instance := cotaltest.Must(natstest.Dial(r.URL, nats.UserJWTAndSeed(u.JWT, u.Seed)))(t)
 	defer instance.Close()
 	var data atomic.Value
 	sub := cotaltest.Must(instance.QueueSubscribe("cotal.main.ep.one.com_acme_forms.describe.>", "com_acme_forms", func(msg *nats.Msg) {

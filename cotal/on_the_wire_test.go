@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/creds"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -112,7 +113,7 @@ func TestOwnPresence(t *testing.T) {
 	t.Parallel()
 	s, since := cotaltest.New(t, cotaltest.Options{}), time.Now()
 	ann := s.Agent("local.ann", object{"role": "planner"})
-	js := cotaltest.Must(s.Dial("observer", "space", nil).JetStream(nats.MaxWait(time.Minute)))(t)
+	js := cotaltest.Must(natstest.LegacyJetStream(s.Dial("observer", "space", nil)))(t)
 	watch := cotaltest.Must(cotaltest.Must(js.KeyValue("cotal_presence_main"))(t).WatchAll(nats.UpdatesOnly()))(t)
 	cotaltest.OK(t, ann.SetStatus(t.Context(), cotal.Waiting, "reviewing"))
 	want := object{"status": "waiting", "activity": "reviewing", "lifecycleUid": ann.Self().UID,

@@ -150,7 +150,7 @@ func TestRevokedUserIsConnected(t *testing.T) {
 	for _, s := range servers[:2] {
 		s.SetJWT(t, app, next)
 	}
-	if nc, err := nats.Connect(servers[0].URL(), creds.Option()); err == nil && nc.ConnectedServerName() != n3.Name() { // nats.go tries the others too
+	if nc, err := natstest.Dial(servers[0].URL(), creds.Option()); err == nil && nc.ConnectedServerName() != n3.Name() { // nats.go tries the others too
 		t.Errorf("%s takes the revoked user", nc.ConnectedServerName())
 	}
 	n3.SetJWT(t, app, old)

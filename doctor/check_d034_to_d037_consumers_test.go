@@ -81,7 +81,7 @@ func TestServicesOneReplica(t *testing.T) {
 		if a.Name != "space" {
 			return nil, errors.New("no inspector")
 		}
-		return nats.Connect(s.URL(0), inspector...)
+		return natstest.Dial(s.URL(0), inspector...)
 	}
 	natstest.Await(t, func() string {
 		r := s.judge(o)

@@ -196,7 +196,7 @@ func TestDigestsOfProcesses(t *testing.T) {
 // Reserved storage counts as used, because the stream may fill it.
 func TestReservedStoreOfARealServer(t *testing.T) {
 	s := natstest.Start(t, func(o *server.Options) { o.JetStreamMaxStore = 1 << 20 })
-	js, err := jetstream.New(s.Connect(t, s.User(t, jwt.Permissions{})))
+	js, err := natstest.JetStream(s.Connect(t, s.User(t, jwt.Permissions{})))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -259,7 +259,7 @@ func TestWhatAConfigurationDigestCovers(t *testing.T) {
 func TestACKFlagBreaksGrants(t *testing.T) {
 	for _, on := range []bool{false, true} {
 		s := natstest.Start(t, func(o *server.Options) { o.FeatureFlags = map[string]bool{"js_ack_fc_v2": on} })
-		js, err := jetstream.New(s.Connect(t, s.User(t, jwt.Permissions{})))
+		js, err := natstest.JetStream(s.Connect(t, s.User(t, jwt.Permissions{})))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -285,7 +285,7 @@ func TestACKFlagBreaksGrants(t *testing.T) {
 // acknowledges pulls one message and reports whether its acknowledgement was taken.
 func acknowledges(t *testing.T, nc *nats.Conn) bool {
 	t.Helper()
-	msg, err := nc.Request("$JS.API.CONSUMER.MSG.NEXT.S.d", []byte(`{"batch":1,"expires":5000000000}`), 5*time.Second)
+	msg, err := nc.Request("$JS.API.CONSUMER.MSG.NEXT.S.d", []byte(`{"batch":1,"expires":5000000000}`), natstest.Patience)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
@@ -20,7 +19,7 @@ func TestForgedInspection(t *testing.T) {
 	s := newSite(t, "split", 1)
 	evil := s.Servers[0].Connect(t, s.Account(t, "space").User(t, jwt.Permissions{}))
 	record := func(subject string) []byte {
-		m, err := evil.Request(subject, nil, 5*time.Second)
+		m, err := evil.Request(subject, nil, natstest.Patience)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -29,7 +28,7 @@ func TestForgedInspection(t *testing.T) {
 	const list, info = "$JS.API.CONSUMER.LIST.CHAT_main", "$JS.API.STREAM.INFO.TASK_main"
 	forged := map[string][]byte{list: record(list), info: record(info)}
 	do := func(subject, body string) {
-		m, err := evil.Request(subject, []byte(body), 5*time.Second)
+		m, err := evil.Request(subject, []byte(body), natstest.Patience)
 		if err != nil || strings.Contains(string(m.Data), `"error"`) {
 			t.Fatalf("%s: %s, %v", subject, m.Data, err)
 		}

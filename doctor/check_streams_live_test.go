@@ -175,7 +175,7 @@ func TestConnectedHolders(t *testing.T) {
 	s.Provision(t, "principal", map[string]any{"owner": owner, "actor": "ann", "uid": uid, "role": "builder"})
 	agent := s.Open(t, "agent", map[string]any{"owner": owner, "actor": "ann", "uid": uid, "role": "builder", "connId": uid,
 		"allowSubscribe": []any{"team"}, "allowPublish": []any{"team"}})
-	js, err := agent.JetStream(nats.MaxWait(spacetest.Patience))
+	js, err := natstest.LegacyJetStream(agent.Conn)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -340,7 +340,7 @@ func TestLiveProof(t *testing.T) {
 
 // busy writes to a stream at full speed, so that its replicas always lag a little.
 func (s *site) busy(t *testing.T) {
-	js, err := s.Unlimited(t, "space").JetStream(nats.PublishAsyncMaxPending(512))
+	js, err := natstest.LegacyJetStream(s.Unlimited(t, "space").Conn, nats.PublishAsyncMaxPending(512))
 	if err != nil {
 		t.Fatal(err)
 	}

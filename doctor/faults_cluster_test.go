@@ -120,7 +120,7 @@ func reloadFaults() []injected {
 func (s *rig) connects() *doctor.Active {
 	large := s.app.User(s.t, jwt.Permissions{}, func(u *jwt.UserClaims) { u.Name = strings.Repeat("x", 10000) })
 	return &doctor.Active{Line: len(large.JWT) + 261, Connect: func(_ context.Context, address string) (string, error) {
-		nc, err := nats.Connect("nats://"+address, large.Option(), nats.NoReconnect(), nats.IgnoreDiscoveredServers())
+		nc, err := natstest.Dial("nats://"+address, large.Option(), nats.NoReconnect(), nats.IgnoreDiscoveredServers())
 		if err != nil {
 			return "", err
 		}
@@ -135,7 +135,7 @@ func (s *rig) forge(kind string, edit func(answer []byte) []byte) {
 	s.t.Helper()
 	var answer []byte
 	ask := s.connect(s.system.User(s.t, jwt.Permissions{}))
-	for _, a := range natstest.Ping(s.t, ask, kind, "", 3, 10*time.Second) {
+	for _, a := range natstest.Ping(s.t, ask, kind, "", 3, natstest.Patience) {
 		if a.Server.Name == "n2" {
 			answer = a.Raw
 		}

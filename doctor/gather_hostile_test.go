@@ -81,7 +81,7 @@ func TestNamedAddresses(t *testing.T) {
 	perms.Sub.Allow.Add(inbox + ".>")
 	creds := s.System.User(t, perms)
 	connect := func(urls string) *nats.Conn {
-		nc, err := nats.Connect(urls, creds.Option(), nats.CustomInboxPrefix(inbox), nats.DontRandomize())
+		nc, err := natstest.Dial(urls, creds.Option(), nats.CustomInboxPrefix(inbox), nats.DontRandomize())
 		if err != nil {
 			t.Fatal(err)
 		}

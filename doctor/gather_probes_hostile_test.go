@@ -34,7 +34,7 @@ func TestCredentialIsShownToNoRelay(t *testing.T) {
 	forged := map[string][]byte{}
 	id := ""
 	for _, kind := range []string{"VARZ", "ROUTEZ", "GATEWAYZ", "LEAFZ"} {
-		for _, a := range natstest.Ping(t, evil, kind, "", 3, 5*time.Second) {
+		for _, a := range natstest.Ping(t, evil, kind, "", 3, natstest.Patience) {
 			if a.Server.Name != "n3" {
 				continue
 			}

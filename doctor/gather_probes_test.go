@@ -31,7 +31,7 @@ func TestConnectProof(t *testing.T) {
 	active := &doctor.Active{
 		Line: len(large.JWT) + 261,
 		Connect: func(_ context.Context, address string) (string, error) {
-			nc, err := nats.Connect("nats://"+address, large.Option(), nats.NoReconnect(), nats.IgnoreDiscoveredServers())
+			nc, err := natstest.Dial("nats://"+address, large.Option(), nats.NoReconnect(), nats.IgnoreDiscoveredServers())
 			if err != nil {
 				return "", err
 			}
@@ -94,7 +94,7 @@ func TestScratch(t *testing.T) {
 	s := natstest.Start(t)
 	scratch := doctor.Scratch{Stream: "SCRATCH", Armed: "scratch.armed", Fire: "scratch.fire"}
 	free := s.Connect(t, s.User(t, jwt.Permissions{}))
-	js, err := jetstream.New(free)
+	js, err := natstest.JetStream(free)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,7 +128,7 @@ func TestScratchInterrupted(t *testing.T) {
 	t.Parallel()
 	s := natstest.StartCluster(t, 3)[0]
 	nc := s.Connect(t, s.User(t, jwt.Permissions{}))
-	js, err := nc.JetStream()
+	js, err := natstest.LegacyJetStream(nc, nats.MaxWait(2*time.Second)) // a request about a stream that is being deleted may get no answer
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // jsonTags are the JSON keys of a struct, sorted.
@@ -64,7 +66,7 @@ func TestTablesMatchServer(t *testing.T) {
 // request sends one JetStream API request and returns the stored configuration.
 func request(t *testing.T, nc *nats.Conn, subject, body string) map[string]any {
 	t.Helper()
-	msg, err := nc.Request("$JS.API."+subject, []byte(body), 5*time.Second)
+	msg, err := nc.Request("$JS.API."+subject, []byte(body), natstest.Patience)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +91,7 @@ func connect(t *testing.T) *nats.Conn {
 	if !s.ReadyForConnections(10 * time.Second) {
 		t.Fatal("embedded server is not ready")
 	}
-	nc, err := nats.Connect("", nats.InProcessServer(s))
+	nc, err := natstest.Dial("", nats.InProcessServer(s))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,7 +153,7 @@ func TestDefaultsAreTheServers(t *testing.T) {
 // The defaults of a bucket match those that nats.go writes.
 func TestBucketDefaultsAreTheClients(t *testing.T) {
 	nc := connect(t)
-	js, err := nc.JetStream()
+	js, err := natstest.LegacyJetStream(nc)
 	if err != nil {
 		t.Fatal(err)
 	}

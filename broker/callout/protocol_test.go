@@ -17,6 +17,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 func publicKey(prefix nkeys.PrefixByte) string {
@@ -70,7 +71,7 @@ var requests = []struct {
 // The service listens in an account without a callout here, because only there can a client send it a request.
 func TestBadRequests(t *testing.T) {
 	r := newRig(t, true)
-	conn := must.Get(nats.Connect(r.server.ClientURL(), r.System))
+	conn := must.Get(natstest.Dial(r.server.ClientURL(), r.System))
 	defer conn.Close()
 	inbox := must.Get(conn.SubscribeSync("_INBOX.>"))
 	var calls atomic.Int32

@@ -13,9 +13,10 @@ import (
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/internal/dev/test/calloutserver"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-const patience = 30 * time.Second
+const patience = natstest.Patience
 
 func next[T any](t *testing.T, c <-chan T) (value T) {
 	t.Helper()
@@ -52,7 +53,7 @@ func bothModes(t *testing.T, test func(*testing.T, *rig)) {
 }
 
 func (r *rig) connect() *nats.Conn {
-	conn := must.Get(nats.Connect(r.server.ClientURL(), r.Keys.Login(), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})))
+	conn := must.Get(natstest.Dial(r.server.ClientURL(), r.Keys.Login(), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})))
 	r.t.Cleanup(conn.Close)
 	return conn
 }

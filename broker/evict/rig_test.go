@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	patience = time.Minute
+	patience = natstest.Patience
 	alice    = "local.Alice"
 	aliceTag = "principal:" + alice
 )

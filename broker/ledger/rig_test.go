@@ -60,7 +60,7 @@ func rigOn(t *testing.T, s *natstest.Server, replicas int) *rig {
 	}
 	r := &rig{t: t, admin: connect(), reader: connect("$JS.API.STREAM.INFO.KV_b", "$JS.API.STREAM.MSG.GET.KV_b"), writer: connect("$KV.b.>")}
 	config := shape()
-	r.js, config.Replicas = must.Get(jetstream.New(r.admin)), replicas
+	r.js, config.Replicas = must.Get(natstest.JetStream(r.admin)), replicas
 	must.Get(r.js.CreateStream(t.Context(), config))
 	r.Store = r.open()
 	return r

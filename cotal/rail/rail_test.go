@@ -20,11 +20,12 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-const patience = time.Minute
+const patience = natstest.Patience
 
 var (
 	alice = ep.Caller{ID: "local.alice", UID: strings.Repeat("a", 26)}

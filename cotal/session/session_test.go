@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/session"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -88,7 +89,7 @@ func equal[T any](t *testing.T, what string, got, want T) {
 
 func expect(t *testing.T, s *session.Session, frames ...session.Frame) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 45*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), natstest.Patience)
 	defer cancel()
 	for _, want := range frames {
 		equal(t, "the next frame", cotaltest.Must(s.Receive(ctx))(t), want)

@@ -116,7 +116,7 @@ func TestSubstitutedDurable(t *testing.T) {
 	s := natstest.Start(t)
 	everything := jwt.Permission{Allow: []string{">"}}
 	nc := s.Connect(t, s.User(t, jwt.Permissions{Pub: everything, Sub: everything}))
-	js := cotaltest.Must(nc.JetStream(nats.MaxWait(time.Minute)))(t)
+	js := cotaltest.Must(natstest.LegacyJetStream(nc))(t)
 	cotaltest.Must(js.AddStream(&nats.StreamConfig{Name: "WORK", Subjects: []string{"work.>"}, Storage: nats.MemoryStorage}))(t)
 	d := &store.Durable{Conn: nc, Stream: "WORK", Name: "pool", Filter: "work.jobs.>"}
 	for name, edit := range map[string]func(*nats.ConsumerConfig){

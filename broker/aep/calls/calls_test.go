@@ -107,7 +107,7 @@ func (r *rig) next(t *testing.T, name string) call {
 			t.Errorf("the call has a word of the agent: %v", c)
 		}
 		return c
-	case <-time.After(30 * time.Second):
+	case <-time.After(natstest.Patience):
 		t.Fatalf("%s is not called; log:\n%s", name, r.log.String())
 		return call{}
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-const patience = 30 * time.Second
+const patience = natstest.Patience
 
 var cancels = control.Declared{Agent: "bot", Control: []byte(`{"accepts":["control.cancel"]}`)}
 

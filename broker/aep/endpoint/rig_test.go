@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	patience = time.Minute
+	patience = natstest.Patience
 	ndjson   = "application/x-ndjson"
 )
 

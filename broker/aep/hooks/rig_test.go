@@ -22,7 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep/check"
 )
 
-const patience = time.Minute
+const patience = natstest.Patience
 
 type object = map[string]any
 

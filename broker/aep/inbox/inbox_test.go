@@ -305,5 +305,5 @@ func revoked(t rig) {
 	began := time.Now()
 	for range lines {
 	}
-	aeptest.Equal(t, "the feed has ended by itself", true, time.Since(began) < patience/2)
+	aeptest.Equal(t, "the feed has ended by itself", true, time.Since(began) < patience/4)
 }

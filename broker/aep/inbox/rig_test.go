@@ -23,7 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-const patience = 30 * time.Second
+const patience = natstest.Patience
 
 type object = map[string]any
 

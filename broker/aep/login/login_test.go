@@ -40,7 +40,7 @@ func site(t *testing.T, limits login.Limits, decide func(ctx context.Context, to
 	}
 	logins := login.New(login.Config{Limits: limits, Bearer: bearer, Anonymous: bearer("anonymous"),
 		Dial: func(_ context.Context, options ...nats.Option) (*nats.Conn, error) {
-			return nats.Connect(server.ClientURL(), options...)
+			return natstest.Dial(server.ClientURL(), options...)
 		}})
 	t.Cleanup(logins.Close)
 	return logins

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/coder/websocket"
 	"github.com/google/go-cmp/cmp"
@@ -20,7 +19,7 @@ import (
 )
 
 const (
-	patience = 30 * time.Second
+	patience = natstest.Patience
 	cancels  = `"control":{"accepts":["control.cancel"]}`
 )
 

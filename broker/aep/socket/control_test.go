@@ -106,7 +106,7 @@ func (r rig) haste(t *testing.T) {
 	for range lost {
 		sender.want(`{"cause":"c-lost","code":"no-route"}`)
 	}
-	if took := time.Since(start); took > patience {
+	if took := time.Since(start); took > 30*time.Second {
 		t.Errorf("%d commands without a route took %v", lost, took)
 	}
 }

@@ -6,8 +6,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/nats-io/nats.go/jetstream"
-
 	"github.com/cotalctl/cotalctl/broker/cbqs/client"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -18,7 +16,7 @@ func BenchmarkCBQS(b *testing.B) {
 	payload := make([]byte, 128)
 
 	// The baseline publishes to the log stream of a second space without an instance, so both streams have the same settings.
-	js, err := jetstream.New(cbqstest.New(b, cbqstest.Options{}).Dial("plugin", "store", nil))
+	js, err := natstest.JetStream(cbqstest.New(b, cbqstest.Options{}).Dial("plugin", "store", nil))
 	natstest.OK(b, err)
 	publish := func() error {
 		_, err := js.Publish(b.Context(), "cbqs.main.log.plain.l.0", payload)

@@ -33,7 +33,7 @@ func newRig(t *testing.T) *rig {
 	t.Parallel()
 	server := natstest.Start(t)
 	r := &rig{T: t, conn: server.Connect(t, server.User(t, jwt.Permissions{})), key: ed25519.NewKeyFromSeed(make([]byte, 32))}
-	r.js = must.Get(jetstream.New(r.conn))
+	r.js = must.Get(natstest.JetStream(r.conn))
 	r.stream = must.Get(r.js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "LOG_main", AllowAtomicPublish: true, AllowDirect: true,
 		Discard: jetstream.DiscardNew, Subjects: []string{"cbqs.main.log.>", "cbqs.main.state.>", "cbqs.main.writer"}}))
 	meta := must.Get(r.js.CreateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: "meta_main"}))

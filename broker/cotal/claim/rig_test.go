@@ -70,7 +70,7 @@ func newRig(t *testing.T, s *spacetest.Space, silence time.Duration) *rig {
 	r.auth = must.Get(ledger.Open(t.Context(), r.connect(s.Options(t, s.Home(t, "auth"), "auth", caller)...), "cotal_auth_"+s.Name,
 		ledger.Table{ledger.Intents(rows.Intents)}, ledger.Patience(spacetest.Patience)))
 	r.admin = r.connect(authority.User(t, jwt.Permissions{}).Option())
-	r.js = must.Get(r.admin.JetStream(nats.MaxWait(spacetest.Patience)))
+	r.js = must.Get(natstest.LegacyJetStream(r.admin))
 	return r
 }
 
@@ -129,7 +129,7 @@ func (r *rig) candidate(server int) *plane {
 	p := &plane{rig: r, conns: map[string]*nats.Conn{}}
 	p.config = claim.Config{Space: "main", Oracle: r.oracle}
 	p.config.Dial = func(_ context.Context, profile string, o ...nats.Option) (*nats.Conn, error) {
-		nc, err := nats.Connect(r.space.URL(server), slices.Concat(r.space.Options(r, r.space.Home(r, profile), profile, nil),
+		nc, err := natstest.Dial(r.space.URL(server), slices.Concat(r.space.Options(r, r.space.Home(r, profile), profile, nil),
 			[]nats.Option{nats.SetCustomDialer(p), connect.Quiet()}, o)...)
 		p.conns[profile] = nc
 		r.Cleanup(nc.Close)

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/creds"
 	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -24,7 +25,7 @@ func TestSettle(t *testing.T) {
 // settler returns a function that calls settle directly, as a program in another language would.
 func (w *world) settler(file []byte) func(any) (ep.Settled, error) {
 	u := cotaltest.Must(creds.Parse(file))(w.t).Users[0]
-	nc := cotaltest.Must(nats.Connect(w.URL, nats.UserJWTAndSeed(u.JWT, u.Seed), nats.CustomInboxPrefix(u.Inbox())))(w.t)
+	nc := cotaltest.Must(natstest.Dial(w.URL, nats.UserJWTAndSeed(u.JWT, u.Seed), nats.CustomInboxPrefix(u.Inbox())))(w.t)
 	w.t.Cleanup(nc.Close)
 	caller := cotaltest.Must(rail.NewCaller(nc, cotaltest.Name, ep.Caller{ID: u.Tag("principal"), UID: u.Tag("uid")}))(w.t)
 	return func(step any) (settled ep.Settled, err error) {

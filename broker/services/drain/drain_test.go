@@ -26,6 +26,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -203,13 +204,12 @@ var retired = map[string]string{
 // awaitEnds polls ends, because an acknowledged item leaves its stream with a delay.
 func (w world) awaitEnds(t *testing.T, target ep.Caller, want map[string]string) {
 	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
-		if diff := cmp.Diff(want, w.ends(t, target, slices.Collect(maps.Keys(want))...)); diff == "" {
-			return
-		} else if time.Now().After(deadline) {
-			t.Fatalf("%s: %s", target.UID, diff)
+	natstest.Await(t, func() string {
+		if diff := cmp.Diff(want, w.ends(t, target, slices.Collect(maps.Keys(want))...)); diff != "" {
+			return fmt.Sprintf("%s: %s", target.UID, diff)
 		}
-	}
+		return ""
+	})
 }
 
 func TestDrain(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/broker/services/feed"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -28,7 +29,7 @@ func TestFeed(t *testing.T) {
 	earlier.Close()
 	stop()
 
-	kv := cotaltest.Must(cotaltest.Must(s.Dial("observer", "space", nil).JetStream())(t).KeyValue("cotal_membership_main"))(t)
+	kv := cotaltest.Must(cotaltest.Must(natstest.LegacyJetStream(s.Dial("observer", "space", nil)))(t).KeyValue("cotal_membership_main"))(t)
 	watch := cotaltest.Must(kv.WatchAll(nats.UpdatesOnly()))(t)
 	// round runs a new copy, which writes every row at once.
 	round := func(want string, env ...string) {

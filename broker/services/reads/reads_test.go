@@ -22,6 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/creds"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -76,7 +77,7 @@ func (w *world) put(t *testing.T, name, data string) {
 	if w.authority[profile+endpoint] == nil {
 		w.authority[profile+endpoint] = w.Dial(profile, "authority", params{"endpoint": ep.Name(endpoint)})
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), natstest.Patience)
 	defer cancel()
 	ok(t, store.Request(ctx, w.authority[profile+endpoint], &nats.Msg{Subject: subject, Data: []byte(data)}, nil))
 }
@@ -255,7 +256,7 @@ func TestNoRawReads(t *testing.T) {
 				"CONSUMER.DURABLE.CREATE."+stream+".eff_com_b")
 		}
 		for _, u := range cotaltest.Must(creds.Parse(s.Endpoint(definition("com.b"))))(t).Users {
-			nc := cotaltest.Must(nats.Connect(s.URL, nats.UserJWTAndSeed(u.JWT, u.Seed), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})))(t)
+			nc := cotaltest.Must(natstest.Dial(s.URL, nats.UserJWTAndSeed(u.JWT, u.Seed), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})))(t)
 			defer nc.Close()
 			refused := func(request string) bool {
 				ok(t, errors.Join(nc.Publish("$JS.API."+request, nil), nc.Flush()))

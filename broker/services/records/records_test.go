@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/records"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -195,7 +196,7 @@ func TestWatchRecord(t *testing.T) {
 	put("spec", "1")
 	var got []string
 	c := s.Connect(s.creds)
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), natstest.Patience)
 	defer cancel()
 	for record, err := range c.WatchRecord(ctx, key) {
 		switch got = append(got, string(record.Spec)+string(record.Status)+string(ep.CodeOf(err))); len(got) {

@@ -9,8 +9,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/nats-io/nats.go/jetstream"
-
 	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/testspace"
@@ -131,7 +129,7 @@ func (i *Instance) Login(name string) *aeplogin.Login {
 // KeepLast limits the stream to its last n messages.
 func (s *Space) KeepLast(n int64) {
 	s.t.Helper()
-	js, err := jetstream.New(s.Dial("cotalctl-provisioner", "main", nil))
+	js, err := natstest.JetStream(s.Dial("cotalctl-provisioner", "main", nil))
 	natstest.OK(s.t, err)
 	stream, err := js.Stream(s.Context, Name.Stream())
 	natstest.OK(s.t, err)

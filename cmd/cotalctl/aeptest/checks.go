@@ -24,10 +24,5 @@ func Same[T any](t testing.TB, want, got T) {
 // Eventually polls done until it returns true. what names the condition in the failure.
 func Eventually(t testing.TB, what string, done func() bool) {
 	t.Helper()
-	natstest.Await(t, func() string {
-		if done() {
-			return ""
-		}
-		return what
-	})
+	natstest.Until(t, what, done)
 }

@@ -10,6 +10,7 @@ import (
 	"crypto/ed25519"
 	"crypto/tls"
 	"crypto/x509"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -168,15 +169,15 @@ func (i *Instance) AwaitStandby() {
 func (i *Instance) await(role cbqsd.Role, and func() bool) {
 	t := i.space.t
 	t.Helper()
-	for began := time.Now(); i.Role() != role || !and(); {
-		if time.Since(began) > Patience {
-			t.Fatalf("the instance is %s, want %s: %v", i.Role(), role, i.Ready())
+	natstest.Await(t, func() string {
+		if i.Role() == role && and() {
+			return ""
 		}
 		ctx, cancel := context.WithTimeout(i.space.Context, 2*time.Millisecond)
-		err := i.Wait(ctx)
-		cancel()
-		natstest.OK(t, err)
-	}
+		defer cancel()
+		natstest.OK(t, i.Wait(ctx))
+		return fmt.Sprintf("the instance is %s, want %s: %v", i.Role(), role, i.Ready())
+	})
 }
 
 func (s *Space) started() []*Instance {

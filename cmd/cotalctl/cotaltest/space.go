@@ -55,12 +55,7 @@ func OK(t testing.TB, err error) {
 // Await waits until done returns true, and fails the test if that takes too long.
 func Await(t testing.TB, what string, done func() bool) {
 	t.Helper()
-	natstest.Await(t, func() string {
-		if done() {
-			return ""
-		}
-		return what
-	})
+	natstest.Until(t, what, done)
 }
 
 // New starts a space without its services.

@@ -57,7 +57,7 @@ func TestEachServerIsProven(t *testing.T) {
 	var proxy recorder
 	for _, more := range [][]nats.Option{nil, {nats.SetCustomDialer(&proxy)}} {
 		opts := slices.Concat(files, more, []nats.Option{system, connect.Quiet(), nats.Timeout(patience), connect.Reach(patience)})
-		nc, err := nats.Connect(url, opts...)
+		nc, err := natstest.Dial(url, opts...)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/jwt/v2"
@@ -15,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-const patience = 30 * time.Second
+const patience = natstest.Patience
 
 // The inbox prefix is chosen from the JWT's subscribe permissions.
 func TestInbox(t *testing.T) {

@@ -22,14 +22,14 @@ func TestReconnectWithADamagedCredential(t *testing.T) {
 	s := natstest.Start(t)
 	for name, damage := range damages {
 		path := s.User(t, jwt.Permissions{}).File(t)
-		nc := natstest.Must(nats.Connect(s.ClientURL(), connect.Rereading(path)))(t)
+		nc := natstest.Must(natstest.Dial(s.ClientURL(), connect.Rereading(path)))(t)
 		defer nc.Close()
 		natstest.OK(t, damage(path))
 		natstest.OK(t, nc.ForceReconnect())
 		if err := nc.Flush(); err != nil {
 			t.Errorf("%s: the reconnect: %v", name, err)
 		}
-		if _, err := nats.Connect(s.ClientURL(), connect.Rereading(path)); err == nil {
+		if _, err := natstest.Dial(s.ClientURL(), connect.Rereading(path)); err == nil {
 			t.Errorf("%s: a first connection works", name)
 		}
 	}

@@ -14,9 +14,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-const patience = 30 * time.Second
+const patience = natstest.Patience
 
 // serve runs the broker of a directory.
 func serve(t *testing.T, d *keydir.Dir) *embedded.Server {

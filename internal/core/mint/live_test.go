@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // broker runs an embedded server in operator mode with one account that lists one signing key.
@@ -73,7 +74,7 @@ func startBrokerWith(t *testing.T, maxControlLine int32) *broker {
 // connect replaces the client's printing error handler: outcome reads the last error instead.
 func (b *broker) connect(t *testing.T, creds []byte) (*nats.Conn, error) {
 	t.Helper()
-	nc, err := nats.Connect(b.url, nats.UserCredentialBytes(creds), nats.NoReconnect(),
+	nc, err := natstest.Dial(b.url, nats.UserCredentialBytes(creds), nats.NoReconnect(),
 		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
 	if err != nil {
 		return nil, err
@@ -110,7 +111,7 @@ func (b *broker) creds(t *testing.T, seed []byte, edit func(*Request)) []byte {
 // outcome flushes and reports whether the server refused something. Its errors precede the answer to the flush.
 func outcome(t *testing.T, nc *nats.Conn) string {
 	t.Helper()
-	if err := nc.FlushTimeout(10 * time.Second); err != nil {
+	if err := nc.FlushTimeout(natstest.Patience); err != nil {
 		t.Fatal(err)
 	}
 	err := nc.LastError()
@@ -257,7 +258,7 @@ func TestConnectBytesIsWhatTheBrokerCounts(t *testing.T) {
 func (b *broker) fits(t *testing.T, creds []byte, limit int) bool {
 	t.Helper()
 	small := startBrokerWith(t, int32(limit))
-	nc, err := nats.Connect(small.url, nats.UserCredentialBytes(creds), nats.Name("limit"), nats.NoReconnect())
+	nc, err := natstest.Dial(small.url, nats.UserCredentialBytes(creds), nats.Name("limit"), nats.NoReconnect())
 	if err != nil {
 		return false
 	}

@@ -27,7 +27,7 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-const patience = 30 * time.Second
+const patience = natstest.Patience
 
 // edit replaces text in one file of the tiny contract.
 type edit struct{ file, old, new string }
@@ -154,7 +154,7 @@ func (w *world) mint(c *contract.Contract, top *contract.Topology, account, prof
 func (w *world) admin(t testing.TB, account string) nats.JetStreamContext {
 	t.Helper()
 	nc := w.server.Connect(t, w.accounts[account].User(t, jwt.Permissions{}))
-	js, err := nc.JetStream(nats.MaxWait(patience))
+	js, err := natstest.LegacyJetStream(nc)
 	if err != nil {
 		t.Fatal(err)
 	}

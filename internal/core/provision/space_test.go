@@ -185,7 +185,7 @@ func TestDenied(t *testing.T) {
 	if !errors.As(err, &denied) || denied.Subject != w.deny {
 		t.Errorf("got %v, want a denial of %s", err, w.deny)
 	}
-	if took := time.Since(started); took > patience/2 {
+	if took := time.Since(started); took > patience/4 {
 		t.Errorf("denied after %v, want at once", took)
 	}
 	w.deny = ""

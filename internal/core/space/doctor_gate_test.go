@@ -118,7 +118,7 @@ func TestGatherTrustsTheConnectionsCA(t *testing.T) {
 	}
 	s := natstest.Start(t, secure)
 	urls := s.URL() + "," + strings.Replace(s.URL(), "127.0.0.1", "localhost", 1)
-	nc := natstest.Must(nats.Connect(urls, s.System.User(t, jwt.Permissions{}).Option(), nats.RootCAs(cert),
+	nc := natstest.Must(natstest.Dial(urls, s.System.User(t, jwt.Permissions{}).Option(), nats.RootCAs(cert),
 		nats.DontRandomize(), nats.Timeout(time.Minute)))(t)
 	defer nc.Close()
 	named := natstest.Must(gather(t.Context(), nc, doctor.Options{Timeout: time.Minute}))(t).Named

@@ -22,7 +22,7 @@ import (
 func syncingSpace(t *testing.T) (*Env, Request, *keydir.Dir) {
 	t.Helper()
 	env := &Env{Context: t.Context(), Now: time.Now, Rand: rand.Reader, Notes: io.Discard}
-	req := Request{Dir: filepath.Join(t.TempDir(), "dir"), Name: "main", Timeout: 30 * time.Second, Choice: Choice{Contract: "cbqs-v2"}}
+	req := Request{Dir: filepath.Join(t.TempDir(), "dir"), Name: "main", Timeout: natstest.Patience, Choice: Choice{Contract: "cbqs-v2"}}
 	provisionSpace(t, env, req)
 	dir, err := keydir.Open(req.Dir)
 	natstest.OK(t, err)

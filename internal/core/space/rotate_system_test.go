@@ -18,7 +18,7 @@ import (
 func TestRotateSystemKeepsOtherSpacesCredentials(t *testing.T) {
 	t.Parallel()
 	env := &Env{Context: t.Context(), Now: time.Now, Rand: rand.Reader, Notes: io.Discard}
-	req := Request{Dir: filepath.Join(t.TempDir(), "dir"), Timeout: 30 * time.Second}
+	req := Request{Dir: filepath.Join(t.TempDir(), "dir"), Timeout: natstest.Patience}
 	for _, space := range [][2]string{{"agents", "cotal-v0.5"}, {"queues", "cbqs-v2"}} {
 		req.Name, req.Contract = space[0], space[1]
 		provisionSpace(t, env, req)

@@ -152,7 +152,7 @@ func away(w http.ResponseWriter, _ *http.Request)  { w.WriteHeader(http.StatusSe
 
 func eventually(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	for tick, deadline := time.Tick(time.Millisecond), time.After(20*time.Second); !holds(); {
+	for tick, deadline := time.Tick(time.Millisecond), time.After(time.Minute); !holds(); {
 		select {
 		case <-tick:
 		case <-deadline:

@@ -38,7 +38,7 @@ func awaitVerdict(t *testing.T, r *Reader, want string) {
 func TestLongLeaderStallsAndThaws(t *testing.T) {
 	fleet, ctx := natstest.StartProcesses(t, 3), t.Context()
 	user := fleet.Account.User(t, jwt.Permissions{})
-	js := must.Get(fleet.All()[0].Connect(t, user).JetStream(nats.MaxWait(time.Minute)))
+	js := must.Get(natstest.LegacyJetStream(fleet.All()[0].Connect(t, user)))
 	must.Get(js.CreateKeyValue(&nats.KeyValueConfig{Bucket: "b", Replicas: 3}))
 	leader := fleet.Server(t, must.Get(js.StreamInfo("KV_b")).Cluster.Leader)
 	near, far := New(leader.Connect(t, user)), New(fleet.All()[(slices.Index(fleet.All(), leader)+1)%3].Connect(t, user))

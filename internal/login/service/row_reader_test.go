@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
 )
@@ -39,8 +40,8 @@ rules:
 
 func (r *rig) makeBucket(admin nats.Option) {
 	r.save("reader", string(r.readers[0]))
-	r.admin = must.Get(nats.Connect(r.server.ClientURL(), admin, nats.NoReconnect()))
-	r.kv = must.Get(must.Get(r.admin.JetStream()).CreateKeyValue(&nats.KeyValueConfig{Bucket: "logins"}))
+	r.admin = must.Get(natstest.Dial(r.server.ClientURL(), admin, nats.NoReconnect()))
+	r.kv = must.Get(must.Get(natstest.LegacyJetStream(r.admin)).CreateKeyValue(&nats.KeyValueConfig{Bucket: "logins"}))
 	must.Get(r.kv.PutString("shop", `{"open":true}`))
 	r.enrol("Alice", "Alice", time.Minute)
 }
@@ -109,7 +110,7 @@ func TestRowsThatDeny(t *testing.T) {
 
 func TestStoreThatDenies(t *testing.T) {
 	bothModes(t, rowsPolicy, rowsLogins, func(t *testing.T, r *rig) {
-		js := must.Get(r.admin.JetStream())
+		js := must.Get(natstest.LegacyJetStream(r.admin))
 		age := func(d time.Duration) {
 			config := must.Get(js.StreamInfo("KV_logins")).Config
 			config.MaxAge = d
@@ -145,7 +146,7 @@ func TestReaderIsRenewedAndReloaded(t *testing.T) {
 			t.Error("rules that need a missing bucket were loaded")
 		}
 		r.login(r.token("Alice"))
-		must.Get(must.Get(r.admin.JetStream()).CreateKeyValue(&nats.KeyValueConfig{Bucket: "later"}))
+		must.Get(must.Get(natstest.LegacyJetStream(r.admin)).CreateKeyValue(&nats.KeyValueConfig{Bucket: "later"}))
 		must.Get(0, r.rules.Reload())
 		r.wantDenied("Alice", rows.Absent)
 	})

@@ -34,7 +34,7 @@ const (
 
 	token    = "a-static-bearer-of-alice-0123456789abcdef"
 	connID   = "abcdefghijklmnopqrstuvwxyz"
-	patience = 30 * time.Second
+	patience = natstest.Patience
 )
 
 func equal[T any](t *testing.T, what string, want, got T) {
@@ -182,12 +182,7 @@ func (r *rig) join() *server.Server {
 
 func (r *rig) await(what string, done func() bool) {
 	r.t.Helper()
-	natstest.Await(r.t, func() string {
-		if done() {
-			return ""
-		}
-		return what
-	})
+	natstest.Until(r.t, what, done)
 }
 
 func (r *rig) dial(url string, opts ...nats.Option) (*nats.Conn, error) {

@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 )
 
-const patience = 30 * time.Second
+const patience = natstest.Patience
 
 // secured returns a listener's TLS configuration for hosts, and a client's that trusts it.
 func secured(t *testing.T, hosts ...string) (listener, client *tls.Config) {

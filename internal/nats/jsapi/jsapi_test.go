@@ -15,6 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/internal/nats/tempserver"
 )
@@ -145,10 +146,10 @@ func TestCancelBetweenAttempts(t *testing.T) {
 func TestBucket(t *testing.T) {
 	s := must.Get(tempserver.Start(&server.Options{JetStream: true}, time.Minute))
 	defer s.Close()
-	nc := must.Get(nats.Connect(s.ClientURL()))
+	nc := must.Get(natstest.Dial(s.ClientURL()))
 	defer nc.Close()
 	ctx, c := t.Context(), jsapi.Once(nc, time.Minute)
-	kv := must.Get(must.Get(jetstream.New(nc)).CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "B", LimitMarkerTTL: time.Hour}))
+	kv := must.Get(must.Get(natstest.JetStream(nc)).CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "B", LimitMarkerTTL: time.Hour}))
 	for _, key := range []string{"kept", "deleted", "purged"} {
 		must.Get(kv.PutString(ctx, key, "value"))
 	}

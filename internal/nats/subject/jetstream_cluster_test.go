@@ -4,7 +4,6 @@ package subject_test
 
 import (
 	"testing"
-	"time"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go/jetstream"
@@ -15,7 +14,7 @@ import (
 func TestJ6(t *testing.T) {
 	t.Parallel()
 	s := natstest.StartCluster(t, 3)[0]
-	js, err := jetstream.New(s.Connect(t, s.User(t, jwt.Permissions{})), jetstream.WithDefaultTimeout(time.Minute))
+	js, err := natstest.JetStream(s.Connect(t, s.User(t, jwt.Permissions{})))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,7 +32,7 @@ func newRig(t *testing.T, pub []string, streams ...jetstream.StreamConfig) *rig 
 func startBench(t *testing.T, pub []string, streams []jetstream.StreamConfig, edit ...func(*server.Options)) *rig {
 	t.Helper()
 	s := natstest.Start(t, edit...)
-	js, err := jetstream.New(s.Connect(t, s.User(t, jwt.Permissions{})))
+	js, err := natstest.JetStream(s.Connect(t, s.User(t, jwt.Permissions{})))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -216,7 +216,7 @@ func TestDenyFilterReachesPulledMessages(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t)
 	owner := s.Connect(t, s.User(t, jwt.Permissions{}))
-	js, err := jetstream.New(owner)
+	js, err := natstest.JetStream(owner)
 	if err != nil {
 		t.Fatal(err)
 	}

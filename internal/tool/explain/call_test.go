@@ -70,7 +70,7 @@ func TestDecisionsAndMendsAgreeWithServer(t *testing.T) {
 
 func TestMendMakesClientCallWork(t *testing.T) {
 	s, ctx := natstest.Start(t), t.Context()
-	admin := must.Get(jetstream.New(s.Connect(t, s.User(t, jwt.Permissions{}))))
+	admin := must.Get(natstest.JetStream(s.Connect(t, s.User(t, jwt.Permissions{}))))
 	must.Get(must.Get(admin.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "b"})).Put(ctx, "k", nil))
 	must.Get(admin.CreateConsumer(ctx, "KV_b", jetstream.ConsumerConfig{Durable: "c"}))
 	for words, do := range map[string]func(jetstream.JetStream){
@@ -89,7 +89,7 @@ func TestMendMakesClientCallWork(t *testing.T) {
 		if diff := cmp.Diff([]decision.Verdict{decision.Deny, decision.Allow, decision.Deny}, got); diff != "" {
 			t.Fatalf("%s: %s", words, diff)
 		}
-		do(must.Get(jetstream.New(s.Connect(t, creds))))
+		do(must.Get(natstest.JetStream(s.Connect(t, creds))))
 	}
 }
 

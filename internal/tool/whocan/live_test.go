@@ -89,7 +89,7 @@ func (c *company) addUsers(t *testing.T, shop, partner *natstest.Account, signer
 
 // fill creates the stream and a consumer. Each message contains the account's name.
 func (c *company) fill(t *testing.T, a *natstest.Account) {
-	js := must.Get(c.Connect(t, c.users[a.Claims.Name+"/admin"]).JetStream())
+	js := must.Get(natstest.LegacyJetStream(c.Connect(t, c.users[a.Claims.Name+"/admin"])))
 	must.Get(js.AddStream(&nats.StreamConfig{Name: "INVOICES", Subjects: []string{"invoice.>"},
 		AllowDirect: true, Storage: nats.MemoryStorage}))
 	must.Get(js.AddConsumer("INVOICES", &nats.ConsumerConfig{Durable: "work", AckPolicy: nats.AckExplicitPolicy}))
@@ -101,7 +101,7 @@ func (c *company) fill(t *testing.T, a *natstest.Account) {
 // obtains tries each way of reading, and reports whether any returned a message of BILLING.
 func (c *company) obtains(t *testing.T, user string) bool {
 	refused := make(chan error, 16)
-	nc, err := nats.Connect(c.URL(), c.users[user].Option(),
+	nc, err := natstest.Dial(c.URL(), c.users[user].Option(),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { refused <- err }))
 	if err != nil {
 		return false

@@ -37,7 +37,7 @@ func (r *Rig) Callout(t testing.TB, p *Process) (login func(cotal.Credential) (*
 		if err != nil {
 			return nil, err
 		}
-		return nats.Connect(r.URL, append(optionsOf(sentinel), nats.Token(string(bearer)))...)
+		return natstest.Dial(r.URL, append(optionsOf(sentinel), nats.Token(string(bearer)))...)
 	}
 }
 

@@ -66,7 +66,7 @@ func optionsOf(c *mint.Credential) []nats.Option {
 
 // Connect connects a client that does not reconnect. The connection is closed when the test ends, or before the next crash case.
 func (r *Rig) Connect(c *mint.Credential) (*nats.Conn, error) {
-	nc, err := nats.Connect(r.URL, optionsOf(c)...)
+	nc, err := natstest.Dial(r.URL, optionsOf(c)...)
 	if err == nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -101,7 +101,7 @@ func (r *Rig) Dial(account, profile string, params cotal.Params, options ...nats
 	if err != nil {
 		return nil, err
 	}
-	return nats.Connect(r.URL, append(login, options...)...)
+	return natstest.Dial(r.URL, append(login, options...)...)
 }
 
 func (r *Rig) standing(account, profile string, params cotal.Params) *nats.Conn {

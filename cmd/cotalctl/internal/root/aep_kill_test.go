@@ -98,10 +98,10 @@ func (k *aepKills) serve(i int) *exec.Cmd {
 
 func (k *aepKills) await(what string, done func(s *killedSession, session int) bool) {
 	for session := range k.sessions {
-		for began := time.Now(); !done(&k.sessions[session], session); time.Sleep(10 * time.Millisecond) {
-			if time.Since(began) > time.Minute || k.t.Failed() {
-				k.t.Fatalf("waiting for %s of session %d", what, session)
-			}
+		what := fmt.Sprintf("%s of session %d", what, session)
+		natstest.Until(k.t, what, func() bool { return done(&k.sessions[session], session) || k.t.Failed() })
+		if k.t.Failed() {
+			k.t.Fatal("waiting for ", what)
 		}
 	}
 }

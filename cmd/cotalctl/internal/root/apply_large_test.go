@@ -33,7 +33,7 @@ func TestManyStoresFitADefaultControlLine(t *testing.T) {
 	s.apply(0, policy, "--yes")
 	s.apply(0, strings.ReplaceAll(policy, ".events.>}", ".events.>, max_age: 1d}"), "--yes")
 	streams := 0
-	for info := range must.Get(connectWith(t, s.URL(), s.credsOf("svc0.one"), nats.CustomInboxPrefix("_INBOX_svc0")).JetStream()).StreamsInfo() {
+	for info := range must.Get(natstest.LegacyJetStream(connectWith(t, s.URL(), s.credsOf("svc0.one"), nats.CustomInboxPrefix("_INBOX_svc0")))).StreamsInfo() {
 		if info.State.Consumers == 1 && info.Config.MaxAge == 24*time.Hour {
 			streams++
 		}

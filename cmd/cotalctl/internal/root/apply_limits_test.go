@@ -59,7 +59,7 @@ func TestAccountLimitsAreEnforced(t *testing.T) {
 			p.apply(0, withLimits(c.limit), "--yes")
 			visit(t, p.dir, func(_ *keydir.Dir, url string) {
 				command(t, 0, "doctor", "--dir", p.dir, "--timeout", patience.String())
-				js := must.Get(connectWith(t, url, p.handOut("ops.a.creds")).JetStream(nats.MaxWait(patience)))
+				js := must.Get(natstest.LegacyJetStream(connectWith(t, url, p.handOut("ops.a.creds"))))
 				var refusal *nats.APIError
 				if err := c.exceed(js); !errors.As(err, &refusal) || server.ErrorIdentifier(refusal.ErrorCode) != c.want {
 					t.Errorf("got %v, want error %d", err, c.want)
@@ -85,7 +85,7 @@ func TestDoctorSeesAFullAccount(t *testing.T) {
 			p.apply(0, policy("1MiB"), "--yes")
 			visit(t, p.dir, func(_ *keydir.Dir, url string) {
 				p.apply(0, policy("1MiB"), "--yes") // creates a stream in memory again
-				js := must.Get(connectWith(t, url, p.handOut("ops.a.creds")).JetStream(nats.MaxWait(patience)))
+				js := must.Get(natstest.LegacyJetStream(connectWith(t, url, p.handOut("ops.a.creds"))))
 				for _, step := range []struct {
 					size           string
 					messages, code int
@@ -116,7 +116,7 @@ func TestApplyAtTheLimitOfConnections(t *testing.T) {
 		connectWith(t, url, a)
 		connectWith(t, url, b)
 		connectWith(t, url, c, nats.ClosedHandler(func(*nats.Conn) { close(closed) }))
-		if _, err := nats.Connect(url, nats.UserCredentials(a), connect.Quiet()); !errors.Is(err, nats.ErrMaxAccountConnectionsExceeded) {
+		if _, err := natstest.Dial(url, nats.UserCredentials(a), connect.Quiet()); !errors.Is(err, nats.ErrMaxAccountConnectionsExceeded) {
 			t.Fatalf("a fourth connection: got %v", err)
 		}
 		withoutC := func(limit string) string { return strings.Replace(withLimits(limit), ", c]", "]", 1) }
@@ -209,7 +209,7 @@ func TestLimitsOnASmallServer(t *testing.T) {
 		t.Helper()
 		for name, want := range map[string]int{"a": a, "b": b} {
 			nc := connectWith(t, s.ClientURL(), p.handOut(name+".x.creds"))
-			if got := must.Get(must.Get(nc.JetStream(nats.MaxWait(patience))).AccountInfo()).Limits.MaxStore; got != cmp.Or(int64(want)<<20, -1) {
+			if got := must.Get(must.Get(natstest.LegacyJetStream(nc)).AccountInfo()).Limits.MaxStore; got != cmp.Or(int64(want)<<20, -1) {
 				t.Errorf("account %s has the limit %d, want %d MiB", name, got, want)
 			}
 		}
@@ -237,7 +237,7 @@ func TestRestoreAboveTheLimits(t *testing.T) {
 	p := newPolicyDir(t)
 	p.apply(0, withLimits(""), "--yes")
 	jetStream := func(url string) nats.JetStreamContext {
-		return must.Get(connectWith(t, url, p.handOut("ops.a.creds")).JetStream(nats.MaxWait(patience)))
+		return must.Get(natstest.LegacyJetStream(connectWith(t, url, p.handOut("ops.a.creds"))))
 	}
 	var was nats.Tier
 	visit(t, p.dir, func(_ *keydir.Dir, url string) {

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -95,7 +96,7 @@ func TestApplyOnACluster(t *testing.T) {
 	p.apply(0, next, "--yes --offline", "^No server was updated")
 	p.apply(3, next, "--plan --server "+urls, "a server does not have the policy")
 	p.apply(0, next, "--yes --server "+urls, `^applied on 3 of 3 servers`)
-	js, err := connectWith(t, urls, p.mint("root")).JetStream()
+	js, err := natstest.LegacyJetStream(connectWith(t, urls, p.mint("root")))
 	p.check(err)
 	for name, want := range map[string]int{"S": 3, "ONE": 1, "TWO": 2} {
 		info, err := js.StreamInfo(name)

@@ -68,7 +68,7 @@ func TestApplyReachesConnectedUsers(t *testing.T) {
 	alice, gone, same := p.mint("web", "--set", "user=alice"), p.mint("gone"), p.mint("same")
 	visit(t, p.dir, func(_ *keydir.Dir, url string) {
 		back := make(chan struct{}, 8)
-		web, err := nats.Connect(url, nats.UserCredentials(alice), connect.Quiet(), nats.ReconnectWait(time.Millisecond),
+		web, err := natstest.Dial(url, nats.UserCredentials(alice), connect.Quiet(), nats.ReconnectWait(time.Millisecond),
 			nats.ReconnectHandler(func(*nats.Conn) { back <- struct{}{} }))
 		p.check(err)
 		defer web.Close()
@@ -120,7 +120,7 @@ func TestApplyStreams(t *testing.T) {
 	const one = "profiles: {root: {admin: true}, w: {consume: {stream: S, filter: s.a, create: false}}}\nstreams: {S: {subjects: s.>, max_msgs: 2}}"
 	p.apply(0, none, "--yes")
 	visit(t, p.dir, func(_ *keydir.Dir, url string) {
-		js, err := connectWith(t, url, p.mint("root")).JetStream()
+		js, err := natstest.LegacyJetStream(connectWith(t, url, p.mint("root")))
 		p.check(err)
 		_, err = js.AddStream(&nats.StreamConfig{Name: "S", Subjects: []string{"s.>"}, Metadata: map[string]string{"team": "x"}})
 		for range 3 {

@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 func TestApplyFindsConsumersWithOldFilters(t *testing.T) {
@@ -22,10 +23,10 @@ func TestApplyFindsConsumersWithOldFilters(t *testing.T) {
 	alice := p.mint("w", "--set", "user=alice")
 	visit(t, p.dir, func(_ *keydir.Dir, url string) {
 		setFilters := func(consume, watch, read string) {
-			nc, err := nats.Connect(url, nats.UserCredentials(alice), nats.CustomInboxPrefix("_INBOX_w.alice"))
+			nc, err := natstest.Dial(url, nats.UserCredentials(alice), nats.CustomInboxPrefix("_INBOX_w.alice"))
 			p.check(err)
 			defer nc.Close()
-			js, err := nc.JetStream()
+			js, err := natstest.LegacyJetStream(nc)
 			p.check(err)
 			for stream, config := range map[string]nats.ConsumerConfig{
 				"S":    {Durable: "w__alice", FilterSubject: consume},
@@ -84,7 +85,7 @@ func TestApplyBesideStoresOfOthers(t *testing.T) {
 	p := newPolicyDir(t)
 	p.apply(0, "profiles: {root: {admin: true}}", "--yes")
 	visit(t, p.dir, func(_ *keydir.Dir, url string) {
-		js, err := connectWith(t, url, p.mint("root")).JetStream()
+		js, err := natstest.LegacyJetStream(connectWith(t, url, p.mint("root")))
 		p.check(err)
 		_, err = js.CreateKeyValue(&nats.KeyValueConfig{Bucket: "b"})
 		p.check(err)

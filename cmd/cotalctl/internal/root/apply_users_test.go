@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // handOut copies a file that apply wrote, as its holder would.
@@ -70,7 +71,7 @@ func TestApplyWithTheHoldersKey(t *testing.T) {
 	visit(t, p.dir, func(_ *keydir.Dir, url string) {
 		login := func(file string) (*nats.Conn, error) {
 			token, err := os.ReadFile(file)
-			return nats.Connect(url, connect.Quiet(), nats.UserJWT(func() (string, error) { return string(token), err }, key.Sign))
+			return natstest.Dial(url, connect.Quiet(), nats.UserJWT(func() (string, error) { return string(token), err }, key.Sign))
 		}
 		old := p.handOut("web.alice.jwt")
 		p.apply(0, chat+"    alice: {rooms: b, key: "+public+"}", "--yes")

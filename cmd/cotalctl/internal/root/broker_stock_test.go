@@ -46,7 +46,7 @@ func TestStockServer(t *testing.T) {
 		"uid="+strings.Repeat("a", 26), "--set", "allowSubscribe=team.>", "--set", "allowPublish=team.backend", "-o", file)
 	nc := connectWith(t, url, file)
 	sub := subscribe(t, nc, "cotal.main.chat.*.*.team.>")
-	js, err := nc.JetStream(nats.MaxWait(patience))
+	js, err := natstest.LegacyJetStream(nc)
 	natstest.OK(t, err)
 	if ack, err := js.Publish("cotal.main.chat.local.alice.team.backend", []byte("hello")); err != nil || ack.Stream != "CHAT_main" {
 		t.Errorf("publish: got %v, %v, want an acknowledgement of CHAT_main", ack, err)

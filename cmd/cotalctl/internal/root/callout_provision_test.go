@@ -171,7 +171,7 @@ system_account: SYS
 	for _, user := range []string{"global", "app", "sys"} { // no service runs yet
 		s.connect(url, nats.UserInfo(user, "p"))
 	}
-	js, err := s.connect(url, nats.UserInfo("app", "p")).JetStream()
+	js, err := natstest.LegacyJetStream(s.connect(url, nats.UserInfo("app", "p")))
 	s.check(err)
 	_, err = js.KeyValue("b")
 	s.check(err)

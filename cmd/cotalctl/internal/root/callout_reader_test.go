@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -32,15 +31,15 @@ cotalctl mint login-writer -o signup.creds
 cotalctl callout provision logins.yaml --yes`, blocks[0][1], regexp.MustCompile(`\{oidc.*`).ReplaceAllString(blocks[1][1], issuer)))
 	url := runBroker(t, dir, "cotalctl broker run --listen 127.0.0.1:-1")
 	served := startServed(t, dir, "0")
-	signup, err := nats.Connect(url, nats.UserCredentials(filepath.Join(dir, "signup.creds")),
+	signup, err := natstest.Dial(url, nats.UserCredentials(filepath.Join(dir, "signup.creds")),
 		nats.CustomInboxPrefix("_INBOX_login-writer"))
 	natstest.OK(t, err)
 	defer signup.Close()
 	try := func(state, want string) {
-		if _, err := signup.Request("$KV.logins.user.alice", fmt.Appendf(nil, `{"state":%q}`, state), 20*time.Second); err != nil {
+		if _, err := signup.Request("$KV.logins.user.alice", fmt.Appendf(nil, `{"state":%q}`, state), natstest.Patience); err != nil {
 			t.Fatal(err)
 		}
-		conn, err := nats.Connect(url, nats.UserCredentials(filepath.Join(dir, "callout", "sentinel.creds")), nats.Token(servedBearer))
+		conn, err := natstest.Dial(url, nats.UserCredentials(filepath.Join(dir, "callout", "sentinel.creds")), nats.Token(servedBearer))
 		if conn.Close(); (err == nil) != (want == "admitted") {
 			t.Fatalf("%s: got %v", state, err)
 		}

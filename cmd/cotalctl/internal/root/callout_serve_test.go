@@ -62,7 +62,7 @@ func startServed(t *testing.T, dir, watch string) *servedProcess {
 // await reads the log up to a message. Only admitted logins may come before it.
 func (p *servedProcess) await(message string) (line servedLine) {
 	p.t.Helper()
-	for deadline := time.After(20 * time.Second); line.Msg != message; {
+	for deadline := time.After(natstest.Patience); line.Msg != message; {
 		select {
 		case line = <-p.lines:
 			if line.Msg != message && line.Msg != "admitted" {
@@ -162,7 +162,7 @@ func TestCalloutServeOutlivesFailingPolicyAndClosedLog(t *testing.T) {
 	p.await("reload failed")
 	p.log.Close()
 	for range 3 {
-		conn, err := nats.Connect(url, nats.UserCredentials(filepath.Join(dir, "callout", "sentinel.creds")), nats.Token(servedBearer))
+		conn, err := natstest.Dial(url, nats.UserCredentials(filepath.Join(dir, "callout", "sentinel.creds")), nats.Token(servedBearer))
 		if conn.Close(); err != nil {
 			t.Fatal(err)
 		}

@@ -6,9 +6,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/nats-io/nats.go/jetstream"
-
 	"github.com/cotalctl/cotalctl/broker/cbqs/client"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -17,7 +16,7 @@ func TestCBQSFrozenWriter(t *testing.T) { onOneAndThree(t, sized(1, 10), freezeC
 // freezeCBQS thaws a replaced writer that has an append, an Ack and credit for a lease waiting in its socket.
 func freezeCBQS(t *testing.T, servers, rounds int) {
 	p := newCBQSProvider(t, servers)
-	js, err := jetstream.New(p.space.Dial("plugin", "store", nil))
+	js, err := natstest.JetStream(p.space.Dial("plugin", "store", nil))
 	p.must(err)
 	last := func() uint64 {
 		log, err := js.Stream(t.Context(), "LOG_main")

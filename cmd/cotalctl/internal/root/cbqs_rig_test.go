@@ -78,10 +78,9 @@ func (i *cbqsProcess) endpoint() string { return "wss://" + i.address + "/ws" }
 func (p *cbqsProvider) must(err error) { p.t.Helper(); natstest.OK(p.t, err) }
 
 func (p *cbqsProvider) await(what string, done func() bool) {
-	for began := time.Now(); !done(); time.Sleep(5 * time.Millisecond) {
-		if time.Since(began) > time.Minute || p.t.Failed() {
-			p.t.Fatal("waiting for ", what)
-		}
+	natstest.Until(p.t, what, func() bool { return done() || p.t.Failed() })
+	if p.t.Failed() {
+		p.t.Fatal("waiting for ", what)
 	}
 }
 

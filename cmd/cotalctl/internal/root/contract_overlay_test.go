@@ -30,7 +30,7 @@ func hold(t testing.TB, url, creds, connID string) *holder {
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { h.denied <- err.Error() }))
 	natstest.OK(t, err)
 	t.Cleanup(h.nc.Close)
-	if h.js, err = h.nc.JetStream(nats.MaxWait(patience)); err != nil {
+	if h.js, err = natstest.LegacyJetStream(h.nc); err != nil {
 		t.Fatal(err)
 	}
 	return h

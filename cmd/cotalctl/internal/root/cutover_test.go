@@ -59,7 +59,7 @@ func newOldSite(t *testing.T) *oldSite {
 }
 
 func (s *oldSite) dial(file string) nats.JetStreamContext {
-	js, err := connectWith(s.T, s.url, s.path(file)).JetStream(nats.MaxWait(patience))
+	js, err := natstest.LegacyJetStream(connectWith(s.T, s.url, s.path(file)))
 	s.ok(err)
 	return js
 }

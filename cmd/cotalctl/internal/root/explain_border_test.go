@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -22,7 +20,7 @@ func TestExplainBorderLive(t *testing.T) {
 			WEB {users: [{user: web, password: p}], imports: [{service: {account: SHOP, subject: "$JS.API.>"}, to: "JS.SHOP.API.>"}]}
 		}`), 0o600))
 	s := natstest.StartConfigured(t, path)
-	nc, err := nats.Connect(s.ClientURL())
+	nc, err := natstest.Dial(s.ClientURL())
 	natstest.OK(t, err)
 	defer nc.Close()
 	natstest.Must(nc.Request("JS.SHOP.API.STREAM.CREATE.ORDERS", []byte(`{"name":"ORDERS"}`), patience))(t)

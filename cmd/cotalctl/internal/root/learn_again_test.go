@@ -15,7 +15,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/jwt/v2"
@@ -199,7 +198,7 @@ func newSampleSite(t *testing.T) *sampleSite {
 	s := &sampleSite{Server: natstest.Start(t)}
 	s.nc = s.Connect(t, s.User(t, jwt.Permissions{}), nats.NoReconnect())
 	orPanic(s.nc.Subscribe("prices.get", func(m *nats.Msg) { _ = m.Respond([]byte("12")) }))
-	js := orPanic(s.nc.JetStream(nats.MaxWait(time.Minute)))
+	js := orPanic(natstest.LegacyJetStream(s.nc))
 	orPanic(js.AddStream(&nats.StreamConfig{Name: "ORDERS", Subjects: []string{"orders.>"}, Storage: nats.MemoryStorage}))
 	orPanic(js.AddConsumer("ORDERS", &nats.ConsumerConfig{Durable: "standing", AckPolicy: nats.AckExplicitPolicy}))
 	orPanic(js.CreateKeyValue(&nats.KeyValueConfig{Bucket: "sessions", Storage: nats.MemoryStorage}))

@@ -12,6 +12,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/nats-io/nats.go/micro"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 func init() { programs["sample"] = runSample }
@@ -31,10 +33,10 @@ func runSample() {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	nc := orPanic(nats.Connect(os.Getenv("NATS_URL"), options...))
+	nc := orPanic(natstest.Dial(os.Getenv("NATS_URL"), options...))
 	map[string]func(sample){"publisher": sample.publisher, "worker": sample.worker, "kv": sample.kv, "object": sample.object,
 		"micro": sample.micro, "ordered": sample.ordered, "request": sample.request, "mix": sample.mix,
-	}[name](sample{nc, orPanic(jetstream.New(nc)), ctx})
+	}[name](sample{nc, orPanic(natstest.JetStream(nc)), ctx})
 	orPanic(0, nc.FlushWithContext(ctx))
 }
 
@@ -99,7 +101,7 @@ func (s sample) request() {
 
 func (s sample) mix() {
 	orPanic(s.SubscribeSync("config.>"))
-	old := orPanic(s.JetStream(nats.MaxWait(time.Minute)))
+	old := orPanic(natstest.LegacyJetStream(s.Conn))
 	sub := orPanic(old.PullSubscribe("orders.created", "mixer"))
 	orPanic(0, orPanic(sub.Fetch(1))[0].AckSync())
 	orPanic(0, sub.Unsubscribe())

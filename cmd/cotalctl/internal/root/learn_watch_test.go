@@ -44,7 +44,7 @@ func runWatched() {
 }
 
 func watchedStep(nc *nats.Conn, step string) (err error) {
-	js, _ := nc.JetStream(nats.MaxWait(time.Minute))
+	js, _ := natstest.LegacyJetStream(nc)
 	switch verb, arg, _ := strings.Cut(step, "="); verb {
 	case "pub":
 		_ = nc.Publish(arg, nil)

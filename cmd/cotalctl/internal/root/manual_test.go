@@ -159,7 +159,7 @@ func (r *pageRun) run(ts *testscript.TestScript, line shownLine) {
 		r.start(ts, text, shown.String(), line.output != "")
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 4*patience)
+	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
 	defer cancel()
 	// Variables that the line sets are kept for the next one.
 	saved := filepath.Join(ts.Getenv("TMPDIR"), "environment")
@@ -209,7 +209,7 @@ func (r *pageRun) start(ts *testscript.TestScript, text, shown string, hasOutput
 		if regexp.MustCompile(onStdout).MatchString(out) || regexp.MustCompile(onStderr).MatchString(errs) {
 			return
 		}
-		if time.Since(began) > 2*patience || strings.Contains(errs, "cotalctl: error:") {
+		if time.Since(began) > patience || strings.Contains(errs, "cotalctl: error:") {
 			ts.Fatalf("%s did not print %s:\n%s%s", name, onStdout, out, errs)
 		}
 	}

@@ -20,7 +20,7 @@ func TestMCPWithTypeScript(t *testing.T) {
 		writeCreds(t, dir, name+".creds", s.Activate(name, map[string]any{"allowSubscribe": []any{"team"}, "allowPublish": []any{"team"},
 			"role": name + "s", "capabilities": []any{cotaltest.Grant(echo, "say")}}))
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 6*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, *learnNode, "testdata/mcp/hosts.mjs", s.URL)
 	cmd.Env, cmd.WaitDelay = append(os.Environ(), "HOME="+dir), time.Second

@@ -111,7 +111,7 @@ func (s *loginSite) admits(scheme, profile string) bool {
 	case "nats-leaf":
 		return s.leaf(profile)
 	}
-	nc, err := nats.Connect(s.urls[scheme], nats.UserCredentials(s.creds(profile)), nats.NoReconnect())
+	nc, err := natstest.Dial(s.urls[scheme], nats.UserCredentials(s.creds(profile)), nats.NoReconnect())
 	hungUp := scheme == "ws" && (errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)) // the server closes after it refuses
 	if err != nil && !hungUp && !strings.Contains(strings.ToLower(err.Error()), "authorization violation") {
 		s.Fatal(err)

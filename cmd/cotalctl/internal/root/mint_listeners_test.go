@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 const clientProfiles = `policy: site
@@ -162,13 +163,13 @@ func TestDoctorAcceptsWorkingClients(t *testing.T) {
 	s.serve()
 	s.mint("web", "--set", "user=Alice")
 	s.mint("owner")
-	owner, err := jetstream.New(s.client("owner"))
+	owner, err := natstest.JetStream(s.client("owner"))
 	s.ok(err)
 	theirs, err := owner.CreateStream(ctx, jetstream.StreamConfig{Name: "THEIRS", Subjects: []string{"theirs.>"}, MaxMsgs: 7})
 	s.ok(err)
 	_, err = theirs.CreateConsumer(ctx, jetstream.ConsumerConfig{Durable: "its-owner"})
 	s.ok(err)
-	js, err := jetstream.New(s.client("web"))
+	js, err := natstest.JetStream(s.client("web"))
 	s.ok(err)
 	_, err = js.CreateConsumer(ctx, "ORDERS", jetstream.ConsumerConfig{Durable: "web__Alice", FilterSubject: "orders.Alice.>", MaxDeliver: 3,
 		DeliverPolicy: jetstream.DeliverNewPolicy})

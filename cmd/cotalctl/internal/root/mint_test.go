@@ -63,7 +63,7 @@ func TestMintEveryProfile(t *testing.T) {
 			}
 			visit(t, dir, func(_ *keydir.Dir, url string) {
 				for _, file := range files {
-					nc, err := nats.Connect(url, nats.UserCredentials(file), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
+					nc, err := natstest.Dial(url, nats.UserCredentials(file), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
 					if err != nil {
 						t.Errorf("%s: %v", filepath.Base(file), err)
 						continue

@@ -62,7 +62,7 @@ func (s *evictorSite) start(flags string) {
 }
 
 func (s *evictorSite) dial(file string) *nats.Conn {
-	nc, err := nats.Connect(s.url, nats.UserCredentials(filepath.Join(s.dir, file)), connect.AllowedInbox, nats.NoReconnect(),
+	nc, err := natstest.Dial(s.url, nats.UserCredentials(filepath.Join(s.dir, file)), connect.AllowedInbox, nats.NoReconnect(),
 		nats.Timeout(time.Minute))
 	s.check(err)
 	s.t.Cleanup(nc.Close)

@@ -24,7 +24,7 @@ func TestServerEnforcesGrant(t *testing.T) {
 	out := natstest.Must(api.Grant.Call(t.Context(), s.Operator(), api.GrantChange{Operation: api.Operation{Who: api.Who{Name: "ann"}, Creds: true},
 		Drop: []string{"dropped"}, Params: map[string]any{"allowSubscribe": []string{"added", "muted"}, "allowPublish": []string{"added"}}}))(t)
 	allowed := func(try func(*nats.Conn) error) bool {
-		nc := natstest.Must(nats.Connect(s.URL, nats.UserCredentialBytes([]byte(out.Creds)), connect.Quiet()))(t)
+		nc := natstest.Must(natstest.Dial(s.URL, nats.UserCredentialBytes([]byte(out.Creds)), connect.Quiet()))(t)
 		defer nc.Close()
 		natstest.OK(t, errors.Join(try(nc), nc.FlushTimeout(patience)))
 		return !errors.Is(nc.LastError(), nats.ErrPermissionViolation)

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
@@ -18,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-const patience = 30 * time.Second
+const patience = natstest.Patience
 
 func bounded(t testing.TB) context.Context {
 	t.Helper()
@@ -86,7 +85,7 @@ func admin(t testing.TB, d *keydir.Dir, url, space, account string) nats.JetStre
 	nc, err := nats.Connect(url, nats.UserJWTAndSeed(token, string(seed)), nats.Timeout(patience), nats.MaxReconnects(0))
 	natstest.OK(t, err)
 	t.Cleanup(nc.Close)
-	js, err := nc.JetStream(nats.MaxWait(patience))
+	js, err := natstest.LegacyJetStream(nc)
 	natstest.OK(t, err)
 	return js
 }

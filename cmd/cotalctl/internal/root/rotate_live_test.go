@@ -131,7 +131,7 @@ func TestRevokeLive(t *testing.T) {
 		}{{at, nats.ErrAuthorization}, {at + 1, nil}} {
 			opts, err := connect.User(again(t, d, alice, tt.iat))
 			natstest.OK(t, err)
-			nc, err := nats.Connect(url, append(opts, nats.MaxReconnects(0))...)
+			nc, err := natstest.Dial(url, append(opts, nats.MaxReconnects(0))...)
 			if !errors.Is(err, tt.want) {
 				t.Errorf("issued %d seconds after the revocation: got %v, want %v", tt.iat-at, err, tt.want)
 			}

@@ -33,7 +33,7 @@ func job(ts *testscript.TestScript, _ bool, args []string) {
 			if text, _ := os.ReadFile(path); pattern.Match(text) {
 				ts.Setenv("MATCH", string(pattern.FindSubmatch(text)[pattern.NumSubexp()]))
 				return
-			} else if time.Since(began) > 2*patience {
+			} else if time.Since(began) > patience {
 				log, _ := os.ReadFile(strings.TrimSuffix(path, ".out") + ".err")
 				ts.Fatalf("%s has no %s:\n%s\n%s", args[1], args[2], text, log)
 			}
@@ -56,7 +56,7 @@ func startJob(ts *testscript.TestScript, path string, cmd *exec.Cmd) {
 	cmd.Dir, cmd.Stdout, cmd.Stderr = ts.MkAbs("."), stdout, stderr
 	ts.Check(cmd.Start())
 	wait := sync.OnceValue(func() string {
-		defer time.AfterFunc(2*patience, func() { _ = cmd.Process.Kill() }).Stop()
+		defer time.AfterFunc(patience, func() { _ = cmd.Process.Kill() }).Stop()
 		_ = cmd.Wait() // ProcessState has the result
 		return cmd.ProcessState.String()
 	})

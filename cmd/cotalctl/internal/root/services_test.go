@@ -215,7 +215,7 @@ func (s *planeShell) thaw(frozen shellJob, l *load) {
 	s.run("cotalctl mint inspector --account authority -o inspector.creds")
 	options, _, err := connect.File(filepath.Join(s.work, "inspector.creds"))
 	s.ok(err)
-	inspector := cotaltest.Must(nats.Connect(s.broker, options...))(s.T)
+	inspector := cotaltest.Must(natstest.Dial(s.broker, options...))(s.T)
 	defer inspector.Close()
 	var before []uint64
 	cotaltest.Await(s.T, "the successor to be idle", func() bool {

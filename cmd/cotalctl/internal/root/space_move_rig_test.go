@@ -88,7 +88,7 @@ func (k *killer) move(a *app.App, work string) error {
 		return err
 	}
 	c := spacecmd.SpaceMoveCmd{Name: "main", DirFlag: flags.DirFlag{Dir: filepath.Join(work, moveFrom)}, To: filepath.Join(work, moveTo), URL: string(url),
-		Switch: switchTo(work, moveTo), Wait: flags.WaitFlag(2 * patience), Timeout: flags.WaitFlag(patience)}
+		Switch: switchTo(work, moveTo), Wait: flags.WaitFlag(patience), Timeout: flags.WaitFlag(patience)}
 	env := a.Env()
 	env.Wrote = func(rel string) error {
 		if strings.HasPrefix(rel, "moves/") {

@@ -164,7 +164,7 @@ func (s *moveSite) startChat(exchange string) *moveChat {
 	s.run("cotalctl principal activate bob -o bob.creds")
 	s.run("cotalctl principal activate carol --secret-out carol.secret")
 	c, dave, secret := &moveChat{bob: s.start("cotalctl agent --creds bob.creds")}, s.agent("dave.creds"), s.read("carol.secret")
-	c.plain = cotaltest.Must(nats.Connect(s.url, nats.UserCredentials(filepath.Join(s.work, "dave.creds"))))(s.T)
+	c.plain = cotaltest.Must(natstest.Dial(s.url, nats.UserCredentials(filepath.Join(s.work, "dave.creds"))))(s.T)
 	s.Cleanup(c.plain.Close)
 	carol := cotaltest.Must(cotal.Connect(s.url, cotal.Plane(exchange), cotal.Login("main", func() (string, error) { return secret, nil })))(s.T)
 	s.Cleanup(carol.Close)

@@ -157,7 +157,7 @@ func publishOrders(t *testing.T, d *keydir.Dir, url string, orders ...string) {
 // wantOrders takes and acknowledges the next messages of the durable of billing.
 func wantOrders(t *testing.T, url string, orders ...string) {
 	t.Helper()
-	js := natstest.Must(jetstream.New(connectWith(t, url, "billing.creds", nats.CustomInboxPrefix("_INBOX_billing"))))(t)
+	js := natstest.Must(natstest.JetStream(connectWith(t, url, "billing.creds", nats.CustomInboxPrefix("_INBOX_billing"))))(t)
 	durable, err := js.CreateConsumer(bounded(t), "ORDERS",
 		jetstream.ConsumerConfig{Durable: "billing", FilterSubject: "orders.events.created"})
 	natstest.OK(t, err)

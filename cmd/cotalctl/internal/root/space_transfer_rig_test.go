@@ -21,6 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/backup"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/testspace"
 )
 
@@ -47,7 +48,7 @@ func (s transferSite) env() *space.Env {
 }
 
 func (s transferSite) request() space.Request {
-	return space.Request{Dir: s.dir, Name: s.name, Server: s.url, Timeout: 30 * time.Second}
+	return space.Request{Dir: s.dir, Name: s.name, Server: s.url, Timeout: natstest.Patience}
 }
 
 func (s transferSite) with(do func(*space.Space)) {
@@ -119,7 +120,7 @@ func (s transferSite) user() (public string, login nats.Option) {
 }
 
 func (s transferSite) admits(login nats.Option) error {
-	nc, err := nats.Connect(s.url, login)
+	nc, err := natstest.Dial(s.url, login)
 	if err == nil {
 		nc.Close()
 	}
@@ -128,7 +129,7 @@ func (s transferSite) admits(login nats.Option) error {
 
 func (s transferSite) streams(login nats.Option) jetstream.JetStream {
 	s.t.Helper()
-	nc := cotaltest.Must(nats.Connect(s.url, login, nats.NoReconnect()))(s.t)
+	nc := cotaltest.Must(natstest.Dial(s.url, login, nats.NoReconnect()))(s.t)
 	s.t.Cleanup(nc.Close)
-	return cotaltest.Must(jetstream.New(nc, jetstream.WithDefaultTimeout(testspace.Patience)))(s.t)
+	return cotaltest.Must(natstest.JetStream(nc))(s.t)
 }

@@ -63,7 +63,7 @@ func awaitAdmitted(t testing.TB, urls []string, file string) {
 	natstest.OK(t, err)
 	for _, url := range urls {
 		natstest.Await(t, func() string {
-			nc, err := nats.Connect(url, append(options, nats.IgnoreDiscoveredServers(), connect.Quiet())...)
+			nc, err := natstest.Dial(url, append(options, nats.IgnoreDiscoveredServers(), connect.Quiet())...)
 			if err != nil {
 				return fmt.Sprintf("%s at %s: %v", filepath.Base(file), url, err)
 			}

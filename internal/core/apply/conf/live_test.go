@@ -89,7 +89,7 @@ func TestExportsAcrossFiles(t *testing.T) {
 func TestFirstRunDeletesNoMessageUnasked(t *testing.T) {
 	t.Parallel()
 	f := running(t, jetstream+twoUsers)
-	js, _ := f.connect(siteUser("admin")).JetStream()
+	js, _ := natstest.LegacyJetStream(f.connect(siteUser("admin")))
 	_, err := js.AddStream(&nats.StreamConfig{Name: "ORDERS", Subjects: []string{"orders.>"}})
 	f.check(err)
 	_, err = js.Publish("orders.1", nil)

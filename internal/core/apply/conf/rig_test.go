@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	patience  = 30 * time.Second
+	patience  = natstest.Patience
 	listen    = "listen: \"127.0.0.1:-1\"\n"
 	jetstream = "jetstream {store_dir: 'HERE/js'}\n"
 	twoUsers  = "authorization {\n  users: [\n    {user: admin, password: pw}\n    {user: app, password: pw}\n  ]\n}\n"

@@ -34,7 +34,7 @@ func (s *confRun) admits(t *testing.T, port, user, password string, opts ...nats
 		"gateway": s.opts.Gateway.Port, "nats": s.opts.Port, "mqtt": s.opts.MQTT.Port}[port]
 	addr := fmt.Sprint("127.0.0.1:", number)
 	if port == "nats" || port == "ws" {
-		nc, err := nats.Connect(port+"://"+addr, append(opts, nats.UserInfo(user, password))...)
+		nc, err := natstest.Dial(port+"://"+addr, append(opts, nats.UserInfo(user, password))...)
 		nc.Close()
 		return err == nil
 	}
@@ -43,7 +43,7 @@ func (s *confRun) admits(t *testing.T, port, user, password string, opts ...nats
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
+	_ = conn.SetDeadline(time.Now().Add(natstest.Patience))
 	if port == "mqtt" { // CONNECT of MQTT 3.1.1 with a user name alone
 		body, ack := fmt.Sprintf("\x00\x04MQTT\x04\x82\x00\x3c\x00\x01c\x00%c%s", len(user), user), make([]byte, 4)
 		fmt.Fprintf(conn, "\x10%c%s", len(body), body)

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -74,7 +73,7 @@ func TestConfWithoutJetStream(t *testing.T) {
 		{"accounts { A { users: [{user: z, password: p}] } }, leafnodes { PORT }", false, false},
 	} {
 		text := confText(tt.text)
-		m, err := confDial(t, confServer(t, text+"jetstream {}"), confAs("z")).Request("$JS.API.STREAM.NAMES", nil, 10*time.Second)
+		m, err := confDial(t, confServer(t, text+"jetstream {}"), confAs("z")).Request("$JS.API.STREAM.NAMES", nil, natstest.Patience)
 		answers := err == nil && !strings.Contains(string(m.Data), `"code":503`)
 		if got := confRead(t, text)[0].Account.NoJetStream; got != tt.marked || answers != tt.answers {
 			t.Errorf("%s: marked: %v, the server answers %v", tt.text, got, answers)

@@ -5,7 +5,6 @@ package checks_test
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go/jetstream"
@@ -26,7 +25,7 @@ func TestRaftIsHeard(t *testing.T) {
 	spy.fires("A034", true)
 	own.fires("A034", false)
 	own.deaf("$NRG.>")
-	js, err := jetstream.New(b.nc, jetstream.WithDefaultTimeout(time.Minute))
+	js, err := natstest.JetStream(b.nc)
 	if err == nil {
 		_, err = js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "S", Subjects: []string{"o.>"}, Storage: jetstream.MemoryStorage,
 			Replicas: 3})

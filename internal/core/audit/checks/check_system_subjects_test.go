@@ -146,7 +146,7 @@ func TestMQTTSubjectsPassTopics(t *testing.T) {
 	conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", opts.MQTT.Port))
 	Must(t, err)
 	defer conn.Close()
-	Must(t, conn.SetDeadline(time.Now().Add(30*time.Second)))
+	Must(t, conn.SetDeadline(time.Now().Add(natstest.Patience)))
 	in := bufio.NewReader(conn)
 	text := func(s string) string { return string([]byte{byte(len(s) >> 8), byte(len(s))}) + s }
 	send := func(kind byte, body string) {

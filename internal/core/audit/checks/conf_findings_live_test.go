@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // confFires reports whether a configuration has a finding of a code.
@@ -36,16 +37,16 @@ func confHears(t *testing.T, to *nats.Conn, sub string, from *nats.Conn, pub str
 		t.Fatal(err)
 	}
 	defer func() { _ = s.Unsubscribe() }()
-	if err := to.FlushTimeout(5 * time.Second); err != nil {
+	if err := to.FlushTimeout(natstest.Patience); err != nil {
 		t.Fatal(err)
 	}
 	if err := from.Publish(pub, []byte("x")); err != nil {
 		t.Fatal(err)
 	}
-	if err := from.FlushTimeout(5 * time.Second); err != nil {
+	if err := from.FlushTimeout(natstest.Patience); err != nil {
 		t.Fatal(err)
 	}
-	if err := to.FlushTimeout(5 * time.Second); err != nil { // the server delivers the message before this flush returns
+	if err := to.FlushTimeout(natstest.Patience); err != nil { // the server delivers the message before this flush returns
 		t.Fatal(err)
 	}
 	return len(got) > 0
@@ -77,7 +78,7 @@ func TestOpenServer(t *testing.T) {
 				t.Errorf("%s: %s fires %v", tt.text, code, got)
 			}
 		}
-		nc, err := nats.Connect(s.ClientURL(), nats.NoReconnect())
+		nc, err := natstest.Dial(s.ClientURL(), nats.NoReconnect())
 		if (err == nil) != tt.in {
 			t.Errorf("%s: without credentials: %v, want in %v", tt.text, err, tt.in)
 		}
@@ -101,7 +102,7 @@ func TestSharedSecrets(t *testing.T) {
 	if !confMay(t, s, nats.Token("everybody"), func(nc *nats.Conn) error { return nc.Publish("any.thing", nil) }) {
 		t.Error("the token's holder may not publish")
 	}
-	if nc, err := nats.Connect(s.ClientURL(), nats.Token("another")); err == nil {
+	if nc, err := natstest.Dial(s.ClientURL(), nats.Token("another")); err == nil {
 		nc.Close()
 		t.Error("another token gets in")
 	}
@@ -111,7 +112,7 @@ func TestSharedSecrets(t *testing.T) {
 		in       bool
 	}{{hash, false}, {"p", true}} {
 		config := `authorization { users: [{user: u, password: "` + tt.password + `"}] }`
-		nc, err := nats.Connect(confServer(t, config).ClientURL(), nats.UserInfo("u", tt.password))
+		nc, err := natstest.Dial(confServer(t, config).ClientURL(), nats.UserInfo("u", tt.password))
 		if (err == nil) != tt.in || confFires(t, "A062", config) != tt.in {
 			t.Errorf("what stands in the file logs in: %v, and the audit says %v; want %v", err, !tt.in, tt.in)
 		}
@@ -209,7 +210,7 @@ func TestControlLine(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		nc, err := nats.Connect(confServer(t, text).ClientURL(), confAs("open"), nats.Name(strings.Repeat("n", 1200)))
+		nc, err := natstest.Dial(confServer(t, text).ClientURL(), confAs("open"), nats.Name(strings.Repeat("n", 1200)))
 		if found := r.Errors() > 0 && strings.Contains(fmt.Sprint(confCodes(r)), "A069"); found == tt.in || (err == nil) != tt.in {
 			t.Errorf("%s: audit finds %v, login %v, want in %v", tt.text, found, err, tt.in)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // A063: as a leaf node, a limited user can publish below _R_, but its other permissions still apply. A user of the leafnodes block can
@@ -86,11 +87,7 @@ func confSeverity(t *testing.T, code, text string) string {
 // confAwait polls until done returns true.
 func confAwait(t *testing.T, done func() bool) {
 	t.Helper()
-	for end := time.Now().Add(10 * time.Second); !done(); {
-		if time.Now().After(end) {
-			t.Fatal("does not happen")
-		}
-	}
+	natstest.Until(t, "the server's state", done)
 }
 
 // leafLogin logs in to a hub as a leaf node, sends the lines, and returns the hub's answer.
@@ -101,7 +98,7 @@ func leafLogin(t *testing.T, addr, user string, sends ...string) string {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(5 * time.Second))
+	_ = conn.SetDeadline(time.Now().Add(natstest.Patience))
 	r := bufio.NewReader(conn)
 	if _, err := r.ReadString('\n'); err != nil { // INFO
 		t.Fatal(err)
@@ -123,7 +120,7 @@ func TestMQTTStoresForTheUser(t *testing.T) {
 		t.Error("A063 does not fire")
 	}
 	s := confServer(t, text)
-	js, err := confDial(t, s, confAs("open")).JetStream()
+	js, err := natstest.LegacyJetStream(confDial(t, s, confAs("open")))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,7 +135,7 @@ func TestMQTTStoresForTheUser(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
+	_ = conn.SetDeadline(time.Now().Add(natstest.Patience))
 	// CONNECT of MQTT 3.1.1: user name and password, a clean session, client id "c".
 	body := "\x00\x04MQTT\x04\xc2\x00\x3c" + "\x00\x01c" + "\x00\x01u" + "\x00\x01p"
 	fmt.Fprintf(conn, "\x10%c%s", len(body), body)
@@ -187,7 +184,7 @@ func routeLogin(t *testing.T, addr, user string) string {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(5 * time.Second))
+	_ = conn.SetDeadline(time.Now().Add(natstest.Patience))
 	fmt.Fprintf(conn, "CONNECT {\"user\":%q,\"pass\":\"\",\"name\":\"x\",\"cluster\":\"c\",\"verbose\":false,\"pedantic\":false}\r\nPING\r\n", user)
 	r := bufio.NewReader(conn)
 	for {

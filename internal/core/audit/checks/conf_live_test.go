@@ -13,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // confRun is a server that runs a configuration. It writes the ports that it chose into its options.
@@ -63,7 +64,7 @@ func confCodes(r *audit.Report) (codes []string) {
 
 func confDial(t *testing.T, s *confRun, opts ...nats.Option) *nats.Conn {
 	t.Helper()
-	nc, err := nats.Connect(s.ClientURL(), append(opts, nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}), nats.NoReconnect())...)
+	nc, err := natstest.Dial(s.ClientURL(), append(opts, nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}), nats.NoReconnect())...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +80,7 @@ func confMay(t *testing.T, s *confRun, login nats.Option, op func(*nats.Conn) er
 	if err := op(nc); err != nil {
 		t.Fatal(err)
 	}
-	if err := nc.FlushTimeout(5 * time.Second); err != nil {
+	if err := nc.FlushTimeout(natstest.Patience); err != nil {
 		t.Fatal(err)
 	}
 	return nc.LastError() == nil

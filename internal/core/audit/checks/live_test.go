@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/nats-io/jwt/v2"
 	natsserver "github.com/nats-io/nats-server/v2/server"
@@ -20,7 +19,7 @@ import (
 // try runs a client's call with these grants, and ends it at the first refusal, which it returns.
 func (b *powerBench) try(do func(context.Context, jetstream.JetStream) error, grants ...string) (denied string, err error) {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(b.t.Context(), natstest.Patience)
 	defer cancel()
 	refusals := make(chan string, 16)
 	perms := jwt.Permissions{Pub: jwt.Permission{Allow: grants}, Sub: jwt.Permission{Allow: jwt.StringList{"_INBOX_t.>"}}}
@@ -29,7 +28,7 @@ func (b *powerBench) try(do func(context.Context, jetstream.JetStream) error, gr
 			refusals <- err.Error()
 			cancel()
 		}))
-	js, err := jetstream.New(nc)
+	js, err := natstest.JetStream(nc)
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -55,7 +54,7 @@ func newPowerBench(t *testing.T, edit ...func(*natsserver.Options)) *powerBench 
 	b := &powerBench{t: t, s: natstest.Start(t, edit...)}
 	b.nc = b.s.Connect(t, b.s.User(t, jwt.Permissions{}))
 	var err error
-	if b.js, err = jetstream.New(b.nc); err != nil {
+	if b.js, err = natstest.JetStream(b.nc); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := b.js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "S", Subjects: []string{"o.>"},

@@ -68,7 +68,7 @@ func newStage(t *testing.T, s *natstest.Server, leaf func() string, r recipe, al
 		t.Fatal(err)
 	}
 	st.owner = s.Connect(t, account.User(t, jwt.Permissions{}))
-	if st.js, err = jetstream.New(st.owner); err != nil {
+	if st.js, err = natstest.JetStream(st.owner); err != nil {
 		t.Fatal(err)
 	}
 	st.ear = s.Raw(t, account.User(t, jwt.Permissions{}))
@@ -190,7 +190,7 @@ func (st *stage) told(subject, body string) string {
 // client runs a nats.go call with the user's credential. The call may fail only by a permission violation, not by a timeout.
 func (st *stage) client(do func(context.Context, jetstream.JetStream, *nats.Conn) error) bool {
 	st.t.Helper()
-	ctx, cancel := context.WithTimeout(st.t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(st.t.Context(), natstest.Patience)
 	defer cancel()
 	refused := make(chan string, 64)
 	nc := st.s.Connect(st.t, st.creds, nats.CustomInboxPrefix(st.inbox()),
@@ -201,7 +201,7 @@ func (st *stage) client(do func(context.Context, jetstream.JetStream, *nats.Conn
 			}
 			cancel()
 		}))
-	js, err := jetstream.New(nc)
+	js, err := natstest.JetStream(nc)
 	if err != nil {
 		st.t.Fatal(err)
 	}
@@ -234,7 +234,7 @@ func (st *stage) dialLeaf() (func(string) bool, bool) {
 		st.t.Fatal(err)
 	}
 	st.t.Cleanup(func() { conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(30 * time.Second)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(natstest.Patience)); err != nil {
 		st.t.Fatal(err)
 	}
 	in := bufio.NewReader(conn)

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
 )
 
@@ -107,7 +108,7 @@ func (b *broker) unchanged(declared *resources.Space) {
 			b.t.Errorf("stream %s: %v", st.Name, d)
 		}
 		streams++
-		js, err := b.nc[st.Account].JetStream()
+		js, err := natstest.LegacyJetStream(b.nc[st.Account])
 		if err != nil {
 			b.t.Fatal(err)
 		}

@@ -13,9 +13,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-const patience = 30 * time.Second
+const patience = natstest.Patience
 
 // provisioned is a space "main" with a scoped key, whose broker runs until the test ends.
 type provisioned struct {
@@ -80,7 +81,7 @@ func (p *provisioned) doctor(t *testing.T) *nats.Conn {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nc, err := nats.Connect(p.url, opts...)
+	nc, err := natstest.Dial(p.url, opts...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 func TestStartServesAndKeeps(t *testing.T) {
@@ -24,7 +25,7 @@ func TestStartServesAndKeeps(t *testing.T) {
 	if n := store(t, connect(t, s.ClientURL(), me)); n != 1 {
 		t.Errorf("%d messages, want 1", n)
 	}
-	if _, err := nats.Connect(s.ClientURL()); !errors.Is(err, nats.ErrAuthorization) {
+	if _, err := natstest.Dial(s.ClientURL()); !errors.Is(err, nats.ErrAuthorization) {
 		t.Errorf("without credentials: got %v, want %v", err, nats.ErrAuthorization)
 	}
 	if _, err := os.Stat(filepath.Join(d.Path(), "jetstream", public, "streams", "S")); err != nil {

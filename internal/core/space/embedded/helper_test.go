@@ -14,9 +14,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-const patience = 60 * time.Second
+const patience = natstest.Patience
 
 func bounded(t *testing.T) context.Context {
 	t.Helper()
@@ -121,7 +122,7 @@ func connect(t *testing.T, url string, options ...nats.Option) *nats.Conn {
 // store publishes one message to the stream S, creating it if needed, and returns the stream's message count.
 func store(t *testing.T, nc *nats.Conn) uint64 {
 	t.Helper()
-	js, err := jetstream.New(nc)
+	js, err := natstest.JetStream(nc)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // What the administrator prepares.
@@ -151,7 +152,7 @@ func watch(keys string) func(*run, jetstream.KeyValue) error {
 }
 
 func pushSubscribe(r *run) error {
-	sub, err := must.Get(r.nc.JetStream()).SubscribeSync("orders.new", nats.Durable("mail"))
+	sub, err := must.Get(natstest.LegacyJetStream(r.nc)).SubscribeSync("orders.new", nats.Durable("mail"))
 	if err != nil {
 		return err
 	}

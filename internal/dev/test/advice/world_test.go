@@ -171,9 +171,9 @@ func (s scene) replay(t *testing.T, w world, patience time.Duration) error {
 		r.startEdge(log)
 	}
 	if s.prepare != nil {
-		r.admin = natstest.Must(nats.Connect(r.hub.ClientURL(), nats.UserInfo("admin", "admin"), nats.NoReconnect()))(t)
+		r.admin = natstest.Must(natstest.Dial(r.hub.ClientURL(), nats.UserInfo("admin", "admin"), nats.NoReconnect()))(t)
 		defer r.admin.Close()
-		r.adminJS, r.ctx = must.Get(jetstream.New(r.admin)), t.Context()
+		r.adminJS, r.ctx = must.Get(natstest.JetStream(r.admin)), t.Context()
 		s.prepare(r)
 		natstest.OK(t, r.admin.Flush())
 	}
@@ -224,11 +224,11 @@ func (r *run) call(s scene) (err error) {
 	}
 	switch {
 	case r.api != "":
-		r.js = must.Get(jetstream.NewWithAPIPrefix(r.nc, r.api))
+		r.js = must.Get(jetstream.NewWithAPIPrefix(r.nc, r.api, jetstream.WithDefaultTimeout(natstest.Patience)))
 	case r.domain != "":
-		r.js = must.Get(jetstream.NewWithDomain(r.nc, r.domain))
+		r.js = must.Get(jetstream.NewWithDomain(r.nc, r.domain, jetstream.WithDefaultTimeout(natstest.Patience)))
 	default:
-		r.js = must.Get(jetstream.New(r.nc))
+		r.js = must.Get(natstest.JetStream(r.nc))
 	}
 	if s.call != nil {
 		err = s.call(r)
@@ -261,7 +261,7 @@ func (r *run) connect() (*nats.Conn, error) {
 	if r.websocket {
 		url = r.at.WebsocketURL()
 	}
-	nc, err := nats.Connect(url, opts...)
+	nc, err := natstest.Dial(url, opts...)
 	if err == nil {
 		context.AfterFunc(r.ctx, nc.Close)
 	}

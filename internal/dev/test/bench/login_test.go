@@ -161,7 +161,7 @@ func newLoginRig(b *testing.B, c loginCase, withRows bool) *loginRig {
 	server := must.Get(r.Start())
 	b.Cleanup(server.Shutdown)
 	connect := func(options ...nats.Option) *nats.Conn {
-		nc := must.Get(nats.Connect(server.ClientURL(), options...))
+		nc := must.Get(natstest.Dial(server.ClientURL(), options...))
 		b.Cleanup(nc.Close)
 		return nc
 	}
@@ -171,7 +171,7 @@ func newLoginRig(b *testing.B, c loginCase, withRows bool) *loginRig {
 	b.Cleanup(func() { product.Drain() })
 	r.constant.Observe, r.constant.Handler = nil, r.constantHandler(rules)
 	if withRows {
-		js := must.Get(jetstream.New(connect(admin)))
+		js := must.Get(natstest.JetStream(connect(admin)))
 		for _, m := range rules.List[0].Must {
 			r.buckets = append(r.buckets, must.Get(js.CreateKeyValue(b.Context(), jetstream.KeyValueConfig{Bucket: m.Bucket})))
 		}

@@ -22,7 +22,7 @@ func BenchmarkRelay(b *testing.B) {
 	defer broker.Close()
 	r := must.Get(relay.Start(b.Context(), relay.Options{Server: broker.URL(), Record: record.New(record.Options{})}))
 	defer r.Close()
-	receiver := must.Get(nats.Connect(broker.URL()))
+	receiver := must.Get(natstest.Dial(broker.URL()))
 	defer receiver.Close()
 	must.OK(must.Get(receiver.Subscribe("orders.>", func(m *nats.Msg) { _ = m.Respond(nil) })).SetPendingLimits(-1, -1))
 	must.OK(receiver.Flush())
@@ -32,7 +32,7 @@ func BenchmarkRelay(b *testing.B) {
 	} {
 		for way, url := range map[string]string{"/direct": broker.URL(), "/relay": r.URL()} {
 			ways[load+way] = func(b *testing.B) {
-				sender := natstest.Must(nats.Connect(url))(b)
+				sender := natstest.Must(natstest.Dial(url))(b)
 				defer sender.Close()
 				n, payload, subject := timing.Size(c.n, 10), make([]byte, c.bytes), "orders.events.created"
 				ids, request := load == "ids", load == "request"

@@ -59,8 +59,8 @@ func BenchmarkLongCompany(b *testing.B) {
 		}
 		figures["doctor-s"] = timing.Seconds(func() { output(b, s.command("doctor --dir spaces --space big --timeout 1m")) })
 		output(b, s.command("mint --dir spaces --space big -o last.creds", last))
-		nc := natstest.Must(nats.Connect(url, nats.UserCredentials(filepath.Join(string(s), "last.creds")), nats.CustomInboxPrefix("_INBOX_"+last)))(b)
-		figures["stored"] = float64(natstest.Must(must.Get(nc.JetStream()).Publish(last+".events.created", nil))(b).Sequence)
+		nc := natstest.Must(natstest.Dial(url, nats.UserCredentials(filepath.Join(string(s), "last.creds")), nats.CustomInboxPrefix("_INBOX_"+last)))(b)
+		figures["stored"] = float64(natstest.Must(must.Get(natstest.LegacyJetStream(nc)).Publish(last+".events.created", nil))(b).Sequence)
 		nc.Close()
 		figures.Report(b)
 	}

@@ -120,10 +120,10 @@ func TestCalloutAudienceInConfigurationMode(t *testing.T) {
 		authorization {timeout: 30, auth_callout {issuer: %s, account: AUTH, auth_users: [auth]}}`, issuer), 0o600))
 	for audience, want := range map[string]bool{"APP": true, "": false} {
 		s := natstest.StartConfigured(t, file)
-		nc := natstest.Must(nats.Connect(s.ClientURL(), nats.UserInfo("auth", "p")))(t)
+		nc := natstest.Must(natstest.Dial(s.ClientURL(), nats.UserInfo("auth", "p")))(t)
 		t.Cleanup(nc.Close)
 		callout{userSigner: key, responseSigner: key, user: func(c *jwt.UserClaims) { c.Audience = audience }}.listen(t, nc)
-		client, err := nats.Connect(s.ClientURL())
+		client, err := natstest.Dial(s.ClientURL())
 		client.Close()
 		equal(t, "admitted with aud "+audience, want, err == nil)
 	}

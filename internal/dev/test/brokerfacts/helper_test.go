@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/jwt/v2"
@@ -18,7 +17,7 @@ import (
 
 const (
 	api      = "$JS.API."
-	patience = 30 * time.Second // reached only by a failing test
+	patience = natstest.Patience // reached only by a failing test
 )
 
 func equal[T any](t *testing.T, what string, want, got T) {
@@ -64,7 +63,7 @@ func start(t *testing.T) *broker {
 
 func inAccount(t *testing.T, s *natstest.Server, a *natstest.Account) *broker {
 	t.Helper()
-	return &broker{s, t, natstest.Must(jetstream.New(s.Connect(t, a.User(t, jwt.Permissions{})), jetstream.WithDefaultTimeout(time.Minute)))(t)}
+	return &broker{s, t, natstest.Must(natstest.JetStream(s.Connect(t, a.User(t, jwt.Permissions{}))))(t)}
 }
 
 // stream creates a memory stream that captures the subjects below its own name.

@@ -7,11 +7,12 @@ import (
 	"github.com/nats-io/nats.go/micro"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // conn connects with the credential under test. The connection closes when the run ends, which ends any call that waits on it.
 func (e *env) conn(opts ...nats.Option) *nats.Conn {
-	nc := must.Get(nats.Connect(e.url, append(opts, nats.UserCredentials(e.creds), nats.CustomInboxPrefix(inbox), nats.NoReconnect(),
+	nc := must.Get(natstest.Dial(e.url, append(opts, nats.UserCredentials(e.creds), nats.CustomInboxPrefix(inbox), nats.NoReconnect(),
 		nats.Timeout(patience), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))...))
 	context.AfterFunc(e.ctx, nc.Close)
 	return nc

@@ -4,6 +4,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 var (
@@ -134,7 +135,7 @@ var jetstreamCalls = actions{
 	"object list stores":  func(e *env) { take(e, e.js().ObjectStores(e.ctx).Status(), 1) },
 }
 
-func (e *env) js() jetstream.JetStream      { return must.Get(jetstream.New(e.conn())) }
+func (e *env) js() jetstream.JetStream      { return must.Get(natstest.JetStream(e.conn())) }
 func (e *env) stream() jetstream.Stream     { return must.Get(e.js().Stream(e.ctx, stream)) }
 func (e *env) consumer() jetstream.Consumer { return must.Get(e.js().Consumer(e.ctx, stream, durable)) }
 func (e *env) next() jetstream.Msg          { return take(e, must.Get(e.consumer().Fetch(1)).Messages(), 1) }

@@ -4,6 +4,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 var (
@@ -120,7 +121,7 @@ var legacyCalls = actions{
 }
 
 func (e *env) legacy() nats.JetStreamContext {
-	return must.Get(e.conn().JetStream(nats.MaxWait(patience)))
+	return must.Get(natstest.LegacyJetStream(e.conn()))
 }
 func (e *env) legacyKV() nats.KeyValue       { return must.Get(e.legacy().KeyValue(bucket)) }
 func (e *env) legacyStore() nats.ObjectStore { return must.Get(e.legacy().ObjectStore(store)) }

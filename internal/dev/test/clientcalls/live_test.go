@@ -20,7 +20,7 @@ import (
 )
 
 // patience is the timeout of a hung call. No passing test reaches it.
-const patience = 30 * time.Second
+const patience = natstest.Patience
 
 // actions are the calls of one client, by name. An action panics when it fails: see must.
 type actions map[string]func(*env)
@@ -134,7 +134,7 @@ func newEnv(t *testing.T, p jwt.Permissions, ends func(refused grant) bool, edit
 	}), false, false)
 	e := &env{ctx: ctx, url: s.URL(), creds: s.User(t, p).File(t), dir: t.TempDir(), heard: make(chan *nats.Msg, 16)}
 	e.admin = s.Connect(t, s.User(t, jwt.Permissions{}), nats.CustomInboxPrefix(askerInbox), nats.NoReconnect())
-	e.adminJS = must.Get(jetstream.New(e.admin))
+	e.adminJS = must.Get(natstest.JetStream(e.admin))
 	return e
 }
 

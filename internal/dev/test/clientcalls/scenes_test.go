@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // steps maps call names to the administrator's actions, for all clients. The first match applies.
@@ -101,7 +102,7 @@ var after = steps{
 	{named("create consumer.*|consumer add.*"), func(e *env) { same(e.info(stream).State.Consumers, 1) }},
 	{named("delete consumer|consumer rm"), func(e *env) { same(e.info(stream).State.Consumers, 0) }},
 	{named("(.* )?ack( sync)?|term|consumer next|consumer sub, pull"), func(e *env) {
-		js := must.Get(e.admin.JetStream()) // reads push and pull consumers alike
+		js := must.Get(natstest.LegacyJetStream(e.admin)) // reads push and pull consumers alike
 		must.OK(e.until(func() bool { return must.Get(js.ConsumerInfo(stream, durable)).AckFloor.Stream > 0 }))
 	}},
 	{named("nak"), func(e *env) { same(string(take(e, e.heard, 1).Data), "-NAK") }},

@@ -95,7 +95,7 @@ func (e *estate) dial(url string, opts ...nats.Option) (*client, error) {
 	}
 	opts = append(opts, nats.NoReconnect(), nats.Timeout(patience),
 		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) { cancel() }))
-	nc, err := nats.Connect(url, opts...)
+	nc, err := natstest.Dial(url, opts...)
 	if err != nil {
 		return nil, err
 	}
@@ -171,7 +171,7 @@ func (c *client) ask(subject string, wait time.Duration) error {
 }
 
 func (c *client) useBucket(verb string) error {
-	bucket, err := must.Get(jetstream.New(c.Conn)).KeyValue(c.ctx, "flags")
+	bucket, err := must.Get(natstest.JetStream(c.Conn)).KeyValue(c.ctx, "flags")
 	if err == nil && verb == "get" {
 		_, err = bucket.Get(c.ctx, "color")
 	}
@@ -182,7 +182,7 @@ func (c *client) useBucket(verb string) error {
 }
 
 func (c *client) consume(verb string) error {
-	consumer, err := must.Get(jetstream.New(c.Conn)).Consumer(c.ctx, "ORDERS", "worker")
+	consumer, err := must.Get(natstest.JetStream(c.Conn)).Consumer(c.ctx, "ORDERS", "worker")
 	if err != nil {
 		return err
 	}

@@ -6,18 +6,18 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 	"gopkg.in/yaml.v3"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 const (
 	loopback = "127.0.0.1"
-	patience = 10 * time.Second
+	patience = natstest.Patience
 )
 
 // start runs a server on the row's configuration and returns the server's reason if it refuses.
@@ -130,7 +130,7 @@ func (e *estate) addPeer(account string) {
 
 func (e *estate) addStreams() {
 	c := must.Get(e.connect("peer"))
-	js := must.Get(jetstream.New(c.Conn))
+	js := must.Get(natstest.JetStream(c.Conn))
 	memory := jetstream.MemoryStorage
 	stream := must.Get(js.CreateStream(c.ctx, jetstream.StreamConfig{Name: "ORDERS", Subjects: []string{"orders.>"}, Storage: memory}))
 	must.Get(stream.CreateConsumer(c.ctx, jetstream.ConsumerConfig{Durable: "worker"}))

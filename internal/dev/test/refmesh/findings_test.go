@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
@@ -16,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/refmesh"
 )
 
-const patience = 30 * time.Second
+const patience = natstest.Patience
 
 // TestAgentFindings shows on a server that the audit's five findings for the agent are true.
 func TestAgentFindings(t *testing.T) {
@@ -26,7 +25,7 @@ func TestAgentFindings(t *testing.T) {
 	natstest.OK(t, os.WriteFile(m.Conf, []byte(conf), 0o600))
 	s := natstest.StartConfigured(t, m.Conf)
 	connect := func(t *testing.T, u refmesh.User) *nats.Conn {
-		nc := natstest.Must(nats.Connect(s.ClientURL(), nats.UserCredentials(u.Path), nats.CustomInboxPrefix("_INBOX_"+u.Key),
+		nc := natstest.Must(natstest.Dial(s.ClientURL(), nats.UserCredentials(u.Path), nats.CustomInboxPrefix("_INBOX_"+u.Key),
 			nats.Timeout(patience), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})))(t)
 		t.Cleanup(nc.Close)
 		return nc
@@ -40,7 +39,7 @@ func TestAgentFindings(t *testing.T) {
 		}
 	}
 	principal, unrestricted := refmesh.Owner+"."+m.Agent.Key, connect(t, m.Decoy)
-	js := natstest.Must(unrestricted.JetStream(nats.MaxWait(patience)))(t)
+	js := natstest.Must(natstest.LegacyJetStream(unrestricted))(t)
 
 	t.Run("A003", func(t *testing.T) {
 		port := natstest.Must(s.Varz(nil))(t).LeafNode.Port
@@ -75,7 +74,7 @@ func TestAgentFindings(t *testing.T) {
 	t.Run("A011", func(t *testing.T) {
 		nc := connect(t, m.Agent)
 		natstest.Must(js.AddStream(&nats.StreamConfig{Name: "TASK_demo", Storage: nats.MemoryStorage}))(t)
-		natstest.Must(natstest.Must(nc.JetStream(nats.MaxWait(patience)))(t).StreamInfo("TASK_demo"))(t)
+		natstest.Must(natstest.Must(natstest.LegacyJetStream(nc))(t).StreamInfo("TASK_demo"))(t)
 		wantRefused(t, nc, "$JS.API.STREAM.INFO.DM_demo")
 	})
 

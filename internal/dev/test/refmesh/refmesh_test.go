@@ -76,6 +76,6 @@ func TestServer(t *testing.T) {
 	nc := connect(m.Agent)
 	sub := natstest.Must(nc.SubscribeSync("cotal.my-team.chat.*.*.review"))(t)
 	natstest.OK(t, nc.Publish("cotal.my-team.chat.local."+m.Agent.Key+".review", []byte("hello")))
-	natstest.Must(sub.NextMsg(5 * time.Second))(t)
-	natstest.Must(natstest.Must(nc.JetStream())(t).AccountInfo())(t)
+	natstest.Must(sub.NextMsg(natstest.Patience))(t)
+	natstest.Must(natstest.Must(natstest.LegacyJetStream(nc))(t).AccountInfo())(t)
 }

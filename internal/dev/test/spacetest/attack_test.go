@@ -56,7 +56,7 @@ func newThief(t *testing.T, s *spacetest.Space, holder *spacetest.Holder, set *c
 	t.Helper()
 	h := &thief{t: t, set: set, actor: actor, Holder: holder, nc: s.Servers[0].Connect(t, s.Account(t, set.Account).User(t, everything))}
 	var err error
-	if h.js, err = h.nc.JetStream(nats.MaxWait(spacetest.Patience)); err != nil {
+	if h.js, err = natstest.LegacyJetStream(h.nc); err != nil {
 		t.Fatal(err)
 	}
 	stream := &nats.StreamConfig{Name: witness, Subjects: []string{"witness.>"}, Storage: nats.MemoryStorage}

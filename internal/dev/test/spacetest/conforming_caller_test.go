@@ -7,6 +7,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
 )
 
@@ -41,7 +42,7 @@ func tripleOf(actor string) string { return owner + "." + actor + "." + uidOf(ac
 // client returns a nats.go JetStream client, so that the test sends a real library's requests.
 func client(t *testing.T, h *spacetest.Holder) nats.JetStreamContext {
 	t.Helper()
-	js, err := h.JetStream(nats.MaxWait(spacetest.Patience))
+	js, err := natstest.LegacyJetStream(h.Conn)
 	if err != nil {
 		t.Fatal(err)
 	}

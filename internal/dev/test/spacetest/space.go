@@ -24,7 +24,7 @@ import (
 )
 
 // Patience is the timeout for one reply of the broker, generous enough for a busy machine.
-const Patience = 30 * time.Second
+const Patience = natstest.Patience
 
 // Space is a provisioned space on one server or one cluster.
 type Space struct {
@@ -153,7 +153,7 @@ func (s *Space) Home(t testing.TB, id string) string {
 func (s *Space) Admin(t testing.TB, resource string) nats.JetStreamContext {
 	t.Helper()
 	nc := s.Servers[0].Connect(t, s.Account(t, s.Home(t, resource)).User(t, jwt.Permissions{}))
-	js, err := nc.JetStream(nats.MaxWait(Patience))
+	js, err := natstest.LegacyJetStream(nc)
 	if err != nil {
 		t.Fatal(err)
 	}

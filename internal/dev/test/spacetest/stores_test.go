@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
 )
 
@@ -62,7 +63,7 @@ func newVault(t *testing.T, s *spacetest.Space) *vault {
 	v := &vault{t: t, s: s, js: map[string]nats.JetStreamContext{}, nc: map[string]*nats.Conn{}}
 	for _, account := range s.Topology.Accounts {
 		v.nc[account] = s.Servers[0].Connect(t, s.Account(t, account).User(t, everything))
-		js, err := v.nc[account].JetStream(nats.MaxWait(spacetest.Patience))
+		js, err := natstest.LegacyJetStream(v.nc[account])
 		if err != nil {
 			t.Fatal(err)
 		}

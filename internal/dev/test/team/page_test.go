@@ -15,7 +15,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats.go"
 	"gopkg.in/yaml.v3"
@@ -116,7 +115,7 @@ func pageServicesTalk(t *testing.T, users ...string) map[string]userSecret {
 	natstest.Must(orders.Subscribe("orders.create", func(m *nats.Msg) { _ = m.Respond([]byte("created")) }))(t)
 	natstest.OK(t, orders.Flush())
 	for _, user := range users[1:] {
-		if answer, err := found[user].connect(t).Request("orders.create", nil, 30*time.Second); err != nil || string(answer.Data) != "created" {
+		if answer, err := found[user].connect(t).Request("orders.create", nil, natstest.Patience); err != nil || string(answer.Data) != "created" {
 			t.Fatalf("%s got %v, %v", user, answer, err)
 		}
 	}

@@ -153,7 +153,7 @@ func (m *team) startServer(config string, port int) *exec.Cmd {
 	m.t.Cleanup(func() { _ = cmd.Wait() })
 	m.serverURL = fmt.Sprintf("nats://127.0.0.1:%d", port)
 	awaitPart(m.t, config+".log", func() error {
-		nc, err := nats.Connect(m.serverURL)
+		nc, err := natstest.Dial(m.serverURL)
 		if err != nil && strings.Contains(strings.ToLower(err.Error()), "authorization") {
 			return nil
 		}
@@ -178,7 +178,7 @@ func (m *team) begin(users ...string) *clone {
 // admits reports whether the server lets a credential in. Any other result than success or a refused login fails the test.
 func (m *team) admits(creds []byte) bool {
 	m.t.Helper()
-	nc, err := nats.Connect(m.serverURL, nats.UserCredentialBytes(creds), nats.NoReconnect(), nats.Timeout(30*time.Second))
+	nc, err := nats.Connect(m.serverURL, nats.UserCredentialBytes(creds), nats.NoReconnect(), nats.Timeout(natstest.Patience))
 	if err != nil && !strings.Contains(strings.ToLower(err.Error()), "authorization") {
 		m.t.Fatal(err)
 	}

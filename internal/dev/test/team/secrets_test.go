@@ -20,7 +20,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
@@ -65,7 +64,7 @@ func (s userSecret) wantKeys(t *testing.T, keys ...string) {
 
 // dial connects as a service does that has nothing but the Secret.
 func (s userSecret) dial(t *testing.T, options ...nats.Option) (*nats.Conn, error) {
-	options = append(options, nats.CustomInboxPrefix(string(s.Data["NATS_INBOX_PREFIX"])), nats.NoReconnect(), nats.Timeout(30*time.Second),
+	options = append(options, nats.CustomInboxPrefix(string(s.Data["NATS_INBOX_PREFIX"])), nats.NoReconnect(), nats.Timeout(natstest.Patience),
 		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
 	for key, value := range s.Data {
 		switch key {
@@ -82,7 +81,7 @@ func (s userSecret) dial(t *testing.T, options ...nats.Option) (*nats.Conn, erro
 			options = append(options, nats.Secure(&tls.Config{RootCAs: roots}))
 		}
 	}
-	nc, err := nats.Connect(string(s.Data["NATS_URL"]), options...)
+	nc, err := natstest.Dial(string(s.Data["NATS_URL"]), options...)
 	t.Cleanup(nc.Close)
 	return nc, err
 }

@@ -23,7 +23,7 @@ import (
 )
 
 // Patience is how long a test waits for what must happen, on a busy machine.
-const Patience = time.Minute
+const Patience = natstest.Patience
 
 // Options describe a space.
 type Options struct {

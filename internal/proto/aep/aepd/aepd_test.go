@@ -24,7 +24,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/proto/aep/aepd"
 )
 
-const patience = time.Minute
+const patience = natstest.Patience
 
 var serial atomic.Int64
 

@@ -120,7 +120,7 @@ func TestConformStalledCommit(t *testing.T) {
 	defer b.StartServer(0)
 	st.send(&cbqs.Append{Payload: []byte("waiting")})
 	// Check Ready directly: the probe gives no reason, and the lost connection alone would make it fail.
-	eventually(t, "the commit counts as stalled", func() bool { return strings.Contains(fmt.Sprint(b.server.Ready()), "commit") })
+	natstest.Until(t, "the commit counts as stalled", func() bool { return strings.Contains(fmt.Sprint(b.server.Ready()), "commit") })
 	specProbe(t, b, "/readyz", http.StatusServiceUnavailable, "")
 	st.ok(&cbqs.Credit{SubscriptionID: cursor})
 	same(t, "frames", 0, len(st.kept))

@@ -58,7 +58,7 @@ func (h *nativeHolder) nats() *nats.Conn {
 	h.t.Helper()
 	if h.conn == nil {
 		var err error
-		h.conn, err = nats.Connect(h.space.URL, nats.UserJWT(func() (string, error) { return h.jwt, nil }, h.sign), nats.CustomInboxPrefix(h.Inbox),
+		h.conn, err = natstest.Dial(h.space.URL, nats.UserJWT(func() (string, error) { return h.jwt, nil }, h.sign), nats.CustomInboxPrefix(h.Inbox),
 			nats.Timeout(cbqstest.Patience))
 		natstest.OK(h.t, err)
 		h.t.Cleanup(h.conn.Close)

@@ -32,7 +32,7 @@ type queueSpace struct {
 func newQueueSpace(t testing.TB) *queueSpace {
 	s := &queueSpace{Space: cbqstest.New(t, cbqstest.Options{})}
 	conn := s.Dial("plugin", "store", nil)
-	js, err := jetstream.New(conn)
+	js, err := natstest.JetStream(conn)
 	if err == nil {
 		s.log, err = js.Stream(s.Context, "LOG_"+cbqstest.Name)
 	}

@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats.go/jetstream"
-
 	"github.com/cotalctl/cotalctl/broker/cbqs/queue"
 	"github.com/cotalctl/cotalctl/broker/cbqs/store"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -137,7 +135,7 @@ func queueUnused(r *queueRig) {
 	r.edit(func(s *cbqs.Snapshot) { s.Stream.Status = cbqs.Closed })
 	r.nowMS.Add(int64(cbqs.DefaultParams().RetentionMS))
 	r.start()
-	eventually(r, "only the last receipt is left", func() bool { return r.stored("log") == 1 })
+	natstest.Until(r, "only the last receipt is left", func() bool { return r.stored("log") == 1 })
 }
 
 func queueCloseLane(r *queueRig) {
@@ -248,7 +246,7 @@ func TestQueueOnAFullStore(t *testing.T) {
 	first, _, err := r.next(source, 152)
 	natstest.OK(t, err)
 
-	js, _ := jetstream.New(r.space.Dial("cotalctl-provisioner", "store", nil))
+	js, _ := natstest.JetStream(r.space.Dial("cotalctl-provisioner", "store", nil))
 	info, err := r.space.log.Info(t.Context())
 	if err == nil {
 		info.Config.MaxBytes = int64(info.State.Bytes) + 1

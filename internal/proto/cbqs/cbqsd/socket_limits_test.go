@@ -71,7 +71,7 @@ func TestSocketSlowConsumer(t *testing.T) {
 	id, opener := slow.replay()
 	r.SetParam("cbqs.slow_consumer_timeout_ms", 200)
 	slow.send(&cbqs.Credit{SubscriptionID: id, Bytes: math.MaxUint32})
-	eventually(t, "the broker ends the subscription", func() bool { return r.broker.Sockets().SlowConsumers == 1 })
+	natstest.Until(t, "the broker ends the subscription", func() bool { return r.broker.Sockets().SlowConsumers == 1 })
 	r.SetParam("cbqs.slow_consumer_timeout_ms", 60_000)
 	for {
 		if f, ok := slow.next().(*cbqs.ErrorFrame); ok {
@@ -109,7 +109,7 @@ func TestSocketClosesAPeerThatDoesNotRead(t *testing.T) {
 	other.quiet()
 	other.raw.Conn.CloseNow()
 	r.SetParam("cbqs.slow_consumer_timeout_ms", 100)
-	eventually(t, "the broker closes the connection", func() bool {
+	natstest.Until(t, "the broker closes the connection", func() bool {
 		s := r.broker.Sockets()
 		return s.Connections+s.Sessions == 0
 	})
@@ -134,7 +134,7 @@ func TestSocketWindow(t *testing.T) {
 		_, err := p.tls.Write(data)
 		sent <- err
 	}()
-	eventually(t, "the window is full", func() bool { return r.broker.Sockets().Frames-before > window })
+	natstest.Until(t, "the window is full", func() bool { return r.broker.Sockets().Frames-before > window })
 	elsewhere.quiet()
 	if got := r.broker.Sockets().Frames - before; got > window+10 {
 		t.Errorf("the broker has read %d frames, want about %d", got, window)
@@ -158,9 +158,9 @@ func TestSocketFindsSilentPeers(t *testing.T) {
 	t.Parallel()
 	r := newSocketRig(t, socketLimits(socket.Limits{Ping: 100 * time.Millisecond}))
 	r.stranger(t)
-	eventually(t, "the broker closes a peer that answers no ping", func() bool { return r.broker.Sockets().Connections == 0 })
+	natstest.Until(t, "the broker closes a peer that answers no ping", func() bool { return r.broker.Sockets().Connections == 0 })
 	// A busy machine may keep a live peer from answering in time, but not every time.
-	eventually(t, "a peer that answers outlives three pings", func() bool {
+	natstest.Until(t, "a peer that answers outlives three pings", func() bool {
 		p := r.stranger(t)
 		defer p.raw.Conn.CloseNow()
 		for p.pings < 6 {
@@ -219,7 +219,7 @@ func TestSocketDeliveredRate(t *testing.T) {
 		p.send(&cbqs.Append{})
 	}
 	same(t, "a third session", cbqs.SessionLimitExceeded, p.try(st.Grant(early)))
-	eventually(t, "the ends are sent", func() bool {
+	natstest.Until(t, "the ends are sent", func() bool {
 		now.Add(int64(10 * time.Millisecond))
 		return r.broker.Sockets().Sessions == 0
 	})
@@ -264,7 +264,7 @@ func TestSocketLimitsAndStop(t *testing.T) {
 	r.broker.Stop()
 	specAs[*cbqs.Response](t, c.answer(running))
 	c.closed(websocket.StatusGoingAway, "the broker is stopping")
-	eventually(t, "the socket's goroutines return", func() bool { return !socketRuns(t) })
+	natstest.Until(t, "the socket's goroutines return", func() bool { return !socketRuns(t) })
 }
 
 func socketRuns(t *testing.T) bool {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/socket"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -24,7 +25,7 @@ func newShareRig(t *testing.T, connections int) (socketRig, *cbqstest.Stream) {
 // insist connects, and tries again while the broker turns it away.
 func (r socketRig) insist(t *testing.T) (c *specConn) {
 	t.Helper()
-	eventually(t, "the broker takes a connection", func() bool {
+	natstest.Until(t, "the broker takes a connection", func() bool {
 		conn, answer, err := websocket.Dial(t.Context(), r.broker.Endpoint, &websocket.DialOptions{HTTPClient: r.HTTP})
 		if err == nil {
 			c = &specConn{t: t, raw: cbqstest.NewRaw(t, conn)}
@@ -91,7 +92,7 @@ func TestLongSocketServesBesideIdlePeers(t *testing.T) {
 				r.insist(t)
 			}
 			r.insist(t).open(st.Grant()).ok(&cbqs.Append{})
-			eventually(t, "only the share is left", func() bool { return r.broker.Sockets().Connections == c.left })
+			natstest.Until(t, "only the share is left", func() bool { return r.broker.Sockets().Connections == c.left })
 		})
 	}
 }

@@ -37,7 +37,7 @@ func TestVerdictAges(t *testing.T) {
 
 	aging := plant(16*time.Second, nil)
 	want(t, "a login by an aging verdict", login(), "ok")
-	await(t, "a new verdict in the background", func() bool { return r.fitness.last.Load() != aging })
+	natstest.Until(t, "a new verdict in the background", func() bool { return r.fitness.last.Load() != aging })
 
 	r.config.Fit.Servers = 2 // from now on the doctor misses a server
 	plant(0, nil)
@@ -56,11 +56,11 @@ func TestLoginOutlastsAMissingServer(t *testing.T) {
 
 	act := Act{Owner: "local", Actor: "ann", LifecycleUID: first.UID, CredentialID: first.CredentialID}
 	var nc *nats.Conn
-	await(t, "a login with a brief token", func() bool {
+	natstest.Until(t, "a login with a brief token", func() bool {
 		brief := natstest.Must(r.bearer(agentProfile, act, r.loginParams(api.Grants{}), time.Now().Add(2*time.Second)))(t)
 		nc, _ = r.connect(withBearer(brief)...)
 		return nc != nil
 	})
-	await(t, "the connection to end with its token", nc.IsClosed)
+	natstest.Until(t, "the connection to end with its token", nc.IsClosed)
 	r.admitted(withBearer(natstest.Must(r.exchanged(ann.Secret, api.Login{}))(t)))
 }

@@ -83,7 +83,7 @@ func TestRedeemedBearerLogsIn(t *testing.T) {
 	want(t, "a redeemed bearer", code(redeem(b, "h", stop)), api.PermissionDenied)
 
 	natstest.Must(api.RevokeHandle.Call(ctx, r.admin, api.HandleName{KeyID: "acme", ID: "h"}))(t)
-	await(t, "the eviction", nc.IsClosed)
+	natstest.Until(t, "the eviction", nc.IsClosed)
 	r.denied(withBearer(b))
 	for _, nc := range spared {
 		natstest.OK(t, nc.FlushTimeout(time.Minute))
@@ -146,7 +146,7 @@ func TestSessionOverTheExchange(t *testing.T) {
 	bob := natstest.Must(r.exchanged(r.agent("bob").Secret, api.Login{}))(t)
 	want(t, "a stranger's close", code(api.CloseSession.Call(ctx, r.presenting(bob), api.SessionCall{ID: id})), api.PermissionDenied)
 	natstest.Must(api.CloseSession.Call(ctx, r.presenting(server), api.SessionCall{ID: id}))(t)
-	await(t, "both evictions", func() bool { return in.IsClosed() && out.IsClosed() })
+	natstest.Until(t, "both evictions", func() bool { return in.IsClosed() && out.IsClosed() })
 	r.denied(withBearer(caller))
 	r.denied(withBearer(server))
 	natstest.Must(api.CloseSession.Call(ctx, r.admin, api.SessionCall{ID: id}))(t)

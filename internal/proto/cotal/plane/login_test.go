@@ -35,7 +35,7 @@ func TestLoginNeedsTheCurrentRoot(t *testing.T) {
 	expires := time.Now().Add(3 * time.Second)
 	brief := natstest.Must(r.plane.MintRoot(t.Context(), Act{Owner: "local", Actor: "ben", LifecycleUID: ben.Principal.UID}.holder(), 1, expires))(t)
 	r.denied(signed("ben", ann.Principal.UID, first.CredentialID))
-	await(t, "the entry to expire", func() bool { return time.Now().After(expires) })
+	natstest.Until(t, "the entry to expire", func() bool { return time.Now().After(expires) })
 	r.denied(signed("ben", ben.Principal.UID, brief.ID))
 	r.admitted(withBearer(natstest.Must(r.exchanged(ben.Secret, api.Login{}))(t)))
 

@@ -34,16 +34,6 @@ type rig struct {
 	stop   func() error
 }
 
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	natstest.Await(t, func() string {
-		if done() {
-			return ""
-		}
-		return what
-	})
-}
-
 func newRig(t *testing.T, topology string) *rig {
 	t.Parallel()
 	env := &space.Env{Context: t.Context(), Now: time.Now, Rand: rand.Reader, Notes: io.Discard}
@@ -63,7 +53,7 @@ func newRig(t *testing.T, topology string) *rig {
 	var running sync.WaitGroup
 	running.Go(func() { _ = evictor.Run(t.Context(), req.Server) }) // the tests that need the evictor fail if it does
 	t.Cleanup(running.Wait)
-	await(t, "the evictor", evictor.Ready)
+	natstest.Until(t, "the evictor", evictor.Ready)
 	r.start(Config{Env: env, Space: req, Web: Web{Address: "127.0.0.1:0"}, People: new(r.sso.Issuer("sso")), Log: slog.Default()})
 	return r
 }
@@ -111,7 +101,7 @@ func withCreds(out api.Outcome) []nats.Option {
 // admitted connects with retries, because on a busy machine the server's auth timeout can end a valid login.
 func (r *rig) admitted(options []nats.Option) (nc *nats.Conn) {
 	r.t.Helper()
-	await(r.t, "a login", func() bool { nc, _ = r.connect(options...); return nc != nil })
+	natstest.Until(r.t, "a login", func() bool { nc, _ = r.connect(options...); return nc != nil })
 	return nc
 }
 

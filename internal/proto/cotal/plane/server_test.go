@@ -87,13 +87,13 @@ func TestLongRestartAndFence(t *testing.T) {
 		t.Errorf("without its server: got %v, want ErrFenced", err)
 	}
 	want(t, "an exchange behind the fence", code(r.exchanged(ann.Secret, api.Login{})), api.Unavailable)
-	await(t, "not ready", func() bool { return r.probe("/readyz").Code == http.StatusServiceUnavailable })
+	natstest.Until(t, "not ready", func() bool { return r.probe("/readyz").Code == http.StatusServiceUnavailable })
 }
 
 func TestLongCredentialsAreRenewed(t *testing.T) {
 	r := newRig(t, "split")
 	nc := natstest.Must(r.keep(t.Context(), space.Duty{Profile: readerProfile, TTL: 2 * time.Second}))(t)
-	await(t, "a read after three expiries", func() bool {
+	natstest.Until(t, "a read after three expiries", func() bool {
 		_, err := nc.Request("$JS.API.STREAM.INFO.KV_cotal_auth_main", nil, time.Second)
 		return err == nil && nc.Stats().Reconnects >= 3
 	})

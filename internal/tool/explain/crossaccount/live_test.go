@@ -158,7 +158,7 @@ func call(t *testing.T, near, far *server.Server, sc scene, printed string, work
 	if inbox := find(printed, `CustomInboxPrefix\("(.*?)"`); inbox != "" {
 		opts = append(opts, nats.CustomInboxPrefix(inbox))
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), natstest.Patience)
 	defer cancel()
 	s := &stage{ctx: ctx, printed: printed, caller: login(t, near, "caller", opts...),
 		near: login(t, near, "near"), far: login(t, far, "far")}

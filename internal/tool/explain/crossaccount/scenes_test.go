@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // chunks is a number of messages large enough to make the server wait for a flow control reply.
@@ -82,12 +83,12 @@ func with[T any](v T, err error) func(func(T) error) error {
 // js opens JetStream with the printed option.
 func (s *stage) js() jetstream.JetStream {
 	if prefix := find(s.printed, `NewWithAPIPrefix\(nc, "(.*)"`); prefix != "" {
-		return must.Get(jetstream.NewWithAPIPrefix(s.caller, prefix))
+		return must.Get(jetstream.NewWithAPIPrefix(s.caller, prefix, jetstream.WithDefaultTimeout(natstest.Patience)))
 	}
 	if domain := find(s.printed, `NewWithDomain\(nc, "(.*)"`); domain != "" {
-		return must.Get(jetstream.NewWithDomain(s.caller, domain))
+		return must.Get(jetstream.NewWithDomain(s.caller, domain, jetstream.WithDefaultTimeout(natstest.Patience)))
 	}
-	return must.Get(jetstream.New(s.caller))
+	return must.Get(natstest.JetStream(s.caller))
 }
 
 func (s *stage) until(done func() bool) error {
@@ -116,7 +117,7 @@ func (s *stage) consumed(c jetstream.ConsumeContext, err error) error {
 func copyStream(s *stage) error {
 	cfg := jetstream.StreamConfig{Name: "COPY", Storage: jetstream.MemoryStorage}
 	must.OK(json.Unmarshal([]byte("{"+find(s.printed, `copies:\n(.*)`)+"}"), &cfg))
-	return with(must.Get(jetstream.New(s.near)).CreateStream(s.ctx, cfg))(func(copied jetstream.Stream) error {
+	return with(must.Get(natstest.JetStream(s.near)).CreateStream(s.ctx, cfg))(func(copied jetstream.Stream) error {
 		return s.until(func() bool {
 			info, err := copied.Info(s.ctx)
 			return err == nil && info.State.Msgs == chunks
@@ -133,7 +134,7 @@ func service(s *stage) {
 
 func stream(body []byte) func(*stage) {
 	return func(s *stage) {
-		js := must.Get(jetstream.New(s.far))
+		js := must.Get(natstest.JetStream(s.far))
 		must.Get(js.CreateStream(s.ctx, jetstream.StreamConfig{Name: "ORDERS", Subjects: []string{"orders.>"}, Storage: jetstream.MemoryStorage}))
 		for range chunks {
 			must.Get(js.Publish(s.ctx, "orders.new", body))
@@ -146,7 +147,7 @@ func stream(body []byte) func(*stage) {
 
 func bucket(value []byte) func(*stage) {
 	return func(s *stage) {
-		js := must.Get(jetstream.New(s.far))
+		js := must.Get(natstest.JetStream(s.far))
 		kv := must.Get(js.CreateKeyValue(s.ctx, jetstream.KeyValueConfig{Bucket: "flags", Storage: jetstream.MemoryStorage}))
 		for i := range chunks {
 			must.Get(kv.Put(s.ctx, fmt.Sprint("k", i), value))
@@ -156,5 +157,5 @@ func bucket(value []byte) func(*stage) {
 
 func objects(s *stage) {
 	cfg := jetstream.ObjectStoreConfig{Bucket: "files", Storage: jetstream.MemoryStorage}
-	must.Get(must.Get(must.Get(jetstream.New(s.far)).CreateObjectStore(s.ctx, cfg)).PutBytes(s.ctx, "a.pdf", make([]byte, chunks*len(chunk))))
+	must.Get(must.Get(must.Get(natstest.JetStream(s.far)).CreateObjectStore(s.ctx, cfg)).PutBytes(s.ctx, "a.pdf", make([]byte, chunks*len(chunk))))
 }

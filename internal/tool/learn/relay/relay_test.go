@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -23,7 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
 )
 
-const patience = time.Minute
+const patience = natstest.Patience
 
 func startServer(t *testing.T, config string) *server.Server {
 	path := filepath.Join(t.TempDir(), "nats.conf")

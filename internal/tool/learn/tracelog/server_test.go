@@ -23,7 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/learn/relay"
 )
 
-const patience = 30 * time.Second
+const patience = natstest.Patience
 
 // logServer is a real server that writes its log to a file.
 type logServer struct {
@@ -49,7 +49,7 @@ authorization {users: [{user: ann, password: p, permissions {publish {deny: "no"
 func (s logServer) log() string { return string(must.Get(os.ReadFile(s.file))) }
 
 func (s logServer) login(url, name string) *nats.Conn {
-	nc := must.Get(nats.Connect(url, nats.Name(name), nats.UserInfo("ann", "p"), connect.Quiet()))
+	nc := must.Get(natstest.Dial(url, nats.Name(name), nats.UserInfo("ann", "p"), connect.Quiet()))
 	s.t.Cleanup(nc.Close)
 	return nc
 }
@@ -63,7 +63,7 @@ func refusedTwice(nc *nats.Conn) {
 func program(nc *nats.Conn) {
 	must.Get(nc.QueueSubscribe("prices.*", "q", func(m *nats.Msg) { must.OK(m.Respond([]byte("\xff€"))) }))
 	must.Get(nc.Request("prices.17", nil, patience))
-	js := must.Get(nc.JetStream(nats.MaxWait(patience)))
+	js := must.Get(natstest.LegacyJetStream(nc))
 	must.Get(js.AddStream(&nats.StreamConfig{Name: "ORDERS", Subjects: []string{"orders.>"}, Storage: nats.MemoryStorage}))
 	must.Get(js.Publish("orders.new", []byte("x"), nats.MsgId("1")))
 	must.OK(must.Get(must.Get(js.PullSubscribe("orders.new", "worker")).Fetch(1))[0].AckSync())

@@ -31,7 +31,7 @@ func TestConsumersThatDeliverToTheWatcher(t *testing.T) {
 	}
 	w := start(t, user.File(t), unused.Options{Servers: 4, AcceptLoss: true}, west.URL(), admin.Option())
 	nc := east.Connect(t, admin)
-	js := must.Get(nc.JetStream(nats.MaxWait(patience)))
+	js := must.Get(natstest.LegacyJetStream(nc))
 	must.Get(js.AddStream(&nats.StreamConfig{Name: "S", Storage: nats.MemoryStorage}))
 	must.Get(js.Publish("S", nil))
 	for name, to := range map[string]string{"push": "push", "pull": ""} {

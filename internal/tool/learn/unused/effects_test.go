@@ -40,7 +40,7 @@ func TestConsumersDoNotDeliverToTheWatcher(t *testing.T) {
 		t.Error("the watcher keeps the pull requests of a client that has gone")
 	}
 	nc := e.login("admin")
-	js := must.Get(nc.JetStream(nats.MaxWait(patience)))
+	js := must.Get(natstest.LegacyJetStream(nc))
 	must.Get(js.AddStream(&nats.StreamConfig{Name: "S", Storage: nats.MemoryStorage}))
 	must.Get(js.Publish("S", nil))
 	config := &nats.ConsumerConfig{Durable: "C", DeliverSubject: "deliver.here", AckPolicy: nats.AckNonePolicy}

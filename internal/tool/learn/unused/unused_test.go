@@ -21,7 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/learn/unused"
 )
 
-const patience = 30 * time.Second
+const patience = natstest.Patience
 
 // estate is a server whose account APP has the users watcher, admin and app.
 type estate struct {
@@ -46,7 +46,7 @@ accounts {APP {jetstream: enabled, mappings {old: new}, users: [{user: admin, pa
 }
 
 func (e *estate) login(user string) *nats.Conn {
-	nc := must.Get(nats.Connect(e.ClientURL(), nats.UserInfo(user, "p")))
+	nc := must.Get(natstest.Dial(e.ClientURL(), nats.UserInfo(user, "p")))
 	e.t.Cleanup(nc.Close)
 	return nc
 }
@@ -63,7 +63,7 @@ type watch struct {
 func start(t *testing.T, path string, o unused.Options, url string, login nats.Option) (w watch) {
 	o.Now, o.Timeout = time.Now, cmp.Or(o.Timeout, patience)
 	o.Dial = func(opts ...nats.Option) (*nats.Conn, error) {
-		w.nc = must.Get(nats.Connect(url, append(opts, login)...))
+		w.nc = must.Get(natstest.Dial(url, append(opts, login)...))
 		return w.nc, nil
 	}
 	w.Watcher = must.Get(unused.Start(t.Context(), must.Get(input.Open(audit.Config{Now: time.Now()}, path)), o))

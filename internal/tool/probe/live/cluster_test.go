@@ -56,7 +56,7 @@ func TestChangesNothing(t *testing.T) {
 	t.Parallel()
 	servers := natstest.StartCluster(t, 3)
 	nc := servers[0].Connect(t, servers[0].User(t, jwt.Permissions{}))
-	js := must.Get(nc.JetStream(nats.MaxWait(time.Minute)))
+	js := must.Get(natstest.LegacyJetStream(nc))
 	receivers := []*nats.Subscription{must.Get(nc.QueueSubscribeSync("jobs", "workers")), must.Get(nc.QueueSubscribeSync("push.busy", "group"))}
 	createStreams(t, js, len(servers))
 	before := state(js)
