@@ -23,7 +23,7 @@ func StartCluster(t testing.TB, n int, edit ...func(*server.Options)) []*Server 
 // the servers have an account.
 func StartSupercluster(t testing.TB, clusters []Cluster, edit ...func(*server.Options)) [][]*Server {
 	t.Helper()
-	// By default gateways connect after a second. The first election is lost by then, and the next comes four to nine seconds later.
+	// By default gateways connect only after a second.
 	server.SetGatewaysSolicitDelay(100 * time.Millisecond)
 	o := newOperator(t)
 	app := o.account(t, "APP")
@@ -36,7 +36,9 @@ func StartSupercluster(t testing.TB, clusters []Cluster, edit ...func(*server.Op
 			users = nil
 		}
 	}
-	AwaitReady(t, slices.Concat(out...), users...)
+	all := slices.Concat(out...)
+	hastenElection(t, all)
+	AwaitReady(t, all, users...)
 	return out
 }
 

@@ -55,6 +55,9 @@ func StartFleet(t testing.TB, layout Layout) *Fleet {
 		o.account(t, name)
 	}
 	f.launch(t)
+	for _, p := range f.All() {
+		OK(t, p.awaitReady())
+	}
 	f.AwaitReady(t)
 	return f
 }

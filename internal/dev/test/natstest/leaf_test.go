@@ -27,7 +27,7 @@ func TestLeafJoinsOneAccount(t *testing.T) {
 	if err := nc.Publish("x", nil); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := sub.NextMsg(30 * time.Second); err != nil {
+	if _, err := sub.NextMsg(natstest.Patience); err != nil {
 		t.Errorf("message over the leaf connection of APP: %v", err)
 	}
 	sys := hub.Connect(t, hub.System.User(t, jwt.Permissions{}))

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/jwt/v2"
@@ -98,7 +97,7 @@ func TestWhatServersSay(t *testing.T) {
 func answers[T any](t *testing.T, nc *nats.Conn, kind string, n int) map[string]T {
 	t.Helper()
 	out := map[string]T{}
-	for _, a := range natstest.Ping(t, nc, kind, "", n, 10*time.Second) {
+	for _, a := range natstest.Ping(t, nc, kind, "", n, natstest.Patience) {
 		var v T
 		if err := json.Unmarshal(a.Data, &v); err != nil {
 			t.Fatalf("%s of %s: %v", kind, a.Server.Name, err)
@@ -114,11 +113,11 @@ func TestAccountIsUnknownUntilUsed(t *testing.T) {
 	s := natstest.Start(t)
 	nc := s.Connect(t, s.System.User(t, jwt.Permissions{}))
 	known := func() bool {
-		got := natstest.Ping(t, nc, "ACCOUNTZ", `{"account":"`+s.Account.PublicKey()+`"}`, 1, 10*time.Second)
+		got := natstest.Ping(t, nc, "ACCOUNTZ", `{"account":"`+s.Account.PublicKey()+`"}`, 1, natstest.Patience)
 		return len(got) == 1 && got[0].Error == nil
 	}
 	before := known()
-	natstest.Ping(t, nc, "CONNZ", `{"acc":"`+s.Account.PublicKey()+`"}`, 1, 10*time.Second)
+	natstest.Ping(t, nc, "CONNZ", `{"acc":"`+s.Account.PublicKey()+`"}`, 1, natstest.Patience)
 	if diff := cmp.Diff([]bool{false, true}, []bool{before, known()}); diff != "" {
 		t.Errorf("known before and after CONNZ of the account (-want +got):\n%s", diff)
 	}
@@ -130,7 +129,7 @@ func TestLookupNamesNoServer(t *testing.T) {
 	t.Parallel()
 	look := func(s *natstest.Server) (string, error) {
 		nc := s.Connect(t, s.System.User(t, jwt.Permissions{}))
-		msg, err := nc.Request("$SYS.REQ.ACCOUNT."+s.Account.PublicKey()+".CLAIMS.LOOKUP", nil, 10*time.Second)
+		msg, err := nc.Request("$SYS.REQ.ACCOUNT."+s.Account.PublicKey()+".CLAIMS.LOOKUP", nil, natstest.Patience)
 		if err != nil {
 			return "", err
 		}

@@ -53,10 +53,13 @@ type Process struct {
 // StartStock runs nats-server on a configuration file until the test ends, and returns when it is ready.
 func StartStock(t testing.TB, config string) *Process {
 	t.Helper()
-	return startProcess(t, Place{}, config)
+	p := startProcess(t, Place{}, config)
+	OK(t, p.awaitReady())
+	return p
 }
 
-// startAt runs nats-server in a place, on the text of a configuration.
+// startAt runs nats-server in a place, on the text of a configuration. It does not wait, because the servers of a cluster must start
+// together to win their first election.
 func startAt(t testing.TB, at Place, text string) *Process {
 	t.Helper()
 	config := filepath.Join(t.TempDir(), "nats.conf")
@@ -70,7 +73,6 @@ func startProcess(t testing.TB, at Place, config string) *Process {
 	OK(t, p.launch())
 	showOnFailure(t, cmp.Or(at.Name, config), p.Log)
 	t.Cleanup(p.Kill)
-	OK(t, p.awaitReady())
 	return p
 }
 

@@ -28,7 +28,7 @@ func TestProcessesFormOneCluster(t *testing.T) {
 	if diff := cmp.Diff(whole, natstest.Answering(t, nc, 3)); diff != "" {
 		t.Errorf("servers that answer, with their clusters (-want +got):\n%s", diff)
 	}
-	for _, a := range natstest.Ping(t, nc, "VARZ", "", 3, 10*time.Second) {
+	for _, a := range natstest.Ping(t, nc, "VARZ", "", 3, natstest.Patience) {
 		if got, want := strings.Contains(string(a.Data), `"max_control_line":8192`), a.Server.Name == "n2"; got != want {
 			t.Errorf("%s: edited configuration is %v, want %v", a.Server.Name, got, want)
 		}

@@ -49,6 +49,10 @@ func StartServers(t testing.TB, plan Plan) *Servers {
 			s.Embedded = append(s.Embedded, s.embed(at, configs[i]))
 		}
 	}
+	for _, p := range s.Processes {
+		OK(t, p.awaitReady())
+	}
+	hastenElection(t, s.Embedded)
 	s.AwaitReady()
 	return s
 }
