@@ -193,6 +193,7 @@ func TestLongEachServerKilled(t *testing.T) {
 			for i, server := range s.servers {
 				s.outage(i)
 				server.Restart()
+				natstest.AwaitReady(t, s.servers)
 			}
 			if starts := strings.Count(s.plane.output(), `"msg":"serving"`); starts < 2 {
 				t.Errorf("the plane has started %d times, so no kill has hit its claim", starts)

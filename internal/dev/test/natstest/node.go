@@ -10,8 +10,8 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Node is a running server, as [AwaitReady] sees it. A [Server] is one, and so is the [Place] of a child process that listens on its
-// monitoring port. [Nodes] converts other servers of this process.
+// Node is a running server, as [AwaitReady] sees it. It is a [Server], a [Process] of StartFleet or StartServers, or the [Place] of another
+// child process that listens on its monitoring port. [Nodes] converts other servers of this process.
 type Node interface {
 	status() (*status, error)
 	logIn(Creds) (*nats.Conn, error)
@@ -55,6 +55,9 @@ func (s *Server) status() (*status, error) {
 func (s *Server) logIn(c Creds) (*nats.Conn, error) {
 	return Dial("nats://"+s.Addr().String(), c.Option(), nats.InProcessServer(s.Server), nats.NoReconnect(), nats.IgnoreDiscoveredServers())
 }
+
+func (p *Process) status() (*status, error)          { return p.place.status() }
+func (p *Process) logIn(c Creds) (*nats.Conn, error) { return p.place.logIn(c) }
 
 func (p Place) status() (*status, error) {
 	st := new(status)

@@ -76,13 +76,13 @@ func startProcess(t testing.TB, at Place, config string) *Process {
 	return p
 }
 
-// runningNodes returns the places of the processes that have not ended.
+// runningNodes returns the processes that have not ended.
 func runningNodes(processes []*Process) (nodes []Node) {
 	for _, p := range processes {
 		select {
 		case <-p.ended:
 		default:
-			nodes = append(nodes, p.place)
+			nodes = append(nodes, p)
 		}
 	}
 	return nodes
