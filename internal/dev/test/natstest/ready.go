@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -19,6 +20,9 @@ import (
 // The users need all permissions. Give none if the servers have no account with JetStream yet.
 func AwaitReady[N Node](t testing.TB, nodes []N, users ...Creds) {
 	t.Helper()
+	if len(nodes) > 1 {
+		t.Attr("cluster", strconv.Itoa(len(nodes))) // so that go test -json tells which tests have a cluster
+	}
 	Await(t, func() string { return Unready(nodes) })
 	if len(users) == 0 {
 		return
