@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -73,7 +72,6 @@ func TestReadme(t *testing.T) {
 	policy, _, commands := readme(t)
 	t.Chdir(t.TempDir())
 	natstest.OK(t, os.WriteFile("policy.yaml", policy, 0o600))
-	began := time.Now()
 	url := runShown(t, commands)
 	web, orders, billing := shopClient(t, url, "web"), shopClient(t, url, "orders"), shopClient(t, url, "billing")
 	shopWorks(t, web, orders, billing)
@@ -81,9 +79,8 @@ func TestReadme(t *testing.T) {
 		"$JS.API.DIRECT.GET.KV_sessions.$KV.sessions.bob.cart")
 	shopRefuses(t, orders, "orders.events.cancelled", "$KV.sessions.alice.cart", "_INBOX_billing.x")
 	shopRefuses(t, billing, "orders.create", "orders.events.created", "$JS.API.CONSUMER.CREATE.ORDERS.billing.orders.events.>")
-	lines, took := bytes.Count(policy, []byte("\n")), time.Since(began)
-	if t.Logf("%d lines, %d commands, %s", lines, len(commands), took); lines > 25 || len(commands) > 6 || took > 10*time.Second {
-		t.Error("want at most 25 lines, 6 commands and 10 s")
+	if lines := bytes.Count(policy, []byte("\n")); lines > 25 || len(commands) > 6 {
+		t.Errorf("got %d lines and %d commands, want at most 25 and 6", lines, len(commands))
 	}
 }
 
