@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/dev/test/calloutserver"
 )
 
@@ -29,7 +30,7 @@ func TestCalloutLimits(t *testing.T) {
 	for _, version := range supported {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
-			program := installed(t, serverPackage, version)
+			program := must(binaries.Release(binaries.ServerPackage, version))(t)
 			applies := !slices.Contains([]string{"2.12.0", "2.12.15", "2.14.0", "2.15.0"}, version)
 			for _, operatorMode := range []bool{true, false} {
 				site := calloutserver.New(operatorMode, "shop", "one", "app")

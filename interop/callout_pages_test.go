@@ -13,6 +13,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 )
 
@@ -97,7 +98,7 @@ func testCalloutPages(t *testing.T, built programs) {
 	})
 	t.Run("Go", func(t *testing.T) {
 		program := filepath.Join(copyClient(t, "client.go"), "client")
-		if r := finish(t, exec.Command("go", "build", "-o", program, program+".go")); r.code != 0 {
+		if r := finish(t, binaries.Go("build", "-o", program, program+".go")); r.code != 0 {
 			t.Fatal(r.stderr)
 		}
 		testRenewingClient(t, built, "'"+program+"'")

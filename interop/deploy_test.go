@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -21,6 +20,7 @@ import (
 	strictjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -151,9 +151,7 @@ func (p deployPage) local(d deployed, url string) (args []string) {
 
 // TestDeployPage decodes the unit and the manifest, and runs their command lines against a broker.
 func TestDeployPage(t *testing.T) {
-	page, program := deployPage{t}, filepath.Join(t.TempDir(), "cotalctl")
-	built := finish(t, exec.Command("go", "build", "-C", "..", "-buildvcs=false", "-ldflags=-s -w", "-o", program, "./cmd/cotalctl"))
-	page.want("a build: "+built.stderr, built.code == 0)
+	page, program := deployPage{t}, must(binaries.Cotalctl())(t)
 	const token = "a-static-bearer-of-alice-0123456789abcdef"
 	p := newProduct(t, programs{product: program})
 	shop, err := os.ReadFile("../examples/shop.yaml")

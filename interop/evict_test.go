@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/evict"
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/dev/test/calloutserver"
 )
 
@@ -18,7 +19,7 @@ func TestEvictLogins(t *testing.T) {
 	for _, version := range supported {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
-			program := installed(t, serverPackage, version)
+			program := must(binaries.Release(binaries.ServerPackage, version))(t)
 			want, wantErr := 1, error(nil)
 			if slices.Contains([]string{"2.12.0", "2.12.15", "2.14.0", "2.15.0"}, version) {
 				want, wantErr = 0, evict.ErrUntagged

@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"slices"
 	"testing"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 )
 
 const drivers = "testdata/programs"
@@ -20,7 +22,7 @@ var (
 	mqttListening = regexp.MustCompile(`Listening for MQTT clients on \S+:(\d+)`)
 )
 
-// buildForeign is build, and puts the Go programs of the drivers' module beside the others.
+// buildForeign is build, with the Go programs of the drivers' module.
 func buildForeign(t *testing.T) programs {
 	t.Helper()
 	for _, needed := range []string{"node", "mosquitto_pub", "mosquitto_sub"} {
@@ -30,12 +32,8 @@ func buildForeign(t *testing.T) programs {
 		t.Fatalf("%v: run npm ci there, or make clients", err)
 	}
 	built := build(t)
-	cmd := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", filepath.Dir(built.product),
-		"./watermill", "./gocloud", "tool")
-	cmd.Dir = drivers
-	if text, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %v\n%s", cmd.Args, err, text)
-	}
+	built.foreign = []string{must(binaries.Build("interop/" + drivers + "/watermill"))(t), must(binaries.Build("interop/" + drivers + "/gocloud"))(t),
+		must(binaries.Pinned(drivers, "github.com/nats-io/nats-surveyor"))(t)}
 	return built
 }
 

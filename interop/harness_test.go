@@ -20,13 +20,9 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
-)
 
-// The stock programs, at the versions of go.mod.
-const (
-	natsPackage   = "github.com/nats-io/natscli/nats"
-	serverPackage = "github.com/nats-io/nats-server/v2"
-	nscPackage    = "github.com/nats-io/nsc/v2"
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 const patience = 60 * time.Second // per process; only a hung one reaches it
@@ -35,24 +31,23 @@ const patience = 60 * time.Second // per process; only a hung one reaches it
 type programs struct {
 	nats, server, nsc string // the unmodified upstream programs
 	product           string
+	foreign           []string // see buildForeign
 }
 
-// build compiles the stock programs of this module's go.mod, and the product from the parent module.
+// build returns the stock programs at the versions of go.mod, and the product.
 func build(t testing.TB) programs {
 	t.Helper()
-	bin := t.TempDir()
-	compile := func(dir string, packages ...string) {
-		// Skip symbols and the version stamp: no test needs them, and both slow the build.
-		cmd := exec.Command("go", append([]string{"build", "-buildvcs=false", "-ldflags=-s -w", "-o", bin + string(filepath.Separator)}, packages...)...)
-		cmd.Dir = dir
-		if text, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("go build %v: %v\n%s", packages, err, text)
-		}
+	return programs{nats: natstest.Must(binaries.Nats())(t), server: natstest.Must(binaries.Server())(t),
+		nsc: natstest.Must(binaries.Pinned(".", "github.com/nats-io/nsc/v2"))(t), product: natstest.Must(binaries.Cotalctl())(t)}
+}
+
+// path returns a PATH on which the programs come first.
+func (p programs) path() string {
+	path := os.Getenv("PATH")
+	for _, program := range append([]string{p.nats, p.server, p.nsc, p.product}, p.foreign...) {
+		path = filepath.Dir(program) + ":" + path
 	}
-	compile(".", natsPackage, serverPackage, nscPackage)
-	compile("..", "./cmd/cotalctl")
-	return programs{nats: filepath.Join(bin, "nats"), server: filepath.Join(bin, "nats-server"), nsc: filepath.Join(bin, "nsc"),
-		product: filepath.Join(bin, "cotalctl")}
+	return path
 }
 
 // space is an operator with one account, and the seed of the signing key that the account lists.

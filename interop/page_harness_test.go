@@ -2,7 +2,7 @@ package interop
 
 import (
 	"context"
-	"net"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 var (
@@ -43,10 +45,8 @@ type terminal struct {
 }
 
 func newTerminal(t *testing.T, built programs, replace ...string) *terminal {
-	free := must(net.Listen("tcp", "127.0.0.1:0"))(t)
-	check(t, free.Close())
-	address := free.Addr().String()
-	return &terminal{home: t.TempDir(), path: filepath.Dir(built.product) + ":" + os.Getenv("PATH"), address: address,
+	address := fmt.Sprint("127.0.0.1:", natstest.FreePorts(t, 1)[0])
+	return &terminal{home: t.TempDir(), path: built.path(), address: address,
 		replace: strings.NewReplacer(append(replace, "127.0.0.1:4222", address)...), jobs: map[string]*shellJob{}}
 }
 

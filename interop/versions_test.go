@@ -3,13 +3,14 @@ package interop
 import (
 	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 )
 
 // supported lists the oldest and newest release of each supported nats-server line, and the embedded release. docs/compatibility.md names
@@ -27,23 +28,6 @@ func TestSupportedServers(t *testing.T) {
 	}
 }
 
-// installed compiles a released program, with the Go release that it asks for.
-func installed(t *testing.T, pkg, version string) string {
-	t.Helper()
-	bin := t.TempDir()
-	cmd := exec.Command("go", "install", "-ldflags=-s -w", pkg+"@v"+version)
-	cmd.Env = append(os.Environ(), "GOBIN="+bin, "GOTOOLCHAIN=auto")
-	cmd.Dir = bin
-	if text, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("go install %s@v%s: %v\n%s", pkg, version, err, text)
-	}
-	programs, err := filepath.Glob(filepath.Join(bin, "*"))
-	if err != nil || len(programs) != 1 {
-		t.Fatalf("go install %s@v%s, got %q (%v), want one program", pkg, version, programs, err)
-	}
-	return programs[0]
-}
-
 // testVersions runs on a stock server of each release: it provisions a space, logs a user in, revokes the credential and serves AEP.
 func testVersions(t *testing.T, built programs) {
 	for _, version := range supported {
@@ -51,7 +35,7 @@ func testVersions(t *testing.T, built programs) {
 			t.Parallel()
 			p := newProduct(t, built)
 			p.plan(t, "create", "provision", "space", "main")
-			program := installed(t, serverPackage, version)
+			program := must(binaries.Release(binaries.ServerPackage, version))(t)
 			config := p.must(t, "broker", "config", "--listen", "127.0.0.1:-1", "--store", t.TempDir())
 			if version == "2.15.4" { // the first release with a separate limit for CONNECT
 				low, stop := serveUntil(t, program, config+"\nmax_connect_line: 4096\n")

@@ -4,13 +4,13 @@ import (
 	"go/scanner"
 	"go/token"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
@@ -39,7 +39,7 @@ var elsewhere = []string{
 // serverLiterals returns the string literals of the linked nats-server in lower case, each after a NUL. The verb %q is given its quotes.
 func serverLiterals(t *testing.T) string {
 	t.Helper()
-	dir := must.Get(exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}", "github.com/nats-io/nats-server/v2").Output())
+	dir := must.Get(binaries.Go("list", "-m", "-f", "{{.Dir}}", "github.com/nats-io/nats-server/v2").Output())
 	var all strings.Builder
 	for _, pattern := range []string{"conf/*.go", "logger/*.go", "server/*.go", "server/cert*/*.go"} {
 		for _, name := range must.Get(filepath.Glob(filepath.Join(strings.TrimSpace(string(dir)), pattern))) {

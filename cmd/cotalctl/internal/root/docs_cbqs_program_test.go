@@ -4,11 +4,11 @@ package root
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -18,7 +18,7 @@ func TestCBQSReferenceProgramCompiles(t *testing.T) {
 	program, _, _ = strings.Cut(program, "```")
 	file := filepath.Join(t.TempDir(), "main.go")
 	natstest.OK(t, os.WriteFile(file, []byte(program), 0o600))
-	if out, err := exec.Command("go", "build", "-o", os.DevNull, file).CombinedOutput(); err != nil {
+	if out, err := binaries.Go("build", "-o", os.DevNull, file).CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -21,23 +20,21 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-// TestReleased runs the scripts of each release on the files that it stored. With COTALCTL_DIR they run on that release's own binary; see
-// docs/compatibility.md.
+// TestReleased runs the scripts of each release on the files that it stored. With RELEASE_BIN they run on that release's own binary; see
+// CONTRIBUTING.md.
 func TestReleased(t *testing.T) {
 	t.Parallel()
 	releases, err := filepath.Glob("../../../../testdata/released/*/script")
 	if err != nil || len(releases) == 0 {
 		t.Fatalf("found no scripts of a release: %v", err)
 	}
-	bin := os.Getenv("COTALCTL_DIR")
+	bin := os.Getenv("RELEASE_BIN")
 	if bin == "" { // the test binary will not do: it does not know the versions of its libraries, which "cotalctl version" prints
-		bin = t.TempDir()
-		if out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", bin, "../..").CombinedOutput(); err != nil {
-			t.Fatalf("go build: %v\n%s", err, out)
-		}
+		bin = filepath.Dir(natstest.Must(binaries.Cotalctl())(t))
 	}
 	for _, scripts := range releases {
 		release, err := filepath.Abs(filepath.Dir(scripts))

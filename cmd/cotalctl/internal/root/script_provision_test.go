@@ -20,7 +20,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 )
 
 // oldserver VERSION VAR LOG: run a mock server that claims VERSION until the script ends. Put its URL into VAR, and log the first word of
@@ -87,7 +87,7 @@ func stockServerOn(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 3 {
 		ts.Fatalf("usage: stockserver DIR CONFIG VAR")
 	}
-	bin, err := natstest.BuildStock()
+	bin, err := binaries.Server()
 	ts.Check(err)
 	cmd := exec.Command(bin, "-c", ts.MkAbs(args[1]))
 	log, err := cmd.StderrPipe()

@@ -6,11 +6,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
@@ -21,14 +24,20 @@ var programs = map[string]func(){
 	"cotalctl": func() { os.Exit(Run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) },
 }
 
-func TestMain(m *testing.M) { testscript.Main(lean{m}, programs) }
+func TestMain(m *testing.M) { testscript.Main(isolated{m}, programs) }
 
-// lean resets GOGC in the test process. The value from "make test-integration" would raise its peak memory, which the kernel also counts
-// for its children, and TestDoctorRepliesThatNeverEnd limits theirs.
-type lean struct{ *testing.M }
+// isolated keeps the environment away from the test process: the user's own settings, and the Makefile's GOGC. That would raise its peak
+// memory, which the kernel also counts for its children, and TestDoctorRepliesThatNeverEnd limits theirs.
+type isolated struct{ *testing.M }
 
-func (m lean) Run() int {
+func (m isolated) Run() int {
 	debug.SetGCPercent(100)
+	for _, setting := range os.Environ() {
+		name, _, _ := strings.Cut(setting, "=")
+		if family, _, _ := strings.Cut(name, "_"); slices.Contains([]string{"COTALCTL", "NATS", "AEP"}, family) {
+			os.Unsetenv(name)
+		}
+	}
 	return m.M.Run()
 }
 
@@ -43,6 +52,7 @@ const scriptsDir = "../../../../testdata/script"
 
 // scriptParams returns the commands and the environment of the scripts in dir. The condition [long] holds with the build tag long.
 func scriptParams(t *testing.T, dir string) testscript.Params {
+	binaries.Uncached() // the commands read files below $REPO
 	repo, err := filepath.Abs(filepath.Join("..", "..", "..", ".."))
 	natstest.OK(t, err)
 	return testscript.Params{

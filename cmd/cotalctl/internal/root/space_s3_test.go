@@ -5,7 +5,6 @@ package root
 import (
 	"bytes"
 	"crypto/rand"
-	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -31,17 +30,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-var weedProgram = flag.String("weed", "", "the program of SeaweedFS, for TestSpaceLostBroker; default: weed of PATH")
-
 // startSeaweed runs SeaweedFS on loopback with the bucket "backups", and points the variables of AWS at it alone.
 func startSeaweed(t *testing.T) (stop func()) {
-	program := *weedProgram
-	if program == "" {
-		var err error
-		if program, err = exec.LookPath("weed"); err != nil {
-			t.Skip("needs weed of SeaweedFS")
-		}
-	}
+	program := natstest.Must(exec.LookPath("weed"))(t)
 	dir, secret, ports := t.TempDir(), rand.Text(), natstest.FreePorts(t, 8)
 	natstest.OK(t, os.WriteFile(filepath.Join(dir, "s3.json"), fmt.Appendf(nil,
 		`{"identities": [{"name": "test", "credentials": [{"accessKey": "test", "secretKey": %q}], "actions": ["Admin"]}]}`, secret), 0o600))

@@ -15,6 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -74,7 +75,7 @@ func beside(t *testing.T, config string, d *keydir.Dir, me nats.Option) {
 	if err != nil {
 		t.Fatalf("after the stock server: %v", err)
 	}
-	bin, err := natstest.BuildStock()
+	bin, err := binaries.Server()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,20 +17,14 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/timing"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/host"
 )
 
-// program is cotalctl, built beside the test binary so that go test removes it.
-var program = sync.OnceValue(func() string {
-	path := must.Get(os.Executable()) + "-cotalctl"
-	build := exec.Command("go", "build", "-trimpath", "-o", path, "github.com/cotalctl/cotalctl/cmd/cotalctl")
-	build.Env, build.Stderr = append(os.Environ(), "CGO_ENABLED=0"), os.Stderr
-	must.OK(build.Run())
-	return path
-})
+func program() string { return must.Get(binaries.Cotalctl()) }
 
 // shell is a working directory for cotalctl.
 type shell string
@@ -92,6 +86,24 @@ func BenchmarkCommand(b *testing.B) {
 	timing.Turns(b, 40, timing.Ways{"version": s.running("version"), "mint": s.running(mintLine)})
 }
 
+// BenchmarkReadme takes the README's policy from an empty folder to a running broker.
+func BenchmarkReadme(b *testing.B) {
+	_, policy, _ := strings.Cut(string(must.Get(os.ReadFile("../../../../README.md"))), "```yaml\n")
+	policy, _, _ = strings.Cut(policy, "```")
+	timing.Turns(b, 10, timing.Ways{"version": shell(b.TempDir()).running("version"), "policy": func(b *testing.B) {
+		for b.Loop() {
+			s := shell(b.TempDir())
+			write(filepath.Join(string(s), "policy.yaml"), policy)
+			for _, line := range []string{"apply policy.yaml --yes", "mint web --set user=alice -o web.creds", "mint orders -o orders.creds",
+				"mint billing -o billing.creds"} {
+				output(b, s.command(line, "--dir", "spaces"))
+			}
+			_, stop := s.broker(b)
+			stop()
+		}
+	}})
+}
+
 func BenchmarkManySpaces(b *testing.B) {
 	many, one := newShell(b), newShell(b)
 	manyURL, stopMany := many.broker(b)
@@ -107,7 +119,7 @@ func BenchmarkManySpaces(b *testing.B) {
 
 	config := filepath.Join(string(many), "nats.conf")
 	write(config, string(output(b, many.command("broker config --listen 127.0.0.1:-1 --dir", filepath.Join(string(many), "spaces")))))
-	natstest.Must(natstest.BuildStock())(b)
+	natstest.Must(binaries.Server())(b)
 	starting := func(start func(*testing.B) (stop func())) func(*testing.B) {
 		return func(b *testing.B) {
 			for b.Loop() {

@@ -4,7 +4,6 @@ package clientcalls
 
 import (
 	"bufio"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -15,15 +14,12 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
-var natsProgram = flag.String("nats", "", "absolute path of the nats `program`")
-
 func needNATS(t *testing.T) {
-	if *natsProgram == "" {
-		t.Skip("needs -nats: run make clients")
-	}
+	must.Get(binaries.Nats()) // before any deadline runs
 	t.Parallel()
 }
 
@@ -150,7 +146,7 @@ func follow(cmd *exec.Cmd, want string) {
 func (e *env) flags() string { return "--server " + e.url + " --inbox-prefix " + inbox + " " }
 
 func (e *env) nats(args string) *exec.Cmd {
-	return e.command(*natsProgram, strings.Fields(e.flags()+args)...)
+	return e.command(must.Get(binaries.Nats()), strings.Fields(e.flags()+args)...)
 }
 
 // onTerminal runs the nats command under script(1), which gives it a terminal.
@@ -166,7 +162,7 @@ func (e *env) onTerminal(args string) *exec.Cmd {
 func (e *env) command(program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(e.ctx, program, args...)
 	cmd.Dir = e.dir
-	cmd.Env = []string{"HOME=" + e.dir, "XDG_CONFIG_HOME=" + e.dir, "TERM=dumb", "NATS=" + *natsProgram,
+	cmd.Env = []string{"HOME=" + e.dir, "XDG_CONFIG_HOME=" + e.dir, "TERM=dumb", "NATS=" + must.Get(binaries.Nats()),
 		"NATS_CREDS=" + e.creds, "NATS_TIMEOUT=" + patience.String()}
 	return cmd
 }

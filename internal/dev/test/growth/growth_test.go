@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/dev/test/large"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
@@ -59,12 +60,7 @@ type work struct {
 }
 
 func TestGrowth(t *testing.T) {
-	program := os.Getenv("COUNTED")
-	if program == "" {
-		program = filepath.Join(t.TempDir(), "counted")
-		run(t, exec.Command("go", "build", "-cover", "-covermode=count", "-ldflags=-w", "-o", program,
-			module+"cmd/cotalctl/internal/root/testdata/counted"))
-	}
+	program := natstest.Must(binaries.Build("cmd/cotalctl/internal/root/testdata/counted", "-cover", "-covermode=count"))(t)
 	all := [][]string{ofPolicy, ofDirectory, ofConfiguration, ofStore}
 	for _, shape := range []struct {
 		name     string
@@ -126,7 +122,7 @@ func measure(t *testing.T, program, policy string, commands [][]string) work {
 	}
 	stop()
 	profile := filepath.Join(dir, "profile")
-	run(t, exec.Command("go", "tool", "covdata", "textfmt", "-i", counters, "-o", profile))
+	run(t, binaries.Go("tool", "covdata", "textfmt", "-i", counters, "-o", profile))
 	for line := range strings.Lines(string(natstest.Must(os.ReadFile(profile))(t))) {
 		if fields := strings.Fields(line); len(fields) == 3 && fields[2] != "0" {
 			w.steps[strings.TrimPrefix(fields[0], module)] = natstest.Must(strconv.Atoi(fields[2]))(t)

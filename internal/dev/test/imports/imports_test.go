@@ -5,15 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"io/fs"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 )
 
 // pkg is one package from "go list -deps -json". Imports and Deps exclude test files.
@@ -46,7 +46,7 @@ func within(path, name string) bool {
 // root is the directory of the module's go.mod.
 func root(t *testing.T) string {
 	t.Helper()
-	out, err := exec.Command("go", "env", "GOMOD").Output()
+	out, err := binaries.Go("env", "GOMOD").Output()
 	if err != nil {
 		t.Fatalf("go env GOMOD: %v", err)
 	}
@@ -61,8 +61,7 @@ func list(t *testing.T) map[string]pkg {
 	if listed != nil {
 		return listed
 	}
-	readTree(t, root(t))
-	cmd := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,EmbedFiles,Imports,Deps,Standard", "./...")
+	cmd := binaries.Go("list", "-deps", "-json=ImportPath,Dir,GoFiles,EmbedFiles,Imports,Deps,Standard", "./...")
 	cmd.Dir = root(t)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
@@ -80,20 +79,6 @@ func list(t *testing.T) map[string]pkg {
 			t.Fatalf("go list: %v", err)
 		}
 		pkgs[p.ImportPath] = p
-	}
-}
-
-// readTree opens every source directory, so that the test cache notices new files and packages. The cache does not see what go list reads.
-func readTree(t *testing.T, dir string) {
-	t.Helper()
-	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if d != nil && d.IsDir() && path != dir && (d.Name() == "bin" || strings.HasPrefix(d.Name(), ".")) {
-			return filepath.SkipDir
-		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 

@@ -6,11 +6,11 @@ import (
 	"cmp"
 	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
@@ -53,8 +53,8 @@ func writeOverlay(t *testing.T, dir, goroot string) string {
 }
 
 func goCommand(t *testing.T, dir string, args ...string) string {
-	cmd := exec.CommandContext(t.Context(), "go", args...)
-	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "CGO_ENABLED=0"), t.Output()
+	cmd := binaries.Go(args...)
+	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(cmd.Env, "CGO_ENABLED=0"), t.Output()
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("%s: %v", cmd, err)

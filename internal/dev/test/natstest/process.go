@@ -13,25 +13,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
-)
 
-// BuildStock builds the module's nats-server once per test binary and returns its path. It is placed next to the test binary, so go test
-// removes it.
-var BuildStock = sync.OnceValues(func() (string, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return "", err
-	}
-	dir, err := os.MkdirTemp(filepath.Dir(self), "stock")
-	if err != nil {
-		return "", err
-	}
-	bin := filepath.Join(dir, "nats-server")
-	if out, err := exec.Command("go", "build", "-o", bin, "github.com/nats-io/nats-server/v2").CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build nats-server: %w\n%s", err, out)
-	}
-	return bin, nil
-})
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
+)
 
 // Process is a stock nats-server in a process of its own.
 type Process struct {
@@ -90,7 +74,7 @@ func runningNodes(processes []*Process) (nodes []Node) {
 
 // launch starts the process and follows its log.
 func (p *Process) launch() error {
-	bin, err := BuildStock()
+	bin, err := binaries.Server()
 	if err != nil {
 		return err
 	}

@@ -13,13 +13,17 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
 // scratchVariable names the folder with the built programs. It is set in the process that has the network namespace.
 const scratchVariable = "TEAM_SCRATCH"
 
-func scratch(name string) string { return filepath.Join(os.Getenv(scratchVariable), name) }
+func scratch(name string) string {
+	binaries.Uncached() // the programs were built before the first test
+	return filepath.Join(os.Getenv(scratchVariable), name)
+}
 
 func TestMain(m *testing.M) {
 	if os.Getenv(scratchVariable) == "" {
@@ -35,11 +39,9 @@ func TestMain(m *testing.M) {
 func isolated() int {
 	dir := must.Get(os.MkdirTemp("", "team"))
 	defer os.RemoveAll(dir)
-	for name, pkg := range map[string]string{"cotalctl": "../../../../cmd/cotalctl", "nats-server": "github.com/nats-io/nats-server/v2"} {
-		if out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", filepath.Join(dir, "bin", name), pkg).CombinedOutput(); err != nil {
-			fmt.Printf("%s%v\n", out, err)
-			return 1
-		}
+	must.OK(os.Mkdir(filepath.Join(dir, "bin"), 0o700))
+	for _, program := range []string{must.Get(binaries.Cotalctl()), must.Get(binaries.Server())} {
+		must.OK(os.Symlink(program, filepath.Join(dir, "bin", filepath.Base(program))))
 	}
 	run := func(attr *syscall.SysProcAttr) error {
 		cmd := exec.Command(os.Args[0], os.Args[1:]...)

@@ -30,7 +30,7 @@
 //	ESTATE_FORM=policy    skip the estates of other forms: configuration, jwt or policy
 //	ESTATE_SHRINK=3       how many failures to shrink and print, each of another kind
 //	ESTATE_KIND=text      shrink only the kinds that contain this text; "false name" selects the false names
-//	COTALCTL_BINARY=path  ask this program, such as an earlier release, instead of the packages of this module
+//	ESTATE_BINARY=path    ask this program, such as an earlier release, instead of the packages of this module
 //
 // For example:
 //

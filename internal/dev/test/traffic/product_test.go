@@ -50,7 +50,7 @@ func newApp() (*app.App, *bytes.Buffer) {
 		Files: &source.Files{Context: context.Background()}}, out
 }
 
-func binary() string { return os.Getenv("COTALCTL_BINARY") }
+func binary() string { return os.Getenv("ESTATE_BINARY") }
 
 // runBinary returns the output of a command, and its error output as the error if it fails.
 func runBinary(dir string, args ...string) ([]byte, error) {

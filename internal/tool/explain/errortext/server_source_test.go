@@ -4,7 +4,6 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/nats/servererr"
 )
@@ -94,7 +94,7 @@ func textOf(n ast.Node, file string) (by, format string) {
 // serverTexts returns each different error text of the linked nats-server.
 func serverTexts(t *testing.T) (texts []serverText) {
 	t.Helper()
-	dir := must.Get(exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}", "github.com/nats-io/nats-server/v2").Output())
+	dir := must.Get(binaries.Go("list", "-m", "-f", "{{.Dir}}", "github.com/nats-io/nats-server/v2").Output())
 	seen := map[string]bool{"": true}
 	for _, file := range serverFiles {
 		path := filepath.Join(strings.TrimSpace(string(dir)), "server", file+".go")
