@@ -1,57 +1,76 @@
-# Every target needs Go, git, bash and make; test-race also needs a C compiler,
-# clients and bench need Node.js and Chromium, and clients SeaweedFS and mosquitto's clients; team needs the programs that .ci/run installs from conda-forge.
+# Every target needs Go, git, bash and make. CONTRIBUTING.md says which need more.
 GO       ?= go
+GOTEST   ?= $(GO) test
 BIN      ?= bin/cotalctl
 FUZZTIME ?= 10s
 
+# All builds have the flags of a release, by hand and in CI, so that each package is compiled once, in whatever folder the clone is.
+# They leave out the debugger's symbols; stack traces and profiles keep their function names. Vet is left to lint, which vets more.
+FLAGS := -trimpath -gcflags=all=-dwarf=false -ldflags=-s -vet=off
+export GOFLAGS     := $(FLAGS) $(filter-out $(FLAGS),$(shell $(GO) env GOFLAGS))
+export CGO_ENABLED := 0
+# Trades memory for time, in the compiler and the linker too.
+export GOGC ?= 400
+# The seed of the property tests. make soak draws fresh ones.
+export RAPID_SEED ?= 1
+export PATH := $(PATH):$(CURDIR)/.ci/exec:$(CURDIR)/bin/conda
+# The user's own settings must not reach a test.
+SETTINGS := $(filter COTALCTL_% NATS_% AEP_%,$(.VARIABLES))
+$(foreach name,$(SETTINGS),$(eval unexport $(name)))
+
 # The build tags of the tiers of tests; CONTRIBUTING.md says what each may do.
-TAGS   := integration,long,clients,bench
-# As go test -tags, but only the tests that the last tag adds.
-TAGGED := GO="$(GO)" .ci/tagged
+TAGS := integration,long,clients,bench,mutants
+ROOT := ./cmd/cotalctl/internal/root
+PAGE := internal/tool/report/testdata/browser
 
 # As abspath, for one path that may have spaces.
 absolute = $(if $1,$(if $(filter /%,$(firstword $1)),,$(CURDIR)/)$1)
-
-PAGE := internal/tool/report/testdata/browser
+# The packages of a list of files.
+packages = $(sort $(patsubst %/,./%,$(dir $(patsubst ./%,%,$1))))
 
 .DEFAULT_GOAL := build
-.PHONY: build tour test test-integration test-race test-long doctor-faults lint release installed fuzz bench mutants demo interop clients team browser pictures fixtures drift api check clean
+.PHONY: build env tour test test-integration test-race race-stores race-services soak soak-long soak-load lint gofmt vet staticcheck \
+	release installed fuzz bench mutants demo interop clients client-calls client-programs team browser browser-lint browser-tests conda \
+	pictures fixtures drift api check clean always
 
-# Leaves out the debugger's symbols, which are a quarter of the size. Stack traces and profiles keep their function names.
 build:
-	$(GO) build -ldflags='-s -w' -o "$(BIN)" ./cmd/cotalctl
+	$(GO) build -o "$(BIN)" ./cmd/cotalctl
+
+# eval "$(make -s env)" gives a shell these settings, so that plain go shares its builds and results with make.
+env:
+	@bash -c 'for name in GOFLAGS CGO_ENABLED GOGC RAPID_SEED PATH; do printf "export %s=%q\n" $$name "$${!name}"; done'
+	@$(if $(SETTINGS),echo unset $(SETTINGS))
 
 # The main job in a temporary folder: matrix, provision, audit, doctor, mint.
 tour: build
 	@bash examples/tour.sh "$(call absolute,$(BIN))"
 
-# It has no flags, so that make and plain go share their builds and results.
 test:
-	$(GO) test ./...
+	$(GOTEST) ./...
 
-# Most of these tests wait, so more of them run at a time than two cores would allow. GOGC trades memory for time: a fifth of what they
-# work is collecting garbage. Vet is left to lint, which vets more. The timeout is for a machine that is busy with other work.
+# Most of these tests wait, so more of them run at a time than two cores would allow. The longest package starts first.
+INTEGRATION = $(call packages,$(shell grep -rE '^//go:build .*integration' --include='*_test.go' --exclude-dir=interop . | \
+	grep -vE ':build .*(long|clients)' | cut -d: -f1))
 test-integration:
-	GOGC=400 $(TAGGED) integration ./... -vet=off -p 3 -parallel 4 -timeout 30m
+	$(GOTEST) -tags integration -exec 'only-tagged integration' -p 3 -parallel 4 -timeout 30m $(ROOT) $(filter-out $(ROOT),$(INTEGRATION))
 
 # The packages of the services and clients that start goroutines. The stores run their integration tests too, which are short.
 STORES     := ./broker/ledger ./broker/cbqs/store ./broker/aep/eventlog ./cotal/store
-GOROUTINES  = $(sort $(patsubst %/,./%,$(dir $(shell grep -rlE '^\s*go |\.Go\b' --include='*.go' --exclude='*_test.go' \
-	broker cotal doctor internal/base internal/login internal/proto))))
-test-race:
-	CGO_ENABLED=1 $(GO) test -race -vet=off -tags integration $(STORES)
-	CGO_ENABLED=1 $(GO) test -race -vet=off -p 3 $(filter-out $(STORES),$(GOROUTINES))
+GOROUTINES  = $(call packages,$(shell grep -rlE '^\s*go |\.Go\b' --include='*.go' --exclude='*_test.go' \
+	broker cotal doctor internal/base internal/login internal/proto))
+test-race: race-stores race-services
+race-stores race-services: CGO_ENABLED := 1
+race-stores:
+	$(GOTEST) -race -tags integration $(STORES)
+race-services:
+	$(GOTEST) -race -p 3 $(filter-out $(STORES),$(GOROUTINES))
 
-test-long:
-	$(GO) test -tags integration,long -timeout 180m ./...
-
-# Injects every fault of docs/reference/doctor-faults.md into live clusters, in one process and as stock servers.
-doctor-faults:
-	$(GO) test -tags integration,long -count=1 -timeout 20m -v ./doctor -run TestFault
-
-lint:
+lint: gofmt vet staticcheck
+gofmt:
 	@out=$$(gofmt -l .); test -z "$$out" || { echo "gofmt: not formatted:" >&2; echo "$$out" >&2; exit 1; }
+vet:
 	$(GO) vet -tags $(TAGS) ./...
+staticcheck:
 	$(GO) tool staticcheck -tags $(TAGS) ./...
 
 # Every Fuzz target of the module for FUZZTIME each; it fails when it finds no target, or fuzzed nothing.
@@ -59,8 +78,8 @@ fuzz:
 	GO="$(GO)" .ci/fuzz $(FUZZTIME)
 
 # Runs the benchmarks that match BENCH, or all but the long ones, and fills their rows of the page. bin/bench.txt keeps the results.
-# With QUICK=1 each runs once at a small size, and the page is only checked.
-BENCHMARK = $(GO) test -vet=off -tags integration,clients,bench -run '^$$' -timeout 90m $(if $(BENCH),-bench '$(BENCH)',-bench . -skip Long) \
+# With QUICK=1 each runs once at a small size, and the page is only checked. They measure with the garbage collector that users have.
+BENCHMARK = GOGC= $(GO) test -tags integration,clients,bench -run '^$$' -timeout 90m $(if $(BENCH),-bench '$(BENCH)',-bench . -skip Long) \
 	$(if $(QUICK),-short -benchtime 1x,-benchtime 50ms)
 bench: $(PAGE)/node_modules
 	@mkdir -p bin
@@ -69,9 +88,8 @@ bench: $(PAGE)/node_modules
 	$(GO) run ./internal/dev/tools/bench $(if $(QUICK),-n) docs/reference/performance.md < bin/bench.txt
 
 # Puts one fault at a time into what the contracts give and counts those that the audit finds; it fails where one survives.
-# MUTANTS takes flags, such as MUTANTS='-class token-widened -v'.
 mutants:
-	$(GO) run ./internal/dev/tools/mutants $(MUTANTS)
+	$(GOTEST) -tags mutants -v -timeout 30m -run TestShippedContracts ./internal/dev/tools/mutants
 
 # An archive for each platform and SHA256SUMS, in dist. RELEASE takes flags, such as RELEASE='-platforms host'.
 release:
@@ -90,47 +108,48 @@ demo: build
 	"$(call absolute,$(BIN))" cbqs demo
 
 # The stock nats client lives in a module of its own, so that its dependencies stay out of go.mod.
-interop: build
-	cd interop && $(GO) test ./...
+interop:
+	$(GOTEST) -C interop -parallel 4 -timeout 30m ./...
 
-# Repeats the calls of docs/reference/client-calls.md with the nats command and with nats.js. The Go calls are part of test-long.
-# Then runs the JavaScript of docs/callout.md#clients, and its Python where nats-py is installed.
-# The ten programs of docs/learn.md#from-operations-to-lines are learned and run again here too.
-# Programs that others wrote are moved to a policy, and run with the recipes of examples/programs.
-# The official TypeScript SDK of MCP drives cotalctl mcp.
-# A lost broker is brought back from SeaweedFS; naming its program keeps that test from skipping.
-WEED ?= $(or $(shell command -v weed),$(PROGRAMS)/weed)
-JS := internal/dev/test/clientcalls/testdata/js
-CLIENTS := -nats "$(CURDIR)/interop/bin/nats" -node node
+# Go's cache does not see what Node.js and the other programs read, so these tests always run.
+CLIENTS := -tags integration,clients -exec 'only-tagged clients' -count=1 -parallel 4 -timeout 30m
+JS      := internal/dev/test/clientcalls/testdata/js
 FOREIGN := interop/testdata/programs
-MCP := cmd/cotalctl/internal/root/testdata/mcp
-clients: $(JS)/node_modules $(FOREIGN)/node_modules $(MCP)/node_modules browser
-	cd interop && $(GO) build -buildvcs=false -o bin/ github.com/nats-io/natscli/nats
-	$(TAGGED) integration,clients ./internal/dev/test/clientcalls -count=1 -vet=off $(CLIENTS)
-	$(TAGGED) integration,clients ./cmd/cotalctl/internal/root -count=1 -vet=off -v $(CLIENTS) -weed "$(WEED)"
-	cd interop && $(GO) test -count=1 -v -run TestScriptClients . -node-modules "$(CURDIR)/$(JS)/node_modules"
-	cd interop && $(GO) test -tags clients -count=1 -parallel 4 -run TestForeignPrograms .
+MCP     := $(ROOT)/testdata/mcp
+clients: client-calls client-programs browser
 
-# A team's clones with git, SeaweedFS and a Kubernetes API server. TEAM=long races 100 times on each store.
-PROGRAMS := $(CURDIR)/bin/programs/bin
-team:
-	PATH="$$PATH:$(PROGRAMS)" $(GO) test -tags integration,clients$(TEAM:long=,long) -count=1 -vet=off -parallel 4 -timeout 60m ./internal/dev/test/team
+# Repeats the calls of docs/reference/client-calls.md with the nats command and with nats.js, and learns the ten programs of docs/learn.md.
+# The official TypeScript SDK of MCP drives cotalctl mcp. A lost broker is brought back from SeaweedFS.
+client-calls: $(JS)/node_modules $(MCP)/node_modules conda
+	$(GOTEST) $(CLIENTS) $(ROOT) ./internal/dev/test/clientcalls -node node
+
+# Programs that others wrote are moved to a policy, and run with the recipes of examples/programs.
+# The JavaScript of docs/callout.md#clients runs too, and its Python where nats-py is installed.
+client-programs: $(JS)/node_modules $(FOREIGN)/node_modules
+	$(GOTEST) -C interop $(CLIENTS) -run 'TestForeignPrograms|TestScriptClients' . -node-modules "$(CURDIR)/$(JS)/node_modules"
 
 # Checks the types of the scripts of the report and of the AEP page, lints them, and tests both in the chromium of PATH or CHROMIUM.
 # SHOTS=DIR also saves screenshots and PDFs of every size.
-browser: $(PAGE)/node_modules
+browser: browser-lint browser-tests
+browser-lint: $(PAGE)/node_modules
 	cd $(PAGE) && npm run --silent lint
-	$(TAGGED) integration,clients ./internal/tool/report -count=1 -vet=off -v -node node -shots "$(call absolute,$(SHOTS))"
 	cd broker/aep/page && export PATH="$(CURDIR)/$(PAGE)/node_modules/.bin:$$PATH" && tsc -p testdata/browser && eslint -c testdata/browser/eslint.config.js .
-	$(TAGGED) integration,clients ./broker/aep/page -count=1 -vet=off -v -node node -shots "$(call absolute,$(SHOTS))"
+browser-tests: $(PAGE)/node_modules
+	$(GOTEST) $(CLIENTS) ./internal/tool/report ./broker/aep/page -node node -shots "$(call absolute,$(SHOTS))"
 
-%/node_modules: %/package-lock.json
-	cd $* && npm ci
-	touch $@
+# A team's clones with git, SeaweedFS and a Kubernetes API server. TEAM=long races 100 times on each store.
+team: conda
+	$(GOTEST) -tags integration,clients$(TEAM:long=,long) -parallel 4 -timeout 60m ./internal/dev/test/team
+
+%/node_modules: always
+	@.ci/pinned npm $*
+
+conda:
+	@.ci/pinned conda
 
 # Draws the pictures of docs/images from their sources and from what the program prints. It needs Graphviz and Chromium.
 pictures:
-	$(GO) test -tags integration -count=1 ./cmd/cotalctl/internal/root -run '^TestPicture' -pictures
+	$(GO) test -tags integration -count=1 $(ROOT) -run '^TestPicture' -pictures
 
 # Rewrites fixtures/jwt after a change of the contract or the compiler; the diff says by how many bytes.
 fixtures:
@@ -139,7 +158,7 @@ fixtures:
 drift:
 	GO="$(GO)" .ci/drift
 
-# Compares the exported Go API with that of the released version; docs/compatibility.md says what is promised.
+# Compares the exported Go API with that of the released versions; docs/compatibility.md says what is promised.
 api:
 	GO="$(GO)" .ci/api
 

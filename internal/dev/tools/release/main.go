@@ -52,7 +52,8 @@ func release(out string, targets []string) error {
 	if err != nil {
 		return err
 	}
-	common, err := documents(source, filepath.Join(tmp, "host"))
+	binary := filepath.Join(tmp, "binary") // go build does not link again what is already there
+	common, err := documents(source, binary)
 	if err != nil {
 		return err
 	}
@@ -61,7 +62,7 @@ func release(out string, targets []string) error {
 	}
 	var sums bytes.Buffer
 	for _, target := range targets {
-		name, data, err := archive(source, filepath.Join(tmp, "binary"), target, common, time.Unix(unix, 0).UTC())
+		name, data, err := archive(source, binary, target, common, time.Unix(unix, 0).UTC())
 		if err != nil {
 			return fmt.Errorf("%s: %w", target, err)
 		}
@@ -134,10 +135,10 @@ func documents(source, host string) ([]file, error) {
 	return out, nil
 }
 
-// build compiles cotalctl without local paths, debug symbols or cgo.
+// build compiles cotalctl without local paths, debug symbols or cgo. The Makefile has the same flags, and so shares the compiled packages.
 func build(source, binary string, env ...string) error {
-	_, err := output(source, append(env, "CGO_ENABLED=0", "GOFLAGS="), "go", "build", "-trimpath", "-buildvcs=true", "-ldflags=-s -w",
-		"-o", binary, "./cmd/cotalctl")
+	_, err := output(source, append(env, "CGO_ENABLED=0", "GOFLAGS="), "go", "build", "-trimpath", "-buildvcs=true", "-ldflags=-s",
+		"-gcflags=all=-dwarf=false", "-o", binary, "./cmd/cotalctl")
 	return err
 }
 

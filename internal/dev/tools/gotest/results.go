@@ -1,0 +1,116 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// test names a test or, without a name, its package.
+type test struct{ Package, Test string }
+
+// event is a line of go test -json.
+type event struct {
+	test
+	Action, Output string
+}
+
+// results follows the events of one go test.
+type results struct {
+	out     io.Writer
+	mayskip []*regexp.Regexp
+	output  map[test][]byte // of the tests that have not ended
+
+	passed, skipped int
+	failed          []test // without those that only fail because a subtest does
+}
+
+// readSkips reads a list whose lines are regular expressions for whole names of tests, each with its reason after a #.
+func readSkips(path string) ([]*regexp.Regexp, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	var skips []*regexp.Regexp
+	for i, line := range strings.Split(string(text), "\n") {
+		name, _, _ := strings.Cut(line, "#")
+		pattern, err := regexp.Compile("^(" + strings.TrimSpace(name) + ")$")
+		if err != nil {
+			return nil, fmt.Errorf("%s:%d: %w", path, i+1, err)
+		}
+		skips = append(skips, pattern)
+	}
+	return skips, nil
+}
+
+func (r *results) read(stream io.Reader) error {
+	events := json.NewDecoder(stream)
+	for {
+		var e event
+		err := events.Decode(&e)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		r.take(e)
+	}
+}
+
+func (r *results) take(e event) {
+	switch e.Action {
+	case "build-output":
+		fmt.Fprint(r.out, e.Output)
+	case "output":
+		if e.Test == "" && strings.HasPrefix(e.Output, "ok ") {
+			fmt.Fprint(r.out, e.Output)
+		} else if !strings.HasPrefix(e.Output, "=== ") {
+			r.output[e.test] = append(r.output[e.test], e.Output...)
+		}
+	case "pass", "skip", "fail":
+		r.end(e)
+		delete(r.output, e.test)
+	}
+}
+
+func (r *results) end(e event) {
+	switch {
+	case e.Action == "fail":
+		r.fail(e.test)
+	case e.Test == "":
+	case e.Action == "pass":
+		r.passed++
+	case slices.ContainsFunc(r.mayskip, func(name *regexp.Regexp) bool { return name.MatchString(e.Test) }):
+		r.skipped++
+	default:
+		r.fail(e.test)
+		fmt.Fprintf(r.out, "FAIL: %s of %s was skipped, but is not in the list of skips\n", e.Test, e.Package)
+	}
+}
+
+// fail prints the output of a test, and of the tests below it that have not ended. A panic or a timeout is in one of those.
+func (r *results) fail(t test) {
+	var open []string
+	for other := range r.output {
+		if t.contains(other) {
+			open = append(open, other.Test)
+		}
+	}
+	slices.Sort(open)
+	for _, name := range append(open, t.Test) {
+		fmt.Fprintf(r.out, "%s", r.output[test{t.Package, name}])
+	}
+	if !slices.ContainsFunc(r.failed, t.contains) {
+		r.failed = append(r.failed, t)
+	}
+}
+
+func (t test) contains(other test) bool {
+	return other != t && other.Package == t.Package && (t.Test == "" || strings.HasPrefix(other.Test, t.Test+"/"))
+}
