@@ -114,11 +114,7 @@ func (c *DoctorCmd) Run(a *app.App) error {
 		}
 		return c.watch(a, g.round)
 	}
-	var report *doctor.Report
-	err = space.AfterElection(a.Ctx, c.Timeout.Duration(), func() (electing bool, err error) {
-		report, err = g.round(a.Ctx)
-		return report != nil && space.Electing(g.snapshot, report), err
-	})
+	report, err := g.round(a.Ctx)
 	if report == nil {
 		return err
 	}
@@ -138,8 +134,7 @@ type doctorRounds struct {
 	*doctorinput.Case
 	progress *app.ProgressLine
 	nc       *nats.Conn
-	snapshot *doctor.Snapshot // of the last round
-	began    time.Time        // start of the first round; zero after it
+	began    time.Time // start of the first round; zero after it
 }
 
 // refresh renews what is due, and reads the directory again if its accounts have changed.
@@ -183,7 +178,6 @@ func (g *doctorRounds) round(ctx context.Context) (*doctor.Report, error) {
 	if err != nil {
 		return nil, connect.Explained("gather", err)
 	}
-	g.snapshot = snapshot
 	g.Enforce(g.cmd.enforcement(g.app, g.contract, g.InDirectory(), cmp.Or(g.cmd.Server, g.nc.ConnectedUrl())))
 	report, err := g.Judge(snapshot)
 	if g.cmd.Snapshot != "" {

@@ -28,6 +28,7 @@ type accountUpdate struct {
 	accounts []accountState           // filled by inspectAccounts
 	shareErr error                    // from the AccountSpec.Claims callback, which cannot return one
 	parts    map[string]*accountParts // by account; filled on first use
+	names    map[string]string        // of the accounts, by public key; filled on first use
 }
 
 // accountParts is what the contract and the record put into one account.
@@ -237,6 +238,7 @@ type accountEdit struct {
 	added     []string                // accounts that a policy adds to its space
 	dropped   []string                // scoped signing keys to remove
 	keep      bool                    // change no grant, limit or export: the contract's file may not be what was last provisioned
+	scoped    string                  // if set, the other scoped keys keep their templates
 	reclaim   bool                    // see keydir.AccountSpec
 	adopt     bool                    // see keydir.AccountSpec
 	stale     bool                    // the directory is stale, so only add the revocations to the servers' JWTs
@@ -258,8 +260,8 @@ func (u *accountUpdate) accountSpec(name string) keydir.AccountSpec {
 					*jwtplan.LimitIn(claims, key) = limit.Value
 				}
 				u.shareErr = errors.Join(u.shareErr, u.share(name, claims), u.scopes(name, claims))
-			case len(u.edit.rotations) > 0: // imports need tokens from the exporter's new key
-				u.shareErr = errors.Join(u.shareErr, u.share(name, claims))
+			case len(u.edit.rotations) > 0:
+				u.shareErr = errors.Join(u.shareErr, u.renewImports(name, claims))
 			}
 			for _, i := range u.edit.outdated {
 				if i.Account == claims.Subject {
@@ -280,6 +282,9 @@ func (u *accountUpdate) ensureAccount(spec keydir.AccountSpec) (keydir.Change, e
 
 // chosen returns the accounts that a command acts on: the named account, or all for "".
 func (s *Space) chosen(account string) ([]string, error) {
+	if err := s.checkAccountsDeclared(); err != nil {
+		return nil, err
+	}
 	switch {
 	case account == "":
 		return s.topology.Accounts, nil

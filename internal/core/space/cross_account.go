@@ -26,6 +26,34 @@ func (u *accountUpdate) share(account string, claims *jwt.AccountClaims) error {
 	return nil
 }
 
+// renewImports adds the imports that an account has from the space's other accounts, with tokens from their current signing keys.
+func (u *accountUpdate) renewImports(account string, claims *jwt.AccountClaims) error {
+	if u.names == nil {
+		u.names = map[string]string{}
+		for _, name := range u.topology.Accounts {
+			acc, err := u.account(name)
+			if err != nil {
+				return err
+			}
+			u.names[acc.Public] = name
+		}
+	}
+	had, err := u.account(account)
+	if err != nil {
+		return err
+	}
+	for _, i := range had.Claims.Imports {
+		from, ours := u.names[i.Account]
+		if !ours || i.LocalSubject != "" { // only another program renames an import
+			continue
+		}
+		if err := u.addImport(claims, jwtplan.Passage{Row: i.Name, From: from, Subject: i.Subject, Kind: i.Type}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func addExport(claims *jwt.AccountClaims, x jwtplan.Passage) {
 	if !slices.ContainsFunc(claims.Exports, func(e *jwt.Export) bool { return e.Subject == x.Subject && e.Type == x.Kind }) {
 		claims.Exports.Add(&jwt.Export{Name: x.Row, Subject: x.Subject, Type: x.Kind, TokenReq: true})

@@ -71,7 +71,7 @@ func (s *Space) provisionScoped(next keydir.ScopedKey) (*Change, error) {
 			old.Profile, old.Account),
 			"name another key, or remove this one: cotalctl deprovision scoped "+next.Name)
 	}
-	u := &accountUpdate{Space: s}
+	u := &accountUpdate{Space: s, edit: accountEdit{scoped: next.Name}}
 	keep := func() error { return nil }
 	made := provision.None
 	if usable, err := s.usable(old); err != nil {
@@ -202,6 +202,9 @@ func (s *Space) template(k keydir.ScopedKey, pos map[string]problem.Pos) (*compi
 // scopes adds the record's scoped keys to the claims of their account.
 func (u *accountUpdate) scopes(account string, claims *jwt.AccountClaims) error {
 	for _, k := range u.partsOf(account).scoped {
+		if u.edit.scoped != "" && u.edit.scoped != k.Name {
+			continue
+		}
 		scope, err := u.scopeOf(k)
 		if err != nil {
 			return fmt.Errorf("scoped key %s: %w", k.Name, err)

@@ -10,6 +10,28 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
+// checkAccountsDeclared keeps a command from missing an account because the contract's file is not the one that was provisioned. A revocation
+// then goes on without the contract.
+func (s *Space) checkAccountsDeclared() error {
+	stored, err := s.dir.AccountIDs(s.name)
+	if err != nil || s.unread {
+		return err
+	}
+	declared := map[string]bool{"": true, keydir.CalloutAccount: true}
+	for _, name := range s.topology.Accounts[1:] {
+		declared[name] = true
+	}
+	missed := slices.DeleteFunc(stored, func(id string) bool { return declared[id] })
+	if len(missed) == 0 {
+		return nil
+	}
+	err = fmt.Errorf("space %s has the account %s, which contract %s lacks", s.name, slices.Min(missed), s.contract.Name)
+	if s.req.Unread {
+		return s.useWithoutContract(err)
+	}
+	return exit.Refused(err, "use the version of the contract that was provisioned")
+}
+
 // useWithoutContract lets a revocation proceed although the contract fails to load, for example because it is being edited. The accounts
 // are read from the directory and keep their current claims. System credentials are found by their permissions.
 func (s *Space) useWithoutContract(cause error) error {
