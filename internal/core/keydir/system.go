@@ -28,6 +28,21 @@ func (d *Dir) SystemClaims() *jwt.AccountClaims {
 	return &c
 }
 
+// MergedSystem is [Dir.SystemClaims] with the revocations of the servers' JWTs. It starts from the newest of those instead, if another copy
+// of the directory has only revoked users or renewed its credentials.
+func (d *Dir) MergedSystem(held []string) (*jwt.AccountClaims, error) {
+	newest, _, err := d.newestSystem(held)
+	if err != nil {
+		return nil, err
+	}
+	own := d.SystemClaims()
+	own.Revocations = newest.Revocations
+	if onlyRenewed(own, newest) {
+		return newest, nil
+	}
+	return own, nil
+}
+
 // ReloadSystem reads the system account again: another command may have changed it before this one got the lock.
 func (d *Dir) ReloadSystem() error { return d.load() }
 
@@ -38,7 +53,7 @@ func (d *Dir) WriteSystem(c *jwt.AccountClaims, now time.Time) error {
 		return err
 	}
 	defer operator.Wipe()
-	if err := d.sign(systemFile, c, operator, later(now, d.system.IssuedAt)); err != nil {
+	if err := d.sign(systemFile, c, operator, later(now, max(d.system.IssuedAt, c.IssuedAt))); err != nil {
 		return err
 	}
 	for _, scope := range ScopesByRole(d.system, "") {

@@ -48,9 +48,12 @@ func (s *Space) editSystem() (*systemEdit, error) {
 	if err := s.followRenewals(); err != nil {
 		return nil, err
 	}
-	e := &systemEdit{next: s.dir.SystemClaims(), held: []*jwt.AccountClaims{s.dir.SystemClaims()}}
+	e := &systemEdit{held: []*jwt.AccountClaims{s.dir.SystemClaims()}}
 	tokens, err := s.heldByServers(s.dir.SystemAccount())
 	if err != nil {
+		return nil, err
+	}
+	if e.next, err = s.dir.MergedSystem(tokens); err != nil {
 		return nil, err
 	}
 	for _, token := range slices.DeleteFunc(tokens, func(t string) bool { return t == "" }) {
@@ -63,7 +66,7 @@ func (s *Space) editSystem() (*systemEdit, error) {
 	return e, nil
 }
 
-// check refuses to push the system account if a server has a newer JWT. Unlike for a space's accounts, others' changes are not merged.
+// check refuses to push the system account if a server has a newer JWT with other keys or settings. Those are not merged.
 func (e *systemEdit) check() error {
 	if len(e.actions) > 0 && slices.ContainsFunc(e.held, func(c *jwt.AccountClaims) bool { return c.IssuedAt > e.next.IssuedAt }) {
 		return exit.Refused(fmt.Errorf("a server holds a newer JWT of the system account %s than this directory", e.next.Subject),
@@ -122,15 +125,15 @@ func (s *Space) systemKeys(rekeyed ...string) (*systemEdit, error) {
 	for _, role := range sorted.Keys(gone) {
 		e.actions = append(e.actions, systemKeyAction(role, provision.Delete, "the users of the key are disconnected"))
 	}
-	e.planRevocations()
+	e.planRevocations(e.held[1:])
 	return e, e.check()
 }
 
-// planRevocations adds an action if the directory or a server lacks a revocation of the edit.
-func (e *systemEdit) planRevocations() {
+// planRevocations adds an action if one of the JWTs lacks a revocation of the edit.
+func (e *systemEdit) planRevocations(held []*jwt.AccountClaims) {
 	var diff []string
 	for _, user := range sorted.Keys(e.next.Revocations) {
-		if slices.ContainsFunc(e.held, func(c *jwt.AccountClaims) bool { return c.Revocations[user] < e.next.Revocations[user] }) {
+		if slices.ContainsFunc(held, func(c *jwt.AccountClaims) bool { return c.Revocations[user] < e.next.Revocations[user] }) {
 			diff = append(diff, "revocations: + "+user)
 		}
 	}
@@ -213,6 +216,6 @@ func (s *Space) revokeInSystem(users []string, account string, known []keydir.Is
 			e.next.RevokeAt(i.User, time.Unix(max(s.env.Now().Unix(), i.IssuedAt), 0))
 		}
 	}
-	e.planRevocations()
+	e.planRevocations(e.held)
 	return e, e.check()
 }
