@@ -191,25 +191,40 @@ func (s *Session) ConsumerInfos(ctx context.Context, account, stream string) ([]
 	if err != nil {
 		return nil, err
 	}
-	var out []ConsumerInfo
-	for {
+	// A cluster sorts its pages by the name that the client gave. Consumers without one come in a new order each time, so one pass over the
+	// pages can miss a third of them.
+	const mostPasses = 40
+	found := map[string]ConsumerInfo{}
+	for offset, passes := 0, 0; passes < mostPasses; {
 		var page struct {
 			Total     int
 			Consumers []ConsumerInfo
 			Missing   []string
 		}
-		if err := c.api(ctx, "CONSUMER.LIST."+stream, map[string]int{"offset": len(out)}, &page); err != nil {
+		if err := c.api(ctx, "CONSUMER.LIST."+stream, map[string]int{"offset": offset}, &page); err != nil {
 			return nil, err
 		}
 		if len(page.Missing) > 0 {
-			return nil, fmt.Errorf("consumers %q of stream %s do not answer: a server that holds them may be down", page.Missing, stream)
+			return nil, fmt.Errorf("consumers %q of stream %s do not answer: %w", page.Missing, stream, ErrConsumerAway)
 		}
-		out = append(out, page.Consumers...)
-		if len(page.Consumers) == 0 || len(out) >= page.Total {
-			return out, nil
+		for _, info := range page.Consumers {
+			found[info.Name] = info
+		}
+		offset += len(page.Consumers)
+		switch {
+		case len(page.Consumers) > 0 && offset < page.Total:
+		case len(found) >= offset:
+			return sorted.Values(found), nil
+		default:
+			offset = 0
+			passes++
 		}
 	}
+	return nil, fmt.Errorf("the servers list only %d of the consumers of stream %s", len(found), stream)
 }
+
+// ErrConsumerAway means that a consumer has no leader. It may get one after an election.
+var ErrConsumerAway = errors.New("a server that holds them may be down")
 
 // DeleteConsumer is the action that deletes a consumer with the teardown role.
 func (s *Session) DeleteConsumer(account, stream, name string) Action {
