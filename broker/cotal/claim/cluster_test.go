@@ -141,6 +141,9 @@ func TestLongScansUnderWrites(t *testing.T) {
 	stop()
 	writer.Wait()
 	server.Stop()
+	if found, err := p.ScanLedger(t.Context(), "cred.a.>"); err == nil && len(found) != n {
+		t.Errorf("during the election: got %d rows, want all or an error", len(found))
+	}
 	r.space.Fleet.AwaitReady(t)
 	r.wantRows(p.ScanLedger, "cred.a.>", n)
 }

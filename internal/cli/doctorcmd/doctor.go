@@ -173,8 +173,12 @@ func (g *doctorRounds) round(ctx context.Context) (*doctor.Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	snapshot, err := doctor.Gather(ctx, g.nc, look)
-	g.progress.End()
+	var snapshot *doctor.Snapshot
+	err = space.AfterElection(ctx, g.cmd.Timeout.Duration(), func() (electing bool, err error) {
+		snapshot, err = doctor.Gather(ctx, g.nc, look)
+		g.progress.End()
+		return err == nil && !g.cmd.Watch && space.Electing(snapshot), err
+	})
 	if err != nil {
 		return nil, connect.Explained("gather", err)
 	}

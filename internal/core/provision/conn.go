@@ -101,7 +101,12 @@ func (c *Conn) call(ctx context.Context, subject string, do func(jsapi.Client) e
 		defer retry.Announce(ctx, "JetStream, which may be electing a leader, to accept "+subject, limit)()
 	}
 	began := time.Now()
-	err := do(jsapi.Client{Send: c.request, Wait: limit, Patience: limit, NewAccount: true, MayBeOff: !clustered})
+	send := func(ctx context.Context, m *nats.Msg) (*nats.Msg, error) {
+		ctx, cancel := context.WithDeadline(ctx, began.Add(limit+time.Second)) // the last attempt needs time for its answer
+		defer cancel()
+		return c.request(ctx, m)
+	}
+	err := do(jsapi.Client{Send: send, Wait: limit, Patience: limit, NewAccount: true, MayBeOff: !clustered})
 	if err != nil && time.Since(began) > limit-time.Second {
 		c.gaveUp.Store(true)
 	}

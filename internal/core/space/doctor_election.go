@@ -1,12 +1,15 @@
 package space
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 // electionPause is the time between two rounds of the doctor during an election.
@@ -30,26 +33,43 @@ func AfterElection(ctx context.Context, timeout time.Duration, round func() (ele
 	return err
 }
 
-// replicaChecks ask for a leader and current replicas of each stream and consumer.
-var replicaChecks = []string{"D032", "D037"}
-
-// Electing reports whether the end of an election may turn the doctor's report into a pass. That needs every server of JetStream's meta
-// group, so a missing server is reported at once.
-func Electing(s *doctor.Snapshot, r *doctor.Report) bool {
+// Electing reports whether JetStream, a stream or a consumer is without a leader that has heard from its peers. It is false if a server of
+// the meta group is missing, because the doctor then fails anyway.
+func Electing(s *doctor.Snapshot) bool {
 	answered, size, leaderless := 0, 0, false
 	for _, a := range s.Varz.Answers {
 		if a.Data == nil || a.Data.JetStream == nil || a.Data.JetStream.Meta == nil {
 			continue
 		}
-		meta := a.Data.JetStream.Meta
 		answered++
-		size = max(size, meta.Size)
-		leaderless = leaderless || meta.Leader == ""
+		size = max(size, a.Data.JetStream.Meta.Size)
+		leaderless = leaderless || a.Data.JetStream.Meta.Leader == ""
 	}
-	if answered == 0 || answered < size {
-		return false
+	return answered > 0 && answered >= size && (leaderless || slices.ContainsFunc(s.Accounts, electingIn))
+}
+
+func electingIn(account doctor.AccountView) bool {
+	led := map[[2]string]bool{} // by stream and consumer
+	see := func(stream, consumer, server string, g *doctor.Group) {
+		unheard := func(r doctor.Replica) bool { return r.Offline || !r.Current && r.Active == 0 }
+		name := [2]string{stream, consumer}
+		led[name] = led[name] || g == nil || g.Leader == server && !slices.ContainsFunc(g.Replicas, unheard)
 	}
-	return slices.ContainsFunc(r.Checks, func(c doctor.Result) bool {
-		return (c.Status == doctor.Fail || c.Status == doctor.Skip) && (leaderless || slices.Contains(replicaChecks, c.ID))
-	})
+	for _, a := range account.Streams.Answers {
+		for _, stream := range cmp.Or(a.Data, &doctor.Jsz{}).Streams {
+			see(stream.Name, "", a.Server.Name, stream.Group)
+		}
+	}
+	for _, a := range account.Consumers.Answers {
+		for _, stream := range cmp.Or(a.Data, &doctor.Consumerz{}).Streams {
+			for _, c := range stream.Consumers {
+				see(stream.Stream, c.Name, a.Server.Name, c.Group)
+			}
+		}
+	}
+	refused := func(s doctor.Inspected) bool {
+		return s.Error != nil && (s.Error.Code == jsapi.CodeNotForAccount || jsapi.Transient(&jsapi.Error{Code: s.Error.Code}))
+	}
+	return slices.Contains(slices.Collect(maps.Values(led)), false) ||
+		account.Inspection != nil && slices.ContainsFunc(account.Inspection.Streams, refused)
 }

@@ -174,8 +174,7 @@ func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect) 
 		if err != nil {
 			return false, err
 		}
-		report := doctor.Judge(snapshot, doctor.Floors{}, expect)
-		return !report.Complete && Electing(snapshot, report), nil
+		return Electing(snapshot) && !doctor.Judge(snapshot, doctor.Floors{}, expect).Complete, nil
 	})
 	if err != nil {
 		return nil, connect.Explained("gather", err)

@@ -172,7 +172,7 @@ func (s *Space) streamsOf(a *keydir.Account, subjects []string, streams []snapsh
 	now, c := s.env.Now(), jwt.NewUserClaims(public)
 	c.Name, c.Expires = clientName, now.Add(streamsTime+slowLink*work).Unix()
 	c.Sub.Allow.Add(connect.OwnInbox(public)+".>", snapshot.Delivery)
-	client := &snapshot.Client{Timeout: s.req.Timeout}
+	client := &snapshot.Client{Timeout: retry.Limit(s.env.Context, s.req.Timeout)}
 	var key nkeys.KeyPair
 	if slices.ContainsFunc(held, keydir.IsShut) {
 		client.Prefix = passagePrefix

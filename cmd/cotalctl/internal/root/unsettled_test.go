@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,7 +16,9 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/spaceservers"
 )
 
 const unsettledPolicy = `policy: shop
@@ -62,6 +65,9 @@ func TestUnsettledCluster(t *testing.T) {
 				{[]string{"doctor"}, "$JS.API.STREAM.INFO"},
 				{[]string{"apply", policy, "--yes"}, "$JS.API.STREAM.CREATE"},
 			} {
+				if name == "10005" && step.args[0] == "doctor" { // only a write is refused so
+					continue
+				}
 				met.Clear()
 				command(t, 0, append(step.args, "--dir", dir, "--server", proxy)...)
 				if _, sent := met.Load(step.sends); !sent {
@@ -106,5 +112,29 @@ func TestTooManyReplicasAreNoElection(t *testing.T) {
 	_, said := command(t, 1, "provision", "space", "main", "--dir", dir, "--server", url, "--replicas", "5", "--timeout", "1h")
 	if !strings.Contains(said, "ask for fewer with --replicas") {
 		t.Errorf("got %q, want the hint about replicas", said)
+	}
+}
+
+// After a restart of all servers, JetStream and each stream and consumer elect a leader. Here nothing waits for them but the commands.
+func TestCommandsDuringARealElection(t *testing.T) {
+	t.Parallel()
+	dir, policy := filepath.Join(t.TempDir(), "D"), filepath.Join(t.TempDir(), "policy.yaml")
+	natstest.OK(t, os.WriteFile(policy, []byte(unsettledPolicy), 0o600))
+	apply := []string{"apply", policy, "--yes", "--dir", dir}
+	command(t, 0, apply...)
+	servers := natstest.StartServers(t, spaceservers.Plan(t, natstest.Must(keydir.Open(dir))(t), 3))
+	command(t, 0, append(apply, "--server", servers.URL())...)
+	natstest.OK(t, os.WriteFile(policy, []byte(unsettledPolicy+"buckets: {sessions: {}}\n"), 0o600))
+	for _, args := range [][]string{{"doctor", "--dir", dir}, apply} {
+		for i := range 3 {
+			servers.Stop(i)
+		}
+		for i := range 3 {
+			servers.Start(i)
+		}
+		natstest.Until(t, "routes", func() bool {
+			return !slices.ContainsFunc(servers.Embedded, func(s *natstest.Server) bool { return s.NumRemotes() < 2 })
+		})
+		command(t, 0, append(args, "--server", servers.URL())...)
 	}
 }

@@ -2,6 +2,8 @@ package target
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -52,20 +54,20 @@ func (s *Stores) madeUnmarked(id string, actual resources.Config) bool {
 
 // readConsumers checks the consumers of the streams that the policy's users can or could read. The consumers in planned, by account and
 // name, are checked as they will be after the run.
-func (s *Stores) readConsumers(planned map[[2]string]*provision.Durable) {
+func (s *Stores) readConsumers(ctx context.Context, planned map[[2]string]*provision.Durable) {
 	s.Plan.Items = slices.DeleteFunc(s.Plan.Items, func(i apply.Item) bool { return i.Effect == apply.Unmet && i.Kind == apply.KindConsumer })
-	s.consumers, s.blind = nil, false
+	s.consumers, s.blind = nil, nil
 	for _, a := range s.steps.Actions {
 		read := func(v *version) bool { return v.shape != nil && s.shape.MayHaveRead(v.shape, a.Name) }
 		if a.Store == nil || a.Store.Actual == nil || s.shape.Declares(a.Name) == nil && !slices.ContainsFunc(s.history.Versions, read) {
 			continue
 		}
-		found, err := s.session.ConsumerInfos(s.req.Context, a.Account, a.Name)
+		found, err := s.session.ConsumerInfos(ctx, a.Account, a.Name)
 		if err != nil { // a busy or broken consumer must not block the removal of grants
-			s.blind = true
+			s.blind = err
 			s.Plan.Warn(apply.Unmet, apply.KindConsumer, a.Name, "its consumers cannot be checked: "+err.Error())
 		}
-		holdsOthers := sync.OnceValue(func() bool { return s.session.HoldsOthers(s.req.Context, a.Account, a.Store.Next()) })
+		holdsOthers := sync.OnceValue(func() bool { return s.session.HoldsOthers(ctx, a.Account, a.Store.Next()) })
 		for _, info := range found {
 			c := &consumer{info: info, store: a.Store, stream: a.Name, name: info.Name,
 				Existing: resources.Existing{Account: a.Account, First: s.isFirst(a.Account), Stream: a.Store.Next(), Config: info.Config}}
@@ -76,6 +78,15 @@ func (s *Stores) readConsumers(planned map[[2]string]*provision.Durable) {
 			s.consumers = append(s.consumers, c)
 		}
 	}
+}
+
+// awaitConsumers repeats readConsumers while some consumer may be electing its leader.
+func (s *Stores) awaitConsumers(ctx context.Context, planned map[[2]string]*provision.Durable) {
+	limit := retry.Limit(ctx, s.req.Timeout)
+	_ = retry.For(ctx, limit, time.Second, func() (again bool, err error) { // the plan has the error
+		s.readConsumers(ctx, planned)
+		return errors.Is(s.blind, provision.ErrConsumerAway), s.blind
+	})
 }
 
 // judge finds out whether a consumer violates the policy, and whether apply may delete it.
@@ -245,7 +256,7 @@ func (s *Stores) deleteExcess() error {
 func (s *Stores) confirmDeleted(asked []*consumer) error {
 	var deleted []apply.Item
 	defer func() { s.Plan.Add(deleted...) }()
-	return retry.For(s.req.Context, s.req.Timeout, time.Second, func() (again bool, err error) {
+	return retry.For(s.req.Context, retry.Limit(s.req.Context, s.req.Timeout), time.Second, func() (again bool, err error) {
 		created := map[*provision.Store]map[string]string{} // when each consumer of a stream was created, by name
 		for ; len(asked) > 0; asked = asked[1:] {
 			c := asked[0]

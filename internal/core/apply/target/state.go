@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -179,8 +180,10 @@ func Lock(req Request, home string) (unlock func(), err error) {
 	if err := os.MkdirAll(home, 0o700); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(req.Context, req.Timeout)
+	limit := retry.Limit(req.Context, req.Timeout)
+	ctx, cancel := context.WithTimeout(req.Context, limit)
 	defer cancel()
+	defer retry.Announce(ctx, "another apply", limit)()
 	unlock, err = files.Lock(ctx, path)
 	if errors.Is(err, context.DeadlineExceeded) {
 		return nil, exit.Failed(fmt.Errorf("another apply holds %s", show.Path(path)), "wait for it to finish, then run it again")

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
@@ -80,7 +81,7 @@ type Stores struct {
 	session   *provision.Session
 	steps     *provision.Plan
 	consumers []*consumer
-	blind     bool // the consumers of some stream could not be read
+	blind     error // why the consumers of some stream could not be read
 }
 
 // NewStores reads the history of a policy. old is the policy as last applied, or nil.
@@ -114,14 +115,22 @@ func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 	}
 	space.Adopt, space.MadeUnmarked, space.Requests = s.req.Adopt, s.madeUnmarked, provision.ConsumerRequests(s.req.DeleteConsumers)
 	s.session = space.Open()
-	if s.steps, err = s.session.Plan(s.req.Context, fresh); err != nil {
+	ctx := s.req.Context
+	if s.Plan.Urgent() { // the removal of grants does not wait for an election
+		ctx = retry.WithPatience(ctx, retry.Patience{})
+	}
+	if s.steps, err = s.session.Plan(ctx, fresh); err != nil {
 		return err
 	}
 	planned := map[[2]string]*provision.Durable{}
 	for _, a := range s.steps.Actions {
 		planned[[2]string{a.Account, a.Name}] = a.Durable
 	}
-	s.readConsumers(planned)
+	if s.Plan.Pending() { // Conclude looks again
+		s.readConsumers(ctx, planned)
+	} else {
+		s.awaitConsumers(ctx, planned)
+	}
 	s.checkWorkQueues()
 	s.checkLimits()
 	s.report(s.req.DeleteConsumers)
@@ -221,12 +230,13 @@ func (s *Stores) settleConsumers() (err error) {
 		return nil
 	}
 	if s.Plan.Applied {
-		if s.readConsumers(nil); s.req.DeleteConsumers {
+		s.awaitConsumers(s.req.Context, nil)
+		if s.req.DeleteConsumers {
 			err = s.deleteExcess()
 		}
 		s.report(false)
 	}
-	if err := cmp.Or(err, s.req.Context.Err()); err != nil || s.blind || s.req.Offline {
+	if err := cmp.Or(err, s.req.Context.Err()); err != nil || s.blind != nil || s.req.Offline {
 		return err
 	}
 	return s.remember()
