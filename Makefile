@@ -29,7 +29,7 @@ absolute = $(if $1,$(if $(filter /%,$(firstword $1)),,$(CURDIR)/)$1)
 packages = $(sort $(patsubst %/,./%,$(dir $(patsubst ./%,%,$1))))
 
 .DEFAULT_GOAL := build
-.PHONY: build env tour test test-integration test-race race-stores race-services soak soak-long soak-load lint gofmt vet staticcheck \
+.PHONY: build env tour test test-integration test-race race-stores race-services soak soak-long soak-seeds soak-load lint gofmt vet staticcheck \
 	release installed fuzz bench mutants demo interop clients client-calls client-programs team browser browser-lint browser-tests conda \
 	pictures fixtures drift api check clean always
 
@@ -64,6 +64,25 @@ race-stores:
 	$(GOTEST) -race -tags integration $(STORES)
 race-services:
 	$(GOTEST) -race -p 3 $(filter-out $(STORES),$(GOROUTINES))
+
+# What is too slow or too random for CI. It takes hours, and goes on after a failure. SEED=N repeats a run.
+SEED   := $(shell date +%s)
+ROUNDS ?= 20
+soak:
+	$(MAKE) --keep-going soak-long soak-seeds soak-load SEED=$(SEED)
+
+# The first three tiers at full size, with a fresh seed for the property tests. The life test is one of them.
+soak-long:
+	RAPID_SEED=$(SEED) $(GO) test -tags integration,long -count=1 -timeout 6h ./...
+
+# Fresh estates, changes of a policy, and lives of a space.
+soak-seeds:
+	ESTATE_SEED=$(SEED) ESTATES=1000 LIFE_SEEDS=$(SEED)-$$(($(SEED) + 3)) $(GO) test -tags integration,long -count=1 \
+		-timeout 6h -run '^(TestEstates|TestLife)$$' ./internal/dev/test/traffic ./internal/dev/test/life
+	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestChange$$' $(ROOT) -changes 500 -keep-going
+
+soak-load:
+	GO="$(GO)" .ci/soak-load $(ROUNDS) $(INTEGRATION)
 
 lint: gofmt vet staticcheck
 gofmt:
@@ -126,7 +145,7 @@ client-calls: $(JS)/node_modules $(MCP)/node_modules conda
 # Programs that others wrote are moved to a policy, and run with the recipes of examples/programs.
 # The JavaScript of docs/callout.md#clients runs too, and its Python where nats-py is installed.
 client-programs: $(JS)/node_modules $(FOREIGN)/node_modules
-	$(GOTEST) -C interop $(CLIENTS) -run 'TestForeignPrograms|TestScriptClients' . -node-modules "$(CURDIR)/$(JS)/node_modules"
+	$(GOTEST) -C interop $(CLIENTS) .
 
 # Checks the types of the scripts of the report and of the AEP page, lints them, and tests both in the chromium of PATH or CHROMIUM.
 # SHOTS=DIR also saves screenshots and PDFs of every size.

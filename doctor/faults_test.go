@@ -205,7 +205,7 @@ func TestFaultTable(t *testing.T) {
 	b.WriteString("# Faults, and what the doctor says\n\n<!-- Generated: go test -tags integration ./doctor -run TestFaultTable -update -->\n\n" +
 		"Each fault is injected into a broker on which every check passes. It must then be the only failure, on the server that has it.\n" +
 		"The column \"could not run\" lists the skipped checks, each of which points to the failure that explains it.\n" +
-		"`make doctor-faults` injects all of them.\n")
+		"`make soak` injects all of them.\n")
 	n := 0
 	for _, st := range stages() {
 		fmt.Fprintf(&b, "\n## %s\n\n%s%s.\n\n| fault | injected by | fails | could not run | exit |\n|---|---|---|---|---|\n",

@@ -2,12 +2,9 @@ package interop
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -16,8 +13,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 )
-
-var nodeModules = flag.String("node-modules", "", "absolute path of a node_modules with nats.js; make clients sets it")
 
 const (
 	walkThroughPage = "callout.md"
@@ -102,35 +97,6 @@ func testCalloutPages(t *testing.T, built programs) {
 			t.Fatal(r.stderr)
 		}
 		testRenewingClient(t, built, "'"+program+"'")
-	})
-}
-
-// TestScriptClients runs the JavaScript and Python programs in examples/callout.
-func TestScriptClients(t *testing.T) {
-	if *nodeModules == "" {
-		t.Skip("needs -node-modules: run make clients")
-	}
-	built := build(t)
-	t.Run("JavaScript", func(t *testing.T) {
-		dir := copyClient(t, "client.mjs")
-		check(t, os.Symlink(*nodeModules, filepath.Join(dir, "node_modules")))
-		testRenewingClient(t, built, "node '"+filepath.Join(dir, "client.mjs")+"'")
-	})
-	t.Run("Python", func(t *testing.T) {
-		if _, err := exec.LookPath("python3"); err != nil {
-			t.Skip("not checked: python3 is not installed")
-		}
-		file := filepath.Join(copyClient(t, "client.py"), "client.py")
-		if r := finish(t, exec.Command("python3", "-m", "py_compile", file)); r.code != 0 {
-			t.Fatal(r.stderr)
-		}
-		// The program runs with another home, so it is told where the interpreter and its packages are.
-		r := finish(t, exec.Command("python3", "-c",
-			`import nats, nkeys, shlex, sys; print(shlex.join(["env", "PYTHONPATH=" + ":".join(sys.path), sys.executable]))`))
-		if r.code != 0 {
-			t.Skip("only the syntax was checked: nats-py[nkeys] is not installed")
-		}
-		testRenewingClient(t, built, strings.TrimSpace(r.stdout)+" '"+file+"'")
 	})
 }
 

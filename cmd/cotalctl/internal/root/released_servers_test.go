@@ -20,7 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-// scriptCommand returns the script's own cotalctl, which is that of COTALCTL_DIR if it is set, with the script's folder and environment.
+// scriptCommand returns the script's own cotalctl, which is that of RELEASE_BIN if it is set, with the script's folder and environment.
 func scriptCommand(ts *testscript.TestScript, args ...string) *exec.Cmd {
 	cmd := exec.Command(filepath.Join(filepath.SplitList(ts.Getenv("PATH"))[0], "cotalctl"), args...)
 	cmd.Dir = ts.MkAbs(".")

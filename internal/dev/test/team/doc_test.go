@@ -2,7 +2,7 @@
 // Kubernetes API server, against stock nats-servers. rig_test.go has the clones, and parts_test.go the other programs.
 //
 // All of it runs on loopback, in a network namespace of its own. It needs Linux, git, and in PATH weed, etcd, kube-apiserver, kubectl, helm
-// and actionlint, which .ci/run installs from conda-forge:
+// and actionlint, which make installs from conda-forge:
 //
 //	make team
 //	make team TEAM=long    # 100 races on each store
