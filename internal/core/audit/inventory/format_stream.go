@@ -18,13 +18,17 @@ import (
 // Stream is the configuration of a stream, as "nats stream info --json" prints it or "nats stream add --config" reads it.
 type Stream struct {
 	Origin
-	Config   *server.StreamConfig
+	Config   *StreamConfig
 	Settings map[string]any // as written, those of a later server included
 	// Accounts are those that may have the stream. The file does not say, so it is the account that its folder is named after,
 	// else every account that may have JetStream.
 	Accounts  []*Account
 	Consumers []Consumer
 }
+
+// StreamConfig is the server's type without its methods. Those lead to the server's generic code, which Go would compile again in every
+// package that uses an estate.
+type StreamConfig server.StreamConfig
 
 // Consumer is a durable consumer that a NACK resource declares.
 type Consumer struct {
@@ -74,7 +78,7 @@ func readStream(r *reader, f *file) error {
 
 // addStream adds the stream that a JSON text configures.
 func (r *reader) addStream(at problem.Pos, text []byte) (*Stream, error) {
-	s := &Stream{Origin: Origin{At: at}, Config: &server.StreamConfig{}}
+	s := &Stream{Origin: Origin{At: at}, Config: &StreamConfig{}}
 	if err := errors.Join(json.Unmarshal(text, s.Config), json.Unmarshal(text, &s.Settings)); err != nil {
 		if s.Settings["retention"] == nil { // another program's file
 			return nil, errForeign

@@ -17,7 +17,7 @@ import (
 // Stream is a stream, bucket or object store in one account.
 type Stream struct {
 	Place
-	Config *server.StreamConfig
+	Config *inventory.StreamConfig
 	// Unsure is set if the stream may hold subjects that no file names: it is not managed, or it copies a stream that is in no file.
 	Unsure    bool
 	Consumers []inventory.Consumer
@@ -40,7 +40,7 @@ func StoresOf(stores *deputy.Stores, homes func(*deputy.Store) []string) (stream
 		names[s.ID] = s.Stream
 	}
 	for _, s := range stores.All {
-		c := &server.StreamConfig{Name: s.Stream, Subjects: deputy.Union(nil, s.Captures...), NoAck: s.On("no_ack"),
+		c := &inventory.StreamConfig{Name: s.Stream, Subjects: deputy.Union(nil, s.Captures...), NoAck: s.On("no_ack"),
 			AllowRollup: s.On("allow_rollup_hdrs"), AllowMsgSchedules: s.On("allow_msg_schedules")}
 		for _, id := range append([]string{s.Mirror}, s.Sources...) {
 			if id != "" {

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -18,7 +19,7 @@ import (
 func TestSourceRenames(t *testing.T) {
 	type transforms = []server.SubjectTransformConfig
 	published := []string{"in.a.1", "in.b.2", "in.c.3"} // every case copies the last one
-	origin := &server.StreamConfig{Name: "ORIGIN", Subjects: []string{"in.>"}, Storage: server.MemoryStorage}
+	origin := &inventory.StreamConfig{Name: "ORIGIN", Subjects: []string{"in.>"}, Storage: server.MemoryStorage}
 	s := natstest.Start(t)
 	nc := s.Connect(t, s.User(t, jwt.Permissions{}))
 	createStream(t, nc, origin)
@@ -39,7 +40,7 @@ func TestSourceRenames(t *testing.T) {
 			[]subject.Pattern{"in.a.*", "out.*"}},
 	} {
 		tt.source.Name = origin.Name
-		for _, copied := range []*server.StreamConfig{
+		for _, copied := range []*inventory.StreamConfig{
 			{Name: "source-" + tt.name, Sources: []*server.StreamSource{&tt.source}, Storage: server.MemoryStorage},
 			{Name: "mirror-" + tt.name, Mirror: &tt.source, Storage: server.MemoryStorage},
 		} {
@@ -59,7 +60,7 @@ func TestSourceRenames(t *testing.T) {
 	}
 }
 
-func createStream(t *testing.T, nc *nats.Conn, config *server.StreamConfig) {
+func createStream(t *testing.T, nc *nats.Conn, config *inventory.StreamConfig) {
 	t.Helper()
 	request := natstest.Must(json.Marshal(config))(t)
 	reply := natstest.Must(nc.Request("$JS.API.STREAM.CREATE."+config.Name, request, time.Minute))(t)
