@@ -80,7 +80,7 @@ func TestUnsettledCluster(t *testing.T) {
 	}
 }
 
-// Servers without a leader drop requests for 10 s, and then refuse them. docs/cluster.md says that an election can take 20 s.
+// Servers without a leader drop requests for 10 s, and then refuse them. The manual says that an election can take 20 s.
 func TestDefaultPatienceCoversAnElection(t *testing.T) {
 	t.Parallel()
 	dir, url, _ := unsettledSpace(t)
