@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -19,15 +18,7 @@ import (
 // Cluster is a set of servers on loopback that trust one space directory's operator. It is for demonstrations: they all stop with the process.
 type Cluster struct {
 	nodes  []*server.Server
-	places []place
-	dir    *keydir.Dir
 	silent net.Listener // the first server's route, which never answers
-}
-
-// place has the name, store and ports that a server keeps across restarts.
-type place struct {
-	options   keydir.ServerOptions
-	routePort int
 }
 
 // StartCluster runs n servers with their stores below a folder, and returns once JetStream has a leader that knows them all.
@@ -37,12 +28,10 @@ func StartCluster(ctx context.Context, dir *keydir.Dir, stores string, n int) (*
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{dir: dir, silent: silent}
+	c := &Cluster{silent: silent}
 	for i := range n {
 		name := fmt.Sprintf("n%d", i+1)
-		c.nodes = append(c.nodes, nil)
-		c.places = append(c.places, place{keydir.ServerOptions{Port: -1, ServerName: name, Store: filepath.Join(stores, name)}, -1})
-		if err := c.Start(ctx, i); err != nil {
+		if err := c.add(ctx, dir, keydir.ServerOptions{Port: -1, ServerName: name, Store: filepath.Join(stores, name)}); err != nil {
 			c.Shutdown()
 			return nil, fmt.Errorf("server %s: %w", name, err)
 		}
@@ -56,57 +45,40 @@ func StartCluster(ctx context.Context, dir *keydir.Dir, stores string, n int) (*
 	return c, nil
 }
 
-// Start runs server i again after Stop, on its store and ports.
-func (c *Cluster) Start(ctx context.Context, i int) error {
-	at := &c.places[i]
-	text, err := c.dir.ServerConfig(at.options)
+// add starts a server with routes to those that run.
+func (c *Cluster) add(ctx context.Context, dir *keydir.Dir, o keydir.ServerOptions) error {
+	text, err := dir.ServerConfig(o)
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(at.options.Store, 0o700); err != nil {
+	if err := os.MkdirAll(o.Store, 0o700); err != nil {
 		return err
 	}
 	opts := &server.Options{}
 	if err := opts.ProcessConfigString(string(text)); err != nil {
 		return err
 	}
-	opts.NoSigs, opts.PidFile, opts.PortsFileDir, opts.Routes = true, "", "", c.routes(i)
-	opts.Cluster = server.ClusterOpts{Name: "embedded", Host: keydir.DefaultHost, Port: at.routePort}
+	opts.NoSigs, opts.PidFile, opts.PortsFileDir, opts.Routes = true, "", "", c.routes()
+	opts.Cluster = server.ClusterOpts{Name: "embedded", Host: keydir.DefaultHost, Port: -1}
 	node, err := server.NewServer(opts)
 	if err != nil {
 		opts.AccountResolver.Close()
 		return err
 	}
-	c.nodes[i] = node
+	c.nodes = append(c.nodes, node)
 	log := &serverLog{failed: make(chan error, 1)}
 	node.SetLogger(log, false, false)
-	if err := (&Server{srv: node}).ready(ctx, log.failed); err != nil {
-		return err
-	}
-	at.options.Port, at.routePort = node.Addr().(*net.TCPAddr).Port, node.ClusterAddr().Port
-	return nil
+	return (&Server{srv: node}).ready(ctx, log.failed)
 }
 
-func (c *Cluster) routes(i int) (routes []*url.URL) {
-	for other, at := range c.places {
-		if other != i {
-			routes = append(routes, &url.URL{Scheme: "nats-route", Host: net.JoinHostPort(keydir.DefaultHost, strconv.Itoa(at.routePort))})
-		}
+func (c *Cluster) routes() (routes []*url.URL) {
+	for _, node := range c.nodes {
+		routes = append(routes, &url.URL{Scheme: "nats-route", Host: node.ClusterAddr().String()})
 	}
 	if routes == nil {
 		return []*url.URL{{Scheme: "nats-route", Host: c.silent.Addr().String()}}
 	}
 	return routes
-}
-
-// Stop stops server i, if it runs, and waits for it.
-func (c *Cluster) Stop(i int) {
-	if node := c.nodes[i]; node != nil {
-		node.Shutdown()
-		node.WaitForShutdown()
-		node.AccountResolver().Close()
-		c.nodes[i] = nil
-	}
 }
 
 func (c *Cluster) leadsAll(node *server.Server) bool {
@@ -149,8 +121,11 @@ func (c *Cluster) Interested(account, subject string) bool {
 
 // Shutdown stops the servers and waits for them.
 func (c *Cluster) Shutdown() {
-	for i := range c.nodes {
-		c.Stop(i)
+	for _, node := range c.nodes {
+		node.Shutdown()
+		node.WaitForShutdown()
+		node.AccountResolver().Close()
 	}
+	c.nodes = nil
 	c.silent.Close()
 }
