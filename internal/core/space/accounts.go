@@ -238,7 +238,7 @@ type accountEdit struct {
 	added     []string                // accounts that a policy adds to its space
 	dropped   []string                // scoped signing keys to remove
 	keep      bool                    // change no grant, limit or export: the contract's file may not be what was last provisioned
-	scoped    string                  // if set, the other scoped keys keep their templates
+	scoped    string                  // with keep: the one scoped key whose template is compiled
 	reclaim   bool                    // see keydir.AccountSpec
 	adopt     bool                    // see keydir.AccountSpec
 	stale     bool                    // the directory is stale, so only add the revocations to the servers' JWTs
@@ -260,6 +260,8 @@ func (u *accountUpdate) accountSpec(name string) keydir.AccountSpec {
 					*jwtplan.LimitIn(claims, key) = limit.Value
 				}
 				u.shareErr = errors.Join(u.shareErr, u.share(name, claims), u.scopes(name, claims))
+			case u.edit.scoped != "":
+				u.shareErr = errors.Join(u.shareErr, u.scopes(name, claims))
 			case len(u.edit.rotations) > 0:
 				u.shareErr = errors.Join(u.shareErr, u.renewImports(name, claims))
 			}

@@ -71,7 +71,7 @@ func (s *Space) provisionScoped(next keydir.ScopedKey) (*Change, error) {
 			old.Profile, old.Account),
 			"name another key, or remove this one: cotalctl deprovision scoped "+next.Name)
 	}
-	u := &accountUpdate{Space: s, edit: accountEdit{scoped: next.Name}}
+	u := &accountUpdate{Space: s, edit: accountEdit{scoped: next.Name, keep: true}}
 	keep := func() error { return nil }
 	made := provision.None
 	if usable, err := s.usable(old); err != nil {

@@ -21,11 +21,16 @@ func (s *Space) checkAccountsDeclared() error {
 	for _, name := range s.topology.Accounts[1:] {
 		declared[name] = true
 	}
+	unmade := slices.DeleteFunc(slices.Clone(s.topology.Accounts[1:]), func(name string) bool { return slices.Contains(stored, name) })
 	missed := slices.DeleteFunc(stored, func(id string) bool { return declared[id] })
-	if len(missed) == 0 {
+	switch {
+	case len(missed) > 0:
+		err = fmt.Errorf("space %s has the account %s, which contract %s lacks", s.name, slices.Min(missed), s.contract.Name)
+	case len(unmade) > 0 && s.req.Unread: // other commands say themselves that it must be provisioned
+		err = fmt.Errorf("contract %s has the account %s, which space %s lacks", s.contract.Name, unmade[0], s.name)
+	default:
 		return nil
 	}
-	err = fmt.Errorf("space %s has the account %s, which contract %s lacks", s.name, slices.Min(missed), s.contract.Name)
 	if s.req.Unread {
 		return s.useWithoutContract(err)
 	}
