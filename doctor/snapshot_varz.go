@@ -20,7 +20,8 @@ type Varz struct {
 	MaxConnectLine int             `json:"max_connect_line,omitempty"` // 0 before nats-server 2.15.4; max_control_line then limits CONNECT
 	MaxPayload     int             `json:"max_payload"`
 	AuthTimeout    time.Duration   `json:"auth_timeout_ns"`
-	Now            time.Time       `json:"now"` // the server's clock
+	Now            time.Time       `json:"now"`            // the server's clock
+	Start          time.Time       `json:"start,omitzero"` // when the server started, by that clock
 	Digest         string          `json:"config_digest"`
 	SystemAccount  string          `json:"system_account"`
 	Operators      []string        `json:"operators"` // public keys of the trusted operators, sorted
@@ -111,6 +112,7 @@ type varzData struct {
 	MaxPayload     int             `json:"max_payload"`
 	AuthTimeout    float64         `json:"auth_timeout"`
 	Now            time.Time       `json:"now"`
+	Start          time.Time       `json:"start"`
 	Digest         string          `json:"config_digest"`
 	SystemAccount  string          `json:"system_account"`
 	FeatureFlags   map[string]bool `json:"feature_flags"`
@@ -205,7 +207,7 @@ func (v *Varz) decode(s Server, data []byte) string {
 	*v = Varz{
 		Host: d.Host, Port: d.Port, ConnectURLs: sortedSet(d.ConnectURLs),
 		MaxControlLine: d.MaxControlLine, MaxConnectLine: d.MaxConnectLine, MaxPayload: d.MaxPayload, AuthTimeout: time.Duration(d.AuthTimeout * float64(time.Second)),
-		Now: d.Now.UTC(), Digest: d.Digest, SystemAccount: d.SystemAccount, FeatureFlags: d.FeatureFlags,
+		Now: d.Now.UTC(), Start: d.Start.UTC(), Digest: d.Digest, SystemAccount: d.SystemAccount, FeatureFlags: d.FeatureFlags,
 		ClusterPort: d.Cluster.Port, RouteURLs: sortedSet(d.Cluster.URLs),
 		Gateway: d.Gateway.Name, GatewayURLs: append([]Remote{}, d.Gateway.Gateways...),
 		LeafPort: d.Leaf.Port, MQTTPort: d.MQTT.Port, Between: d.between(), TLS: d.certificates(), JetStream: d.JetStream.read(s.Name),

@@ -26,6 +26,9 @@ func TryLock(path string) (unlock func(), err error) {
 
 // Lock is like [TryLock], but waits for another process to release the lock. If ctx ends first, the error is both ErrLocked and ctx's error.
 func Lock(ctx context.Context, path string) (unlock func(), err error) {
+	if end, limited := ctx.Deadline(); limited {
+		defer retry.Announce(ctx, "another command to release its lock", time.Until(end).Round(time.Second))()
+	}
 	for pause := retry.NewBackoff(5*time.Millisecond, 100*time.Millisecond); ctx.Err() == nil; {
 		if unlock, err := TryLock(path); !errors.Is(err, ErrLocked) {
 			return unlock, err

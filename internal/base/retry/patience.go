@@ -2,6 +2,7 @@ package retry
 
 import (
 	"context"
+	"sync"
 	"time"
 )
 
@@ -39,9 +40,9 @@ func Announce(ctx context.Context, what string, limit time.Duration) (done func(
 		defer close(told)
 		p.Tell(what, limit)
 	})
-	return func() {
+	return sync.OnceFunc(func() {
 		if !timer.Stop() {
 			<-told
 		}
-	}
+	})
 }

@@ -12,11 +12,11 @@ import (
 // electionWait covers an election of JetStream, which can take 20 s after a cluster's start.
 const electionWait = 30 * time.Second
 
-// SetPatience lets the command outlast an election, unless the user gave --timeout, and makes it say what it waits for.
-func (a *App) SetPatience() {
+// SetPatience lets the command outlast an election, unless the user gave --timeout. tell gets a sentence about each long wait.
+func (a *App) SetPatience(tell func(string)) {
 	notes := rate.Sometimes{Interval: 10 * time.Second} // many steps may wait at once
 	p := retry.Patience{Tell: func(what string, limit time.Duration) {
-		notes.Do(func() { fmt.Fprintf(Escaped{a.Stderr}, "cotalctl: note: waiting up to %v for %s\n", limit, what) })
+		notes.Do(func() { tell(fmt.Sprintf("waiting up to %v for %s", limit, what)) })
 	}}
 	if !a.Given["timeout"] {
 		p.Least = electionWait

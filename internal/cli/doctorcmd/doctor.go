@@ -57,7 +57,8 @@ type DoctorCmd struct {
 
 func (DoctorCmd) Help() string {
 	return app.ExamplesInSpace("cotalctl doctor") + "\n\n" +
-		"For a cluster, give --server, --creds .cotal/creds/doctor.creds, and the number of servers with --servers. Exit 0 all passed, 3 a " +
+		"For a cluster, give --server, --creds .cotal/creds/doctor.creds, and the number of servers with --servers. " +
+		"Without --timeout, it waits up to 30s for a cluster that is settling. Exit 0 all passed, 3 a " +
 		"check failed, 1 a check could not run."
 }
 
@@ -173,12 +174,7 @@ func (g *doctorRounds) round(ctx context.Context) (*doctor.Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	var snapshot *doctor.Snapshot
-	err = space.AfterElection(ctx, g.cmd.Timeout.Duration(), func() (electing bool, err error) {
-		snapshot, err = doctor.Gather(ctx, g.nc, look)
-		g.progress.End()
-		return err == nil && !g.cmd.Watch && space.Electing(snapshot), err
-	})
+	snapshot, err := g.gather(ctx, look)
 	if err != nil {
 		return nil, connect.Explained("gather", err)
 	}
@@ -188,6 +184,25 @@ func (g *doctorRounds) round(ctx context.Context) (*doctor.Report, error) {
 		err = errors.Join(g.cmd.writeSnapshot(g.app, snapshot), err)
 	}
 	return report, err
+}
+
+// gather collects the facts once the cluster has settled. The active probes write, so they run only then.
+func (g *doctorRounds) gather(ctx context.Context, o doctor.Options) (snapshot *doctor.Snapshot, err error) {
+	defer g.progress.End()
+	if g.cmd.Watch {
+		return doctor.Gather(ctx, g.nc, o)
+	}
+	passive := o
+	passive.Active = nil
+	err = space.AwaitSettled(ctx, g.cmd.Timeout.Duration(), func() (settling bool, err error) {
+		snapshot, err = doctor.Gather(ctx, g.nc, passive)
+		g.progress.End()
+		return err == nil && space.Settling(snapshot, o.Servers), err
+	})
+	if err != nil || o.Active == nil || snapshot.Interrupted != "" {
+		return snapshot, err
+	}
+	return doctor.Gather(ctx, g.nc, o)
 }
 
 // options returns the options for gathering over the current connection.

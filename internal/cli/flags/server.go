@@ -68,7 +68,7 @@ func ReadCAs(file, flag string) (*x509.CertPool, error) {
 type ServerFlags struct {
 	Server  string   `group:"Connection:" help:"Server URLs. Default: the broker that runs on the directory, else an embedded one${or_servers=}." placeholder:"URL[,URL…]"`
 	Offline bool     `group:"Connection:" help:"Change only the files. A later run with --server updates the servers."`
-	Timeout WaitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
+	Timeout WaitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server. Default: ${default}, or 30s for an election or a lock." placeholder:"DURATION"`
 	TLSFlags
 
 	// Package statecmd carries these two out, before the command runs.

@@ -34,6 +34,7 @@ func Run(a *app.App, metrics string, serve func(*app.App, *Process) error) error
 	p.Log = slog.New(slog.NewJSONHandler(p.Buffer, nil))
 	p.Probes = &daemon.ProbeListener{Address: metrics, Log: p.Log}
 	slog.SetDefault(p.Log)
+	a.SetPatience(func(note string) { p.Log.Warn(note) })
 	err := serve(a, p)
 	p.Probes.Close()
 	signal.Stop(p.hangups)

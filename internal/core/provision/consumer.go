@@ -192,7 +192,7 @@ func (s *Session) ConsumerInfos(ctx context.Context, account, stream string) ([]
 		return nil, err
 	}
 	// A cluster sorts its pages by the name that the client gave. Consumers without one come in a new order each time, so one pass over the
-	// pages can miss a third of them.
+	// pages can miss a third of them. The API has no list of one moment: a deletion between two pages can hide another consumer.
 	const mostPasses = 40
 	found := map[string]ConsumerInfo{}
 	for offset, passes := 0, 0; passes < mostPasses; {

@@ -82,7 +82,7 @@ func (d *dialer) askDoctor(r FitRequest) (*Fitness, error) {
 	if err := connect.CheckVersion(nc.ConnectedServerVersion(), d.contract.Broker.Floor); err != nil {
 		return nil, err
 	}
-	if f.judge, err = consult(d.env, nc, cmp.Or(r.Wait, doctor.DefaultTimeout), doctor.Expect{Servers: r.Servers, Clusters: r.Cluster}); err != nil {
+	if f.judge, err = consult(d.env, nc, r.Wait, doctor.Expect{Servers: r.Servers, Clusters: r.Cluster}, false); err != nil {
 		return nil, err
 	}
 	report := f.judge(f.floors)
@@ -112,7 +112,7 @@ func (r *Resident) Fit(ctx context.Context, req FitRequest) (unfit, unsure error
 		return nil, err
 	}
 	defer nc.Close()
-	judge, err := consult(r.within(ctx), nc, cmp.Or(req.Wait, doctor.DefaultTimeout), doctor.Expect{Servers: req.Servers, Clusters: req.Cluster})
+	judge, err := consult(r.within(ctx), nc, req.Wait, doctor.Expect{Servers: req.Servers, Clusters: req.Cluster}, false)
 	if err != nil {
 		return nil, err
 	}
@@ -163,18 +163,19 @@ func (s *Space) begin(plan *provision.Plan) error {
 	return err
 }
 
-// consult queries the servers, and returns a function that checks their answers against given minimum requirements. It waits for an
-// election only if the servers cannot be counted before its end.
-func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect) (func(doctor.Floors) *doctor.Report, error) {
+// consult queries the servers, and returns a function that checks their answers against given minimum requirements. Unless urgent is set,
+// it waits while the servers cannot be counted because the cluster is settling.
+func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect, urgent bool) (func(doctor.Floors) *doctor.Report, error) {
+	wait = cmp.Or(wait, doctor.DefaultTimeout)
 	var snapshot *doctor.Snapshot
-	err := AfterElection(env.Context, wait, func() (electing bool, err error) {
+	err := AwaitSettled(env.Context, wait, func() (settling bool, err error) {
 		ctx, cancel := context.WithTimeout(env.Context, 2*wait)
 		defer cancel()
 		snapshot, err = gather(ctx, nc, doctor.Options{Timeout: wait, Now: env.Now, Servers: expect.Servers, Clusters: expect.Clusters})
-		if err != nil {
+		if err != nil || urgent {
 			return false, err
 		}
-		return Electing(snapshot) && !doctor.Judge(snapshot, doctor.Floors{}, expect).Complete, nil
+		return Settling(snapshot, expect.Servers) && !doctor.Judge(snapshot, doctor.Floors{}, expect).Complete, nil
 	})
 	if err != nil {
 		return nil, connect.Explained("gather", err)

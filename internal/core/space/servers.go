@@ -212,20 +212,15 @@ func (s *Space) findServers(stated int) error {
 	if s.broker != nil {
 		return nil
 	}
-	var report *doctor.Report
-	err := s.asDoctor(func(nc *nats.Conn) error {
-		return AfterElection(s.env.Context, s.dialer.timeout, func() (electing bool, err error) {
-			snapshot, err := gather(s.env.Context, nc, doctor.Options{Timeout: s.dialer.timeout, Now: s.env.Now, Servers: stated})
-			if err != nil {
-				return false, connect.Explained("gather", err)
-			}
-			report = doctor.Judge(snapshot, doctor.Floors{}, doctor.Expect{Servers: stated})
-			return !report.Complete && Electing(snapshot) && !s.req.Unread, nil // a revocation does not wait
-		})
+	var judge func(doctor.Floors) *doctor.Report
+	err := s.asDoctor(func(nc *nats.Conn) (err error) {
+		judge, err = consult(s.env, nc, s.dialer.timeout, doctor.Expect{Servers: stated}, s.req.Urgent)
+		return err
 	})
 	if err != nil {
 		return err
 	}
+	report := judge(doctor.Floors{})
 	if err := clocksAgree(report); err != nil {
 		return err
 	}

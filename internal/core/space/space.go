@@ -44,6 +44,7 @@ type Request struct {
 	Fit      *FitRequest       // if set, the doctor runs first
 	CutFrom  string            // the old contract in a cutover
 	Unread   bool              // continue even if the contract fails to load
+	Urgent   bool              // act on the servers that answer now, even if the cluster is settling
 	Away     bool              // continue even if the space is away
 
 	// AskPlane may refuse to provision or remove a principal, in a space that has a plane.
@@ -270,13 +271,7 @@ func (s *Space) lock() (err error) {
 
 // lockContext limits the wait for the lock. The command that has it may be waiting for an election.
 func (s *Space) lockContext() (context.Context, context.CancelFunc) {
-	limit := retry.Limit(s.env.Context, s.req.Timeout)
-	ctx, cancel := context.WithTimeout(s.env.Context, limit)
-	done := retry.Announce(ctx, "another command that is editing the directory", limit)
-	return ctx, func() {
-		cancel()
-		done()
-	}
+	return context.WithTimeout(s.env.Context, retry.Limit(s.env.Context, s.req.Timeout))
 }
 
 // start finds the broker: the named server, the one that runs on the directory, else an embedded one.

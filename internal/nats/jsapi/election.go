@@ -23,7 +23,7 @@ var (
 
 // How long an unanswered request waits before it is sent again. A write takes longer, because it may have to form a Raft group.
 const (
-	ResendRead  = time.Second
+	resendRead  = time.Second
 	ResendWrite = 3 * time.Second
 )
 
@@ -32,7 +32,7 @@ func resendAfter(nc *nats.Conn, subject string) time.Duration {
 	is := func(api string) bool { return strings.HasPrefix(subject, "$JS.API."+api) }
 	switch {
 	case slices.ContainsFunc(reads, is):
-		return ResendRead
+		return resendRead
 	case slices.ContainsFunc(idempotent, is) && Clustered(nc):
 		return ResendWrite
 	}

@@ -3,6 +3,7 @@
 package root
 
 import (
+	"fmt"
 	"io"
 	"reflect"
 
@@ -68,7 +69,7 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		}
 	}
 	if err == nil {
-		a.SetPatience()
+		a.SetPatience(func(note string) { fmt.Fprintln(app.Escaped{To: a.Stderr}, "cotalctl: note:", note) })
 		err = statecmd.Run(a, command)
 	}
 	return a.Report(result.Complete(err))

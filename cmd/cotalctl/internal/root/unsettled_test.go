@@ -4,10 +4,11 @@ package root
 
 import (
 	"errors"
+	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -115,26 +116,87 @@ func TestTooManyReplicasAreNoElection(t *testing.T) {
 	}
 }
 
-// After a restart of all servers, JetStream and each stream and consumer elect a leader. Here nothing waits for them but the commands.
+// onWait is the standard error of a command. It calls act when the command first says that it waits.
+type onWait struct {
+	strings.Builder
+	act func()
+}
+
+func (w *onWait) Write(p []byte) (int, error) {
+	if w.act != nil && strings.Contains(string(p), "cotalctl: note: waiting up to 30s for ") {
+		w.act()
+		w.act = nil
+	}
+	return w.Builder.Write(p)
+}
+
+// commandWaits runs a command that must say that it waits, and must succeed after release.
+func commandWaits(t *testing.T, release func(), args ...string) {
+	t.Helper()
+	var out strings.Builder
+	errs := &onWait{act: release}
+	if got := Run(args, strings.NewReader(""), &out, struct{ io.Writer }{errs}); got != 0 || errs.act != nil {
+		t.Fatalf("cotalctl %s: exit %d, want a wait and exit 0\n%s%s", strings.Join(args, " "), got, &out, errs)
+	}
+}
+
+// After a restart of all servers, JetStream and each stream and consumer elect a leader. Here nothing waits for them but the commands,
+// and the last server starts only when the command has missed it.
 func TestCommandsDuringARealElection(t *testing.T) {
 	t.Parallel()
-	dir, policy := filepath.Join(t.TempDir(), "D"), filepath.Join(t.TempDir(), "policy.yaml")
-	natstest.OK(t, os.WriteFile(policy, []byte(unsettledPolicy), 0o600))
-	apply := []string{"apply", policy, "--yes", "--dir", dir}
-	command(t, 0, apply...)
-	servers := natstest.StartServers(t, spaceservers.Plan(t, natstest.Must(keydir.Open(dir))(t), 3))
-	command(t, 0, append(apply, "--server", servers.URL())...)
-	natstest.OK(t, os.WriteFile(policy, []byte(unsettledPolicy+"buckets: {sessions: {}}\n"), 0o600))
-	for _, args := range [][]string{{"doctor", "--dir", dir}, apply} {
-		for i := range 3 {
-			servers.Stop(i)
-		}
-		for i := range 3 {
-			servers.Start(i)
-		}
-		natstest.Until(t, "routes", func() bool {
-			return !slices.ContainsFunc(servers.Embedded, func(s *natstest.Server) bool { return s.NumRemotes() < 2 })
+	for _, name := range []string{"doctor", "apply", "rotate"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir, policy := filepath.Join(t.TempDir(), "D"), filepath.Join(t.TempDir(), "policy.yaml")
+			natstest.OK(t, os.WriteFile(policy, []byte(unsettledPolicy), 0o600))
+			command(t, 0, "apply", policy, "--yes", "--dir", dir)
+			servers := natstest.StartServers(t, spaceservers.Plan(t, natstest.Must(keydir.Open(dir))(t), 3))
+			command(t, 0, "apply", policy, "--yes", "--dir", dir, "--server", servers.URL())
+			natstest.OK(t, os.WriteFile(policy, []byte(unsettledPolicy+"buckets: {sessions: {}}\n"), 0o600))
+			args := map[string][]string{"doctor": {"doctor"}, "apply": {"apply", policy, "--yes"}, "rotate": {"rotate", "signing-key"}}[name]
+			args = append(args, "--dir", dir, "--server", servers.URL())
+
+			servers.Stop(2)
+			if name == "apply" { // a server that was there and is gone is not waited for
+				if _, said := command(t, 3, append(args, "--servers", "3")...); strings.Contains(said, "waiting up to") {
+					t.Errorf("got %q, want no wait", said)
+				}
+			}
+			servers.Stop(1)
+			servers.Stop(0)
+			servers.Start(0)
+			servers.Start(1)
+			commandWaits(t, func() { servers.Start(2) }, args...)
 		})
-		command(t, 0, append(args, "--server", servers.URL())...)
 	}
+}
+
+// A cluster lists a consumer without a leader as missing. apply must look again, because that consumer may violate the policy.
+func TestApplyWaitsForAConsumersLeader(t *testing.T) {
+	t.Parallel()
+	dir, url, policy := unsettledSpace(t)
+	var missing atomic.Int64
+	proxy := unsettle(t, url, func(subject string) symptom {
+		if strings.HasPrefix(subject, "$JS.API.CONSUMER.LIST.") && missing.Add(-1) >= 0 {
+			return `{"total":1,"consumers":[],"missing":["billing"]}`
+		}
+		return settled
+	})
+	args := []string{"apply", policy, "--yes", "--dir", dir, "--server", proxy}
+	command(t, 0, args...)
+	missing.Store(3)
+	command(t, 0, args...)
+	if missing.Swap(math.MaxInt64) >= 0 {
+		t.Error("apply did not wait for a whole list")
+	}
+	if out, _ := command(t, 3, append(args, "--timeout", "3s")...); !strings.Contains(out, "its consumers cannot be checked") {
+		t.Errorf("without a leader: got %q, want that the consumers were not checked", out)
+	}
+}
+
+// The command that has the lock may be waiting for an election, so others wait as long.
+func TestCommandsWaitForTheLock(t *testing.T) {
+	t.Parallel()
+	dir, d := provisioned(t, "main")
+	commandWaits(t, natstest.Must(d.Lock(t.Context()))(t), "provision", "space", "main", "--dir", dir)
 }

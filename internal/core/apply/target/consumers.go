@@ -64,7 +64,7 @@ func (s *Stores) readConsumers(ctx context.Context, planned map[[2]string]*provi
 		}
 		found, err := s.session.ConsumerInfos(ctx, a.Account, a.Name)
 		if err != nil { // a busy or broken consumer must not block the removal of grants
-			s.blind = err
+			s.blind = errors.Join(s.blind, err)
 			s.Plan.Warn(apply.Unmet, apply.KindConsumer, a.Name, "its consumers cannot be checked: "+err.Error())
 		}
 		holdsOthers := sync.OnceValue(func() bool { return s.session.HoldsOthers(ctx, a.Account, a.Store.Next()) })

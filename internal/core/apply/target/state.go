@@ -180,10 +180,8 @@ func Lock(req Request, home string) (unlock func(), err error) {
 	if err := os.MkdirAll(home, 0o700); err != nil {
 		return nil, err
 	}
-	limit := retry.Limit(req.Context, req.Timeout)
-	ctx, cancel := context.WithTimeout(req.Context, limit)
+	ctx, cancel := context.WithTimeout(req.Context, retry.Limit(req.Context, req.Timeout))
 	defer cancel()
-	defer retry.Announce(ctx, "another apply", limit)()
 	unlock, err = files.Lock(ctx, path)
 	if errors.Is(err, context.DeadlineExceeded) {
 		return nil, exit.Failed(fmt.Errorf("another apply holds %s", show.Path(path)), "wait for it to finish, then run it again")

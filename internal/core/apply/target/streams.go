@@ -126,7 +126,7 @@ func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 	for _, a := range s.steps.Actions {
 		planned[[2]string{a.Account, a.Name}] = a.Durable
 	}
-	if s.Plan.Pending() { // Conclude looks again
+	if s.Plan.Pending() || s.req.Checking { // Conclude looks again, and the doctor has waited already
 		s.readConsumers(ctx, planned)
 	} else {
 		s.awaitConsumers(ctx, planned)
