@@ -4,7 +4,6 @@ package claim_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/cotal/claim"
 	"github.com/cotalctl/cotalctl/broker/evict"
@@ -30,19 +30,26 @@ func cluster(t *testing.T) (*rig, *natstest.Process) {
 	return r, r.space.Fleet.Server(t, "n3")
 }
 
-// wantSilence retries until the buckets have leaders again and the refusal names the silent server. No attempt may win the claim.
+// wantSilence wants two candidates refused while n3 is silent. The first may meet an election, so any error will do. The second comes
+// when the buckets have leaders again, and its refusal must name the server.
 func (r *rig) wantSilence() {
 	r.Helper()
-	natstest.Await(r, func() string {
-		err := r.candidate(0).take()
-		if err == nil {
-			r.Fatal("a second plane took over")
-		} else if !errors.Is(err, evict.ErrIncomplete) {
-			return err.Error()
+	var early sync.WaitGroup
+	defer early.Wait()
+	early.Go(func() {
+		if r.candidate(0).take() == nil {
+			r.Error("a second plane took over")
 		}
-		r.want(err, claim.ErrUnknown, "n3", "wait until every server answers")
-		return ""
 	})
+	for _, stream := range []string{authStream, "KV_cotal_records_main"} {
+		natstest.Until(r, "a running leader of "+stream, func() bool {
+			info, err := r.js.StreamInfo(stream, nats.MaxWait(time.Second)) // a stream without a leader may not answer
+			return err == nil && info.Cluster.Leader != "" && info.Cluster.Leader != "n3"
+		})
+	}
+	err := r.candidate(0).take()
+	r.want(err, evict.ErrIncomplete)
+	r.want(err, claim.ErrUnknown, "n3", "wait until every server answers")
 }
 
 func TestLongTwoAtOnceThenFrozenHolder(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"slices"
 	"strings"
@@ -155,17 +156,31 @@ func (r *rig) holder() *plane {
 	return p
 }
 
-// successor takes the claim, retrying until the servers have noticed that the holder is gone.
+// successor takes the claim once the servers have noticed that its holder, if any, is gone.
 func (r *rig) successor(server int) *plane {
 	r.Helper()
+	natstest.Await(r, r.remainingHolder)
 	p := r.candidate(server)
-	natstest.Await(r, func() string {
-		if err := p.take(); err != nil {
-			return err.Error()
-		}
-		return ""
-	})
+	r.want(p.take(), nil)
 	return p
+}
+
+// remainingHolder returns "" if the claim is free, or if no server has a connection of its holder.
+func (r *rig) remainingHolder() string {
+	row, err := r.auth.Get(r.Context(), "plane")
+	if errors.Is(err, ledger.ErrAbsent) {
+		return ""
+	}
+	r.want(err, nil)
+	last := must.Get(rows.Parse[rows.Plane](row))
+	if last.State != rows.Held {
+		return ""
+	}
+	first, second, err := r.oracle.PlaneLiveness(r.Context(), evictor.Connection(last.Ledger), evictor.Connection(last.Records))
+	if first != evictor.Gone || second != evictor.Gone {
+		return fmt.Sprintf("the holder's connections are %s and %s: %v", first, second, err)
+	}
+	return ""
 }
 
 func (p *plane) awaitFence(words ...string) string {

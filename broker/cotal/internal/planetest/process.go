@@ -2,7 +2,9 @@ package planetest
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net"
 	"regexp"
@@ -16,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/broker/cotal/claim"
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
+	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
@@ -71,19 +74,33 @@ func (r *Rig) TryStart(t testing.TB, edit ...func(*cotal.Config)) (_ *Process, e
 	return p, err
 }
 
-// take takes the claim, retrying until the server has noticed that the predecessor is gone.
-func (r *Rig) take(t testing.TB, oracle claim.Oracle, tap nats.Option) (c *claim.Claim, err error) {
+// take takes the claim once the server has noticed that the predecessor is gone.
+func (r *Rig) take(t testing.TB, oracle claim.Oracle, tap nats.Option) (*claim.Claim, error) {
 	dial := func(_ context.Context, profile string, options ...nats.Option) (*nats.Conn, error) {
 		return r.Dial(r.Home("auth"), profile, nil, append(options, tap, nats.NoReconnect())...)
 	}
+	r.awaitHolderGone(t, oracle)
+	return claim.Take(t.Context(), claim.Config{Space: Space, Oracle: oracle, Dial: dial})
+}
+
+// awaitHolderGone waits until no server has a connection of the claim's holder, if there is one.
+func (r *Rig) awaitHolderGone(t testing.TB, oracle claim.Oracle) {
+	stored, err := r.Admin("auth").GetLastMsg("KV_"+bucket("auth"), "$KV."+bucket("auth")+".plane")
+	if errors.Is(err, nats.ErrMsgNotFound) {
+		return
+	}
+	natstest.OK(t, err)
+	var last rows.Plane
+	if json.Unmarshal(stored.Data, &last) != nil || last.State != rows.Held {
+		return
+	}
 	natstest.Await(t, func() string {
-		c, err = claim.Take(t.Context(), claim.Config{Space: Space, Oracle: oracle, Dial: dial})
-		if errors.Is(err, claim.ErrHeld) || errors.Is(err, claim.ErrUnknown) {
-			return err.Error()
+		first, second, err := oracle.PlaneLiveness(t.Context(), evictor.Connection(last.Ledger), evictor.Connection(last.Records))
+		if first != evictor.Gone || second != evictor.Gone {
+			return fmt.Sprintf("the holder's connections are %s and %s: %v", first, second, err)
 		}
 		return ""
 	})
-	return c, err
 }
 
 // Twin opens a second plane under p's claim. A test can use it while p is held up in [Process.Before].
