@@ -159,7 +159,7 @@ func TestWrongSetup(t *testing.T) {
 	for text, edit := range map[string]func(*Config){
 		"does not know account": func(c *Config) { c.Accounts = []string{must.Get(must.Get(nkeys.CreateAccount()).PublicKey())} },
 		"Permissions Violation": func(c *Config) { c.Observer = c.Kicker },
-		"KICK of connection":    func(c *Config) { c.Kicker = c.Observer },
+		"KICK of connection":    func(c *Config) { c.Kicker, c.Timeout = c.Observer, silence },
 	} {
 		config := good
 		edit(&config)

@@ -55,20 +55,12 @@ func wantEvicted(t *testing.T, e *Evictor, want int, only ...string) {
 	}
 }
 
-// wantRefused fails if an eviction succeeds. It retries until the error is the expected one, because a slow server causes a different
-// error.
 func wantRefused(t *testing.T, e *Evictor, want error, text string) {
 	t.Helper()
-	e.config.Timeout = 250 * time.Millisecond
-	natstest.Await(t, func() string {
-		_, err := e.Evict(t.Context(), alice)
-		if err == nil {
-			t.Fatalf("the eviction succeeded, want %v", want)
-		}
-		if errors.Is(err, want) && strings.Contains(err.Error(), text) {
-			return ""
-		}
-		e.config.Timeout += 250 * time.Millisecond
-		return err.Error()
-	})
+	if _, err := e.Evict(t.Context(), alice); !errors.Is(err, want) || !strings.Contains(err.Error(), text) {
+		t.Fatalf("got %v, want %v with %q", err, want, text)
+	}
 }
+
+// silence is the timeout of an eviction in which one request gets no answer. The other answers must arrive within it.
+const silence = 2 * time.Second

@@ -31,12 +31,11 @@ func TestDeadServerRefuses(t *testing.T) {
 	}
 	servers[2].Shutdown()
 	reachable := s.Connect(t, tagged(t, s.Account, aliceTag), nats.NoReconnect())
-	natstest.Await(t, func() string {
-		if wantRefused(t, e, ErrIncomplete, "no answer from n3"); alive(reachable) {
-			return "a refused eviction left a connection that it could see"
-		}
-		return ""
-	})
+	natstest.AwaitReady(t, servers[:2])
+	wantSilent(t, e, "n3", silence)
+	if alive(reachable) {
+		t.Error("a refused eviction left a connection that it could see")
+	}
 }
 
 func TestLongFrozenAndKilledServers(t *testing.T) {
@@ -48,19 +47,19 @@ func TestLongFrozenAndKilledServers(t *testing.T) {
 		wantEvicted(t, e, 0)
 		nc := p.Connect(t, tagged(t, fleet.Account, aliceTag), nats.NoReconnect())
 		p.Freeze()
-		wantRefused(t, e, ErrIncomplete, "no answer from "+p.Name())
-		wantRefused(t, own, ErrIncomplete, "no answer from "+p.Name())
+		wantSilent(t, e, p.Name(), silence)
+		wantSilent(t, own, p.Name(), 100*time.Millisecond) // it gets no answer at all
 		p.Thaw()
 		fleet.AwaitReady(t)
-		evictPatiently(t, e)
+		natstest.Must(e.Evict(t.Context(), alice))(t)
 		if alive(nc) {
 			t.Errorf("still connected to %s after the thaw", p.Name())
 		}
 		p.Kill()
-		wantRefused(t, e, ErrIncomplete, "no answer from "+p.Name())
+		wantSilent(t, e, p.Name(), silence)
 		p.Restart()
 		fleet.AwaitReady(t)
-		evictPatiently(t, e)
+		natstest.Must(e.Evict(t.Context(), alice))(t)
 	}
 }
 
@@ -82,15 +81,21 @@ func TestLongRemovedServer(t *testing.T) {
 		return fmt.Sprint("n3 is still a peer; the last request: ", err)
 	})
 	natstest.OK(t, servers[2].DisableJetStream()) // as n3 does itself, but only if it hears of its removal
-	wantRefused(t, e, ErrTopology, "n3")          // the server still accepts clients
+	natstest.Until(t, "n1 to know a group without n3", func() bool {
+		meta := natstest.Must(s.Jsz(nil))(t).Meta
+		listed := slices.ContainsFunc(meta.Replicas, func(p *natsserver.PeerInfo) bool { return p.Name == "n3" })
+		return meta.Leader != "" && meta.Leader != "n3" && !listed
+	})
+	wantRefused(t, e, ErrTopology, "n3") // the server still accepts clients
 	servers[2].Shutdown()
 	natstest.AwaitReady(t, servers[:2])
-	evictPatiently(t, e)
+	natstest.Must(e.Evict(t.Context(), alice))(t)
 }
 
 func TestLongGatewayRefuses(t *testing.T) {
 	t.Parallel()
 	s := natstest.StartSupercluster(t, []natstest.Cluster{{Name: "east", Size: 2}, {Name: "west", Size: 2}})[0][0]
+	natstest.Answering(t, s.Connect(t, tagged(t, s.System)), 4)
 	wantRefused(t, evictorAt(t, s, s.System, s.Account), ErrTopology, "gateway to west")
 }
 
@@ -111,9 +116,10 @@ func TestNoJetStreamRefuses(t *testing.T) {
 	wantRefused(t, evictorAt(t, s, s.System, s.Account), ErrTopology, "without JetStream")
 }
 
-// evictPatiently undoes the short timeout of wantRefused, and fails unless one eviction succeeds.
-func evictPatiently(t *testing.T, e *Evictor) {
+// wantSilent wants an eviction refused, because the named server does not answer within the timeout.
+func wantSilent(t *testing.T, e *Evictor, name string, timeout time.Duration) {
 	t.Helper()
+	e.config.Timeout = timeout
+	wantRefused(t, e, ErrIncomplete, "no answer from "+name)
 	e.config.Timeout = patience
-	natstest.Must(e.Evict(t.Context(), alice))(t)
 }
