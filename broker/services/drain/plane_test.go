@@ -210,7 +210,7 @@ func (w world) testStalledPolicy(t *testing.T) {
 		t.Fatalf("during the drain: got %v and the policies %q", err, policies())
 	}
 	cotaltest.Must(w.Records.Append(ctx, key, sound.Data, nil))(t)
-	cotaltest.Await(t, "the registration", func() bool { _, err := w.space.Register(def, cotaltest.JournalInstance, nil); return err == nil })
+	cotaltest.Must(w.space.Register(def, cotaltest.JournalInstance, nil))(t)
 	if got, state := policies(), w.Rows(t, key)[0].State; got != [2]string{next, ""} || state != ep.Rejected {
 		t.Errorf("after the drain: got the policies %q and a row that is %s", got, state)
 	}
