@@ -3,7 +3,6 @@ package cotaltest
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"strconv"
 	"strings"
 	"sync"
@@ -40,13 +39,7 @@ func (s *Space) Register(def ep.Definition, instance string, params map[string]a
 func (s *Space) TakeoverInstance(endpoint, instance string) []byte {
 	s.t.Helper()
 	in := api.InstanceOperation{InstanceName: api.InstanceName{Endpoint: endpoint, Instance: instance}, Creds: true}
-	out, err := api.TakeoverInstance.Call(s.env.Context, s.operator, in)
-	for range 3 { // the test evictor's short timeout can expire before the second barrier has revoked its credential
-		if failure, ok := errors.AsType[*api.Error](err); ok && failure.Code == string(ep.Unavailable) {
-			out, err = api.TakeoverInstance.Call(s.env.Context, s.operator, in)
-		}
-	}
-	return []byte(Must(out, err)(s.t).Creds)
+	return []byte(Must(api.TakeoverInstance.Call(s.env.Context, s.operator, in))(s.t).Creds)
 }
 
 // RemoveInstance retires the instance with that name or id, or all if it is "".
