@@ -20,6 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 const (
@@ -88,17 +89,13 @@ func (s *evictorSite) change(commands, logged string) {
 	s.log.Await(s.t, logged)
 }
 
-// evictAndStop repeats the call, because a replaced session may still take one.
 func (s *evictorSite) evictAndStop() {
 	s.awaitPage("/readyz", "ok")
 	ann := s.dial("ann.creds")
 	client := evictor.NewClient(s.dial("auth.creds"), "main", wire.Principal{Owner: "local", Actor: "auth"}, evictorUID)
-	natstest.Await(s.t, func() string {
-		if _, err := client.Evict(s.t.Context(), "local.Ann", "credential:C1"); err != nil {
-			return err.Error()
-		}
-		return ""
-	})
+	awaitOneListener(s.t, s.dir, s.url, ep.Delivery, "evict-principal") // a replaced session listens until it has drained
+	_, err := client.Evict(s.t.Context(), "local.Ann", "credential:C1")
+	s.check(err)
 	if ann.FlushTimeout(time.Minute) == nil {
 		s.t.Error("Ann is still connected")
 	}

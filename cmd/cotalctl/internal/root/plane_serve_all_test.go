@@ -128,7 +128,8 @@ func (s *planeShell) checkSharedExchange() {
 func TestHostServicesOutlastAShutAccount(t *testing.T) {
 	t.Parallel()
 	const folder = ".cotal/spaces/main/plane/"
-	for name, line := range map[string]string{"aep": "aep serve --listen 127.0.0.1:0", "cbqs": "cbqs serve --listen 127.0.0.1:0",
+	for name, line := range map[string]string{"aep": "aep serve --listen 127.0.0.1:0",
+		"cbqs":    "cbqs serve --verbose --listen 127.0.0.1:0 --metrics 127.0.0.1:0",
 		"callout": "callout serve " + folder + "logins.yaml --keys " + folder + "keys.json --metrics 127.0.0.1:0"} {
 		t.Run(name, func(t *testing.T) {
 			s := newPlaneShell(t)
@@ -137,19 +138,14 @@ func TestHostServicesOutlastAShutAccount(t *testing.T) {
 				s.await(`^space main is ready`, up.output)
 			}
 			job := hostJob{shellJob: s.start("cotalctl " + line), s: s}
-			job.probes = "http://" + regexp.MustCompile(`127\S+`).FindString(s.await(`( on (http|wss)://|"metrics":")[\d.:]+`, job.output))
+			job.probes = "http://" + regexp.MustCompile(`127\S+`).FindString(s.await(`( on http://|"metrics":"|metrics=)[\d.:]+`, job.output))
 			ready := func(want bool) {
 				t.Helper()
 				cotaltest.Await(t, fmt.Sprint("ready to be ", want), func() bool {
-					if name == "cbqs" { // the probes of cbqs need the trial's certificate
-						return !want || s.start("cotalctl cbqs stream create").Wait() == nil
-					}
 					return strings.HasPrefix(string(job.get("/readyz")), "ok") == want
 				})
 			}
-			if name != "cbqs" { // cbqs is ready once it has printed its URL
-				ready(true)
-			}
+			ready(true)
 			s.setAway("main", "a test")
 			env := &space.Env{Context: t.Context(), Now: time.Now, Rand: rand.Reader, Notes: io.Discard}
 			moving := cotaltest.Must(space.OpenTrust(env, space.Request{Dir: filepath.Join(s.work, ".cotal"), Away: true, Timeout: patience}, 0))(t)
@@ -159,6 +155,9 @@ func TestHostServicesOutlastAShutAccount(t *testing.T) {
 			time.Sleep(time.Second) // several attempts to reconnect are refused
 			s.ok(moving.Reopen())
 			ready(true)
+			if name == "cbqs" {
+				s.run("cotalctl cbqs stream create")
+			}
 			job.stop()
 		})
 	}

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // lineAgent is a running "cotalctl agent --lines" whose standard input stays open.
@@ -138,19 +140,32 @@ func (s *planeShell) serveCounter(file string) shellJob {
 	return job
 }
 
-// count calls the counter until it answers.
-func (s *planeShell) count(secret string) (n int) {
+// count waits until the counter listens and the caller can look it up, which needs the plane and the services. Then it calls it once.
+func (s *planeShell) count(secret string) int {
 	s.Helper()
+	awaitOneListener(s.T, s.work, s.broker, "com.acme.counter", "next")
+	call := "cotalctl call --creds " + secret + " --plane " + s.exchange + " com.acme.counter"
 	natstest.Await(s, func() string {
-		call := s.start("cotalctl call --timeout 5s --creds " + secret + " --plane " + s.exchange + " com.acme.counter next")
-		var result struct{ Count int }
-		if call.Wait() != nil || json.Unmarshal([]byte(call.output()), &result) != nil {
-			return "an answer of the counter: " + call.output()
+		if list := s.start(call + " --timeout 5s"); list.Wait() != nil {
+			return "the list of the counter's commands: " + list.output()
 		}
-		n = result.Count
 		return ""
 	})
-	return n
+	var result struct{ Count int }
+	s.ok(json.Unmarshal([]byte(s.run(call+" next --timeout "+patience.String())), &result))
+	return result.Count
+}
+
+// awaitOneListener waits until the server of the space directory in work has exactly one subscription for an endpoint's command.
+func awaitOneListener(t *testing.T, work, url, endpoint, command string) {
+	t.Helper()
+	nc := connectWith(t, url, filepath.Join(work, ".cotal", "creds", "doctor.creds"))
+	defer nc.Close()
+	prefix := cotaltest.Name.Subject("ep", string(ep.One), ep.Token(endpoint), command) + "."
+	natstest.Until(t, "exactly one subscription below "+prefix, func() bool {
+		reply := natstest.Must(nc.Request("$SYS.REQ.SERVER.PING.CONNZ", []byte(`{"subscriptions":true}`), patience))(t)
+		return strings.Count(string(reply.Data), `"`+prefix) == 1
+	})
 }
 
 func (s *planeShell) say(to, text string) {
