@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // fault is a broken promise. Faults of the same kind count as one, and shrinking keeps the kind.
@@ -77,8 +79,8 @@ func (w *world) judge() {
 
 func (w *world) judgeOn(s *server, c *credential, wantIn bool) {
 	err := w.connect(s, c)
-	// A server may be too busy to answer. But a wrong admission counts at once.
-	for try := 0; try < 5 && err != nil && (wantIn || !isRefusal(err)); try++ {
+	// A plane that is unavailable is asked again, as agent and serve do. An admission or a refusal counts at once.
+	for try := 0; try < 5 && c.secret && err != nil && !isRefusal(err); try++ {
 		time.Sleep(200 * time.Millisecond)
 		err = w.connect(s, c)
 	}
@@ -119,7 +121,7 @@ func (w *world) connect(s *server, c *credential) error {
 		return err
 	}
 	nc, err := nats.Connect(s.URL(), nats.UserCredentials(w.path("work", c.file)), nats.NoReconnect(), nats.IgnoreDiscoveredServers(),
-		nats.Timeout(5*time.Second), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
+		nats.Timeout(natstest.Patience), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
 	if err == nil {
 		nc.Close()
 	}
