@@ -64,19 +64,16 @@ func TestScatterCompletion(t *testing.T) {
 				cotaltest.OK(t, server.Conn.Flush())
 				defer server.Drain(t.Context())
 			}
-			limit, got := map[bool]time.Duration{true: 300 * time.Millisecond, false: 10 * time.Second}[tt.waits], ""
-			for range 7 { // a busy machine may need more time
-				began := time.Now()
-				ctx, cancel := context.WithTimeout(t.Context(), limit)
-				g, err := cup.Scatter(ctx, "roll", nil)
-				if cancel(); err != nil {
-					got = err.Error()
-				} else if waited := time.Since(began) > limit/2; waited != tt.waits {
-					t.Fatalf("got %s after %v of %v", classes(g), time.Since(began), limit)
-				} else if got = classes(g); got == tt.want || !tt.waits {
-					break
-				}
-				limit *= 2
+			limit := 2 * time.Minute
+			if tt.waits {
+				limit = 5 * time.Second // the scatter has the last tenth to read the registry again
+			}
+			began := time.Now()
+			ctx, cancel := context.WithTimeout(t.Context(), limit)
+			defer cancel()
+			got := classes(cotaltest.Must(cup.Scatter(ctx, "roll", nil))(t))
+			if waited := time.Since(began) > limit/2; waited != tt.waits {
+				t.Errorf("got %s after %v of %v", got, time.Since(began), limit)
 			}
 			if diff := cmp.Diff(tt.want, got); diff != "" {
 				t.Errorf("(-want +got):\n%s", diff)

@@ -84,7 +84,7 @@ func TestRepeatBacksOff(t *testing.T) {
 	var overlong atomic.Bool
 	busy := &rail.Server{Conn: r.server.Conn, Space: r.server.Space, Endpoint: dice.Endpoint, Self: self}
 	cotaltest.OK(t, busy.Listen(t.Context(), r.command, func(_ context.Context, req *rail.Request) (any, error) {
-		if attempts.Add(1); req.DeadlineMs > 1000 {
+		if attempts.Add(1); req.DeadlineMs > 3000 {
 			overlong.Store(true)
 		}
 		return nil, ep.Refuse(ep.Unavailable, "not now")
@@ -92,17 +92,13 @@ func TestRepeatBacksOff(t *testing.T) {
 	cotaltest.OK(t, busy.Conn.Flush())
 	call := r.call
 	call.Rail, call.Instance, call.Repeat = ep.Inst, self.Instance, true
-	cotaltest.Await(t, "a repeat", func() bool { // a busy machine may have no time for one
-		before, began := attempts.Load(), time.Now()
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		_, err := r.caller.Call(ctx, call)
-		n := attempts.Load() - before
-		if err == nil || n > 15 || overlong.Load() || time.Since(began) > patience { // 15 random pauses do not fit into a second
-			t.Fatalf("got %v after %d attempts and %v; a deadline beyond the caller's: %t", err, n, time.Since(began), overlong.Load())
-		}
-		return n > 1
-	})
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second) // the first pause fits into it many times, but 15 growing ones do not
+	defer cancel()
+	_, err := r.caller.Call(ctx, call)
+	if n := attempts.Load(); err == nil || n < 2 || n > 15 || overlong.Load() || time.Since(began) > patience {
+		t.Fatalf("got %v after %d attempts and %v; a deadline beyond the caller's: %t", err, n, time.Since(began), overlong.Load())
+	}
 }
 
 // subscriptions reads what the caller sends. A call first subscribes to its own nonce, and a cast subscribes to nothing.
