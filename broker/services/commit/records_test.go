@@ -48,6 +48,7 @@ func (w *world) manifest() string {
 
 func testMigrations(t *testing.T, w *world) {
 	other := newWorld(t, w.Space)
+	w.renew()
 	ours, theirs := w.serve(w.creds, nil), other.serve(other.creds, nil)
 	for _, c := range []struct {
 		name          string
@@ -64,13 +65,14 @@ func testMigrations(t *testing.T, w *world) {
 		{"an earlier id", ours, "a", "x", 3, ""},
 		{"another endpoint", theirs, "a", "z", 1, ""},
 	} {
-		generation, err := c.by.Migrate(w.ctx, c.id, []string{c.inventory})
+		generation, err := c.by.Migrate(w.renew(), c.id, []string{c.inventory})
 		var code ep.Code
 		if err != nil {
 			code = ep.CodeOf(err)
 		}
 		equal(t, []any{c.name, c.generation, c.code}, []any{c.name, generation, code})
 	}
+	other.renew()
 	step := ep.Settle{Step: ep.StepMigrate, Endpoint: w.def.Endpoint, Incarnation: ours.Self, ID: "c", Data: []byte("[]")}
 	refused(t, second(other.settler(other.creds)(step)), ep.PermissionDenied)
 	equal(t, `{"generation":3,"id":"a","inventory":["x"],"v":1}`, w.manifest())

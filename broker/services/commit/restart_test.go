@@ -28,7 +28,8 @@ func testOwnWork(t *testing.T, w *world) {
 	work := []*cotal.Submission{w.submit("build", 1), w.submit("job", 1)}
 	receive(w, live.started)
 	receive(w, live.started)
-	time.Sleep(2200 * time.Millisecond) // wait for its pending pulls to expire
+	w.awaitNoPulls()
+	w.renew()
 
 	first := w.serve(w.creds, handlers{"build": dying.handle, "job": dying.handle})
 	own := []*cotal.Submission{w.submit("build", 2), w.submit("job", 2)}
@@ -93,7 +94,7 @@ func testTakeover(t *testing.T, w *world) {
 	old := w.serve(w.creds, handlers{"build": pause})
 	goal, resumed := w.submit("build", 4000), w.submit("build", long)
 	token := cotaltest.Must(resumed.Waiting(w.ctx))(t)
-	creds := w.TakeoverInstance(w.def.Endpoint, "first")
+	creds := w.takeover()
 	if receive(w, old.ended) == nil {
 		t.Error("a superseded instance has ended without an error")
 	}
@@ -107,9 +108,10 @@ func testTakeover(t *testing.T, w *world) {
 func testStoredEvents(t *testing.T, w *world) {
 	bob := w.Agent(w.name("bob"), map[string]any{"reads": "mediated", "capabilities": []any{cotaltest.Grant(w.def)}, "readers": []any{
 		map[string]any{"events": map[string]any{"endpoint": w.def.Endpoint, "gid": "g", "n": "0", "topic": ep.Token(w.def.Endpoint) + ".built"}}}})
+	w.renew()
 	old := w.serve(w.creds, nil)
 	cotaltest.OK(t, old.Emit(w.ctx, "built", 1))
-	next := w.serve(w.TakeoverInstance(w.def.Endpoint, "first"), nil)
+	next := w.serve(w.takeover(), nil)
 	cotaltest.OK(t, next.Emit(w.ctx, "built", 2))
 	var got []string
 	for range 2 { // each loop reads one event; the second continues after the first
@@ -136,6 +138,7 @@ func testRetiredTarget(t *testing.T, w *world) {
 		equal(t, bob.Self(), receive(w, g.started).Target.Caller())
 	}
 	cotaltest.OK(t, w.Retire(w.name("bob")))
+	w.renew()
 	for range 2 {
 		if cause := receive(w, g.causes); cause != cotal.ErrEnded {
 			t.Errorf("the cause is %v", cause)

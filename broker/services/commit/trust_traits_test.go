@@ -48,6 +48,7 @@ func testAttachmentsAreVerified(t *testing.T, s *cotaltest.Space) {
 	byStranger, definitions := genuine, ep.Artifacts{}
 	byStranger.Seal = stranger.Seal()
 	selfDefined := cotaltest.Must(stranger.Attach(definitions, w.def.Endpoint, w.e.Contract, time.Now()))(t)
+	w.renew()
 	for digest, data := range definitions { // the schemas are already stored
 		_, _ = store.Stream(w.Dial("contract-publisher", "authority", nil), cotaltest.Name.Stream("EPC")).Update(w.ctx, cotaltest.Name.Artifact(digest), data, 0)
 	}
@@ -67,6 +68,7 @@ func testAttachmentsAreVerified(t *testing.T, s *cotaltest.Space) {
 		{"of another type", []json.RawMessage{[]byte(`{"v":1,"requestId":"a"}`)}, "contract-invalid not-executed"},
 		{"genuine", spec.Attachments, "ok"},
 	} {
+		w.renew()
 		edited := spec
 		edited.Attachments = c.attachments
 		cotaltest.Must(records.Edit(w.ctx, ep.ServiceKey(w.def.Endpoint, id, "spec"), func(store.Entry) ([]byte, error) { return ep.Marshal(edited) }))(t)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
@@ -71,7 +72,15 @@ func (w *world) renew() context.Context {
 	return ctx
 }
 
+// takeover returns the next credential file of the instance "first". Like a registration, it does not count against the test's timeout.
+func (w *world) takeover() []byte {
+	defer w.renew()
+	return w.TakeoverInstance(w.def.Endpoint, "first")
+}
+
+// instance registers an instance, and restarts the test's timeout: the registrations of all cases in a space wait for one lock.
 func (w *world) instance(name string) []byte {
+	defer w.renew()
 	return cotaltest.Must(w.Register(w.def, name, nil))(w.t)
 }
 
@@ -157,16 +166,28 @@ func (w *world) stores() (facts, records store.Store) {
 
 // pending returns a function that counts the endpoint's unacknowledged decisions and pool items.
 func (w *world) pending() func() int {
+	return w.sumOfDurables(func(info *nats.ConsumerInfo) int { return info.NumAckPending + int(info.NumPending) })
+}
+
+// sumOfDurables returns a function that adds up a figure of the endpoint's two durables.
+func (w *world) sumOfDurables(figure func(*nats.ConsumerInfo) int) func() int {
 	nc := w.Dial("endpoint-serve", "authority", map[string]any{"endpoint": w.def.Endpoint, "instance": strings.Repeat("a", 26), "epoch": "1",
 		"commands": []any{map[string]any{"name": "note", "class": "journal"}}, "pools": []any{"jobs"}})
 	name := ep.Token(w.def.Endpoint)
 	return func() (n int) {
 		for kind, durable := range map[string]string{"EPF": "eff_" + name, "EPW": "pool_" + name + "_jobs"} {
 			info := cotaltest.Must((&store.Durable{Conn: nc, Stream: cotaltest.Name.Stream(kind), Name: durable}).Info(w.ctx))(w.t)
-			n += info.NumAckPending + int(info.NumPending)
+			n += figure(info)
 		}
 		return n
 	}
+}
+
+// awaitNoPulls waits until the pending pulls of the endpoint's instances have expired.
+func (w *world) awaitNoPulls() {
+	w.t.Helper()
+	pulls := w.sumOfDurables(func(info *nats.ConsumerInfo) int { return info.NumWaiting })
+	cotaltest.Await(w.t, "the pulls to expire", func() bool { return pulls() == 0 })
 }
 
 func (w *world) drained() {
