@@ -157,7 +157,7 @@ func TestLeafNodesOfRealServers(t *testing.T) {
 	expect := doctor.Expect{Servers: 2, Clusters: map[string]int{"west": 1, leaf.Name(): 1},
 		LeafAccounts: map[string]bool{hub.Account.PublicKey(): false}}
 	look := func() *doctor.Report {
-		o := doctor.Options{Timeout: 5 * time.Second, Servers: expect.Servers, Clusters: expect.Clusters}
+		o := doctor.Options{Timeout: natstest.Patience, Servers: expect.Servers, Clusters: expect.Clusters}
 		return doctor.Judge(gather(t, nc, o), floors, expect)
 	}
 	r := look()
@@ -182,7 +182,7 @@ func TestDigestsOfProcesses(t *testing.T) {
 	p.Pub.Allow.Add("$SYS.REQ.SERVER.PING.*", doctor.SubjectUserInfo)
 	p.Sub.Allow.Add(inbox + ".>")
 	nc := f.Server(t, "n1").Connect(t, f.System.User(t, p), nats.CustomInboxPrefix(inbox))
-	snap := gather(t, nc, doctor.Options{Timeout: 5 * time.Second, Servers: 3})
+	snap := gather(t, nc, doctor.Options{Timeout: natstest.Patience, Servers: 3})
 	r := doctor.Judge(snap, doctor.Floors{}, doctor.Expect{Servers: 3})
 	if got := find(t, r, "D020"); r.ExitCode() != 0 || got.Object != "setting config_digest" || got.Hint == "" {
 		t.Errorf("exit %d, got %+v: %v", r.ExitCode(), got, brief(r))

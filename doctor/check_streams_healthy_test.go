@@ -6,13 +6,13 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -43,7 +43,7 @@ func siteOf(t *testing.T, space *spacetest.Space) *site {
 	if s.expect.Shape, err = resources.Declare(c, s.Topology, s.Name, servers); err != nil {
 		t.Fatal(err)
 	}
-	s.opts = doctor.Options{Timeout: 10 * time.Second, Servers: servers, Streams: map[string][]string{}}
+	s.opts = doctor.Options{Timeout: natstest.Patience, Servers: servers, Streams: map[string][]string{}}
 	for _, name := range s.Topology.Accounts {
 		key := s.Account(t, name).PublicKey()
 		s.expect.Keys[name] = key

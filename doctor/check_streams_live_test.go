@@ -309,9 +309,9 @@ func TestLiveProof(t *testing.T) {
 	}
 	hub := natstest.Start(t, natstest.LeafListener)
 	hub.StartLeaf(t, hub.Account, func(o *server.Options) { o.ServerName = "edge" })
-	leaf := gather(t, doctorUser(t, hub), doctor.Options{Timeout: time.Second, Servers: 1})
+	leaf := gather(t, doctorUser(t, hub), doctor.Options{Timeout: natstest.Patience, Servers: 1})
 	wide := gather(t, doctorUser(t, natstest.StartSupercluster(t, []natstest.Cluster{{Name: "east", Size: 1}, {Name: "west", Size: 1}})[0][0]),
-		doctor.Options{Timeout: 5 * time.Second})
+		doctor.Options{Timeout: natstest.Patience})
 	keys := map[string]string{"space": hub.Account.PublicKey()}
 	const broken = "cluster east; cluster west; 2 servers (east1, west1); a gateway on east1; a gateway on west1"
 	for _, tt := range []struct {
@@ -368,8 +368,11 @@ func (s *site) busy(t *testing.T) {
 					if st.Group.Leader != answer.Server.Name {
 						continue
 					}
-					for _, r := range st.Group.Replicas {
+					for i, r := range st.Group.Replicas {
 						behind = max(behind, r.Lag)
+						// The server reads its clock before its peers, and reports 0 for a replica that answers in between. D032 takes 0 for
+						// "never heard" and skips, but the leader had heard from every replica before the writes began.
+						st.Group.Replicas[i].Active = max(r.Active, time.Nanosecond)
 					}
 				}
 			}

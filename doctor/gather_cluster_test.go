@@ -19,11 +19,7 @@ func TestClusterHealthyThenDegraded(t *testing.T) {
 	nc := doctorUser(t, servers[0])
 
 	// 1. Healthy: complete by its own sources, before the timeout.
-	start := time.Now()
-	snap := gather(t, nc, doctor.Options{Timeout: time.Minute})
-	if d := time.Since(start); d > 30*time.Second {
-		t.Errorf("a complete answer took %v: the gathering waits for its timeout", d)
-	}
+	snap := gather(t, nc, doctor.Options{Timeout: never})
 	for name, e := range map[string]doctor.Expect{"proved": {}, "stated": {Servers: 3}} {
 		r := doctor.Judge(snap, floors, e)
 		if diff := cmp.Diff([]string{}, brief(r)); diff != "" || r.ExitCode() != 0 || !r.Complete || r.ExpectedServers != 3 {

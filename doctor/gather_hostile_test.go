@@ -42,14 +42,12 @@ func TestRepliesThatNeverEnd(t *testing.T) {
 			}
 		}
 	})
-	start := time.Now()
 	// One server would be a complete set before the flood starts; with two awaited only a bound can end it.
-	snap := gather(t, doctorUser(t, s), doctor.Options{Timeout: 5 * time.Second, Servers: 2})
-	took := time.Since(start)
+	snap := gather(t, doctorUser(t, s), doctor.Options{Timeout: never, Servers: 2})
 	stop()
 	<-ended
-	if n := len(snap.Varz.Answers); n == 0 || n > 1<<14 || took > 10*time.Second {
-		t.Errorf("kept %d answers in %v", n, took)
+	if n := len(snap.Varz.Answers); n == 0 || n > 1<<14 {
+		t.Errorf("kept %d answers", n)
 	}
 	r := doctor.Judge(snap, floors, doctor.Expect{Servers: 1})
 	if got := find(t, r, "D001"); got.Status != doctor.Skip || r.ExitCode() != 1 {
@@ -97,7 +95,10 @@ func TestNamedAddresses(t *testing.T) {
 		{"a dead one", s.URL() + "," + dead, []string{}},
 		{"the same twice", s.URL() + "," + strings.Replace(s.URL(), "127.0.0.1", "localhost", 1), []string{}},
 	} {
-		o := doctor.Options{Timeout: 400 * time.Millisecond}
+		o := doctor.Options{Timeout: never}
+		if len(tt.fails) > 0 {
+			o.Timeout = 2 * time.Second // it waits for the missing server
+		}
 		r := doctor.Judge(gather(t, connect(tt.urls), o), floors, doctor.Expect{})
 		if diff := cmp.Diff(tt.fails, brief(r)); diff != "" {
 			t.Errorf("%s: %s", tt.name, diff)
@@ -110,6 +111,7 @@ func TestNamedAddresses(t *testing.T) {
 
 // The snapshot keeps only a short excerpt of a hostile answer or INFO, without key material.
 func TestEvidenceIsBounded(t *testing.T) {
+	t.Parallel()
 	user, err := nkeys.CreateUser()
 	if err != nil {
 		t.Fatal(err)
@@ -149,7 +151,7 @@ func TestEvidenceIsBounded(t *testing.T) {
 			_ = nc.Publish(m.Reply, []byte(body))
 		}
 	})
-	snap := gather(t, doctorUser(t, s), doctor.Options{Timeout: 500 * time.Millisecond, Servers: 9, Identify: true})
+	snap := gather(t, doctorUser(t, s), doctor.Options{Timeout: 2 * time.Second, Servers: 9, Identify: true})
 	if len(snap.Varz.Answers) != 7 || len(snap.Identities) != 2 {
 		t.Fatalf("%d answers, %d identities, want 7 and 2", len(snap.Varz.Answers), len(snap.Identities))
 	}

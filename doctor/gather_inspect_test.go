@@ -46,6 +46,15 @@ func TestInspectionIsPaged(t *testing.T) {
 	}
 }
 
+// inspectionTimeout ends a gathering whose inspection would never end. An inspection reaches the snapshot only if it stops before that.
+const inspectionTimeout = 3 * time.Second
+
+func wantInspectionDeadline(ctx context.Context, t *testing.T) {
+	if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > inspectionTimeout {
+		t.Errorf("the inspection has the deadline %v, want one within %v", deadline, inspectionTimeout)
+	}
+}
+
 // If an inspector fails, the servers' answers are used and the gathering still ends in time.
 func TestInspectorsThatCannotLook(t *testing.T) {
 	s := newSite(t, "single", 1)
@@ -66,17 +75,17 @@ func TestInspectorsThatCannotLook(t *testing.T) {
 		{"deaf", func(context.Context, doctor.Account) (*nats.Conn, error) { return deaf, nil }, "the broker refuses the subscription to the reply inbox"},
 		{"no credential", func(context.Context, doctor.Account) (*nats.Conn, error) { return nil, errors.New("no credential") }, "no credential"},
 		{"a dial without end", func(ctx context.Context, _ doctor.Account) (*nats.Conn, error) {
+			wantInspectionDeadline(ctx, t)
 			<-ctx.Done()
 			return nil, ctx.Err()
 		}, "the server did not answer in time"},
 	} {
 		o := s.opts
-		o.Inspect, o.Timeout = tt.inspect, 2*time.Second
-		start := time.Now()
-		snap := gather(t, s.doctor, o)
-		if d := time.Since(start); d > o.Timeout+100*time.Millisecond {
-			t.Errorf("%s: took %v", tt.name, d)
+		o.Inspect, o.Timeout = tt.inspect, never
+		if tt.name == "a dial without end" {
+			o.Timeout = inspectionTimeout
 		}
+		snap := gather(t, s.doctor, o)
 		in := snap.Accounts[0].Inspection
 		got := in.Error
 		for _, st := range in.Streams {
@@ -120,14 +129,13 @@ func TestInspectionWithoutEnd(t *testing.T) {
 	}
 	key := s.Account.PublicKey()
 	nc := s.Connect(t, s.User(t, jwt.Permissions{}))
-	start := time.Now()
 	at := &site{Space: &spacetest.Space{Servers: []*natstest.Server{s}}, t: t}
-	snap := gather(t, at.connect(), doctor.Options{Timeout: 2 * time.Second, Servers: 1,
+	snap := gather(t, at.connect(), doctor.Options{Timeout: inspectionTimeout, Servers: 1,
 		Accounts: []doctor.Account{{Name: "space", Key: key}}, Streams: map[string][]string{key: {"ONE"}},
-		Inspect: func(context.Context, doctor.Account) (*nats.Conn, error) { return nc, nil }})
-	if d := time.Since(start); d > 2100*time.Millisecond {
-		t.Errorf("took %v", d)
-	}
+		Inspect: func(ctx context.Context, _ doctor.Account) (*nats.Conn, error) {
+			wantInspectionDeadline(ctx, t)
+			return nc, nil
+		}})
 	in := snap.Accounts[0].Inspection.Streams[0]
 	if in.Partial == "" || in.Refused != "the answer is not readable" {
 		t.Errorf("got partial %q, refused %q", in.Partial, in.Refused)

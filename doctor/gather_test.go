@@ -1,6 +1,7 @@
 package doctor_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -33,9 +34,14 @@ func doctorUser(t *testing.T, s *natstest.Server, without ...string) *nats.Conn 
 	return s.Connect(t, s.System.User(t, perms), nats.CustomInboxPrefix(inbox), nats.MaxReconnects(0))
 }
 
+// never is a timeout that a gathering must not wait for: gather fails the test long before.
+const never = time.Hour
+
 func gather(t *testing.T, nc *nats.Conn, o doctor.Options) *doctor.Snapshot {
 	t.Helper()
-	s, err := doctor.Gather(t.Context(), nc, o)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*natstest.Patience)
+	defer cancel()
+	s, err := doctor.Gather(ctx, nc, o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -35,9 +35,10 @@ func TestSuperclusterAndLeaf(t *testing.T) {
 	nc := doctorUser(t, hub)
 	natstest.Answering(t, nc, 5)
 
+	// A message between clusters can get lost, and the doctor asks again after a quarter of its timeout.
 	start := time.Now()
-	snap := gather(t, nc, doctor.Options{Timeout: 3 * time.Second, Identify: true, Progress: func(d, k int, w string) { t.Log(d, k, w) }})
-	if d := time.Since(start); d > 2500*time.Millisecond {
+	snap := gather(t, nc, doctor.Options{Timeout: natstest.Patience, Identify: true, Progress: func(d, k int, w string) { t.Log(d, k, w) }})
+	if d := time.Since(start); d >= natstest.Patience {
 		t.Errorf("a complete answer took %v: the gathering waits for its timeout", d)
 	}
 	healthy := []string{"pass cluster east: 2 servers (east1, east2)", "pass cluster edge: 1 server (edge)", "pass cluster west: 2 servers (west1, west2)"}

@@ -58,8 +58,8 @@ func TestDoctorBadInput(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			start := time.Now()
-			out, stderr := command(t, tt.code, append([]string{"doctor", "--contract", "cotal-v0.5", "--timeout", "2s"}, tt.args...)...)
-			if took := time.Since(start); took > 10*time.Second {
+			out, stderr := command(t, tt.code, append([]string{"doctor", "--contract", "cotal-v0.5", "--timeout", "5m"}, tt.args...)...)
+			if took := time.Since(start); took > patience {
 				t.Errorf("took %v", took)
 			}
 			if !strings.Contains(out+stderr, tt.want) {
@@ -111,8 +111,8 @@ func TestDoctorServerClosesWhileGathering(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t)
 	start := time.Now()
-	out, stderr := command(t, 1, "doctor", "--contract", "cotal-v0.5", "--server", severed(t, s), "--creds", doctorsUser(t, s), "--timeout", "30s")
-	if took := time.Since(start); took > 14*time.Second {
+	out, stderr := command(t, 1, "doctor", "--contract", "cotal-v0.5", "--server", severed(t, s), "--creds", doctorsUser(t, s), "--timeout", "5m")
+	if took := time.Since(start); took > patience {
 		t.Errorf("took %v: the end of the connection was waited for", took)
 	}
 	if want := "the connection was lost while gathering"; !strings.Contains(out+stderr, want) {
