@@ -182,18 +182,13 @@ func atTheTerminal(t *testing.T, r rig) {
 	} {
 		s := r.session(t, "claude-code")
 		p := s.ask(r.a, bash("PermissionRequest", "make"))
-		began := time.Now()
 		if c.at == nil {
 			p.hangUp()
 		} else {
 			s.tell(c.at, c.next)
 			aeptest.Equal(t, name, terminal, <-p.done)
 		}
-		resolved := s.next("attention.resolved")
-		took := time.Since(began)
-		if t.Logf("%s: closed in %v", name, took); took > 10*time.Second {
-			t.Errorf("%s: the request was left to expire", name)
-		}
+		resolved := s.next("attention.resolved") // gives up long before the request would expire
 		aeptest.Equal(t, name, any(c.resolution), decode(resolved.Data)["resolution"])
 		s.events()
 	}

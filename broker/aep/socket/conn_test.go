@@ -4,14 +4,18 @@ package socket_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/coder/websocket"
 
+	"github.com/cotalctl/cotalctl/broker/aep/control"
 	"github.com/cotalctl/cotalctl/broker/aep/socket"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
 
 func (r rig) serve(limits socket.Limits) *aeptest.Instance {
@@ -25,19 +29,27 @@ func (r rig) revocation(t *testing.T) {
 	c.send(event("revoked", 4, `"epoch":2`))
 	c.want(`{"id":"revoked-4"}`)
 	watcher.awaitClaims("revoked", 1)
+	// At this router no claim lapses, so one that disappears was withdrawn.
+	router := natstest.Must(control.New(control.Config{Space: aeptest.Name, Conn: r.b.Relay, Log: r.b.Log, Beat: time.Hour}))(t)
+	defer router.Close()
+	viewer := r.b.Login("viewer")
+	claimed := func() bool {
+		return slices.ContainsFunc(router.Roster(viewer), func(c control.Claim) bool { return c.Session == "revoked" })
+	}
+	natstest.Until(t, "the claim", claimed)
 
 	r.Revoke("leaver")
 	revoked := time.Now()
 	c.want(`{"type":"closing","reason":"the login has ended","delivered":[{"sub":"s","session":"revoked","epoch":2,"seq":4}]}`)
-	if c.wantClose(websocket.StatusPolicyViolation); time.Since(revoked) > 3*time.Second {
+	c.wantClose(websocket.StatusPolicyViolation)
+	if tier.Long && time.Since(revoked) > 3*time.Second {
 		t.Errorf("closed after %s", time.Since(revoked))
 	}
 	if _, status := tryDial(r.a, "?access_token="+token, nil); status != 401 {
 		t.Errorf("the token gets status %d", status)
 	}
-	if watcher.awaitClaims("revoked", 0); time.Since(revoked) > 3*time.Second {
-		t.Error("the claim was left to lapse")
-	}
+	watcher.awaitClaims("revoked", 0)
+	natstest.Until(t, "the withdrawal of the claim", func() bool { return !claimed() })
 }
 
 func (r rig) stop(t *testing.T) {
