@@ -82,15 +82,7 @@ func request(t *testing.T, nc *nats.Conn, subject, body string) map[string]any {
 
 func connect(t *testing.T) *nats.Conn {
 	t.Helper()
-	s, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: -1, JetStream: true, StoreDir: t.TempDir(), NoLog: true, NoSigs: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.Start()
-	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
-	if !s.ReadyForConnections(10 * time.Second) {
-		t.Fatal("embedded server is not ready")
-	}
+	s := natstest.Run(t, &server.Options{Host: "127.0.0.1", Port: -1, JetStream: true, StoreDir: t.TempDir()})
 	nc, err := natstest.Dial("", nats.InProcessServer(s))
 	if err != nil {
 		t.Fatal(err)

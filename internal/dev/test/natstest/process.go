@@ -34,9 +34,11 @@ type Process struct {
 	frozen bool
 }
 
-// StartStock runs nats-server on a configuration file until the test ends, and returns when it is ready.
+// StartStock runs nats-server on a configuration file until the test ends, and returns when it is ready. It first writes the storage
+// limits of [Limited] into the file.
 func StartStock(t testing.TB, config string) *Process {
 	t.Helper()
+	OK(t, os.WriteFile(config, []byte(Limited(string(Must(os.ReadFile(config))(t)))), 0o600))
 	p := startProcess(t, Place{}, config)
 	OK(t, p.awaitReady())
 	return p
