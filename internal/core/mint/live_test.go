@@ -64,7 +64,7 @@ func startBrokerWith(t *testing.T, maxControlLine int32) *broker {
 	}
 	s.Start()
 	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
-	if !s.ReadyForConnections(10 * time.Second) {
+	if !s.ReadyForConnections(natstest.Patience) {
 		t.Fatal("the server does not accept connections")
 	}
 	b.url = s.ClientURL()

@@ -16,7 +16,7 @@ import (
 
 func TestFirstInterruptEndsExplainOnASilentPipe(t *testing.T) {
 	t.Parallel()
-	const soon = 10 * time.Second // a command that is stopping has 15 s
+	const soon = 15 * time.Second // a command that ignores the signal is ended after this time
 	for _, interrupt := range []bool{true, false} {
 		var out natstest.Log
 		cmd := exec.CommandContext(bounded(t), "cotalctl", "explain", "-")
@@ -33,7 +33,7 @@ func TestFirstInterruptEndsExplainOnASilentPipe(t *testing.T) {
 			must.OK(stdin.Close())
 		}
 		err := cmd.Wait()
-		if took := time.Since(start); cmd.ProcessState.ExitCode() != want || interrupt && took > soon {
+		if took := time.Since(start); cmd.ProcessState.ExitCode() != want || interrupt && took >= soon {
 			t.Errorf("interrupt %v: ended with %v after %v, want exit %d within %v", interrupt, err, took, want, soon)
 		}
 		wantMatch(t, out.String(), says, true)

@@ -138,10 +138,10 @@ func messages(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 	user, err := jwt.DecodeUserClaims(token)
 	ts.Check(err)
-	nc, err := nats.Connect(args[0], nats.UserCredentials(ts.MkAbs(args[1])), nats.CustomInboxPrefix("_INBOX_"+user.Subject))
+	nc, err := nats.Connect(args[0], nats.UserCredentials(ts.MkAbs(args[1])), nats.CustomInboxPrefix("_INBOX_"+user.Subject), nats.Timeout(patience))
 	ts.Check(err)
 	defer nc.Close()
-	answer, err := nc.Request("$JS.API.STREAM.INFO."+args[2], nil, 10*time.Second)
+	answer, err := nc.Request("$JS.API.STREAM.INFO."+args[2], nil, patience)
 	ts.Check(err)
 	var info struct{ State struct{ Messages int } }
 	ts.Check(json.Unmarshal(answer.Data, &info))

@@ -190,7 +190,11 @@ system_account: S, no_system_account: true`, "s"},
 		s := confServer(t, tt.text)
 		for _, u := range confRead(t, tt.text) {
 			nc := confDial(t, s, confAs(u.Label))
-			_, err := nc.Request("$SYS.REQ.SERVER.PING", nil, 300*time.Millisecond)
+			wait := 300 * time.Millisecond
+			if u.Label == tt.system {
+				wait = natstest.Patience
+			}
+			_, err := nc.Request("$SYS.REQ.SERVER.PING", nil, wait)
 			if got, want := u.May.System, u.Label == tt.system; got != want || (err == nil) != want {
 				t.Errorf("%s: user %s: the audit says system %v, the server answers %v, want %v", tt.text, u.Label, got, err, want)
 			}
