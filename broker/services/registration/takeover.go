@@ -2,7 +2,9 @@ package registration
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -32,16 +34,29 @@ func (r *Registrar) Takeover(ctx context.Context, h wire.Holder, instances []cot
 		defer unlock()
 		barriers = append(barriers, r.barrierOf(ctx, i))
 	}
+	return advance(barriers, atLeast)
+}
+
+// advance runs the barriers until all are at a common epoch.
+func advance(barriers []barrier, atLeast uint64) (uint64, error) {
 	for {
 		behind, err := lagging(barriers, &atLeast)
 		if err != nil || len(behind) == 0 {
 			return atLeast, err
 		}
 		var group errgroup.Group
+		var advanced atomic.Bool
 		for id, b := range behind {
-			group.Go(func() error { _, err := b.run(cotal.Op{ID: id, By: byOperator}); return err })
+			group.Go(func() error {
+				_, err := b.run(cotal.Op{ID: id, By: byOperator})
+				if err == nil {
+					advanced.Store(true)
+				}
+				return err
+			})
 		}
-		if err := group.Wait(); err != nil {
+		// An eviction fails while the principal reconnects with a credential that another barrier has yet to revoke.
+		if err := group.Wait(); err != nil && !(advanced.Load() && errors.Is(err, cotal.ErrUnfinished)) {
 			return 0, err
 		}
 	}
