@@ -14,6 +14,8 @@ export GOGC ?= 400
 # The seed of the property tests. make soak draws fresh ones.
 export RAPID_SEED ?= 1
 export PATH := $(PATH):$(CURDIR)/.ci/exec:$(CURDIR)/bin/conda
+# With SLOW=1, a target also does what CI has no time for; see .ci/slow.
+export SLOW ?=
 # The user's own settings must not reach a test.
 SETTINGS := $(filter COTALCTL_% NATS_% AEP_%,$(.VARIABLES))
 $(foreach name,$(SETTINGS),$(eval unexport $(name)))
@@ -29,8 +31,8 @@ absolute = $(if $1,$(if $(filter /%,$(firstword $1)),,$(CURDIR)/)$1)
 packages = $(sort $(patsubst %/,./%,$(dir $(patsubst ./%,%,$1))))
 
 .DEFAULT_GOAL := build
-.PHONY: build env tour test test-integration test-race race-stores race-services soak soak-long soak-seeds soak-load lint gofmt vet staticcheck \
-	release installed fuzz bench mutants demo interop clients client-calls client-programs team browser browser-lint browser-tests conda \
+.PHONY: build env tour test test-integration test-race race-stores race-services soak soak-slow soak-long soak-seeds soak-load lint gofmt vet \
+	staticcheck release installed fuzz bench mutants demo interop clients client-calls client-programs team browser browser-lint browser-tests conda \
 	pictures fixtures drift api check clean always
 
 build:
@@ -52,12 +54,12 @@ test:
 INTEGRATION = $(call packages,$(shell grep -rE '^//go:build .*integration' --include='*_test.go' --exclude-dir=interop . | \
 	grep -vE ':build .*(long|clients)' | cut -d: -f1))
 test-integration:
-	$(GOTEST) -tags integration -exec 'only-tagged integration' -p 3 -parallel 4 -timeout 30m $(ROOT) $(filter-out $(ROOT),$(INTEGRATION))
+	$(GOTEST) -tags integration -exec 'select-tests integration' -p 4 -parallel 5 -timeout 30m $(ROOT) $(filter-out $(ROOT),$(INTEGRATION))
 
 # The packages of the services and clients that start goroutines. The stores run their integration tests too, which are short.
 STORES     := ./broker/ledger ./broker/cbqs/store ./broker/aep/eventlog ./cotal/store
 GOROUTINES  = $(call packages,$(shell grep -rlE '^\s*go |\.Go\b' --include='*.go' --exclude='*_test.go' \
-	broker cotal doctor internal/base internal/login internal/proto))
+	broker/aep broker/callout broker/cbqs broker/services cotal internal/base $(if $(SLOW),broker doctor internal/login internal/proto)))
 test-race: race-stores race-services
 race-stores race-services: CGO_ENABLED := 1
 race-stores:
@@ -69,7 +71,10 @@ race-services:
 SEED   := $(shell date +%s)
 ROUNDS ?= 20
 soak:
-	$(MAKE) --keep-going soak-long soak-seeds soak-load SEED=$(SEED)
+	$(MAKE) --keep-going soak-slow soak-long soak-seeds soak-load SEED=$(SEED)
+
+soak-slow:
+	SLOW=1 .ci/run
 
 # The first three tiers at full size, with a fresh seed for the property tests. The life test is one of them.
 soak-long:
@@ -130,12 +135,12 @@ demo: build
 interop:
 	$(GOTEST) -C interop -parallel 4 -timeout 30m ./...
 
-# Go's cache does not see what Node.js and the other programs read, so these tests always run.
-CLIENTS := -tags integration,clients -exec 'only-tagged clients' -count=1 -parallel 4 -timeout 30m
+# Go's cache does not see what Node.js and the other programs read. -exec keeps these tests out of it.
+CLIENTS := -tags integration,clients -exec 'select-tests clients' -parallel 4 -timeout 30m
 JS      := internal/dev/test/clientcalls/testdata/js
 FOREIGN := interop/testdata/programs
 MCP     := $(ROOT)/testdata/mcp
-clients: client-calls client-programs browser
+clients: client-calls client-programs browser-lint $(if $(SLOW),browser-tests)
 
 # Repeats the calls of docs/reference/client-calls.md with the nats command and with nats.js, and learns the ten programs of docs/learn.md.
 # The official TypeScript SDK of MCP drives cotalctl mcp. A lost broker is brought back from SeaweedFS.
@@ -157,8 +162,9 @@ browser-tests: $(PAGE)/node_modules
 	$(GOTEST) $(CLIENTS) ./internal/tool/report ./broker/aep/page -node node -shots "$(call absolute,$(SHOTS))"
 
 # A team's clones with git, SeaweedFS and a Kubernetes API server. TEAM=long races 100 times on each store.
+team: SLOW := $(SLOW)$(TEAM)
 team: conda
-	$(GOTEST) -tags integration,clients$(TEAM:long=,long) -parallel 4 -timeout 60m ./internal/dev/test/team
+	$(GOTEST) -tags integration,clients$(TEAM:long=,long) -exec 'select-tests clients' -parallel 4 -timeout 60m ./internal/dev/test/team
 
 %/node_modules: always
 	@.ci/pinned npm $*

@@ -75,6 +75,9 @@ func scriptParams(t *testing.T, dir string) testscript.Params {
 			env.Values["T"] = env.T()
 			env.Setenv("REPO", repo)
 			env.Setenv("GOGC", os.Getenv("GOGC")) // scripts inherit no environment
+			if !tier.Long {
+				env.Setenv("GOMAXPROCS", "1") // the scripts fill the cores, and each command's idle threads would only spin
+			}
 			env.Setenv("U", "aaaaaaaaaaaaaaaaaaaaaaaaaa")
 			env.Setenv("OWNER", "u_aaaaaaaaaaaaaaaaaaaaaaaaaa")
 			return nil
