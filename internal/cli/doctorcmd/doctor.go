@@ -187,22 +187,21 @@ func (g *doctorRounds) round(ctx context.Context) (*doctor.Report, error) {
 }
 
 // gather collects the facts once the cluster has settled. The active probes write, so they run only then.
-func (g *doctorRounds) gather(ctx context.Context, o doctor.Options) (snapshot *doctor.Snapshot, err error) {
-	defer g.progress.End()
-	if g.cmd.Watch {
+func (g *doctorRounds) gather(ctx context.Context, o doctor.Options) (*doctor.Snapshot, error) {
+	round := func(o doctor.Options) (*doctor.Snapshot, error) {
+		defer g.progress.End()
 		return doctor.Gather(ctx, g.nc, o)
+	}
+	if g.cmd.Watch || g.nc.ConnectedClusterName() == "" {
+		return round(o)
 	}
 	passive := o
 	passive.Active = nil
-	err = space.AwaitSettled(ctx, g.cmd.Timeout.Duration(), func() (settling bool, err error) {
-		snapshot, err = doctor.Gather(ctx, g.nc, passive)
-		g.progress.End()
-		return err == nil && space.Settling(snapshot, o.Servers), err
-	})
+	snapshot, err := space.GatherSettled(ctx, g.nc, passive, round, func(*doctor.Snapshot) bool { return false })
 	if err != nil || o.Active == nil || snapshot.Interrupted != "" {
 		return snapshot, err
 	}
-	return doctor.Gather(ctx, g.nc, o)
+	return round(o)
 }
 
 // options returns the options for gathering over the current connection.

@@ -28,7 +28,6 @@ func (c *RevokeCmd) Run(a *app.App) error {
 		return err
 	}
 	req.Unread = true
-	req.Urgent = true
 	s, err := space.OpenTrust(a.Env(), req, c.Servers)
 	if err != nil {
 		return elsewhere(a, err, "remove the user from users: in %s, and run %s; to replace its secret, add --renew NAME")

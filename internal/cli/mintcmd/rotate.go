@@ -35,6 +35,7 @@ func (f TrustFlags) open(a *app.App, restart bool) (*space.Space, error) {
 		return nil, err
 	}
 	req.Restart = restart
+	req.Patient = true
 	return space.OpenTrust(a.Env(), req, f.Servers)
 }
 

@@ -284,6 +284,7 @@ func (u *accountUpdate) ensureAccount(spec keydir.AccountSpec) (keydir.Change, e
 
 // chosen returns the accounts that a command acts on: the named account, or all for "".
 func (s *Space) chosen(account string) ([]string, error) {
+	first := s.topology.Accounts[0] // only the contract knows its name, and the check may set the contract aside
 	if err := s.checkAccountsDeclared(); err != nil {
 		return nil, err
 	}
@@ -292,6 +293,8 @@ func (s *Space) chosen(account string) ([]string, error) {
 		return s.topology.Accounts, nil
 	case account == contract.SystemAccount:
 		return nil, exit.Usage(fmt.Errorf("--account %q is not an account of a space", account), "its key is replaced with cotalctl rotate system")
+	case account == first && !slices.Contains(s.topology.Accounts, account):
+		return s.topology.Accounts[:1], nil
 	case s.unread && !slices.Contains(s.topology.Accounts, account):
 		return nil, exit.Usage(fmt.Errorf("--account %q cannot be resolved until the contract loads", account), "leave it out")
 	case !slices.Contains(s.topology.Accounts, account):

@@ -166,17 +166,20 @@ func (s *Space) begin(plan *provision.Plan) error {
 // consult queries the servers, and returns a function that checks their answers against given minimum requirements. Unless urgent is set,
 // it waits while the servers cannot be counted because the cluster is settling.
 func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect, urgent bool) (func(doctor.Floors) *doctor.Report, error) {
-	wait = cmp.Or(wait, doctor.DefaultTimeout)
-	var snapshot *doctor.Snapshot
-	err := AwaitSettled(env.Context, wait, func() (settling bool, err error) {
-		ctx, cancel := context.WithTimeout(env.Context, 2*wait)
+	o := doctor.Options{Timeout: cmp.Or(wait, doctor.DefaultTimeout), Now: env.Now, Servers: expect.Servers, Clusters: expect.Clusters}
+	round := func(o doctor.Options) (*doctor.Snapshot, error) {
+		ctx, cancel := context.WithTimeout(env.Context, 2*o.Timeout)
 		defer cancel()
-		snapshot, err = gather(ctx, nc, doctor.Options{Timeout: wait, Now: env.Now, Servers: expect.Servers, Clusters: expect.Clusters})
-		if err != nil || urgent {
-			return false, err
-		}
-		return Settling(snapshot, expect.Servers) && !doctor.Judge(snapshot, doctor.Floors{}, expect).Complete, nil
-	})
+		return gather(ctx, nc, o)
+	}
+	counted := func(s *doctor.Snapshot) bool { return doctor.Judge(s, doctor.Floors{}, expect).Complete }
+	var snapshot *doctor.Snapshot
+	var err error
+	if urgent {
+		snapshot, err = round(o)
+	} else {
+		snapshot, err = GatherSettled(env.Context, nc, o, round, counted)
+	}
 	if err != nil {
 		return nil, connect.Explained("gather", err)
 	}

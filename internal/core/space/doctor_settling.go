@@ -6,7 +6,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
+
+	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
@@ -16,23 +19,50 @@ import (
 // settlePause is the time between two rounds of the doctor on a cluster that is settling.
 const settlePause = 500 * time.Millisecond
 
-// AwaitSettled repeats a round of the doctor for as long as it reports that the cluster is settling, within the command's patience.
-func AwaitSettled(ctx context.Context, timeout time.Duration, round func() (settling bool, err error)) error {
-	limit := retry.Limit(ctx, timeout)
+// GatherSettled gathers again and again while the cluster is settling, within the command's patience. It stops early at a snapshot that
+// is enough for the caller.
+func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather func(doctor.Options) (*doctor.Snapshot, error),
+	enough func(*doctor.Snapshot) bool) (*doctor.Snapshot, error) {
+	const brief = doctor.DefaultTimeout
+	limit := retry.Limit(ctx, o.Timeout)
 	end := time.Now().Add(limit)
-	settling, err := round()
-	if err != nil || !settling {
-		return err
-	}
-	defer retry.Announce(ctx, "the cluster to form and elect its leaders", limit)()
-	for err == nil && settling && time.Until(end) > settlePause {
-		if err := retry.Sleep(ctx, settlePause); err != nil {
-			return err
+	done := func() {}
+	defer func() { done() }()
+	announce := sync.OnceFunc(func() {
+		done = retry.Announce(ctx, "the cluster to form and elect its leaders", limit.Round(time.Second))
+	})
+	repeat := func(o doctor.Options, waits func(*doctor.Snapshot) bool) (*doctor.Snapshot, error) {
+		for {
+			o.Timeout = min(o.Timeout, max(brief, time.Until(end)))
+			s, err := gather(o)
+			if err != nil || !waits(s) || enough(s) || time.Until(end) < settlePause {
+				return s, err
+			}
+			announce()
+			if err := retry.Sleep(ctx, settlePause); err != nil {
+				return nil, err
+			}
 		}
-		settling, err = round()
 	}
-	return err
+	joining := func(s *doctor.Snapshot) bool { return stateOf(s, o.Servers) == clusterJoining }
+	// A round waits its whole time for a missing server, and does not ask one that joins meanwhile.
+	if o.Timeout > brief && jsapi.Clustered(nc) {
+		count := doctor.Options{Timeout: brief, Servers: o.Servers, TLS: o.TLS, Dial: o.Dial, Now: o.Now}
+		if _, err := repeat(count, joining); err != nil {
+			return nil, err
+		}
+	}
+	return repeat(o, func(s *doctor.Snapshot) bool { return stateOf(s, o.Servers) != clusterSettled })
 }
+
+// clusterState says what a cluster with JetStream may still do by itself.
+type clusterState int
+
+const (
+	clusterSettled  clusterState = iota // also if a server was there and is gone, because the doctor then fails anyway
+	clusterJoining                      // it has just started, and lacks a server
+	clusterElecting                     // JetStream, a stream or a consumer has no leader that has heard from its peers
+)
 
 // joinTime is how long after a cluster's first server the others may still be starting.
 const joinTime = 30 * time.Second
@@ -40,10 +70,8 @@ const joinTime = 30 * time.Second
 // unseenPeer begins the name that a server gives to a peer from which it has not heard since its own start.
 const unseenPeer = "Server name unknown"
 
-// Settling reports whether a cluster that has just started still lacks a server, or whether JetStream, a stream or a consumer is without a
-// leader that has heard from its peers. It is false if a server was there and is gone, because the doctor then fails anyway. stated is the
-// number of servers that the user expects, or 0.
-func Settling(s *doctor.Snapshot, stated int) bool {
+// stateOf reads the state from a snapshot. stated is the number of servers that the user expects, or 0.
+func stateOf(s *doctor.Snapshot, stated int) clusterState {
 	answered, size, leaderless := 0, 0, false
 	var uptime time.Duration
 	seen := map[string]bool{}
@@ -63,13 +91,15 @@ func Settling(s *doctor.Snapshot, stated int) bool {
 			}
 		}
 	}
+	whole := answered >= size && len(s.Varz.Answers) >= stated
 	switch {
 	case answered == 0:
-		return false
-	case answered < size || len(s.Varz.Answers) < stated:
-		return uptime < joinTime && len(seen) == answered
+	case !whole && uptime < joinTime && len(seen) == answered:
+		return clusterJoining
+	case whole && (leaderless || slices.ContainsFunc(s.Accounts, electingIn)):
+		return clusterElecting
 	}
-	return leaderless || slices.ContainsFunc(s.Accounts, electingIn)
+	return clusterSettled
 }
 
 func electingIn(account doctor.AccountView) bool {

@@ -15,6 +15,7 @@ func OpenRunning(env *Env, req Request, servers int) (*Space, error) {
 	if err := checkRunning(env, req); err != nil {
 		return nil, err
 	}
+	req.Patient = true
 	s, err := OpenTrust(env, req, servers)
 	if err != nil {
 		return nil, err

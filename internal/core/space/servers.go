@@ -214,7 +214,7 @@ func (s *Space) findServers(stated int) error {
 	}
 	var judge func(doctor.Floors) *doctor.Report
 	err := s.asDoctor(func(nc *nats.Conn) (err error) {
-		judge, err = consult(s.env, nc, s.dialer.timeout, doctor.Expect{Servers: stated}, s.req.Urgent)
+		judge, err = consult(s.env, nc, s.dialer.timeout, doctor.Expect{Servers: stated}, !s.req.Patient)
 		return err
 	})
 	if err != nil {

@@ -44,7 +44,7 @@ type Request struct {
 	Fit      *FitRequest       // if set, the doctor runs first
 	CutFrom  string            // the old contract in a cutover
 	Unread   bool              // continue even if the contract fails to load
-	Urgent   bool              // act on the servers that answer now, even if the cluster is settling
+	Patient  bool              // OpenTrust waits for a cluster that is settling, which a revocation must not
 	Away     bool              // continue even if the space is away
 
 	// AskPlane may refuse to provision or remove a principal, in a space that has a plane.

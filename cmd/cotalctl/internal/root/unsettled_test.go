@@ -123,7 +123,7 @@ type onWait struct {
 }
 
 func (w *onWait) Write(p []byte) (int, error) {
-	if w.act != nil && strings.Contains(string(p), "cotalctl: note: waiting up to 30s for ") {
+	if w.act != nil && strings.Contains(string(p), "cotalctl: note: waiting up to ") {
 		w.act()
 		w.act = nil
 	}
@@ -144,7 +144,7 @@ func commandWaits(t *testing.T, release func(), args ...string) {
 // and the last server starts only when the command has missed it.
 func TestCommandsDuringARealElection(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"doctor", "apply", "rotate"} {
+	for _, name := range []string{"doctor", "timeout", "apply", "rotate", "revoke"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir, policy := filepath.Join(t.TempDir(), "D"), filepath.Join(t.TempDir(), "policy.yaml")
@@ -153,7 +153,8 @@ func TestCommandsDuringARealElection(t *testing.T) {
 			servers := natstest.StartServers(t, spaceservers.Plan(t, natstest.Must(keydir.Open(dir))(t), 3))
 			command(t, 0, "apply", policy, "--yes", "--dir", dir, "--server", servers.URL())
 			natstest.OK(t, os.WriteFile(policy, []byte(unsettledPolicy+"buckets: {sessions: {}}\n"), 0o600))
-			args := map[string][]string{"doctor": {"doctor"}, "apply": {"apply", policy, "--yes"}, "rotate": {"rotate", "signing-key"}}[name]
+			args := map[string][]string{"doctor": {"doctor"}, "apply": {"apply", policy, "--yes"}, "rotate": {"rotate", "signing-key"},
+				"revoke": {"revoke", "*"}, "timeout": {"doctor", "--timeout", "1m"}}[name]
 			args = append(args, "--dir", dir, "--server", servers.URL())
 
 			servers.Stop(2)
@@ -166,7 +167,11 @@ func TestCommandsDuringARealElection(t *testing.T) {
 			servers.Stop(0)
 			servers.Start(0)
 			servers.Start(1)
-			commandWaits(t, func() { servers.Start(2) }, args...)
+			if name != "revoke" {
+				commandWaits(t, func() { servers.Start(2) }, args...)
+			} else if _, said := command(t, 3, args...); strings.Contains(said, "waiting up to") {
+				t.Errorf("got %q, but a revocation goes to the servers that are there", said)
+			}
 		})
 	}
 }
