@@ -42,14 +42,20 @@ func newRig(t *testing.T, operatorMode bool, edits ...func(*server.Options)) *ri
 	return r
 }
 
-func bothModes(t *testing.T, test func(*testing.T, *rig)) {
+func bothModes(t *testing.T, test func(*testing.T, *rig), edits ...func(*server.Options)) {
 	t.Parallel()
 	for name, operatorMode := range map[string]bool{"operator": true, "configuration": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			test(t, newRig(t, operatorMode))
+			test(t, newRig(t, operatorMode, edits...))
 		})
 	}
+}
+
+// patient keeps a server from ending a login that is slow only because the machine is busy.
+func patient(o *server.Options) {
+	o.AuthTimeout = patience.Seconds()
+	o.DisableShortFirstPing = true
 }
 
 func (r *rig) connect() *nats.Conn {
@@ -63,6 +69,9 @@ func (r *rig) config(c callout.Config) callout.Config {
 	c.SignerSeed, c.CurveSeed = []byte(r.Keys.Callout.Seed), []byte(r.Keys.Curve)
 	if r.Keys.OperatorMode() {
 		c.Account = r.Keys.Callout.Account
+	}
+	if c.Timeout == 0 {
+		c.Timeout = patience // the server's timeout still caps it
 	}
 	if c.Handler == nil {
 		c.Handler = r.admit

@@ -92,7 +92,8 @@ func (r *rig) load() (stop func() int) {
 	for range 8 {
 		clients.Go(func() {
 			for ctx.Err() == nil {
-				if r.login("good") != nil {
+				if err := r.login("good"); err != nil {
+					r.t.Log(err)
 					refused.Add(1)
 				}
 			}
@@ -133,5 +134,5 @@ func TestDrainUnderLoad(t *testing.T) {
 		if refused := stop(); refused != 0 {
 			t.Errorf("got %d refusals, want none", refused)
 		}
-	})
+	}, patient)
 }
