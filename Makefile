@@ -15,7 +15,8 @@ export GOGC ?= 400
 export RAPID_SEED ?= 1
 export PATH := $(PATH):$(CURDIR)/.ci/exec:$(CURDIR)/bin/conda
 # With SLOW=1, a target also does what CI has no time for; see .ci/slow.
-export SLOW ?=
+override SLOW := $(filter 1,$(or $(TEAM:long=1),$(SLOW)))
+export SLOW
 # The user's own settings must not reach a test.
 SETTINGS := $(filter COTALCTL_% NATS_% AEP_%,$(.VARIABLES))
 $(foreach name,$(SETTINGS),$(eval unexport $(name)))
@@ -54,7 +55,7 @@ test:
 INTEGRATION = $(call packages,$(shell grep -rE '^//go:build .*integration' --include='*_test.go' --exclude-dir=interop . | \
 	grep -vE ':build .*(long|clients)' | cut -d: -f1))
 test-integration:
-	$(GOTEST) -tags integration -exec 'select-tests integration' -p 4 -parallel 5 -timeout 30m $(ROOT) $(filter-out $(ROOT),$(INTEGRATION))
+	$(GOTEST) -tags integration -exec 'select-tests integration' -p 3 -parallel 4 -timeout 30m $(ROOT) $(filter-out $(ROOT),$(INTEGRATION))
 
 # The packages of the services and clients that start goroutines. The stores run their integration tests too, which are short.
 STORES     := ./broker/ledger ./broker/cbqs/store ./broker/aep/eventlog ./cotal/store
@@ -162,7 +163,6 @@ browser-tests: $(PAGE)/node_modules
 	$(GOTEST) $(CLIENTS) ./internal/tool/report ./broker/aep/page -node node -shots "$(call absolute,$(SHOTS))"
 
 # A team's clones with git, SeaweedFS and a Kubernetes API server. TEAM=long races 100 times on each store.
-team: SLOW := $(SLOW)$(TEAM)
 team: conda
 	$(GOTEST) -tags integration,clients$(TEAM:long=,long) -exec 'select-tests clients' -parallel 4 -timeout 60m ./internal/dev/test/team
 

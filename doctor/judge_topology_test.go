@@ -38,7 +38,7 @@ func TestSuperclusterAndLeaf(t *testing.T) {
 	// A message between clusters can get lost, and the doctor asks again after a quarter of its timeout.
 	start := time.Now()
 	snap := gather(t, nc, doctor.Options{Timeout: natstest.Patience, Identify: true, Progress: func(d, k int, w string) { t.Log(d, k, w) }})
-	if d := time.Since(start); d >= natstest.Patience {
+	if d := time.Since(start); d >= natstest.Patience*5/6 {
 		t.Errorf("a complete answer took %v: the gathering waits for its timeout", d)
 	}
 	healthy := []string{"pass cluster east: 2 servers (east1, east2)", "pass cluster edge: 1 server (edge)", "pass cluster west: 2 servers (west1, west2)"}

@@ -152,9 +152,6 @@ func TestServicesHandOver(t *testing.T) {
 		t.Parallel()
 	}
 	t.Run("one server", func(t *testing.T) {
-		if !tier.Long {
-			t.Skip("needs the tag long; the same is done on three servers")
-		}
 		s := newPlaneShell(t)
 		s.run("cotalctl provision space main")
 		s.service("cotalctl broker run")

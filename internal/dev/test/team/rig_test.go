@@ -45,7 +45,6 @@ func newTeam(t *testing.T, store string) *team {
 	m := &team{t: t, root: t.TempDir(), location: "git:origin"}
 	m.origin = filepath.Join(m.root, "origin.git")
 	m.env = []string{"PATH=" + scratch("bin") + ":" + os.Getenv("PATH"), "HOME=" + filepath.Join(m.root, "home"), "GIT_CONFIG_NOSYSTEM=1",
-		"GOGC=" + os.Getenv("GOGC"),
 		"KUBECONFIG=" + os.DevNull, "GOGC=" + os.Getenv("GOGC")}
 	write(t, filepath.Join(m.root, "home", ".gitconfig"), "[user]\nname = test\nemail = test@example.com\n[init]\ndefaultBranch = main\n")
 	switch store {
