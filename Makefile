@@ -7,6 +7,8 @@ FUZZTIME ?= 10s
 # All builds have the flags of a release, by hand and in CI, so that each package is compiled once, in whatever folder the clone is.
 # They leave out the debugger's symbols; stack traces and profiles keep their function names. Vet is left to lint, which vets more.
 FLAGS := -trimpath -gcflags=all=-dwarf=false -ldflags=-s -vet=off
+# On two cores, Go's parallel packages fill the machine, and more threads in each compiler only cost an eighth more CPU.
+FLAGS += $(if $(filter 1 2,$(shell getconf _NPROCESSORS_ONLN)),'-toolexec=env GOMAXPROCS=1')
 export GOFLAGS     := $(FLAGS) $(filter-out $(FLAGS),$(shell $(GO) env GOFLAGS))
 export CGO_ENABLED := 0
 # Trades memory for time, in the compiler and the linker too.
