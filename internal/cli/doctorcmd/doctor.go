@@ -186,19 +186,27 @@ func (g *doctorRounds) round(ctx context.Context) (*doctor.Report, error) {
 	return report, err
 }
 
-// gather collects the facts once the cluster has settled. The active probes write, so they run only then.
+// gather collects the facts once the cluster has settled. The active probes write, so the rounds that only wait leave them out.
 func (g *doctorRounds) gather(ctx context.Context, o doctor.Options) (*doctor.Snapshot, error) {
 	round := func(o doctor.Options) (*doctor.Snapshot, error) {
 		defer g.progress.End()
 		return doctor.Gather(ctx, g.nc, o)
 	}
-	if g.cmd.Watch || g.nc.ConnectedClusterName() == "" {
+	if g.cmd.Watch {
 		return round(o)
 	}
-	passive := o
-	passive.Active = nil
-	snapshot, err := space.GatherSettled(ctx, g.nc, passive, round, func(*doctor.Snapshot) bool { return false })
-	if err != nil || o.Active == nil || snapshot.Interrupted != "" {
+	active := 0
+	probeOnce := func(o doctor.Options) (*doctor.Snapshot, error) {
+		if o.Active != nil {
+			active++
+		}
+		if active > 1 {
+			o.Active = nil
+		}
+		return round(o)
+	}
+	snapshot, err := space.GatherSettled(ctx, g.nc, o, probeOnce, func(*doctor.Snapshot) bool { return false })
+	if err != nil || active <= 1 || snapshot.Interrupted != "" {
 		return snapshot, err
 	}
 	return round(o)

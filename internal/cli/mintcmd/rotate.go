@@ -115,7 +115,7 @@ func (c *RotateSystemCmd) Run(a *app.App) error {
 type rotateOperatorCmd struct {
 	Server  string         `group:"Connection:" help:"Running servers, to keep the revocations that only they know. Restart them afterwards." placeholder:"URL[,URL…]"`
 	Offline bool           `help:"Change the directory even if it has servers elsewhere. Restart them afterwards."`
-	Timeout flags.WaitFlag `default:"10s" help:"Longest wait for another command that edits the directory. Default: ${default}." placeholder:"DURATION"`
+	Timeout flags.WaitFlag `default:"10s" help:"Longest wait for a server. Default: ${default}, or 30s for an election or a lock." placeholder:"DURATION"`
 
 	TakeRoot string `type:"path" help:"Keep the root key offline: write a new one to this file only. The first time, nothing else changes and no server needs a restart." placeholder:"FILE"`
 	flags.DirFlag

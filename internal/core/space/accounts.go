@@ -284,20 +284,22 @@ func (u *accountUpdate) ensureAccount(spec keydir.AccountSpec) (keydir.Change, e
 
 // chosen returns the accounts that a command acts on: the named account, or all for "".
 func (s *Space) chosen(account string) ([]string, error) {
-	first := s.topology.Accounts[0] // only the contract knows its name, and the check may set the contract aside
+	declared := s.topology.Accounts // the check may set the contract aside
 	if err := s.checkAccountsDeclared(); err != nil {
 		return nil, err
 	}
+	unknown := func(name string) bool { return !slices.Contains(s.topology.Accounts, name) }
 	switch {
 	case account == "":
 		return s.topology.Accounts, nil
 	case account == contract.SystemAccount:
 		return nil, exit.Usage(fmt.Errorf("--account %q is not an account of a space", account), "its key is replaced with cotalctl rotate system")
-	case account == first && !slices.Contains(s.topology.Accounts, account):
+	case account == declared[0] && unknown(account) && !slices.ContainsFunc(declared[1:], unknown):
+		// The directory has no name for the first account, and the contract offers no other for it.
 		return s.topology.Accounts[:1], nil
-	case s.unread && !slices.Contains(s.topology.Accounts, account):
+	case s.unread && unknown(account):
 		return nil, exit.Usage(fmt.Errorf("--account %q cannot be resolved until the contract loads", account), "leave it out")
-	case !slices.Contains(s.topology.Accounts, account):
+	case unknown(account):
 		return nil, exit.Usage(fmt.Errorf("--account must be one of %s, not %q", strings.Join(s.topology.Accounts, ", "), account),
 			source.Suggest(account, s.topology.Accounts))
 	}

@@ -32,10 +32,12 @@ func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather 
 		done = retry.Announce(ctx, "the cluster to form and elect its leaders", limit.Round(time.Second))
 	})
 	repeat := func(o doctor.Options, waits func(*doctor.Snapshot) bool) (*doctor.Snapshot, error) {
+		o.Timeout = min(o.Timeout, max(brief, time.Until(end)))
 		for {
-			o.Timeout = min(o.Timeout, max(brief, time.Until(end)))
+			began := time.Now()
 			s, err := gather(o)
-			if err != nil || !waits(s) || enough(s) || time.Until(end) < settlePause {
+			last := time.Until(end) < settlePause+time.Since(began) // another round would not end in time
+			if err != nil || last || !waits(s) || enough(s) {
 				return s, err
 			}
 			announce()

@@ -47,6 +47,13 @@ func (s *Space) ProvisionScoped(r ScopedRequest) (*Change, error) {
 	if err := credential.Unscopable(profile, account); err != nil {
 		return nil, err
 	}
+	acc, err := s.account(account)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkLogins(profile, acc); err != nil {
+		return nil, err
+	}
 	in, err := r.Input(profile, s.name)
 	if err != nil {
 		return nil, err

@@ -153,7 +153,7 @@ func TestCommandsDuringARealElection(t *testing.T) {
 			servers := natstest.StartServers(t, spaceservers.Plan(t, natstest.Must(keydir.Open(dir))(t), 3))
 			command(t, 0, "apply", policy, "--yes", "--dir", dir, "--server", servers.URL())
 			natstest.OK(t, os.WriteFile(policy, []byte(unsettledPolicy+"buckets: {sessions: {}}\n"), 0o600))
-			args := map[string][]string{"doctor": {"doctor"}, "apply": {"apply", policy, "--yes"}, "rotate": {"rotate", "signing-key"},
+			args := map[string][]string{"doctor": {"doctor", "--active"}, "apply": {"apply", policy, "--yes"}, "rotate": {"rotate", "signing-key"},
 				"revoke": {"revoke", "*"}, "timeout": {"doctor", "--timeout", "1m"}}[name]
 			args = append(args, "--dir", dir, "--server", servers.URL())
 
