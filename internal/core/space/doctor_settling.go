@@ -31,14 +31,18 @@ func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather 
 	announce := sync.OnceFunc(func() {
 		done = retry.Announce(ctx, "the cluster to form and elect its leaders", limit.Round(time.Second))
 	})
-	repeat := func(o doctor.Options, waits func(*doctor.Snapshot) bool) (*doctor.Snapshot, error) {
-		o.Timeout = min(o.Timeout, max(brief, time.Until(end)))
+	repeat := func(o doctor.Options, trial bool) (*doctor.Snapshot, error) {
 		for {
 			began := time.Now()
 			s, err := gather(o)
-			last := time.Until(end) < settlePause+time.Since(began) // another round would not end in time
-			if err != nil || last || !waits(s) || enough(s) {
+			took := time.Since(began)
+			if err != nil || time.Until(end) < settlePause+took {
 				return s, err
+			}
+			state := stateOf(s, o.Servers)
+			unsure := trial && state == clusterElecting && took >= brief // a leader's answer may only be late
+			if state == clusterSettled || unsure || enough(s) {
+				return s, nil
 			}
 			announce()
 			if err := retry.Sleep(ctx, settlePause); err != nil {
@@ -46,15 +50,14 @@ func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather 
 			}
 		}
 	}
-	joining := func(s *doctor.Snapshot) bool { return stateOf(s, o.Servers) == clusterJoining }
-	// A round waits its whole time for a missing server, and does not ask one that joins meanwhile.
+	// A long round would spend its time on a server that was missing at its start, or on a request that an election dropped.
 	if o.Timeout > brief && jsapi.Clustered(nc) {
-		count := doctor.Options{Timeout: brief, Servers: o.Servers, TLS: o.TLS, Dial: o.Dial, Now: o.Now}
-		if _, err := repeat(count, joining); err != nil {
+		trial := doctor.Options{Timeout: brief, Servers: o.Servers, Accounts: o.Accounts, TLS: o.TLS, Dial: o.Dial, Now: o.Now}
+		if _, err := repeat(trial, true); err != nil {
 			return nil, err
 		}
 	}
-	return repeat(o, func(s *doctor.Snapshot) bool { return stateOf(s, o.Servers) != clusterSettled })
+	return repeat(o, false)
 }
 
 // clusterState says what a cluster with JetStream may still do by itself.
