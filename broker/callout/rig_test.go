@@ -70,9 +70,6 @@ func (r *rig) config(c callout.Config) callout.Config {
 	if r.Keys.OperatorMode() {
 		c.Account = r.Keys.Callout.Account
 	}
-	if c.Timeout == 0 {
-		c.Timeout = patience // the server's timeout still caps it
-	}
 	if c.Handler == nil {
 		c.Handler = r.admit
 	}

@@ -110,7 +110,7 @@ func (r *rig) load() (stop func() int) {
 func (r *rig) busyInstance() (*callout.Service, *nats.Conn) {
 	var answered atomic.Int32
 	conn, busy := r.connect(), make(chan struct{})
-	s := must.Get(callout.Start(conn, r.config(callout.Config{Observe: func(callout.Outcome) {
+	s := must.Get(callout.Start(conn, r.config(callout.Config{Timeout: patience, Observe: func(callout.Outcome) {
 		if answered.Add(1) == 10 {
 			close(busy)
 		}
@@ -121,7 +121,7 @@ func (r *rig) busyInstance() (*callout.Service, *nats.Conn) {
 
 func TestDrainUnderLoad(t *testing.T) {
 	bothModes(t, func(t *testing.T, r *rig) {
-		r.serve(callout.Config{Observe: func(callout.Outcome) {}})
+		r.serve(callout.Config{Timeout: patience, Observe: func(callout.Outcome) {}})
 		stop := r.load()
 		for range 3 {
 			s, conn := r.busyInstance()
