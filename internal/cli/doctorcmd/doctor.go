@@ -186,7 +186,7 @@ func (g *doctorRounds) round(ctx context.Context) (*doctor.Report, error) {
 	return report, err
 }
 
-// gather collects the facts once the cluster has settled. The active probes write, so the rounds that only wait leave them out.
+// gather takes a snapshot. Except with --watch, it waits for servers that are joining and for elections.
 func (g *doctorRounds) gather(ctx context.Context, o doctor.Options) (*doctor.Snapshot, error) {
 	round := func(o doctor.Options) (*doctor.Snapshot, error) {
 		defer g.progress.End()
@@ -195,21 +195,7 @@ func (g *doctorRounds) gather(ctx context.Context, o doctor.Options) (*doctor.Sn
 	if g.cmd.Watch {
 		return round(o)
 	}
-	active := 0
-	probeOnce := func(o doctor.Options) (*doctor.Snapshot, error) {
-		if o.Active != nil {
-			active++
-		}
-		if active > 1 {
-			o.Active = nil
-		}
-		return round(o)
-	}
-	snapshot, err := space.GatherSettled(ctx, g.nc, o, probeOnce, func(*doctor.Snapshot) bool { return false })
-	if err != nil || active <= 1 || snapshot.Interrupted != "" {
-		return snapshot, err
-	}
-	return round(o)
+	return space.GatherSettled(ctx, g.nc, o, round, func(*doctor.Snapshot) bool { return false })
 }
 
 // options returns the options for gathering over the current connection.

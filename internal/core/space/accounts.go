@@ -284,7 +284,7 @@ func (u *accountUpdate) ensureAccount(spec keydir.AccountSpec) (keydir.Change, e
 
 // chosen returns the accounts that a command acts on: the named account, or all for "".
 func (s *Space) chosen(account string) ([]string, error) {
-	declared := s.topology.Accounts // the check may set the contract aside
+	declared := s.topology.Accounts // the check may replace them with the directory's
 	if err := s.checkAccountsDeclared(); err != nil {
 		return nil, err
 	}
@@ -295,7 +295,7 @@ func (s *Space) chosen(account string) ([]string, error) {
 	case account == contract.SystemAccount:
 		return nil, exit.Usage(fmt.Errorf("--account %q is not an account of a space", account), "its key is replaced with cotalctl rotate system")
 	case account == declared[0] && unknown(account) && !slices.ContainsFunc(declared[1:], unknown):
-		// The directory has no name for the first account, and the contract offers no other for it.
+		// The directory stores the first account as "". It has all others of the contract by name, so this one must be the first.
 		return s.topology.Accounts[:1], nil
 	case s.unread && unknown(account):
 		return nil, exit.Usage(fmt.Errorf("--account %q cannot be resolved until the contract loads", account), "leave it out")

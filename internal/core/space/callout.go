@@ -37,7 +37,7 @@ func (t Target) PlanCallout(req calloutsetup.Request) (calloutsetup.Rollout, err
 		return nil, err
 	}
 	r := &calloutRollout{accountUpdate: &accountUpdate{Space: s}, want: req, plan: calloutsetup.NewPlan(s.name, show.Path(t.Dir))}
-	servers := func() error { return s.findServers(req.Servers, false) }
+	servers := func() error { return s.findServers(req.Servers, true) }
 	if err := target.InTurn(r.check, s.checkTrustReachesServers, s.checkAccess, servers, r.planKeys, r.planAccounts, r.planConfig); err != nil {
 		s.Close()
 		return nil, err

@@ -82,7 +82,7 @@ func (d *dialer) askDoctor(r FitRequest) (*Fitness, error) {
 	if err := connect.CheckVersion(nc.ConnectedServerVersion(), d.contract.Broker.Floor); err != nil {
 		return nil, err
 	}
-	if f.judge, err = consult(d.env, nc, r.Wait, doctor.Expect{Servers: r.Servers, Clusters: r.Cluster}, false); err != nil {
+	if f.judge, err = consult(d.env, nc, r.Wait, doctor.Expect{Servers: r.Servers, Clusters: r.Cluster}, true); err != nil {
 		return nil, err
 	}
 	report := f.judge(f.floors)
@@ -112,7 +112,7 @@ func (r *Resident) Fit(ctx context.Context, req FitRequest) (unfit, unsure error
 		return nil, err
 	}
 	defer nc.Close()
-	judge, err := consult(r.within(ctx), nc, req.Wait, doctor.Expect{Servers: req.Servers, Clusters: req.Cluster}, false)
+	judge, err := consult(r.within(ctx), nc, req.Wait, doctor.Expect{Servers: req.Servers, Clusters: req.Cluster}, true)
 	if err != nil {
 		return nil, err
 	}
@@ -163,9 +163,9 @@ func (s *Space) begin(plan *provision.Plan) error {
 	return err
 }
 
-// consult queries the servers, and returns a function that checks their answers against given minimum requirements. Unless urgent is set,
+// consult queries the servers, and returns a function that checks their answers against given minimum requirements. If patient is set,
 // it waits while the servers cannot be counted because the cluster is settling.
-func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect, urgent bool) (func(doctor.Floors) *doctor.Report, error) {
+func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect, patient bool) (func(doctor.Floors) *doctor.Report, error) {
 	o := doctor.Options{Timeout: cmp.Or(wait, doctor.DefaultTimeout), Now: env.Now, Servers: expect.Servers, Clusters: expect.Clusters}
 	round := func(o doctor.Options) (*doctor.Snapshot, error) {
 		ctx, cancel := context.WithTimeout(env.Context, 2*o.Timeout)
@@ -175,10 +175,10 @@ func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect, 
 	counted := func(s *doctor.Snapshot) bool { return doctor.Judge(s, doctor.Floors{}, expect).Complete }
 	var snapshot *doctor.Snapshot
 	var err error
-	if urgent {
-		snapshot, err = round(o)
-	} else {
+	if patient {
 		snapshot, err = GatherSettled(env.Context, nc, o, round, counted)
+	} else {
+		snapshot, err = round(o)
 	}
 	if err != nil {
 		return nil, connect.Explained("gather", err)

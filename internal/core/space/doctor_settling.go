@@ -19,8 +19,8 @@ import (
 // settlePause is the time between two rounds of the doctor on a cluster that is settling.
 const settlePause = 500 * time.Millisecond
 
-// GatherSettled gathers again and again while the cluster is settling, within the command's patience. It stops early at a snapshot that
-// is enough for the caller.
+// GatherSettled calls gather until no server is joining the cluster and no election is under way, until enough accepts a snapshot, or until
+// [retry.Limit] has passed. It returns the last snapshot. The probes of o.Active write to the servers, so they do not run while it waits.
 func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather func(doctor.Options) (*doctor.Snapshot, error),
 	enough func(*doctor.Snapshot) bool) (*doctor.Snapshot, error) {
 	const brief = doctor.DefaultTimeout
@@ -32,25 +32,30 @@ func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather 
 		done = retry.Announce(ctx, "the cluster to form and elect its leaders", limit.Round(time.Second))
 	})
 	repeat := func(o doctor.Options, trial bool) (*doctor.Snapshot, error) {
+		next := o
 		for {
 			began := time.Now()
-			s, err := gather(o)
-			took := time.Since(began)
-			if err != nil || time.Until(end) < settlePause+took {
-				return s, err
+			s, err := gather(next)
+			if err != nil {
+				return nil, err
 			}
+			took := time.Since(began)
 			state := stateOf(s, o.Servers)
-			unsure := trial && state == clusterElecting && took >= brief // a leader's answer may only be late
-			if state == clusterSettled || unsure || enough(s) {
+			unsure := trial && state == clusterElecting && took >= brief // the round timed out, so it may lack a leader's answer
+			if state == clusterSettled || unsure || time.Until(end) < settlePause+took || enough(s) {
+				if next.Active != o.Active && s.Interrupted == "" {
+					return gather(o)
+				}
 				return s, nil
 			}
+			next.Active = nil
 			announce()
 			if err := retry.Sleep(ctx, settlePause); err != nil {
 				return nil, err
 			}
 		}
 	}
-	// A long round would spend its time on a server that was missing at its start, or on a request that an election dropped.
+	// gather waits out its timeout for a request that was lost to a late server or an election. So first poll with a short timeout.
 	if o.Timeout > brief && jsapi.Clustered(nc) {
 		trial := doctor.Options{Timeout: brief, Servers: o.Servers, Accounts: o.Accounts, TLS: o.TLS, Dial: o.Dial, Now: o.Now}
 		if _, err := repeat(trial, true); err != nil {
@@ -60,7 +65,7 @@ func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather 
 	return repeat(o, false)
 }
 
-// clusterState says what a cluster with JetStream may still do by itself.
+// clusterState says whether a JetStream cluster is still forming, so that waiting can help.
 type clusterState int
 
 const (

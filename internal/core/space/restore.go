@@ -172,7 +172,7 @@ func (i *importer) connect() error {
 	if len(i.servers) > 0 {
 		return nil
 	}
-	if err := i.findServers(i.req.StatedServers(), false); err != nil {
+	if err := i.findServers(i.req.StatedServers(), true); err != nil {
 		return err
 	}
 	return i.unproven

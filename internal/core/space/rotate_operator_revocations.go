@@ -65,7 +65,7 @@ func (s *Space) askServers(keys []string) (tokens []string, err error) {
 		return nil, err
 	}
 	defer s.system.Close()
-	if err := s.findServers(0, false); err != nil || s.unproven != nil {
+	if err := s.findServers(0, true); err != nil || s.unproven != nil {
 		return nil, cmp.Or(err, s.unproven)
 	}
 	for _, key := range keys {

@@ -207,14 +207,14 @@ func (s *Space) Unproven() error { return s.unproven }
 
 // findServers finds the external servers that must accept a push. If the set cannot be proven complete it sets s.unproven, because a missed
 // server would keep trusting revoked keys. A count stated by the user is accepted as complete: servers that are down catch up from the
-// others. Unless urgent is set, it waits for a cluster that is settling.
-func (s *Space) findServers(stated int, urgent bool) error {
+// others. If patient is set, it waits for servers that are joining and for elections.
+func (s *Space) findServers(stated int, patient bool) error {
 	if s.broker != nil {
 		return nil
 	}
 	var judge func(doctor.Floors) *doctor.Report
 	err := s.asDoctor(func(nc *nats.Conn) (err error) {
-		judge, err = consult(s.env, nc, s.dialer.timeout, doctor.Expect{Servers: stated}, urgent)
+		judge, err = consult(s.env, nc, s.dialer.timeout, doctor.Expect{Servers: stated}, patient)
 		return err
 	})
 	if err != nil {

@@ -331,7 +331,7 @@ func OpenTrust(env *Env, req Request, servers int) (*Space, error) {
 		err = s.checkAccess()
 	}
 	if err == nil {
-		err = s.findServers(servers, !req.Patient)
+		err = s.findServers(servers, req.Patient)
 	}
 	if err != nil {
 		s.Close()
