@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/reads"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -31,15 +32,19 @@ func TestSubmissionHasNoMessageID(t *testing.T) {
 	stored := &store.Durable{Conn: s.Dial("canonicalizer", "space", map[string]any{"endpoint": w.def.Endpoint}),
 		Stream: cotaltest.Name.Stream("EPJ"), Name: "canon_" + name, Filter: cotaltest.Name.Subject("epj", name, ">"), MaxAckPending: 1}
 	cotaltest.OK(t, stored.Ensure(w.ctx))
+	natstest.Until(t, "the server to drop the pull of the stopped service, which would keep a submission for a minute", func() bool {
+		return cotaltest.Must(stored.Info(w.ctx))(t).NumWaiting == 0
+	})
 	for _, command := range []string{"note", "build", "job"} {
 		ctx, cancel := context.WithCancel(w.renew())
 		var submitting sync.WaitGroup
-		submitting.Go(func() { _, _ = w.e.Submit(ctx, command, 1) }) // it waits for a decision until it is cancelled
+		var ended error
+		submitting.Go(func() { _, ended = w.e.Submit(ctx, command, 1) }) // it waits for a decision until it is cancelled
 		batch, err := stored.Fetch(ctx, 1, patience)
 		cancel()
 		submitting.Wait()
 		if err != nil || len(batch) != 1 {
-			t.Fatalf("%s: got %d submissions and %v, want one", command, len(batch), err)
+			t.Fatalf("%s: got %d submissions and %v, want one; Submit ended with %v", command, len(batch), err, ended)
 		}
 		equal(t, cotaltest.Name.Subject("epj", name, command, w.alice.Self().Tokens()), batch[0].Subject)
 		equal(t, "", batch[0].Header.Get(nats.MsgIdHdr))
