@@ -16,7 +16,6 @@ type exposed map[*types.TypeName][]*types.TypeName
 
 // compare returns what breaks a program written against old, and the number of internal types that such a program can hold.
 func compare(old, current api) (breaks []string, internalTypes int) {
-	moved := exposed{}
 	for _, path := range slices.Sorted(maps.Keys(old)) {
 		before, after := old[path], current[path]
 		if after == nil {
@@ -26,12 +25,9 @@ func compare(old, current api) (breaks []string, internalTypes int) {
 		for _, message := range incompatible(before, after) {
 			breaks = append(breaks, path+": "+message)
 		}
-		for _, name := range before.Scope().Names() {
-			moved.followObject(before.Scope().Lookup(name), after.Scope().Lookup(name))
-		}
 	}
 	count := 0
-	for before, places := range moved {
+	for before, places := range pair(old, current) {
 		if before.Pkg().Path() == internalPath {
 			count++
 			breaks = append(breaks, compareInternal(before, places)...)
@@ -39,6 +35,38 @@ func compare(old, current api) (breaks []string, internalTypes int) {
 	}
 	slices.Sort(breaks)
 	return breaks, count
+}
+
+// unpromised returns the internal types that the current API hands out, although no release did. They would be promises from then on.
+func unpromised(current api, releases []api) (lines []string) {
+	promised := map[*types.TypeName]bool{}
+	for _, old := range releases {
+		for _, places := range pair(old, current) {
+			for _, now := range places {
+				promised[now] = true
+			}
+		}
+	}
+	for now := range pair(current, current) {
+		if now.Pkg().Path() == internalPath && !promised[now] {
+			lines = append(lines, fmt.Sprintf("internal package %s: %s: newly reachable from a public package", now.Pkg().Name(), now.Name()))
+		}
+	}
+	slices.Sort(lines)
+	return lines
+}
+
+// pair follows every exported declaration that both versions have.
+func pair(old, current api) exposed {
+	e := exposed{}
+	for _, path := range slices.Sorted(maps.Keys(old)) {
+		if after := current[path]; after != nil {
+			for _, name := range old[path].Scope().Names() {
+				e.followObject(old[path].Scope().Lookup(name), after.Scope().Lookup(name))
+			}
+		}
+	}
+	return e
 }
 
 // changedName finds the types that a message of apidiff is about: "T.Field: removed", "(*T).Method: removed", and for a promoted method

@@ -148,11 +148,42 @@ func TestExitCodes(t *testing.T) {
 		{[]string{two, one, two}, 0},
 		{[]string{one, one, two, one}, 3},
 		{[]string{one, module(t, "package pub", "package pub\nvar X missing")}, 1},
+		{[]string{module(t, "func Take", "func More(in.Hidden) {}\nfunc Take"), one}, 3},
 		{[]string{one}, 2},
 	} {
 		var out bytes.Buffer
 		if got := run(c.dirs, &out, &out); got != c.want {
 			t.Errorf("exit %d, want %d:\n%s", got, c.want, &out)
 		}
+	}
+}
+
+func TestUnpromised(t *testing.T) {
+	old, err := load(module(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	hidden := []string{"internal package in: Hidden: newly reachable from a public package"}
+	for _, c := range []struct {
+		name  string
+		edits []string
+		want  []string
+	}{
+		{"no change", nil, nil},
+		{"a function with a promised type", []string{"func Take", "func More(in.Param) {}\nfunc Take"}, nil},
+		{"a function with another type", []string{"func Take", "func More([]*in.Hidden) {}\nfunc Take"}, hidden},
+		{"a field of a promised type", []string{"InValue int", "InValue int; More Hidden"}, hidden},
+		{"a method of a promised type", []string{"func Unused()", "func (Value) More(Hidden) {}\nfunc Unused()"}, hidden},
+		{"a function of the internal package", []string{"func Unused()", "func Unused(Hidden)"}, nil},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			current, err := load(module(t, c.edits...))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if diff := cmp.Diff(c.want, unpromised(current, []api{old})); diff != "" {
+				t.Errorf("(-want +got):\n%s", diff)
+			}
+		})
 	}
 }

@@ -1,10 +1,11 @@
 // Command apicheck finds the changes of a module that break a program which was written against an older version. Such a program imports
 // the packages outside internal/, and through them it holds values whose types are declared in internal packages. These types count, in
-// whichever package they are now. The rest of internal/ does not. apidiff judges each change.
+// whichever package they are now. The rest of internal/ does not. apidiff judges each change. It also fails if a further
+// internal type has become reachable.
 //
 // Usage: apicheck NEW OLD...
 //
-// Each argument is a folder with the source of one version. Exit codes: 0 nothing breaks, 1 could not run, 2 usage, 3 something breaks.
+// Each argument is a folder with the source of one version. Exit codes: 0 nothing breaks, 1 could not run, 2 usage, 3 something breaks or is newly reachable.
 package main
 
 import (
@@ -38,6 +39,10 @@ func run(dirs []string, stdout, stderr io.Writer) int {
 		}
 		fmt.Fprintf(stdout, "against %s: %d packages and %d types of internal packages compared, %d incompatible changes\n",
 			filepath.Base(dirs[i+1]), len(old), internalTypes, len(breaks))
+	}
+	for _, line := range unpromised(versions[0], versions[1:]) {
+		fmt.Fprintln(stdout, line)
+		code = 3
 	}
 	return code
 }
