@@ -50,7 +50,7 @@ func (o *owner) show(text string) string { return problem.Redact(o.Server.Hide(t
 func newFinding(h *grantee.Grantee, hit checks.Hit) Finding {
 	f := Finding{Code: hit.Code, Cause: hit.Code, Severity: hit.Severity, Subject: hit.Subject, Entry: hit.Grant.String(), Dir: hit.Grant.Dir.String(),
 		Rows: hit.Rows, Cite: hit.Cite, Message: hit.Says, Witness: hit.Witness, File: hit.At.File, Line: hit.At.Line, Hint: hit.Fix,
-		grant: hit.Grant, was: hit.Was, headline: hit.Headline, brief: hit.Brief,
+		grant: hit.Grant, was: hit.Was, assumed: hit.Assumed, headline: hit.Headline, brief: hit.Brief,
 		residuals: hit.Residuals, declaredBy: hit.DeclaredBy, writes: hit.Writes}
 	if h != nil && f.Entry != "" && f.writes == nil {
 		if f.denies = limitingDenies(h, hit.Grant); f.Rows == nil {

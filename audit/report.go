@@ -48,6 +48,7 @@ type Finding struct {
 	owner           *owner // nil for findings about waivers and baselines, and for those that callers add
 	grant           subject.Grant
 	headline, brief string
+	assumed         bool
 	more            int      // for a sample: how many more entries the same row produced
 	residuals       []string // ids of the residuals, for A100
 	declaredBy      string   // the residual that lowers the finding to a note
@@ -63,6 +64,9 @@ type Finding struct {
 
 // Counts reports whether a finding is neither waived nor in a baseline.
 func (f *Finding) Counts() bool { return f.Waived == nil && !f.Baselined }
+
+// Assumed reports whether the finding rests on a server's default, because the input does not show the setting.
+func (f *Finding) Assumed() bool { return f.assumed }
 
 // declared reports whether the finding is a risk that the contract accepts.
 func (f *Finding) declared() bool { return len(f.residuals) > 0 || f.declaredBy != "" }

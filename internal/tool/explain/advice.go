@@ -35,7 +35,7 @@ func changeFor(may *inventory.Powers, found []finding) (c change) {
 }
 
 // mend returns advice for the place where the user's permissions are defined: a policy, nsc or a server configuration.
-func (u *User) mend(call calls.Call, found []finding) (text string) {
+func (u *User) mend(d *decision.Decision, call calls.Call, found []finding) (text string) {
 	if slices.ContainsFunc(found, func(f finding) bool { return f.never != "" }) {
 		return "Use another subject or queue: no permission admits this one."
 	}
@@ -49,7 +49,7 @@ func (u *User) mend(call calls.Call, found []finding) (text string) {
 	}
 	switch c := changeFor(u.powers(), found); {
 	case u.Profile != "":
-		return lines(u.removals(c), u.policyMend(call, c), text)
+		return lines(u.removals(c), u.policyMend(d, call, c), text)
 	case u.JWT != nil:
 		return lines(u.removals(c), u.nscMend(c), text)
 	default:
@@ -118,10 +118,10 @@ func (u *User) nscMend(c change) string {
 	var commands []string
 	for _, flags := range nscFlags(u.powers(), c) {
 		if flags != "" {
-			commands = append(commands, edit+flags)
+			commands = append(commands, u.Input.NscThrough+edit+flags)
 		}
 	}
-	return pasteable(head, append(commands, last))
+	return pasteable(head, append(commands, u.Input.NscThrough+last))
 }
 
 // nscFlags returns the flags of two nsc commands. --rm removes a subject from all four lists, so the second command restores the entries

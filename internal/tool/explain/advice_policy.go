@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/calls"
+	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -22,11 +23,14 @@ import (
 const notCompared = "It may grant more than the call needs: cotalctl diff OLD NEW shows what."
 
 // policyMend suggests the policy lines of a call. If the policy is known, it first tests them in a copy of the policy.
-func (u *User) policyMend(call calls.Call, c change) string {
+func (u *User) policyMend(d *decision.Decision, call calls.Call, c change) string {
 	added := call.Policy()
 	if c.add == nil || added == nil || u.Input.Contract != nil && !u.Input.Contract.IsPolicy() {
-		return cmp.Or(u.paramMend(c),
-			pasteable("Give profile "+u.Profile+" rows that grant this (cotalctl explain contract-format):", texts(c.add)))
+		if mend := u.paramMend(c); mend != "" {
+			return mend
+		}
+		d.MendsRows = c.add != nil && c.remove == nil
+		return pasteable("Give profile "+u.Profile+" rows that grant this (cotalctl explain contract-format):", texts(c.add))
 	}
 	advice := lines(pasteable("Add to profile "+u.Profile+" (as a list, if it has that key), then run cotalctl apply POLICY_FILE:", added),
 		"That applies to every user of the profile.")
@@ -36,13 +40,14 @@ func (u *User) policyMend(call calls.Call, c change) string {
 	}
 	amended, err := matrix.ParsePolicy("policy.yaml", data)
 	if err != nil {
-		why := err.Error()
+		why, undeclared := err.Error(), false
 		if all := (problem.Problems{}); errors.As(err, &all) {
 			p := all[0]
+			undeclared = p.Kind == problem.Undeclared
 			why = (&problem.Problem{What: p.What, Got: p.Got, Want: p.Want}).Error()
 		}
 		instead := "Make the call as a user who may (cotalctl who-can), or change that part of the policy first."
-		if strings.HasPrefix(added[0], "manage:") && strings.Contains(why, "is not declared") {
+		if strings.HasPrefix(added[0], "manage:") && undeclared {
 			instead = lines(pasteable("Declare it in the policy, and add to profile "+u.Profile+":", added),
 				pasteable("A controller of streams of any name gets this instead, and can then read and delete every message:", []string{"manage: all"}))
 		}
@@ -59,7 +64,7 @@ func (u *User) policyWith(added []string) []byte {
 		return nil
 	}
 	var doc, more yaml.Node
-	data, err := source.ReadFile(u.Input.Contract.Profiles[u.Profile].Pos.File)
+	data, err := source.ReadFile(u.Input.Locate(u.Input.Contract.Profiles[u.Profile].Pos.File))
 	if err != nil || yaml.Unmarshal(data, &doc) != nil || doc.IsZero() || yaml.Unmarshal([]byte(lines(added...)), &more) != nil {
 		return nil
 	}

@@ -42,9 +42,9 @@ func (u *User) Decide(call calls.Call) decision.Decision {
 	d.Cause = lines(u.causes(failed), u.misspelt(failed), u.report(&d, found), u.otherClients(call, len(failed) == 0), d.Cause)
 	switch {
 	case slices.ContainsFunc(failed, func(f finding) bool { return !f.inbox && f.Pattern != calls.Reply }):
-		d.Verdict, d.Mend = decision.Deny, lines(u.queueMend(call), u.mend(call, found))
+		d.Verdict, d.Mend = decision.Deny, lines(u.queueMend(call), u.mend(&d, call, found))
 	case len(failed) > 0:
-		d.Verdict, d.Mend = decision.UnreachableReply, u.mend(call, found)
+		d.Verdict, d.Mend = decision.UnreachableReply, u.mend(&d, call, found)
 	case u.lacksJetStream(found):
 		why := u.WithoutJetStream()[0]
 		d.Verdict, d.Cause, d.Mend = decision.NotPermissions, lines(why.Cause, d.Cause), why.Mend
@@ -55,7 +55,7 @@ func (u *User) Decide(call calls.Call) decision.Decision {
 	stalls := func(f finding) bool { return !f.met() && strings.HasPrefix(f.Pattern, calls.FlowControl) }
 	if i := slices.IndexFunc(found, stalls); i >= 0 && d.Verdict == decision.Allow {
 		found[i].Optional = false
-		d.Mend = lines(u.mend(call, found), d.Mend)
+		d.Mend = lines(u.mend(&d, call, found), d.Mend)
 	}
 	d.Mend = cmp.Or(d.Mend, u.nothingToMend(d))
 	return d

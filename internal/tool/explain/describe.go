@@ -50,7 +50,7 @@ func (u *User) Describe() Description {
 		case subject.Inbox:
 			d.Mend = u.nothingToMend(d)
 		default:
-			d.Mend = setInbox(inbox)
+			d.Mend, d.MendsInbox = setInbox(inbox), inbox
 		}
 	}
 	return Description{d.Document(), id}

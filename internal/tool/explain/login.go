@@ -59,10 +59,7 @@ func (u *User) obstacles() (refusals []decision.Other, limits []string) {
 		hits = append(hits, slices.DeleteFunc(ctx.Run(u.Account), func(h checks.Hit) bool { return !h.LocksOut })...)
 	}
 	for _, h := range hits {
-		says := strings.TrimPrefix(h.Says, "cannot log in: ")
-		if strings.HasPrefix(says, "is signed") {
-			says = "its account " + says
-		}
+		says := cmp.Or(h.Why, h.Says)
 		if h.Ended || h.LocksOut {
 			mend := cmp.Or(loginMends[h.Code], h.Fix)
 			if h.Fix == checks.NeedsBearer {

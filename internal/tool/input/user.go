@@ -1,6 +1,7 @@
 package input
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -95,7 +96,8 @@ func (u *User) Rows(g subject.Grant) []string { return u.Holder().Rows[g] }
 
 // Refused returns why every server would refuse the user's login now, or "".
 func (u *User) Refused() string {
-	why := strings.TrimPrefix(u.refusal().Says, "cannot log in: ")
+	refusal := u.refusal()
+	why := cmp.Or(refusal.Why, refusal.Says)
 	asLeaf := len(u.Servers) == 0 || slices.ContainsFunc(u.Servers, func(s *inventory.Server) bool { return s.Listener("leafnodes") != nil })
 	if why == "" && u.Account != nil && u.Account.NoClients && !asLeaf {
 		return "its account is limited to 0 connections"

@@ -128,7 +128,7 @@ func (c concern) cause() cause {
 	case len(c.stores) > 0:
 		k.variant = "named"
 	}
-	if c.Code == "A024" && strings.Contains(c.Message, checks.MayRollUp) && k.variant != "" {
+	if c.Code == "A024" && c.Assumed() && k.variant != "" {
 		k.variant = "roll-up"
 	}
 	return k

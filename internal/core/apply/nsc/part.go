@@ -166,7 +166,7 @@ func factsOf(v version) map[string]bool {
 		facts["import "+compact(i)] = true
 	}
 	for user, until := range v.Revocations {
-		facts["revocation of "+user+": refuses its credentials issued up to "+date(until)] = true
+		facts[revocationFact(user, until)] = true
 	}
 	return facts
 }
@@ -204,4 +204,8 @@ func (v version) invalid() error {
 	results := jwt.CreateValidationResults()
 	v.Validate(results)
 	return errors.Join(results.Errors()...)
+}
+
+func revocationFact(user string, until int64) string {
+	return "revocation of " + user + ": refuses its credentials issued up to " + date(until)
 }

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
@@ -199,11 +198,14 @@ func (c *accountChange) sign(key nkeys.KeyPair, trusted []string, now time.Time)
 	c.Signed = next.token
 	head := fmt.Sprintf("Plan for policy %s in account %s (%s), as signed on %s:", c.Part.Policy, base.Name, base.Subject, date(base.IssuedAt))
 	lines := []string{head}
-	for _, line := range edits(base, next) {
-		if user, _, _ := strings.Cut(strings.TrimPrefix(line, "+ revocation of "), ":"); c.Names[user] != "" {
-			line += fmt.Sprintf(" (the file calls it %q)", c.Names[user])
+	notes := map[string]string{}
+	for user, until := range next.Revocations {
+		if name := c.Names[user]; name != "" {
+			notes["+ "+revocationFact(user, until)] = fmt.Sprintf(" (the file calls it %q)", name)
 		}
-		lines = append(lines, line)
+	}
+	for _, line := range edits(base, next) {
+		lines = append(lines, line+notes[line])
 	}
 	return lines, next.invalid()
 }

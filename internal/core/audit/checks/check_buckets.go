@@ -35,9 +35,6 @@ var headerKeys = []struct{ key, power string }{
 	{"subject_delete_marker_ttl", "marker TTLs turn roll-up on and deny_purge off"},
 }
 
-// MayRollUp is the message for a bucket whose settings are not known. The report lists these findings as a separate group.
-const MayRollUp = "can purge other keys of the bucket with Nats-Rollup, unless roll-up is forbidden there"
-
 // headers finds publishes whose headers can affect other messages. For an undeclared bucket it assumes roll-up, which clients turn on.
 func headers(s *Set) (hits []Hit) {
 	var declared []subject.Pattern
@@ -54,7 +51,7 @@ func headers(s *Set) (hits []Hit) {
 		for _, root := range []subject.Pattern{"$KV.*.>", "$O.*.>"} {
 			witness, ok := s.Reaches(g, root, declared...)
 			hits = append(hits, when(ok && g.Dir == subject.Pub && !s.NoJetStream, Hit{Severity: Warning, Grant: g, Witness: witness,
-				Says: MayRollUp})...)
+				Assumed: true, Says: "can purge other keys of the bucket with Nats-Rollup, unless roll-up is forbidden there"})...)
 		}
 	}
 	return hits

@@ -205,10 +205,10 @@ func accountsElsewhere(ctx *Context, s *inventory.Server) []Hit {
 
 func unserved(_ *Context, u *inventory.User) []Hit {
 	if u.Login.ID != nil && u.Login.ID.Name == "nkey" && u.May.MQTTOnly {
-		return []Hit{{Says: "cannot log in: it may connect only by MQTT, and an MQTT client cannot sign with an nkey", Fix: "give it a name and a password"}}
+		return []Hit{{Why: "it may connect only by MQTT, and an MQTT client cannot sign with an nkey", Fix: "give it a name and a password"}}
 	}
 	if u.Login.ID == nil || u.Admits(jwt.ConnectionTypeInProcess) || len(u.Server.Refusals) > 0 || len(listenersOf(u)) > 0 {
 		return nil
 	}
-	return []Hit{{Says: "cannot log in: it may connect only by " + strings.Join(u.Types, ", ") + ", and no such listener admits it"}}
+	return []Hit{{Why: "it may connect only by " + strings.Join(u.Types, ", ") + ", and no such listener admits it"}}
 }

@@ -162,6 +162,6 @@ func multiplied(u *inventory.User, _ map[string]*compile.TagRule) []Hit {
 
 func ownPermissions(_ *Context, u *inventory.User) []Hit {
 	return when(u.Scope != nil && u.Expansion == nil,
-		Hit{LocksOut: true, Says: "cannot log in: its signing key has a scope, and it has permissions or limits of its own",
+		Hit{LocksOut: true, Why: "its signing key has a scope, and it has permissions or limits of its own",
 			Was: "its issuer has a scope: the broker refuses the user"})
 }

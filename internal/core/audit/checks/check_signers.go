@@ -76,7 +76,8 @@ func accountSigner(ctx *Context, a *inventory.Account) []Hit {
 	case a.Operator != nil:
 		return misfiled(a.Origin, "stands in the store of operator %s and is signed for operator %s", a.Operator.JWT.Subject)
 	case operators[issuer] != nil:
-		return []Hit{{LocksOut: true, Says: "is signed by the operator's own key, and the operator says that only its signing keys may"}}
+		const says = "is signed by the operator's own key, and the operator says that only its signing keys may"
+		return []Hit{{LocksOut: true, Says: says, Why: "its account " + says}}
 	default:
 		return when(len(operators) > 0, Hit{Says: "its issuer " + issuer + " is none of the operators that were given, and no signing key of one"})
 	}

@@ -139,12 +139,12 @@ func tooLong(ctx *Context, u *inventory.User) []Hit {
 	n := mint.ConnectBytes(u.Size, "")
 	if ctx.ControlLine > 0 {
 		return when(n > ctx.ControlLine,
-			Hit{LocksOut: true, Says: fmt.Sprintf("cannot log in: its CONNECT has %d bytes, and max_control_line is %d", n, ctx.ControlLine),
+			Hit{LocksOut: true, Why: fmt.Sprintf("its CONNECT has %d bytes, and max_control_line is %d", n, ctx.ControlLine),
 				Was: fmt.Sprintf("a client's CONNECT of it is %d bytes, max_control_line %d", n, ctx.ControlLine)})
 	}
 	for _, s := range u.Servers {
 		if s.ConnectLine > 0 && n > s.ConnectLine {
-			return []Hit{{LocksOut: true, Says: fmt.Sprintf("cannot log in: its CONNECT has %d bytes, and %s of %s is %d",
+			return []Hit{{LocksOut: true, Why: fmt.Sprintf("its CONNECT has %d bytes, and %s of %s is %d",
 				n, s.ConnectKey, filepath.Base(s.At.File), s.ConnectLine)}}
 		}
 	}
@@ -153,7 +153,7 @@ func tooLong(ctx *Context, u *inventory.User) []Hit {
 
 func expired(ctx *Context, u *inventory.User) []Hit {
 	at := clock(u.JWT.Expires)
-	return when(ctx.past(u.JWT.Expires), Hit{Ended: true, Says: "cannot log in: it expired at " + at,
+	return when(ctx.past(u.JWT.Expires), Hit{Ended: true, Why: "it expired at " + at,
 		Was: "exp is " + at + ": nothing can connect with it"})
 }
 
@@ -191,7 +191,7 @@ const NeedsBearer = "Make it a bearer token (nsc edit user --bearer), and send t
 // refusedLogins returns a warning if no client can log in, and a note if only some can.
 func refusedLogins(ctx *Context, u *inventory.User) []Hit {
 	never := func(condition bool, why string) []Hit {
-		return when(condition, Hit{Severity: Warning, LocksOut: true, Says: "cannot log in: " + why,
+		return when(condition, Hit{Severity: Warning, LocksOut: true, Why: why,
 			Fix: "correct that, or delete the credential"})
 	}
 	hits := slices.Concat(
@@ -199,7 +199,7 @@ func refusedLogins(ctx *Context, u *inventory.User) []Hit {
 		when(ctx.Contract == nil && !u.Admits(jwt.ConnectionTypeStandard),
 			Hit{Says: "can log in only by " + strings.Join(u.Types, ", ") + ": an ordinary client is refused"}),
 		when(u.May != nil && u.May.MQTTOnly && !u.Limits.BearerToken, Hit{Severity: Warning, LocksOut: true, Fix: NeedsBearer,
-			Says: "cannot log in: it may connect only by MQTT, and an MQTT client cannot sign"}),
+			Why: "it may connect only by MQTT, and an MQTT client cannot sign"}),
 		loginTimes(ctx, u.Limits))
 	if src := u.Limits.Src; slices.ContainsFunc(src, func(s string) bool { _, err := netip.ParsePrefix(s); return err != nil }) {
 		hits = append(hits, never(true, "src needs addresses with a mask, such as 10.0.0.1/32, and has "+strings.Join(src, ", "))...)
@@ -243,7 +243,7 @@ func revoked(ctx *Context, u *inventory.User) (hits []Hit) {
 		switch at, ok := u.Account.JWT.Revocations[r.key]; {
 		case !ok:
 		case u.JWT.IssuedAt <= at:
-			return append(hits, Hit{Ended: true, Revoked: true, Says: "cannot log in: the account revoked " + r.of + " at " + clock(at),
+			return append(hits, Hit{Ended: true, Revoked: true, Why: "the account revoked " + r.of + " at " + clock(at),
 				Fix: "delete the credential", Was: "revoked by " + r.of + " since " + clock(at) + ": the broker refuses it"})
 		case ctx.future(u.JWT.IssuedAt):
 			hits = append(hits, Hit{Severity: Error, Says: "the revocation of " + r.of + " at " + clock(at) + " misses it: its iat is in the future",

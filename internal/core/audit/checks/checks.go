@@ -55,6 +55,7 @@ type Check struct {
 // Hit is one result of a check. It becomes one finding.
 type Hit struct {
 	Says string
+	Why  string // why a user cannot log in; Says is made from it unless it is set
 	// Was identifies a hit without a grant in baselines and SARIF fingerprints. It defaults to Says. When you reword a released message of
 	// such a hit, put the old text here.
 	Was      string
@@ -65,6 +66,7 @@ type Hit struct {
 	LocksOut bool          // the server now refuses every login of the user, for a reason other than Ended
 	OffHours bool          // LocksOut is true only because it is outside the user's login hours
 	NoLogin  bool          // the client port admits every client, without a login or a certificate
+	Assumed  bool          // the settings that would rule it out are not known
 	Listener string        // for A074, the kind of connection that is refused
 	Headline string        // first sentence of the report; set for a Door check or a server that was not audited
 
@@ -110,6 +112,9 @@ func Lookup(code string) *Check {
 func (c *Check) Complete(h Hit) Hit {
 	h.Code, h.Severity, h.Fix, h.Cite = c.Code, cmp.Or(h.Severity, c.Severity), cmp.Or(h.Fix, c.Fix), cmp.Or(h.Cite, c.Cite)
 	h.Brief = cmp.Or(h.Brief, c.Brief)
+	if h.Says == "" && h.Why != "" {
+		h.Says = "cannot log in: " + h.Why
+	}
 	return h
 }
 

@@ -98,7 +98,7 @@ func addTool[Args any](s *mcpServer, server *mcp.Server, tool *mcp.Tool, run fun
 func errorText(err error) string {
 	err = clientError(err)
 	text := ep.Cut(textfmt.Clean(err.Error()), 2000)
-	if coded, ok := errors.AsType[*exit.Error](err); ok && coded.Hint != "" && !strings.HasSuffix(coded.Hint, "--help") {
+	if coded, ok := errors.AsType[*exit.Error](err); ok && coded.Hint != "" && coded.Code != exit.CodeUsage { // that hint is about a command line
 		text += "; hint: " + ep.Cut(textfmt.Clean(coded.Hint), 2000)
 	}
 	return text

@@ -40,6 +40,9 @@ type Decision struct {
 	Because   []Entry  `json:"because"`
 	WouldNeed []Need   `json:"would_need"`
 	Partial   []string `json:"partial"` // the parts that could not be read or were not checked
+
+	MendsInbox string `json:"-"` // the inbox prefix that Mend tells a user to connect with, or ""
+	MendsRows  bool   `json:"-"` // Mend only asks for rows of a contract, because no line of a policy is known
 }
 
 // Other is a further cause of the same symptom.
@@ -66,6 +69,7 @@ type Need struct {
 func (d Decision) Document() Decision {
 	hide := problem.Redact
 	return Decision{Schema: DecisionSchema, Op: hide(d.Op), Subject: hide(d.Subject), Queue: hide(d.Queue), Verdict: d.Verdict,
+		MendsInbox: d.MendsInbox, MendsRows: d.MendsRows,
 		Cause: hide(d.Cause), Mend: hide(d.Mend), Partial: each(d.Partial, hide),
 		Also:      each(d.Also, func(o Other) Other { return Other{hide(o.Cause), hide(o.Mend)} }),
 		Because:   each(d.Because, func(e Entry) Entry { return Entry{hide(e.Pattern), e.List, each(e.Rows, hide)} }),

@@ -36,10 +36,11 @@ type Answer struct {
 	User string     // the user as named in a server's log, or ""
 	By   string     // the kind of connection that a server's log names: a JWT connection type, Route or Gateway; else ""
 
-	refused calls.Call       // the publish or subscription that the text shows as refused
-	wider   string           // what a grant of refused.Grant admits beyond the call
-	vague   bool             // the text fits several causes
-	beyond  []decision.Other // the causes that are still possible if the user has every needed grant
+	refused     calls.Call // the publish or subscription that the text shows as refused
+	wider       string     // what a grant of refused.Grant admits beyond the call
+	vague       bool       // the text fits several causes
+	noJetStream bool
+	beyond      []decision.Other // the causes that are still possible if the user has every needed grant
 }
 
 // log collects the refusals and symptoms found in the pasted text.
@@ -141,7 +142,8 @@ func (l *log) answers() []Answer {
 		if f.Common && !l.ofNATS && l.lines > 2 || f.Rank >= consequence && len(answers) > 0 || slices.ContainsFunc(l.findings, f.yieldsTo) {
 			continue
 		}
-		a := Answer{Decision: f.decision(l.call, lang), Call: l.call, By: connectionOf(f.line), vague: f.Rank >= guessing && f.Also != nil}
+		a := Answer{Decision: f.decision(l.call, lang), Call: l.call, By: connectionOf(f.line), vague: f.Rank >= guessing && f.Also != nil,
+			noJetStream: f.Off}
 		if m := refusedUser().FindStringSubmatch(f.line); m != nil && m[1] != "N/A" {
 			a.User = m[1]
 		}

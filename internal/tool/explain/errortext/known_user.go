@@ -15,7 +15,7 @@ const guess = "\nThat is a guess: the text also fits the causes below."
 
 // NoJetStream reports whether the text says that no JetStream answers the client.
 func (a Answer) NoJetStream() bool {
-	return a.Verdict == decision.NotPermissions && (strings.HasPrefix(a.Cause, "JetStream is off") || strings.HasPrefix(a.Cause, "No JetStream"))
+	return a.Verdict == decision.NotPermissions && a.noJetStream
 }
 
 // Behind returns the decision with causes that the files show in place of the text's own, or before those that it only suggests.
@@ -66,7 +66,7 @@ func (a Answer) settleCall(login decision.Decision, decide func(calls.Call) deci
 		if settled := decide(inbox); settled.Verdict == decision.Deny {
 			_, remarks, _ := strings.Cut(settled.Cause, "\n")
 			d.Cause, d.Mend, d.Also = strings.TrimSpace("The user may not receive replies on the inbox prefix "+c.Inbox+".\n"+remarks), login.Mend, nil
-			if !strings.Contains(d.Mend, "inbox prefix") || strings.Contains(d.Mend, " "+c.Inbox+",") { // it has no other inbox
+			if login.MendsInbox == "" || login.MendsInbox == c.Inbox { // it has no other inbox
 				d.Mend = settled.Mend + "\nUsers who share a prefix can read each other's answers."
 			}
 			return d
@@ -74,7 +74,7 @@ func (a Answer) settleCall(login decision.Decision, decide func(calls.Call) deci
 	}
 	for _, c := range known {
 		if settled := decide(c); settled.Verdict != decision.Allow {
-			if lines := a.Call.Policy(); c == a.refused && lines != nil && strings.HasPrefix(settled.Mend, "Give profile") { // no key grants the bare subject
+			if lines := a.Call.Policy(); c == a.refused && lines != nil && settled.MendsRows { // no key grants the bare subject
 				settled.Mend = "Add to the profile, with your names in place of <…>:\n  " + strings.Join(lines, "\n  ") + "\nThat may grant more than the call needs."
 			} else if a.wider != "" {
 				settled.Mend += "\n" + a.wider

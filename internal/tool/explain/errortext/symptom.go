@@ -32,6 +32,7 @@ type symptom struct {
 	Cause, Mend string
 	Also        [][2]string // pairs of cause and fix, the likeliest first
 	Grants      bool        // the answer lists the grants that the call needs
+	Off         bool        // the likeliest cause is that no JetStream answers the client
 }
 
 // consequence is the lowest rank of vague symptoms, such as a timeout. They are reported only if nothing of a lower rank was found.

@@ -14,6 +14,7 @@ rows:
   codes: [10039]
   topic: absent
   rank: 1
+  "off": true
   cause: JetStream is off in the user's account.
   mend: *enable
   also:
@@ -24,6 +25,7 @@ rows:
   when: leaf|hub|domain
   topic: absent
   rank: 2
+  "off": true
   cause: No JetStream answers in the domain that the client asks. Requests without a domain do not leave a leaf node.
   mend: &domain Set the domain of the server that has the stream (--js-domain, jetstream.NewWithDomain, the option domain).
   also:
@@ -32,6 +34,7 @@ rows:
   codes: [10076]
   topic: absent
   rank: 3
+  "off": true
   cause: JetStream is off in the whole server, or in this account.
   mend: *start
   also:

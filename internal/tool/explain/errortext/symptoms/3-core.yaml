@@ -76,6 +76,7 @@ rows:
   when: '^(js|kv|object|stream|consumer?|account) |js\.(\w+\.)?api|jetstream|streams'
   topic: absent
   rank: 4
+  "off": true
   cause: No JetStream answers. It is off in the server, or it is in another domain.
   mend: Enable jetstream in the server, or set the domain in the client (--js-domain).
   also:
