@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,26 +20,43 @@ func judgeIdentity(j *judging) []Result {
 				Hint: "see the names of the servers below, and " + idFanOut})
 		}
 	}
-	return append(slips, j.perServer(want, func(m *member) (string, Status, string) {
-		var elsewhere, silent []string
-		for _, id := range j.snap.Identities {
-			switch {
-			case id.Of != m.ID:
-			case id.Found.ID == m.ID && id.Error == "":
-				return id.Address, Pass, ""
-			case id.Found.ID != "" && id.Found.ID != m.ID:
-				elsewhere = append(elsewhere, fmt.Sprintf("%s leads to %s (%s)", id.Address, id.Found.Name, id.Found.ID))
-			default:
-				silent = append(silent, strings.TrimPrefix(id.Address+": "+id.Error, ": "))
-			}
-		}
-		const hint = "give its address from this machine with --address "
+	return append(slips, j.perServer(want, j.identity)...)
+}
+
+// identity judges one server. An address that cannot be reached from here, or that several servers share, is usual behind a load balancer.
+// It proves nothing, so the server passes with advice.
+func (j *judging) identity(m *member) (string, Status, string) {
+	var seen []string
+	status, stated := Pass, slices.Contains(j.expect.Named, m.Name)
+	for _, id := range j.snap.addressesOf(m.ID) {
+		stated = stated || id.Stated && id.Of == m.ID
 		switch {
-		case len(elsewhere) > 0:
-			return strings.Join(append(elsewhere, silent...), "; "), Fail, "find out who answers in its name, or " + hint + m.Name + "=HOST:PORT"
-		case len(silent) > 0:
-			return strings.Join(silent, "; "), Skip, hint + m.Name + "=HOST:PORT"
+		case id.Found.ID == m.ID && id.Error == "":
+			return id.Address, Pass, ""
+		case id.Found.ID != "" && id.Found.ID != m.ID:
+			seen = append(seen, fmt.Sprintf("%s leads to %s (%s)", id.Address, id.Found.Name, id.Found.ID))
+			if id.Stated || !j.shared(m, id.Address) {
+				status = Fail
+			}
+		default:
+			seen = append(seen, strings.TrimPrefix(id.Address+": "+id.Error, ": "))
 		}
-		return "there was no time to connect to its address", Skip, "raise --timeout, or " + hint + m.Name + "=HOST:PORT"
-	})...)
+	}
+	got := cmp.Or(strings.Join(seen, "; "), "there was no time to connect to its address")
+	hint := "give its address from this machine with --address " + m.Name + "=HOST:PORT"
+	switch {
+	case status == Fail:
+		return got, Fail, "find out who answers in its name, or " + hint
+	case stated:
+		return got, Skip, "raise --timeout, or " + hint
+	}
+	j.unconfirmed("the identity of", m)
+	return "not confirmed: " + got, Pass, "to confirm it, list its URL in --server, or " + hint
+}
+
+// shared reports whether another server than m has the address too.
+func (j *judging) shared(m *member, address string) bool {
+	return slices.ContainsFunc(j.view.members, func(other *member) bool {
+		return other != m && other.varz != nil && slices.Contains(other.varz.addresses(), address)
+	})
 }

@@ -20,7 +20,9 @@ func judgeConnects(j *judging) []Result {
 		}
 		i := slices.IndexFunc(p.Connects, func(c ConnectProof) bool { return c.Of == m.ID })
 		if i < 0 {
-			return "none of its advertised addresses is reachable", Skip, "state one with --address " + m.Name + "=HOST:PORT"
+			j.unconfirmed("the largest credential on", m)
+			return "not confirmed: no verified address leads to it, but its " + setting + " is high enough", Pass,
+				"to try it, list its URL in --server, or give its address with --address " + m.Name + "=HOST:PORT"
 		}
 		return p.Connects[i].verdict("connected at "+p.Connects[i].Address, "the server's log says why; "+setting+" limits the CONNECT line")
 	})

@@ -12,7 +12,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/nats/greeting"
+	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 )
 
 // Identity records which server answered at an address, according to the INFO that a server sends on connect.
@@ -27,6 +30,9 @@ type Identity struct {
 
 // maxAddresses limits the number of dials, because a forged answer can list any number of addresses.
 const maxAddresses = 1024
+
+// advertisedWait limits the wait at an address that the operator has not given.
+const advertisedWait = 5 * time.Second
 
 // dialServer dials the addresses of the server that has just answered VARZ. It sends no credential, because a forged answer could name an
 // attacker's address. The connected server needs no dial.
@@ -44,7 +50,7 @@ func (g *gathering) dialServer(ctx context.Context) {
 	}
 	addresses, stated := a.Data.addresses(), false
 	if at := g.o.Addresses[a.Server.Name]; at != "" {
-		addresses, stated = []string{hostPort(at)}, true
+		addresses, stated = []string{at}, true
 	}
 	if len(addresses) == 0 {
 		g.snap.Identities = append(g.snap.Identities, Identity{Of: a.Server.ID, Error: "it advertises no client address"})
@@ -56,8 +62,15 @@ func (g *gathering) dialServer(ctx context.Context) {
 		}
 		g.dialed[key] = true
 		g.background(ctx, func(ctx context.Context) func() {
-			id := Identity{Of: a.Server.ID, Address: address, Stated: stated}
-			if err := id.connect(ctx, g.way()); err != nil {
+			if !stated { // a firewall may drop the packets, and the answers must not wait for that
+				var cancel context.CancelFunc
+				ctx, cancel = context.WithTimeout(ctx, min(g.o.Timeout/2, advertisedWait))
+				defer cancel()
+			}
+			id := Identity{Of: a.Server.ID, Address: hostPort(address), Stated: stated}
+			if err := id.connect(ctx, g.way(), address); err != nil && !stated && natserr.Of(err) == natserr.NoServer {
+				id.Error = "it cannot be reached from here"
+			} else if err != nil {
 				id.Error = Explain(err)
 			}
 			return func() { g.snap.Identities = append(g.snap.Identities, id) }
@@ -67,7 +80,7 @@ func (g *gathering) dialServer(ctx context.Context) {
 
 // way returns the settings for dialing servers directly.
 func (g *gathering) way() greeting.Way {
-	return greeting.Way{Dial: g.o.Dial, TLS: g.o.TLS, Name: greeting.HostName(g.nc.Opts.Servers)}
+	return greeting.Way{Dial: g.o.Dial, TLS: g.o.TLS, Name: greeting.HostName(g.nc.Opts.Servers), Secure: g.nc.Opts.Secure}
 }
 
 // connected is the identity of the connection's own server.
@@ -106,22 +119,13 @@ func hostPort(address string) string {
 	return address
 }
 
-// connect reads the INFO at the address and disconnects. If the server requires TLS, it also verifies its certificate.
-func (id *Identity) connect(ctx context.Context, way greeting.Way) error {
-	conn, err := way.Open(ctx, id.Address)
+// connect reads the INFO at a URL or an address, and disconnects. If the server requires TLS, it also verifies its certificate.
+func (id *Identity) connect(ctx context.Context, way greeting.Way, server string) error {
+	conn, i, err := way.Greet(ctx, server)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	if deadline, ok := ctx.Deadline(); ok {
-		if err := conn.SetDeadline(deadline); err != nil {
-			return err
-		}
-	}
-	i, err := greeting.Read(conn)
-	if err != nil {
-		return err
-	}
 	found := Server{ID: i.ID, Name: i.Name, Version: i.Version, Cluster: i.Cluster}
 	if found.oversized() {
 		return errors.New("the INFO there " + errOversized.Error())
@@ -129,7 +133,7 @@ func (id *Identity) connect(ctx context.Context, way greeting.Way) error {
 	id.Found = found
 	secure, done := conn.(*tls.Conn)
 	if !done {
-		if !i.TLS {
+		if !i.TLS || greeting.IsWebSocket(server) {
 			return nil
 		}
 		if secure, err = way.Handshake(ctx, conn, id.Address); err != nil {
@@ -149,7 +153,8 @@ func sortIdentities(ids []Identity) {
 // dialNamed dials every address that the connection was given, if there are several. The connection uses only one, so an unrouted server at
 // another address would go unnoticed. A silent address is not a failure by itself.
 func (g *gathering) dialNamed(ctx context.Context) {
-	addresses := namedAddresses(g.nc.Opts.Servers)
+	urls := urlsByAddress(g.nc.Opts.Servers)
+	addresses := sorted.Keys(urls)
 	if len(addresses) < 2 {
 		return
 	}
@@ -158,7 +163,7 @@ func (g *gathering) dialNamed(ctx context.Context) {
 			ctx, cancel := context.WithTimeout(ctx, g.o.Timeout/4)
 			defer cancel()
 			id := Identity{Address: address, Stated: true}
-			if err := id.connect(ctx, g.way()); err != nil {
+			if err := id.connect(ctx, g.way(), urls[address]); err != nil {
 				id.Error = Explain(err)
 			}
 			return func() { g.snap.Named = append(g.snap.Named, id) }
@@ -166,18 +171,18 @@ func (g *gathering) dialNamed(ctx context.Context) {
 	}
 }
 
-// namedAddresses returns the host and port of each URL. It skips WebSocket URLs, which send INFO only after an upgrade.
-func namedAddresses(urls []string) []string {
-	var out []string
-	for _, text := range urls {
-		if !strings.Contains(text, "://") {
-			text = "nats://" + text
-		}
-		u, err := url.Parse(strings.TrimSpace(text))
-		if err != nil || u.Hostname() == "" || u.Scheme == "ws" || u.Scheme == "wss" {
-			continue
-		}
-		out = append(out, net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "4222")))
+// urlsByAddress returns the valid URLs by their host and port.
+func urlsByAddress(urls []string) map[string]string {
+	out := map[string]string{}
+	for _, url := range urls {
+		out[greeting.Address(url)] = url
 	}
-	return sortedSet(out)
+	delete(out, "")
+	return out
+}
+
+// addressesOf returns what was found at a server's own addresses, followed by the operator's addresses that led to it.
+func (s *Snapshot) addressesOf(server string) []Identity {
+	own := slice.Filter(s.Identities, func(id Identity) bool { return id.Of == server })
+	return append(own, slice.Filter(s.Named, func(id Identity) bool { return id.Found.ID == server })...)
 }

@@ -12,6 +12,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 )
 
@@ -77,22 +79,8 @@ func (g *gathering) runProbes(ctx context.Context) {
 	defer cancel()
 	proof := &Proof{Line: g.o.Active.Line, Connects: []ConnectProof{}}
 	var wait sync.WaitGroup
-	var mu sync.Mutex
-	for _, m := range newView(g.snap).members {
-		address := g.verifiedAddress(m)
-		if g.o.Active.Connect == nil || address == "" {
-			continue
-		}
-		wait.Go(func() {
-			server, err := g.o.Active.Connect(ctx, address)
-			if err == nil && server != m.ID {
-				err = fmt.Errorf("the connection reached server %s instead of %s", server, m.ID)
-			}
-			c := ConnectProof{Of: m.ID, Address: address, Tried: tried(err)}
-			mu.Lock()
-			defer mu.Unlock()
-			proof.Connects = append(proof.Connects, c)
-		})
+	if g.o.Active.Connect != nil {
+		wait.Go(func() { proof.Connects = append(proof.Connects, g.connectToEach(ctx)...) })
 	}
 	if g.o.Active.Schedule != nil {
 		wait.Go(func() {
@@ -101,8 +89,48 @@ func (g *gathering) runProbes(ctx context.Context) {
 		})
 	}
 	wait.Wait()
-	slices.SortFunc(proof.Connects, func(a, b ConnectProof) int { return cmp.Compare(a.Of, b.Of) })
 	g.snap.Proof = proof
+}
+
+// connectToEach tries the largest credential at each server's verified address. An address may be that of a load balancer, so a success
+// counts for the server that was reached, and the connection's own address is tried again while that can find another server.
+func (g *gathering) connectToEach(ctx context.Context) []ConnectProof {
+	members := newView(g.snap).members
+	proofs := map[string]ConnectProof{}
+	var mu sync.Mutex
+	try := func(meant, address string) error {
+		server, err := g.o.Active.Connect(ctx, address)
+		if err == nil && !slices.ContainsFunc(members, func(m *member) bool { return m.ID == server }) {
+			err = fmt.Errorf("the connection reached server %s instead of %s", server, meant)
+		}
+		if err != nil {
+			server = meant
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if proofs[server].Error == "" { // a failure stays
+			proofs[server] = ConnectProof{Of: server, Address: address, Tried: tried(err)}
+		}
+		return err
+	}
+	var wait sync.WaitGroup
+	for _, m := range members {
+		if address := g.verifiedAddress(m); address != "" {
+			wait.Go(func() { _ = try(m.ID, address) })
+		}
+	}
+	wait.Wait()
+	works := slices.ContainsFunc(sorted.Values(proofs), func(p ConnectProof) bool { return p.Error == "" })
+	for idle := 0; works && len(proofs) < len(members) && idle < greeting.BalancerTries && ctx.Err() == nil; idle++ {
+		known := len(proofs)
+		if try(g.snap.Connected.ID, g.nc.ConnectedAddr()) != nil {
+			break
+		}
+		if len(proofs) > known {
+			idle = -1
+		}
+	}
+	return sorted.Values(proofs)
 }
 
 // verifiedAddress returns an address that is verified to be m's, or "". The operator must have stated it, or the connected server must advertise it.
@@ -111,10 +139,10 @@ func (g *gathering) verifiedAddress(m *member) string {
 	if why, _ := m.unreadable(); why != "" {
 		return ""
 	}
-	known := namedAddresses(append(g.nc.Servers(), g.nc.Opts.Servers...))
-	for _, id := range g.snap.Identities {
-		vouched := m.ID == g.snap.Connected.ID || id.Stated || slices.Contains(known, id.Address)
-		if id.Of == m.ID && id.Found.ID == m.ID && id.Error == "" && vouched {
+	known := urlsByAddress(append(g.nc.Servers(), g.nc.Opts.Servers...))
+	for _, id := range g.snap.addressesOf(m.ID) {
+		vouched := m.ID == g.snap.Connected.ID || id.Stated || known[id.Address] != ""
+		if id.Found.ID == m.ID && id.Error == "" && vouched {
 			return id.Address
 		}
 	}

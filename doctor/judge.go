@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
 // judging is the input of every check.
@@ -18,6 +21,16 @@ type judging struct {
 	caseOf map[string]*accountCase // the same by key
 	space  []*seenAccount          // cache for seenAccounts
 	open   []string                // streams on which the contract lets clients choose consumer names
+
+	unreached map[string][]*member // servers that no address led to, by what could therefore not be checked
+}
+
+// unconfirmed adds to [Report.NotChecked]. The server's name follows what.
+func (j *judging) unconfirmed(what string, m *member) {
+	if j.unreached == nil {
+		j.unreached = map[string][]*member{}
+	}
+	j.unreached[what] = append(j.unreached[what], m)
 }
 
 // Judge compares a snapshot with the floors and the expectations. It reads no clock and no network: the same input gives the same report.
@@ -62,8 +75,11 @@ func serverOf(r Result) string {
 	return *r.Server
 }
 
-// conclude sets Complete and ExpectedServers.
+// conclude sets Complete and ExpectedServers, and completes NotChecked.
 func (j *judging) conclude(r *Report) {
+	for _, what := range sorted.Keys(j.unreached) {
+		r.NotChecked = append(r.NotChecked, what+" "+strings.ReplaceAll(memberNames(j.unreached[what]), ", ", " and "))
+	}
 	v := j.view
 	r.Complete = true
 	for _, c := range r.Checks {

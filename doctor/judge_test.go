@@ -238,7 +238,7 @@ func setFaults() []fault {
 			twin.Server.ID = "NTWIN"
 			s.Gatewayz.Answers[0].Data.Clusters = []doctor.RemotePeers{{Cluster: "test", Peers: []doctor.Peer{{ID: "NTWIN"}}}}
 			s.Varz.Answers = append(s.Varz.Answers, twin)
-		}, doctor.Expect{Servers: 4}, []string{d1, "skip D007 n3"}, "n3 answered under two ids"},
+		}, doctor.Expect{Servers: 4}, []string{d1}, "n3 answered under two ids"},
 		{"the connection's own server silent", func(s *doctor.Snapshot) { lose(s, "n1") }, three, []string{d1}, "own server n1"},
 		{"INFO and VARZ disagree", func(s *doctor.Snapshot) { s.Connected.Version = "2.9.0" }, three, []string{d1}, "its INFO says"},
 		{"interrupted", func(s *doctor.Snapshot) { s.Interrupted = "lost" }, three, []string{"skip D001 -"}, "lost"},
@@ -277,8 +277,12 @@ func serverFaults() []fault {
 		{"nobody at its address", func(s *doctor.Snapshot) {
 			id := identity(s, "n2")
 			id.Found, id.Error = doctor.Server{}, "connection refused"
-		}, three, []string{"skip D007 n2"}, ""},
-		{"an untrusted certificate at its address", func(s *doctor.Snapshot) { identity(s, "n2").Error = "not trusted" }, three,
+		}, three, []string{}, ""},
+		{"nobody at its stated address", func(s *doctor.Snapshot) {
+			id := identity(s, "n2")
+			id.Found, id.Error, id.Stated = doctor.Server{}, "connection refused", true
+		}, doctor.Expect{Servers: 3, Named: []string{"n2"}}, []string{"skip D007 n2"}, ""},
+		{"an untrusted certificate at its stated address", func(s *doctor.Snapshot) { identity(s, "n2").Error = "not trusted" }, doctor.Expect{Servers: 3, Named: []string{"n2"}},
 			[]string{"skip D007 n2"}, ""},
 		{"error answer", set(func(a *doctor.Answer[doctor.Varz]) {
 			a.Data, a.Error = nil, &doctor.APIError{Code: 500, Description: "boom"}

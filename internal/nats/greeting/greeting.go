@@ -12,8 +12,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/url"
-	"strings"
 	"time"
 )
 
@@ -24,11 +22,17 @@ const quiet = 100 * time.Millisecond
 // maxInfo limits an INFO line, in bytes. The peer may not be a nats-server.
 const maxInfo = 1 << 20
 
+// BalancerTries is how many connections in a row may reach no further server, before a search behind a load balancer ends. A balancer that
+// picks one of three servers at random hides one for that long in 2 of 1,000 searches.
+const BalancerTries = 15
+
 // Way holds the dialer and TLS settings for reaching servers.
 type Way struct {
 	Dial func(ctx context.Context, network, address string) (net.Conn, error) // nil dials directly
 	TLS  *tls.Config                                                          // nil verifies with the system's certificate authorities
 	Name string                                                               // a host name that server certificates may have, if any
+
+	Secure bool // use TLS also for ws://, as nats.go does when it has TLS settings
 }
 
 // Open connects to an address, and returns once the server has answered or ctx ends. It returns a *tls.Conn if the server wants the TLS
@@ -68,24 +72,48 @@ func (w Way) Open(ctx context.Context, address string) (net.Conn, error) {
 	}
 }
 
-// Read reads the INFO at an address and disconnects. It does not verify a TLS certificate, because an INFO line is not trusted anyway.
-func (w Way) Read(ctx context.Context, address string) (Info, error) {
-	config := &tls.Config{MinVersion: tls.VersionTLS12}
-	if w.TLS != nil {
-		config = w.TLS.Clone()
+// Read reads the INFO at a URL or an address, and disconnects. It does not verify a TLS certificate, because an INFO line is not trusted
+// anyway.
+func (w Way) Read(ctx context.Context, server string) (Info, error) {
+	w.TLS = w.Config(Address(server))
+	w.TLS.InsecureSkipVerify, w.TLS.VerifyConnection = true, nil
+	conn, info, err := w.Greet(ctx, server)
+	if err == nil {
+		_ = conn.Close()
 	}
-	config.InsecureSkipVerify, w.TLS = true, config
-	conn, err := w.Open(ctx, address)
-	if err != nil {
-		return Info{}, err
+	return info, err
+}
+
+// Greet connects to a URL or an address, and reads the INFO. The caller closes the connection, which ends with ctx's deadline.
+func (w Way) Greet(ctx context.Context, server string) (net.Conn, Info, error) {
+	u, open := parse(server), w.Open
+	if IsWebSocket(server) {
+		open = w.Connect
 	}
-	defer conn.Close()
-	if end, ok := ctx.Deadline(); ok {
-		if err := conn.SetDeadline(end); err != nil {
-			return Info{}, err
+	if u.Scheme == "wss" || u.Scheme == "ws" && w.Secure {
+		open = func(ctx context.Context, address string) (net.Conn, error) {
+			a := w.handshakeFirst(ctx, address)
+			return a.conn, a.err
 		}
 	}
-	return Read(conn)
+	conn, err := open(ctx, Address(server))
+	if err != nil {
+		return nil, Info{}, err
+	}
+	end, _ := ctx.Deadline()
+	first, err := io.Reader(conn), conn.SetDeadline(end)
+	if err == nil && IsWebSocket(server) {
+		first, err = upgrade(conn, u)
+	}
+	var info Info
+	if err == nil {
+		info, err = Read(first)
+	}
+	if err != nil {
+		_ = conn.Close()
+		return nil, Info{}, err
+	}
+	return conn, info, nil
 }
 
 // Connect opens a TCP connection without sending or reading anything.
@@ -158,19 +186,6 @@ func (w Way) Config(address string) *tls.Config {
 		return leaf.VerifyHostname(w.Name)
 	}
 	return config
-}
-
-// HostName returns the first host in urls that is not an IP address, or "".
-func HostName(urls []string) string {
-	for _, text := range urls {
-		if !strings.Contains(text, "://") {
-			text = "nats://" + text
-		}
-		if u, err := url.Parse(strings.TrimSpace(text)); err == nil && u.Hostname() != "" && net.ParseIP(u.Hostname()) == nil {
-			return u.Hostname()
-		}
-	}
-	return ""
 }
 
 // peekedConn replays the first bytes that were read from a connection.
