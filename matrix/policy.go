@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -23,7 +24,7 @@ func LoadFile(path string) (*contract.Contract, error) {
 	if err != nil {
 		return nil, err
 	}
-	return ParsePolicy(filepath.ToSlash(path), data)
+	return ParsePolicy(filepath.ToSlash(show.Name(path)), data)
 }
 
 // IsPolicyName reports whether a path that does not exist yet is meant as a policy file rather than as a directory.

@@ -20,11 +20,11 @@ func ErrorLines(err error) []ErrorLine {
 			if i == MostLines {
 				return append(out, ErrorLine{fmt.Sprintf("and %d more", len(problems)-i), ""})
 			}
-			out = append(out, ErrorLine{p.Error(), p.Hint})
+			out = append(out, ErrorLine{Name(p.Error()), Name(p.Hint)})
 		}
 		return out
 	}
-	return []ErrorLine{{strings.ReplaceAll(strings.TrimSpace(err.Error()), "\n", "; "), HintOf(err)}}
+	return []ErrorLine{{Name(strings.ReplaceAll(strings.TrimSpace(err.Error()), "\n", "; ")), Name(HintOf(err))}}
 }
 
 // ErrorLine is one line of an error message, with its hint.

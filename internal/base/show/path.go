@@ -11,8 +11,11 @@ import (
 	"unicode/utf8"
 )
 
-// Path makes a path relative if it is below the working directory.
-func Path(path string) string {
+// Path returns a path for a message: by its alias if it has one, else relative if it is below the working directory.
+func Path(path string) string { return Relative(Name(path)) }
+
+// Relative makes a path relative if it is below the working directory. Unlike the result of [Path], it can be opened.
+func Relative(path string) string {
 	wd, err := os.Getwd()
 	if err != nil {
 		return path

@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login/access"
-	"github.com/cotalctl/cotalctl/internal/tool/state"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 // App is the environment of every command: streams, clock, randomness and the given flags.
@@ -31,7 +31,8 @@ type App struct {
 	Given  map[string]bool   // given flags by name, and given arguments as <name>
 	Values map[string]string // values of the given string flags
 	Plane  Plane
-	State  *state.Session // nil unless the command works on a shared state
+
+	Work *workspace.Workspace // what the command works on; nil outside flags.DirFlag.Use
 
 	Signals []os.Signal // the signals that cancel Ctx
 	release func()      // stops handling those signals

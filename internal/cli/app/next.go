@@ -33,7 +33,9 @@ func (a *App) Repeat(flags ...string) (text string) {
 }
 
 // Reach returns the given flags that a suggested next command needs in order to use the same directory and servers.
-func (a *App) Reach() string { return a.Repeat("dir", "server", "tlsca", "tlscert", "tlskey") }
+func (a *App) Reach() string {
+	return a.Repeat("dir", "server", "context", "tlsca", "tlscert", "tlskey")
+}
 
 // NextOnServers prints the next step after a change to a space: start a broker if no server received the change, else check the servers.
 func (a *App) NextOnServers(name string, told []string) {

@@ -20,34 +20,17 @@ import (
 // Output is a writer that remembers its first error. Most printing code ignores write errors, so a full disk would otherwise truncate the
 // result with exit code 0.
 type Output struct {
-	To    io.Writer
-	err   atomic.Pointer[error]
-	names *strings.Replacer // see App.Rename
-}
-
-// Rename replaces paths in all later output, given as old and new in turn.
-func (a *App) Rename(pairs ...string) {
-	for _, w := range []*io.Writer{&a.Stdout, &a.Stderr} {
-		o, ok := (*w).(*Output)
-		if !ok {
-			o = &Output{To: *w}
-		}
-		*w, o.names = o, strings.NewReplacer(pairs...)
-	}
+	To  io.Writer
+	err atomic.Pointer[error]
 }
 
 // Write implements io.Writer.
 func (o *Output) Write(p []byte) (int, error) {
-	text := p
-	if o.names != nil {
-		text = []byte(o.names.Replace(string(p)))
+	n, err := o.To.Write(p)
+	if err != nil {
+		o.err.CompareAndSwap(nil, &err)
 	}
-	n, err := o.To.Write(text)
-	if err == nil {
-		return len(p), nil
-	}
-	o.err.CompareAndSwap(nil, &err)
-	return min(n, len(p)), err
+	return n, err
 }
 
 // Complete returns the command's error, or an error saying that the output is truncated.

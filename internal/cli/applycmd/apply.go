@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 type ApplyCmd struct {
@@ -31,10 +32,10 @@ type ApplyCmd struct {
 	DeleteConsumers bool `help:"Delete consumers that deliver more than the policy grants, if its users may have made them."`
 	flags.PlanFlags
 	flags.DirFlag
-	NSCFlags
+	flags.NSCFlags
 	confFlags
 	teamFlags
-	flags.ServerFlags `set:"or_servers=; those that the store or configuration names"`
+	flags.ServerFlags `set:"server_help=Server URLs. Default: the broker that runs on the directory, else those that are remembered, else those that the store or configuration names."`
 	flags.FitFlags
 }
 
@@ -45,21 +46,29 @@ func (ApplyCmd) Help() string {
 }
 
 func (c *ApplyCmd) Run(a *app.App) error {
-	into, err := c.target(a)
+	return c.Use(a, flags.Need{Access: state.Edits, Plan: c.Plan, Target: c.Or(c.Conf), Paths: []*string{&c.File, &c.Out, &c.Creds, &c.Manifests}}, c.run)
+}
+
+func (c *ApplyCmd) run(a *app.App) error {
+	servers, err := c.Resolve(a, c.Servers, c.Cluster)
 	if err != nil {
 		return err
 	}
-	req, err := c.load(a, into)
+	into, err := c.target(a, servers)
+	if err != nil {
+		return err
+	}
+	req, err := c.load(a, into, servers)
 	if err != nil {
 		return c.stillAdmitted(a, rollout.DropsUsers(into, req), err)
 	}
-	delivery, err := c.withSecrets(into)
+	delivery, err := c.withSecrets(into, servers)
 	if err != nil {
 		return err
 	}
 	run := rollout.Policy{Options: c.Rollout(a, c.Yes, "apply?"), Target: delivery, NoServer: c.noServer(a)}
 	run.Wrote = func(plan *apply.Plan) {
-		_ = a.State.Then(func() error { c.showPasswords(a.Stdout, plan); return nil }) // the step cannot fail
+		_ = a.Work.State.Then(func() error { c.showPasswords(a.Stdout, plan); return nil }) // the step cannot fail
 		run.Print(delivery.Report...)
 	}
 	plan, err := run.Run(req)
@@ -78,16 +87,16 @@ func (c *ApplyCmd) suggest(a *app.App, req target.Request) {
 	policy := req.Policy
 	profiles := contract.DeclaredProfiles(policy)
 	switch {
-	case c.Conf != "" && (c.Previous || c.Stored): // the file is not the policy in force
-		a.Next("cotalctl users %s", show.Arg(c.Conf))
-	case c.Conf != "":
-		a.Next("cotalctl audit %s %s", show.Arg(c.File), show.Arg(c.Conf))
-	case len(policy.Users) > 0 && c.Nsc != "": // the permissions are in the account
-		store, _ := c.Search().Find(c.Nsc) // it has just been written
+	case a.Work.Conf != "" && (c.Previous || c.Stored): // the file is not the policy in force
+		a.Next("cotalctl users %s", show.Arg(a.Work.Conf))
+	case a.Work.Conf != "":
+		a.Next("cotalctl audit %s %s", show.Arg(c.File), show.Arg(a.Work.Conf))
+	case len(policy.Users) > 0 && a.Work.Nsc != "": // the permissions are in the account
+		store, _ := a.Work.Store(a.Work.Nsc) // it has just been written
 		a.Next("cotalctl users %s %s", show.Arg(string(req.Out)), show.Arg(store.Dir))
 	case len(policy.Users) > 0:
 		a.Next("cotalctl users %s%s", show.Arg(string(req.Out)), a.Repeat("dir"))
-	case c.Nsc == "" && len(profiles) > 0:
+	case a.Work.Nsc == "" && len(profiles) > 0:
 		where := a.Repeat("dir")
 		if spaces, _ := space.SpacesIn(c.Dir); len(spaces) > 1 {
 			where += " --space " + policy.Name
@@ -98,9 +107,9 @@ func (c *ApplyCmd) suggest(a *app.App, req target.Request) {
 
 func (c *ApplyCmd) noServer(a *app.App) string {
 	switch {
-	case c.Offline || c.Nsc != "":
+	case c.Offline || a.Work.Nsc != "":
 		return "No server was updated. To update one, run apply again with --server URL"
-	case c.Conf != "":
+	case a.Work.Conf != "":
 		return "No server was updated. Start the server, then run apply again."
 	case a.Given["dir"]:
 		return "No server is running. Start one with: cotalctl broker run --dir " + show.Arg(c.Dir)
@@ -114,7 +123,7 @@ func (c *ApplyCmd) stillAdmitted(a *app.App, revokes bool, err error) error {
 		return err
 	}
 	how := "to revoke one now, run cotalctl revoke NAME"
-	if c.Nsc != "" || c.Conf != "" {
+	if a.Work.Nsc != "" || a.Work.Conf != "" {
 		how = "cotalctl revoke needs a space directory, so to revoke one now, apply the last policy with only that user removed"
 	}
 	fmt.Fprintln(a.Stderr, "cotalctl: warning: the credentials that this run would revoke are still valid; "+how)

@@ -4,14 +4,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/alecthomas/kong"
-
 	"github.com/cotalctl/cotalctl/internal/base/exit"
-	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
-	"github.com/cotalctl/cotalctl/internal/core/apply/conf"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
-	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 type confFlags struct {
@@ -26,16 +21,7 @@ func (c *ApplyCmd) confTarget(a *app.App) (target.Target, error) {
 	if c.Wait < 0 {
 		return nil, exit.Usage(fmt.Errorf("--wait must be 0 or more, not %s", c.Wait), "")
 	}
-	t := ConfTarget(a, c.Conf)
+	t := a.Work.Configuration(a.Work.Conf)
 	t.Account, t.AdoptLogins, t.Without, t.Wait = c.Account, c.AdoptLogin, c.Without, c.Wait
 	return t, nil
-}
-
-// ConfTarget returns the configuration that --conf names. Its records are in the shared state, if the command has one.
-func ConfTarget(a *app.App, path string) conf.Target {
-	t := conf.Target{Path: show.Path(kong.ExpandPath(path))}
-	if a.State != nil && a.State.Pointer.Conf != "" {
-		t.Records = a.State.Path(state.Records)
-	}
-	return t
 }

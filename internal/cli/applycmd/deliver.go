@@ -29,29 +29,29 @@ type teamFlags struct {
 }
 
 // withSecrets adds the delivery of Secrets to a target.
-func (c *ApplyCmd) withSecrets(into target.Target) (_ *secrets.Target, err error) {
+func (c *ApplyCmd) withSecrets(into target.Target, servers connect.Servers) (_ *secrets.Target, err error) {
 	if c.PublicURL != connect.Redacted(c.PublicURL) {
 		return nil, exit.Usage(errors.New("--public-url has a login, which every user would get"), "leave the login out")
 	}
 	var ca []byte
-	if c.TLSCA != "" {
-		ca, err = source.ReadFile(c.TLSCA)
+	if servers.TLS.CA != "" {
+		ca, err = source.ReadFile(servers.TLS.CA)
 	}
-	return &secrets.Target{Target: into, Namespaces: c.Secrets, PublicURL: c.PublicURL, Server: connect.Redacted(c.Server), CA: string(ca),
+	return &secrets.Target{Target: into, Namespaces: c.Secrets, PublicURL: c.PublicURL, Server: connect.Redacted(servers.URLs), CA: string(ca),
 		Renewed: c.Remember, Replace: c.Replace, Manifests: c.Manifests != ""}, cmp.Or(err, target.Out(c.Manifests).Check())
 }
 
 // share prepares a request for a shared state, which keeps the credentials itself. It refuses an old checkout.
 func (c *ApplyCmd) share(a *app.App, home string, req *target.Request) error {
-	if a.State == nil {
+	if a.Work.State == nil {
 		return nil
 	}
 	if err := req.Out.Check(); err != nil && a.Given["out"] {
 		return err
 	}
-	req.Out = target.Out(a.State.Path(state.Out, req.Policy.Name))
+	req.Out = target.Out(a.Work.State.Path(state.Out, req.Policy.Name))
 	written, _ := os.ReadDir(string(req.Out)) // there are none at first
-	a.State.Reserve(len(req.Policy.Users) - len(slice.Filter(written, func(e os.DirEntry) bool { return e.Name()[0] != '.' })))
+	a.Work.State.Reserve(len(req.Policy.Users) - len(slice.Filter(written, func(e os.DirEntry) bool { return e.Name()[0] != '.' })))
 	checkout := state.Checkout{Policy: req.Policy.Name, Text: req.Text, Replace: c.Replace}
 	if !c.Previous && !c.Stored {
 		checkout.File = c.File
@@ -60,7 +60,7 @@ func (c *ApplyCmd) share(a *app.App, home string, req *target.Request) error {
 	if checkout.Applied, err = (target.State{Home: home, Policy: req.Policy.Name}).AppliedText(); err != nil {
 		return err
 	}
-	if err = a.State.Accept(checkout); err != nil && c.Plan {
+	if err = a.Work.State.Accept(checkout); err != nil && c.Plan {
 		fmt.Fprintf(app.Escaped{To: a.Stderr}, "cotalctl: note: without --plan this run is refused: %s\n", err)
 		return nil
 	}
@@ -72,13 +72,13 @@ func (c *ApplyCmd) handOut(a *app.App, from *secrets.Target, req target.Request)
 	if c.Plan || from.Holders == nil {
 		return nil
 	}
-	return a.State.Then(func() (err error) {
+	return a.Work.State.Then(func() (err error) {
 		if c.Manifests != "" {
 			if err = from.WriteManifests(a.Ctx, req.Policy, c.Manifests); err == nil && !c.JSON() {
 				app.PrintLines(a.Stdout, "the manifests in "+show.Path(c.Manifests)+" are up to date; give --manifests to every apply")
 			}
 		}
-		if a.State != nil && a.Given["out"] {
+		if a.Work.State != nil && a.Given["out"] {
 			if err = cmp.Or(err, from.WriteCopies(a.Ctx, req.Policy.Name, kong.ExpandPath(c.Out))); err == nil && !c.JSON() {
 				app.PrintLines(a.Stdout, "copies of the credentials are in "+show.Path(c.Out))
 			}

@@ -5,79 +5,44 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
-
-	"github.com/alecthomas/kong"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
-	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// targetsOfFlag maps each target-specific flag to the targets that accept it.
-var targetsOfFlag = map[string][]string{
-	"dir": {"dir"}, "cluster": {"dir"}, "skip-doctor": {"dir"}, "creds": {"dir", "nsc"},
-	"nsc": {"nsc"}, "nsc-store": {"nsc"}, "nsc-keys": {"nsc"},
-	"conf": {"conf"}, "account": {"conf"}, "adopt-login": {"conf", "nsc"}, "without": {"conf"}, "wait": {"conf"}, "write": {"conf"},
-}
-
 // target returns the target that the flags select.
-func (c *ApplyCmd) target(a *app.App) (target.Target, error) {
+func (c *ApplyCmd) target(a *app.App, servers connect.Servers) (target.Target, error) {
 	switch {
-	case c.Conf != "":
-		if err := CheckTargetFlags(a, "conf"); err != nil {
+	case a.Work.Conf != "":
+		if err := flags.CheckTargetFlags(a, "conf"); err != nil {
 			return nil, err
 		}
 		return c.confTarget(a)
-	case c.Nsc != "":
-		store, err := c.StoreTarget(a)
+	case a.Work.Nsc != "":
+		store, err := a.Work.Store(a.Work.Nsc)
 		store.AdoptLogins = c.AdoptLogin
-		return store, err
+		return store, cmp.Or(flags.CheckTargetFlags(a, "nsc"), err)
 	}
-	return space.Target{Dir: c.Dir, Fit: new(c.FitFlags.Before(a, "apply", c.Timeout))}, CheckTargetFlags(a, "dir")
-}
-
-// CheckTargetFlags refuses the flags of another target.
-func CheckTargetFlags(a *app.App, chosen string) error {
-	for _, flag := range sorted.Keys(targetsOfFlag) {
-		switch targets := targetsOfFlag[flag]; {
-		case !a.Given[flag] || slices.Contains(targets, chosen):
-		case flag == targets[0]:
-			return exit.Usage(errors.New("apply needs exactly one target"), "give one of --dir D, --nsc ACCOUNT and --conf FILE, with its value")
-		default:
-			return exit.Usage(fmt.Errorf("--%s is only for --%s", flag, strings.Join(targets, " and --")), "")
-		}
-	}
-	return nil
-}
-
-// TargetRequest builds the first part of a request: the servers that f names, and out as the place for credentials.
-func TargetRequest(f flags.ServerFlags, a *app.App, out string) (target.Request, error) {
-	servers, err := f.Request("", "")
-	if err == nil && (out == "" || out == "-") {
-		err = exit.Usage(fmt.Errorf("--out must be a directory, not %q", out), "credentials are never printed")
-	}
-	env := a.Env()
-	return target.Request{Out: target.Out(show.Path(kong.ExpandPath(out))), Server: f.Server, Offline: f.Offline, Options: servers.Options,
-		Timeout: servers.Timeout, Context: env.Context, Now: env.Now, Rand: env.Rand, Notes: env.Notes, Wrote: env.Wrote}, err
+	return space.Target{Dir: c.Dir, Fit: new(c.FitFlags.Before(a, "apply", servers))}, flags.CheckTargetFlags(a, "dir")
 }
 
 // load reads the flags and the policy, which must compile and pass its tests and its audit.
-func (c *ApplyCmd) load(a *app.App, into target.Target) (req target.Request, err error) {
-	req, err = TargetRequest(c.ServerFlags, a, c.Out)
+func (c *ApplyCmd) load(a *app.App, into target.Target, servers connect.Servers) (req target.Request, err error) {
+	req, err = flags.TargetRequest(a, servers, c.Out)
 	if err := cmp.Or(c.FitFlags.Check(a), err); err != nil {
 		return req, err
 	}
-	req.Returning, req.Renew, req.Force, req.Servers, req.Creds = c.Previous, c.Renew, c.Force, c.Servers, c.Creds
+	req.Returning, req.Renew, req.Force, req.Creds = c.Previous, c.Renew, c.Force, c.Creds
 	file := c.File
 	if c.Previous || c.Stored {
 		if file, err = c.keptFile(a, into.Home()); err != nil {
@@ -104,7 +69,7 @@ func readPolicy(a *app.App, file string) (*contract.Contract, []byte, error) {
 	if err != nil {
 		return nil, nil, exit.Failed(err, hint)
 	}
-	policy, err := matrix.ParsePolicy(file, text)
+	policy, err := matrix.ParsePolicy(show.Name(file), text)
 	return policy, text, err
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -41,13 +42,17 @@ func (AuditCmd) Help() string {
 }
 
 func (c *AuditCmd) Run(a *app.App) error {
+	return c.Use(a, flags.Reading(&c.Contract, flags.Each(c.Paths, &c.Known, &c.Write)...), c.run)
+}
+
+func (c *AuditCmd) run(a *app.App) error {
 	if c.ControlLine < 0 {
 		return exit.Usage(fmt.Errorf("--control-line must be a number of bytes, not %d", c.ControlLine), "")
 	}
 	if c.TestRules {
 		return c.test(a)
 	}
-	if i := slices.IndexFunc(c.Paths, flags.IsPolicyFile); i >= 0 && c.Contract == "" {
+	if i := slices.IndexFunc(c.Paths, space.IsPolicyFile); i >= 0 && c.Contract == "" {
 		c.Contract, c.Paths = c.Paths[i], slices.Concat(c.Paths[:i], c.Paths[i+1:])
 	}
 	ruler, err := c.ruler(a)

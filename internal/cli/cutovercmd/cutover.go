@@ -12,13 +12,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/cli/mesh"
-	"github.com/cotalctl/cotalctl/internal/cli/probecmd"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/cutover"
 	"github.com/cotalctl/cotalctl/internal/tool/probe/live"
 	"github.com/cotalctl/cotalctl/internal/tool/probe/sandbox"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 type CutoverCmd struct {
@@ -41,12 +41,11 @@ func (f cutFlags) choice(topology string) space.Choice {
 type cutoverCheckCmd struct {
 	Paths []string `arg:"" name:"path" help:"Credentials, JWTs, nsc stores, or directories of them."`
 	cutFlags
-	Topology string         `help:"Topology of the new space. Default: the one that it has or would get." placeholder:"NAME"`
-	Verbose  bool           `short:"v" help:"List every overlap, with an example subject."`
-	Live     bool           `help:"Use running servers instead of a temporary broker. Nothing is delivered or stored."`
-	Server   string         `group:"Connection:" help:"With --live: the servers to ask. Default: the directory's." placeholder:"URL[,URL…]"`
-	Timeout  flags.WaitFlag `group:"Connection:" default:"30s" help:"Longest wait for an answer. Default: 30s." placeholder:"DURATION"`
-	flags.TLSFlags
+	Topology              string         `help:"Topology of the new space. Default: the one that it has or would get." placeholder:"NAME"`
+	Verbose               bool           `short:"v" help:"List every overlap, with an example subject."`
+	Live                  bool           `help:"Use running servers instead of a temporary broker. Nothing is delivered or stored."`
+	Timeout               flags.WaitFlag `group:"Connection:" default:"30s" help:"Longest wait for an answer. Default: 30s." placeholder:"DURATION"`
+	flags.ConnectionFlags `set:"server_help=With --live: the servers to ask. Default: the directory's."`
 	flags.OutputFlag
 }
 
@@ -56,7 +55,11 @@ func (cutoverCheckCmd) Help() string {
 }
 
 func (c *cutoverCheckCmd) Run(a *app.App) error {
-	if flag := a.FirstGiven("server", "tlsca", "tlscert", "tlskey", "tlsfirst"); flag != "" && !c.Live {
+	return c.Use(a, flags.Reading(&c.Contract, flags.Each(c.Paths)...), c.run)
+}
+
+func (c *cutoverCheckCmd) run(a *app.App) error {
+	if flag := a.FirstGiven("server", "context", "tlsca", "tlscert", "tlskey", "tlsfirst"); flag != "" && !c.Live {
 		return exit.Usage(fmt.Errorf("--%s needs --live", flag), "without --live the check uses a temporary broker")
 	}
 	newSpace, jwts, err := c.newSpace(a)
@@ -130,10 +133,14 @@ func (c *cutoverCheckCmd) check(a *app.App, newSpace cutover.NewSpace, jwts []st
 }
 
 func (c *cutoverCheckCmd) checkLive(a *app.App, report *cutover.Report, newSpace cutover.NewSpace) error {
+	named, err := a.Work.Servers(a.Ctx, c.Ask(workspace.Named, c.Timeout))
+	if err != nil {
+		return err
+	}
 	var servers []string
-	if c.Server != "" {
-		servers = strings.Split(c.Server, ",")
-	} else if len(newSpace.Accounts) > 0 && !a.Given["server"] {
+	if named.URLs != "" {
+		servers = strings.Split(named.URLs, ",")
+	} else if len(newSpace.Accounts) > 0 && a.FirstGiven("server", "context") == "" {
 		minter, err := space.NewBriefMinter(a.Env(), c.Dir, newSpace.Accounts[0].Space)
 		if err == nil {
 			servers, err = minter.Servers()
@@ -145,10 +152,6 @@ func (c *cutoverCheckCmd) checkLive(a *app.App, report *cutover.Report, newSpace
 	if len(servers) == 0 {
 		return exit.Usage(errors.New("--live needs a running server"), "name it with --server URL")
 	}
-	opts, err := c.TLSFlags.Options()
-	if err != nil {
-		return err
-	}
 	fmt.Fprintln(a.Stderr, "cotalctl: note: the servers log a permissions violation for nearly every operation")
-	return probecmd.LiveError(report.CheckLive(a.Ctx, live.Dialer{Options: opts, Wait: c.Timeout.Duration(), Rand: a.Rand}, servers))
+	return live.Explained(report.CheckLive(a.Ctx, live.Dialer{Options: named.Options, Wait: named.Timeout, Rand: a.Rand}, servers))
 }

@@ -5,6 +5,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/cutover"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 type cutoverDeleteCmd struct {
@@ -18,14 +19,21 @@ func (cutoverDeleteCmd) Help() string {
 }
 
 func (c *cutoverDeleteCmd) Run(a *app.App) error {
+	return c.Use(a, flags.Need{Access: state.Edits, Plan: c.Plan, Paths: []*string{&c.Contract}}, c.run)
+}
+
+func (c *cutoverDeleteCmd) run(a *app.App) error {
+	ask := c.AskAll(0, nil)
+	ask.Embeds = true
+	servers, err := a.Work.Servers(a.Ctx, ask)
+	if err != nil {
+		return err
+	}
 	cut, rec, err := cutover.Open(c.choice(""), c.Dir, c.Space)
 	if err != nil {
 		return err
 	}
-	req, err := c.request(c.Dir, rec.Space)
-	if err != nil {
-		return err
-	}
+	req := space.On(servers, c.Dir, rec.Space)
 	req.Contract, req.PlanOnly = cut.From, c.Plan
 	s, err := space.Open(a.Env(), req)
 	if err != nil {

@@ -10,25 +10,20 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/cutover"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 const exampleOldSpace = "cotalctl provision space main --contract cotal-v0.3 --dir old"
 
 // cutServerFlags are flags.ServerFlags without --offline: a cutover needs the servers.
 type cutServerFlags struct {
-	Server  string         `group:"Connection:" help:"Server URLs. Default: the broker that runs on the directory, else an embedded one." placeholder:"URL[,URL…]"`
-	Timeout flags.WaitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
-	flags.TLSFlags
-}
-
-func (f cutServerFlags) request(dir, name string) (space.Request, error) {
-	return flags.ServerFlags{Server: f.Server, Timeout: f.Timeout, TLSFlags: f.TLSFlags}.Request(dir, name)
+	flags.OwnServerFlags `set:"server_help=Server URLs. Default: the broker that runs on the directory, else those that it remembers, else an embedded one." set:"timeout_help=Longest wait for a server. Default: 10s."`
 }
 
 // again returns the given flags as text, for a suggested command line.
 func (f cutServerFlags) again(a *app.App) string {
 	var words []string
-	for _, flag := range [][2]string{{"server", connect.Redacted(f.Server)}, {"timeout", f.Timeout.Duration().String()},
+	for _, flag := range [][2]string{{"server", connect.Redacted(f.Server)}, {"context", f.Context}, {"timeout", f.Timeout.Duration().String()},
 		{"tlsca", f.TLSCA}, {"tlscert", f.TLSCert}, {"tlskey", f.TLSKey}} {
 		if a.Given[flag[0]] && flag[1] != "" {
 			words = append(words, "--"+flag[0], show.Arg(flag[1]))
@@ -55,14 +50,19 @@ func (cutoverPlanCmd) Help() string {
 		"It changes nothing. Run it again at any time to see what is left. See cotalctl explain upgrade#cut-over-to-v05."
 }
 
-func (c *cutoverPlanCmd) Run(a *app.App) (err error) {
+func (c *cutoverPlanCmd) Run(a *app.App) error {
+	return c.Use(a, flags.Need{Access: state.Reads, Paths: []*string{&c.Contract}}, c.run)
+}
+
+func (c *cutoverPlanCmd) run(a *app.App) error {
 	if err := flags.CheckCounts(a.Given["servers"], c.Servers, nil); err != nil {
 		return err
 	}
-	req := cutover.Request{Beside: c.Beside, Servers: c.Servers, ServerFlags: c.again(a)}
-	if req.Request, err = c.request(c.Dir, c.Space); err != nil {
+	servers, err := a.Work.Servers(a.Ctx, c.AskAll(c.Servers, nil))
+	if err != nil {
 		return err
 	}
+	req := cutover.Request{Request: space.On(servers, c.Dir, c.Space), Beside: c.Beside, Servers: servers.Expected, ServerFlags: c.again(a)}
 	if req.Choice = c.choice(c.Topology); a.Given["dir"] {
 		req.DirFlag = "--dir " + show.Arg(c.Dir)
 	}

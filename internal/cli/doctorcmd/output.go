@@ -18,7 +18,7 @@ const LeastEvery = flags.WaitFlag(time.Second)
 
 // check refuses flags that contradict each other.
 func (c *DoctorCmd) check(a *app.App) error {
-	live := a.FirstGiven("server", "creds", "context", "tlsca", "tlscert", "tlskey", "tlsfirst", "timeout", "save", "watch", "every",
+	live := a.FirstGiven("server", "creds", "context", "tlsca", "tlscert", "tlskey", "tlsfirst", "timeout", "remember", "save", "watch", "every",
 		"address", "active", "active-creds")
 	if c.From != "" && live != "" {
 		return exit.Usage(fmt.Errorf("--from cannot be used with --%s: a snapshot is checked without a connection", live), "leave one of them out")

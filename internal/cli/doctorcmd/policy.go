@@ -12,7 +12,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
-	"github.com/cotalctl/cotalctl/internal/cli/applycmd"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/conf"
@@ -26,7 +25,7 @@ import (
 // implyPolicy chooses the policy in the working directory, unless a flag or a space directory gives a contract.
 func (c *DoctorCmd) implyPolicy(a *app.App) {
 	if spaces, err := space.SpacesIn(c.Dir); err == nil && len(spaces) == 0 && a.FirstGiven("contract", "topology", "dir", "space") == "" &&
-		flags.IsPolicyFile(flags.LocalPolicy) {
+		space.IsPolicyFile(flags.LocalPolicy) {
 		c.Contract = flags.LocalPolicy
 	}
 }
@@ -46,29 +45,28 @@ func (c *DoctorCmd) basis(ct *contract.Contract, spaceName string) string {
 
 // policyTarget returns where a policy was applied, and the flags that tell apply so. It returns nil if that is not known.
 func (c *DoctorCmd) policyTarget(a *app.App, policy string, inDirectory bool) (target.Target, string, error) {
-	store := applycmd.NSCFlags{Nsc: c.Nsc, NscStore: c.NscStore, NscKeys: c.NscKeys}
-	path := c.Conf
-	if c.Nsc == "" && path == "" {
+	path, account := a.Work.Conf, a.Work.Nsc
+	if account == "" && path == "" {
 		if inDirectory {
 			return space.Target{Dir: c.Dir}, a.Repeat("dir"), nil
 		}
 		if path = cmp.Or(conf.AppliedTo(filepath.Dir(c.Contract), policy), conf.AppliedTo(".", policy)); path == "" {
-			store.Nsc = store.Search().AppliedTo(policy)
+			account = a.Work.Search().AppliedTo(policy)
 		}
 	}
 	switch {
 	case path != "":
-		return applycmd.ConfTarget(a, path), " --conf " + show.Arg(path), nil
-	case store.Nsc != "":
-		into, err := store.Search().Find(store.Nsc)
-		return into, " --nsc " + show.Arg(store.Nsc) + a.Repeat("nsc-store", "nsc-keys"), err
+		return a.Work.Configuration(path), " --conf " + show.Arg(path), nil
+	case account != "":
+		into, err := a.Work.Store(account)
+		return into, " --nsc " + show.Arg(account) + a.Repeat("nsc-store", "nsc-keys"), err
 	}
 	return nil, "", nil
 }
 
-// enforcement asks apply for a plan of the policy file. servers is "" for a snapshot: the plan then compares only apply's records. It
+// enforcement asks apply for a plan of the policy file. servers is offline for a snapshot: the plan then compares only apply's records. It
 // returns nil if the contract is no policy file.
-func (c *DoctorCmd) enforcement(a *app.App, ct *contract.Contract, inDirectory bool, servers string) *doctor.Enforcement {
+func (c *DoctorCmd) enforcement(a *app.App, ct *contract.Contract, inDirectory bool, servers connect.Servers) *doctor.Enforcement {
 	if !ct.Policy || c.Contract == "" {
 		return nil
 	}
@@ -90,8 +88,8 @@ func (c *DoctorCmd) enforcement(a *app.App, ct *contract.Contract, inDirectory b
 	switch {
 	case e.Differences != nil:
 	case err != nil:
-		e.Unknown = problem.Redact(err.Error())
-	case servers == "": // the other checks compare a snapshot with a space directory
+		e.Unknown = problem.Redact(show.Name(err.Error()))
+	case servers.Offline: // the other checks compare a snapshot with a space directory
 		e.Unknown, e.Optional = "a snapshot does not show it", inDirectory
 	case len(plan.Servers) == 0:
 		e.Unknown = "no server confirmed that it has the policy"
@@ -100,15 +98,15 @@ func (c *DoctorCmd) enforcement(a *app.App, ct *contract.Contract, inDirectory b
 }
 
 // planTimeout is apply's default for --timeout.
-const planTimeout = flags.WaitFlag(10 * time.Second)
+const planTimeout = 10 * time.Second
 
-func (c *DoctorCmd) plan(a *app.App, policy *contract.Contract, into target.Target, servers string) (*apply.Plan, error) {
-	req, err := applycmd.TargetRequest(flags.ServerFlags{Server: connect.Redacted(servers), Offline: servers == "",
-		Timeout: max(c.Timeout, planTimeout), TLSFlags: c.TLSFlags}, a, os.DevNull)
+func (c *DoctorCmd) plan(a *app.App, policy *contract.Contract, into target.Target, servers connect.Servers) (*apply.Plan, error) {
+	servers.Timeout = max(servers.Timeout, planTimeout)
+	req, err := flags.TargetRequest(a, servers, os.DevNull)
 	if err != nil {
 		return nil, err
 	}
-	req.Policy, req.Servers, req.Checking = policy, c.Servers, true
+	req.Policy, req.Checking = policy, true
 	if req.Text, err = source.ReadFile(c.Contract); err != nil {
 		return nil, err
 	}

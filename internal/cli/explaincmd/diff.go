@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
@@ -12,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/diff"
 	"github.com/cotalctl/cotalctl/internal/tool/diff/gitrev"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 type DiffCmd struct {
@@ -32,6 +34,14 @@ func (DiffCmd) Help() string {
 }
 
 func (c *DiffCmd) Run(a *app.App) error {
+	need := flags.Need{Access: state.Plans, Alone: true}
+	if !c.Git {
+		need = flags.Reading(new(""), &c.Before, &c.After)
+	}
+	return c.Use(a, need, c.run)
+}
+
+func (c *DiffCmd) run(a *app.App) error {
 	if c.Git != (c.Path != "") {
 		return exit.Usage(errors.New("diff needs two paths, or --git with two revisions and a path"), "cotalctl diff --git main HEAD policy.yaml")
 	}
@@ -82,7 +92,7 @@ func (c *DiffCmd) read(a *app.App, version string) (*diff.Side, error) {
 	}
 	side := diff.Read(options, version, a.Now())
 	if side.Empty() && version == c.After { // an empty new version is more likely a wrong path than a removal of all access
-		side.Unknown = append(side.Unknown, version+" holds nothing to compare")
+		side.Unknown = append(side.Unknown, show.Name(version)+" holds nothing to compare")
 	}
 	return side, nil
 }

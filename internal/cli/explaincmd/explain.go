@@ -28,10 +28,9 @@ type ExplainCmd struct {
 	Queue       string            `help:"Queue group of the subscription." placeholder:"NAME"`
 	InboxPrefix string            `help:"Inbox prefix that the client sets. Default: the one that the user may subscribe to." placeholder:"PREFIX"`
 	borderFlags
-	Live   bool   `help:"Log in with --creds and compare the server's view with the files. The call is not made."`
-	Server string `group:"Connection:" help:"Server URLs for --live." placeholder:"URL[,URL…]"`
+	Live bool `help:"Log in with --creds and compare the server's view with the files. The call is not made."`
 	flags.TimeoutFlag
-	flags.TLSFlags
+	flags.ConnectionFlags `set:"server_help=Server URLs for --live."`
 	flags.InputFlags
 	flags.OutputFlag
 }
@@ -41,15 +40,26 @@ func (ExplainCmd) Help() string {
 		"cotalctl explain alice.creds", "cotalctl explain A001", "cotalctl explain contract-format")
 }
 
-// Run decides whether the arguments are a call, a credential, an error or a page, and explains them.
 func (c *ExplainCmd) Run(a *app.App) error {
+	need := flags.Reading(&c.Contract, flags.Each(c.What, flags.Each(c.In, &c.Creds)...)...)
+	aboutFiles := c.namesUser() || len(c.In) > 0 || len(c.What) == 1 && isCredential(c.What[0])
+	need.Alone = need.Alone || !aboutFiles || crossesBorder(a)
+	return c.Use(a, need, c.run)
+}
+
+func crossesBorder(a *app.App) bool {
+	return a.FirstGiven("from", "to", "domain", "api-prefix", "deliver", "long-acks", "nsc") != ""
+}
+
+// run decides whether the arguments are a call, a credential, an error or a page, and explains them.
+func (c *ExplainCmd) run(a *app.App) error {
 	pages, err := manual.Read(docs.Files)
 	if err != nil {
 		return err
 	}
 	text := strings.Join(c.What, " ")
 	switch words := c.callWords(); {
-	case a.FirstGiven("from", "to", "domain", "api-prefix", "deliver", "long-acks", "nsc") != "":
+	case crossesBorder(a):
 		return c.explainBorder(a)
 	case words != nil:
 		return c.explainCall(a, words)
@@ -64,7 +74,7 @@ func (c *ExplainCmd) Run(a *app.App) error {
 
 // explainText prints pages or explains an error.
 func (c *ExplainCmd) explainText(a *app.App, pages manual.Manual, text string) error {
-	switch err := refuseFor(a, "a page, or an error without --creds or --user", "set", "live", "server"); {
+	switch err := refuseFor(a, "a page, or an error without --creds or --user", "set", "live", "server", "context"); {
 	case err != nil && !c.namesUser():
 		return err
 	case text == source.StdinPath || len(c.What) == 0 && piped(a.Stdin):

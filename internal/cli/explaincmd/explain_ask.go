@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
@@ -21,10 +21,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/calls"
 	"github.com/cotalctl/cotalctl/internal/tool/explain"
 	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 // userFlags are the flags of explain that apply only to a question about a user.
-var userFlags = []string{"creds", "user", "in", "set", "live", "server"}
+var userFlags = []string{"creds", "user", "in", "set", "live", "server", "context"}
 
 func (c *ExplainCmd) namesUser() bool { return c.Creds != "" || c.User != "" }
 
@@ -129,7 +130,7 @@ func questionExit(u *explain.User, d decision.Decision) error {
 // asked finds the user that the flags name. If a .creds file's seed does not match its JWT, it prints that and returns exit.ErrFindings.
 func (c *ExplainCmd) asked(a *app.App) (*explain.User, error) {
 	if c.Creds == "" {
-		if err := refuseFor(a, "--user: a login needs --creds", "live", "server"); err != nil {
+		if err := refuseFor(a, "--user: a login needs --creds", "live", "server", "context"); err != nil {
 			return nil, err
 		}
 		s, err := c.Open(a, c.In...)
@@ -141,21 +142,21 @@ func (c *ExplainCmd) asked(a *app.App) (*explain.User, error) {
 	if err := refuseFor(a, "a credential file", "user", "set"); err != nil {
 		return nil, err
 	}
-	if c.Live != (c.Server != "") {
+	if c.Live != c.NamesServers() {
 		return nil, exit.Usage(errors.New("--live and --server must be used together"), "write --live --server URL")
 	}
 	data, err := source.ReadFile(c.Creds)
 	if err != nil {
 		return nil, err
 	}
-	if d, ok := explain.Unusable(c.Creds, data); ok {
+	if d, ok := explain.Unusable(show.Name(c.Creds), data); ok {
 		return nil, cmp.Or[error](a.Decide(d, c.JSON()), exit.ErrFindings)
 	}
 	s, err := c.Open(a, append([]string{c.Creds}, c.In...)...)
 	if err != nil {
 		return nil, err
 	}
-	u, err := explain.OfFile(s, c.Creds)
+	u, err := explain.OfFile(s, show.Name(c.Creds))
 	if err == nil && c.Live {
 		err = c.consult(a, u)
 	}
@@ -167,14 +168,14 @@ func (c *ExplainCmd) consult(a *app.App, u *explain.User) error {
 	if err != nil {
 		return err
 	}
-	tls, err := c.Options()
+	servers, err := a.Work.Servers(a.Ctx, c.Ask(workspace.Named, c.Timeout))
 	if err != nil {
 		return err
 	}
-	wait := c.Timeout.Duration()
-	opts := slices.Concat(user, tls, []nats.Option{nats.NoReconnect(), nats.Timeout(wait), connect.Quiet(), connect.Reach(wait)})
-	if err := u.Consult(a.Ctx, func() (*nats.Conn, error) { return nats.Connect(c.Server, opts...) }, c.InboxPrefix, wait); err != nil {
-		return connect.NotConnected("connect to "+connect.Redacted(c.Server), err, line, 0)
+	opts := servers.Within(append(user, nats.NoReconnect(), connect.Quiet())...)
+	dial := func() (*nats.Conn, error) { return connect.To(a.Ctx, servers.URLs, opts...) }
+	if err := u.Consult(a.Ctx, dial, c.InboxPrefix, servers.Timeout); err != nil {
+		return connect.NotConnected("connect to "+connect.Redacted(servers.URLs), err, line, 0)
 	}
 	return nil
 }

@@ -8,14 +8,17 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/tool/explain/crossaccount"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 // borderFlags ask what a call needs to reach another account or server.
@@ -48,6 +51,9 @@ func (c *ExplainCmd) explainBorder(a *app.App) error {
 	if err := a.Print(c.JSON(), plan, func() { plan.Write(a.Screen()) }); err != nil {
 		return err
 	}
+	if through := a.Work.NscThrough(); through != "" {
+		app.PrintLines(a.Stderr, "cotalctl: note: the store is in a shared state, so run nsc as "+through+"nsc")
+	}
 	if len(plan.Partial) > 0 {
 		return exit.Failed(errors.New("the answer is incomplete"), "name readable files of both sides with --in")
 	}
@@ -62,7 +68,7 @@ func (c *ExplainCmd) borderQuestion(a *app.App) (q crossaccount.Question, err er
 		return q, exit.Usage(errors.New("--from and --to must name two different accounts, or leaf and hub"),
 			"--domain, --api-prefix, --deliver, --long-acks and --nsc need both; "+borderHint)
 	}
-	if c.Live && c.Server == "" || !c.Live && a.Given["server"] {
+	if c.Live && !c.NamesServers() || !c.Live && a.FirstGiven("server", "context") != "" {
 		return q, exit.Usage(errors.New("--live and --server must be used together"), "name the server that the caller connects to")
 	}
 	if c.User != "" && (len(c.In) == 0 || c.Creds != "") {
@@ -105,7 +111,7 @@ func (c *ExplainCmd) readBorderFiles(a *app.App, q *crossaccount.Question) error
 	}
 	found := slices.DeleteFunc(slices.Clone(estate.Users), func(u *inventory.User) bool {
 		if c.Creds != "" {
-			return u.At.File != c.Creds && !slices.Contains(u.Copies, c.Creds)
+			return u.At.File != show.Name(c.Creds) && !slices.Contains(u.Copies, show.Name(c.Creds))
 		}
 		return u.Label != c.User || !q.OnCallingSide(u)
 	})
@@ -126,13 +132,17 @@ func (c *ExplainCmd) probeBorder(a *app.App, plan *crossaccount.Plan) (*crossacc
 	if plan.InboxPrefix != "" {
 		more = append(more, nats.CustomInboxPrefix(plan.InboxPrefix))
 	}
-	opts, err := c.OptionsAs(c.Creds, c.Timeout.Duration(), more...)
+	servers, err := a.Work.Servers(a.Ctx, c.Ask(workspace.Named, c.Timeout))
 	if err != nil {
 		return nil, err
 	}
-	nc, err := connect.To(a.Ctx, c.Server, opts...)
+	opts, err := servers.As(c.Creds, time.Now(), more...)
 	if err != nil {
-		return nil, connect.Explained(connect.Redacted(c.Server), err)
+		return nil, err
+	}
+	nc, err := connect.To(a.Ctx, servers.URLs, opts...)
+	if err != nil {
+		return nil, connect.Explained(connect.Redacted(servers.URLs), err)
 	}
 	defer nc.Close()
 	ctx, cancel := context.WithTimeout(a.Ctx, c.Timeout.Duration())

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/tool/report"
@@ -33,6 +34,10 @@ func (ReportCmd) Help() string {
 }
 
 func (c *ReportCmd) Run(a *app.App) error {
+	return c.Use(a, flags.Reading(&c.Contract, flags.Each(c.Paths, &c.Since, &c.Out)...), c.run)
+}
+
+func (c *ReportCmd) run(a *app.App) error {
 	if c.Now != nil {
 		a.Now = func() time.Time { return *c.Now }
 	}
@@ -133,6 +138,6 @@ func (c *ReportCmd) write(a *app.App, r *report.Report) error {
 	if err := files.Replace(c.Out, page); err != nil {
 		return err
 	}
-	app.PrintLines(a.Stderr, "cotalctl: wrote "+c.Out+": "+r.Headline)
+	app.PrintLines(a.Stderr, "cotalctl: wrote "+show.Name(c.Out)+": "+r.Headline)
 	return nil
 }

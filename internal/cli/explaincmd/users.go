@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
@@ -30,6 +31,10 @@ func (UsersCmd) Help() string {
 }
 
 func (c *UsersCmd) Run(a *app.App) error {
+	return c.Use(a, flags.Reading(&c.Contract, flags.Each(c.Paths)...), c.run)
+}
+
+func (c *UsersCmd) run(a *app.App) error {
 	list, err := c.list(a)
 	if err != nil {
 		return err
@@ -77,7 +82,7 @@ func (c *UsersCmd) list(a *app.App) (*whocan.Users, error) {
 
 // onlyStreams reports whether a file or folder holds streams and nothing that the audit reads.
 func onlyStreams(e *inventory.Estate, path string) bool {
-	inside := func(file string) bool { return files.Inside(path, file) }
+	inside := func(file string) bool { return files.Inside(show.Name(path), file) }
 	streams := slice.Filter(e.Streams, func(s *inventory.Stream) bool { return inside(s.At.File) })
 	return len(streams) > 0 && len(streams) == len(slice.Filter(sorted.Keys(e.Files), inside))
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/whocan"
 )
 
@@ -25,6 +26,10 @@ func (WhoCanCmd) Help() string {
 }
 
 func (c *WhoCanCmd) Run(a *app.App) error {
+	return c.Use(a, flags.Reading(&c.Contract, flags.Each(c.Paths)...), c.run)
+}
+
+func (c *WhoCanCmd) run(a *app.App) error {
 	q, err := whocan.Parse(c.Op, c.Thing, c.Subjects...)
 	if err != nil {
 		return exit.Usage(err, "name a subject such as orders.created, a stream such as ORDERS, or a key such as sessions/alice.cart")
@@ -34,7 +39,7 @@ func (c *WhoCanCmd) Run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	if s.Estate == nil && len(c.Paths) == 0 && c.Contract == "" && s.AnySpace && flags.IsPolicyFile(flags.LocalPolicy) {
+	if s.Estate == nil && len(c.Paths) == 0 && c.Contract == "" && s.AnySpace && space.IsPolicyFile(flags.LocalPolicy) {
 		app.PrintLines(a.Stderr, "cotalctl: note: this is the answer for "+s.Contract.Name+"; to ask about "+flags.LocalPolicy+", name it")
 	}
 	holders, err := whocan.Can(s, q)

@@ -1,6 +1,7 @@
 package flags
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -13,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
@@ -80,10 +82,13 @@ func checkReason(reason string) error {
 }
 
 // Before returns the request for the checks that precede the named command.
-func (f FitFlags) Before(a *app.App, command string, timeout WaitFlag) space.FitRequest {
-	r := space.FitRequest{Command: command, Servers: f.Servers, Cluster: f.Cluster, SkipDoctor: f.SkipDoctor}
+func (f FitFlags) Before(a *app.App, command string, servers connect.Servers) space.FitRequest {
+	r := space.FitRequest{Command: command, Servers: cmp.Or(f.Servers, servers.Expected), Cluster: f.Cluster, SkipDoctor: f.SkipDoctor}
+	if r.Cluster == nil {
+		r.Cluster = servers.Clusters
+	}
 	if a.Given["timeout"] { // ignore the default: with one server down, the checks would wait that long
-		r.Wait = timeout.Duration()
+		r.Wait = servers.Timeout
 	}
 	return r
 }

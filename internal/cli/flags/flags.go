@@ -80,6 +80,9 @@ type ParamFlags struct {
 	Params []string `short:"f" help:"YAML or JSON file of parameters; - is standard input. Repeatable, if no key is in two files. --set overrides it. Default: the file that COTALCTL_PARAMS names." placeholder:"FILE" sep:"none"`
 }
 
+// Files returns the files of parameters, and more, for [Need.Paths].
+func (f ParamFlags) Files(more ...*string) []*string { return Each(f.Params, more...) }
+
 // Given returns the parameters that the flags give.
 func (f ParamFlags) Given(a *app.App) space.Params {
 	if file := os.Getenv("COTALCTL_PARAMS"); file != "" && len(f.Params) == 0 {

@@ -5,13 +5,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
-	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/mesh"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
@@ -38,7 +36,7 @@ func (c InputFlags) OrMesh(a *app.App, paths []string) []string {
 	}
 	app.PrintLines(a.Stderr, "cotalctl: note: "+show.Path(c.Dir)+" is a mesh of "+mesh.Maker+". Credentials that it mints on demand are in "+
 		"no file, and are not checked. Its services and its v0.3 credentials get the general checks only; see cotalctl explain "+mesh.Page)
-	return []string{show.Path(c.Dir)}
+	return []string{show.Relative(c.Dir)}
 }
 
 // Open reads the paths, or the contract if there are none. A policy file among the paths is the contract.
@@ -68,6 +66,9 @@ func (c InputFlags) load(a *app.App, read func(string, int64) ([]byte, error), c
 	}
 	cfg.Stream, cfg.Cache = read, cache
 	s, err := input.Open(cfg, rest...)
+	if err == nil {
+		s.Locate, s.NscThrough = a.Work.Path, a.Work.NscThrough()
+	}
 	if err != nil || s.Estate == nil || c.Contract != "" || len(rest) < len(paths) {
 		return s, cfg, rest, err
 	}
@@ -77,7 +78,7 @@ func (c InputFlags) load(a *app.App, read func(string, int64) ([]byte, error), c
 		return c.load(a, read, cache, paths)
 	}
 	for _, path := range unused {
-		s.Partial = append(s.Partial, path+": this policy was not used; choose one with --contract FILE, or --contract none")
+		s.Partial = append(s.Partial, show.Name(path)+": this policy was not used; choose one with --contract FILE, or --contract none")
 	}
 	return s, cfg, rest, nil
 }
@@ -85,11 +86,12 @@ func (c InputFlags) load(a *app.App, read func(string, int64) ([]byte, error), c
 // unusedPolicies lists the policy files found in the paths, except other versions of the policy in use.
 func unusedPolicies(s *input.Input) (paths []string) {
 	for _, f := range s.Estate.Skipped {
-		if !IsPolicyFile(f.File) {
+		path := s.Locate(f.File)
+		if !space.IsPolicyFile(path) {
 			continue
 		}
-		if p, err := matrix.LoadFile(f.File); err != nil || s.Contract == nil || p.Name != s.Contract.Name {
-			paths = append(paths, f.File)
+		if p, err := matrix.LoadFile(path); err != nil || s.Contract == nil || p.Name != s.Contract.Name {
+			paths = append(paths, path)
 		}
 	}
 	return paths
@@ -97,7 +99,7 @@ func unusedPolicies(s *input.Input) (paths []string) {
 
 // resolve returns the configuration, and the paths without the policy file.
 func (c InputFlags) resolve(a *app.App, paths []string) (audit.Config, []string, error) {
-	if i := slices.IndexFunc(paths, IsPolicyFile); i >= 0 && c.Contract == "" {
+	if i := slices.IndexFunc(paths, space.IsPolicyFile); i >= 0 && c.Contract == "" {
 		c.Contract, paths = paths[i], slices.Concat(paths[:i], paths[i+1:])
 	}
 	cfg, err := c.Config(a, paths)
@@ -115,21 +117,6 @@ func (c InputFlags) Config(a *app.App, paths []string) (audit.Config, error) {
 	}
 	err := c.provisioned(a, &cfg, paths)
 	return cfg, err
-}
-
-var policyKey = regexp.MustCompile(`(?m)(^\x{FEFF}?|\r|\A\s*\{?\s*)["']?policy["']?\s*:`)
-
-// IsPolicyFile distinguishes a policy from other YAML, such as a ConfigMap. An invalid policy still counts, so that its errors are
-// reported.
-func IsPolicyFile(path string) bool {
-	if !matrix.IsPolicyName(path) {
-		return false
-	}
-	data, err := source.ReadFile(path)
-	if err == nil && !policyKey.Match(data) {
-		_, err = matrix.ParsePolicy(path, data)
-	}
-	return err == nil
 }
 
 // noContract is the value of --contract that selects only the checks that need no contract. Write ./none for a directory of that name.
@@ -211,7 +198,7 @@ func (f *ContractFlags) ImplyContract(a *app.App, dir, name string) {
 		}
 	case len(spaces) > 0:
 		what = ct.Name
-	case f.Topology == "" && !a.Given["dir"] && IsPolicyFile(LocalPolicy):
+	case f.Topology == "" && !a.Given["dir"] && space.IsPolicyFile(LocalPolicy):
 		f.Contract, what = LocalPolicy, LocalPolicy
 	default:
 		what = "the built-in contract " + ct.Name + ", because you named no file"

@@ -5,47 +5,65 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"slices"
 	"strings"
-	"time"
-
-	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
-	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
-// TLSFlags are the TLS settings of a NATS connection.
-type TLSFlags struct {
+// ConnectionFlags are the flags of every command that reaches a server. A command sets server_help and context_help if it treats them
+// differently.
+type ConnectionFlags struct {
+	Server   string `group:"Connection:" help:"${server_help=Server URLs. Default: the broker that runs on the directory, else those that are remembered.}" placeholder:"URL[,URL…]"`
+	Context  string `group:"Connection:" help:"${context_help=Take the URLs and TLS files from this context of the nats command, but not its login.}" placeholder:"NAME|FILE.json"`
 	TLSCA    string `group:"Connection:" name:"tlsca" type:"path" help:"CA certificates that the server is checked against." placeholder:"FILE"`
 	TLSCert  string `group:"Connection:" name:"tlscert" type:"path" help:"Client certificate." placeholder:"FILE"`
 	TLSKey   string `group:"Connection:" name:"tlskey" type:"path" help:"Key of the client certificate." placeholder:"FILE"`
 	TLSFirst bool   `group:"Connection:" name:"tlsfirst" help:"Start with the TLS handshake, for a server with handshake_first. Default: detected."`
-
-	pinned string // see PinBroker
 }
 
-// PinBroker makes connections accept the certificate of the built-in broker that runs on a directory, and no other.
-func (f *TLSFlags) PinBroker(dir string) { f.pinned = dir }
+// NamesServers reports whether the command line says which servers to reach.
+func (f ConnectionFlags) NamesServers() bool { return f.Server != "" || f.Context != "" }
 
-// TLS returns the settings.
-func (f TLSFlags) TLS() connect.TLS {
-	return connect.TLS{CA: f.TLSCA, Cert: f.TLSCert, Key: f.TLSKey, First: f.TLSFirst}
+// Ask returns what the flags ask of a workspace.
+func (f ConnectionFlags) Ask(sources workspace.Sources, timeout WaitFlag) workspace.Ask {
+	return workspace.Ask{Connection: workspace.Connection{URL: f.Server, CA: f.TLSCA, Cert: f.TLSCert, Key: f.TLSKey, First: f.TLSFirst},
+		Context: f.Context, Contexts: readContext, Sources: sources, Timeout: timeout.Duration()}
 }
 
-// Options reads the files, and returns the options of a connection.
-func (f TLSFlags) Options() ([]nats.Option, error) {
-	options, err := f.TLS().Options()
-	if f.pinned != "" {
-		options = append(options, connect.Pinned(func() (string, string) {
-			broker := keydir.RecordedBroker(f.pinned)
-			return broker.Pin, broker.Client
-		}))
-	}
-	return options, err
+// Reach returns the servers of a command that uses the directory at most to find them. dir may be "".
+func (f ConnectionFlags) Reach(a *app.App, dir string, sources workspace.Sources, timeout WaitFlag) (connect.Servers, error) {
+	return workspace.Local(dir).Servers(a.Ctx, f.Ask(sources, timeout))
+}
+
+// OwnServerFlags are for a command that works on its target's own servers. It sets timeout and timeout_help if it waits differently.
+type OwnServerFlags struct {
+	ConnectionFlags
+	Timeout  WaitFlag `group:"Connection:" default:"${timeout=10s}" help:"${timeout_help=Longest wait for a server. Default: 10s, or 30s for an election or a lock.}" placeholder:"DURATION"`
+	Remember bool     `group:"Connection:" help:"Remember the URLs, the TLS files and the number of servers for later commands on this target."`
+}
+
+// AskAll returns what the flags ask of a workspace. servers and clusters are those of --servers and --cluster.
+func (f OwnServerFlags) AskAll(servers int, clusters map[string]int) workspace.Ask {
+	ask := f.Ask(workspace.All, f.Timeout)
+	ask.Remember, ask.Servers, ask.Clusters = f.Remember, servers, clusters
+	return ask
+}
+
+// ServerFlags are for a command that changes a target and its servers.
+type ServerFlags struct {
+	OwnServerFlags
+	Offline bool `group:"Connection:" help:"${offline_help=Change only the files. A later run with --server updates the servers.}"`
+}
+
+// Resolve returns the servers of the command's workspace.
+func (f ServerFlags) Resolve(a *app.App, servers int, clusters map[string]int) (connect.Servers, error) {
+	ask := f.AskAll(servers, clusters)
+	ask.Offline, ask.Embeds = f.Offline, true
+	return a.Work.Servers(a.Ctx, ask)
 }
 
 // ReadCAs reads the PEM file that a flag names. Without a file it returns nil, which means the system's CAs.
@@ -62,27 +80,6 @@ func ReadCAs(file, flag string) (*x509.CertPool, error) {
 		return nil, exit.Failed(fmt.Errorf("%s holds no certificate", file), flag+" takes a PEM file")
 	}
 	return roots, nil
-}
-
-// ServerFlags say how to connect to external servers instead of the broker that runs on the space directory.
-type ServerFlags struct {
-	Server  string   `group:"Connection:" help:"Server URLs. Default: the broker that runs on the directory, else an embedded one${or_servers=}." placeholder:"URL[,URL…]"`
-	Offline bool     `group:"Connection:" help:"Change only the files. A later run with --server updates the servers."`
-	Timeout WaitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server. Default: ${default}, or 30s for an election or a lock." placeholder:"DURATION"`
-	TLSFlags
-
-	// Package statecmd carries these two out, before the command runs.
-	Context  string `group:"Connection:" help:"Take the URLs and TLS files from this context of the nats command, but not its login." placeholder:"NAME|FILE.json"`
-	Remember bool   `group:"Connection:" help:"Remember the URLs and TLS files for later commands on this target."`
-}
-
-// Request returns a request for the named space of dir, on these servers.
-func (f ServerFlags) Request(dir, name string) (space.Request, error) {
-	if f.Offline && f.Server != "" {
-		return space.Request{}, exit.Usage(errors.New("--offline and --server cannot be used together"), "")
-	}
-	opts, err := f.Options()
-	return space.Request{Dir: dir, Name: name, Server: f.Server, Offline: f.Offline, Timeout: f.Timeout.Duration(), Options: opts}, err
 }
 
 // TimeoutFlag limits the wait for a server's reply.
@@ -114,14 +111,4 @@ func CheckServerList(list string) error {
 		}
 	}
 	return nil
-}
-
-// OptionsAs returns the options to connect within wait, with these TLS flags and the credential file, if one is named.
-func (f TLSFlags) OptionsAs(creds string, wait time.Duration, more ...nats.Option) ([]nats.Option, error) {
-	options, err := f.Options()
-	var user []nats.Option
-	if err == nil && creds != "" {
-		user, _, err = connect.Unexpired(creds, time.Now())
-	}
-	return slices.Concat(options, user, more, []nats.Option{nats.Timeout(wait), connect.Reach(wait)}), err
 }

@@ -19,7 +19,6 @@ type LearnCmd struct {
 	Profile  string         `help:"Profile that gets the lines. Default: the program's name." placeholder:"NAME"`
 	Set      []string       `help:"Value of a placeholder in this run: with user=alice, the token alice becomes {user}." placeholder:"k=v" sep:"none"`
 	ListUser string         `help:"Also list this user under the profile, so that apply issues or adopts its login." placeholder:"NAME"`
-	Server   string         `group:"Connection:" help:"Server URLs. Default: an embedded broker with the policy's streams and buckets." placeholder:"URL[,URL…]"`
 	Listen   string         `help:"Loopback address of the relay, for programs that you start yourself. Default: a free port." placeholder:"HOST:PORT"`
 	For      flags.WaitFlag `help:"Stop watching after this time. Default: when the program ends, or at Ctrl-C." placeholder:"DURATION"`
 	Check    bool           `help:"Write nothing; name each operation that the policy would refuse."`
@@ -27,7 +26,7 @@ type LearnCmd struct {
 	Grant    []string       `enum:"words,acks,create,refused" help:"Answer yes to the questions about: words, acks, create, refused." placeholder:"TOPIC"`
 	Unused   bool           `help:"List the permissions of the given credentials that are not used while learn watches."`
 	flags.OutputFlag
-	flags.TLSFlags
+	flags.ConnectionFlags `set:"server_help=Server URLs. Default: an embedded broker with the policy's streams and buckets."`
 
 	User  []string    `group:"With a log:" help:"Read only the connections of this user or client name; repeatable." placeholder:"NAME" sep:"none"`
 	Watch unusedFlags `group:"With --unused:" embed:""`
@@ -55,17 +54,21 @@ func (c *LearnCmd) Run(a *app.App, line *kong.Context) error {
 		return exit.Usage(fmt.Errorf("--policy must be a file, not %q", c.Policy), "leave it out for policy.yaml")
 	case c.Server == "" && a.Given["server"]:
 		return exit.Usage(errors.New("--server is empty"), "give it a URL; is a shell variable not set?")
+	case c.Context == "" && a.Given["context"]:
+		return exit.Usage(errors.New("--context is empty"), "give it a name; is a shell variable not set?")
 	case c.Unused && len(command) > 0:
 		return exit.Usage(errors.New("--unused watches a server and runs no program"), "name credentials without --")
 	case c.Unused:
-		return c.unused(a)
+		need := flags.Reading(&c.Watch.Contract, flags.Each(c.Args, &c.Watch.Creds)...)
+		need.Alone = need.Alone || c.Watch.Creds != ""
+		return c.Watch.Use(a, need, c.unused)
 	case len(command) > 0 && len(c.Args) > len(command):
 		return exit.Usage(fmt.Errorf("name either the log %s or a program, not both", c.Args[0]), hint)
 	case len(command) == 0 && len(c.Args) > 0:
 		return c.readLog(a)
 	case len(command) == 0 && c.Listen == "":
 		return exit.Usage(errors.New("nothing to watch"), hint)
-	case c.Server == "" && c.TLSFlags != flags.TLSFlags{}:
+	case !c.NamesServers() && c.ConnectionFlags != flags.ConnectionFlags{}:
 		return exit.Usage(errors.New("the TLS flags need --server"), "the embedded broker has no TLS")
 	}
 	return c.watch(a, command)

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/unused"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 // unusedFlags are the flags of learn that only --unused takes.
@@ -38,14 +39,14 @@ func (c *LearnCmd) refuseOtherModes(a *app.App, log bool) error {
 	}
 	if log {
 		return a.RefuseFlags("does not apply to a log; a program follows --", hint,
-			"server", "listen", "for", "tlsca", "tlscert", "tlskey", "tlsfirst")
+			"server", "context", "listen", "for", "tlsca", "tlscert", "tlskey", "tlsfirst")
 	}
 	return a.RefuseFlags("needs a log", hint, "user")
 }
 
 func (c *LearnCmd) unused(a *app.App) error {
 	const usage = "cotalctl learn --unused creds/ --for 24h --server URL --creds watcher.creds"
-	if c.Server == "" || c.For == 0 {
+	if !c.NamesServers() || c.For == 0 {
 		return exit.Usage(errors.New("--unused needs --server and --for"), usage)
 	}
 	s, err := c.Watch.Open(a, c.Args...)
@@ -55,9 +56,13 @@ func (c *LearnCmd) unused(a *app.App) error {
 	if len(s.Users) == 0 {
 		return exit.Usage(errors.New("found no users whose grants could be watched"), usage)
 	}
+	servers, err := a.Work.Servers(a.Ctx, c.Ask(workspace.Named, c.Watch.Timeout))
+	if err != nil {
+		return err
+	}
 	w, err := unused.Start(a.Ctx, s, unused.Options{Account: c.Watch.Account, Servers: int(c.Watch.Servers), Now: a.Now,
 		AcceptLoss: c.Watch.AcceptLoss,
-		Timeout:    c.Watch.Timeout.Duration(), Dial: func(opts ...nats.Option) (*nats.Conn, error) { return c.dialWatcher(a, opts) }})
+		Timeout:    c.Watch.Timeout.Duration(), Dial: func(opts ...nats.Option) (*nats.Conn, error) { return c.dialWatcher(a, servers, opts) }})
 	if err != nil {
 		return err
 	}
@@ -77,13 +82,13 @@ func (c *LearnCmd) unused(a *app.App) error {
 	return app.PartialAnswer(report.Partial)
 }
 
-func (c *LearnCmd) dialWatcher(a *app.App, more []nats.Option) (*nats.Conn, error) {
-	opts, err := c.OptionsAs(c.Watch.Creds, c.Watch.Timeout.Duration(), more...)
+func (c *LearnCmd) dialWatcher(a *app.App, servers connect.Servers, more []nats.Option) (*nats.Conn, error) {
+	opts, err := servers.As(c.Watch.Creds, time.Now(), more...)
 	if err != nil {
 		return nil, err
 	}
-	nc, err := connect.To(a.Ctx, c.Server, opts...)
-	what := "connect to " + connect.Redacted(c.Server)
+	nc, err := connect.To(a.Ctx, servers.URLs, opts...)
+	what := "connect to " + connect.Redacted(servers.URLs)
 	switch {
 	case errors.Is(err, nats.ErrAuthorization):
 		return nil, exit.Failed(fmt.Errorf("%s: %w", what, err), "name a user of the account with --creds FILE, or in the URL")

@@ -22,6 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/relay"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/sandbox"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 // Time limits for stopping the watched program. Their sum is less than the time that cotalctl itself has to stop after a signal.
@@ -37,6 +38,7 @@ type relayRun struct {
 	a       *app.App
 	command []string // empty with --listen alone
 	record  *record.Record
+	servers connect.Servers
 	relay   *relay.Relay
 	ranOut  bool // the program has ended by itself
 }
@@ -51,7 +53,11 @@ func (c *LearnCmd) watch(a *app.App, command []string) error {
 	if err != nil {
 		return err
 	}
-	w := &relayRun{LearnCmd: c, a: a, command: command, record: l.newRecord(name)}
+	servers, err := c.Reach(a, "", workspace.Named, c.Watch.Timeout)
+	if err != nil {
+		return err
+	}
+	w := &relayRun{LearnCmd: c, a: a, servers: servers, command: command, record: l.newRecord(name)}
 	if err := w.run(l.policy.Contract, l.holder.Profile); err != nil {
 		return err
 	}
@@ -65,6 +71,9 @@ func (c *LearnCmd) again(command []string) string {
 	var words []string
 	if c.Server != "" {
 		words = append(words, "--server", connect.Redacted(c.Server))
+	}
+	if c.Context != "" {
+		words = append(words, "--context", show.Arg(c.Context))
 	}
 	if c.Listen != "" {
 		words = append(words, "--listen", c.Listen)
@@ -86,8 +95,8 @@ func (w *relayRun) run(policy *contract.Contract, profile string) (err error) {
 	signals := make(chan os.Signal, 4) // also catches a second signal, which would skip the cleanup
 	signal.Notify(signals, w.a.Signals...)
 	defer signal.Stop(signals)
-	o := relay.Options{Server: w.Server, Listen: w.Listen, TLS: w.TLS(), Record: w.record, Note: w.note}
-	if w.Server == "" {
+	o := relay.Options{Server: w.servers.URLs, Listen: w.Listen, TLS: w.servers.TLS, Record: w.record, Note: w.note}
+	if w.servers.URLs == "" {
 		broker, err := sandbox.Start(w.a.Ctx, policy, profile)
 		if err != nil {
 			return err
@@ -116,15 +125,15 @@ func (w *relayRun) run(policy *contract.Contract, profile string) (err error) {
 }
 
 func (w *relayRun) announce() {
-	if w.TLSCert != "" {
+	if w.servers.TLS.Cert != "" {
 		w.note("warning: any process on this machine can use --tlscert through the relay while it runs")
 	}
-	if w.Server == "" && len(w.command) > 0 && os.Getenv("NATS_URL") != "" {
+	if w.servers.URLs == "" && len(w.command) > 0 && os.Getenv("NATS_URL") != "" {
 		w.note(`the program gets an embedded broker; to use the server in NATS_URL, add --server "$NATS_URL"`)
 	}
 	if w.Listen != "" {
 		w.note(fmt.Sprintf("listening on %s for %s; Ctrl-C prints the result", w.relay.URL(),
-			cmp.Or(connect.Redacted(w.Server), "an embedded broker")))
+			cmp.Or(connect.Redacted(w.servers.URLs), "an embedded broker")))
 	}
 }
 
@@ -223,11 +232,11 @@ func (w *relayRun) summary(took time.Duration) error {
 	fmt.Fprintf(w.a.Stderr, "watched %s for %s: %s, %s\n", textfmt.Escape(what), took.Round(10*time.Millisecond),
 		textfmt.Count(connections, "connection"), textfmt.Count(operations, "operation"))
 	w.noteUnseen(seen, took)
-	if missing := sandbox.Missing(seen); w.Server == "" && len(missing) > 0 {
+	if missing := sandbox.Missing(seen); w.servers.URLs == "" && len(missing) > 0 {
 		w.note("missing on the embedded broker: " + textfmt.Some(missing, 10))
 		w.note("hint: declare streams and buckets in " + w.Policy + ", or use --server with a server that has what the program needs")
 	}
-	if stores := sandbox.Conflicts(seen); w.Server == "" && len(stores) > 0 {
+	if stores := sandbox.Conflicts(seen); w.servers.URLs == "" && len(stores) > 0 {
 		w.note("the program could not create " + textfmt.Some(stores, 10) + ", which the embedded broker has with other settings")
 		w.note("hint: apply also creates the stores of " + w.Policy + ", so remove the call or use the same settings; " +
 			"a kv line that writes only some keys turns off allow_rollup_hdrs")

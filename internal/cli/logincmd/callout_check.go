@@ -6,10 +6,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/login/check"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 type calloutCheckCmd struct {
-	LoginsFlags
+	flags.LoginsFlags
 	flags.OutputFlag
 }
 
@@ -20,6 +21,10 @@ func (calloutCheckCmd) Help() string {
 }
 
 func (c *calloutCheckCmd) Run(a *app.App) error {
+	return c.Use(a, flags.Need{Access: state.Plans, Alone: flags.Keyless(), Paths: c.Files()}, c.run)
+}
+
+func (c *calloutCheckCmd) run(a *app.App) error {
 	rules, err := c.Load(a)
 	if err != nil {
 		return err

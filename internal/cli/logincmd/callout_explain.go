@@ -7,10 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
-
-	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
@@ -22,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login/explain"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 type calloutExplainCmd struct {
@@ -29,11 +27,10 @@ type calloutExplainCmd struct {
 	TokenFile string `xor:"identity" help:"File that holds the token." placeholder:"FILE"`
 	Cert      string `xor:"identity" help:"Client certificate in PEM, followed by its intermediates." placeholder:"FILE"`
 	User      string `help:"User name that the client connects with, where it is the inbox id. Default: a sample." placeholder:"ID"`
-	Server    string `group:"Connection:" help:"Read the entries under must from these servers. Default: they are only listed." placeholder:"URL[,URL…]"`
 	Reader    string `name:"reader-creds" aliases:"reader" default:"callout/reader.creds" help:"With --server: credential that reads them. Default: ${default}." placeholder:"FILE"`
 	flags.TimeoutFlag
-	flags.TLSFlags
-	LoginsFlags
+	flags.ConnectionFlags `set:"server_help=Read the entries under must from these servers. Default: they are only listed."`
+	flags.LoginsFlags
 	flags.OutputFlag
 }
 
@@ -44,6 +41,10 @@ func (calloutExplainCmd) Help() string {
 }
 
 func (c *calloutExplainCmd) Run(a *app.App) error {
+	return c.Use(a, flags.Reading(&c.Contract, &c.Logins, &c.Reader, &c.TokenFile, &c.Cert), c.run)
+}
+
+func (c *calloutExplainCmd) run(a *app.App) error {
 	presented, err := c.presented(a)
 	if err != nil {
 		return err
@@ -56,7 +57,7 @@ func (c *calloutExplainCmd) Run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	if c.Server != "" && len(e.Must) > 0 {
+	if c.NamesServers() && len(e.Must) > 0 {
 		if err := c.readRows(a, rules, e); err != nil {
 			return err
 		}
@@ -108,7 +109,7 @@ func (c *calloutExplainCmd) certificate(a *app.App) (identity.Presented, error) 
 }
 
 func (c *calloutExplainCmd) readRows(a *app.App, rules *login.Rules, e *explain.Explanation) error {
-	options, err := c.TLSFlags.Options()
+	servers, err := a.Work.Servers(a.Ctx, c.Ask(workspace.Named, c.Timeout))
 	if err != nil {
 		return err
 	}
@@ -116,14 +117,12 @@ func (c *calloutExplainCmd) readRows(a *app.App, rules *login.Rules, e *explain.
 	if err != nil {
 		return err
 	}
-	wait := c.Timeout.Duration()
-	options = slices.Concat(credential.Options, options, []nats.Option{connect.Quiet(), nats.Timeout(wait), connect.Reach(wait)})
-	nc, err := connect.To(a.Ctx, c.Server, options...)
+	nc, err := connect.To(a.Ctx, servers.URLs, servers.Within(append(credential.Options, connect.Quiet())...)...)
 	if err != nil {
-		return connect.Explained(connect.Redacted(c.Server), err)
+		return connect.Explained(connect.Redacted(servers.URLs), err)
 	}
 	defer nc.Close()
-	ctx, cancel := context.WithTimeout(a.Ctx, wait)
+	ctx, cancel := context.WithTimeout(a.Ctx, servers.Timeout)
 	defer cancel()
 	e.Check(ctx, rows.New(nc), a.Now())
 	return nil

@@ -1,6 +1,7 @@
 package logincmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -8,7 +9,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
-	"github.com/cotalctl/cotalctl/internal/cli/applycmd"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
@@ -16,21 +16,23 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 type calloutProvisionCmd struct {
-	LoginsFlags
+	flags.LoginsFlags
 	Yes    bool   `short:"y" help:"Provision without asking."`
 	Out    string `default:"callout" help:"Directory for the keys of the service and the sentinel." placeholder:"DIR"`
 	Rotate bool   `help:"Replace all keys of the service, after a leak or a loss. Clients keep their sentinel."`
 	flags.PlanFlags
-	applycmd.NSCFlags
+	flags.NSCFlags
 	Conf              string `group:"Other targets:" help:"Print what to add to this nats-server configuration, which uses no JWTs." placeholder:"FILE"`
 	Account           string `group:"Other targets:" help:"With --conf: the account that the logins go to, if there are several." placeholder:"NAME"`
 	Write             bool   `group:"Other targets:" help:"With --conf: edit the configuration instead of printing."`
 	Creds             string `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the target's own." placeholder:"FILE"`
 	Servers           uint16 `help:"Number of servers that must answer." placeholder:"N"`
-	flags.ServerFlags `set:"or_servers=; those that the store or configuration names"`
+	flags.ServerFlags `set:"server_help=Server URLs. Default: the broker that runs on the directory, else those that are remembered, else those that the store or configuration names."`
 
 	rules *login.Rules
 }
@@ -42,6 +44,10 @@ func (calloutProvisionCmd) Help() string {
 }
 
 func (c *calloutProvisionCmd) Run(a *app.App) error {
+	return c.Use(a, flags.Need{Access: state.Edits, Plan: c.Plan, Target: c.Or(c.Conf), Paths: c.Files(&c.Out, &c.Creds)}, c.run)
+}
+
+func (c *calloutProvisionCmd) run(a *app.App) error {
 	into, err := c.target(a)
 	if err != nil {
 		return err
@@ -50,8 +56,9 @@ func (c *calloutProvisionCmd) Run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	plan, err := rollout.Callout{Options: c.Rollout(a, c.Yes, "provision?"), Target: into, NoServer: c.noServer,
-		Extend: func(plan *calloutsetup.Plan) (func() error, error) { return c.planReader(a, plan) }}.Run(req)
+	plan, err := rollout.Callout{Options: c.Rollout(a, c.Yes, "provision?"), Target: into,
+		NoServer: func(plan *calloutsetup.Plan) string { return c.noServer(a.Work, plan) },
+		Extend:   func(plan *calloutsetup.Plan) (func() error, error) { return c.planReader(a, plan) }}.Run(req)
 	if plan != nil && c.JSON() {
 		return errors.Join(err, app.WriteJSON(a.Stdout, plan))
 	}
@@ -60,7 +67,7 @@ func (c *calloutProvisionCmd) Run(a *app.App) error {
 		if a.Given["out"] {
 			serve += " --keys " + show.Arg(filepath.Join(c.Out, calloutkeys.KeysFile))
 		}
-		if !a.Given["server"] && c.Conf+c.Nsc+c.Server != "" {
+		if !c.NamesServers() && a.Work.Conf+a.Work.Nsc+req.Server != "" {
 			serve += " --server URL"
 		}
 		a.Next("%s", serve)
@@ -70,19 +77,24 @@ func (c *calloutProvisionCmd) Run(a *app.App) error {
 
 func (c *calloutProvisionCmd) target(a *app.App) (calloutsetup.Target, error) {
 	switch {
-	case c.Conf != "":
-		into := applycmd.ConfTarget(a, c.Conf)
+	case a.Work.Conf != "":
+		into := a.Work.Configuration(a.Work.Conf)
 		into.Account = c.Account
-		return into, applycmd.CheckTargetFlags(a, "conf")
-	case c.Nsc != "":
-		return c.StoreTarget(a)
+		return into, flags.CheckTargetFlags(a, "conf")
+	case a.Work.Nsc != "":
+		store, err := a.Work.Store(a.Work.Nsc)
+		return store, cmp.Or(flags.CheckTargetFlags(a, "nsc"), err)
 	}
-	return space.Target{Dir: c.Dir}, applycmd.CheckTargetFlags(a, "dir")
+	return space.Target{Dir: c.Dir}, flags.CheckTargetFlags(a, "dir")
 }
 
 // wanted builds the request from the flags and the rules.
 func (c *calloutProvisionCmd) wanted(a *app.App) (req calloutsetup.Request, err error) {
-	if req.Request, err = applycmd.TargetRequest(c.ServerFlags, a, c.Out); err != nil {
+	servers, err := c.Resolve(a, int(c.Servers), nil)
+	if err != nil {
+		return req, err
+	}
+	if req.Request, err = flags.TargetRequest(a, servers, c.Out); err != nil {
 		return req, err
 	}
 	rules, err := c.Load(a)
@@ -91,7 +103,7 @@ func (c *calloutProvisionCmd) wanted(a *app.App) (req calloutsetup.Request, err 
 	}
 	c.rules = rules
 	req.Policy, req.Space, req.Topology, req.Accounts = rules.Contract, rules.Space, rules.Topology, rules.SignedAccounts()
-	req.Rotate, req.Write, req.Creds, req.Servers = c.Rotate, c.Write, c.Creds, int(c.Servers)
+	req.Rotate, req.Write, req.Creds = c.Rotate, c.Write, c.Creds
 	for _, rule := range rules.Granting() {
 		if rule.Account == contract.SystemAccount {
 			return req, exit.Refused(fmt.Errorf("rule %s reaches the system account, for which the service gets no key", rule.ID),
@@ -106,13 +118,13 @@ func (c *calloutProvisionCmd) wanted(a *app.App) (req calloutsetup.Request, err 
 }
 
 // noServer returns the advice to print if no running server received the callout.
-func (c *calloutProvisionCmd) noServer(plan *calloutsetup.Plan) string {
+func (c *calloutProvisionCmd) noServer(w *workspace.Workspace, plan *calloutsetup.Plan) string {
 	switch {
 	case len(plan.Settings) > 0:
 		return "make these edits, then restart the server"
-	case c.Conf != "":
+	case w.Conf != "":
 		return "start or restart the server; a reload is not enough"
-	case c.Nsc != "" || c.Offline:
+	case w.Nsc != "" || c.Offline:
 		return "run it again with --server URL, and without --rotate"
 	}
 	return "start one with cotalctl broker run"

@@ -35,7 +35,7 @@ func (c *calloutProvisionCmd) planReader(a *app.App, plan *calloutsetup.Plan) (m
 	}
 	path, profile := filepath.Join(c.Out, calloutkeys.ReaderFile), c.rules.Reader.Profile.Name
 	switch had, err := readerCredential(a, c.rules, path); {
-	case c.Conf != "" || c.Nsc != "":
+	case a.Work.Conf != "" || a.Work.Nsc != "":
 		plan.Note("the rules require entries: list a user of profile " + profile + " in the policy, and give its file to callout serve --reader-creds")
 		return nil, nil
 	case err != nil:

@@ -9,29 +9,25 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/cli/serve"
-	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
-	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/service"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 type calloutServeCmd struct {
-	LoginsFlags
+	flags.LoginsFlags
 	Keys    string         `default:"callout/keys.json" help:"Keys from callout provision. Default: ${default}." placeholder:"FILE"`
 	Reader  string         `name:"reader-creds" aliases:"reader" help:"Credential that reads the entries under must. Default: reader.creds beside the keys." placeholder:"FILE"`
-	Server  string         `group:"Connection:" help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
 	Metrics string         `aliases:"listen" help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
 	Workers int            `default:"64" help:"Logins that are decided at once. Default: ${default}." placeholder:"N"`
 	Queue   int            `default:"1024" help:"Logins that may wait for a worker. Default: ${default}." placeholder:"N"`
 	Timeout flags.WaitFlag `default:"1.5s" help:"Refuse a login that is undecided after this time. Default: ${default}." placeholder:"DURATION"`
 	Watch   time.Duration  `default:"2s" help:"How often to look for changed files; 0 is never. Default: ${default}." placeholder:"DURATION"`
-	flags.TLSFlags
+	flags.ConnectionFlags
 }
 
 func (c *calloutServeCmd) Help() string {
@@ -53,11 +49,17 @@ func (c *calloutServeCmd) Validate() error {
 	return nil
 }
 
-func (c *calloutServeCmd) Run(a *app.App) error { return serve.Run(a, c.Metrics, c.serve) }
+func (c *calloutServeCmd) Run(a *app.App) error {
+	run := func(a *app.App) error { return serve.Run(a, c.Metrics, c.serve) }
+	if a.Given["dir"] {
+		return run(a)
+	}
+	return c.Use(a, flags.Need{Alone: true}, run) // it has its own keys, so it may run beside a shared state
+}
 
 func (c *calloutServeCmd) serve(a *app.App, p *serve.Process) error {
 	hangups := p.Hangups()
-	options, err := c.TLSFlags.Options()
+	servers, err := c.Reach(a, c.Dir, workspace.Awaited, c.Timeout)
 	if err != nil {
 		return err
 	}
@@ -66,7 +68,7 @@ func (c *calloutServeCmd) serve(a *app.App, p *serve.Process) error {
 		return err
 	}
 	defer s.Drain()
-	servers, err := serve.Servers(a.Ctx, c.Server, c.Dir)
+	urls, err := workspace.OrBroker(a.Ctx, servers.URLs, c.Dir)
 	if err != nil {
 		return err
 	}
@@ -76,7 +78,7 @@ func (c *calloutServeCmd) serve(a *app.App, p *serve.Process) error {
 	ctx, cancel := context.WithCancel(a.Ctx)
 	defer cancel()
 	go s.Watch(ctx, hangups, time.Tick(c.Watch))
-	return s.Run(ctx, servers, append(options, connect.Reach(nats.DefaultTimeout)), p.Probes.Attrs...)
+	return s.Run(ctx, urls, servers.Options, p.Probes.Attrs...)
 }
 
 func (c *calloutServeCmd) service(a *app.App, p *serve.Process) (*service.Service, error) {
@@ -90,7 +92,7 @@ func (c *calloutServeCmd) service(a *app.App, p *serve.Process) (*service.Servic
 	}
 	c.Topology = cmp.Or(c.Topology, k.Topology)
 	reader := cmp.Or(c.Reader, filepath.Join(filepath.Dir(c.Keys), calloutkeys.ReaderFile))
-	return service.New(service.Config{Keys: k, Load: func() (*login.Rules, error) { return c.Load(a) }, Log: p.Log, Buffer: p.Buffer,
+	return service.New(service.Config{Keys: k, Load: c.Reloader(a), Log: p.Log, Buffer: p.Buffer,
 		Reader:  func() ([]byte, error) { return source.ReadFile(reader) },
 		Workers: c.Workers, Queue: c.Queue, Timeout: c.Timeout.Duration()})
 }

@@ -18,30 +18,29 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
-	"github.com/cotalctl/cotalctl/internal/cli/doctorcmd"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
 	"github.com/cotalctl/cotalctl/internal/login/verify"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 type calloutVerifyCmd struct {
-	LoginsFlags
-	Keys       string   `type:"path" default:"callout/keys.json" help:"The service's keys. Default: callout/keys.json." placeholder:"FILE"`
-	Sentinel   string   `type:"path" help:"Credential of the clients. Default: sentinel.creds beside the keys." placeholder:"FILE"`
-	Server     string   `group:"Connection:" help:"Server URLs, which may hold a system user. Default: the directory's broker." placeholder:"URL[,URL…]"`
-	Creds      string   `group:"Connection:" type:"path" help:"System-account credential, or nkey seed. Default: the directory's." placeholder:"FILE"`
-	Conf       []string `sep:"none" help:"Configuration file of a server; repeatable." placeholder:"FILE"`
-	TokenFile  string   `help:"A valid token, to try a login and measure the login rate; - is standard input." placeholder:"FILE"`
-	TokenBytes int      `default:"2048" help:"Longest token that must fit. Default: 2048." placeholder:"N"`
-	Rate       float64  `help:"Logins per second that the broker can handle. Default: measured." placeholder:"N"`
-	Allow      []string `sep:"none" help:"User, profile:NAME or account that is an intended exception; repeatable." placeholder:"NAME"`
-	Skip       []string `help:"Checks to leave out." placeholder:"CHECK"`
-	flags.TimeoutFlag
-	flags.TLSFlags
+	flags.LoginsFlags
+	Keys                 string   `type:"path" default:"callout/keys.json" help:"The service's keys. Default: callout/keys.json." placeholder:"FILE"`
+	Sentinel             string   `type:"path" help:"Credential of the clients. Default: sentinel.creds beside the keys." placeholder:"FILE"`
+	Creds                string   `group:"Connection:" type:"path" help:"System-account credential, or nkey seed. Default: the directory's." placeholder:"FILE"`
+	Conf                 []string `sep:"none" help:"Configuration file of a server; repeatable." placeholder:"FILE"`
+	TokenFile            string   `help:"A valid token, to try a login and measure the login rate; - is standard input." placeholder:"FILE"`
+	TokenBytes           int      `default:"2048" help:"Longest token that must fit. Default: 2048." placeholder:"N"`
+	Rate                 float64  `help:"Logins per second that the broker can handle. Default: measured." placeholder:"N"`
+	Allow                []string `sep:"none" help:"User, profile:NAME or account that is an intended exception; repeatable." placeholder:"NAME"`
+	Skip                 []string `help:"Checks to leave out." placeholder:"CHECK"`
+	flags.OwnServerFlags `set:"server_help=Server URLs, which may hold a system user. Default: the directory's broker, else those that are remembered." set:"timeout=2s" set:"timeout_help=Longest wait for answers of servers. Default: 2s."`
 	flags.OutputFlag
 }
 
@@ -49,15 +48,23 @@ func (calloutVerifyCmd) Help() string {
 	return app.Examples("cotalctl callout verify logins.yaml") + "\n\nExit 0 no problem, 3 a check failed, 1 a check could not run."
 }
 
-func (c *calloutVerifyCmd) Run(a *app.App) (err error) {
+func (c *calloutVerifyCmd) Run(a *app.App) error {
+	return c.Use(a, flags.Need{Access: state.Reads, Paths: c.Files(&c.Keys, &c.Sentinel, &c.Creds, &c.TokenFile)}, c.run)
+}
+
+func (c *calloutVerifyCmd) run(a *app.App) error {
 	if c.TokenBytes < 0 || a.Given["rate"] && !(c.Rate > 0) || math.IsInf(c.Rate, 0) {
 		return exit.Usage(errors.New("--rate must be above 0, and --token-bytes at least 0"), "for example: --rate 500 --token-bytes 4096")
 	}
 	if err := verify.CheckNames(c.Skip); err != nil {
 		return err
 	}
+	servers, err := a.Work.Servers(a.Ctx, c.AskAll(0, nil))
+	if err != nil {
+		return err
+	}
 	req := verify.Request{Allow: c.Allow, Skip: c.Skip, TokenBytes: c.TokenBytes, Rate: c.Rate,
-		Certificate: c.TLSCert != "", Now: a.Now}
+		Client: slices.Clip(servers.Options), Certificate: servers.TLS.Cert != "", Now: a.Now}
 	if err := c.read(a, &req); err != nil {
 		return err
 	}
@@ -65,7 +72,7 @@ func (c *calloutVerifyCmd) Run(a *app.App) (err error) {
 	if req.Rules, err = c.Load(a); err != nil {
 		return err
 	}
-	nc, err := c.connect(a, req.Rules.Contract, req.Keys)
+	nc, err := c.connect(a, servers, req.Rules.Contract, req.Keys)
 	if err != nil {
 		return err
 	}
@@ -80,9 +87,6 @@ func (c *calloutVerifyCmd) Run(a *app.App) (err error) {
 // read adds the keys, configurations, token and sentinel to req.
 func (c *calloutVerifyCmd) read(a *app.App, req *verify.Request) (err error) {
 	if req.Keys, err = calloutkeys.Read(c.Keys); err != nil {
-		return err
-	}
-	if req.Client, err = c.TLSFlags.Options(); err != nil {
 		return err
 	}
 	for _, path := range c.Conf {
@@ -129,27 +133,21 @@ func (c *calloutVerifyCmd) readSentinel(req *verify.Request) error {
 }
 
 // connect logs in to the system account. It finds the credential and the server as the doctor does.
-func (c *calloutVerifyCmd) connect(a *app.App, ct *contract.Contract, k *calloutkeys.Keys) (*nats.Conn, error) {
-	d := doctorcmd.DoctorCmd{Server: c.Server, Creds: c.Creds, TimeoutFlag: c.TimeoutFlag, TLSFlags: c.TLSFlags, DirFlag: flags.DirFlag{Dir: c.Dir}}
-	d.Renew(a)
-	user, err := c.systemUser(&d, ct, k)
+func (c *calloutVerifyCmd) connect(a *app.App, servers connect.Servers, ct *contract.Contract, k *calloutkeys.Keys) (*nats.Conn, error) {
+	system := doctorinput.Login{Env: a.Env(), Dir: c.Dir, Servers: servers, Creds: c.Creds}
+	system.Renew()
+	user, err := c.systemUser(system, ct, k)
 	if err != nil {
 		return nil, err
 	}
-	url, err := d.URL(a)
-	if err != nil {
+	if servers, err = system.Running(a.Ctx); err != nil {
 		return nil, err
 	}
-	opts, err := c.TLSFlags.Options()
-	if err != nil {
-		return nil, err
-	}
-	opts = slices.Concat(opts, user, d.Patience(url), []nats.Option{nats.Name(verify.ClientName), connect.Quiet()})
-	nc, err := connect.To(a.Ctx, url, opts...)
+	nc, err := connect.To(a.Ctx, servers.URLs, servers.Within(append(user, nats.Name(verify.ClientName), connect.Quiet())...)...)
 	if err == nil {
 		return nc, nil
 	}
-	what := "server " + connect.Redacted(url)
+	what := "server " + connect.Redacted(servers.URLs)
 	if !k.OperatorMode() && (errors.Is(err, nats.ErrAuthorization) || errors.Is(err, os.ErrDeadlineExceeded)) {
 		return nil, exit.Failed(fmt.Errorf("%s did not admit the system user: %w", what, err),
 			"if its credentials are right, the system account is delegated: set allowed_accounts: ["+k.Callout.Account+"] in auth_callout")
@@ -157,18 +155,18 @@ func (c *calloutVerifyCmd) connect(a *app.App, ct *contract.Contract, k *callout
 	return nil, connect.Explained(what, err)
 }
 
-func (c *calloutVerifyCmd) systemUser(d *doctorcmd.DoctorCmd, ct *contract.Contract, k *calloutkeys.Keys) ([]nats.Option, error) {
+func (c *calloutVerifyCmd) systemUser(system doctorinput.Login, ct *contract.Contract, k *calloutkeys.Keys) ([]nats.Option, error) {
 	switch {
-	case c.Creds == "" && strings.Contains(c.Server, "@"):
+	case c.Creds == "" && system.Servers.HasLogin():
 		return nil, nil
 	case k.OperatorMode():
-		path, err := d.Credential(ct)
+		path, err := system.Credential(ct)
 		if err != nil {
 			return nil, exit.Failed(err, "name one with --creds FILE, or the space directory with --dir D")
 		}
 		user, _, err := connect.Unexpired(path, time.Now())
 		return user, err
-	case c.Creds == "" || c.Server == "":
+	case c.Creds == "" || system.Servers.URLs == "":
 		return nil, exit.Usage(errors.New("configuration mode needs a server and a user of its system account"),
 			"give --server nats://USER:PASSWORD@HOST, or --server URL and an nkey seed with --creds FILE")
 	}

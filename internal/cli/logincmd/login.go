@@ -26,6 +26,10 @@ func (loginListCmd) Help() string {
 }
 
 func (c *loginListCmd) Run(a *app.App) error {
+	return c.Use(a, c.need(), c.run)
+}
+
+func (c *loginListCmd) run(a *app.App) error {
 	return c.answer(a, access.Config{}, func(s *access.Session) (accessAnswer, error) { return s.List(a.Ctx, c.Name, c.All), a.Ctx.Err() })
 }
 
@@ -40,6 +44,10 @@ func (loginAuditCmd) Help() string {
 }
 
 func (c *loginAuditCmd) Run(a *app.App) error {
+	return c.Use(a, c.need(&c.Reader), c.run)
+}
+
+func (c *loginAuditCmd) run(a *app.App) error {
 	return c.answer(a, access.Config{Reader: c.Reader}, func(s *access.Session) (accessAnswer, error) { return s.Audit(a.Ctx, c.Allow) })
 }
 
@@ -70,6 +78,10 @@ func (c *loginRevokeCmd) Validate() error {
 }
 
 func (c *loginRevokeCmd) Run(a *app.App) error {
+	return c.Use(a, c.need(&c.Reader, &c.Writer, &c.Kicker), c.run)
+}
+
+func (c *loginRevokeCmd) run(a *app.App) error {
 	config := access.Config{Reader: c.Reader, Writer: c.Writer, Kicker: c.Kicker, AuthTimeout: c.AuthTimeout.Duration()}
 	return c.answer(a, config, func(s *access.Session) (accessAnswer, error) { return s.Revoke(a.Ctx, c.Name, c.Row) })
 }

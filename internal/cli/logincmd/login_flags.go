@@ -9,11 +9,12 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
-	"github.com/cotalctl/cotalctl/internal/cli/doctorcmd"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
 	"github.com/cotalctl/cotalctl/internal/login/access"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 // accessFlags name a logins file and its servers.
@@ -22,11 +23,9 @@ type accessFlags struct {
 	Contract string `help:"Contract: an embedded name, a policy file or a directory. Default: the logins file's." placeholder:"NAME|FILE|DIR"`
 	Space    string `help:"Space. Default: the logins file's, or the directory's only one." placeholder:"NAME"`
 	flags.DirFlag
-	Keys    string         `help:"The service's keys, which name the accounts. Default: the directory, else callout/keys.json." placeholder:"FILE"`
-	Server  string         `group:"Connection:" help:"Server URLs, which may hold a system user. Default: the directory's broker." placeholder:"URL[,URL…]"`
-	Creds   string         `group:"Connection:" help:"System-account credential, or nkey seed. Default: the directory's." placeholder:"FILE"`
-	Timeout flags.WaitFlag `group:"Connection:" default:"5s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
-	flags.TLSFlags
+	Keys                 string `help:"The service's keys, which name the accounts. Default: the directory, else callout/keys.json." placeholder:"FILE"`
+	Creds                string `group:"Connection:" help:"System-account credential, or nkey seed. Default: the directory's." placeholder:"FILE"`
+	flags.OwnServerFlags `set:"server_help=Server URLs, which may hold a system user. Default: the directory's broker, else those that are remembered." set:"timeout=5s" set:"timeout_help=Longest wait for a server. Default: 5s."`
 	flags.OutputFlag
 }
 
@@ -35,20 +34,25 @@ type accessAnswer interface {
 	ExitCode() int
 }
 
+// need asks to read the directory. paths are the command's own files.
+func (f *accessFlags) need(paths ...*string) flags.Need {
+	return flags.Need{Access: state.Reads, Paths: append(paths, &f.Logins, &f.Contract, &f.Keys, &f.Creds)}
+}
+
 // answer connects to the servers, calls ask and prints its result.
-func (f accessFlags) answer(a *app.App, c access.Config, ask func(*access.Session) (accessAnswer, error)) (err error) {
+func (f accessFlags) answer(a *app.App, c access.Config, ask func(*access.Session) (accessAnswer, error)) error {
 	c.Dir, c.Env, c.Now, c.Observer, c.Timeout = f.Dir, a.Env(), a.Now, f.Creds, f.Timeout.Duration()
 	if err := f.readFiles(a, &c); err != nil {
 		return err
 	}
-	if c.Options, err = f.Options(); err != nil {
+	servers, err := a.Work.Servers(a.Ctx, f.AskAll(0, nil))
+	if err != nil {
 		return err
 	}
-	servers := doctorcmd.DoctorCmd{Server: f.Server, TimeoutFlag: flags.TimeoutFlag{Timeout: f.Timeout}, DirFlag: f.DirFlag}
-	if c.Server, err = servers.URL(a); err != nil {
+	if servers, err = (doctorinput.Login{Dir: f.Dir, Servers: servers}).Running(a.Ctx); err != nil {
 		return err
 	}
-	c.Options = append(c.Options, servers.Patience(c.Server)...)
+	c.Server, c.Options = servers.URLs, servers.Within()
 	session, err := access.Open(a.Ctx, c)
 	if err != nil {
 		return err
@@ -62,7 +66,7 @@ func (f accessFlags) answer(a *app.App, c access.Config, ask func(*access.Sessio
 }
 
 func (f accessFlags) readFiles(a *app.App, c *access.Config) (err error) {
-	file := LoginsFlags{Contract: f.Contract, Space: f.Space, DirFlag: f.DirFlag}
+	file := flags.LoginsFlags{Contract: f.Contract, Space: f.Space, DirFlag: f.DirFlag}
 	if file.Logins, err = f.loginsPath(); err != nil {
 		return err
 	}

@@ -3,13 +3,17 @@ package mintcmd
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 type MintCmd struct {
@@ -21,12 +25,11 @@ type MintCmd struct {
 	Key     string             `help:"Reuse the user key from this .creds or seed file. Default: a new key." placeholder:"FILE"`
 	TTL     flags.LifetimeFlag `help:"Lifetime, such as 10m, 12h or 30d. Default: the profile's." placeholder:"DURATION"`
 	Gate    int                `help:"Largest size of the user JWT in bytes; less than the contract's max_control_line allows. Default: the profile's." placeholder:"BYTES"`
-	Server  string             `group:"Connection:" help:"Run the doctor's checks on these servers first. Default: no check." placeholder:"URL[,URL…]"`
 
 	ContextOut string `help:"Write a context for the nats command. Default for a policy: web.json beside web.creds." placeholder:"FILE"`
 	NoContext  bool   `help:"Write no context for the nats command."`
 	flags.TimeoutFlag
-	flags.TLSFlags
+	flags.ConnectionFlags `set:"server_help=Run the doctor's checks on these servers first. Default: no check."`
 	flags.FitFlags
 	flags.DirFlag
 	flags.ParamFlags
@@ -41,6 +44,10 @@ func (MintCmd) Help() string {
 }
 
 func (c *MintCmd) Run(a *app.App) error {
+	return c.Use(a, flags.Need{Access: state.Edits, Paths: c.Files(&c.Out, &c.Key, &c.ContextOut)}, c.run)
+}
+
+func (c *MintCmd) run(a *app.App) error {
 	if err := c.checkServer(a); err != nil {
 		return err
 	}
@@ -53,15 +60,20 @@ func (c *MintCmd) Run(a *app.App) error {
 	if err := c.checkContext(a); err != nil {
 		return err
 	}
-	r, err := c.Request(c.Given(a), c.FitFlags.Before(a, "", c.Timeout), a.Given["gate"])
+	servers, err := a.Work.Servers(a.Ctx, c.Ask(workspace.Named, c.Timeout))
 	if err != nil {
 		return err
 	}
+	if a.Work.State != nil {
+		a.Work.State.Reserve(1)
+	}
+	r := c.Request(servers, c.Dir, c.Space, c.Given(a), a.Given["gate"])
+	r.Fit = c.FitFlags.Before(a, "", servers)
 	m, err := space.Mint(a.Env(), r)
 	if err != nil {
 		return elsewhere(a, err, "list the user under users: in %s, and run %s")
 	}
-	natsContext, err := c.ContextFor(a, m)
+	natsContext, err := c.ContextFor(a, m, servers.TLS)
 	if err != nil {
 		return err
 	}
@@ -78,24 +90,23 @@ func (c *MintCmd) Run(a *app.App) error {
 	return nil
 }
 
-// Request returns what the flags ask for. gated says whether --gate was given.
-func (c *MintCmd) Request(params space.Params, fit space.FitRequest, gated bool) (space.MintRequest, error) {
-	opts, err := c.TLSFlags.Options()
-	r := space.MintRequest{Dir: c.Dir, Space: c.Space, Profile: c.Profile, Account: c.Account, Scoped: c.Scoped, KeyFile: c.Key,
-		Params: params, TTL: time.Duration(c.TTL), Server: c.Server, Timeout: c.Timeout.Duration(), Options: opts, Out: c.Out, Fit: fit}
+// Request returns what the flags ask for, in a space of dir. gated says whether --gate was given.
+func (c *MintCmd) Request(servers connect.Servers, dir, name string, params space.Params, gated bool) space.MintRequest {
+	r := space.MintRequest{Dir: dir, Space: name, Profile: c.Profile, Account: c.Account, Scoped: c.Scoped, KeyFile: c.Key,
+		Params: params, TTL: time.Duration(c.TTL), Server: servers.URLs, Timeout: servers.Timeout, Options: servers.Options, Out: c.Out}
 	if gated {
 		r.Gate = &c.Gate
 	}
-	return r, err
+	return r
 }
 
-// checkServer rejects the server flags if there is no --server.
+// checkServer rejects the server flags if no server is named.
 func (c *MintCmd) checkServer(a *app.App) error {
-	if err := c.FitFlags.Check(a); err != nil || c.Server != "" {
+	if err := c.FitFlags.Check(a); err != nil || c.NamesServers() {
 		return err
 	}
-	if a.Given["server"] { // an empty value is probably an unset shell variable; do not skip the doctor for it
-		return exit.Usage(errors.New("--server needs a URL"), "leave it out to mint without checking servers")
+	if flag := a.FirstGiven("server", "context"); flag != "" { // an empty value is probably an unset shell variable; do not skip the doctor for it
+		return exit.Usage(fmt.Errorf("--%s needs a %s", flag, map[string]string{"server": "URL", "context": "name"}[flag]), "leave it out to mint without checking servers")
 	}
 	return a.RefuseFlags("needs --server", "name a server with --server URL, or leave it out",
 		"servers", "cluster", "skip-doctor", "timeout", "tlsca", "tlscert", "tlskey")

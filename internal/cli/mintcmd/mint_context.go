@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
@@ -70,14 +71,14 @@ func earlierContext(path string) (map[string]any, error) {
 }
 
 // ContextFor returns the nats context to write, or nil. A failure is an error with --context-out, and otherwise a note.
-func (c *MintCmd) ContextFor(a *app.App, m *space.Minted) ([]byte, error) {
+func (c *MintCmd) ContextFor(a *app.App, m *space.Minted, tls connect.TLS) ([]byte, error) {
 	if c.ContextOut != "" {
-		return c.contextText(m)
+		return c.contextText(m, tls)
 	}
 	if !m.Policy || c.NoContext || !m.Of.ConnectsVia(contract.ViaStandard, contract.ViaWebSocket) {
 		return nil, nil
 	}
-	text, err := c.contextText(m)
+	text, err := c.contextText(m, tls)
 	if err != nil {
 		app.PrintLines(a.Stderr, fmt.Sprintf("cotalctl: note: no context for the nats command was written: %s", err))
 	}
@@ -85,7 +86,7 @@ func (c *MintCmd) ContextFor(a *app.App, m *space.Minted) ([]byte, error) {
 }
 
 // contextText builds the context. It keeps what the user added to the existing context file, and that file's URL if no server is known.
-func (c *MintCmd) contextText(m *space.Minted) ([]byte, error) {
+func (c *MintCmd) contextText(m *space.Minted, tls connect.TLS) ([]byte, error) {
 	settings, err := earlierContext(c.ContextPath())
 	if err != nil {
 		return nil, err
@@ -105,12 +106,12 @@ func (c *MintCmd) contextText(m *space.Minted) ([]byte, error) {
 		return nil, err
 	}
 	settings["description"], settings["url"], settings["inbox_prefix"] = contextMark+m.Name+" of space "+m.Space, url, m.Inbox
-	for key, file := range map[string]string{"ca": c.TLSCA, "cert": c.TLSCert, "key": c.TLSKey} {
+	for key, file := range map[string]string{"ca": tls.CA, "cert": tls.Cert, "key": tls.Key} {
 		if file != "" {
 			settings[key] = file
 		}
 	}
-	if c.TLSFirst {
+	if tls.First {
 		settings["tls_first"] = true
 	}
 	text, err := json.MarshalIndent(settings, "", "  ")

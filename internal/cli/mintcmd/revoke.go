@@ -23,12 +23,16 @@ func (RevokeCmd) Help() string {
 }
 
 func (c *RevokeCmd) Run(a *app.App) error {
-	req, err := c.Request()
+	return c.Use(a, c.need(&c.User), c.run)
+}
+
+func (c *RevokeCmd) run(a *app.App) error {
+	req, expected, err := c.request(a)
 	if err != nil {
 		return err
 	}
 	req.Unread = true
-	s, err := space.OpenTrust(a.Env(), req, c.Servers)
+	s, err := space.OpenTrust(a.Env(), req, expected)
 	if err != nil {
 		return elsewhere(a, err, "remove the user from users: in %s, and run %s; to replace its secret, add --renew NAME")
 	}
@@ -41,13 +45,8 @@ func (c *RevokeCmd) Run(a *app.App) error {
 	if err := c.CarryOut(a, change, err); err != nil || c.Plan {
 		return err
 	}
-	return cmp.Or(s.Unproven(), c.PruneSecrets(a)) // revoke on the reachable servers first, then report missing ones
-}
-
-// PruneSecrets deletes the Secrets of the listed users who are revoked.
-func (f TrustFlags) PruneSecrets(a *app.App) error {
-	if f.Offline || f.Plan {
-		return nil
+	if c.Offline {
+		return s.Unproven()
 	}
-	return secrets.Prune(a.Ctx, f.Dir)
+	return cmp.Or(s.Unproven(), secrets.Prune(a.Ctx, c.Dir)) // revoke on the reachable servers first, then report missing ones
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 type RotateCmd struct {
@@ -23,30 +24,36 @@ type TrustFlags struct {
 	Servers int    `help:"Number of servers that must accept the change. Default: the number that two sources agree on." placeholder:"N"`
 	Creds   string `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
 	flags.DirFlag
-	flags.ServerFlags
+	flags.ServerFlags `set:"server_help=Server URLs. Default: the broker that runs on the directory, else those that it remembers, else an embedded one."`
 	flags.PlanFlags
 }
 
 // open opens the space and checks the servers that must receive the change. restart means that an offline change reaches servers only when
 // they restart.
 func (f TrustFlags) open(a *app.App, restart bool) (*space.Space, error) {
-	req, err := f.Request()
+	req, expected, err := f.request(a)
 	if err != nil {
 		return nil, err
 	}
 	req.Restart = restart
 	req.Patient = true
-	return space.OpenTrust(a.Env(), req, f.Servers)
+	return space.OpenTrust(a.Env(), req, expected)
 }
 
-// Request returns the space and the servers that the flags name.
-func (f TrustFlags) Request() (space.Request, error) {
+// need asks to edit the directory. paths are the command's own files.
+func (f *TrustFlags) need(paths ...*string) flags.Need {
+	return flags.Need{Access: state.Edits, Plan: f.Plan, Paths: append(paths, &f.Creds)}
+}
+
+// request returns the space and its servers, and how many of those must accept the change.
+func (f TrustFlags) request(a *app.App) (req space.Request, expected int, err error) {
 	if f.Servers < 0 {
-		return space.Request{}, exit.Usage(fmt.Errorf("--servers must be a number of servers, not %d", f.Servers), "")
+		return req, 0, exit.Usage(fmt.Errorf("--servers must be a number of servers, not %d", f.Servers), "")
 	}
-	req, err := f.ServerFlags.Request(f.Dir, f.Space)
+	servers, err := f.Resolve(a, f.Servers, nil)
+	req = space.On(servers, f.Dir, f.Space)
 	req.Creds, req.PlanOnly = f.Creds, f.Plan
-	return req, err
+	return req, servers.Expected, err
 }
 
 type RotateSigningKeyCmd struct {
@@ -65,6 +72,10 @@ func (RotateSigningKeyCmd) Help() string {
 }
 
 func (c *RotateSigningKeyCmd) Run(a *app.App) error {
+	return c.Use(a, c.need(), c.run)
+}
+
+func (c *RotateSigningKeyCmd) run(a *app.App) error {
 	if c.Abandon && !c.RemoveOld {
 		return exit.Usage(errors.New("--abandon needs --remove-old"), "adding a key locks out no user, so leave --abandon out")
 	}
@@ -95,6 +106,10 @@ func (RotateSystemCmd) Help() string {
 }
 
 func (c *RotateSystemCmd) Run(a *app.App) error {
+	return c.Use(a, c.need(), c.run)
+}
+
+func (c *RotateSystemCmd) run(a *app.App) error {
 	s, err := c.open(a, true)
 	if err != nil {
 		return err
@@ -113,13 +128,9 @@ func (c *RotateSystemCmd) Run(a *app.App) error {
 }
 
 type rotateOperatorCmd struct {
-	Server  string         `group:"Connection:" help:"Running servers, to keep the revocations that only they know. Restart them afterwards." placeholder:"URL[,URL…]"`
-	Offline bool           `help:"Change the directory even if it has servers elsewhere. Restart them afterwards."`
-	Timeout flags.WaitFlag `default:"10s" help:"Longest wait for a server. Default: ${default}, or 30s for an election or a lock." placeholder:"DURATION"`
-
 	TakeRoot string `type:"path" help:"Keep the root key offline: write a new one to this file only. The first time, nothing else changes and no server needs a restart." placeholder:"FILE"`
 	flags.DirFlag
-	flags.TLSFlags
+	flags.ServerFlags `set:"server_help=Running servers, to keep the revocations that only they know. Restart them afterwards." set:"offline_help=Change the directory even if it has servers elsewhere. Restart them afterwards."`
 	flags.PlanFlags
 }
 
@@ -130,10 +141,17 @@ func (rotateOperatorCmd) Help() string {
 }
 
 func (c *rotateOperatorCmd) Run(a *app.App) error {
-	req, err := flags.ServerFlags{Server: c.Server, Offline: c.Offline, Timeout: c.Timeout, TLSFlags: c.TLSFlags}.Request(c.Dir, "")
+	return c.Use(a, flags.Need{Access: state.Edits, Plan: c.Plan}, c.run)
+}
+
+func (c *rotateOperatorCmd) run(a *app.App) error {
+	ask := c.AskAll(0, nil)
+	ask.Offline = c.Offline
+	servers, err := a.Work.Servers(a.Ctx, ask)
 	if err != nil {
 		return err
 	}
+	req := space.On(servers, c.Dir, "")
 	req.PlanOnly, req.Restart = c.Plan, true
 	change, release, err := space.RotateOperator(a.Env(), req, c.TakeRoot)
 	if err != nil {

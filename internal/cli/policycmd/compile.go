@@ -3,7 +3,6 @@ package policycmd
 import (
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
@@ -33,6 +32,10 @@ func (CompileCmd) Help() string {
 }
 
 func (c *CompileCmd) Run(a *app.App) error {
+	return c.Use(a, flags.Reading(&c.Contract, c.Files()...), c.run)
+}
+
+func (c *CompileCmd) run(a *app.App) error {
 	ct, topology, name, err := c.LoadFor(a, c.Dir, c.Space, space.MayBeFree)
 	if err != nil {
 		return err
@@ -84,7 +87,7 @@ func (c *CompileCmd) Run(a *app.App) error {
 		if i > 0 {
 			fmt.Fprintln(a.Stdout)
 		}
-		PrintSet(a.Stdout, doc)
+		app.PrintSet(a.Stdout, doc)
 	}
 	return nil
 }
@@ -112,28 +115,4 @@ func documents(c *contract.Contract, t *contract.Topology, scope *compile.Scope,
 		out = append(out, doc)
 	}
 	return out, nil
-}
-
-// PrintSet prints a compiled permission set.
-func PrintSet(w io.Writer, d *compile.Document) {
-	fmt.Fprintf(w, "%s of %s, space %s, account %s (%s): jwt %d bytes, connect %d bytes\n", d.Profile, d.Contract, d.Space, d.Account, d.Topology,
-		d.JWTBytes, d.ConnectBytes)
-	printLists(w, d.Pub, d.Sub)
-}
-
-func printLists(w io.Writer, pub, sub compile.List) {
-	for _, dir := range []struct {
-		name string
-		list compile.List
-	}{{"pub", pub}, {"sub", sub}} {
-		fmt.Fprintf(w, "\n%s: %s\n", dir.name, dir.list.Mode)
-		printEntries(w, "allow", dir.list.Allow)
-		printEntries(w, "deny", dir.list.Deny)
-	}
-}
-
-func printEntries(w io.Writer, verb string, entries []compile.Entry) {
-	for _, e := range entries {
-		fmt.Fprintf(w, "  %-5s %s  [%s]\n", verb, e, strings.Join(e.Rows, " "))
-	}
 }

@@ -72,7 +72,7 @@ func (c *CompileCmd) templates(a *app.App, ct *contract.Contract, topology *cont
 func printTemplate(w io.Writer, d *scopeDocument) {
 	fmt.Fprintf(w, "template of %s of %s, space %s, account %s (%s): %d bytes of the account's claims\n", d.Profile, d.Contract, d.Space,
 		d.Account, d.Topology, d.Bytes)
-	printLists(w, d.Pub, d.Sub)
+	app.PrintLists(w, d.Pub, d.Sub)
 	if len(d.Tags) == 0 {
 		fmt.Fprintf(w, "\ntags of a user: only those that every %s has\n", d.Profile)
 	} else {

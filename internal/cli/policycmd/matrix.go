@@ -157,6 +157,10 @@ type matrixProfile struct {
 }
 
 func (c *matrixShowCmd) Run(a *app.App) error {
+	return c.Use(a, flags.Reading(&c.Contract), c.run)
+}
+
+func (c *matrixShowCmd) run(a *app.App) error {
 	ct, topology, _, err := c.LoadFor(a, c.Dir, c.Space, space.MustExist)
 	if err != nil {
 		return err

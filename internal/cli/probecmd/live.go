@@ -3,10 +3,8 @@ package probecmd
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -18,19 +16,23 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
-	"github.com/cotalctl/cotalctl/internal/cli/doctorcmd"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/probe"
 	"github.com/cotalctl/cotalctl/internal/tool/probe/live"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 // liveRun prepares a live probe of the servers in --server or, without that flag, of those in the argument servers.
 func (c *ProbeCmd) liveRun(a *app.App, plan *probe.Plan, report *probe.Report, servers []string) (live.Run, error) {
+	named, err := a.Work.Servers(a.Ctx, c.Ask(workspace.Named, c.Timeout))
+	if err != nil {
+		return live.Run{}, err
+	}
 	if c.Server != "" {
-		servers = strings.Split(c.Server, ",")
+		servers = strings.Split(named.URLs, ",")
 	}
 	if len(servers) == 0 {
 		return live.Run{}, exit.Usage(errors.New("--live needs a running server"), "name it with --server URL")
@@ -38,13 +40,9 @@ func (c *ProbeCmd) liveRun(a *app.App, plan *probe.Plan, report *probe.Report, s
 	if err := flags.CheckServerList(strings.Join(servers, ",")); err != nil {
 		return live.Run{}, err
 	}
-	opts, err := c.TLSFlags.Options()
-	if err != nil {
-		return live.Run{}, err
-	}
 	report.Omit("effects, redirected replies and residuals; run without --live for these")
 	fmt.Fprintln(a.Stderr, "cotalctl: note: the servers log a permissions violation for nearly every operation")
-	dialer := live.Dialer{Options: opts, Wait: c.Timeout.Duration(), Rand: a.Rand}
+	dialer := live.Dialer{Options: named.Options, Wait: named.Timeout, Rand: a.Rand}
 	return live.Run{Dialer: dialer, Servers: servers, Plan: plan, Report: report}, nil
 }
 
@@ -91,7 +89,7 @@ func (c *ProbeCmd) mintAndAsk(a *app.App, run live.Run, minter *space.BriefMinte
 	if err != nil {
 		return err
 	}
-	return LiveError(run.User(a.Ctx, u, login.written, login.options...))
+	return live.Explained(run.User(a.Ctx, u, login.written, login.options...))
 }
 
 // whyNotLive returns why --live cannot mint or connect this user, or "".
@@ -127,7 +125,7 @@ func (c *ProbeCmd) liveExisting(a *app.App, report *probe.Report) error {
 	if err != nil {
 		return err
 	}
-	return LiveError(run.User(a.Ctx, plan.Users[0], login.written, login.options...))
+	return live.Explained(run.User(a.Ctx, plan.Users[0], login.written, login.options...))
 }
 
 // probeLogin holds a credential, and what can be read from it about its user.
@@ -180,33 +178,15 @@ func (c *ProbeCmd) credsLogin(a *app.App) (probeLogin, error) {
 	return probeLogin{options: []nats.Option{nats.Nkey(public, pair.Sign)}, key: public}, err
 }
 
-func (c *ProbeCmd) contextLogin(*app.App) (login probeLogin, _ error) {
-	settings, err := doctorcmd.LoadContext(c.Context)
+func (c *ProbeCmd) contextLogin(*app.App) (probeLogin, error) {
+	named, err := flags.ReadContextLogin(c.Context, "", "")
 	if err != nil {
-		return login, doctorcmd.RefusedContext(c.Context, nil, err)
+		return probeLogin{}, err
 	}
-	options, err := settings.NATSOptions()
-	if err == nil {
-		login, err = readLogin(options...)
-	}
+	login, err := readLogin(named.Options...)
 	if err != nil {
-		return login, doctorcmd.RefusedContext(c.Context, settings, err)
+		return login, named.Refused(err)
 	}
-	login.servers = strings.Split(settings.ServerURL(), ",")
+	login.servers = strings.Split(named.URLs, ",")
 	return login, nil
-}
-
-// LiveError adds the exit code and a hint to the error of a live probe.
-func LiveError(err error) error {
-	switch {
-	case err == nil, errors.Is(err, context.Canceled):
-		return err
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
-		return exit.Failed(fmt.Errorf("no answer in time: %w", err), "check that the server is not frozen, or raise --timeout")
-	case errors.Is(err, live.ErrUnsafe):
-		return exit.Failed(err, "upgrade nats-server, or run without --live")
-	case errors.Is(err, live.ErrNoPrediction):
-		return exit.Failed(err, "name the profile that it should have, with --contract and --set")
-	}
-	return exit.Failed(err, "check that the server runs and accepts this login, then run it again")
 }

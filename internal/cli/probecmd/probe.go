@@ -22,17 +22,15 @@ import (
 )
 
 type ProbeCmd struct {
-	Profiles []string       `arg:"" optional:"" name:"profile" help:"Profiles to probe, and a policy file. A file alone means all its profiles."`
-	All      bool           `help:"Probe every profile that the policy or contract declares."`
-	Space    string         `help:"Space. Default: the directory's only one." placeholder:"NAME"`
-	Account  string         `help:"Only this account. Default: all of the profile; with --creds or --context, its own." placeholder:"NAME"`
-	Verbose  bool           `short:"v" help:"List every disagreement, what was not tried, and how each accepted risk was demonstrated."`
-	Live     bool           `help:"Use running servers instead of a temporary broker. Nothing is delivered or stored."`
-	Server   string         `group:"Connection:" help:"With --live: the servers to ask. Default: the directory's or the context's." placeholder:"URL[,URL…]"`
-	Creds    string         `type:"path" help:"With --live: try this .creds file or nkey seed instead of minting." placeholder:"FILE"`
-	Context  string         `help:"With --live: try the login of this context of the nats command instead of minting." placeholder:"NAME|FILE"`
-	Timeout  flags.WaitFlag `group:"Connection:" default:"30s" help:"Longest wait for an answer. Default: 30s." placeholder:"DURATION"`
-	flags.TLSFlags
+	Profiles              []string       `arg:"" optional:"" name:"profile" help:"Profiles to probe, and a policy file. A file alone means all its profiles."`
+	All                   bool           `help:"Probe every profile that the policy or contract declares."`
+	Space                 string         `help:"Space. Default: the directory's only one." placeholder:"NAME"`
+	Account               string         `help:"Only this account. Default: all of the profile; with --creds or --context, its own." placeholder:"NAME"`
+	Verbose               bool           `short:"v" help:"List every disagreement, what was not tried, and how each accepted risk was demonstrated."`
+	Live                  bool           `help:"Use running servers instead of a temporary broker. Nothing is delivered or stored."`
+	Creds                 string         `type:"path" help:"With --live: try this .creds file or nkey seed instead of minting." placeholder:"FILE"`
+	Timeout               flags.WaitFlag `group:"Connection:" default:"30s" help:"Longest wait for an answer. Default: 30s." placeholder:"DURATION"`
+	flags.ConnectionFlags `set:"server_help=With --live: the servers to ask. Default: the directory's or the context's." set:"context_help=With --live: try the login of this context of the nats command instead of minting."`
 	flags.ContractFlags
 	flags.DirFlag
 	flags.ParamFlags
@@ -46,6 +44,10 @@ func (ProbeCmd) Help() string {
 }
 
 func (c *ProbeCmd) Run(a *app.App) error {
+	return c.Use(a, flags.Reading(&c.Contract, flags.Each(c.Profiles, c.Files(&c.Creds)...)...), c.run)
+}
+
+func (c *ProbeCmd) run(a *app.App) error {
 	if err := cmp.Or(c.takePolicy(), c.check(a)); err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 type BrokerCmd struct {
@@ -151,6 +152,10 @@ func (brokerConfigCmd) Help() string {
 }
 
 func (c *brokerConfigCmd) Run(a *app.App) error {
+	return c.Use(a, flags.Need{Access: state.Edits}, c.run)
+}
+
+func (c *brokerConfigCmd) run(a *app.App) error {
 	if a.Given["store"] { // "" is probably an unset shell variable, and would mean the working directory
 		if c.Store == "" {
 			return exit.Usage(errors.New("--store must name a directory"), "leave it out to keep the data in the space directory")
@@ -161,18 +166,18 @@ func (c *brokerConfigCmd) Run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	opts.Store, opts.Detached = c.Store, a.State != nil
+	opts.Store, opts.Detached = c.Store, a.Work.State != nil
 	text, err := c.text(a, d, opts)
 	if err != nil {
 		return err
 	}
-	if err := a.State.Then(func() error {
+	if err := a.Work.State.Then(func() error {
 		_, err := a.Stdout.Write(text)
 		return err
 	}); err != nil {
 		return err
 	}
-	if err := space.RecordConfig(a.Env(), d, c.Listen, c.Store); err != nil { // for example, a read-only directory
+	if err := space.RecordConfig(a.Env(), c.Dir, c.Listen, c.Store); err != nil { // for example, a read-only directory
 		app.PrintLines(a.Stderr, fmt.Sprintf("cotalctl: warning: cannot record in the space directory that a server runs elsewhere: %s", err))
 	}
 	return nil

@@ -3,8 +3,6 @@
 package serve
 
 import (
-	"context"
-	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -13,9 +11,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
-	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
-	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
 // Process holds the log and other resources of a long-running command.
@@ -59,27 +55,4 @@ func (p *Process) ForPeople(verbose bool) *slog.Logger {
 	p.Log = slog.New(slog.NewTextHandler(p.Buffer, &slog.HandlerOptions{Level: level}))
 	p.Probes.Log = p.Log
 	return p.Log
-}
-
-// brokerWait is how long a service waits for a broker that is starting at the same time.
-const brokerWait = 10 * time.Second
-
-// Servers returns --server, else the URL of the space directory's broker.
-func Servers(ctx context.Context, server, path string) (string, error) {
-	if server != "" {
-		return server, nil
-	}
-	const hint = "name the servers with --server, or start cotalctl broker run"
-	dir, err := keydir.OpenRecords(path)
-	if err != nil {
-		return "", exit.Usage(fmt.Errorf("no server is known without --server: %v", err), hint)
-	}
-	ctx, cancel := context.WithTimeout(ctx, brokerWait)
-	defer cancel()
-	for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
-		if running := dir.Serving(ctx); running != nil {
-			return running.URL, nil
-		}
-	}
-	return "", exit.Failed(fmt.Errorf("no broker is running on %s", path), hint)
 }

@@ -93,15 +93,10 @@ func (h *Host) InTurn(attempt func() error) error {
 }
 
 // Locked runs f with the directory locked.
-func (h *Host) Locked(dir *keydir.Dir, f func() error) error {
-	ctx, cancel := context.WithTimeout(h.Life, Wait)
-	defer cancel()
-	unlock, err := dir.Lock(ctx)
-	if err != nil {
-		return err
-	}
-	defer unlock()
-	return f()
+func (h *Host) Locked(dir string, f func() error) error {
+	env := h.App.Env()
+	env.Context = h.Life
+	return space.Edit(env, dir, Wait, func(*keydir.Dir) error { return f() })
 }
 
 // FindBroker joins the directory's broker, or runs it.

@@ -21,7 +21,7 @@ func (deprovisionPrincipalCmd) Help() string {
 }
 
 func (c *deprovisionPrincipalCmd) Run(a *app.App) error {
-	return c.deprovision(a, space.Principal)
+	return c.Use(a, c.need(), func(a *app.App) error { return c.deprovision(a, space.Principal) })
 }
 
 type deprovisionEndpointCmd struct {
@@ -36,6 +36,10 @@ func (deprovisionEndpointCmd) Help() string {
 }
 
 func (c *deprovisionEndpointCmd) Run(a *app.App) error {
+	return c.Use(a, c.need(), c.run)
+}
+
+func (c *deprovisionEndpointCmd) run(a *app.App) error {
 	lifecycle := space.Endpoint
 	if c.InstanceOnly {
 		lifecycle = space.Instance
@@ -49,8 +53,12 @@ func (c *deprovisionEndpointCmd) Run(a *app.App) error {
 }
 
 // deprovision removes the resources of one holder of a lifecycle. It skips the doctor's checks, so it works on servers that fail them.
-func (c HolderFlags) deprovision(a *app.App, lifecycle string) error {
-	s, err := c.open(a, nil)
+func (c *HolderFlags) deprovision(a *app.App, lifecycle string) error {
+	servers, err := c.Resolve(a, 0, nil)
+	if err != nil {
+		return err
+	}
+	s, err := c.open(a, servers, nil)
 	if err != nil {
 		return err
 	}
@@ -75,7 +83,15 @@ func (deprovisionScopedCmd) Help() string {
 }
 
 func (c *deprovisionScopedCmd) Run(a *app.App) error {
-	s, err := c.open(a, nil)
+	return c.Use(a, c.need(), c.run)
+}
+
+func (c *deprovisionScopedCmd) run(a *app.App) error {
+	servers, err := c.Resolve(a, 0, nil)
+	if err != nil {
+		return err
+	}
+	s, err := c.open(a, servers, nil)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 type ProvisionCmd struct {
@@ -26,7 +27,7 @@ type ProvisionSpaceCmd struct {
 	flags.LimitFlags
 	flags.DirFlag
 	flags.ContractFlags
-	flags.ServerFlags
+	flags.ServerFlags `set:"server_help=Server URLs. Default: the broker that runs on the directory, else those that it remembers, else an embedded one."`
 	flags.FitFlags
 	flags.PlanFlags
 }
@@ -37,10 +38,22 @@ func (ProvisionSpaceCmd) Help() string {
 }
 
 func (c *ProvisionSpaceCmd) Run(a *app.App) error {
-	req, err := c.SpaceRequest(a)
+	return c.Use(a, flags.Need{Access: state.Edits, Plan: c.Plan, Paths: []*string{&c.Creds, &c.Contract}}, c.run)
+}
+
+func (c *ProvisionSpaceCmd) run(a *app.App) error {
+	if err := c.FitFlags.Check(a); err != nil {
+		return err
+	}
+	servers, err := c.Resolve(a, c.Servers, c.Cluster)
 	if err != nil {
 		return err
 	}
+	req, err := c.Fill(space.On(servers, c.Dir, c.Name))
+	if err != nil {
+		return err
+	}
+	req.Creds, req.PlanOnly, req.Fit = c.Creds, c.Plan, new(c.FitFlags.Before(a, "provision space", servers))
 	s, err := space.Prepare(a.Env(), req)
 	if err != nil {
 		return err
@@ -60,23 +73,18 @@ func (c *ProvisionSpaceCmd) Run(a *app.App) error {
 	return nil
 }
 
-// SpaceRequest returns what the flags ask for.
-func (c *ProvisionSpaceCmd) SpaceRequest(a *app.App) (req space.Request, err error) {
-	settings := map[string]string{}
+// Fill adds to a request what the flags say about the space itself.
+func (c *ProvisionSpaceCmd) Fill(req space.Request) (space.Request, error) {
+	req.Choice, req.Settings, req.CutFrom, req.Limits = c.Choice(), map[string]string{}, c.CutFrom, c.Limits()
 	if c.Deployment != "" {
-		settings["deployment"] = c.Deployment
+		req.Settings["deployment"] = c.Deployment
 	}
-	replicas := 0
-	if c.Replicas != nil {
-		if replicas = *c.Replicas; replicas < 1 || replicas > 5 {
-			return req, exit.Usage(fmt.Errorf("--replicas must be 1 to 5, not %d", replicas), "")
-		}
+	if c.Replicas == nil {
+		return req, nil
 	}
-	if err := c.FitFlags.Check(a); err != nil {
-		return req, err
+	if *c.Replicas < 1 || *c.Replicas > 5 {
+		return req, exit.Usage(fmt.Errorf("--replicas must be 1 to 5, not %d", *c.Replicas), "")
 	}
-	req, err = c.Request(c.Dir, c.Name)
-	req.Choice, req.Settings, req.Replicas, req.Creds, req.PlanOnly = c.Choice(), settings, replicas, c.Creds, c.Plan
-	req.Fit, req.CutFrom, req.Limits = new(c.FitFlags.Before(a, "provision space", c.Timeout)), c.CutFrom, c.Limits()
-	return req, err
+	req.Replicas = *c.Replicas
+	return req, nil
 }

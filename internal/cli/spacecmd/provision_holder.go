@@ -3,7 +3,9 @@ package spacecmd
 import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 // HolderFlags identify one holder of a lifecycle, such as a principal, for which resources are created and removed together.
@@ -11,7 +13,7 @@ type HolderFlags struct {
 	Space string `help:"Space. Default: the directory's only one." placeholder:"NAME"`
 	flags.DirFlag
 	flags.ParamFlags
-	flags.ServerFlags
+	flags.ServerFlags `set:"server_help=Server URLs. Default: the broker that runs on the directory, else those that it remembers, else an embedded one."`
 	flags.PlanFlags
 }
 
@@ -26,7 +28,7 @@ func (provisionPrincipalCmd) Help() string {
 }
 
 func (c *provisionPrincipalCmd) Run(a *app.App) error {
-	return c.provision(a, space.Principal, c.FitFlags)
+	return c.Use(a, c.need(), func(a *app.App) error { return c.provision(a, space.Principal, c.FitFlags) })
 }
 
 type provisionEndpointCmd struct {
@@ -41,15 +43,19 @@ func (provisionEndpointCmd) Help() string {
 }
 
 func (c *provisionEndpointCmd) Run(a *app.App) error {
-	return c.provision(a, space.Endpoint, c.FitFlags)
+	return c.Use(a, c.need(), func(a *app.App) error { return c.provision(a, space.Endpoint, c.FitFlags) })
 }
 
 // provision runs the doctor's checks, then creates what one holder of a lifecycle owns.
-func (c HolderFlags) provision(a *app.App, lifecycle string, f flags.FitFlags) error {
+func (c *HolderFlags) provision(a *app.App, lifecycle string, f flags.FitFlags) error {
 	if err := f.Check(a); err != nil {
 		return err
 	}
-	s, err := c.open(a, new(f.Before(a, "provision "+lifecycle, c.Timeout)))
+	servers, err := c.Resolve(a, f.Servers, f.Cluster)
+	if err != nil {
+		return err
+	}
+	s, err := c.open(a, servers, new(f.Before(a, "provision "+lifecycle, servers)))
 	if err != nil {
 		return err
 	}
@@ -64,18 +70,13 @@ func (c HolderFlags) provision(a *app.App, lifecycle string, f flags.FitFlags) e
 	return nil
 }
 
-func (c HolderFlags) open(a *app.App, fit *space.FitRequest) (*space.Space, error) {
-	req, err := c.HolderRequest(a, fit)
-	if err != nil {
-		return nil, err
-	}
-	return space.Open(a.Env(), req)
+func (c *HolderFlags) need() flags.Need {
+	return flags.Need{Access: state.Edits, Plan: c.Plan, Paths: c.Files()}
 }
 
-// HolderRequest returns the space and the servers that the flags name.
-func (c HolderFlags) HolderRequest(a *app.App, fit *space.FitRequest) (space.Request, error) {
-	req, err := c.Request(c.Dir, c.Space)
+func (c *HolderFlags) open(a *app.App, servers connect.Servers, fit *space.FitRequest) (*space.Space, error) {
+	req := space.On(servers, c.Dir, c.Space)
 	req.Fit, req.PlanOnly = fit, c.Plan
 	req.AskPlane = func(values map[string]any) error { return a.Plane.CheckNotOwned(a, c.Dir, c.Space, values) }
-	return req, err
+	return space.Open(a.Env(), req)
 }

@@ -5,7 +5,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 // scopedKeyFlags name a scoped key of a space.
@@ -14,15 +16,17 @@ type scopedKeyFlags struct {
 	Space string `help:"Space. Default: the directory's only one." placeholder:"NAME"`
 	Creds string `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
 	flags.DirFlag
-	flags.ServerFlags
+	flags.ServerFlags `set:"server_help=Server URLs. Default: the broker that runs on the directory, else those that it remembers, else an embedded one."`
 	flags.PlanFlags
 }
 
-func (f scopedKeyFlags) open(a *app.App, fit *space.FitRequest) (*space.Space, error) {
-	req, err := f.Request(f.Dir, f.Space)
-	if err != nil {
-		return nil, err
-	}
+// need asks to edit the directory. paths are the command's own files.
+func (f *scopedKeyFlags) need(paths ...*string) flags.Need {
+	return flags.Need{Access: state.Edits, Plan: f.Plan, Paths: append(paths, &f.Creds)}
+}
+
+func (f *scopedKeyFlags) open(a *app.App, servers connect.Servers, fit *space.FitRequest) (*space.Space, error) {
+	req := space.On(servers, f.Dir, f.Space)
 	req.Creds, req.Fit, req.PlanOnly = f.Creds, fit, f.Plan
 	return space.Open(a.Env(), req)
 }
@@ -42,10 +46,18 @@ func (provisionScopedCmd) Help() string {
 }
 
 func (c *provisionScopedCmd) Run(a *app.App) error {
+	return c.Use(a, c.need(c.Files()...), c.run)
+}
+
+func (c *provisionScopedCmd) run(a *app.App) error {
 	if err := c.FitFlags.Check(a); err != nil {
 		return err
 	}
-	s, err := c.open(a, new(c.FitFlags.Before(a, "provision scoped", c.Timeout)))
+	servers, err := c.Resolve(a, c.Servers, c.Cluster)
+	if err != nil {
+		return err
+	}
+	s, err := c.open(a, servers, new(c.FitFlags.Before(a, "provision scoped", servers)))
 	if err != nil {
 		return err
 	}

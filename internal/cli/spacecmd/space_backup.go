@@ -12,9 +12,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/backup"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 type spaceKeyCmd struct {
@@ -40,15 +42,20 @@ type backupFlags struct {
 	Name string `arg:"" optional:"" help:"Space. Default: the only one."`
 	All  bool   `help:"Every space. One that fails does not stop the others."`
 	flags.DirFlag
-	Server  string         `group:"Connection:" help:"Server URLs. Default: the broker that runs on the directory, else an embedded one." placeholder:"URL[,URL…]"`
-	Timeout flags.WaitFlag `group:"Connection:" default:"30s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
-	flags.TLSFlags
+	flags.OwnServerFlags `set:"server_help=Server URLs. Default: the broker that runs on the directory, else those that it remembers, else an embedded one." set:"timeout=30s" set:"timeout_help=Longest wait for a server. Default: 30s."`
 }
 
-func (f backupFlags) request(name string) (space.Request, error) {
-	req, err := flags.ServerFlags{Server: f.Server, Timeout: f.Timeout, TLSFlags: f.TLSFlags}.Request(f.Dir, name)
+// resolve returns the servers that have the streams.
+func (f backupFlags) resolve(a *app.App, fit flags.FitFlags) (connect.Servers, error) {
+	ask := f.AskAll(fit.Servers, fit.Cluster)
+	ask.Embeds = true
+	return a.Work.Servers(a.Ctx, ask)
+}
+
+func (f backupFlags) request(servers connect.Servers, name string) space.Request {
+	req := space.On(servers, f.Dir, name)
 	req.Streams = true
-	return req, err
+	return req
 }
 
 // choose returns the space that the flags name, or else those that list returns. place tells error messages where the spaces were sought.
@@ -126,14 +133,22 @@ type madeBackup struct {
 }
 
 func (c *spaceBackupCmd) Run(a *app.App) error {
+	return c.Use(a, flags.Need{Access: state.Reads, Paths: flags.Each(c.Recipient, &c.To)}, c.run)
+}
+
+func (c *spaceBackupCmd) run(a *app.App) error {
 	if a.Given["keep"] && c.Keep < 1 {
 		return exit.Usage(fmt.Errorf("--keep must be at least 1, not %d", c.Keep), "without --keep no backup is deleted")
+	}
+	servers, err := c.resolve(a, flags.FitFlags{})
+	if err != nil {
+		return err
 	}
 	recipients, err := backup.Recipients(c.Recipient, a.ReadFile)
 	if err != nil {
 		return err
 	}
-	names, err := c.choose(c.Dir, func() ([]string, error) { return c.spacesHere(a) })
+	names, err := c.choose(show.Name(c.Dir), func() ([]string, error) { return c.spacesHere(a) })
 	if err != nil {
 		return err
 	}
@@ -146,7 +161,7 @@ func (c *spaceBackupCmd) Run(a *app.App) error {
 	}
 	failures, all := spaceFailures{Failed: []string{}}, []*madeBackup{}
 	for _, name := range names {
-		made, err := c.backUp(a, store, name, recipients)
+		made, err := c.backUp(a, c.request(servers, name), store, recipients)
 		if err == nil {
 			all, err = append(all, made), c.conclude(a, store, made)
 		}
@@ -181,17 +196,13 @@ func (c *spaceBackupCmd) spacesHere(a *app.App) (names []string, err error) {
 	return names, err
 }
 
-func (c *spaceBackupCmd) backUp(a *app.App, store backup.Store, name string, recipients []age.Recipient) (*madeBackup, error) {
-	req, err := c.request(name)
-	if err != nil {
-		return nil, err
-	}
+func (c *spaceBackupCmd) backUp(a *app.App, req space.Request, store backup.Store, recipients []age.Recipient) (*madeBackup, error) {
 	s, err := space.Open(a.Env(), req)
 	if err != nil {
 		return nil, err
 	}
 	defer s.Close()
-	w, err := backup.Create(a.Ctx, store, name, a.Now(), recipients)
+	w, err := backup.Create(a.Ctx, store, req.Name, a.Now(), recipients)
 	if err != nil {
 		return nil, err
 	}

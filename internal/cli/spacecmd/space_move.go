@@ -16,12 +16,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/move"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 type SpaceMoveCmd struct {
 	Name     string         `arg:"" help:"Name of the space."`
 	To       string         `type:"path" help:"The target: the space directory of the new broker." placeholder:"DIR"`
-	ToServer string         `help:"Server URLs of the target. Default: the one that runs on that directory." placeholder:"URL[,URL…]"`
+	ToServer string         `help:"Server URLs of the target. Default: the one that runs on that directory, else those that are remembered." placeholder:"URL[,URL…]"`
 	URL      string         `help:"What clients connect to: a DNS name that you switch, else the target's own URL. The move continues once it points to the target." placeholder:"URL[,URL…]"`
 	Switch   string         `help:"Shell command that points --url at the target. Default: you are asked to do it." placeholder:"COMMAND"`
 	Via      string         `type:"path" help:"Folder for the encrypted copy. Default: in the space directory." placeholder:"FOLDER"`
@@ -30,9 +31,8 @@ type SpaceMoveCmd struct {
 	Undo     bool           `xor:"verb" help:"Open the source again. Refused once --url has pointed to the target."`
 	Drop     bool           `xor:"verb" help:"Delete the old streams and keys of a space that has moved."`
 	flags.DirFlag
-	Server  string         `group:"Connection:" help:"Server URLs of the source. Default: the one that runs on the directory." placeholder:"URL[,URL…]"`
-	Timeout flags.WaitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
-	flags.TLSFlags
+	Timeout               flags.WaitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
+	flags.ConnectionFlags `set:"server_help=Server URLs of the source. Default: the one that runs on the directory, else those that are remembered."`
 	flags.FitFlags
 	flags.PlanFlags
 }
@@ -110,10 +110,19 @@ func (c *SpaceMoveCmd) request(a *app.App) (r move.Request, err error) {
 	if c.Switch != "" {
 		r.Switch = func(ctx context.Context) error { return c.runSwitch(ctx, a) }
 	}
-	r.From, err = flags.ServerFlags{Server: c.Server, Timeout: c.Timeout, TLSFlags: c.TLSFlags}.Request(c.Dir, c.Name)
-	r.From.PlanOnly = c.Plan
-	r.To = r.From
-	r.To.Dir, r.To.Server, r.To.Fit, r.To.Replicas = c.To, c.ToServer, new(c.FitFlags.Before(a, "space move", c.Timeout)), c.Replicas
+	from, err := c.Reach(a, c.Dir, workspace.Remembered, c.Timeout)
+	if err != nil {
+		return r, err
+	}
+	ask := c.Ask(workspace.Remembered, c.Timeout)
+	ask.URL, ask.Context = c.ToServer, ""
+	if c.NamesServers() { // one set of flags serves both brokers
+		ask.CA, ask.Cert, ask.Key = from.TLS.CA, from.TLS.Cert, from.TLS.Key
+	}
+	to, err := workspace.Local(c.To).Servers(a.Ctx, ask)
+	r.From, r.To = space.On(from, c.Dir, c.Name), space.On(to, c.To, c.Name)
+	r.From.PlanOnly, r.To.PlanOnly = c.Plan, c.Plan
+	r.To.Fit, r.To.Replicas = new(c.FitFlags.Before(a, "space move", to)), c.Replicas
 	return r, err
 }
 

@@ -15,9 +15,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/backup"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 type spaceRestoreCmd struct {
@@ -73,12 +75,20 @@ func (c *spaceRestoreCmd) check(a *app.App) error {
 	return c.FitFlags.Check(a)
 }
 
-func (c *spaceRestoreCmd) Run(a *app.App) (err error) {
+func (c *spaceRestoreCmd) Run(a *app.App) error {
+	return c.Use(a, flags.Need{Access: state.Edits, Plan: c.Plan, Paths: []*string{&c.From, &c.Identity}}, c.run)
+}
+
+func (c *spaceRestoreCmd) run(a *app.App) error {
 	if err := c.check(a); err != nil {
 		return err
 	}
+	servers, err := c.resolve(a, c.FitFlags)
+	if err != nil {
+		return err
+	}
 	if c.Undo {
-		return c.undo(a)
+		return c.undo(a, servers)
 	}
 	var identities []age.Identity
 	if c.Identity != "" {
@@ -106,7 +116,7 @@ func (c *spaceRestoreCmd) Run(a *app.App) (err error) {
 		return err
 	}
 	for _, r := range found {
-		if err := failures.add(a, r.Space, c.restore(a, r)); err != nil {
+		if err := failures.add(a, r.Space, c.restore(a, servers, r)); err != nil {
 			return err
 		}
 	}
@@ -208,14 +218,11 @@ func backupAge(d time.Duration) string {
 }
 
 // restore plans the restore and, without --plan, applies it. Without --identity it does nothing, because the backup cannot be read.
-func (c *spaceRestoreCmd) restore(a *app.App, r *restoration) error {
+func (c *spaceRestoreCmd) restore(a *app.App, servers connect.Servers, r *restoration) error {
 	if c.Identity == "" {
 		return nil
 	}
-	req, err := c.target(a, r.Space)
-	if err != nil {
-		return err
-	}
+	req := c.target(a, servers, r.Space)
 	change, release, err := space.Import(a.Env(), space.ImportRequest{Request: req, EndCredentials: c.EndCredentials}, r.reader)
 	if c.EndCredentials && errors.Is(err, space.ErrRestored) {
 		return exit.Refused(errors.Unwrap(err), `its credentials still work: end them with cotalctl revoke "*", and secrets with a takeover`)
@@ -254,17 +261,14 @@ func (c *spaceRestoreCmd) restore(a *app.App, r *restoration) error {
 	return nil
 }
 
-func (c *spaceRestoreCmd) target(a *app.App, name string) (space.Request, error) {
-	req, err := c.request(name)
-	req.Replicas, req.PlanOnly, req.Fit = c.Replicas, c.Plan, new(c.Before(a, "space restore", c.Timeout))
-	return req, err
+func (c *spaceRestoreCmd) target(a *app.App, servers connect.Servers, name string) space.Request {
+	req := c.request(servers, name)
+	req.Replicas, req.PlanOnly, req.Fit = c.Replicas, c.Plan, new(c.Before(a, "space restore", servers))
+	return req
 }
 
-func (c *spaceRestoreCmd) undo(a *app.App) error {
-	req, err := c.target(a, c.Name)
-	if err == nil {
-		err = space.GiveUpImport(a.Env(), req)
-	}
+func (c *spaceRestoreCmd) undo(a *app.App, servers connect.Servers) error {
+	err := space.GiveUpImport(a.Env(), c.target(a, servers, c.Name))
 	if errors.Is(err, space.ErrNoImport) {
 		return exit.Refused(err, "--undo cannot remove a space that is in use")
 	}

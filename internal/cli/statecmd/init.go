@@ -12,10 +12,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
-	"github.com/cotalctl/cotalctl/internal/cli/applycmd"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 // uploadedSuffix is added to the name of a folder whose content is now in the state.
@@ -27,7 +28,7 @@ type initCmd struct {
 	Dir       string   `default:"./.cotal" help:"The file to write. A space directory at this path is uploaded, and renamed. Default: ./.cotal." type:"path" placeholder:"PATH"`
 	Out       string   `default:"creds" help:"Where apply has written the credentials of listed users, which are uploaded too. Default: creds." placeholder:"DIR"`
 	Conf      string   `group:"Other targets:" type:"path" help:"Upload what apply keeps for this nats-server configuration." placeholder:"FILE"`
-	applycmd.NSCFlags
+	flags.NSCFlags
 }
 
 func (initCmd) Help() string {
@@ -104,7 +105,7 @@ func (c *initCmd) source(a *app.App, p *state.Pointer) (u upload, err error) {
 	case absent == nil && (!info.IsDir() || c.Conf+c.Nsc != ""):
 		return u, exit.Refused(fmt.Errorf("%s exists", show.Path(c.Dir)), "to make a second state, name another file with --dir")
 	case c.Conf != "":
-		return c.ofConfiguration(a, p)
+		return c.ofConfiguration(p)
 	case c.Nsc != "":
 		return c.ofStore(p)
 	case absent != nil && a.Given["out"]:
@@ -118,12 +119,12 @@ func (c *initCmd) source(a *app.App, p *state.Pointer) (u upload, err error) {
 	return u, nil
 }
 
-func (c *initCmd) ofConfiguration(a *app.App, p *state.Pointer) (u upload, err error) {
+func (c *initCmd) ofConfiguration(p *state.Pointer) (u upload, err error) {
 	if _, err := os.Stat(c.Conf); err != nil {
 		return u, err
 	}
 	rel, err := filepath.Rel(filepath.Dir(p.Path), c.Conf)
-	p.Conf, u.home, u.fill = filepath.ToSlash(rel), applycmd.ConfTarget(a, c.Conf).Home(), func(*state.Session) error { return nil }
+	p.Conf, u.home, u.fill = filepath.ToSlash(rel), workspace.Local(c.Dir).Configuration(c.Conf).Home(), func(*state.Session) error { return nil }
 	if _, absent := os.Stat(u.home); absent == nil {
 		u.aside, u.fill = u.home, func(s *state.Session) error { return s.Import(u.home, state.Records, nil) }
 	}
@@ -132,7 +133,7 @@ func (c *initCmd) ofConfiguration(a *app.App, p *state.Pointer) (u upload, err e
 
 // ofStore takes one operator, and only those seeds of the key store that its JWTs name.
 func (c *initCmd) ofStore(p *state.Pointer) (u upload, err error) {
-	store, err := c.Search().Find(c.Nsc)
+	store, err := c.Or("").Search().Find(c.Nsc)
 	if err != nil {
 		return u, err
 	}

@@ -1,8 +1,8 @@
-// Package statecmd has the command state, and what every other command goes through: wrap.go runs it on a shared state, and connection.go
-// gives it the remembered connection.
+// Package statecmd is cotalctl state.
 package statecmd
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 type StateCmd struct {
@@ -37,7 +38,12 @@ func (f stateFlag) use(a *app.App, access state.Access, run func(*state.Session)
 	} else if p == nil {
 		return exit.Usage(fmt.Errorf("%s is not the file of a shared state", show.Path(f.Dir)), "make one with cotalctl state init, or name it with --dir")
 	}
-	return Use(a, p, access, run)
+	outer := a.Ctx
+	defer func() { a.Ctx = outer }()
+	return p.Use(outer, access, a.Stderr, func(ctx context.Context, s *state.Session) error {
+		a.Ctx = ctx
+		return run(s)
+	})
 }
 
 func readRecipients(a *app.App, args []string) ([]string, error) {
@@ -93,7 +99,7 @@ func (c *runCmd) Run(a *app.App) error {
 	return c.use(a, state.Owns, func(s *state.Session) error {
 		cmd := exec.CommandContext(a.Ctx, c.Command[0], c.Command[1:]...)
 		if filepath.Base(cmd.Path) != cmd.Path { // the program starts elsewhere
-			cmd.Path = absolute(cmd.Path)
+			cmd.Path = workspace.Absolute(cmd.Path)
 		}
 		cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = s.Path(), a.Stdin, app.Unwrapped(a.Stdout), app.Unwrapped(a.Stderr)
 		cmd.Env, cmd.Cancel = append(cmd.Environ(), state.IdentityVariable+"="), func() error { return cmd.Process.Signal(syscall.SIGTERM) }

@@ -56,15 +56,15 @@ func TestEachServerIsProven(t *testing.T) {
 	system := servers[0].System.User(t, jwt.Permissions{}).Option()
 	var proxy recorder
 	for _, more := range [][]nats.Option{nil, {nats.SetCustomDialer(&proxy)}} {
-		opts := slices.Concat(files, more, []nats.Option{system, connect.Quiet(), nats.Timeout(patience), connect.Reach(patience)})
-		nc, err := natstest.Dial(url, opts...)
+		opts := slices.Concat(files, more, []nats.Option{system, connect.Quiet(), nats.Timeout(patience)})
+		nc, err := connect.To(t.Context(), url, opts...)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer nc.Close()
 		proven(t, nc)
 		at := servers[1].Addr().String()
-		one, err := nats.Connect("nats://"+at, system, connect.Like(nc, at), nats.Timeout(patience), connect.Reach(patience))
+		one, err := connect.To(t.Context(), "nats://"+at, system, connect.Like(nc), nats.Timeout(patience))
 		if err != nil || one.ConnectedServerId() != servers[1].ID() {
 			t.Fatalf("a connection beside it: got %v, want n2", err)
 		}
@@ -109,7 +109,7 @@ func proven(t *testing.T, nc *nats.Conn) {
 		want []string
 	}{
 		{"as the connection", func(*doctor.Options) {}, []string{"pass n1", "pass n2", "pass n3"}},
-		{"the control: with no certificate", func(o *doctor.Options) { o.TLS = nil }, []string{"pass n1", "skip n2", "skip n3"}},
+		{"the control: with no certificate", func(o *doctor.Options) { o.TLS = nil }, []string{"pass n1", "pass n2 with advice", "pass n3 with advice"}},
 	} {
 		o := doctor.Options{Timeout: patience, Servers: 3, Identify: true, TLS: way.TLS, Dial: way.Dial}
 		tt.edit(&o)
@@ -120,7 +120,7 @@ func proven(t *testing.T, nc *nats.Conn) {
 		var got []string
 		for _, c := range doctor.Judge(snapshot, doctor.Floors{}, doctor.Expect{Servers: 3}).Checks {
 			if c.ID == "D007" {
-				got = append(got, string(c.Status)+" "+*c.Server)
+				got = append(got, string(c.Status)+" "+*c.Server+map[bool]string{true: " with advice"}[c.Hint != ""])
 			}
 		}
 		slices.Sort(got)

@@ -24,31 +24,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 )
 
-// Interruptible calls dial, but returns early if ctx ends. A connection that arrives later is closed.
-func Interruptible[C interface{ Close() }](ctx context.Context, dial func() (C, error)) (C, error) {
-	type outcome struct {
-		conn C
-		err  error
-	}
-	done := make(chan outcome, 1)
-	go func() {
-		conn, err := dial()
-		done <- outcome{conn, err}
-	}()
-	select {
-	case o := <-done:
-		return o.conn, o.err
-	case <-ctx.Done():
-		go func() {
-			if o := <-done; o.err == nil {
-				o.conn.Close()
-			}
-		}()
-		var none C
-		return none, ctx.Err()
-	}
-}
-
 // Quiet suppresses asynchronous errors. A command reports their effects in its own result.
 func Quiet() nats.Option { return nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}) }
 
@@ -179,11 +154,6 @@ func Await(ctx context.Context, log *slog.Logger, servers string, dial func() (*
 			return nil, err
 		}
 	}
-}
-
-// To connects to the servers, and gives up early if ctx ends.
-func To(ctx context.Context, servers string, options ...nats.Option) (*nats.Conn, error) {
-	return Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(servers, options...) })
 }
 
 // CheckVersion refuses a server whose version got is older than floor, the oldest version that the contract allows.

@@ -1,3 +1,3 @@
-// Package connect opens client connections to a broker. It picks the credential's inbox prefix, limits the wait, and explains errors. Start
-// in connect.go.
+// Package connect opens every client connection of the commands. It has the value that says how to reach a broker (servers.go) and the one
+// dialer (dial.go). It also picks a credential's inbox prefix, and explains errors.
 package connect

@@ -18,6 +18,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 )
 
 // ServerFile is the directory's configuration for a stock server.
@@ -130,6 +131,10 @@ func (d *Dir) checkRoot() error {
 	}
 	if err != nil {
 		return fmt.Errorf("directory: %w", err)
+	}
+	if _, shared := PointerText(d.path); shared {
+		return exit.Refused(fmt.Errorf("%s stands for a shared state, but this command needs a directory that stays on this machine", show.Path(d.path)),
+			"name a plain directory with --dir; for a server, use cotalctl broker config")
 	}
 	if !info.IsDir() {
 		return fmt.Errorf("%s is a file, not a directory", d.path)

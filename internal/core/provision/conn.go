@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
@@ -28,7 +29,7 @@ type Conn struct {
 }
 
 // Dial connects and listens for permission errors, which otherwise look like timeouts.
-func Dial(url string, opts ...nats.Option) (*Conn, error) {
+func Dial(ctx context.Context, url string, opts ...nats.Option) (*Conn, error) {
 	c := &Conn{denied: make(chan error, 16)}
 	listen := nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 		if errors.Is(err, nats.ErrPermissionViolation) {
@@ -38,7 +39,7 @@ func Dial(url string, opts ...nats.Option) (*Conn, error) {
 			}
 		}
 	})
-	nc, err := nats.Connect(url, append(opts, listen)...)
+	nc, err := connect.To(ctx, url, append(opts, listen)...)
 	if err != nil {
 		return nil, err
 	}

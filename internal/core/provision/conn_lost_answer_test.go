@@ -45,7 +45,7 @@ func TestLostReadIsSentAgain(t *testing.T) {
 		t.Run(request, func(t *testing.T) {
 			t.Parallel()
 			answer := func(dialer *lossy) string {
-				c, err := Dial(s.URL(), s.User(t, jwt.Permissions{}).Option(), nats.Timeout(20*time.Second), nats.SetCustomDialer(dialer))
+				c, err := Dial(t.Context(), s.URL(), s.User(t, jwt.Permissions{}).Option(), nats.Timeout(20*time.Second), nats.SetCustomDialer(dialer))
 				natstest.OK(t, err)
 				defer c.Close()
 				return fmt.Sprint(c.api(t.Context(), request, nil, nil))
@@ -66,7 +66,7 @@ func TestNoLeaderIsExplained(t *testing.T) {
 		o.Cluster = server.ClusterOpts{Name: "test", Host: "127.0.0.1", Port: port}
 		o.Routes = server.RoutesFromStr(fmt.Sprint("nats://127.0.0.1:", port))
 	})
-	c, err := Dial(s.URL(), s.User(t, jwt.Permissions{}).Option(), nats.Timeout(5*time.Second))
+	c, err := Dial(t.Context(), s.URL(), s.User(t, jwt.Permissions{}).Option(), nats.Timeout(5*time.Second))
 	natstest.OK(t, err)
 	defer c.Close()
 	if err := c.api(t.Context(), "STREAM.INFO.none", nil, nil); exit.HintOf(err) != hintElection {

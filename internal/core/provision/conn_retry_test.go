@@ -45,7 +45,7 @@ func TestWriteWaitsForANewBucket(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	c, err := Dial(admin.ConnectedUrl(), nats.UserJWT(admin.Opts.UserJWT, admin.Opts.SignatureCB), nats.Timeout(time.Minute),
+	c, err := Dial(t.Context(), admin.ConnectedUrl(), nats.UserJWT(admin.Opts.UserJWT, admin.Opts.SignatureCB), nats.Timeout(time.Minute),
 		nats.SetCustomDialer(noResponderTap{heard: create}))
 	if err != nil {
 		t.Fatal(err)

@@ -112,7 +112,7 @@ func (w *world) connect(c *contract.Contract, top *contract.Topology, account, p
 	if err != nil {
 		return nil, err
 	}
-	return provision.Dial(w.server.URL(), nats.UserCredentialBytes(text), nats.CustomInboxPrefix("_INBOX_"+cred.PublicKey),
+	return provision.Dial(context.Background(), w.server.URL(), nats.UserCredentialBytes(text), nats.CustomInboxPrefix("_INBOX_"+cred.PublicKey),
 		nats.Timeout(w.timeout), nats.MaxReconnects(0))
 }
 

@@ -91,11 +91,7 @@ func (s *Space) applied() bool { return Record{SpaceInfo: s.info, Space: s.name}
 
 // readRecord reads the previously applied policy. The directory is locked by now, so no other run can change it.
 func (r *Rollout) readRecord() error {
-	s := r.s
-	rec, err := Recorded(s.req.Dir, s.name)
-	if err != nil {
-		return err
-	}
+	s, rec := r.s, r.s.recorded
 	s.was = rec.Contract
 	s.info = keydir.SpaceInfo{Contract: filepath.ToSlash(keydir.PolicyFile(s.name)), Name: s.name, Topology: s.topology.Name,
 		Replicas: max(1, rec.Replicas), Scoped: rec.Scoped, Callout: rec.Callout}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
@@ -26,23 +27,6 @@ func (r Record) Here() error {
 		"use the directory that has the space; to finish an interrupted move or restore, run its command again")
 }
 
-// stillHere repeats the check of Record.Here under the lock, because a move may have begun while this command waited for it.
-func (s *Space) stillHere() error {
-	if s.name == "" {
-		return nil
-	} else if s.req.Away {
-		return s.checkNotCopying()
-	}
-	info, err := s.dir.Space(s.name)
-	if errors.Is(err, keydir.ErrNotFound) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return Record{info, s.req.Dir, s.name}.Here()
-}
-
 // SetAway sets the Away mark of a space, or clears it if why is "". The caller holds the directory's lock.
 func SetAway(d *keydir.Dir, name, why string) error {
 	info, err := d.Space(name)
@@ -56,23 +40,16 @@ func SetAway(d *keydir.Dir, name, why string) error {
 
 // Mark changes a space's Away mark from was to why. It fails if the space has any other mark.
 func Mark(env *Env, req Request, was, why string) error {
-	d, err := keydir.Open(req.Dir)
-	if err != nil {
-		return err
-	}
-	s := &Space{env: env, req: req, dir: d}
-	if err := s.lock(); err != nil {
-		return err
-	}
-	defer s.unlock()
-	info, err := d.Space(req.Name)
-	if err == nil && info.Away != was && info.Away != why {
-		err = Record{info, req.Dir, req.Name}.Here()
-	}
-	if err != nil {
-		return err
-	}
-	return SetAway(d, req.Name, why)
+	return Edit(env, req.Dir, retry.Limit(env.Context, req.Timeout), func(d *keydir.Dir) error {
+		info, err := d.Space(req.Name)
+		if err == nil && info.Away != was && info.Away != why {
+			err = Record{info, req.Dir, req.Name}.Here()
+		}
+		if err != nil {
+			return err
+		}
+		return SetAway(d, req.Name, why)
+	})
 }
 
 // allHere fails if any space is moving, moved or being restored. Signing its accounts again would reopen them to clients.
@@ -106,14 +83,15 @@ func (s *Space) whileUnlocked(copyStreams func() error) error {
 	defer release()
 	s.unlock()
 	failed := copyStreams()
-	unlock, err := s.dir.Lock(s.env.Context)
+	unlock, err := s.env.lock(s.dir, hold{wait: untilFree})
 	if err != nil {
 		return cmp.Or(failed, err)
 	}
-	if s.unlock = unlock; s.req.Away {
+	s.unlock = unlock
+	if s.req.Away {
 		failed = cmp.Or(failed, files.Remove(s.copyLock()))
 	}
-	return cmp.Or(failed, s.dir.ReloadSystem(), s.stillHere())
+	return cmp.Or(failed, s.readRecord())
 }
 
 // checkNotCopying fails while another command is in [Space.whileUnlocked] for this space.

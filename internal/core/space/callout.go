@@ -32,7 +32,7 @@ func (t Target) PlanCallout(req calloutsetup.Request) (calloutsetup.Rollout, err
 	}
 	env := &Env{Context: req.Context, Now: req.Now, Rand: req.Rand, Notes: req.Notes, Wrote: req.Wrote}
 	s, err := Open(env, Request{Dir: t.Dir, Name: req.Space, Server: req.Server, Offline: req.Offline, Creds: req.Creds,
-		Options: req.Options, Timeout: req.Timeout, PlanOnly: req.PlanOnly, applying: true})
+		Options: req.Options, Timeout: req.Timeout, PlanOnly: req.PlanOnly, recalled: req.Recalled, applying: true})
 	if err != nil {
 		return nil, err
 	}

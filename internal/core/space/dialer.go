@@ -54,7 +54,7 @@ func (d *dialer) connect(ctx context.Context, account, profile string, in compil
 	if err != nil {
 		return nil, err
 	}
-	conn, err := connect.Interruptible(ctx, func() (*provision.Conn, error) { return provision.Dial(d.url, append(opts, d.options()...)...) })
+	conn, err := provision.Dial(ctx, d.url, append(opts, d.options()...)...)
 	if err != nil {
 		return nil, d.unreachable(err, cred.ConnectBytes(clientName))
 	}
@@ -115,7 +115,7 @@ func (d *dialer) checkExamined(nc *nats.Conn) error {
 const clientName = "cotalctl"
 
 func (d *dialer) options() []nats.Option {
-	return append([]nats.Option{nats.Timeout(d.timeout), connect.Reach(d.timeout), nats.NoReconnect(), nats.Name(clientName), connect.Quiet()}, d.opts...)
+	return append([]nats.Option{nats.Timeout(d.timeout), nats.NoReconnect(), nats.Name(clientName), connect.Quiet()}, d.opts...)
 }
 
 func (d *dialer) unreachable(err error, line int) error {

@@ -2,7 +2,6 @@ package space
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -28,9 +27,7 @@ func (m *minting) rechecked(all []*Minted, record func() error) error {
 		defer b.editing.Unlock()
 	}
 	if !m.env.batch.holds() {
-		ctx, cancel := context.WithTimeout(m.env.Context, recheckWait)
-		defer cancel()
-		release, err := m.dir.Pause(ctx)
+		release, err := m.env.lock(m.dir, hold{wait: recheckWait, pause: true})
 		if err != nil {
 			return err
 		}

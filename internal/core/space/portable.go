@@ -1,7 +1,6 @@
 package space
 
 import (
-	"context"
 	"fmt"
 	"io/fs"
 	"os"
@@ -27,25 +26,19 @@ func MakeDir(env *Env, dir string) error {
 
 // WhilePortable locks a directory and calls read. It refuses a directory whose keys and records are not all that its spaces have.
 func WhilePortable(env *Env, dir string, read func() error) error {
-	d, err := keydir.Open(dir)
-	if err != nil {
+	if _, err := keydir.Open(dir); err != nil { // it checks the seeds
 		return err
 	}
-	ctx, cancel := context.WithTimeout(env.Context, recordWait)
-	defer cancel()
-	unlock, err := d.Lock(ctx)
-	if err != nil {
-		return err
-	}
-	defer unlock()
-	if err := checkPortable(env, d); err != nil {
-		return err
-	}
-	if servers, _ := d.Servers(); slices.ContainsFunc(servers, func(s keydir.Server) bool { return s.By != contacted }) {
-		fmt.Fprintf(env.Notes, "cotalctl: warning: earlier output of broker config names files in %s: print it again before a server restarts\n",
-			show.Path(dir))
-	}
-	return read()
+	return Edit(env, dir, recordWait, func(d *keydir.Dir) error {
+		if err := checkPortable(env, d); err != nil {
+			return err
+		}
+		if servers, _ := d.Servers(); slices.ContainsFunc(servers, func(s keydir.Server) bool { return s.By != contacted }) {
+			fmt.Fprintf(env.Notes, "cotalctl: warning: earlier output of broker config names files in %s: print it again before a server restarts\n",
+				show.Path(dir))
+		}
+		return read()
+	})
 }
 
 func checkPortable(env *Env, d *keydir.Dir) error {

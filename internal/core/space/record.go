@@ -31,7 +31,7 @@ func (r Record) contract() (*contract.Contract, error) {
 	at := show.Path(filepath.Join(r.Dir, "spaces", r.Space, "space.yaml"))
 	point := "cotalctl provision space " + r.Space + " --dir " + show.Arg(r.Dir) + " --contract "
 	if r.applied() {
-		return matrix.LoadFile(show.Path(filepath.Join(r.Dir, r.Contract)))
+		return matrix.LoadFile(show.Relative(filepath.Join(r.Dir, r.Contract)))
 	}
 	if info, err := os.Stat(r.Contract); filepath.IsAbs(r.Contract) && (err != nil || info.IsDir()) {
 		if err := statContract(r.Contract); err != nil && !errors.Is(err, fs.ErrPermission) {

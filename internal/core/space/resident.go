@@ -204,7 +204,7 @@ func (r *Resident) Dial(ctx context.Context, d Duty, more ...nats.Option) (*nats
 		return cred.JWT, nil
 	}
 	options := slices.Concat([]nats.Option{nats.UserJWT(firstTwice(fresh), key.Sign), nats.CustomInboxPrefix(inbox),
-		nats.Name(clientName + " " + d.Profile + SelfRenewing), nats.Timeout(r.req.Timeout), connect.Reach(r.req.Timeout), connect.Quiet(),
+		nats.Name(clientName + " " + d.Profile + SelfRenewing), nats.Timeout(r.req.Timeout), connect.Quiet(),
 		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(redialWait), nats.ReconnectJitter(redialWait, redialWait),
 	}, r.req.Options, more)
 	nc, err := connect.To(ctx, r.req.Server, options...)
@@ -261,22 +261,17 @@ func (r *Resident) Revoke(ctx context.Context, records []keydir.Issued) error {
 
 // Edit calls change on the space's record with the directory locked, and stores the result.
 func (r *Resident) Edit(ctx context.Context, change func(*keydir.SpaceInfo) error) error {
-	ctx, cancel := context.WithTimeout(ctx, r.req.Timeout)
-	defer cancel()
-	unlock, err := r.Dir.Lock(ctx)
-	if err != nil {
+	return Edit(r.within(ctx), r.Dir.Path(), r.req.Timeout, func(d *keydir.Dir) error {
+		info, err := d.Space(r.Name)
+		if err != nil {
+			return err
+		}
+		if err := change(&info); err != nil {
+			return err
+		}
+		_, err = d.WriteSpace(r.Name, info)
 		return err
-	}
-	defer unlock()
-	info, err := r.Dir.Space(r.Name)
-	if err != nil {
-		return err
-	}
-	if err := change(&info); err != nil {
-		return err
-	}
-	_, err = r.Dir.WriteSpace(r.Name, info)
-	return err
+	})
 }
 
 // Unledgered returns the valid credentials that were minted before the space had a plane, and that only the plane may issue now. The

@@ -31,14 +31,11 @@ func (i *importer) apply() error {
 
 func (i *importer) reach(stage int) error {
 	i.note.Stage = max(i.note.Stage, stage)
+	write := func(d *keydir.Dir) error { return d.NoteRestoring(i.name, i.note) }
 	if !i.dir.Locked() { // see [Space.whileUnlocked]
-		unlock, err := i.dir.Lock(i.env.Context)
-		if err != nil {
-			return err
-		}
-		defer unlock()
+		return Edit(i.env, i.dir.Path(), untilFree, write)
 	}
-	return i.dir.NoteRestoring(i.name, i.note)
+	return write(i.dir)
 }
 
 // mark writes the progress note, the contract, and then the record with the Away mark. The contract comes before the record because a

@@ -34,6 +34,7 @@ func RotateOperator(env *Env, req Request, rootFile string) (*Change, func(), er
 	}
 	s := &Space{env: env, req: req, dir: d}
 	if err := s.lock(); err != nil {
+		s.Close()
 		return nil, nil, err
 	}
 	change := &Change{Plan: newPlan(""), Told: func() []string { return nil }, Apply: func() error { return nil }}

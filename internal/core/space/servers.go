@@ -21,6 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 )
 
 func serverIDs(servers []doctor.ReportServer) []string {
@@ -106,13 +107,12 @@ func (s *Space) missedServers() ([]string, error) {
 	var wait sync.WaitGroup
 	var lock sync.Mutex
 	for _, k := range known {
-		at := address(k.Address) // a record from an older release may start with tls://
-		host, _, err := net.SplitHostPort(at)
+		host, _, err := net.SplitHostPort(greeting.Address(k.Address))
 		if err != nil || net.ParseIP(host).IsUnspecified() { // a wildcard address names no machine
 			continue
 		}
 		wait.Go(func() {
-			found, err := way.Read(ctx, at)
+			found, err := way.Read(ctx, k.Address)
 			lock.Lock()
 			defer lock.Unlock()
 			if err == nil && !slices.Contains(told, found.ID) {
@@ -188,15 +188,10 @@ func (s *Space) checkNoRemoteServers(by string) error {
 }
 
 // RecordConfig records that a configuration was printed for a server with the given listen address and store.
-func RecordConfig(env *Env, d *keydir.Dir, address, store string) error {
-	ctx, cancel := context.WithTimeout(env.Context, recordWait)
-	defer cancel()
-	unlock, err := d.Lock(ctx)
-	if err != nil {
-		return err
-	}
-	defer unlock()
-	return d.RecordServers(keydir.Server{Address: address, By: "broker config", Store: store})
+func RecordConfig(env *Env, dir, address, store string) error {
+	return Edit(env, dir, recordWait, func(d *keydir.Dir) error {
+		return d.RecordServers(keydir.Server{Address: address, By: "broker config", Store: store})
+	})
 }
 
 // recordWait is how long RecordConfig waits for the directory's lock.
@@ -206,8 +201,8 @@ const recordWait = 2 * time.Second
 func (s *Space) Unproven() error { return s.unproven }
 
 // findServers finds the external servers that must accept a push. If the set cannot be proven complete it sets s.unproven, because a missed
-// server would keep trusting revoked keys. A count stated by the user is accepted as complete: servers that are down catch up from the
-// others. If patient is set, it waits for servers that are joining and for elections.
+// server would keep trusting revoked keys. A count that the user states in this run is accepted as complete: servers that are down catch
+// up from the others. If patient is set, it waits for servers that are joining and for elections.
 func (s *Space) findServers(stated int, patient bool) error {
 	if s.broker != nil {
 		return nil
@@ -228,7 +223,7 @@ func (s *Space) findServers(stated int, patient bool) error {
 	if len(s.servers) == 0 {
 		return exit.Failed(errors.New("no server answers the directory's "+s.contract.Roles[contract.RoleDoctor]+" credential"), "see what cotalctl doctor says")
 	}
-	if report.Complete || stated > 0 && stated == len(s.servers) {
+	if report.Complete || stated > 0 && stated == len(s.servers) && !s.req.recalled {
 		others, err := s.missedServers()
 		if err == nil && len(others) > 0 {
 			s.unproven = s.errMissedServers(others)
@@ -243,4 +238,10 @@ func (s *Space) findServers(stated int, patient bool) error {
 		}
 	}
 	return exit.Failed(errors.New("cannot determine the broker's servers"), "see what cotalctl doctor says")
+}
+
+// On returns a request for a space of dir, on these servers.
+func On(servers connect.Servers, dir, name string) Request {
+	return Request{Dir: dir, Name: name, Server: servers.URLs, Offline: servers.Offline, Timeout: servers.Timeout, Options: servers.Options,
+		recalled: servers.Recalled}
 }

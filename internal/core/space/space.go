@@ -1,7 +1,6 @@
 package space
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,6 +49,7 @@ type Request struct {
 	// AskPlane may refuse to provision or remove a principal, in a space that has a plane.
 	AskPlane func(values map[string]any) error
 
+	recalled bool // see [connect.Servers]
 	applying bool // the command is apply or callout provision
 }
 
@@ -62,7 +62,8 @@ type Space struct {
 	name     string
 	dir      *keydir.Dir // nil when planning for a directory that does not exist yet
 	unlock   func()
-	unlocked bool // the lock was released early, after the servers were recorded
+	unlocked bool   // the lock was released early, after the servers were recorded
+	recorded Record // as read under the lock
 	info     keydir.SpaceInfo
 	drawn    []nkeys.KeyPair // new signing keys, which Close wipes
 
@@ -172,24 +173,16 @@ func (s *Space) prepare(before Record, digest string) error {
 	if err := s.openDir(); err != nil {
 		return err
 	}
-	recorded, err := Recorded(s.req.Dir, s.name)
-	if err == nil && (!reflect.DeepEqual(recorded, before) || s.req.digest(recorded) != digest) {
-		err = s.resolve(recorded)
-	}
-	if err != nil {
-		return err
-	}
 	if s.dir == nil {
 		s.session = s.space().Open() // a session can plan without a broker
 		return nil
 	}
-	if err := s.start(); err != nil {
-		return err
+	if !reflect.DeepEqual(s.recorded, before) || s.req.digest(s.recorded) != digest {
+		if err := s.resolve(s.recorded); err != nil {
+			return err
+		}
 	}
-	if err := s.checkFitness(); err != nil {
-		return err
-	}
-	return s.checkAccess()
+	return target.InTurn(s.start, s.checkFitness, s.checkAccess)
 }
 
 // Open opens a space that was provisioned before. The caller closes it.
@@ -199,23 +192,21 @@ func Open(env *Env, req Request) (*Space, error) {
 		return nil, err
 	}
 	s := &Space{env: env, req: req, name: rec.Space, dir: d}
-	if err := s.lock(); err != nil {
-		return nil, err
-	}
-	if err := target.InTurn(s.loadRecorded, s.start, s.checkFitness); err != nil {
+	if err := target.InTurn(s.lock, s.loadRecorded, s.start, s.checkFitness); err != nil {
 		s.Close()
 		return nil, err
 	}
 	return s, nil
 }
 
-// loadRecorded reads the space's record and its contract. It needs the lock: the accounts are rebuilt from both, so an earlier reading
-// would undo the changes of a command that had the lock meanwhile.
+// loadRecorded loads the contract that the record names. It needs the lock: the accounts are rebuilt from both, so an earlier reading would
+// undo the changes of a command that had the lock meanwhile.
 func (s *Space) loadRecorded() (err error) {
-	if s.info, err = s.dir.Space(s.name); err != nil {
-		return err
+	if s.recorded.Contract == "" { // another command has dropped the space
+		return noSpace(s.req.Dir, s.name, nil)
 	}
-	s.contract, s.topology, err = s.env.load(s.req.Choice, Record{s.info, s.req.Dir, s.name})
+	s.info = s.recorded.SpaceInfo
+	s.contract, s.topology, err = s.env.load(s.req.Choice, s.recorded)
 	if err != nil && s.req.Unread {
 		return s.useWithoutContract(err)
 	}
@@ -233,7 +224,7 @@ func (s *Space) openDir() error {
 			return nil
 		}
 	} else {
-		ctx, cancel := s.lockContext()
+		ctx, cancel := context.WithTimeout(s.env.Context, retry.Limit(s.env.Context, s.req.Timeout))
 		s.dir, _, err = keydir.Ensure(ctx, s.req.Dir, keydir.Options{Now: s.env.Now(), Rand: s.env.Rand, OnWrite: s.env.Wrote,
 			MintSystem: s.env.MintSystem(s.contract, s.topology, s.name)})
 		cancel()
@@ -248,30 +239,6 @@ func (s *Space) openDir() error {
 func isVacant(dir string) bool {
 	entries, err := source.ReadDir(dir)
 	return errors.Is(err, fs.ErrNotExist) || err == nil && len(entries) == 0
-}
-
-// lock locks the directory for editing. It gives up after the timeout, so that a hung command cannot block others forever.
-func (s *Space) lock() (err error) {
-	if s.env.batch.holds() {
-		s.dir = s.env.batch.dir
-		return s.stillHere()
-	}
-	s.dir.Observe(s.env.Wrote)
-	ctx, cancel := s.lockContext()
-	defer cancel()
-	if s.unlock, err = s.dir.Lock(ctx); err != nil {
-		return err
-	}
-	if err = cmp.Or(s.dir.ReloadSystem(), s.stillHere()); err != nil {
-		s.unlock()
-		s.unlock = nil
-	}
-	return err
-}
-
-// lockContext limits the wait for the lock. The command that has it may be waiting for an election.
-func (s *Space) lockContext() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(s.env.Context, retry.Limit(s.env.Context, s.req.Timeout))
 }
 
 // start finds the broker: the named server, the one that runs on the directory, else an embedded one.

@@ -82,25 +82,18 @@ func (r renewal) run(refused bool) (err error) {
 	if r.req.PlanOnly || !creds && !rescue && !refused {
 		return nil
 	}
-	if err = r.underLock(d, refused); !creds && !refused {
+	if r.locked != nil {
+		err = r.underLock(d, refused)
+	} else {
+		err = Edit(r.env, d.Path(), r.req.Timeout, func(d *keydir.Dir) error { return r.underLock(d, refused) })
+	}
+	if !creds && !refused {
 		return nil // some resolvers take no pushes, and until creds/ is due the rescue credential is not missed
 	}
 	return err
 }
 
 func (r renewal) underLock(d *keydir.Dir, refused bool) error {
-	if r.locked == nil {
-		ctx, cancel := context.WithTimeout(r.env.Context, r.req.Timeout)
-		defer cancel()
-		unlock, err := d.Lock(ctx)
-		if err != nil {
-			return err
-		}
-		defer unlock()
-	}
-	if err := d.ReloadSystem(); err != nil {
-		return err
-	}
 	if creds, rescue := d.SystemDue(r.env.Now()); !creds && !rescue && !refused { // another process was faster
 		return nil
 	}

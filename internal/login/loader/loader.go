@@ -22,6 +22,7 @@ import (
 type Options struct {
 	Contract, Topology, Space string
 	Dir                       string             // the space directory, which may be absent
+	Usual                     string             // the space of the directory to use if neither Space nor the file names one
 	Loaded                    *contract.Contract // used in place of any other, in its default topology
 }
 
@@ -90,6 +91,9 @@ func (l *loader) contract(name source.Node, o Options) error {
 		r.Contract, r.Space = o.Loaded, o.Space
 		r.Topology, _ = o.Loaded.Topology("")
 		return nil
+	}
+	if usual, _ := space.Recorded(o.Dir, o.Usual); o.Space == "" && usual.Contract != "" {
+		o.Space = usual.Space
 	}
 	record, err := space.Recorded(o.Dir, cmp.Or(o.Space, r.Name))
 	switch {

@@ -29,7 +29,7 @@ const (
 func (s *facts) login(ctx context.Context, token string) error {
 	wait := s.connected.AuthTimeout + time.Second
 	opts := append(slices.Clip(s.Client), nats.Name(ClientName), nats.UserInfo(trialUser, ""), nats.Token(token),
-		nats.Timeout(wait), connect.Reach(wait), nats.NoReconnect(), connect.Quiet())
+		nats.Timeout(wait), nats.NoReconnect(), connect.Quiet())
 	nc, err := connect.To(ctx, s.url, opts...)
 	if err == nil {
 		nc.Close()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
@@ -47,7 +48,7 @@ func Read(o inventory.Options, path string, now time.Time) *Side {
 		s.load(matrix.Embedded, path)
 		return s
 	case err == nil && info.IsDir():
-		s.dir = path
+		s.dir = show.Name(path)
 	case isPolicy(path):
 		s.load(matrix.LoadFile, path)
 		return s

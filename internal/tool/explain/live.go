@@ -18,7 +18,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
-	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
 )
@@ -36,7 +35,7 @@ var loginError = regexp.MustCompile(`(?i)authorization violation|authentication 
 // Consult logs in and asks the server for the user's permissions. Later decisions use them instead of the files. It sends only this one
 // request.
 func (u *User) Consult(ctx context.Context, dial func() (*nats.Conn, error), inbox string, wait time.Duration) error {
-	nc, err := connect.Interruptible(ctx, dial)
+	nc, err := dial()
 	if err != nil && loginError.MatchString(err.Error()) {
 		u.live = &serverView{refusal: loginError.FindString(err.Error())}
 		return nil

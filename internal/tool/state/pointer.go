@@ -3,16 +3,14 @@ package state
 import (
 	"bytes"
 	"fmt"
-	"os"
 	"path/filepath"
-	"regexp"
 
 	"gopkg.in/yaml.v3"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
-	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
 // Pointer is the file that stands in place of a space directory, and says where the state is. It has no secret.
@@ -36,19 +34,11 @@ func Near(name string, folders ...string) *Pointer {
 	return nil
 }
 
-var pointerKey = regexp.MustCompile(`(?m)^state:`)
-
 // ReadPointer returns nil unless path is a file that is meant as a pointer.
 func ReadPointer(path string) (*Pointer, error) {
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
-		return nil, nil //nolint:nilerr // the command reports a path that it cannot use
-	}
-	text, err := source.ReadFile(path)
-	if err == nil {
-		text, err = source.Text(path, text)
-	}
-	if err != nil || !pointerKey.Match(text) && len(bytes.TrimSpace(text)) > 0 { // an empty file is a damaged pointer
-		return nil, nil //nolint:nilerr // as above
+	text, ok := keydir.PointerText(path)
+	if !ok {
+		return nil, nil
 	}
 	p, decoder := &Pointer{Path: path}, yaml.NewDecoder(bytes.NewReader(text))
 	decoder.KnownFields(true)

@@ -20,6 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/effect"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 )
 
 // Access says what a command does with the state.
@@ -134,6 +135,8 @@ func (c *client) attempt(ctx context.Context, run func(context.Context, *Session
 		return err
 	}
 	defer func() { err = cmp.Or(err, s.remove()) }()
+	show.Alias(s.Path(Dir), show.Path(c.Pointer.Path))
+	show.Alias(s.Path(), show.Path(c.Pointer.Path))
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
 	defer s.cancel(nil)
 	stop := s.keepLease()
@@ -168,6 +171,9 @@ func (s *Session) finish(result error) error {
 	}
 	return errors.Join(result, err)
 }
+
+// Repeats reports whether the command is run again if another run is faster.
+func (s *Session) Repeats() bool { return s.access == Edits }
 
 // Unsaved reports whether a save has failed, so that the command's own result does not hold.
 func (s *Session) Unsaved() bool { return s.failed != nil }

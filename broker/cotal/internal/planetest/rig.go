@@ -129,7 +129,7 @@ func (r *Rig) space(timeout time.Duration, options ...nats.Option) *provision.Sp
 		if err != nil {
 			return nil, err
 		}
-		return provision.Dial(r.URL, slices.Concat(login, options, []nats.Option{nats.Timeout(timeout)})...)
+		return provision.Dial(context.Background(), r.URL, slices.Concat(login, options, []nats.Option{nats.Timeout(timeout)})...)
 	}
 	return sp
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/batch"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 type BatchCmd struct {
@@ -24,7 +25,7 @@ type BatchCmd struct {
 	StopOnError bool   `help:"Run the lines in order, and stop at the first that fails or is refused."`
 	Creds       string `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
 	flags.DirFlag
-	flags.ServerFlags
+	flags.ServerFlags `set:"server_help=Server URLs. Default: the broker that runs on the directory, else those that it remembers, else an embedded one."`
 	flags.FitFlags
 }
 
@@ -36,10 +37,15 @@ func (BatchCmd) Help() string {
 }
 
 func (c *BatchCmd) Run(a *app.App) error {
+	return c.Use(a, flags.Need{Access: state.Owns, Plan: c.Plan, Paths: []*string{&c.File, &c.Creds}}, c.run)
+}
+
+func (c *BatchCmd) run(a *app.App) error {
 	if err := c.FitFlags.Check(a); err != nil {
 		return err
 	}
-	if _, err := c.Request(c.Dir, ""); err != nil {
+	servers, err := c.Resolve(a, c.Servers, c.Cluster)
+	if err != nil {
 		return err
 	}
 	// Heap ballast: the live heap is so small that GC would take a fifth of the time. The pages are never touched, so they cost no memory.
@@ -47,7 +53,7 @@ func (c *BatchCmd) Run(a *app.App) error {
 	notes := &batchNotes{to: a.Stderr, line: app.ProgressOf(a.Stderr, os.Getenv)}
 	// quiet discards the output of the individual commands.
 	quiet := &app.App{Ctx: a.Ctx, Stdout: io.Discard, Stderr: notes, Now: a.Now, Rand: a.Rand, Files: a.Files, Given: a.Given, Plane: a.Plane}
-	r := &batchRun{BatchCmd: c, app: quiet, shared: space.NewBatch(quiet.Env()), report: &batch.Report{Out: a.Stdout}}
+	r := &batchRun{BatchCmd: c, app: quiet, servers: servers, shared: space.NewBatch(quiet.Env()), report: &batch.Report{Out: a.Stdout}}
 	defer r.shared.Rest()
 	rounds, total := batch.Stream(a.Ctx, batch.Lines("stdin", a.Stdin)), 0
 	if c.File != source.StdinPath {

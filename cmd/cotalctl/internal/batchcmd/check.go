@@ -177,7 +177,7 @@ func (f *fileCheck) contractOf(l *batchLine) (*contract.Contract, *contract.Topo
 		}
 		return ct, t, err
 	}
-	req, err := f.spaceRequest(l, c)
+	req, err := c.Fill(space.Request{})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/mintcmd"
 	"github.com/cotalctl/cotalctl/internal/cli/spacecmd"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/batch"
 )
@@ -29,10 +30,11 @@ const (
 // batchRun runs a batch. Within a round, spaces run concurrently, and the lines of each space run in steps.
 type batchRun struct {
 	*BatchCmd
-	app    *app.App
-	shared *space.Batch
-	report *batch.Report
-	ends   map[ending]int // the number of the line that revokes or retires the key; nil for standard input
+	app     *app.App
+	servers connect.Servers
+	shared  *space.Batch
+	report  *batch.Report
+	ends    map[ending]int // the number of the line that revokes or retires the key; nil for standard input
 
 	files   map[string]writtenBy
 	earlier map[string]earlierLines // keyed by space

@@ -19,15 +19,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/batch"
+	"github.com/cotalctl/cotalctl/internal/tool/secrets"
 )
 
-func (r *batchRun) fit() *space.FitRequest { return new(r.Before(r.app, "batch", r.Timeout)) }
+func (r *batchRun) fit() *space.FitRequest { return new(r.Before(r.app, "batch", r.servers)) }
 
-func (r *batchRun) spaceRequest(l *batchLine, c *spacecmd.ProvisionSpaceCmd) (space.Request, error) {
-	c.Name, c.Creds, c.Plan, c.DirFlag, c.ServerFlags, c.FitFlags = l.result.Space, r.Creds, r.Plan, r.DirFlag, r.ServerFlags, r.FitFlags
-	req, err := c.SpaceRequest(r.app)
-	req.Fit = r.fit()
-	return req, err
+// request returns a request for a space, on the batch's servers.
+func (r *batchRun) request(name string) space.Request {
+	req := space.On(r.servers, r.Dir, name)
+	req.PlanOnly = r.Plan
+	return req
 }
 
 // carryOut applies a line's change in the same way as the command does outside a batch.
@@ -43,7 +44,8 @@ func (r *batchRun) carryOut(l *batchLine, change *space.Change, err error) (chan
 
 func (r *batchRun) provisionSpace(l *batchLine, c *spacecmd.ProvisionSpaceCmd) {
 	changed := false
-	req, err := r.spaceRequest(l, c)
+	req, err := c.Fill(r.request(l.result.Space))
+	req.Creds, req.Fit = r.Creds, r.fit()
 	if err == nil {
 		err = r.shared.Edit(func(env *space.Env) (*space.Space, error) { return space.Prepare(env, req) }, func(s *space.Space) error {
 			change, err := s.Provision()
@@ -58,12 +60,11 @@ func (r *batchRun) provisionSpace(l *batchLine, c *spacecmd.ProvisionSpaceCmd) {
 func (r *batchRun) holders(lines []*batchLine) {
 	name := lines[0].result.Space
 	var opened *space.Space
-	open := sync.OnceValue(func() error {
-		req, err := spacecmd.HolderFlags{Space: name, DirFlag: r.DirFlag, ServerFlags: r.ServerFlags,
-			PlanFlags: flags.PlanFlags{Plan: r.Plan}}.HolderRequest(r.app, r.fit())
-		if err == nil {
-			opened, err = r.shared.Holders(req)
-		}
+	open := sync.OnceValue(func() (err error) {
+		req := r.request(name)
+		req.Fit = r.fit()
+		req.AskPlane = func(values map[string]any) error { return r.app.Plane.CheckNotOwned(r.app, r.Dir, name, values) }
+		opened, err = r.shared.Holders(req)
 		return err
 	})
 	files := &batchFiles{batchRun: r, mints: sync.OnceValues(func() (*space.Mints, error) { return r.shared.Mints(r.Dir, name) })}
@@ -144,11 +145,8 @@ func (f *batchFiles) sign(l *batchLine, c *mintcmd.MintCmd) (*space.Minted, erro
 	if err = cmp.Or(err, flags.CheckCredsFile(c.Out), f.makeFolders(l)); err != nil {
 		return nil, err
 	}
-	c.Dir, c.Space, c.Server, c.Timeout, c.TLSFlags = f.Dir, l.result.Space, f.Server, f.Timeout, f.TLSFlags
-	req, err := c.Request(l.params, *f.fit(), c.Gate != 0)
-	if err != nil {
-		return nil, err
-	}
+	req := c.Request(f.servers, f.Dir, l.result.Space, l.params, c.Gate != 0)
+	req.Fit = *f.fit()
 	return mints.Mint(req)
 }
 
@@ -182,7 +180,7 @@ func (f *batchFiles) commit() {
 		}
 		c := f.lines[i].cmd.(*mintcmd.MintCmd)
 		var text []byte
-		if text, errs[i] = c.ContextFor(f.app, m); text == nil {
+		if text, errs[i] = c.ContextFor(f.app, m, f.servers.TLS); text == nil {
 			continue
 		}
 		if old, _ := source.ReadFile(c.ContextPath()); !bytes.Equal(old, text) {
@@ -206,20 +204,15 @@ func (r *batchRun) revoke(lines []*batchLine, account string) {
 	for i, l := range lines {
 		all[i] = &space.Revocation{User: l.cmd.(*mintcmd.RevokeCmd).User}
 	}
-	flags := mintcmd.TrustFlags{Space: lines[0].result.Space, Creds: r.Creds, DirFlag: r.DirFlag, ServerFlags: r.ServerFlags,
-		PlanFlags: flags.PlanFlags{Plan: r.Plan}}
+	req := r.request(lines[0].result.Space)
+	req.Creds, req.Unread = r.Creds, true
 	var servers []string
 	behind := false // the directory was up to date, but a server was not
 	err := r.shared.Edit(func(env *space.Env) (*space.Space, error) {
-		req, err := flags.Request()
-		if err != nil {
-			return nil, err
-		}
-		req.Unread = true
-		return space.OpenTrust(env, req, r.Servers)
+		return space.OpenTrust(env, req, r.servers.Expected)
 	}, func(s *space.Space) error {
 		change, err := s.RevokeAll(all, account, r.StopOnError)
-		if err := flags.CarryOut(r.app, change, err); err != nil {
+		if err := (flags.PlanFlags{Plan: r.Plan}).CarryOut(r.app, change, err); err != nil {
 			return err
 		}
 		behind = change.Plan.Pending() > 0 && !slices.ContainsFunc(all, func(one *space.Revocation) bool { return one.Needed })
@@ -227,7 +220,10 @@ func (r *batchRun) revoke(lines []*batchLine, account string) {
 			return nil
 		}
 		servers = append([]string{}, change.Told()...)
-		return cmp.Or(s.Unproven(), flags.PruneSecrets(r.app))
+		if r.Offline {
+			return s.Unproven()
+		}
+		return cmp.Or(s.Unproven(), secrets.Prune(r.app.Ctx, r.Dir))
 	})
 	for i, l := range lines {
 		l.result.Servers = servers

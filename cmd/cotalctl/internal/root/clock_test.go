@@ -25,14 +25,14 @@ func TestClockThatIsOff(t *testing.T) {
 	dir, _ := provisioned(t, "main")
 	alice := mintAgent(t, dir, "alice")
 	visit(t, dir, func(d *keydir.Dir, url string) {
-		args := mintcmd.TrustFlags{DirFlag: flags.DirFlag{Dir: dir}, ServerFlags: flags.ServerFlags{Timeout: flags.WaitFlag(patience)}}
-		onto := flags.ServerFlags{Server: url, Timeout: flags.WaitFlag(patience)}
+		args := mintcmd.TrustFlags{DirFlag: flags.DirFlag{Dir: dir}, ServerFlags: serverFlags("")}
+		onto := serverFlags(url)
 		for name, cmd := range map[string]interface{ Run(*app.App) error }{
 			"rotate signing-key": &mintcmd.RotateSigningKeyCmd{TrustFlags: args},
 			"rotate system":      &mintcmd.RotateSystemCmd{TrustFlags: args},
 			"revoke":             &mintcmd.RevokeCmd{User: alice, TrustFlags: args},
 			"provision space":    &spacecmd.ProvisionSpaceCmd{Name: "other", DirFlag: flags.DirFlag{Dir: dir}, ServerFlags: onto},
-			"mint": &mintcmd.MintCmd{Profile: "probe", Space: "main", Out: filepath.Join(t.TempDir(), "x.creds"), Server: url,
+			"mint": &mintcmd.MintCmd{Profile: "probe", Space: "main", Out: filepath.Join(t.TempDir(), "x.creds"), ConnectionFlags: onto.ConnectionFlags,
 				TimeoutFlag: flags.TimeoutFlag{Timeout: flags.WaitFlag(patience)}, DirFlag: flags.DirFlag{Dir: dir}},
 		} {
 			for side, off := range map[string]time.Duration{"ahead of": -72 * time.Hour, "behind": 72 * time.Hour} {
@@ -60,7 +60,7 @@ func TestClockThatRunsBackwards(t *testing.T) {
 	alice := mintAgent(t, dir, "alice")
 	var looks atomic.Int64
 	visit(t, dir, func(d *keydir.Dir, url string) {
-		args := mintcmd.TrustFlags{DirFlag: flags.DirFlag{Dir: dir}, ServerFlags: flags.ServerFlags{Timeout: flags.WaitFlag(patience)}}
+		args := mintcmd.TrustFlags{DirFlag: flags.DirFlag{Dir: dir}, ServerFlags: serverFlags("")}
 		for name, cmd := range map[string]interface{ Run(*app.App) error }{
 			"rotate signing-key": &mintcmd.RotateSigningKeyCmd{TrustFlags: args},
 			"revoke":             &mintcmd.RevokeCmd{User: alice, TrustFlags: args},
@@ -78,4 +78,9 @@ func TestClockThatRunsBackwards(t *testing.T) {
 	if looks.Load() < 10 {
 		t.Errorf("the clock was read %d times, want at least 10", looks.Load())
 	}
+}
+
+func serverFlags(url string) (f flags.ServerFlags) {
+	f.Server, f.Timeout = url, flags.WaitFlag(patience)
+	return f
 }

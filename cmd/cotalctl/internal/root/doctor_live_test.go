@@ -36,8 +36,9 @@ func TestDoctorWatch(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var errs bytes.Buffer
 	a := &app.App{Ctx: ctx, Stdout: writer, Stderr: &errs, Now: time.Now, Rand: rand.Reader, Given: map[string]bool{"dir": true}}
-	c := &doctorcmd.DoctorCmd{Server: url, Watch: true, Every: doctorcmd.LeastEvery, Servers: 1, Snapshot: filepath.Join(dir, "last.json"),
-		TimeoutFlag: flags.TimeoutFlag{Timeout: flags.WaitFlag(2 * time.Second)}, DirFlag: flags.DirFlag{Dir: dir}, Output: "text"}
+	c := &doctorcmd.DoctorCmd{Watch: true, Every: doctorcmd.LeastEvery, Servers: 1, Snapshot: filepath.Join(dir, "last.json"),
+		DirFlag: flags.DirFlag{Dir: dir}, Output: "text"}
+	c.Server, c.Timeout = url, flags.WaitFlag(2*time.Second)
 	ended := make(chan error, 1)
 	go func() {
 		err := c.Run(a)

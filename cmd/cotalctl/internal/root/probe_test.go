@@ -14,9 +14,9 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/cli/probecmd"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/tool/probe"
+	"github.com/cotalctl/cotalctl/internal/tool/probe/live"
 )
 
 func probeReport(t *testing.T, code int, args ...string) (r probe.Report, stderr string) {
@@ -81,7 +81,7 @@ func TestProbeBrokerGoesAway(t *testing.T) {
 func TestProbeNamesATimeout(t *testing.T) {
 	t.Parallel()
 	for _, cause := range []error{context.DeadlineExceeded, os.ErrDeadlineExceeded} {
-		if err := probecmd.LiveError(cause); !strings.Contains(err.Error(), "no answer in time") {
+		if err := live.Explained(cause); !strings.Contains(err.Error(), "no answer in time") {
 			t.Errorf("got %v", err)
 		}
 	}

@@ -13,7 +13,6 @@ import (
 	_ "github.com/cotalctl/cotalctl/internal/base/lategc"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
-	"github.com/cotalctl/cotalctl/internal/cli/statecmd"
 	"github.com/cotalctl/cotalctl/internal/proto/aep/aepcmd"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/cotalcmd"
 )
@@ -70,7 +69,7 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	}
 	if err == nil {
 		a.SetPatience(func(note string) { fmt.Fprintln(app.Escaped{To: a.Stderr}, "cotalctl: note:", note) })
-		err = statecmd.Run(a, command)
+		err = command.Run(a)
 	}
 	return a.Report(result.Complete(err))
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -105,4 +106,9 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	if got != want {
 		ts.Fatalf("%v exited %d, want %d", args[1:], got, want)
 	}
+	if stateCopy.MatchString(ts.ReadFile("stdout")+ts.ReadFile("stderr")) && !slices.Contains(args, "run") {
+		ts.Fatalf("%v names the private copy of a shared state", args[1:])
+	}
 }
+
+var stateCopy = regexp.MustCompile(`cotalctl-state-[A-Z2-7]{26}`)

@@ -90,7 +90,7 @@ func readFolder() (*folder, error) {
 func (f *folder) classify(names []string) {
 	var others []string
 	for _, name := range names {
-		if name == flags.LocalPolicy || flags.IsPolicyFile(name) {
+		if name == flags.LocalPolicy || space.IsPolicyFile(name) {
 			f.policies = append(f.policies, name)
 		} else {
 			others = append(others, name)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
@@ -73,11 +74,11 @@ func NewPlan(space, target string) *Plan {
 
 // Change adds one line to the plan's list of changes. The line starts with +, - or ~.
 func (p *Plan) Change(format string, args ...any) {
-	p.Changes = append(p.Changes, fmt.Sprintf(format, args...))
+	p.Changes = append(p.Changes, show.Name(fmt.Sprintf(format, args...)))
 }
 
 // Note adds a message for the user to the plan.
-func (p *Plan) Note(text string) { p.Notes = append(p.Notes, text) }
+func (p *Plan) Note(text string) { p.Notes = append(p.Notes, show.Name(text)) }
 
 // Pending reports whether there is anything to apply.
 func (p *Plan) Pending() bool { return len(p.Changes) > 0 }

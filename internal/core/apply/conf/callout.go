@@ -164,7 +164,7 @@ func (r *calloutRollout) Conclude() error {
 // try fails unless the server at url accepts the callout service's login, and sends it a request for a trial login with a large token.
 func (r *calloutRollout) try(url string) (server, error) {
 	dial := func(login ...nats.Option) (*nats.Conn, error) {
-		options := slices.Concat(login, []nats.Option{nats.Timeout(r.Timeout), connect.Reach(r.Timeout), nats.NoReconnect(),
+		options := slices.Concat(login, []nats.Option{nats.Timeout(r.Timeout), nats.NoReconnect(),
 			nats.IgnoreDiscoveredServers(), connect.Quiet()}, r.Options)
 		return connect.To(r.Context, url, options...)
 	}

@@ -68,7 +68,7 @@ func (r *rollout) settleLeaves() {
 
 // checkLeaves names the leaf nodes that still have old grants, once every server has the new ones.
 func (r *rollout) checkLeaves() (found []string) {
-	if len(r.servers) == 0 || len(r.lacking()) > 0 {
+	if !r.everywhere() {
 		return nil
 	}
 	visible := r.conf.takesLeaves() && !r.conf.Root.Get("no_system_account").True()

@@ -99,6 +99,8 @@ func (r *rollout) checkServers() error {
 			r.plan.Servers = append(r.plan.Servers, s.String())
 		}
 	}
+	const confirm = "list each server in --server; if the address is a load balancer, state their number with --servers"
+	unreached := "the advertised " + textfmt.Some(r.unreachable, 5) + " cannot be reached from here"
 	var what, hint string
 	switch lacking := r.lacking(); {
 	case r.unproven:
@@ -114,8 +116,14 @@ func (r *rollout) checkServers() error {
 	case len(r.lingering) > 0:
 		what = "leaf nodes are still connected with their old grants: " + apply.Names(r.lingering)
 		hint = "a reload does not reach them: restart the leaf node, or the server that it is connected to"
+	case r.unconfirmed() && !r.PlanOnly && len(r.undelivered()) > 0:
+		what = "renewed credentials are not written, because " + unreached
+		hint = confirm
 	default:
 		r.plan.Counted = len(r.servers) > 0 && r.counted()
+		if r.unconfirmed() {
+			fmt.Fprintf(r.Notes, "cotalctl: warning: it is not confirmed that every server has the policy, because %s; %s\n", unreached, confirm)
+		}
 		return nil
 	}
 	r.plan.Warn(apply.Unmet, apply.KindPolicy, r.Policy.Name, what)

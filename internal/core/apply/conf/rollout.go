@@ -57,12 +57,14 @@ type rollout struct {
 	draft  draft
 	change *change // nil if the configuration needs no edit
 
-	addresses  []string
-	servers    []server
-	unreached  bool     // no server answers, although one is expected to run
-	firstReach bool     // this is the first run that reached a server
-	unproven   bool     // a server was signaled, but cannot be asked whether it reloaded
-	lingering  []string // leaf nodes that have old grants
+	addresses   []string
+	servers     []server
+	unreached   bool     // no server answers, although one is expected to run
+	firstReach  bool     // this is the first run that reached a server
+	unproven    bool     // a server was signaled, but cannot be asked whether it reloaded
+	behind      int      // the most servers that were found at one address
+	unreachable []string // advertised addresses that cannot be reached from here
+	lingering   []string // leaf nodes that have old grants
 }
 
 // Plan implements target.Target.

@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nkeys"
 	"golang.org/x/crypto/bcrypt"
 
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
@@ -119,7 +120,7 @@ func (r *rollout) planFiles() error {
 // deliver writes the secret files and removes the secrets from the record. A renewed key replaces a working one, so its file waits until
 // every server accepts it. The file of a revoked login stays until one server accepts the new login.
 func (r *rollout) deliver() error {
-	inForce := len(r.servers) > 0 && len(r.lacking()) == 0
+	inForce := r.everywhere()
 	unloaded := (r.unreached || len(r.servers) > 0) && r.serverThat(func(s server) bool { return s.holds }) == ""
 	due := slices.DeleteFunc(r.undelivered(), func(l *login) bool {
 		return l.Old != nil && !inForce || unloaded && slices.ContainsFunc(r.rec.Ended, func(e *login) bool { return e.User == l.User })
@@ -132,7 +133,7 @@ func (r *rollout) deliver() error {
 		return err
 	}
 	for _, l := range due {
-		cred := apply.Credential{User: l.User, Key: l.ID, File: r.Out.Path(l.file()), Inbox: l.inbox, Expires: l.Expires}
+		cred := apply.Credential{User: l.User, Key: l.ID, File: show.Name(r.Out.Path(l.file())), Inbox: l.inbox, Expires: l.Expires}
 		if l.Kind == madePassword {
 			cred.Key, cred.Password = "", l.Secret
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
@@ -32,13 +33,14 @@ type server struct {
 	url, id, name string
 	admits        bool  // the server accepts apply's own logins
 	holds         bool  // the server has loaded the record's digest
+	shared        bool  // other servers have the same URL
 	err           error // why the server could not be asked
 	peers         []string
 }
 
 // String names the server for the user.
 func (s server) String() string {
-	if s.name == s.id { // the server has no configured name
+	if s.name == s.id && !s.shared { // the server has no configured name
 		return connect.Redacted(s.url)
 	}
 	return s.name
@@ -103,15 +105,19 @@ func (r *rollout) askServers() error {
 
 // survey queries each address, and each address that a server advertises. It skips servers that have already loaded the digest.
 func (r *rollout) survey() {
-	var found []server
-	seen := map[string]bool{}
+	var found, silent []server
+	seen, given := map[string]bool{}, len(r.urls())
+	inside := false // an advertised address leads to a server
 	for done := 0; done < len(r.addresses); {
 		for _, s := range r.askAll(r.addresses[done:]) {
-			// If --server names several URLs, treat them as the complete list and ignore advertised addresses that are unreachable.
-			hidden := s.id == "" && s.err != nil && len(r.urls()) > 1 && done >= len(r.urls())
-			if id := cmp.Or(s.id, s.url); !seen[id] && !hidden {
-				found, seen[id] = append(found, s), true
+			id := cmp.Or(s.id, s.url)
+			switch advertised := done >= given; {
+			case advertised && s.id == "" && s.err != nil:
+				silent = append(silent, s)
+			case !seen[id]:
+				found, inside = append(found, s), inside || advertised
 			}
+			seen[id] = true
 			for _, peer := range s.peers {
 				if !slices.Contains(r.addresses, peer) && len(r.addresses) < maxAddresses {
 					r.addresses = append(r.addresses, peer)
@@ -119,6 +125,17 @@ func (r *rollout) survey() {
 			}
 			done++
 		}
+	}
+	r.unreachable = nil
+	switch {
+	case given > 1: // the URLs of --server are the complete list
+	case inside:
+		found = append(found, silent...)
+	default:
+		if r.conf.Root.Get("cluster") != nil && (found[0].admits || len(silent) > 0 || r.behind > 1) {
+			found = r.atLeastAsMany(r.behindBalancer(found[0]))
+		}
+		r.unreachable = slice.Map(silent, func(s server) string { return s.url })
 	}
 	slices.SortStableFunc(found, func(a, b server) int { return cmp.Compare(a.String(), b.String()) })
 	r.servers = found
@@ -128,7 +145,7 @@ func (r *rollout) askAll(addresses []string) []server {
 	out := make([]server, len(addresses))
 	var group sync.WaitGroup
 	for i, address := range addresses {
-		if at := slices.IndexFunc(r.servers, func(s server) bool { return s.url == address && s.holds }); at >= 0 {
+		if at := slices.IndexFunc(r.servers, func(s server) bool { return s.url == address && s.holds && !s.shared }); at >= 0 {
 			out[i] = r.servers[at]
 		} else {
 			group.Go(func() { out[i] = r.surveyServer(address) })
@@ -138,25 +155,30 @@ func (r *rollout) askAll(addresses []string) []server {
 	return out
 }
 
+// loginAccounts returns the accounts in which apply has a login.
+func (r *rollout) loginAccounts() []string {
+	if len(r.rec.Accounts) == 0 {
+		return sorted.Values(r.accounts)
+	}
+	return sorted.Values(r.rec.Accounts)
+}
+
 // surveyServer queries one server. It logs in to each account, because the accounts may be in different files.
 func (r *rollout) surveyServer(address string) server {
-	s, accounts, holds := server{url: address}, r.rec.Accounts, true
-	if len(accounts) == 0 {
-		accounts = r.accounts
-	}
-	for _, account := range sorted.Values(accounts) {
+	s, accounts, holds := server{url: address}, r.loginAccounts(), true
+	for _, account := range accounts {
 		conn, err := r.dial(address, account)
-		if errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrNkeysNotSupported) {
-			return r.readName(s)
-		} else if s.err = err; err != nil {
+		if s.err = unlessRefusal(err); s.err != nil {
 			return s
+		} else if err != nil {
+			return r.readName(s)
 		}
 		nc := conn.NATS()
 		holds = holds && r.granted(nc, account, r.proofSubject(r.rec.Digest))
 		s.id, s.name = nc.ConnectedServerId(), nc.ConnectedServerName()
 		conn.Close()
 	}
-	s.peers, s.err = r.advertised(address, sorted.Values(accounts)[0])
+	s.peers, s.err = r.advertised(address, accounts[0])
 	s.admits, s.holds = true, holds && s.err == nil
 	return s
 }
@@ -165,23 +187,12 @@ func (r *rollout) surveyServer(address string) server {
 func (r *rollout) readName(s server) server {
 	ctx, cancel := context.WithTimeout(r.Context, r.Timeout)
 	defer cancel()
-	if !strings.Contains(s.url, "ws://") && !strings.Contains(s.url, "wss://") {
-		info, _ := greeting.Way{}.Read(ctx, hostPort(s.url))
-		s.id, s.name = info.ID, info.Name
-	}
+	info, _ := greeting.Way{}.Read(ctx, s.url)
+	s.id, s.name = info.ID, info.Name
 	return s
 }
 
-func hostPort(url string) string {
-	url = strings.TrimRight(url, "/")
-	address := url[strings.LastIndexByte(url, '/')+1:]
-	if _, _, err := net.SplitHostPort(address); err != nil {
-		address += ":" + strconv.Itoa(nats.DefaultPort)
-	}
-	return address
-}
-
-// dial connects to exactly one address. By default the client library would fail over to advertised addresses and report their result.
+// dial logs in to an account as apply, in one attempt: behind a load balancer a second one would hide a server's refusal.
 func (r *rollout) dial(address, account string) (*provision.Conn, error) {
 	return r.dialWith(address, account, nats.IgnoreDiscoveredServers())
 }
@@ -189,9 +200,8 @@ func (r *rollout) dial(address, account string) (*provision.Conn, error) {
 func (r *rollout) dialWith(address, account string, more ...nats.Option) (*provision.Conn, error) {
 	key := r.toolKey(account)
 	opts := slices.Concat([]nats.Option{nats.Nkey(key.public, key.Sign), nats.CustomInboxPrefix(subject.Inbox + "_" + key.public),
-		nats.Name("cotalctl"), nats.Timeout(r.Timeout), nats.NoReconnect()}, r.Options, more,
-		[]nats.Option{r.hostName(address), connect.Reach(r.Timeout)})
-	return connect.Interruptible(r.Context, func() (*provision.Conn, error) { return provision.Dial(address, opts...) })
+		nats.Name("cotalctl"), nats.Timeout(r.Timeout), nats.NoReconnect()}, r.Options, more, []nats.Option{r.hostName(address)})
+	return provision.Dial(r.Context, address, opts...)
 }
 
 // advertised returns the URLs that a server gives its clients.
@@ -215,7 +225,7 @@ func (r *rollout) hostName(address string) nats.Option {
 		}
 		way, err := connect.Way(&nats.Conn{Opts: *o})
 		way.Name = name
-		o.TLSConfig = way.Config(hostPort(address))
+		o.TLSConfig = way.Config(greeting.Address(address))
 		return err
 	}
 }
@@ -273,5 +283,14 @@ func (r *rollout) lacking() (names []string) {
 func (r *rollout) counted() bool {
 	cluster := r.conf.Root.Get("cluster")
 	return r.Servers > 0 ||
-		r.conf.Root.Get("gateway") == nil && !cluster.Get("no_advertise").True() && len(cluster.Get("routes").Items()) <= len(r.servers)
+		r.conf.Root.Get("gateway") == nil && !cluster.Get("no_advertise").True() && len(cluster.Get("routes").Items()) <= len(r.servers) &&
+			len(r.unreachable) <= len(r.servers) && (len(r.unreachable) == 0 || len(r.servers) > 1)
+}
+
+// unconfirmed reports whether the servers advertise others that were not found.
+func (r *rollout) unconfirmed() bool { return len(r.unreachable) > 0 && !r.counted() }
+
+// everywhere reports whether every server has loaded the record's digest, which steps that cannot be undone wait for.
+func (r *rollout) everywhere() bool {
+	return len(r.servers) > 0 && len(r.lacking()) == 0 && !r.unconfirmed()
 }

@@ -26,6 +26,9 @@ func (r *rollout) compareStores(url string) error {
 		Connect: func(_ context.Context, account, _ string, _ compile.Input) (*provision.Conn, error) {
 			return r.dial(url, r.accounts[account])
 		}}
+	if r.unconfirmed() { // the server will refuse too many replicas
+		space.Servers = 0
+	}
 	unasked := slices.DeleteFunc(slices.Clone(r.topology.Accounts), func(name string) bool {
 		return slices.Contains(sorted.Values(r.rec.Accounts), r.accounts[name]) && r.stores.Concern(name)
 	})

@@ -7,6 +7,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
@@ -155,7 +156,7 @@ func (r *Planner) issueUser(u contract.User, o *UserOrder, signer *Signer) ([]by
 	m.Add(keydir.Issued{User: cred.PublicKey, Account: signer.Account(), Issuer: signer.PublicKey(), Profile: u.Profile, Name: u.Name,
 		Alias: alias, Tags: o.tags, IssuedAt: cred.IssuedAt, Expires: cred.Expires})
 	m.RenewAt, m.Digest = cred.Expires-(cred.Expires-cred.IssuedAt)/3, Digest(text)
-	written := apply.Credential{User: u.Name, Key: cred.PublicKey, File: r.fileOf(u), Inbox: o.inbox}
+	written := apply.Credential{User: u.Name, Key: cred.PublicKey, File: show.Name(r.fileOf(u)), Inbox: o.inbox}
 	if !mint.Unlimited(cred.IssuedAt, cred.Expires) {
 		written.Expires = cred.Expires
 	}

@@ -78,7 +78,7 @@ func (r *rollout) readTopology() error {
 		case len(alike) == 1:
 			name = alike[0]
 		case !slices.Contains(all, name):
-			return exit.Refused(fmt.Errorf("the store lacks the policy's account %s", role), "make it: nsc add account "+show.Word(role))
+			return exit.Refused(fmt.Errorf("the store lacks the policy's account %s", role), "make it: "+r.store.nsc("add account ")+show.Word(role))
 		}
 		if err := r.addAccount(name, role); err != nil {
 			return err
@@ -142,7 +142,7 @@ func (r *rollout) addAccount(name, role string) (err error) {
 	case err != nil:
 		return err
 	case !isKeyOf(r.operator, a.stored.Issuer):
-		return exit.Refused(fmt.Errorf("account %s is not signed by operator %s", name, r.operator.Name), "nsc validate says more")
+		return exit.Refused(fmt.Errorf("account %s is not signed by operator %s", name, r.operator.Name), r.store.nsc("validate")+" says more")
 	case a.stored.Subject == r.operator.SystemAccount && slices.Contains(r.Topology.Accounts, role):
 		return exit.Refused(fmt.Errorf("%s is the system account", name), "name another one; to put a profile into the system account, use account: system")
 	case r.Accounts[a.stored.Subject] != nil:
@@ -222,7 +222,8 @@ func (r *rollout) compareServers(a *account) error {
 		case len(outside) > 0:
 			return exit.Refused(fmt.Errorf("account %s differs outside of the policy (store → server %s): %s; nothing was changed",
 				a.name, server, apply.Names(outside)),
-				fmt.Sprintf("if the store is right: nsc push -a %s; if the server is right: nsc pull -A -F, which replaces all accounts",
+				fmt.Sprintf("if the store is right: %[1]snsc push -a %[2]s; if the server is right: %[1]snsc pull -A -F, which replaces all accounts",
+					r.store.Through,
 					show.Arg(a.name)))
 		case !a.part.same(a.stored, held):
 			behind = sorted.Set(behind, []string{server})

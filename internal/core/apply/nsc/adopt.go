@@ -43,7 +43,7 @@ func (r *rollout) adopt(u contract.User, name string) error {
 		return nil // an earlier run has adopted it
 	case old.User == "" || old.Account != a.stored.Subject:
 		return exit.Refused(fmt.Errorf("account %s has no user %s to adopt", a.name, name),
-			cmp.Or(source.Suggest(name, sorted.Keys(a.users)), "nsc list users -a "+show.Word(a.name)+" shows its users"))
+			cmp.Or(source.Suggest(name, sorted.Keys(a.users)), r.store.nsc("list users -a ")+show.Word(a.name)+" shows its users"))
 	case slices.ContainsFunc(old.Tags, isMark):
 		return exit.Refused(fmt.Errorf("user %s belongs to a policy already", name), "take it out of that policy")
 	}

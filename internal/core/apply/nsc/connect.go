@@ -119,7 +119,7 @@ func (r *rollout) join(url string, login []nats.Option) error {
 }
 
 func (r *rollout) options(login []nats.Option) []nats.Option {
-	own := []nats.Option{nats.Timeout(r.Req.Timeout), connect.Reach(r.Req.Timeout), nats.NoReconnect(), nats.Name(clientName), connect.Quiet()}
+	own := []nats.Option{nats.Timeout(r.Req.Timeout), nats.NoReconnect(), nats.Name(clientName), connect.Quiet()}
 	return slices.Concat(login, own, r.Req.Options)
 }
 

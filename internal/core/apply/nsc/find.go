@@ -21,6 +21,7 @@ type Search struct {
 	Store, Keys   string
 	Home, WorkDir string
 	Getenv        func(string) string
+	Through       string // see [Target]
 }
 
 // Find looks for [OPERATOR/]ACCOUNT as nsc does: in the named store, around the working directory, in nsc.json, in the default place.
@@ -42,10 +43,10 @@ func (s Search) Find(name string) (Target, error) {
 		return Target{}, exit.Usage(fmt.Errorf("the operator must be one of %s, not %q", strings.Join(operators, ", "), operator),
 			"name it: --nsc OPERATOR/"+show.Word(name))
 	}
-	t := Target{Dir: filepath.Join(root, operator), Account: name, Keys: cmp.Or(s.Keys, s.env("NKEYS_PATH"), s.data("keys", ".nkeys"))}
+	t := Target{Dir: filepath.Join(root, operator), Account: name, Through: s.Through, Keys: cmp.Or(s.Keys, s.env("NKEYS_PATH"), s.data("keys", ".nkeys"))}
 	if accounts := t.accounts(); !slices.Contains(accounts, name) {
 		return t, exit.Usage(fmt.Errorf("operator %s has no account %q", operator, name),
-			cmp.Or(source.Suggest(name, accounts), "make it: nsc add account "+show.Arg(name)))
+			cmp.Or(source.Suggest(name, accounts), "make it: "+t.nsc("add account ")+show.Arg(name)))
 	}
 	return t, nil
 }

@@ -152,7 +152,7 @@ func (r *rollout) plainKey(v version) string {
 
 func (r *rollout) noPlainKey(a *account, purpose string) error {
 	return r.store.noSeed("a key of account "+a.name+", which is needed for "+purpose,
-		"add one: nsc edit account "+show.Arg(a.name)+" --sk generate")
+		"add one: "+r.store.nsc("edit account ")+show.Arg(a.name)+" --sk generate")
 }
 
 // signer loads a profile's scoped signing key, or an account's unscoped one.

@@ -15,7 +15,7 @@ import (
 func (r *rollout) checkLimits(a *account) {
 	refuse := func(defeated bool, why, flags string) {
 		if flags != "" {
-			why += ": nsc edit account " + show.Arg(a.name) + " " + flags
+			why += ": " + r.editAccount(a) + " " + flags
 		}
 		if defeated {
 			r.Plan().Warn(apply.Refused, apply.KindAccount, a.name, "refused: "+why)
@@ -33,7 +33,7 @@ func (r *rollout) checkLimits(a *account) {
 	limits := a.stored.Limits
 	if target.HasStores(r.Req.Policy, a.role) && !limits.IsJSEnabled() { // reported as a stream problem, so that it blocks no revocation
 		r.Plan().Warn(apply.Refused, apply.KindStream, a.name,
-			"refused: it has no JetStream, which streams and buckets need: nsc edit account "+show.Arg(a.name)+" "+jetStream)
+			"refused: it has no JetStream, which streams and buckets need: "+r.editAccount(a)+" "+jetStream)
 	}
 	for _, p := range r.profilesIn(a.role) {
 		needs := fmt.Sprintf(", which profile %s at %s needs", p.Name, p.Pos)
@@ -64,7 +64,7 @@ func (r *rollout) compareLimits(a *account) {
 	if r.Old != nil {
 		for key := range r.Old.Topologies[0].Limits[a.role] {
 			if _, stays := stated[key]; !stays {
-				r.Plan().Warn(apply.Note, apply.KindAccount, a.name, "keeps its limit on "+key+": nsc edit account "+show.Arg(a.name)+" "+limitFlags[key]+" -1")
+				r.Plan().Warn(apply.Note, apply.KindAccount, a.name, "keeps its limit on "+key+": "+r.editAccount(a)+" "+limitFlags[key]+" -1")
 			}
 		}
 	}
@@ -74,5 +74,10 @@ func (r *rollout) compareLimits(a *account) {
 	if len(a.stored.Limits.JetStreamTieredLimits) > 0 {
 		flags += ", after removing its tiers with --rm-js-tier"
 	}
-	r.Plan().Warn(apply.Unmet, apply.KindAccount, a.name, "its limits differ from the policy's: nsc edit account "+show.Arg(a.name)+flags)
+	r.Plan().Warn(apply.Unmet, apply.KindAccount, a.name, "its limits differ from the policy's: "+r.editAccount(a)+flags)
+}
+
+// editAccount returns the start of the command line that changes an account's limits.
+func (r *rollout) editAccount(a *account) string {
+	return r.store.nsc("edit account " + show.Arg(a.name))
 }

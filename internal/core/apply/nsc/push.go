@@ -114,7 +114,7 @@ func (r *rollout) proveInForce(what, command string) error {
 		}
 	}
 	again := "run " + command + " again"
-	reload := "put the output of nsc generate config --mem-resolver into its configuration, reload it, and " + again
+	reload := "put the output of " + r.store.nsc("generate config --mem-resolver") + " into its configuration, reload it, and " + again
 	later := again + " when all servers are back"
 	notInForce := fmt.Errorf("the store has the %s, but it is not applied on %s", what, strings.Join(lacking, ", "))
 	switch want := max(r.Req.Servers, s.expected); {

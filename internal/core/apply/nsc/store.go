@@ -28,9 +28,13 @@ type Target struct {
 	Dir     string // the operator's directory
 	Keys    string // the key store
 	Account string
+	Through string // precedes nsc in suggested commands
 
 	AdoptLogins []string // NAME or NAME=USER
 }
+
+// nsc returns a command line of nsc for a hint.
+func (t Target) nsc(arguments string) string { return t.Through + "nsc " + arguments }
 
 // Home implements target.Target. The folder does not disturb nsc, which reads only the operator's JWT and accounts/.
 func (t Target) Home() string { return filepath.Join(t.Dir, "cotalctl", t.Account) }

@@ -96,7 +96,7 @@ func (r *rollout) dialAccount(ctx context.Context, role, profile string, in comp
 		return nil, err
 	}
 	url := r.servers.links[0].url
-	conn, err := connect.Interruptible(ctx, func() (*provision.Conn, error) { return provision.Dial(url, r.options(login)...) })
+	conn, err := provision.Dial(ctx, url, r.options(login)...)
 	if err != nil {
 		return nil, connect.NotConnected("server "+connect.Redacted(url), err, cred.ConnectBytes(clientName), r.Req.Policy.Broker.Margin)
 	}

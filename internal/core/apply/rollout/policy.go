@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/effect"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
@@ -86,7 +87,7 @@ func (p *Policy) attempt(req target.Request, confirmed *apply.Plan) (*apply.Plan
 				return plan, err
 			}
 		}
-		p.Print(plan.Files(string(req.Out))...)
+		p.Print(plan.Files(show.Name(string(req.Out)))...)
 		p.Wrote(plan)
 		if err != nil {
 			return plan, err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 )
@@ -38,7 +39,7 @@ func (o Out) Check() error {
 // Occupied returns the plan item that refuses to overwrite a file that apply did not write for this user.
 func (o Out) Occupied(user string) apply.Item {
 	return apply.Item{Mark: apply.Look, Kind: apply.KindUser, Name: user, Effect: apply.Refused,
-		Text: "refused: the file in " + string(o) + " was not written for this policy; move it away, or use --out"}
+		Text: "refused: the file in " + show.Name(string(o)) + " was not written for this policy; move it away, or use --out"}
 }
 
 // Prepare makes the directory, and checks that a file can be written there before any old credential is revoked.

@@ -66,7 +66,7 @@ func (s State) WriteJSON(req Request, name string, v any) error {
 func (s State) AppliedText() ([]byte, error) { return s.Read(appliedFile) }
 
 // Current is the path of that text.
-func (s State) Current() (string, error) { return show.Path(s.Path(appliedFile)), nil }
+func (s State) Current() (string, error) { return show.Relative(s.Path(appliedFile)), nil }
 
 // Applied is the policy as it was last applied, or nil.
 func (s State) Applied() (*contract.Contract, error) {
@@ -146,7 +146,7 @@ func (s State) Settle() error {
 func (s State) Previous() (string, error) {
 	for _, name := range []string{returningFile, previousFile} {
 		if _, err := os.Lstat(s.Path(name)); !errors.Is(err, fs.ErrNotExist) {
-			return show.Path(s.Path(name)), err
+			return show.Relative(s.Path(name)), err
 		}
 	}
 	return "", exit.Refused(fmt.Errorf("%s holds no earlier version of policy %s", show.Path(s.Home), s.Policy),

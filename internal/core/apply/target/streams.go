@@ -217,7 +217,7 @@ func (s *Stores) Conclude() error {
 	hint := "the lines with ! say why; change that on the server, or take the stream or bucket over with --adopt, without manage: false"
 	switch s.Plan.Items[first].Kind {
 	case apply.KindAccount:
-		hint = "the lines with ! have the commands that set its limits; then run nsc push"
+		hint = "the lines with ! have the commands that set its limits; then push the account with nsc, run in the same way"
 	case apply.KindConsumer:
 		hint = "the lines with ! say what to do before you run apply again; nats consumer rm deletes any consumer, on an interest stream with its messages"
 	}

@@ -54,12 +54,13 @@ type Request struct {
 
 	DeleteConsumers bool // delete the consumers that violate the policy, unless they may be another program's
 
-	Server  string        // comma-separated URLs; "" uses the target's default
-	Servers int           // expected number of servers; 0 if not given
-	Offline bool          // contact no server
-	Creds   string        // path of a system credential; "" uses the target's default
-	Options []nats.Option // added to every connection
-	Timeout time.Duration // longest wait for a server or a lock
+	Server   string        // comma-separated URLs; "" uses the target's default
+	Servers  int           // expected number of servers; 0 if not given
+	Recalled bool          // Servers was remembered, not stated in this run
+	Offline  bool          // contact no server
+	Creds    string        // path of a system credential; "" uses the target's default
+	Options  []nats.Option // added to every connection
+	Timeout  time.Duration // longest wait for a server or a lock
 
 	Context context.Context
 	Now     func() time.Time

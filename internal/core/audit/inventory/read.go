@@ -77,7 +77,7 @@ func Read(o Options, paths ...string) (*Estate, error) {
 	for i, path := range r.decodingAhead(paths) {
 		name, skipped := o.streamName(path), len(r.Skipped)
 		if name == "" && !r.visit(path, true) {
-			r.Unread = append(r.Unread, nothingIn(path, r.Skipped[skipped:]))
+			r.Unread = append(r.Unread, nothingIn(show.Name(path), r.Skipped[skipped:]))
 		}
 		if name != "" && !slices.Contains(paths[:i], path) {
 			data, err := stream(path, MaxFile)
@@ -186,7 +186,7 @@ func (r *reader) visitReal(path, real string, named bool) (held bool) {
 	if err != nil {
 		return r.fail(path, err)
 	}
-	return r.add(&file{name: path, dir: filepath.Dir(path), named: named, raw: data})
+	return r.add(&file{name: show.Name(path), dir: filepath.Dir(path), named: named, raw: data})
 }
 
 // Ext returns a file's extension in lower case, so that APP.CREDS counts as a credential.
@@ -243,6 +243,7 @@ func (r *reader) skip(path string, expected bool, err error) bool {
 	if isApplyState(path) || r.streams && isHistory(path) {
 		return false
 	}
+	path = show.Name(path)
 	s := Skipped{File: path}
 	if other, ok := errors.AsType[otherJWT](err); ok {
 		s.JWTType, r.Files[path] = string(other), true
@@ -253,6 +254,7 @@ func (r *reader) skip(path string, expected bool, err error) bool {
 
 // fail records that a file could not be read.
 func (r *reader) fail(path string, err error) bool {
+	path = show.Name(path)
 	p := problem.Problem{What: err.Error()}
 	if positioned, ok := errors.AsType[*problem.Problem](err); ok {
 		p = *positioned

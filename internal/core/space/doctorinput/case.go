@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	shapes "github.com/cotalctl/cotalctl/internal/core/contract/resources"
@@ -107,6 +108,7 @@ func (c *Case) Options(nc *nats.Conn) (doctor.Options, error) {
 		return o, err
 	}
 	c.space.beside, c.space.url = nc, connect.Redacted(nc.ConnectedUrl())
+	c.space.stated = sorted.Values(c.req.Addresses)
 	if c.req.Active || c.req.ActiveCreds != "" {
 		o.Active, err = c.active()
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/core/mint/fixtures"
+	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 )
 
 // activeTTL is the lifetime of the credentials that --active mints.
@@ -59,10 +60,23 @@ func (c *Case) active() (*doctor.Active, error) {
 	return out, nil
 }
 
-// connectTo returns a probe that connects to exactly one address, ignoring discovered servers.
+// urlOf returns the URL that the doctor was given for an address, which has its scheme and path. Any other address is a client port.
+func (s *Space) urlOf(address string) string {
+	if address == s.beside.ConnectedAddr() {
+		return s.url
+	}
+	for _, url := range slices.Concat(s.beside.Opts.Servers, s.stated) {
+		if strings.Contains(url, "://") && greeting.Address(url) == address {
+			return connect.Redacted(url)
+		}
+	}
+	return "nats://" + address
+}
+
+// connectTo returns a probe that connects to one address, in one attempt.
 func (s *Space) connectTo(user []nats.Option) func(context.Context, string) (string, error) {
 	return func(ctx context.Context, address string) (string, error) {
-		nc, err := s.dial(ctx, "nats://"+address, append(user, nats.IgnoreDiscoveredServers()))
+		nc, err := s.dial(ctx, s.urlOf(address), append(user, nats.IgnoreDiscoveredServers()))
 		if err != nil {
 			return "", err
 		}

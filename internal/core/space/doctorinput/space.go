@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -32,6 +31,7 @@ type Space struct {
 	name     string
 	replicas int
 	beside   *nats.Conn // the doctor's connection; further connections copy its settings
+	stated   []string   // the addresses or URLs of --address
 	url      string     // URL of that connection
 
 	minting sync.Mutex // accounts are inspected concurrently
@@ -91,10 +91,9 @@ func (s *Space) inspector(p *contract.Profile) func(context.Context, doctor.Acco
 
 // dial connects, and gives up when ctx ends.
 func (s *Space) dial(ctx context.Context, url string, user []nats.Option) (*nats.Conn, error) {
-	_, address, _ := strings.Cut(url, "://")
-	opts := slices.Concat(user, []nats.Option{connect.Like(s.beside, address), nats.NoReconnect(), nats.Name(ClientName), connect.Quiet()})
+	opts := slices.Concat(user, []nats.Option{connect.Like(s.beside), nats.NoReconnect(), nats.Name(ClientName), connect.Quiet()})
 	if deadline, ok := ctx.Deadline(); ok {
-		opts = append(opts, nats.Timeout(time.Until(deadline)), connect.Reach(time.Until(deadline)))
+		opts = append(opts, nats.Timeout(time.Until(deadline)))
 	}
 	return connect.To(ctx, url, opts...)
 }

@@ -66,7 +66,7 @@ func newSpace(b *testing.B, server *natstest.Server) emptySpace {
 			key = c.Subject
 			c.Permissions = must.Get(compile.Compile(scopeOf(profile, map[string]any{compile.SpaceParam: "main"}, key), name)).JWT()
 		})
-		conn := natstest.Must(provision.Dial(server.URL(), user.Option(), nats.CustomInboxPrefix("_INBOX_"+key)))(b)
+		conn := natstest.Must(provision.Dial(context.Background(), server.URL(), user.Option(), nats.CustomInboxPrefix("_INBOX_"+key)))(b)
 		b.Cleanup(func() { conn.Close() })
 		s.conns[name] = conn
 	}

@@ -110,3 +110,21 @@ func TestImportFault(t *testing.T) {
 		}
 	}
 }
+
+// What two commands share belongs in a library or in package flags. Only the table of commands and batch, whose lines are commands, know them.
+func TestNoCommandImportsAnother(t *testing.T) {
+	commands := 0
+	for _, p := range own(t, list(t)) {
+		if strings.HasSuffix(p.short(), "cmd") {
+			commands++
+		}
+		for _, imp := range p.Imports {
+			if strings.HasPrefix(imp, module) && strings.HasSuffix(imp, "cmd") && !forTests(p.short()) && !within(p.short(), "cmd/cotalctl/internal") {
+				t.Errorf("%s imports the commands of %s", p.short(), imp)
+			}
+		}
+	}
+	if commands < 10 {
+		t.Errorf("found %d packages of commands, want more", commands)
+	}
+}

@@ -106,7 +106,7 @@ func (s *Space) Session(t testing.TB) *provision.Session {
 		if err != nil {
 			return nil, err
 		}
-		return provision.Dial(s.URL(0), nats.UserCredentialBytes(text), nats.CustomInboxPrefix("_INBOX_"+cred.PublicKey),
+		return provision.Dial(context.Background(), s.URL(0), nats.UserCredentialBytes(text), nats.CustomInboxPrefix("_INBOX_"+cred.PublicKey),
 			nats.Timeout(Patience), nats.MaxReconnects(0))
 	}
 	session := sp.Open()

@@ -109,6 +109,9 @@ func (c *clone) try(ctx context.Context, script string) (code int, output string
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.log.Write(out)
+	if strings.Contains(string(out), filepath.Join(c.tmp, "cotalctl-state-")) && !strings.Contains(script, "state run") {
+		c.t.Errorf("%s names the private copy of the state:\n%s", script, out)
+	}
 	return cmd.ProcessState.ExitCode(), string(out)
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/tool/whocan"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 type question struct {
@@ -92,6 +93,7 @@ func whoCan(path string) func(question) (*answer, error) {
 		}
 	}
 	a, _ := newApp()
+	a.Work = workspace.Local("")
 	input, errOpen := flags.InputFlags{DirFlag: noSpace(path)}.Open(a, path)
 	return func(q question) (*answer, error) {
 		if errOpen != nil {

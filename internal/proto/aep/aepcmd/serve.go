@@ -13,11 +13,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
-	"github.com/cotalctl/cotalctl/internal/cli/logincmd"
 	"github.com/cotalctl/cotalctl/internal/cli/serve"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
-	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/proto/aep/aepd"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 const (
@@ -43,10 +42,9 @@ type AEPServeCmd struct {
 
 	Space string `help:"Space. Default: the logins file's, else the directory's only one, else main." placeholder:"NAME"`
 	flags.DirFlag
-	Broker string `group:"Connection:" xor:"broker" help:"Address of the broker in this process. Default: 127.0.0.1:4222, else any free port." placeholder:"HOST:PORT"`
-	Server string `group:"Connection:" xor:"broker" help:"Server URLs. Default: the broker that runs on the directory, else one in this process." placeholder:"URL[,URL…]"`
-	Keys   string `group:"Connection:" help:"Sign with the keys from callout provision, and need no directory." placeholder:"FILE"`
-	flags.TLSFlags
+	Broker                string `group:"Connection:" help:"Address of the broker in this process. Default: 127.0.0.1:4222, else any free port." placeholder:"HOST:PORT"`
+	Keys                  string `group:"Connection:" help:"Sign with the keys from callout provision, and need no directory." placeholder:"FILE"`
+	flags.ConnectionFlags `set:"server_help=Server URLs. Default: the broker that runs on the directory, else one in this process."`
 }
 
 func (c *AEPServeCmd) Help() string {
@@ -60,10 +58,13 @@ func (c *AEPServeCmd) Validate() error {
 	if c.Replay < 1 || c.Replay > mostReplay {
 		return fmt.Errorf("--replay must be 1 to %d, not %d", mostReplay, c.Replay)
 	}
-	if c.Keys != "" && c.Server == "" {
+	if c.Broker != "" && c.NamesServers() {
+		return errors.New("--broker cannot be used with --server or --context")
+	}
+	if c.Keys != "" && !c.NamesServers() {
 		return errors.New("--keys needs --server")
 	}
-	if c.Server != "" && c.LimitFlags != (flags.LimitFlags{}) {
+	if c.NamesServers() && c.LimitFlags != (flags.LimitFlags{}) {
 		return errors.New("with --server, give --max-bytes and --max-age to cotalctl provision space")
 	}
 	return nil
@@ -88,9 +89,9 @@ func (c *AEPServeCmd) serve(a *app.App, p *serve.Process) (err error) {
 
 // config reads the flags. It creates no files, so a wrong flag leaves nothing behind.
 func (c *AEPServeCmd) config(a *app.App, p *serve.Process) (config aepd.Config, err error) {
-	config = aepd.Config{Server: c.Server, Anonymous: c.Anonymous, Replay: c.Replay, Buffer: p.Buffer,
+	config = aepd.Config{Anonymous: c.Anonymous, Replay: c.Replay, Buffer: p.Buffer,
 		Log:  p.ForPeople(c.Verbose),
-		Load: func() (*login.Rules, error) { return c.file().Load(a) }}
+		Load: c.file().Reloader(a)}
 	if config.Listen, err = c.address(); err != nil {
 		return config, err
 	}
@@ -117,12 +118,13 @@ func (c *AEPServeCmd) config(a *app.App, p *serve.Process) (config aepd.Config, 
 		}
 		config.Signers = aepd.KeySigners(k)
 	}
-	config.Options, err = c.TLSFlags.Options()
+	servers, err := c.Reach(a, c.Dir, workspace.Named, 0)
+	config.Server, config.Options = servers.URLs, servers.Options
 	return config, err
 }
 
-func (c *AEPServeCmd) file() logincmd.LoginsFlags {
-	return logincmd.LoginsFlags{Logins: cmp.Or(c.Logins, aepLoginsFile), Space: c.Space, DirFlag: c.DirFlag}
+func (c *AEPServeCmd) file() flags.LoginsFlags {
+	return flags.LoginsFlags{Logins: cmp.Or(c.Logins, aepLoginsFile), Space: c.Space, DirFlag: c.DirFlag}
 }
 
 // address validates --listen against §8.1: "any off-host binding: TLS REQUIRED + bearer token".

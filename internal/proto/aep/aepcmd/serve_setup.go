@@ -41,7 +41,7 @@ func (s *setup) attempt(config *aepd.Config) error {
 		return err
 	}
 	config.Signers = aepd.DirSigners(dir)
-	if s.Server == "" {
+	if !s.NamesServers() {
 		if config.Server, err = s.FindBroker(dir, serve.BrokerFlags{DirFlag: s.DirFlag, Listen: serve.BrokerAddress(s.Broker, s.Listen)}); err != nil {
 			return err
 		}
@@ -49,12 +49,12 @@ func (s *setup) attempt(config *aepd.Config) error {
 			return err
 		}
 	} else {
-		s.KeepSystem(s.Dir, s.Server, config.Options)
+		s.KeepSystem(s.Dir, config.Server, config.Options)
 	}
 	if !s.lacksLogins() {
 		return nil
 	}
-	return s.Locked(dir, s.writeFirstLogins)
+	return s.Locked(s.Dir, s.writeFirstLogins)
 }
 
 func (s *setup) lacksLogins() bool {
@@ -83,7 +83,7 @@ func (s *setup) findSpace() error {
 	switch record, err := space.Recorded(s.Dir, s.name); {
 	case err != nil:
 		return err
-	case record.Contract == "" && s.Server != "":
+	case record.Contract == "" && s.NamesServers():
 		return exit.Failed(fmt.Errorf("%s has no space %s", show.Path(s.Dir), s.name),
 			"name the directory that the servers trust with --dir, or give --keys; see cotalctl explain aep/serve")
 	case record.Contract == "":

@@ -160,8 +160,7 @@ func (i *Instance) connect(ctx context.Context, profile, account string) (*nats.
 }
 
 func (i *Instance) dial(ctx context.Context, options ...nats.Option) (*nats.Conn, error) {
-	options = slices.Concat(options, i.config.Options, []nats.Option{connect.Reach(nats.DefaultTimeout)})
-	return connect.To(ctx, i.config.Server, options...)
+	return connect.To(ctx, i.config.Server, slices.Concat(options, i.config.Options)...)
 }
 
 // onStop registers f to be called by Stop, in reverse order of registration.

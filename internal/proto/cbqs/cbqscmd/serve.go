@@ -38,13 +38,12 @@ type cbqsServeCmd struct {
 
 	Space string `help:"Space. Default: the directory's only one, else main." placeholder:"NAME"`
 	flags.DirFlag
-	Broker      string `group:"Connection:" xor:"broker" help:"Address of the NATS server in this process. Default: 127.0.0.1:4222, else any free port." placeholder:"HOST:PORT"`
-	Server      string `group:"Connection:" xor:"broker" help:"Server URLs. Default: the server that runs on the directory, else one in this process." placeholder:"URL[,URL…]"`
-	Creds       string `group:"Connection:" type:"path" help:"Credential of the profile plugin in the account store; no directory is needed then." placeholder:"FILE"`
-	FrontCreds  string `group:"Connection:" type:"path" help:"With --creds: the same in the account front, for native clients." placeholder:"FILE"`
-	DoctorCreds string `group:"Connection:" type:"path" xor:"doctor" help:"With --creds: the doctor's credential, to ask the servers whether they sync." placeholder:"FILE"`
-	SkipDoctor  string `group:"Connection:" xor:"doctor" help:"Do not ask the servers whether they sync; the reason goes into the log." placeholder:"REASON"`
-	flags.TLSFlags
+	Broker                string `group:"Connection:" help:"Address of the NATS server in this process. Default: 127.0.0.1:4222, else any free port." placeholder:"HOST:PORT"`
+	Creds                 string `group:"Connection:" type:"path" help:"Credential of the profile plugin in the account store; no directory is needed then." placeholder:"FILE"`
+	FrontCreds            string `group:"Connection:" type:"path" help:"With --creds: the same in the account front, for native clients." placeholder:"FILE"`
+	DoctorCreds           string `group:"Connection:" type:"path" xor:"doctor" help:"With --creds: the doctor's credential, to ask the servers whether they sync." placeholder:"FILE"`
+	SkipDoctor            string `group:"Connection:" xor:"doctor" help:"Do not ask the servers whether they sync; the reason goes into the log." placeholder:"REASON"`
+	flags.ConnectionFlags `set:"server_help=Server URLs. Default: the server that runs on the directory, else one in this process."`
 
 	started func() // releases the commands that wait for the start
 }
@@ -68,7 +67,9 @@ func (c *cbqsServeCmd) Validate() error {
 		return fmt.Errorf("--connections must be 1 to 1000000, not %d", c.Connections)
 	case c.Creds == "" && c.FrontCreds+c.DoctorCreds != "":
 		return errors.New("--front-creds and --doctor-creds need --creds")
-	case c.Creds != "" && c.Server == "":
+	case c.Broker != "" && c.NamesServers():
+		return errors.New("--broker cannot be used with --server or --context")
+	case c.Creds != "" && !c.NamesServers():
 		return errors.New("--creds needs --server")
 	case c.Creds != "" && c.DoctorCreds+c.SkipDoctor == "":
 		return errors.New("--creds needs --doctor-creds, or --skip-doctor if you know that the servers have sync_interval: always")

@@ -8,10 +8,13 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cbqs/refchain"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/cli/serve"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/proto/cbqs/cbqsd"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 // setup creates whatever cbqs serve lacks: the space, its NATS server, and the parts of a trial.
@@ -24,11 +27,15 @@ type setup struct {
 }
 
 // open adds the servers and, in a trial, the chain and keys to config.
-func (s *setup) open(config *cbqsd.Config) (err error) {
+func (s *setup) open(config *cbqsd.Config) error {
+	servers, err := s.Reach(s.App, s.Dir, workspace.Named, flags.WaitFlag(serve.Wait))
+	if err != nil {
+		return err
+	}
 	if s.Creds != "" {
-		config.Servers, err = s.fromFiles()
+		config.Servers, err = s.fromFiles(servers)
 	} else {
-		err = s.InTurn(func() error { return s.fromDir(config) })
+		err = s.InTurn(func() error { return s.fromDir(servers, config) })
 	}
 	if s.SkipDoctor != "" {
 		config.Servers.Check = nil
@@ -48,21 +55,15 @@ func (s *setup) open(config *cbqsd.Config) (err error) {
 	return err
 }
 
-func (s *setup) fromFiles() (cbqsd.Servers, error) {
-	options, err := s.TLSFlags.Options()
-	if err != nil {
-		return cbqsd.Servers{}, err
-	}
+func (s *setup) fromFiles(servers connect.Servers) (cbqsd.Servers, error) {
 	c, _, err := space.Choice{Contract: cbqsd.Contract}.Load(space.Record{})
-	return cbqsd.FromFiles(cbqsd.Files{Server: s.Server, Space: cmp.Or(s.Space, "main"), Options: options, Contract: c,
+	return cbqsd.FromFiles(cbqsd.Files{Server: servers.URLs, Space: cmp.Or(s.Space, "main"), Options: servers.Options, Contract: c,
 		Plugin: map[string]string{"store": s.Creds, "front": s.FrontCreds}, Doctor: s.DoctorCreds}), err
 }
 
-func (s *setup) fromDir(config *cbqsd.Config) (err error) {
-	request := space.Request{Dir: s.Dir, Server: s.Server, Timeout: serve.Wait, Choice: space.Choice{Default: cbqsd.Contract}}
-	if request.Options, err = s.TLSFlags.Options(); err != nil {
-		return err
-	}
+func (s *setup) fromDir(servers connect.Servers, config *cbqsd.Config) error {
+	request := space.On(servers, s.Dir, "")
+	request.Choice = space.Choice{Default: cbqsd.Contract}
 	if err := s.findSpace(&request); err != nil {
 		return err
 	}
@@ -70,7 +71,7 @@ func (s *setup) fromDir(config *cbqsd.Config) (err error) {
 	if err != nil {
 		return err
 	}
-	if s.Server == "" {
+	if !s.NamesServers() {
 		if request.Server, err = s.FindBroker(dir, serve.BrokerFlags{DirFlag: s.DirFlag, Listen: serve.BrokerAddress(s.Broker, s.Listen)}); err != nil {
 			return err
 		}
@@ -81,7 +82,7 @@ func (s *setup) fromDir(config *cbqsd.Config) (err error) {
 			return err
 		}
 	} else {
-		s.KeepSystem(s.Dir, s.Server, request.Options)
+		s.KeepSystem(s.Dir, request.Server, request.Options)
 	}
 	request.Timeout = 5 * time.Second
 	resident, err := space.Reside(s.App.Env(), request)
@@ -91,7 +92,7 @@ func (s *setup) fromDir(config *cbqsd.Config) (err error) {
 	if config.Servers = cbqsd.FromDir(resident); !s.trial {
 		return nil
 	}
-	return s.Locked(dir, func() error { return s.openTrial(config) })
+	return s.Locked(s.Dir, func() error { return s.openTrial(config) })
 }
 
 // findSpace chooses the space's name, and provisions the space if the directory has no record of it.
@@ -100,13 +101,15 @@ func (s *setup) findSpace(request *space.Request) error {
 	if err != nil {
 		return err
 	}
-	if request.Name = cmp.Or(s.Space, "main"); s.Space == "" && len(names) == 1 {
-		request.Name = names[0]
+	if s.Space == "" && len(names) == 1 {
+		s.Space = names[0]
 	}
+	s.Space = cmp.Or(s.Space, "main") // it stays when the setup restarts, whatever spaces the directory has by then
+	request.Name = s.Space
 	switch record, err := space.Recorded(s.Dir, request.Name); {
 	case err != nil:
 		return err
-	case record.Contract == "" && s.Server != "":
+	case record.Contract == "" && s.NamesServers():
 		return exit.Failed(fmt.Errorf("%s has no space %s", show.Path(s.Dir), request.Name),
 			"name the directory that the servers trust with --dir, or give --creds; see cotalctl explain cbqs/serve")
 	case record.Contract == "":

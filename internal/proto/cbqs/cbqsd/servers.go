@@ -109,7 +109,7 @@ func (f Files) dial(ctx context.Context, file string) (*nats.Conn, error) {
 	}
 	options := slices.Concat([]nats.Option{connect.Rereading(file), nats.CustomInboxPrefix(first.InboxPrefix), nats.Name("cotalctl cbqs"),
 		nats.Timeout(dialWait), connect.Quiet(), nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(retryWait),
-		nats.ReconnectHandler(closeIfRekeyed)}, f.Options, []nats.Option{connect.Reach(dialWait)})
+		nats.ReconnectHandler(closeIfRekeyed)}, f.Options)
 	conn, err := connect.To(ctx, f.Server, options...)
 	if err != nil {
 		return nil, connect.Explained("server "+connect.Redacted(f.Server)+" with "+file, err)

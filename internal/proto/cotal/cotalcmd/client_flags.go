@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/nats-io/nats.go"
@@ -20,6 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -28,15 +30,16 @@ import (
 type clientFlags struct {
 	Creds string `required:"" type:"path" help:"Credential file or secret, from principal activate or endpoint add." placeholder:"FILE"`
 	reachFlags
+
+	dir string // the space directory of a command that has one
 }
 
 // reachFlags say where a space is.
 type reachFlags struct {
-	Plane   string         `group:"Connection:" env:"COTALCTL_PLANE" help:"URL of the plane's exchange, which a secret needs." placeholder:"URL"`
-	PlaneCA string         `group:"Connection:" name:"plane-ca" help:"CA certificates that the plane is checked against. Default: the system's." placeholder:"FILE"`
-	Server  string         `group:"Connection:" help:"Server URLs, or a join link. Default: those that the credential file names." placeholder:"URL[,URL…]"`
-	Timeout flags.WaitFlag `group:"Connection:" default:"15s" help:"Longest wait for an answer. Default: 15s." placeholder:"DURATION"`
-	flags.TLSFlags
+	Plane                 string         `group:"Connection:" env:"COTALCTL_PLANE" help:"URL of the plane's exchange, which a secret needs." placeholder:"URL"`
+	PlaneCA               string         `group:"Connection:" name:"plane-ca" help:"CA certificates that the plane is checked against. Default: the system's." placeholder:"FILE"`
+	Timeout               flags.WaitFlag `group:"Connection:" default:"15s" help:"Longest wait for an answer. Default: 15s." placeholder:"DURATION"`
+	flags.ConnectionFlags `set:"server_help=Server URLs, or a join link. Default: those that the credential file names."`
 }
 
 // connect connects as the credential's principal. The caller closes the connection.
@@ -80,13 +83,12 @@ func (f clientFlags) connectWith(a *app.App, text []byte, more ...cotal.Option) 
 	if _, err := creds.Parse(text); err != nil {
 		return nil, exit.Failed(fmt.Errorf("%s: %w", show.Path(f.Creds), err), "cotalctl principal activate and endpoint add write one")
 	}
-	options, err := f.Options()
+	servers, err := f.Reach(a, f.dir, workspace.Named, f.Timeout)
 	if err != nil {
 		return nil, err
 	}
-	options = append(options, nats.Timeout(f.Timeout.Duration()), connect.Reach(f.Timeout.Duration()))
-	c, err := connect.Interruptible(a.Ctx, func() (*cotal.Conn, error) {
-		return cotal.Connect(f.Server, append(more, cotal.Credentials(text), cotal.NATS(options...))...)
+	c, err := connect.Through(a.Ctx, func(dialer nats.Option) (*cotal.Conn, error) {
+		return cotal.Connect(servers.URLs, append(slices.Clip(more), cotal.Credentials(text), cotal.NATS(servers.Within(dialer)...))...)
 	})
 	if failure, ok := errors.AsType[*cotal.Error](err); ok {
 		return nil, fmt.Errorf("%s: %w", show.Path(f.Creds), failure)
@@ -95,7 +97,7 @@ func (f clientFlags) connectWith(a *app.App, text []byte, more ...cotal.Option) 
 	} else if err != nil {
 		unreachable := natserr.Of(err) == natserr.NoServer
 		err = connect.Explained("connect with "+show.Path(f.Creds), err)
-		if coded, ok := errors.AsType[*exit.Error](err); ok && f.Server == "" && unreachable {
+		if coded, ok := errors.AsType[*exit.Error](err); ok && !f.NamesServers() && unreachable {
 			coded.Hint = "check that the broker runs at the address in the credential file; --server names another"
 		}
 		return nil, err

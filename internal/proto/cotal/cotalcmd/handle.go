@@ -12,7 +12,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
-	"github.com/cotalctl/cotalctl/internal/cli/policycmd"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/endpointfile"
@@ -102,7 +101,7 @@ func (c *HandleCompileCmd) Run(a *app.App) error {
 	if c.JSON() {
 		return app.WriteJSON(a.Stdout, out)
 	}
-	policycmd.PrintSet(a.Stdout, doc)
+	app.PrintSet(a.Stdout, doc)
 	printReads(a.Stdout, out.Reads)
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
@@ -20,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/evictord"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/host"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -31,11 +31,10 @@ type planeEvictorCmd struct {
 	Kicker      string         `name:"kicker-creds" aliases:"kicker" help:"Credential of the profile connection-evictor. Default: the directory's." placeholder:"FILE"`
 	Account     []string       `help:"Public key of another account of the space; repeatable. Default: the directory's." placeholder:"KEY"`
 	Caller      []string       `help:"Principal that may ask; repeatable. Default: local.auth and local.manager." placeholder:"OWNER.ACTOR"`
-	Server      string         `group:"Connection:" help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
 	Metrics     string         `aliases:"listen" help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
 	AuthTimeout flags.WaitFlag `help:"Longest authorization timeout of the servers. Default: 2s, with TLS 3s." placeholder:"DURATION"`
 	Timeout     flags.WaitFlag `group:"Connection:" default:"5s" help:"Longest wait for a server's answer. Default: ${default}." placeholder:"DURATION"`
-	flags.TLSFlags
+	flags.ConnectionFlags
 }
 
 func (c *planeEvictorCmd) Help() string {
@@ -61,12 +60,12 @@ func (c *planeEvictorCmd) Run(a *app.App) error { return serve.Run(a, c.Metrics,
 
 func (c *planeEvictorCmd) serve(a *app.App, p *serve.Process) error {
 	hangups := p.Hangups()
-	options, err := c.TLSFlags.Options()
+	servers, err := c.Reach(a, c.Dir, workspace.Awaited, c.Timeout)
 	if err != nil {
 		return err
 	}
 	config := evictord.Config{Dir: c.Dir, Space: c.Space, Creds: c.Creds, Observer: c.Observer, Kicker: c.Kicker, Accounts: c.Account,
-		AuthTimeout: c.AuthTimeout.Duration(), Timeout: c.Timeout.Duration(), Options: append(options, connect.Reach(nats.DefaultTimeout)),
+		AuthTimeout: c.AuthTimeout.Duration(), Timeout: c.Timeout.Duration(), Options: servers.Options,
 		Log: p.Log, LogDropped: p.Buffer.Dropped, Reload: hangups}
 	for _, name := range c.Caller {
 		caller, err := wire.ParsePrincipal(name)
@@ -75,18 +74,19 @@ func (c *planeEvictorCmd) serve(a *app.App, p *serve.Process) error {
 		}
 		config.Callers = append(config.Callers, caller)
 	}
-	serve := func(ctx context.Context) error {
+	serve := func(ctx context.Context, name string) error {
+		config.Space = name
 		process, err := evictord.New(config)
 		if err != nil && !errors.Is(err, connect.ErrExpired) {
 			return err
 		}
-		servers, failed := serve.Servers(ctx, c.Server, c.Dir)
+		urls, failed := workspace.OrBroker(ctx, servers.URLs, c.Dir)
 		if failed != nil {
 			return cmp.Or(err, failed)
 		}
 		if env := a.Env(); !config.FilesOnly() {
 			env.Notes = slog.NewLogLogger(p.Log.Handler(), slog.LevelWarn).Writer()
-			defer space.KeepSystem(env, space.Request{Dir: c.Dir, Server: servers, Options: options, Timeout: config.Timeout}, nil)()
+			defer space.KeepSystem(env, space.Request{Dir: c.Dir, Server: urls, Options: servers.Options, Timeout: config.Timeout}, nil)()
 		}
 		if err != nil { // the expired credential may be renewed now
 			if process, err = evictord.New(config); err != nil {
@@ -96,10 +96,10 @@ func (c *planeEvictorCmd) serve(a *app.App, p *serve.Process) error {
 		if err := p.Probes.Serve(process.Endpoints()); err != nil {
 			return err
 		}
-		return process.Run(ctx, servers, p.Probes.Attrs...)
+		return process.Run(ctx, urls, p.Probes.Attrs...)
 	}
 	if config.FilesOnly() {
-		return serve(a.Ctx)
+		return serve(a.Ctx, c.Space)
 	}
 	return host.Watch{Dir: c.Dir, Space: c.Space, Log: config.Log, Linger: c.outlastPlane, Away: p.Probes.Away}.WhileHere(a.Ctx, serve)
 }

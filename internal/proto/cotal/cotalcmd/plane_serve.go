@@ -22,6 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/endpointfile"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/host"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 type planeServeCmd struct {
@@ -35,10 +36,9 @@ type planeServeCmd struct {
 	OIDCCA       string         `name:"oidc-ca" help:"CA certificates that the issuer is checked against. Default: the system's." placeholder:"FILE"`
 	OIDCKeys     string         `name:"oidc-keys" help:"Address of the issuer's key set, if it is on another host, as Google's is." placeholder:"URL"`
 	TTL          flags.WaitFlag `aliases:"lifetime" default:"15m" help:"Lifetime of a login token, and of a connection with it. Default: ${default}." placeholder:"DURATION"`
-	Server       string         `group:"Connection:" help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
 	Metrics      string         `aliases:"listen" help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
 	Timeout      flags.WaitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
-	flags.TLSFlags
+	flags.ConnectionFlags
 	flags.FitFlags
 
 	Commands  []string           `help:"Serve file of an endpoint whose commands handles may grant; repeatable." placeholder:"FILE" sep:"none"`
@@ -84,7 +84,8 @@ func (c *planeServeCmd) serve(a *app.App, p *serve.Process) (err error) {
 	}
 	watch := host.Watch{Dir: c.Dir, Space: c.Space, Log: config.Log, Away: p.Probes.Away,
 		Linger: func(ctx context.Context, _ string) { _ = retry.Sleep(ctx, servicesLead) }}
-	return watch.WhileHere(a.Ctx, func(ctx context.Context) error {
+	return watch.WhileHere(a.Ctx, func(ctx context.Context, name string) error {
+		config.Space.Name = name
 		announced := false
 		return host.Restart(ctx, config.Log, func(ready func()) error {
 			return c.serveOnce(ctx, config, p, func(server *plane.Server) {
@@ -100,7 +101,7 @@ func (c *planeServeCmd) serve(a *app.App, p *serve.Process) (err error) {
 
 // serveOnce runs one plane, until ctx ends or the plane cannot go on.
 func (c *planeServeCmd) serveOnce(ctx context.Context, config plane.Config, p *serve.Process, ready func(*plane.Server)) (err error) {
-	if config.Space.Server, err = serve.Servers(ctx, c.Server, c.Dir); err != nil {
+	if config.Space.Server, err = workspace.OrBroker(ctx, config.Space.Server, c.Dir); err != nil {
 		return err
 	}
 	config.Process = ctx
@@ -125,7 +126,6 @@ func (c *planeServeCmd) serveOnce(ctx context.Context, config plane.Config, p *s
 // lease of that name is stale.
 func (c *planeServeCmd) serveAll(a *app.App, config plane.Config, p *serve.Process) (err error) {
 	machine, _ := os.Hostname() // leases are not used for fencing, so any name is safe
-	config.Space.Server = c.Server
 	parts := host.Parts{Plane: config, Holder: "all on " + machine, AuthTimeout: c.AuthTimeout.Duration()}
 	if parts.Services, err = c.services(a); err != nil {
 		return err
@@ -145,7 +145,7 @@ func (c *planeServeCmd) serveAll(a *app.App, config plane.Config, p *serve.Proce
 const servicesLead = 1500 * time.Millisecond
 
 func (c *planeServeCmd) config(a *app.App, p *serve.Process) (config plane.Config, err error) {
-	config = plane.Config{Env: a.Env(), Claims: new(sync.Map), Space: space.Request{Dir: c.Dir, Name: c.Space, Timeout: c.Timeout.Duration()},
+	config = plane.Config{Env: a.Env(), Claims: new(sync.Map),
 		Web:      plane.Web{Address: c.Exchange, URL: c.URL, Cert: c.ExchangeCert, Key: c.ExchangeKey},
 		Lifetime: c.TTL.Duration(), Log: p.Log, Buffer: p.Buffer}
 	config.Env.Notes = slog.NewLogLogger(config.Log.Handler(), slog.LevelWarn).Writer()
@@ -156,7 +156,6 @@ func (c *planeServeCmd) config(a *app.App, p *serve.Process) (config plane.Confi
 	if err := cmp.Or(sample.Check(), c.Check(a)); err != nil {
 		return config, err
 	}
-	config.Fit = c.Before(a, "plane serve", c.Timeout)
 	config.MaxSturdy = time.Duration(c.MaxSturdy)
 	if config.Commands, err = endpointfile.ReadRegistry(a.Files, c.Commands); err != nil {
 		return config, err
@@ -164,7 +163,12 @@ func (c *planeServeCmd) config(a *app.App, p *serve.Process) (config plane.Confi
 	if config.People, err = c.people(); err != nil {
 		return config, err
 	}
-	config.Space.Options, err = c.TLSFlags.Options()
+	sources := workspace.Awaited
+	if c.All { // its spaces may be on different servers
+		sources = workspace.Named
+	}
+	servers, err := c.Reach(a, c.Dir, sources, c.Timeout)
+	config.Space, config.Fit = space.On(servers, c.Dir, c.Space), c.Before(a, "plane serve", servers)
 	return config, err
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/programs"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/servicesd"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 type ServicesCmd struct {
@@ -37,12 +38,11 @@ func (f dutyFlags) services(a *app.App) (all []services.Service, err error) {
 
 type servicesServeCmd struct {
 	PlaneFlags
-	Plane   string `help:"URL of the plane's exchange. Default: the socket in the space directory." placeholder:"URL"`
-	PlaneCA string `name:"plane-ca" help:"CA certificates that the plane is checked against. Default: the system's." placeholder:"FILE"`
-	Secret  string `help:"With --plane: the file that cotalctl services secret has written." placeholder:"FILE"`
-	Server  string `group:"Connection:" help:"Server URLs. Default: those of the plane." placeholder:"URL[,URL…]"`
-	Metrics string `aliases:"listen" help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
-	flags.TLSFlags
+	Plane                 string `help:"URL of the plane's exchange. Default: the socket in the space directory." placeholder:"URL"`
+	PlaneCA               string `name:"plane-ca" help:"CA certificates that the plane is checked against. Default: the system's." placeholder:"FILE"`
+	Secret                string `help:"With --plane: the file that cotalctl services secret has written." placeholder:"FILE"`
+	Metrics               string `aliases:"listen" help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
+	flags.ConnectionFlags `set:"server_help=Server URLs. Default: those of the plane."`
 	dutyFlags
 }
 
@@ -61,8 +61,12 @@ func (c *servicesServeCmd) Validate() error {
 
 func (c *servicesServeCmd) Run(a *app.App) error { return serve.Run(a, c.Metrics, c.serve) }
 
-func (c *servicesServeCmd) serve(a *app.App, p *serve.Process) (err error) {
-	config := servicesd.Config{Server: c.Server, Log: p.Log, LogDropped: p.Buffer.Dropped}
+func (c *servicesServeCmd) serve(a *app.App, p *serve.Process) error {
+	servers, err := c.Reach(a, c.Dir, workspace.Named, 0)
+	if err != nil {
+		return err
+	}
+	config := servicesd.Config{Server: servers.URLs, Options: servers.Options, Log: p.Log, LogDropped: p.Buffer.Dropped}
 	if c.Plane == "" {
 		config.Plane, err = c.Client(a)
 	} else {
@@ -72,13 +76,10 @@ func (c *servicesServeCmd) serve(a *app.App, p *serve.Process) (err error) {
 		return err
 	}
 	config.Plane.Noting(nil) // standard error is the log
-	if config.Options, err = c.TLSFlags.Options(); err != nil {
-		return err
-	}
 	if config.Services, err = c.services(a); err != nil {
 		return err
 	}
-	serve := func(ctx context.Context) error {
+	serve := func(ctx context.Context, _ string) error {
 		process := servicesd.New(config)
 		if err := p.Probes.Serve(process.Endpoints()); err != nil {
 			return err
@@ -87,7 +88,7 @@ func (c *servicesServeCmd) serve(a *app.App, p *serve.Process) (err error) {
 		return process.Run(ctx)
 	}
 	if c.Plane != "" {
-		return serve(a.Ctx)
+		return serve(a.Ctx, "")
 	}
 	return host.Watch{Dir: c.Dir, Space: c.Space, Log: config.Log, Away: p.Probes.Away}.WhileHere(a.Ctx, serve)
 }

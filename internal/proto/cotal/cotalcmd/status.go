@@ -14,10 +14,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
-	"github.com/cotalctl/cotalctl/internal/cli/serve"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/overview"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -28,7 +28,7 @@ type viewerFlags struct {
 	reachFlags
 }
 
-func (f viewerFlags) client() clientFlags { return clientFlags{f.Creds, f.reachFlags} }
+func (f viewerFlags) client() clientFlags { return clientFlags{f.Creds, f.reachFlags, f.Dir} }
 
 // checkSpace refuses a credential of another space than --space.
 func (f viewerFlags) checkSpace(conn *cotal.Conn) error {
@@ -40,27 +40,28 @@ func (f viewerFlags) checkSpace(conn *cotal.Conn) error {
 
 // reside opens the space of the directory, on its running servers.
 func (f viewerFlags) reside(a *app.App) (*space.Resident, error) {
-	req := space.Request{Dir: f.Dir, Name: f.Space, Server: f.Server, Timeout: f.Timeout.Duration()}
+	ask, name := f.Ask(workspace.Remembered, f.Timeout), f.Space
 	if wire.IsLink(f.Server) {
 		link, err := wire.ParseLink(f.Server)
 		if err == nil && (link.Token+link.User+link.Password != "" || cmp.Or(f.Space, link.Space) != link.Space) {
 			err = errors.New("the join link must have no login, and name the same space as --space")
 		}
-		if req.Server, req.Name = link.Server, link.Space; err != nil {
+		if err != nil {
 			return nil, exit.Usage(err, "")
 		}
+		ask.URL, name = link.Server, link.Space
 	}
-	_, _, err := space.OpenRecorded(req.Dir, req.Name)
-	if err == nil {
-		req.Server, err = serve.Servers(a.Ctx, req.Server, f.Dir)
+	if _, _, err := space.OpenRecorded(f.Dir, name); err != nil {
+		return nil, err
 	}
-	if err == nil {
-		req.Options, err = f.Options()
-	}
+	servers, err := workspace.Local(f.Dir).Servers(a.Ctx, ask)
 	if err != nil {
 		return nil, err
 	}
-	r, err := space.Reside(a.Env(), req)
+	if servers.URLs, err = workspace.OrBroker(a.Ctx, servers.URLs, f.Dir); err != nil {
+		return nil, err
+	}
+	r, err := space.Reside(a.Env(), space.On(servers, f.Dir, name))
 	if err == nil && r.Contract.Profiles["channel-writer"] == nil {
 		return nil, exit.Refused(fmt.Errorf("space %s has the contract %s, not Cotal v0.5", r.Name, r.Contract.Name), "cotalctl doctor checks any space")
 	}

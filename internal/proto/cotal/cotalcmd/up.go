@@ -93,9 +93,9 @@ func (c *UpCmd) parts(a *app.App, p *serve.Process) (parts host.Parts, err error
 }
 
 func (c *UpCmd) serveOne(life context.Context, a *app.App, parts host.Parts, started func()) error {
-	parts.Plane.Space.Name = c.Space
 	watch := host.Watch{Dir: c.Dir, Space: c.Space, Log: parts.Plane.Log, Away: func() error { started(); return nil }}
-	return watch.WhileHere(life, func(ctx context.Context) error {
+	return watch.WhileHere(life, func(ctx context.Context, name string) error {
+		parts.Plane.Space.Name = name
 		greet := sync.OnceFunc(func() { c.greet(a, parts.Plane.Space.Server) })
 		parts.Own = new(ep.Incarnation)
 		return host.Restart(ctx, parts.Plane.Log, func(ready func()) error {

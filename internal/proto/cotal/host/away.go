@@ -51,7 +51,8 @@ type Watch struct {
 }
 
 // WhileHere runs serve while the space is not marked Away. Setting the mark cancels serve's context, and clearing it runs serve again.
-func (w Watch) WhileHere(ctx context.Context, serve func(context.Context) error) error {
+// serve gets the name of the space, which stays the same when the directory gets more spaces.
+func (w Watch) WhileHere(ctx context.Context, serve func(ctx context.Context, space string) error) error {
 	dir, found, err := space.OpenRecorded(w.Dir, w.Space)
 	if err != nil {
 		return err
@@ -90,7 +91,7 @@ func (w Watch) WhileHere(ctx context.Context, serve func(context.Context) error)
 			leave()
 			left <- away
 		}()
-		err := serve(here)
+		err := serve(here, w.Space)
 		leave()
 		if away := <-left || errors.Is(err, space.ErrAway) || r.update(dir, w.Space, w.Log) == nil && r.Away != ""; !away || ctx.Err() != nil {
 			return err

@@ -7,10 +7,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/cotalctl/cotalctl/broker/services"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
-	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/evictord"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
@@ -120,7 +121,7 @@ func (s *Space) keepSystem() error {
 func (s *Space) startEvictor() (err error) {
 	at := s.parts.Plane.Space
 	s.evictor, err = evictord.New(evictord.Config{Dir: at.Dir, Space: at.Name, Timeout: at.Timeout, AuthTimeout: s.parts.AuthTimeout,
-		Options: append(slices.Clip(at.Options), connect.Reach(at.Timeout)), Pool: s.parts.pool, StopsLast: true, Log: s.log("evictor")})
+		Options: append(slices.Clip(at.Options), nats.Timeout(at.Timeout)), Pool: s.parts.pool, StopsLast: true, Log: s.log("evictor")})
 	if err != nil {
 		return err
 	}

@@ -10,8 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/cotalctl/cotalctl/internal/base/files"
-	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -40,7 +41,7 @@ func (s *Server) startCallout(ctx context.Context) error {
 	s.sentinel, s.metrics = string(sentinel), newMetrics(s.callout.Metrics())
 	at := s.config.Space
 	s.work.Go(func() {
-		s.end(s.callout.Run(s.life, at.Server, append(slices.Clip(at.Options), connect.Reach(at.Timeout))))
+		s.end(s.callout.Run(s.life, at.Server, append(slices.Clip(at.Options), nats.Timeout(at.Timeout))))
 	})
 	for !s.callout.Ready() {
 		select {

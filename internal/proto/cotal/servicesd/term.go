@@ -67,7 +67,7 @@ func (t *term) cause(err error) error { return cmp.Or(context.Cause(t.ctx), err)
 // dialOnce connects with a login token that is never renewed. The connection closes once the broker refuses the login token.
 func (c Config) dialOnce(b api.Bearer) (*nats.Conn, error) {
 	_, login := b.Login()
-	return nats.Connect(c.Server, slices.Concat(login, []nats.Option{nats.Name("cotalctl services session"), nats.Timeout(loginWait),
+	return connect.To(context.Background(), c.Server, slices.Concat(login, []nats.Option{nats.Name("cotalctl services session"), nats.Timeout(loginWait),
 		nats.ReconnectBufSize(-1), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}, c.Options)...)
 }
 
@@ -106,7 +106,7 @@ func (l logins) connect(ctx context.Context, login duty.Login) (*nats.Conn, erro
 		return id, bearer.Token
 	}
 	options := slices.Concat([]nats.Option{nats.UserCredentialBytes([]byte(bearer.Sentinel)), nats.UserInfoHandler(user),
-		nats.CustomInboxPrefix("_INBOX_" + id), nats.Name("cotalctl services " + login.Profile), nats.Timeout(loginWait), connect.Reach(loginWait),
+		nats.CustomInboxPrefix("_INBOX_" + id), nats.Name("cotalctl services " + login.Profile), nats.Timeout(loginWait),
 		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(redialWait), nats.ReconnectJitter(redialWait, redialWait),
 		nats.ReconnectBufSize(-1), nats.PingInterval(pingInterval),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {

@@ -1,10 +1,9 @@
-package logincmd
+package flags
 
 import (
 	"cmp"
 
 	"github.com/cotalctl/cotalctl/internal/cli/app"
-	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
@@ -16,12 +15,14 @@ type LoginsFlags struct {
 	Contract string `help:"Contract: an embedded name, a policy file or a directory. Default: the logins file's." placeholder:"NAME|FILE|DIR"`
 	Topology string `help:"Topology of the contract. Default: the space's, else the contract's." placeholder:"NAME"`
 	Space    string `help:"Space that the logins are for. Default: the logins file's." placeholder:"NAME"`
-	flags.DirFlag
+	DirFlag
+
+	first string // see Reloader
 }
 
 // Load reads the files anew at each call. It refuses a policy that apply would refuse.
 func (f LoginsFlags) Load(a *app.App) (*login.Rules, error) {
-	rules, err := loader.Load(f.Logins, loader.Options{Contract: f.Contract, Topology: f.Topology, Space: f.Space, Dir: f.Dir})
+	rules, err := loader.Load(f.Logins, loader.Options{Contract: f.Contract, Topology: f.Topology, Space: f.Space, Dir: f.Dir, Usual: f.first})
 	if err != nil || !rules.Contract.Policy {
 		return rules, err
 	}
@@ -32,4 +33,19 @@ func (f LoginsFlags) Load(a *app.App) (*login.Rules, error) {
 		return nil, err
 	}
 	return rules, apply.Audit(rules.Contract, a.Now())
+}
+
+// Files returns the logins file, its contract and more, for [Need.Paths].
+func (f *LoginsFlags) Files(more ...*string) []*string { return append(more, &f.Logins, &f.Contract) }
+
+// Reloader is [LoginsFlags.Load] for a service. Unless the file names a space, the rules stay with the space of the first call, whatever
+// spaces the directory gets later.
+func (f LoginsFlags) Reloader(a *app.App) func() (*login.Rules, error) {
+	return func() (*login.Rules, error) {
+		rules, err := f.Load(a)
+		if err == nil && f.first == "" {
+			f.first = rules.Space
+		}
+		return rules, err
+	}
 }

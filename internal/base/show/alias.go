@@ -1,0 +1,31 @@
+package show
+
+import (
+	"slices"
+	"strings"
+	"sync"
+)
+
+// aliases has pairs of a folder and its name. They outlast the folder, because a command's error is printed after it has cleaned up.
+var aliases struct {
+	sync.RWMutex
+	pairs []string
+}
+
+// Alias gives a temporary folder the name by which the user knows its content. folder is absolute and has a random part, so that no other
+// text contains it. Give a folder its alias before its parent.
+func Alias(folder, name string) {
+	aliases.Lock()
+	defer aliases.Unlock()
+	aliases.pairs = append(aliases.pairs, folder, name)
+}
+
+// Name returns a path as the user knows it. It also takes an error of the operating system, which quotes the path that was opened.
+func Name(path string) string {
+	aliases.RLock()
+	defer aliases.RUnlock()
+	for pair := range slices.Chunk(aliases.pairs, 2) {
+		path = strings.ReplaceAll(path, pair[0], pair[1])
+	}
+	return path
+}

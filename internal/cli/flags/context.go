@@ -1,0 +1,117 @@
+package flags
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jsm.go/natscontext"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
+)
+
+// readContext returns the URLs and TLS files of a context of the nats command.
+func readContext(name string) (workspace.Connection, error) {
+	settings, err := loadContext(name)
+	if err != nil {
+		return workspace.Connection{}, refusedContext(name, nil, err)
+	}
+	c := workspace.Connection{URL: connect.Redacted(settings.ServerURL()), CA: workspace.Absolute(settings.CA()), First: settings.TLSHandshakeFirst()}
+	if settings.Certificate() != "" && settings.Key() != "" { // the nats command ignores one without the other
+		c.Cert, c.Key = workspace.Absolute(settings.Certificate()), workspace.Absolute(settings.Key())
+	}
+	return c, nil
+}
+
+// ContextLogin is a context of the nats command with its login and proxy, which only doctor and probe use.
+type ContextLogin struct {
+	URLs    string // may have a login
+	Options []nats.Option
+
+	name     string
+	settings *natscontext.Context
+}
+
+// ReadContextLogin reads a context with the same package as the nats command. server and creds replace its own, unless they are "".
+func ReadContextLogin(name, server, creds string) (*ContextLogin, error) {
+	settings, err := loadContext(name, natscontext.WithServerURL(server), natscontext.WithCreds(creds))
+	if err != nil {
+		return nil, refusedContext(name, nil, err)
+	}
+	l := &ContextLogin{URLs: settings.ServerURL(), name: name, settings: settings}
+	if l.Options, err = settings.NATSOptions(); err != nil {
+		return nil, l.Refused(err)
+	}
+	if creds == "" {
+		return l, nil
+	}
+	user, _, err := connect.File(creds)
+	if err != nil {
+		return nil, l.Refused(err)
+	}
+	l.Options = slices.Concat(l.Options, []nats.Option{nats.UserInfo("", ""), nats.Token("")}, user) // those two would take precedence
+	return l, nil
+}
+
+// Anonymous reports whether the context has no login, apart from a client certificate.
+func (l *ContextLogin) Anonymous() bool {
+	s := l.settings
+	return s.User()+s.Token()+s.Creds()+s.NKey()+s.UserJWT()+s.NscURL() == "" && connect.Redacted(l.URLs) == l.URLs
+}
+
+// Refused explains why the context failed to connect, with its secrets removed.
+func (l *ContextLogin) Refused(err error) error { return refusedContext(l.name, l.settings, err) }
+
+// loadContext loads a context by name or, as the nats command does, from an existing .json file.
+func loadContext(name string, opts ...natscontext.Option) (*natscontext.Context, error) {
+	if _, err := os.Stat(name); err == nil && strings.HasSuffix(name, ".json") {
+		return natscontext.NewFromFile(name, opts...)
+	}
+	return natscontext.New(name, true, opts...)
+}
+
+// refusedContext explains why a context failed to connect, with its secrets removed. read is nil if the context could not be loaded.
+func refusedContext(name string, read *natscontext.Context, err error) error {
+	what := "context " + name
+	var file *fs.PathError
+	switch known := natscontext.KnownContexts(); {
+	case errors.Is(err, natscontext.ErrNotFound) && len(known) == 0:
+		return exit.Failed(fmt.Errorf("%s: it does not exist, and there is no other context", what), "make it with nats context add, or set XDG_CONFIG_HOME as for the nats command")
+	case errors.Is(err, natscontext.ErrNotFound):
+		return exit.Failed(fmt.Errorf("%s: it does not exist; the contexts are %s", what, strings.Join(known, ", ")), "")
+	case errors.As(err, &file):
+		err = exit.Failed(fmt.Errorf("%s: %w", what, file), "see what it names with nats context edit "+show.Word(name))
+	default:
+		err = connect.Explained(what, err)
+	}
+	var coded *exit.Error
+	if read == nil || !errors.As(err, &coded) {
+		return err
+	}
+	return &exit.Error{Code: coded.Code, Err: errors.New(hideSecrets(read, coded.Error())), Hint: coded.Hint}
+}
+
+// hideSecrets removes a context's secrets from an error text. The nats command reads a password such as "file:hunter2" as a file name,
+// which the error then quotes. References by file://, env://, nsc:// and op:// are not secret.
+func hideSecrets(c *natscontext.Context, text string) string {
+	for _, value := range []string{c.Password(), c.Token(), c.UserSeed(), c.UserJWT(), c.Creds(), c.NKey()} {
+		scheme, rest, ok := strings.Cut(value, ":")
+		if ok && len(scheme) > 1 && rest != "" && !strings.HasPrefix(rest, "//") {
+			text = strings.ReplaceAll(strings.ReplaceAll(text, value, scheme+":[redacted]"), os.ExpandEnv(value), scheme+":[redacted]")
+		}
+	}
+	for _, address := range append(strings.Split(c.ServerURL(), ","), c.SocksProxy()) {
+		if u, err := url.Parse(address); err == nil && u.User != nil {
+			text = strings.ReplaceAll(text, u.User.String()+"@", "")
+		}
+	}
+	return text
+}

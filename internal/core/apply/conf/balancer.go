@@ -1,0 +1,72 @@
+package conf
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/nats/greeting"
+)
+
+// behindBalancer logs in at the only reachable address again and again, because a load balancer may lead to another server each time. It
+// returns first if no other server appears.
+func (r *rollout) behindBalancer(first server) []server {
+	accounts := r.loginAccounts()
+	found := map[string]server{}
+	loaded := map[string]int{} // by server: the accounts that have the record's digest
+	refused := false
+	for _, account := range accounts {
+		asked := map[string]bool{}
+		for idle := 0; idle < greeting.BalancerTries; idle++ {
+			conn, err := r.dial(first.url, account)
+			if other := unlessRefusal(err); other != nil {
+				return append(sorted.Values(found), server{url: first.url, name: "a server behind " + first.url, err: other})
+			} else if err != nil {
+				refused = true
+				continue
+			}
+			nc := conn.NATS()
+			if id := nc.ConnectedServerId(); !asked[id] {
+				asked[id], idle = true, -1
+				if r.granted(nc, account, r.proofSubject(r.rec.Digest)) {
+					loaded[id]++
+				}
+				found[id] = server{url: first.url, id: id, name: nc.ConnectedServerName(), admits: true, holds: loaded[id] == len(accounts), shared: true}
+			}
+			conn.Close()
+		}
+	}
+	for idle := 0; refused && idle < greeting.BalancerTries; idle++ { // a refusal does not say which server it came from
+		s := r.readName(server{url: first.url, shared: true})
+		if _, known := found[s.id]; !known && s.id != "" {
+			found[s.id], idle = s, -1
+		}
+	}
+	if refused && !slices.ContainsFunc(sorted.Values(found), func(s server) bool { return !s.holds }) {
+		found[""] = server{url: first.url, name: "a server behind " + first.url}
+	}
+	if len(found) < 2 {
+		return []server{first}
+	}
+	return sorted.Values(found)
+}
+
+// unlessRefusal returns nil if a server has refused apply's own login, as one does that has not loaded the policy.
+func unlessRefusal(err error) error {
+	if errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrNkeysNotSupported) {
+		return nil
+	}
+	return err
+}
+
+// atLeastAsMany adds a server without the digest for each one that an earlier search has found and this one has missed. Otherwise one unlucky
+// search would end the wait for a server that lags.
+func (r *rollout) atLeastAsMany(found []server) []server {
+	for len(found) < r.behind {
+		found = append(found, server{url: found[0].url, name: "a server behind " + found[0].url, shared: true})
+	}
+	r.behind = len(found)
+	return found
+}

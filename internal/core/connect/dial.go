@@ -1,0 +1,174 @@
+package connect
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"sync/atomic"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/nats/greeting"
+)
+
+// To connects to one of the servers, and gives up early if ctx ends. It detects servers that want the TLS handshake before INFO.
+//
+// Only a reconnect goes to an address that a server advertises. Behind a load balancer those cannot be reached, and their failure would hide
+// why the login was refused. To learn why, it may try a refusing address twice; a caller that must see each refusal behind a load balancer
+// gives nats.IgnoreDiscoveredServers.
+func To(ctx context.Context, servers string, options ...nats.Option) (*nats.Conn, error) {
+	return Through(ctx, func(dialer nats.Option) (*nats.Conn, error) {
+		return nats.Connect(servers, append(slices.Clip(options), dialer)...)
+	})
+}
+
+// Through is [To] for code that calls nats.Connect itself. open must put dialer after its other options.
+func Through[C interface{ Close() }](ctx context.Context, open func(dialer nats.Option) (C, error)) (C, error) {
+	return interruptible(ctx, func() (C, error) {
+		first := &attempt{}
+		conn, err := open(first.option)
+		first.over.Store(true)
+		refuser := first.refuser.Load()
+		if err == nil || refuser == nil {
+			return conn, err
+		}
+		// nats.go returns only the error of the last address that it tried. So end the second attempt with the server that refused.
+		second := &attempt{last: *refuser}
+		defer second.over.Store(true)
+		return open(second.option)
+	})
+}
+
+// interruptible calls dial, but returns early if ctx ends. A connection that arrives later is closed.
+func interruptible[C interface{ Close() }](ctx context.Context, dial func() (C, error)) (C, error) {
+	type outcome struct {
+		conn C
+		err  error
+	}
+	done := make(chan outcome, 1)
+	go func() {
+		conn, err := dial()
+		done <- outcome{conn, err}
+	}()
+	select {
+	case o := <-done:
+		return o.conn, o.err
+	case <-ctx.Done():
+		go func() {
+			if o := <-done; o.err == nil {
+				o.conn.Close()
+			}
+		}()
+		var none C
+		return none, ctx.Err()
+	}
+}
+
+// attempt is one call of nats.Connect, before any reconnect.
+type attempt struct {
+	last    string                 // if set, the only address to dial
+	refuser atomic.Pointer[string] // the first address that answered, if the client then went on to another
+	over    atomic.Bool
+}
+
+func (a *attempt) option(o *nats.Options) error {
+	d := &dialer{attempt: a, options: o, through: proxy(o)}
+	o.CustomDialer = d
+	o.SkipHostLookup = true // nats.go would pass an IP address, but the certificate is for the host name
+	if a.last != "" && !a.over.Load() {
+		others := slices.DeleteFunc(slices.Clone(o.Servers), func(url string) bool { return greeting.Address(url) == a.last })
+		own := slices.DeleteFunc(slices.Clone(o.Servers), func(url string) bool { return slices.Contains(others, url) })
+		o.Servers, o.NoRandomize, o.IgnoreDiscoveredServers = append(others, own...), true, true
+	}
+	return nil
+}
+
+// dialer serves one connection, which dials one server at a time.
+type dialer struct {
+	*attempt
+	options  *nats.Options
+	through  nats.CustomDialer      // nil dials directly
+	secured  atomic.Bool            // the last Dial completed a TLS handshake
+	answered atomic.Pointer[string] // the first address that has sent something
+}
+
+var errNotDialed = errors.New("the address is left for a reconnect")
+
+// admits reports whether an address may be dialed now.
+func (d *dialer) admits(address string) bool {
+	switch {
+	case d.over.Load():
+		return true
+	case d.last != "":
+		return address == d.last
+	case d.answered.Load() == nil: // no server has advertised anything
+		return true
+	}
+	d.refuser.CompareAndSwap(nil, d.answered.Load())
+	return slices.ContainsFunc(d.options.Servers, func(url string) bool { return greeting.Address(url) == address })
+}
+
+// Dial implements nats.CustomDialer.
+func (d *dialer) Dial(network, address string) (net.Conn, error) {
+	if !d.admits(address) {
+		return nil, errNotDialed
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), cmp.Or(d.options.Timeout, nats.DefaultTimeout))
+	defer cancel()
+	d.secured.Store(false)
+	way, err := WayOf(d.options)
+	if err != nil {
+		return nil, err
+	}
+	open := way.Open
+	if d.options.TLSHandshakeFirst || webSocket(d.options) { // the client speaks first, so there is no INFO to wait for
+		open = way.Connect
+	}
+	conn, err := open(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	answered := func() { d.answered.CompareAndSwap(nil, &address) }
+	if _, secured := conn.(*tls.Conn); secured {
+		d.secured.Store(true)
+		answered()
+		return conn, nil
+	}
+	return &firstLineConn{Conn: conn, left: maxFirstLine, answered: answered}, nil
+}
+
+// SkipTLSHandshake tells the client library that the handshake was done.
+func (d *dialer) SkipTLSHandshake() bool { return d.secured.Load() }
+
+// maxFirstLine limits a server's INFO line, in bytes. nats.go would buffer an endless line until its timeout.
+const maxFirstLine = 1 << 20
+
+// firstLineConn limits the length of the first line. It is not safe for concurrent reads.
+type firstLineConn struct {
+	net.Conn
+	left     int    // bytes left for the first line; 0 once it has ended
+	answered func() // called with the first bytes
+}
+
+// Read implements net.Conn.
+func (c *firstLineConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if n > 0 && c.left == maxFirstLine {
+		c.answered()
+	}
+	switch {
+	case c.left == 0:
+	case bytes.IndexByte(p[:n], '\n') >= 0:
+		c.left = 0
+	case n >= c.left:
+		return 0, fmt.Errorf("the program at this address does not send the INFO line of a nats-server: its first line has more than %d bytes", maxFirstLine)
+	default:
+		c.left -= n
+	}
+	return n, err
+}

@@ -1,0 +1,100 @@
+package doctorinput
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+// Rounds gathers facts repeatedly over one connection, and reconnects if it is lost.
+type Rounds struct {
+	Env      *space.Env
+	Request  Request
+	Dial     func(context.Context, *contract.Contract) (*nats.Conn, error)
+	Renew    func() // renews the credential of Dial if it is due
+	Progress func(done, known int, what string)
+	Gathered func() // called after the last Progress of an attempt
+	Watch    bool   // each round reads the directory again, and does not wait for servers that are joining or for elections
+
+	*Case            // judges what Gather returns
+	Conn  *nats.Conn // of the last round
+
+	jwts  []string  // the directory's JWTs that Case was made from
+	began time.Time // start of the first round; zero after it
+}
+
+// Open reads the directory. The first round's time starts after it, so that a large policy does not use up the time for the servers.
+func (r *Rounds) Open() error {
+	err := r.refresh()
+	r.began = r.Env.Now()
+	return err
+}
+
+// refresh renews what is due, and reads the directory again if its accounts have changed.
+func (r *Rounds) refresh() error {
+	r.Renew()
+	var jwts []string
+	if d, _ := space.OpenIfMade(r.Request.Dir); d != nil { // New reports errors
+		jwts, _ = d.JWTs()
+	}
+	if r.Case != nil && slices.Equal(jwts, r.jwts) {
+		return nil
+	}
+	next, err := New(r.Env, r.Request)
+	if err == nil {
+		r.Case, r.jwts = next, jwts
+	}
+	return err
+}
+
+// Gather takes a snapshot.
+func (r *Rounds) Gather(ctx context.Context) (snapshot *doctor.Snapshot, err error) {
+	if r.Watch {
+		if err := r.refresh(); err != nil {
+			return nil, err
+		}
+	}
+	if r.Conn == nil || !r.Conn.IsConnected() {
+		r.Close()
+		if r.Conn, err = r.Dial(r.Env.Context, r.Request.Contract); err != nil {
+			return nil, err
+		}
+	}
+	o, err := r.Options(r.Conn)
+	if err != nil {
+		return nil, err
+	}
+	o.Progress = r.Progress
+	if !r.began.IsZero() { // in the first round, the timeout includes the time spent connecting
+		o.Timeout = max(o.Timeout/2, o.Timeout-r.Env.Now().Sub(r.began))
+		r.began = time.Time{}
+	}
+	gather := func(o doctor.Options) (*doctor.Snapshot, error) {
+		defer r.Gathered()
+		return doctor.Gather(ctx, r.Conn, o)
+	}
+	if r.Watch {
+		snapshot, err = gather(o)
+	} else {
+		snapshot, err = space.GatherSettled(ctx, r.Conn, o, gather, func(*doctor.Snapshot) bool { return false })
+	}
+	if err != nil {
+		return nil, connect.Explained("gather", err)
+	}
+	return snapshot, nil
+}
+
+// Close closes the connection.
+func (r *Rounds) Close() {
+	if r.Conn != nil {
+		r.Conn.Close()
+		r.Conn = nil
+	}
+}

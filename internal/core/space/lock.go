@@ -1,0 +1,79 @@
+package space
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// hold says how a directory is locked.
+type hold struct {
+	wait  time.Duration // a hung command must not block others forever
+	pause bool          // see [keydir.Dir.Pause]
+}
+
+// untilFree is the wait of a command that cannot give up, because it is halfway through.
+const untilFree = math.MaxInt64
+
+// lock is the only place that locks a directory. Another command may have edited it meanwhile, so lock then reads the operator and the system
+// account again. Callers read records, contracts and accounts after it.
+func (e *Env) lock(d *keydir.Dir, h hold) (unlock func(), err error) {
+	take := d.Lock
+	if h.pause {
+		take = d.Pause
+	}
+	ctx, cancel := context.WithTimeout(e.Context, h.wait)
+	defer cancel()
+	if unlock, err = take(ctx); err != nil {
+		return nil, err
+	}
+	if err := d.ReloadSystem(); err != nil {
+		unlock()
+		return nil, err
+	}
+	return unlock, nil
+}
+
+// Edit locks the directory at path, and calls edit with it. It waits that long for the lock.
+func Edit(env *Env, path string, wait time.Duration, edit func(*keydir.Dir) error) error {
+	d, err := keydir.OpenRecords(path)
+	if err != nil {
+		return err
+	}
+	d.Observe(env.Wrote)
+	unlock, err := env.lock(d, hold{wait: wait})
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	return edit(d)
+}
+
+// lock locks the directory until Close, unless the batch has done so. It then reads the space's record into s.recorded, and fails if the
+// space is away.
+func (s *Space) lock() error {
+	if s.env.batch.holds() {
+		s.dir = s.env.batch.dir
+		return s.readRecord()
+	}
+	s.dir.Observe(s.env.Wrote)
+	unlock, err := s.env.lock(s.dir, hold{wait: retry.Limit(s.env.Context, s.req.Timeout)}) // its holder may wait for an election
+	if err != nil {
+		return err
+	}
+	s.unlock = unlock
+	return s.readRecord()
+}
+
+func (s *Space) readRecord() (err error) {
+	if s.recorded, err = Recorded(s.req.Dir, s.name); err != nil {
+		return err
+	}
+	if s.req.Away && s.name != "" {
+		return s.checkNotCopying()
+	}
+	return s.recorded.Here()
+}
