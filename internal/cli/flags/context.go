@@ -1,6 +1,7 @@
 package flags
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -24,11 +25,29 @@ func readContext(name string) (workspace.Connection, error) {
 	if err != nil {
 		return workspace.Connection{}, refusedContext(name, nil, err)
 	}
-	c := workspace.Connection{URL: connect.Redacted(settings.ServerURL()), CA: workspace.Absolute(settings.CA()), First: settings.TLSHandshakeFirst()}
+	c := workspace.Connection{URL: connect.Redacted(settings.ServerURL()), First: settings.TLSHandshakeFirst()}
+	var badCert, badKey, badCA error
 	if settings.Certificate() != "" && settings.Key() != "" { // the nats command ignores one without the other
-		c.Cert, c.Key = workspace.Absolute(settings.Certificate()), workspace.Absolute(settings.Key())
+		c.Cert, badCert = contextFile("cert", settings.Certificate())
+		c.Key, badKey = contextFile("key", settings.Key())
+	}
+	c.CA, badCA = contextFile("ca", settings.CA())
+	if err := cmp.Or(badCert, badKey, badCA); err != nil {
+		return c, refusedContext(name, settings, err)
 	}
 	return c, nil
+}
+
+// contextFile returns the path of a TLS file, which a context may also give as a file:// URL. Any other URL may hold a secret.
+func contextFile(field, value string) (string, error) {
+	u, err := url.Parse(value)
+	switch {
+	case err != nil || len(u.Scheme) < 2: // one letter is a drive
+		return workspace.Absolute(value), nil
+	case u.Scheme != "file":
+		return "", fmt.Errorf("%s: scheme %q not supported; name a file", field, u.Scheme)
+	}
+	return workspace.Absolute(strings.TrimPrefix(value[len("file:"):], "//")), nil
 }
 
 // ContextLogin is a context of the nats command with its login and proxy, which only doctor and probe use.
