@@ -17,6 +17,7 @@ const exampleOldSpace = "cotalctl provision space main --contract cotal-v0.3 --d
 
 // cutServerFlags are flags.ServerFlags without --offline: a cutover needs the servers.
 type cutServerFlags struct {
+	//lint:ignore SA5008 kong reads each set
 	flags.OwnServerFlags `set:"server_help=Server URLs. Default: the broker that runs on the directory, else those that it remembers, else an embedded one." set:"timeout_help=Longest wait for a server. Default: 10s."`
 }
 

@@ -25,24 +25,25 @@ import (
 )
 
 type DoctorCmd struct {
-	Creds                string            `group:"Connection:" type:"path" help:"System-account credential. Default: the directory's doctor credential." placeholder:"FILE"`
-	Servers              int               `help:"Number of servers that must answer. Default: the number that two sources agree on." placeholder:"N"`
-	Cluster              map[string]int    `help:"Number of servers that must answer in another cluster." placeholder:"NAME=N"`
-	Space                string            `help:"Space whose contract sets the requirements. Default: the directory's only one." placeholder:"NAME"`
-	Conf                 string            `group:"Where the policy was applied:" type:"path" help:"This nats-server configuration. Default: found by apply's records." placeholder:"FILE"`
-	Nsc                  string            `group:"Where the policy was applied:" help:"This account of an nsc store. Default: found by apply's records." placeholder:"[OPERATOR/]ACCOUNT"`
-	NscStore             string            `group:"Where the policy was applied:" type:"path" help:"Directory of the operators. Default: the one that nsc uses." placeholder:"DIR"`
-	NscKeys              string            `group:"Where the policy was applied:" type:"path" help:"Key store. Default: the one that nsc uses." placeholder:"DIR"`
-	Snapshot             string            `name:"save" aliases:"snapshot" type:"path" help:"Save the collected facts to FILE as a snapshot, even if checks fail." placeholder:"FILE"`
-	From                 string            `type:"path" help:"Check a snapshot that --save wrote, without connecting." placeholder:"FILE"`
-	Watch                bool              `help:"Repeat the checks and show what changes, until Ctrl-C."`
-	Every                flags.WaitFlag    `default:"5s" help:"Interval of --watch, at least 1s. Default: ${default}." placeholder:"DURATION"`
-	Address              map[string]string `group:"Connection:" help:"Address of a server, if the one that it announces cannot be reached from here." placeholder:"NAME=HOST:PORT"`
-	Active               bool              `help:"Also connect to each server with the largest credential, and test a message schedule in a temporary stream."`
-	ActiveCreds          string            `type:"path" help:"Run the checks of --active with this credential instead of minting one." placeholder:"FILE"`
-	EqualConfig          bool              `help:"Require the same configuration file on every server."`
-	SingleServer         bool              `help:"Require a single server, with no cluster, gateway or leaf node."`
-	Verbose              bool              `short:"v" help:"Also print the checks that passed, and every name."`
+	Creds        string            `group:"Connection:" type:"path" help:"System-account credential. Default: the directory's doctor credential." placeholder:"FILE"`
+	Servers      int               `help:"Number of servers that must answer. Default: the number that two sources agree on." placeholder:"N"`
+	Cluster      map[string]int    `help:"Number of servers that must answer in another cluster." placeholder:"NAME=N"`
+	Space        string            `help:"Space whose contract sets the requirements. Default: the directory's only one." placeholder:"NAME"`
+	Conf         string            `group:"Where the policy was applied:" type:"path" help:"This nats-server configuration. Default: found by apply's records." placeholder:"FILE"`
+	Nsc          string            `group:"Where the policy was applied:" help:"This account of an nsc store. Default: found by apply's records." placeholder:"[OPERATOR/]ACCOUNT"`
+	NscStore     string            `group:"Where the policy was applied:" type:"path" help:"Directory of the operators. Default: the one that nsc uses." placeholder:"DIR"`
+	NscKeys      string            `group:"Where the policy was applied:" type:"path" help:"Key store. Default: the one that nsc uses." placeholder:"DIR"`
+	Snapshot     string            `name:"save" aliases:"snapshot" type:"path" help:"Save the collected facts to FILE as a snapshot, even if checks fail." placeholder:"FILE"`
+	From         string            `type:"path" help:"Check a snapshot that --save wrote, without connecting." placeholder:"FILE"`
+	Watch        bool              `help:"Repeat the checks and show what changes, until Ctrl-C."`
+	Every        flags.WaitFlag    `default:"5s" help:"Interval of --watch, at least 1s. Default: ${default}." placeholder:"DURATION"`
+	Address      map[string]string `group:"Connection:" help:"Address of a server, if the one that it announces cannot be reached from here." placeholder:"NAME=HOST:PORT"`
+	Active       bool              `help:"Also connect to each server with the largest credential, and test a message schedule in a temporary stream."`
+	ActiveCreds  string            `type:"path" help:"Run the checks of --active with this credential instead of minting one." placeholder:"FILE"`
+	EqualConfig  bool              `help:"Require the same configuration file on every server."`
+	SingleServer bool              `help:"Require a single server, with no cluster, gateway or leaf node."`
+	Verbose      bool              `short:"v" help:"Also print the checks that passed, and every name."`
+	//lint:ignore SA5008 kong reads each set
 	flags.OwnServerFlags `set:"server_help=Server URLs, with USER:PASSWORD@ if the system account has no JWTs. Default: the broker that runs on the directory, else those that are remembered." set:"context_help=Connect with this context of the nats command, and its login if it has one; --server and --creds override it. Default without a space directory or credential: the selected context." set:"timeout=2s" set:"timeout_help=Longest wait for answers of servers. Default: 2s."`
 	flags.DirFlag
 	flags.ContractFlags

@@ -83,7 +83,7 @@ func ReadContextLogin(name, server, creds string) (*ContextLogin, error) {
 // Anonymous reports whether the context has no login, apart from a client certificate.
 func (l *ContextLogin) Anonymous() bool {
 	s := l.settings
-	return s.User()+s.Token()+s.Creds()+s.NKey()+s.UserJWT()+s.NscURL() == "" && connect.Redacted(l.URLs) == l.URLs
+	return s.User()+s.Token()+s.Creds()+s.NKey()+s.UserJWT() == "" && connect.Redacted(l.URLs) == l.URLs
 }
 
 // Refused explains why the context failed to connect, with its secrets removed.

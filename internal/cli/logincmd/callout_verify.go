@@ -31,15 +31,16 @@ import (
 
 type calloutVerifyCmd struct {
 	flags.LoginsFlags
-	Keys                 string   `type:"path" default:"callout/keys.json" help:"The service's keys. Default: callout/keys.json." placeholder:"FILE"`
-	Sentinel             string   `type:"path" help:"Credential of the clients. Default: sentinel.creds beside the keys." placeholder:"FILE"`
-	Creds                string   `group:"Connection:" type:"path" help:"System-account credential, or nkey seed. Default: the directory's." placeholder:"FILE"`
-	Conf                 []string `sep:"none" help:"Configuration file of a server; repeatable." placeholder:"FILE"`
-	TokenFile            string   `help:"A valid token, to try a login and measure the login rate; - is standard input." placeholder:"FILE"`
-	TokenBytes           int      `default:"2048" help:"Longest token that must fit. Default: 2048." placeholder:"N"`
-	Rate                 float64  `help:"Logins per second that the broker can handle. Default: measured." placeholder:"N"`
-	Allow                []string `sep:"none" help:"User, profile:NAME or account that is an intended exception; repeatable." placeholder:"NAME"`
-	Skip                 []string `help:"Checks to leave out." placeholder:"CHECK"`
+	Keys       string   `type:"path" default:"callout/keys.json" help:"The service's keys. Default: callout/keys.json." placeholder:"FILE"`
+	Sentinel   string   `type:"path" help:"Credential of the clients. Default: sentinel.creds beside the keys." placeholder:"FILE"`
+	Creds      string   `group:"Connection:" type:"path" help:"System-account credential, or nkey seed. Default: the directory's." placeholder:"FILE"`
+	Conf       []string `sep:"none" help:"Configuration file of a server; repeatable." placeholder:"FILE"`
+	TokenFile  string   `help:"A valid token, to try a login and measure the login rate; - is standard input." placeholder:"FILE"`
+	TokenBytes int      `default:"2048" help:"Longest token that must fit. Default: 2048." placeholder:"N"`
+	Rate       float64  `help:"Logins per second that the broker can handle. Default: measured." placeholder:"N"`
+	Allow      []string `sep:"none" help:"User, profile:NAME or account that is an intended exception; repeatable." placeholder:"NAME"`
+	Skip       []string `help:"Checks to leave out." placeholder:"CHECK"`
+	//lint:ignore SA5008 kong reads each set
 	flags.OwnServerFlags `set:"server_help=Server URLs, which may hold a system user. Default: the directory's broker, else those that are remembered." set:"timeout=2s" set:"timeout_help=Longest wait for answers of servers. Default: 2s."`
 	flags.OutputFlag
 }

@@ -23,8 +23,9 @@ type accessFlags struct {
 	Contract string `help:"Contract: an embedded name, a policy file or a directory. Default: the logins file's." placeholder:"NAME|FILE|DIR"`
 	Space    string `help:"Space. Default: the logins file's, or the directory's only one." placeholder:"NAME"`
 	flags.DirFlag
-	Keys                 string `help:"The service's keys, which name the accounts. Default: the directory, else callout/keys.json." placeholder:"FILE"`
-	Creds                string `group:"Connection:" help:"System-account credential, or nkey seed. Default: the directory's." placeholder:"FILE"`
+	Keys  string `help:"The service's keys, which name the accounts. Default: the directory, else callout/keys.json." placeholder:"FILE"`
+	Creds string `group:"Connection:" help:"System-account credential, or nkey seed. Default: the directory's." placeholder:"FILE"`
+	//lint:ignore SA5008 kong reads each set
 	flags.OwnServerFlags `set:"server_help=Server URLs, which may hold a system user. Default: the directory's broker, else those that are remembered." set:"timeout=5s" set:"timeout_help=Longest wait for a server. Default: 5s."`
 	flags.OutputFlag
 }

@@ -130,6 +130,7 @@ func (c *RotateSystemCmd) run(a *app.App) error {
 type rotateOperatorCmd struct {
 	TakeRoot string `type:"path" help:"Keep the root key offline: write a new one to this file only. The first time, nothing else changes and no server needs a restart." placeholder:"FILE"`
 	flags.DirFlag
+	//lint:ignore SA5008 kong reads each set
 	flags.ServerFlags `set:"server_help=Running servers, to keep the revocations that only they know. Restart them afterwards." set:"offline_help=Change the directory even if it has servers elsewhere. Restart them afterwards."`
 	flags.PlanFlags
 }

@@ -22,14 +22,15 @@ import (
 )
 
 type ProbeCmd struct {
-	Profiles              []string       `arg:"" optional:"" name:"profile" help:"Profiles to probe, and a policy file. A file alone means all its profiles."`
-	All                   bool           `help:"Probe every profile that the policy or contract declares."`
-	Space                 string         `help:"Space. Default: the directory's only one." placeholder:"NAME"`
-	Account               string         `help:"Only this account. Default: all of the profile; with --creds or --context, its own." placeholder:"NAME"`
-	Verbose               bool           `short:"v" help:"List every disagreement, what was not tried, and how each accepted risk was demonstrated."`
-	Live                  bool           `help:"Use running servers instead of a temporary broker. Nothing is delivered or stored."`
-	Creds                 string         `type:"path" help:"With --live: try this .creds file or nkey seed instead of minting." placeholder:"FILE"`
-	Timeout               flags.WaitFlag `group:"Connection:" default:"30s" help:"Longest wait for an answer. Default: 30s." placeholder:"DURATION"`
+	Profiles []string       `arg:"" optional:"" name:"profile" help:"Profiles to probe, and a policy file. A file alone means all its profiles."`
+	All      bool           `help:"Probe every profile that the policy or contract declares."`
+	Space    string         `help:"Space. Default: the directory's only one." placeholder:"NAME"`
+	Account  string         `help:"Only this account. Default: all of the profile; with --creds or --context, its own." placeholder:"NAME"`
+	Verbose  bool           `short:"v" help:"List every disagreement, what was not tried, and how each accepted risk was demonstrated."`
+	Live     bool           `help:"Use running servers instead of a temporary broker. Nothing is delivered or stored."`
+	Creds    string         `type:"path" help:"With --live: try this .creds file or nkey seed instead of minting." placeholder:"FILE"`
+	Timeout  flags.WaitFlag `group:"Connection:" default:"30s" help:"Longest wait for an answer. Default: 30s." placeholder:"DURATION"`
+	//lint:ignore SA5008 kong reads each set
 	flags.ConnectionFlags `set:"server_help=With --live: the servers to ask. Default: the directory's or the context's." set:"context_help=With --live: try the login of this context of the nats command instead of minting."`
 	flags.ContractFlags
 	flags.DirFlag

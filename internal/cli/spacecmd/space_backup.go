@@ -42,6 +42,7 @@ type backupFlags struct {
 	Name string `arg:"" optional:"" help:"Space. Default: the only one."`
 	All  bool   `help:"Every space. One that fails does not stop the others."`
 	flags.DirFlag
+	//lint:ignore SA5008 kong reads each set
 	flags.OwnServerFlags `set:"server_help=Server URLs. Default: the broker that runs on the directory, else those that it remembers, else an embedded one." set:"timeout=30s" set:"timeout_help=Longest wait for a server. Default: 30s."`
 }
 
