@@ -1,6 +1,8 @@
 package show
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -28,4 +30,20 @@ func Name(path string) string {
 		path = strings.ReplaceAll(path, pair[0], pair[1])
 	}
 	return path
+}
+
+// Locate is the inverse of [Name], for code that opens a file which a position names. It returns any other path unchanged.
+func Locate(name string) string {
+	aliases.RLock()
+	defer aliases.RUnlock()
+	for pair := range slices.Chunk(aliases.pairs, 2) {
+		rest, ok := strings.CutPrefix(filepath.FromSlash(name), pair[1])
+		if !ok || rest != "" && !os.IsPathSeparator(rest[0]) {
+			continue
+		}
+		if _, err := os.Lstat(pair[0] + rest); err == nil { // several folders may have one name
+			return pair[0] + rest
+		}
+	}
+	return name
 }

@@ -67,7 +67,7 @@ func (c InputFlags) load(a *app.App, read func(string, int64) ([]byte, error), c
 	cfg.Stream, cfg.Cache = read, cache
 	s, err := input.Open(cfg, rest...)
 	if err == nil {
-		s.Locate, s.NscThrough = a.Work.Path, a.Work.NscThrough()
+		s.NscThrough = a.Work.NscThrough()
 	}
 	if err != nil || s.Estate == nil || c.Contract != "" || len(rest) < len(paths) {
 		return s, cfg, rest, err
@@ -86,7 +86,7 @@ func (c InputFlags) load(a *app.App, read func(string, int64) ([]byte, error), c
 // unusedPolicies lists the policy files found in the paths, except other versions of the policy in use.
 func unusedPolicies(s *input.Input) (paths []string) {
 	for _, f := range s.Estate.Skipped {
-		path := s.Locate(f.File)
+		path := show.Locate(f.File)
 		if !space.IsPolicyFile(path) {
 			continue
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -43,7 +44,7 @@ func (r *Report) CheckLive(ctx context.Context, dialer live.Dialer, servers []st
 // login adds the credential to a dialer, if one of its files has the seed.
 func (c *Credential) login(d live.Dialer) (live.Dialer, bool) {
 	for _, file := range append([]string{c.File}, c.user.Copies...) {
-		data, err := source.ReadFile(file)
+		data, err := source.ReadFile(show.Locate(file))
 		if err == nil && c.user.Server == nil && strings.Contains(string(data), "USER NKEY SEED") {
 			d.Options = append(slices.Clone(d.Options), nats.UserCredentialBytes(data))
 			return d, true

@@ -97,11 +97,11 @@ func (s *Side) otherFiles(skipped []inventory.Skipped) {
 	}
 	for _, f := range skipped {
 		inside := func(dir string) bool { return files.Inside(dir, f.File) }
-		switch {
-		case isPolicy(f.File):
-			s.load(matrix.LoadFile, f.File)
+		switch path := show.Locate(f.File); {
+		case isPolicy(path):
+			s.load(matrix.LoadFile, path)
 		case filepath.Base(f.File) == "contract.yaml":
-			s.load(matrix.LoadDir, filepath.Dir(f.File))
+			s.load(matrix.LoadDir, filepath.Dir(path))
 		case inventory.Suggestive(f.File) && f.JWTType == "":
 			s.Unknown = append(s.Unknown, f.File+": cannot be read as a JWT or a server configuration")
 		case inventory.Ext(f.File) != ".yaml" || !slices.ContainsFunc(contracts, inside):

@@ -3,6 +3,7 @@ package diff
 import (
 	"crypto/sha256"
 
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 )
@@ -15,7 +16,7 @@ type skippedFile struct {
 
 func (s *Side) skip(path string) {
 	var f skippedFile
-	if data, err := source.ReadFileUpTo(path, inventory.MaxFile); err == nil {
+	if data, err := source.ReadFileUpTo(show.Locate(path), inventory.MaxFile); err == nil {
 		f = skippedFile{sha256.Sum256(data), inventory.ResemblesConf(path, data)}
 	}
 	s.skipped[s.relative(path)] = f

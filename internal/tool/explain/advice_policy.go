@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -64,7 +65,7 @@ func (u *User) policyWith(added []string) []byte {
 		return nil
 	}
 	var doc, more yaml.Node
-	data, err := source.ReadFile(u.Input.Locate(u.Input.Contract.Profiles[u.Profile].Pos.File))
+	data, err := source.ReadFile(show.Locate(u.Input.Contract.Profiles[u.Profile].Pos.File))
 	if err != nil || yaml.Unmarshal(data, &doc) != nil || doc.IsZero() || yaml.Unmarshal([]byte(lines(added...)), &more) != nil {
 		return nil
 	}

@@ -28,13 +28,12 @@ type Input struct {
 	// AnySpace is set if only a contract was given, without a space name. A sample name is used until [Input.UseSpace].
 	AnySpace bool
 
-	Locate     func(name string) string // returns where a file is that a position names
-	NscThrough string                   // precedes nsc in suggested commands
+	NscThrough string // precedes nsc in suggested commands
 }
 
 // Open reads the paths, or takes the contract of cfg if there are none. It fails if nothing could be read.
 func Open(cfg audit.Config, paths ...string) (s *Input, err error) {
-	s = &Input{Now: cfg.Now, Stores: &deputy.Stores{}, Locate: func(name string) string { return name }}
+	s = &Input{Now: cfg.Now, Stores: &deputy.Stores{}}
 	if c := cfg.Contract; c != nil {
 		if c.Policy {
 			cfg.Space = cmp.Or(cfg.Space, c.Name)

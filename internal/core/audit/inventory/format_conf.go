@@ -15,6 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
@@ -70,7 +71,7 @@ func readConf(r *reader, f *file) error {
 	o := natsconf.Options{Env: os.LookupEnv}
 	if f.dir != "" {
 		o.Read = func(path string) ([]byte, error) {
-			text, err := natsconf.ReadFile(path)
+			text, err := natsconf.ReadFile(show.Locate(path))
 			r.noteApplied(path, text)
 			return text, err
 		}
@@ -158,7 +159,7 @@ func finishConfs(r *reader) {
 }
 
 func realPath(path string) string {
-	abs, _ := filepath.Abs(path)
+	abs, _ := filepath.Abs(show.Locate(path))
 	real, _ := filepath.EvalSymlinks(abs)
 	return cmp.Or(real, abs)
 }

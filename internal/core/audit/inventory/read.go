@@ -240,7 +240,7 @@ func (r *reader) skip(path string, expected bool, err error) bool {
 	if expected {
 		return r.fail(path, err)
 	}
-	if isApplyState(path) || r.streams && isHistory(path) {
+	if at := show.Locate(path); isApplyState(at) || r.streams && isHistory(at) {
 		return false
 	}
 	path = show.Name(path)
