@@ -15,6 +15,9 @@ import (
 // lastWrite is how long a write may still block after its stream has ended.
 const lastWrite = 200 * time.Millisecond
 
+// endWrite is how long net/http may take to mark the regular end of a stream, after the handler has returned.
+const endWrite = 2 * time.Second
+
 // buffers are shared, so that a stream that waits for events holds none.
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
@@ -45,6 +48,7 @@ func openSSE(ctx context.Context, w http.ResponseWriter, limits Limits) *sse {
 	s.close = func() {
 		cancel()
 		running.Wait()
+		_ = s.control.SetWriteDeadline(time.Now().Add(endWrite)) // on a busy machine the short one has passed by now
 	}
 	return s
 }

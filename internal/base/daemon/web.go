@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -95,7 +96,23 @@ func leafOf(config *tls.Config) *x509.Certificate {
 // set a deadline for each of their writes.
 func (w *Web) Serve(handler http.Handler, log *slog.Logger) (stop func()) {
 	requests, cancel := context.WithCancel(context.Background())
-	web := &http.Server{TLSConfig: w.tls, MaxHeaderBytes: headerBytes, ConnState: Shed(w.most),
+	var active sync.Map // connections with a request; net/http writes the end of an answer after the handler has returned
+	shed := Shed(w.most)
+	track := func(conn net.Conn, state http.ConnState) {
+		shed(conn, state)
+		if state == http.StateActive {
+			active.Store(conn, true)
+		} else {
+			active.Delete(conn)
+		}
+	}
+	busy := func() bool {
+		for range active.Range {
+			return true
+		}
+		return w.Open() > 0
+	}
+	web := &http.Server{TLSConfig: w.tls, MaxHeaderBytes: headerBytes, ConnState: track,
 		ReadHeaderTimeout: headerWait, ReadTimeout: bodyWait, IdleTimeout: idleWait,
 		ErrorLog:    slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 		BaseContext: func(net.Listener) context.Context { return requests },
@@ -111,7 +128,7 @@ func (w *Web) Serve(handler http.Handler, log *slog.Logger) (stop func()) {
 		go web.Serve(w.listener)
 	}
 	await := func() {
-		for began := time.Now(); w.Open() > 0 && time.Since(began) < stopWait; {
+		for began := time.Now(); busy() && time.Since(began) < stopWait; {
 			time.Sleep(5 * time.Millisecond)
 		}
 	}
