@@ -22,7 +22,7 @@ func (r *rollout) behindBalancer(first server) []server {
 		for idle := 0; idle < greeting.BalancerTries; idle++ {
 			conn, err := r.dial(first.url, account)
 			if other := unlessRefusal(err); other != nil {
-				return append(sorted.Values(found), server{url: first.url, name: "a server behind " + first.url, err: other})
+				return append(sorted.Values(found), unnamedBehind(first.url, other))
 			} else if err != nil {
 				refused = true
 				continue
@@ -45,12 +45,17 @@ func (r *rollout) behindBalancer(first server) []server {
 		}
 	}
 	if refused && !slices.ContainsFunc(sorted.Values(found), func(s server) bool { return !s.holds }) {
-		found[""] = server{url: first.url, name: "a server behind " + first.url}
+		found[""] = unnamedBehind(first.url, nil)
 	}
 	if len(found) < 2 {
 		return []server{first}
 	}
 	return sorted.Values(found)
+}
+
+// unnamedBehind stands for a server behind a load balancer that was not identified, and so is not known to have the digest.
+func unnamedBehind(url string, err error) server {
+	return server{url: url, name: "a server behind " + url, shared: true, err: err}
 }
 
 // unlessRefusal returns nil if a server has refused apply's own login, as one does that has not loaded the policy.
@@ -65,7 +70,7 @@ func unlessRefusal(err error) error {
 // search would end the wait for a server that lags.
 func (r *rollout) atLeastAsMany(found []server) []server {
 	for len(found) < r.behind {
-		found = append(found, server{url: found[0].url, name: "a server behind " + found[0].url, shared: true})
+		found = append(found, unnamedBehind(found[0].url, nil))
 	}
 	r.behind = len(found)
 	return found
