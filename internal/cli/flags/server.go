@@ -39,7 +39,8 @@ func (f ConnectionFlags) Reach(a *app.App, dir string, sources workspace.Sources
 	return workspace.Local(dir).Servers(a.Ctx, f.Ask(sources, timeout))
 }
 
-// OwnServerFlags are for a command that works on its target's own servers. It sets timeout and timeout_help if it waits differently.
+// OwnServerFlags are for a command that works on the servers of its directory, store or configuration. Its struct tag can set kong's
+// variables timeout and timeout_help, to change the default and the help of --timeout.
 type OwnServerFlags struct {
 	ConnectionFlags
 	Timeout  WaitFlag `group:"Connection:" default:"${timeout=10s}" help:"${timeout_help=Longest wait for a server. Default: 10s, or 30s for an election or a lock.}" placeholder:"DURATION"`

@@ -19,7 +19,7 @@ import (
 // Sources says where a command looks for its connection. docs/reference/operations.md#sources-of-a-connection has the order.
 type Sources int
 
-// The values of Sources. Each includes the one before it.
+// The values of Sources. With each, the flags and --context come first.
 const (
 	Named      Sources = iota // the flags and --context
 	Remembered                // the broker that runs on the directory, or else the remembered connection as a whole
