@@ -49,7 +49,7 @@ func newTeam(t *testing.T, store string) *team {
 	write(t, filepath.Join(m.root, "home", ".gitconfig"), "[user]\nname = test\nemail = test@example.com\n[init]\ndefaultBranch = main\n")
 	switch store {
 	case "s3":
-		m.location, m.env = "s3://states/"+rand.Text(), append(m.env, s3(t).env()...)
+		m.location, m.env = "s3://states/"+strings.ToLower(rand.Text()), append(m.env, s3(t).env()...)
 	case "k8s":
 		m.location = "k8s://" + m.useKubernetes() + "/state"
 	}
