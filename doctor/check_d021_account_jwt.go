@@ -2,9 +2,7 @@ package doctor
 
 import "cmp"
 
-// hintPush tells the user to name this server's URL, because provision compares the directory's JWT with only one copy: the copy on the
-// server that it connects to, if that server has one.
-const hintPush = "push the directory's JWT: cotalctl provision space NAME --server with this server's URL"
+const hintPush = "push the directory's JWT: cotalctl provision space NAME, with the same --dir and --server"
 
 // judgeAccountJWT (D021) checks that every server enforces the expected JWT of each account. If a JWT differs in only one respect, the
 // check for that respect reports it instead, see difference.soleCheck.

@@ -11,7 +11,7 @@ import (
 
 // judgeAccountClaims (D023) fails if an account allows more than is declared.
 func judgeAccountClaims(j *judging) []Result {
-	const hint = "find out who added it, and " + hintPush + "; to keep it, declare it in the contract first"
+	const hint = "find out who added it, and " + hintPush + "; what another program added stays until that program removes it"
 	return j.perAccount(idAccountClaims, "only the declared claims", func(c *accountCase) bool { return c.expect != nil },
 		func(c *accountCase, _ *member, a *Accountz) (string, Status, string) {
 			if a.Claims == nil {
@@ -107,7 +107,7 @@ func judgeSigners(j *judging) []Result {
 				return "no JWT", Skip, "see " + idAccountJWT
 			}
 			if unknown := compare(a.Claims, c.want, c.now).signers; len(unknown) > 0 {
-				return c.verdict(idSigners, a, unknown, "this key can sign any user: find out who added it, and "+hintPush)
+				return c.verdict(idSigners, a, unknown, "this key can sign any user: find out who added it, and remove it with cotalctl revoke KEY")
 			}
 			var lost []string
 			seedless := map[string]bool{}
@@ -123,7 +123,7 @@ func judgeSigners(j *judging) []Result {
 				}
 			}
 			if len(lost) > 0 {
-				return listed(lost), Fail, "restore its seed from where it is kept, or take the key out of the account"
+				return listed(lost), Fail, "restore its seed from where it is kept, or remove the key with cotalctl revoke KEY"
 			}
 			return textfmt.Count(len(a.Claims.Signers), "signing key"), Pass, ""
 		})

@@ -65,6 +65,7 @@ func checks() []check {
 		{"D044", "credential key", judgeIssuer},
 		{"D045", "credential revocation", judgeRevoked},
 		{"D046", "policy enforced", judgePolicy},
+		{"D047", "outdated credentials", judgeOutdated},
 		{"D050", "CONNECT proof", judgeConnects},
 		{"D051", "schedule fires", judgeSchedule},
 	}

@@ -36,6 +36,8 @@ type Expect struct {
 	Accounts       []ExpectAccount // expected state of the examined accounts
 	SystemProfiles []string        // the contract's profiles in the system account
 	Credentials    []Credential    // credential files to check
+	Outdated       []Difference    // issued credentials that have more than the contract now gives
+	RevokeOutdated string          // the command that revokes them; "" disables D047
 
 	Storage       int64           // bytes of disk that the space's streams with max_bytes may reserve on one server
 	Memory        int64           // likewise for memory

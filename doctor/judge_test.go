@@ -272,6 +272,8 @@ func serverFaults() []fault {
 			Differences: []doctor.Difference{{Object: "stream ORDERS", Text: "is missing"}}}}, []string{"fail D046 -"}, ""},
 		{"a policy without a plan", func(*doctor.Snapshot) {}, doctor.Expect{Servers: 3, Enforcement: &doctor.Enforcement{Unknown: "no record"}},
 			[]string{"skip D046 -"}, ""},
+		{"a credential with a removed row", func(*doctor.Snapshot) {}, doctor.Expect{Servers: 3, RevokeOutdated: "revoke",
+			Outdated: []doctor.Difference{{Object: "builder", Text: "keeps row RELEASE"}}}, []string{"fail D047 -"}, ""},
 		{"JetStream off", set(func(a *doctor.Answer[doctor.Varz]) { a.Data.JetStream = nil }), three, []string{"fail D006 n2"}, ""},
 		{"another server at its address", func(s *doctor.Snapshot) { identity(s, "n2").Found = s.Connected }, three, []string{"fail D007 n2"}, ""},
 		{"nobody at its address", func(s *doctor.Snapshot) {

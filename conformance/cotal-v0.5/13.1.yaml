@@ -213,7 +213,7 @@ sentences:
       - {test: broker/cotal.TestNoTakeoverWithoutRevocationAndEviction}
       - {test: broker/cotal.TestHandlesAcrossTakeoverAndRetirement}
       - {test: broker/cotal.TestLongEachServerFrozenAtEveryWrite}
-      - {test: provision.TestPush}
+      - {test: accounts.TestPush}
       - {test: evict.TestUnrevokedCredentialReturns}
       - {departure: the-evictor-is-its-own-service}
       - {departure: eviction-can-be-narrowed-by-tags}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nkeys"
@@ -34,6 +35,9 @@ func (r *Rules) Decide(id *identity.Identity, conn Connection, now time.Time) (*
 	g, err := r.Apply(rule, id.Claims, conn)
 	if err != nil {
 		return nil, err
+	}
+	if slices.Contains(r.Revoked, g.Name) {
+		return nil, &identity.Refusal{Reason: ByRule, Detail: "user " + g.Name + " is revoked", Hint: "to admit this user, remove the name under revoked"}
 	}
 	g.TTL = ttl.Truncate(time.Second)
 	g.Expires = start.Add(g.TTL)

@@ -27,6 +27,7 @@ type Rules struct {
 	List     []*Rule
 	Reader   *Rule    // the profile and account that read required rows; nil if no rule has any
 	Signs    []string // extra accounts for which the service gets a signing key, even if no rule uses them
+	Revoked  []string // names of users whom no rule admits
 	Files    []string // the files and directories that it was loaded from
 
 	// ChosenID returns the inbox id that a client has chosen. If it is nil, that is the user name.

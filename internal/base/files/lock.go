@@ -5,11 +5,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/gofrs/flock"
 
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
 // ErrLocked means that another process holds a lock.
@@ -25,15 +32,53 @@ func TryLock(path string) (unlock func(), err error) {
 }
 
 // Lock is like [TryLock], but waits for another process to release the lock. If ctx ends first, the error is both ErrLocked and ctx's error.
+// It tries at least once. While it is held, the file says by whom.
 func Lock(ctx context.Context, path string) (unlock func(), err error) {
-	if end, limited := ctx.Deadline(); limited {
-		defer retry.Announce(ctx, "another command to release its lock", time.Until(end).Round(time.Second))()
+	release, err := TryLock(path)
+	if end, limited := ctx.Deadline(); limited && errors.Is(err, ErrLocked) {
+		defer retry.Announce(ctx, Holder(path)+" to release its lock", time.Until(end).Round(time.Second))()
 	}
-	for pause := retry.NewBackoff(5*time.Millisecond, 100*time.Millisecond); ctx.Err() == nil; {
-		if unlock, err := TryLock(path); !errors.Is(err, ErrLocked) {
-			return unlock, err
+	for pause := retry.NewBackoff(5*time.Millisecond, 100*time.Millisecond); errors.Is(err, ErrLocked); release, err = TryLock(path) {
+		if pause.Sleep(ctx) != nil {
+			return nil, fmt.Errorf("%w: %w", ErrLocked, ctx.Err())
 		}
-		_ = pause.Sleep(ctx)
 	}
-	return nil, fmt.Errorf("%w: %w", ErrLocked, ctx.Err())
+	if err != nil {
+		return nil, err
+	}
+	_ = os.WriteFile(path, []byte(ThisProcess()), FileMode) // a full disk only leaves the holder unnamed
+	return sync.OnceFunc(func() {
+		_ = os.Truncate(path, 0)
+		release()
+	}), nil
+}
+
+// commandWord matches the words of a command's name. Other arguments may be secrets.
+var commandWord = regexp.MustCompile(`^[a-z][a-z-]{1,15}$`)
+
+// ThisProcess describes the running command to one that waits for it.
+func ThisProcess() string {
+	words := []string{filepath.Base(os.Args[0])}
+	for _, arg := range os.Args[1:min(3, len(os.Args))] {
+		if !commandWord.MatchString(arg) {
+			break
+		}
+		words = append(words, arg)
+	}
+	return fmt.Sprintf("%s, process %d", strings.Join(words, " "), os.Getpid())
+}
+
+// Holder names the process that has taken a lock with [Lock].
+func Holder(path string) string {
+	const other, most = "another command", 100
+	f, err := os.Open(path)
+	if err != nil {
+		return other
+	}
+	defer f.Close()
+	text, _ := io.ReadAll(io.LimitReader(f, most))
+	if len(text) == 0 {
+		return other
+	}
+	return other + " (" + textfmt.Printable(string(text)) + ")"
 }

@@ -1,6 +1,7 @@
 package retry
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -10,6 +11,7 @@ import (
 // context, because the steps that wait share nothing else.
 type Patience struct {
 	Least time.Duration                          // such a wait may last this long, even if the step's timeout is shorter
+	Most  time.Duration                          // the timeout that the user has given, or 0
 	Tell  func(what string, limit time.Duration) // shows the user a long wait; it must be safe for concurrent use
 }
 
@@ -24,6 +26,12 @@ func WithPatience(ctx context.Context, p Patience) context.Context {
 func Limit(ctx context.Context, timeout time.Duration) time.Duration {
 	p, _ := ctx.Value(patienceKey{}).(Patience)
 	return max(timeout, p.Least)
+}
+
+// Given returns the timeout that the user has given, or else the usual one.
+func Given(ctx context.Context, usual time.Duration) time.Duration {
+	p, _ := ctx.Value(patienceKey{}).(Patience)
+	return cmp.Or(p.Most, usual)
 }
 
 // quiet is how long a wait lasts before the user is told.

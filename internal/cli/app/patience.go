@@ -20,6 +20,8 @@ func (a *App) SetPatience(tell func(string)) {
 	}}
 	if !a.Given["timeout"] {
 		p.Least = electionWait
+	} else {
+		p.Most, _ = time.ParseDuration(a.Values["timeout"]) // the flag has parsed it
 	}
 	a.Ctx = retry.WithPatience(a.Ctx, p)
 }

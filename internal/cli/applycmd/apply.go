@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
@@ -59,6 +60,9 @@ func (c *ApplyCmd) run(a *app.App) error {
 		return err
 	}
 	req, err := c.load(a, into, servers)
+	if err == nil {
+		err = loader.CheckRecorded(target.State{Home: into.Home(), Policy: req.Policy.Name}, req.Policy, c.File)
+	}
 	if err != nil {
 		return c.stillAdmitted(a, rollout.DropsUsers(into, req), err)
 	}

@@ -143,7 +143,11 @@ func (c *DoctorCmd) round(ctx context.Context, a *app.App, rounds *doctorinput.R
 	}
 	servers.URLs = connect.Redacted(cmp.Or(servers.URLs, rounds.Conn.ConnectedUrl()))
 	servers.Options = []nats.Option{connect.Like(rounds.Conn)}
-	rounds.Enforce(c.enforcement(a, rounds.Request.Contract, rounds.InDirectory(), servers))
+	e := c.enforcement(a, rounds.Request.Contract, rounds.InDirectory(), servers)
+	if e == nil {
+		e = rounds.CalloutBehind(snapshot)
+	}
+	rounds.Enforce(e)
 	report, err := rounds.Judge(snapshot)
 	if c.Snapshot != "" {
 		err = errors.Join(c.writeSnapshot(a, snapshot), err)

@@ -65,7 +65,11 @@ func (f PlanFlags) CarryOut(a *app.App, change *space.Change, err error) error {
 			return err
 		}
 	}
-	return f.print(a.Stdout, planDocument{change.Plan, true, append([]string{}, change.Told()...)})
+	err = f.print(a.Stdout, planDocument{change.Plan, true, append([]string{}, change.Told()...)})
+	if err != nil || change.Missed == nil {
+		return err
+	}
+	return change.Missed()
 }
 
 func (f PlanFlags) print(w io.Writer, plan planDocument) error {

@@ -47,7 +47,7 @@ func (f *DirFlag) Use(a *app.App, need Need, run func(*app.App) error) error {
 		Target: need.Target, Access: need.Access, Plan: need.Plan, Watch: need.Watch,
 		Alone: need.Alone, Notes: a.Stderr, Paths: slice.Map(need.Paths, func(path *string) string { return *path })}
 	ctx, stdout := a.Ctx, a.Stdout
-	var held bytes.Buffer // JSON waits for the last attempt, so that there is one document
+	var held bytes.Buffer // JSON and a revocation's result wait for the last attempt, so that there is one
 	err := workspace.Use(ctx, config, func(ctx context.Context, w *workspace.Workspace) error {
 		a.Ctx, a.Work, f.Dir = ctx, w, w.Dir
 		if w.State == nil {
@@ -59,7 +59,7 @@ func (f *DirFlag) Use(a *app.App, need Need, run func(*app.App) error) error {
 		if !w.State.Pointer.HoldsDir() {
 			delete(a.Given, "dir") // it has chosen the state, not a space directory
 		}
-		if a.Values["output"] == "json" {
+		if a.Values["output"] == "json" || need.Access == state.Revokes {
 			held.Reset()
 			a.Stdout = &held
 		}
@@ -72,7 +72,8 @@ func (f *DirFlag) Use(a *app.App, need Need, run func(*app.App) error) error {
 		return err
 	}
 	a.Ctx, a.Stdout = ctx, stdout
-	if held.Len() > 0 && !a.Work.State.Unsaved() {
+	inForce := need.Access == state.Revokes && !a.Given["offline"] // whether or not it is recorded
+	if held.Len() > 0 && (inForce || !a.Work.State.Unsaved()) {
 		_, _ = io.Copy(stdout, &held) // the output remembers an error
 	}
 	return err

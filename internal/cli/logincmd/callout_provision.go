@@ -12,10 +12,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
@@ -59,6 +61,9 @@ func (c *calloutProvisionCmd) run(a *app.App) error {
 	plan, err := rollout.Callout{Options: c.Rollout(a, c.Yes, "provision?"), Target: into,
 		NoServer: func(plan *calloutsetup.Plan) string { return c.noServer(a.Work, plan) },
 		Extend:   func(plan *calloutsetup.Plan) (func() error, error) { return c.planReader(a, plan) }}.Run(req)
+	if home, has := into.(target.Target); has && plan != nil && (plan.Applied || !plan.Pending()) && !c.Plan && req.Policy.Policy {
+		err = cmp.Or(err, loader.Record(req.Request, target.State{Home: home.Home(), Policy: req.Space}, c.Logins))
+	}
 	if plan != nil && c.JSON() {
 		return errors.Join(err, app.WriteJSON(a.Stdout, plan))
 	}
@@ -103,7 +108,7 @@ func (c *calloutProvisionCmd) wanted(a *app.App) (req calloutsetup.Request, err 
 	}
 	c.rules = rules
 	req.Policy, req.Space, req.Topology, req.Accounts = rules.Contract, rules.Space, rules.Topology, rules.SignedAccounts()
-	req.Rotate, req.Write, req.Creds = c.Rotate, c.Write, c.Creds
+	req.Rotate, req.Write, req.Creds, req.Admin = c.Rotate, c.Write, c.Creds, rules.Contract.Policy
 	for _, rule := range rules.Granting() {
 		if rule.Account == contract.SystemAccount {
 			return req, exit.Refused(fmt.Errorf("rule %s reaches the system account, for which the service gets no key", rule.ID),

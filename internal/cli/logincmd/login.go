@@ -7,6 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/login/access"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 type LoginCmd struct {
@@ -78,7 +79,9 @@ func (c *loginRevokeCmd) Validate() error {
 }
 
 func (c *loginRevokeCmd) Run(a *app.App) error {
-	return c.Use(a, c.need(&c.Reader, &c.Writer, &c.Kicker), c.run)
+	need := c.need(&c.Reader, &c.Writer, &c.Kicker)
+	need.Access = state.Peeks
+	return c.Use(a, need, c.run)
 }
 
 func (c *loginRevokeCmd) run(a *app.App) error {

@@ -2,17 +2,21 @@ package mintcmd
 
 import (
 	"cmp"
+	"errors"
 
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/secrets"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 type RevokeCmd struct {
-	User    string `arg:"" help:"A user's name (web.alice), public user key, .creds or .jwt file, \"*\" for all users, or another program's signing key."`
-	Account string `help:"Account of the topology. Default: the credential's; all accounts for \"*\" or an unknown user." placeholder:"NAME"`
+	User     string `arg:"" optional:"" help:"A user's name (web.alice), public user key, .creds or .jwt file, \"*\" for all users, or another program's signing key."`
+	Account  string `help:"Account of the topology. Default: the credential's; all accounts for \"*\" or an unknown user." placeholder:"NAME"`
+	Outdated bool   `help:"Instead of a user: all credentials that have a permission which the contract no longer gives."`
 	TrustFlags
 }
 
@@ -23,7 +27,15 @@ func (RevokeCmd) Help() string {
 }
 
 func (c *RevokeCmd) Run(a *app.App) error {
-	return c.Use(a, c.need(&c.User), c.run)
+	switch {
+	case c.Outdated && c.User+c.Account != "":
+		return exit.Usage(errors.New("--outdated cannot be used with a user or with --account"), "leave one of them out")
+	case !c.Outdated && c.User == "":
+		return exit.Usage(errors.New("the user is missing"), "name one, as in cotalctl revoke alice.creds")
+	}
+	need := c.need(&c.User)
+	need.Access = state.Revokes
+	return c.Use(a, need, c.run)
 }
 
 func (c *RevokeCmd) run(a *app.App) error {
@@ -31,14 +43,16 @@ func (c *RevokeCmd) run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	req.Unread = true
-	s, err := space.OpenTrust(a.Env(), req, expected)
+	req.Detached = a.Work.State.Detached()
+	s, err := space.OpenToRevoke(a.Env(), req, expected)
 	if err != nil {
 		return elsewhere(a, err, "remove the user from users: in %s, and run %s; to replace its secret, add --renew NAME")
 	}
 	defer s.Close()
 	take := s.Revoke
-	if nkeys.IsValidPublicAccountKey(c.User) {
+	if c.Outdated {
+		take = func(string, string) (*space.Change, error) { return s.RevokeOutdated() }
+	} else if nkeys.IsValidPublicAccountKey(c.User) {
 		take = s.Untrust
 	}
 	change, err := take(c.User, c.Account)

@@ -25,6 +25,7 @@ import (
 type BrokerCmd struct {
 	Run    brokerRunCmd    `cmd:"" next:"mint,doctor" help:"Run the broker of a space directory in the foreground, until SIGTERM."`
 	Config brokerConfigCmd `cmd:"" next:"doctor" help:"Print a configuration that a stock nats-server runs unchanged."`
+	Forget brokerForgetCmd `cmd:"" next:"doctor" help:"Stop expecting a server or a cluster that is gone for good."`
 }
 
 // BrokerFlags say which directory the broker runs on, and where it listens.

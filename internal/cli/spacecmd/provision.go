@@ -54,6 +54,7 @@ func (c *ProvisionSpaceCmd) run(a *app.App) error {
 		return err
 	}
 	req.Creds, req.PlanOnly, req.Fit = c.Creds, c.Plan, new(c.FitFlags.Before(a, "provision space", servers))
+	req.Shared = a.Work.State != nil
 	s, err := space.Prepare(a.Env(), req)
 	if err != nil {
 		return err

@@ -49,14 +49,14 @@ func (p *Plan) Lines() []string {
 	return slices.Concat(out, p.users(), p.outside())
 }
 
-// LinesSince returns a line for each item about a consumer that is in the plan now but is not in earlier.
+// LinesSince returns the lines about consumers and the callout that were added after the plan was shown with the items earlier.
 func (p *Plan) LinesSince(earlier []Item) (out []string) {
 	shown := map[[2]string]bool{}
 	for _, item := range earlier {
 		shown[[2]string{item.Name, item.Text}] = true
 	}
 	for _, item := range p.Items {
-		if item.Kind == KindConsumer && !shown[[2]string{item.Name, item.Text}] {
+		if slices.Contains([]string{KindConsumer, KindPolicy, KindProfile}, item.Kind) && !shown[[2]string{item.Name, item.Text}] {
 			out = append(out, item.Mark+" "+item.Name+"  "+item.Text)
 		}
 	}

@@ -1,10 +1,15 @@
 package apply
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -65,17 +70,22 @@ func rawRows(c *contract.Contract, profile string) []contract.Statement {
 	return slices.DeleteFunc(slices.Clone(c.Statements), func(s contract.Statement) bool { return s.Name != profile || s.Key != "rows" })
 }
 
-// covers reports whether each allow entry of inner lies within an entry of outer. If deny is true, it compares the deny entries.
 func covers(outer, inner []compile.Grant, deny bool) bool {
+	_, found := Uncovered(outer, inner, deny)
+	return !found
+}
+
+// Uncovered returns the first allow entry of inner that lies within no entry of outer. If deny is true, it compares the deny entries.
+func Uncovered(outer, inner []compile.Grant, deny bool) (compile.Grant, bool) {
 	for _, g := range inner {
 		if g.Deny == deny && !slices.ContainsFunc(outer, func(o compile.Grant) bool {
 			return o.Deny == deny && o.Dir == g.Dir && (o.Entry.Queue == "" || o.Entry.Queue == g.Entry.Queue) &&
 				subject.Covers(o.Entry.Pattern, g.Entry.Pattern)
 		}) {
-			return false
+			return g, true
 		}
 	}
-	return true
+	return compile.Grant{}, false
 }
 
 // ChangedParam returns a parameter whose type or grammar differs between two versions of a profile, or "".
@@ -96,4 +106,22 @@ func sameType(a, b *contract.Type) bool {
 		return sameType(a.Elem, b.Elem)
 	}
 	return a.Kind == contract.TypeScalar && a.Grammar.Source == b.Grammar.Source && a.Grammar.Dotted == b.Grammar.Dotted
+}
+
+// ProfileDigest identifies what a policy gives the users of a profile. It is "" if the policy lacks the profile.
+func ProfileDigest(c *contract.Contract, profile string) string {
+	p := c.Profiles[profile]
+	if p == nil {
+		return ""
+	}
+	sum := sha256.New()
+	fmt.Fprintln(sum, p.Subs, p.MaxPayload, p.ConnTypes, p.SourceNetworks)
+	for _, row := range rawRows(c, profile) {
+		fmt.Fprintln(sum, row)
+	}
+	if u, err := newUser(c, p, sampleUser(c, p, 0)); err == nil { // a policy that does not compile is neither applied nor served
+		entries := slice.Map(u.grants, func(g compile.Grant) string { return fmt.Sprint(g.Deny, g.Dir, g.Entry) })
+		fmt.Fprintln(sum, u.account, sorted.Set(entries))
+	}
+	return hex.EncodeToString(sum.Sum(nil)[:4])
 }

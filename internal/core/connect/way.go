@@ -5,9 +5,12 @@ import (
 	"crypto/tls"
 	"net"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 )
 
@@ -100,3 +103,37 @@ func tlsOf(o *nats.Options) (*tls.Config, error) {
 }
 
 func webSocket(o *nats.Options) bool { return slices.ContainsFunc(o.Servers, greeting.IsWebSocket) }
+
+// greetAhead is how long each server has to itself before the next one is tried too.
+const greetAhead = 100 * time.Millisecond
+
+// FirstToGreet returns the URLs with that of a server in front which has sent its INFO. If none does before ctx ends, their order stays.
+func FirstToGreet(ctx context.Context, urls []string, options []nats.Option) []string {
+	o := nats.Options{Servers: urls}
+	for _, set := range options {
+		_ = set(&o) // the connect reports it
+	}
+	way, err := WayOf(&o)
+	if err != nil {
+		return urls
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	greeted := make(chan int, len(urls))
+	for i, url := range urls {
+		go func() {
+			if retry.Sleep(ctx, time.Duration(i)*greetAhead) != nil {
+				i = -1
+			} else if _, err := way.Read(ctx, strings.TrimSpace(Redacted(url))); err != nil {
+				i = -1
+			}
+			greeted <- i
+		}()
+	}
+	for range urls {
+		if i := <-greeted; i >= 0 {
+			return slices.Concat(urls[i:], urls[:i])
+		}
+	}
+	return urls
+}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"reflect"
 	"sort"
+	"strconv"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
@@ -116,4 +117,21 @@ func (c rawClaims) MarshalJSON() ([]byte, error) {
 	doc := c.entries.document()
 	doc["iss"], doc["iat"], doc["jti"] = c.data.Issuer, c.data.IssuedAt, c.data.ID
 	return json.Marshal(doc)
+}
+
+// revoke adds revocations to e. The later time wins.
+func (e entries) revoke(revoked jwt.RevocationList) {
+	for user, since := range revoked {
+		if p := (position{claim: revocations, name: user}); seconds(e[p]) < since {
+			e[p] = json.Number(strconv.FormatInt(since, 10))
+		}
+	}
+}
+
+func (d *Dir) signEntries(e entries, at time.Time) (string, error) {
+	text, err := e.unsigned(d.SignerKey(), at)
+	if err != nil {
+		return "", err
+	}
+	return d.sealAsOperator(text)
 }

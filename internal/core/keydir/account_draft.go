@@ -86,7 +86,8 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 // threeWay collects the inputs of the merge.
 func (s AccountSpec) threeWay(old *Account, news []*Account, base *Account) (threeWay, error) {
 	m := threeWay{removed: old.state.Removed}
-	if slices.Contains(s.Held, old.JWT) { // a server has the removals, so others may add those claims again, but never a signing key
+	earlier := slices.ContainsFunc(news, func(n *Account) bool { return revisionOf(n.JWT) != revisionOf(old.JWT) })
+	if slices.Contains(s.Held, old.JWT) && !earlier { // a server has the removals, so others may add those claims again, but never a signing key
 		m.removed = slices.DeleteFunc(slices.Clone(old.state.Removed), func(path string) bool { return !strings.HasPrefix(path, signingKeys+".") })
 	}
 	m.removed = s.withUntrusted(m.removed)
@@ -101,7 +102,7 @@ func (s AccountSpec) threeWay(old *Account, news []*Account, base *Account) (thr
 	if err := errors.Join(lastErr, inForceErr, nextErr, defaultsErr); err != nil {
 		return m, fmt.Errorf("account %s: %w", old.Name, err)
 	}
-	held, err := old.withNews(last, news, defaults)
+	held, err := old.withNews(last, news, defaults, s.Now)
 	if err != nil {
 		return m, fmt.Errorf("account %s: %w", old.Name, err)
 	}
@@ -120,6 +121,7 @@ func (s AccountSpec) threeWay(old *Account, news []*Account, base *Account) (thr
 		}
 		m.next = kept
 	}
+	m.joinUntrusted(s.Untrust, last)
 	// Earlier releases set no consumer limit. Adding the limit is not the user's change, so it must not cause a conflict.
 	if consumers := (position{claim: limits, name: "consumer"}); reflect.DeepEqual(m.last[consumers], any(json.Number("-1"))) {
 		m.last[consumers] = m.next[consumers]

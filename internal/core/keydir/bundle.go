@@ -181,7 +181,7 @@ func (d *Dir) unpackAccount(space, id, token string, keep bool) error {
 
 // writeTree writes files below a folder. It groups the syncs, because there is a record for every credential.
 func (d *Dir) writeTree(rel string, list map[string][]byte) error {
-	if !d.held.Load() {
+	if !d.writable() {
 		return ErrNotLocked
 	}
 	var all []files.File

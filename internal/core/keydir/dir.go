@@ -1,7 +1,6 @@
 package keydir
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -10,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -30,6 +28,7 @@ const (
 	systemFile   = "system.jwt"
 	ignoreFile   = ".gitignore"
 	lockFile     = "lock"
+	accountsLock = "accounts.lock"
 	brokerLock   = "jetstream.lock"
 	brokerFile   = "broker.json"
 	pidFile      = "nats-server.pid"     // written by a stock server; a directory while jetstream.lock is held
@@ -46,14 +45,16 @@ func IsLocal(name string) bool {
 		strings.HasSuffix(name, ".lock") || strings.HasSuffix(name, portsSuffix)
 }
 
-// Dir is an open space directory. Methods that write need the lock, except RecordIssued and AppendLog. Readers need no lock, because files
-// are replaced atomically.
+// Dir is an open space directory. Methods that write need one of its locks, except RecordIssued and AppendLog. Readers need no lock, because
+// files are replaced atomically.
 type Dir struct {
 	path     string // an absolute path
 	operator *jwt.OperatorClaims
 	rootAway bool // see RootOffline
 	system   *jwt.AccountClaims
-	held     atomic.Bool
+	loaded   [2]string   // the JWTs of operator and system
+	held     atomic.Bool // see Lock
+	updating atomic.Bool // see LockAccounts
 	onWrite  func(rel string) error
 }
 
@@ -146,38 +147,6 @@ func notMade(path string) error {
 	return exit.WithHint(fmt.Errorf("%s: %w", path, ErrNotMade), "provision a space first, or name its directory with --dir")
 }
 
-// Lock takes the exclusive lock for edits; it waits until ctx ends. Only one Lock of one Dir is held at a time. The returned
-// function releases it and may be called more than once.
-func (d *Dir) Lock(ctx context.Context) (unlock func(), err error) {
-	release, err := d.Pause(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if err := d.sweep(); err != nil {
-		release()
-		return nil, fmt.Errorf("leftovers: %w", err)
-	}
-	d.held.Store(true)
-	return sync.OnceFunc(func() { d.held.Store(false); release() }), nil
-}
-
-// Pause is [Dir.Lock] for a caller that only needs others not to edit. It leaves temporary files alone, which may be those of a mint.
-func (d *Dir) Pause(ctx context.Context) (release func(), err error) {
-	if err := regular(d.join(lockFile)); err != nil { // opening a named pipe would block regardless of ctx
-		return nil, fmt.Errorf("lock: %w", err)
-	}
-	release, err = files.Lock(ctx, d.join(lockFile))
-	if errors.Is(err, files.ErrLocked) {
-		return nil, exit.WithHint(fmt.Errorf("%s: %w: another command is editing it (%w)", d.path, ErrLocked, ctx.Err()), "wait for it to finish, then try again")
-	} else if err != nil {
-		return nil, fmt.Errorf("lock: %w", err)
-	}
-	return release, nil
-}
-
-// Locked reports whether this Dir has the lock.
-func (d *Dir) Locked() bool { return d.held.Load() }
-
 // checkName accepts only names that are safe as file and account names. Contracts have stricter grammars.
 func checkName(what, name string) error {
 	for i, r := range name {
@@ -196,16 +165,21 @@ func badName(what, name string) error {
 	return fmt.Errorf("%s %q must have at most %d letters, digits, \"-\" and \"_\", and start with a letter or digit", what, name, maxName)
 }
 
-// load reads and checks operator.jwt and system.jwt.
+// load reads and checks operator.jwt and system.jwt. It changes nothing in d if they are as before.
 func (d *Dir) load() error {
-	text, err := d.readFile(operatorFile)
+	operator, err := d.readFile(operatorFile)
 	if errors.Is(err, ErrNotFound) {
 		return notMade(d.path)
 	}
 	if err != nil {
 		return err
 	}
-	op, err := jwt.DecodeOperatorClaims(string(text))
+	system, noSystem := d.readFile(systemFile)
+	texts := [2]string{string(operator), string(system)}
+	if d.system != nil && texts == d.loaded {
+		return nil
+	}
+	op, err := jwt.DecodeOperatorClaims(string(operator))
 	if err != nil {
 		return damaged(d.join(operatorFile), err)
 	}
@@ -214,17 +188,17 @@ func (d *Dir) load() error {
 	}
 	there, err := d.exists(keyPath(op.Subject))
 	d.operator, d.rootAway = op, len(op.SigningKeys) > 0 && !there && err == nil // whoever needs the seed reports the error
-	if text, err = d.readFile(systemFile); err != nil {
-		return err
+	if noSystem != nil {
+		return noSystem
 	}
-	sys, err := d.decodeAccount(string(text))
+	sys, err := d.decodeAccount(string(system))
 	if err != nil {
 		return damaged(d.join(systemFile), err)
 	}
 	if sys.Subject != op.SystemAccount {
 		return fmt.Errorf("%s contains account %s, not %s as %s says", d.join(systemFile), sys.Subject, op.SystemAccount, operatorFile)
 	}
-	d.system = sys
+	d.system, d.loaded = sys, texts
 	return nil
 }
 

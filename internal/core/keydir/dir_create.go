@@ -86,7 +86,7 @@ func (d *Dir) checkOurs() error {
 		switch e.Name() {
 		case operatorFile, makingFile:
 			return nil
-		case lockFile, brokerLock, files.TmpPrefix + makingFile + files.TmpSuffix:
+		case lockFile, accountsLock, brokerLock, files.TmpPrefix + makingFile + files.TmpSuffix:
 		default:
 			foreign = e.Name()
 		}

@@ -5,7 +5,7 @@
 //	  operator.jwt                        the operator; written last, so it marks the directory as complete
 //	  system.jwt                          the system account; the seed of its signing key is not kept
 //	  creds/<name>.creds                  system credentials, minted with the directory, by renewals and by rotate system
-//	  rescue.creds                        a system credential that lasts for years, and may only push the system account
+//	  rescue.creds                        a system credential that lasts for years, and may only push the system account and hear pushes
 //	  rescue.former                       the credential that did this before it
 //	  keys/keys/<O|A>/<2 chars>/<key>.nk  seeds; DIR/keys is a key store of nsc (NKEYS_PATH=DIR/keys)
 //	  spaces/<space>/space.yaml           contract, topology, settings, replicas
@@ -15,13 +15,16 @@
 //	  spaces/<space>/callout.json         the public keys of its auth callout service
 //	  spaces/<space>/plane/, plane.sock   the keys and logins of its authority plane, and the socket of the one that runs
 //	  spaces/<space>/revoked.json         how long each revocation is needed
+//	  spaces/<space>/denials/             revocations that wait for a lock or a lease
+//	  spaces/<space>/contract.json        which version in contracts/ it was last provisioned with, unless that is embedded
 //	  spaces/<space>/gap.json             the time whose records were lost, as by a restore
 //	  spaces/<space>/creds/<name>.creds   credentials kept with the space
 //	  spaces/<space>/log.jsonl            append-only log of the doctor's result before each change
 //	  servers.json                        the external servers that use these keys
 //	  server.conf                         a configuration that a stock nats-server runs unchanged
 //	  jetstream/, resolver/               stores of the broker
-//	  lock                                held while the directory is edited
+//	  lock                                held by a command that edits the directory, except a revocation
+//	  accounts.lock                       held for a moment while accounts are written
 //	  plane.lock                          held by the process that serves all spaces
 //	  jetstream.lock, broker.json         lock and address of the broker that runs on the directory
 //	  nats-server.pid                     written by a stock nats-server, which never removes it; an empty directory while

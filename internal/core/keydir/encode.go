@@ -112,13 +112,6 @@ func SignUser(c *jwt.UserClaims, key nkeys.KeyPair, now time.Time) (string, erro
 	return encode(c, &c.ClaimsData, key, now)
 }
 
-// SignNewAccount signs an account whose users have no permissions by default.
-func SignNewAccount(c *jwt.AccountClaims, key nkeys.KeyPair, now time.Time) (string, error) {
-	harden(c)
-	c.Type, c.Version = jwt.AccountClaim, claimsVersion
-	return encode(c, &c.ClaimsData, key, now)
-}
-
 // Document is the JSON of an account JWT. Unlike jwt.AccountClaims, it keeps unknown fields.
 type Document map[string]any
 
@@ -136,8 +129,9 @@ func Payload(token string, into any) error {
 // Diff lists the values that differ in next, ignoring the issuer and the issue time.
 func (d Document) Diff(next Document) []string { return d.entries().diff(next.entries()) }
 
-// Sign makes a JWT that is dated now, but at least one second after last.
-func (d Document) Sign(key nkeys.KeyPair, now time.Time, last int64) (string, error) {
+// SealAccount signs the claims of an account that is kept elsewhere, as in an nsc store. The JWT is dated now, but at least one second after
+// last.
+func SealAccount(d Document, key nkeys.KeyPair, now time.Time, last int64) (string, error) {
 	issuer, err := key.PublicKey()
 	if err != nil {
 		return "", err
@@ -146,4 +140,12 @@ func (d Document) Sign(key nkeys.KeyPair, now time.Time, last int64) (string, er
 	d = maps.Clone(d)
 	d["iss"], d["iat"], d["jti"] = issuer, &data.IssuedAt, &data.ID // encode sets these two
 	return encode(d, data, key, later(now, last))
+}
+
+// Hardened returns the claims of a new account, in which users have no permissions by default.
+func Hardened(c *jwt.AccountClaims) (Document, error) {
+	harden(c)
+	c.Type, c.Version = jwt.AccountClaim, claimsVersion
+	all, err := claimsEntries(c)
+	return all.document(), err
 }

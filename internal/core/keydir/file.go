@@ -17,7 +17,7 @@ import (
 
 // write atomically replaces the file rel, and reports whether its bytes changed. The caller holds the lock.
 func (d *Dir) write(rel string, data []byte) (bool, error) {
-	if !d.held.Load() {
+	if !d.writable() {
 		return false, fmt.Errorf("%s: %w", rel, ErrNotLocked)
 	}
 	old, err := readRegular(d.join(rel))
@@ -189,7 +189,7 @@ func (d *Dir) remove(rels ...string) error {
 
 // removeLocked removes a leftover file if the directory is locked. Otherwise the next edit removes it.
 func (d *Dir) removeLocked(rel string) error {
-	if !d.held.Load() {
+	if !d.writable() {
 		return nil
 	}
 	return d.remove(rel)

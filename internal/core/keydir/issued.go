@@ -32,6 +32,10 @@ type Issued struct {
 	Expires  int64    `json:"expires"`           // Unix seconds
 	Fetched  bool     `json:"fetched,omitempty"` // its user has a secret, and fetches another credential when this one is refused
 
+	// For a credential that carries the permissions of a stored contract: that contract's version, and the parameters.
+	Contract string         `json:"contract,omitempty"`
+	Values   map[string]any `json:"values,omitempty"`
+
 	KeyReused bool `json:"-"` // the user key existed before; only RecordIssued reads this
 }
 

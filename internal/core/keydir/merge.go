@@ -107,9 +107,14 @@ func (m threeWay) conflicts(p position) []Conflict {
 	return out
 }
 
-// changesOwn reports whether the directory changes a claim other than a revocation. It does not if it only repairs the servers' JWT.
+// changesOwn reports whether the directory changes a claim other than a denial. It does not if it only repairs the servers' JWT.
 func (m threeWay) changesOwn() bool {
-	return !reflect.DeepEqual(entries{}.over(m.last, revocations), entries{}.over(m.next, revocations))
+	rest := func(e entries) entries {
+		e = maps.Clone(e)
+		maps.DeleteFunc(e, func(p position, _ any) bool { return p.claim == revocations || untrustedBy(p) != "" })
+		return e
+	}
+	return !reflect.DeepEqual(rest(m.last), rest(m.next))
 }
 
 // drop removes the directory's revocations of users, and reports whether there were any.

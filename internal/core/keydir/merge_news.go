@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/nats-io/jwt/v2"
 
@@ -46,7 +47,7 @@ func (d *Dir) news(s AccountSpec, old *Account) ([]*Account, error) {
 }
 
 // withNews applies the changes of each JWT in news to was. Servers may have different JWTs, and no change may be lost.
-func (a *Account) withNews(was entries, news []*Account, defaults entries) (entries, error) {
+func (a *Account) withNews(was entries, news []*Account, defaults entries, at time.Time) (entries, error) {
 	out := maps.Clone(was)
 	for _, n := range news {
 		now, err := tokenEntries(n.JWT)
@@ -59,7 +60,7 @@ func (a *Account) withNews(was entries, news []*Account, defaults entries) (entr
 			v, there := now[p]
 			switch {
 			case reflect.DeepEqual(was[p], v), a.inDoubt(n.Claims.IssuedAt) && !a.adds(p, was, now, defaults, n.Claims.IssuedAt),
-				p.claim == revocations && there && seconds(v) < seconds(out[p]): // the later revocation wins
+				p.claim == revocations && seconds(v) < seconds(out[p]) && !liftable(p, out[p], at): // revocations join by union
 			case there:
 				out[p] = v
 			default:
@@ -68,6 +69,16 @@ func (a *Account) withNews(was entries, news []*Account, defaults entries) (entr
 		}
 	}
 	return out, nil
+}
+
+// liftable reports whether a revocation is one of all users, and dated so far ahead that it would refuse new credentials.
+func liftable(p position, v any, now time.Time) bool {
+	return p.name == jwt.All && seconds(v) > now.Add(time.Minute).Unix()
+}
+
+// HasNews reports whether a JWT in held is neither the directory's nor merged into it.
+func (a *Account) HasNews(held []string) bool {
+	return slices.ContainsFunc(held, func(token string) bool { return token != "" && a.isNews(token) && !IsShut(token) })
 }
 
 // adds reports whether to accept an entry from a JWT that may be outdated (see inDoubt). Such a JWT may add entries, but may neither remove

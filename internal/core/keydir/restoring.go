@@ -71,7 +71,7 @@ func (d *Dir) RestoredFrom(space string) (string, error) {
 
 // DropUnpacked removes a space that a restore brought into the directory. Its record goes last, so that a killed run can be repeated.
 func (d *Dir) DropUnpacked(space string, r *Restoring) error {
-	if !d.held.Load() {
+	if !d.writable() {
 		return ErrNotLocked
 	}
 	folder := filepath.Join("spaces", space)

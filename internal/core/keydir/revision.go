@@ -1,9 +1,11 @@
 package keydir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -57,12 +59,12 @@ func (s AccountSpec) nextRevision(old *Account, diff []string) string {
 }
 
 // CheckCurrent fails with [ErrStale] if a JWT in held has a revision that this directory did not write. A revision older than all that the
-// directory remembers counts as its own.
+// directory remembers counts as its own, and so does one that it has adopted.
 func (d *Dir) CheckCurrent(a *Account, held []string) error {
 	own := append(slices.Clone(a.state.Revisions), revisionOf(a.JWT))
 	for _, token := range held {
 		tag := revisionOf(token)
-		if tag == "" || slices.Contains(own, tag) || revisionNumber(tag) < revisionNumber(own[0]) {
+		if tag == "" || slices.Contains(own, tag) || revisionNumber(tag) < revisionNumber(own[0]) || !a.isNews(token) {
 			continue
 		}
 		if c, err := d.decodeAccount(token); err == nil && c.Subject == a.Public {
@@ -73,26 +75,64 @@ func (d *Dir) CheckCurrent(a *Account, held []string) error {
 	return nil
 }
 
+// Signed returns those of the JWTs that the operator signed for an account. A resolver also returns others, but its server does not enforce
+// them.
+func (d *Dir) Signed(account string, tokens []string) []string {
+	return slices.DeleteFunc(slices.Clone(tokens), func(token string) bool {
+		c, err := d.decodeAccount(token)
+		return err != nil || c.Subject != account
+	})
+}
+
+// byAge orders the JWTs of an account by revision, and then by date.
+func byAge(a, b string) int {
+	return cmp.Or(cmp.Compare(revisionNumber(revisionOf(a)), revisionNumber(revisionOf(b))), cmp.Compare(newest(a), newest(b)), strings.Compare(a, b))
+}
+
 // Newest returns the newest of an account's JWTs that the operator signed, and the revocations of them all.
 func (d *Dir) Newest(a *Account, held []string, now time.Time) (token string, revoked jwt.RevocationList) {
-	signed := slices.DeleteFunc(slices.Clone(held), func(token string) bool {
-		c, err := d.decodeAccount(token)
-		return err != nil || c.Subject != a.Public
-	})
-	for _, next := range signed {
-		if newest(next) > newest(token) {
-			token = next
-		}
+	signed := d.Signed(a.Public, held)
+	if len(signed) > 0 {
+		token = slices.MaxFunc(signed, byAge)
 	}
 	return token, Revocations(append(signed, a.JWT), now)[a.Public]
 }
 
-// RevokeOnly returns the servers' newest JWT of an account with more revocations. It changes no other claim and writes nothing, so a stale
-// directory can revoke without bringing back its old keys and permissions.
+// RevokeOnly is [Dir.DenyOnly] without signing keys.
 func (d *Dir) RevokeOnly(a *Account, held []string, more jwt.RevocationList, now time.Time) (string, error) {
-	token, revoked := d.Newest(a, held, now)
-	for user, at := range more {
-		revoked.Revoke(user, time.Unix(at, 0))
+	return d.DenyOnly(a, held, more, nil, now)
+}
+
+// DenyOnly returns the servers' newest JWT of an account with the denials of all versions, more revocations, and without some signing keys.
+// It changes no other claim and writes nothing, so a stale directory can revoke without bringing back its old keys and permissions. It signs
+// only if that JWT lacks something, and returns "" if no server has the account.
+func (d *Dir) DenyOnly(a *Account, held []string, more jwt.RevocationList, untrust []string, now time.Time) (string, error) {
+	base, revoked := d.Newest(a, held, now)
+	if base == "" {
+		return "", nil
 	}
-	return d.signAgain(token, revoked, later(now, newest(token)))
+	held = d.Signed(a.Public, held)
+	next, err := tokenEntries(base)
+	if err != nil {
+		return "", err
+	}
+	was := maps.Clone(next)
+	for _, token := range append(slices.Clone(held), a.JWT) {
+		version, err := tokenEntries(token)
+		if err != nil {
+			return "", err
+		}
+		next.markUntrusted(untrust, version)
+	}
+	for p := range next {
+		if key := untrustedBy(p); key != "" {
+			delete(next, position{claim: signingKeys, name: key})
+		}
+	}
+	next.revoke(revoked)
+	next.revoke(more)
+	if reflect.DeepEqual(was, next) && newest(base) == newest(held...) {
+		return base, nil
+	}
+	return d.signEntries(next.revised(revisionOf(base)), later(now, newest(held...)))
 }

@@ -107,7 +107,7 @@ func (d *Dir) EndRotation(space, account string) error {
 	if err := d.droppable(a.Claims, r); err != nil {
 		return fmt.Errorf("account %s: %w", a.Name, err)
 	}
-	if !d.held.Load() {
+	if !d.writable() {
 		return ErrNotLocked
 	}
 	for _, rel := range []string{keyPath(r.Old), rotationRel(space, account)} {

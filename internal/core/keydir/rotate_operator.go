@@ -24,7 +24,7 @@ func (d *Dir) RotateOperator(now time.Time, rand io.Reader) error {
 // RotateOperatorKeeping is like [Dir.RotateOperator], but also keeps the revocations in held, the account JWTs that servers have. It takes
 // nothing else from those JWTs, because an attacker with the old key may have signed them.
 func (d *Dir) RotateOperatorKeeping(now time.Time, rand io.Reader, held []string) error {
-	if !d.held.Load() {
+	if !d.writable() {
 		return ErrNotLocked
 	}
 	key, public, err := d.nextOperator(now, rand)

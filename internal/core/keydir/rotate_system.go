@@ -43,7 +43,7 @@ func (d *Dir) StageSystem(o Options) error {
 	if begun && d.system.SigningKeys.Contains(note.New) {
 		return nil
 	}
-	if !d.held.Load() {
+	if !d.writable() {
 		return ErrNotLocked
 	}
 	if err := d.remove(nextCreds); err != nil {
@@ -151,7 +151,7 @@ func (d *Dir) systemDropped(note systemNote) bool {
 
 // EndSystem removes the files of a rotation. Call it once every server has the last JWT.
 func (d *Dir) EndSystem() error {
-	if !d.held.Load() {
+	if !d.writable() {
 		return ErrNotLocked
 	}
 	if err := d.remove(nextCreds); err != nil {

@@ -22,39 +22,63 @@ type Server struct {
 	Store   string `json:"store,omitempty"` // the --store of broker config
 }
 
-type serverList struct {
+// Seen is a server that has answered. It is remembered if its absence could hide that it misses a change.
+type Seen struct {
+	Name    string `json:"name"`
+	Cluster string `json:"cluster,omitempty"`
+	Address string `json:"address,omitempty"` // through which its broker was reached
+	Cache   bool   `json:"cache,omitempty"`   // it has no full resolver
+}
+
+// Known is what a directory knows of its external servers.
+type Known struct {
 	Schema  string   `json:"schema"`
-	Servers []Server `json:"servers"` // sorted by address
+	Servers []Server `json:"servers"`        // sorted by address
+	Seen    []Seen   `json:"seen,omitempty"` // sorted by name
+	Gone    []string `json:"gone,omitempty"` // clusters that are gone for good, although a gateway may still name them
+}
+
+// KnownTo reads servers.json.
+func KnownTo(d *Dir) (Known, error) {
+	var k Known
+	found, err := d.readNote(serversFile, &k)
+	if err == nil && found && k.Schema != serversSchema {
+		err = fmt.Errorf("%s has the schema %q, not %q", d.join(serversFile), k.Schema, serversSchema)
+	}
+	if err != nil {
+		return Known{}, exit.WithHint(err, "restore the file, or delete it and name the servers with --server once more")
+	}
+	return k, nil
+}
+
+// EditKnown changes servers.json.
+func EditKnown(d *Dir, edit func(*Known)) error {
+	k, err := KnownTo(d)
+	if err != nil {
+		return err
+	}
+	was := fmt.Sprint(k)
+	if edit(&k); fmt.Sprint(k) == was {
+		return nil
+	}
+	k.Schema, k.Servers = serversSchema, append([]Server{}, k.Servers...)
+	slices.SortFunc(k.Servers, func(a, b Server) int {
+		return cmp.Or(strings.Compare(a.Address, b.Address), strings.Compare(a.By, b.By), strings.Compare(a.Store, b.Store))
+	})
+	return d.writeNote(serversFile, k)
 }
 
 // Servers returns the recorded external servers, sorted by address.
 func (d *Dir) Servers() ([]Server, error) {
-	var list serverList
-	found, err := d.readNote(serversFile, &list)
-	if err == nil && found && list.Schema != serversSchema {
-		err = fmt.Errorf("%s has the schema %q, not %q", d.join(serversFile), list.Schema, serversSchema)
-	}
-	if err != nil {
-		return nil, exit.WithHint(err, "restore the file, or delete it and name the servers with --server once more")
-	}
-	return list.Servers, nil
+	k, err := KnownTo(d)
+	return k.Servers, err
 }
 
 // RecordServers adds servers to the list, ignoring duplicates.
 func (d *Dir) RecordServers(servers ...Server) error {
-	had, err := d.Servers()
-	if err != nil {
-		return err
-	}
-	list := slices.Clone(had)
-	for _, s := range servers {
-		list = slice.AppendNew(list, s)
-	}
-	if len(list) == len(had) {
-		return nil
-	}
-	slices.SortFunc(list, func(a, b Server) int {
-		return cmp.Or(strings.Compare(a.Address, b.Address), strings.Compare(a.By, b.By), strings.Compare(a.Store, b.Store))
+	return EditKnown(d, func(k *Known) {
+		for _, s := range servers {
+			k.Servers = slice.AppendNew(k.Servers, s)
+		}
 	})
-	return d.writeNote(serversFile, serverList{serversSchema, list})
 }

@@ -1,10 +1,8 @@
 package keydir
 
 import (
-	"encoding/json"
 	"errors"
 	"io"
-	"strconv"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
@@ -152,14 +150,6 @@ func (d *Dir) signAgain(token string, revoked jwt.RevocationList, at time.Time) 
 	if err != nil {
 		return "", err
 	}
-	for user, since := range revoked {
-		if p := (position{claim: revocations, name: user}); seconds(all[p]) < since {
-			all[p] = json.Number(strconv.FormatInt(since, 10))
-		}
-	}
-	text, err := all.revised(revisionOf(token)).unsigned(d.SignerKey(), at)
-	if err != nil {
-		return "", err
-	}
-	return d.sealAsOperator(text)
+	all.revoke(revoked)
+	return d.signEntries(all.revised(revisionOf(token)), at)
 }

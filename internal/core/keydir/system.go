@@ -1,8 +1,10 @@
 package keydir
 
 import (
+	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,32 +30,116 @@ func (d *Dir) SystemClaims() *jwt.AccountClaims {
 	return &c
 }
 
-// MergedSystem is [Dir.SystemClaims] with the revocations of the servers' JWTs. It starts from the newest of those instead, if another copy
-// of the directory has only revoked users or renewed its credentials.
+// MergedSystem is [Dir.SystemClaims] with the revocations of the servers' JWTs, and with the keys that other copies of the directory have
+// added to renew their credentials.
 func (d *Dir) MergedSystem(held []string) (*jwt.AccountClaims, error) {
-	newest, _, err := d.newestSystem(held)
+	c, signed := d.SystemClaims(), d.Signed(d.system.Subject, held)
+	last := time.Unix(max(c.IssuedAt, newest(signed...)), 0)
+	for _, token := range signed {
+		if other := d.renewedIn(token); other != nil {
+			joinRenewals(c, other, last)
+		}
+	}
+	KeepRevocations(c, Revocations(signed, last))
+	return c, nil
+}
+
+// renewedIn returns the claims of a JWT that differs from the system account only by revocations and renewals, and otherwise nil.
+func (d *Dir) renewedIn(token string) *jwt.AccountClaims {
+	other, err := d.decodeAccount(token)
+	if err != nil || token == d.loaded[1] || revisionOf(token) != revisionOf(d.loaded[1]) || !onlyRenewed(d.system, other) {
+		return nil
+	}
+	return other
+}
+
+// SystemAhead reports whether another copy of the directory, or another program, has changed more of the system account than revocations and
+// renewals. Such changes are not merged.
+func (d *Dir) SystemAhead(held []string) bool {
+	own := revisionOf(d.loaded[1])
+	return slices.ContainsFunc(d.Signed(d.system.Subject, held), func(token string) bool {
+		switch tag := revisionOf(token); {
+		case tag == own:
+			return newest(token) > d.system.IssuedAt && d.renewedIn(token) == nil
+		case revisionNumber(tag) >= revisionNumber(own):
+			return true
+		}
+		// An earlier release leaves no revision when it rotates the key.
+		trusted := slices.ContainsFunc(d.SystemSigners(), func(key string) bool { return SignedBy(token, key) })
+		return !trusted && newest(token) > d.system.IssuedAt
+	})
+}
+
+// SystemWith returns the JWT that has the claims of [Dir.MergedSystem]: the latest of the directory's and the servers', if that has them all.
+// It returns "" if one must be signed.
+func (d *Dir) SystemWith(held []string) (string, error) {
+	c, err := d.MergedSystem(held)
+	if err != nil {
+		return "", err
+	}
+	want, err := claimsEntries(c)
+	if err != nil {
+		return "", err
+	}
+	delete(want, position{claim: tags, name: revisionOf(d.loaded[1])})
+	all := append([]string{d.loaded[1]}, d.Signed(c.Subject, held)...)
+	for _, token := range all {
+		has, err := tokenEntries(token)
+		if err == nil && newest(token) == newest(all...) && revisionOf(token) == revisionOf(d.loaded[1]) && len(has.diff(want)) == 0 {
+			return token, nil
+		}
+	}
+	return "", nil
+}
+
+// MergeSystem stores the claims of [Dir.MergedSystem] with more revocations. taken lists the other changes that it has taken over.
+func (d *Dir) MergeSystem(held []string, more jwt.RevocationList, now time.Time) (taken []string, err error) {
+	was := d.loaded[1]
+	c, err := d.MergedSystem(held)
 	if err != nil {
 		return nil, err
 	}
-	own := d.SystemClaims()
-	own.Revocations = newest.Revocations
-	if onlyRenewed(own, newest) {
-		return newest, nil
+	token, err := d.SystemWith(held)
+	if added := KeepRevocations(c, map[string]jwt.RevocationList{c.Subject: more}); err == nil && (token == "" || added > 0) {
+		token, err = d.signAccount(c, later(now, max(c.IssuedAt, newest(d.Signed(c.Subject, held)...))))
 	}
-	return own, nil
+	if err != nil {
+		return nil, err
+	}
+	if _, err := d.write(systemFile, []byte(token)); err != nil {
+		return nil, err
+	}
+	taken, err = takenOver(was, token)
+	return slices.DeleteFunc(taken, func(line string) bool { return strings.HasPrefix(line, revocations) }), errors.Join(err, d.load())
+}
+
+// ReviseSystem is [Dir.WriteSystem] for the claims of [Dir.MergedSystem], after edit has changed them. The result supersedes all JWTs in held.
+func (d *Dir) ReviseSystem(held []string, edit func(*jwt.AccountClaims), now time.Time) error {
+	c, err := d.MergedSystem(held)
+	if err != nil {
+		return err
+	}
+	edit(c)
+	return d.writeSystem(c, d.Signed(c.Subject, held), now)
 }
 
 // ReloadSystem reads the system account again: another command may have changed it before this one got the lock.
 func (d *Dir) ReloadSystem() error { return d.load() }
 
-// WriteSystem signs the claims as the next JWT of the system account, and removes the seeds of the scoped keys that it loses.
+// WriteSystem signs the claims as the next revision of the system account, and removes the seeds of the scoped keys that it loses.
 func (d *Dir) WriteSystem(c *jwt.AccountClaims, now time.Time) error {
-	operator, err := d.OperatorSigner()
+	return d.writeSystem(c, nil, now)
+}
+
+func (d *Dir) writeSystem(c *jwt.AccountClaims, held []string, now time.Time) error {
+	revision := AccountSpec{Held: held, Now: now}.nextRevision(&Account{JWT: d.loaded[1]}, slices.Sorted(maps.Keys(c.SigningKeys)))
+	c.Tags = slices.DeleteFunc(slices.Clone(c.Tags), func(tag string) bool { return strings.HasPrefix(tag, revisionTag) })
+	c.Tags.Add(revision)
+	token, err := d.signAccount(c, later(now, max(d.system.IssuedAt, c.IssuedAt, newest(held...))))
 	if err != nil {
 		return err
 	}
-	defer operator.Wipe()
-	if err := d.sign(systemFile, c, operator, later(now, max(d.system.IssuedAt, c.IssuedAt))); err != nil {
+	if _, err := d.write(systemFile, []byte(token)); err != nil {
 		return err
 	}
 	for _, scope := range ScopesByRole(d.system, "") {
@@ -66,6 +152,11 @@ func (d *Dir) WriteSystem(c *jwt.AccountClaims, now time.Time) error {
 	return d.load()
 }
 
+// System returns the system account, as it was when the directory was last read.
+func (d *Dir) System() *Account {
+	return &Account{Name: d.system.Name, Public: d.system.Subject, JWT: d.loaded[1], Claims: d.SystemClaims()}
+}
+
 // SystemSigner is [Dir.ScopedSigner] for the system account, whose scoped keys are found by their role.
 func (d *Dir) SystemSigner(role string) (nkeys.KeyPair, *Account, *jwt.UserScope, error) {
 	scope := ScopesByRole(d.system, role)[role]
@@ -76,7 +167,7 @@ func (d *Dir) SystemSigner(role string) (nkeys.KeyPair, *Account, *jwt.UserScope
 	if err != nil {
 		return nil, nil, nil, fmt.Errorf("system account: scoped key %s: %w", role, err)
 	}
-	return key, &Account{Name: d.system.Name, Public: d.system.Subject, Claims: d.SystemClaims()}, scope, nil
+	return key, d.System(), scope, nil
 }
 
 // SystemJWT is the JWT of the system account.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"path/filepath"
@@ -20,8 +19,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
-// The rescue credential may only read and push the system account. It lets a directory renew creds/ after those files have expired. It is
-// not in creds/, which people copy to other machines.
+// The rescue credential may only read and push the system account, and hear the pushes of others. It lets a directory renew creds/ after
+// those files have expired. It is not in creds/, which people copy to other machines.
 const (
 	rescueFile     = "rescue.creds"
 	rescueLifetime = 5 * 365 * 24 * time.Hour
@@ -31,6 +30,11 @@ const (
 	formerFile = "rescue.former"
 	probeFile  = systemFile + ".renewing"
 )
+
+// PushSubjects returns the subjects to which programs push account JWTs.
+func PushSubjects() []string {
+	return []string{"$SYS.REQ.ACCOUNT.*.CLAIMS.UPDATE", "$SYS.REQ.CLAIMS.UPDATE"}
+}
 
 // Rescuers returns the texts of the credentials that may push the system account, by file, in the order in which to try them.
 func (d *Dir) Rescuers() (all []files.File) {
@@ -57,6 +61,7 @@ func mintRescue(by SystemIssuer, o Options) ([]byte, error) {
 	c.Name, c.IssuerAccount, c.Expires = "cotalctl-rescue", by.Account, int64(rescueLifetime.Seconds())
 	c.Pub.Allow.Add("$SYS.REQ.ACCOUNT."+by.Account+".CLAIMS.LOOKUP", "$SYS.REQ.ACCOUNT."+by.Account+".CLAIMS.UPDATE")
 	c.Sub.Allow.Add("_INBOX_" + user + ".>")
+	c.Sub.Allow.Add(PushSubjects()...)
 	c.AllowedConnectionTypes.Add(jwt.ConnectionTypeStandard, jwt.ConnectionTypeWebsocket)
 	return mintLike(c, by.Key, o)
 }
@@ -117,7 +122,7 @@ func dueIn(system *jwt.AccountClaims, users map[string]*jwt.UserClaims, now time
 	for rel, c := range users {
 		due := halfUsed(c, now) || !system.SigningKeys.Contains(c.Issuer)
 		if rel == rescueFile {
-			rescue = due
+			rescue = due || !c.Sub.Allow.Contains(PushSubjects()[0]) // that of an earlier release cannot hear pushes
 		} else {
 			creds = creds || due
 		}
@@ -144,6 +149,30 @@ func noteExpiry(c *jwt.AccountClaims, key string, until int64) int64 {
 	return until
 }
 
+// dropExpiredKeys removes the signing keys whose credentials have all expired.
+func dropExpiredKeys(c *jwt.AccountClaims, now time.Time) {
+	for _, key := range plainSigners(c) {
+		if until := noteExpiry(c, key, 0); until > 0 && expired(until, now) {
+			c.SigningKeys.Remove(key)
+			c.Tags.Remove(expiryTag(key) + strconv.FormatInt(until, 10))
+		}
+	}
+}
+
+// joinRenewals adds to c the signing keys that have an expiry in other, and drops those that are no longer needed.
+func joinRenewals(c, other *jwt.AccountClaims, now time.Time) {
+	had := slices.Clone(c.Tags)
+	for _, key := range plainSigners(other) {
+		if until := noteExpiry(other, key, 0); until > 0 {
+			c.SigningKeys.Add(key)
+			noteExpiry(c, key, until)
+		}
+	}
+	if slices.ContainsFunc(c.Tags, func(tag string) bool { return !had.Contains(tag) }) {
+		dropExpiredKeys(c, now)
+	}
+}
+
 // Renewal is the next JWT of the system account, and the credentials that depend on it.
 type Renewal struct {
 	JWT   string
@@ -155,7 +184,7 @@ type Renewal struct {
 // held are the servers' JWTs. It removes only keys whose credentials have all expired, so a renewal disconnects nobody. It only tests
 // that the directory has room.
 func (d *Dir) DraftRenewal(held []string, now time.Time, rand io.Reader) (*Renewal, error) {
-	c, taken, err := d.newestSystem(held)
+	c, taken, err := d.newestSystem(held, now)
 	if err != nil {
 		return nil, err
 	}
@@ -190,13 +219,8 @@ func (d *Dir) DraftRenewal(held []string, now time.Time, rand io.Reader) (*Renew
 	if creds || rescue {
 		c.SigningKeys.Add(signing)
 	}
-	for _, key := range plainSigners(c) {
-		if until := noteExpiry(c, key, 0); until > 0 && expired(until, now) {
-			c.SigningKeys.Remove(key)
-			c.Tags.Remove(expiryTag(key) + strconv.FormatInt(until, 10))
-		}
-	}
-	if r.JWT, err = d.signAccount(c, later(now, c.IssuedAt)); err != nil {
+	dropExpiredKeys(c, now)
+	if r.JWT, err = d.signAccount(c, later(now, max(c.IssuedAt, newest(d.Signed(c.Subject, held)...)))); err != nil {
 		return nil, err
 	}
 	// Otherwise each attempt on a full disk would add a key to the servers' JWT.
@@ -204,34 +228,41 @@ func (d *Dir) DraftRenewal(held []string, now time.Time, rand io.Reader) (*Renew
 	return r, errors.Join(err, d.remove(probeFile))
 }
 
-// newestSystem returns the newest claims of the system account, with the revocations of all versions. It also lists how they differ from
-// the directory's. It ignores JWTs that the operator did not sign: a server returns those, but does not install them.
-func (d *Dir) newestSystem(held []string) (c *jwt.AccountClaims, diff []string, err error) {
-	own, err := d.SystemJWT()
-	if err != nil {
+// newestSystem returns the claims that a renewal starts from: those of [Dir.MergedSystem], or the servers' if they are ahead. It also lists
+// how they differ from the directory's.
+func (d *Dir) newestSystem(held []string, now time.Time) (c *jwt.AccountClaims, diff []string, err error) {
+	if c, err = d.MergedSystem(held); err != nil {
 		return nil, nil, err
 	}
-	c, last, signed := d.SystemClaims(), own, []string{own}
-	for _, token := range held {
-		other, err := d.decodeAccount(token)
-		if err != nil || other.Subject != c.Subject {
-			continue
+	last, revoked := d.Newest(d.System(), held, now)
+	if d.SystemAhead(held) {
+		if c, err = d.decodeAccount(last); err != nil {
+			return nil, nil, err
 		}
-		if signed = append(signed, token); other.IssuedAt > c.IssuedAt {
-			c, last = other, token
-		}
+		KeepRevocations(c, map[string]jwt.RevocationList{c.Subject: revoked})
+	} else if last == "" || byAge(last, d.loaded[1]) < 0 {
+		return c, nil, nil
 	}
-	KeepRevocations(c, Revocations(signed, time.Unix(c.IssuedAt, 0)))
 	if c.SigningKeys == nil {
 		c.SigningKeys = jwt.SigningKeys{}
 	}
-	diff, err = (&Account{JWT: last}).DiffAccount(own)
-	return c, slices.DeleteFunc(diff, func(line string) bool { return strings.Contains(line, "cotalctl-key:") }), err
+	diff, err = takenOver(d.loaded[1], last)
+	return c, diff, err
+}
+
+// takenOver returns how the next JWT of the system account differs, without the bookkeeping of renewals.
+func takenOver(was, next string) ([]string, error) {
+	diff, err := (&Account{JWT: next}).DiffAccount(was)
+	return slices.DeleteFunc(diff, func(line string) bool { return strings.Contains(line, "cotalctl-key:") }), err
 }
 
 // CommitRenewal stores a renewal that the servers have accepted. After a kill, the files that were not replaced are still due.
 func (d *Dir) CommitRenewal(r *Renewal) error {
-	if _, err := d.write(systemFile, []byte(r.JWT)); err != nil {
+	token, err := d.withSystemRevocations(r.JWT)
+	if err != nil {
+		return err
+	}
+	if _, err := d.write(systemFile, []byte(token)); err != nil {
 		return err
 	}
 	for _, rel := range slices.Sorted(maps.Keys(r.files)) {
@@ -239,35 +270,37 @@ func (d *Dir) CommitRenewal(r *Renewal) error {
 			return err
 		}
 	}
-	err := d.EndSystem() // an interrupted rotation starts over, because its staged credentials are old too
+	err = d.EndSystem() // an interrupted rotation starts over, because its staged credentials are old too
 	if err == nil && d.CopiedFrom() == "" {
 		_, _, err = d.WriteServerConfig(d.ConfigOptions())
 	}
 	return errors.Join(err, d.load())
 }
 
-// FollowRenewals stores the servers' JWT of the system account, if it differs from the directory's only by the renewals of another copy.
-func (d *Dir) FollowRenewals(held []string) (taken []string, err error) {
-	for _, token := range held {
-		c, err := d.decodeAccount(token)
-		if err != nil || c.Subject != d.system.Subject || c.IssuedAt <= d.system.IssuedAt || !onlyRenewed(d.system, c) {
-			continue
-		}
-		if _, taken, err = d.newestSystem([]string{token}); err != nil {
-			return nil, err
-		}
-		if err := d.CommitRenewal(&Renewal{JWT: token}); err != nil {
-			return nil, fmt.Errorf("system account: %w", err)
-		}
+// withSystemRevocations adds to a JWT of the system account the revocations that the directory has got since it was signed.
+func (d *Dir) withSystemRevocations(token string) (string, error) {
+	c, err := d.decodeAccount(token)
+	if err != nil || KeepRevocations(c, map[string]jwt.RevocationList{c.Subject: d.system.Revocations}) == 0 {
+		return token, err
 	}
-	return taken, nil
+	return d.signAccount(c, time.Unix(max(c.IssuedAt, d.system.IssuedAt)+1, 0))
 }
 
-// onlyRenewed reports whether two JWTs are equal, except for the signing keys that have an expiry in either.
+// FollowRenewals stores the renewals and revocations that other copies have added to the servers' JWT of the system account.
+//
+// Deprecated: use [Dir.MergeSystem].
+func (d *Dir) FollowRenewals(held []string) (taken []string, err error) {
+	if d.SystemAhead(held) {
+		return nil, nil
+	}
+	return d.MergeSystem(held, nil, time.Time{})
+}
+
+// onlyRenewed reports whether two JWTs are equal, except for revocations and the signing keys that have an expiry in either.
 func onlyRenewed(a, b *jwt.AccountClaims) bool {
 	all := slices.Concat(a.Tags, b.Tags)
 	rest := func(c jwt.Account) []byte {
-		c.Tags, c.SigningKeys = nil, maps.Clone(c.SigningKeys)
+		c.Tags, c.Revocations, c.SigningKeys = nil, nil, maps.Clone(c.SigningKeys)
 		maps.DeleteFunc(c.SigningKeys, func(key string, _ jwt.Scope) bool {
 			return slices.ContainsFunc(all, func(tag string) bool { return strings.HasPrefix(tag, expiryTag(key)) })
 		})

@@ -3,6 +3,7 @@ package keydir
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
@@ -54,4 +55,40 @@ func (d *Dir) noteUntrusted(s AccountSpec, a *Account) error {
 	}
 	a.state.Removed = removed
 	return d.writeNote(mergedRel(a.Space, a.Account), mergeNote{mergeState: a.state})
+}
+
+// untrustedTag begins the tag that names a removed signing key of another program. With it, copies of the directory do not bring the key
+// back. Tags are lower case.
+const untrustedTag = "cotalctl-untrusted:"
+
+// untrustedBy returns the key that an entry denies, or "".
+func untrustedBy(p position) string {
+	if key, is := strings.CutPrefix(p.name, untrustedTag); is && p.claim == tags {
+		return strings.ToUpper(key)
+	}
+	return ""
+}
+
+// markUntrusted adds to e the tags of all versions, and a tag for each of the keys that a version trusts.
+func (e entries) markUntrusted(keys []string, versions ...entries) {
+	for _, version := range versions {
+		for p, value := range version {
+			if untrustedBy(p) != "" {
+				e[p] = value
+			} else if p.claim == signingKeys && slices.Contains(keys, p.name) {
+				tag := untrustedTag + strings.ToLower(p.name)
+				e[position{claim: tags, name: tag}] = tag
+			}
+		}
+	}
+}
+
+// joinUntrusted removes the keys that any version denies, unless the directory itself has added them.
+func (m *threeWay) joinUntrusted(keys []string, last entries) {
+	m.next.markUntrusted(keys, last, m.held)
+	for p := range m.next {
+		if key := untrustedBy(p); key != "" {
+			m.removed = append(m.removed, position{claim: signingKeys, name: key}.String())
+		}
+	}
 }

@@ -43,6 +43,7 @@ func TestUntrust(t *testing.T) {
 			s.Untrust = []string{key}
 			gone := keydir.AccountPlan{Change: keydir.Update, Diff: []string{"signing_keys." + key + ": present → absent"}, Kept: []string{}}
 			want := gone
+			want.Diff = append(want.Diff, "tags.cotalctl-untrusted:"+strings.ToLower(key)+": absent → present")
 			if !tt.diff {
 				want.Change, want.Diff = keydir.None, []string{}
 			}

@@ -21,7 +21,8 @@ const (
 	KindKey        = "key"
 	KindRecord     = "record"
 	KindCredential = "credential"
-	KindConfig     = "config" // a file in the space directory that contains paths
+	KindContract   = "contract" // the version that the space stores
+	KindConfig     = "config"   // a file in the space directory that contains paths
 
 	Create = "create"
 	Update = "update"
@@ -81,7 +82,7 @@ func (p *Plan) Pending() int {
 func (p *Plan) Drift() int {
 	n := 0
 	for _, a := range p.Actions {
-		if a.Action == Update && a.Kind != KindConfig { // a config update only follows a moved directory
+		if a.Action == Update && a.Kind != KindConfig && a.Kind != KindContract { // these change only the directory
 			n++
 		}
 	}

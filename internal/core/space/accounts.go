@@ -14,8 +14,11 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
@@ -127,7 +130,7 @@ func (acc *accountState) outdated() bool {
 
 // catchUp pushes a signing key that was rotated while the servers were not reached. Until then they reject the credentials that
 // provisioning needs to inspect the streams.
-func (u *accountUpdate) catchUp() error {
+func (u *accountUpdate) catchUp(push func() error) error {
 	if !slices.ContainsFunc(u.accounts, func(acc accountState) bool { return acc.outdated() }) {
 		return nil
 	}
@@ -135,10 +138,7 @@ func (u *accountUpdate) catchUp() error {
 		return exit.Refused(fmt.Errorf("the servers do not have the new signing key of space %s yet, so its streams cannot be inspected", u.name),
 			"run it without --plan, which pushes the key first")
 	}
-	if err := u.syncAccounts(); err != nil {
-		return err
-	}
-	return u.inspectAccounts()
+	return target.InTurn(push, u.inspectAccounts)
 }
 
 // inspectAccounts compares the spec of each account with the directory and with the running broker.
@@ -158,7 +158,26 @@ func (u *accountUpdate) inspectAccounts() error {
 		}
 		u.accounts = append(u.accounts, acc)
 	}
-	return nil
+	return u.inspectCallout()
+}
+
+// inspectCallout adds the callout's account to the plan, if the servers have another version of it.
+func (u *accountUpdate) inspectCallout() error {
+	if !u.info.Callout || u.dir == nil {
+		return nil
+	}
+	a, err := u.dir.Account(u.name, keydir.CalloutAccount)
+	if errors.Is(err, keydir.ErrNotFound) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	acc := accountState{name: keydir.CalloutAccount, spec: accounts.DenialSpec(a, keydir.Denial{}, nil, u.env.Now())}
+	acc.spec.Adopt = u.edit.adopt
+	if err = u.inspect(&acc); acc.stale {
+		u.accounts = append(u.accounts, acc)
+	}
+	return err
 }
 
 // inspect plans the change of one account.
@@ -172,13 +191,6 @@ func (u *accountUpdate) inspect(acc *accountState) error {
 		if err := u.lookUp(acc, held); err != nil {
 			return err
 		}
-	}
-	if u.edit.stale {
-		acc.change, acc.stale = keydir.None, false
-		for _, r := range u.edit.revoke[acc.name] {
-			acc.change, acc.diff = keydir.Update, append(acc.diff, "revocations: + "+r.user)
-		}
-		return nil
 	}
 	plan, err := u.dir.PlanAccount(acc.spec)
 	if err := errors.Join(err, u.shareErr); err != nil {
@@ -203,9 +215,9 @@ func (s *Space) lookUp(acc *accountState, held *keydir.Account) error {
 	if acc.spec.Held, err = s.heldByServers(held.Public); err != nil {
 		return err
 	}
-	acc.fresh = !slices.ContainsFunc(acc.spec.Held, func(token string) bool { return token != "" })
 	acc.had, acc.stale = held, !slices.Equal(acc.spec.Held, []string{held.JWT})
-	return nil
+	acc.fresh, err = s.writer().Unknown(s.env.Context, held.Public)
+	return err
 }
 
 // maxPayload returns the largest message that the servers accept, or 0 if no server was reached.
@@ -232,16 +244,13 @@ func (u *accountUpdate) checkNeverCreated(account string) error {
 type accountEdit struct {
 	rotations map[string]*keydir.Rotation // keyed by account
 	dropOld   bool
-	revoke    map[string][]revocation // keyed by account
-	untrust   map[string][]string     // signing keys to remove, by account
-	outdated  []keydir.Issued         // credentials that apply revokes
-	added     []string                // accounts that a policy adds to its space
-	dropped   []string                // scoped signing keys to remove
-	keep      bool                    // change no grant, limit or export: the contract's file may not be what was last provisioned
-	scoped    string                  // with keep: the one scoped key whose template is compiled
-	reclaim   bool                    // see keydir.AccountSpec
-	adopt     bool                    // see keydir.AccountSpec
-	stale     bool                    // the directory is stale, so only add the revocations to the servers' JWTs
+	outdated  []keydir.Issued // credentials that apply revokes
+	added     []string        // accounts that a policy adds to its space
+	dropped   []string        // scoped signing keys to remove
+	keep      bool            // change no grant, limit or export: the contract's file may not be what was last provisioned
+	scoped    string          // with keep: the one scoped key whose template is compiled
+	reclaim   bool            // see keydir.AccountSpec
+	adopt     bool            // see keydir.AccountSpec
 }
 
 // accountSpec returns the desired state of an account: the contract's settings with the edit applied.
@@ -249,7 +258,7 @@ func (u *accountUpdate) accountSpec(name string) keydir.AccountSpec {
 	rotation := u.edit.rotations[name]
 	keep := u.edit.keep || u.unread
 	return keydir.AccountSpec{Space: u.name, Account: keydir.AccountID(u.topology.Accounts, name), Now: u.env.Now(), Rand: u.env.Rand,
-		Rotation: rotation, DropOld: u.edit.dropOld && rotation != nil, Untrust: u.edit.untrust[name], Keep: keep,
+		Rotation: rotation, DropOld: u.edit.dropOld && rotation != nil, Keep: keep,
 		Reclaim: u.edit.reclaim, Adopt: u.edit.adopt,
 		Claims: func(claims *jwt.AccountClaims) {
 			claims.SigningKeys.Remove(u.edit.dropped...)
@@ -270,16 +279,19 @@ func (u *accountUpdate) accountSpec(name string) keydir.AccountSpec {
 					claims.RevokeAt(i.User, time.Unix(i.IssuedAt, 0))
 				}
 			}
-			for _, r := range u.edit.revoke[name] {
-				claims.RevokeAt(r.user, r.at)
-			}
 		}}
 }
 
-// ensureAccount writes the account's JWT if it differs from the spec.
-func (u *accountUpdate) ensureAccount(spec keydir.AccountSpec) (keydir.Change, error) {
-	_, change, err := u.dir.EnsureAccount(spec)
-	return change, errors.Join(err, u.shareErr)
+// ensure writes the JWT of each account that differs from its spec.
+func (u *accountUpdate) ensure(specs ...keydir.AccountSpec) error {
+	return u.update(func(r accounts.Record) error {
+		for _, spec := range specs {
+			if _, _, err := r.Ensure(spec); err != nil || u.shareErr != nil {
+				return errors.Join(err, u.shareErr)
+			}
+		}
+		return nil
+	})
 }
 
 // chosen returns the accounts that a command acts on: the named account, or all for "".
@@ -308,7 +320,7 @@ func (s *Space) chosen(account string) ([]string, error) {
 
 // accountLabel returns the name of an account as plans print it.
 func (s *Space) accountLabel(account string) string {
-	if len(s.topology.Accounts) > 1 && account != "" {
+	if len(s.topology.Accounts) > 1 && account != "" || s.info.Callout && account == keydir.CalloutAccount {
 		return s.name + "/" + account
 	}
 	return s.name
@@ -332,19 +344,11 @@ func (s *Space) account(name string) (*keydir.Account, error) {
 	return s.dir.Account(s.name, keydir.AccountID(s.topology.Accounts, name))
 }
 
-// ensureAccounts writes the JWT of each inspected account, and reports whether any changed. It makes two passes, because an import
-// needs a token from the exporting account, which the first pass may only just create or give a new key.
-func (u *accountUpdate) ensureAccounts() (changed bool, err error) {
-	for range 2 {
-		for _, acc := range u.accounts {
-			change, err := u.ensureAccount(acc.spec)
-			if err != nil {
-				return false, err
-			}
-			changed = changed || change != keydir.None
-		}
-	}
-	return changed, nil
+// ensureAccounts writes the JWT of each inspected account. It makes two passes, because an import needs a token from the exporting account,
+// which the first pass may only just create or give a new key.
+func (u *accountUpdate) ensureAccounts() error {
+	specs := slice.Map(u.accounts, func(acc accountState) keydir.AccountSpec { return acc.spec })
+	return u.ensure(slices.Concat(specs, specs)...)
 }
 
 // freshAccounts names the accounts that no server knows yet.

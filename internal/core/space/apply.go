@@ -1,6 +1,7 @@
 package space
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -13,7 +14,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -40,6 +43,7 @@ type Rollout struct {
 	newKeys []nkeys.KeyPair
 	system  *systemEdit
 	stores  *target.Stores
+	revoked map[string]bool // the listed users who were revoked by hand before the plan
 }
 
 // Plan implements target.Target. Unless the request is PlanOnly, a missing directory is made.
@@ -67,7 +71,7 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 		return nil, err
 	}
 	if s.info.Callout {
-		r.plan.NoteCallout()
+		r.plan.NoteCallout(len(s.sites) > 0 && s.sites[0].Doctor != nil)
 	}
 	return r, nil
 }
@@ -212,9 +216,9 @@ func (r *Rollout) Apply() error {
 	s := r.s
 	begin := func() error { return r.state.Begin(r.req) }
 	policy := func() error { return r.state.Record(r.req) }
-	system := func() error { return s.applySystem(r.system) }
+	system := func() error { return s.writeSystem(r.system) }
 	err := target.InTurn(r.planner.PrepareOut, s.fitness.record, begin, r.writeRoster, r.writeAccounts, r.writeKeys, policy, s.writeRecord,
-		s.writeConfig, s.recordServers, r.push, r.issueUsers, system, r.stores.Apply)
+		s.writeConfig, s.recordServers, system, s.converge, r.issueUsers, r.stores.Apply)
 	r.plan.Applied = err == nil
 	return err
 }
@@ -222,23 +226,19 @@ func (r *Rollout) Apply() error {
 func (r *Rollout) writeAccounts() error {
 	s := r.s
 	users := slice.Map(s.edit.outdated, func(i keydir.Issued) string { return i.User })
-	if err := s.dir.RecordRevoked(s.name, users, s.edit.outdated, s.env.Now()); err != nil {
+	if err := s.update(func(accounts.Record) error { return s.dir.RecordRevoked(s.name, users, s.edit.outdated, s.env.Now()) }); err != nil {
 		return err
 	}
 	// A copy of the directory must notice a change of the roster. But a renewal must not need a push where it can have none.
-	if s.provisioned() && len(r.planner.Orders)+len(users) > 0 && !s.req.Offline && !s.noPushes {
-		first := &s.accounts[0]
-		spec := first.spec
-		spec.Revise, first.stale = true, true
-		if _, err := s.ensureAccount(spec); err != nil {
+	if s.provisioned() && len(r.planner.Orders)+len(users) > 0 && !s.req.Offline && !s.sites[0].TakesNoPush() {
+		spec := s.accounts[0].spec
+		spec.Revise = true
+		if err := s.ensure(spec); err != nil {
 			return err
 		}
 	}
-	if _, err := s.ensureAccounts(); err != nil {
+	if err := s.ensureAccounts(); err != nil || s.provisioned() {
 		return err
-	}
-	if s.provisioned() {
-		return nil
 	}
 	return s.dir.BeginIssued(s.name)
 }
@@ -254,33 +254,41 @@ func (r *Rollout) writeKeys() error {
 	return errors.Join(errs...)
 }
 
-func (r *Rollout) push() error {
-	if !slices.ContainsFunc(r.s.accounts, func(acc accountState) bool { return acc.change != keydir.None || acc.stale }) {
-		return nil
-	}
-	if err := r.s.push(); err != nil {
-		return err
-	}
-	return r.s.uncached
-}
-
-// Conclude adds the servers' names to a plan that was applied or is empty. It fails if a running server of the directory was missed, if a
+// Conclude adds the servers' names to a plan that was applied or is empty. It fails if a server of the directory was missed, if a
 // consumer delivers more than the policy grants, or if a removed user may have a credential that is not on record.
 func (r *Rollout) Conclude() error {
 	s := r.s
-	r.plan.Servers = append(r.plan.Servers, s.told()...)
-	if len(s.servers) > 0 {
-		others, err := s.missedServers()
-		if err != nil {
+	if !s.req.PlanOnly {
+		if err := target.InTurn(s.converge, s.rememberSites); err != nil {
 			return err
 		}
-		if len(others) > 0 {
-			return s.errMissedServers(others)
-		}
-		r.plan.Counted = true
+	}
+	if r.plan.Servers = append(r.plan.Servers, s.told()...); s.unproven != nil {
+		return s.unproven
+	}
+	r.plan.Counted = len(s.servers) > 0
+	if err := r.proveCallout(); err != nil {
+		return err
 	}
 	if err := r.stores.Conclude(); err != nil || !r.plan.Applied || len(r.planner.LockedOut) == 0 {
 		return err
 	}
 	return CheckGap(s.dir, s.name, s.env.Now(), "the recorded credentials of "+apply.Names(sorted.Set(r.planner.LockedOut))+" are revoked")
+}
+
+// proveCallout fails unless the callout's instances serve the policy. It names the open logins that the change does not reach.
+func (r *Rollout) proveCallout() error {
+	s := r.s
+	if !s.info.Callout || !s.external() {
+		return nil
+	}
+	callout, err := s.dir.Account(s.name, keydir.CalloutAccount)
+	if errors.Is(err, keydir.ErrNotFound) { // callout provision was killed
+		return nil
+	} else if err != nil {
+		return err
+	}
+	links := s.writer().Links
+	return cmp.Or(calloutsetup.Prove(r.req, r.plan, links, callout.Public),
+		calloutsetup.NameNarrowed(r.req, r.plan, r.old, links, sorted.Keys(r.planner.Accounts)))
 }

@@ -1,13 +1,11 @@
 package space
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -20,12 +18,11 @@ func (r *Rollout) planAccounts() error {
 	if err := s.inspectAccounts(); err != nil {
 		return err
 	}
+	if err := s.catchUp(s.converge); err != nil { // only what is on record: the plan is not confirmed yet
+		return err
+	}
 	for i := range s.accounts {
 		acc := &s.accounts[i]
-		if acc.outdated() {
-			return exit.Refused(fmt.Errorf("the servers do not have the new signing key of space %s yet", s.name),
-				"push it first: cotalctl provision space "+s.name+" --server URL")
-		}
 		if acc.had == nil || !s.provisioned() {
 			continue
 		}
@@ -65,7 +62,7 @@ func (r *Rollout) planSystem() (err error) {
 	}
 	for _, a := range r.system.actions {
 		if a.Kind == provision.KindAccount {
-			r.plan.Warn(apply.Repair, apply.KindAccount, a.Name, "a server lacks revocations of the system account, so it needs a push")
+			r.plan.Warn(apply.Repair, apply.KindAccount, a.Name, "a server has another version of the system account, so it needs a push")
 			continue
 		}
 		_, name, _ := strings.Cut(a.Name, "/")

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
@@ -100,6 +101,10 @@ func (r *Rollout) readRoster() (err error) {
 	if p.Roster, err = s.dir.Roster(s.name); err != nil || len(p.Roster.Users)+len(p.Roster.Ended) == 0 {
 		return err
 	}
+	r.revoked = map[string]bool{}
+	for name, m := range p.Roster.Users {
+		r.revoked[name] = m.Revoked
+	}
 	for _, acc := range sorted.Values(p.Accounts) {
 		held, err := s.heldByServers(acc.Claims.Subject)
 		if err != nil {
@@ -116,14 +121,14 @@ func (r *Rollout) readRoster() (err error) {
 
 // userSigners returns a function that opens the signing keys of the space. It reads each account once.
 func (s *Space) userSigners() func(jwtplan.SignerID) (*jwtplan.Signer, error) {
-	accounts := map[string]*keydir.Account{}
+	read := map[string]*keydir.Account{}
 	return func(id jwtplan.SignerID) (_ *jwtplan.Signer, err error) {
-		acc := accounts[id.Account]
+		acc := read[id.Account]
 		if acc == nil {
 			if acc, err = s.account(id.Account); err != nil {
 				return nil, err
 			}
-			accounts[id.Account] = acc
+			read[id.Account] = acc
 		}
 		if id.Scoped != "" && jwtplan.ScopeIn(acc.Claims, id.Scoped) == nil { // its users would have no limits
 			return nil, fmt.Errorf("account %s: scoped signing key %s: %w", acc.Name, id.Scoped, keydir.ErrNotFound)
@@ -145,6 +150,25 @@ func (r *Rollout) issueUsers() error {
 	return target.InTurn(r.writeRoster, r.planner.WriteFiles, r.planner.RemoveEndedFiles)
 }
 
+// writeRoster keeps the revocations that were made since the plan. A new credential would undo one, so it is not handed out.
 func (r *Rollout) writeRoster() error {
-	return r.s.dir.WriteRoster(r.s.name, r.planner.Roster, r.s.env.Now())
+	s, p := r.s, r.planner
+	return s.update(func(accounts.Record) error {
+		now, err := s.dir.Roster(s.name)
+		if err != nil {
+			return err
+		}
+		for _, name := range sorted.Keys(now.Users) {
+			if !now.Users[name].Revoked || r.revoked[name] {
+				continue
+			}
+			if slices.ContainsFunc(p.Orders, func(o jwtplan.UserOrder) bool { return o.Name == name }) {
+				return exit.Refused(fmt.Errorf("user %s was revoked while this command ran; no credential was written", name), "run it again")
+			}
+			if m := p.Roster.Users[name]; m != nil {
+				m.Revoked = true
+			}
+		}
+		return s.dir.WriteRoster(s.name, p.Roster, s.env.Now())
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
@@ -28,14 +29,16 @@ func (r Record) Here() error {
 }
 
 // SetAway sets the Away mark of a space, or clears it if why is "". The caller holds the directory's lock.
-func SetAway(d *keydir.Dir, name, why string) error {
-	info, err := d.Space(name)
-	if err != nil {
+func SetAway(env *Env, d *keydir.Dir, name, why string) error {
+	return env.writerOf(d, name, 0).Update(env.Context, func(accounts.Record) error {
+		info, err := d.Space(name)
+		if err != nil {
+			return err
+		}
+		info.Away = why
+		_, err = d.WriteSpace(name, info)
 		return err
-	}
-	info.Away = why
-	_, err = d.WriteSpace(name, info)
-	return err
+	})
 }
 
 // Mark changes a space's Away mark from was to why. It fails if the space has any other mark.
@@ -48,7 +51,7 @@ func Mark(env *Env, req Request, was, why string) error {
 		if err != nil {
 			return err
 		}
-		return SetAway(d, req.Name, why)
+		return SetAway(env, d, req.Name, why)
 	})
 }
 
@@ -67,7 +70,7 @@ func allHere(d *keydir.Dir) error {
 // copyLock is held while the streams of a space that is away are copied. It exists only during the copy, or after a kill.
 func (s *Space) copyLock() string { return filepath.Join(s.dir.Path(), "spaces", s.name, "copy.lock") }
 
-// whileUnlocked copies streams without the directory's lock, so that a revocation need not wait for it. An embedded broker keeps the lock,
+// whileUnlocked copies streams without the directory's lock, so that other commands need not wait for it. An embedded broker keeps the lock,
 // because no other command could reach that broker.
 func (s *Space) whileUnlocked(copyStreams func() error) error {
 	if s.broker != nil {
@@ -88,6 +91,7 @@ func (s *Space) whileUnlocked(copyStreams func() error) error {
 		return cmp.Or(failed, err)
 	}
 	s.unlock = unlock
+	s.writer().Forget()
 	if s.req.Away {
 		failed = cmp.Or(failed, files.Remove(s.copyLock()))
 	}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -17,7 +16,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space/backup"
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
@@ -81,11 +79,11 @@ func (s *Space) Inventory() (Inventory, error) {
 // eachAccount calls do for each account that has JetStream, in turn. The connection may publish to the given subjects, and its credential
 // lasts long enough to transfer streams.
 func (s *Space) eachAccount(subjects []string, streams Inventory, do func(*keydir.Account, *snapshot.Client) error) error {
-	accounts, err := s.ownAccounts()
+	own, err := s.writer().InOrder()
 	if err != nil {
 		return err
 	}
-	for _, a := range accounts {
+	for _, a := range own {
 		if !a.Claims.Limits.IsJSEnabled() || s.info.Callout && a.Account == keydir.CalloutAccount {
 			continue
 		}
@@ -218,12 +216,12 @@ func (s *Space) takeStreams(w *backup.Writer) (Inventory, error) {
 
 // bundle reads the space's files after merging in the servers' account JWTs. It also lists the accounts for the manifest.
 func (s *Space) bundle(streams Inventory) (*keydir.Bundle, []backup.Account, error) {
-	accounts, err := s.ownAccounts()
+	own, err := s.writer().InOrder()
 	if err != nil {
 		return nil, nil, err
 	}
 	var listed []backup.Account
-	for _, a := range accounts {
+	for _, a := range own {
 		if _, _, err := s.takeOver(a); err != nil {
 			return nil, nil, err
 		}
@@ -232,7 +230,7 @@ func (s *Space) bundle(streams Inventory) (*keydir.Bundle, []backup.Account, err
 	slices.SortFunc(listed, func(a, b backup.Account) int { return cmp.Compare(a.Name, b.Name) })
 	b, err := s.dir.Bundle(s.name)
 	if err == nil && filepath.IsAbs(b.Info.Contract) {
-		err = addContract(b)
+		err = s.addContract(b)
 	}
 	return b, listed, err
 }
@@ -251,30 +249,23 @@ func (s *Space) listed(streams []snapshot.Stream) []backup.Stream {
 	return out
 }
 
-// addContract adds the space's policy file or contract directory to the bundle, and points the record at that copy. From a directory it
-// takes only contract files, because keys may be stored next to them.
-func addContract(b *keydir.Bundle) error {
-	from, to := b.Info.Contract, ownContract
-	files := map[string]string{}
-	if info, err := os.Stat(from); err != nil {
+// addContract adds the contract as it was provisioned to the bundle, in the place where every release looks for it, and points the record at
+// that copy.
+func (s *Space) addContract(b *keydir.Bundle) error {
+	from, to := Record{b.Info, s.req.Dir, s.name}, ownContract
+	if version, err := from.version(); err != nil {
 		return err
-	} else if !info.IsDir() {
-		to = path.Join(ownContract, filepath.Base(from))
-		files[to] = from
+	} else if version != "" {
+		from = from.at(version)
 	}
-	for _, folder := range []string{".", "profiles"} {
-		entries, _ := source.ReadDir(filepath.Join(from, folder)) // the contract has loaded, so an error means that the folder is absent
-		for _, e := range entries {
-			if path.Ext(e.Name()) == ".yaml" && !source.Junk(e.Name()) {
-				files[path.Join(to, folder, e.Name())] = filepath.Join(from, folder, e.Name())
-			}
-		}
+	texts, policy := contractTexts(from.Contract)
+	if len(texts) == 0 {
+		return fmt.Errorf("the contract of space %s is not at %s", s.name, from.Contract)
 	}
 	maps.DeleteFunc(b.Files, func(name string, _ []byte) bool { return strings.HasPrefix(name, ownContract+"/") })
-	for name, at := range files {
-		var err error
-		if b.Files[name], err = source.ReadFile(at); err != nil {
-			return err
+	for name, text := range texts {
+		if b.Files[path.Join(ownContract, name)] = text; policy {
+			to = path.Join(ownContract, name)
 		}
 	}
 	b.Info.Contract = "./" + to

@@ -17,6 +17,8 @@ type Batch struct {
 	contracts *memo[[4]string, loaded]
 	fitness   *memo[[2]any, *Fitness] // keyed by contract and topology
 
+	greeted *memo[string, string] // server ids, by recorded address
+
 	editing sync.Mutex // unlike the directory's lock, this one has no timeout
 
 	// If no server runs, the batch starts an embedded one and keeps the directory locked while it runs.
@@ -41,6 +43,7 @@ func NewBatch(env *Env) *Batch {
 // Forget drops the cached contracts and doctor results. No command of the batch may be running.
 func (b *Batch) Forget() {
 	b.contracts, b.fitness = &memo[[4]string, loaded]{}, &memo[[2]any, *Fitness]{}
+	b.greeted = &memo[string, string]{}
 }
 
 // Rest stops the embedded broker and unlocks the directory. No command of the batch may be running. The batch stays usable.
@@ -114,7 +117,7 @@ func (e *Env) load(f Choice, rec Record) (*contract.Contract, *contract.Topology
 	if e.batch == nil {
 		return f.Load(rec)
 	}
-	key := [4]string{fmt.Sprint(f), rec.Contract + "\n" + rec.Name, rec.Topology, f.digest(rec)} // the files may change between two lines
+	key := [4]string{fmt.Sprint(f), rec.Name, rec.Topology, f.digest(rec)} // the files may change between two lines
 	l, err := e.batch.contracts.get(key, func() (l loaded, err error) {
 		l.contract, l.topology, err = f.Load(rec)
 		return l, err

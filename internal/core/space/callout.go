@@ -20,6 +20,7 @@ type calloutRollout struct {
 	want    calloutsetup.Request
 	plan    *calloutsetup.Plan
 	callout *calloutsetup.Operator
+	admin   bool // the key for cotalctl login must be made
 }
 
 // PlanCallout implements calloutsetup.Target.
@@ -38,7 +39,7 @@ func (t Target) PlanCallout(req calloutsetup.Request) (calloutsetup.Rollout, err
 	}
 	r := &calloutRollout{accountUpdate: &accountUpdate{Space: s}, want: req, plan: calloutsetup.NewPlan(s.name, show.Path(t.Dir))}
 	servers := func() error { return s.findServers(req.Servers, true) }
-	if err := target.InTurn(r.check, s.checkTrustReachesServers, s.checkAccess, servers, r.planKeys, r.planAccounts, r.planConfig); err != nil {
+	if err := target.InTurn(r.check, s.checkTrustReachesServers, s.checkAccess, servers, r.planKeys, r.planAccounts, r.planAdmin, r.planConfig); err != nil {
 		s.Close()
 		return nil, err
 	}
@@ -144,7 +145,7 @@ func (r *calloutRollout) planConfig() error {
 func (r *calloutRollout) Apply() error {
 	if own := r.accounts[len(r.accounts)-1]; own.change == keydir.Create {
 		own.spec.Claims = nil
-		if _, err := r.ensureAccount(own.spec); err != nil {
+		if err := r.ensure(own.spec); err != nil {
 			return err
 		}
 	}
@@ -154,13 +155,15 @@ func (r *calloutRollout) Apply() error {
 	}
 	defer key.Wipe()
 	record := func(c keydir.Callout) error { return r.dir.WriteCallout(r.name, c) }
-	return r.callout.Commit(account.Public, key, record, func() error { return target.InTurn(r.writeRecord, r.syncAccounts, r.recordServers) })
+	return r.callout.Commit(account.Public, key, record, func() error { return target.InTurn(r.writeRecord, r.writeAdmin, r.syncAccounts, r.recordServers) })
 }
 
 // Conclude implements calloutsetup.Rollout.
 func (r *calloutRollout) Conclude() error {
-	if r.uncached != nil {
-		return r.uncached
+	if !r.req.PlanOnly {
+		if err := target.InTurn(r.converge, r.rememberSites); err != nil {
+			return err
+		}
 	}
 	r.plan.Servers = append(r.plan.Servers, r.told()...)
 	return r.unproven

@@ -8,6 +8,8 @@ type Change struct {
 	Apply func() error
 	// Told returns the servers that received the applied change. It is empty if only the directory and its own stores changed.
 	Told func() []string
+	// Missed returns why a server may lack the applied change. It may be nil.
+	Missed func() error
 }
 
 func newPlan(space string, actions ...provision.Action) *provision.Plan {
@@ -25,6 +27,13 @@ func (s *Space) newChange(plan *provision.Plan, apply func() error) *Change {
 		}
 		return s.recordServers()
 	}}
+}
+
+// accountChange is newChange for a command that goes on although a server may miss the change, and says so at its end.
+func (s *Space) accountChange(plan *provision.Plan, apply func() error) *Change {
+	change := s.newChange(plan, apply)
+	change.Missed = s.Unproven
+	return change
 }
 
 // change returns a Change that only applies plan, or err if that is not nil.

@@ -2,9 +2,7 @@ package space
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -28,20 +27,13 @@ type Choice struct {
 // digest identifies the files from which [Choice.Load] reads the contract, without the base of an overlay. It ignores those that cannot be
 // read, because Load reports them.
 func (f Choice) digest(rec Record) string {
-	path := cmp.Or(f.Contract, rec.Contract, f.Default)
+	path := cmp.Or(f.Contract, rec.orStored().Contract, f.Default)
 	if slices.Contains(matrix.EmbeddedNames(), path) {
 		return path
 	} else if f.Contract == "" && rec.applied() {
 		path = filepath.Join(rec.Dir, path)
 	}
-	parts, _ := fs.Glob(os.DirFS(path), "*.yaml") // the patterns are valid, and match nothing below a file
-	profiles, _ := fs.Glob(os.DirFS(path), "profiles/*.yaml")
-	sum := sha256.New()
-	for _, name := range slices.Concat([]string{"."}, parts, profiles) {
-		text, _ := source.ReadFile(filepath.Join(path, name)) // it leaves a pipe unread
-		fmt.Fprintf(sum, "%q %d %s", name, len(text), text)
-	}
-	return string(sum.Sum(nil))
+	return keydir.ContractVersion(contractTexts(path))
 }
 
 // LoadContract loads an embedded contract by name, a policy file, or a contract directory.

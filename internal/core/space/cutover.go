@@ -9,7 +9,9 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
@@ -99,14 +101,14 @@ func (s *Space) oldDurables(cut *contract.Cutover) ([]provision.Action, error) {
 
 // Enforced is the JWT that each server applies to an account.
 type Enforced struct {
-	provision.Census                   // Census.Silent also lists the URLs that did not answer
-	JWTs             map[string]string // keyed by server id
-	Unasked          []string          // recorded servers that are running but were not reached
+	accounts.Census                   // Census.Silent also lists the URLs that did not answer
+	JWTs            map[string]string // keyed by server id
+	Unasked         []string          // recorded servers that are running but were not reached
 }
 
 // Enforced asks the named servers and their cluster peers for an account's JWT. The result is empty if no server runs.
 func (s *Space) Enforced(account string) (*Enforced, error) {
-	e := &Enforced{Census: provision.Census{Names: map[string]string{}}, JWTs: map[string]string{}}
+	e := &Enforced{Census: accounts.Census{Names: map[string]string{}}, JWTs: map[string]string{}}
 	if s.broker != nil {
 		return e, s.checkStreamsAreLocal()
 	}
@@ -123,7 +125,8 @@ func (s *Space) Enforced(account string) (*Enforced, error) {
 	for _, id := range sorted.Keys(e.Names) {
 		s.servers = append(s.servers, doctor.ReportServer{ID: id, Name: e.Names[id]})
 	}
-	e.Unasked, err = s.missedServers()
+	running, err := s.greetRecorded()
+	e.Unasked = slice.Filter(sorted.Keys(running), func(at string) bool { return e.Names[running[at]] == "" })
 	return e, err
 }
 
@@ -138,13 +141,13 @@ func (s *Space) askEnforced(e *Enforced, url, account string) error {
 	if _, asked := e.JWTs[nc.ConnectedServerId()]; asked {
 		return nil
 	}
-	census, err := provision.Count(s.env.Context, nc)
+	census, err := accounts.Count(s.env.Context, nc, one.timeout)
 	if err != nil {
 		return err
 	}
 	maps.Copy(e.Names, census.Names)
 	e.Silent, e.Expected = append(e.Silent, census.Silent...), e.Expected+census.Expected
-	held, err := provision.AccountByServer(s.env.Context, nc, account, len(census.Names))
+	held, err := (&accounts.Link{Doctor: nc, Servers: census.Names}).Enforced(s.env.Context, account)
 	maps.Copy(e.JWTs, held)
 	return err
 }

@@ -5,16 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
 
@@ -72,6 +75,41 @@ func (d *dialer) system(role string) (*nats.Conn, error) {
 		return nil, err
 	}
 	return d.systemCreds(path)
+}
+
+// pusher connects with a credential that may push account JWTs: the named file, or else the directory's.
+func (d *dialer) pusher(file string) (*nats.Conn, error) {
+	if file != "" {
+		return d.systemFile(file)
+	}
+	return d.system(contract.RolePushClaims)
+}
+
+// listener connects with the rescue credential, which may hear pushes unless an earlier release minted it.
+func (d *dialer) listener() (*nats.Conn, error) {
+	for _, file := range d.dir.Rescuers() {
+		if parsed, err := mint.ReadCreds(file.Data); err == nil && parsed.Claims.Sub.Allow.Contains(keydir.PushSubjects()[0]) {
+			return d.systemText(file)
+		}
+	}
+	return nil, keydir.ErrNotFound
+}
+
+func (d *dialer) systemText(file files.File) (*nats.Conn, error) {
+	opts, line, err := connect.UnexpiredText(file.Path, file.Data, d.env.Now())
+	if err != nil {
+		return nil, err
+	}
+	return d.dial(line, opts...)
+}
+
+// preferAnswering makes all connections go to the server that greets first, so that a frozen one does not hold them up.
+func (d *dialer) preferAnswering() {
+	if urls := strings.Split(d.url, ","); len(urls) > 1 {
+		ctx, cancel := context.WithTimeout(d.env.Context, d.timeout/2)
+		defer cancel()
+		d.url, d.opts = strings.Join(connect.FirstToGreet(ctx, urls, d.opts), ","), append(slices.Clip(d.opts), nats.DontRandomize())
+	}
 }
 
 func (d *dialer) systemFile(path string) (*nats.Conn, error) {

@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
@@ -36,7 +37,7 @@ type FitRequest struct {
 type Fitness struct {
 	dialer *dialer
 	floors doctor.Floors
-	judge  func(doctor.Floors) *doctor.Report // nil if the doctor was skipped
+	survey *survey // nil if the doctor was skipped
 	entry  keydir.LogEntry
 
 	servers []doctor.ReportServer // the servers that passed; empty if the doctor was skipped
@@ -57,7 +58,7 @@ func (d *dialer) fit(r FitRequest) (*Fitness, error) {
 		return nil, err
 	}
 	f := *found
-	if f.dialer = d; f.judge != nil {
+	if f.dialer = d; f.survey != nil {
 		d.fitIDs = serverIDs(f.servers)
 	}
 	return &f, nil
@@ -78,14 +79,18 @@ func (d *dialer) askDoctor(r FitRequest) (*Fitness, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer nc.Close()
+	if d.of != nil {
+		d.of.doctor = nc
+	} else {
+		defer nc.Close()
+	}
 	if err := connect.CheckVersion(nc.ConnectedServerVersion(), d.contract.Broker.Floor); err != nil {
 		return nil, err
 	}
-	if f.judge, err = consult(d.env, nc, r.Wait, doctor.Expect{Servers: r.Servers, Clusters: r.Cluster}, true); err != nil {
+	if f.survey, err = consult(d.env, nc, r.Wait, doctor.Expect{Servers: r.Servers, Clusters: r.Cluster}, true); err != nil {
 		return nil, err
 	}
-	report := f.judge(f.floors)
+	report := f.survey.judge(f.floors)
 	f.passed(report)
 	if err := clocksAgree(report); err != nil {
 		return nil, err
@@ -112,11 +117,11 @@ func (r *Resident) Fit(ctx context.Context, req FitRequest) (unfit, unsure error
 		return nil, err
 	}
 	defer nc.Close()
-	judge, err := consult(r.within(ctx), nc, req.Wait, doctor.Expect{Servers: req.Servers, Clusters: req.Cluster}, true)
+	answers, err := consult(r.within(ctx), nc, req.Wait, doctor.Expect{Servers: req.Servers, Clusters: req.Cluster}, true)
 	if err != nil {
 		return nil, err
 	}
-	for _, c := range judge(floors).Checks {
+	for _, c := range answers.judge(floors).Checks {
 		found := fmt.Errorf("%s %s on %s: %s (expected: %s)", c.ID, c.Title, *cmp.Or(c.Server, new("the cluster")), c.Got, c.Want)
 		switch {
 		case c.Status == doctor.Pass || !slices.Contains(gateChecks, c.ID):
@@ -148,7 +153,7 @@ func (s *Space) checkFitness() (err error) {
 		return nil // the directory's own broker, and the contract has no doctor role
 	}
 	if s.fitness, err = s.dialer.fit(*r); err == nil {
-		s.servers = s.fitness.servers
+		s.servers, s.survey = s.fitness.servers, s.fitness.survey
 	}
 	return err
 }
@@ -163,9 +168,31 @@ func (s *Space) begin(plan *provision.Plan) error {
 	return err
 }
 
-// consult queries the servers, and returns a function that checks their answers against given minimum requirements. If patient is set,
-// it waits while the servers cannot be counted because the cluster is settling.
-func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect, patient bool) (func(doctor.Floors) *doctor.Report, error) {
+// survey is what the servers have answered.
+type survey struct {
+	judge    func(doctor.Floors) *doctor.Report // checks the answers against minimum requirements
+	clusters map[string]string                  // of each server that has answered, by id
+	home     string                             // the cluster of the server that was connected to
+	gateways []string                           // the clusters that the servers' configurations name
+}
+
+func newSurvey(snapshot *doctor.Snapshot, expect doctor.Expect) *survey {
+	s := &survey{clusters: map[string]string{}, home: snapshot.Connected.Cluster}
+	s.judge = func(f doctor.Floors) *doctor.Report { return doctor.Judge(snapshot, f, expect) }
+	for _, a := range snapshot.Varz.Answers {
+		if a.Data == nil {
+			continue
+		}
+		s.clusters[a.Server.ID] = a.Server.Cluster
+		for _, remote := range a.Data.GatewayURLs {
+			s.gateways = slice.AppendNew(s.gateways, remote.Name)
+		}
+	}
+	return s
+}
+
+// consult queries the servers. If patient is set, it waits while they cannot be counted because the cluster is settling.
+func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect, patient bool) (*survey, error) {
 	o := doctor.Options{Timeout: cmp.Or(wait, doctor.DefaultTimeout), Now: env.Now, Servers: expect.Servers, Clusters: expect.Clusters}
 	round := func(o doctor.Options) (*doctor.Snapshot, error) {
 		ctx, cancel := context.WithTimeout(env.Context, 2*o.Timeout)
@@ -183,7 +210,7 @@ func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect, 
 	if err != nil {
 		return nil, connect.Explained("gather", err)
 	}
-	return func(f doctor.Floors) *doctor.Report { return doctor.Judge(snapshot, f, expect) }, nil
+	return newSurvey(snapshot, expect), nil
 }
 
 // doctor connects with the directory's doctor credential. The text in otherwise is appended to the hint of any error.
@@ -288,7 +315,7 @@ func truncate(s string, most int) string {
 
 // checkConnectSize checks the servers again if cred is larger than the doctor's run assumed, and fails if a server would reject it.
 func (f *Fitness) checkConnectSize(cred *mint.Credential) error {
-	if f == nil || f.judge == nil {
+	if f == nil || f.survey == nil {
 		return nil
 	}
 	line := cred.ConnectBytes("") + f.dialer.contract.Broker.Margin
@@ -296,7 +323,7 @@ func (f *Fitness) checkConnectSize(cred *mint.Credential) error {
 		return nil
 	}
 	f.floors.ControlLine = line
-	report := f.judge(f.floors)
+	report := f.survey.judge(f.floors)
 	f.passed(report)
 	return f.dialer.env.refuseUnfit(f.dialer.withoutNeededListeners(report))
 }

@@ -10,8 +10,10 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
@@ -42,13 +44,17 @@ func (s *Space) beginGap(since time.Time) error {
 			longest = max(longest, p.Lifetime.Max, p.Lifetime.Default)
 		}
 	}
-	return s.dir.EditGap(s.name, func(g *keydir.Gap) {
+	return s.editGap(func(g *keydir.Gap) {
 		if !g.Open(now) || since.Unix() < g.From {
 			g.From = since.Unix()
 		}
 		g.To, g.Until = now.Unix(), max(g.Until, now.Add(longest).Unix())
 		fmt.Fprintf(s.env.Notes, "cotalctl: warning: space %s: %s; see cotalctl explain backup#after-a-restore\n", s.name, describeGap(*g))
 	})
+}
+
+func (s *Space) editGap(change func(*keydir.Gap)) error {
+	return s.update(func(accounts.Record) error { return s.dir.EditGap(s.name, change) })
 }
 
 // endGap follows the revocation of all users in the space's accounts. A policy's users in the system account end with their keys, because
@@ -67,14 +73,14 @@ func (s *Space) endGap(secretsToo bool) error {
 			e.actions = append(e.actions, systemKeyAction(role, provision.Delete))
 		}
 	}
-	if err := e.check(); err != nil {
+	if err := s.checkSystem(e); err != nil {
 		return err
 	} else if err := s.applySystem(e); err != nil {
 		return err
 	} else if len(e.actions) > 0 {
 		fmt.Fprintln(s.env.Notes, "cotalctl: note: the policy's keys in the system account are removed: apply the policy, and mint their users again")
 	}
-	return s.dir.EditGap(s.name, func(g *keydir.Gap) {
+	return s.editGap(func(g *keydir.Gap) {
 		if *g = (keydir.Gap{Ended: g.Ended}); secretsToo {
 			g.Ended = s.env.Now().Unix()
 		}
@@ -91,12 +97,12 @@ func (i *importer) settleCredentials() error {
 		return i.beginGap(i.backup.Manifest.Began)
 	}
 	now := i.env.Now()
-	for _, name := range i.topology.Accounts {
-		_, _, err := i.dir.EnsureAccount(keydir.AccountSpec{Space: i.name, Account: keydir.AccountID(i.topology.Accounts, name), Now: now, Keep: true,
-			Claims: func(c *jwt.AccountClaims) { c.RevokeAt(jwt.All, now) }})
-		if err != nil {
-			return err
-		}
+	specs := slice.Map(i.topology.Accounts, func(name string) keydir.AccountSpec {
+		return keydir.AccountSpec{Space: i.name, Account: keydir.AccountID(i.topology.Accounts, name), Now: now, Keep: true,
+			Claims: func(c *jwt.AccountClaims) { c.RevokeAt(jwt.All, now) }}
+	})
+	if err := (&accountUpdate{Space: i.Space}).ensure(specs...); err != nil {
+		return err
 	}
 	issued, err := i.dir.Issued(i.name, now)
 	if err != nil {
@@ -202,7 +208,7 @@ func (u *accountUpdate) replaceGone(name string, gone []string) error {
 			return err
 		}
 		for _, spec.DropOld = range []bool{false, true} {
-			if _, err := u.ensureAccount(spec); err != nil {
+			if err := u.ensure(spec); err != nil {
 				return err
 			}
 		}

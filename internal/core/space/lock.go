@@ -1,12 +1,16 @@
 package space
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"math"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
 
 // hold says how a directory is locked.
@@ -60,12 +64,56 @@ func (s *Space) lock() error {
 		return s.readRecord()
 	}
 	s.dir.Observe(s.env.Wrote)
+	if s.req.urgent {
+		return s.lockIfFree()
+	}
 	unlock, err := s.env.lock(s.dir, hold{wait: retry.Limit(s.env.Context, s.req.Timeout)}) // its holder may wait for an election
 	if err != nil {
 		return err
 	}
 	s.unlock = unlock
+	if err := s.readRecord(); err != nil || s.req.PlanOnly {
+		return err
+	}
+	return s.writer().Settle(s.env.Context)
+}
+
+// lockIfFree is lock for a revocation. That needs the lock only to start a broker on the directory's stores, and can do without one.
+func (s *Space) lockIfFree() (err error) {
+	if s.req.Server == "" {
+		if s.unlock, err = s.env.lock(s.dir, hold{}); err != nil && !errors.Is(err, keydir.ErrLocked) {
+			return err
+		}
+	}
 	return s.readRecord()
+}
+
+// shortWait is how long the lock of the accounts is awaited by a revocation. Its holder only writes files, so it must be frozen by then.
+const shortWait = time.Second
+
+// writerOf returns a writer of a space's accounts that reaches no server yet.
+func (e *Env) writerOf(d *keydir.Dir, space string, timeout time.Duration) *accounts.Writer {
+	return &accounts.Writer{Dir: d, Space: space, Now: e.Now, Notes: e.Notes, Timeout: timeout, Wait: cmp.Or(retry.Limit(e.Context, timeout), time.Minute)}
+}
+
+// writer returns the writer of the space's accounts. It reaches servers after [Space.link].
+func (s *Space) writer() *accounts.Writer {
+	if s.accountWriter == nil {
+		w := s.env.writerOf(s.dir, s.name, s.req.Timeout)
+		w.Pushed = func(name string) {
+			s.env.applied(provision.Action{Kind: provision.KindAccount, Name: name, Action: "push"})
+		}
+		if w.Urgent, w.Detached = s.req.urgent, s.req.Detached; w.Urgent {
+			w.Wait = shortWait
+		}
+		s.accountWriter = w
+	}
+	return s.accountWriter
+}
+
+// update calls edit with the accounts locked. Every file that a revocation writes must be written so.
+func (s *Space) update(edit func(accounts.Record) error) error {
+	return s.writer().Update(s.env.Context, edit)
 }
 
 func (s *Space) readRecord() (err error) {

@@ -73,6 +73,7 @@ type minting struct {
 	profile  *contract.Profile
 	given    *compile.Input // the parameters, once read
 
+	version      string // of the contract, if the space stores it
 	policyDigest string // of the applied policy, from before it was loaded; "" for any other contract
 
 	key       string          // taken from KeyFile or User
@@ -106,7 +107,8 @@ func openMinting(env *Env, dir, space string) (m *minting, err error) {
 	if m.record.applied() {
 		m.policyDigest = Choice{}.digest(m.record)
 	}
-	m.contract, m.topology, err = env.load(Choice{}, m.record)
+	m.contract, m.topology, m.version, err = env.loadProvisioned(Choice{}, m.record)
+	env.warnChanged(m.record, m.version)
 	return m, err
 }
 
@@ -250,6 +252,9 @@ func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.
 	record := keydir.Issued{User: cred.PublicKey, Account: issuer.Account(), Issuer: issuer.PublicKey(),
 		Profile: m.profile.Name, Tags: claims.Tags, IssuedAt: cred.IssuedAt, Expires: cred.Expires, KeyReused: m.key != "" && !m.resumed,
 		Fetched: m.fetched}
+	if m.version != "" && scope == nil {
+		record.Contract, record.Values = m.version, storedValues(in)
+	}
 	var consumers []Consumer
 	if m.contract.Policy {
 		record.Name, in.UserKey = claims.Name, claims.Subject

@@ -1,16 +1,16 @@
 package space
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
-	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 )
 
-// recheckWait is how long a mint waits for the directory's lock. It outlasts the apply of a large policy.
+// recheckWait is how long a mint waits for the directory's lock, unless the user gives --timeout. It outlasts the apply of a large policy.
 const recheckWait = time.Minute
 
 // rechecked calls record, unless a command that ran during the mint has withdrawn what the credentials grant. Only two kinds can undo
@@ -27,7 +27,7 @@ func (m *minting) rechecked(all []*Minted, record func() error) error {
 		defer b.editing.Unlock()
 	}
 	if !m.env.batch.holds() {
-		release, err := m.env.lock(m.dir, hold{wait: recheckWait, pause: true})
+		release, err := m.env.lock(m.dir, hold{wait: retry.Given(m.env.Context, recheckWait), pause: true})
 		if err != nil {
 			return err
 		}
@@ -37,23 +37,26 @@ func (m *minting) rechecked(all []*Minted, record func() error) error {
 		return exit.Refused(fmt.Errorf("another version of policy %s was applied while this command ran; no credential was written", m.record.Space),
 			"run it again")
 	}
-	if reused {
+	if !reused {
+		return record()
+	}
+	return m.env.writerOf(m.dir, m.record.Space, m.Timeout).Update(m.env.Context, func(accounts.Record) error {
 		if err := m.noneRevoked(all); err != nil {
 			return err
 		}
-	}
-	return record()
+		return record()
+	})
 }
 
 // noneRevoked reads the space's accounts again, and fails if one of them or the system account revokes a reused key.
 func (m *minting) noneRevoked(all []*Minted) error {
-	accounts, err := m.accountsByKey()
-	if err := cmp.Or(err, m.dir.ReloadSystem()); err != nil {
+	byKey, err := m.accountsByKey()
+	if err != nil {
 		return err
 	}
-	accounts[m.dir.SystemAccount()] = &keydir.Account{Claims: m.dir.SystemClaims()}
+	byKey[m.dir.SystemAccount()] = m.dir.System()
 	for _, one := range all {
-		for _, acc := range accounts {
+		for _, acc := range byKey {
 			if err := one.from.notRevoked(acc); err != nil {
 				return err
 			}

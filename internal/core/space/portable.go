@@ -65,7 +65,10 @@ func checkPortable(env *Env, d *keydir.Dir) error {
 		case rec.Plane:
 			return refuse("space "+name+" has a plane, which needs the keys on its machine", "keep that space in a plain directory")
 		case filepath.IsAbs(rec.Contract):
-			fmt.Fprintf(env.Notes, "cotalctl: warning: every machine needs the contract of space %s at %s\n", name, rec.Contract)
+			if version, _ := rec.version(); version == "" {
+				fmt.Fprintf(env.Notes, "cotalctl: warning: every machine needs the contract of space %s at %s, until provision space has stored it\n",
+					name, rec.Contract)
+			}
 		}
 	}
 	return err

@@ -32,7 +32,7 @@ func (s *Space) checkDirMade() error {
 
 // checkAccess verifies that an external broker answers, accepts the directory's system credential, and is recent enough.
 func (s *Space) checkAccess() error {
-	if s.broker != nil {
+	if !s.external() {
 		return nil
 	}
 	if err := s.requireRole(contract.RolePushClaims); err != nil && s.req.Creds == "" {

@@ -4,15 +4,13 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
 
 // Provision plans the changes that make the space's accounts and their resources match the contract.
 func (s *Space) Provision() (*Change, error) {
 	if err := s.checkStreamsAreLocal(); err != nil {
-		return nil, err
-	}
-	if err := s.followRenewals(); err != nil {
 		return nil, err
 	}
 	u, err := s.planAccounts(accountEdit{})
@@ -26,7 +24,7 @@ func (s *Space) Provision() (*Change, error) {
 	for _, acc := range u.accounts {
 		head = append(head, s.accountActions(&acc)...)
 	}
-	if err := u.catchUp(); err != nil {
+	if err := u.catchUp(u.syncAccounts); err != nil {
 		return nil, err
 	}
 	fresh := u.freshAccounts()
@@ -51,9 +49,18 @@ func (s *Space) Provision() (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	head = append(append(head, moved...), system.actions...)
-	plan.Actions = append(head, plan.Actions...)
-	return s.newChange(plan, func() error { return u.provision(plan, system) }), nil
+	changed, err := s.contractActions()
+	if err != nil {
+		return nil, err
+	}
+	if stored := s.recorded.orStored(); s.req.Contract == "" && stored.Contract != s.recorded.Contract && s.info.Contract == s.recorded.Contract {
+		if !s.req.Shared {
+			return nil, s.recorded.errMoved()
+		}
+		fmt.Fprintf(s.env.Notes, "cotalctl: note: %s is not there, so the space keeps its contract as it is; --contract names the one in this clone\n", s.info.Contract)
+	}
+	plan.Actions = slices.Concat(head, moved, system.actions, changed, plan.Actions)
+	return s.accountChange(plan, func() error { return u.provision(plan, system) }), nil
 }
 
 // refuseRisks refuses the risky actions of a plan if apply manages the space. They must be made with apply, which requires --force.
@@ -70,8 +77,7 @@ func (u *accountUpdate) provision(plan *provision.Plan, system *systemEdit) erro
 	if err := u.begin(plan); err != nil {
 		return err
 	}
-	changed, err := u.ensureAccounts()
-	if err != nil {
+	if err := u.ensureAccounts(); err != nil {
 		return err
 	}
 	if !u.provisioned() { // mark the records as complete before the first credential is minted
@@ -79,7 +85,7 @@ func (u *accountUpdate) provision(plan *provision.Plan, system *systemEdit) erro
 			return err
 		}
 	}
-	if err := u.writeRecord(); err != nil {
+	if err := target.InTurn(u.storeContract, u.writeRecord); err != nil {
 		return err
 	}
 	if u.provisioned() && u.was != u.info.Contract {
@@ -92,15 +98,10 @@ func (u *accountUpdate) provision(plan *provision.Plan, system *systemEdit) erro
 			return err
 		}
 	}
-	if changed || slices.ContainsFunc(u.accounts, func(acc accountState) bool { return acc.stale || acc.fresh }) {
-		if err := u.push(); err != nil {
-			return err
-		}
+	if err := u.writeSystem(system); err != nil {
+		return err
 	}
-	if u.uncached != nil {
-		return u.uncached
-	}
-	if err := u.applySystem(system); err != nil {
+	if err := u.converge(); err != nil {
 		return err
 	}
 	return plan.Apply(u.env.Context, u.env.applied)

@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -26,17 +27,16 @@ type Record struct {
 	Dir, Space string
 }
 
-// contract loads the recorded contract. A path must still contain the contract of the recorded name.
+// contract loads the recorded contract from its file, or the stored one if the file is not there. A path must still contain the contract of
+// the recorded name.
 func (r Record) contract() (*contract.Contract, error) {
-	at := show.Path(filepath.Join(r.Dir, "spaces", r.Space, "space.yaml"))
-	point := "cotalctl provision space " + r.Space + " --dir " + show.Arg(r.Dir) + " --contract "
 	if r.applied() {
 		return matrix.LoadFile(show.Relative(filepath.Join(r.Dir, r.Contract)))
 	}
+	r = r.orStored()
 	if info, err := os.Stat(r.Contract); filepath.IsAbs(r.Contract) && (err != nil || info.IsDir()) {
 		if err := statContract(r.Contract); err != nil && !errors.Is(err, fs.ErrPermission) {
-			return nil, exit.Failed(fmt.Errorf("the contract of space %s is not at %s, the path recorded in %s", r.Space, r.Contract, at),
-				"where it was moved, name its new place: "+point+r.contractNow())
+			return nil, r.errMoved()
 		}
 	}
 	c, err := sharedContract(r.Contract)
@@ -45,10 +45,23 @@ func (r Record) contract() (*contract.Contract, error) {
 	}
 	if r.Name != "" && r.Name != c.Name {
 		return nil, exit.Refused(fmt.Errorf("space %s: the contract is %q at %s, but the space was provisioned with %q (%s)",
-			r.Space, c.Name, r.Contract, r.Name, at),
-			"put it back, or name its new path: "+point+"DIR")
+			r.Space, c.Name, r.Contract, r.Name, r.file()),
+			"put it back, or name its new path: "+r.pointCommand("DIR"))
 	}
 	return c, nil
+}
+
+func (r Record) errMoved() error {
+	return exit.Failed(fmt.Errorf("the contract of space %s is not at %s, the path recorded in %s", r.Space, r.Contract, r.file()),
+		"where it was moved, name its new place: "+r.pointCommand(r.contractNow()))
+}
+
+func (r Record) file() string {
+	return show.Path(filepath.Join(r.Dir, "spaces", r.Space, "space.yaml"))
+}
+
+func (r Record) pointCommand(contract string) string {
+	return "cotalctl provision space " + r.Space + " --dir " + show.Arg(r.Dir) + " --contract " + contract
 }
 
 // embeddedContracts caches the embedded contracts that records have named. Callers must not modify them.
@@ -202,8 +215,10 @@ func (s *Space) record(old Record) (keydir.SpaceInfo, error) {
 }
 
 func (s *Space) writeRecord() error {
-	_, err := s.dir.WriteSpace(s.name, s.info)
-	return err
+	return s.update(func(accounts.Record) error { // a revocation must see an Away mark, or be seen by the move
+		_, err := s.dir.WriteSpace(s.name, s.info)
+		return err
+	})
 }
 
 // sameContract refuses to switch a space to a contract of another name, which would strand its profiles and resources. A new edition, an

@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -35,11 +36,10 @@ type Resident struct {
 	Contract *contract.Contract
 	Topology *contract.Topology
 
-	env    Env
-	req    Request
-	record Record
-
-	revoking sync.Mutex // unlike the directory's lock, this one has no timeout
+	env     Env
+	req     Request
+	record  Record
+	version string // of the contract, if the space stores it
 }
 
 // Reside opens a provisioned space, or returns [ErrAway] if it is away. The request must name its servers.
@@ -53,7 +53,8 @@ func Reside(env *Env, req Request) (r *Resident, err error) {
 		return nil, err
 	}
 	r.Name, r.req.Name = r.record.Space, r.record.Space
-	r.Contract, r.Topology, err = req.Load(r.record)
+	r.Contract, r.Topology, r.version, err = env.loadProvisioned(req.Choice, r.record)
+	env.warnChanged(r.record, r.version)
 	return r, err
 }
 
@@ -119,8 +120,12 @@ func (r *Resident) Mint(ctx context.Context, d Duty) (*Minted, error) {
 		return nil, err
 	}
 	m := &minting{env: r.within(ctx), dir: r.Dir, record: r.record, contract: r.Contract, topology: r.Topology,
-		profile: r.Contract.Profiles[d.Profile], fetched: d.Fetched}
-	out, err := m.finish(cred, issuer, nil, r.input(d.Values), nil)
+		profile: r.Contract.Profiles[d.Profile], fetched: d.Fetched, version: r.version}
+	in := r.input(d.Values)
+	if d.KeyParam != "" {
+		in.Values[d.KeyParam] = cred.PublicKey
+	}
+	out, err := m.finish(cred, issuer, nil, in, nil)
 	if err == nil && d.Account == "" {
 		out.Others = compile.Accounts(r.Contract, r.Topology, m.profile)[1:]
 	}
@@ -238,22 +243,21 @@ func (r *Resident) Holders(lifecycle string) provision.Holders {
 
 // Revoke revokes users in their accounts, and fails unless every server has the revocation.
 func (r *Resident) Revoke(ctx context.Context, records []keydir.Issued) error {
-	r.revoking.Lock()
-	defer r.revoking.Unlock()
-	s, err := OpenTrust(r.within(ctx), r.req, 0)
+	s, err := OpenToRevoke(r.within(ctx), r.req, 0)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	users := slice.Map(records, func(i keydir.Issued) string { return i.User })
-	u, err := s.planRevocations(users, records, s.topology.Accounts)
+	t := revokeTarget{users: sorted.Set(slice.Map(records, func(i keydir.Issued) string { return i.User })), given: records}
+	denial := func() (keydir.Denial, error) { return s.denialOf(t, nil, s.topology.Accounts, false) }
+	planned, err := denial()
+	if err == nil {
+		_, err = s.planDenial(planned) // it refuses an account that would be too large
+	}
 	if err != nil {
 		return err
 	}
-	if err := s.dir.RecordRevoked(s.name, users, records, s.env.Now()); err != nil {
-		return err
-	}
-	if err := u.syncAccounts(); err != nil || s.unproven == nil {
+	if err := s.deny(denial); err != nil || s.unproven == nil {
 		return err
 	}
 	return fmt.Errorf("only these servers refuse the credentials so far: %s; %w", strings.Join(s.told(), ", "), s.unproven)

@@ -169,11 +169,10 @@ func (i *importer) connect() error {
 	if err := target.InTurn(i.start, i.checkEmbedded, i.checkFitness, i.checkStreamsAreLocal, i.checkAccess); err != nil {
 		return err
 	}
-	if len(i.servers) > 0 {
-		return nil
+	if len(i.servers) == 0 {
+		if err := i.findServers(i.req.StatedServers(), true); err != nil {
+			return err
+		}
 	}
-	if err := i.findServers(i.req.StatedServers(), true); err != nil {
-		return err
-	}
-	return i.unproven
+	return cmp.Or(i.linkAll(), i.unproven)
 }

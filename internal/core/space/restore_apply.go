@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
@@ -82,7 +83,7 @@ func (i *importer) unpack() error {
 			}
 		}
 	}
-	if err := i.dir.Unpack(i.name, i.Bundle, i.note.Keep); err != nil {
+	if err := i.update(func(r accounts.Record) error { return r.Restore(i.Bundle, i.note.Keep) }); err != nil {
 		return err
 	}
 	if i.note.Before != nil {
@@ -241,7 +242,7 @@ func (s *Space) giveUp(note *keydir.Restoring) error {
 		}
 	}
 	if note.Before == nil {
-		return s.dir.DropUnpacked(s.name, note)
+		return s.update(func(accounts.Record) error { return s.dir.DropUnpacked(s.name, note) })
 	}
 	if note.Before.Away == "" {
 		if err := s.reopenAccounts(); err != nil {

@@ -31,9 +31,9 @@ func holderName(i keydir.Issued) string { return cmp.Or(i.Name, tagOf(i, "princi
 func holderNames(all []keydir.Issued) []string { return sorted.Set(slice.Map(all, holderName)) }
 
 // printedName returns the name under which cotalctl users lists a credential of a contract, such as "agent local.alice.UID".
-func (s *Space) printedName(i keydir.Issued) string {
+func printedName(c *contract.Contract, i keydir.Issued) string {
 	var values []string
-	for _, param := range cmp.Or(s.contract.Profiles[i.Profile], &contract.Profile{}).Params {
+	for _, param := range cmp.Or(c.Profiles[i.Profile], &contract.Profile{}).Params {
 		if value := tagOf(i, param.Name); subject.IsToken(value) && param.Default != contract.DefaultUserKey {
 			values = append(values, value)
 		}
@@ -45,7 +45,7 @@ func (s *Space) printedName(i keydir.Issued) string {
 // refuses a name that several principals share, and one that only the plane can revoke for good.
 func (s *Space) recordsCalled(name string, records []keydir.Issued) ([]keydir.Issued, error) {
 	found := slice.Filter(records, func(i keydir.Issued) bool {
-		printed := s.printedName(i)
+		printed := printedName(s.contract, i)
 		_, values, _ := strings.Cut(printed, " ")
 		names := []string{printed, values, tagOf(i, "principal"), tagOf(i, "actor"), tagOf(i, "uid"), tagOf(i, "endpoint")}
 		return name != "" && slices.Contains(names, name)

@@ -8,7 +8,9 @@ import (
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -110,12 +112,10 @@ func (s *Space) live(acc *keydir.Account) ([]keydir.Issued, error) {
 	if s.broker != nil {
 		return nil, nil
 	}
-	nc, err := s.dialer.system(contract.RoleDoctor)
-	if err != nil {
+	if err := s.asDoctor(func(*nats.Conn) error { return nil }); err != nil {
 		return nil, err
 	}
-	defer nc.Close()
-	users, err := provision.LiveUsers(s.env.Context, nc, acc.Public, len(s.servers))
+	users, err := accounts.LiveUsers(s.env.Context, s.doctor, acc.Public, len(s.servers))
 	if _, ok := errors.AsType[*provision.DeniedError](err); ok {
 		fmt.Fprintf(s.env.Notes, "cotalctl: note: profile %s may not ask who is connected to account %s: only recorded credentials are checked\n",
 			s.contract.Roles[contract.RoleDoctor], acc.Name)

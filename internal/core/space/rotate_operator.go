@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -76,7 +77,7 @@ func (s *Space) planRoot(change *Change, file string) error {
 		defer root.Wipe()
 		seed, _ := root.Seed() // a new pair has one
 		return target.InTurn(func() error { return effect.Before(s.env.Context) }, func() error { return files.Create(file, seed) }, rotate,
-			func() error { return s.dir.SetRoot(root, s.env.Now()) }, s.writeConfig)
+			func() error { return s.update(func(accounts.Record) error { return s.dir.SetRoot(root, s.env.Now()) }) }, s.writeConfig)
 	}
 	return nil
 }
@@ -98,11 +99,11 @@ func (s *Space) planOperator() (*Change, error) {
 	if err := s.checkRestartable(); err != nil {
 		return nil, err
 	}
-	accounts, err := s.dir.Accounts()
+	all, err := s.dir.Accounts()
 	if err != nil {
 		return nil, err
 	}
-	held, warning, err := s.serverAccounts(accounts)
+	held, warning, err := s.serverAccounts(all)
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +112,7 @@ func (s *Space) planOperator() (*Change, error) {
 	if warning != "" {
 		actions[0].Diff = append(actions[0].Diff, "warning: "+warning)
 	}
-	for _, a := range accounts {
+	for _, a := range all {
 		if err := s.dir.CheckCurrent(a, held); err != nil && !s.req.Offline {
 			return nil, exit.Refused(errors.Unwrap(err), "use that copy; if a thief of the operator key made the change, use --offline")
 		} else if err != nil {
@@ -119,7 +120,7 @@ func (s *Space) planOperator() (*Change, error) {
 		}
 	}
 	onServers := keydir.Revocations(held, s.env.Now())
-	for _, a := range append([]*keydir.Account{{Name: contract.SystemAccount, Claims: s.dir.SystemClaims()}}, accounts...) {
+	for _, a := range append([]*keydir.Account{{Name: contract.SystemAccount, Claims: s.dir.SystemClaims()}}, all...) {
 		diff := []string{"signed by the new operator"}
 		if n := keydir.KeepRevocations(a.Claims, onServers); n > 0 {
 			diff = append(diff, "keeps "+textfmt.Count(n, "revocation")+" that only the servers had")
@@ -127,7 +128,7 @@ func (s *Space) planOperator() (*Change, error) {
 		actions = append(actions, provision.Action{Kind: provision.KindAccount, Name: a.Name, Action: provision.Update, Diff: diff})
 	}
 	return &Change{Plan: newPlan("", actions...), Told: func() []string { return nil }, Apply: func() error {
-		if err := s.dir.RotateOperatorKeeping(s.env.Now(), s.env.Rand, held); err != nil {
+		if err := s.update(func(r accounts.Record) error { return r.ReplaceOperator(held, s.env.Rand) }); err != nil {
 			return err
 		}
 		return s.writeConfig()

@@ -64,9 +64,12 @@ func (s *Space) askServers(keys []string) (tokens []string, err error) {
 	if err := s.connectSystem(); err != nil {
 		return nil, err
 	}
-	defer s.system.Close()
-	if err := s.findServers(0, true); err != nil || s.unproven != nil {
-		return nil, cmp.Or(err, s.unproven)
+	defer s.closeLinks()
+	if err := s.findServers(0, true); err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(s.linkAll(), s.unproven); err != nil {
+		return nil, err
 	}
 	for _, key := range keys {
 		held, err := s.heldByServers(key)

@@ -2,13 +2,17 @@ package space
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -23,8 +27,8 @@ func (s *Space) RotateSystem() (*Change, error) {
 	if err := s.requireRole(contract.RolePushClaims); err != nil {
 		return nil, err
 	}
-	accounts, _ := s.dir.Accounts() // a damaged account must not block the replacement of a leaked key
-	for _, a := range accounts {
+	all, _ := s.dir.Accounts() // a damaged account must not block the replacement of a leaked key
+	for _, a := range all {
 		held, err := s.heldByServers(a.Public)
 		if err = cmp.Or(err, s.dir.CheckCurrent(a, held)); err != nil { // a stale copy would lock out the current one
 			return nil, err
@@ -74,7 +78,7 @@ func systemProfilesOf(dir, space string) (map[string]credential.Order, error) {
 	if err != nil || rec.Contract == "" {
 		return nil, err
 	}
-	c, t, err := Choice{}.Load(rec)
+	c, t, _, err := new(Env).loadProvisioned(Choice{}, rec)
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +111,11 @@ func (s *Space) systemPlan(old []string, next map[string]credential.Order) (*pro
 		}
 	}
 	for _, role := range sorted.Keys(keydir.ScopesByRole(s.dir.SystemClaims(), "")) {
-		actions = append(actions, systemKeyAction(role, provision.Delete, "its users are disconnected: apply the policy and mint them again"))
+		then := "its users are disconnected: apply the policy and mint them again"
+		if role == adminRole {
+			then = "cotalctl login needs it: run callout provision again"
+		}
+		actions = append(actions, systemKeyAction(role, provision.Delete, then))
 	}
 	return newPlan("", actions...), nil
 }
@@ -115,10 +123,14 @@ func (s *Space) systemPlan(old []string, next map[string]credential.Order) (*pro
 // rotateSystem replaces the system key so that the credential for pushing accounts always works. The servers trust both keys before the
 // files are replaced, and the new credential is tested before the old key is removed.
 func (s *Space) rotateSystem(mintAll systemMinter) error {
-	if err := s.dir.StageSystem(keydir.Options{Now: s.env.Now(), Rand: s.env.Rand, MintSystem: mintAll}); err != nil {
+	held, err := s.heldByServers(s.dir.SystemAccount())
+	if err != nil {
 		return err
 	}
-	if err := s.pushSystem(); err != nil {
+	err = s.changeSystem(func(r accounts.Record) error {
+		return r.AddSystemKey(held, keydir.Options{Now: s.env.Now(), Rand: s.env.Rand, MintSystem: mintAll})
+	})
+	if err != nil {
 		return err
 	}
 	old, closed, err := s.oldPusher()
@@ -131,10 +143,7 @@ func (s *Space) rotateSystem(mintAll systemMinter) error {
 	if err := s.dir.AdoptSystem(); err != nil {
 		return err
 	}
-	if err := s.dir.DropSystem(s.env.Now()); err != nil {
-		return err
-	}
-	if err := s.pushSystem(); err != nil {
+	if err := s.changeSystem(accounts.Record.DropOldSystemKeys); err != nil {
 		return err
 	}
 	if old != nil {
@@ -169,7 +178,7 @@ func (s *Space) oldPusher() (*nats.Conn, chan struct{}, error) {
 	return old, closed, nil
 }
 
-// newPusher tests the new push credential on every named server, and then switches s.system to it.
+// newPusher tests the new push credential on every named server, and then switches all links to the new credentials.
 func (s *Space) newPusher() error {
 	path, err := s.dir.StagedCreds(s.contract.Roles[contract.RolePushClaims])
 	if err != nil {
@@ -184,19 +193,28 @@ func (s *Space) newPusher() error {
 		}
 		nc.Close()
 	}
-	if s.system != nil {
-		s.system, err = s.dialer.systemFile(path)
+	if !s.external() {
+		return nil
+	}
+	monitor, err := s.dir.StagedCreds(s.contract.Roles[contract.RoleDoctor])
+	for _, at := range s.sites { // the servers close the old connections
+		if err == nil {
+			at.Pusher, err = at.dialer.systemFile(path)
+		}
+		if err == nil {
+			at.Doctor, err = at.dialer.systemFile(monitor)
+		}
 	}
 	return err
 }
 
-func (s *Space) pushSystem() error {
-	if err := s.writeConfig(); err != nil {
+// changeSystem returns once every server has a change of the system account.
+func (s *Space) changeSystem(edit func(accounts.Record) error) error {
+	if err := target.InTurn(func() error { return s.update(edit) }, s.writeConfig, s.converge); err != nil {
 		return err
 	}
-	token, err := s.dir.SystemJWT()
-	if err != nil {
-		return err
+	if s.proof.SystemAhead {
+		return exit.Refused(errors.New("another copy of the directory has changed the system account meanwhile"), hintAgain)
 	}
-	return s.pushEverywhere("SYS", s.dir.SystemAccount(), token)
+	return s.unproven
 }

@@ -32,6 +32,7 @@ func (s *Space) ProvisionScoped(r ScopedRequest) (*Change, error) {
 	if err := s.checkStreamsAreLocal(); err != nil {
 		return nil, err
 	}
+	s.env.warnChanged(s.recorded, s.version)
 	profile, err := FindProfile(s.contract, cmp.Or(r.Profile, r.Name))
 	if err != nil {
 		return nil, err
@@ -58,13 +59,7 @@ func (s *Space) ProvisionScoped(r ScopedRequest) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	next := keydir.ScopedKey{Name: r.Name, Profile: profile.Name, Account: account, Params: map[string]any{}}
-	for name, v := range in.Values {
-		if next.Params[name] = v; v == (problem.Null{}) {
-			next.Params[name] = nil
-		}
-	}
-	delete(next.Params, compile.SpaceParam)
+	next := keydir.ScopedKey{Name: r.Name, Profile: profile.Name, Account: account, Params: storedValues(in)}
 	if _, err := s.template(next, in.Pos); err != nil {
 		return nil, NoTemplate(err)
 	}
@@ -136,30 +131,17 @@ func (u *accountUpdate) editScoped(k keydir.ScopedKey, made string, seed func() 
 	if acc.change != keydir.None {
 		actions[0].Diff = append(actions[0].Diff, "signing keys: "+key.Action+" scoped "+k.Name)
 	}
-	tell := func() error { return u.tellAccount(&acc) }
-	steps := []func() error{u.writeRecord, seed, tell}
-	if made == provision.Delete { // the record goes last, so a killed removal can be repeated
-		steps = []func() error{tell, seed, u.writeRecord}
+	steps := []func() error{u.writeRecord, seed, u.syncAccounts}
+	if made == provision.Delete { // a killed removal can be repeated, and without its seed apply does not bring the key back
+		steps = []func() error{seed, u.syncAccounts, u.writeRecord}
 	}
 	plan := newPlan(u.name, append(actions, key)...)
-	return u.newChange(plan, func() error {
+	return u.accountChange(plan, func() error {
 		if err := u.begin(plan); err != nil {
 			return err
 		}
 		return target.InTurn(steps...)
 	}), nil
-}
-
-// tellAccount writes the account's JWT, and pushes it unless the broker already has it.
-func (u *accountUpdate) tellAccount(acc *accountState) error {
-	change, err := u.ensureAccount(acc.spec)
-	if err != nil {
-		return err
-	}
-	if change == keydir.None && !acc.stale && !acc.fresh {
-		return nil
-	}
-	return u.push()
 }
 
 // DeprovisionScoped removes a scoped key, which disconnects its users.

@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -18,6 +16,9 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -32,21 +33,18 @@ func serverIDs(servers []doctor.ReportServer) []string {
 	return out
 }
 
-// told returns the names of the external servers that this run worked with.
+// told returns the names of the external servers that enforce the accounts. For a command that changes no account, they are those that it
+// worked with.
 func (s *Space) told() []string {
-	if s.broker != nil {
+	switch {
+	case !s.external():
 		return nil
+	case len(s.proof.Servers) > 0:
+		return s.proof.Servers
+	case len(s.servers) > 0:
+		return sorted.Set(sorted.Values(s.Servers()))
 	}
-	names := map[string]bool{}
-	for _, server := range s.servers {
-		names[server.Name] = true
-	}
-	if len(names) == 0 { // without the doctor, only directly connected servers are known
-		for _, name := range s.dialer.reached {
-			names[name] = true
-		}
-	}
-	return slices.Sorted(maps.Keys(names))
+	return sorted.Set(sorted.Values(s.dialer.reached)) // without the doctor, only directly connected servers are known
 }
 
 // contacted is the value of keydir.Server.By for a server that was named with --server.
@@ -55,8 +53,11 @@ const contacted = "--server"
 // recordServers stores the addresses given with --server, so that a later command notices when its change would not reach them. A broker
 // that runs on the directory itself needs no record.
 func (s *Space) recordServers() error {
-	if s.req.Server == "" || s.unlocked {
+	if s.unlocked || s.writer().Detached {
 		return nil
+	}
+	if err := s.rememberSites(); err != nil || s.req.Server == "" {
+		return err
 	}
 	known, err := s.dir.Servers()
 	if err != nil {
@@ -79,7 +80,7 @@ func (s *Space) recordServers() error {
 	if err != nil && !errors.Is(err, keydir.ErrLocked) {
 		return err
 	}
-	return s.dir.RecordServers(fresh...)
+	return s.update(func(accounts.Record) error { return s.dir.RecordServers(fresh...) })
 }
 
 // address strips the scheme from a URL, to match the listen addresses that broker config records.
@@ -90,8 +91,8 @@ func address(url string) string {
 // greetTime is the timeout for reading a recorded server's INFO.
 const greetTime = time.Second
 
-// missedServers returns the recorded servers that are running but that this run does not reach.
-func (s *Space) missedServers() ([]string, error) {
+// greetRecorded returns the id of the server at each recorded address that answers.
+func (s *Space) greetRecorded() (map[string]string, error) {
 	known, err := s.dir.Servers()
 	if err != nil {
 		return nil, err
@@ -100,39 +101,39 @@ func (s *Space) missedServers() ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	var cache *memo[string, string]
+	if s.env.batch != nil {
+		cache = s.env.batch.greeted
+	}
 	ctx, cancel := context.WithTimeout(s.env.Context, greetTime)
 	defer cancel()
-	told := serverIDs(s.servers)
-	var out []string
+	ids := map[string]string{}
 	var wait sync.WaitGroup
 	var lock sync.Mutex
-	for _, k := range known {
-		host, _, err := net.SplitHostPort(greeting.Address(k.Address))
+	for _, at := range sorted.Set(slice.Map(known, func(k keydir.Server) string { return k.Address })) {
+		host, _, err := net.SplitHostPort(greeting.Address(at))
 		if err != nil || net.ParseIP(host).IsUnspecified() { // a wildcard address names no machine
 			continue
 		}
 		wait.Go(func() {
-			found, err := way.Read(ctx, k.Address)
+			id, err := cache.get(at, func() (string, error) {
+				found, err := way.Read(ctx, at)
+				return found.ID, err
+			})
 			lock.Lock()
 			defer lock.Unlock()
-			if err == nil && !slices.Contains(told, found.ID) {
-				out = append(out, k.Address)
+			if err == nil {
+				ids[at] = id
 			}
 		})
 	}
 	wait.Wait()
-	slices.Sort(out)
-	return out, nil
-}
-
-func (s *Space) errMissedServers(others []string) error {
-	return exit.Refused(fmt.Errorf("these running servers would not get the change: %s", strings.Join(others, ", ")),
-		"name them with --server in a separate run, or remove them from "+show.Path(filepath.Join(s.req.Dir, "servers.json")))
+	return ids, nil
 }
 
 // checkTrustReachesServers refuses a change of keys or revocations that would miss the directory's recorded servers.
 func (s *Space) checkTrustReachesServers() error {
-	if s.broker == nil {
+	if s.external() {
 		if s.req.Offline {
 			return exit.Usage(fmt.Errorf("--offline cannot be used while a broker runs on %s: %s", show.Path(s.req.Dir), connect.Redacted(s.dialer.url)),
 				"omit --offline, so that this broker gets the change")
@@ -190,7 +191,9 @@ func (s *Space) checkNoRemoteServers(by string) error {
 // RecordConfig records that a configuration was printed for a server with the given listen address and store.
 func RecordConfig(env *Env, dir, address, store string) error {
 	return Edit(env, dir, recordWait, func(d *keydir.Dir) error {
-		return d.RecordServers(keydir.Server{Address: address, By: "broker config", Store: store})
+		return env.writerOf(d, "", recordWait).Update(env.Context, func(accounts.Record) error {
+			return d.RecordServers(keydir.Server{Address: address, By: "broker config", Store: store})
+		})
 	})
 }
 
@@ -201,43 +204,53 @@ const recordWait = 2 * time.Second
 func (s *Space) Unproven() error { return s.unproven }
 
 // findServers finds the external servers that must accept a push. If the set cannot be proven complete it sets s.unproven, because a missed
-// server would keep trusting revoked keys. A count that the user states in this run is accepted as complete: servers that are down catch
-// up from the others. If patient is set, it waits for servers that are joining and for elections.
+// server would keep trusting revoked keys. If patient is set, it waits for servers that are joining and for elections.
 func (s *Space) findServers(stated int, patient bool) error {
-	if s.broker != nil {
+	return s.countServers(stated, patient, s.dialer.timeout)
+}
+
+// countServers is findServers with a time limit. A count that the user states in this run is accepted as complete, whether it is that of the
+// connected cluster or of all: servers that are down catch up from the others of their cluster. [Space.checkNoneAway] names those that do not.
+func (s *Space) countServers(stated int, patient bool, wait time.Duration) error {
+	if !s.external() {
 		return nil
 	}
-	var judge func(doctor.Floors) *doctor.Report
+	var answers *survey
 	err := s.asDoctor(func(nc *nats.Conn) (err error) {
-		judge, err = consult(s.env, nc, s.dialer.timeout, doctor.Expect{Servers: stated}, patient)
+		began := time.Now()
+		answers, err = consult(s.env, nc, wait, doctor.Expect{Servers: stated}, patient)
+		s.countTook = time.Since(began)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	report := judge(doctor.Floors{})
+	report := answers.judge(doctor.Floors{})
 	if err := clocksAgree(report); err != nil {
 		return err
 	}
-	s.servers = report.Servers
-	if len(s.servers) == 0 {
-		return exit.Failed(errors.New("no server answers the directory's "+s.contract.Roles[contract.RoleDoctor]+" credential"), "see what cotalctl doctor says")
+	if len(report.Servers) == 0 {
+		return exit.Failed(fmt.Errorf("no server answers the directory's %s credential", s.contract.Roles[contract.RoleDoctor]), "see what cotalctl doctor says")
 	}
-	if report.Complete || stated > 0 && stated == len(s.servers) && !s.req.recalled {
-		others, err := s.missedServers()
-		if err == nil && len(others) > 0 {
-			s.unproven = s.errMissedServers(others)
-		}
-		return err
+	s.servers, s.survey, s.unproven = report.Servers, answers, nil
+	home := slice.Filter(sorted.Values(answers.clusters), func(cluster string) bool { return cluster == answers.home })
+	if report.Complete || !s.req.recalled && stated > 0 && (stated == len(s.servers) || stated == len(home)) {
+		return nil
 	}
 	for _, c := range report.Checks {
 		if c.Status != doctor.Pass {
-			s.unproven = exit.Refused(fmt.Errorf("not every server would get the change: %s (expected: %s)", c.Got, c.Want),
-				cmp.Or(c.Hint, "see what cotalctl doctor says")+"; or state how many there are now with --servers N")
+			s.unproven = exit.Refused(&incomplete{c.Got, c.Want}, cmp.Or(c.Hint, "see what cotalctl doctor says")+"; or state how many there are now with --servers N")
 			return nil
 		}
 	}
 	return exit.Failed(errors.New("cannot determine the broker's servers"), "see what cotalctl doctor says")
+}
+
+// incomplete is the error for a list of servers that may lack one.
+type incomplete struct{ got, want string }
+
+func (e *incomplete) Error() string {
+	return fmt.Sprintf("not every server would get the change: %s (expected: %s)", e.got, e.want)
 }
 
 // On returns a request for a space of dir, on these servers.

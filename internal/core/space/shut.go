@@ -1,7 +1,6 @@
 package space
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -12,10 +11,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
@@ -25,40 +24,30 @@ var passage = keydir.Passage{Services: []string{snapshot.API, snapshot.Acks}, Ou
 
 const passagePrefix = "shut."
 
-// ownAccounts returns the space's accounts: exporters before importers, and the callout's account last.
-func (s *Space) ownAccounts() ([]*keydir.Account, error) {
-	ids, err := s.dir.AccountIDs(s.name)
-	if err != nil {
-		return nil, err
-	}
-	out := make([]*keydir.Account, len(ids))
-	for i, id := range ids {
-		if out[i], err = s.dir.Account(s.name, id); err != nil {
-			return nil, err
-		}
-	}
-	rank := func(a *keydir.Account) int { return len(a.Claims.Imports) + len(a.Claims.Authorization.AuthUsers)<<20 }
-	slices.SortStableFunc(out, func(a, b *keydir.Account) int { return cmp.Compare(rank(a), rank(b)) })
-	return out, nil
-}
-
 // takeOver merges in the changes that other programs made to an account on the servers. It returns the account and the servers' JWTs.
 func (s *Space) takeOver(a *keydir.Account) (*keydir.Account, []string, error) {
+	s.writer().Forget()
 	held, err := s.heldByServers(a.Public)
-	if err == nil && slices.ContainsFunc(held, func(token string) bool { return token != "" && token != a.JWT && !keydir.IsShut(token) }) {
-		a, _, err = s.dir.EnsureAccount(keydir.AccountSpec{Space: s.name, Account: a.Account, Now: s.env.Now(), Keep: true, Held: held})
+	if err != nil {
+		return nil, nil, err
 	}
+	err = s.update(func(r accounts.Record) (err error) {
+		if a, err = s.dir.Account(s.name, a.Account); err == nil && a.HasNews(held) { // a revocation may have changed it
+			a, _, err = r.Ensure(accounts.DenialSpec(a, keydir.Denial{}, held, s.env.Now()))
+		}
+		return err
+	})
 	return a, held, err
 }
 
 // Shut closes every connection of the space's accounts and admits no new ones, so clients keep retrying. It is idempotent. Open the space
 // with OpenTrust, and set the Away mark first.
 func (s *Space) Shut() error {
-	accounts, err := s.ownAccounts()
+	own, err := s.writer().InOrder()
 	if err != nil {
 		return err
 	}
-	for _, a := range slices.Backward(accounts) { // the callout first: without its service, logins would fail as unauthorized
+	for _, a := range slices.Backward(own) { // the callout first: without its service, logins would fail as unauthorized
 		a, held, err := s.takeOver(a)
 		if err == nil {
 			err = s.shut(a.JWT, held, passage, nil)
@@ -70,31 +59,23 @@ func (s *Space) Shut() error {
 	if s.broker != nil {
 		return nil
 	}
-	return s.asDoctor(func(nc *nats.Conn) error { return s.awaitEmpty(nc, accounts) })
+	return s.asDoctor(func(nc *nats.Conn) error { return s.awaitEmpty(nc, own) })
 }
 
 func (s *Space) shut(accountJWT string, held []string, p keydir.Passage, visitor nkeys.KeyPair) error {
-	c, err := jwt.DecodeAccountClaims(accountJWT)
-	if err != nil {
-		return err
-	}
-	token, err := s.dir.Shut(accountJWT, held, p, visitor, s.env.Now())
-	if err != nil {
-		return err
-	}
-	return cmp.Or(s.pushQuietly(c.Name, c.Subject, token), s.uncached)
+	return s.withRemedy(s.writer().Close(s.env.Context, accountJWT, held, p, visitor))
 }
 
 // awaitEmpty waits until the accounts have no connections. Servers close them shortly after they accept the JWT.
-func (s *Space) awaitEmpty(nc *nats.Conn, accounts []*keydir.Account) error {
+func (s *Space) awaitEmpty(nc *nats.Conn, own []*keydir.Account) error {
 	return retry.For(s.env.Context, s.req.Timeout, 20*time.Millisecond, func() (again bool, err error) {
-		for ; len(accounts) > 0; accounts = accounts[1:] {
-			left, err := provision.Connections(s.env.Context, nc, accounts[0].Public, max(1, len(s.servers)), false)
+		for ; len(own) > 0; own = own[1:] {
+			left, err := accounts.Connections(s.env.Context, nc, own[0].Public, max(1, len(s.servers)), false)
 			if err != nil {
-				return false, connect.Explained("connections of account "+accounts[0].Name, err)
+				return false, connect.Explained("connections of account "+own[0].Name, err)
 			}
 			if len(left) > 0 {
-				return true, exit.Failed(fmt.Errorf("account %s is closed to clients, but still has %d connections", accounts[0].Name, len(left)), "run it again")
+				return true, exit.Failed(fmt.Errorf("account %s is closed to clients, but still has %d connections", own[0].Name, len(left)), "run it again")
 			}
 		}
 		return false, nil
@@ -112,7 +93,7 @@ func (s *Space) Reopen() error {
 		err = s.reopenAccounts()
 	}
 	if err == nil {
-		err = SetAway(s.dir, s.name, "")
+		err = SetAway(s.env, s.dir, s.name, "")
 	}
 	if err != nil {
 		return err
@@ -125,22 +106,27 @@ func (s *Space) Reopen() error {
 }
 
 func (s *Space) reopenAccounts() error {
-	accounts, err := s.ownAccounts()
+	own, err := s.writer().InOrder()
 	if err != nil {
 		return err
 	}
-	for _, a := range accounts {
+	for _, a := range own {
 		a, held, err := s.takeOver(a)
 		if err != nil {
 			return err
 		}
-		token, err := s.dir.Reopen(a, held, s.env.Now())
+		var token string
+		err = s.update(func(r accounts.Record) (err error) {
+			token, err = r.Supersede(a.Account, held)
+			return err
+		})
+		if err == nil {
+			err = s.withRemedy(s.writer().Push(s.env.Context, token))
+		}
 		if err != nil {
 			return err
 		}
-		if err := cmp.Or(s.pushEverywhere(a.Name, a.Public, token), s.uncached); err != nil {
-			return err
-		}
+		s.writer().Pushed(a.Name)
 	}
 	return s.writeConfig()
 }
@@ -203,17 +189,13 @@ func (s *Space) streamsOf(a *keydir.Account, subjects []string, streams []snapsh
 // visit pushes a temporary account that imports from a, which accepts no connections itself. It returns the temporary account's key.
 // With writes, a also gets room for the streams.
 func (s *Space) visit(a *keydir.Account, held []string, streams []snapshot.Stream, writes bool, until time.Time) (nkeys.KeyPair, error) {
-	key, token, err := s.dir.Visitor(a, passage, passagePrefix, s.env.Now(), until, s.env.Rand)
-	if err != nil {
-		return nil, err
+	key, err := s.writer().Visit(s.env.Context, a, passage, passagePrefix, until, s.env.Rand)
+	if err != nil || !writes {
+		return key, s.withRemedy(err)
 	}
-	public, _ := key.PublicKey()
-	if err = cmp.Or(s.pushQuietly(a.Name+" (transfer)", public, token), s.uncached); err == nil && writes {
-		p := passage
-		p.Disk, p.Memory = s.roomFor(a, streams, contract.LimitDisk), s.roomFor(a, streams, contract.LimitMemory)
-		err = s.shut(a.JWT, held, p, key)
-	}
-	if err != nil {
+	p := passage
+	p.Disk, p.Memory = s.roomFor(a, streams, contract.LimitDisk), s.roomFor(a, streams, contract.LimitMemory)
+	if err := s.shut(a.JWT, held, p, key); err != nil {
 		key.Wipe()
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"path/filepath"
 	"reflect"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
@@ -43,13 +45,16 @@ type Request struct {
 	Fit      *FitRequest       // if set, the doctor runs first
 	CutFrom  string            // the old contract in a cutover
 	Unread   bool              // continue even if the contract fails to load
-	Patient  bool              // OpenTrust waits for a cluster that is settling, which a revocation must not
+	Patient  bool              // OpenTrust waits for a cluster that is settling
+	Shared   bool              // the directory is a shared state, so the path of its contract may be that of another machine
+	Detached bool              // another run may be changing the directory elsewhere, so a revocation is only added beside its records
 	Away     bool              // continue even if the space is away
 
 	// AskPlane may refuse to provision or remove a principal, in a space that has a plane.
 	AskPlane func(values map[string]any) error
 
 	recalled bool // see [connect.Servers]
+	urgent   bool // the command is a revocation, which waits for no other
 	applying bool // the command is apply or callout provision
 }
 
@@ -69,8 +74,10 @@ type Space struct {
 
 	contract *contract.Contract
 	topology *contract.Topology
-	was      string // the contract that the record named before this run; "" for a new space, and after Open
-	unread   bool   // the contract failed to load, see useWithoutContract
+	was      string            // the contract that the record named before this run; "" for a new space, and after Open
+	version  string            // of the contract, if the space stores it
+	texts    map[string][]byte // the files of that version; only after Prepare
+	unread   bool              // the contract failed to load, see useWithoutContract
 
 	spare map[string]int64 // how far a restore may raise each account's limits on storage; nil on a cluster, which takes any limit
 
@@ -80,18 +87,31 @@ type Space struct {
 // brokerLink has a space's connections to its servers, and what it has learned about them.
 type brokerLink struct {
 	broker  *embedded.Server // nil unless it runs in this process
+	alone   bool             // no broker runs, and another command has the directory's stores
 	dialer  *dialer
 	system  *nats.Conn // connection to an external broker's system account, opened on demand
+	doctor  *nats.Conn // the same, in the doctor role
 	session *provision.Session
 
-	servers  []doctor.ReportServer // servers that must accept a push; if empty, any one will do
-	unproven error                 // why the list in servers may be incomplete
-	uncached error                 // set when no server knows or accepts a pushed account
-	noPushes bool                  // no server has a full resolver, so a push may be impossible
+	servers  []doctor.ReportServer // the named broker's servers that have answered
+	survey   *survey               // their answers; nil if the doctor did not ask
+	unproven error                 // why a server may miss a change
 	fitness  *Fitness              // nil if the doctor did not run
 	logged   bool                  // the doctor's result is in the log
 	restored bool                  // restoreMemory has run
+
+	accountWriter *accounts.Writer // see [Space.writer]
+	sites         []*site          // the named broker, and then the directory's others; see [Space.link]
+	linkedAll     bool
+	away          []keydir.Seen  // see [Space.checkNoneAway]
+	proof         accounts.Proof // of the last convergence
+	began         time.Time      // when a revocation began
+	stated        int            // the number of servers that its user has stated, or 0
+	countTook     time.Duration  // of the last count of the servers
 }
+
+// external reports whether the command reaches servers that run outside of it.
+func (s *Space) external() bool { return s.broker == nil && !s.alone }
 
 // provisioned reports whether the space existed before this run.
 func (s *Space) provisioned() bool { return s.was != "" }
@@ -109,9 +129,7 @@ func (s *Space) Close() {
 	if s.session != nil {
 		s.session.Close()
 	}
-	if s.system != nil {
-		s.system.Close()
-	}
+	s.closeLinks()
 	if s.broker != nil && s.env.batch == nil {
 		if err := s.broker.Shutdown(); err != nil {
 			fmt.Fprintf(s.env.Notes, "cotalctl: warning: broker: %s\n", err)
@@ -164,8 +182,14 @@ func (s *Space) resolve(recorded Record) (err error) {
 		return err
 	}
 	s.was = recorded.Contract
-	s.info, err = s.record(recorded)
-	return err
+	if s.info, err = s.record(recorded); err != nil || !filepath.IsAbs(s.info.Contract) {
+		return err
+	}
+	var policy bool
+	if s.texts, policy = contractTexts(Record{s.info, recorded.Dir, s.name}.orStored().Contract); len(s.texts) > 0 {
+		s.version = keydir.ContractVersion(s.texts, policy)
+	}
+	return nil
 }
 
 // prepare locks the directory and connects. Another command may have changed the record or the contract since they were read.
@@ -206,7 +230,7 @@ func (s *Space) loadRecorded() (err error) {
 		return noSpace(s.req.Dir, s.name, nil)
 	}
 	s.info = s.recorded.SpaceInfo
-	s.contract, s.topology, err = s.env.load(s.req.Choice, s.recorded)
+	s.contract, s.topology, s.version, err = s.env.loadProvisioned(s.req.Choice, s.recorded)
 	if err != nil && s.req.Unread {
 		return s.useWithoutContract(err)
 	}
@@ -247,6 +271,12 @@ func (s *Space) start() error {
 		opts: s.req.Options, timeout: s.req.Timeout, of: s}
 	if b := s.env.batch; b.holds() {
 		s.broker, s.dialer.url = b.broker, b.broker.ClientURL()
+	} else if s.dialer.url == "" && !s.dir.Locked() { // a revocation beside another command
+		running := s.dir.Serving(s.env.Context)
+		if s.alone = running == nil; s.alone {
+			return nil
+		}
+		s.dialer.url = running.URL
 	} else if s.dialer.url == "" {
 		config := serverOptions(s.contract)
 		config.Port = -1
@@ -263,7 +293,13 @@ func (s *Space) start() error {
 			s.env.batch.keep(s)
 		}
 	}
+	if s.req.urgent {
+		s.dialer.preferAnswering()
+	}
 	s.renewSystem()
+	if s.req.urgent && s.broker == nil && s.unlock != nil {
+		s.unlock()
+	}
 	s.session = s.space().Open()
 	return nil
 }
@@ -287,20 +323,15 @@ func (s *Space) space() *provision.Space {
 	return sp
 }
 
-// OpenTrust opens a space for a rotation or revocation, which must reach every server. servers is their expected number, or 0 to accept a
+// OpenTrust opens a space for a rotation or a move, which must reach every server. servers is their expected number, or 0 to accept a
 // number on which two independent sources agree.
 func OpenTrust(env *Env, req Request, servers int) (*Space, error) {
 	s, err := Open(env, req)
 	if err != nil {
 		return nil, err
 	}
-	if err = s.checkTrustReachesServers(); err == nil {
-		err = s.checkAccess()
-	}
-	if err == nil {
-		err = s.findServers(servers, req.Patient)
-	}
-	if err != nil {
+	find := func() error { return s.findServers(servers, req.Patient) }
+	if err := target.InTurn(s.checkTrustReachesServers, s.checkAccess, find, s.linkAll); err != nil {
 		s.Close()
 		return nil, err
 	}

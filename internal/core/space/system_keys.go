@@ -4,14 +4,16 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"time"
+	"strings"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -32,31 +34,28 @@ func mintedWithDirectory(c *contract.Contract, t *contract.Topology, p *contract
 // account.
 func systemRole(space, profile string) string { return space + "/" + profile }
 
-// systemEdit is a planned change of the system account. Without actions it changes nothing.
+// systemEdit is a planned change of the space's keys in the system account.
 type systemEdit struct {
 	actions []provision.Action
 	next    *jwt.AccountClaims
+	tokens  []string             // the servers' JWTs
 	held    []*jwt.AccountClaims // the directory's claims, then the servers'
 	seeds   []nkeys.KeyPair      // new keys to store
 }
 
 // editSystem starts an edit from the system account of the directory and of the servers.
-func (s *Space) editSystem() (*systemEdit, error) {
+func (s *Space) editSystem() (e *systemEdit, err error) {
 	if s.dir == nil { // a plan for a directory that does not exist yet
 		return &systemEdit{next: jwt.NewAccountClaims("SYS"), held: []*jwt.AccountClaims{{}}}, nil
 	}
-	if err := s.followRenewals(); err != nil {
+	e = &systemEdit{held: []*jwt.AccountClaims{s.dir.SystemClaims()}}
+	if e.tokens, err = s.heldByServers(s.dir.SystemAccount()); err != nil {
 		return nil, err
 	}
-	e := &systemEdit{held: []*jwt.AccountClaims{s.dir.SystemClaims()}}
-	tokens, err := s.heldByServers(s.dir.SystemAccount())
-	if err != nil {
+	if e.next, err = s.dir.MergedSystem(e.tokens); err != nil {
 		return nil, err
 	}
-	if e.next, err = s.dir.MergedSystem(tokens); err != nil {
-		return nil, err
-	}
-	for _, token := range slices.DeleteFunc(tokens, func(t string) bool { return t == "" }) {
+	for _, token := range slice.Filter(e.tokens, func(t string) bool { return t != "" && t != s.dir.System().JWT }) {
 		claims, err := jwt.DecodeAccountClaims(token)
 		if err != nil {
 			return nil, fmt.Errorf("system account of a server: %w", err)
@@ -66,18 +65,20 @@ func (s *Space) editSystem() (*systemEdit, error) {
 	return e, nil
 }
 
-// check refuses to push the system account if a server has a newer JWT with other keys or settings. Those are not merged.
-func (e *systemEdit) check() error {
-	if len(e.actions) > 0 && slices.ContainsFunc(e.held, func(c *jwt.AccountClaims) bool { return c.IssuedAt > e.next.IssuedAt }) {
+// checkSystem refuses to change a key of the system account if a server has a newer JWT with other keys or settings. Those are not merged.
+func (s *Space) checkSystem(e *systemEdit) error {
+	if len(e.actions) > 0 && s.dir != nil && s.dir.SystemAhead(e.tokens) {
 		return exit.Refused(fmt.Errorf("a server holds a newer JWT of the system account %s than this directory", e.next.Subject),
 			"use the directory that changed it, or replace it with cotalctl rotate system")
 	}
 	return nil
 }
 
-// applySystem writes an edit, and returns once every server has it.
-func (s *Space) applySystem(e *systemEdit) error {
-	if len(e.actions) == 0 {
+// writeSystem stores the keys of an edit, unless the directory has them.
+func (s *Space) writeSystem(e *systemEdit) error {
+	prefix := systemRole(s.name, "")
+	next := keydir.ScopesByRole(e.next, prefix)
+	if reflect.DeepEqual(next, keydir.ScopesByRole(e.held[0], prefix)) {
 		return nil
 	}
 	for _, key := range e.seeds {
@@ -87,22 +88,34 @@ func (s *Space) applySystem(e *systemEdit) error {
 			return err
 		}
 	}
-	if err := s.dir.WriteSystem(e.next, s.env.Now()); err != nil {
+	err := s.update(func(r accounts.Record) error {
+		return r.EditSystem(e.tokens, func(c *jwt.AccountClaims) {
+			for _, scope := range keydir.ScopesByRole(c, prefix) {
+				c.SigningKeys.Remove(scope.Key)
+			}
+			for _, scope := range next {
+				c.SigningKeys.AddScopedSigner(scope)
+			}
+		})
+	})
+	if err != nil {
 		return err
 	}
-	if err := s.pushSystem(); err != nil {
+	return s.writeConfig()
+}
+
+// applySystem writes an edit, and returns once every server has it.
+func (s *Space) applySystem(e *systemEdit) error {
+	if err := s.writeSystem(e); err != nil {
 		return err
 	}
-	return s.uncached
+	return s.convergeSystem()
 }
 
 // systemKeys plans one scoped key for each of a policy's profiles in the system account, and the removal of the space's other system keys.
-// The rekeyed profiles get a new key. It also plans a push if a server lacks one of the directory's revocations.
+// The rekeyed profiles get a new key. It also plans a push if a server has another version of the account.
 func (s *Space) systemKeys(rekeyed ...string) (*systemEdit, error) {
 	prefix := systemRole(s.name, "")
-	if !s.contract.Policy && (s.dir == nil || len(keydir.ScopesByRole(s.dir.SystemClaims(), prefix))+len(s.dir.SystemClaims().Revocations) == 0) {
-		return &systemEdit{}, nil
-	}
 	e, err := s.editSystem()
 	if err != nil {
 		return nil, err
@@ -125,22 +138,38 @@ func (s *Space) systemKeys(rekeyed ...string) (*systemEdit, error) {
 	for _, role := range sorted.Keys(gone) {
 		e.actions = append(e.actions, systemKeyAction(role, provision.Delete, "the users of the key are disconnected"))
 	}
-	e.planRevocations(e.held[1:])
-	return e, e.check()
+	if err := s.checkSystem(e); err != nil {
+		return nil, err
+	}
+	return e, s.planSystemPush(e, nil)
 }
 
-// planRevocations adds an action if one of the JWTs lacks a revocation of the edit.
-func (e *systemEdit) planRevocations(held []*jwt.AccountClaims) {
+// planSystemPush adds an action if a convergence would push the system account, with more revocations, and no action says so yet.
+func (s *Space) planSystemPush(e *systemEdit, more jwt.RevocationList) error {
+	if s.dir == nil {
+		return nil
+	}
+	keydir.KeepRevocations(e.next, map[string]jwt.RevocationList{e.next.Subject: more})
+	versions := e.held[1:]
+	if len(more) > 0 || slices.Contains(e.tokens, s.dir.System().JWT) {
+		versions = e.held
+	}
 	var diff []string
 	for _, user := range sorted.Keys(e.next.Revocations) {
-		if slices.ContainsFunc(held, func(c *jwt.AccountClaims) bool { return c.Revocations[user] < e.next.Revocations[user] }) {
+		if slices.ContainsFunc(versions, func(c *jwt.AccountClaims) bool { return c.Revocations[user] < e.next.Revocations[user] }) {
 			diff = append(diff, "revocations: + "+user)
 		}
+	}
+	token, err := s.dir.SystemWith(e.tokens)
+	other := slices.ContainsFunc(e.tokens, func(held string) bool { return held != token })
+	if other && len(diff)+len(e.actions) == 0 && !s.dir.SystemAhead(e.tokens) {
+		diff = []string{"broker: another JWT → the directory's"}
 	}
 	if len(diff) > 0 {
 		e.actions = append(e.actions, provision.Action{Kind: provision.KindAccount, Name: "SYS", Account: contract.SystemAccount,
 			Action: provision.Update, Diff: diff})
 	}
+	return err
 }
 
 func (s *Space) planSystemKey(e *systemEdit, p *contract.Profile, rekey bool) error {
@@ -184,38 +213,20 @@ func systemKeyAction(role, action string, diff ...string) provision.Action {
 		Diff: append([]string{}, diff...)}
 }
 
-// signedBySystemKey reports whether one of the space's scoped keys in the system account signed a credential.
+// signedBySystemKey reports whether one of the space's scoped keys in the system account signed a credential. For a revocation, a key counts
+// too that only a newer copy of the directory has.
 func (s *Space) signedBySystemKey(i keydir.Issued) bool {
 	if i.Account != s.dir.SystemAccount() {
 		return false
 	}
-	for _, scope := range keydir.ScopesByRole(s.dir.SystemClaims(), systemRole(s.name, "")) {
-		if scope.Key == i.Issuer {
-			return true
+	versions := []*jwt.AccountClaims{s.dir.SystemClaims()}
+	if s.req.urgent {
+		if e, err := s.editSystem(); err == nil { // the plan reports the error
+			versions = e.held
 		}
 	}
-	return false
-}
-
-// revokeInSystem plans to revoke users of the space's scoped system keys. "*" revokes each known user by key, because a wildcard revocation
-// would also revoke the directory's own credentials.
-func (s *Space) revokeInSystem(users []string, account string, known []keydir.Issued) (*systemEdit, error) {
-	all := slices.Contains(users, jwt.All) && account == ""
-	known = slices.DeleteFunc(slices.Clone(known), func(i keydir.Issued) bool {
-		return !all && !slices.Contains(users, i.User) || !s.signedBySystemKey(i)
+	return slices.ContainsFunc(versions, func(c *jwt.AccountClaims) bool {
+		scope := jwtplan.ScopeIn(c, i.Issuer)
+		return scope != nil && strings.HasPrefix(scope.Role, systemRole(s.name, ""))
 	})
-	if len(known) == 0 {
-		return &systemEdit{}, nil
-	}
-	e, err := s.editSystem()
-	if err != nil {
-		return nil, err
-	}
-	for _, i := range known {
-		if slices.ContainsFunc(e.held, func(c *jwt.AccountClaims) bool { return !jwtplan.IsRevoked(c.Revocations, i) }) {
-			e.next.RevokeAt(i.User, time.Unix(max(s.env.Now().Unix(), i.IssuedAt), 0))
-		}
-	}
-	e.planRevocations(e.held)
-	return e, e.check()
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -13,9 +12,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 )
 
@@ -85,61 +84,48 @@ func (r renewal) run(refused bool) (err error) {
 	if r.locked != nil {
 		err = r.underLock(d, refused)
 	} else {
-		err = Edit(r.env, d.Path(), r.req.Timeout, func(d *keydir.Dir) error { return r.underLock(d, refused) })
+		wait := r.req.Timeout
+		if r.req.urgent { // the lock's holder has renewed them
+			wait = 0
+		}
+		err = Edit(r.env, d.Path(), wait, func(d *keydir.Dir) error { return r.underLock(d, refused) })
 	}
-	if !creds && !refused {
+	if !refused && (!creds || r.req.urgent && errors.Is(err, keydir.ErrLocked)) {
 		return nil // some resolvers take no pushes, and until creds/ is due the rescue credential is not missed
 	}
 	return err
 }
 
-func (r renewal) underLock(d *keydir.Dir, refused bool) error {
+func (r renewal) underLock(d *keydir.Dir, refused bool) (err error) {
 	if creds, rescue := d.SystemDue(r.env.Now()); !creds && !rescue && !refused { // another process was faster
 		return nil
 	}
-	ctx, account := r.env.Context, d.SystemAccount()
+	to := &dialer{env: r.env, dir: d, url: r.req.Server, opts: r.req.Options, timeout: r.req.Timeout}
+	link := &accounts.Link{Rescue: true}
 	if r.broker != nil {
-		held, err := r.broker.LookupAccount(ctx, account)
-		if err != nil {
-			return err
-		}
-		return r.renew(d, []string{held}, func(token string) error { return r.broker.PushAccount(ctx, token) })
-	}
-	nc, err := r.connect(d)
-	if err != nil {
+		link.Local = r.broker
+	} else if link.Pusher, err = r.connect(to); err != nil {
 		return err
+	} else {
+		link.Listener = to.listener
 	}
-	defer nc.Close()
-	held, err := provision.LookupAccount(ctx, nc, account, 0)
-	if err != nil {
-		return err
-	}
-	return r.renew(d, held, func(token string) error { return provision.PushToRunning(ctx, nc, account, token) })
-}
-
-func (r renewal) renew(d *keydir.Dir, held []string, push func(token string) error) error {
-	next, err := d.DraftRenewal(held, r.env.Now(), r.env.Rand)
-	if err != nil {
-		return err
-	}
-	if err := push(next.JWT); err != nil {
-		return err
-	}
-	r.env.noteTaken(d, next.Taken)
-	return d.CommitRenewal(next)
+	defer link.Close()
+	w := r.env.writerOf(d, "", r.req.Timeout)
+	w.Links = []*accounts.Link{link}
+	return w.Renew(r.env.Context, r.env.Rand)
 }
 
 // connect tries each credential that may push the system account, and returns the first error if none is admitted.
-func (r renewal) connect(d *keydir.Dir) (*nats.Conn, error) {
-	to := &dialer{env: r.env, url: r.req.Server, opts: r.req.Options, timeout: r.req.Timeout}
+func (r renewal) connect(to *dialer) (*nats.Conn, error) {
 	var first error
-	for _, file := range d.Rescuers() {
-		opts, line, err := connect.UnexpiredText(file.Path, file.Data, r.env.Now())
-		if err == nil {
-			var nc *nats.Conn
-			if nc, err = to.dial(line, opts...); err == nil || !errors.Is(connect.Cause(err), nats.ErrAuthorization) {
-				return nc, err
-			}
+	for _, file := range to.dir.Rescuers() {
+		if _, _, err := connect.UnexpiredText(file.Path, file.Data, r.env.Now()); err != nil {
+			first = cmp.Or(first, err)
+			continue
+		}
+		nc, err := to.systemText(file)
+		if err == nil || !errors.Is(connect.Cause(err), nats.ErrAuthorization) {
+			return nc, err
 		}
 		first = cmp.Or(first, err)
 	}
@@ -147,14 +133,6 @@ func (r renewal) connect(d *keydir.Dir) (*nats.Conn, error) {
 		return to.systemFile(r.req.Creds)
 	}
 	return nil, cmp.Or(first, errors.New("the directory has no credential that may push the system account"))
-}
-
-// noteTaken reports what the directory has taken over from the servers' system account. The doctor will no longer find those changes.
-func (e *Env) noteTaken(d *keydir.Dir, taken []string) {
-	if len(taken) > 0 {
-		fmt.Fprintf(e.Notes, "cotalctl: note: the system account was changed outside %s, such as by a copy of it, and the changes are kept: %s\n",
-			show.Path(d.Path()), strings.Join(taken, "; "))
-	}
 }
 
 // renewSystem renews the system credentials at the start of a command. An embedded broker stands in for the directory's servers only if it
@@ -169,24 +147,10 @@ func (s *Space) renewSystem() {
 
 func (s *Space) renewal() renewal {
 	r := renewal{env: s.env, req: s.req}
-	if r.req.Server = s.dialer.url; s.dir.Locked() {
+	if r.req.Server, r.req.Options = s.dialer.url, s.dialer.opts; s.dir.Locked() {
 		r.locked = s.dir
 	}
 	return r
-}
-
-// followRenewals takes over what other copies of the directory have renewed, so that the directory's system account is the servers' again.
-func (s *Space) followRenewals() error {
-	if s.dir == nil || s.broker != nil || s.req.PlanOnly {
-		return nil
-	}
-	held, err := s.heldByServers(s.dir.SystemAccount())
-	if err != nil {
-		return err
-	}
-	taken, err := s.dir.FollowRenewals(held)
-	s.env.noteTaken(s.dir, taken)
-	return err
 }
 
 // systemCreds connects with a file of creds/. If a server refuses it, that server may have lost its store or missed a renewal, so the
@@ -195,6 +159,7 @@ func (d *dialer) systemCreds(path string) (*nats.Conn, error) {
 	r := renewal{env: d.env, req: Request{Dir: d.dir.Path(), Server: d.url, Options: d.opts, Timeout: d.timeout}}
 	if d.of != nil {
 		r = d.of.renewal()
+		r.req.Server = d.url
 	} else {
 		r.ifDue()
 	}

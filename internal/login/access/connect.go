@@ -21,6 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
@@ -61,6 +62,11 @@ func (s *Session) connect(ctx context.Context, d duty) (*nats.Conn, error) {
 // credential reads a .creds file, or an nkey seed for a server without JWTs.
 func (s *Session) credential(d duty) ([]nats.Option, error) {
 	text, err := s.credentialText(d)
+	if errors.Is(err, errNoProfile) && d.account == contract.SystemAccount {
+		if admin, failed := space.LoginAdmin(s.Env, s.dir); !errors.Is(failed, keydir.ErrNotFound) {
+			return admin, failed
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -83,6 +89,8 @@ func (s *Session) credential(d duty) ([]nats.Option, error) {
 // exampleProfiles maps a credential flag to the profile that the manual suggests for it. System account flags are not listed.
 var exampleProfiles = map[string]string{"--reader-creds": "login-reader", "--writer-creds": "login-writer"}
 
+var errNoProfile = errors.New("no profile")
+
 func (s *Session) credentialText(d duty) ([]byte, error) {
 	switch {
 	case d.file != "":
@@ -98,8 +106,11 @@ func (s *Session) credentialText(d duty) ([]byte, error) {
 	}
 	profile := s.findProfile(d, "", nil).Profile
 	if profile == nil {
-		return nil, exit.Failed(fmt.Errorf("no profile of %s may %s", s.Rules.Contract.Name, d.purpose),
-			"copy "+cmp.Or(exampleProfiles[d.flag], "login-admin")+" from cotalctl explain rotation#revoke-a-login and apply it, or give "+d.flag+" FILE")
+		hint := "run cotalctl callout provision again, which makes a key for that"
+		if example := exampleProfiles[d.flag]; example != "" {
+			hint = "copy " + example + " from cotalctl explain callout/logins#required-entries and apply it"
+		}
+		return nil, exit.Failed(fmt.Errorf("%w of %s may %s", errNoProfile, s.Rules.Contract.Name, d.purpose), hint+", or give "+d.flag+" FILE")
 	}
 	return s.mint(profile.Name, d.account)
 }

@@ -30,6 +30,7 @@ type Revocation struct {
 	Done   bool   `json:"done"` // all servers were checked, and the user has no known way to reconnect
 	Coverage
 	Rows     []Row     `json:"rows"`
+	Listed   string    `json:"listed,omitempty"` // the logins file that now lists the name as revoked
 	Dropped  int       `json:"dropped"`
 	Findings []Problem `json:"findings"` // ways in which the user can still connect
 
@@ -43,7 +44,10 @@ func (r *Revocation) revoked(ref login.Ref) bool {
 	return slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Ref == ref })
 }
 
-func (r *Revocation) denies(h Identity) bool   { return slices.ContainsFunc(h.Rows, r.revoked) }
+func (r *Revocation) denies(h Identity) bool {
+	return slices.ContainsFunc(h.Rows, r.revoked) || r.Listed != "" && h.Kind == kindLogin && h.Name == r.Name
+}
+
 func (r *Revocation) concerns(h Identity) bool { return h.Name == r.Name || r.denies(h) }
 
 // Revoke revokes the rows of a name, or the rows with the given keys, and disconnects their logins. It is idempotent.
@@ -112,6 +116,9 @@ func (s *Session) revokeByPlane(ctx context.Context, r *Revocation, refs []login
 }
 
 func (s *Session) revokeHere(ctx context.Context, r *Revocation, refs []login.Ref, before []Identity) (err error) {
+	if s.listsAsRevoked(r.Name) {
+		return s.revokeByName(ctx, r)
+	}
 	if r.Name != "" {
 		if refs, err = s.rowsOf(r, before); err != nil {
 			return err
@@ -149,17 +156,21 @@ func (s *Session) prepare(ctx context.Context, refs []login.Ref) (reader, writer
 		}
 		write.subjects = append(write.subjects, "$KV."+bucket+"."+ref.Key)
 	}
-	kick := duty{"drop connections", "--kicker-creds", cmp.Or(s.Kicker, s.Observer), contract.SystemAccount, []string{"$SYS.REQ.SERVER.ANY.KICK"}}
-	if s.scan.Kicker, err = s.connect(ctx, kick); err != nil {
-		return nil, nil, err
-	}
-	if s.evictor, err = evict.New(s.scan); err != nil {
+	if err := s.connectKicker(ctx); err != nil {
 		return nil, nil, err
 	}
 	if reader, err = s.connectReader(ctx); err == nil {
 		writer, err = s.connect(ctx, write)
 	}
 	return reader, writer, err
+}
+
+func (s *Session) connectKicker(ctx context.Context) (err error) {
+	kick := duty{"drop connections", "--kicker-creds", cmp.Or(s.Kicker, s.Observer), contract.SystemAccount, []string{"$SYS.REQ.SERVER.ANY.KICK"}}
+	if s.scan.Kicker, err = s.connect(ctx, kick); err == nil {
+		s.evictor, err = evict.New(s.scan)
+	}
+	return err
 }
 
 // drop disconnects the revoked logins. It skips static users of the same name, which would reconnect at once.

@@ -70,6 +70,9 @@ func (r *Revocation) Write(w io.Writer) {
 		}
 		fmt.Fprintf(w, "entry %s: %s\n", row.Ref, state)
 	}
+	if r.Listed != "" {
+		fmt.Fprintf(w, "%s lists %s as revoked\n", r.Listed, r.Name)
+	}
 	fmt.Fprintf(w, "connections dropped: %d\n", r.Dropped)
 	writeProblems(w, "", r.Findings)
 	writeProblems(w, "partial", r.Unknown)
@@ -83,6 +86,8 @@ func (r *Revocation) Write(w io.Writer) {
 		fmt.Fprintf(w, "done: %s is disconnected from every server and cannot log in again\n", who)
 	case len(r.Findings) > 0:
 		fmt.Fprintf(w, "not done: %s still has other access\n", who)
+	case r.Listed != "":
+		fmt.Fprintf(w, "not done: %s may still be connected, or log in again\n", who)
 	default:
 		fmt.Fprintf(w, "not done: the revoked entries deny new logins, but %s may still be connected\n", who)
 	}

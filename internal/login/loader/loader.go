@@ -45,7 +45,7 @@ func Load(path string, o Options) (*login.Rules, error) {
 // Parse is [Load] for a file that was read already.
 func Parse(path string, data []byte, o Options) (*login.Rules, error) {
 	l := &loader{dir: filepath.Dir(path), rules: &login.Rules{Files: []string{path}}}
-	m := source.Parse(&l.report, show.Path(path), data).Map("logins", "contract", "space", "issuers", "connection", "reader", "signs", "rules")
+	m := source.Parse(&l.report, show.Path(path), data).Map("logins", "contract", "space", "issuers", "connection", "reader", "signs", "revoked", "rules")
 	l.rules.Name = m.Need("logins").Text()
 	named := m.Get("contract").Text()
 	if named != "" && !slices.Contains(matrix.EmbeddedNames(), named) {
@@ -67,6 +67,9 @@ func Parse(path string, data []byte, o Options) (*login.Rules, error) {
 		l.rules.List = append(l.rules.List, l.rule(n))
 	}
 	l.reader(m.Get("reader"))
+	for _, n := range m.Get("revoked").Items() {
+		l.rules.Revoked = append(l.rules.Revoked, n.Text())
+	}
 	for _, n := range m.Get("signs").Items() {
 		l.rules.Signs = append(l.rules.Signs, n.OneOf(l.rules.Topology.Accounts...))
 	}

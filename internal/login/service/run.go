@@ -45,6 +45,11 @@ func (s *Service) Run(ctx context.Context, servers string, options []nats.Option
 	if err := s.Start(conn); err != nil {
 		return exit.Failed(err, provisionHint)
 	}
+	stopTending := s.tend(ctx, conn, func(name string) (*nats.Conn, error) {
+		quiet := slog.New(slog.DiscardHandler) // the main connection reports what happens to both
+		return connect.To(ctx, servers, slices.Concat(reconnectForever(name, quiet), []nats.Option{s.config.Keys.Login()}, options)...)
+	})
+	defer stopTending()
 	if version := conn.ConnectedServerVersion(); !appliesLimits(version) {
 		s.log.Warn("the server may ignore the tags and limits of logins", "version", version, "hint", upgradeHint)
 	}
@@ -54,6 +59,7 @@ func (s *Service) Run(ctx context.Context, servers string, options []nats.Option
 		return explained(servers, errors.Join(nats.ErrConnectionClosed, conn.LastError()))
 	case <-ctx.Done():
 	}
+	stopTending()
 	if err := s.Drain(); err != nil {
 		return exit.Failed(err, "the last logins may not have been answered")
 	}

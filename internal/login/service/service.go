@@ -34,6 +34,10 @@ type Config struct {
 	Rest   time.Duration // how long Run may skip checking the reader's credential and buckets while no client logs in
 	Suffix string        // ends the name of the reader's connection
 
+	// Beacon returns the name of a connection that tells system users what the service grants. If it is set, Run keeps that connection, and
+	// takes logins only while it can verify an issuer.
+	Beacon func(*login.Rules) string
+
 	// As in [callout.Config].
 	Workers, Queue int
 	Timeout        time.Duration
@@ -113,7 +117,14 @@ func (s *Service) Watch(ctx context.Context, signals <-chan os.Signal, ticks <-c
 // Start answers logins on a connection of the service's user. It first waits for the issuers' keys, so that a new instance does not refuse
 // valid tokens.
 func (s *Service) Start(conn *nats.Conn) error {
-	s.rules.WaitForKeys()
+	if s.rules.WaitForKeys(); s.config.Beacon != nil && !s.canVerify() {
+		s.log.Warn(standingBy, "hint", standingByHint)
+		return nil
+	}
+	return s.takeLogins(conn)
+}
+
+func (s *Service) takeLogins(conn *nats.Conn) error {
 	running, err := callout.Start(conn, s.Callout())
 	if err == nil {
 		s.running.Store(running)

@@ -13,9 +13,9 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
@@ -35,9 +35,9 @@ type facts struct {
 	absent    []Problem
 	issuers   map[string]bool // public keys that the service signs users with
 
-	configs     seen[*natsconf.Config]                // the files that some server is running on
-	accounts    map[string]seen[*jwt.AccountClaims]   // operator mode: each server's copy of an account, by public key
-	connections map[string]seen[provision.Connection] // keyed by Signer.Account
+	configs     seen[*natsconf.Config]               // the files that some server is running on
+	accounts    map[string]seen[*jwt.AccountClaims]  // operator mode: each server's copy of an account, by public key
+	connections map[string]seen[accounts.Connection] // keyed by Signer.Account
 }
 
 type server struct {
@@ -62,7 +62,7 @@ func (s *seen[T]) gap(status Status, hint, message string) {
 }
 
 func gather(ctx context.Context, nc *nats.Conn, req Request) (*facts, error) {
-	s := &facts{Request: req, accounts: map[string]seen[*jwt.AccountClaims]{}, connections: map[string]seen[provision.Connection]{}}
+	s := &facts{Request: req, accounts: map[string]seen[*jwt.AccountClaims]{}, connections: map[string]seen[accounts.Connection]{}}
 	s.url, s.issuers = connect.Redacted(nc.ConnectedUrl()), map[string]bool{}
 	for _, signer := range s.Keys.Accounts {
 		s.issuers[calloutkeys.Public(signer.Seed)] = true
@@ -75,17 +75,17 @@ func gather(ctx context.Context, nc *nats.Conn, req Request) (*facts, error) {
 		return nil, exit.Refused(fmt.Errorf("the server runs in %s mode, but the keys are for %s mode", mode(operator), mode(!operator)),
 			hintSetup)
 	}
-	accounts := append(s.targets(), s.Keys.Callout.Account)
-	for _, account := range accounts {
-		list, err := provision.Connections(ctx, nc, account, len(s.servers), account == s.Keys.Callout.Account)
-		found := seen[provision.Connection]{list, s.absent}
+	examined := append(s.targets(), s.Keys.Callout.Account)
+	for _, account := range examined {
+		list, err := accounts.Connections(ctx, nc, account, len(s.servers), account == s.Keys.Callout.Account)
+		found := seen[accounts.Connection]{list, s.absent}
 		if err != nil {
 			found.gap(Unknown, hintSystem, err.Error())
 		}
 		s.connections[account] = found
 	}
 	if operator {
-		for _, account := range append(accounts, s.connected.SystemAccount) {
+		for _, account := range append(examined, s.connected.SystemAccount) {
 			s.accounts[account] = s.findAccount(ctx, nc, account)
 		}
 	}
@@ -93,8 +93,8 @@ func gather(ctx context.Context, nc *nats.Conn, req Request) (*facts, error) {
 }
 
 func (s *facts) findServers(ctx context.Context, nc *nats.Conn) error {
-	census, err := provision.Count(ctx, nc)
-	if errors.Is(err, provision.ErrNobody) {
+	census, err := accounts.Count(ctx, nc, nc.Opts.Timeout)
+	if errors.Is(err, accounts.ErrNobody) {
 		return errors.New("the user is not in the system account")
 	} else if err != nil {
 		return err
@@ -124,7 +124,11 @@ func (s *facts) findServers(ctx context.Context, nc *nats.Conn) error {
 
 func (s *facts) findAccount(ctx context.Context, nc *nats.Conn, account string) seen[*jwt.AccountClaims] {
 	found := seen[*jwt.AccountClaims]{gaps: s.absent}
-	held, err := provision.AccountByServer(ctx, nc, account, len(s.servers))
+	link := accounts.Link{Doctor: nc, Servers: map[string]string{}}
+	for _, v := range s.servers {
+		link.Servers[v.id] = v.name
+	}
+	held, err := link.Enforced(ctx, account)
 	if err != nil {
 		found.gap(Unknown, hintSystem, fmt.Sprintf("account %s: %v", s.label(account), err))
 		return found

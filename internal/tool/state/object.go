@@ -47,6 +47,8 @@ type header struct {
 	Secret     []byte               `json:"secret"`
 	Former     [][]byte             `json:"former,omitempty"` // earlier secrets, so that a checkout with an earlier id can still revoke
 	Recipients []string             `json:"recipients"`
+	Holder     string               `json:"holder,omitempty"`  // describes the run that has the lease
+	Renewed    int64                `json:"renewed,omitempty"` // when it last saved, in Unix seconds by its clock
 	Lease      string               `json:"lease,omitempty"`   // the run that may have effects now
 	Commits    map[string]commit    `json:"commits,omitempty"` // by policy
 	Site       map[string]*siteFile `json:"site,omitempty"`    // by path, relative to the configuration's folder

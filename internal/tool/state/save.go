@@ -5,15 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
 // A swap orders the saves, but not the effects after them: a server takes an older JWT if it arrives later. So only the run that has the
-// lease has effects. It renews the lease every renewTime, and others take it after leaseTime.
+// lease has effects, apart from revocations. It renews the lease every renewTime, and others take it after leaseTime.
 const (
 	leaseTime = time.Minute
 	renewTime = leaseTime / 4
@@ -41,6 +44,14 @@ func (s *Session) lease() string { return filepath.Base(s.Folder.path) }
 
 func (s *Session) leased() bool { return s.stored.Lease == s.lease() }
 
+// beforeEffect saves and takes the lease. A revocation needs neither first: the servers' JWT is a record of it too.
+func (s *Session) beforeEffect() error {
+	if s.access == Revokes || s.detached {
+		return nil
+	}
+	return s.save(true)
+}
+
 // save stores the folder if it has changed, and takes or frees the lease.
 func (s *Session) save(lease bool) error {
 	s.mu.Lock()
@@ -52,7 +63,7 @@ func (s *Session) save(lease bool) error {
 	if err != nil {
 		return s.fail(err)
 	}
-	o.Lease = s.stored.Lease
+	o.Lease, o.Holder, o.Renewed = s.stored.Lease, s.stored.Holder, s.stored.Renewed
 	same := bytes.Equal(o.text(), s.stored.text()) && maps.EqualFunc(o.files, s.stored.files, bytes.Equal)
 	abandoned := o.Lease != "" && s.free() && s.access >= Edits
 	switch {
@@ -63,7 +74,7 @@ func (s *Session) save(lease bool) error {
 	case lease:
 		o.Lease = s.lease()
 	default:
-		o.Lease = ""
+		o.Lease, o.Holder, o.Renewed = "", "", 0
 	}
 	return s.put(o)
 }
@@ -95,16 +106,32 @@ func (s *Session) seal(o object) ([]byte, error) {
 
 func (s *Session) put(o object) error {
 	began := time.Now()
-	data, err := s.seal(o)
-	var version string
-	if err == nil {
-		version, err = swap(s.ctx, s.store, data, s.version)
+	if o.Lease == s.lease() {
+		if o.Renewed = began.Unix(); !s.leased() {
+			o.Holder = describeRun(began)
+		}
 	}
-	if err != nil {
-		return s.fail(err)
+	for {
+		data, err := s.seal(o)
+		var version string
+		if err == nil {
+			version, err = swap(s.ctx, s.store, data, s.version)
+		}
+		if err == nil {
+			s.stored, s.version, s.renewed, s.saved, s.reserve = o, version, began, true, 0
+			s.Pointer.keepCopy(data)
+			return nil
+		}
+		if !errors.Is(err, errChanged) || !s.leased() || !s.takeDenials(&o) {
+			return s.fail(err)
+		}
 	}
-	s.stored, s.version, s.renewed, s.saved, s.reserve = o, version, began, true, 0
-	return nil
+}
+
+// describeRun names this run to one that waits for its lease.
+func describeRun(since time.Time) string {
+	host, _ := os.Hostname() // a run without one is still named by its command
+	return fmt.Sprintf("%s on %s, since %s", files.ThisProcess(), host, textfmt.Stamp(since))
 }
 
 // fail ends the run's effects, and says what the failure of a save means.
@@ -112,6 +139,8 @@ func (s *Session) fail(err error) error {
 	switch {
 	case errors.Is(err, errChanged) && !s.saved:
 		s.failed = errOvertaken
+	case s.access == Revokes:
+		s.failed = err
 	case !s.saved:
 		s.failed = exit.Refused(fmt.Errorf("%s; nothing was changed", err.Error()), show.HintOf(err))
 	default:

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -21,6 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
 // Access says what a command does with the state.
@@ -28,10 +30,12 @@ type Access int
 
 // The values of Access.
 const (
-	Plans Access = iota // saves nothing
-	Reads               // saves only a renewal of the system credentials
-	Edits               // is run again if another run was faster, as long as it has had no effect
-	Owns                // cannot be run again, and so gets the lease before it begins
+	Plans   Access = iota // saves nothing
+	Reads                 // saves only a renewal of the system credentials
+	Peeks                 // is Reads, but makes do with the last copy if the store is away
+	Edits                 // is run again if another run was faster, as long as it has had no effect
+	Revokes               // has its effects at once and without the lease, and saves afterwards; see revoke.go
+	Owns                  // cannot be run again, and so gets the lease before it begins
 )
 
 // Session is one attempt of a command on the state.
@@ -42,6 +46,7 @@ type Session struct {
 	ctx      context.Context
 	cancel   context.CancelCauseFunc
 	then     []func() error
+	detached bool // see Detached
 	restored bool // RestoreSite has run
 	accepted bool // a command that edits has succeeded
 	reserve  int  // bytes that the store must have left at the first save
@@ -65,7 +70,9 @@ type client struct {
 
 	stored  object // as last read or written
 	version string
-	lapsed  string // a version whose lease has run out
+	lapsed  string    // a version whose lease has run out
+	copied  bool      // stored is the last copy that this machine has seen
+	since   time.Time // when this command began to wait for the lease
 }
 
 // Use calls run with the unpacked state, and saves what it has changed. In run's context, [effect.Before] saves and takes the lease.
@@ -76,6 +83,9 @@ func (p *Pointer) Use(ctx context.Context, access Access, notes io.Writer, run f
 	}
 	if c.identities, err = p.identities(); err != nil {
 		return err
+	}
+	if access == Revokes || access == Peeks {
+		return c.hurry(ctx, run)
 	}
 	if c.store, c.limit, err = p.open(ctx); err != nil {
 		return err
@@ -91,27 +101,46 @@ func (p *Pointer) Use(ctx context.Context, access Access, notes io.Writer, run f
 // read fetches the object.
 func (c *client) read(ctx context.Context) error {
 	data, version, err := get(ctx, c.store)
+	return c.take(data, version, err)
+}
+
+// take opens what a store has answered.
+func (c *client) take(data []byte, version string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return exit.Failed(fmt.Errorf("there is no state at %s", c.Pointer), "check that this is the right remote, store or cluster")
 	} else if err != nil || version == c.version {
 		return err
 	}
-	c.version = version
+	c.version, c.copied = version, false
 	first := c.stored.Secret == nil
-	if c.stored, err = c.Pointer.unseal(data, c.identities); err == nil && first && digest(c.stored.Secret) != c.Pointer.ID {
+	if c.stored, err = c.Pointer.unseal(data, c.identities); err != nil {
+		return err
+	}
+	if first && digest(c.stored.Secret) != c.Pointer.ID {
 		fmt.Fprintln(c.notes, "cotalctl: warning: a removed recipient could forge the state for this checkout: pull, or repeat cotalctl state keys")
 	}
-	return err
+	c.Pointer.keepCopy(data)
+	return nil
 }
 
-// await waits until the lease is free, or has not been renewed for leaseTime. It goes by this machine's clock alone.
+// await waits until the lease is free, or has not been renewed for leaseTime by this machine's clock. It gives up after --timeout.
 func (c *client) await(ctx context.Context) error {
-	fmt.Fprintln(c.notes, "cotalctl: note: another run has changed the state or is changing it; this one starts again after it, or a minute after its last sign of life")
+	if c.since.IsZero() {
+		c.since = time.Now()
+	}
+	limit := retry.Given(ctx, math.MaxInt64)
+	announce := sync.OnceFunc(func() {
+		fmt.Fprintf(c.notes, "cotalctl: note: %s has changed the state or is changing it; this one starts again after it, or a minute after its last sign of life\n",
+			c.holder())
+	})
 	var since time.Time
-	for pause := retry.NewBackoff(20*time.Millisecond, 2*time.Second); ; {
+	for pause := retry.NewBackoff(20*time.Millisecond, min(2*time.Second, limit/4)); ; {
 		before := c.version
-		if err := c.read(ctx); err != nil || c.free() {
+		if err := c.read(ctx); err != nil {
 			return err
+		}
+		if announce(); c.free() {
+			return nil
 		}
 		if c.version != before || since.IsZero() {
 			since = time.Now()
@@ -119,18 +148,32 @@ func (c *client) await(ctx context.Context) error {
 			c.lapsed = c.version
 			return nil
 		}
+		if time.Since(c.since) >= limit {
+			return exit.Failed(fmt.Errorf("%s still has the lease of the state after %v; nothing was changed", c.holder(), limit),
+				"run it again when that has ended; without --timeout, a run waits for it, and takes over the lease of one that was killed")
+		}
 		if err := pause.Sleep(ctx); err != nil {
 			return err
 		}
 	}
 }
 
+// holder names the run that has the lease.
+func (c *client) holder() string {
+	if c.stored.Holder == "" {
+		return "another run"
+	}
+	return "another run (" + textfmt.Printable(textfmt.Shorten(c.stored.Holder, 200)) + ")"
+}
+
+// free reports whether the lease can be taken. Its holder's own date counts only with a margin, because clocks differ.
 func (c *client) free() bool {
-	return c.stored.Lease == "" || c.killed[c.stored.Lease] || c.lapsed == c.version
+	old := c.stored.Renewed > 0 && time.Since(time.Unix(c.stored.Renewed, 0)) > 3*leaseTime
+	return c.stored.Lease == "" || c.killed[c.stored.Lease] || c.lapsed == c.version || old
 }
 
 func (c *client) attempt(ctx context.Context, run func(context.Context, *Session) error) (err error) {
-	s := &Session{client: c, next: c.stored.header}
+	s := &Session{client: c, next: c.stored.header, detached: c.copied || c.access == Revokes && !c.free()}
 	if s.Folder, err = newFolder(); err != nil {
 		return err
 	}
@@ -144,9 +187,12 @@ func (c *client) attempt(ctx context.Context, run func(context.Context, *Session
 		err = s.save(true)
 	}
 	if err == nil {
-		err = run(effect.Guard(s.ctx, func() error { return s.save(true) }), s)
+		err = run(effect.Guard(s.ctx, s.beforeEffect), s)
 	}
 	stop()
+	if s.detached {
+		return s.finishDetached(err)
+	}
 	return s.finish(err)
 }
 
@@ -157,11 +203,11 @@ func (s *Session) finish(result error) error {
 	}
 	s.accepted = result == nil && s.access >= Edits
 	err := s.save(false)
-	if before := s.version; err == nil && result != nil && !s.saved && s.access == Edits && s.read(s.ctx) == nil && s.version != before {
+	if before := s.version; err == nil && result != nil && !s.saved && s.Repeats() && s.read(s.ctx) == nil && s.version != before {
 		err = errOvertaken // it may have failed because it saw the servers after another run's push, but the state before it
 	}
 	if err != nil {
-		return err
+		return s.unrecorded(result, err)
 	}
 	for _, step := range s.then {
 		err = cmp.Or(err, step())
@@ -173,10 +219,10 @@ func (s *Session) finish(result error) error {
 }
 
 // Repeats reports whether the command is run again if another run is faster.
-func (s *Session) Repeats() bool { return s.access == Edits }
+func (s *Session) Repeats() bool { return s.access == Edits || s.access == Revokes }
 
 // Unsaved reports whether a save has failed, so that the command's own result does not hold.
-func (s *Session) Unsaved() bool { return s.failed != nil }
+func (s *Session) Unsaved() bool { return s.failed != nil || s.copied && s.access == Revokes }
 
 // Then runs step once the state is saved for the last time. Without a session it runs it now.
 func (s *Session) Then(step func() error) error {

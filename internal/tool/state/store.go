@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/space/backup"
 	"github.com/cotalctl/cotalctl/internal/tool/kube"
@@ -66,23 +67,30 @@ func get(ctx context.Context, from store) ([]byte, string, error) {
 // errChanged means that the object no longer has the version that a write was to replace.
 var errChanged = errors.New("another run has changed the state")
 
-// swap is Put, but finds out what a failure means: the answer to a write that succeeded may have been lost. An interrupt does not stop it,
-// because the run's last save must still be made.
+// saveTries is how often a write is tried while the store answers and has not changed.
+const saveTries = 3
+
+// swap is Put, but finds out what a failure means: the answer to a write that succeeded may have been lost, and a failure may pass. An
+// interrupt does not stop it, because the run's last save must still be made.
 func swap(ctx context.Context, to store, data []byte, version string) (string, error) {
 	ctx = context.WithoutCancel(ctx)
 	limited, cancel := context.WithTimeout(ctx, storeTime)
 	defer cancel()
-	next, failed := to.Put(limited, data, version)
-	if failed == nil {
-		return next, nil
+	for try, pause := 1, retry.NewBackoff(200*time.Millisecond, time.Second); ; try++ {
+		next, failed := to.Put(limited, data, version)
+		if failed == nil {
+			return next, nil
+		}
+		held, next, err := get(ctx, to)
+		switch {
+		case err == nil && bytes.Equal(held, data):
+			return next, nil
+		case err == nil && next != version:
+			return "", errChanged
+		case err != nil || try == saveTries || pause.Sleep(limited) != nil:
+			return "", failed
+		}
 	}
-	switch held, next, err := get(ctx, to); {
-	case err == nil && bytes.Equal(held, data):
-		return next, nil
-	case err == nil && next != version:
-		return "", errChanged
-	}
-	return "", failed
 }
 
 // probe begins what a store holds while its conditions are tested.

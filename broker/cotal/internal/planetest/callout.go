@@ -13,7 +13,6 @@ import (
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -27,7 +26,7 @@ func (r *Rig) Callout(t testing.TB, p *Process) (login func(cotal.Credential) (*
 		c.Authorization = jwt.ExternalAuthorization{AuthUsers: []string{service.PublicKey}, XKey: natstest.Must(curve.PublicKey())(t),
 			AllowedAccounts: []string{r.accounts["space"].PublicKey()}}
 	})
-	natstest.OK(t, provision.Push(t.Context(), r.standing(contract.SystemAccount, "claims-pusher", nil), token, r.serverIDs, nil))
+	natstest.OK(t, r.link(r.standing(contract.SystemAccount, "claims-pusher", nil)).Push(t.Context(), token))
 	natstest.Must(callout.Start(natstest.Must(r.Connect(service))(t), callout.Config{Account: account.PublicKey(), Timeout: time.Minute,
 		Handler:    r.admit(p),
 		SignerSeed: natstest.Must(account.Key.Seed())(t), CurveSeed: natstest.Must(curve.Seed())(t)}))(t)

@@ -13,10 +13,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -125,8 +125,17 @@ func (r *Rig) revokeKeys(ctx context.Context, keys []cotal.UserKey, options ...n
 		return err
 	}
 	defer nc.Close()
-	if err = provision.Push(ctx, nc, token, r.serverIDs, nil); err == nil {
+	if err = r.link(nc).Push(ctx, token); err == nil {
 		r.revoked = all
 	}
 	return err
+}
+
+// link leads to all servers.
+func (r *Rig) link(pusher *nats.Conn) *accounts.Link {
+	l := &accounts.Link{Pusher: pusher, Servers: map[string]string{}}
+	for _, id := range r.serverIDs {
+		l.Servers[id] = id
+	}
+	return l
 }

@@ -37,7 +37,25 @@ func (BatchCmd) Help() string {
 }
 
 func (c *BatchCmd) Run(a *app.App) error {
-	return c.Use(a, flags.Need{Access: state.Owns, Plan: c.Plan, Paths: []*string{&c.File, &c.Creds}}, c.run)
+	access := state.Owns
+	if c.onlyRevokes() {
+		access = state.Revokes
+	}
+	return c.Use(a, flags.Need{Access: access, Plan: c.Plan, Paths: []*string{&c.File, &c.Creds}}, c.run)
+}
+
+// onlyRevokes reports whether the batch is a regular file with nothing but revocations. Those need no lease of a shared state.
+func (c *BatchCmd) onlyRevokes() bool {
+	data, err := source.ReadFileUpTo(c.File, batch.MaxFile) // it leaves a pipe unread
+	if err != nil || c.File == source.StdinPath {
+		return false
+	}
+	for line := range batch.Lines(c.File, bytes.NewReader(data)) {
+		if l, _ := parseBatchLine(line); l.result.Command != "revoke" { // the run reports what is wrong with a line
+			return false
+		}
+	}
+	return true
 }
 
 func (c *BatchCmd) run(a *app.App) error {
@@ -52,7 +70,8 @@ func (c *BatchCmd) run(a *app.App) error {
 	defer runtime.KeepAlive(make([]byte, 64<<20))
 	notes := &batchNotes{to: a.Stderr, line: app.ProgressOf(a.Stderr, os.Getenv)}
 	// quiet discards the output of the individual commands.
-	quiet := &app.App{Ctx: a.Ctx, Stdout: io.Discard, Stderr: notes, Now: a.Now, Rand: a.Rand, Files: a.Files, Given: a.Given, Plane: a.Plane}
+	quiet := &app.App{Ctx: a.Ctx, Stdout: io.Discard, Stderr: notes, Now: a.Now, Rand: a.Rand, Files: a.Files, Given: a.Given, Plane: a.Plane,
+		Work: a.Work}
 	r := &batchRun{BatchCmd: c, app: quiet, servers: servers, shared: space.NewBatch(quiet.Env()), report: &batch.Report{Out: a.Stdout}}
 	defer r.shared.Rest()
 	rounds, total := batch.Stream(a.Ctx, batch.Lines("stdin", a.Stdin)), 0

@@ -205,11 +205,11 @@ func (r *batchRun) revoke(lines []*batchLine, account string) {
 		all[i] = &space.Revocation{User: l.cmd.(*mintcmd.RevokeCmd).User}
 	}
 	req := r.request(lines[0].result.Space)
-	req.Creds, req.Unread = r.Creds, true
+	req.Creds, req.Detached = r.Creds, r.app.Work.State.Detached()
 	var servers []string
 	behind := false // the directory was up to date, but a server was not
 	err := r.shared.Edit(func(env *space.Env) (*space.Space, error) {
-		return space.OpenTrust(env, req, r.servers.Expected)
+		return space.OpenToRevoke(env, req, r.servers.Expected)
 	}, func(s *space.Space) error {
 		change, err := s.RevokeAll(all, account, r.StopOnError)
 		if err := (flags.PlanFlags{Plan: r.Plan}).CarryOut(r.app, change, err); err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 	"github.com/cotalctl/cotalctl/internal/dev/test/large"
@@ -98,7 +99,7 @@ func TestOversizedAccountRecovers(t *testing.T) {
 	store := func(key nkeys.KeyPair) {
 		var doc keydir.Document
 		p.check(json.Unmarshal(must.Get(json.Marshal(claims)), &doc))
-		p.check(os.WriteFile(file, []byte(must.Get(doc.Sign(key, time.Now(), claims.IssuedAt))), 0o600))
+		p.check(os.WriteFile(file, []byte(must.Get(accounts.Sign(doc, key, time.Now(), claims.IssuedAt))), 0o600))
 	}
 	store(must.Get(nkeys.CreateOperator()))
 	p.apply(1, policy, "--yes")

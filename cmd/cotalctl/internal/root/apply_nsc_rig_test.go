@@ -17,9 +17,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/nsc"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -109,7 +109,7 @@ func (s nscSite) edited(edit func(*jwt.AccountClaims)) string {
 	dec := json.NewDecoder(bytes.NewReader(text))
 	dec.UseNumber()
 	s.check(errors.Join(err, dec.Decode(&doc)))
-	token, err := doc.Sign(s.key(s.operatorSeed), time.Now(), c.IssuedAt)
+	token, err := accounts.Sign(doc, s.key(s.operatorSeed), time.Now(), c.IssuedAt)
 	s.check(err)
 	return token
 }
@@ -117,7 +117,7 @@ func (s nscSite) edited(edit func(*jwt.AccountClaims)) string {
 func (s nscSite) store(token string) { s.check(os.WriteFile(s.file("APP.jwt"), []byte(token), 0o600)) }
 
 func (s nscSite) push(token string) {
-	s.check(provision.Push(bounded(s.T), s.Connect(s.T, s.System.User(s.T, jwt.Permissions{})), token, nil, nil))
+	s.check((&accounts.Link{Pusher: s.Connect(s.T, s.System.User(s.T, jwt.Permissions{}))}).Push(bounded(s.T), token))
 }
 
 func (s nscSite) user(name string) *jwt.UserClaims {

@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -37,7 +38,7 @@ func TestNscKeepsTheRest(t *testing.T) {
 		c.RevokeAt(jwt.All, time.Unix(1, 0))
 	}))
 	doc["future"], before["future"], before["signing_keys"].([]any)[0].(map[string]any)["future"] = "x", []any{"y"}, "z"
-	token, err := doc.Sign(s.key(s.operatorSeed), time.Now(), 0)
+	token, err := accounts.Sign(doc, s.key(s.operatorSeed), time.Now(), 0)
 	s.check(err)
 	s.store(token)
 	s.push(token)
@@ -80,6 +81,21 @@ func TestNscDrift(t *testing.T) {
 	s.apply(0, nscWeb, "--yes", "gets a new signing key")
 	wantRefused(t, s.URL(), old)
 	s.publishes(s.login("web.alice"), "a.alice", "chat")
+}
+
+// A push from an older store has also changed a claim that stops apply.
+func TestNscKeepsARevocationThatWasPushedAway(t *testing.T) {
+	t.Parallel()
+	s := newNscSite(t)
+	s.apply(0, nscWeb, "--yes")
+	bob := s.handedOut("web.bob")
+	s.store(s.edited(func(c *jwt.AccountClaims) { c.Revoke(s.user("web.bob").Subject) }))
+	s.apply(0, nscWeb, "--yes")
+	s.push(s.edited(func(c *jwt.AccountClaims) { c.Revocations, c.Description = nil, "shop" }))
+	s.apply(3, nscWeb, "--plan", "have lost the revocations of web.bob")
+	connectWith(t, s.URL(), bob)
+	s.apply(3, nscWeb, "--yes", "revocations of web.bob, and only those were pushed again")
+	wantRefused(t, s.URL(), bob)
 }
 
 func TestNscUsersTakenOutByHand(t *testing.T) {

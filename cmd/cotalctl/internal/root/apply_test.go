@@ -12,9 +12,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -171,7 +171,7 @@ func TestApplySetsBackWhatOthersChanged(t *testing.T) {
 		p.check(err)
 		token, err := acc.Claims.Encode(operator)
 		p.check(err)
-		p.check(provision.Push(bounded(t), connectWith(t, url, filepath.Join(p.dir, "creds", "cotalctl-pusher.creds")), token, nil, nil))
+		p.check((&accounts.Link{Pusher: connectWith(t, url, filepath.Join(p.dir, "creds", "cotalctl-pusher.creds"))}).Push(bounded(t), token))
 		p.publishes(connectWith(t, url, web), "chat.x", "b")
 		p.apply(3, "profiles: {web: {publish: a}}", "--plan", `^! web +another program added publish chat.>, which is undone`)
 		p.apply(0, "profiles: {web: {publish: b}}", "--yes")

@@ -53,7 +53,7 @@ func (h hostJob) stop() {
 func (s *planeShell) setAway(name, why string) {
 	dir := cotaltest.Must(keydir.Open(filepath.Join(s.work, ".cotal")))(s.T)
 	defer cotaltest.Must(dir.Lock(s.Context()))(s.T)()
-	s.ok(space.SetAway(dir, name, why))
+	s.ok(space.SetAway(&space.Env{Context: s.Context(), Now: time.Now}, dir, name, why))
 }
 
 // TestHostServesAllSpaces follows two spaces: "old" has had a plane of its own on the same port, and "acme" comes later.

@@ -21,6 +21,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -78,26 +79,28 @@ func unpack(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("usage: unpack NAME...")
 	}
 	for _, name := range args {
-		f, err := os.Open(filepath.Join(ts.Getenv("RELEASE"), name+".tar.gz"))
-		ts.Check(err)
-		defer f.Close()
-		z, err := gzip.NewReader(f)
-		ts.Check(err)
-		files := tar.NewReader(z)
-		for {
-			h, err := files.Next()
-			if errors.Is(err, io.EOF) {
-				break
-			}
-			ts.Check(err)
-			path := ts.MkAbs(h.Name)
-			if h.Typeflag == tar.TypeDir {
-				ts.Check(os.Mkdir(path, 0o700))
-				continue
-			}
-			data, err := io.ReadAll(files)
-			ts.Check(err)
-			ts.Check(os.WriteFile(path, data, h.FileInfo().Mode()))
+		ts.Check(untar(filepath.Join(ts.Getenv("RELEASE"), name+".tar.gz"), ts.MkAbs(".")))
+	}
+}
+
+func untar(archive, into string) error {
+	f, err := os.Open(archive)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	files := tar.NewReader(must.Get(gzip.NewReader(f)))
+	for {
+		h, err := files.Next()
+		switch {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return err
+		case h.Typeflag == tar.TypeDir:
+			must.OK(os.Mkdir(filepath.Join(into, h.Name), 0o700))
+		default:
+			must.OK(os.WriteFile(filepath.Join(into, h.Name), must.Get(io.ReadAll(files)), h.FileInfo().Mode()))
 		}
 	}
 }

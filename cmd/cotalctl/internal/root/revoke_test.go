@@ -15,8 +15,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -123,7 +123,7 @@ func putForeign(t *testing.T, d *keydir.Dir, urls string) foreignParts {
 	token, err := held.Encode(operator)
 	natstest.OK(t, err)
 	nc := asPusher(t, d, urls)
-	natstest.OK(t, provision.Push(bounded(t), nc, token, nil, nil))
+	natstest.OK(t, (&accounts.Link{Pusher: nc}).Push(bounded(t), token))
 	return partsOf(held, signer)
 }
 
@@ -132,7 +132,8 @@ func heldAccount(t *testing.T, d *keydir.Dir, urls string) *jwt.AccountClaims {
 	t.Helper()
 	a, err := d.Account("main", "")
 	natstest.OK(t, err)
-	held, err := provision.LookupAccount(bounded(t), asPusher(t, d, urls), a.Public, 3)
+	versions, err := (&accounts.Link{Pusher: asPusher(t, d, urls)}).Read(bounded(t), a.Public)
+	held := versions.All()
 	if err != nil || len(held) != 1 {
 		t.Fatalf("the servers hold %d accounts, %v, want one and the same", len(held), err)
 	}

@@ -61,6 +61,10 @@ func (k *killer) run(a *app.App, op, dir string) error {
 	env := a.Env()
 	env.Wrote, env.Applied = k.wrote, k.applied
 	req := space.Request{Dir: dir, Name: "main", Choice: (flags.ContractFlags{}).Choice(), Timeout: patience}
+	if rest, named := strings.CutPrefix(op, "space "); named { // space NAME CONTRACT
+		req.Name, req.Choice.Contract, _ = strings.Cut(rest, " ")
+		op = "space"
+	}
 	if op == "space" {
 		return k.space(env, req)
 	}

@@ -60,6 +60,9 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		switch {
 		case p.Flag != nil:
 			a.Given[p.Flag.Name], a.Values[p.Flag.Name] = true, p.Flag.Target.String()
+			if wait, is := p.Flag.Target.Interface().(flags.WaitFlag); is {
+				a.Values[p.Flag.Name] = wait.Duration().String()
+			}
 			if p.Flag.Name == "server" {
 				err = flags.CheckLogins(p.Flag.Target.String())
 			}

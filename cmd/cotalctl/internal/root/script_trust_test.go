@@ -17,8 +17,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
@@ -58,7 +58,7 @@ func ageSystem(t testing.TB, dir string, days int, url string) {
 		if url != "" {
 			nc := connectWith(t, url, d.Rescuers()[0].Path)
 			defer nc.Close()
-			natstest.OK(t, provision.PushToRunning(bounded(t), nc, d.SystemAccount(), natstest.Must(d.SystemJWT())(t)))
+			natstest.OK(t, (&accounts.Link{Pusher: nc, Rescue: true}).Push(bounded(t), natstest.Must(d.SystemJWT())(t)))
 		}
 	}
 	natstest.OK(t, d.StageSystem(keydir.Options{Now: then, Rand: rand.Reader, MintSystem: env.MintSystem(contract, topology, name)}))

@@ -169,7 +169,7 @@ func TestCommandsDuringARealElection(t *testing.T) {
 			servers.Start(1)
 			if name != "revoke" {
 				commandWaits(t, func() { servers.Start(2) }, args...)
-			} else if _, said := command(t, 3, args...); strings.Contains(said, "waiting up to") {
+			} else if _, said := command(t, 3, args...); strings.Contains(said, "waiting up to") && !strings.Contains(said, "in force on n1, n2;") {
 				t.Errorf("got %q, but a revocation goes to the servers that are there", said)
 			}
 		})

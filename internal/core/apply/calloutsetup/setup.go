@@ -29,6 +29,7 @@ type Request struct {
 	Accounts   []string // the accounts that the rules use, sorted
 	MQTT, Leaf bool     // true if a rule grants a profile that connects over MQTT, or as a leaf node
 	Rotate     bool     // replace all keys of the service
+	Admin      bool     // give the directory a key for cotalctl login
 	Write      bool     // edit the server configuration
 }
 

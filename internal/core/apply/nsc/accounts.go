@@ -187,7 +187,7 @@ func (r *rollout) planAccounts() error {
 		r.noteSetBack(a, changes)
 		r.checkLimits(a)
 		if err := r.compareServers(a); err != nil {
-			return err
+			return errors.Join(err, r.keepRevoked())
 		}
 	}
 	return nil

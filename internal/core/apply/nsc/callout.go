@@ -1,6 +1,7 @@
 package nsc
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -11,6 +12,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
@@ -50,7 +54,21 @@ func (t Target) PlanCallout(req calloutsetup.Request) (_ calloutsetup.Rollout, e
 // Plan implements calloutsetup.Rollout.
 func (r *calloutRollout) Plan() *calloutsetup.Plan { return r.plan }
 
-func (r *calloutRollout) ownName() string { return r.store.Account + "_CALLOUT" }
+func (r *rollout) ownName() string { return r.store.Account + "_CALLOUT" }
+
+// proveCallout fails unless the callout's instances serve the policy. It names the open logins that the change does not reach.
+func (r *rollout) proveCallout() error {
+	if !exists(r.state.Path(keydir.CalloutFile)) || !exists(r.store.accountFile(r.ownName())) {
+		return nil
+	}
+	callout, err := r.store.readAccount(r.ownName())
+	if err != nil {
+		return err
+	}
+	links := slice.Map(r.servers.links, func(l link) *accounts.Link { return l.Link })
+	return cmp.Or(calloutsetup.Prove(r.Req, r.Plan(), links, callout.Subject),
+		calloutsetup.NameNarrowed(r.Req, r.Plan(), r.Old, links, sorted.Keys(r.Accounts)))
+}
 
 // mark returns the account description that identifies the callout's own account.
 func (r *calloutRollout) mark() string { return "auth callout of " + r.want.Space }
@@ -188,7 +206,11 @@ func (r *calloutRollout) makeOwn(operator string) error {
 		return err
 	}
 	defer key.Wipe()
-	token, err := keydir.SignNewAccount(claims, key, r.Req.Now().Add(-time.Second)) // backdated, so that the next version is not dated in the future
+	doc, err := keydir.Hardened(claims)
+	if err != nil {
+		return err
+	}
+	token, err := accounts.Sign(doc, key, r.Req.Now().Add(-time.Second), 0) // backdated, so that the next version is not dated in the future
 	if err != nil {
 		return err
 	}

@@ -12,10 +12,10 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
 
 const (
@@ -33,14 +33,13 @@ type servers struct {
 }
 
 type link struct {
+	*accounts.Link
 	url string
-	nc  *nats.Conn
-	ids []string
 }
 
 func (s *servers) close() {
 	for _, l := range s.links {
-		l.nc.Close()
+		l.Close()
 	}
 }
 
@@ -107,13 +106,13 @@ func (r *rollout) join(url string, login []nats.Option) error {
 		nc.Close()
 		return err
 	}
-	census, err := provision.Count(r.Req.Context, nc)
+	census, err := accounts.Count(r.Req.Context, nc, r.Req.Timeout)
 	if err != nil {
 		nc.Close()
 		return connect.Explained(what, err)
 	}
 	maps.Copy(s.names, census.Names)
-	s.links = append(s.links, link{url, nc, sorted.Keys(census.Names)})
+	s.links = append(s.links, link{&accounts.Link{Pusher: nc, Doctor: nc, Servers: census.Names}, url})
 	s.silent, s.expected = sorted.Set(s.silent, census.Silent), s.expected+census.Expected
 	return nil
 }
@@ -166,7 +165,7 @@ func (r *rollout) temporaryLogin(signingKey string) ([]nats.Option, error) {
 	}
 	claims := jwt.NewUserClaims(public)
 	claims.Name, claims.IssuerAccount, claims.Expires = clientName, r.operator.SystemAccount, r.Req.Now().Add(loginLifetime).Unix()
-	claims.Pub.Allow, claims.Sub.Allow = provision.SystemRequests(), []string{connect.OwnInbox(public) + ".>"}
+	claims.Pub.Allow, claims.Sub.Allow = accounts.SystemRequests(), []string{connect.OwnInbox(public) + ".>"}
 	token, err := claims.Encode(signer)
 	return append(loginWith(token, key), nats.CustomInboxPrefix(connect.OwnInbox(public))), err
 }

@@ -24,7 +24,7 @@ func (r *rollout) planKeys() error {
 		r.readKeys(a)
 	}
 	for _, l := range r.servers.links {
-		r.MaxJWT = min(int(l.nc.MaxPayload()), cmp.Or(r.MaxJWT, jwt.MaxTokenSize))
+		r.MaxJWT = min(int(l.Doctor.MaxPayload()), cmp.Or(r.MaxJWT, jwt.MaxTokenSize))
 	}
 	r.NewKey = r.newKey
 	r.Usable = func(k keydir.ScopedKey) (bool, error) { // a seed that is missing here may be in a colleague's key store

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
@@ -100,7 +101,7 @@ func (p *part) signInto(base version, key nkeys.KeyPair, now time.Time, last int
 	if body["revocations"] = revoked; len(revoked) == 0 {
 		delete(body, "revocations")
 	}
-	token, err := doc.Sign(key, now, last)
+	token, err := accounts.Sign(doc, key, now, last)
 	if err != nil {
 		return version{}, err
 	}

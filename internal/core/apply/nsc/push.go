@@ -2,34 +2,31 @@ package nsc
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
-	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
-
-const askAgain = 20 * time.Millisecond
 
 // serverVersions asks each server which version of an account it enforces.
 func (r *rollout) serverVersions(a *account) (map[string]version, error) {
 	held := map[string]version{}
 	for _, l := range r.servers.links {
-		tokens, err := provision.AccountByServer(r.Req.Context, l.nc, a.stored.Subject, len(l.ids))
+		tokens, err := l.Enforced(r.Req.Context, a.stored.Subject)
 		if err != nil {
 			return nil, connect.Explained("account "+a.name, err)
 		}
-		for _, id := range l.ids {
+		for _, id := range sorted.Keys(l.Servers) {
 			if token, answered := tokens[id]; token != "" {
 				if held[id], err = decodeAccount(token); err != nil {
 					return nil, fmt.Errorf("account %s on server %s: %w", a.name, r.servers.names[id], err)
@@ -73,30 +70,16 @@ func (r *rollout) push() error {
 			return err
 		}
 		for _, l := range r.servers.links {
-			load := func(ctx context.Context) error { return provision.LoadAccount(ctx, l.nc, a.stored.Subject, len(l.ids)) }
-			r.servers.pushErr = cmp.Or(r.servers.pushErr, provision.Push(r.Req.Context, l.nc, a.next.token, l.ids, load))
+			r.servers.pushErr = cmp.Or(r.servers.pushErr, l.Push(r.Req.Context, a.next.token))
 		}
-		err := r.await(a)
+		var err error
+		a.held, err = r.serverVersions(a)
 		r.servers.pushErr = cmp.Or(r.servers.pushErr, err)
 		if err := r.Req.Step("push " + a.name); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// await polls until every server enforces the account JWT that it acknowledged, or until the timeout.
-func (r *rollout) await(a *account) (err error) {
-	ctx, cancel := context.WithTimeout(r.Req.Context, r.Req.Timeout)
-	defer cancel()
-	for {
-		if a.held, err = r.serverVersions(a); err != nil || r.servers.pushErr != nil || len(r.lacking(a)) == 0 {
-			return err
-		}
-		if err := retry.Sleep(ctx, askAgain); err != nil {
-			return err
-		}
-	}
 }
 
 // proveInForce adds to the plan the servers that enforce the new version of every account, and fails if any server does not.
@@ -118,7 +101,7 @@ func (r *rollout) proveInForce(what, command string) error {
 	later := again + " when all servers are back"
 	notInForce := fmt.Errorf("the store has the %s, but it is not applied on %s", what, strings.Join(lacking, ", "))
 	switch want := max(r.Req.Servers, s.expected); {
-	case len(lacking) > 0 && errors.Is(s.pushErr, provision.ErrNobody):
+	case len(lacking) > 0 && errors.Is(s.pushErr, accounts.ErrNobody):
 		return exit.Refused(notInForce, "only a resolver of type full or cache takes a push; with resolver: MEMORY, "+reload)
 	case len(lacking) > 0 && s.pushErr != nil:
 		return exit.Refused(fmt.Errorf("%w: %s", notInForce, s.pushErr.Error()), "see the server's log; if it has resolver: MEMORY, "+reload)
@@ -140,7 +123,7 @@ func (r *rollout) countReconnects(a *account, changed map[string]string) error {
 	}
 	seen := map[string]bool{}
 	for _, l := range r.servers.links {
-		live, err := provision.LiveUsers(r.Req.Context, l.nc, a.stored.Subject, len(l.ids))
+		live, err := accounts.LiveUsers(r.Req.Context, l.Doctor, a.stored.Subject, len(l.Servers))
 		if err != nil {
 			return connect.Explained("list the connected users", err)
 		}
@@ -152,4 +135,71 @@ func (r *rollout) countReconnects(a *account, changed map[string]string) error {
 		}
 	}
 	return nil
+}
+
+// keepRevoked is for a run that is refused, because another program has pushed an account from another store. That push may have let revoked
+// users in again. So it adds the store's revocations to the servers' JWTs, and changes nothing else. Its error names those users.
+func (r *rollout) keepRevoked() error {
+	var back []string
+	restored := !r.Req.PlanOnly
+	for _, a := range r.accounts {
+		users := r.readmitted(a)
+		if back = append(back, users...); len(users) > 0 && restored {
+			restored = r.pushRevocations(a) == nil
+		}
+	}
+	switch names := apply.Names(sorted.Set(back)); {
+	case len(back) == 0:
+		return nil
+	case restored:
+		return fmt.Errorf("the servers had lost the revocations of %s, and only those were pushed again", names)
+	default:
+		return fmt.Errorf("the servers have lost the revocations of %s, who can log in until apply pushes them again", names)
+	}
+}
+
+// readmitted names the users whom the store revokes, and a server does not.
+func (r *rollout) readmitted(a *account) (names []string) {
+	for user, at := range a.stored.Revocations {
+		if slices.ContainsFunc(a.versions()[1:], func(v version) bool { return v.Revocations[user] < at }) {
+			name := user
+			for _, i := range r.Roster.Records() {
+				if i.User == user {
+					name = cmp.Or(i.Name, name)
+				}
+			}
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// pushRevocations pushes the servers' latest version of an account with the revocations of all versions.
+func (r *rollout) pushRevocations(a *account) error {
+	base := slices.MaxFunc(a.versions()[1:], func(x, y version) int { return cmp.Compare(x.IssuedAt, y.IssuedAt) })
+	if !isKeyOf(r.operator, base.Issuer) {
+		return errors.New("the operator has not signed it")
+	}
+	var doc keydir.Document
+	if err := keydir.Payload(base.token, &doc); err != nil {
+		return err
+	}
+	body, _ := doc["nats"].(map[string]any) // it has been decoded as an account
+	body["revocations"] = keydir.Revocations(slice.Map(a.versions(), func(v version) string { return v.token }), r.Req.Now())[base.Subject]
+	public := r.operatorKey(a)
+	if public == "" {
+		return errors.New("the operator's key is offline")
+	}
+	key, err := r.store.key(public)
+	if err != nil {
+		return err
+	}
+	defer key.Wipe()
+	token, err := accounts.Sign(doc, key, r.Req.Now(), a.lastIssued())
+	for _, l := range r.servers.links {
+		if err == nil {
+			err = l.Push(r.Req.Context, token)
+		}
+	}
+	return err
 }

@@ -65,7 +65,7 @@ func (t Target) Plan(req target.Request) (_ target.Rollout, err error) {
 		return nil, err
 	}
 	if exists(r.state.Path(keydir.CalloutFile)) {
-		r.Plan().NoteCallout()
+		r.Plan().NoteCallout(len(r.servers.links) > 0)
 	}
 	return r, nil
 }
@@ -209,7 +209,7 @@ func (r *rollout) removeSeeds() error {
 
 // Conclude implements target.Rollout.
 func (r *rollout) Conclude() error {
-	if err := cmp.Or(r.proveInForce("policy", "apply"), r.storesErr, r.concludeAdoptions()); err != nil {
+	if err := cmp.Or(r.proveInForce("policy", "apply"), r.proveCallout(), r.storesErr, r.concludeAdoptions()); err != nil {
 		return err
 	}
 	return r.stores.Conclude()

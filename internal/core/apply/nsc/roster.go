@@ -8,11 +8,11 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
 
 // markTag is the tag that names the policy in the JWT of a listed user.
@@ -68,10 +68,10 @@ func (r *rollout) forgetDamaged(a *account, name string) {
 func (r *rollout) connected(a *account) (users []keydir.Issued, complete bool) {
 	complete = true
 	for _, l := range r.servers.links {
-		if !slices.ContainsFunc(l.ids, func(id string) bool { return a.held[id].token != "" }) {
+		if !slices.ContainsFunc(sorted.Keys(l.Servers), func(id string) bool { return a.held[id].token != "" }) {
 			continue
 		}
-		live, err := provision.LiveUsers(r.Req.Context, l.nc, a.stored.Subject, len(l.ids))
+		live, err := accounts.LiveUsers(r.Req.Context, l.Doctor, a.stored.Subject, len(l.Servers))
 		if err != nil {
 			complete = false
 			r.Plan().Warn(apply.Note, apply.KindAccount, a.name, "connected users are not compared with the record: "+err.Error())

@@ -51,7 +51,7 @@ func (r *rollout) planStores() (err error) {
 // compareStores compares streams and buckets. It defers a failure to Conclude, so that an unavailable stream cannot block a revocation.
 func (r *rollout) compareStores(unasked []string) error {
 	err := r.stores.Compare(&provision.Space{Contract: r.Req.Policy, Topology: r.Topology, Name: r.state.Policy, Replicas: 1,
-		Servers: len(r.servers.links[0].ids), Connect: r.dialAccount}, unasked)
+		Servers: len(r.servers.links[0].Servers), Connect: r.dialAccount}, unasked)
 	if err == nil || r.Old == nil || r.Req.Context.Err() != nil {
 		return err
 	}

@@ -184,7 +184,7 @@ func Lock(req Request, home string) (unlock func(), err error) {
 	defer cancel()
 	unlock, err = files.Lock(ctx, path)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return nil, exit.Failed(fmt.Errorf("another apply holds %s", show.Path(path)), "wait for it to finish, then run it again")
+		return nil, exit.Failed(fmt.Errorf("%s holds %s", files.Holder(path), show.Path(path)), "wait for it to finish, then run it again")
 	}
 	return unlock, err
 }

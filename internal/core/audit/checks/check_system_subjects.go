@@ -2,6 +2,7 @@ package checks
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
@@ -19,8 +20,9 @@ var systemChecks = []*Check{{
 	Cite: fact("a-system-user-can-answer-in-a-servers-place"), Brief: "can forge the servers' answers", Power: true, Set: systemUsers,
 	Why: "A system user that receives requests to the servers can answer before they do, and so forge the state of the cluster. An " +
 		"unrestricted one can also disconnect clients and push account JWTs.",
-	Fix:    "give it the requests that it sends, and an inbox of its own",
-	Limits: "A request that is granted by name, such as `KICK` or `CLAIMS.UPDATE`, is not checked.",
+	Fix: "give it the requests that it sends, and an inbox of its own",
+	Limits: "A request that is granted by name, such as `KICK` or `CLAIMS.UPDATE`, is not checked. A user that can publish only requests may " +
+		"hear pushes of account JWTs.",
 }, {
 	Code: "A030", Severity: Error, Title: "a grant reaches the server's own MQTT subjects", Cite: "nats-server 2.15.3 mqtt.go", Power: true,
 	Set: mqttSubjects,
@@ -66,11 +68,21 @@ func systemGrants(s *Set) (hits []Hit) {
 	return hits
 }
 
+// pushSubjects carry account JWTs, which are public.
+var pushSubjects = []string{"$SYS.REQ.ACCOUNT.*.CLAIMS.UPDATE", "$SYS.REQ.CLAIMS.UPDATE"}
+
 func systemUsers(s *Set) (hits []Hit) {
 	if !s.System {
 		return nil
 	}
+	mute := !s.Responses
+	for g := range s.Allows(subject.Pub) {
+		mute = mute && begins(g, "$SYS.REQ.")
+	}
 	for g := range s.Allows(subject.Pub, subject.Sub) {
+		if mute && g.Dir == subject.Sub && slices.Contains(pushSubjects, string(g.Pattern)) { // as a directory's rescue credential
+			continue
+		}
 		t := target{subject.Sub, "$SYS.REQ.>", "receives requests to the servers, and can answer them before a server does"}
 		if g.Entry == (subject.Entry{Pattern: ">"}) {
 			t = target{g.Dir, "$SYS.>", "may " + g.Dir.Verb() + " everything in the system account"}

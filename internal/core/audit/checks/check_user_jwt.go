@@ -179,10 +179,12 @@ func longLived(ctx *Context, u *inventory.User) []Hit {
 // onlyPushesOwnAccount recognizes a space directory's rescue credential by its permissions. It must outlast the credentials that it renews.
 func onlyPushesOwnAccount(u *inventory.User) bool {
 	allows := func(l subject.List, want ...string) bool {
-		return slices.Equal(slice.Map(l.Allow, subject.Entry.String), want)
+		return slices.Equal(sorted.Set(slice.Map(l.Allow, subject.Entry.String)), sorted.Set(want))
 	}
 	claims := "$SYS.REQ.ACCOUNT." + u.JWT.IssuerAccount + ".CLAIMS."
-	return u.May != nil && !u.May.Responses && allows(u.May.Pub, claims+"LOOKUP", claims+"UPDATE") && allows(u.May.Sub, "_INBOX_"+u.JWT.Subject+".>")
+	inbox := "_INBOX_" + u.JWT.Subject + ".>"
+	return u.May != nil && !u.May.Responses && allows(u.May.Pub, claims+"LOOKUP", claims+"UPDATE") &&
+		(allows(u.May.Sub, inbox) || allows(u.May.Sub, append([]string{inbox}, pushSubjects...)...))
 }
 
 // NeedsBearer is the fix for the JWT of an MQTT client.

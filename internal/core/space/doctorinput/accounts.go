@@ -1,6 +1,7 @@
 package doctorinput
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/nats-io/jwt/v2"
@@ -57,6 +58,12 @@ func accountsOf(d *keydir.Dir, ct *contract.Contract, t *contract.Topology, name
 			}
 			known := func(key string) bool { return slices.Contains(kept, key) }
 			if err := add(account, acc.JWT, known, space.DeclaredClaims(crossing[account], accounts, account)); err != nil {
+				return nil, nil, err
+			}
+		}
+		if acc, err := d.Account(name, keydir.CalloutAccount); info.Callout && err == nil { // callout provision may have been killed before it
+			kept, err := keptSigners(d, info, acc)
+			if err = cmp.Or(err, add(keydir.CalloutAccount, acc.JWT, func(key string) bool { return slices.Contains(kept, key) }, nil)); err != nil {
 				return nil, nil, err
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -203,9 +204,25 @@ func (c *Case) addDirectory(env *space.Env, d *keydir.Dir) error {
 			e.Scratch = scratch.Stream
 		}
 		addStreamNeeds(e)
+		if err := addOutdated(e, d, name, env.Now()); err != nil {
+			return err
+		}
 	}
 	c.options.Accounts = accounts
 	return nil
+}
+
+// addOutdated adds the credentials that have outlived a narrowing, if the space stores its contract.
+func addOutdated(e *doctor.Expect, d *keydir.Dir, name string, now time.Time) error {
+	if stored, err := keydir.ContractsOf(d.Path(), name); err != nil || stored.Current == "" {
+		return err
+	}
+	all, err := space.OutdatedIn(d, name, now)
+	e.RevokeOutdated = space.RevokeOutdated(name)
+	e.Outdated = slice.Map(all, func(o space.Outdated) doctor.Difference {
+		return doctor.Difference{Object: "profile " + o.Profile, Text: o.String()}
+	})
+	return err
 }
 
 // addAccountNeeds reads from the accounts' claims whether they admit leaf nodes or use an auth callout.

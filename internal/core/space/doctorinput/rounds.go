@@ -8,8 +8,11 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
+	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
@@ -97,4 +100,30 @@ func (r *Rounds) Close() {
 		r.Conn.Close()
 		r.Conn = nil
 	}
+}
+
+// CalloutBehind returns the instances of the space's callout that do not serve its policy, or nil if there are none.
+func (r *Rounds) CalloutBehind(s *doctor.Snapshot) *doctor.Enforcement {
+	policy := r.Request.Contract
+	at := slices.IndexFunc(r.options.Accounts, func(a doctor.Account) bool { return a.Name == keydir.CalloutAccount })
+	if at < 0 || !policy.Policy {
+		return nil
+	}
+	link := &accounts.Link{Doctor: r.Conn, Servers: map[string]string{}}
+	for _, a := range s.Varz.Answers {
+		link.Servers[a.Server.ID] = a.Server.Name
+	}
+	e := &doctor.Enforcement{Policy: policy.Name, Hint: calloutsetup.ReloadHint}
+	instances, err := calloutsetup.InstancesOn(r.Env.Context, []*accounts.Link{link}, r.options.Accounts[at].Key)
+	if err != nil {
+		e.Unknown = err.Error()
+		return e
+	}
+	for _, line := range instances.Behind(policy) {
+		e.Differences = append(e.Differences, doctor.Difference{Object: "callout", Text: line})
+	}
+	if e.Differences == nil {
+		return nil
+	}
+	return e
 }

@@ -37,7 +37,7 @@ func StartSupercluster(t testing.TB, clusters []Cluster, edit ...func(*server.Op
 		}
 	}
 	all := slices.Concat(out...)
-	hastenElection(t, all)
+	HastenElection(t, all)
 	AwaitReady(t, all, users...)
 	return out
 }

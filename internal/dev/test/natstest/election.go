@@ -11,9 +11,9 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// hastenElection makes one of some new servers stand for JetStream leader until there is one. By itself a server stands within its first
+// HastenElection makes one of some new servers stand for JetStream leader until there is one. By itself a server stands within its first
 // second. If its peers are not connected by then, as on a busy machine, it waits four to nine seconds.
-func hastenElection(t testing.TB, servers []*Server) {
+func HastenElection(t testing.TB, servers []*Server) {
 	t.Helper()
 	var groups []server.RaftNode
 	for _, s := range servers {

@@ -52,7 +52,7 @@ func StartServers(t testing.TB, plan Plan) *Servers {
 	for _, p := range s.Processes {
 		OK(t, p.awaitReady())
 	}
-	hastenElection(t, s.Embedded)
+	HastenElection(t, s.Embedded)
 	s.AwaitReady()
 	return s
 }

@@ -157,8 +157,14 @@ func TestStoreThatIsAwayOrReadOnly(t *testing.T) {
 		if away == nil {
 			away = c.proxied(func(http.Handler, http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
 		}
-		away.refusesEffects(1, "error: .*"+unreachable)
-		readOnly.refusesEffects(3, "error: .*"+denied+".*; nothing was changed$")
+		for _, job := range []string{jobsWithEffects[0], jobsWithEffects[2]} {
+			away.refuses(1, job, "error: .*"+unreachable)
+			readOnly.refuses(3, job, "error: .*"+denied+".*; nothing was changed$")
+		}
+		h.verify("before the revocations", "alice", "bob", "carol")
+		away.sh(3, "cotalctl revoke web.bob", "applied on", "the revocation is not recorded in the state: .*"+unreachable)
+		readOnly.sh(3, "cotalctl revoke web.carol", "applied on", "the revocation is not recorded in the state: .*"+denied)
+		h.revoked("bob", "carol")
 		readOnly.sh(0, "cotalctl apply policy.yaml --plan", `web\.dave`)
 		h.requireEffects(c)
 	})

@@ -57,13 +57,13 @@ func (c *clone) resume(command string) {
 }
 
 // atEveryMoment calls attempt until it reports that its job got through.
-func atEveryMoment(t *testing.T, attempt func(moment int) (killed bool)) {
+func atEveryMoment(t *testing.T, saves int, attempt func(moment int) (killed bool)) {
 	moment := 0
 	for attempt(moment) {
 		moment++
 	}
-	if t.Logf("killed at %d moments", moment); moment < 4 {
-		t.Error("want at least two saves: one takes the lease, and one frees it")
+	if t.Logf("killed at %d moments", moment); moment < 2*saves {
+		t.Errorf("want at least %d saves", saves)
 	}
 }
 
@@ -79,7 +79,7 @@ func (m *team) beginWithCredentials(users ...string) (*clone, *handedOut) {
 func TestKilledApplyIsFinished(t *testing.T) {
 	onEachStore(t, func(t *testing.T, m *team) {
 		c, h := m.beginWithCredentials("stays", "renewed", "u0")
-		atEveryMoment(t, func(moment int) bool {
+		atEveryMoment(t, 2, func(moment int) bool {
 			removed, added := fmt.Sprint("u", moment), fmt.Sprint("u", moment+1)
 			c.commit(policy("stays", "renewed", added))
 			h.revoked(removed, "renewed")
@@ -107,15 +107,11 @@ func TestKilledApplyIsFinished(t *testing.T) {
 func TestKilledRevokeIsFinished(t *testing.T) {
 	onEachStore(t, func(t *testing.T, m *team) {
 		c, h := m.beginWithCredentials("stays", "u0", "u1", "u2", "u3", "u4", "u5", "u6")
-		atEveryMoment(t, func(moment int) bool {
+		atEveryMoment(t, 1, func(moment int) bool { // it takes no lease
 			user := fmt.Sprint("u", moment)
-			job, before := "cotalctl revoke web."+user, m.remoteMarks()
 			h.revoked(user)
-			killed := c.killAt(moment, job)
-			if moment == 0 {
-				m.requireMarks("a kill before the first save", before, m.remoteMarks())
-				c.resume(job)
-			} else if killed {
+			killed := c.killAt(moment, "cotalctl revoke web."+user)
+			if killed {
 				c.resume(applyWithOut) // nobody repeats the revocation
 			}
 			credentials := len(h.all)
@@ -131,7 +127,7 @@ func TestKilledRevokeIsFinished(t *testing.T) {
 func TestKilledMintLeavesNoUnknownCredential(t *testing.T) {
 	onEachStore(t, func(t *testing.T, m *team) {
 		c, h, survivors := m.begin("stays"), &handedOut{team: m}, 0
-		atEveryMoment(t, func(moment int) bool {
+		atEveryMoment(t, 2, func(moment int) bool {
 			user, credentials := fmt.Sprint("u", moment), len(h.all)
 			job := fmt.Sprintf("cotalctl mint web --set user=%s -o %[1]s.creds", user)
 			killed := c.killAt(moment, job)
@@ -194,7 +190,8 @@ func (c *clone) afterTheLease(command string) {
 
 func killedOnAnotherMachine(t *testing.T, m *team) {
 	c, h := m.beginWithCredentials("stays", "revoked")
-	if !c.killAt(1, "cotalctl revoke web.revoked") {
+	c.commit(policy("stays"))
+	if !c.killAt(1, applyWithOut) {
 		t.Fatal("the job made no save")
 	}
 	h.verify("before the next run") // the server has not heard of it
@@ -206,12 +203,13 @@ func killedOnAnotherMachine(t *testing.T, m *team) {
 // frozenPastItsLease stops a job while its push is on the way. The push arrives after a newer one, and undoes that on the server.
 func frozenPastItsLease(t *testing.T, m *team) {
 	c, h := m.beginWithCredentials("stays", "first", "second")
+	c.commit(policy("stays", "second"))
 	other, second := m.clone(), must.Get(os.ReadFile(c.path("creds/web.second.creds")))
 	pushing, ended := make(chan struct{}), make(chan struct{})
 	held, release := context.WithCancel(t.Context())
 	defer release()
 	var out bytes.Buffer
-	job := c.command(t.Context(), "exec cotalctl revoke web.first --server "+m.holdPush(func() { close(pushing); <-held.Done() }))
+	job := c.command(t.Context(), "exec cotalctl apply policy.yaml --yes --server "+m.holdPush(func() { close(pushing); <-held.Done() }))
 	job.Stdout, job.Stderr = &out, &out
 	natstest.OK(t, job.Start())
 	go func() { _ = job.Wait(); close(ended) }() // the code says how it ended
@@ -223,7 +221,8 @@ func frozenPastItsLease(t *testing.T, m *team) {
 	}
 	natstest.OK(t, job.Process.Signal(syscall.SIGSTOP))
 
-	other.afterTheLease("cotalctl revoke web.second")
+	other.commit(policy("stays"))
+	other.afterTheLease("cotalctl apply policy.yaml --yes")
 	h.revoked("first", "second")
 	h.verify("while the job is frozen", "stays")
 	_, version := m.storedObject()

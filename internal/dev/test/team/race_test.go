@@ -19,7 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
 
-const startsAgainNote = "another run has changed the state or is changing it; this one starts again after it"
+const startsAgainNote = "has changed the state or is changing it; this one starts again after it"
 
 // handedOut has every credential that a job has written into a clone, and says whether the server must refuse it.
 type handedOut struct {
@@ -215,7 +215,7 @@ func TestRacingClonesLoseNothing(t *testing.T) {
 				}
 				h.collect(clones[i])
 			}
-			if !overlapped && order != unforced {
+			if revokes := kind == 2 || kind == 3; !overlapped && order != unforced && !revokes { // a revocation waits for nobody
 				t.Fatalf("%s: no job started again: %+v", when, results)
 			}
 			h.revoked(ended...)

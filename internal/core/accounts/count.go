@@ -1,4 +1,4 @@
-package provision
+package accounts
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -14,7 +15,7 @@ import (
 
 const pingStats = "$SYS.REQ.SERVER.PING.STATSZ"
 
-// SystemRequests returns the subjects that Count, AccountByServer, LiveUsers and Push publish to.
+// SystemRequests returns the subjects that this package publishes to.
 func SystemRequests() []string {
 	return []string{pingStats, pingAccount, pingConnections, claimsUpdate, fmt.Sprintf(claimsLookup, "*")}
 }
@@ -22,16 +23,18 @@ func SystemRequests() []string {
 // Census lists the servers that one system-account connection can reach.
 type Census struct {
 	Names    map[string]string // names of the servers that answered, by id
+	Clusters map[string]string // their clusters, by id
 	Silent   []string          // servers that others report but that did not answer
 	Expected int               // the largest server count that any of them reports
 }
 
-type named struct{ ID, Name string }
+type named struct{ ID, Name, Cluster string }
 
-// Count lists the servers. It waits until the largest number that any server reports has answered, or for the connection's timeout.
-func Count(ctx context.Context, nc *nats.Conn) (*Census, error) {
-	c, known, active := &Census{Names: map[string]string{}}, map[string]bool{}, 0
-	err := collect(ctx, nc, pingStats, nil, func(msg *nats.Msg) (bool, error) {
+// Count lists the servers. It waits until the largest number that any server reports has answered, or for so long after the first
+// answer.
+func Count(ctx context.Context, nc *nats.Conn, wait time.Duration) (*Census, error) {
+	c, known, active := &Census{Names: map[string]string{}, Clusters: map[string]string{}}, map[string]bool{}, 0
+	err := gather(ctx, nc, pingStats, nil, wait, func(body []byte) (bool, error) {
 		var a struct {
 			Server named
 			Statsz struct {
@@ -45,7 +48,8 @@ func Count(ctx context.Context, nc *nats.Conn) (*Census, error) {
 				}
 			}
 		}
-		err := json.Unmarshal(msg.Data, &a)
+		err := json.Unmarshal(body, &a)
+		c.Clusters[a.Server.ID] = a.Server.Cluster
 		peers := map[string]bool{a.Server.Name: true} // a set, because routes are pooled
 		for _, route := range a.Statsz.Routes {
 			peers[cmp.Or(route.Name, a.Server.Name)] = true

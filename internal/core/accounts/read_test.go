@@ -1,6 +1,6 @@
 //go:build integration
 
-package provision_test
+package accounts_test
 
 import (
 	"testing"
@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -27,7 +27,7 @@ func TestLookupAccount(t *testing.T) {
 		nc := s.Connect(t, s.System.User(t, jwt.Permissions{}))
 		natstest.Answering(t, nc, 3)
 		for _, n := range []int{3, 0} { // 0 means that the number of servers is unknown
-			held, err := provision.LookupAccount(t.Context(), nc, app.PublicKey(), n)
+			held, err := lookUp(t, nc, app.PublicKey(), n)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -42,10 +42,15 @@ func TestLookupAccount(t *testing.T) {
 	}
 	nc := servers[0].Connect(t, servers[0].System.User(t, jwt.Permissions{}))
 	natstest.Push(t, nc, now, 3)
-	if held, err := provision.LookupAccount(t.Context(), nc, app.PublicKey(), 3); err != nil || len(held) != 1 || held[0] != now {
+	if held, err := lookUp(t, nc, app.PublicKey(), 3); err != nil || len(held) != 1 || held[0] != now {
 		t.Errorf("after a push: got %d copies (%v), want one, the pushed", len(held), err)
 	}
-	if held, err := provision.LookupAccount(t.Context(), nc, servers[0].Server.ID(), 3); err != nil || !cmp.Equal(held, []string{""}) {
+	if held, err := lookUp(t, nc, servers[0].Server.ID(), 3); err != nil || !cmp.Equal(held, []string{""}) {
 		t.Errorf("an account that nobody knows: got %d copies (%v), want an empty one", len(held), err)
 	}
+}
+
+func lookUp(t *testing.T, nc *nats.Conn, account string, servers int) ([]string, error) {
+	v, err := linkTo(nc, []string{"a", "b", "c"}[:servers]...).Read(t.Context(), account)
+	return v.All(), err
 }

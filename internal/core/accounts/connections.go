@@ -1,4 +1,4 @@
-package provision
+package accounts
 
 import (
 	"context"
@@ -28,6 +28,7 @@ type Connection struct {
 	User          string   `json:"authorized_user"`
 	Name          string   `json:"name_tag"`
 	Client        string   `json:"name"`
+	IP            string   `json:"ip"`
 	Tags          []string `json:"tags"`
 	Subscriptions []struct {
 		Subject string `json:"subject"`

@@ -1,6 +1,6 @@
 //go:build integration
 
-package provision_test
+package accounts_test
 
 import (
 	"context"
@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/nats-io/jwt/v2"
-
-	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
 
 // Every named server must answer, and the error names a silent one.
@@ -36,7 +34,8 @@ func TestPush(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
 			defer cancel()
 			nc := pushConn(t, d, s, c.user)
-			err := provision.Push(ctx, nc, c.token, c.servers, nil)
+			link := linkTo(nc, c.servers...)
+			err := link.Push(ctx, c.token)
 			if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 				t.Fatalf("got %v, want %q", err, c.want)
 			}

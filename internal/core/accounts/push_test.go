@@ -1,4 +1,4 @@
-package provision_test
+package accounts_test
 
 import (
 	"context"
@@ -13,8 +13,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 )
 
@@ -105,7 +105,7 @@ func TestPushAccount(t *testing.T) {
 	updated := pushAccount(t, d, "late", func(c *jwt.AccountClaims) { c.Limits.Conn = 7 })
 	may := pushConn(t, d, s, "may")
 	for i, token := range []string{old.JWT, updated.JWT, updated.JWT} {
-		if err := provision.Push(t.Context(), may, token, nil, nil); err != nil {
+		if err := linkTo(may).Push(t.Context(), token); err != nil {
 			t.Fatalf("push %d: %v", i, err)
 		}
 	}
@@ -140,7 +140,7 @@ func TestPushAccountRefused(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
 			defer cancel()
-			err := provision.Push(ctx, pushConn(t, d, s, c.user), c.token, nil, nil)
+			err := linkTo(pushConn(t, d, s, c.user)).Push(ctx, c.token)
 			if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 				t.Fatalf("got %v, want %q", err, c.want)
 			}
@@ -150,7 +150,7 @@ func TestPushAccountRefused(t *testing.T) {
 		})
 	}
 	// The resolver stores an account of another operator too (measured). The operator is checked only at login.
-	if err := provision.Push(t.Context(), pushConn(t, d, s, "may"), foreign.JWT, nil, nil); err != nil {
+	if err := linkTo(pushConn(t, d, s, "may")).Push(t.Context(), foreign.JWT); err != nil {
 		t.Errorf("foreign account: got %v, want it stored: what guards is the check at login", err)
 	}
 	key, a, err := other.SigningKey("late", "")
@@ -167,4 +167,13 @@ func TestPushAccountRefused(t *testing.T) {
 	} else if !errors.Is(err, nats.ErrAuthorization) {
 		t.Errorf("foreign user: got %v, want %v", err, nats.ErrAuthorization)
 	}
+}
+
+// linkTo returns a link to servers whose names are their ids.
+func linkTo(pusher *nats.Conn, ids ...string) *accounts.Link {
+	l := &accounts.Link{Pusher: pusher, Servers: map[string]string{}}
+	for _, id := range ids {
+		l.Servers[id] = id
+	}
+	return l
 }

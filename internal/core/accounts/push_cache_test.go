@@ -1,9 +1,8 @@
 //go:build integration
 
-package provision_test
+package accounts_test
 
 import (
-	"context"
 	"testing"
 	"time"
 
@@ -11,14 +10,13 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // A server with a cache resolver answers no lookups, and skips updates of accounts that it has not loaded. The control shows that its stale
 // cache would admit a revoked user.
 func TestPushToCache(t *testing.T) {
-	none := func(context.Context) error { return nil }
 	for _, c := range []struct {
 		name   string
 		loads  bool
@@ -36,22 +34,18 @@ func TestPushToCache(t *testing.T) {
 			}
 			nc := servers[0].Connect(t, servers[0].System.User(t, jwt.Permissions{}))
 			natstest.Answering(t, nc, 3)
-			load := none
-			if c.loads {
-				load = func(ctx context.Context) error { return provision.LoadAccount(ctx, nc, app.PublicKey(), 3) }
-			}
 			var ids []string
 			for _, s := range servers {
 				ids = append(ids, s.ID())
 			}
 			next := app.Sign(t, time.Now(), func(c *jwt.AccountClaims) { c.Revoke(jwt.All) })
-			if err := provision.Push(t.Context(), nc, next, ids, load); err != nil {
-				t.Fatal(err)
+			link := linkTo(nc, ids...)
+			if link.Doctor = nc; c.loads {
+				natstest.OK(t, link.Push(t.Context(), next))
+			} else {
+				natstest.Push(t, nc, next, 3)
 			}
-			held, err := provision.AccountInForce(t.Context(), nc, app.PublicKey(), 3)
-			if err != nil {
-				t.Fatal(err)
-			}
+			held := sorted.Set(sorted.Values(natstest.Must(link.Enforced(t.Context(), app.PublicKey()))(t)))
 			if one := len(held) == 1 && held[0] == next; one == c.letsIn {
 				t.Errorf("%d account JWTs are in force, want one: %t", len(held), !c.letsIn)
 			}

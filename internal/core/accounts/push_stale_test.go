@@ -1,4 +1,4 @@
-package provision_test
+package accounts_test
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -24,8 +24,10 @@ func TestPushWaitsForStaleServer(t *testing.T) {
 	account, servers := s.Account.PublicKey(), []string{"N1", "N2", "N3"}
 	old := s.Account.Sign(t, time.Now().Add(-time.Hour), func(*jwt.AccountClaims) {})
 	next := s.Account.Sign(t, time.Now(), func(c *jwt.AccountClaims) { c.Revoke(jwt.All) })
-	named := func(ctx context.Context, nc *nats.Conn) error { return provision.Push(ctx, nc, next, servers, nil) }
-	running := func(ctx context.Context, nc *nats.Conn) error { return provision.PushToRunning(ctx, nc, account, next) }
+	named := func(ctx context.Context, nc *nats.Conn) error { return linkTo(nc, servers...).Push(ctx, next) }
+	running := func(ctx context.Context, nc *nats.Conn) error {
+		return (&accounts.Link{Pusher: nc, Rescue: true}).Push(ctx, next)
+	}
 	all := slices.Repeat([]string{next}, len(servers))
 	for _, tt := range []struct {
 		name    string

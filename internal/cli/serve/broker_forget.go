@@ -1,0 +1,40 @@
+package serve
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
+)
+
+type brokerForgetCmd struct {
+	Name string `arg:"" help:"Name or address of a server, or name of a cluster."`
+	flags.DirFlag
+}
+
+func (brokerForgetCmd) Help() string {
+	return app.ExamplesInSpace("cotalctl broker forget west") + "\n\n" +
+		"Commands that change accounts exit with 3 while a server is away that would not catch up, such as another region or a leaf node. " +
+		"Afterwards they no longer miss it. If it returns, it has the accounts as they were, until the next such command."
+}
+
+func (c *brokerForgetCmd) Run(a *app.App) error {
+	return c.Use(a, flags.Need{Access: state.Edits}, c.run)
+}
+
+func (c *brokerForgetCmd) run(a *app.App) error {
+	removed, err := space.Forget(a.Env(), c.Dir, c.Name)
+	if err != nil {
+		return err
+	}
+	if len(removed) == 0 {
+		app.PrintLines(a.Stdout, fmt.Sprintf("no server on record is called %q; a cluster of that name is no longer missed", connect.Redacted(c.Name)))
+		return nil
+	}
+	app.PrintLines(a.Stdout, "forgot "+strings.Join(removed, ", "))
+	return nil
+}

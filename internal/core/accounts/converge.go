@@ -1,0 +1,272 @@
+package accounts
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// Proof is what a convergence has read back.
+type Proof struct {
+	Servers []string // names of the servers that enforce every account, sorted
+	// Outdated is set if another copy of the directory has changed an account of the space. The servers then have that copy's claims, with
+	// the denials of both.
+	Outdated    error
+	SystemAhead bool  // the same for the system account
+	Lost        error // another broker has stopped answering
+}
+
+// Converge brings every account of the space, and the system account, into force on the servers of all links. An account that fails does
+// not keep the others back.
+func (w *Writer) Converge(ctx context.Context) (Proof, error) { return w.converge(ctx, w.Space != "") }
+
+// ConvergeSystem is [Writer.Converge] for the system account alone.
+func (w *Writer) ConvergeSystem(ctx context.Context) (Proof, error) { return w.converge(ctx, false) }
+
+// convergence is one call of [Writer.Converge].
+type convergence struct {
+	*Writer
+	Proof
+	ctx    context.Context
+	whole  bool
+	seen   map[string][]string // every JWT that was read, heard or pushed, by account
+	failed map[string]error    // by account
+	pushed []string            // names of accounts
+}
+
+// goal is the JWT that some servers lack.
+type goal struct {
+	account *keydir.Account
+	token   string
+	links   []*Link
+}
+
+func (w *Writer) converge(ctx context.Context, whole bool) (Proof, error) {
+	if len(w.Links) == 0 {
+		return Proof{}, nil
+	}
+	c := &convergence{Writer: w, ctx: ctx, whole: whole, seen: map[string][]string{}, failed: map[string]error{}}
+	goals, err := c.compare()
+	if err == nil && len(goals) > 0 {
+		err = c.repair()
+	}
+	if err := cmp.Or(err, cmp.Or(sorted.Values(c.failed)...)); err != nil {
+		return Proof{}, err
+	}
+	for _, name := range c.pushed {
+		if w.Pushed != nil {
+			w.Pushed(name)
+		}
+	}
+	for _, l := range w.Links {
+		if c.Lost = cmp.Or(c.Lost, w.lost[l]); w.lost[l] == nil {
+			c.Servers = sorted.Set(c.Servers, sorted.Values(l.Servers))
+		}
+	}
+	return c.Proof, nil
+}
+
+// repair pushes until a reading finds nothing to push. Each round begins to listen before it reads, so no push of another program falls
+// between the two unnoticed.
+func (c *convergence) repair() error {
+	var end time.Time
+	for pause := readAgain(); ; {
+		for _, l := range c.Links {
+			l.listen(c.ctx)
+		}
+		c.Forget()
+		goals, err := c.compare()
+		if err != nil || len(goals) == 0 {
+			return err
+		}
+		if !end.IsZero() {
+			if g := goals[0]; time.Now().After(end) || pause.Sleep(c.ctx) != nil {
+				l := g.links[0]
+				return cmp.Or(c.ctx.Err(), explained(g.account, l.errLacking(c.known[l][g.account.Public], g.token)))
+			}
+		}
+		for _, g := range goals {
+			c.push(g)
+		}
+		if end.IsZero() {
+			end = time.Now().Add(c.Timeout)
+		}
+	}
+}
+
+func (c *convergence) push(g goal) {
+	key := g.account.Public
+	c.seen[key], c.pushed = sorted.Set(c.seen[key], []string{g.token}), slice.AppendNew(c.pushed, g.account.Name)
+	for _, l := range g.links {
+		if err := l.send(c.ctx, key, g.token); err != nil {
+			c.failed[key] = explained(g.account, c.lose(l, err))
+		}
+	}
+}
+
+func explained(a *keydir.Account, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, ErrNobody), errors.Is(err, ErrNotCached): // the command knows the remedy
+		return fmt.Errorf("account %s: %w", a.Name, err)
+	}
+	return connect.Explained("account "+a.Name, err)
+}
+
+// accounts reads the record. The system account comes last, because its push may end this run's own connections.
+func (c *convergence) accounts() (all []*keydir.Account, err error) {
+	if c.whole {
+		all, err = c.InOrder()
+	}
+	if err := cmp.Or(err, c.Dir.ReloadSystem()); err != nil {
+		return nil, err
+	}
+	return append(all, c.Dir.System()), nil
+}
+
+// compare reads the servers and then the record, and returns what they lack.
+func (c *convergence) compare() (goals []goal, err error) {
+	all, err := c.accounts()
+	if err != nil {
+		return nil, err
+	}
+	asked := map[string]bool{}
+	for _, a := range all {
+		held, err := c.Held(c.ctx, a.Public)
+		if err != nil {
+			return nil, explained(a, err)
+		}
+		c.seen[a.Public], asked[a.Public] = sorted.Set(c.seen[a.Public], held), true
+	}
+	c.hear()
+	if c.whole && !c.Detached {
+		if err := c.tolerate(c.Settle(c.ctx)); err != nil {
+			return nil, err
+		}
+	}
+	if all, err = c.accounts(); err != nil {
+		return nil, err
+	}
+	for _, a := range all {
+		if !asked[a.Public] || c.failed[a.Public] != nil { // another command has just made it, and will push it
+			continue
+		}
+		g := goal{account: a}
+		if g.token, c.failed[a.Public] = c.render(a); g.token == "" {
+			continue
+		}
+		g.links = slice.Filter(c.Links, func(l *Link) bool { return c.lost[l] == nil && !c.known[l][a.Public].Only(g.token) })
+		if len(g.links) > 0 {
+			goals = append(goals, g)
+		}
+	}
+	return goals, nil
+}
+
+// hear adds the pushes of others to what was seen.
+func (c *convergence) hear() {
+	for _, l := range c.Links {
+		for _, token := range l.heard(c.ctx) {
+			var claims jwt.ClaimsData
+			if keydir.Payload(token, &claims) != nil {
+				continue
+			}
+			if seen, ours := c.seen[claims.Subject]; ours && !slices.Contains(seen, token) {
+				c.seen[claims.Subject] = sorted.Set(seen, c.Dir.Signed(claims.Subject, []string{token}))
+			}
+		}
+	}
+}
+
+// tolerate lets a revocation go on without the record, if that is locked.
+func (c *convergence) tolerate(err error) error {
+	if c.Urgent && errors.Is(err, keydir.ErrLocked) {
+		c.Detached = true
+		return nil
+	}
+	return err
+}
+
+// render returns the JWT that the servers should have, and stores what is new in those that were seen. It returns "" for an account that
+// must be left alone.
+func (c *convergence) render(a *keydir.Account) (string, error) {
+	merge := c.mergeAccount
+	if a.Public == c.Dir.SystemAccount() {
+		merge = c.mergeSystem
+	}
+	if token, err := merge(a); token != "" || c.tolerate(err) != nil {
+		return token, err
+	}
+	seen := c.seen[a.Public]
+	if shut := slice.Filter(seen, keydir.IsShut); len(shut) > 0 && c.away() {
+		seen = shut
+	}
+	return c.Dir.DenyOnly(a, seen, c.denial.Users[a.Public], c.denial.Signers[a.Public], c.Now())
+}
+
+// mergeAccount returns the record's JWT of an account, or "" if the record does not count.
+func (c *convergence) mergeAccount(a *keydir.Account) (token string, err error) {
+	seen := c.seen[a.Public]
+	if stale := c.Dir.CheckCurrent(a, seen); stale != nil || c.Detached || c.away() {
+		c.Outdated = cmp.Or(c.Outdated, stale)
+		return "", nil
+	}
+	if !a.HasNews(seen) {
+		return a.JWT, nil
+	}
+	err = c.Update(c.ctx, func(r Record) error {
+		merged, _, err := r.Ensure(DenialSpec(a, keydir.Denial{}, seen, c.Now()))
+		if err != nil {
+			return err
+		}
+		token = merged.JWT
+		return r.preload()
+	})
+	return token, err
+}
+
+// mergeSystem is mergeAccount for the system account.
+func (c *convergence) mergeSystem(a *keydir.Account) (token string, err error) {
+	seen := c.seen[a.Public]
+	if !slices.ContainsFunc(seen, func(held string) bool { return held != a.JWT }) && !c.Detached {
+		return a.JWT, nil
+	}
+	if c.SystemAhead = c.Dir.SystemAhead(seen); c.SystemAhead || c.Detached {
+		return "", nil
+	}
+	if token, err = c.Dir.SystemWith(seen); err != nil || token == a.JWT {
+		return token, err
+	}
+	err = c.Update(c.ctx, func(r Record) error { return cmp.Or(r.mergeSystem(seen, nil), r.preload()) })
+	if err != nil {
+		return "", err
+	}
+	return c.Dir.System().JWT, nil
+}
+
+func (r Record) mergeSystem(held []string, more jwt.RevocationList) error {
+	taken, err := r.w.Dir.MergeSystem(held, more, r.w.Now())
+	r.w.noteTaken(taken)
+	return err
+}
+
+// noteTaken reports what the directory has taken over from the servers' system account. The doctor will no longer find those changes.
+func (w *Writer) noteTaken(taken []string) {
+	if len(taken) > 0 {
+		fmt.Fprintf(w.Notes, "cotalctl: note: the system account was changed outside %s, such as by a copy of it, and the changes are kept: %s\n",
+			show.Path(w.Dir.Path()), strings.Join(taken, "; "))
+	}
+}

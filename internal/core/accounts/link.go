@@ -1,0 +1,112 @@
+package accounts
+
+import (
+	"context"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// Link leads to servers that are joined by routes or gateways, so that one request reaches them all. It is not safe for concurrent use.
+type Link struct {
+	Pusher *nats.Conn // may push and look up account JWTs
+	Doctor *nats.Conn // may ask for ACCOUNTZ and CONNZ; if nil, only resolvers are read
+	Rescue bool       // Pusher may have the permission for the system account only
+	Local  Resolver   // a broker in this process; it replaces the connections
+
+	Servers map[string]string // names of the servers that must answer, by id; if empty, any will do
+	// Listener connects a user who may subscribe to [keydir.PushSubjects]. Without one, the pushes of others are not heard.
+	Listener func() (*nats.Conn, error)
+
+	full     int             // servers that answer lookups; 0 if none or not known
+	noFull   bool            // no server listens for lookups
+	caches   map[string]bool // whether a server has a cache resolver, by id, as far as its answers have shown that
+	patience time.Duration   // see [Link.wait]
+	listener *nats.Conn
+	pushes   chan *nats.Msg
+}
+
+// Resolver is the store of a broker in this process.
+type Resolver interface {
+	LookupAccount(ctx context.Context, account string) (string, error)
+	PushAccount(ctx context.Context, accountJWT string) error
+}
+
+// Close closes the connections.
+func (l *Link) Close() {
+	for _, nc := range []*nats.Conn{l.Pusher, l.Doctor, l.listener} {
+		if nc != nil {
+			nc.Close()
+		}
+	}
+}
+
+// TakesNoPush reports whether a push may be impossible, because no server has a full resolver.
+func (l *Link) TakesNoPush() bool { return l.noFull }
+
+// HasCache reports whether a server lacks a full resolver, and whether that is known.
+func (l *Link) HasCache(id string) (cache, known bool) {
+	if l.noFull || l.full >= len(l.Servers) {
+		return l.noFull, true
+	}
+	cache, known = l.caches[id]
+	return cache, known
+}
+
+// wait is how long a request waits for other servers after the first answer. It is short, so that a server that has just frozen does not hold
+// up the rest, and doubles whenever it was too short.
+func (l *Link) wait() time.Duration { return max(l.patience, 500*time.Millisecond) }
+
+// silent returns the names of the servers that are not among those who have answered.
+func (l *Link) silent(answered map[string]string) (names []string) {
+	for id, name := range l.Servers {
+		if _, has := answered[id]; !has {
+			names = append(names, name)
+		}
+	}
+	if len(names) > 0 {
+		l.patience = 2 * l.wait()
+	}
+	return sorted.Set(names)
+}
+
+// maxHeard limits the pushes that wait to be read.
+const maxHeard = 1 << 14
+
+// listen subscribes to the pushes of others. Servers have no compare-and-swap, so a push may replace one that came after the last reading.
+// Without a full resolver it does not listen: a subscriber would hide that no server takes pushes.
+func (l *Link) listen(ctx context.Context) {
+	if l.Listener == nil || l.noFull || l.listener != nil && l.listener.IsConnected() {
+		return
+	}
+	nc, err := l.Listener()
+	if err != nil { // the next run repairs what this one cannot hear
+		l.Listener = nil
+		return
+	}
+	l.listener, l.pushes = nc, make(chan *nats.Msg, maxHeard)
+	for _, subject := range keydir.PushSubjects() {
+		_, _ = nc.ChanSubscribe(subject, l.pushes) // it fails only on a closed connection
+	}
+	l.flush(ctx)
+}
+
+func (l *Link) flush(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, l.listener.Opts.Timeout)
+	defer cancel()
+	_ = l.listener.FlushWithContext(ctx) // a lost connection is made again by listen
+}
+
+// heard returns what was pushed since the last call. It is not verified.
+func (l *Link) heard(ctx context.Context) (tokens []string) {
+	if l.listener == nil {
+		return nil
+	}
+	for l.flush(ctx); len(l.pushes) > 0; {
+		tokens = append(tokens, string((<-l.pushes).Data))
+	}
+	return tokens
+}

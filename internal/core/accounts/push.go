@@ -1,0 +1,183 @@
+package accounts
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/effect"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+)
+
+const (
+	claimsUpdate = "$SYS.REQ.CLAIMS.UPDATE"
+	oneUpdate    = "$SYS.REQ.ACCOUNT.%s.CLAIMS.UPDATE" // takes only that account's JWT
+)
+
+// ErrNotCached means that every server skipped a push, even after it was asked to load the account. No user of the account can connect.
+var ErrNotCached = errors.New("every server has a resolver of type cache, which does not accept new accounts")
+
+// readAgain returns the pauses between readings. Servers acknowledge a JWT before they apply it.
+func readAgain() *retry.Backoff { return retry.NewBackoff(2*time.Millisecond, 100*time.Millisecond) }
+
+// Push sends one JWT as it is, and waits until every server has it, up to the connect timeout. It is for a JWT that no directory records.
+// [Writer.Converge] pushes the others.
+func (l *Link) Push(ctx context.Context, token string) error {
+	claims, err := jwt.DecodeAccountClaims(token)
+	if err != nil {
+		return fmt.Errorf("account JWT: %w", err)
+	}
+	if err := l.send(ctx, claims.Subject, token); err != nil || l.Local != nil {
+		return err
+	}
+	end := time.Now().Add(l.Pusher.Opts.Timeout)
+	for pause := readAgain(); ; {
+		v, err := l.Read(ctx, claims.Subject)
+		if errors.Is(err, ErrNobody) && l.Doctor == nil { // a cache applies a JWT before it acknowledges it
+			return nil
+		}
+		if l.Doctor == nil && len(v.Stored) < len(l.Servers) { // only its acknowledgement shows that a server is there
+			v.Silent = slices.DeleteFunc(sorted.Keys(l.Servers), func(id string) bool { _, answered := l.caches[id]; return answered })
+		}
+		if err != nil || v.Only(token) {
+			return err
+		}
+		for _, held := range v.All() {
+			if got, err := jwt.DecodeAccountClaims(held); err == nil && got.IssuedAt > claims.IssuedAt && len(v.All()) == 1 {
+				return fmt.Errorf("a server has a newer JWT: its iat is %d, and that of the pushed JWT is %d", got.IssuedAt, claims.IssuedAt)
+			}
+		}
+		if time.Now().After(end) || l.Doctor == nil && len(v.Silent) > 0 {
+			return l.errLacking(v, token)
+		}
+		if err := pause.Sleep(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// errLacking says which servers do not have a JWT.
+func (l *Link) errLacking(v Versions, token string) error {
+	if len(v.Silent) > 0 {
+		return fmt.Errorf("server %s did not answer", strings.Join(v.Silent, ", "))
+	}
+	var names []string
+	for id, held := range v.InForce {
+		if held != token {
+			names = append(names, cmp.Or(l.Servers[id], id))
+		}
+	}
+	if len(names) > 0 {
+		return fmt.Errorf("server %s does not enforce the pushed JWT", strings.Join(sorted.Set(names), ", "))
+	}
+	same := len(slice.Filter(v.Stored, func(held string) bool { return held == token }))
+	return fmt.Errorf("%d of %d servers hold the pushed JWT", same, len(v.Stored))
+}
+
+// send is the only function that pushes an account JWT. Its success proves nothing; only a reading does.
+//
+// A server with a cache resolver skips an account that it has not loaded since it started, and would later load the old JWT from its cache.
+// send then has the account loaded, and sends the JWT again.
+func (l *Link) send(ctx context.Context, account, token string) error {
+	if l.Local != nil {
+		return l.store(ctx, account, token)
+	}
+	if err := effect.Before(ctx); err != nil {
+		return err
+	}
+	skipped, err := l.publish(ctx, account, token)
+	if err == nil && skipped > 0 && l.Doctor != nil {
+		if err = l.load(ctx, account); err == nil {
+			skipped, err = l.publish(ctx, account, token)
+		}
+	}
+	if err == nil && len(l.Servers) > 0 && skipped >= len(l.Servers) {
+		err = ErrNotCached
+	}
+	if err != nil {
+		return fmt.Errorf("push account %s: %w", account, err)
+	}
+	return nil
+}
+
+func (l *Link) store(ctx context.Context, account, token string) error {
+	if err := l.Local.PushAccount(ctx, token); err != nil {
+		return err
+	}
+	held, err := l.Local.LookupAccount(ctx, account)
+	if err == nil && held != token {
+		err = fmt.Errorf("the broker did not accept the JWT of account %s and keeps another one", account)
+	}
+	return err
+}
+
+// publish counts the servers that skipped the update.
+func (l *Link) publish(ctx context.Context, account, token string) (skipped int, err error) {
+	answers := map[string]string{}
+	take := func(body []byte) (bool, error) {
+		id, said, err := parseUpdate(body, account)
+		answers[id] = said
+		return l.allIn(answers), err
+	}
+	subjects := []string{claimsUpdate}
+	if l.Rescue {
+		subjects = []string{fmt.Sprintf(oneUpdate, account), claimsUpdate}
+	}
+	for _, subject := range subjects {
+		err = gather(ctx, l.Pusher, subject, []byte(token), l.wait(), take)
+		if _, denied := errors.AsType[*provision.DeniedError](err); !denied {
+			break
+		}
+	}
+	if l.caches == nil {
+		l.caches = map[string]bool{}
+	}
+	for id, said := range answers { // "jwt updated cache", "jwt update cache skipped"
+		if l.caches[id] = strings.Contains(said, "cache"); strings.Contains(said, "skipped") {
+			skipped++
+		}
+	}
+	return skipped, err
+}
+
+// parseUpdate reads a server's answer to a claims update: the server's id, and what it says of the update.
+func parseUpdate(reply []byte, account string) (server, said string, err error) {
+	var r struct {
+		Server struct {
+			ID string `json:"id"`
+		} `json:"server"`
+		Data *struct {
+			Account string `json:"account"`
+			Code    int    `json:"code"`
+			Message string `json:"message"`
+		} `json:"data"`
+		Error *struct {
+			Code        int    `json:"code"`
+			Description string `json:"description"`
+		} `json:"error"`
+	}
+	if err := json.Unmarshal(reply, &r); err != nil {
+		return "", "", fmt.Errorf("answer: %w", err)
+	}
+	switch {
+	case r.Error != nil:
+		err = fmt.Errorf("server refused, code %d: %s", r.Error.Code, r.Error.Description)
+	case r.Data == nil || r.Data.Code != 200:
+		err = errors.New("the answer has neither code 200 nor an error")
+	case r.Data.Account != account:
+		err = fmt.Errorf("the answer is about account %s instead of %s", r.Data.Account, account)
+	default:
+		said = r.Data.Message
+	}
+	return r.Server.ID, said, err
+}

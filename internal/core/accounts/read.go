@@ -1,0 +1,132 @@
+package accounts
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+)
+
+const (
+	claimsLookup    = "$SYS.REQ.ACCOUNT.%s.CLAIMS.LOOKUP"
+	pingConnections = "$SYS.REQ.SERVER.PING.CONNZ"
+	pingAccount     = "$SYS.REQ.SERVER.PING.ACCOUNTZ"
+)
+
+// lookupQuiet is how long to wait for more answers after the first one. Not every server answers a lookup.
+const lookupQuiet = 250 * time.Millisecond
+
+// Versions are the JWTs that servers have of an account. "" stands for a server that has none.
+type Versions struct {
+	Stored  []string          // in full resolvers, whose answers do not name their server
+	InForce map[string]string // by server id; it lacks a server that will load the account from its own resolver
+	Silent  []string          // names of the servers that did not answer
+}
+
+// All returns the distinct JWTs, sorted.
+func (v Versions) All() []string { return sorted.Set(v.Stored, sorted.Values(v.InForce)) }
+
+// Only reports whether every server has answered, and has no JWT but this one.
+func (v Versions) Only(token string) bool {
+	return len(v.Silent) == 0 && slices.Equal(v.All(), []string{token})
+}
+
+// Read asks the servers what they store and enforce of an account.
+func (l *Link) Read(ctx context.Context, account string) (v Versions, err error) {
+	if l.Local != nil {
+		token, err := l.Local.LookupAccount(ctx, account)
+		return Versions{Stored: []string{token}}, err
+	}
+	v.Stored, err = l.lookUp(ctx, account)
+	if l.Doctor == nil || err != nil && !l.noFull {
+		return v, err
+	}
+	// A cache may have an old JWT of an account that its server has not loaded. No server can load one that the full resolvers lack.
+	loads := l.noFull || len(v.Stored) < len(l.Servers) && slices.Max(v.Stored) != ""
+	v.InForce, err = l.inForce(ctx, account, loads)
+	if _, denied := errors.AsType[*provision.DeniedError](err); denied && !l.noFull { // the contract's doctor may ask for less
+		return Versions{Stored: v.Stored}, nil
+	}
+	v.Silent = l.silent(v.InForce)
+	if !loads {
+		maps.DeleteFunc(v.InForce, func(_, token string) bool { return token == "" })
+	}
+	return v, err
+}
+
+// lookUp returns one JWT for each server with a full resolver.
+func (l *Link) lookUp(ctx context.Context, account string) (held []string, err error) {
+	err = gather(ctx, l.Pusher, fmt.Sprintf(claimsLookup, account), nil, lookupQuiet, func(body []byte) (bool, error) {
+		held = append(held, string(body))
+		return len(held) == cmp.Or(l.full, len(l.Servers)), nil
+	})
+	l.full, l.noFull = max(l.full, len(held)), errors.Is(err, ErrNobody)
+	if err != nil {
+		return nil, fmt.Errorf("look up account %s: %w", account, err)
+	}
+	return held, nil
+}
+
+// accountzAnswer is a server's answer to ACCOUNTZ.
+type accountzAnswer struct {
+	Server named
+	Data   struct {
+		Account struct{ JWT string } `json:"account_detail"`
+	}
+}
+
+// inForce returns the JWT that each server enforces, by server id: "" if it has not loaded the account.
+func (l *Link) inForce(ctx context.Context, account string, loads bool) (map[string]string, error) {
+	if loads {
+		if err := l.load(ctx, account); err != nil {
+			return nil, err
+		}
+	}
+	return l.askAll(ctx, pingAccount, fmt.Appendf(nil, `{"account":%q}`, account), l.wait())
+}
+
+// fetchTime is how long a server may search its peers for an account.
+const fetchTime = 2 * time.Second
+
+// load makes every server load an account from its resolver, as the account's next client would.
+func (l *Link) load(ctx context.Context, account string) error {
+	_, err := l.askAll(ctx, pingConnections, fmt.Appendf(nil, `{"acc":%q,"limit":1}`, account), fetchTime+l.wait())
+	return err
+}
+
+// askAll returns the account JWT in each server's answer, by server id.
+func (l *Link) askAll(ctx context.Context, subject string, request []byte, wait time.Duration) (map[string]string, error) {
+	held := map[string]string{}
+	err := gather(ctx, l.Doctor, subject, request, wait, func(body []byte) (bool, error) {
+		var a accountzAnswer
+		err := json.Unmarshal(body, &a)
+		held[a.Server.ID] = a.Data.Account.JWT
+		return l.allIn(held), err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", subject, err)
+	}
+	return held, nil
+}
+
+func (l *Link) allIn(answered map[string]string) bool {
+	for id := range l.Servers {
+		if _, has := answered[id]; !has {
+			return false
+		}
+	}
+	return true
+}
+
+// Enforced returns the JWT that each server applies to the account's next client, by server id: "" if it does not know the account.
+func (l *Link) Enforced(ctx context.Context, account string) (map[string]string, error) {
+	l.patience = l.Doctor.Opts.Timeout
+	return l.inForce(ctx, account, true)
+}

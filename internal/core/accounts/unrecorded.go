@@ -1,0 +1,81 @@
+package accounts
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// Renew replaces the system credentials that are due. The servers get the new key before the directory does, so that a failure changes
+// nothing here. The caller holds the lock of [keydir.Dir.Lock].
+func (w *Writer) Renew(ctx context.Context, rand io.Reader) error {
+	l, system := w.Links[0], w.Dir.SystemAccount()
+	if _, err := w.Held(ctx, system); err != nil { // it shows whether to listen
+		return err
+	}
+	l.listen(ctx)
+	w.Forget()
+	held, err := w.Held(ctx, system)
+	if err != nil {
+		return err
+	}
+	var next *keydir.Renewal
+	err = w.Update(ctx, func(Record) (err error) {
+		next, err = w.Dir.DraftRenewal(held, w.Now(), rand)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if err := w.Push(ctx, next.JWT); err != nil {
+		return err
+	}
+	w.noteTaken(next.Taken)
+	if err := w.Update(ctx, func(Record) error { return w.Dir.CommitRenewal(next) }); err != nil {
+		return err
+	}
+	_, err = w.ConvergeSystem(ctx) // the push may have replaced a revocation
+	return err
+}
+
+// Push sends a JWT as it is to the servers of all links. See [Link.Push].
+func (w *Writer) Push(ctx context.Context, token string) error {
+	w.Forget()
+	for _, l := range w.Links {
+		if err := l.Push(ctx, token); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Close makes an account refuse all connections. The record keeps its usual JWT. See [keydir.Dir.Shut].
+func (w *Writer) Close(ctx context.Context, accountJWT string, held []string, p keydir.Passage, visitor nkeys.KeyPair) error {
+	token, err := w.Dir.Shut(accountJWT, held, p, visitor, w.Now())
+	if err != nil {
+		return err
+	}
+	return w.Push(ctx, token)
+}
+
+// Visit pushes a temporary account that imports from a closed one, and returns its key. See [keydir.Dir.Visitor].
+func (w *Writer) Visit(ctx context.Context, a *keydir.Account, p keydir.Passage, prefix string, until time.Time, rand io.Reader) (nkeys.KeyPair, error) {
+	key, token, err := w.Dir.Visitor(a, p, prefix, w.Now(), until, rand)
+	if err != nil {
+		return nil, err
+	}
+	if err := w.Links[0].Push(ctx, token); err != nil {
+		key.Wipe()
+		return nil, err
+	}
+	return key, nil
+}
+
+// Sign signs an account whose record is an nsc store. The JWT is dated now, but at least one second after last.
+func Sign(d keydir.Document, key nkeys.KeyPair, now time.Time, last int64) (string, error) {
+	return keydir.SealAccount(d, key, now, last)
+}

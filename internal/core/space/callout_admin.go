@@ -1,0 +1,84 @@
+package space
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// adminRole is the role of the scoped key in the system account with which cotalctl login lists and drops connections. No policy can have it,
+// because it does not begin with a space's name and a slash.
+const adminRole = "cotalctl:login"
+
+// adminRequests are all that its users may publish.
+var adminRequests = jwt.StringList{"$SYS.REQ.SERVER.PING.JSZ", "$SYS.REQ.SERVER.PING.STATSZ", "$SYS.REQ.ACCOUNT.*.CONNZ", "$SYS.REQ.SERVER.*.KICK"}
+
+func (r *calloutRollout) planAdmin() error {
+	if !r.want.Admin {
+		return nil
+	}
+	key, _, _, err := r.dir.SystemSigner(adminRole)
+	if err == nil {
+		key.Wipe()
+	}
+	if !errors.Is(err, keydir.ErrNotFound) {
+		return err
+	}
+	held, err := r.heldByServers(r.dir.SystemAccount())
+	if r.admin = err == nil && !r.dir.SystemAhead(held); r.admin {
+		r.plan.Change("+ key in the system account, with which cotalctl login lists and drops connections")
+	}
+	return err
+}
+
+func (r *calloutRollout) writeAdmin() error {
+	if !r.admin {
+		return nil
+	}
+	key, public, err := r.newSigningKey()
+	if err != nil {
+		return err
+	}
+	held, err := r.heldByServers(r.dir.SystemAccount())
+	if err := cmp.Or(err, r.dir.KeepSigningKey(key)); err != nil {
+		return err
+	}
+	scope := jwt.NewUserScope()
+	scope.Key, scope.Role, scope.Description = public, adminRole, "lists and drops connections for cotalctl login"
+	scope.Template.Pub.Allow, scope.Template.Sub.Allow = adminRequests, jwt.StringList{"_INBOX_login.{{subject()}}.>"}
+	scope.Template.AllowedConnectionTypes = jwt.StringList{jwt.ConnectionTypeStandard, jwt.ConnectionTypeWebsocket}
+	return r.update(func(record accounts.Record) error {
+		return record.EditSystem(held, func(c *jwt.AccountClaims) {
+			for _, lost := range keydir.ScopesByRole(c, adminRole) {
+				c.SigningKeys.Remove(lost.Key)
+			}
+			c.SigningKeys.AddScopedSigner(scope)
+		})
+	})
+}
+
+// LoginAdmin returns the options to connect as a system user who may list and drop connections. The user exists only in memory. It fails with
+// [keydir.ErrNotFound] unless callout provision has made the key.
+func LoginAdmin(env *Env, d *keydir.Dir) ([]nats.Option, error) {
+	signer, system, _, err := d.SystemSigner(adminRole)
+	if err != nil {
+		return nil, err
+	}
+	defer signer.Wipe()
+	user, err := nkeys.CreatePairWithRand(nkeys.PrefixByteUser, env.Rand)
+	if err != nil {
+		return nil, err
+	}
+	public, _ := user.PublicKey() // a new pair has one
+	c := jwt.NewUserClaims(public)
+	c.Name, c.IssuerAccount, c.Expires = clientName+" login", system.Public, env.Now().Add(briefLifetime).Unix()
+	c.SetScoped(true)
+	token, err := keydir.SignUser(c, signer, env.Now())
+	return []nats.Option{nats.UserJWT(func() (string, error) { return token, nil }, user.Sign), nats.CustomInboxPrefix("_INBOX_login." + public)}, err
+}

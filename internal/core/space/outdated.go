@@ -1,0 +1,180 @@
+package space
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// Outdated is a valid credential that carries a permission which the space's contract no longer gives.
+type Outdated struct {
+	keydir.Issued
+	Name string // as cotalctl users prints it
+	Lost string // such as: row X, which allows publish a.b
+}
+
+func (o Outdated) String() string {
+	until := "with no expiry"
+	if o.Expires != credential.Never {
+		until = "until " + textfmt.Stamp(time.Unix(o.Expires, 0))
+	}
+	return fmt.Sprintf("%s (%s) keeps %s, %s", o.Name, o.User, o.Lost, until)
+}
+
+// RevokeOutdated returns the command that revokes the outdated credentials of a space.
+func RevokeOutdated(space string) string { return "cotalctl revoke --outdated --space " + space }
+
+// OutdatedIn returns the outdated credentials of a space, by the contract that it was last provisioned with.
+func OutdatedIn(d *keydir.Dir, space string, now time.Time) ([]Outdated, error) {
+	rec, err := Recorded(d.Path(), space)
+	if err != nil {
+		return nil, err
+	}
+	version, err := rec.version()
+	if err != nil || version == "" {
+		return nil, err
+	}
+	return outdated(d, rec, nil, version, now)
+}
+
+// outdated compiles each credential of another version again, with that version and with next. If next is nil, it is loaded when needed. A
+// scoped key's users have no permissions of their own, so they follow the contract.
+func outdated(d *keydir.Dir, rec Record, next *contract.Contract, version string, now time.Time) (found []Outdated, err error) {
+	stored, err := keydir.ContractsOf(rec.Dir, rec.Space)
+	kept, _ := source.ReadDir(keydir.ContractPath(rec.Dir, rec.Space, ""))
+	if err != nil || len(kept) == 1 && stored.Current == version {
+		return nil, err
+	}
+	issued, err := d.Issued(rec.Space, now)
+	if err != nil {
+		return nil, err
+	}
+	issued, err = stillValid(d, rec.Space, slice.Filter(issued, func(i keydir.Issued) bool {
+		scoped := slices.ContainsFunc(rec.Scoped, func(k keydir.ScopedKey) bool { return k.Key == i.Issuer })
+		return !scoped && i.Account != d.SystemAccount() && cmp.Or(i.Contract, stored.First) != version
+	}))
+	if err == nil && next == nil && len(issued) > 0 {
+		next, err = rec.at(version).contract()
+	}
+	if err != nil {
+		return nil, err
+	}
+	versions := &memo[string, *contract.Contract]{}
+	for _, i := range issued {
+		under := cmp.Or(i.Contract, stored.First)
+		was, err := versions.get(under, rec.at(under).contract)
+		o := Outdated{Issued: i, Name: i.Profile, Lost: "the permissions of a version of the contract that cannot be read"}
+		if err == nil {
+			o.Name, o.Lost = printedName(was, i), lostBy(was, next, rec, i)
+		}
+		if o.Lost != "" {
+			found = append(found, o)
+		}
+	}
+	return found, nil
+}
+
+// lostBy describes the first permission that a credential has under was and not under next, or returns "". A record of an earlier release
+// lacks the parameters, so samples stand in for them.
+func lostBy(was, next *contract.Contract, rec Record, i keydir.Issued) string {
+	p := was.Profiles[i.Profile]
+	if p == nil {
+		return ""
+	}
+	if next.Profiles[i.Profile] == nil {
+		return "the removed profile " + i.Profile
+	}
+	inputs := []compile.Input{jwtplan.Fixed(keydir.ScopedKey{Params: i.Values}, rec.Space, nil)}
+	if i.Contract == "" {
+		inputs = slice.Map(compile.Samples(was, p, rec.Space, 0), func(s compile.Sample) compile.Input { return s.Input })
+	}
+	for _, in := range inputs {
+		in.UserKey = i.User
+		had, err := grantsUnder(was, rec.Topology, i.Profile, in)
+		if err != nil {
+			continue
+		}
+		has, err := grantsUnder(next, rec.Topology, i.Profile, in)
+		if err != nil {
+			return "the permissions for parameters that profile " + i.Profile + " no longer takes"
+		}
+		for _, account := range sorted.Keys(had) {
+			if g, lost := apply.Uncovered(has[account], had[account], false); lost {
+				return fmt.Sprintf("row %s (%s %s)", g.Row.ID, g.Dir, g.Entry.Pattern)
+			}
+			if g, added := apply.Uncovered(had[account], has[account], true); added {
+				return fmt.Sprintf("what row %s now denies (%s %s)", g.Row.ID, g.Dir, g.Entry.Pattern)
+			}
+		}
+	}
+	return ""
+}
+
+// grantsUnder returns a user's grants by account. It leaves out the parameters that the profile does not have.
+func grantsUnder(c *contract.Contract, topology, profile string, in compile.Input) (map[string][]compile.Grant, error) {
+	t, ok := c.Topology(topology)
+	if !ok {
+		return nil, fmt.Errorf("%s has no topology %q", c.Name, topology)
+	}
+	p := c.Profiles[profile]
+	in.Values = maps.Clone(in.Values)
+	maps.DeleteFunc(in.Values, func(name string, _ any) bool {
+		return name != compile.SpaceParam && !slices.ContainsFunc(p.Params, func(has *contract.Param) bool { return has.Name == name })
+	})
+	scope, err := compile.NewScope(c, t, p, in)
+	if err != nil {
+		return nil, err
+	}
+	grants := map[string][]compile.Grant{}
+	for _, account := range compile.Accounts(c, t, p) {
+		if grants[account], err = compile.Resolve(scope, account); err != nil {
+			return nil, err
+		}
+	}
+	return grants, nil
+}
+
+// storedValues returns parameters in the form in which records keep them.
+func storedValues(in compile.Input) map[string]any {
+	values := map[string]any{}
+	for name, v := range in.Values {
+		if values[name] = v; v == (problem.Null{}) {
+			values[name] = nil
+		}
+	}
+	delete(values, compile.SpaceParam)
+	return values
+}
+
+// RevokeOutdated plans to revoke the space's outdated credentials. A later credential of the same key stays valid.
+func (s *Space) RevokeOutdated() (*Change, error) {
+	all, err := OutdatedIn(s.dir, s.name, s.env.Now())
+	if err != nil {
+		return nil, err
+	}
+	denial := keydir.Denial{Users: map[string]jwt.RevocationList{}}
+	for _, o := range all {
+		if denial.Users[o.Account] == nil {
+			denial.Users[o.Account] = jwt.RevocationList{}
+		}
+		denial.Users[o.Account].Revoke(o.User, time.Unix(o.IssuedAt, 0))
+		fmt.Fprintf(s.env.Notes, "cotalctl: note: %s needs a new credential\n", o.Name)
+	}
+	return s.denyChange(denial)
+}
