@@ -1,0 +1,125 @@
+//go:build integration && unix
+
+package root
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/spaceservers"
+)
+
+// twoUsers applies a policy without a server, and returns the directory and the files of its users.
+func twoUsers(t *testing.T) (dir, ann, bob string) {
+	home := t.TempDir()
+	dir, policy := filepath.Join(home, "D"), filepath.Join(home, "policy.yaml")
+	must.OK(os.WriteFile(policy, []byte("policy: shop\nprofiles: {web: {publish: orders.create}}\nusers: {web: [ann, bob]}\n"), 0o600))
+	command(t, 0, "apply", policy, "--yes", "--dir", dir, "--out", home)
+	return dir, filepath.Join(home, "web.ann.creds"), filepath.Join(home, "web.bob.creds")
+}
+
+// wantAdmitted tries one server only. A client that is refused would go on to the others, of which one may be frozen.
+func wantAdmitted(t *testing.T, url, file string, want bool) {
+	t.Helper()
+	nc, err := natstest.Dial(url, nats.UserCredentials(file), nats.IgnoreDiscoveredServers(), nats.NoReconnect())
+	if nc.Close(); (err == nil) != want || errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Errorf("%s at %s: got %v, want admitted: %t", filepath.Base(file), url, err, want)
+	}
+}
+
+func TestRevokeBesideAFrozenServer(t *testing.T) {
+	t.Parallel()
+	dir, ann, bob := twoUsers(t)
+	plan := spaceservers.Plan(t, must.Get(keydir.Open(dir)), 3)
+	plan.Processes = true
+	servers := natstest.StartServers(t, plan).Processes
+	frozen := servers[0] // the first in --server
+	args := []string{"revoke", ann, "--dir", dir, "--server", frozen.URL() + "," + servers[1].URL() + "," + servers[2].URL()}
+
+	frozen.Freeze()
+	var said natstest.Log
+	ended := make(chan int, 1)
+	go func() { ended <- runs("", append(args, "--timeout", patience.String())...)(&said) }()
+	said.Await(t, "the change is in force on n2, n3; waiting up to")
+	for _, s := range servers[1:] {
+		wantAdmitted(t, s.URL(), ann, false)
+		wantAdmitted(t, s.URL(), bob, true)
+	}
+	frozen.Thaw()
+	if code := <-ended; code != 0 || !strings.Contains(said.String(), "applied on n1, n2, n3") {
+		t.Fatalf("after the server has thawed: got exit %d\n%s", code, said.String())
+	}
+	wantAdmitted(t, frozen.URL(), ann, false)
+
+	frozen.Freeze()
+	defer frozen.Thaw()
+	args[1] = bob
+	if _, stderr := command(t, 3, append(args, "--timeout", "3s")...); !strings.Contains(stderr, "n1") {
+		t.Errorf("got %q, want it to name n1", stderr)
+	}
+	wantAdmitted(t, servers[1].URL(), bob, false)
+}
+
+// A server that would not catch up is named until it is back, or until the hint's command says that it is gone.
+func TestForgetAServer(t *testing.T) {
+	t.Parallel()
+	for _, shape := range writerShapes[2:] {
+		t.Run(shape.name, func(t *testing.T) {
+			t.Parallel()
+			w := newWriterWorld(t, shape, rand.New(rand.NewPCG(1, 1)))
+			w.stock()
+			for _, i := range shape.away[0] {
+				w.nodes[i].Stop()
+			}
+			w.awaitLinks()
+			u := w.pick("web")
+			args := w.on(w.nodes[0].ClientURL(), "revoke", u.file, "--servers", map[bool]string{true: "1", false: "2"}[shape.leaf])
+			_, stderr := command(t, 3, args...)
+			u.state = revoked
+			w.judge("while servers are away", false)
+			hint := regexp.MustCompile(`cotalctl (broker forget \S+)`).FindStringSubmatch(stderr)
+			if hint == nil || !strings.Contains(stderr, w.nodes[shape.away[0][0]].name) {
+				t.Fatalf("got %q, want the server's name and the command that forgets it", stderr)
+			}
+			command(t, 0, append(strings.Fields(hint[1]), "--dir", w.dir)...)
+			command(t, 0, args...)
+		})
+	}
+}
+
+// A revocation that a move overtakes must not open the accounts. It fails, or holds when they open.
+func TestRevokeDuringAShutdown(t *testing.T) {
+	t.Parallel()
+	dir, ann, bob := twoUsers(t)
+	url := natstest.StartServers(t, spaceservers.Plan(t, must.Get(keydir.Open(dir)), 3)).Embedded[0].ClientURL()
+	env := testApp(context.Background()).Env()
+	req := space.Request{Dir: dir, Name: "shop", Server: url, Timeout: patience}
+	revoking := must.Get(space.OpenToRevoke(env, req, 0))
+	defer revoking.Close()
+	change := must.Get(revoking.Revoke(ann, ""))
+
+	req.Away = true
+	must.OK(space.Mark(env, req, "", "it is being moved"))
+	moving := must.Get(space.OpenTrust(env, req, 0))
+	defer moving.Close()
+	must.OK(moving.Shut())
+	command(t, 3, "revoke", bob, "--dir", dir, "--server", url)
+	err := change.Apply()
+	wantAdmitted(t, url, bob, false)
+
+	must.OK(moving.Reopen())
+	wantAdmitted(t, url, ann, err != nil)
+	wantAdmitted(t, url, bob, true)
+}
