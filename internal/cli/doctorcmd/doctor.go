@@ -147,6 +147,9 @@ func (c *DoctorCmd) round(ctx context.Context, a *app.App, rounds *doctorinput.R
 	if e == nil {
 		e = rounds.CalloutBehind(snapshot)
 	}
+	if e == nil {
+		e = rounds.OthersBehind(servers)
+	}
 	rounds.Enforce(e)
 	report, err := rounds.Judge(snapshot)
 	if c.Snapshot != "" {

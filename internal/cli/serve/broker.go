@@ -113,7 +113,7 @@ func (c *brokerRunCmd) Run(a *app.App) error {
 		return err
 	}
 	l := logger.NewStdLogger(false, false, false, false, false, logger.LogUTC(true))
-	s, err := embedded.Start(a.Ctx, embedded.Options{Dir: d, Config: opts, Logger: l, Stopping: a.BrokerStops})
+	s, err := embedded.Start(a.Ctx, embedded.Options{Dir: d, Config: opts, Lasting: true, Logger: l, Stopping: a.BrokerStops})
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ type brokerForgetCmd struct {
 func (brokerForgetCmd) Help() string {
 	return app.ExamplesInSpace("cotalctl broker forget west") + "\n\n" +
 		"Commands that change accounts exit with 3 while a server is away that would not catch up, such as another region or a leaf node. " +
-		"Afterwards they no longer miss it. If it returns, it has the accounts as they were, until the next such command."
+		"Afterwards they no longer miss it. If it returns, it has the accounts as they were: name it with --server once."
 }
 
 func (c *brokerForgetCmd) Run(a *app.App) error {
@@ -32,7 +32,8 @@ func (c *brokerForgetCmd) run(a *app.App) error {
 		return err
 	}
 	if len(removed) == 0 {
-		app.PrintLines(a.Stdout, fmt.Sprintf("no server on record is called %q; a cluster of that name is no longer missed", connect.Redacted(c.Name)))
+		app.PrintLines(a.Stdout, fmt.Sprintf("no server on record is called %q; a cluster of that name is no longer missed", connect.Redacted(c.Name)),
+			"a server that catches up by itself is not on record: state how many are left with --servers")
 		return nil
 	}
 	app.PrintLines(a.Stdout, "forgot "+strings.Join(removed, ", "))

@@ -172,7 +172,7 @@ func HostBroker(life context.Context, end context.CancelCauseFunc, a *app.App, f
 	if err != nil {
 		return nil, err
 	}
-	broker, err := embedded.Start(life, embedded.Options{Dir: d, Config: options, Stopping: a.BrokerStops})
+	broker, err := embedded.Start(life, embedded.Options{Dir: d, Config: options, Lasting: true, Stopping: a.BrokerStops})
 	if err != nil {
 		return nil, err
 	}

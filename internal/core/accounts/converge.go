@@ -25,7 +25,7 @@ type Proof struct {
 	// the denials of both.
 	Outdated    error
 	SystemAhead bool  // the same for the system account
-	Lost        error // another broker has stopped answering
+	Lost        error // another broker has stopped answering, or server.conf lacks a revocation
 }
 
 // Converge brings every account of the space, and the system account, into force on the servers of all links. An account that fails does
@@ -55,7 +55,7 @@ type goal struct {
 
 func (w *Writer) converge(ctx context.Context, whole bool) (Proof, error) {
 	if len(w.Links) == 0 {
-		return Proof{}, nil
+		return Proof{Lost: w.unwritten}, nil
 	}
 	c := &convergence{Writer: w, ctx: ctx, whole: whole, seen: map[string][]string{}, failed: map[string]error{}}
 	goals, err := c.compare()
@@ -75,6 +75,7 @@ func (w *Writer) converge(ctx context.Context, whole bool) (Proof, error) {
 			c.Servers = sorted.Set(c.Servers, sorted.Values(l.Servers))
 		}
 	}
+	c.Lost = cmp.Or(c.Lost, w.unwritten)
 	return c.Proof, nil
 }
 

@@ -47,8 +47,21 @@ func DenialSpec(a *keydir.Account, d keydir.Denial, held []string, now time.Time
 		Claims: func(c *jwt.AccountClaims) { keydir.KeepRevocations(c, d.Users) }}
 }
 
-// denyLate applies a deferred denial. Its users may have been renewed since, so they are revoked up to now.
+// denyLate applies a deferred denial. Its users may have been renewed since, so they are revoked up to now. "*" keeps its date, because
+// whoever was minted afterwards is meant to work, but the listed users are revoked by key.
 func (r Record) denyLate(d keydir.Denial) error {
+	if d.Exact {
+		return r.deny(d)
+	}
+	roster, err := r.w.Dir.Roster(r.w.Space)
+	if err != nil {
+		return err
+	}
+	for _, m := range roster.Users {
+		if newest, all := m.Newest(), d.Users[m.Newest().Account][jwt.All]; all > 0 && newest.IssuedAt > all {
+			d.Users[newest.Account].Revoke(newest.User, r.w.Now())
+		}
+	}
 	for _, users := range d.Users {
 		for user := range users {
 			if user != jwt.All {

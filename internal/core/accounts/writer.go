@@ -33,9 +33,10 @@ type Writer struct {
 	// Detached says that another run may be changing the record elsewhere, so that this one must not.
 	Detached bool
 
-	denial keydir.Denial                 // of this run; it may not be on record
-	known  map[*Link]map[string]Versions // readings since the last push, by account
-	lost   map[*Link]error               // other brokers that have stopped answering
+	denial    keydir.Denial                 // of this run; it may not be on record
+	known     map[*Link]map[string]Versions // readings since the last push, by account
+	lost      map[*Link]error               // other brokers that have stopped answering
+	unwritten error                         // why server.conf is out of date
 }
 
 // Record is a directory whose accounts are locked. Only [Writer.Update] makes one, so nobody can act on what it read before the lock.
@@ -125,6 +126,10 @@ func (r Record) preload() error {
 		return nil
 	}
 	_, _, err := d.WriteServerConfig(d.ConfigOptions())
+	if err != nil && r.w.Urgent { // it reads the accounts of all spaces, whose damage must not stop a revocation
+		r.w.unwritten = exit.WithHint(fmt.Errorf("the revocation is recorded, but server.conf lacks it: %w", err), "repair that, and run it again")
+		return nil
+	}
 	return err
 }
 

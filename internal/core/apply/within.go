@@ -115,7 +115,7 @@ func ProfileDigest(c *contract.Contract, profile string) string {
 		return ""
 	}
 	sum := sha256.New()
-	fmt.Fprintln(sum, p.Subs, p.MaxPayload, p.ConnTypes, p.SourceNetworks)
+	fmt.Fprintln(sum, p.Subs, p.MaxPayload, p.ConnTypes, p.SourceNetworks, p.Lifetime.Default, p.Lifetime.Max)
 	for _, row := range rawRows(c, profile) {
 		fmt.Fprintln(sum, row)
 	}

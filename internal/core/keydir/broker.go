@@ -167,6 +167,19 @@ func (d *Dir) Serving(ctx context.Context) *Running {
 	return running
 }
 
+// Expect records that this process is starting a broker for clients. Call it before the accounts are read.
+func (l *BrokerLock) Expect() error { return l.Announce(Running{PID: os.Getpid()}) }
+
+// Awaited reports whether a server for clients is starting on the directory, or runs there, whether or not it answers. Any that starts later
+// reads the accounts as they are now.
+func Awaited(ctx context.Context, d *Dir) bool {
+	if pid := RecordedBroker(d.path).PID; pid > 0 && lookUp(pid).alive {
+		return true
+	}
+	running, err := d.findStockServer(ctx)
+	return running != nil || err != nil
+}
+
 // askServer reads the INFO of the server at HOST:PORT, without sending a credential.
 func askServer(ctx context.Context, address string) (greeting.Info, error) {
 	ctx, cancel := context.WithTimeout(ctx, infoTimeout)

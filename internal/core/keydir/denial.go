@@ -23,6 +23,7 @@ type Denial struct {
 	Signers map[string][]string           `json:"signers,omitempty"` // signing keys to remove, by the account's public key
 	Keys    []string                      `json:"keys,omitempty"`    // all users that were named, even those that are revoked already
 	Given   []Issued                      `json:"given,omitempty"`   // their credentials, which may not be on record
+	Exact   bool                          `json:"exact,omitempty"`   // later credentials of the users stay valid
 }
 
 func denialsRel(space string) string { return filepath.Join("spaces", space, DenialsFolder) }

@@ -289,6 +289,6 @@ func (r *Rollout) proveCallout() error {
 		return err
 	}
 	links := s.writer().Links
-	return cmp.Or(calloutsetup.Prove(r.req, r.plan, links, callout.Public),
+	return cmp.Or(calloutsetup.Prove(r.req, r.plan, r.old, links, callout.Public),
 		calloutsetup.NameNarrowed(r.req, r.plan, r.old, links, sorted.Keys(r.planner.Accounts)))
 }

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -29,18 +31,48 @@ func OpenToRevoke(env *Env, req Request, servers int) (*Space, error) {
 		return nil, err
 	}
 	s.began, s.stated = began, servers
-	count := func() error {
-		err := s.countServers(servers, false, min(hastyCount, req.Timeout))
-		if err != nil && s.doctor != nil || err == nil && s.external() && s.Servers()[s.system.ConnectedServerId()] == "" { // it was too hasty
-			err = s.findServers(servers, false)
-		}
-		return err
-	}
-	if err := target.InTurn(s.checkTrustReachesServers, s.checkAccess, count, s.link); err != nil {
+	if err := target.InTurn(s.checkTrustReachesServers, s.reach); err != nil {
 		s.Close()
 		return nil, err
 	}
 	return s, nil
+}
+
+// reach links the servers that answer at once.
+func (s *Space) reach() error {
+	if err := s.checkAccess(); err != nil {
+		return err
+	}
+	err := s.countServers(s.stated, false, min(hastyCount, s.req.Timeout))
+	if err != nil && s.doctor != nil || err == nil && s.external() && s.Servers()[s.system.ConnectedServerId()] == "" { // it was too hasty
+		err = s.findServers(s.stated, false)
+	}
+	if err != nil {
+		return err
+	}
+	return s.link()
+}
+
+// awaitOwnBroker follows a denial that was recorded while no broker answered. One that is starting or frozen has not read it.
+func (s *Space) awaitOwnBroker() error {
+	ctx := s.env.Context
+	if !s.alone || !keydir.Awaited(ctx, s.dir) {
+		return nil
+	}
+	limit := time.Until(s.began.Add(s.req.Timeout))
+	defer retry.Announce(ctx, "the broker of "+show.Path(s.req.Dir)+" to answer", limit.Round(time.Second))()
+	return retry.For(ctx, limit, 50*time.Millisecond, func() (again bool, err error) {
+		if running := s.dir.Serving(ctx); running != nil {
+			s.alone, s.dialer.url = false, running.URL
+			s.session = s.space().Open()
+			return false, s.reach()
+		}
+		if !keydir.Awaited(ctx, s.dir) {
+			return false, nil
+		}
+		return true, exit.Refused(fmt.Errorf("the revocation is recorded, but the broker that runs on %s does not answer", show.Path(s.req.Dir)),
+			"run it again when the broker answers, or restart the broker")
+	})
 }
 
 // denyChange plans a denial that no other command can alter meanwhile.
@@ -103,7 +135,7 @@ func (s *Space) deny(denial func() (keydir.Denial, error)) error {
 		return err
 	}
 	enforce := func() error { return s.prove(w.Converge(s.env.Context)) }
-	if err := target.InTurn(enforce, func() error { return s.awaitServers(enforce) }); err != nil {
+	if err := target.InTurn(s.awaitOwnBroker, enforce, func() error { return s.awaitServers(enforce) }, s.noteSilent); err != nil {
 		return err
 	}
 	if s.proof.Outdated != nil || s.proof.SystemAhead && w.DeniesInSystem() {

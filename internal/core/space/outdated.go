@@ -168,7 +168,8 @@ func (s *Space) RevokeOutdated() (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	denial := keydir.Denial{Users: map[string]jwt.RevocationList{}}
+	s.env.warnChanged(s.recorded, s.version)
+	denial := keydir.Denial{Users: map[string]jwt.RevocationList{}, Exact: true}
 	for _, o := range all {
 		if denial.Users[o.Account] == nil {
 			denial.Users[o.Account] = jwt.RevocationList{}

@@ -192,10 +192,12 @@ func (s *Space) checkNoRemoteServers(by string) error {
 func RecordConfig(env *Env, dir, address, store string) error {
 	return Edit(env, dir, recordWait, func(d *keydir.Dir) error {
 		return env.writerOf(d, "", recordWait).Update(env.Context, func(accounts.Record) error {
-			return d.RecordServers(keydir.Server{Address: address, By: "broker config", Store: store})
+			return d.RecordServers(keydir.Server{Address: address, By: byConfig, Store: store})
 		})
 	})
 }
+
+const byConfig = "broker config"
 
 // recordWait is how long RecordConfig waits for the directory's lock.
 const recordWait = 2 * time.Second

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
 // site is a broker of the directory: the one that the command names, or another one, such as a leaf node with the same operator.
@@ -21,6 +22,12 @@ type site struct {
 	*accounts.Link
 	dialer   *dialer
 	clusters map[string]string // of its servers, by id
+	missing  error             // for another broker: its servers know of one that does not answer
+}
+
+// apart reports whether two sites have no server in common.
+func (at *site) apart(other *site) bool {
+	return !slices.ContainsFunc(sorted.Keys(other.Servers), func(id string) bool { return at.Servers[id] != "" })
 }
 
 // link connects the writer to the named broker.
@@ -87,11 +94,17 @@ func (s *Space) linkAll() error {
 	if err != nil {
 		return err
 	}
+	s.greeted = running
 	for _, at := range sorted.Keys(running) {
 		id := running[at]
 		linked := slices.ContainsFunc(s.sites, func(o *site) bool { return o.Servers[id] != "" || o.Servers == nil })
 		if !linked {
 			s.unproven = cmp.Or(s.unproven, s.linkOther(at))
+		}
+	}
+	for _, at := range s.sites[1:] {
+		if s.sites[0].apart(at) {
+			s.unproven = cmp.Or(s.unproven, at.missing)
 		}
 	}
 	return s.checkNoneAway(running)
@@ -102,12 +115,12 @@ func (s *Space) linkOther(address string) error {
 	d := *s.dialer
 	d.url, d.fitIDs, d.reached = address, nil, nil
 	at := &site{Link: &accounts.Link{Listener: d.listener}, dialer: &d}
-	var missing, err error
+	var err error
 	if at.Pusher, err = d.pusher(s.req.Creds); err == nil {
 		at.Doctor, err = d.system(contract.RoleDoctor)
 	}
 	if err == nil {
-		missing, err = at.count()
+		at.missing, err = at.count()
 	}
 	if err != nil {
 		at.Close()
@@ -115,7 +128,7 @@ func (s *Space) linkOther(address string) error {
 			"if it no longer uses these keys, run "+s.forgetCommand(address))
 	}
 	s.addSite(at)
-	return missing
+	return nil
 }
 
 func (s *Space) forgetCommand(name string) string {
@@ -131,4 +144,39 @@ func (s *Space) closeLinks() {
 	for _, at := range s.sites {
 		at.Close()
 	}
+}
+
+// OthersBehind describes the accounts that the directory's other brokers do not have as it does. err says which brokers could not be asked.
+func OthersBehind(env *Env, req Request) (lines []string, err error) {
+	d, err := keydir.OpenRecords(req.Dir)
+	if err != nil {
+		return nil, err
+	}
+	known, err := keydir.KnownTo(d)
+	if err != nil || !slices.ContainsFunc(known.Seen, func(k keydir.Seen) bool { return k.Address != "" }) { // no run has met a second broker
+		return nil, err
+	}
+	req.PlanOnly = true
+	s, err := OpenToRevoke(env, req, 0) // it waits for no other command
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	s.unproven = nil // the doctor counts the named broker's servers itself
+	own, err := s.writer().InOrder()
+	if err := cmp.Or(err, s.linkAll()); err != nil {
+		return nil, err
+	}
+	for _, at := range s.sites[min(1, len(s.sites)):] {
+		for _, a := range append(own, s.dir.System()) {
+			v, err := at.Read(env.Context, a.Public)
+			if err != nil {
+				return lines, err
+			}
+			if !v.Only(a.JWT) {
+				lines = append(lines, fmt.Sprintf("%s does not have the directory's JWT of account %s", strings.Join(sorted.Set(sorted.Values(at.Servers)), ", "), a.Name))
+			}
+		}
+	}
+	return lines, s.unproven
 }

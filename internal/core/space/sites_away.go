@@ -17,8 +17,13 @@ import (
 
 // answering describes the servers that have answered. known has what earlier runs found out about their resolvers.
 func (s *Space) answering(known []keydir.Seen) (all []keydir.Seen) {
+	taken := map[string]bool{} // a server that was slow to answer is also reached at its own address
 	for _, at := range s.sites {
 		for id, name := range at.Servers {
+			if taken[id] {
+				continue
+			}
+			taken[id] = true
 			seen := keydir.Seen{Name: name, Cluster: at.clusters[id]}
 			if len(sorted.Set(sorted.Values(at.clusters))) == 1 {
 				seen.Address = address(connect.Redacted(at.Pusher.ConnectedUrl()))
@@ -87,6 +92,26 @@ func (s *Space) checkNoneAway(running map[string]string) error {
 	return nil
 }
 
+// noteSilent names the servers that broker config was run for, and that have never answered this release. They may not exist, so they are no
+// reason to fail.
+func (s *Space) noteSilent() error {
+	known, err := keydir.KnownTo(s.dir)
+	if err != nil || !s.linkedAll || s.unproven != nil {
+		return err
+	}
+	configured := slice.Filter(known.Servers, func(at keydir.Server) bool { return at.By == byConfig })
+	if len(configured) <= len(s.proof.Servers) || s.stated > 0 {
+		return nil
+	}
+	for _, at := range configured {
+		if s.greeted[at.Address] == "" && !slices.ContainsFunc(known.Seen, func(k keydir.Seen) bool { return k.Address == at.Address }) {
+			fmt.Fprintf(s.env.Notes, "cotalctl: note: no server answers at %s; if one starts there, run this again, and otherwise %s\n",
+				at.Address, s.forgetCommand(at.Address))
+		}
+	}
+	return nil
+}
+
 // rememberSites records the servers that have answered, as far as a later run must miss them. A single cluster of full resolvers needs no
 // record, so it can be replaced by another without a word.
 func (s *Space) rememberSites() error {
@@ -96,7 +121,7 @@ func (s *Space) rememberSites() error {
 	remember := func(k *keydir.Known) {
 		answering := s.answering(k.Seen)
 		seen := slices.Concat(answering, slice.Filter(s.away, func(a keydir.Seen) bool { return slices.Contains(k.Seen, a) }))
-		several := len(s.sites) > 1 || slices.ContainsFunc(seen, func(a keydir.Seen) bool { return a.Cluster != seen[0].Cluster })
+		several := slices.ContainsFunc(s.sites[1:], s.sites[0].apart) || slices.ContainsFunc(seen, func(a keydir.Seen) bool { return a.Cluster != seen[0].Cluster })
 		if !several && !slices.ContainsFunc(s.away, func(a keydir.Seen) bool { return !a.Cache }) {
 			seen = slice.Filter(seen, func(a keydir.Seen) bool { return a.Cache && a.Cluster != "" })
 			for i := range seen {

@@ -103,11 +103,12 @@ type brokerLink struct {
 	accountWriter *accounts.Writer // see [Space.writer]
 	sites         []*site          // the named broker, and then the directory's others; see [Space.link]
 	linkedAll     bool
-	away          []keydir.Seen  // see [Space.checkNoneAway]
-	proof         accounts.Proof // of the last convergence
-	began         time.Time      // when a revocation began
-	stated        int            // the number of servers that its user has stated, or 0
-	countTook     time.Duration  // of the last count of the servers
+	greeted       map[string]string // ids of the servers at the recorded addresses, as far as they answer
+	away          []keydir.Seen     // see [Space.checkNoneAway]
+	proof         accounts.Proof    // of the last convergence
+	began         time.Time         // when a revocation began
+	stated        int               // the number of servers that its user has stated, or 0
+	countTook     time.Duration     // of the last count of the servers
 }
 
 // external reports whether the command reaches servers that run outside of it.

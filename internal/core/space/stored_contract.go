@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
@@ -97,8 +98,11 @@ func (e *Env) warnChanged(rec Record, version string) {
 // grants.
 func (s *Space) contractActions() ([]provision.Action, error) {
 	stored, err := s.recorded.version()
-	if err != nil || stored == "" || s.version == "" {
+	if err != nil || s.version == "" {
 		return nil, err
+	}
+	if stored == "" {
+		return nil, s.noteUnversioned()
 	}
 	var actions []provision.Action
 	if stored != s.version {
@@ -130,6 +134,22 @@ func (s *Space) contractActions() ([]provision.Action, error) {
 	}
 	return append(actions, provision.Action{Kind: provision.KindCredential, Name: "outdated", Action: provision.None,
 		Diff: append(lines, "to end them now: "+RevokeOutdated(s.name))}), err
+}
+
+// noteUnversioned says that the credentials of an earlier release cannot be compared with the contract that is stored first.
+func (s *Space) noteUnversioned() error {
+	if !s.provisioned() {
+		return nil
+	}
+	issued, err := s.dir.Issued(s.name, s.env.Now())
+	if err == nil {
+		issued, err = stillValid(s.dir, s.name, issued)
+	}
+	if len(issued) > 0 {
+		fmt.Fprintf(s.env.Notes, "cotalctl: note: %s of an earlier release will count as minted under this contract; cotalctl audit finds "+
+			"the files that have more\n", textfmt.Count(len(issued), "valid credential"))
+	}
+	return err
 }
 
 // storeContract keeps the text that is being provisioned.

@@ -78,7 +78,7 @@ func (r renewal) run(refused bool) (err error) {
 		}
 	}
 	creds, rescue := d.SystemDue(r.env.Now())
-	if r.req.PlanOnly || !creds && !rescue && !refused {
+	if r.req.PlanOnly || !creds && !refused && (!rescue || r.req.Detached) { // a detached run could not keep the result
 		return nil
 	}
 	if r.locked != nil {

@@ -117,7 +117,7 @@ func (s *Session) revokeByPlane(ctx context.Context, r *Revocation, refs []login
 
 func (s *Session) revokeHere(ctx context.Context, r *Revocation, refs []login.Ref, before []Identity) (err error) {
 	if s.listsAsRevoked(r.Name) {
-		return s.revokeByName(ctx, r)
+		return s.revokeByName(ctx, r, before)
 	}
 	if r.Name != "" {
 		if refs, err = s.rowsOf(r, before); err != nil {

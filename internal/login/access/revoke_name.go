@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/evict"
@@ -28,23 +29,31 @@ const reloadTime = 5 * time.Second
 func (s *Session) listsAsRevoked(name string) bool {
 	rules := slice.Filter(s.Rules.Granting(), func(rule *login.Rule) bool { return rule.CanName(name) })
 	return name != "" && len(rules) > 0 && !slices.ContainsFunc(rules, func(rule *login.Rule) bool {
-		return len(rule.Must) > 0 || len(rule.Profile.Tags) == 0 || !s.Rules.Contract.Policy
+		return len(rule.Must) > 0 || len(rule.Profile.Tags) == 0 || strings.Count(name, ".") < len(rule.Profile.Tags) || !s.Rules.Contract.Policy
 	})
 }
 
 // revokeByName adds a name to the logins file, waits until every instance of the service refuses it, and drops its connections.
-func (s *Session) revokeByName(ctx context.Context, r *Revocation) error {
+func (s *Session) revokeByName(ctx context.Context, r *Revocation, connected []Identity) error {
 	if err := s.connectKicker(ctx); err != nil {
 		return err
 	}
+	if instances, _ := s.instances(ctx); instances.Mute > 0 { // a silent server must not stop the revocation, and is reported below
+		return exit.Refused(errors.New("an instance of the callout is of an earlier release, which cannot refuse a name; nothing was changed"),
+			"upgrade it, or add a rule with refuse: true to the logins file")
+	}
 	file, revoked := s.Rules.Files[0], s.Rules.Revoked
+	r.Listed = show.Path(file)
 	if !slices.Contains(revoked, r.Name) {
 		if err := addRevoked(file, r.Name); err != nil {
-			return exit.Failed(fmt.Errorf("%s: %w", show.Path(file), err), "add the name under revoked: by hand, and run this again")
+			return exit.Failed(fmt.Errorf("%s: %w", r.Listed, err), "add the name under revoked: by hand, and run this again")
 		}
 		revoked = append(slices.Clone(revoked), r.Name)
+		if !slices.ContainsFunc(connected, func(h Identity) bool { return h.Name == r.Name }) {
+			r.Findings = append(r.Findings, Problem{Reason: "unseen", Detail: "no connection has this name, so it may be misspelt",
+				Hint: "if it is right, run this again; otherwise take it out of " + r.Listed})
+		}
 	}
-	r.Listed = show.Path(file)
 	if err := s.awaitRefusal(ctx, revoked); err != nil {
 		r.miss(Problem{Reason: "callout", Detail: err.Error(), Hint: "give every instance of callout serve this version of " + r.Listed + ", and run it again"})
 	}
@@ -64,30 +73,40 @@ func addRevoked(file, name string) error {
 	return yamledit.Save(file, old, next)
 }
 
-func (s *Session) awaitRefusal(ctx context.Context, revoked []string) error {
+// instances looks at the connections in the callout's account.
+func (s *Session) instances(ctx context.Context) (in calloutsetup.Instances, err error) {
 	scan := s.scan
 	if s.Keys != nil {
 		scan.Accounts = []string{s.Keys.Callout.Account}
 	} else if callout, err := s.dir.Account(s.Rules.Space, keydir.CalloutAccount); err != nil {
-		return err
+		return in, err
 	} else {
 		scan.Accounts = []string{callout.Public}
 	}
 	service, err := evict.New(scan)
 	if err != nil {
-		return err
+		return in, err
 	}
+	all, err := service.Sweep(ctx, nil)
+	for _, c := range all {
+		in.Add(c.Name, c.IP)
+	}
+	return in, err
+}
+
+func (s *Session) awaitRefusal(ctx context.Context, revoked []string) error {
 	limit := retry.Given(ctx, s.Timeout+reloadTime)
 	defer retry.Announce(ctx, "the callout to load the logins file", limit)()
 	return retry.For(ctx, limit, 250*time.Millisecond, func() (again bool, err error) {
-		all, err := service.Sweep(ctx, nil)
-		var instances calloutsetup.Instances
-		for _, c := range all {
-			instances.Add(c.Name, c.IP)
-		}
-		if err == nil && !instances.Refuse(revoked) {
+		instances, err := s.instances(ctx)
+		switch {
+		case err != nil:
+			return false, err
+		case instances.None():
+			return false, errors.New("no instance of the callout is connected, so none has confirmed it")
+		case !instances.Refuse(revoked):
 			return true, errors.New("an instance of the callout has not loaded the logins file, and may admit the user again")
 		}
-		return false, err
+		return false, nil
 	})
 }

@@ -55,7 +55,7 @@ func (c *client) hurry(ctx context.Context, run func(context.Context, *Session) 
 			a, answered = within(answers, retry.Given(ctx, storeTime))
 		}
 		if !answered || a.err != nil {
-			return cmp.Or(err, errUnrecorded(cmp.Or(a.err, errors.New("the store does not answer"))))
+			return errors.Join(err, errUnrecorded(cmp.Or(a.err, errors.New("the store does not answer"))))
 		}
 	} else if !answered {
 		a = <-answers
@@ -79,7 +79,7 @@ func within(answers <-chan answer, limit time.Duration) (answer, bool) {
 
 func errUnrecorded(cause error) error {
 	return exit.Refused(fmt.Errorf("the revocation is not recorded in the state: %s", cause.Error()),
-		"it holds on the servers that have it; run it again when the store is back, or a server that loses its resolver's folder admits the user again")
+		"it holds on the servers that have it; run it again when the state can be saved, or a server that loses its resolver's folder admits the user again")
 }
 
 // unrecorded returns the error of a command whose last save has failed. result is the command's own.
@@ -105,6 +105,9 @@ func (s *Session) finishDetached(result error) error {
 	o := object{s.stored.header, maps.Clone(s.stored.files)}
 	if maps.Copy(o.files, tree); len(o.files) == len(s.stored.files) {
 		return result
+	}
+	if s.stored.Holder == "" { // its next save would fail
+		return s.unrecorded(result, errors.New("a run of an earlier release has the lease"))
 	}
 	if err := s.put(o); err != nil {
 		return s.unrecorded(result, err)

@@ -173,7 +173,7 @@ func (c *client) free() bool {
 }
 
 func (c *client) attempt(ctx context.Context, run func(context.Context, *Session) error) (err error) {
-	s := &Session{client: c, next: c.stored.header, detached: c.copied || c.access == Revokes && !c.free()}
+	s := &Session{client: c, next: c.stored.header, detached: c.copied || (c.access == Revokes || c.access == Peeks) && !c.free()}
 	if s.Folder, err = newFolder(); err != nil {
 		return err
 	}

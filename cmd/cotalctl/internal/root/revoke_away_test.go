@@ -14,8 +14,10 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/spaceservers"
@@ -122,4 +124,66 @@ func TestRevokeDuringAShutdown(t *testing.T) {
 	must.OK(moving.Reopen())
 	wantAdmitted(t, url, ann, err != nil)
 	wantAdmitted(t, url, bob, true)
+}
+
+// Beside a command that has the lock, a broker that did not answer was taken for none.
+func TestRevokeAwaitsTheDirectorysBroker(t *testing.T) {
+	t.Parallel()
+	dir, ann, bob := twoUsers(t)
+	d := must.Get(keydir.Open(dir))
+	defer must.Get(d.Lock(t.Context()))()
+	command(t, 0, "revoke", bob, "--dir", dir)
+
+	broker := must.Get(embedded.Start(t.Context(), embedded.Options{Dir: d, Config: keydir.ServerOptions{Port: -1}, Lasting: true}))
+	defer func() { must.OK(broker.Shutdown()) }()
+	wantAdmitted(t, broker.ClientURL(), bob, false)
+	if _, said := command(t, 3, "revoke", ann, "--dir", dir, "--timeout", "200ms"); !strings.Contains(said, "does not answer") {
+		t.Errorf("got %q, want it to name the broker", said)
+	}
+	wantAdmitted(t, broker.ClientURL(), ann, true)
+
+	var said natstest.Log
+	ended := make(chan int, 1)
+	go func() { ended <- runs("", "revoke", ann, "--dir", dir, "--timeout", patience.String())(&said) }()
+	said.Await(t, "waiting up to")
+	must.OK(broker.Announce())
+	if code := <-ended; code != 0 {
+		t.Errorf("got exit %d\n%s", code, said.String())
+	}
+	wantAdmitted(t, broker.ClientURL(), ann, false)
+}
+
+// The doctor said FIT while a leaf node that had been away admitted a revoked user.
+func TestDoctorSeesAnotherBroker(t *testing.T) {
+	t.Parallel()
+	w := newWriterWorld(t, writerShapes[len(writerShapes)-1], rand.New(rand.NewPCG(1, 1)))
+	w.stock()
+	url, u := w.nodes[0].ClientURL(), w.pick("web")
+	w.nodes[1].Stop()
+	command(t, 3, w.on(url, "revoke", u.file)...)
+	command(t, 0, w.on(url, "doctor")...)
+	w.nodes[1].start(w)
+	if out, _ := command(t, 3, w.on(url, "doctor")...); !strings.Contains(out, "n2 does not have the directory's JWT of account shop") {
+		t.Errorf("got %s, want it to name n2", out)
+	}
+	command(t, 0, w.on(url, "provision", "space", "shop")...)
+	command(t, 0, w.on(url, "doctor")...)
+	wantAdmitted(t, w.nodes[1].ClientURL(), u.file, false)
+}
+
+// An instance of an earlier release has the service's name, and no beacon.
+func TestCalloutOfAnEarlierRelease(t *testing.T) {
+	t.Parallel()
+	w := newWriterWorld(t, writerShapes[0], rand.New(rand.NewPCG(1, 1)))
+	url := w.nodes[0].ClientURL()
+	apply := w.on(url, "apply", w.policy, "--yes", "--out", w.out())
+	old := connectWith(t, url, w.service.file, nats.Name(calloutsetup.ServiceName))
+	if out, _ := command(t, 0, apply...); !strings.Contains(out, calloutsetup.MuteText) {
+		t.Errorf("got %s, want a note on the instance", out)
+	}
+	command(t, 1, w.on(url, "doctor")...)
+	w.writePolicy(false)
+	command(t, 3, apply...)
+	old.Close()
+	natstest.Until(t, "the doctor to pass", func() bool { code, _ := w.run(w.on(url, "doctor")...); return code == 0 })
 }

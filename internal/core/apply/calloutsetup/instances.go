@@ -90,6 +90,12 @@ func (in *Instances) Behind(policy *contract.Contract) (lines []string) {
 	return sorted.Set(lines)
 }
 
+// None reports whether no instance is connected.
+func (in *Instances) None() bool { return in.Mute <= 0 && len(in.beacons) == 0 }
+
+// MuteText is what to say of an instance without a beacon.
+const MuteText = "an instance of the callout does not say which policy it serves"
+
 // Refuse reports whether every instance has this list of revoked names.
 func (in *Instances) Refuse(revoked []string) bool {
 	return in.Mute <= 0 && !slices.ContainsFunc(in.beacons, func(b beacon) bool { return b.serves[revokedKey] != revokedDigest(revoked) })
@@ -123,7 +129,7 @@ func connections(ctx context.Context, links []*accounts.Link, account string) (a
 const ReloadHint = "give every instance of callout serve the new policy; its log says why a reload has failed"
 
 // Prove fails unless every running instance serves the policy of a run. A run that applies waits for them to reload, up to its timeout.
-func Prove(req target.Request, plan *apply.Plan, links []*accounts.Link, account string) error {
+func Prove(req target.Request, plan *apply.Plan, old *contract.Contract, links []*accounts.Link, account string) error {
 	limit := req.Timeout
 	if req.PlanOnly {
 		limit = 0
@@ -140,20 +146,32 @@ func Prove(req target.Request, plan *apply.Plan, links []*accounts.Link, account
 	for _, line := range in.Behind(req.Policy) {
 		plan.Warn(apply.Unmet, apply.KindPolicy, plan.Policy, line)
 	}
-	if in.Mute > 0 && plan.Applied {
-		plan.Warn(apply.Note, apply.KindPolicy, plan.Policy, "an instance of the callout does not say which policy it serves: upgrade it")
+	if in.Mute <= 0 {
+		return err
+	}
+	plan.Warn(apply.Note, apply.KindPolicy, plan.Policy, MuteText+": upgrade it")
+	if len(narrowedIn(plan, old, req.Policy)) > 0 {
+		return cmp.Or(err, exit.Refused(errors.New("the policy is applied, but new logins may still get what it has taken away"), "upgrade callout serve"))
 	}
 	return err
+}
+
+// narrowedIn returns the profiles from which a plan takes something.
+func narrowedIn(plan *apply.Plan, old, next *contract.Contract) (profiles []string) {
+	for _, item := range plan.Items {
+		if item.Kind == apply.KindProfile && old != nil && old.Profiles[item.Name] != nil && !apply.Within(old, next, item.Name) {
+			profiles = append(profiles, item.Name)
+		}
+	}
+	return sorted.Set(profiles)
 }
 
 // NameNarrowed adds to the plan the open logins that keep permissions which the policy no longer gives. A server applies a login's
 // permissions for as long as its connection lasts. in has the public keys of the policy's accounts.
 func NameNarrowed(req target.Request, plan *apply.Plan, old *contract.Contract, links []*accounts.Link, in []string) error {
 	narrowed := map[string][]string{} // names of logins, by profile
-	for _, item := range plan.Items {
-		if item.Kind == apply.KindProfile && old != nil && old.Profiles[item.Name] != nil && !apply.Within(old, req.Policy, item.Name) {
-			narrowed[item.Name] = nil
-		}
+	for _, profile := range narrowedIn(plan, old, req.Policy) {
+		narrowed[profile] = nil
 	}
 	for _, account := range in {
 		if len(narrowed) == 0 {

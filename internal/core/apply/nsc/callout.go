@@ -66,7 +66,7 @@ func (r *rollout) proveCallout() error {
 		return err
 	}
 	links := slice.Map(r.servers.links, func(l link) *accounts.Link { return l.Link })
-	return cmp.Or(calloutsetup.Prove(r.Req, r.Plan(), links, callout.Subject),
+	return cmp.Or(calloutsetup.Prove(r.Req, r.Plan(), r.Old, links, callout.Subject),
 		calloutsetup.NameNarrowed(r.Req, r.Plan(), r.Old, links, sorted.Keys(r.Accounts)))
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
@@ -122,7 +123,32 @@ func (r *Rounds) CalloutBehind(s *doctor.Snapshot) *doctor.Enforcement {
 	for _, line := range instances.Behind(policy) {
 		e.Differences = append(e.Differences, doctor.Difference{Object: "callout", Text: line})
 	}
-	if e.Differences == nil {
+	switch {
+	case e.Differences != nil:
+	case instances.Mute > 0:
+		e.Unknown, e.Hint = calloutsetup.MuteText, "upgrade callout serve"
+	default:
+		return nil
+	}
+	return e
+}
+
+// OthersBehind returns how the directory's other brokers differ from it, or nil if they do not.
+func (r *Rounds) OthersBehind(servers connect.Servers) *doctor.Enforcement {
+	if !r.InDirectory() || r.space == nil {
+		return nil
+	}
+	e := &doctor.Enforcement{Policy: r.Request.Contract.Name,
+		Hint: "bring them up to date: cotalctl provision space " + r.Request.Space + ", with the same --dir and --server"}
+	behind, err := space.OthersBehind(r.Env, space.On(servers, r.Request.Dir, r.Request.Space))
+	for _, text := range behind {
+		e.Differences = append(e.Differences, doctor.Difference{Object: "another broker", Text: text})
+	}
+	switch {
+	case e.Differences != nil:
+	case err != nil: // the named broker may be fit all the same
+		e.Unknown, e.Hint, e.Optional = problem.Redact(err.Error()), "", true
+	default:
 		return nil
 	}
 	return e

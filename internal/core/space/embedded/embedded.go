@@ -3,6 +3,7 @@
 package embedded
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,7 +24,9 @@ type Options struct {
 	Config keydir.ServerOptions // port -1 picks a free port
 	// Announce records the broker in the directory, so that other commands connect to it while it runs.
 	Announce bool
-	Logger   server.Logger // nil turns logging off
+	// Lasting says that the broker is for clients, and will be announced. Revocations then wait for it.
+	Lasting bool
+	Logger  server.Logger // nil turns logging off
 	// Stopping is called when Shutdown begins, with the number of consumers to close. It may be nil.
 	Stopping func(consumers int)
 }
@@ -81,6 +84,11 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 }
 
 func (s *Server) start(ctx context.Context, o Options) error {
+	if o.Lasting || o.Announce {
+		if err := cmp.Or(s.lock.Expect(), o.Dir.ReloadSystem()); err != nil {
+			return err
+		}
+	}
 	text, err := o.Dir.ServerConfig(o.Config)
 	if err != nil {
 		return err
