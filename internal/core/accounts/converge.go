@@ -84,10 +84,13 @@ func (w *Writer) converge(ctx context.Context, whole bool) (Proof, error) {
 func (c *convergence) repair() error {
 	var end time.Time
 	for pause := readAgain(); ; {
+		stale := !end.IsZero()
 		for _, l := range c.Links {
-			l.listen(c.ctx)
+			stale = l.Listen(c.ctx) || l.listener == nil || stale
 		}
-		c.Forget()
+		if stale {
+			c.Forget()
+		}
 		goals, err := c.compare()
 		if err != nil || len(goals) == 0 {
 			return err

@@ -76,28 +76,29 @@ func (l *Link) silent(answered map[string]string) (names []string) {
 // maxHeard limits the pushes that wait to be read.
 const maxHeard = 1 << 14
 
-// listen subscribes to the pushes of others. Servers have no compare-and-swap, so a push may replace one that came after the last reading.
-// Without a full resolver it does not listen: a subscriber would hide that no server takes pushes.
-func (l *Link) listen(ctx context.Context) {
+// Listen subscribes to the pushes of others, and reports whether it has only now begun. Servers have no compare-and-swap, so a push may
+// replace one that came after the last reading. Without a full resolver it does not listen: a subscriber would hide that no server takes pushes.
+func (l *Link) Listen(ctx context.Context) (began bool) {
 	if l.Listener == nil || l.noFull || l.listener != nil && l.listener.IsConnected() {
-		return
+		return false
 	}
 	nc, err := l.Listener()
 	if err != nil { // the next run repairs what this one cannot hear
 		l.Listener = nil
-		return
+		return true
 	}
 	l.listener, l.pushes = nc, make(chan *nats.Msg, maxHeard)
 	for _, subject := range keydir.PushSubjects() {
 		_, _ = nc.ChanSubscribe(subject, l.pushes) // it fails only on a closed connection
 	}
 	l.flush(ctx)
+	return true
 }
 
 func (l *Link) flush(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, l.listener.Opts.Timeout)
 	defer cancel()
-	_ = l.listener.FlushWithContext(ctx) // a lost connection is made again by listen
+	_ = l.listener.FlushWithContext(ctx) // a lost connection is made again by Listen
 }
 
 // heard returns what was pushed since the last call. It is not verified.

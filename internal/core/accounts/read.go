@@ -68,6 +68,10 @@ func (l *Link) lookUp(ctx context.Context, account string) (held []string, err e
 		return len(held) == cmp.Or(l.full, len(l.Servers)), nil
 	})
 	l.full, l.noFull = max(l.full, len(held)), errors.Is(err, ErrNobody)
+	if l.noFull && l.listener != nil {
+		l.listener.Close()
+		l.listener = nil
+	}
 	if err != nil {
 		return nil, fmt.Errorf("look up account %s: %w", account, err)
 	}

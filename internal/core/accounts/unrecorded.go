@@ -17,7 +17,7 @@ func (w *Writer) Renew(ctx context.Context, rand io.Reader) error {
 	if _, err := w.Held(ctx, system); err != nil { // it shows whether to listen
 		return err
 	}
-	l.listen(ctx)
+	l.Listen(ctx)
 	w.Forget()
 	held, err := w.Held(ctx, system)
 	if err != nil {

@@ -47,10 +47,13 @@ func (s *Space) reach() error {
 	if err != nil && s.doctor != nil || err == nil && s.external() && s.Servers()[s.system.ConnectedServerId()] == "" { // it was too hasty
 		err = s.findServers(s.stated, false)
 	}
-	if err != nil {
-		return err
+	if err == nil {
+		err = s.link()
 	}
-	return s.link()
+	if err == nil && s.external() && !s.req.PlanOnly { // then the plan's reading serves the push too
+		s.sites[0].Listen(s.env.Context)
+	}
+	return err
 }
 
 // awaitOwnBroker follows a denial that was recorded while no broker answered. One that is starting or frozen has not read it.
