@@ -3,6 +3,7 @@ package accounts
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
@@ -164,6 +166,9 @@ func (w *Writer) read(ctx context.Context, l *Link, account string) (Versions, e
 		return v, nil
 	}
 	v, err := l.Read(ctx, account)
+	if held := slice.Filter(v.All(), func(token string) bool { return token != "" }); l != w.Links[0] && len(w.Dir.Signed(account, held)) < len(held) {
+		err = errForeign
+	}
 	if err != nil {
 		return Versions{}, w.lose(l, err)
 	}
@@ -177,6 +182,8 @@ func (w *Writer) read(ctx context.Context, l *Link, account string) (Versions, e
 	return v, nil
 }
 
+var errForeign = errors.New("it has accounts that this operator has not signed")
+
 func (w *Writer) lose(l *Link, err error) error {
 	if l == w.Links[0] {
 		return err
@@ -185,7 +192,11 @@ func (w *Writer) lose(l *Link, err error) error {
 		w.lost = map[*Link]error{}
 	}
 	names := strings.Join(sorted.Set(sorted.Values(l.Servers)), ", ")
-	w.lost[l] = exit.Refused(fmt.Errorf("the change is not confirmed on %s: %w", names, err), "run it again")
+	hint := "run it again"
+	if errors.Is(err, errForeign) {
+		hint = "restart it on the output of cotalctl broker config; if it is gone for good, give its address to cotalctl broker forget"
+	}
+	w.lost[l] = exit.Refused(fmt.Errorf("the change is not confirmed on %s: %w", names, err), hint)
 	return nil
 }
 

@@ -13,9 +13,9 @@ import (
 // TokensStay warns that revoking a credential does not stop logins with a token. It is shown for spaces that have a callout.
 const TokensStay = "revoking a credential does not stop a login with a token: use cotalctl login revoke for that"
 
-// NoteCallout adds notes on what a change means for logins through a callout. asked says whether the run asks the service's instances.
-func (p *Plan) NoteCallout(asked bool) {
-	if !asked && slices.ContainsFunc(p.Items, func(i Item) bool { return i.Kind == KindProfile && i.Effect != Note }) {
+// NoteCallout adds notes about changes that do not affect logins through the callout. Call it once the plan is complete.
+func (p *Plan) NoteCallout() {
+	if slices.ContainsFunc(p.Items, func(i Item) bool { return i.Kind == KindProfile && i.Effect != Note }) {
 		p.Warn(Note, KindPolicy, p.Policy,
 			"logins through the callout get changed grants only from the service's copy of the policy, and only at their next login")
 	}

@@ -56,7 +56,10 @@ func TestUntrust(t *testing.T) {
 			}
 			s = declared()
 			s.Held = add(time.Hour)
-			wantPlan(t, d, s, gone)
+			if !tt.diff {
+				want = gone
+			}
+			wantPlan(t, d, s, want)
 		})
 	}
 }

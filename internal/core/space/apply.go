@@ -71,7 +71,7 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 		return nil, err
 	}
 	if s.info.Callout {
-		r.plan.NoteCallout(len(s.sites) > 0 && s.sites[0].Doctor != nil)
+		r.plan.NoteCallout()
 	}
 	return r, nil
 }

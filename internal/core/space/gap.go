@@ -154,7 +154,7 @@ func (s *Space) Adopt() (*Change, error) {
 		return nil, err
 	}
 	if err := s.checkCurrent(); !errors.Is(err, keydir.ErrStale) {
-		return s.newChange(newPlan(s.name), func() error { return nil }), err
+		return s.accountChange(newPlan(s.name), s.converge), err
 	}
 	u, since := &accountUpdate{Space: s, edit: accountEdit{adopt: true}}, s.env.Now()
 	var actions []provision.Action
@@ -175,7 +175,7 @@ func (s *Space) Adopt() (*Change, error) {
 		}
 		actions = append(actions, action)
 	}
-	return s.newChange(newPlan(s.name, actions...), func() error { return u.adopt(since, gone) }), nil
+	return s.accountChange(newPlan(s.name, actions...), func() error { return u.adopt(since, gone) }), nil
 }
 
 // adopt raises the revisions last, so that the directory is still stale after a kill.

@@ -97,7 +97,7 @@ func (s *Space) AddKey(account string) (*Change, error) {
 		}
 		head = append(head, act)
 	}
-	return s.newChange(newPlan(s.name, append(head, actions...)...), o.applyNew), nil
+	return s.accountChange(newPlan(s.name, append(head, actions...)...), o.applyNew), nil
 }
 
 // addition returns the plan action for adding a key.
@@ -161,7 +161,7 @@ func (s *Space) RemoveOldKey(account string, abandon bool) (*Change, error) {
 		}
 		head = append(head, act)
 	}
-	return s.newChange(newPlan(s.name, append(head, o.accountUpdates()...)...), o.applyRemoval), nil
+	return s.accountChange(newPlan(s.name, append(head, o.accountUpdates()...)...), o.applyRemoval), nil
 }
 
 // removal returns the plan action for removing an old key.

@@ -46,7 +46,7 @@ func (s *Space) RotateSystem() (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.newChange(plan, func() error { return s.rotateSystem(s.env.mintSystem(next)) }), nil
+	return s.accountChange(plan, func() error { return s.rotateSystem(s.env.mintSystem(next)) }), nil
 }
 
 // nextSystemProfiles returns the system profiles to mint: those of this space's contract, and those in old that only another space's

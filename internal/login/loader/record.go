@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -29,6 +30,9 @@ type record struct {
 
 // Record keeps a logins file with the records of its policy, for [CheckRecorded].
 func Record(req target.Request, at target.State, path string) error {
+	if _, err := os.Stat(at.Home); err != nil {
+		return nil //nolint:nilerr // no policy is applied there, and the run may only have printed edits
+	}
 	text, err := source.ReadFile(path)
 	if err != nil {
 		return nil //nolint:nilerr // it was a pipe, which has been read

@@ -234,11 +234,11 @@ func TestCalloutProvisionAddsNotesToApplyAndRevoke(t *testing.T) {
 	provisionTargets(t, func(s provisionSite, _ calloutsetup.Target, _ string) {
 		s.provision(0, "signs logins to account "+map[string]string{"--dir": "main", "--nsc": "APP"}[s.flags[0]])
 		next := s.write("next.yaml", "policy: shop\nprofiles: {web: {publish: b}}\nusers: {}\n")
-		for _, note := range []string{"at their next login", "refuse: true"} {
+		for _, note := range []string{"at their next login", "cotalctl login revoke"} {
 			s.run(0, note, "apply", next, "--plan", "--out", s.work)
 		}
 		if s.flags[0] == "--dir" {
-			s.run(0, "refuse: true", "revoke", "web.bob")
+			s.run(0, "cotalctl login revoke", "revoke", "web.bob")
 			s.run(1, "cotalctl login revoke web.alice", "revoke", "web.alice")
 		}
 	})

@@ -121,7 +121,7 @@ func TestCalloutServe(t *testing.T) {
 	}
 	stop := servedLoad(t, dir, url, 4)
 	paste(t, dir, "echo '{policy: shop, profiles: {web: {publish: news, subscribe: [news, more]}}}' > shop.yaml\n"+
-		"cotalctl apply shop.yaml --yes")
+		"cotalctl apply shop.yaml --yes --timeout 2s || [ $? = 3 ]") // one instance has not had its signal
 	watching.await("reloaded")
 	signalled.send(syscall.SIGHUP)
 	signalled.await("reloaded")

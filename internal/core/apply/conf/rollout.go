@@ -132,7 +132,7 @@ func (r *rollout) finishPlan() error {
 		r.warn(apply.Note, "while a server reloads, a JetStream request or a login can fail once")
 	}
 	if r.conf.callout() != nil {
-		r.plan.NoteCallout(false)
+		r.plan.NoteCallout()
 		if r.change != nil || len(r.lacking()) > 0 {
 			r.warn(apply.Note, "the reload disconnects the logins through the callout, and their clients must log in again")
 		}

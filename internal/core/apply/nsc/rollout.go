@@ -65,7 +65,7 @@ func (t Target) Plan(req target.Request) (_ target.Rollout, err error) {
 		return nil, err
 	}
 	if exists(r.state.Path(keydir.CalloutFile)) {
-		r.Plan().NoteCallout(len(r.servers.links) > 0)
+		r.Plan().NoteCallout()
 	}
 	return r, nil
 }

@@ -161,11 +161,11 @@ func TestStoreThatIsAwayOrReadOnly(t *testing.T) {
 			away.refuses(1, job, "error: .*"+unreachable)
 			readOnly.refuses(3, job, "error: .*"+denied+".*; nothing was changed$")
 		}
+		readOnly.sh(0, "cotalctl apply policy.yaml --plan", `web\.dave`)
 		h.verify("before the revocations", "alice", "bob", "carol")
 		away.sh(3, "cotalctl revoke web.bob", "applied on", "the revocation is not recorded in the state: .*"+unreachable)
 		readOnly.sh(3, "cotalctl revoke web.carol", "applied on", "the revocation is not recorded in the state: .*"+denied)
 		h.revoked("bob", "carol")
-		readOnly.sh(0, "cotalctl apply policy.yaml --plan", `web\.dave`)
 		h.requireEffects(c)
 	})
 }
