@@ -204,9 +204,6 @@ func rotateStep(w *writerWorld, url string) (func(io.Writer) int, func(int)) {
 
 // calloutStep replaces the keys of the callout, so that the service's old user ends.
 func calloutStep(w *writerWorld, url string) (func(io.Writer) int, func(int)) {
-	w.users = slices.DeleteFunc(w.users, func(u *writerUser) bool { // a run that was repeated has not changed the keys
-		return strings.HasPrefix(u.name, "service") && u.state == admitted && u != w.service
-	})
 	ended := revokes(w.service, revoked)
 	w.writePolicy(w.wide)
 	return runs("", w.calloutArgs(url, "--rotate")...), func(code int) {

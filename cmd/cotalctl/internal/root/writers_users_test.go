@@ -45,7 +45,11 @@ var changingGrants = map[string]string{"web": "orders.refund", "ops": "$SYS.REQ.
 
 // stock forgets most of the revoked users, and mints enough others for a history.
 func (w *writerWorld) stock() {
-	w.users = slices.DeleteFunc(w.users, func(u *writerUser) bool { return u.state == revoked && w.dice.IntN(3) == 0 })
+	w.users = slices.DeleteFunc(w.users, func(u *writerUser) bool {
+		// After a failed run, the same credential may have been added again.
+		twice := strings.HasPrefix(u.name, "listed") && u != w.listed || strings.HasPrefix(u.name, "service") && u != w.service
+		return u.state == admitted && twice || u.state == revoked && w.dice.IntN(3) == 0
+	})
 	for _, profile := range []string{"web", "ops"} {
 		for len(w.revocable(profile)) < 3 {
 			w.mint(profile)
