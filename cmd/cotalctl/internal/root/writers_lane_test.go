@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"io"
 	"net"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -176,14 +177,16 @@ func (w *writerWorld) start(s writerStep, lane *writerLane) *writerRun {
 	return r
 }
 
+var wrongKey = regexp.MustCompile("still accepts users of the old key|rejects users of the new key")
+
 func (w *writerWorld) await(r *writerRun) {
 	select {
 	case r.gate = <-r.lane.arrivals:
 	case code := <-r.exit:
 		r.ended = true
 		w.note("%s exits with %d\n%s", r.step.name, code, r.said.String())
-		// A copy's push brings an old key back until that copy has read again, and the rotation must then say so.
-		truthful := r.step.command == "rotate signing-key" && strings.Contains(r.said.String(), "a server still accepts users of the old key")
+		// A revocation's late push brings the old keys back until it has read again, and a rotation must then say so.
+		truthful := r.step.command == "rotate signing-key" && wrongKey.MatchString(r.said.String())
 		if code != 0 && !w.faults && !w.unsteady && !truthful {
 			w.fail("4: %s must succeed", r.step.name)
 		}
