@@ -122,9 +122,7 @@ func (l *writerLane) stand(gate string) gateVerdict {
 	l.turn.Lock()
 	defer l.turn.Unlock()
 	l.arrivals <- gate
-	verdict := <-l.verdicts
-	l.cut.Store(verdict != passes)
-	return verdict
+	return <-l.verdicts
 }
 
 // end closes the command's connections.

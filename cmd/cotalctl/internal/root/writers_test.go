@@ -146,6 +146,7 @@ func (w *writerWorld) proceed(r *writerRun, faulty bool) {
 		w.faults = true
 	}
 	w.note("  %s: %s %s", r.step.name, r.gate, verdict)
+	r.lane.cut.Store(verdict != passes) // not in the lane, which might get to it only after the command has ended
 	r.lane.verdicts <- verdict
 	w.await(r)
 }
