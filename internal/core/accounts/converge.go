@@ -254,7 +254,12 @@ func (c *convergence) mergeSystem(a *keydir.Account) (token string, err error) {
 	if token, err = c.Dir.SystemWith(seen); err != nil || token == a.JWT {
 		return token, err
 	}
-	err = c.Update(c.ctx, func(r Record) error { return cmp.Or(r.mergeSystem(seen, nil), r.preload()) })
+	err = c.Update(c.ctx, func(r Record) error {
+		if err := r.mergeSystem(seen, nil); err != nil {
+			return err
+		}
+		return r.preload()
+	})
 	if err != nil {
 		return "", err
 	}

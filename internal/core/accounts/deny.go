@@ -1,7 +1,6 @@
 package accounts
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -75,7 +74,10 @@ func (r Record) denyLate(d keydir.Denial) error {
 func (r Record) deny(d keydir.Denial) error {
 	w := r.w
 	all, err := w.InOrder()
-	if err := cmp.Or(err, r.stopRenewals(d)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := r.stopRenewals(d); err != nil {
 		return err
 	}
 	for _, a := range all {

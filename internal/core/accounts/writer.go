@@ -93,8 +93,12 @@ func (r Record) EditSystem(held []string, edit func(*jwt.AccountClaims)) error {
 // AddSystemKey begins or resumes a rotation of the system account's key. Its result supersedes the JWTs in held.
 func (r Record) AddSystemKey(held []string, o keydir.Options) error {
 	d := r.w.Dir
-	if token, err := d.SystemWith(held); err != nil || token != d.System().JWT {
-		if err := cmp.Or(err, r.EditSystem(held, func(*jwt.AccountClaims) {})); err != nil {
+	token, err := d.SystemWith(held)
+	if err != nil {
+		return err
+	}
+	if token != d.System().JWT {
+		if err := r.EditSystem(held, func(*jwt.AccountClaims) {}); err != nil {
 			return err
 		}
 	}

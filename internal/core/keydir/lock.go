@@ -1,7 +1,6 @@
 package keydir
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,8 +27,12 @@ func (d *Dir) Lock(ctx context.Context) (unlock func(), err error) {
 
 // sweepAlone leaves the temporary files for the next command if a revocation may be writing one.
 func (d *Dir) sweepAlone() error {
-	if there, err := d.exists(operatorFile); !there { // no revocation can have opened it
-		return cmp.Or(err, d.sweep())
+	made, err := d.exists(operatorFile)
+	if err != nil {
+		return err
+	}
+	if !made { // no revocation can have opened it
+		return d.sweep()
 	}
 	if err := regular(d.join(accountsLock)); err != nil {
 		return err

@@ -1,7 +1,6 @@
 package space
 
 import (
-	"cmp"
 	"errors"
 
 	"github.com/nats-io/jwt/v2"
@@ -46,7 +45,10 @@ func (r *calloutRollout) writeAdmin() error {
 		return err
 	}
 	held, err := r.heldByServers(r.dir.SystemAccount())
-	if err := cmp.Or(err, r.dir.KeepSigningKey(key)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := r.dir.KeepSigningKey(key); err != nil {
 		return err
 	}
 	scope := jwt.NewUserScope()

@@ -52,7 +52,10 @@ func (s *Space) converge() error {
 	if err := s.linkAll(); err != nil {
 		return err
 	}
-	return cmp.Or(s.prove(s.writer().Converge(s.env.Context)), s.proof.Outdated)
+	if err := s.prove(s.writer().Converge(s.env.Context)); err != nil {
+		return err
+	}
+	return s.proof.Outdated
 }
 
 // convergeSystem is converge for the system account alone.

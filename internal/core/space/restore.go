@@ -174,5 +174,5 @@ func (i *importer) connect() error {
 			return err
 		}
 	}
-	return cmp.Or(i.linkAll(), i.unproven)
+	return target.InTurn(i.linkAll, i.Unproven)
 }

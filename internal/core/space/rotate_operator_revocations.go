@@ -1,11 +1,11 @@
 package space
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
@@ -68,7 +68,7 @@ func (s *Space) askServers(keys []string) (tokens []string, err error) {
 	if err := s.findServers(0, true); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(s.linkAll(), s.unproven); err != nil {
+	if err := target.InTurn(s.linkAll, s.Unproven); err != nil {
 		return nil, err
 	}
 	for _, key := range keys {
