@@ -56,7 +56,7 @@ func Lock(ctx context.Context, path string) (unlock func(), err error) {
 // commandWord matches the words of a command's name. Other arguments may be secrets.
 var commandWord = regexp.MustCompile(`^[a-z][a-z-]{1,15}$`)
 
-// ThisProcess describes the running command to one that waits for it.
+// ThisProcess returns the command and process id, such as "cotalctl apply, process 42", for messages about who holds a lock.
 func ThisProcess() string {
 	words := []string{filepath.Base(os.Args[0])}
 	for _, arg := range os.Args[1:min(3, len(os.Args))] {

@@ -40,7 +40,8 @@ func gather(ctx context.Context, nc *nats.Conn, subject string, body []byte, wai
 	if quiet == nil {
 		return err
 	}
-	if quiet.Stop(); ctx.Err() == nil && errors.Is(err, bounded.Err()) {
+	quiet.Stop()
+	if ctx.Err() == nil && errors.Is(err, bounded.Err()) {
 		return nil
 	}
 	return err

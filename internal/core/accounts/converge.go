@@ -71,7 +71,8 @@ func (w *Writer) converge(ctx context.Context, whole bool) (Proof, error) {
 		}
 	}
 	for _, l := range w.Links {
-		if c.Lost = cmp.Or(c.Lost, w.lost[l]); w.lost[l] == nil {
+		c.Lost = cmp.Or(c.Lost, w.lost[l])
+		if w.lost[l] == nil {
 			c.Servers = sorted.Set(c.Servers, sorted.Values(l.Servers))
 		}
 	}
@@ -169,7 +170,8 @@ func (c *convergence) compare() (goals []goal, err error) {
 			continue
 		}
 		g := goal{account: a}
-		if g.token, c.failed[a.Public] = c.render(a); g.token == "" {
+		g.token, c.failed[a.Public] = c.render(a)
+		if g.token == "" {
 			continue
 		}
 		g.links = slice.Filter(c.Links, func(l *Link) bool { return c.lost[l] == nil && !c.known[l][a.Public].Only(g.token) })
@@ -248,7 +250,8 @@ func (c *convergence) mergeSystem(a *keydir.Account) (token string, err error) {
 	if !slices.ContainsFunc(seen, func(held string) bool { return held != a.JWT }) && !c.Detached {
 		return a.JWT, nil
 	}
-	if c.SystemAhead = c.Dir.SystemAhead(seen); c.SystemAhead || c.Detached {
+	c.SystemAhead = c.Dir.SystemAhead(seen)
+	if c.SystemAhead || c.Detached {
 		return "", nil
 	}
 	if token, err = c.Dir.SystemWith(seen); err != nil || token == a.JWT {

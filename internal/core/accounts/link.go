@@ -106,7 +106,8 @@ func (l *Link) heard(ctx context.Context) (tokens []string) {
 	if l.listener == nil {
 		return nil
 	}
-	for l.flush(ctx); len(l.pushes) > 0; {
+	l.flush(ctx)
+	for len(l.pushes) > 0 {
 		tokens = append(tokens, string((<-l.pushes).Data))
 	}
 	return tokens

@@ -143,7 +143,8 @@ func (l *Link) publish(ctx context.Context, account, token string) (skipped int,
 		l.caches = map[string]bool{}
 	}
 	for id, said := range answers { // "jwt updated cache", "jwt update cache skipped"
-		if l.caches[id] = strings.Contains(said, "cache"); strings.Contains(said, "skipped") {
+		l.caches[id] = strings.Contains(said, "cache")
+		if strings.Contains(said, "skipped") {
 			skipped++
 		}
 	}

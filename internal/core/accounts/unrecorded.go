@@ -13,13 +13,9 @@ import (
 // Renew replaces the system credentials that are due. The servers get the new key before the directory does, so that a failure changes
 // nothing here. The caller holds the lock of [keydir.Dir.Lock].
 func (w *Writer) Renew(ctx context.Context, rand io.Reader) error {
-	l, system := w.Links[0], w.Dir.SystemAccount()
-	if _, err := w.Held(ctx, system); err != nil { // it shows whether to listen
-		return err
-	}
-	l.Listen(ctx)
+	w.Links[0].Listen(ctx)
 	w.Forget()
-	held, err := w.Held(ctx, system)
+	held, err := w.Held(ctx, w.Dir.SystemAccount())
 	if err != nil {
 		return err
 	}

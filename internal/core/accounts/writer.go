@@ -74,7 +74,8 @@ func (w *Writer) Settle(ctx context.Context) error {
 	return w.Update(ctx, func(Record) error { return nil })
 }
 
-// away reports whether the space is being moved or restored. Its accounts are then shut on the servers, but not in the record.
+// away reports whether the space is being moved or restored. The servers then have JWTs that admit no connection, while the directory
+// keeps the usual ones.
 func (w *Writer) away() bool {
 	info, _ := w.Dir.Space(w.Space) // a space that is being made has no record yet
 	return info.Away != ""

@@ -107,7 +107,7 @@ func webSocket(o *nats.Options) bool { return slices.ContainsFunc(o.Servers, gre
 // greetAhead is how long each server has to itself before the next one is tried too.
 const greetAhead = 100 * time.Millisecond
 
-// FirstToGreet returns the URLs with that of a server in front which has sent its INFO. If none does before ctx ends, their order stays.
+// FirstToGreet moves the URL of the first server that sends its INFO to the front. If none does before ctx ends, the order stays.
 func FirstToGreet(ctx context.Context, urls []string, options []nats.Option) []string {
 	o := nats.Options{Servers: urls}
 	for _, set := range options {

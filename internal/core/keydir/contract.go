@@ -30,12 +30,12 @@ type Contracts struct {
 
 func contractsRel(space string) string { return filepath.Join("spaces", space, contractsFile) }
 
-// ContractPath returns the absolute path of a version's file or folder.
+// ContractPath returns the path of a version's file or folder.
 func ContractPath(dir, space, version string) string {
 	return filepath.Join(dir, "spaces", space, contractsFolder, filepath.FromSlash(version))
 }
 
-// ContractsOf reads which versions a space has. The result is zero if it has none, as after an earlier release.
+// ContractsOf reads a space's contract.json. The result is zero if that file is missing, as in the directory of an earlier release.
 func ContractsOf(dir, space string) (c Contracts, err error) {
 	d := &Dir{path: dir}
 	there, err := d.readNote(contractsRel(space), &c)

@@ -58,7 +58,8 @@ func EditKnown(d *Dir, edit func(*Known)) error {
 		return err
 	}
 	was := fmt.Sprint(k)
-	if edit(&k); fmt.Sprint(k) == was {
+	edit(&k)
+	if fmt.Sprint(k) == was {
 		return nil
 	}
 	k.Schema, k.Servers = serversSchema, append([]Server{}, k.Servers...)

@@ -174,7 +174,8 @@ func (u *accountUpdate) inspectCallout() error {
 	}
 	acc := accountState{name: keydir.CalloutAccount, spec: accounts.DenialSpec(a, keydir.Denial{}, nil, u.env.Now())}
 	acc.spec.Adopt = u.edit.adopt
-	if err = u.inspect(&acc); acc.stale {
+	err = u.inspect(&acc)
+	if acc.stale {
 		u.accounts = append(u.accounts, acc)
 	}
 	return err

@@ -1,7 +1,6 @@
 package space
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -263,7 +262,8 @@ func (r *Rollout) Conclude() error {
 			return err
 		}
 	}
-	if r.plan.Servers = append(r.plan.Servers, s.told()...); s.unproven != nil {
+	r.plan.Servers = append(r.plan.Servers, s.told()...)
+	if s.unproven != nil {
 		return s.unproven
 	}
 	r.plan.Counted = len(s.servers) > 0
@@ -288,7 +288,5 @@ func (r *Rollout) proveCallout() error {
 	} else if err != nil {
 		return err
 	}
-	links := s.writer().Links
-	return cmp.Or(calloutsetup.Prove(r.req, r.plan, r.old, links, callout.Public),
-		calloutsetup.NameNarrowed(r.req, r.plan, r.old, links, sorted.Keys(r.planner.Accounts)))
+	return calloutsetup.Prove(r.req, r.plan, r.old, s.writer().Links, callout.Public, sorted.Keys(r.planner.Accounts))
 }

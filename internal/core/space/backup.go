@@ -264,7 +264,8 @@ func (s *Space) addContract(b *keydir.Bundle) error {
 	}
 	maps.DeleteFunc(b.Files, func(name string, _ []byte) bool { return strings.HasPrefix(name, ownContract+"/") })
 	for name, text := range texts {
-		if b.Files[path.Join(ownContract, name)] = text; policy {
+		b.Files[path.Join(ownContract, name)] = text
+		if policy {
 			to = path.Join(ownContract, name)
 		}
 	}

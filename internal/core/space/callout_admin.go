@@ -30,7 +30,8 @@ func (r *calloutRollout) planAdmin() error {
 		return err
 	}
 	held, err := r.heldByServers(r.dir.SystemAccount())
-	if r.admin = err == nil && !r.dir.SystemAhead(held); r.admin {
+	r.admin = err == nil && !r.dir.SystemAhead(held)
+	if r.admin {
 		r.plan.Change("+ key in the system account, with which cotalctl login lists and drops connections")
 	}
 	return err

@@ -34,15 +34,19 @@ func (s *Space) heldByServers(account string) ([]string, error) {
 	return s.writer().Held(s.env.Context, account)
 }
 
-// asDoctor calls ask with a connection of the doctor role.
-func (s *Space) asDoctor(ask func(*nats.Conn) error) (err error) {
-	if err := s.requireRole(contract.RoleDoctor); err != nil {
-		return err
+// connectDoctor connects in the doctor role.
+func (s *Space) connectDoctor() error {
+	err := s.requireRole(contract.RoleDoctor)
+	if err == nil && s.doctor == nil {
+		s.doctor, err = s.dialer.system(contract.RoleDoctor)
 	}
-	if s.doctor == nil {
-		if s.doctor, err = s.dialer.system(contract.RoleDoctor); err != nil {
-			return err
-		}
+	return err
+}
+
+// asDoctor calls ask with a connection of the doctor role.
+func (s *Space) asDoctor(ask func(*nats.Conn) error) error {
+	if err := s.connectDoctor(); err != nil {
+		return err
 	}
 	return ask(s.doctor)
 }

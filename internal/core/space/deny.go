@@ -56,7 +56,8 @@ func (s *Space) reach() error {
 	return err
 }
 
-// awaitOwnBroker follows a denial that was recorded while no broker answered. One that is starting or frozen has not read it.
+// awaitOwnBroker waits for a broker that is starting or frozen on the directory, and connects to it. It has loaded the accounts without the
+// revocation, and needs a push.
 func (s *Space) awaitOwnBroker() error {
 	ctx := s.env.Context
 	if !s.alone || !keydir.Awaited(ctx, s.dir) {

@@ -103,7 +103,8 @@ func (s *Space) writer() *accounts.Writer {
 		w.Pushed = func(name string) {
 			s.env.applied(provision.Action{Kind: provision.KindAccount, Name: name, Action: "push"})
 		}
-		if w.Urgent, w.Detached = s.req.urgent, s.req.Detached; w.Urgent {
+		w.Urgent, w.Detached = s.req.urgent, s.req.Detached
+		if w.Urgent {
 			w.Wait = shortWait
 		}
 		s.accountWriter = w

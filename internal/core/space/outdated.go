@@ -154,7 +154,8 @@ func grantsUnder(c *contract.Contract, topology, profile string, in compile.Inpu
 func storedValues(in compile.Input) map[string]any {
 	values := map[string]any{}
 	for name, v := range in.Values {
-		if values[name] = v; v == (problem.Null{}) {
+		values[name] = v
+		if v == (problem.Null{}) {
 			values[name] = nil
 		}
 	}

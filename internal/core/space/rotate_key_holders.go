@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
-	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
@@ -112,7 +111,7 @@ func (s *Space) live(acc *keydir.Account) ([]keydir.Issued, error) {
 	if s.broker != nil {
 		return nil, nil
 	}
-	if err := s.asDoctor(func(*nats.Conn) error { return nil }); err != nil {
+	if err := s.connectDoctor(); err != nil {
 		return nil, err
 	}
 	users, err := accounts.LiveUsers(s.env.Context, s.doctor, acc.Public, len(s.servers))

@@ -44,7 +44,8 @@ func (s *Space) link() error {
 	}
 	home := &site{Link: &accounts.Link{Pusher: s.system, Listener: s.dialer.listener}, dialer: s.dialer}
 	err := s.asDoctor(func(nc *nats.Conn) error {
-		if home.Doctor = nc; s.survey != nil {
+		home.Doctor = nc
+		if s.survey != nil {
 			home.Servers, home.clusters = s.Servers(), s.survey.clusters
 			return nil
 		}
@@ -107,7 +108,7 @@ func (s *Space) linkAll() error {
 			s.unproven = cmp.Or(s.unproven, at.missing)
 		}
 	}
-	return s.checkNoneAway(running)
+	return s.checkNoneAway()
 }
 
 // linkOther returns why the broker at an address may miss a change.

@@ -57,13 +57,13 @@ func awayOf(known, answering []keydir.Seen, running map[string]string) (away []k
 
 // checkNoneAway sets s.unproven if a server is away that would not catch up. Besides those that earlier runs have seen, it knows the
 // clusters that gateways name.
-func (s *Space) checkNoneAway(running map[string]string) error {
+func (s *Space) checkNoneAway() error {
 	known, err := keydir.KnownTo(s.dir)
 	if err != nil || s.sites[0].Servers == nil {
 		return err
 	}
 	answering := s.answering(known.Seen)
-	s.away = awayOf(known.Seen, answering, running)
+	s.away = awayOf(known.Seen, answering, s.greeted)
 	missing := map[string][]string{} // servers, by the name that broker forget takes
 	for _, k := range s.away {
 		name := cmp.Or(k.Cluster, k.Address, k.Name)
@@ -73,8 +73,9 @@ func (s *Space) checkNoneAway(running map[string]string) error {
 		missing[name] = append(missing[name], k.Name)
 	}
 	for _, cluster := range cmp.Or(s.survey, &survey{}).gateways {
-		if !slices.Contains(known.Gone, cluster) && !slices.ContainsFunc(answering, func(a keydir.Seen) bool { return a.Cluster == cluster }) {
-			missing[cluster] = append(missing[cluster], []string{}...)
+		answers := slices.ContainsFunc(answering, func(a keydir.Seen) bool { return a.Cluster == cluster })
+		if !answers && !slices.Contains(known.Gone, cluster) && missing[cluster] == nil {
+			missing[cluster] = []string{} // none of its servers is known by name
 		}
 	}
 	if len(missing) == 0 {
@@ -138,7 +139,8 @@ func (s *Space) rememberSites() error {
 	}
 	known, err := keydir.KnownTo(s.dir)
 	next := known
-	if remember(&next); err != nil || fmt.Sprint(next) == fmt.Sprint(known) {
+	remember(&next)
+	if err != nil || fmt.Sprint(next) == fmt.Sprint(known) {
 		return err
 	}
 	return s.update(func(accounts.Record) error { return keydir.EditKnown(s.dir, remember) })

@@ -274,7 +274,8 @@ func (s *Space) start() error {
 		s.broker, s.dialer.url = b.broker, b.broker.ClientURL()
 	} else if s.dialer.url == "" && !s.dir.Locked() { // a revocation beside another command
 		running := s.dir.Serving(s.env.Context)
-		if s.alone = running == nil; s.alone {
+		s.alone = running == nil
+		if s.alone {
 			return nil
 		}
 		s.dialer.url = running.URL

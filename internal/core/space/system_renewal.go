@@ -147,7 +147,8 @@ func (s *Space) renewSystem() {
 
 func (s *Space) renewal() renewal {
 	r := renewal{env: s.env, req: s.req}
-	if r.req.Server, r.req.Options = s.dialer.url, s.dialer.opts; s.dir.Locked() {
+	r.req.Server, r.req.Options = s.dialer.url, s.dialer.opts
+	if s.dir.Locked() {
 		r.locked = s.dir
 	}
 	return r

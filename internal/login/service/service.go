@@ -117,7 +117,8 @@ func (s *Service) Watch(ctx context.Context, signals <-chan os.Signal, ticks <-c
 // Start answers logins on a connection of the service's user. It first waits for the issuers' keys, so that a new instance does not refuse
 // valid tokens.
 func (s *Service) Start(conn *nats.Conn) error {
-	if s.rules.WaitForKeys(); s.config.Beacon != nil && !s.canVerify() {
+	s.rules.WaitForKeys()
+	if s.config.Beacon != nil && !s.canVerify() {
 		s.log.Warn(standingBy, "hint", standingByHint)
 		return nil
 	}

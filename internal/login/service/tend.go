@@ -88,7 +88,8 @@ func (b *beacon) show(rules *login.Rules) {
 		if err != nil && !b.failed {
 			b.log.Warn("apply cannot see which policy this instance serves", "error", err)
 		}
-		if b.failed = err != nil; b.failed {
+		b.failed = err != nil
+		if b.failed {
 			return
 		}
 		b.conn.Close()

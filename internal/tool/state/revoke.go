@@ -96,14 +96,15 @@ func isDenial(name string) bool {
 	return is
 }
 
-// finishDetached adds the run's denials to the stored object, and leaves the rest and the lease as they are.
+// finishDetached saves only the revocations that the run has left in denials/. The other files, and another run's lease, stay as they are.
 func (s *Session) finishDetached(result error) error {
 	tree, err := readTree(s.Path(), "", isDenial)
 	if s.copied || err != nil {
 		return cmp.Or(result, err)
 	}
 	o := object{s.stored.header, maps.Clone(s.stored.files)}
-	if maps.Copy(o.files, tree); len(o.files) == len(s.stored.files) {
+	maps.Copy(o.files, tree)
+	if len(o.files) == len(s.stored.files) {
 		return result
 	}
 	if s.stored.Holder == "" { // its next save would fail

@@ -107,7 +107,8 @@ func (s *Session) seal(o object) ([]byte, error) {
 func (s *Session) put(o object) error {
 	began := time.Now()
 	if o.Lease == s.lease() {
-		if o.Renewed = began.Unix(); !s.leased() {
+		o.Renewed = began.Unix()
+		if !s.leased() {
 			o.Holder = describeRun(began)
 		}
 	}

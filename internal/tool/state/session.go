@@ -139,7 +139,8 @@ func (c *client) await(ctx context.Context) error {
 		if err := c.read(ctx); err != nil {
 			return err
 		}
-		if announce(); c.free() {
+		announce()
+		if c.free() {
 			return nil
 		}
 		if c.version != before || since.IsZero() {

@@ -36,7 +36,8 @@ func twoUsers(t *testing.T) (dir, ann, bob string) {
 func wantAdmitted(t *testing.T, url, file string, want bool) {
 	t.Helper()
 	nc, err := natstest.Dial(url, nats.UserCredentials(file), nats.IgnoreDiscoveredServers(), nats.NoReconnect())
-	if nc.Close(); (err == nil) != want || errors.Is(err, os.ErrDeadlineExceeded) {
+	nc.Close()
+	if (err == nil) != want || errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("%s at %s: got %v, want admitted: %t", filepath.Base(file), url, err, want)
 	}
 }

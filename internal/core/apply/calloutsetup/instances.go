@@ -128,8 +128,19 @@ func connections(ctx context.Context, links []*accounts.Link, account string) (a
 // ReloadHint says what to do about an instance that is behind.
 const ReloadHint = "give every instance of callout serve the new policy; its log says why a reload has failed"
 
-// Prove fails unless every running instance serves the policy of a run. A run that applies waits for them to reload, up to its timeout.
-func Prove(req target.Request, plan *apply.Plan, old *contract.Contract, links []*accounts.Link, account string) error {
+// Prove fails unless every running instance serves the policy of a run, and names the open logins that the change does not reach. account is
+// the public key of the callout's account, and in has those of the policy's accounts.
+func Prove(req target.Request, plan *apply.Plan, old *contract.Contract, links []*accounts.Link, account string, in []string) error {
+	narrowed := narrowedIn(plan, old, req.Policy)
+	err := awaitInstances(req, plan, links, account, len(narrowed) > 0)
+	if len(narrowed) == 0 {
+		return err
+	}
+	return cmp.Or(err, nameLogins(req.Context, plan, links, in, narrowed)) // they are named in either case
+}
+
+// awaitInstances waits for the instances to reload, up to the timeout of a run that applies. narrows says that the run takes permissions away.
+func awaitInstances(req target.Request, plan *apply.Plan, links []*accounts.Link, account string, narrows bool) error {
 	limit := req.Timeout
 	if req.PlanOnly {
 		limit = 0
@@ -150,7 +161,7 @@ func Prove(req target.Request, plan *apply.Plan, old *contract.Contract, links [
 		return err
 	}
 	plan.Warn(apply.Note, apply.KindPolicy, plan.Policy, MuteText+": upgrade it")
-	if len(narrowedIn(plan, old, req.Policy)) > 0 {
+	if narrows {
 		return cmp.Or(err, exit.Refused(errors.New("the policy is applied, but new logins may still get what it has taken away"), "upgrade callout serve"))
 	}
 	return err
@@ -166,31 +177,24 @@ func narrowedIn(plan *apply.Plan, old, next *contract.Contract) (profiles []stri
 	return sorted.Set(profiles)
 }
 
-// NameNarrowed adds to the plan the open logins that keep permissions which the policy no longer gives. A server applies a login's
-// permissions for as long as its connection lasts. in has the public keys of the policy's accounts.
-func NameNarrowed(req target.Request, plan *apply.Plan, old *contract.Contract, links []*accounts.Link, in []string) error {
-	narrowed := map[string][]string{} // names of logins, by profile
-	for _, profile := range narrowedIn(plan, old, req.Policy) {
-		narrowed[profile] = nil
-	}
+// nameLogins adds to the plan the open logins of some profiles. A server applies a login's permissions for as long as its connection lasts.
+func nameLogins(ctx context.Context, plan *apply.Plan, links []*accounts.Link, in, profiles []string) error {
+	var logins []accounts.Connection
 	for _, account := range in {
-		if len(narrowed) == 0 {
-			break
-		}
-		all, err := connections(req.Context, links, account)
+		all, err := connections(ctx, links, account)
 		if err != nil {
 			return err
 		}
-		for _, c := range all {
-			for profile := range narrowed {
-				if c.JWT == "" && !nkeys.IsValidPublicUserKey(c.User) && slices.Contains(c.Tags, "profile:"+profile) {
-					narrowed[profile] = append(narrowed[profile], textfmt.Printable(cmp.Or(c.User, c.Name, profile)))
-				}
+		logins = append(logins, slice.Filter(all, func(c accounts.Connection) bool { return c.JWT == "" && !nkeys.IsValidPublicUserKey(c.User) })...)
+	}
+	for _, profile := range profiles {
+		var names []string
+		for _, c := range logins {
+			if slices.Contains(c.Tags, "profile:"+profile) {
+				names = append(names, textfmt.Printable(cmp.Or(c.User, c.Name, profile)))
 			}
 		}
-	}
-	for _, profile := range sorted.Keys(narrowed) {
-		if names := narrowed[profile]; len(names) > 0 {
+		if len(names) > 0 {
 			plan.Warn(apply.Note, apply.KindProfile, profile, fmt.Sprintf("%s through the callout, of %s, will keep the earlier permissions until "+
 				"they expire or reconnect; cotalctl login list shows all", textfmt.Count(len(names), "connection"), apply.Names(sorted.Set(names))))
 		}

@@ -1,7 +1,6 @@
 package nsc
 
 import (
-	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -66,8 +65,7 @@ func (r *rollout) proveCallout() error {
 		return err
 	}
 	links := slice.Map(r.servers.links, func(l link) *accounts.Link { return l.Link })
-	return cmp.Or(calloutsetup.Prove(r.Req, r.Plan(), r.Old, links, callout.Subject),
-		calloutsetup.NameNarrowed(r.Req, r.Plan(), r.Old, links, sorted.Keys(r.Accounts)))
+	return calloutsetup.Prove(r.Req, r.Plan(), r.Old, links, callout.Subject, sorted.Keys(r.Accounts))
 }
 
 // mark returns the account description that identifies the callout's own account.

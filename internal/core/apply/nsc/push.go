@@ -144,7 +144,8 @@ func (r *rollout) keepRevoked() error {
 	restored := !r.Req.PlanOnly
 	for _, a := range r.accounts {
 		users := r.readmitted(a)
-		if back = append(back, users...); len(users) > 0 && restored {
+		back = append(back, users...)
+		if len(users) > 0 && restored {
 			restored = r.pushRevocations(a) == nil
 		}
 	}

@@ -62,7 +62,8 @@ func atEveryMoment(t *testing.T, saves int, attempt func(moment int) (killed boo
 	for attempt(moment) {
 		moment++
 	}
-	if t.Logf("killed at %d moments", moment); moment < 2*saves {
+	t.Logf("killed at %d moments", moment)
+	if moment < 2*saves {
 		t.Errorf("want at least %d saves", saves)
 	}
 }
