@@ -69,7 +69,7 @@ func Judge(s *Snapshot, f Floors, e Expect) *Report {
 	return r
 }
 
-// run returns a check's results. why says why no server has answered as to a system user, or is "".
+// run returns a check's results. If no server has answered the system account's requests, why gives the reason.
 func (j *judging) run(c check, why string) []Result {
 	h := j.snap.Health
 	ordinary := h != nil && h.Login != nil

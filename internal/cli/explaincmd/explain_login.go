@@ -61,7 +61,8 @@ func (c *ExplainCmd) asked(a *app.App, call calls.Call) (*explain.User, *evidenc
 		login.Streams = []string{stream}
 	}
 	server := evidence.Connect(a.Ctx, login)
-	switch server.Foreign = !own; {
+	server.Foreign = !own
+	switch {
 	case server.Failure != nil:
 	case own:
 		u.Heard(server.Refusal, server.Me.May, server.Unreported)

@@ -94,7 +94,8 @@ func onlyStreams(e *inventory.Estate, path string) bool {
 // findingsOf audits the files that s was read from. If the audit is incomplete, it marks s as partial.
 func findingsOf(s *input.Input, cfg audit.Config, paths []string) (_ []audit.Finding, err error) {
 	var report *audit.Report
-	if cfg.NoDeputies = true; s.Estate != nil {
+	cfg.NoDeputies = true
+	if s.Estate != nil {
 		paths = slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return onlyStreams(s.Estate, path) })
 		report, err = audit.Paths(cfg, paths)
 	} else {

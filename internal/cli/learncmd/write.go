@@ -112,7 +112,7 @@ func (l *lesson) otherNames() (map[string][]string, error) {
 		for _, name := range known {
 			names[name] = known
 		}
-		if u.JWT == nil && u.Server.Conf.Root.Get("no_auth_user").Text() == u.Label {
+		if inventory.IsNoAuthUser(u) {
 			names[""] = known
 		}
 	}

@@ -69,11 +69,7 @@ func checkKnown(estate *inventory.Estate, seen *inventory.Seen) error {
 	}
 	var lacking []string
 	for _, account := range estate.Accounts {
-		id := account.Label
-		if account.JWT != nil {
-			id = account.JWT.Subject
-		}
-		if !slices.Contains(seen.Accounts, id) && id != natsconf.GlobalAccount {
+		if id := account.ID(); !slices.Contains(seen.Accounts, id) && id != natsconf.GlobalAccount {
 			lacking = append(lacking, account.Label)
 		}
 	}

@@ -117,7 +117,7 @@ func (d *Dir) writeHost(h Host) error {
 	return err
 }
 
-// RenewGuest replaces those of a guest's system credentials that are due. It needs no server.
+// RenewGuest renews the system credentials that are due, in a directory under somebody else's operator. It needs no server.
 func (d *Dir) RenewGuest(now time.Time, rand io.Reader) error {
 	signer, err := d.key(d.GuestKey())
 	if err != nil {

@@ -74,7 +74,7 @@ func (s *Space) join() error {
 	if err := target.InTurn(s.checkNoSystemProfile, j.connect, j.readOperator, j.readSystem); err != nil {
 		return err
 	}
-	if made != nil && !slices.ContainsFunc(j.held, func(token string) bool { return !hasKey(token, made.GuestKey()) }) {
+	if made != nil && !slices.ContainsFunc(j.held, func(token string) bool { return !keydir.SignedBy(token, made.GuestKey()) }) {
 		return j.keep(made.GuestKey(), made.FormerGuestKey())
 	}
 	if err := j.checkFit(); err != nil {
@@ -95,11 +95,6 @@ func (j *joining) close() {
 	if j.host.Signer != nil {
 		j.host.Signer.Wipe()
 	}
-}
-
-func hasKey(token, key string) bool {
-	c, err := jwt.DecodeAccountClaims(token)
-	return err == nil && c.SigningKeys.Contains(key)
 }
 
 // checkNoSystemProfile refuses a policy that needs keys of its own in a system account that is somebody else's.
@@ -318,7 +313,7 @@ func (j *joining) keep(key, old string) error {
 	earlier := j.host.System == ""
 	return j.req.operator.Keep(func(token string) (string, error) {
 		switch {
-		case hasKey(token, key):
+		case keydir.SignedBy(token, key):
 			return token, nil
 		case earlier && dateOf(token) >= dateOf(j.base):
 			fmt.Fprintf(j.env.Notes, "cotalctl: warning: the store's system account lacks the directory's key %s; after you push it, run this again\n", key)

@@ -47,7 +47,8 @@ func (x *Index) collect(text string, more bool, ids []int) []int {
 		return x.next["*"].collect(rest, more, x.next[token].collect(rest, more, ids))
 	}
 	for _, child := range x.next {
-		if ids = child.collect(rest, more, ids); token == ">" {
+		ids = child.collect(rest, more, ids)
+		if token == ">" {
 			ids = child.collect(text, true, ids)
 		}
 	}

@@ -39,7 +39,7 @@ type writer struct {
 	*Policy
 	accounts map[string]*inventory.Account // by their name in the policy
 	taken    map[string]bool               // names of profiles, in lower case
-	stores   map[string]string             // lines, by name
+	stores   map[string]string             // the account of each store, by the store's name
 	sections map[string]*strings.Builder
 }
 

@@ -48,7 +48,8 @@ func Read(ctx context.Context, nc *nats.Conn, name string, wait time.Duration) (
 		return s.Seen, nil
 	}
 	report := doctor.Judge(snapshot, doctor.Floors{}, doctor.Expect{NoContract: true})
-	if s.servers = len(report.Servers); !report.Complete {
+	s.servers = len(report.Servers)
+	if !report.Complete {
 		s.Unread = append(s.Unread, "some servers may not have answered; cotalctl doctor --contract none names them")
 	}
 	s.allStreams(snapshot)

@@ -81,7 +81,8 @@ func (x *search) overhearsOwnInboxes(p *wayFinder, t *target) {
 		for _, l := range x.overheard(p.user, p.May, g) {
 			reader := &wayFinder{View: p.View, user: l.user, streams: p.streams}
 			reader.May = usable(l.user)
-			if reader.reads(viaGrant, t); reader.ways != nil {
+			reader.reads(viaGrant, t)
+			if reader.ways != nil {
 				p.add(viaInbox, "overhear what "+cmp.Or(l.user.Called, "a user of profile "+l.user.Profile)+" receives on its inbox", g, reader.ways[0].Only)
 				break
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
@@ -149,7 +150,7 @@ func login(u *input.User) string {
 		return "scoped"
 	case u.JWT != nil:
 		return "jwt"
-	case u.Server.Conf.Root.Get("no_auth_user").Text() == u.Label:
+	case inventory.IsNoAuthUser(u.User):
 		return "open"
 	case u.Login.ID.Name == "nkey" || u.Login.ID.Name == "token":
 		return u.Login.ID.Name

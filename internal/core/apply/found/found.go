@@ -151,7 +151,7 @@ func accessOf(u *inventory.User) contract.Access {
 	if u.AnswersCallout() {
 		a.Roles = append(a.Roles, "auth_users")
 	}
-	if u.JWT == nil && u.Server.Conf.Root.Get("no_auth_user").Text() == u.Label {
+	if inventory.IsNoAuthUser(u) {
 		a.Roles = append(a.Roles, "no_auth_user")
 	}
 	if u.Limits != nil {

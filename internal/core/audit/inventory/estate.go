@@ -187,3 +187,8 @@ func Pattern[S ~string](s S) subject.Pattern {
 	}
 	return subject.Pattern(cmp.Or(strings.Join(strings.Fields(string(s)), "_"), "_"))
 }
+
+// IsNoAuthUser reports whether the user's server names it as no_auth_user.
+func IsNoAuthUser(u *User) bool {
+	return u.JWT == nil && u.Server.Conf.Root.Get("no_auth_user").Text() == u.Label
+}

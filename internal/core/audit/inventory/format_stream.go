@@ -103,7 +103,8 @@ func (e *Estate) placeStreams() {
 	all := e.Current()
 	byID := slice.Group(all, (*Account).ID)
 	for _, s := range e.Streams {
-		if s.Accounts = byID[s.account]; s.account != "" {
+		s.Accounts = byID[s.account]
+		if s.account != "" {
 			continue
 		}
 		folder := filepath.Base(filepath.Dir(realPath(s.At.File)))

@@ -27,7 +27,7 @@ func SeenIn(field any) *Seen {
 	return seen
 }
 
-// SeenStream is a stream of an account, which is named by its public key if it has one.
+// SeenStream is a stream that the servers report. Account is a public key in operator mode, and otherwise a name.
 type SeenStream struct {
 	Account, Name string
 	Config        []byte // JSON

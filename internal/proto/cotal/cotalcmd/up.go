@@ -128,7 +128,7 @@ func (c *UpCmd) serveAll(life context.Context, a *app.App, parts host.Parts, sta
 
 // provision creates the space, or completes it after an interrupted run. A space that has a plane is left unchanged.
 func (c *UpCmd) provision(a *app.App) error {
-	if d, _ := space.OpenIfMade(c.Dir); d != nil && d.Guest() { // the next step reports an error
+	if d, _ := space.OpenIfMade(c.Dir); d != nil && d.Guest() { // SpacesIn reports a directory that cannot be opened
 		return space.RefuseGuest(d, "run a broker of its own", "run cotalctl plane serve and cotalctl services serve beside its servers")
 	}
 	names, err := space.SpacesIn(c.Dir)

@@ -235,7 +235,8 @@ func (c *Case) subjectUnstored(string) outcome {
 		return onServer(ruledOut, "Stream %s stores %s.", s.Name, c.Call.Subject)
 	}
 	o := c.streamSubjects("")
-	if o.status = untested; seen.whole && c.Call.Subject != "" && !slices.ContainsFunc(seen.own, func(s *stream) bool { return s.Config == nil }) {
+	o.status = untested
+	if seen.whole && c.Call.Subject != "" && !slices.ContainsFunc(seen.own, func(s *stream) bool { return s.Config == nil }) {
 		o.status, o.seen = holds, "The subject "+c.Call.Subject+" belongs to no stream. "+o.seen
 	}
 	return o
