@@ -12,8 +12,12 @@ import (
 
 // Clean removes seeds and JWTs from a text, and escapes non-printable characters.
 func Clean(text string) string {
+	text = problem.Redact(text)
+	if !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' }) {
+		return text
+	}
 	var b strings.Builder
-	for _, r := range problem.Redact(text) {
+	for _, r := range text {
 		if unicode.IsPrint(r) {
 			b.WriteRune(r)
 		} else {

@@ -26,6 +26,10 @@ func Wrap(text string, columns int) (lines []string) {
 // Columns returns the width on a terminal of a text that has been through Clean.
 func Columns(text string) (n int) {
 	for _, r := range text {
+		if r < utf8.RuneSelf {
+			n++
+			continue
+		}
 		switch kind := width.LookupRune(r).Kind(); {
 		case unicode.Is(unicode.Mn, r):
 		case kind == width.EastAsianWide || kind == width.EastAsianFullwidth:

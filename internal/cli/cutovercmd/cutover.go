@@ -120,7 +120,7 @@ func (c *cutoverCheckCmd) check(a *app.App, newSpace cutover.NewSpace, jwts []st
 	if err != nil {
 		return nil, err
 	}
-	estate, err := inventory.Read(inventory.Options{Stream: a.Files.Read, Provisioned: jwts, NoUnknownFields: true, Others: mesh.Reference{}}, c.Paths...)
+	estate, err := inventory.Read(inventory.Options{Stream: a.Files.Read, Provisioned: jwts, Others: mesh.Reference{}}, c.Paths...)
 	switch {
 	case err != nil:
 		return nil, err

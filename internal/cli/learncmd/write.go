@@ -97,7 +97,7 @@ func (l *lesson) otherNames() (map[string][]string, error) {
 	if path == "" {
 		return names, nil
 	}
-	estate, err := inventory.Read(inventory.Options{NoUnknownFields: true}, path)
+	estate, err := inventory.Read(inventory.Options{}, path)
 	if err != nil {
 		return nil, err
 	}

@@ -31,7 +31,7 @@ func (c *InitCmd) describe(a *app.App) error {
 	if seen != nil { // the files have the users, so that apply can compare them later
 		seen.JWTs, seen.Conf = nil, ""
 	}
-	estate, err := inventory.Read(inventory.Options{Streams: true, NoUnknownFields: true, Seen: seen}, c.From)
+	estate, err := inventory.Read(inventory.Options{Streams: true, Seen: seen}, c.From)
 	if err != nil {
 		return err
 	}

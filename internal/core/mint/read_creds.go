@@ -44,6 +44,7 @@ type Parsed struct {
 	Claims    *jwt.UserClaims
 	JWT       string
 	PublicKey string
+	Usual     bool // see [DecodeUsualUser]
 }
 
 // String names the user without the JWT.
@@ -58,7 +59,11 @@ func ReadCreds(data []byte) (*Parsed, error) {
 	if err != nil {
 		return nil, err
 	}
-	claims, err := jwt.DecodeUserClaims(token)
+	claims := DecodeUsualUser(token)
+	usual := claims != nil
+	if !usual {
+		claims, err = jwt.DecodeUserClaims(token)
+	}
 	if err != nil { // the cause may quote the claims
 		return nil, fault(FaultJWT, "the JWT section has no user JWT with a valid signature", "mint the credential again")
 	}
@@ -74,7 +79,7 @@ func ReadCreds(data []byte) (*Parsed, error) {
 		return nil, fault(FaultMismatch, "the seed belongs to "+user.public+", but the JWT belongs to "+claims.Subject,
 			"the file mixes two users; mint the credential again")
 	}
-	return &Parsed{Claims: claims, JWT: token, PublicKey: user.public}, nil
+	return &Parsed{Claims: claims, JWT: token, PublicKey: user.public, Usual: usual}, nil
 }
 
 // The sections of a .creds file.

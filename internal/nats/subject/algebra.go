@@ -32,13 +32,17 @@ func subset(text, test string) bool {
 
 // Overlaps reports whether some subject is matched by both. It does not allocate.
 func Overlaps(a, b Pattern) bool {
-	// Most pairs differ before the first wildcard. Comparing bytes finds that faster than cutting tokens.
+	// Most pairs first differ in a literal token. Comparing bytes finds that faster than cutting tokens.
 	same := 0 // the length of the leading tokens that are equal, which need no second look
-	for i := 0; i < len(a) && i < len(b) && a[i] != '*' && a[i] != '>' && b[i] != '*' && b[i] != '>'; i++ {
-		if a[i] != b[i] {
-			return false
+	for i := range min(len(a), len(b)) {
+		c := a[i]
+		if c != b[i] || c == '>' {
+			if a[same] != '*' && a[same] != '>' && b[same] != '*' && b[same] != '>' && c != b[i] {
+				return false
+			}
+			break
 		}
-		if a[i] == '.' {
+		if c == '.' {
 			same = i + 1
 		}
 	}

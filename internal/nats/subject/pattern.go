@@ -62,22 +62,29 @@ func Plain(s string) string {
 
 // plain is the one-pass fast path: it reports whether s is a valid subject of printable ASCII characters.
 func plain(s string) bool {
-	start, wild := 0, false
-	for i := 0; i <= len(s); i++ {
-		if i < len(s) && s[i] != '.' {
-			if s[i] <= ' ' || s[i] > '~' {
-				return false
-			}
-			wild = wild || s[i] == '*' || s[i] == '>'
-			continue
-		}
-		if i == start || wild && i > start+1 || wild && s[start] == '>' && i < len(s) {
+	start := 0
+	for i := range len(s) {
+		c := s[i]
+		switch {
+		case ordinary[c]:
+		case c == '.' && i > start:
+			start = i + 1
+		case c != '*' && c != '>', i > start:
+			return false
+		case i+1 < len(s) && (c == '>' || s[i+1] != '.'):
 			return false
 		}
-		start, wild = i+1, false
 	}
-	return true
+	return start < len(s)
 }
+
+// ordinary marks the printable ASCII characters that have no meaning in a subject.
+var ordinary = func() (table [256]bool) {
+	for c := '!'; c <= '~'; c++ {
+		table[c] = c != '.' && c != '*' && c != '>'
+	}
+	return table
+}()
 
 func parseStrict(s string) (Pattern, error) {
 	p, err := Parse(s)
@@ -147,8 +154,10 @@ func hasEmptyToken(s string) bool {
 
 // cut returns the first token, what follows its dot, and whether there was a dot.
 func cut(s string) (token, rest string, more bool) {
-	if i := strings.IndexByte(s, '.'); i >= 0 {
-		return s[:i], s[i+1:], true
+	for i := range len(s) { // tokens are too short for strings.IndexByte to pay
+		if s[i] == '.' {
+			return s[:i], s[i+1:], true
+		}
 	}
 	return s, "", false
 }

@@ -116,6 +116,18 @@ func (p *Permissions) Reaches(g Grant, family Pattern, except ...Pattern) (witne
 	return WitnessOutside(hit, near)
 }
 
+// CanReach is [Permissions.Reaches] without the witness, which makes it quick if nothing is denied.
+func (p *Permissions) CanReach(g Grant, family Pattern, except ...Pattern) bool {
+	if wide := g.Wide(); !Overlaps(wide, family) || otherTree(wide, family) {
+		return false
+	}
+	if len(except) == 0 && len(p.Denied(g)) == 0 {
+		return true
+	}
+	_, ok := p.Reaches(g, family, except...)
+	return ok
+}
+
 // ReachesAny is Reaches for the first of several families that the grant reaches.
 func (p *Permissions) ReachesAny(g Grant, families ...Pattern) (witness string, ok bool) {
 	for _, family := range families {

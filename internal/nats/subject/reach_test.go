@@ -46,3 +46,21 @@ func TestReaches(t *testing.T) {
 		}
 	}
 }
+
+func TestCanReachIsReaches(t *testing.T) {
+	patterns := []string{"a", "a.b", "a.*", "a.>", "*.b", ">", "a.b.c", "a.*.>", "$JS.ACK.S.>", string(subject.LongAck) + "S.>"}
+	for _, allow := range patterns {
+		for _, deny := range append(patterns, "x") {
+			lists := subject.Texts{Allow: []string{allow}, Deny: []string{deny}}
+			p, _ := subject.Read(lists, lists)
+			for g := range p.Allows(subject.Pub, subject.Sub) {
+				for _, family := range patterns {
+					_, want := p.Reaches(g, subject.Pattern(family))
+					if got := p.CanReach(g, subject.Pattern(family)); got != want {
+						t.Errorf("%v but not %s reaches %s: got %t, want %t", g, deny, family, got, want)
+					}
+				}
+			}
+		}
+	}
+}

@@ -63,7 +63,7 @@ func (s *Input) UseSpace(name string) {
 }
 
 func (s *Input) read(cfg audit.Config, paths []string) (err error) {
-	options := inventory.Options{Stdin: cfg.Stdin, Stream: cfg.Stream, Provisioned: cfg.Provisioned, NoUnknownFields: true, Streams: true,
+	options := inventory.Options{Stdin: cfg.Stdin, Stream: cfg.Stream, Provisioned: cfg.Provisioned, Streams: true,
 		Cache: cfg.Cache, Others: cfg.Others, Seen: inventory.SeenIn(cfg.Seen)}
 	s.Estate, err = inventory.Read(options, paths...)
 	if err != nil {

@@ -195,15 +195,17 @@ func (p *wayFinder) hears() bool {
 func (p *wayFinder) overhears(t *target) {
 	ack, long := subject.Pattern(subject.Ack+t.stream+".*.*.*.*.*.*"), subject.Pattern(subject.LongAck+t.stream+".>")
 	for g := range p.May.Allows(subject.Pub) {
-		_, ok := p.May.Reaches(g, ack)
+		if !p.May.CanReach(g, ack) && !subject.Covers(long, g.Pattern) {
+			continue
+		}
 		_, rest, _ := strings.Cut(string(g.Pattern), "."+t.stream+".")
 		consumer, _, _ := strings.Cut(rest, ".")
-		if (ok || subject.Covers(long, g.Pattern)) && (t.whole || !p.pinned(t, g, consumer)) {
+		if t.whole || !p.pinned(t, g, consumer) {
 			p.add(viaConsumer, "ask a consumer for its next message with an acknowledgement", g, "")
 		}
 	}
 	for g := range p.May.Allows(subject.Sub) {
-		if _, ok := p.May.Reaches(g, subject.Inbox+".*.*"); ok && subject.Covers(p.May.Admits(g), subject.Inbox+".*.*") {
+		if p.May.CanReach(g, subject.Inbox+".*.*") && subject.Covers(p.May.Admits(g), subject.Inbox+".*.*") {
 			p.add(viaInbox, "overhear what readers receive on _INBOX.>", g, "")
 		}
 	}

@@ -61,7 +61,7 @@ func WithFound(req Request, home, path string, plan func(Request) (Rollout, erro
 }
 
 func usersAt(req Request, path string) ([]*found.User, error) {
-	estate, err := inventory.Read(inventory.Options{NoUnknownFields: true}, path)
+	estate, err := inventory.Read(inventory.Options{}, path)
 	if err != nil {
 		return nil, err
 	}

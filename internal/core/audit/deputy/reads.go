@@ -1,6 +1,7 @@
 package deputy
 
 import (
+	"iter"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -32,22 +33,39 @@ const pullVerb = "CONSUMER.MSG.NEXT."
 // Reader finds the ways to read one stream.
 type Reader struct {
 	Requests []subject.Pattern // one pattern per element of readRequests
+	starts   []string          // what each pattern has before its first wildcard
 }
 
 // NewReader takes the prefix of the API, such as "$JS.API.", and the name of a stream or "*".
 func NewReader(api, stream string) (r Reader) {
 	for _, request := range readRequests {
-		r.Requests = append(r.Requests, subject.Pattern(api+request.verb+stream+request.tail))
+		p := subject.Pattern(api + request.verb + stream + request.tail)
+		r.Requests, r.starts = append(r.Requests, p), append(r.starts, literalStart(p))
 	}
 	return r
 }
 
+func literalStart(p subject.Pattern) string {
+	start, _, _ := strings.Cut(string(p), "*")
+	return strings.TrimSuffix(start, ">")
+}
+
+// reached yields the requests that a grant admits, each with its index. Most grants admit none, which their first bytes show.
+func (r Reader) reached(may *subject.Permissions, g subject.Grant) iter.Seq2[int, subject.Pattern] {
+	return func(yield func(int, subject.Pattern) bool) {
+		granted := literalStart(g.Pattern)
+		for i, start := range r.starts {
+			n := min(len(start), len(granted))
+			if start[:n] == granted[:n] && may.CanReach(g, r.Requests[i]) && !yield(i, r.Requests[i]) {
+				return
+			}
+		}
+	}
+}
+
 // Reads lists the ways in which one publish grant can read the stream.
 func (r Reader) Reads(may *subject.Permissions, g subject.Grant) (reads []Read) {
-	for i, requests := range r.Requests {
-		if _, ok := may.Reaches(g, requests); !ok {
-			continue
-		}
+	for i, requests := range r.reached(may, g) {
 		granted, _ := subject.Intersect(g.Pattern, requests)
 		last := strings.Join(granted.Tokens()[requests.NumTokens()-1:], ".")
 		switch kind := readRequests[i]; {
@@ -67,11 +85,9 @@ func (r Reader) Reads(may *subject.Permissions, g subject.Grant) (reads []Read) 
 // Streams returns the streams that a publish grant can read. r must be a Reader for "*". In the result, "*" means any stream that no deny
 // names.
 func (r Reader) Streams(may *subject.Permissions, g subject.Grant) (names []string) {
-	for i, requests := range r.Requests {
-		if _, ok := may.Reaches(g, requests); ok {
-			granted, _ := subject.Intersect(g.Pattern, requests)
-			names = Union(names, granted.Tokens()[requests.NumTokens()-1-strings.Count(readRequests[i].tail, ".")])
-		}
+	for i, requests := range r.reached(may, g) {
+		granted, _ := subject.Intersect(g.Pattern, requests)
+		names = Union(names, granted.Tokens()[requests.NumTokens()-1-strings.Count(readRequests[i].tail, ".")])
 	}
 	return names
 }

@@ -29,9 +29,10 @@ type decoded struct {
 	unknown []string // see [Origin.UnknownFields]
 }
 
-func (r *reader) decodedOf(token string, claims jwt.Claims) *decoded {
+// decodedOf describes a JWT. usual is true if it is known to have no unknown field.
+func decodedOf(token string, claims jwt.Claims, usual bool) *decoded {
 	d := &decoded{claims: claims, sum: sha256.Sum256([]byte(token)), size: len(token)}
-	if (!r.noUnknownFields || r.cache != nil) && checkVersion(claims) == nil {
+	if !usual && checkVersion(claims) == nil {
 		d.unknown = unknownFields(token, claims)
 	}
 	return d
@@ -67,17 +68,13 @@ func (r *reader) decodeCached(text []byte, id textID) (*decoded, error) {
 		return r.cache.users[id], nil
 	}
 	if !id.creds {
-		token, claims, err := decodeJWT(text)
-		if err != nil {
-			return nil, err
-		}
-		return r.decodedOf(token, claims), nil
+		return decodeJWT(text)
 	}
 	user, err := mint.ReadCreds(text)
 	if err != nil {
 		return nil, err
 	}
-	return r.decodedOf(user.JWT, user.Claims), nil
+	return decodedOf(user.JWT, user.Claims, user.Usual), nil
 }
 
 // decodingAhead yields the paths in order. Before that, it decodes the users in those files on all processors, some hundred at a time.

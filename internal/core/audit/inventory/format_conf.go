@@ -193,7 +193,7 @@ func (r *reader) readOperators(s *Server) {
 func (r *reader) readPreloads(s *Server) {
 	for _, n := range s.Conf.Root.Get("resolver_preload").Fields() {
 		if claims, err := jwt.DecodeAccountClaims(n.Text()); err == nil {
-			if err := r.addClaims(Origin{At: s.At, Server: s}, r.decodedOf(n.Text(), claims)); err != nil {
+			if err := r.addClaims(Origin{At: s.At, Server: s}, decodedOf(n.Text(), claims, false)); err != nil {
 				r.fail(s.At.File, err)
 			}
 		}

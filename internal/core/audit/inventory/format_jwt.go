@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
 )
 
 // tokenStart is how every JWT begins: {" in base64.
@@ -48,28 +49,31 @@ func (r *reader) addJWT(o Origin, text []byte) (jwt.Claims, error) {
 }
 
 // decodeJWT reads one JWT, bare or armoured, and checks its signature. The errors of jwt/v2 may quote it, so they are not passed on.
-func decodeJWT(text []byte) (token string, claims jwt.Claims, err error) {
+func decodeJWT(text []byte) (*decoded, error) {
 	if len(text) > MaxCredential {
-		return "", nil, errTooLarge
+		return nil, errTooLarge
 	}
-	token = string(bytes.TrimSpace(text))
+	token := string(bytes.TrimSpace(text))
 	if !strings.HasPrefix(token, tokenStart) {
 		switch found := armour().FindAllSubmatchIndex(text, 2); len(found) {
 		case 1:
 			token = string(text[found[0][4]:found[0][5]])
 		case 2:
-			return "", nil, errSecond(text, found[1][0], "JWT")
+			return nil, errSecond(text, found[1][0], "JWT")
 		}
 	} else if end := strings.IndexAny(token, " \t\r\n"); end >= 0 {
-		return "", nil, errSecond(text, bytes.LastIndex(text, []byte(strings.TrimSpace(token[end:]))), "JWT")
+		return nil, errSecond(text, bytes.LastIndex(text, []byte(strings.TrimSpace(token[end:]))), "JWT")
 	}
-	if claims, err = jwt.Decode(token); err == nil {
-		return token, claims, nil
+	if user := mint.DecodeUsualUser(token); user != nil {
+		return decodedOf(token, user, true), nil
+	}
+	if claims, err := jwt.Decode(token); err == nil {
+		return decodedOf(token, claims, false), nil
 	}
 	if generic, err := jwt.DecodeGeneric(token); err == nil && jwt.IsGenericClaimType(typeOf(generic)) {
-		return token, generic, nil
+		return decodedOf(token, generic, false), nil
 	}
-	return "", nil, &problem.Problem{What: "the file has no JWT with a valid signature", Hint: "copy the file again, or mint it again"}
+	return nil, &problem.Problem{What: "the file has no JWT with a valid signature", Hint: "copy the file again, or mint it again"}
 }
 
 // typeOf returns the claim type, redacted and shortened for printing.
@@ -120,9 +124,7 @@ func (r *reader) addClaims(o Origin, d *decoded) error {
 		}
 		return nil
 	}
-	if !r.noUnknownFields {
-		o.UnknownFields = d.unknown
-	}
+	o.UnknownFields = d.unknown
 	switch c := d.claims.(type) {
 	case *jwt.UserClaims:
 		u := newUser(o, new(*c), d.size) // a copy, because linking changes it

@@ -27,8 +27,6 @@ type Options struct {
 	// Provisioned lists operator and account JWTs of space directories. Users are linked to them, but the estate lists them only if they
 	// are also in the input.
 	Provisioned []string
-	// NoUnknownFields leaves [Origin.UnknownFields] empty, which saves a second pass over each JWT.
-	NoUnknownFields bool
 	// Streams also reads the configurations of streams, which are otherwise skipped, and passes over apply's earlier versions of a policy.
 	Streams bool
 	Cache   *Cache     // may be nil
@@ -59,7 +57,7 @@ type reader struct {
 	cache  *Cache    // nil unless another Read uses it too
 	ahead  *userFile // the file whose turn it is, if it was decoded ahead
 
-	noUnknownFields, streams bool
+	streams bool
 }
 
 // Read reads files and directories. It reads directories in name order and each real file once, so symlink loops end. A named file must
@@ -67,7 +65,7 @@ type reader struct {
 // for pipes.
 func Read(o Options, paths ...string) (*Estate, error) {
 	r := newReader(o.Provisioned)
-	r.noUnknownFields, r.streams, r.others = o.NoUnknownFields, o.Streams, o.Others
+	r.streams, r.others = o.Streams, o.Others
 	r.cache = o.Cache
 	stream := o.Stream
 	if stream == nil {

@@ -1,7 +1,6 @@
 package inventory
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"maps"
@@ -21,39 +20,11 @@ func unknownFields(token string, claims jwt.Claims) []string {
 	// Neither call can fail, because the JWT was already decoded once.
 	payload, _ := base64.RawURLEncoding.DecodeString(strings.Split(token, ".")[1])
 	var tree any
-	_ = json.Unmarshal(withoutStringValues(payload), &tree)
+	_ = json.Unmarshal(payload, &tree)
 	unknown := appendUnknown(nil, tree, reflect.TypeOf(claims), "")
 	slices.Sort(unknown)
 	unknown = slices.Compact(unknown)
 	return unknown[:min(len(unknown), maxUnknown)]
-}
-
-// withoutStringValues empties all string values of valid JSON in place, and keeps the keys. Subjects make up most of a JWT, and decoding
-// them again would take a sixth of an audit's time.
-func withoutStringValues(text []byte) []byte {
-	out := text[:0]
-	for {
-		start := bytes.IndexByte(text, '"')
-		if start < 0 {
-			return append(out, text...)
-		}
-		end := closingQuote(text, start)
-		keep := start + 1
-		if bytes.HasPrefix(bytes.TrimSpace(text[end+1:]), []byte(":")) {
-			keep = end
-		}
-		out, text = append(append(out, text[:keep]...), '"'), text[end+1:]
-	}
-}
-
-// closingQuote returns where the string ends that starts at an index of valid JSON.
-func closingQuote(text []byte, at int) int {
-	for {
-		at += 1 + bytes.IndexByte(text[at+1:], '"')
-		if backslashes := at - len(bytes.TrimRight(text[:at], `\`)); backslashes%2 == 0 {
-			return at
-		}
-	}
 }
 
 // appendUnknown appends the paths of the keys in a JSON value that the Go type t has no field for.

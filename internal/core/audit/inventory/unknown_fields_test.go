@@ -14,7 +14,7 @@ import (
 )
 
 // Unknown fields are named whatever characters their keys and values hold.
-func TestScannerFindsKeys(t *testing.T) {
+func TestUnknownFieldsAreNamed(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(1, 2))
 	compared, h := 0, NewHierarchy(t)

@@ -2,8 +2,8 @@ package travel
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -131,7 +131,7 @@ const WhyCut = "imports and streams rename subjects in too many ways to follow t
 
 // walk follows the hops from some views, with the messages or against them. It returns the new views, the nearest first.
 func (m *Map) walk(starts []View, dir subject.Dir, forward bool) []View {
-	all, seen := slices.Clone(starts), map[string]bool{}
+	all, seen := slices.Clone(starts), map[viewKey]bool{}
 	for i := 0; i < len(all); i++ {
 		v := all[i]
 		if m.Cut = m.Cut || len(all) > maxViews+4*len(m.hops); m.Cut {
@@ -145,8 +145,7 @@ func (m *Map) walk(starts []View, dir subject.Dir, forward bool) []View {
 				continue
 			}
 			for _, next := range v.follow(h, dir, forward, nil) {
-				replies, imported := next.RepliesIn(starts[0].Account)
-				if key := fmt.Sprint(next.Place, h.kind, next.crossed().kind, next.crossed().From, replies, imported, next.May.List(dir)); !seen[key] {
+				if key := next.key(h, dir, starts[0].Account); !seen[key] {
 					all, seen[key] = append(all, next), true
 				}
 			}
@@ -186,7 +185,7 @@ func (v View) follow(h *hop, dir subject.Dir, forward bool, views []View) []View
 	next.May.Pub.AllowNone, next.May.Sub.AllowNone = true, true
 	list := next.May.List(dir)
 	for g := range v.May.Allows(dir) {
-		if _, ok := v.May.Reaches(g, rename.From, h.except...); !ok {
+		if !v.May.CanReach(g, rename.From, h.except...) {
 			continue
 		}
 		if p, _ := rename.Apply(v.May.Admits(g)); p != "" {
@@ -219,4 +218,30 @@ func closeDepth(list *subject.List) {
 			list.Deny = append(list.Deny, closing)
 		}
 	}
+}
+
+// viewKey is equal for views from which a walk goes on in the same way.
+type viewKey struct {
+	place         Place
+	last, crossed Kind
+	from          subject.Pattern
+	replies       string
+	imported      bool
+	grants        string
+}
+
+func (v View) key(last *hop, dir subject.Dir, home string) viewKey {
+	key := viewKey{place: v.Place, last: last.kind, crossed: v.crossed().kind, from: v.crossed().From}
+	key.replies, key.imported = v.RepliesIn(home)
+	var grants strings.Builder
+	list := v.May.List(dir)
+	for _, entries := range [][]subject.Entry{list.Allow, list.Deny} {
+		for _, e := range entries {
+			grants.WriteString(e.String())
+			grants.WriteByte('\n')
+		}
+		grants.WriteByte('\n')
+	}
+	key.grants = grants.String()
+	return key
 }
