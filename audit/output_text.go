@@ -78,12 +78,14 @@ func (r *Report) headline(groups []*group) string {
 		says = fmt.Sprintf("1 of %s has unrestricted access.", textfmt.Count(len(r.users.seen), "user"))
 	case r.users.everything > 1:
 		says = fmt.Sprintf("%d of %d users have unrestricted access.", r.users.everything, len(r.users.seen))
+	case len(r.users.seen) == 0 && r.serversIncomplete:
+		says = "No user could be checked."
 	case len(r.users.seen) == 0:
 		says = "These files contain no users."
 	case r.users.unknown > 0:
 		says = fmt.Sprintf("The permissions of %d of %s are unknown.", r.users.unknown, textfmt.Count(len(r.users.seen), "user"))
 	}
-	if r.unread > 0 && !slices.ContainsFunc(r.problems, func(p *problem.Problem) bool { return r.files[p.Pos.File] }) { // else one was read in part
+	if r.unread > 0 && !r.serversIncomplete && !slices.ContainsFunc(r.problems, func(p *problem.Problem) bool { return r.files[p.Pos.File] }) { // else one was read in part
 		return says + fmt.Sprintf(" %d of %d files could not be read, so this report is incomplete.", r.unread, r.unread+len(r.files))
 	} else if len(r.problems) > 0 {
 		return says + " Not everything could be checked, so this report is incomplete."
@@ -233,7 +235,10 @@ func (t *textWriter) summary(r *Report) {
 			c.Invariants, textfmt.Count(c.Profiles, "profile"), c.Entries, textfmt.Count(c.Files, "file"), textfmt.Count(r.sets, "permission set"))
 		return
 	}
-	what := textfmt.Count(len(r.users.seen), "user") + " in " + textfmt.Count(len(r.files), "file")
+	what := textfmt.Count(len(r.users.seen), "user")
+	if len(r.files) > 0 || !r.serversIncomplete {
+		what += " in " + textfmt.Count(len(r.files), "file")
+	}
 	if r.whole {
 		what = textfmt.Count(c.Profiles, "profile")
 	}

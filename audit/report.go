@@ -117,17 +117,18 @@ type Report struct {
 	// Omitted counts the consequences of A001 and A004 that a very large report leaves out. Their causes are always listed.
 	Omitted int `json:"omitted"`
 
-	why       string
-	problems  problem.Problems
-	rules     []Rule
-	policy    bool            // the contract is a policy file
-	whole     bool            // the contract itself was audited
-	files     map[string]bool // the files that were read
-	unread    int             // how many files could not be read
-	users     userCount
-	sets      int // how many permission sets were audited
-	now       time.Time
-	residuals map[string]*contract.Residual
+	why               string
+	problems          problem.Problems
+	rules             []Rule
+	policy            bool            // the contract is a policy file
+	whole             bool            // the contract itself was audited
+	files             map[string]bool // the files that were read
+	unread            int             // how many files could not be read
+	serversIncomplete bool            // unread also counts what the servers have not shown
+	users             userCount
+	sets              int // how many permission sets were audited
+	now               time.Time
+	residuals         map[string]*contract.Residual
 }
 
 // Why returns one line that says which contract was chosen and why. It is "" unless Config.Unnamed was set.

@@ -40,7 +40,7 @@ func ParsePolicy(file string, data []byte) (*contract.Contract, error) {
 	if err := r.Err(); err != nil {
 		return nil, explainSyntax(file, data, err)
 	}
-	p := &policy{stores: map[string]*policyStore{}, rowCount: map[string]int{}, rowOwner: map[string]string{},
+	p := &policy{stores: map[string]*policyStore{}, placed: map[storePlace]*policyStore{}, rowCount: map[string]int{}, rowOwner: map[string]string{},
 		found: map[string]*foundProfile{}}
 	p.read(root)
 	if err := r.Err(); err != nil {
@@ -72,6 +72,7 @@ type policy struct {
 	accounts []string // the first is the default
 	limits   map[string]map[string]contract.Limit
 	stores   map[string]*policyStore
+	placed   map[storePlace]*policyStore
 	profiles []*policyProfile
 	found    map[string]*foundProfile
 	rows     []policyRow

@@ -124,7 +124,7 @@ func (pr *policyProfile) kv(n source.Node) {
 		}
 		if read {
 			pr.get(n, st, keys)
-			pr.watch(n, st, "$KV."+st.name+"."+text, "info")
+			pr.watch(n, st, "$KV."+st.onServer+"."+text, "info")
 		}
 		if !write {
 			continue
@@ -156,7 +156,7 @@ func (pr *policyProfile) object(n source.Node) {
 	if st == nil {
 		return
 	}
-	prefix := "$O." + st.name
+	prefix := "$O." + st.onServer
 	pr.messageGet(n, st)
 	pr.directGet(n, st, prefix+".M.>")
 	if read {
@@ -179,11 +179,11 @@ var inspectWords = map[string][]string{
 
 func (pr *policyProfile) inspect(n source.Node) {
 	name := phraseText(n)
-	pr.inspects = append(pr.inspects, name)
-	switch tails, st := inspectWords[name], pr.policy.stores[name]; {
+	switch tails, st := inspectWords[name], pr.store(name, kindStream, kindBucket, kindObject); {
 	case tails != nil && st != nil:
 		n.Reject(fmt.Sprintf("inspect %q could also mean the %s of that name", name, st.kind.noun), "rename the "+st.kind.noun)
 	case tails != nil:
+		pr.inspects = append(pr.inspects, name)
 		pr.accountInfo(n, "")
 		for _, tail := range tails {
 			pr.grant(n, "api", tail)
@@ -191,6 +191,7 @@ func (pr *policyProfile) inspect(n source.Node) {
 	case st == nil:
 		pr.open(n, n, kindStream) // reports the undeclared store
 	case pr.open(n, n, st.kind) != nil:
+		pr.inspects = append(pr.inspects, st.name)
 		pr.streamVerbs(n, st, "consumers")
 	}
 }

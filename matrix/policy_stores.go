@@ -23,12 +23,19 @@ const maxReplicas = 5 // nats-server's limit
 type policyStore struct {
 	kind                  *storeKind
 	key                   source.Node
-	name, account, domain string
+	name, account, domain string // name is the key, which is unique in the policy
+	onServer              string // its name on the server, without KV_ or OBJ_
 	subjects              []phrase
 	consumers             []*policyConsumer
 	keys                  []phrase               // the keys of a bucket that profiles name
 	stated                map[string]source.Node // the author's settings, by their names in the long form
 	implied               source.Object          // settings that the profiles' lines need; stated ones win
+}
+
+// storePlace is unique on a server, while a name alone is not.
+type storePlace struct {
+	kind          *storeKind
+	account, name string
 }
 
 // storedPhrase is one subject of a stream.
@@ -48,7 +55,7 @@ func (st *policyStore) imply(key string, value bool) bool {
 // policyStoreKeys returns the long form's store keys, minus those that a policy sets implicitly.
 func policyStoreKeys(kind *storeKind) []string {
 	decided := func(key string) bool {
-		return slices.Contains([]string{"name", "update", "delete", "closed", "initial"}, key)
+		return slices.Contains([]string{"update", "delete", "closed", "initial"}, key)
 	}
 	return slices.DeleteFunc(slices.Concat(kind.own, writable(streamKeys), []string{"replicas"}), decided)
 }
@@ -57,16 +64,15 @@ func (p *policy) readStore(f source.Field, kind *storeKind) {
 	if !p.storeName(f, kind) {
 		return
 	}
-	st := &policyStore{kind: kind, key: f.Key, name: f.Name, account: p.accounts[0], stated: map[string]source.Node{},
+	st := &policyStore{kind: kind, key: f.Key, name: f.Name, onServer: f.Name, account: p.accounts[0], stated: map[string]source.Node{},
 		implied: source.Object{"update": true}}
 	p.stores[f.Name] = st
+	defer p.place(st)
 	label, keys := kind.noun+" "+f.Name, policyStoreKeys(kind)
 	if f.Value.IsNull() && kind != kindStream || !wantMap(f.Value, label, "write its settings as {KEY: VALUE}, such as subjects: [a, b]") {
 		return
 	}
-	why := refused(streamKeys, keys)
-	why["name"] = "the key above is already its name"
-	m := f.Value.InRow(label).MapRefusing(why, keys...)
+	m := f.Value.InRow(label).MapRefusing(refused(streamKeys, keys), keys...)
 	for _, key := range keys {
 		st.stated[key] = m.Get(key)
 	}
@@ -81,25 +87,59 @@ func (p *policy) readStore(f source.Field, kind *storeKind) {
 	if st.account == contract.SystemAccount {
 		m.Get("account").Reject("the system account has no JetStream", "choose another account")
 	}
+	if n := m.Get("name"); n.Given() && validStoreName(n, n.Text(), kind) {
+		st.onServer = n.Text()
+		if !m.Has("manage") || m.Get("manage").Bool() {
+			n.Reject("name is only for a "+kind.noun+" with manage: false", "remove it; the key above is the name of what apply creates")
+		}
+	}
 	for _, n := range m.Get("subjects").OneOrMore() {
 		p.capture(st, n)
 	}
 }
 
 func (p *policy) storeName(f source.Field, kind *storeKind) bool {
-	what, hint := "", "choose another name"
-	switch first := p.stores[f.Name]; {
-	case !contract.IsName(f.Name) || len(f.Name) > maxWordBytes:
+	if first := p.stores[f.Name]; first != nil {
+		f.Key.Reject(fmt.Sprintf("%s name %q is taken by the %s in line %d", kind.noun, f.Name, first.kind.noun, first.key.Pos().Line),
+			"choose another key; for a store that exists, add manage: false and name: "+f.Name)
+		return false
+	}
+	return validStoreName(f.Key, f.Name, kind)
+}
+
+func validStoreName(at source.Node, name string, kind *storeKind) bool {
+	what, hint := "", ""
+	switch {
+	case !contract.IsName(name) || len(name) > maxWordBytes:
 		what, hint = "is not valid", "begin with a letter, and use at most 64 letters, digits, '-' and '_'"
-	case first != nil:
-		what = fmt.Sprintf("is taken by the %s in line %d", first.kind.noun, first.key.Pos().Line)
-	case kind == kindStream && (strings.HasPrefix(f.Name, "KV_") || strings.HasPrefix(f.Name, "OBJ_")):
+	case kind == kindStream && (strings.HasPrefix(name, "KV_") || strings.HasPrefix(name, "OBJ_")):
 		what, hint = "has the prefix of a bucket or an object store", "declare it under buckets: or objects:, without the prefix"
 	default:
 		return true
 	}
-	f.Key.Reject(fmt.Sprintf("%s name %q %s", kind.noun, f.Name, what), hint)
+	at.Reject(fmt.Sprintf("%s name %q %s", kind.noun, name, what), hint)
 	return false
+}
+
+// place refuses a second declaration of one store on the server.
+func (p *policy) place(st *policyStore) {
+	at := storePlace{st.kind, st.account, st.onServer}
+	if first := p.placed[at]; first != nil {
+		st.key.Reject(fmt.Sprintf("%s %s of account %s is declared in line %d already", st.kind.noun, st.onServer, st.account, first.key.Pos().Line),
+			"remove one of them")
+		return
+	}
+	p.placed[at] = st
+}
+
+// store returns what a line of the profile means by a name, or nil: the store of that name in its account, or else the one with that key.
+func (pr *policyProfile) store(name string, kinds ...*storeKind) *policyStore {
+	for _, kind := range kinds {
+		if st := pr.policy.placed[storePlace{kind, pr.account, name}]; st != nil {
+			return st
+		}
+	}
+	return pr.policy.stores[name]
 }
 
 // capture reads one subject of a stream.
@@ -151,7 +191,7 @@ func (p *policy) resources() source.Node {
 // open reads the stream or bucket name n of an item, and grants the info requests that every client sends first. It returns nil after an error.
 func (pr *policyProfile) open(item, n source.Node, kind *storeKind) *policyStore {
 	name := phraseText(n)
-	switch st := pr.policy.stores[name]; {
+	switch st := pr.store(name, kind); {
 	case name == "":
 	case st == nil:
 		pr.policy.undeclared(item.Name(), n, kind)

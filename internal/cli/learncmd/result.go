@@ -109,7 +109,9 @@ func dangerous(r *learn.Result) bool {
 	return slices.ContainsFunc(r.Findings, func(f audit.Finding) bool { return f.Severity == audit.Error })
 }
 
-func needsDecision(r *learn.Result) bool { return dangerous(r) || r.Left != nil || r.Questions != nil }
+func needsDecision(r *learn.Result) bool {
+	return dangerous(r) || r.Left != nil || r.Questions != nil || r.Unenforced != nil
+}
 
 func (l *lesson) nextStep(r *learn.Result, seen record.Seen) string {
 	file := show.Arg(l.Policy)
@@ -119,6 +121,8 @@ func (l *lesson) nextStep(r *learn.Result, seen record.Seen) string {
 			"cotalctl explain contract-format shows"
 	case len(seen.Partial) > 0:
 		return "run learn again before you apply " + file + ", because lines may be missing"
+	case r.Unenforced != nil && r.Questions == nil:
+		return "turn off the rollups of " + textfmt.Some(r.Unenforced, 5) + ", then run cotalctl apply " + file
 	case needsDecision(r):
 		return "answer the open questions above, then run cotalctl apply " + file
 	case r.Tightened != nil || l.policy.Contract != nil && len(contract.AsFound(l.policy.Contract)) > 0:

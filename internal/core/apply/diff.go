@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
@@ -14,7 +15,24 @@ var kindOfSection = map[string]string{"": KindPolicy, "profiles": KindProfile, "
 // Diff lists the statements that next adds to old or removes from it. old is nil if no policy was applied before.
 func Diff(old, next *contract.Contract) []Item {
 	was, is := statements(old), statements(next)
+	if old == nil {
+		was = described(next)
+	}
 	return append(onlyIn(was, is, Remove, next.Name), onlyIn(is, was, Add, next.Name)...)
+}
+
+// described returns the statements of a policy with users as found that say what exists: its accounts, and the stores that apply leaves
+// alone. Nothing records such a policy until its first user is tightened.
+func described(c *contract.Contract) []contract.Statement {
+	if len(contract.AsFound(c)) == 0 {
+		return nil
+	}
+	return slice.Filter(c.Statements, func(s contract.Statement) bool {
+		if (Item{Kind: kindOfSection[s.Section]}).AboutStore() {
+			return c.Resources[s.Name].Unmanaged
+		}
+		return s.Section == "" && s.Key == "accounts"
+	})
 }
 
 // onlyIn lists the statements that are in a but not in b. If b lacks a whole profile or store, that gives one item.

@@ -39,7 +39,7 @@ type writer struct {
 	*Policy
 	accounts map[string]*inventory.Account // by their name in the policy
 	taken    map[string]bool               // names of profiles, in lower case
-	stores   map[string]string             // the account of each store, by the store's name
+	stores   map[string]bool               // the keys of the stores
 	sections map[string]*strings.Builder
 }
 
@@ -49,7 +49,7 @@ func Write(file, name string, e *inventory.Estate, now time.Time) (*Policy, erro
 	if err != nil {
 		return nil, exit.Failed(err, "")
 	}
-	w := &writer{Policy: &Policy{}, accounts: map[string]*inventory.Account{}, taken: map[string]bool{}, stores: map[string]string{},
+	w := &writer{Policy: &Policy{}, accounts: map[string]*inventory.Account{}, taken: map[string]bool{}, stores: map[string]bool{},
 		sections: map[string]*strings.Builder{}}
 	if err := w.reserveBuiltin(); err != nil {
 		return nil, err
@@ -217,16 +217,16 @@ func (w *writer) addStore(s *inventory.Stream) {
 		return
 	}
 	account := found.AccountName(s.Accounts[0].Label)
-	if first := w.stores[name]; first != "" {
-		w.note("left out, because a policy has each name once and account %s has it too: %s of account %s", first, s.Name, account)
-		return
+	key := learn.StoreKey(name, account, func(key string) bool { return w.stores[key] })
+	if key != name {
+		settings += ", name: " + learn.Scalar(name)
 	}
 	if len(w.accounts) > 1 {
 		settings += ", account: " + learn.Scalar(account)
 	}
-	w.stores[name] = account
+	w.stores[key] = true
 	w.Stores++
-	w.add(section, "  %s: {%s}", learn.Scalar(name), settings)
+	w.add(section, "  %s: {%s}", learn.Scalar(key), settings)
 }
 
 const preface = `# yaml-language-server: $schema=policy.schema.json

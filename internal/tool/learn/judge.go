@@ -2,11 +2,13 @@ package learn
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
@@ -68,7 +70,7 @@ func (j *Judge) programs(seen record.Seen) (all []*program, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, s := range seen.Programs {
-		if len(s.Operations) == 0 {
+		if len(s.Operations) == 0 || j.isApply(s.Client) {
 			continue
 		}
 		p := &program{Role: j.policy.holderOf(s.Client, j.holder), login: s.Login, blocked: map[string]*problem.Problem{}}
@@ -86,6 +88,11 @@ func (j *Judge) programs(seen record.Seen) (all []*program, err error) {
 		all = append(all, p)
 	}
 	return all, nil
+}
+
+// isApply reports whether a client is apply's own login in the server's configuration, which is no user of the policy.
+func (j *Judge) isApply(c record.Client) bool {
+	return j.policy.Contract != nil && slices.Contains(j.holder.Names[c.User], inventory.OwnLoginName(j.policy.Contract.Name))
 }
 
 // Refusal is an operation that a policy does not admit.

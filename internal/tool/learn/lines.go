@@ -6,8 +6,6 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
-	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/calls"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
@@ -62,21 +60,10 @@ func (l *learner) mainLine(p *program, n *need, c calls.Call, comment string) pr
 		pr.value = "{subject: " + pr.value + ", queue: " + list(queues) + "}"
 	}
 	configures := func(o *need) bool { return o.configuresStore() && o.left == nil && o.store() == n.store() }
-	if n.is("kv put") && (slices.ContainsFunc(p.needs, configures) || l.grantsAllKeys(p, c.Bucket)) {
+	if n.is("kv put") && c.Key != "" && c.Key != ">" && (slices.ContainsFunc(p.needs, configures) || l.grantsAllKeys(p, n.store())) {
 		pr.value, pr.call.Key, pr.comment = "{bucket: "+scalar(c.Bucket)+", do: write}", "", ""
 	}
 	return pr
-}
-
-// grantsAllKeys asks about a bucket that a user as found writes, and that apply does not manage. Clients make buckets with rollups, with
-// which any writer can erase all keys, and apply then fails on a line that seems to limit them.
-func (l *learner) grantsAllKeys(p *program, bucket string) bool {
-	if l.old.found[p.Profile] == nil {
-		return false
-	}
-	unmanaged := func(r *contract.Resource) bool { return r.Unmanaged && r.ID == bucket }
-	return slices.ContainsFunc(sorted.Values(l.old.Contract.Resources), unmanaged) &&
-		l.confirm(p, Keys, "writes some keys of %s. A limit to them holds only if that bucket refuses rollups. Grant writing all keys?", bucket)
 }
 
 // width ranks proposals of one kind, so that a line sorts before the lines that it covers.

@@ -47,7 +47,7 @@ func (l *learner) addBound(p *program, n *need) {
 	// The line fails if another line describes this consumer, or if apply cannot create it. Use a row then, but not if it would ignore a deny.
 	if _, err := l.try(p, pr); err != nil && !denies {
 		pr.key, pr.comment = "rows", ""
-		pr.value = fmt.Sprintf("{consume: {stream: %s, name: %s, verbs: [info, next, ack, ack-v2]}}", scalar(n.call.Stream),
+		pr.value = fmt.Sprintf("{consume: {stream: %s, name: %s, verbs: [info, next, ack, ack-v2]}}", scalar(l.key(p, n.store())),
 			scalar(p.consumerName(n.call.Consumer)))
 	}
 	l.propose(p, pr)

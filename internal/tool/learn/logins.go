@@ -102,7 +102,7 @@ func (l *learner) addConnectionTypes(p *program) {
 func (p *program) ownStores(policy *Policy) (own []store) {
 	for _, n := range p.needs {
 		st := n.store()
-		if r := policy.Contract.Resources[st.name]; r != nil && !r.Unmanaged && n.isAPI("STREAM.CREATE") && n.admittedBy(p.perms) {
+		if r := p.resource(policy, st); r != nil && !r.Unmanaged && n.isAPI("STREAM.CREATE") && n.admittedBy(p.perms) {
 			own = slice.AppendNew(own, st)
 		}
 	}

@@ -17,16 +17,17 @@ import (
 
 // Result is a policy with learned lines. It admits every recorded operation that is not in Left.
 type Result struct {
-	Data      []byte // the whole file
-	Changes   []yamledit.Change
-	Profiles  []Profile
-	Questions []Question // the unanswered questions
-	Left      []Refusal
-	Findings  []audit.Finding // errors and warnings of the audit that the old policy did not have
-	Notes     []string
-	Shared    []Sharing
-	Tightened []string // the profiles that were as found
-	AsFound   []string // the users that were seen, and stay as found
+	Data       []byte // the whole file
+	Changes    []yamledit.Change
+	Profiles   []Profile
+	Questions  []Question // the unanswered questions
+	Left       []Refusal
+	Findings   []audit.Finding // errors and warnings of the audit that the old policy did not have
+	Unenforced []string        // the buckets whose new limits to some keys apply may refuse
+	Notes      []string
+	Shared     []Sharing
+	Tightened  []string // the profiles that were as found
+	AsFound    []string // the users that were seen, and stay as found
 }
 
 // Profile compares the grants of a profile with what its programs used.
@@ -102,7 +103,9 @@ func (l *learner) conclude() error {
 		l.count(p)
 		l.describeSharing(p)
 	}
-	if l.result.Data = l.policy.Data; bytes.Equal(l.policy.Data, l.old.Data) {
+	l.noteRollups()
+	l.result.Data = l.policy.Data
+	if bytes.Equal(l.policy.Data, l.old.Data) {
 		return nil
 	}
 	findings, err := l.audit()

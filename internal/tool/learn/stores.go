@@ -30,18 +30,98 @@ func (n *need) store() store {
 	return store{"streams", n.call.Stream}
 }
 
+// resource returns the policy's declaration of a store in the account of the program's profile, or nil.
+func (p *program) resource(policy *Policy, st store) *contract.Resource {
+	profile := policy.profile(p.Profile)
+	if profile == nil {
+		return nil
+	}
+	for _, r := range policy.Contract.Resources { // at most one matches
+		if r.Home == profile.Home && storeOf(r) == st {
+			return r
+		}
+	}
+	return nil
+}
+
+func storeOf(r *contract.Resource) store {
+	switch {
+	case r.Object:
+		return store{"objects", strings.TrimPrefix(r.Name.Source, "OBJ_")}
+	case r.Bucket:
+		return store{"buckets", r.Name.Source}
+	}
+	return store{"streams", r.Name.Source}
+}
+
+// StoreKey returns a free key for a store of an account. That is its name, unless another store has it.
+func StoreKey(name, account string, taken func(key string) bool) string {
+	key := name
+	for n := 1; taken(key); n++ {
+		key = name[:min(len(name), 40)] + "-" + strings.TrimRight(account[:min(len(account), 16)], "-_")
+		if n > 1 {
+			key += fmt.Sprint("-", n)
+		}
+	}
+	return key
+}
+
+// key returns the key under which the policy has a store of the program, or would get it.
+func (l *learner) key(p *program, st store) string {
+	if r := p.resource(l.policy, st); r != nil {
+		return r.ID
+	}
+	c := l.policy.Contract
+	home := c.Profiles[p.Profile].Home
+	if other := c.Resources[st.name]; other != nil && other.Home != home && p.accounts() == nil {
+		return st.name // the profile may be in the wrong account, and loading the policy says so
+	}
+	return StoreKey(st.name, home, func(key string) bool { return c.Resources[key] != nil })
+}
+
 // declare returns the declaration of a store that the policy does not have yet.
 func (l *learner) declare(p *program, st store) ([]yamledit.Change, error) {
-	c := l.policy.Contract
-	if st.name == "" || c.Resources[st.name] != nil {
+	if st.name == "" {
+		return nil, nil
+	}
+	c, key := l.policy.Contract, l.key(p, st)
+	if c.Resources[key] != nil {
 		return nil, nil
 	}
 	if !contract.IsName(st.name) || isKeyword(st.name) {
 		return nil, &problem.Problem{What: fmt.Sprintf("a policy cannot name the store %q", st.name),
 			Hint: "use a name of letters, digits, '-' and '_' that begins with a letter"}
 	}
-	var body, domain string
-	for _, other := range l.programs {
+	body, domain := l.uses(p, st)
+	fields, known := settings(st, body)
+	change := yamledit.Change{Path: []string{st.section, key}, Before: "profiles"}
+	switch {
+	case domain != "":
+		fields = []string{"manage: false", "domain: " + scalar(domain)}
+	case key != st.name:
+		fields = []string{"manage: false"}
+	case !known:
+		fields, change.Comment = []string{"manage: false"}, "apply does not create it, unless you write its settings here"
+	}
+	if key != st.name {
+		fields = append(fields, "name: "+scalar(st.name))
+	}
+	if topology, _ := c.Topology(""); c.Profiles[p.Profile].Home != topology.Accounts[0] {
+		fields = append(fields, "account: "+scalar(c.Profiles[p.Profile].Home))
+	}
+	change.Value = "{" + strings.Join(fields, ", ") + "}"
+	return []yamledit.Change{change}, nil
+}
+
+// neighbours returns the programs in the account of p, p included.
+func (l *learner) neighbours(p *program) []*program {
+	home := l.policy.profile(p.Profile).Home
+	return slice.Filter(l.programs, func(o *program) bool { return l.policy.profile(o.Profile).Home == home })
+}
+
+// uses returns the request with which a program of p's account configured a store, and the domain in which it was used. Each can be "".
+func (l *learner) uses(p *program, st store) (body, domain string) {
+	for _, other := range l.neighbours(p) {
 		for _, n := range slice.Filter(other.needs, func(n *need) bool { return n.store() == st }) {
 			if n.configuresStore() && (body == "" || n.ErrCode == 0) {
 				body = n.Body
@@ -51,18 +131,7 @@ func (l *learner) declare(p *program, st store) ([]yamledit.Change, error) {
 			}
 		}
 	}
-	fields, known := settings(st, body)
-	change := yamledit.Change{Path: []string{st.section, st.name}, Before: "profiles"}
-	if domain != "" {
-		fields = []string{"manage: false", "domain: " + scalar(domain)}
-	} else if !known {
-		fields, change.Comment = []string{"manage: false"}, "apply does not create it, unless you write its settings here"
-	}
-	if topology, _ := c.Topology(""); c.Profiles[p.Profile].Home != topology.Accounts[0] {
-		fields = append(fields, "account: "+scalar(c.Profiles[p.Profile].Home))
-	}
-	change.Value = "{" + strings.Join(fields, ", ") + "}"
-	return []yamledit.Change{change}, nil
+	return body, domain
 }
 
 // bucketImplies are the settings that follow from being a bucket or an object store.

@@ -14,7 +14,9 @@ import (
 // headline returns the sentence at the top of the page, which states the worst result.
 func (r *Report) headline() string {
 	says := cmp.Or(r.openDoor(), r.everything())
-	if e := r.cfg.Input.Estate; e != nil && len(e.Unread) > 0 {
+	if e := r.cfg.Input.Estate; e != nil && e.ServersIncomplete {
+		return says + " The servers have not shown everything, so this report is incomplete."
+	} else if e != nil && len(e.Unread) > 0 {
 		unread, all := map[string]bool{}, len(e.Files)
 		for _, p := range e.Unread {
 			if !unread[p.Pos.File] && !e.Files[p.Pos.File] {

@@ -53,13 +53,13 @@ func Read(ctx context.Context, nc *nats.Conn, name string, wait time.Duration) (
 		s.Unread = append(s.Unread, "some servers may not have answered; cotalctl doctor --contract none names them")
 	}
 	s.allStreams(snapshot)
-	operators := s.operators()
-	known, connected := s.accounts(operators != nil), s.connections()
+	trust := s.trust()
+	known, connected := s.accounts(trust.Operators != nil), s.connections()
 	s.Accounts = sorted.Keys(known)
-	if operators == nil {
+	if trust.Operators == nil {
 		s.Conf, s.Unseen = configuration(known, connected), []string{"users who are not connected", "permissions"}
 	} else {
-		s.addJWTs(operators, known, connected)
+		s.addJWTs(trust.Tokens, known, connected)
 	}
 	return s.Seen, ctx.Err()
 }
@@ -136,16 +136,10 @@ func (s *survey) note(what string, err error) {
 	}
 }
 
-func (s *survey) operators() (tokens []string) {
-	s.note("the operator", s.ask(ping+"VARZ", "", func(data []byte) bool {
-		var varz struct {
-			Tokens []string `json:"trusted_operators_jwt"`
-		}
-		err := json.Unmarshal(data, &varz)
-		tokens = varz.Tokens
-		return err == nil
-	}))
-	return tokens
+// trust returns whom the servers trust. Its Operators are nil if they take no JWTs.
+func (s *survey) trust() (trust accounts.Trust) {
+	s.note("the operator", s.ask(ping+"VARZ", "", func(data []byte) bool { return json.Unmarshal(data, &trust) == nil }))
+	return trust
 }
 
 // account is what ACCOUNTZ says of one account.

@@ -40,6 +40,7 @@ func (r *rollout) chooseOwnLogin() error {
 	if r.rec.Digest == "" && r.rec.OwnHashes == nil && !hadKeys && !addsKeys {
 		r.rec.OwnHashes = map[string]string{}
 	}
+	r.announceOwnLogin()
 	for _, account := range sorted.Values(r.accounts) {
 		if r.rec.OwnHashes == nil || r.rec.OwnHashes[account] != "" {
 			continue
@@ -51,6 +52,19 @@ func (r *rollout) chooseOwnLogin() error {
 		r.rec.OwnHashes[account] = string(hash)
 	}
 	return nil
+}
+
+// announceOwnLogin adds the login to the plan of a policy that describes everybody, where no other login is new.
+func (r *rollout) announceOwnLogin() {
+	if len(contract.AsFound(r.Policy)) == 0 {
+		return
+	}
+	for _, account := range sorted.Set(sorted.Values(r.accounts)) {
+		if !slices.Contains(sorted.Values(r.rec.Accounts), account) {
+			r.say(apply.Add, apply.Note, inventory.OwnLoginName(r.Policy.Name),
+				"apply's own login in account "+account+", with which it checks the servers; it can read no messages")
+		}
+	}
 }
 
 func (r *rollout) ownOption(account string) nats.Option {

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/found"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -64,7 +65,7 @@ func (t Target) newRollout(req target.Request) (_ target.Rollout, err error) {
 		return err
 	}
 	if err := target.InTurn(read, r.checkRecord, r.readAccounts, r.connect, r.planKeys, r.repairRoster, r.planAdoptions, r.planUsers,
-		r.planAccounts, r.planStores, r.planRecord, r.listOutsiders); err != nil {
+		r.planAccounts, r.planStores, r.planRecord, r.listOutsiders, r.nameTarget); err != nil {
 		r.Close()
 		return nil, err
 	}
@@ -85,6 +86,23 @@ func (r *rollout) Close() {
 	r.stores.Close()
 	r.servers.close()
 	r.unlock()
+}
+
+// nameTarget names the accounts in which the policy asks for something. The one given with --nsc need not be among them.
+func (r *rollout) nameTarget() error {
+	idle, operator := found.Idle(r.Req.Policy), " of operator "+filepath.Base(r.store.Dir)
+	var names []string
+	for _, a := range r.accounts {
+		if unused, described := idle[a.role]; !unused && (described || slices.Contains(r.Topology.Accounts, a.role)) {
+			names = append(names, a.name)
+		}
+	}
+	if len(names) == 1 {
+		r.Plan().Target = "account " + names[0] + operator
+	} else if len(names) > 1 {
+		r.Plan().Target = "accounts " + apply.Names(sorted.Set(names)) + operator
+	}
+	return nil
 }
 
 func (r *rollout) planRecord() error {

@@ -59,7 +59,7 @@ func (s *Stores) readConsumers(ctx context.Context, planned map[[2]string]*provi
 	s.consumers, s.blind = nil, nil
 	for _, a := range s.steps.Actions {
 		read := func(v *version) bool { return v.shape != nil && s.shape.MayHaveRead(v.shape, a.Name) }
-		if a.Store == nil || a.Store.Actual == nil || s.shape.Declares(a.Name) == nil && !slices.ContainsFunc(s.history.Versions, read) {
+		if a.Store == nil || a.Store.Actual == nil || !s.shape.Declares(a.Name) && !slices.ContainsFunc(s.history.Versions, read) {
 			continue
 		}
 		found, err := s.session.ConsumerInfos(ctx, a.Account, a.Name)

@@ -29,6 +29,9 @@ func (u *User) AppliedWithKey() bool {
 // OwnLoginNote follows the entry of apply's own login.
 const OwnLoginNote = " # the login of cotalctl apply"
 
+// OwnLoginName returns the name under which apply's own login for a policy is shown.
+func OwnLoginName(policy string) string { return "cotalctl-apply." + policy }
+
 // ProofPrefix begins a subject that ends in the name of a policy and a digest of its lines. Nothing is published there: apply's own login
 // subscribes to it, to find out whether a server has loaded those lines.
 const ProofPrefix = "_cotalctl."
@@ -63,7 +66,7 @@ func (r *reader) noteApplied(file string, text []byte) {
 		case policy == "" || strings.Contains(line, "# cotalctl end "):
 			policy = ""
 		case strings.Contains(line, "}"+OwnLoginNote):
-			r.applied[at] = &Applied{Policy: policy, Name: "cotalctl-apply." + policy, Own: true}
+			r.applied[at] = &Applied{Policy: policy, Name: OwnLoginName(policy), Own: true}
 		case name != nil:
 			r.applied[at] = &Applied{Policy: policy, Name: name[1]}
 		}

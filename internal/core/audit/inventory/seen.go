@@ -35,7 +35,8 @@ type SeenStream struct {
 
 // addSeen reads what the servers have shown. A configuration among the files says more than they do, so it replaces their accounts.
 func (r *reader) addSeen(seen *Seen) {
-	at := problem.Pos{File: seen.Name}
+	at, before := problem.Pos{File: seen.Name}, len(r.Unread)
+	defer func() { r.ServersIncomplete = len(r.Unread) > before }()
 	for _, why := range seen.Unread {
 		r.Unread = append(r.Unread, &problem.Problem{What: seen.Name + ": " + why})
 	}

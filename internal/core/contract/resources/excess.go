@@ -59,18 +59,16 @@ func Uncovered(patterns, covers []subject.Pattern) subject.Pattern {
 	return ""
 }
 
-// Declares returns the declaration of a stream, or nil.
-func (s *Space) Declares(stream string) *Stream {
-	if named := s.streamsNamed[stream]; named != nil {
-		return &named[0]
-	}
-	return nil
-}
+// Declares reports whether some account has a declared stream of a name.
+func (s *Space) Declares(stream string) bool { return s.streamsNamed[stream] != nil }
 
-// declaration returns the declaration of a consumer's stream, or nil.
+// declaration returns the declaration of a consumer's stream, or nil. Several accounts may have a stream of that name.
 func (s *Space) declaration(c Existing) *Stream {
-	if st := s.Declares(c.stream()); st != nil && s.isIn(*st, c.Account, c.First) {
-		return st
+	named := s.streamsNamed[c.stream()]
+	for _, first := range []bool{false, c.First} {
+		if i := slices.IndexFunc(named, func(st Stream) bool { return s.isIn(st, c.Account, first) }); i >= 0 {
+			return &named[i]
+		}
 	}
 	return nil
 }
@@ -260,7 +258,7 @@ func (r *reader) lostRows(was *reader) bool {
 
 // MayHaveRead reports whether the former version of the policy may have let users create consumers on a stream.
 func (s *Space) MayHaveRead(former *Space, stream string) bool {
-	return former.Declares(stream) != nil ||
+	return former.Declares(stream) ||
 		slices.ContainsFunc(former.readingAny, func(name string) bool { return s.readers[name].lostRows(former.readers[name]) })
 }
 

@@ -22,6 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/policycmd"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/tool/learn"
+	"github.com/cotalctl/cotalctl/matrix"
 )
 
 var (
@@ -110,7 +111,7 @@ func (w world) drawLearn(d drawer, start string) *learncmd.LearnCmd {
 		users = append(users, "ops")
 	}
 	w.write("nats.log", log)
-	for _, topic := range []string{learn.Words, learn.Acks, learn.Create} {
+	for _, topic := range []string{learn.Words, learn.Acks, learn.Create, learn.Keys} {
 		if d.percent(80) {
 			cmd.Grant = append(cmd.Grant, topic)
 		}
@@ -143,7 +144,23 @@ func (w world) learnAndApply(d drawer, start string) string {
 		w.t.Errorf("apply: exit %d:\n%s--- the policy\n%s%s", code, out, w.read("policy.yaml"), given)
 		return "apply refuses"
 	}
+	if was, is := unenforced(before), unenforced(w.read("policy.yaml")); is > was {
+		w.t.Errorf("apply would exit with 3 on a server whose bucket allows rollups:\n%s%s", w.read("policy.yaml"), given)
+	}
 	return accepted
+}
+
+// unenforced counts the buckets of a policy that a running server must keep free of rollups, although apply does not manage them.
+func unenforced(policy string) (n int) {
+	if policy == "" {
+		return 0
+	}
+	for _, r := range must.Get(matrix.ParsePolicy("policy.yaml", []byte(policy))).Resources {
+		if r.Bucket && r.Unmanaged && r.Domain == "" && r.Config["allow_rollup_hdrs"] == false {
+			n++
+		}
+	}
+	return n
 }
 
 // world is a directory with a server's configuration.
