@@ -68,6 +68,7 @@ func testUnderNsc(t *testing.T, built programs) {
 
 	s.nsc(t, "push -A --prune")
 	equal(t, "admitted after the accounts were deleted", admitted("observer.creds"), false)
+	equal(t, "a plan says why it cannot look", strings.Contains(run(3, "provision space main --plan"), "were deleted from the servers"), true)
 	run(0, "provision space main")
 	run(0, "doctor")
 	equal(t, "admitted after the repair", [2]bool{admitted("observer.creds"), admitted("revoked.creds")}, [2]bool{true, false})

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
@@ -23,6 +24,10 @@ func (s *Space) Provision() (*Change, error) {
 	}
 	for _, acc := range u.accounts {
 		head = append(head, s.accountActions(&acc)...)
+	}
+	if s.req.PlanOnly && slices.ContainsFunc(u.accounts, func(acc accountState) bool { return acc.deleted }) {
+		return nil, exit.Refused(fmt.Errorf("accounts of space %s were deleted from the servers, so its streams cannot be inspected", s.name),
+			"run it without --plan, which first pushes the accounts as the directory has them")
 	}
 	if err := u.catchUp(u.syncAccounts); err != nil {
 		return nil, err
