@@ -17,7 +17,8 @@ func DecodeUsualUser(token string) *jwt.UserClaims {
 	if len(token) > jwt.MaxTokenSize || len(parts) != 3 || parts[0] != header {
 		return nil
 	}
-	payload, err := base64.RawURLEncoding.DecodeString(parts[1])
+	signed := []byte(token[:len(header)+1+len(parts[1])])
+	payload, err := base64.RawURLEncoding.AppendDecode(nil, signed[len(header)+1:])
 	if err != nil {
 		return nil
 	}
@@ -32,7 +33,7 @@ func DecodeUsualUser(token string) *jwt.UserClaims {
 		return nil
 	}
 	signature, err := base64.RawURLEncoding.DecodeString(parts[2])
-	if err != nil || issuer.Verify([]byte(token[:len(parts[0])+1+len(parts[1])]), signature) != nil {
+	if err != nil || issuer.Verify(signed, signature) != nil {
 		return nil
 	}
 	return &c

@@ -1,6 +1,7 @@
 package deputy
 
 import (
+	"cmp"
 	"iter"
 	"strings"
 
@@ -86,10 +87,21 @@ func (r Reader) Reads(may *subject.Permissions, g subject.Grant) (reads []Read) 
 // names.
 func (r Reader) Streams(may *subject.Permissions, g subject.Grant) (names []string) {
 	for i, requests := range r.reached(may, g) {
-		granted, _ := subject.Intersect(g.Pattern, requests)
-		names = Union(names, granted.Tokens()[requests.NumTokens()-1-strings.Count(readRequests[i].tail, ".")])
+		at := requests.NumTokens() - 1 - strings.Count(readRequests[i].tail, ".")
+		names = Union(names, cmp.Or(literalAt(requests, at), literalAt(g.Pattern, at), "*"))
 	}
 	return names
+}
+
+// literalAt returns token i of a pattern, or "" if a wildcard stands for it.
+func literalAt(p subject.Pattern, i int) string {
+	for token := range strings.SplitSeq(string(p), ".") {
+		if i == 0 && token != "*" && token != ">" {
+			return token
+		}
+		i--
+	}
+	return ""
 }
 
 // Configuring returns the requests that configure a stream. Their body can make it capture any subject or copy any other stream.
