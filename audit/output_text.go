@@ -236,7 +236,7 @@ func (t *textWriter) summary(r *Report) {
 		return
 	}
 	what := textfmt.Count(len(r.users.seen), "user")
-	if len(r.files) > 0 || !r.serversIncomplete {
+	if !r.asked {
 		what += " in " + textfmt.Count(len(r.files), "file")
 	}
 	if r.whole {

@@ -124,6 +124,7 @@ type Report struct {
 	whole             bool            // the contract itself was audited
 	files             map[string]bool // the files that were read
 	unread            int             // how many files could not be read
+	asked             bool            // running servers were asked
 	serversIncomplete bool            // unread also counts what the servers have not shown
 	users             userCount
 	sets              int // how many permission sets were audited

@@ -69,7 +69,7 @@ func (r *run) estate(e *inventory.Estate) (*Report, error) {
 		r.user(u)
 	}
 	r.report.problems, r.report.unread, r.report.files = append(r.report.problems, e.Unread...), len(e.Unread), e.Files
-	r.report.serversIncomplete = e.ServersIncomplete
+	r.report.asked, r.report.serversIncomplete = e.Seen != nil, e.ServersIncomplete
 	r.report.Checked.Files, r.report.Skipped, r.report.SkippedFiles = e.Documents, len(e.Skipped), inventory.SkippedFiles(e.Skipped)
 	return r.done()
 }

@@ -135,6 +135,7 @@ func (w *writer) placed(streams []*inventory.Stream) (out []*inventory.Stream) {
 			out = append(out, s)
 		}
 	}
+	slices.SortStableFunc(out, func(a, b *inventory.Stream) int { return cmp.Compare(a.Accounts[0].Label, b.Accounts[0].Label) })
 	if unplaced != nil {
 		w.note("left out, because the files lack their accounts: the streams %s", textfmt.Some(unplaced, 5))
 	}

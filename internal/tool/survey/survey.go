@@ -59,6 +59,7 @@ func Read(ctx context.Context, nc *nats.Conn, name string, wait time.Duration) (
 	if trust.Operators == nil {
 		s.Conf, s.Unseen = configuration(known, connected), []string{"users who are not connected", "permissions"}
 	} else {
+		s.System = trust.System
 		s.addJWTs(trust.Tokens, known, connected)
 	}
 	return s.Seen, ctx.Err()

@@ -81,7 +81,7 @@ func (l *Users) Write(s textfmt.Screen) {
 	s.Field("note", fold(l.Notes, folded)...)
 	s.Field("partial", fold(l.Partial, folded)...)
 	if len(titles) > 0 {
-		s.Field("next", "cotalctl audit on the same files shows each finding and its fix")
+		s.Field("next", "cotalctl audit with the same arguments shows each finding and its fix")
 	}
 }
 

@@ -31,7 +31,8 @@ type Estate struct {
 	Skipped   []Skipped        // files of a directory in no known format
 	Unread    problem.Problems // files that could not be read
 
-	ServersIncomplete bool // some of Unread is about [Options.Seen], and so about no file
+	Seen              *Seen // what running servers have shown, or nil
+	ServersIncomplete bool  // some of Unread is about Seen, and so about no file
 
 	// The newest JWT of each public key. These maps also contain entries that the lists above omit, such as [Options.Provisioned].
 	OperatorByKey map[string]*Operator

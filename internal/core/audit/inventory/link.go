@@ -63,6 +63,9 @@ func (e *Estate) keyOwners() map[string]string {
 // may have it.
 func (e *Estate) systemKeys() map[string]bool {
 	keys := map[string]bool{}
+	if e.Seen != nil && e.Seen.System != "" {
+		keys[e.Seen.System] = true
+	}
 	for _, op := range e.OperatorByKey {
 		keys[op.JWT.SystemAccount] = true
 	}

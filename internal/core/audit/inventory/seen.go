@@ -15,6 +15,7 @@ type Seen struct {
 	Name     string   // stands in place of a file's name
 	JWTs     []string // of operators, accounts and connected users
 	Conf     string   // for servers without JWTs: their accounts and connected logins, as a configuration would have them
+	System   string   // the public key of the system account, for servers with JWTs
 	Accounts []string // by public key if they have one; nil if the servers have not listed them
 	Streams  []SeenStream
 	Unseen   []string // what they never show
@@ -36,6 +37,7 @@ type SeenStream struct {
 // addSeen reads what the servers have shown. A configuration among the files says more than they do, so it replaces their accounts.
 func (r *reader) addSeen(seen *Seen) {
 	at, before := problem.Pos{File: seen.Name}, len(r.Unread)
+	r.Seen = seen
 	defer func() { r.ServersIncomplete = len(r.Unread) > before }()
 	for _, why := range seen.Unread {
 		r.Unread = append(r.Unread, &problem.Problem{What: seen.Name + ": " + why})
