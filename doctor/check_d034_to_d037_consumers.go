@@ -101,7 +101,7 @@ func judgeUndeclaredConsumers(j *judging) []Result {
 				f.rows = append(f.rows, *excess)
 			case c.push() != "" || len(j.expect.Shape.Recognize(h.account, c.stream, c.Name)) > 0:
 			case j.expect.Shape.Unmanaged(h.account, c.stream):
-			case slices.Contains(j.open, c.stream) && !c.durable():
+			case j.open[[2]string{h.account, c.stream}] && !c.durable():
 				n++
 			default:
 				what := "ephemeral"
@@ -155,8 +155,8 @@ func judgePush(j *judging) []Result {
 			switch {
 			case to == "", j.keptForMQTT(h, c.stream) && strings.HasPrefix(to, "$MQTT."):
 			case j.expect.Shape.Unmanaged(h.account, c.stream) && len(j.expect.Shape.Recognize(h.account, c.stream, c.Name)) == 0 &&
-				!slices.Contains(j.open, c.stream): // no profile is allowed to create such a consumer
-			case j.expect.Shape.IsInbox(to) && (slices.Contains(j.open, c.stream) && !c.durable() || j.mayPush(h, c)):
+				!j.open[[2]string{h.account, c.stream}]: // no profile is allowed to create such a consumer
+			case j.expect.Shape.IsInbox(to) && (j.open[[2]string{h.account, c.stream}] && !c.durable() || j.mayPush(h, c)):
 				n++
 			default:
 				f.rows = append(f.rows, Result{Object: c.object(), Status: Fail, Server: at(c.server), Got: "delivers to " + to,

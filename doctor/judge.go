@@ -23,7 +23,7 @@ type judging struct {
 	space  []*seenAccount          // cache for seenAccounts
 	others []*seenAccount          // cache for stores
 	names  map[string]string       // cache for accountName
-	open   []string                // streams on which the contract lets clients choose consumer names
+	open   map[[2]string]bool      // by account and name, the streams on which the contract lets clients choose consumer names
 
 	unreached map[string][]*member // servers that no address led to, by what could therefore not be checked
 }

@@ -56,7 +56,7 @@ func (j *judging) seenAccounts() []*seenAccount {
 	if j.space != nil {
 		return j.space
 	}
-	j.open = j.expect.Shape.Open()
+	j.open = j.expect.Shape.OpenStreams()
 	out := []*seenAccount{}
 	names := slices.Collect(maps.Keys(j.expect.Keys))
 	for _, s := range j.expect.Shape.Streams {

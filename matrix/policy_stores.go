@@ -132,14 +132,19 @@ func (p *policy) place(st *policyStore) {
 	p.placed[at] = st
 }
 
-// store returns what a line of the profile means by a name, or nil: the store of that name in its account, or else the one with that key.
+// store returns what a line of the profile means by a name, or nil. That is the store with this key, unless it is of another kind or
+// account, and the profile's account has one of this name.
 func (pr *policyProfile) store(name string, kinds ...*storeKind) *policyStore {
+	keyed := pr.policy.stores[name]
+	if keyed != nil && keyed.account == pr.account && keyed.onServer == name && slices.Contains(kinds, keyed.kind) {
+		return keyed
+	}
 	for _, kind := range kinds {
 		if st := pr.policy.placed[storePlace{kind, pr.account, name}]; st != nil {
 			return st
 		}
 	}
-	return pr.policy.stores[name]
+	return keyed
 }
 
 // capture reads one subject of a stream.

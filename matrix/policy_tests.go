@@ -96,21 +96,28 @@ func testLine(n source.Node, test contract.Test, c *contract.Contract) contract.
 	return test
 }
 
-// testStore returns the id of the stream or bucket that a test names.
+// testStore returns the id of the stream or bucket that a test names. One in the account of the profile comes first.
 func testStore(n source.Node, test contract.Test, name string, c *contract.Contract) string {
 	kind := strings.ToLower(strings.Fields(testForms[test.Op])[0])
-	if r := c.Resources[name]; r != nil && r.Bucket == (kind == "bucket") && r.Name.Source == name {
+	home := c.Profiles[test.Profile].Home
+	if r := c.Resources[name]; r != nil && r.Bucket == (kind == "bucket") && r.Name.Source == name && r.Home == home {
 		return r.ID
 	}
 	var known []string
+	elsewhere := ""
 	for _, r := range sorted.Values(c.Resources) {
 		if r.Bucket != (kind == "bucket") {
 			continue
 		}
-		if r.Name.Source == name {
+		if r.Name.Source == name && r.Home == home {
 			return r.ID
+		} else if r.Name.Source == name {
+			elsewhere = cmp.Or(elsewhere, r.ID)
 		}
 		known = append(known, r.Name.Source)
+	}
+	if elsewhere != "" {
+		return elsewhere
 	}
 	n.Undeclared(fmt.Sprintf("test %s: %s %q", test.User, kind, name), "",
 		cmp.Or(source.Suggest(name, known), "write "+test.Op+" "+testForms[test.Op]))

@@ -73,13 +73,17 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 		return
 	}
 	marked := actual.Config.Metadata()[resources.PolicyMark] == p.space.Contract.Name
+	label := a.Name
+	if p.space.Label != nil {
+		label = p.space.Label(a.Account, a.Name)
+	}
 	switch {
 	case marked || store.Ownership.TookConsumers() && p.space.MadeUnmarked != nil && p.space.MadeUnmarked(a.Name, actual.Config):
-	case slices.Contains(p.space.Adopt, a.Name):
+	case slices.Contains(p.space.Adopt, label):
 		d.Ownership = Adopted
 	default:
 		d.Ownership, a.Action = Unmarked, None
-		a.Reason = "exists and was not made by this policy: left alone; --adopt " + a.Name + " takes it over"
+		a.Reason = "exists and was not made by this policy: left alone; --adopt " + label + " takes it over"
 		return
 	}
 	next := refiltered(actual.Config, declared)

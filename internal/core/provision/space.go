@@ -20,12 +20,13 @@ type Space struct {
 	Contract *contract.Contract
 	Topology *contract.Topology
 	Name     string
-	Settings map[string]string // values of the contract's settings, such as a default for an initial record
-	Replicas int               // applies to every stream; 0 means 1
-	Adopt    []string          // policy only: existing streams, and consumers as STREAM/NAME, to take over
-	Single   bool              // policy only: use one replica, whatever is declared
-	Servers  int               // policy only: number of servers; 0 if unknown
-	Requests []string          // policy only: further JetStream API requests that the provisioner may send; see [ConsumerRequests]
+	Settings map[string]string                 // values of the contract's settings, such as a default for an initial record
+	Replicas int                               // applies to every stream; 0 means 1
+	Adopt    []string                          // policy only: existing streams, and consumers as STREAM/NAME, to take over
+	Label    func(account, name string) string // how Adopt calls a consumer; nil means by its name
+	Single   bool                              // policy only: use one replica, whatever is declared
+	Servers  int                               // policy only: number of servers; 0 if unknown
+	Requests []string                          // policy only: further JetStream API requests that the provisioner may send; see [ConsumerRequests]
 	// MadeUnmarked reports whether a policy made the consumer STREAM/NAME before cotalctl marked its consumers. It may be nil.
 	MadeUnmarked func(name string, actual resources.Config) bool
 	// Standstill is how long to wait for new replicas without progress. 0 means a minute, or the connect timeout if that is longer.

@@ -192,6 +192,9 @@ func (l *learner) try(p *program, pr proposal) (d draft, err error) {
 	if d.changes, err = l.declare(p, pr.store); err != nil {
 		return d, err
 	}
+	if pr.key == "inspect" && pr.store.name != "" { // that line does not say the kind, so only the key is unambiguous
+		pr.value = scalar(l.key(p, pr.store))
+	}
 	if !pr.declareOnly {
 		d.changes = append(d.changes, l.declareParams(p, pr.value)...)
 		d.changes = append(d.changes,

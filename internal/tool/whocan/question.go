@@ -168,7 +168,7 @@ func mentioned(s *input.Input, prefix, token string) bool {
 
 func declared(s *input.Input) string {
 	names := slice.Map(s.Stores.All, func(store *deputy.Store) string { return store.Stream })
-	return textfmt.Some(names, 8)
+	return textfmt.Some(slice.AppendNew(nil, names...), 8)
 }
 
 // storedIn returns the subjects that a declared stream holds in the chosen accounts, those that it copies included.

@@ -24,6 +24,7 @@ type consumer struct {
 	info         provision.ConsumerInfo
 	store        *provision.Store
 	stream, name string
+	label        string     // of its stream, see [resources.Space.Label]
 	named        bool       // a line of the policy names it
 	ours         bool       // apply or a user of the policy made it
 	excess       string     // how it violates the policy, or ""
@@ -31,7 +32,7 @@ type consumer struct {
 	madeUnder    []*version // the policy versions that may have allowed a present or future excess
 }
 
-func (c *consumer) id() string { return c.stream + "/" + c.name }
+func (c *consumer) id() string { return c.label + "/" + c.name }
 
 // key identifies the consumer in the history. It includes the filters, because a client can change those only as its current grants allow.
 func (c *consumer) key() string { return fmt.Sprint(c.id(), c.Config.Filters()) }
@@ -59,7 +60,7 @@ func (s *Stores) readConsumers(ctx context.Context, planned map[[2]string]*provi
 	s.consumers, s.blind = nil, nil
 	for _, a := range s.steps.Actions {
 		read := func(v *version) bool { return v.shape != nil && s.shape.MayHaveRead(v.shape, a.Name) }
-		if a.Store == nil || a.Store.Actual == nil || !s.shape.Declares(a.Name) && !slices.ContainsFunc(s.history.Versions, read) {
+		if a.Store == nil || a.Store.Actual == nil || s.shape.Declares(a.Name) == nil && !slices.ContainsFunc(s.history.Versions, read) {
 			continue
 		}
 		found, err := s.session.ConsumerInfos(ctx, a.Account, a.Name)
@@ -69,9 +70,9 @@ func (s *Stores) readConsumers(ctx context.Context, planned map[[2]string]*provi
 		}
 		holdsOthers := sync.OnceValue(func() bool { return s.session.HoldsOthers(ctx, a.Account, a.Store.Next()) })
 		for _, info := range found {
-			c := &consumer{info: info, store: a.Store, stream: a.Name, name: info.Name,
+			c := &consumer{info: info, store: a.Store, stream: a.Name, name: info.Name, label: s.shape.Label(a.Account, a.Name),
 				Existing: resources.Existing{Account: a.Account, First: s.isFirst(a.Account), Stream: a.Store.Next(), Config: info.Config}}
-			if d := planned[[2]string{a.Account, c.id()}]; d != nil && d.Ownership != provision.Unmarked {
+			if d := planned[[2]string{a.Account, a.Name + "/" + c.name}]; d != nil && d.Ownership != provision.Unmarked {
 				c.Config = d.Declared
 			}
 			s.judge(c, holdsOthers)
@@ -95,7 +96,7 @@ func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 		return v.shape == nil || !v.unchecked() && !c.listedIn(v.Suspects)
 	})
 	ours := c.Config.Metadata()[resources.PolicyMark] == s.req.Policy.Name ||
-		c.store.Ownership.TookConsumers() && s.madeUnmarked(c.id(), c.Config) ||
+		c.store.Ownership.TookConsumers() && s.madeUnmarked(c.stream+"/"+c.name, c.Config) ||
 		slices.Contains(s.req.Adopt, c.id()) || c.listedIn(s.history.Own) || s.shape.ToOwnInbox(c.Existing) ||
 		slices.ContainsFunc(versions, func(v *version) bool { return v.shape.ClientMade(c.Existing) })
 	c.Pulled = c.info.Pulls > 0 && (ours || !c.Durable())

@@ -33,7 +33,7 @@ func storeName(stream string) (kind, name string) {
 	return apply.KindStream, stream
 }
 
-// managed returns the configurations of the streams and consumers that a policy creates, keyed by provision.Action.Name. declared may be nil.
+// managed returns the configurations of the streams and consumers that a policy creates, keyed by [resources.Space.Label]. declared may be nil.
 func managed(declared *resources.Space) map[string]resources.Config {
 	out := map[string]resources.Config{}
 	if declared == nil {
@@ -45,7 +45,7 @@ func managed(declared *resources.Space) map[string]resources.Config {
 		}
 	}
 	for _, d := range declared.Durables {
-		out[d.Stream+"/"+d.Name] = d.Config
+		out[declared.Label(d.Account, d.Stream+"/"+d.Name)] = d.Config
 	}
 	return out
 }
@@ -115,6 +115,7 @@ func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 		space.Replicas = max(space.Replicas, clusterReplicas)
 	}
 	space.Adopt, space.MadeUnmarked, space.Requests = s.req.Adopt, s.madeUnmarked, provision.ConsumerRequests(s.req.DeleteConsumers)
+	space.Label = s.shape.Label
 	s.session = space.Open()
 	ctx := s.req.Context
 	if s.Plan.Urgent() { // the removal of grants does not wait for an election
@@ -175,7 +176,7 @@ func (s *Stores) Growing() map[string]int64 {
 func (s *Stores) Postpone(names []string) (postponed []string) {
 	held := map[[2]string]bool{}
 	for _, a := range s.steps.Actions {
-		name := a.Name
+		name := s.shape.Label(a.Account, a.Name)
 		if a.Store != nil {
 			_, name = storeName(name)
 		}
@@ -254,9 +255,10 @@ func (s *Stores) describe() {
 	idle := found.Idle(s.req.Policy)
 	before := managed(s.old)
 	for _, a := range s.steps.Actions {
-		item := apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: a.Name, Effect: apply.Change}
+		label := s.shape.Label(a.Account, a.Name)
+		item := apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: label, Effect: apply.Change}
 		if a.Store != nil {
-			item.Kind, item.Name = storeName(a.Name)
+			item.Kind, item.Name = storeName(label)
 		}
 		for _, risk := range a.Risks {
 			s.Plan.Add(risky(item, risk))
@@ -265,9 +267,9 @@ func (s *Stores) describe() {
 		case a.Action == provision.Refuse:
 			s.Plan.Warn(apply.Refused, item.Kind, item.Name, "refused: "+a.Reason)
 		case a.Action == provision.Create:
-			s.describeNew(item, before[a.Name] != nil, s.Fleeting != nil && s.Fleeting(a))
+			s.describeNew(item, before[label] != nil, s.Fleeting != nil && s.Fleeting(a))
 		case a.Action == provision.Update && a.Store != nil:
-			s.describeUpdate(item, a, before[a.Name])
+			s.describeUpdate(item, a, before[label])
 		case a.Action == provision.Update && a.Durable.Ownership == provision.Adopted:
 			item.Mark, item.Text = apply.Add, strings.Join(append([]string{"adopted"}, a.Diff...), ", ")
 			s.Plan.Add(item)

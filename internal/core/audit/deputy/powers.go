@@ -114,7 +114,7 @@ func (all *Stores) requests(may *subject.Permissions, g subject.Grant, account s
 		if !ok {
 			continue
 		}
-		store := all.byStream[streamToken(g.Pattern, v.forms[0])]
+		store := all.named(account, streamToken(g.Pattern, v.forms[0]))
 		for _, class := range v.classes {
 			switch {
 			case class == contract.DeputyPayload && store != nil && !store.On("allow_direct"):

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -42,8 +43,8 @@ type Route struct {
 type Stores struct {
 	All      []*Store // sorted by id
 	Shares   []Share
-	byStream map[string]*Store
-	routes   map[string][]Route // keyed by account
+	byStream map[string][]*Store // several accounts can have a stream of one name
+	routes   map[string][]Route  // keyed by account
 	reaches  map[reachKey]*Reach
 
 	byCapture subject.Table[*Store]
@@ -52,14 +53,14 @@ type Stores struct {
 
 // NewStores resolves a contract's streams, buckets and exports for the space that scope names.
 func NewStores(c *contract.Contract, t *contract.Topology, scope *compile.Scope) (*Stores, error) {
-	all := &Stores{byStream: map[string]*Store{}, routes: map[string][]Route{}, reaches: map[reachKey]*Reach{}}
+	all := &Stores{byStream: map[string][]*Store{}, routes: map[string][]Route{}, reaches: map[reachKey]*Reach{}}
 	for _, r := range sorted.Values(c.Resources) {
 		stream, captures, err := scope.Captured(r.ID)
 		if err != nil {
 			return all, err
 		}
 		s := &Store{r, stream, scope.Account(r.ID), captures}
-		all.All, all.byStream[stream] = append(all.All, s), s
+		all.All, all.byStream[stream] = append(all.All, s), append(all.byStream[stream], s)
 		all.byCapture.Add(s, captures...)
 		all.routes[s.Account] = append(all.routes[s.Account], Route{Store: s, Via: captures, acksIn: s.Account})
 	}
@@ -134,6 +135,15 @@ func (all *Stores) carry(share Share) {
 	}
 }
 
+// named returns the store that a request from an account means by a stream's name, or nil.
+func (all *Stores) named(account, stream string) *Store {
+	named := all.byStream[stream]
+	if len(named) == 1 {
+		return named[0]
+	}
+	return slice.Find(named, func(s *Store) bool { return s.Account == account })
+}
+
 // Touched returns the stores that a publish grant affects: those that capture its subjects, or that its API request names. A wildcard as
 // the stream name affects all stores.
 func (all *Stores) Touched(may *subject.Permissions, g subject.Grant) (touched []*Store) {
@@ -146,9 +156,7 @@ func (all *Stores) Touched(may *subject.Permissions, g subject.Grant) (touched [
 		return touched
 	}
 	for _, token := range g.Pattern.Tokens() {
-		if s := all.byStream[token]; s != nil {
-			touched = append(touched, s)
-		}
+		touched = append(touched, all.byStream[token]...)
 	}
 	if touched == nil && streamOpen(g.Pattern) {
 		return all.All

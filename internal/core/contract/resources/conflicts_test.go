@@ -33,7 +33,7 @@ func TestConflictsAreTheServers(t *testing.T) {
 			if err != nil {
 				continue // the same key twice, or the loader refuses the pair
 			}
-			declared := natstest.Must(resources.Declare(c, c.Topologies[0], c.Name, 1))(t).Streams[1].Config // S comes after O
+			declared := natstest.Must(resources.Declare(c, c.Topologies[0], c.Name, 1))(t).Declares("S").Config
 			body := maps.Clone(declared)
 			maps.DeleteFunc(body, func(_ string, v any) bool { return v == false })
 			var answer struct{ Config resources.Config }

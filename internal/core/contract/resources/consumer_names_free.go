@@ -7,14 +7,23 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// Open returns the names of the streams on which a row lets clients choose consumer names, as client libraries do. Consumers there need not
-// match a declared name.
-func (s *Space) Open() []string {
-	var out []string
+// Open returns the names of the streams in [Space.OpenStreams].
+func (s *Space) Open() (names []string) {
+	for at := range s.OpenStreams() {
+		names = append(names, at[1])
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// OpenStreams returns, by account and name, the streams on which a row lets clients choose consumer names, as client libraries do.
+// Consumers there need not match a declared name.
+func (s *Space) OpenStreams() map[[2]string]bool {
+	open := map[[2]string]bool{}
 	s.each(func(row *contract.Row, at mention) {
 		if row.Op.Unnamed && slices.ContainsFunc(row.Op.Verbs, func(verb string) bool { return strings.HasPrefix(verb, "create") }) {
 			if name, err := s.scope.StreamName(row.Op.Resource); err == nil {
-				out = append(out, name)
+				open[[2]string{s.scope.Account(row.Op.Resource), name}] = true
 			}
 		}
 		if row.Op.Kind != contract.OpAPI {
@@ -25,13 +34,15 @@ func (s *Space) Open() []string {
 			return // a subject that cannot be expanded opens nothing
 		}
 		for _, f := range forms {
-			if stream := f.creates(); s.streamsNamed[stream] != nil {
-				out = append(out, stream)
+			named := s.streamsNamed[f.creates()]
+			for _, st := range named {
+				if len(named) == 1 || st.Account == s.t.Account(at.profile.Name, at.profile.Home) {
+					open[[2]string{st.Account, st.Name}] = true
+				}
 			}
 		}
 	})
-	slices.Sort(out)
-	return slices.Compact(out)
+	return open
 }
 
 // creates returns the stream on which f, a JetStream API subject without its prefix, can create a consumer of any name, or "".

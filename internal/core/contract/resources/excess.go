@@ -59,8 +59,32 @@ func Uncovered(patterns, covers []subject.Pattern) subject.Pattern {
 	return ""
 }
 
-// Declares reports whether some account has a declared stream of a name.
-func (s *Space) Declares(stream string) bool { return s.streamsNamed[stream] != nil }
+// Declares returns the first declaration of a stream of a name, in any account, or nil.
+func (s *Space) Declares(stream string) *Stream {
+	if named := s.streamsNamed[stream]; named != nil {
+		return &named[0]
+	}
+	return nil
+}
+
+// Label returns how plans and flags call a stream or a STREAM/CONSUMER of an account. That is its name, unless a policy declares the
+// stream under another key.
+func (s *Space) Label(account, name string) string {
+	stream, _, _ := strings.Cut(name, "/")
+	for _, st := range s.streamsNamed[stream] {
+		if !s.Policy() || st.Account != account {
+			continue
+		}
+		prefix := ""
+		if r := s.c.Resources[st.ID]; r.Object {
+			prefix = "OBJ_"
+		} else if r.Bucket {
+			prefix = "KV_"
+		}
+		return prefix + st.ID + name[len(stream):]
+	}
+	return name
+}
 
 // declaration returns the declaration of a consumer's stream, or nil. Several accounts may have a stream of that name.
 func (s *Space) declaration(c Existing) *Stream {
@@ -258,7 +282,7 @@ func (r *reader) lostRows(was *reader) bool {
 
 // MayHaveRead reports whether the former version of the policy may have let users create consumers on a stream.
 func (s *Space) MayHaveRead(former *Space, stream string) bool {
-	return former.Declares(stream) ||
+	return former.Declares(stream) != nil ||
 		slices.ContainsFunc(former.readingAny, func(name string) bool { return s.readers[name].lostRows(former.readers[name]) })
 }
 

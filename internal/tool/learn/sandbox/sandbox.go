@@ -76,7 +76,12 @@ func (b *Broker) provision(ctx context.Context, policy *contract.Contract, profi
 			others = append(others, s)
 		}
 	}
+	homes := map[string]string{} // this broker has one account, so the profile's stream hides others of its name
 	for _, s := range slices.Concat(own, others) {
+		if homes[s.Name] != "" {
+			continue
+		}
+		homes[s.Name] = s.Account
 		s.Config["num_replicas"] = 1
 		delete(s.Config, "placement")
 		delete(s.Config, "metadata") // otherwise a program that creates the same stream would get a conflict
@@ -88,6 +93,9 @@ func (b *Broker) provision(ctx context.Context, policy *contract.Contract, profi
 		b.skip(storeName(s.Name), err)
 	}
 	for _, d := range space.Durables {
+		if homes[d.Stream] != d.Account {
+			continue
+		}
 		b.skip("consumer "+d.Name, create(ctx, nc, "CONSUMER.CREATE."+d.Stream+"."+d.Name,
 			map[string]any{"stream_name": d.Stream, "config": d.Config}))
 	}
