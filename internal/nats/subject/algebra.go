@@ -73,6 +73,10 @@ func AnyOverlap(a, b []Pattern) bool {
 // intersection of two patterns is always one pattern.
 func Intersect(a, b Pattern) (Pattern, bool) {
 	switch {
+	case a == ">":
+		return b, true
+	case b == ">":
+		return a, true
 	case !Overlaps(a, b):
 		return "", false
 	case Covers(a, b):

@@ -8,8 +8,9 @@ import (
 
 // Index finds the patterns of a long list that overlap a pattern. The zero value is empty.
 type Index struct {
-	next map[string]*Index
-	ids  []int // ids of the patterns that end here
+	next       map[string]*Index
+	star, full *Index // next["*"] and next[">"], which every search needs
+	ids        []int  // ids of the patterns that end here
 }
 
 // Add records a pattern under a number of the caller's choice.
@@ -20,6 +21,7 @@ func (x *Index) Add(p Pattern, id int) {
 		}
 		if x.next[token] == nil {
 			x.next[token] = &Index{}
+			x.star, x.full = x.next["*"], x.next[">"]
 		}
 		x = x.next[token]
 	}
@@ -42,9 +44,9 @@ func (x *Index) collect(text string, more bool, ids []int) []int {
 		return append(ids, x.ids...)
 	}
 	token, rest, more := cut(text)
-	ids = x.next[">"].collect("", false, ids)
+	ids = x.full.collect("", false, ids)
 	if token != "*" && token != ">" {
-		return x.next["*"].collect(rest, more, x.next[token].collect(rest, more, ids))
+		return x.star.collect(rest, more, x.next[token].collect(rest, more, ids))
 	}
 	for _, child := range x.next {
 		ids = child.collect(rest, more, ids)

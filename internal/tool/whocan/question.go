@@ -182,13 +182,15 @@ func (x *search) storedIn(stream string, chosen func(account string) bool) (stor
 }
 
 func (t *target) reader(api string) deputy.Reader {
-	if t.readers == nil {
-		t.readers = map[string]deputy.Reader{}
+	r, ok := t.readers[api]
+	if !ok {
+		if t.readers == nil {
+			t.readers = map[string]deputy.Reader{}
+		}
+		r = deputy.NewReader(api, t.stream)
+		t.readers[api] = r
 	}
-	if _, ok := t.readers[api]; !ok {
-		t.readers[api] = deputy.NewReader(api, t.stream)
-	}
-	return t.readers[api]
+	return r
 }
 
 // within returns the parts of the patterns that p matches.
