@@ -119,7 +119,8 @@ func (e entries) cut(claim string, v any) {
 	}
 }
 
-// entryName returns the name that identifies a list entry, or "" if the list is merged as a single value.
+// entryName returns the name that identifies a list entry, or "" if the list is merged as a single value. Signing keys are matched by key,
+// exports by type and subject, and imports by account, type, subject and local subject.
 func entryName(claim string, entry any) string {
 	text, _ := entry.(string)
 	object, _ := entry.(map[string]any)

@@ -82,7 +82,8 @@ func (a *Account) HasNews(held []string) bool {
 }
 
 // adds reports whether to accept an entry from a JWT that may be outdated (see inDoubt). Such a JWT may add entries, but may neither remove
-// one nor change one that this directory set.
+// one nor change one that this directory set. So an entry that another program removed in such a JWT comes back. If the directory has no
+// digests, such a JWT may not add a signing key either, which may have been removed after a theft.
 func (a *Account) adds(p position, was, now, defaults entries, issued int64) bool {
 	switch {
 	case reflect.DeepEqual(now[p], defaults[p]):

@@ -17,7 +17,8 @@ const mergedSuffix = ".merged"
 // maxSeen is how many JWTs of an account are remembered. A server that was down for longer may come back with an older one.
 const maxSeen = 64
 
-// mergeState records which entries of an account belong to other writers, and which JWTs the directory has already seen.
+// mergeState records which entries of an account belong to other writers, and which JWTs the directory has already seen. It has no full
+// copy of the last version, which would store thousands of revocations twice.
 type mergeState struct {
 	Others    []string  `json:"others,omitempty"`    // positions of other writers' entries, sorted
 	Removed   []string  `json:"removed,omitempty"`   // positions that this directory removed and an older copy may still have, sorted
@@ -83,7 +84,7 @@ func (a *Account) isNews(token string) bool {
 }
 
 // inDoubt reports whether an unmerged JWT may be older than one that was already merged. Such a JWT may predate an entry, so its lack of
-// the entry is not a removal.
+// the entry is not a removal. That is so if it is older than a forgotten JWT, or than the last one merged.
 func (a *Account) inDoubt(issued int64) bool {
 	return issued < a.state.Since || issued <= a.state.Forgotten
 }

@@ -22,7 +22,8 @@ type Refusal struct {
 // maxRounds bounds how often the server reads one configuration.
 const maxRounds = 64
 
-// Refusals runs the server's option reader and then its startup checks. The result is sorted by position.
+// Refusals runs the server's option reader and then its startup checks. The result is sorted by position. The server's own code decides, on
+// a copy without file references, because a table of keys would go stale with every release.
 func (c *Config) Refusals() []Refusal {
 	index := c.index()
 	opts, wrong, relations := optionsOf(c, index)

@@ -64,7 +64,8 @@ func (l *learner) answered(p *contract.Profile) []string {
 	return append([]string{}, sorted.Set(out)...)
 }
 
-// separate returns the changes that move a profile to a new account, with an export for each of its subjects. Or it says why none can.
+// separate returns the changes that move a profile to a new account, with an export for each of its subjects. Or it says why none can. None
+// can if the profile is in the system account, publishes to a stream, uses a store or a placeholder, or both sends and receives a subject.
 func (l *learner) separate(p *program, profile *contract.Profile) (changes []yamledit.Change, why string) {
 	if profile.Home == contract.SystemAccount {
 		return nil, "it must be in the system account"

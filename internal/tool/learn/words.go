@@ -16,7 +16,8 @@ var (
 )
 
 // namesInstance reports whether a token looks like the name of one process: it has the host's name, ends in a long number, or has digits in
-// several places, as the name of a pod does.
+// several places, as the name of a pod does. A long number has five digits, or three after "-" or "_". Several places are four, in a token
+// of ten or more characters.
 func (l *learner) namesInstance(token string) bool {
 	dashed := func(text string) string { return "-" + strings.ToLower(strings.ReplaceAll(text, "_", "-")) + "-" }
 	host, _, _ := strings.Cut(l.Host, ".")

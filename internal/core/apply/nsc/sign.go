@@ -135,7 +135,8 @@ func (r *rollout) take(a *account, returned change) string {
 }
 
 // Sign signs the change file at path in memory, and returns its new text. review lists the differences from each account's last signed
-// version. operatorJWT may be nil if the same key signed those versions.
+// version. operatorJWT may be nil if the same key signed those versions. Sign checks the old signature against a key from the signer, and
+// builds the new JWT itself.
 func Sign(path string, seed, operatorJWT []byte, now time.Time) (review []string, text []byte, err error) {
 	key, trusted, err := holderKeys(seed, operatorJWT)
 	if err != nil {

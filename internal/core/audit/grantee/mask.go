@@ -19,7 +19,8 @@ import (
 
 // Mask replaces the words in a user's names by placeholders. Users that differ only in their names then become the same grantee and are
 // checked once. Masking never changes the result of a check: it keeps every word that has a meaning in the contract or in NATS, masked names
-// still fit their grammars, and it can be undone.
+// still fit their grammars, and it can be undone. A user is checked unmasked if its permissions already contain a placeholder, if its name
+// occurs inside a longer word, or if a condition compares it.
 type Mask struct{ own, standIns []string }
 
 // Class is a hash that is equal for grantees that are the same after masking.
@@ -104,7 +105,8 @@ func (m Mask) with(h *Grantee, name string, g *contract.Grammar) Mask {
 	return m
 }
 
-// meaningful reports whether a word may have a meaning in NATS or the contract, and so must not be masked.
+// meaningful reports whether a word may have a meaning in NATS or the contract, and so must not be masked. That includes every word of
+// under three letters.
 func (h *Grantee) meaningful(word string) bool {
 	if ofNATS(word) {
 		return true

@@ -13,6 +13,8 @@ import (
 )
 
 // Encode returns the deterministic encoding of a contract. source is a checksum of the contract's files; [Decode] must be given the same.
+// The encoding is our own, because encoding/gob duplicates shared pointers and turns empty lists into nil. Generated Go source would stop
+// the generator from compiling after a change of a type, and stored YAML would still need the checks, which take longer than parsing.
 func Encode(c *contract.Contract, source uint32) ([]byte, error) {
 	e := &encoder{texts: map[string]int{}, pointers: map[any]int{}}
 	e.value(reflect.ValueOf(c))

@@ -22,7 +22,8 @@ func (g gain) String() string {
 }
 
 // gained returns an operation that mutant admits and whole does not. A false result proves that there is none. Subscriptions are compared
-// by the messages that they receive: without a queue, with each queue that an entry names, and with one other queue.
+// by the messages that they receive: without a queue, with each queue that an entry names, and with one other queue. A subject outside the
+// contract's grammars counts as a gain, because the server admits it.
 func gained(mutant, whole *compile.PermissionSet) (gain, bool) {
 	m, w := permissions(mutant), permissions(whole)
 	if s, ok := outside(&m.Pub, &w.Pub, false, ""); ok {

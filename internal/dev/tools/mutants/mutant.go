@@ -66,7 +66,8 @@ const (
 	equivalent = "equivalent"
 )
 
-// result is the verdict on a mutant, with its evidence.
+// result is the verdict on a mutant, with its evidence. A mutant is killed if the audit reports a new error or the compiler refuses the
+// set. The two are counted apart.
 type result struct {
 	*mutant
 	verdict string

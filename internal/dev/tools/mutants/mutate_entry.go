@@ -16,7 +16,9 @@ type change struct {
 	to    subject.Entry
 }
 
-// changes returns the faults that widen one allow entry. epochs lists the tokens of the entry that are epochs.
+// changes returns the faults that widen one allow entry. epochs lists the tokens of the entry that are epochs. A literal token becomes "*",
+// or the last one or two become ">". A subscription loses its queue or gets another. An inbox becomes the shared one, another user's, or a
+// wildcard.
 func changes(g *compile.Grant, epochs []string) []change {
 	tokens := g.Entry.Pattern.Tokens()
 	var out []change

@@ -110,7 +110,9 @@ func (p *planner) closingDropped(b *base) {
 	}
 }
 
-// swaps moves one allow entry to other profiles, to a credential without a profile, and to other accounts.
+// swaps moves one allow entry to other profiles, to a credential without a profile, and to other accounts. The entry gets the names of its
+// new holder, so the audit must notice the wrong duty and not just a foreign name. It goes to at most three untrusted profiles and five
+// others, of every trust class.
 func (p *planner) swaps(b *base, i int) {
 	g := &b.grants[i]
 	for _, to := range p.targets(b, g.Row) {

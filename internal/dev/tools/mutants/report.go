@@ -12,7 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
-// report prints the survivors, the table of classes and the last line. It reports whether all counted mutants were killed.
+// report prints the survivors, the table of classes and the last line. It reports whether all counted mutants were killed. Each survivor
+// has a subject that it newly admits, and a note if another user of its profile could lawfully have it.
 func report(w io.Writer, results []result, verbose bool) bool {
 	counts := map[string]map[string]int{}
 	total := map[string]int{}

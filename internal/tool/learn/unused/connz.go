@@ -59,7 +59,8 @@ type connzAnswer struct {
 	}
 }
 
-// readClusters works out how many servers must answer at least, and whether the cluster's routes may hide subjects from the watcher.
+// readClusters works out how many servers must answer at least, and whether the cluster's routes may hide subjects from the watcher. In a
+// cluster the default is 2, or the number of routes in a given configuration if that is greater.
 func (w *Watcher) readClusters(s *input.Input) {
 	c := &w.census
 	if c.cluster = w.nc.ConnectedClusterName(); c.cluster != "" {
