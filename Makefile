@@ -1,4 +1,4 @@
-# Every target needs Go, git, bash and make. CONTRIBUTING.md says which need more.
+# Every target needs Go, git, bash and make. .ci/setup installs what some of them need besides.
 GO       ?= go
 GOTEST   ?= $(GO) test
 BIN      ?= bin/cotalctl

@@ -25,7 +25,7 @@ var mintedLimits = map[string]func(*jwt.UserClaims){
 	"subscriptions":   func(u *jwt.UserClaims) { u.Subs = 1 },
 }
 
-// TestCalloutLimits checks the list in docs/reference/operations.md: which releases apply the limits and tags of a callout's user JWT.
+// TestCalloutLimits checks the list in docs/reference/callout.md: which releases apply the limits and tags of a callout's user JWT.
 func TestCalloutLimits(t *testing.T) {
 	for _, version := range supported {
 		t.Run(version, func(t *testing.T) {

@@ -1,7 +1,7 @@
 title: Cotal v0.3
 note: |
   cotalctl compiles, provisions and audits this version, and parses its messages. It has no client and no manager for it, and its sentences
-  have no sheets. [The reference](../docs/reference/operations.md#cotal-v03) has the details.
+  have no sheets. [The manual](../docs/upgrade.md#cotal-v03) has the details.
 departures:
   - title: "A v0.3 channel cannot end in a star"
     at: "§3"

@@ -108,7 +108,7 @@ func (m Manual) Cited(text string) *Page {
 	if page := m.inFile(file + ".md"); page != nil && anchor != "" {
 		return &Page{Name: page.Name, Title: page.Title, file: page.file, text: under(page.text, anchor)}
 	}
-	return cmp.Or(m.Find(nameOf(file)), m.Find(file+"/README"))
+	return cmp.Or(m.moved(nameOf(file)+"#"+anchor), m.Find(nameOf(file)), m.Find(file+"/README"))
 }
 
 var citedDecision = regexp.MustCompile(`(?i)^adr[ /-]?([0-9]{1,4})$`)

@@ -11,6 +11,7 @@ import (
 )
 
 // movedFile lists the page names of earlier releases. Each line has an old name, followed by the places that now contain its text.
+// A name such as "page#heading" stands for one section of a page that was split up.
 const movedFile = "moved.txt"
 
 var (
@@ -23,17 +24,37 @@ func Anchor(heading string) string {
 	return strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
 }
 
-// moved returns a page with the text that an old name had, or nil if the name is not an old one.
+// moved returns a page with the text that an old name had, or nil if the name is not an old one. A page whose headings are listed one by
+// one has the text of them all.
 func (m Manual) moved(name string) *Page {
+	var old string
+	var places []string
 	for line := range strings.Lines(m.oldNames) {
 		fields := strings.Fields(line)
-		if len(fields) < 2 || !strings.EqualFold(fields[0], name) {
+		if len(fields) < 2 {
 			continue
 		}
-		parts := slice.Map(fields[1:], func(place string) string { return m.excerpt(fields[0], place) })
-		return &Page{Name: fields[0], Title: "moved to " + fields[1], file: movedFile, text: strings.Join(parts, "\n")}
+		page, _, _ := strings.Cut(fields[0], "#")
+		switch {
+		case strings.EqualFold(page, name):
+			old = page
+		case strings.EqualFold(fields[0], name):
+			old = fields[0]
+		default:
+			continue
+		}
+		for _, place := range fields[1:] {
+			file, _, _ := strings.Cut(place, "#")
+			if !slices.Contains(places, place) && !slices.Contains(places, file) {
+				places = append(places, place)
+			}
+		}
 	}
-	return nil
+	if len(places) == 0 {
+		return nil
+	}
+	parts := slice.Map(places, func(place string) string { return m.excerpt(old, place) })
+	return &Page{Name: old, Title: "moved to " + places[0], file: movedFile, text: strings.Join(parts, "\n")}
 }
 
 // excerpt renders the text at a place, such as "apply.md#limits", below a line that says where it is.

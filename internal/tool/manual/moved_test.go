@@ -31,6 +31,22 @@ func TestReleasedNames(t *testing.T) {
 	}
 }
 
+// The pages that were split up after the release 1dee6012 still lead to their text, as a whole and by heading.
+func TestSplitPages(t *testing.T) {
+	t.Parallel()
+	pages := shipped(t)
+	for _, c := range []struct{ page, anchor, text string }{
+		{"reference/design-details", "overlays", "cannot extend another overlay"},
+		{"reference/operations", "s3", "AWS_CA_BUNDLE"},
+		{"reference/policy-tools", "jetstream-grants", "STREAM.SNAPSHOT.S"},
+	} {
+		whole, section := pages.Text(pages.Cited(c.page)), pages.Text(pages.Cited(c.page+"#"+c.anchor))
+		if !strings.Contains(whole, c.text) || !strings.Contains(section, c.text) || len(section) >= len(whole) {
+			t.Errorf("%s#%s: got %d of %d bytes, want a part of the page with %q", c.page, c.anchor, len(section), len(whole), c.text)
+		}
+	}
+}
+
 // Each place in the table of old names is a file, or a heading of one, and no old name hides behind a page of today.
 func TestMovedPlacesExist(t *testing.T) {
 	t.Parallel()
@@ -56,14 +72,16 @@ func TestMovedPlacesExist(t *testing.T) {
 func TestMoved(t *testing.T) {
 	t.Parallel()
 	pages := must.Get(manual.Read(fstest.MapFS{
-		"a.md":      {Data: []byte("# A\n\n## One\n\n```sh\n# Two\n```\n\n### Below\n\nmore\n\n## Two\n\nlast, [again](a.md#both)\n")},
-		"moved.txt": {Data: []byte("first a.md#one\nboth a.md#two a.md#below\nwhole a.md\nout ../CONTRIBUTING.md#layers\n")},
+		"a.md": {Data: []byte("# A\n\n## One\n\n```sh\n# Two\n```\n\n### Below\n\nmore\n\n## Two\n\nlast, [again](a.md#both)\n")},
+		"moved.txt": {Data: []byte("first a.md#one\nboth a.md#two a.md#below\nwhole a.md\nout ../CONTRIBUTING.md#layers\n" +
+			"split#x a.md#two\nsplit#y a.md#below a.md#two\n")},
 	}))
 	from := func(old, place string) string { return "(" + old + " has moved: cotalctl explain " + place + ")\n\n" }
 	const two = "## Two\n\nlast, again\n\n## See also\n\n- again: cotalctl explain a\n" // its link names a heading that is also an old name
 	for name, want := range map[string]string{
 		"FIRST": from("first", "a#one") + "## One\n\n```sh\n# Two\n```\n\n### Below\n\nmore\n",
 		"both":  from("both", "a#two") + two + "\n" + from("both", "a#below") + "### Below\n\nmore\n",
+		"split": from("split", "a#two") + two + "\n" + from("split", "a#below") + "### Below\n\nmore\n",
 		"whole": from("whole", "a") + pages.Text(pages.Find("a")),
 		"out":   "(out has moved out of the manual, to CONTRIBUTING.md#layers in the source and the release archive)\n",
 	} {
@@ -73,6 +91,15 @@ func TestMoved(t *testing.T) {
 	}
 	if diff := cmp.Diff(two, pages.Text(pages.Cited("a#two"))); diff != "" {
 		t.Errorf("a#two (-want +got):\n%s", diff)
+	}
+	for cited, want := range map[string]string{
+		"split#x":         from("split#x", "a#two") + two,
+		"docs/split.md#x": from("split#x", "a#two") + two,
+		"split#unknown":   pages.Text(pages.Find("split")),
+	} {
+		if diff := cmp.Diff(want, pages.Text(pages.Cited(cited))); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", cited, diff)
+		}
 	}
 	if p := pages.Find("moved.txt"); p != nil {
 		t.Errorf("the table is the page %+v", p)

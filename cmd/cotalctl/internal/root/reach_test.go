@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-// looks says how far a command looks for its servers. docs/reference/operations.md#sources-of-a-connection has the same table.
+// looks says how far a command looks for its servers. docs/team.md#connections has the same table.
 type looks int
 
 const (

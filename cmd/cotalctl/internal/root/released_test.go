@@ -26,7 +26,7 @@ import (
 )
 
 // TestReleased runs the scripts of each release on the files that it stored. With RELEASE_BIN they run on that release's own binary; see
-// CONTRIBUTING.md.
+// testdata/released/README.md.
 func TestReleased(t *testing.T) {
 	t.Parallel()
 	releases, err := filepath.Glob("../../../../testdata/released/*/script")
