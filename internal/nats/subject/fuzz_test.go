@@ -152,7 +152,7 @@ func TestWitnessOutsideProperties(t *testing.T) {
 func TestNoAllocations(t *testing.T) {
 	a, b := subject.Pattern("chat.*.*.team.>"), subject.Pattern("chat.x.*.team.a.b")
 	for name, f := range map[string]func(){
-		"Covers":    func() { subject.Covers(a, b) },
+		"Covers":    func() { _ = subject.Covers(a, b) },
 		"Overlaps":  func() { subject.Overlaps(a, b) },
 		"Matches":   func() { a.Matches("chat.x.y.team.a.b") },
 		"Intersect": func() { subject.Intersect(a, b) },

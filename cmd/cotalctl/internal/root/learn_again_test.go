@@ -55,7 +55,11 @@ func TestLearnedPolicy(t *testing.T) {
 func learnAndRunAgain(t *testing.T, name string, command ...string) {
 	t.Parallel()
 	p := learnedProgram{command, filepath.Join(t.TempDir(), "policy.yaml")}
-	out := p.learn(t, 0)
+	code := 0
+	if slices.ContainsFunc(learnedLines[name], func(line string) bool { return strings.Contains(line, "keys:") }) {
+		code = 3 // the bucket exists and allows rollups, so the limit to some keys is an open question
+	}
+	out := p.learn(t, code)
 	figures := regexp.MustCompile(`\d+ subjects granted, \d+ beyond those used`).FindString(out)
 	head, lines := profileLines(string(orPanic(os.ReadFile(p.policy))))
 	if diff := cmp.Diff(learnedLines[name], lines); diff != "" || figures == "" {
