@@ -68,7 +68,7 @@ race-stores race-services: CGO_ENABLED := 1
 race-stores:
 	$(GOTEST) -race -tags integration $(STORES)
 race-services:
-	$(GOTEST) -race -p 3 $(filter-out $(STORES),$(GOROUTINES))
+	$(GOTEST) -race -p 3 ./spaces $(filter-out $(STORES),$(GOROUTINES))
 
 # What is too slow or too random for CI. It takes hours, and goes on after a failure. SEED=N repeats a run.
 SEED   := $(shell date +%s)

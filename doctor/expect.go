@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
-// Floors are the minimum that every server must offer. A zero field disables its check.
+// Floors are the minimum that every server must offer. A zero field disables its check, so take them from [FloorsOf].
 type Floors struct {
 	Version     string // lowest version, such as "2.12"
 	Hardened    string // a server below this version passes with a hint

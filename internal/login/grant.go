@@ -91,7 +91,7 @@ func (g *Grant) complete(c *contract.Contract, scope *compile.Scope, rowTags []s
 	}
 	named := *g.Profile
 	named.Name = g.Name // Measure uses the profile's name as the user name
-	g.Tags, g.JWTBytes, err = credential.Measure(c, &named, g.Set, append(g.Tags, rowTags...))
+	g.Tags, g.JWTBytes, err = mint.Measure(c, &named, g.Set, append(g.Tags, rowTags...))
 	return err
 }
 

@@ -15,6 +15,9 @@ type Patience struct {
 	Tell  func(what string, limit time.Duration) // shows the user a long wait; it must be safe for concurrent use
 }
 
+// Election covers an election of JetStream, which can take 20 s after a cluster's start.
+const Election = 30 * time.Second
+
 type patienceKey struct{}
 
 // WithPatience returns a context in which [Limit] and [Announce] follow p.

@@ -22,6 +22,19 @@ func Alias(folder, name string) {
 	aliases.pairs = append(aliases.pairs, folder, name)
 }
 
+// Unalias forgets the aliases of a folder and of those below it. A process that goes on running calls it once its messages are made.
+func Unalias(folder string) {
+	aliases.Lock()
+	defer aliases.Unlock()
+	var kept []string
+	for pair := range slices.Chunk(aliases.pairs, 2) {
+		if !strings.HasPrefix(pair[0], folder) {
+			kept = append(kept, pair...)
+		}
+	}
+	aliases.pairs = kept
+}
+
 // Name returns a path as the user knows it. It also takes an error of the operating system, which quotes the path that was opened.
 func Name(path string) string {
 	aliases.RLock()

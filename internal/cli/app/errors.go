@@ -9,9 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
-	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/mint"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 )
 
 // Report prints an error, one line and a hint per problem, and returns its exit code.
@@ -23,7 +21,7 @@ func (a *App) Report(err error) int {
 		fmt.Fprintf(a.Stderr, "cotalctl: error: interrupted\ncotalctl: hint: run it again: it continues where it stopped\n")
 		return exit.CodeFailed
 	}
-	code := CodeOf(err)
+	code := jobs.CodeOf(err)
 	if coded, ok := errors.AsType[*exit.Error](err); ok && coded.Err == nil {
 		return code
 	}
@@ -34,27 +32,6 @@ func (a *App) Report(err error) int {
 		}
 	}
 	return code
-}
-
-// CodeOf returns the exit code for an error.
-func CodeOf(err error) int {
-	var (
-		coded  *exit.Error
-		gate   *mint.GateError
-		sealed *mint.SealedError
-		life   *mint.LifetimeError
-		plan   *provision.RefusedError
-		merge  *keydir.ConflictError
-	)
-	switch {
-	case errors.As(err, &coded):
-		return coded.Code
-	case errors.As(err, &gate), errors.As(err, &sealed), errors.As(err, &plan), errors.As(err, &merge), errors.Is(err, keydir.ErrTooLarge):
-		return exit.CodeFindings
-	case errors.As(err, &life):
-		return exit.CodeUsage
-	}
-	return exit.CodeFailed
 }
 
 // PartialAnswer returns an error if some input could not be read, else nil.

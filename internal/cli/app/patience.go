@@ -9,9 +9,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 )
 
-// electionWait covers an election of JetStream, which can take 20 s after a cluster's start.
-const electionWait = 30 * time.Second
-
 // SetPatience lets the command outlast an election, unless the user gave --timeout. tell gets a sentence about each long wait.
 func (a *App) SetPatience(tell func(string)) {
 	notes := rate.Sometimes{Interval: 10 * time.Second} // many steps may wait at once
@@ -19,7 +16,7 @@ func (a *App) SetPatience(tell func(string)) {
 		notes.Do(func() { tell(fmt.Sprintf("waiting up to %v for %s", limit, what)) })
 	}}
 	if !a.Given["timeout"] {
-		p.Least = electionWait
+		p.Least = retry.Election
 	} else {
 		p.Most, _ = time.ParseDuration(a.Values["timeout"]) // the flag has parsed it
 	}

@@ -2,7 +2,6 @@
 package applycmd
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -16,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/space"
-	"github.com/cotalctl/cotalctl/internal/login/loader"
+	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
@@ -40,6 +39,15 @@ type ApplyCmd struct {
 	flags.FitFlags
 }
 
+// teamFlags are for a shared state, and for Kubernetes.
+type teamFlags struct {
+	Secrets   []string `group:"In a team:" help:"Keep a Secret for each listed user in this namespace, from now on; none ends that. Repeatable." placeholder:"[PROFILE=]NAMESPACE"`
+	PublicURL string   `group:"In a team:" name:"public-url" help:"NATS_URL in the Secrets. Default: the last one, else that of the servers." placeholder:"URL"`
+	Manifests string   `group:"In a team:" type:"path" help:"Write the Secrets to this folder instead of a cluster." placeholder:"DIR"`
+	Stored    bool     `group:"In a team:" help:"Apply the policy that was last applied, to renew and repair without its file."`
+	Replace   bool     `group:"In a team:" help:"Apply although the checkout is old or has changes, or the cluster seems to be the wrong one."`
+}
+
 func (ApplyCmd) Help() string {
 	return app.Examples("cotalctl init shop.yaml", "cotalctl apply shop.yaml --plan") + "\n\n" +
 		"A changed permission reaches connected users without a new credential, but users of a callout only at their next login. " +
@@ -60,23 +68,17 @@ func (c *ApplyCmd) run(a *app.App) error {
 		return err
 	}
 	req, err := c.load(a, into, servers)
-	if err == nil {
-		err = loader.CheckRecorded(target.State{Home: into.Home(), Policy: req.Policy.Name}, req.Policy, c.File)
-	}
-	if err != nil {
-		return c.stillAdmitted(a, rollout.DropsUsers(into, req), err)
-	}
-	delivery, err := c.withSecrets(into, servers)
 	if err != nil {
 		return err
 	}
-	run := rollout.Policy{Options: c.Rollout(a, c.Yes, "apply?"), Target: delivery, NoServer: c.noServer(a)}
-	run.Wrote = func(plan *apply.Plan) {
+	job := &jobs.Apply{Policy: rollout.Policy{Options: c.Rollout(a, c.Yes, "apply?"), Target: into, NoServer: c.noServer(a)},
+		Work: a.Work, Servers: servers, File: c.File, InFile: !c.Previous && !c.Stored, Adopt: c.Adopt, Copies: a.Given["out"],
+		Secrets: c.Secrets, PublicURL: c.PublicURL, Manifests: c.Manifests, Remember: c.Remember, Replace: c.Replace}
+	job.Wrote = func(plan *apply.Plan) {
 		_ = a.Work.State.Then(func() error { c.showPasswords(a.Stdout, plan); return nil }) // the step cannot fail
-		run.Print(delivery.Report...)
 	}
-	plan, err := run.Run(req)
-	err = cmp.Or(c.stillAdmitted(a, run.Revokes, err), c.handOut(a, delivery, req))
+	plan, err := job.Run(&req)
+	err = c.stillAdmitted(a, job.Revokes, err)
 	if plan != nil && c.JSON() {
 		return errors.Join(err, app.WriteJSON(a.Stdout, plan))
 	}
@@ -123,7 +125,7 @@ func (c *ApplyCmd) noServer(a *app.App) string {
 
 // stillAdmitted returns err. If err stops a run that would have revoked users, it warns that they can still log in, and says what to do.
 func (c *ApplyCmd) stillAdmitted(a *app.App, revokes bool, err error) error {
-	if err == nil || c.Plan || !revokes || app.CodeOf(err) != exit.CodeFindings {
+	if err == nil || c.Plan || !revokes || jobs.CodeOf(err) != exit.CodeFindings {
 		return err
 	}
 	how := "to revoke one now, run cotalctl revoke NAME"

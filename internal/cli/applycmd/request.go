@@ -12,11 +12,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
-	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -36,9 +36,9 @@ func (c *ApplyCmd) target(a *app.App, servers connect.Servers) (target.Target, e
 	return space.Target{Dir: c.Dir, Fit: new(c.FitFlags.Before(a, "apply", servers))}, flags.CheckTargetFlags(a, "dir")
 }
 
-// load reads the flags and the policy, which must compile and pass its tests and its audit.
+// load reads the flags and the policy.
 func (c *ApplyCmd) load(a *app.App, into target.Target, servers connect.Servers) (req target.Request, err error) {
-	req, err = flags.TargetRequest(a, servers, c.Out)
+	req, err = jobs.TargetRequest(a.Env(), servers, c.Out)
 	if err := cmp.Or(c.FitFlags.Check(a), err); err != nil {
 		return req, err
 	}
@@ -50,13 +50,8 @@ func (c *ApplyCmd) load(a *app.App, into target.Target, servers connect.Servers)
 		}
 		req.Kept = file
 	}
-	if req.Policy, req.Text, err = readPolicy(a, file); err != nil {
-		return req, err
-	}
 	req.DeleteConsumers = c.DeleteConsumers
-	if err = rollout.Check(&req, c.Adopt); err == nil {
-		err = c.share(a, into.Home(), &req)
-	}
+	req.Policy, req.Text, err = readPolicy(a, file)
 	return req, err
 }
 

@@ -9,8 +9,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
@@ -106,7 +104,7 @@ func (c *DoctorCmd) addContract(a *app.App, r *doctorinput.Request) (err error) 
 	if flag := a.FirstGiven("conf", "nsc", "nsc-store", "nsc-keys"); flag != "" && (!r.Contract.Policy || c.Contract == "") {
 		return exit.Usage(fmt.Errorf("--%s needs a policy file", flag), "name it with --contract FILE")
 	}
-	r.Basis = c.basis(r.Contract, r.Space)
+	r.Basis = r.BasisOf(c.Contract)
 	if !a.Given["contract"] && !r.Contract.Policy && r.Space == "" && !r.Ours {
 		r.Basis += ", the default (for any other NATS, give --contract none)"
 	}
@@ -160,24 +158,12 @@ func (c *DoctorCmd) judgeLive(a *app.App, request doctorinput.Request, login log
 	return cmp.Or(err, c.finish(a, report))
 }
 
-// round gathers the facts and checks them once. If it returns both a report and an error, the snapshot could not be written.
+// round checks the servers once. If it returns both a report and an error, the snapshot could not be written.
 func (c *DoctorCmd) round(ctx context.Context, a *app.App, rounds *doctorinput.Rounds, servers connect.Servers) (*doctor.Report, error) {
-	snapshot, err := rounds.Gather(ctx)
-	if err != nil {
-		return nil, err
-	}
-	servers.URLs = connect.Redacted(cmp.Or(servers.URLs, rounds.Conn.ConnectedUrl()))
-	servers.Options = []nats.Option{connect.Like(rounds.Conn)}
-	e := c.enforcement(a, rounds.Request.Contract, rounds.InDirectory(), servers)
-	if e == nil && rounds.InDirectory() {
-		e = rounds.CalloutBehind(snapshot)
-	}
-	if e == nil {
-		e = rounds.OthersBehind(servers)
-	}
-	rounds.Enforce(e)
-	report, err := rounds.Judge(snapshot)
-	if c.Snapshot != "" {
+	report, snapshot, err := rounds.Round(ctx, servers, func(reached connect.Servers) *doctor.Enforcement {
+		return c.enforcement(a, rounds.Request.Contract, rounds.InDirectory(), reached)
+	})
+	if snapshot != nil && c.Snapshot != "" {
 		err = errors.Join(c.writeSnapshot(a, snapshot), err)
 	}
 	return report, err

@@ -11,11 +11,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
-	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/cli/mesh"
 	"github.com/cotalctl/cotalctl/internal/core/apply/conf"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
 	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -42,7 +42,7 @@ func (c *DoctorCmd) greetMesh(a *app.App) error {
 	if err != nil {
 		return exit.Failed(fmt.Errorf("the broker of the mesh does not answer at %s: %w", address, err), "start the mesh")
 	}
-	ct, err := matrix.Embedded(flags.DefaultContract)
+	ct, err := matrix.Embedded(space.DefaultContract)
 	if err != nil {
 		return err
 	}

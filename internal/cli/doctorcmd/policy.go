@@ -20,6 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 )
 
 // implyPolicy chooses the policy in the working directory, unless a flag or a space directory gives a contract.
@@ -28,19 +29,6 @@ func (c *DoctorCmd) implyPolicy(a *app.App) {
 		space.IsPolicyFile(flags.LocalPolicy) {
 		c.Contract = flags.LocalPolicy
 	}
-}
-
-// basis names what the servers are judged by.
-func (c *DoctorCmd) basis(ct *contract.Contract, spaceName string) string {
-	switch {
-	case ct.Policy && c.Contract != "":
-		return "policy " + ct.Name + " in " + show.Path(c.Contract)
-	case ct.Policy:
-		return "policy " + ct.Name + " as last applied in " + show.Path(c.Dir)
-	case spaceName != "":
-		return "contract " + ct.Name + " and space " + spaceName
-	}
-	return "contract " + ct.Name
 }
 
 // policyTarget returns where a policy was applied, and the flags that tell apply so. It returns nil if that is not known.
@@ -104,7 +92,7 @@ const planTimeout = 10 * time.Second
 
 func (c *DoctorCmd) plan(a *app.App, policy *contract.Contract, into target.Target, servers connect.Servers) (*apply.Plan, error) {
 	servers.Timeout = max(servers.Timeout, planTimeout)
-	req, err := flags.TargetRequest(a, servers, os.DevNull)
+	req, err := jobs.TargetRequest(a.Env(), servers, os.DevNull)
 	if err != nil {
 		return nil, err
 	}

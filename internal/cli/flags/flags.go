@@ -55,9 +55,6 @@ type DirFlag struct {
 	Dir string `default:"./.cotal" help:"Space directory. Default: ./.cotal." type:"path" placeholder:"DIR"`
 }
 
-// DefaultContract is used if neither a flag nor the space names a contract.
-const DefaultContract = "cotal-v0.5"
-
 // ContractFlags choose a contract and a topology of it.
 type ContractFlags struct {
 	Contract string `help:"Contract: an embedded name, a policy file or a directory. Default: the space's, else cotal-v0.5." placeholder:"NAME|FILE|DIR"`
@@ -66,7 +63,7 @@ type ContractFlags struct {
 
 // Choice returns what the flags choose.
 func (f ContractFlags) Choice() space.Choice {
-	return space.Choice{Contract: f.Contract, Topology: f.Topology, Default: DefaultContract}
+	return space.Choice{Contract: f.Contract, Topology: f.Topology, Default: space.DefaultContract}
 }
 
 // LoadFor loads the contract for a space, using the space's record in dir if there is one. It also returns the space's name.

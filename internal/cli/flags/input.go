@@ -137,7 +137,7 @@ func (c InputFlags) contract(a *app.App, cfg *audit.Config) error {
 		return nil
 	}
 	if c.Contract == "" && mesh.Is(c.Dir) {
-		ct, err := matrix.Embedded(DefaultContract)
+		ct, err := matrix.Embedded(space.DefaultContract)
 		if cfg.Contract, cfg.Topology, cfg.Unnamed = ct, cmp.Or(c.Topology, mesh.Topology), true; err == nil {
 			mesh.Adapt(ct)
 		}

@@ -8,14 +8,13 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/cotalctl/cotalctl/internal/base/effect"
-	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 )
 
 // PlanFlags are shared by all commands that change a space.
@@ -25,51 +24,28 @@ type PlanFlags struct {
 }
 
 // planDocument is the JSON form of a plan and its result.
-type planDocument struct {
-	*provision.Plan
-	Applied bool     `json:"applied"`
-	Servers []string `json:"servers"` // servers that got the change; empty if only the directory changed
+type planDocument jobs.Outcome
+
+// Changer returns how the flags let a change go, and prints its outcome.
+func (f PlanFlags) Changer(a *app.App) jobs.Changer {
+	return jobs.Changer{Context: a.Ctx, PlanOnly: f.Plan, Offline: a.Given["offline"],
+		Show: func(o jobs.Outcome) error { return f.print(a.Stdout, planDocument(o)) }}
 }
 
-// Finish is CarryOut for a change that repairs drift from the contract. With --plan, drift gives exit code 3.
+// Finish is [jobs.Changer.Repair] for the results of a function that plans.
 func (f PlanFlags) Finish(a *app.App, change *space.Change, err error) error {
-	if err := f.CarryOut(a, change, err); err != nil || !f.Plan {
+	if err != nil {
 		return err
 	}
-	if drift := change.Plan.Drift(); drift > 0 {
-		return exit.Refused(fmt.Errorf("%d of %d differ from the contract", drift, len(change.Plan.Actions)), "run it without --plan to repair them")
-	}
-	return nil
+	return f.Changer(a).Repair(change)
 }
 
-// CarryOut prints the plan of a change. It also applies it, unless --plan is given or an action is refused.
+// CarryOut is [jobs.Changer.CarryOut] for the results of a function that plans.
 func (f PlanFlags) CarryOut(a *app.App, change *space.Change, err error) error {
 	if err != nil {
 		return err
 	}
-	refusal := change.Plan.Refused()
-	if f.Plan || len(refusal) > 0 {
-		if err := f.print(a.Stdout, planDocument{change.Plan, false, []string{}}); err != nil {
-			return err
-		}
-		if len(refusal) > 0 {
-			return exit.Refused(&provision.RefusedError{Actions: refusal}, "fix the cause shown on each refused line, then run it again")
-		}
-		return nil
-	}
-	if err := change.Apply(); err != nil {
-		return err
-	}
-	if a.Given["offline"] && change.Plan.Pending() > 0 { // the output is this run's only effect
-		if err := effect.Before(a.Ctx); err != nil {
-			return err
-		}
-	}
-	err = f.print(a.Stdout, planDocument{change.Plan, true, append([]string{}, change.Told()...)})
-	if err != nil || change.Missed == nil {
-		return err
-	}
-	return change.Missed()
+	return f.Changer(a).CarryOut(change)
 }
 
 func (f PlanFlags) print(w io.Writer, plan planDocument) error {

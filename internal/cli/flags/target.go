@@ -7,11 +7,8 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
-	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
-	"github.com/cotalctl/cotalctl/internal/core/apply/target"
-	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
@@ -46,16 +43,4 @@ func CheckTargetFlags(a *app.App, chosen string) error {
 		}
 	}
 	return nil
-}
-
-// TargetRequest builds the first part of a request: its servers, and out as the place for credentials.
-func TargetRequest(a *app.App, servers connect.Servers, out string) (target.Request, error) {
-	if out == "" || out == "-" {
-		return target.Request{}, exit.Usage(fmt.Errorf("--out must be a directory, not %q", out), "credentials are never printed")
-	}
-	env := a.Env()
-	return target.Request{Out: target.Out(show.Relative(workspace.Absolute(out))), Server: servers.URLs, Offline: servers.Offline,
-		Options: servers.Options, Timeout: servers.Timeout, Servers: servers.Expected, Recalled: servers.Recalled,
-		Context: env.Context, Now: env.Now, Rand: env.Rand,
-		Notes: env.Notes, Wrote: env.Wrote}, nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
+	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
@@ -99,7 +100,7 @@ func (c *calloutProvisionCmd) wanted(a *app.App) (req calloutsetup.Request, err 
 	if err != nil {
 		return req, err
 	}
-	if req.Request, err = flags.TargetRequest(a, servers, c.Out); err != nil {
+	if req.Request, err = jobs.TargetRequest(a.Env(), servers, c.Out); err != nil {
 		return req, err
 	}
 	rules, err := c.Load(a)

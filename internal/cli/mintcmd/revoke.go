@@ -1,15 +1,11 @@
 package mintcmd
 
 import (
-	"cmp"
 	"errors"
-
-	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
-	"github.com/cotalctl/cotalctl/internal/core/space"
-	"github.com/cotalctl/cotalctl/internal/tool/secrets"
+	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
@@ -43,24 +39,6 @@ func (c *RevokeCmd) run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	req.Detached = a.Work.State.Detached()
-	s, err := space.OpenToRevoke(a.Env(), req, expected)
-	if err != nil {
-		return elsewhere(a, err, "remove the user from users: in %s, and run %s; to replace its secret, add --renew NAME")
-	}
-	defer s.Close()
-	take := s.Revoke
-	if c.Outdated {
-		take = func(string, string) (*space.Change, error) { return s.RevokeOutdated() }
-	} else if nkeys.IsValidPublicAccountKey(c.User) {
-		take = s.Untrust
-	}
-	change, err := take(c.User, c.Account)
-	if err := c.CarryOut(a, change, err); err != nil || c.Plan {
-		return err
-	}
-	if c.Offline {
-		return s.Unproven()
-	}
-	return cmp.Or(s.Unproven(), secrets.Prune(a.Ctx, c.Dir)) // revoke on the reachable servers first, then report missing ones
+	err = c.Changer(a).Revoke(a.Env(), a.Work, req, jobs.Revocation{User: c.User, Account: c.Account, Outdated: c.Outdated, Servers: expected})
+	return elsewhere(a, err, "remove the user from users: in %s, and run %s; to replace its secret, add --renew NAME")
 }

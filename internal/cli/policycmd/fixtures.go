@@ -106,7 +106,7 @@ const shippedFixtures = "the copy inside cotalctl"
 // installed reports whether to verify the embedded fixtures: the contract is the default, no directory was named, and the default directory
 // of a checkout is missing.
 func (c *fixturesVerifyCmd) installed(a *app.App, err error) bool {
-	return errors.Is(err, fs.ErrNotExist) && !a.Given["[<path>]"] && c.Contract == flags.DefaultContract
+	return errors.Is(err, fs.ErrNotExist) && !a.Given["[<path>]"] && c.Contract == space.DefaultContract
 }
 
 // printCompared prints the verdict. The table above it is the same whether or not the files differ.

@@ -58,25 +58,12 @@ func (c *ProvisionSpaceCmd) run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	req.Creds, req.PlanOnly, req.Fit = c.Creds, c.Plan, new(c.FitFlags.Before(a, "provision space", servers))
-	req.Shared = a.Work.State != nil
-	s, err := space.Prepare(a.Env(), space.Under(operator, req))
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	if c.Adopt {
-		change, err := s.Adopt()
-		return c.Finish(a, change, err)
-	}
-	change, err := s.Provision()
-	if err := c.Finish(a, change, err); err != nil {
-		return err
-	}
-	if !c.Plan && change.Plan.Pending() > 0 {
+	req.Creds, req.Fit = c.Creds, new(c.FitFlags.Before(a, "provision space", servers))
+	change, err := c.Changer(a).Provision(a.Env(), a.Work, space.Under(operator, req), c.Adopt)
+	if err == nil && !c.Adopt && !c.Plan && change.Plan.Pending() > 0 {
 		a.NextOnServers(c.Name, change.Told())
 	}
-	return nil
+	return err
 }
 
 // Fill adds to a request what the flags say about the space itself.

@@ -90,3 +90,13 @@ const (
 	StartNew           Start = "new"
 	StartAfterFrontier Start = "after-frontier" // the stream's last sequence at activation, plus one
 )
+
+// Syncs reports whether some store of a contract needs every message on the disk before it is acknowledged.
+func Syncs(c *Contract) bool {
+	for _, r := range c.Resources {
+		if r.Sync == SyncAlways {
+			return true
+		}
+	}
+	return false
+}

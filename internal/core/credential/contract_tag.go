@@ -9,25 +9,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 )
 
-// withContractTag appends the tag that names the contract. It adds none for a policy. Nor does it if the profile or its template already
-// uses that tag name, because the broker would then put the contract's name into subjects.
+// withContractTag is [mint.WithContractTag], unless the template of a scoped key reads a tag of that name.
 func (o Order) withContractTag(tags []string) []string {
-	taken := func(t *compile.Tag) bool { return t.Name == contract.Tag }
-	if o.Contract.Policy || contract.OwnsTag(o.Profile) || o.Template != nil && slices.ContainsFunc(o.Template.Tags, taken) {
+	if o.Template != nil && slices.ContainsFunc(o.Template.Tags, func(t *compile.Tag) bool { return t.Name == contract.Tag }) {
 		return tags
 	}
-	return append(slices.Clip(tags), contract.Tag+":"+o.Contract.Name)
-}
-
-// Measure returns the tags that minting writes for a set, and the size of its JWT.
-func Measure(c *contract.Contract, p *contract.Profile, set *compile.PermissionSet, tags []string) ([]string, int, error) {
-	tagged := Order{Contract: c, Profile: p}.withContractTag(tags)
-	size, err := mint.Size(set, p, tagged)
-	if err == nil && size <= c.GateOf(p) {
-		return tagged, size, nil
-	}
-	size, err = mint.Size(set, p, tags)
-	return tags, size, err
+	return mint.WithContractTag(o.Contract, o.Profile, tags)
 }
 
 // mintTagged mints a credential with the tag that names the contract, or without it if the JWT would then exceed its size limit.

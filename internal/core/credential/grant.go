@@ -93,7 +93,7 @@ func Document(c *contract.Contract, set *compile.PermissionSet, profile *contrac
 	if err != nil {
 		return nil, err
 	}
-	if _, doc.JWTBytes, err = Measure(c, profile, set, tags); err != nil {
+	if _, doc.JWTBytes, err = mint.Measure(c, profile, set, tags); err != nil {
 		return nil, err
 	}
 	doc.ConnectBytes = mint.ConnectBytes(doc.JWTBytes, "")

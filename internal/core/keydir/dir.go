@@ -58,6 +58,7 @@ type Dir struct {
 	updating atomic.Bool       // see LockAccounts
 	wider    map[string]string // see Widen
 	onWrite  func(rel string) error
+	cache    *Cache // nil unless it was opened through one
 }
 
 // Open opens a directory and checks that it is complete, signed by its operator, and private to this user, every seed included. It returns
@@ -220,7 +221,7 @@ func damaged(path string, err error) error {
 
 // decodeAccount reads an account JWT that the operator signed.
 func (d *Dir) decodeAccount(token string) (*jwt.AccountClaims, error) {
-	c, err := jwt.DecodeAccountClaims(token)
+	c, err := d.cache.account(token)
 	if err != nil {
 		return nil, err
 	}

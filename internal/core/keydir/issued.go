@@ -84,6 +84,9 @@ func (d *Dir) RecordIssued(space string, now time.Time, all ...Issued) error {
 	if err := cmp.Or(files.ReplaceAll(list)...); err != nil {
 		return err
 	}
+	if !d.cache.sweepDue(space, now) {
+		return nil
+	}
 	return d.dropIssued(space, func(_ string, expires int64) bool { return expires < now.Unix() })
 }
 

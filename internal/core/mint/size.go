@@ -1,6 +1,7 @@
 package mint
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -63,4 +64,24 @@ func (i *Issuer) Claims(r Request) (*Claims, error) {
 		return nil, err
 	}
 	return &Claims{Payload: payload, JWTBytes: encodedSize(len(payload))}, nil
+}
+
+// WithContractTag appends the tag that names the contract. It adds none for a policy, or for a profile that uses the tag's name
+// itself, because the broker would then put the contract's name into subjects.
+func WithContractTag(c *contract.Contract, p *contract.Profile, tags []string) []string {
+	if c.Policy || contract.OwnsTag(p) {
+		return tags
+	}
+	return append(slices.Clip(tags), contract.Tag+":"+c.Name)
+}
+
+// Measure returns the tags that minting writes for a set, and the size of its JWT. The contract's tag is left out if it does not fit the gate.
+func Measure(c *contract.Contract, p *contract.Profile, set *compile.PermissionSet, tags []string) ([]string, int, error) {
+	tagged := WithContractTag(c, p, tags)
+	size, err := Size(set, p, tagged)
+	if err == nil && size <= c.GateOf(p) {
+		return tagged, size, nil
+	}
+	size, err = Size(set, p, tags)
+	return tags, size, err
 }

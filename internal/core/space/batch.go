@@ -13,9 +13,8 @@ import (
 // Batch lets many commands on one directory share loaded contracts, doctor results and the embedded broker. Several spaces may be worked on
 // concurrently.
 type Batch struct {
-	env       Env
-	contracts *memo[[4]string, loaded]
-	fitness   *memo[[3]any, *Fitness] // keyed by contract, topology and whether health was asked for
+	env     Env
+	fitness *memo[[3]any, *Fitness] // keyed by contract, topology and whether health was asked for
 
 	greeted *memo[string, string] // server ids, by recorded address
 
@@ -25,11 +24,6 @@ type Batch struct {
 	broker *embedded.Server
 	dir    *keydir.Dir
 	unlock func()
-}
-
-type loaded struct {
-	contract *contract.Contract
-	topology *contract.Topology
 }
 
 // NewBatch begins a batch. The caller ends it with Rest.
@@ -42,7 +36,7 @@ func NewBatch(env *Env) *Batch {
 
 // Forget drops the cached contracts and doctor results. No command of the batch may be running.
 func (b *Batch) Forget() {
-	b.contracts, b.fitness = &memo[[4]string, loaded]{}, &memo[[3]any, *Fitness]{}
+	b.env.cache, b.fitness = &cache{}, &memo[[3]any, *Fitness]{}
 	b.greeted = &memo[string, string]{}
 }
 
@@ -111,30 +105,4 @@ func (b *Batch) Holders(req Request) (*Space, error) {
 // Load is [Choice.Load] with a cache shared by all spaces of a contract.
 func (b *Batch) Load(f Choice, rec Record) (*contract.Contract, *contract.Topology, error) {
 	return b.env.load(f, rec)
-}
-
-func (e *Env) load(f Choice, rec Record) (*contract.Contract, *contract.Topology, error) {
-	if e.batch == nil {
-		return f.Load(rec)
-	}
-	key := [4]string{fmt.Sprint(f), rec.Name, rec.Topology, f.digest(rec)} // the files may change between two lines
-	l, err := e.batch.contracts.get(key, func() (l loaded, err error) {
-		l.contract, l.topology, err = f.Load(rec)
-		return l, err
-	})
-	if err != nil { // the cached error may name another space
-		return f.Load(rec)
-	}
-	return l.contract, l.topology, nil
-}
-
-// memo caches the first result for each key. A nil memo caches nothing.
-type memo[K comparable, V any] struct{ results sync.Map }
-
-func (m *memo[K, V]) get(key K, compute func() (V, error)) (V, error) {
-	if m == nil {
-		return compute()
-	}
-	result, _ := m.results.LoadOrStore(key, sync.OnceValues(compute))
-	return result.(func() (V, error))()
 }

@@ -18,6 +18,9 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
+// DefaultContract is used if neither the user nor the space names a contract.
+const DefaultContract = "cotal-v0.5"
+
 // Choice names a contract and its topology. Empty fields default to the space's record.
 type Choice struct {
 	Contract string // an embedded name, a policy file or a directory
@@ -25,8 +28,8 @@ type Choice struct {
 	Default  string // contract to use if neither Contract nor the record names one
 }
 
-// digest identifies the files from which [Choice.Load] reads the contract, without the base of an overlay. It ignores those that cannot be
-// read, because Load reports them.
+// digest identifies the files from which [Choice.Load] reads the contract. The base of an overlay is embedded, and so cannot change.
+// It ignores files that cannot be read, because Load reports them.
 func (f Choice) digest(rec Record) string {
 	path := cmp.Or(f.Contract, rec.orStored().Contract, f.Default)
 	if slices.Contains(matrix.EmbeddedNames(), path) {

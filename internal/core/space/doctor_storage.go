@@ -24,7 +24,7 @@ const storageWait = 5 * time.Second
 //
 // Only servers that answer are checked, so a service can start while one server of a cluster is down.
 func CheckStorage(ctx context.Context, nc *nats.Conn, c *contract.Contract) error {
-	floors := doctor.Floors{Payload: c.Broker.MaxPayload, Sync: syncs(c)}
+	floors := doctor.Floors{Payload: c.Broker.MaxPayload, Sync: contract.Syncs(c)}
 	if floors == (doctor.Floors{}) {
 		return nil
 	}

@@ -21,6 +21,7 @@ type Env struct {
 	Stopping func(consumers int) // called when the embedded broker begins to stop; may be nil
 
 	batch *Batch                // nil for a single command
+	cache *cache                // nil for a single command
 	judge *credential.Judge     // shared by all mints of one space in a batch or a Resident
 	keys  map[string]signingKey // a batch's cache, by account; nil disables it
 }

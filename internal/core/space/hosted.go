@@ -81,15 +81,5 @@ func larger(a, b keydir.ServerOptions) keydir.ServerOptions {
 // serverOptions returns the options that a contract needs. No limit is set below its default, since a larger limit does no harm.
 func serverOptions(c *contract.Contract) keydir.ServerOptions {
 	return keydir.ServerOptions{MaxControlLine: max(keydir.DefaultMaxControlLine, c.Broker.MaxControlLine),
-		MaxPayload: max(keydir.DefaultMaxPayload, c.Broker.MaxPayload), SyncAlways: syncs(c)}
-}
-
-// syncs reports whether any resource needs its messages synced to disk before they are acknowledged.
-func syncs(c *contract.Contract) bool {
-	for _, r := range c.Resources {
-		if r.Sync == contract.SyncAlways {
-			return true
-		}
-	}
-	return false
+		MaxPayload: max(keydir.DefaultMaxPayload, c.Broker.MaxPayload), SyncAlways: contract.Syncs(c)}
 }

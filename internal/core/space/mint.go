@@ -91,16 +91,16 @@ type minting struct {
 // Mint compiles, signs and records a credential. The caller writes the file. The steps are [minting.mint], which validates the request,
 // [minting.sign] and [minting.finish].
 func Mint(env *Env, r MintRequest) (*Minted, error) {
-	m, err := openMinting(env, r.Dir, r.Space)
+	m, err := openMinting(env, keydir.Open, r.Dir, r.Space)
 	if err != nil {
 		return nil, err
 	}
 	return m.mint(r)
 }
 
-func openMinting(env *Env, dir, space string) (m *minting, err error) {
+func openMinting(env *Env, open func(string) (*keydir.Dir, error), dir, space string) (m *minting, err error) {
 	m = &minting{MintRequest: MintRequest{Dir: dir}, env: env}
-	if m.dir, m.record, err = OpenRecorded(dir, space); err != nil {
+	if m.dir, m.record, err = openRecorded(open, dir, space); err != nil {
 		return nil, err
 	}
 	if err := m.record.Here(); err != nil {

@@ -32,7 +32,7 @@ type issuedAt struct {
 
 // Mints opens a space for minting.
 func (b *Batch) Mints(dir, space string) (*Mints, error) {
-	m, err := openMinting(b.forSpace(), dir, space)
+	m, err := openMinting(b.forSpace(), keydir.Open, dir, space)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
 // briefLifetime limits the lifetime of an unrecorded credential.
@@ -20,7 +21,7 @@ type BriefMinter struct{ base minting }
 func NewBriefMinter(env *Env, dir, name string) (*BriefMinter, error) {
 	quiet := *env
 	quiet.Notes = io.Discard // the notes only concern credentials that are handed out
-	m, err := openMinting(&quiet, dir, name)
+	m, err := openMinting(&quiet, keydir.Open, dir, name)
 	if err != nil {
 		return nil, err
 	}

@@ -50,9 +50,14 @@ func (m *minting) repair(command string) string {
 	return "cotalctl " + command
 }
 
+// outdatedKey is the error for a scoped key that the account lacks, or has with another template than the contract gives.
+type outdatedKey struct{ error }
+
+func (e outdatedKey) Unwrap() error { return e.error }
+
 func (m *minting) withKey(k keydir.ScopedKey) (*Minted, error) {
 	shape := jwtplan.Fixed(k, m.record.Space, nil)
-	template, err := compile.NewTemplate(m.contract, m.topology, m.profile, shape, k.Account)
+	template, err := m.template(k, shape)
 	if err != nil {
 		return nil, err
 	}
@@ -69,15 +74,15 @@ func (m *minting) withKey(k keydir.ScopedKey) (*Minted, error) {
 	}
 	kp, acc, scope, err := m.signer(k)
 	if err != nil {
-		return nil, exit.Failed(err, "recreate it: "+m.repair("provision scoped "+k.Name+" --space "+m.record.Space))
+		return nil, outdatedKey{exit.Failed(err, "recreate it: "+m.repair("provision scoped "+k.Name+" --space "+m.record.Space))}
 	}
 	defer kp.Wipe()
 	if err := m.notRevoked(acc); err != nil { // readKey does not check the system account
 		return nil, err
 	}
 	if want := template.Scope(k.Key, scope.Role, scope.Description, m.profile); !reflect.DeepEqual(want.Template, scope.Template) {
-		return nil, exit.Refused(fmt.Errorf("scoped key %s: its template in the account differs from contract %s", k.Name, m.contract.Name),
-			"bring it up to date, which disconnects its users: "+m.repair("provision space "+m.record.Space))
+		return nil, outdatedKey{exit.Refused(fmt.Errorf("scoped key %s: its template in the account differs from contract %s", k.Name, m.contract.Name),
+			"bring it up to date, which disconnects its users: "+m.repair("provision space "+m.record.Space))}
 	}
 	issuer, err := credential.IssuerFrom(kp, acc.Public)
 	if err != nil {

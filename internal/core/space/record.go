@@ -119,7 +119,11 @@ func OpenIfMade(dir string) (*keydir.Dir, error) {
 
 // OpenRecorded opens the directory and reads the record of a space. An empty name selects the only space.
 func OpenRecorded(dir, name string) (*keydir.Dir, Record, error) {
-	d, err := keydir.Open(dir)
+	return openRecorded(keydir.Open, dir, name)
+}
+
+func openRecorded(open func(string) (*keydir.Dir, error), dir, name string) (*keydir.Dir, Record, error) {
+	d, err := open(dir)
 	if errors.Is(err, keydir.ErrNotMade) {
 		return nil, Record{}, NoDir(dir, keydir.ErrNotMade)
 	}
@@ -137,7 +141,7 @@ func OpenRecorded(dir, name string) (*keydir.Dir, Record, error) {
 		}
 		name = names[0]
 	}
-	rec, err := Recorded(dir, name)
+	rec, err := recordIn(d, dir, name)
 	if err != nil || rec.Contract != "" {
 		return d, rec, err
 	}
@@ -153,13 +157,20 @@ var plainName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
 
 // Recorded reads a space's record. If there is none, it returns a Record with an empty Contract and no error.
 func Recorded(dir, name string) (Record, error) {
-	none := Record{Dir: dir, Space: name}
 	if !plainName.MatchString(name) {
-		return none, nil
+		return Record{Dir: dir, Space: name}, nil
 	}
 	d, err := OpenIfMade(dir)
 	if d == nil {
-		return none, err
+		return Record{Dir: dir, Space: name}, err
+	}
+	return recordIn(d, dir, name)
+}
+
+func recordIn(d *keydir.Dir, dir, name string) (Record, error) {
+	none := Record{Dir: dir, Space: name}
+	if !plainName.MatchString(name) {
+		return none, nil
 	}
 	info, err := d.Space(name)
 	if errors.Is(err, keydir.ErrNotFound) {

@@ -2,6 +2,7 @@ package space
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -141,7 +142,19 @@ func NoDir(dir string, err error) error {
 }
 
 // noSpace returns the usage error for a space that the directory does not have.
+// ErrNoSpace is found by [errors.Is] in the error for a space that the directory does not have.
+var ErrNoSpace = errors.New("no such space")
+
+type missingSpace struct{ error }
+
+func (missingSpace) Is(target error) bool { return target == ErrNoSpace }
+func (e missingSpace) Unwrap() error      { return e.error }
+
 func noSpace(dir, space string, names []string) error {
+	return missingSpace{whyNoSpace(dir, space, names)}
+}
+
+func whyNoSpace(dir, space string, names []string) error {
 	remedy := "make it with cotalctl provision space " + space + " --dir " + show.Arg(dir)
 	switch {
 	case slices.Contains(names, space): // no record yet: provisioning was killed

@@ -16,7 +16,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
-	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 )
 
 // watchRound is the result of one round: an error, or the status on n1 of the check id (default D004).
@@ -94,7 +94,7 @@ func TestWatchLines(t *testing.T) {
 			for i, line := range got {
 				got[i] = strings.TrimPrefix(line, "2000-01-01T")
 			}
-			if diff := gocmp.Diff(tt.want, got); diff != "" || (err == nil) != (tt.code == 0) || err != nil && app.CodeOf(err) != tt.code {
+			if diff := gocmp.Diff(tt.want, got); diff != "" || (err == nil) != (tt.code == 0) || err != nil && jobs.CodeOf(err) != tt.code {
 				t.Errorf("%s: %v, want code %d: %s", tt.name, err, tt.code, diff)
 			}
 		})
@@ -117,7 +117,7 @@ func TestWatchJSON(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out, errs bytes.Buffer
 		err := watchAll(t, []watchRound{{status: doctor.Pass}, {err: gone}, {err: gone}, {status: doctor.Pass}, {err: gone}}, (&JSON{Out: &out, Err: &errs}).Show)
-		if app.CodeOf(err) != exit.CodeFailed {
+		if jobs.CodeOf(err) != exit.CodeFailed {
 			t.Errorf("got %v", err)
 		}
 		lines := strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
@@ -140,7 +140,7 @@ func TestWatchScreen(t *testing.T) {
 		var out bytes.Buffer
 		v := &Screen{Out: &out, Every: 5 * time.Second, Size: func() (int, int) { return 100, 40 }}
 		err := watchAll(t, []watchRound{{status: doctor.Fail}, {status: doctor.Pass}, {status: doctor.Fail}, {err: gone}, {err: gone}}, v.Show)
-		if app.CodeOf(err) != exit.CodeFailed {
+		if jobs.CodeOf(err) != exit.CodeFailed {
 			t.Errorf("got %v", err)
 		}
 		frames := strings.Split(out.String(), redraw)[1:]

@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/batch"
+	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 )
 
 const (
@@ -211,7 +212,7 @@ func (r *batchRun) finish(l *batchLine, changed bool, err error) {
 		result.Status = batch.Skipped
 	case err != nil:
 		*result = batch.Result{Line: result.Line, Status: batch.Failed, Command: result.Command, Space: result.Space, Out: result.Out}
-		if app.CodeOf(err) == exit.CodeFindings {
+		if jobs.CodeOf(err) == exit.CodeFindings {
 			result.Status = batch.Refused
 		}
 		first := show.ErrorLines(err)[0]

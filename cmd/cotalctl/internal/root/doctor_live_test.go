@@ -72,7 +72,7 @@ func TestDoctorWatch(t *testing.T) {
 	startNode(t, small)
 	await(" NOT FIT: 1 check failed on n1; failed: D004 max_control_line on n1")
 	cancel()
-	if err := <-ended; err == nil || app.CodeOf(err) != exit.CodeFindings {
+	if err := <-ended; err == nil || jobs.CodeOf(err) != exit.CodeFindings {
 		t.Errorf("got %v, want the exit code of the last round", err)
 	}
 	if out, _ := command(t, 3, "doctor", "--dir", dir, "--from", c.Snapshot, "--servers", "1"); !strings.Contains(out, "\nFAIL D004 ") {

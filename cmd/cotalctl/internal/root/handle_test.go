@@ -11,8 +11,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/source"
-	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/cotalcmd"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/endpointfile"
@@ -84,7 +84,7 @@ func patterns(entries []compile.Entry) []string {
 
 func defaultContractOf(t testing.TB) *contract.Contract {
 	t.Helper()
-	ct, err := matrix.Embedded(flags.DefaultContract)
+	ct, err := matrix.Embedded(space.DefaultContract)
 	natstest.OK(t, err)
 	return ct
 }

@@ -184,7 +184,7 @@ func TestOvertakenApplyStored(t *testing.T) {
 	defer a.Close()
 	a.Ctx = overtaken{a.Ctx, sync.OnceFunc(func() { p.apply(0, narrow, "--yes") })}
 	stored := []string{"apply", "--stored", "--yes", "--dir", p.dir, "--out", p.out(), "--timeout", patience.String()}
-	if err := must.Get(kong.Must(&cli{}).Parse(stored)).Run(a); err == nil || app.CodeOf(err) != 3 {
+	if err := must.Get(kong.Must(&cli{}).Parse(stored)).Run(a); err == nil || jobs.CodeOf(err) != 3 {
 		t.Errorf("got %v, want exit code 3", err)
 	}
 	command(t, 0, stored...)

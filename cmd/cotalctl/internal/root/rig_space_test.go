@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/cli/app"
-	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/cotalcmd"
@@ -27,7 +27,7 @@ import (
 // wholeInventory returns the holdings of all accounts of the space "main".
 func wholeInventory(t testing.TB, d *keydir.Dir, url string) map[string]string {
 	t.Helper()
-	c, err := matrix.Embedded(flags.DefaultContract)
+	c, err := matrix.Embedded(space.DefaultContract)
 	natstest.OK(t, err)
 	top, _ := c.Topology("")
 	out := map[string]string{}

@@ -46,6 +46,19 @@ type Request struct {
 	ActiveCreds string // credential for the probes; "" mints one with the space's keys
 }
 
+// BasisOf names what the servers are judged by. file is where the user has the contract, or "" if it is the space's own.
+func (r Request) BasisOf(file string) string {
+	switch c := r.Contract; {
+	case c.Policy && file != "":
+		return "policy " + c.Name + " in " + show.Path(file)
+	case c.Policy:
+		return "policy " + c.Name + " as last applied in " + show.Path(r.Dir)
+	case r.Space != "":
+		return "contract " + c.Name + " and space " + r.Space
+	}
+	return "contract " + r.Contract.Name
+}
+
 // Case holds what the doctor examines and what it expects to find.
 type Case struct {
 	largestJWT int // of the directory's accounts, in bytes

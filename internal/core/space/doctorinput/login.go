@@ -44,6 +44,9 @@ const hintLogin = "name one with --creds FILE, --context NAME or a login in the 
 // ErrNeedsLogin says that the server has refused a client without a login.
 var ErrNeedsLogin = errors.New("the server needs a login")
 
+// ErrNoBroker says that no server is named, and none runs on the directory.
+var ErrNoBroker = errors.New("no broker is running")
+
 // Credential returns the path of the credential.
 func (l Login) Credential(ct *contract.Contract) (string, error) {
 	if l.Creds != "" {
@@ -71,7 +74,7 @@ func (l Login) Running(ctx context.Context) (connect.Servers, error) {
 		return servers, err
 	}
 	if running == nil {
-		return servers, exit.Failed(fmt.Errorf("no broker is running on %s", show.Path(l.Dir)),
+		return servers, exit.Failed(fmt.Errorf("%w on %s", ErrNoBroker, show.Path(l.Dir)),
 			"start it with cotalctl broker run, or name one with --server URL")
 	}
 	servers.URLs = running.URL

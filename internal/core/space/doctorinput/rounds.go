@@ -1,6 +1,7 @@
 package doctorinput
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -21,10 +22,10 @@ type Rounds struct {
 	Env      *space.Env
 	Request  Request
 	Dial     func(context.Context) (*nats.Conn, error)
-	Renew    func() // renews the credential of Dial if it is due
-	Progress func(done, known int, what string)
-	Gathered func() // called after the last Progress of an attempt
-	Watch    bool   // each round reads the directory again, and does not wait for servers that are joining or for elections
+	Renew    func()                             // renews the credential of Dial if it is due
+	Progress func(done, known int, what string) // may be nil
+	Gathered func()                             // called after the last Progress of an attempt; may be nil
+	Watch    bool                               // each round reads the directory again, and does not wait for servers that are joining or for elections
 
 	*Case            // judges what Gather returns
 	Conn  *nats.Conn // of the last round
@@ -80,7 +81,9 @@ func (r *Rounds) Gather(ctx context.Context) (snapshot *doctor.Snapshot, err err
 		r.began = time.Time{}
 	}
 	gather := func(o doctor.Options) (*doctor.Snapshot, error) {
-		defer r.Gathered()
+		if r.Gathered != nil {
+			defer r.Gathered()
+		}
 		return doctor.Gather(ctx, r.Conn, o)
 	}
 	if r.Watch {
@@ -94,6 +97,30 @@ func (r *Rounds) Gather(ctx context.Context) (snapshot *doctor.Snapshot, err err
 	return snapshot, nil
 }
 
+// Round gathers the facts and judges them once. servers are those that Dial reaches. ofFile may be nil, or else compares a policy's file
+// with the servers that it is given. The snapshot is returned even if judging fails.
+func (r *Rounds) Round(ctx context.Context, servers connect.Servers, ofFile func(connect.Servers) *doctor.Enforcement) (*doctor.Report, *doctor.Snapshot, error) {
+	snapshot, err := r.Gather(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	servers.URLs = connect.Redacted(cmp.Or(servers.URLs, r.Conn.ConnectedUrl()))
+	servers.Options = []nats.Option{connect.Like(r.Conn)}
+	var e *doctor.Enforcement
+	if ofFile != nil {
+		e = ofFile(servers)
+	}
+	if e == nil && r.InDirectory() {
+		e = r.calloutBehind(snapshot)
+	}
+	if e == nil {
+		e = r.othersBehind(servers)
+	}
+	r.Enforce(e)
+	report, err := r.Judge(snapshot)
+	return report, snapshot, err
+}
+
 // Close closes the connection.
 func (r *Rounds) Close() {
 	if r.Conn != nil {
@@ -102,8 +129,8 @@ func (r *Rounds) Close() {
 	}
 }
 
-// CalloutBehind returns the instances of the space's callout that do not serve its policy, or nil if there are none.
-func (r *Rounds) CalloutBehind(s *doctor.Snapshot) *doctor.Enforcement {
+// calloutBehind returns the instances of the space's callout that do not serve its policy, or nil if there are none.
+func (r *Rounds) calloutBehind(s *doctor.Snapshot) *doctor.Enforcement {
 	policy := r.Request.Contract
 	at := slices.IndexFunc(r.options.Accounts, func(a doctor.Account) bool { return a.Name == keydir.CalloutAccount })
 	if at < 0 || !policy.Policy {
@@ -132,8 +159,8 @@ func (r *Rounds) CalloutBehind(s *doctor.Snapshot) *doctor.Enforcement {
 	return e
 }
 
-// OthersBehind returns how the directory's other brokers differ from it, or nil if they do not.
-func (r *Rounds) OthersBehind(servers connect.Servers) *doctor.Enforcement {
+// othersBehind returns how the directory's other brokers differ from it, or nil if they do not.
+func (r *Rounds) othersBehind(servers connect.Servers) *doctor.Enforcement {
 	if !r.InDirectory() || r.space == nil {
 		return nil
 	}

@@ -15,6 +15,7 @@ var layers = [][]string{
 	{"internal/core", "matrix", "profiles", "compile", "audit", "doctor"},
 	{"internal/login"},
 	{"internal/tool"},
+	{"spaces"},
 	{"internal/cli"},
 	{"internal/proto", "cmd/cotalctl/demo"},
 	{"cmd"},

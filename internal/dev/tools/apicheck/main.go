@@ -1,7 +1,7 @@
 // Command apicheck finds the changes of a module that break a program which was written against an older version. Such a program imports
 // the packages outside internal/, and through them it holds values whose types are declared in internal packages. These types count, in
 // whichever package they are now. The rest of internal/ does not. apidiff judges each change. It also fails if a further
-// internal type has become reachable.
+// internal type has become reachable, or if the core packages mention one for which they have no alias.
 //
 // Usage: apicheck NEW OLD...
 //
@@ -40,7 +40,7 @@ func run(dirs []string, stdout, stderr io.Writer) int {
 		fmt.Fprintf(stdout, "against %s: %d packages and %d types of internal packages compared, %d incompatible changes\n",
 			filepath.Base(dirs[i+1]), len(old), internalTypes, len(breaks))
 	}
-	for _, line := range unpromised(versions[0], versions[1:]) {
+	for _, line := range append(unpromised(versions[0], versions[1:]), unnamed(versions[0])...) {
 		fmt.Fprintln(stdout, line)
 		code = 3
 	}

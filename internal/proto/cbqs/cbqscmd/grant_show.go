@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -55,7 +56,7 @@ func (c *cbqsGrantShowCmd) Run(a *app.App) error {
 	if !c.Offline {
 		s, err := c.snapshot(a, g.StreamID)
 		if err != nil {
-			return &exit.Error{Code: app.CodeOf(err), Err: err, Hint: show.HintOf(err) + "; --offline shows the grant without a chain"}
+			return &exit.Error{Code: jobs.CodeOf(err), Err: err, Hint: show.HintOf(err) + "; --offline shows the grant without a chain"}
 		}
 		verdict, detail = "valid", fmt.Sprint("a broker accepts it now, according to the chain at height ", s.Height)
 		if refusal = cmp.Or(g.Verify(s, uint64(a.Now().UnixMilli())), s.CheckAccount()); refusal != nil {

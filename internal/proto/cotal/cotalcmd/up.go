@@ -145,7 +145,7 @@ func (c *UpCmd) provision(a *app.App) error {
 	if err != nil || record.Plane || record.Away != "" {
 		return err
 	}
-	request := space.Request{Dir: c.Dir, Name: c.Space, Timeout: serve.Wait, Choice: space.Choice{Default: flags.DefaultContract}}
+	request := space.Request{Dir: c.Dir, Name: c.Space, Timeout: serve.Wait, Choice: space.Choice{Default: space.DefaultContract}}
 	if err := serve.ProvisionQuietly(a, request); err != nil || !c.All {
 		return err
 	}

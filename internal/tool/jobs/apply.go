@@ -1,0 +1,142 @@
+package jobs
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/login/loader"
+	"github.com/cotalctl/cotalctl/internal/tool/secrets"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
+)
+
+// TargetRequest builds the first part of a request: its servers, and out as the place for credentials.
+func TargetRequest(env *space.Env, servers connect.Servers, out string) (target.Request, error) {
+	if out == "" || out == "-" {
+		return target.Request{}, exit.Usage(fmt.Errorf("--out must be a directory, not %q", out), "credentials are never printed")
+	}
+	return target.Request{Out: target.Out(show.Relative(workspace.Absolute(out))), Server: servers.URLs, Offline: servers.Offline,
+		Options: servers.Options, Timeout: servers.Timeout, Servers: servers.Expected, Recalled: servers.Recalled,
+		Context: env.Context, Now: env.Now, Rand: env.Rand, Notes: env.Notes, Wrote: env.Wrote}, nil
+}
+
+// Apply is one run of apply. Its fields that are not explained are those of the command's flags.
+type Apply struct {
+	rollout.Policy // Target, and how to talk to the user; its Wrote may be nil
+	Work           *workspace.Workspace
+	Servers        connect.Servers
+
+	File   string // the policy's file, or what else names the policy
+	InFile bool   // the request's text was read from File
+	Adopt  []string
+	Copies bool // a shared state also writes the credentials to the request's Out
+
+	Secrets   []string
+	PublicURL string
+	Manifests string
+	Remember  bool
+	Replace   bool
+}
+
+// Run checks a policy and applies it. The plan is nil if none could be made. Afterwards a.Revokes says whether a run that stopped would
+// have revoked users, and req.Out is where the credentials are.
+func (a *Apply) Run(req *target.Request) (*apply.Plan, error) {
+	into, asked := a.Target, req.Out
+	err := rollout.Check(req, a.Adopt)
+	if err == nil {
+		err = a.share(req)
+	}
+	if err == nil {
+		err = loader.CheckRecorded(target.State{Home: into.Home(), Policy: req.Policy.Name}, req.Policy, a.File)
+	}
+	if err != nil {
+		a.Revokes = rollout.DropsUsers(into, *req)
+		return nil, err
+	}
+	delivery, err := a.withSecrets()
+	if err != nil {
+		return nil, err
+	}
+	run := a.Policy
+	run.Target = delivery
+	run.Wrote = func(plan *apply.Plan) {
+		if a.Wrote != nil {
+			a.Wrote(plan)
+		}
+		a.Print(delivery.Report...)
+	}
+	plan, err := run.Run(*req)
+	a.Revokes = run.Revokes
+	return plan, cmp.Or(err, a.handOut(delivery, *req, string(asked)))
+}
+
+// withSecrets adds the delivery of Secrets to the target.
+func (a *Apply) withSecrets() (_ *secrets.Target, err error) {
+	if a.PublicURL != connect.Redacted(a.PublicURL) {
+		return nil, exit.Usage(errors.New("--public-url has a login, which every user would get"), "leave the login out")
+	}
+	var ca []byte
+	if a.Servers.TLS.CA != "" {
+		ca, err = source.ReadFile(a.Servers.TLS.CA)
+	}
+	return &secrets.Target{Target: a.Target, Namespaces: a.Secrets, PublicURL: a.PublicURL, Server: connect.Redacted(a.Servers.URLs), CA: string(ca),
+		Renewed: a.Remember, Replace: a.Replace, Manifests: a.Manifests != ""}, cmp.Or(err, target.Out(a.Manifests).Check())
+}
+
+// share prepares a request for a shared state, which keeps the credentials itself. It refuses an old checkout.
+func (a *Apply) share(req *target.Request) error {
+	shared := a.Work.State
+	if shared == nil {
+		return nil
+	}
+	if err := req.Out.Check(); err != nil && a.Copies {
+		return err
+	}
+	req.Out = target.Out(shared.Path(state.Out, req.Policy.Name))
+	written, _ := os.ReadDir(string(req.Out)) // there are none at first
+	shared.Reserve(len(req.Policy.Users) - len(slice.Filter(written, func(e os.DirEntry) bool { return e.Name()[0] != '.' })))
+	checkout := state.Checkout{Policy: req.Policy.Name, Text: req.Text, Replace: a.Replace}
+	if a.InFile {
+		checkout.File = a.File
+	}
+	var err error
+	if checkout.Applied, err = (target.State{Home: a.Target.Home(), Policy: req.Policy.Name}).AppliedText(); err != nil {
+		return err
+	}
+	if err = shared.Accept(checkout); err != nil && a.Plan {
+		fmt.Fprintf(req.Notes, "cotalctl: note: without --plan this run is refused: %s\n", err)
+		return nil
+	}
+	return err
+}
+
+// handOut writes the manifests, and the copies of a state's credentials.
+func (a *Apply) handOut(from *secrets.Target, req target.Request, out string) error {
+	if a.Plan || from.Holders == nil {
+		return nil
+	}
+	return a.Work.State.Then(func() (err error) {
+		if a.Manifests != "" {
+			if err = from.WriteManifests(req.Context, req.Policy, a.Manifests); err == nil {
+				a.Print("the manifests in " + show.Path(a.Manifests) + " are up to date; give --manifests to every apply")
+			}
+		}
+		if a.Work.State != nil && a.Copies {
+			if err = cmp.Or(err, from.WriteCopies(req.Context, req.Policy.Name, workspace.Absolute(out))); err == nil {
+				a.Print("copies of the credentials are in " + show.Path(out))
+			}
+		}
+		return err
+	})
+}

@@ -1,0 +1,122 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/effect"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/secrets"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
+)
+
+// Outcome is a plan, and what became of it.
+type Outcome struct {
+	*provision.Plan
+	Applied bool     `json:"applied"`
+	Servers []string `json:"servers"` // servers that got the change; empty if only the directory changed
+}
+
+// Changer says how far a change of a space may go.
+type Changer struct {
+	Context  context.Context
+	PlanOnly bool
+	Offline  bool
+	Show     func(Outcome) error // is called once, unless applying fails
+}
+
+// CarryOut applies a change, unless only the plan is wanted or an action is refused.
+func (c Changer) CarryOut(change *space.Change) error {
+	refused := change.Plan.Refused()
+	if c.PlanOnly || len(refused) > 0 {
+		if err := c.Show(Outcome{change.Plan, false, []string{}}); err != nil || len(refused) == 0 {
+			return err
+		}
+		return exit.Refused(&provision.RefusedError{Actions: refused}, "fix the cause shown on each refused line, then run it again")
+	}
+	if err := change.Apply(); err != nil {
+		return err
+	}
+	if c.Offline && change.Plan.Pending() > 0 { // the output is this run's only effect
+		if err := effect.Before(c.Context); err != nil {
+			return err
+		}
+	}
+	err := c.Show(Outcome{change.Plan, true, append([]string{}, change.Told()...)})
+	if err != nil || change.Missed == nil {
+		return err
+	}
+	return change.Missed()
+}
+
+// Repair is CarryOut for a change that repairs drift from the contract. If only the plan is wanted, drift is a refusal.
+func (c Changer) Repair(change *space.Change) error {
+	if err := c.CarryOut(change); err != nil || !c.PlanOnly {
+		return err
+	}
+	if drift := change.Plan.Drift(); drift > 0 {
+		return exit.Refused(fmt.Errorf("%d of %d differ from the contract", drift, len(change.Plan.Actions)), "run it without --plan to repair them")
+	}
+	return nil
+}
+
+// Provision creates or repairs a space. With adopt it only makes an outdated copy of the directory the current one.
+func (c Changer) Provision(env *space.Env, w *workspace.Workspace, req space.Request, adopt bool) (*space.Change, error) {
+	req.PlanOnly, req.Shared = c.PlanOnly, w.State != nil
+	s, err := space.Prepare(env, req)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	plan := s.Provision
+	if adopt {
+		plan = s.Adopt
+	}
+	change, err := plan()
+	if err != nil {
+		return nil, err
+	}
+	return change, c.Repair(change)
+}
+
+// Revocation says whom to revoke.
+type Revocation struct {
+	User     string // as for [space.Space.Revoke], or another program's signing key
+	Account  string
+	Outdated bool // instead of a user, all credentials that have more than the contract gives
+	Servers  int  // how many must accept the change; 0 has them counted
+}
+
+// Revoke shuts users out, and removes their Secrets. It acts on the servers that answer, and then reports the missing ones.
+func (c Changer) Revoke(env *space.Env, w *workspace.Workspace, req space.Request, r Revocation) error {
+	req.PlanOnly, req.Detached = c.PlanOnly, w.State.Detached()
+	s, err := space.OpenToRevoke(env, req, r.Servers)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	var change *space.Change
+	switch {
+	case r.Outdated:
+		change, err = s.RevokeOutdated()
+	case nkeys.IsValidPublicAccountKey(r.User):
+		change, err = s.Untrust(r.User, r.Account)
+	default:
+		change, err = s.Revoke(r.User, r.Account)
+	}
+	if err == nil {
+		err = c.CarryOut(change)
+	}
+	switch {
+	case err != nil || c.PlanOnly:
+		return err
+	case c.Offline:
+		return s.Unproven()
+	}
+	return cmp.Or(s.Unproven(), secrets.Prune(c.Context, req.Dir))
+}

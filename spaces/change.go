@@ -1,0 +1,184 @@
+package spaces
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/jobs"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+// Result is the plan of a call, and what became of it. A call that fails returns it too, if it got as far as a plan.
+type Result struct {
+	Space   string   // the name of the space, which for a policy is the policy's
+	Changes []Change // empty if everything was as wanted
+	Applied bool     // the changes were made; false for a plan and for a refusal
+	Servers []string // the servers that have confirmed the result; empty if only the directory has it
+}
+
+// Change is one line of a plan.
+type Change struct {
+	Action string // "create", "update", "delete", "refuse", or "note" for a remark
+	Kind   string // such as "account", "stream", "profile" or "user"
+	Name   string
+	Detail string // what differs, or why it is refused; may be ""
+}
+
+// Policy is a policy to apply.
+type Policy struct {
+	File string // the policy's file; if Text is set, only its name in messages
+	Text []byte // the YAML of a policy that is not in a file
+
+	// Out is the folder for the credentials of the users that the policy lists, and is required if it lists any. A shared state keeps them
+	// itself, and copies them only if Out is set.
+	Out string
+	// Renew names listed users, or their profiles, that get new credentials. Those that expire soon are renewed anyway.
+	Renew []string
+	// Force also makes changes that can lose messages, widen access in ways that the plan cannot show, or revoke most users.
+	Force bool
+	// PlanOnly changes nothing. The error is [ErrRefused] if the space has drifted from the policy as last applied.
+	PlanOnly bool
+}
+
+// Apply makes the space of a policy what the policy says, like cotalctl apply --yes. The policy must pass its tests and its audit, and the
+// servers the doctor's checks. Connected users get changed permissions without a new credential. No stream or bucket is ever deleted.
+func (d *Dir) Apply(ctx context.Context, p Policy) (*Result, error) {
+	var result *Result
+	err := d.use(ctx, state.Edits, p.PlanOnly, func(c call) error {
+		plan, err := c.apply(p)
+		result = resultOfApply(plan)
+		return err
+	})
+	return result, err
+}
+
+func (c call) apply(p Policy) (*apply.Plan, error) {
+	servers, err := c.servers(changeTimeout, true)
+	if err != nil {
+		return nil, err
+	}
+	req, err := jobs.TargetRequest(c.env, servers, cmp.Or(p.Out, "creds"))
+	if err != nil {
+		return nil, err
+	}
+	req.Text, req.Renew, req.Force = p.Text, p.Renew, p.Force
+	if p.Text == nil && p.File == "" {
+		return nil, invalid("Policy.File and Policy.Text are both empty")
+	} else if p.Text == nil {
+		if req.Text, err = source.ReadFile(p.File); err != nil {
+			return nil, exit.Usage(err, "")
+		}
+	}
+	name := cmp.Or(p.File, "policy.yaml")
+	if req.Policy, err = matrix.ParsePolicy(show.Name(name), req.Text); err != nil {
+		return nil, err
+	}
+	if len(req.Policy.Users) > 0 && p.Out == "" && c.State == nil && !p.PlanOnly {
+		return nil, invalid("policy %s lists users, so Policy.Out must name a folder for their credentials", req.Policy.Name)
+	}
+	job := jobs.Apply{Work: c.Workspace, Servers: servers, File: name, InFile: p.Text == nil, Copies: p.Out != ""}
+	job.Options = rollout.Options{Plan: p.PlanOnly, Yes: true, Print: func(...string) {}}
+	job.Target = space.Target{Dir: c.Dir, Fit: new(c.fit("apply", servers))}
+	return job.Run(&req)
+}
+
+func resultOfApply(plan *apply.Plan) *Result {
+	if plan == nil {
+		return nil
+	}
+	r := &Result{Space: plan.Policy, Applied: plan.Applied, Servers: plan.Servers}
+	for _, item := range plan.Items {
+		action := provision.Update
+		switch {
+		case item.Effect == apply.Refused:
+			action = provision.Refuse
+		case item.Effect == apply.Note, item.Effect == apply.Unmet:
+			action = "note"
+		case item.Mark == apply.Add && item.Text == "":
+			action = provision.Create
+		case item.Mark == apply.Remove && (item.Text == "" || item.Ends || item.Kind == apply.KindUser):
+			action = provision.Delete
+		case item.Mark != apply.Look:
+			item.Text = item.Mark + " " + item.Text
+		}
+		r.Changes = append(r.Changes, Change{action, item.Kind, item.Name, item.Text})
+	}
+	return r
+}
+
+// Provisioning says how to provision a space. A zero field keeps what the space has, or takes the default.
+type Provisioning struct {
+	Contract string            // the name of an embedded contract, or the folder of one of your own; the default is "cotal-v0.5"
+	Topology string            // a topology of the contract
+	Replicas int               // of every stream and bucket, 1 to 5
+	Settings map[string]string // the contract's settings, such as "deployment"; they count only when the space is new
+	PlanOnly bool              // change nothing; the error is [ErrRefused] if an existing part differs from the contract
+}
+
+// Provision creates the accounts, streams and buckets of a contract, or repairs them, like cotalctl provision space. The servers must pass
+// the doctor's checks first. A second call changes nothing.
+func (d *Dir) Provision(ctx context.Context, name string, p Provisioning) (*Result, error) {
+	var result *Result
+	err := d.use(ctx, state.Edits, p.PlanOnly, func(c call) error {
+		if p.Replicas < 0 || p.Replicas > 5 {
+			return invalid("Provisioning.Replicas must be 1 to 5, not %d", p.Replicas)
+		}
+		servers, err := c.servers(changeTimeout, true)
+		if err != nil {
+			return err
+		}
+		req := space.On(servers, c.Dir, name)
+		req.Choice = space.Choice{Contract: p.Contract, Topology: p.Topology, Default: space.DefaultContract}
+		req.Replicas, req.Settings, req.Fit = p.Replicas, p.Settings, new(c.fit("provision space", servers))
+		_, err = c.changer(p.PlanOnly, &result).Provision(c.env, c.Workspace, req, false)
+		return err
+	})
+	return result, err
+}
+
+// Revoke ends all credentials that a user has got so far, and closes their connections, like cotalctl revoke. It returns nil only once every
+// server has confirmed that. A credential that is minted later for a new key works.
+//
+// user is a [Credential.Key], a [Credential.Name] such as "web.alice", a .creds file, or "*" for all users. If name is "", the space is the
+// directory's only one. A revocation waits for no other call.
+func (d *Dir) Revoke(ctx context.Context, name, user string) (*Result, error) {
+	var result *Result
+	err := d.use(ctx, state.Revokes, false, func(c call) error {
+		if user == "" {
+			return invalid("the user is empty")
+		}
+		servers, err := c.servers(changeTimeout, true)
+		if err != nil {
+			return err
+		}
+		return c.changer(false, &result).Revoke(c.env, c.Workspace, space.On(servers, c.Dir, name), jobs.Revocation{User: user, Servers: servers.Expected})
+	})
+	return result, err
+}
+
+// changer returns a changer that stores its outcome in result.
+func (c call) changer(planOnly bool, result **Result) jobs.Changer {
+	return jobs.Changer{Context: c.env.Context, PlanOnly: planOnly, Offline: c.config.Offline, Show: func(o jobs.Outcome) error {
+		r := &Result{Space: o.Space, Applied: o.Applied, Servers: o.Servers}
+		for _, a := range o.Actions {
+			detail := strings.Join(slices.DeleteFunc(append([]string{a.Reason}, a.Diff...), func(s string) bool { return s == "" }), "; ")
+			if a.Action != provision.None {
+				r.Changes = append(r.Changes, Change{a.Action, a.Kind, a.Name, detail})
+			} else if detail != "" {
+				r.Changes = append(r.Changes, Change{"note", a.Kind, a.Name, detail})
+			}
+		}
+		*result = r
+		return nil
+	}}
+}

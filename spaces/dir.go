@@ -1,0 +1,161 @@
+package spaces
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
+)
+
+// Config names a directory and its servers. Only Dir is required.
+type Config struct {
+	// Dir is a space directory, such as ".cotal", or the file that stands for a shared state. The first Apply or Provision creates a
+	// directory. The key of a shared state comes from the environment, as for the commands.
+	Dir string
+
+	// Server has the URLs of the servers, separated by commas. By default they are the broker that runs on the directory, or else the
+	// servers that it remembers. If there are none, a change goes only into the directory and its own stores.
+	Server string
+	// Servers is the number of servers that must answer. By default it is the number on which two sources agree.
+	Servers int
+	// TLSCA, TLSCert and TLSKey are PEM files: the authorities that the servers are checked against, and a client certificate with its key.
+	TLSCA, TLSCert, TLSKey string
+	// Offline changes only the directory, although it has servers. A later call without Offline updates them.
+	Offline bool
+
+	// Timeout is the longest wait for a server or a lock. The default is 10s, and 30s for an election or a lock. Doctor waits 2s.
+	Timeout time.Duration
+	// Notes gets each note and warning that a command would print, as one line. It may be nil, and is called from many goroutines.
+	Notes func(line string)
+}
+
+// Dir is a space directory with its servers. It holds no connection, lock or key between two calls, so it need not be closed.
+type Dir struct {
+	config Config
+	minter space.Minter
+	turn   chan struct{} // held by the one call that may change a shared state
+}
+
+// Open checks a configuration. It reaches no server, and the directory need not exist yet.
+func Open(c Config) (*Dir, error) {
+	for _, path := range []*string{&c.Dir, &c.TLSCA, &c.TLSCert, &c.TLSKey} {
+		*path = workspace.Absolute(*path)
+	}
+	var err error
+	switch {
+	case c.Dir == "":
+		err = invalid("Config.Dir is empty")
+	case c.Offline && c.Server != "":
+		err = invalid("Config.Offline cannot be used with Config.Server")
+	case c.Servers < 0 || c.Timeout < 0:
+		err = invalid("Config.Servers and Config.Timeout cannot be negative")
+	default:
+		err = connect.CheckLogins(c.Server)
+	}
+	if err != nil {
+		return nil, public(context.Background(), err)
+	}
+	return &Dir{config: c, turn: make(chan struct{}, 1)}, nil
+}
+
+func invalid(format string, args ...any) error { return exit.Usage(fmt.Errorf(format, args...), "") }
+
+// call is one attempt of a method.
+type call struct {
+	*workspace.Workspace
+	env    *space.Env
+	config Config
+}
+
+// use runs a method on the directory, or on a copy of the shared state. There it may run it again, if another process was faster.
+func (d *Dir) use(ctx context.Context, access state.Access, planOnly bool, run func(call) error) error {
+	var copies []string
+	defer func() {
+		for _, folder := range copies {
+			show.Unalias(folder)
+		}
+	}()
+	if access == state.Edits && !planOnly {
+		release, err := d.awaitTurn(ctx)
+		if err != nil {
+			return public(ctx, err)
+		}
+		defer release()
+	}
+	notes, patience := notesTo(d.config.Notes), retry.Patience{Most: d.config.Timeout}
+	if d.config.Timeout == 0 {
+		patience.Least = retry.Election
+	}
+	c := workspace.Config{Dir: d.config.Dir, Named: true, Usual: ".cotal", Access: access, Plan: planOnly, Notes: notes}
+	err := ctx.Err()
+	if err == nil {
+		err = workspace.Use(retry.WithPatience(ctx, patience), c, func(ctx context.Context, w *workspace.Workspace) error {
+			if w.State != nil {
+				copies = append(copies, w.State.Path())
+			}
+			return run(call{w, &space.Env{Context: ctx, Now: time.Now, Rand: rand.Reader, Notes: notes}, d.config})
+		})
+	}
+	return public(ctx, err)
+}
+
+// awaitTurn lets one call at a time change a shared state. Otherwise all but one would be overtaken, and start again.
+func (d *Dir) awaitTurn(ctx context.Context) (release func(), err error) {
+	if p, err := state.ReadPointer(d.config.Dir); p == nil {
+		return func() {}, err
+	}
+	select {
+	case d.turn <- struct{}{}:
+		return func() { <-d.turn }, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// The defaults of Config.Timeout are those of the commands.
+const (
+	changeTimeout = 10 * time.Second
+	checkTimeout  = 2 * time.Second
+)
+
+// servers chooses the connection as the commands do. It reads no context of the nats command.
+func (c call) servers(timeout time.Duration, changes bool) (connect.Servers, error) {
+	return c.Servers(c.env.Context, workspace.Ask{Sources: workspace.All, Timeout: cmp.Or(c.config.Timeout, timeout), Embeds: changes,
+		Connection: workspace.Connection{URL: c.config.Server, CA: c.config.TLSCA, Cert: c.config.TLSCert, Key: c.config.TLSKey, Servers: c.config.Servers},
+		Offline:    c.config.Offline && changes,
+		Contexts:   func(string) (workspace.Connection, error) { return workspace.Connection{}, nil }})
+}
+
+// fit asks for the doctor's checks before a write. command goes into the log of the space.
+func (c call) fit(command string, servers connect.Servers) space.FitRequest {
+	return space.FitRequest{Command: command, Servers: servers.Expected, Cluster: servers.Clusters, Wait: c.config.Timeout}
+}
+
+// lines passes on what a command would write to standard error.
+type lines func(string)
+
+func notesTo(f func(string)) io.Writer {
+	if f == nil {
+		return io.Discard
+	}
+	return lines(f)
+}
+
+func (f lines) Write(text []byte) (int, error) {
+	for line := range strings.Lines(string(text)) {
+		f(problem.Redact(strings.TrimPrefix(strings.TrimRight(line, "\n"), "cotalctl: ")))
+	}
+	return len(text), nil
+}

@@ -1,0 +1,63 @@
+package spaces
+
+import (
+	"context"
+	"errors"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
+)
+
+// Doctor checks that the servers are healthy, meet the needs of a space's contract or policy, and have its accounts and streams. The report
+// is that of cotalctl doctor. If name is "", the space is the directory's only one.
+//
+// The error is nil only if the verdict is FIT. If a check has failed it is [ErrRefused], and if one could not run it has no kind. In both
+// cases the report is returned too.
+func (d *Dir) Doctor(ctx context.Context, name string) (*doctor.Report, error) {
+	var report *doctor.Report
+	err := d.use(ctx, state.Reads, false, func(c call) (err error) {
+		report, err = c.doctor(name)
+		if err != nil || report.ExitCode() == exit.CodeClean {
+			return err
+		}
+		return &exit.Error{Code: report.ExitCode(), Err: errors.New(report.Verdict()), Hint: "the report says what to do for each check"}
+	})
+	return report, err
+}
+
+func (c call) doctor(name string) (*doctor.Report, error) {
+	servers, err := c.servers(checkTimeout, false)
+	if err != nil {
+		return nil, err
+	}
+	if _, _, err := space.OpenRecorded(c.Dir, name); err != nil {
+		return nil, err
+	}
+	r := doctorinput.Request{Dir: c.Dir, Ours: true, Servers: servers.Expected, Clusters: servers.Clusters, Timeout: servers.Timeout}
+	place := space.Place{Dir: c.Dir, Named: true, Space: name}
+	if r.Contract, r.Topology, r.Space, err = (space.Choice{}).LoadFor(place, space.MustExist); err != nil {
+		return nil, err
+	}
+	r.Basis = r.BasisOf("")
+	login := doctorinput.Login{Env: c.env, Dir: c.Dir, Servers: servers}
+	rounds := &doctorinput.Rounds{Env: c.env, Request: r, Renew: func() { login.Renew(r.Contract) },
+		Dial: func(ctx context.Context) (*nats.Conn, error) {
+			nc, err := login.Dial(ctx, r.Contract)
+			if err == nil {
+				connect.ChooseInbox(ctx, nc, "")
+			}
+			return nc, err
+		}}
+	defer rounds.Close()
+	if err := rounds.Open(); err != nil {
+		return nil, err
+	}
+	report, _, err := rounds.Round(c.env.Context, servers, nil)
+	return report, err
+}

@@ -1,0 +1,94 @@
+package spaces
+
+import (
+	"context"
+	"errors"
+	"net"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
+	"github.com/cotalctl/cotalctl/internal/tool/jobs"
+)
+
+// The kinds of errors, for [errors.Is]. An error has at most one. If it has none, the context has ended, or a file or a server has failed.
+var (
+	// ErrInvalid is for a request that is wrong as it stands: an unknown profile or user, a missing or bad parameter, a faulty policy.
+	ErrInvalid = errors.New("invalid request")
+	// ErrNoSpace is for a directory or space that has not been made.
+	ErrNoSpace = errors.New("no such space")
+	// ErrRefused is for what makes a command exit with 3: servers that are not fit, a risky change, drift, a revoked key.
+	ErrRefused = errors.New("refused")
+	// ErrUnreachable is for servers that do not answer. Trying again later can help.
+	ErrUnreachable = errors.New("no server can be reached")
+	// ErrBusy is for a directory that another call or command has kept locked for too long. Trying again later can help.
+	ErrBusy = errors.New("the directory is in use")
+)
+
+// Error is the type of every error of this package. It never shows a seed or a JWT. [errors.Is] finds its kind, or the error of a context
+// that has ended. For a faulty policy or parameter, [errors.As] finds [github.com/cotalctl/cotalctl/matrix.Problems].
+type Error struct {
+	// Hint says what to do, or is "". It is worded for the command line, whose flags have the names of this package's fields.
+	Hint string
+
+	text   string
+	causes []error
+}
+
+// Error returns the message without the hint.
+func (e *Error) Error() string { return e.text }
+
+// Unwrap returns the kind and the cause.
+func (e *Error) Unwrap() []error { return e.causes }
+
+// public converts an error of the commands' code. It returns nil for nil.
+func public(ctx context.Context, err error) error {
+	if err == nil {
+		return nil
+	}
+	e := &Error{causes: []error{err}}
+	var texts []string
+	for _, line := range show.ErrorLines(err) {
+		texts = append(texts, line.Text)
+		if e.Hint == "" {
+			e.Hint = problem.Redact(line.Hint)
+		}
+	}
+	e.text = problem.Redact(strings.Join(texts, "; "))
+	if ctx.Err() != nil {
+		e.causes = append(e.causes, ctx.Err())
+	} else if kind := kindOf(err); kind != nil {
+		e.causes = append(e.causes, kind)
+	}
+	return e
+}
+
+func kindOf(err error) error {
+	_, faulty := errors.AsType[problem.Problems](err)
+	switch code := jobs.CodeOf(err); {
+	case errors.Is(err, keydir.ErrNotMade), errors.Is(err, space.ErrNoSpace):
+		return ErrNoSpace
+	case errors.Is(err, keydir.ErrLocked):
+		return ErrBusy
+	case code == exit.CodeFindings:
+		return ErrRefused
+	case code == exit.CodeUsage, faulty:
+		return ErrInvalid
+	case unreachable(err):
+		return ErrUnreachable
+	}
+	return nil
+}
+
+func unreachable(err error) bool {
+	cause := connect.Cause(err)
+	_, network := errors.AsType[*net.OpError](cause)
+	return network || errors.Is(cause, nats.ErrNoServers) || errors.Is(cause, nats.ErrTimeout) || errors.Is(err, doctorinput.ErrNoBroker)
+}
