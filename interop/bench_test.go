@@ -19,6 +19,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/spaces"
+
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/timing"
@@ -157,10 +160,28 @@ func BenchmarkMintCommand(b *testing.B) {
 			}
 		}
 	}
+	dir := must(spaces.Open(spaces.Config{Dir: filepath.Join(d.home, "library")}))(b)
+	must(dir.Apply(b.Context(), spaces.Policy{File: filepath.Join(d.home, "policy.yaml")}))(b)
+	library := func(b *testing.B) {
+		syscall.Sync() // otherwise the first record would also flush what nsc has written
+		for b.Loop() {
+			users++
+			must(dir.Mint(b.Context(), "shop", spaces.User{Profile: "web", Params: map[string]any{"user": fmt.Sprint("u", users)}}))(b)
+		}
+	}
+	record := func(b *testing.B) {
+		syscall.Sync()
+		for b.Loop() {
+			users++
+			check(b, files.Replace(filepath.Join(d.home, fmt.Sprint("record", users)), make([]byte, 400)))
+		}
+	}
 	timing.Turns(b, 40, timing.Ways{
-		"space":  each(built.product, "mint observer --dir space -o NAME.creds"),
-		"policy": each(built.product, "mint web --set user=NAME --dir policy -o NAME.creds"),
-		"nsc":    each(built.nsc, "add user NAME --allow-sub in.NAME.>"),
+		"library": library,
+		"record":  record,
+		"space":   each(built.product, "mint observer --dir space -o NAME.creds"),
+		"policy":  each(built.product, "mint web --set user=NAME --dir policy -o NAME.creds"),
+		"nsc":     each(built.nsc, "add user NAME --allow-sub in.NAME.>"),
 	})
 }
 

@@ -186,8 +186,8 @@ func receive[T any](t *testing.T, ch <-chan T) (v T) {
 	return v
 }
 
-func must[T any](v T, err error) func(*testing.T) T {
-	return func(t *testing.T) T {
+func must[T any](v T, err error) func(testing.TB) T {
+	return func(t testing.TB) T {
 		t.Helper()
 		check(t, err)
 		return v

@@ -192,7 +192,7 @@ func (r *pageRun) start(ts *testscript.TestScript, text, shown string, hasOutput
 		name = strings.ReplaceAll(commandName(node), " ", "-")
 	}
 	path := ts.MkAbs(name)
-	if end, ok := jobs.Load(path); ok {
+	if end, ok := runningJobs.Load(path); ok {
 		end.(func(bool) string)(true)
 	}
 	cmd := exec.Command("bash", "-c", "exec env "+text)

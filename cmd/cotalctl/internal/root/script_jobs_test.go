@@ -14,8 +14,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// jobs maps the absolute path of each script's job to a function that stops it or waits for it.
-var jobs sync.Map
+// runningJobs maps the absolute path of each script's job to a function that stops it or waits for it.
+var runningJobs sync.Map
 
 // job is a command of scripts for a cotalctl that runs in the background:
 //
@@ -39,7 +39,7 @@ func job(ts *testscript.TestScript, _ bool, args []string) {
 			}
 		}
 	default:
-		end, _ := jobs.Load(path)
+		end, _ := runningJobs.Load(path)
 		if got := end.(func(bool) string)(args[0] == "stop"); got != "exit status "+args[2] {
 			ts.Fatalf("%s: got %s, want the exit code %s", args[1], got, args[2])
 		}
@@ -66,6 +66,6 @@ func startJob(ts *testscript.TestScript, path string, cmd *exec.Cmd) {
 		}
 		return wait()
 	}
-	jobs.Store(path, end)
+	runningJobs.Store(path, end)
 	ts.Defer(func() { end(true) })
 }

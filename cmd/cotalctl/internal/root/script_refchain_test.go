@@ -20,12 +20,12 @@ import (
 //	refchain stop
 func serveRefchain(ts *testscript.TestScript, _ bool, args []string) {
 	file := ts.MkAbs("chain.json")
-	running, _ := jobs.Load(file)
+	running, _ := runningJobs.Load(file)
 	switch args[0] {
 	case "start":
 		server, err := refchain.Serve(refchain.Config{File: file})
 		ts.Check(err)
-		jobs.Store(file, server)
+		runningJobs.Store(file, server)
 		ts.Defer(server.Close)
 		ts.Check(server.Provide(cbqs.Address{0xb2}, cbqs.Key{1}, "wss://127.0.0.1:1/ws"))
 		ts.Setenv("CHAIN", server.URL)
