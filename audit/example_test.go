@@ -24,7 +24,9 @@ func Example() {
 	}
 	fmt.Println("passes:", report.Errors() == 0)
 	// Output:
-	// XX
+	// error old-laptop may publish everything that is not denied: it has no allow list
+	// error old-laptop may subscribe everything that is not denied: it has no allow list
+	// passes: false
 }
 
 func ExampleContract() {

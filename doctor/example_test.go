@@ -50,5 +50,7 @@ func Example() {
 	}
 	fmt.Println("fit:", report.ExitCode() == 0)
 	// Output:
-	// XX
+	// D004 max_control_line
+	// D006 JetStream enabled
+	// fit: false
 }

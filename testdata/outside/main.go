@@ -17,8 +17,7 @@ func main() {
 	ctx, url := context.Background(), os.Args[2]
 	dir := must(spaces.Open(spaces.Config{Dir: os.Args[1], Server: url}))
 	fmt.Println("applied:", must(dir.Provision(ctx, "main", spaces.Provisioning{})).Applied)
-	report := must(dir.Doctor(ctx, "main"))
-	must(0, report.JSON(must(os.Create(os.Args[3]))))
+	must(dir.Doctor(ctx, "main"))
 	cred := must(dir.Mint(ctx, "main", spaces.User{Profile: "observer"}))
 	nc := must(nats.Connect(url, cred.Options()...))
 	fmt.Println("connected:", nc.IsConnected())
@@ -26,6 +25,7 @@ func main() {
 	must(dir.Revoke(ctx, "main", cred.Key))
 	_, err := nats.Connect(url, cred.Options()...)
 	fmt.Println("refused:", errors.Is(err, nats.ErrAuthorization))
+	must(0, must(dir.Doctor(ctx, "main")).JSON(must(os.Create(os.Args[3]))))
 }
 
 func must[T any](value T, err error) T {
