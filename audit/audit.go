@@ -5,6 +5,9 @@
 // that it cannot check is a finding (A013). An unreadable file is an error with a position, and the other files are still audited. It
 // never prints a seed or a JWT.
 //
+// [Paths] and [Bytes] audit what exists, and [Contract] a policy or contract. Each returns a [Report], which passes if [Report.Errors] is 0
+// and [Report.Failed] is empty. [github.com/cotalctl/cotalctl/spaces.Check] also runs a policy's own tests.
+//
 // This package has the API (start in audit.go), waivers, baselines and the output formats. The checks and their messages are elsewhere:
 //
 //	internal/core/audit/checks      the generic checks, codes A001 and up
@@ -57,8 +60,8 @@ type Config struct {
 }
 
 // Paths audits files and directories: .creds files, JWTs, nsc stores, server configurations, ConfigMaps and compiled sets. Their order does
-// not matter. Other files in a directory are skipped. Unreadable files are returned as [problem.Problems], together with a report on the
-// rest. If no file could be read, the report is nil.
+// not matter. Other files in a directory are skipped. Unreadable files are returned as [matrix.Problems], together with a report on the
+// rest. If no file could be read, the report is nil. It reads no policy: load that with [matrix.LoadFile], and call [Contract].
 func Paths(cfg Config, paths []string) (*Report, error) {
 	r, err := newRun(cfg)
 	if err != nil {

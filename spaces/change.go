@@ -3,14 +3,18 @@ package spaces
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io/fs"
+	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
-	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/jobs"
@@ -18,11 +22,12 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// Result is the plan of a call, and what became of it. A call that fails returns it too, if it got as far as a plan.
+// Result is the plan of a call, and what became of it. A call that fails may return it too. If a call fails after it has begun,
+// for instance because its context ends, some changes may have been made. Calling it again finishes them.
 type Result struct {
 	Space   string   // the name of the space, which for a policy is the policy's
 	Changes []Change // empty if everything was as wanted
-	Applied bool     // the changes were made; false for a plan and for a refusal
+	Applied bool     // the space is now as wanted; false for a plan and for a refusal
 	Servers []string // the servers that have confirmed the result; empty if only the directory has it
 }
 
@@ -32,6 +37,8 @@ type Change struct {
 	Kind   string // such as "account", "stream", "profile" or "user"
 	Name   string
 	Detail string // what differs, or why it is refused; may be ""
+
+	NeedsForce bool // without [Policy.Force], Apply refuses it
 }
 
 // Policy is a policy to apply.
@@ -46,6 +53,8 @@ type Policy struct {
 	Renew []string
 	// Force also makes changes that can lose messages, widen access in ways that the plan cannot show, or revoke most users.
 	Force bool
+	// Replace is for a shared state, which otherwise takes only a policy that is committed to git in File, and no older than its own.
+	Replace bool
 	// PlanOnly changes nothing. The error is [ErrRefused] if the space has drifted from the policy as last applied.
 	PlanOnly bool
 }
@@ -57,9 +66,38 @@ func (d *Dir) Apply(ctx context.Context, p Policy) (*Result, error) {
 	err := d.use(ctx, state.Edits, p.PlanOnly, func(c call) error {
 		plan, err := c.apply(p)
 		result = resultOfApply(plan)
+		if err == nil && !p.PlanOnly {
+			result.Applied = true // also if there was nothing to do
+		}
 		return err
 	})
 	return result, err
+}
+
+// Check returns why Apply would refuse a policy before it looks at any directory or server: the policy must compile, and pass its own tests
+// and its audit. It suits a Go test.
+func Check(p Policy) error {
+	req := target.Request{Now: time.Now}
+	err := p.load(&req)
+	if err == nil {
+		err = rollout.Check(&req, nil)
+	}
+	return public(context.Background(), err, nil)
+}
+
+func (p Policy) name() string { return cmp.Or(p.File, "policy.yaml") }
+
+func (p Policy) load(req *target.Request) (err error) {
+	req.Text, req.Renew, req.Force = p.Text, p.Renew, p.Force
+	if p.Text == nil && p.File == "" {
+		return invalid("Policy.File and Policy.Text are both empty")
+	} else if p.Text == nil {
+		if req.Text, err = source.ReadFile(p.File); err != nil {
+			return exit.Usage(err, "")
+		}
+	}
+	req.Policy, err = matrix.ParsePolicy(p.name(), req.Text)
+	return err
 }
 
 func (c call) apply(p Policy) (*apply.Plan, error) {
@@ -71,22 +109,13 @@ func (c call) apply(p Policy) (*apply.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	req.Text, req.Renew, req.Force = p.Text, p.Renew, p.Force
-	if p.Text == nil && p.File == "" {
-		return nil, invalid("Policy.File and Policy.Text are both empty")
-	} else if p.Text == nil {
-		if req.Text, err = source.ReadFile(p.File); err != nil {
-			return nil, exit.Usage(err, "")
-		}
-	}
-	name := cmp.Or(p.File, "policy.yaml")
-	if req.Policy, err = matrix.ParsePolicy(show.Name(name), req.Text); err != nil {
+	if err := p.load(&req); err != nil {
 		return nil, err
 	}
 	if len(req.Policy.Users) > 0 && p.Out == "" && c.State == nil && !p.PlanOnly {
 		return nil, invalid("policy %s lists users, so Policy.Out must name a folder for their credentials", req.Policy.Name)
 	}
-	job := jobs.Apply{Work: c.Workspace, Servers: servers, File: name, InFile: p.Text == nil, Copies: p.Out != ""}
+	job := jobs.Apply{Work: c.Workspace, Servers: servers, File: p.name(), InFile: true, Replace: p.Replace, Copies: p.Out != ""}
 	job.Options = rollout.Options{Plan: p.PlanOnly, Yes: true, Print: func(...string) {}}
 	job.Target = space.Target{Dir: c.Dir, Fit: new(c.fit("apply", servers))}
 	return job.Run(&req)
@@ -111,14 +140,15 @@ func resultOfApply(plan *apply.Plan) *Result {
 		case item.Mark != apply.Look:
 			item.Text = item.Mark + " " + item.Text
 		}
-		r.Changes = append(r.Changes, Change{action, item.Kind, item.Name, item.Text})
+		r.Changes = append(r.Changes, Change{Action: action, Kind: item.Kind, Name: item.Name, Detail: item.Text,
+			NeedsForce: slices.Contains([]apply.Effect{apply.Deletes, apply.Widens, apply.Revokes}, item.Effect)})
 	}
 	return r
 }
 
 // Provisioning says how to provision a space. A zero field keeps what the space has, or takes the default.
 type Provisioning struct {
-	Contract string            // the name of an embedded contract, or the folder of one of your own; the default is "cotal-v0.5"
+	Contract string            // the name of an embedded contract, or the folder of one of your own; the default is [DefaultContract]
 	Topology string            // a topology of the contract
 	Replicas int               // of every stream and bucket, 1 to 5
 	Settings map[string]string // the contract's settings, such as "deployment"; they count only when the space is new
@@ -133,12 +163,15 @@ func (d *Dir) Provision(ctx context.Context, name string, p Provisioning) (*Resu
 		if p.Replicas < 0 || p.Replicas > 5 {
 			return invalid("Provisioning.Replicas must be 1 to 5, not %d", p.Replicas)
 		}
+		if _, err := os.Stat(p.Contract); err != nil && p.Contract != "" && !slices.Contains(matrix.EmbeddedNames(), p.Contract) {
+			return invalid("Provisioning.Contract must be a folder or one of %s: %v", strings.Join(matrix.EmbeddedNames(), ", "), err)
+		}
 		servers, err := c.servers(changeTimeout, true)
 		if err != nil {
 			return err
 		}
 		req := space.On(servers, c.Dir, name)
-		req.Choice = space.Choice{Contract: p.Contract, Topology: p.Topology, Default: space.DefaultContract}
+		req.Choice = space.Choice{Contract: p.Contract, Topology: p.Topology, Default: DefaultContract}
 		req.Replicas, req.Settings, req.Fit = p.Replicas, p.Settings, new(c.fit("provision space", servers))
 		_, err = c.changer(p.PlanOnly, &result).Provision(c.env, c.Workspace, req, false)
 		return err
@@ -149,8 +182,9 @@ func (d *Dir) Provision(ctx context.Context, name string, p Provisioning) (*Resu
 // Revoke ends all credentials that a user has got so far, and closes their connections, like cotalctl revoke. It returns nil only once every
 // server has confirmed that. A credential that is minted later for a new key works.
 //
-// user is a [Credential.Key], a [Credential.Name] such as "web.alice", a .creds file, or "*" for all users. If name is "", the space is the
-// directory's only one. A revocation waits for no other call.
+// user is a [Credential.Key], the name of a policy's user such as "web.alice", the path of a .creds file, or "*" for all users. If name is
+// "", the space is the directory's only one. The servers get a revocation at once, whatever else runs. On a shared state, Revoke may then
+// wait until it can save.
 func (d *Dir) Revoke(ctx context.Context, name, user string) (*Result, error) {
 	var result *Result
 	err := d.use(ctx, state.Revokes, false, func(c call) error {
@@ -161,7 +195,11 @@ func (d *Dir) Revoke(ctx context.Context, name, user string) (*Result, error) {
 		if err != nil {
 			return err
 		}
-		return c.changer(false, &result).Revoke(c.env, c.Workspace, space.On(servers, c.Dir, name), jobs.Revocation{User: user, Servers: servers.Expected})
+		err = c.changer(false, &result).Revoke(c.env, c.Workspace, space.On(servers, c.Dir, name), jobs.Revocation{User: user, Servers: servers.Expected})
+		if missing, ok := errors.AsType[*fs.PathError](err); ok && missing.Path == user {
+			return exit.Usage(errors.New("the user is no public key, no name on record and no file"), "")
+		}
+		return err
 	})
 	return result, err
 }
@@ -173,10 +211,13 @@ func (c call) changer(planOnly bool, result **Result) jobs.Changer {
 		for _, a := range o.Actions {
 			detail := strings.Join(slices.DeleteFunc(append([]string{a.Reason}, a.Diff...), func(s string) bool { return s == "" }), "; ")
 			if a.Action != provision.None {
-				r.Changes = append(r.Changes, Change{a.Action, a.Kind, a.Name, detail})
+				r.Changes = append(r.Changes, Change{Action: a.Action, Kind: a.Kind, Name: a.Name, Detail: detail})
 			} else if detail != "" {
-				r.Changes = append(r.Changes, Change{"note", a.Kind, a.Name, detail})
+				r.Changes = append(r.Changes, Change{Action: "note", Kind: a.Kind, Name: a.Name, Detail: detail})
 			}
+		}
+		if earlier := *result; earlier != nil && r.Changes == nil { // an attempt that was overtaken has done the work
+			r.Changes = earlier.Changes
 		}
 		*result = r
 		return nil

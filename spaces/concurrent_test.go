@@ -15,7 +15,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/dev/test/spaceservers"
 	"github.com/cotalctl/cotalctl/internal/nats/whoami"
 	"github.com/cotalctl/cotalctl/spaces"
 )
@@ -39,7 +38,12 @@ func running(t *testing.T, policy spaces.Policy) (*spaces.Dir, spaces.Config) {
 	t.Helper()
 	config := spaces.Config{Dir: filepath.Join(t.TempDir(), "d")}
 	must.Get(must.Get(spaces.Open(config)).Apply(t.Context(), policy))
-	config.Server = natstest.StartServers(t, spaceservers.Plan(t, must.Get(keydir.Open(config.Dir)), 1)).URL()
+	broker := startServer(filepath.Join(config.Dir, "server.conf"))
+	t.Cleanup(func() {
+		broker.Shutdown()
+		broker.WaitForShutdown()
+	})
+	config.Server = broker.ClientURL()
 	return must.Get(spaces.Open(config)), config
 }
 

@@ -5,8 +5,10 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"io"
+	"net/url"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
@@ -19,10 +21,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
+// DefaultContract is the contract of a new space if none is named.
+const DefaultContract = "cotal-v0.5"
+
 // Config names a directory and its servers. Only Dir is required.
 type Config struct {
 	// Dir is a space directory, such as ".cotal", or the file that stands for a shared state. The first Apply or Provision creates a
-	// directory. The key of a shared state comes from the environment, as for the commands.
+	// directory. The key of a shared state comes from the environment, as for the commands. Each call
+	// fetches a shared state and each change saves it, so there mints are slower and take turns.
 	Dir string
 
 	// Server has the URLs of the servers, separated by commas. By default they are the broker that runs on the directory, or else the
@@ -41,10 +47,11 @@ type Config struct {
 	Notes func(line string)
 }
 
-// Dir is a space directory with its servers. It holds no connection, lock or key between two calls, so it need not be closed.
+// Dir is a space directory with its servers. Get one from [Open]. It holds no connection, lock or key between two calls, so it need
+// not be closed.
 type Dir struct {
 	config Config
-	minter space.Minter
+	minter *space.Minter // nil unless Open has made the Dir
 	turn   chan struct{} // held by the one call that may change a shared state
 }
 
@@ -61,13 +68,24 @@ func Open(c Config) (*Dir, error) {
 		err = invalid("Config.Offline cannot be used with Config.Server")
 	case c.Servers < 0 || c.Timeout < 0:
 		err = invalid("Config.Servers and Config.Timeout cannot be negative")
-	default:
-		err = connect.CheckLogins(c.Server)
+	case (c.TLSCert == "") != (c.TLSKey == ""):
+		err = invalid("Config.TLSCert and Config.TLSKey must be given together")
+	case c.Server != "" && slices.ContainsFunc(strings.Split(c.Server, ","), noURL):
+		err = invalid("Config.Server must be URLs such as nats://HOST:PORT, separated by commas; in a login, write special characters as %%XX")
 	}
 	if err != nil {
-		return nil, public(context.Background(), err)
+		return nil, public(context.Background(), err, nil)
 	}
-	return &Dir{config: c, turn: make(chan struct{}, 1)}, nil
+	return &Dir{config: c, minter: &space.Minter{}, turn: make(chan struct{}, 1)}, nil
+}
+
+func noURL(text string) bool {
+	text = strings.TrimSpace(text)
+	if !strings.Contains(text, "://") {
+		text = "nats://" + text
+	}
+	u, err := url.Parse(text)
+	return err != nil || u.Hostname() == ""
 }
 
 func invalid(format string, args ...any) error { return exit.Usage(fmt.Errorf(format, args...), "") }
@@ -81,6 +99,9 @@ type call struct {
 
 // use runs a method on the directory, or on a copy of the shared state. There it may run it again, if another process was faster.
 func (d *Dir) use(ctx context.Context, access state.Access, planOnly bool, run func(call) error) error {
+	if d == nil || d.minter == nil {
+		return public(ctx, invalid("the Dir does not come from Open"), nil)
+	}
 	var copies []string
 	defer func() {
 		for _, folder := range copies {
@@ -90,11 +111,11 @@ func (d *Dir) use(ctx context.Context, access state.Access, planOnly bool, run f
 	if access == state.Edits && !planOnly {
 		release, err := d.awaitTurn(ctx)
 		if err != nil {
-			return public(ctx, err)
+			return public(ctx, err, nil)
 		}
 		defer release()
 	}
-	notes, patience := notesTo(d.config.Notes), retry.Patience{Most: d.config.Timeout}
+	notes, patience := &notes{tell: d.config.Notes}, retry.Patience{Most: d.config.Timeout}
 	if d.config.Timeout == 0 {
 		patience.Least = retry.Election
 	}
@@ -108,7 +129,7 @@ func (d *Dir) use(ctx context.Context, access state.Access, planOnly bool, run f
 			return run(call{w, &space.Env{Context: ctx, Now: time.Now, Rand: rand.Reader, Notes: notes}, d.config})
 		})
 	}
-	return public(ctx, err)
+	return public(ctx, err, notes.kept())
 }
 
 // awaitTurn lets one call at a time change a shared state. Otherwise all but one would be overtaken, and start again.
@@ -143,19 +164,33 @@ func (c call) fit(command string, servers connect.Servers) space.FitRequest {
 	return space.FitRequest{Command: command, Servers: servers.Expected, Cluster: servers.Clusters, Wait: c.config.Timeout}
 }
 
-// lines passes on what a command would write to standard error.
-type lines func(string)
-
-func notesTo(f func(string)) io.Writer {
-	if f == nil {
-		return io.Discard
-	}
-	return lines(f)
+// notes takes what a command would write to standard error during one call.
+type notes struct {
+	tell  func(string) // may be nil
+	mu    sync.Mutex
+	lines []string
 }
 
-func (f lines) Write(text []byte) (int, error) {
+// mostNotes limits the lines that an error keeps.
+const mostNotes = 100
+
+func (n *notes) Write(text []byte) (int, error) {
 	for line := range strings.Lines(string(text)) {
-		f(problem.Redact(strings.TrimPrefix(strings.TrimRight(line, "\n"), "cotalctl: ")))
+		line = problem.Redact(show.Name(strings.TrimPrefix(strings.TrimRight(line, "\n"), "cotalctl: ")))
+		n.mu.Lock()
+		if len(n.lines) < mostNotes {
+			n.lines = append(n.lines, line)
+		}
+		n.mu.Unlock()
+		if n.tell != nil {
+			n.tell(line)
+		}
 	}
 	return len(text), nil
+}
+
+func (n *notes) kept() []string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.Clone(n.lines)
 }

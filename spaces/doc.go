@@ -7,6 +7,7 @@
 //   - [Dir.Apply] creates or updates a space from a policy, and [Dir.Provision] from a contract such as Cotal's.
 //   - [Dir.Doctor] checks the servers.
 //   - [Dir.Mint] returns a [Credential] in memory, and [Dir.Revoke] ends it.
+//   - [Check] tests and audits a policy, without a directory.
 //
 // The methods of [Dir] are safe for concurrent use, and print nothing. Their errors are of type [*Error].
 //

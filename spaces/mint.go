@@ -3,9 +3,11 @@ package spaces
 import (
 	"bytes"
 	"context"
+	"math"
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
@@ -36,15 +38,17 @@ type User struct {
 	// Key is the public key of a user who keeps its seed. The credential then has only a JWT. By default the user gets a new key.
 	Key string
 	// Renew is the text of an earlier credential, as [Credential.Creds] returns it. The new one has the same key, which must not be revoked.
+	// Profile and Params must be given again.
 	Renew []byte
 
 	// Check runs the doctor's checks first, like cotalctl mint --server, and mints nothing if one fails. Otherwise no server is asked.
 	Check bool
 }
 
-// Credential is what a client logs in with. Printing it or encoding it as JSON shows no secret.
+// Credential is what a client logs in with. Printing it or encoding it as JSON shows no secret. So send a remote client
+// [Credential.Creds] and Inbox, which it passes to [nats.UserCredentialBytes] and [nats.CustomInboxPrefix].
 type Credential struct {
-	Name    string    // such as "web.alice"; for a contract, the name of the profile
+	Name    string    // such as "web.alice"; for a contract only the name of the profile, so revoke it by Key
 	Key     string    // the user's public key
 	Inbox   string    // the inbox prefix that the client must set, or "" if it needs none
 	Expires time.Time // zero if it never expires
@@ -57,7 +61,7 @@ type Credential struct {
 func (d *Dir) Mint(ctx context.Context, name string, u User) (*Credential, error) {
 	var cred *Credential
 	err := d.use(ctx, state.Edits, false, func(c call) (err error) {
-		cred, err = c.mint(&d.minter, name, u)
+		cred, err = c.mint(d.minter, name, u)
 		return err
 	})
 	if err != nil { // a shared state may have failed to save the record
@@ -70,8 +74,8 @@ func (c call) mint(minter *space.Minter, name string, u User) (*Credential, erro
 	r := space.MintRequest{Dir: c.Dir, Space: name, Profile: u.Profile, Account: u.Account, TTL: u.TTL}
 	var seed []byte
 	var err error
-	if u.TTL < 0 {
-		return nil, invalid("User.TTL cannot be negative")
+	if u.TTL != 0 && u.TTL < time.Second {
+		return nil, invalid("User.TTL must be a second or more, not %v", u.TTL)
 	}
 	if r.User, seed, err = u.key(); err != nil {
 		return nil, err
@@ -118,7 +122,7 @@ func (u User) key() (public string, seed []byte, err error) {
 	switch {
 	case u.Key != "" && u.Renew != nil:
 		return "", nil, invalid("User.Key cannot be used with User.Renew")
-	case u.Key != "" && !nkeys.IsValidPublicUserKey(u.Key):
+	case u.Key != "" && (!nkeys.IsValidPublicUserKey(u.Key) || strings.ContainsAny(u.Key, "\r\n")): // base32 skips line ends
 		return "", nil, invalid("User.Key is not the public key of a user")
 	case u.Renew == nil:
 		return u.Key, nil, nil
@@ -165,6 +169,8 @@ func plain(v reflect.Value, depth int) (value any, ok bool) {
 		return strconv.FormatInt(v.Int(), 10), true
 	case v.CanUint():
 		return strconv.FormatUint(v.Uint(), 10), true
+	case v.CanFloat() && v.Float() == math.Trunc(v.Float()) && math.Abs(v.Float()) < 1<<53: // an integer that was decoded from JSON
+		return strconv.FormatInt(int64(v.Float()), 10), true
 	case kind == reflect.Slice && v.Type().Elem().Kind() != reflect.Uint8:
 		list := make([]any, v.Len())
 		for i := range list {
@@ -187,14 +193,22 @@ func plain(v reflect.Value, depth int) (value any, ok bool) {
 
 // Creds returns the text of a .creds file, which has the user's secret seed. If [User.Key] was given, it has only the JWT.
 func (c *Credential) Creds() []byte {
-	creds, _ := c.secret()
+	creds, _ := c.texts()
 	return bytes.Clone(creds)
 }
 
 // JWT returns the user's JWT. For a bearer, such as an MQTT client, it is the password.
 func (c *Credential) JWT() string {
-	_, token := c.secret()
+	_, token := c.texts()
 	return token
+}
+
+// texts returns nothing for a credential that Mint has not returned, such as one that was decoded from JSON.
+func (c *Credential) texts() (creds []byte, token string) {
+	if c == nil || c.secret == nil {
+		return nil, ""
+	}
+	return c.secret()
 }
 
 // Options returns the options of [nats.Connect] that log in and set the inbox prefix. If [User.Key] was given, they only set the prefix,
@@ -204,7 +218,7 @@ func (c *Credential) Options() []nats.Option {
 	if creds := c.Creds(); bytes.Contains(creds, []byte("NKEY SEED")) {
 		options = append(options, nats.UserCredentialBytes(creds))
 	}
-	if c.Inbox != "" {
+	if c != nil && c.Inbox != "" {
 		options = append(options, nats.CustomInboxPrefix(c.Inbox))
 	}
 	return options
@@ -215,6 +229,9 @@ func (c *Credential) Options() []nats.Option {
 func (d *Dir) Connect(ctx context.Context, cred *Credential, more ...nats.Option) (*nats.Conn, error) {
 	var nc *nats.Conn
 	err := d.use(ctx, state.Plans, true, func(c call) error {
+		if cred.JWT() == "" {
+			return invalid("the credential does not come from Mint, and has no secret")
+		}
 		servers, err := c.running(changeTimeout)
 		if err != nil {
 			return err

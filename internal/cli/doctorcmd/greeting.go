@@ -15,10 +15,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/conf"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
-	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
 	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 	"github.com/cotalctl/cotalctl/matrix"
+	"github.com/cotalctl/cotalctl/spaces"
 )
 
 // greetMesh checks the broker of a mesh, which stores no credential that may inspect it. It reads the server's INFO and the configuration,
@@ -42,7 +42,7 @@ func (c *DoctorCmd) greetMesh(a *app.App) error {
 	if err != nil {
 		return exit.Failed(fmt.Errorf("the broker of the mesh does not answer at %s: %w", address, err), "start the mesh")
 	}
-	ct, err := matrix.Embedded(space.DefaultContract)
+	ct, err := matrix.Embedded(spaces.DefaultContract)
 	if err != nil {
 		return err
 	}

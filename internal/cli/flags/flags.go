@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/spaces"
 )
 
 // TextAsGiven decodes a string argument byte for byte. Kong's own mapper passes it through JSON, which mangles file names that are not
@@ -63,7 +64,7 @@ type ContractFlags struct {
 
 // Choice returns what the flags choose.
 func (f ContractFlags) Choice() space.Choice {
-	return space.Choice{Contract: f.Contract, Topology: f.Topology, Default: space.DefaultContract}
+	return space.Choice{Contract: f.Contract, Topology: f.Topology, Default: spaces.DefaultContract}
 }
 
 // LoadFor loads the contract for a space, using the space's record in dir if there is one. It also returns the space's name.

@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 	"github.com/cotalctl/cotalctl/matrix"
+	"github.com/cotalctl/cotalctl/spaces"
 )
 
 // InputFlags say which contract and space directory describe the files that a command reads.
@@ -137,7 +138,7 @@ func (c InputFlags) contract(a *app.App, cfg *audit.Config) error {
 		return nil
 	}
 	if c.Contract == "" && mesh.Is(c.Dir) {
-		ct, err := matrix.Embedded(space.DefaultContract)
+		ct, err := matrix.Embedded(spaces.DefaultContract)
 		if cfg.Contract, cfg.Topology, cfg.Unnamed = ct, cmp.Or(c.Topology, mesh.Topology), true; err == nil {
 			mesh.Adapt(ct)
 		}

@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net/url"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
@@ -85,6 +86,20 @@ func ReadCAs(file, flag string) (*x509.CertPool, error) {
 // TimeoutFlag limits the wait for a server's reply.
 type TimeoutFlag struct {
 	Timeout WaitFlag `group:"Connection:" default:"2s" help:"Longest wait for answers of servers. Default: 2s." placeholder:"DURATION"`
+}
+
+// CheckLogins refuses URLs with a login that nats.go cannot parse, since its error would quote the password. It runs for every --server.
+func CheckLogins(list string) error {
+	for part := range strings.SplitSeq(list, ",") {
+		if part = strings.TrimSpace(part); !strings.Contains(part, "://") {
+			part = "nats://" + part
+		}
+		if _, err := url.Parse(part); err != nil && strings.Contains(list, "@") {
+			return exit.Failed(errors.New("--server is not a valid URL; its login may contain a comma or another reserved character"),
+				"percent-encode it, as %2C for a comma")
+		}
+	}
+	return nil
 }
 
 // CheckServerList rejects a URL list in which a login seems to contain a comma: its first half would be dialled as a host. Some commands

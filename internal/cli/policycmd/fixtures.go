@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/mint/fixtures"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/spaces"
 )
 
 type FixturesCmd struct {
@@ -106,7 +107,7 @@ const shippedFixtures = "the copy inside cotalctl"
 // installed reports whether to verify the embedded fixtures: the contract is the default, no directory was named, and the default directory
 // of a checkout is missing.
 func (c *fixturesVerifyCmd) installed(a *app.App, err error) bool {
-	return errors.Is(err, fs.ErrNotExist) && !a.Given["[<path>]"] && c.Contract == space.DefaultContract
+	return errors.Is(err, fs.ErrNotExist) && !a.Given["[<path>]"] && c.Contract == spaces.DefaultContract
 }
 
 // printCompared prints the verdict. The table above it is the same whether or not the files differ.

@@ -14,7 +14,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
-	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/move"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
@@ -103,7 +102,7 @@ func (c *SpaceMoveCmd) request(a *app.App) (r move.Request, err error) {
 	case !c.Drop && !c.Undo:
 		return r, exit.Usage(errors.New("--url is missing"), "it is what clients connect to; if they have no name for the space, give the target's URL")
 	}
-	if err := errors.Join(err, connect.CheckLogins(c.ToServer), c.FitFlags.Check(a)); err != nil {
+	if err := errors.Join(err, flags.CheckLogins(c.ToServer), c.FitFlags.Check(a)); err != nil {
 		return r, err
 	}
 	r = move.Request{URL: c.URL, Via: c.Via, Wait: c.Wait.Duration(),

@@ -1,15 +1,11 @@
 package connect
 
 import (
-	"errors"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
-
-	"github.com/cotalctl/cotalctl/internal/base/exit"
 )
 
 // Servers says how to reach a broker. Package workspace resolves it for the commands.
@@ -45,18 +41,4 @@ func (s Servers) As(creds string, now time.Time, more ...nats.Option) ([]nats.Op
 	}
 	user, _, err := Unexpired(creds, now)
 	return s.Within(append(user, more...)...), err
-}
-
-// CheckLogins refuses URLs with a login that nats.go cannot parse, since its error would quote the password. It runs for every --server.
-func CheckLogins(list string) error {
-	for part := range strings.SplitSeq(list, ",") {
-		if part = strings.TrimSpace(part); !strings.Contains(part, "://") {
-			part = "nats://" + part
-		}
-		if _, err := url.Parse(part); err != nil && strings.Contains(list, "@") {
-			return exit.Failed(errors.New("--server is not a valid URL; its login may contain a comma or another reserved character"),
-				"percent-encode it, as %2C for a comma")
-		}
-	}
-	return nil
 }

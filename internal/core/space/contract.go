@@ -18,9 +18,6 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// DefaultContract is used if neither the user nor the space names a contract.
-const DefaultContract = "cotal-v0.5"
-
 // Choice names a contract and its topology. Empty fields default to the space's record.
 type Choice struct {
 	Contract string // an embedded name, a policy file or a directory

@@ -7,8 +7,10 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
@@ -85,9 +87,10 @@ func (s *Space) RevokeAll(all []*Revocation, account string, stop bool) (*Change
 		if err := s.deny(denial); err != nil {
 			return err
 		}
+		elsewhere := s.usersElsewhere(records)
 		for _, r := range all {
 			if r.Err == nil {
-				r.Err = s.confirm(r, account == "")
+				r.Err = cmp.Or(s.confirm(r, account == ""), elsewhere(r.User))
 			}
 		}
 		return nil
@@ -107,6 +110,31 @@ func (s *Space) confirm(r *Revocation, everywhere bool) error {
 			"run it again from the copy that last changed the space, or revoke the user's file")
 	}
 	return CheckGap(s.dir, s.name, s.env.Now(), done)
+}
+
+// usersElsewhere returns a function that fails for a key which is not among the space's records, but on record in another space of the
+// directory. Revoking it here shuts nobody out.
+func (s *Space) usersElsewhere(own []keydir.Issued) func(user string) error {
+	here := slice.Group(own, func(i keydir.Issued) string { return i.User })
+	spaceOf := sync.OnceValue(func() map[string]string {
+		found := map[string]string{}
+		names, _ := s.dir.Spaces() // damage in another space must not fail a revocation
+		for _, name := range names {
+			records, _ := s.dir.Issued(name, s.env.Now())
+			records, _ = stillValid(s.dir, name, records)
+			for _, i := range records {
+				found[i.User] = name
+			}
+		}
+		return found
+	})
+	return func(user string) error {
+		if here[user] != nil || !nkeys.IsValidPublicUserKey(user) || cmp.Or(spaceOf()[user], s.name) == s.name {
+			return nil
+		}
+		return exit.Refused(fmt.Errorf("user %s is revoked in space %s, but its credential is of space %s, and stays valid", user, s.name, spaceOf()[user]),
+			"run it again with --space "+spaceOf()[user])
+	}
 }
 
 // ErrStopped is the error of a revocation that was left out because an earlier one failed.

@@ -51,7 +51,7 @@ func openBranch(ctx context.Context, folder, location string) (*branch, error) {
 		return nil, exit.Failed(err, "a state in a branch needs git, and a clone of the repository")
 	}
 	if _, err := git(ctx, folder, nil, "check-ref-format", b.ref); err != nil {
-		return nil, exit.Usage(fmt.Errorf("%q is not the name of a branch", name), "write git:REMOTE#BRANCH")
+		return nil, cmp.Or(ctx.Err(), exit.Usage(fmt.Errorf("%q is not the name of a branch", name), "write git:REMOTE#BRANCH"))
 	}
 	return b, nil
 }

@@ -150,7 +150,7 @@ func (c *client) await(ctx context.Context) error {
 			return nil
 		}
 		if time.Since(c.since) >= limit {
-			return exit.Failed(fmt.Errorf("%s still has the lease of the state after %v; nothing was changed", c.holder(), limit),
+			return exit.Failed(fmt.Errorf("%s %w after %v; nothing was changed", c.holder(), ErrLeased, limit),
 				"run it again when that has ended; without --timeout, a run waits for it, and takes over the lease of one that was killed")
 		}
 		if err := pause.Sleep(ctx); err != nil {
@@ -308,3 +308,6 @@ func (p *Pointer) checkOpens(h header, identities []age.Identity) error {
 	}
 	return nil
 }
+
+// ErrLeased says that another run has kept the state for longer than this one may wait.
+var ErrLeased = errors.New("still has the lease of the state")

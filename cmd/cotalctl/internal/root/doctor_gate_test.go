@@ -23,9 +23,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
+	"github.com/cotalctl/cotalctl/spaces"
 )
 
 // listing returns the name, size and time of every file in a space directory, except locks and the server's ports file.
@@ -130,7 +130,7 @@ func TestGateExpired(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "D")
 	past := time.Now().Add(-31 * 24 * time.Hour)
-	ct, err := matrix.Embedded(space.DefaultContract)
+	ct, err := matrix.Embedded(spaces.DefaultContract)
 	natstest.OK(t, err)
 	topology, _ := ct.Topology("")
 	a := &app.App{Ctx: bounded(t), Now: func() time.Time { return past }, Rand: rand.Reader}

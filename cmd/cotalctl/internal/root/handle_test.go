@@ -12,12 +12,12 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/cotalcmd"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/endpointfile"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/handles"
 	"github.com/cotalctl/cotalctl/matrix"
+	"github.com/cotalctl/cotalctl/spaces"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -84,7 +84,7 @@ func patterns(entries []compile.Entry) []string {
 
 func defaultContractOf(t testing.TB) *contract.Contract {
 	t.Helper()
-	ct, err := matrix.Embedded(space.DefaultContract)
+	ct, err := matrix.Embedded(spaces.DefaultContract)
 	natstest.OK(t, err)
 	return ct
 }

@@ -17,17 +17,17 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/cotalcmd"
 	"github.com/cotalctl/cotalctl/matrix"
+	"github.com/cotalctl/cotalctl/spaces"
 )
 
 // wholeInventory returns the holdings of all accounts of the space "main".
 func wholeInventory(t testing.TB, d *keydir.Dir, url string) map[string]string {
 	t.Helper()
-	c, err := matrix.Embedded(space.DefaultContract)
+	c, err := matrix.Embedded(spaces.DefaultContract)
 	natstest.OK(t, err)
 	top, _ := c.Topology("")
 	out := map[string]string{}

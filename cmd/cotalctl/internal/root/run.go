@@ -13,7 +13,6 @@ import (
 	_ "github.com/cotalctl/cotalctl/internal/base/lategc"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
-	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/proto/aep/aepcmd"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/cotalcmd"
 )
@@ -65,7 +64,7 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 				a.Values[p.Flag.Name] = wait.Duration().String()
 			}
 			if p.Flag.Name == "server" {
-				err = connect.CheckLogins(p.Flag.Target.String())
+				err = flags.CheckLogins(p.Flag.Target.String())
 			}
 		case p.Positional != nil:
 			a.Given[p.Positional.Summary()] = true

@@ -13,7 +13,7 @@ import (
 // mayNameProtocol are the directories that may name a protocol. All others treat contracts as data. docs is listed because it embeds
 // folders by name.
 var mayNameProtocol = []string{"cmd", "internal/cli", "internal/proto", "internal/dev/test/refmesh", "internal/dev/test/testspace",
-	"broker", "wire", "cotal", "docs"}
+	"broker", "wire", "cotal", "docs", "spaces"}
 
 // protocolWords match protocol-specific names, but not the module path or the command's name.
 var protocolWords = []*regexp.Regexp{

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/host"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
+	"github.com/cotalctl/cotalctl/spaces"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -145,7 +146,7 @@ func (c *UpCmd) provision(a *app.App) error {
 	if err != nil || record.Plane || record.Away != "" {
 		return err
 	}
-	request := space.Request{Dir: c.Dir, Name: c.Space, Timeout: serve.Wait, Choice: space.Choice{Default: space.DefaultContract}}
+	request := space.Request{Dir: c.Dir, Name: c.Space, Timeout: serve.Wait, Choice: space.Choice{Default: spaces.DefaultContract}}
 	if err := serve.ProvisionQuietly(a, request); err != nil || !c.All {
 		return err
 	}

@@ -10,9 +10,9 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
+	"github.com/cotalctl/cotalctl/spaces"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -20,7 +20,7 @@ import (
 // them.
 func TestRegistryReadsServeFiles(t *testing.T) {
 	t.Parallel()
-	ct, err := matrix.Embedded(space.DefaultContract)
+	ct, err := matrix.Embedded(spaces.DefaultContract)
 	natstest.OK(t, err)
 	profile := ct.Profiles["endpoint-serve"]
 	keys := []string{}
@@ -68,7 +68,7 @@ func TestRegistryReadsServeFiles(t *testing.T) {
 // TestRegistryForms checks that the registry accepts the same rails and targets as the contract's serve command.
 func TestRegistryForms(t *testing.T) {
 	t.Parallel()
-	ct, err := matrix.Embedded(space.DefaultContract)
+	ct, err := matrix.Embedded(spaces.DefaultContract)
 	natstest.OK(t, err)
 	seen := 0
 	for _, f := range ct.Records["serve-command"].Fields {
