@@ -168,7 +168,7 @@ func (g *group) consequenceCodes() (codes []string) {
 
 // userCount counts users for the first sentence of a report.
 type userCount struct {
-	seen                map[userPlace]bool
+	seen                map[userPlace]reach
 	everything, unknown int
 }
 
@@ -177,12 +177,18 @@ type userPlace struct {
 	name string
 }
 
-// count adds a user to the totals. A user that several configurations include is counted once.
+// count adds a user to the totals. A user that several configurations include is counted once, and by the widest of them.
 func (c *userCount) count(o *owner, u *inventory.User) {
 	if c.seen == nil {
-		c.seen = map[userPlace]bool{}
+		c.seen = map[userPlace]reach{}
 	}
-	if key := (userPlace{o.At, o.Name}); !c.seen[key] {
-		c.seen[key], c.everything, c.unknown = true, c.everything+oneIf(o.everything && !o.ended), c.unknown+oneIf(u.May != nil && u.May.Unknown)
-	}
+	key := userPlace{o.At, o.Name}
+	was := c.seen[key]
+	is := reach{was.everything || o.everything && !o.ended, was.unknown || u.May != nil && u.May.Unknown}
+	c.seen[key] = is
+	c.everything += oneIf(is.everything && !was.everything)
+	c.unknown += oneIf(is.unknown && !was.unknown)
 }
+
+// reach is what the headline says about a user.
+type reach struct{ everything, unknown bool }

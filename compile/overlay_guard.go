@@ -129,7 +129,7 @@ func (g *guard) check(grant *Grant, account string) *problem.Problem {
 	if problem := g.rail(grant, p); problem != nil {
 		return problem
 	}
-	if hit, ok := overlapping(p, []subject.Pattern{ackPrefix + ">", flowPrefix + ">"}); ok && grant.Row.Overlay && !g.ownAck(p) {
+	if hit, ok := overlapping(p, []subject.Pattern{ackPrefix + ">", subject.FlowControl + ">"}); ok && grant.Row.Overlay && !g.ownAck(p) {
 		return g.problem(grant, "acknowledges by a subject that is not one consumer's own", string(hit), "a consume row on a stream of the overlay")
 	}
 	switch {

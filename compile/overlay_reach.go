@@ -27,7 +27,7 @@ func apiReach(stream string, reads bool) []subject.Pattern {
 		at := apiPrefix + v.API + "." + stream
 		out = append(out, subject.Pattern(at), subject.Pattern(at+".>"))
 	}
-	return append(out, subject.Pattern(ackPrefix+stream+".>"), subject.Pattern(flowPrefix+stream+".>"))
+	return append(out, subject.Pattern(ackPrefix+stream+".>"), subject.Pattern(subject.FlowControl+stream+".>"))
 }
 
 // accountReach returns the subjects that reach every stream of an account, or beyond the account.

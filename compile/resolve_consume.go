@@ -85,7 +85,7 @@ func (r *resolver) consumerVerb(c consumer, verb string, stored []subject.Patter
 		// Require at least eleven tokens. With fewer, the first two wildcards would match the stream and consumer of any short ack subject.
 		return r.add(Pub, ackPrefix+"*.*."+inner+".*.*.*.*.>", "", stored...)
 	case "flow":
-		return cmp.Or(r.add(Pub, flowPrefix+inner+".>", "", stored...), r.add(Pub, flowPrefix+"*.*."+inner+".>", ""))
+		return cmp.Or(r.add(Pub, subject.FlowControl+inner+".>", "", stored...), r.add(Pub, subject.FlowControl+"*.*."+inner+".>", ""))
 	}
 	return fmt.Errorf("consumer verb %q is not known", verb)
 }

@@ -10,11 +10,10 @@ import (
 )
 
 const (
-	apiPrefix  = "$JS.API."
-	ackPrefix  = "$JS.ACK."
-	flowPrefix = "$JS.FC."
-	kvPrefix   = "$KV."
-	sysPrefix  = "$SYS."
+	apiPrefix = "$JS.API."
+	ackPrefix = "$JS.ACK."
+	kvPrefix  = "$KV."
+	sysPrefix = "$SYS."
 )
 
 // emit appends the grants of the current row, with the values that s has for the row's placeholders.

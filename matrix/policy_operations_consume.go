@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 )
@@ -132,8 +133,8 @@ func (c *policyConsumer) agrees() bool {
 			continue
 		}
 		if o.name != c.name || o.create != c.create || !slices.Equal(o.filters, c.filters) {
-			c.at.Reject(fmt.Sprintf("consumer %s of stream %s is described differently in line %d", c.name, c.store.name,
-				o.at.Pos().Line),
+			c.at.FailAs(problem.Conflict, fmt.Sprintf("consumer %s of stream %s is described differently in line %d", c.name, c.store.name,
+				o.at.Pos().Line), "", "",
 				"give each its own name with consumer: NAME, or write the same filter and create in both")
 			return false
 		}

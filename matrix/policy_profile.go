@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -68,9 +69,8 @@ func (p *policy) readProfile(f source.Field) {
 		p.readFound(f)
 		return
 	}
-	hints := maps.Clone(serverWords)
-	maps.Copy(hints, unenforceable)
-	m := f.Value.InRow("profile "+f.Name).MapRefusing(hints, slices.Concat(sorted.Keys(policyOps), policySettings, []string{asFound})...)
+	hints, keys := profileKeys()
+	m := f.Value.InRow("profile "+f.Name).MapRefusing(hints, keys...)
 	pr := &policyProfile{policy: p, key: f.Key, m: m, name: f.Name, account: p.account(m.Get("account")), admin: m.Get("admin").Bool(),
 		params: map[string]*policyParam{}}
 	p.profiles = append(p.profiles, pr)
@@ -137,3 +137,10 @@ func (pr *policyProfile) declaration() source.Field {
 	}
 	return source.Field{Key: pr.key, Name: pr.name, Value: m.Build(d)}
 }
+
+// profileKeys returns the hints for keys that a profile cannot have, and the keys that it can have.
+var profileKeys = sync.OnceValues(func() (hints map[string]string, keys []string) {
+	hints = maps.Clone(serverWords)
+	maps.Copy(hints, unenforceable)
+	return hints, slices.Concat(sorted.Keys(policyOps), policySettings, []string{asFound})
+})

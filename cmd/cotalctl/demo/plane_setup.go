@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
@@ -48,12 +49,12 @@ func (d *demo) joinEverywhere(c *participant, channel string) (*nats.Subscriptio
 	if _, err := c.nc.SubscribeSync(marker); err != nil {
 		return nil, err
 	}
-	for began := time.Now(); !d.cluster.Interested(account.Public, marker); time.Sleep(10 * time.Millisecond) {
-		if time.Since(began) > answerWait {
-			return nil, errors.New("the subscription has not reached every server")
+	return sub, retry.For(d.env.Context, answerWait, 10*time.Millisecond, func() (again bool, err error) {
+		if !d.cluster.Interested(account.Public, marker) {
+			return true, errors.New("the subscription has not reached every server")
 		}
-	}
-	return sub, nil
+		return false, nil
+	})
 }
 
 func (d *planeDemo) startCluster() error {

@@ -37,6 +37,7 @@ const (
 	Needed                       // an optional parameter has no value, and a row needs it
 	Grammar                      // a value does not fit its grammar
 	Empty                        // a folder has no file to read
+	Conflict                     // two lines describe one consumer differently
 )
 
 // Error renders "file:line:col: row ID: what, got X, want Y", leaving out the parts that are empty. The hint is not part of it.

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"gopkg.in/yaml.v3"
 
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 )
 
@@ -90,11 +90,11 @@ func (u invisibles) tabs(file string) Error {
 	return e
 }
 
-var versionDirective = regexp.MustCompile(`\A(?:\s|#.*)*%YAML +1\.2`)
+var versionDirective = lazy.Regexp(`\A(?:\s|#.*)*%YAML +1\.2`)
 
 // AsYAML11 rewrites a directive %YAML 1.2, which the parser refuses although it reads values as that version does.
 func AsYAML11(text []byte) []byte {
-	if at := versionDirective.FindIndex(text); at != nil {
+	if at := versionDirective().FindIndex(text); at != nil {
 		return slices.Concat(text[:at[1]-1], []byte("1"), text[at[1]:])
 	}
 	return text

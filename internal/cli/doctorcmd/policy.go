@@ -1,7 +1,6 @@
 package doctorcmd
 
 import (
-	"cmp"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,7 +13,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
-	"github.com/cotalctl/cotalctl/internal/core/apply/conf"
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
@@ -38,9 +36,8 @@ func (c *DoctorCmd) policyTarget(a *app.App, policy string, inDirectory bool) (t
 		if inDirectory {
 			return space.Target{Dir: c.Dir}, a.Repeat("dir"), nil
 		}
-		if path = cmp.Or(conf.AppliedTo(filepath.Dir(c.Contract), policy), conf.AppliedTo(".", policy)); path == "" {
-			account = a.Work.Search().AppliedTo(policy)
-		}
+		found := a.Work.AppliedTo(policy, filepath.Dir(c.Contract), ".")
+		path, account = found.Conf, found.Nsc
 	}
 	switch {
 	case path != "":

@@ -151,7 +151,7 @@ func (c *ExplainCmd) settle(p errortext.Answer, named *explain.User, server *evi
 		return d
 	}
 	if shown := u.WithoutJetStream(); shown != nil && p.NoJetStream() && server == nil {
-		return p.WithCauses([]decision.Other{{Cause: shown[0].Cause, Mend: shown[0].Mend, Basis: decision.Files}})
+		return p.WithCauses([]decision.Other{{Cause: shown.Cause, Mend: shown.Mend, Basis: decision.Files}})
 	}
 	login := u.Describe().Decision
 	login.Also, facts.User = u.Suspects(p.By), u.InFiles()
@@ -159,7 +159,7 @@ func (c *ExplainCmd) settle(p errortext.Answer, named *explain.User, server *evi
 	if p.Verdict == decision.LoginRefused && p.User == "" && u.Login.ID != nil && len(login.Also) == 0 && login.Verdict == decision.Allow {
 		expected := map[string]string{"user": "the name " + u.Called + " and its password", "nkey": "the seed of " + u.Called}[u.Login.ID.Name]
 		d.Mend += "\nThe configuration expects " + cmp.Or(expected, "its token") + "."
-		if strings.HasPrefix(u.Login.Secret.Text(), "$2") {
+		if checks.IsBcrypt(u.Login.Secret.Text()) {
 			d.Mend += " It has a bcrypt hash: the client must send the password itself."
 		}
 	}

@@ -123,6 +123,8 @@ func (l *lesson) nextStep(r *learn.Result, seen record.Seen) string {
 		return "run learn again before you apply " + file + ", because lines may be missing"
 	case r.Unenforced != nil && r.Questions == nil:
 		return "turn off the rollups of " + textfmt.Some(r.Unenforced, 5) + ", then run cotalctl apply " + file
+	case r.Questions == nil && needsDecision(r):
+		return "decide on the operations above that were not granted, then run cotalctl apply " + file
 	case needsDecision(r):
 		return "answer the open questions above, then run cotalctl apply " + file
 	case r.Tightened != nil || l.policy.Contract != nil && len(contract.AsFound(l.policy.Contract)) > 0:

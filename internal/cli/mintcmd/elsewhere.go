@@ -9,7 +9,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
-	"github.com/cotalctl/cotalctl/internal/core/apply/conf"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -29,9 +28,10 @@ func elsewhere(a *app.App, err error, format string) error {
 		}
 	}
 	for _, name := range sorted.Keys(files) {
-		flag, target, file := "--conf", conf.AppliedTo(".", name), show.Arg(files[name][0])
+		found := workspace.Target{}.AppliedTo(name, ".")
+		flag, target, file := "--conf", found.Conf, show.Arg(files[name][0])
 		if target == "" {
-			flag, target = "--nsc", workspace.Target{}.Search().AppliedTo(name)
+			flag, target = "--nsc", found.Nsc
 		}
 		if len(files[name]) > 1 { // some are old copies
 			file = "POLICY"

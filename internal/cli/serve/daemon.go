@@ -54,5 +54,6 @@ func (p *Process) ForPeople(verbose bool) *slog.Logger {
 	}
 	p.Log = slog.New(slog.NewTextHandler(p.Buffer, &slog.HandlerOptions{Level: level}))
 	p.Probes.Log = p.Log
+	slog.SetDefault(p.Log)
 	return p.Log
 }

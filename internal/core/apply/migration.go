@@ -107,11 +107,12 @@ type Outsider struct {
 
 // AddOutsider records a user outside the policy, with the permissions that the server gives it.
 func (p *Plan) AddOutsider(name, account string, perms jwt.Permissions) {
-	open := func(list jwt.Permission) bool {
-		return (len(list.Allow) == 0 || list.Allow.Contains(">")) && !list.Deny.Contains(">")
+	const nearlyAll = "*.>" // a subject of one token is rare
+	may, open := inventory.NewPowers(perms), false
+	for g := range may.Allows(subject.Pub, subject.Sub) {
+		open = open || subject.Covers(g.Wide(), nearlyAll) && may.CanReach(g, nearlyAll)
 	}
-	onlyAnswers := perms.Resp != nil && len(perms.Pub.Allow) == 0
-	p.Outside = append(p.Outside, Outsider{name, account, open(perms.Pub) && !onlyAnswers || open(perms.Sub)})
+	p.Outside = append(p.Outside, Outsider{name, account, open})
 }
 
 // outside returns the line that says how far a migration has come. A target that has no other users gets none.

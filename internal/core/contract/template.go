@@ -58,7 +58,7 @@ func ParseTemplate(text string) (Template, error) {
 			}
 		}
 		if splice && !wholeToken(text, len(text)-len(rest)+open, len(body)+2) {
-			return Template{}, fmt.Errorf("splice {%s} must be a whole token in %q", body, text)
+			return Template{}, fmt.Errorf("{%s} stands for several tokens, so it must stand alone between dots in %q", body, text)
 		}
 		t.Parts = append(t.Parts, Part{Path: path, Splice: splice})
 		rest = after

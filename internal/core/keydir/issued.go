@@ -30,7 +30,7 @@ type Issued struct {
 	Tags     []string `json:"tags"`
 	IssuedAt int64    `json:"issued_at"`         // Unix seconds
 	Expires  int64    `json:"expires"`           // Unix seconds
-	Fetched  bool     `json:"fetched,omitempty"` // its user has a secret, and fetches another credential when this one is refused
+	Fetched  bool     `json:"fetched,omitempty"` // its user gets another when this one is refused: with a secret, or by minting it
 
 	// For a credential that carries the permissions of a stored contract: that contract's version, and the parameters.
 	Contract string         `json:"contract,omitempty"`

@@ -118,14 +118,11 @@ func (i *importer) settleCredentials() error {
 }
 
 // checkCurrent fails with [keydir.ErrStale] if another copy of the directory has changed one of the space's accounts.
-func (s *Space) checkCurrent() error { return s.checkHeld(s.dir.CheckCurrent) }
-
-// checkHeld runs a check on each account of the space and the servers' JWTs of it.
-func (s *Space) checkHeld(check func(a *keydir.Account, held []string) error) error {
+func (s *Space) checkCurrent() error {
 	for _, name := range s.topology.Accounts {
 		a, held, err := s.withHeld(name)
 		if err == nil {
-			err = check(a, held)
+			err = s.dir.CheckCurrent(a, held)
 		}
 		if err != nil {
 			return err
@@ -150,20 +147,26 @@ func (s *Space) Adopt() (*Change, error) {
 	if !s.provisioned() {
 		return nil, exit.Usage(fmt.Errorf("there is no space %s to adopt", s.name), "leave --adopt out")
 	}
-	if err := s.checkHeld(s.dir.CheckSigned); err != nil { // checkCurrent ignores the revisions of another operator
-		return nil, err
+	own, heldOf := map[string]*keydir.Account{}, map[string][]string{}
+	var outdated error
+	for _, name := range s.topology.Accounts {
+		a, held, err := s.withHeld(name)
+		if err == nil {
+			err = s.dir.CheckSigned(a, held) // CheckCurrent ignores the revisions of another operator
+		}
+		if err != nil {
+			return nil, err
+		}
+		own[name], heldOf[name], outdated = a, held, cmp.Or(outdated, s.dir.CheckCurrent(a, held))
 	}
-	if err := s.checkCurrent(); !errors.Is(err, keydir.ErrStale) {
-		return s.accountChange(newPlan(s.name), s.converge), err
+	if !errors.Is(outdated, keydir.ErrStale) {
+		return s.accountChange(newPlan(s.name), s.converge), outdated
 	}
 	u, since := &accountUpdate{Space: s, edit: accountEdit{adopt: true}}, s.env.Now()
 	var actions []provision.Action
 	var gone []string
 	for _, name := range s.topology.Accounts {
-		a, held, err := s.withHeld(name)
-		if err != nil {
-			return nil, err
-		}
+		a, held := own[name], heldOf[name]
 		since = time.Unix(min(since.Unix(), a.Claims.IssuedAt), 0)
 		action := provision.Action{Kind: provision.KindAccount, Name: s.accountLabel(name), Account: name, Action: provision.Update,
 			Diff: []string{"gets this directory's permissions, and keeps all revocations"}}

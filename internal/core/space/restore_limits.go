@@ -2,6 +2,7 @@ package space
 
 import (
 	"fmt"
+	"sync"
 
 	"github.com/nats-io/jwt/v2"
 
@@ -19,18 +20,22 @@ import (
 func (i *importer) checkLimits(js *doctor.JetStream) error {
 	own := i.claims()
 	for id := range own {
-		if a, err := i.dir.Account(i.name, id); err == nil && i.note.Keep {
+		if !i.note.Keep {
+			break
+		}
+		if a, err := i.dir.Account(i.name, id); err == nil {
 			own[id] = a.Claims
 		}
 	}
 	rooms := roomsOf(js)
+	outside := sync.OnceValues(func() ([]*jwt.AccountClaims, error) { return i.dir.ClaimsOutside(i.name) })
 	i.spare = map[string]int64{}
 	for _, key := range sorted.Keys(rooms) {
 		need, accounts := sumOfLimits(sorted.Values(own), key)
 		if accounts == 0 {
 			continue
 		}
-		others, err := i.dir.ClaimsOutside(i.name)
+		others, err := outside()
 		if err != nil {
 			return err
 		}

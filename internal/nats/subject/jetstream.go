@@ -7,12 +7,13 @@ import (
 
 // Subject prefixes with a special meaning to nats-server and its clients.
 const (
-	Inbox     = "_INBOX"
-	API       = "$JS.API."
-	DomainAPI = "$JS.*.API."
-	Ack       = "$JS.ACK."
-	LongAck   = Ack + "*.*." // the domain and an account hash come before the stream
-	NoDomain  = "_"          // the domain in a long acknowledgement of a server that has none
+	Inbox       = "_INBOX"
+	API         = "$JS.API."
+	DomainAPI   = "$JS.*.API."
+	Ack         = "$JS.ACK."
+	LongAck     = Ack + "*.*." // the domain and an account hash come before the stream
+	FlowControl = "$JS.FC."
+	NoDomain    = "_" // the domain in a long acknowledgement of a server that has none
 )
 
 // ShortAck reports whether a pattern is "$JS.ACK.<stream>.>" or "$JS.ACK.<stream>.<consumer>.>".

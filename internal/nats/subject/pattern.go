@@ -54,7 +54,7 @@ func Plain(s string) string {
 	tokens := strings.Split(s, ".")
 	for i, token := range tokens {
 		if len(token) > 1 {
-			tokens[i] = strings.NewReplacer("*", "_", ">", "_").Replace(token)
+			tokens[i] = strings.ReplaceAll(strings.ReplaceAll(token, "*", "_"), ">", "_")
 		}
 	}
 	return strings.Join(tokens, ".")

@@ -8,7 +8,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
 )
@@ -16,10 +18,9 @@ import (
 // Reply is a placeholder pattern for the reply subject of a request that the client received.
 const Reply = "<reply>"
 
-// FlowControl begins the subjects on which a client answers the flow control of a push consumer. Stalls says why that matters.
+// subject.FlowControl begins the subjects on which a client answers the flow control of a push consumer. Stalls says why that matters.
 const (
-	FlowControl = "$JS.FC."
-	Stalls      = "Without answers to flow control, large objects and buckets stall after about 2 MB."
+	Stalls = "Without answers to flow control, large objects and buckets stall after about 2 MB."
 )
 
 const defaultAPI = "$JS.API"
@@ -35,7 +36,7 @@ func (c Call) Needs() (needs []decision.Need) {
 		}
 	}
 	if kind := map[string]string{"object get": "OBJ_", "kv watch": "KV_"}[c.Op]; kind != "" {
-		needs = append(needs, decision.Need{Dir: "publish", Pattern: FlowControl + kind + c.arg("BUCKET") + ".>", Optional: true})
+		needs = append(needs, decision.Need{Dir: "publish", Pattern: subject.FlowControl + kind + c.arg("BUCKET") + ".>", Optional: true})
 	}
 	return needs
 }
@@ -82,8 +83,8 @@ func (c Call) Policy() []string {
 	if text == "" || anyName || cmp.Or(c.API, defaultAPI) != defaultAPI {
 		return nil
 	}
-	if regexp.MustCompile(`^([*>]|\$(JS|KV|O|SYS)\b|_INBOX)`).MatchString(c.Subject) || needsLiteral(c.Key) && strings.Contains(text, "KEY") ||
-		needsLiteral(c.Subject) && strings.Contains(text, "FILTER") {
+	if reserved().MatchString(c.Subject) || NeedsLiteral(c.Key) && strings.Contains(text, "KEY") ||
+		NeedsLiteral(c.Subject) && strings.Contains(text, "FILTER") {
 		return nil
 	}
 	if c.Key == ">" || c.Key == "*" || c.Op == "kv get" && c.Client == JS { // nats.js does not put the key in the subject
@@ -105,7 +106,7 @@ func (c Call) Policy() []string {
 		if head, ok := strings.CutSuffix(value, ".*"); ok && name != "SUBJECT" && name != "QUEUE" { // a policy refuses a filter that ends in *
 			value = head + ".>"
 		}
-		if needsLiteral(value) && (name == "SUBJECT" || name == "QUEUE") {
+		if NeedsLiteral(value) && (name == "SUBJECT" || name == "QUEUE") {
 			return "{literal: " + strconv.Quote(value) + "}"
 		} else if !plain.MatchString(value) {
 			return strconv.Quote(value)
@@ -129,11 +130,14 @@ func UnnamedRow(subj, until string) string {
 		", waivers: [{code: A014, reason: may change any consumer, until: " + until + "}]}]"
 }
 
-// needsLiteral reports whether a policy would take a part of a subject for a placeholder or a mistake.
-func needsLiteral(subj string) bool {
-	_, err := subject.ParseStrict(subj)
-	return strings.ContainsAny(subj, "{},\"'“”‘’#+") || err != nil && strings.ContainsAny(subj, "*>")
+// NeedsLiteral reports whether a policy would take a part of a subject for a placeholder, an MQTT topic or a mistake.
+func NeedsLiteral(subj string) bool {
+	return strings.HasSuffix(subj, "/#") || strings.Contains(subj, "/+") || subject.Plain(subj) != subj ||
+		strings.ContainsFunc(subj, func(r rune) bool { return !unicode.IsPrint(r) || strings.ContainsRune("{},\"'“”‘’", r) })
 }
+
+// reserved matches the subjects for which a policy has no line of publish or subscribe.
+var reserved = lazy.Regexp(`^([*>]|\$(JS|KV|O|SYS)\b|_INBOX)`)
 
 // Line returns the policy line for this call only, not for the calls that a client makes to prepare it. write turns each argument,
 // named as in the forms table, into YAML. The key is empty if no operation of a policy grants the call.

@@ -109,6 +109,7 @@ func commonGrants(c *grantee.Contract, p *contract.Profile) map[string][]subject
 
 // classify determines which contract a user belongs to.
 func (c *Cut) classify(u *inventory.User, old, next *matcher) *Credential {
+	u = new(*u)
 	u.Maker = nil // the audit spares such a user the contract, but a cutover compares every user with both contracts
 	cred := newCredential(u)
 	if u.May == nil || u.May.Unknown {

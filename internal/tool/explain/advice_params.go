@@ -10,7 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
 )
 
-// paramMend gives advice if only one subject is missing, and it differs from the user's closest entry in a parameter's value, or else "".
+// paramMend handles a call that the profile would allow for another value of a parameter, such as alice asking for bob's subject. It returns
+// "" unless exactly one subject is missing.
 func (u *User) paramMend(c change) string {
 	if len(c.add) != 1 || !u.Known() || u.Input.Contract == nil || u.Input.Contract.Profiles[u.Profile] == nil {
 		return ""

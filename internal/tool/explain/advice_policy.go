@@ -67,7 +67,7 @@ func (u *User) legacyMend(call calls.Call, c change, amended *contract.Contract,
 	for _, n := range c.add {
 		switch durable, ok := calls.LegacyCreate(n.Pattern); {
 		case !ok:
-		case durable && err != nil && strings.Contains(err.Error(), "described differently"):
+		case durable && slices.ContainsFunc(problem.From(err), func(p *problem.Problem) bool { return p.Kind == problem.Conflict }):
 			return lines("This request can set any filter, so a consume line with a filter or create: false does not grant it.",
 				"In the program, also set the consumer's name (name in nats-py, Config.Name in libnats) to "+call.Consumer+".",
 				"Or, for a pull consumer, write create: false in its consume line: apply then creates it, and the program only subscribes.",

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
-	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/calls"
@@ -46,13 +45,13 @@ func (u *User) Decide(call calls.Call) decision.Decision {
 	case len(failed) > 0:
 		d.Verdict, d.Mend = decision.UnreachableReply, u.mend(&d, call, found)
 	case u.lacksJetStream(found):
-		why := u.WithoutJetStream()[0]
+		why := u.WithoutJetStream()
 		d.Verdict, d.Cause, d.Mend = decision.NotPermissions, lines(why.Cause, d.Cause), why.Mend
 	}
 	if !stated && call.Inbox != subject.Inbox && slices.ContainsFunc(found, func(f finding) bool { return f.inbox }) {
 		d.Mend = lines(d.Mend, setInbox(call.Inbox))
 	}
-	stalls := func(f finding) bool { return !f.met() && strings.HasPrefix(f.Pattern, calls.FlowControl) }
+	stalls := func(f finding) bool { return !f.met() && strings.HasPrefix(f.Pattern, subject.FlowControl) }
 	if i := slices.IndexFunc(found, stalls); i >= 0 && d.Verdict == decision.Allow {
 		found[i].Optional = false
 		d.Mend = lines(u.mend(&d, call, found), d.Mend)
@@ -65,19 +64,19 @@ func setInbox(prefix string) string {
 	return "Connect with the inbox prefix " + prefix + ", or requests time out."
 }
 
-// WithoutJetStream returns what in the files keeps JetStream from the user.
-func (u *User) WithoutJetStream() []decision.Other {
+// WithoutJetStream returns what in the files keeps JetStream from the user, or nil.
+func (u *User) WithoutJetStream() *decision.Other {
 	switch a := u.Account; {
 	case u.May != nil && u.May.System:
-		return []decision.Other{{Cause: u.Called + " is of the system account, which cannot have JetStream", Mend: "Log in as a user of another account."}}
+		return &decision.Other{Cause: u.Called + " is of the system account, which cannot have JetStream", Mend: "Log in as a user of another account."}
 	case a != nil && a.NoJetStream && a.JWT != nil:
-		return []decision.Other{{Cause: "JetStream is off for account " + u.AccountName,
-			Mend: "Enable JetStream for the account: give it storage limits (nsc edit account --js-disk-storage SIZE), and push it."}}
+		return &decision.Other{Cause: "JetStream is off for account " + u.AccountName,
+			Mend: "Enable JetStream for the account: give it storage limits (nsc edit account --js-disk-storage SIZE), and push it."}
 	case a != nil && a.NoJetStream:
-		return []decision.Other{{Cause: "JetStream is off for account " + u.AccountName,
-			Mend: "Enable JetStream for the account. Set jetstream: enabled in the account, and reload the server."}}
+		return &decision.Other{Cause: "JetStream is off for account " + u.AccountName,
+			Mend: "Enable JetStream for the account. Set jetstream: enabled in the account, and reload the server."}
 	case len(u.Servers) > 0 && !slices.ContainsFunc(u.Servers, func(s *inventory.Server) bool { return !s.NoJetStream }):
-		return []decision.Other{{Cause: u.Servers[0].At.File + " has no jetstream block", Mend: "Add one, or start the server with -js."}}
+		return &decision.Other{Cause: u.Servers[0].At.File + " has no jetstream block", Mend: "Add one, or start the server with -js."}
 	}
 	return nil
 }
@@ -130,7 +129,7 @@ func (u *User) misspelt(failed []finding) (text string) {
 	if len(failed) == 0 || !u.Known() || u.Profile != "" {
 		return ""
 	}
-	for _, h := range checks.RunSet(u.Holder()) {
+	for _, h := range u.Input.HitsOfGrants(u.User) {
 		first, _, _ := strings.Cut(strings.TrimPrefix(string(h.Grant.Pattern), "$"), ".")
 		if h.Code == "A036" && !h.Grant.Deny && slices.ContainsFunc(failed, func(f finding) bool {
 			return f.Dir == h.Grant.Dir.Verb() && (first == "*" || strings.HasPrefix(strings.TrimPrefix(f.Pattern, "$"), first+"."))

@@ -51,7 +51,7 @@ func (u *User) judge(call calls.Call) (found []finding) {
 		if f.Pattern == call.Subject {
 			f.Pattern = cmp.Or(call.Grant, f.Pattern)
 		}
-		if !f.met() && strings.HasPrefix(f.Pattern, calls.FlowControl) {
+		if !f.met() && strings.HasPrefix(f.Pattern, subject.FlowControl) {
 			f.remark = calls.Stalls + " Grant " + f.Pattern + " for them."
 		}
 		found = append(found, f)
@@ -129,7 +129,7 @@ func (u *User) tryPublish(f *finding, byClient bool) {
 		f.never = "the server denies " + text + " to every user of the callout's account, whatever its permissions say"
 		return
 	}
-	for _, reply := range [][2]string{{subject.Ack, "*.*.*.*.*"}, {calls.FlowControl, "*"}} {
+	for _, reply := range [][2]string{{subject.Ack, "*.*.*.*.*"}, {subject.FlowControl, "*"}} {
 		if rest, ok := strings.CutPrefix(f.Pattern, reply[0]); ok && byClient {
 			if may.Responses {
 				f.remark = "allow_responses lets it answer a consumer, within its limits of number and time"

@@ -42,14 +42,21 @@ func Unusable(name string, data []byte) (decision.Decision, bool) {
 		Cause: "the seed in the file does not match its JWT", Mend: issueAgain}, err == nil && !claims.BearerToken
 }
 
-// obstacles returns why a server refuses the login now, and the limits that refuse only some clients.
-func (u *User) obstacles() (refusals []decision.Other, limits []string) {
-	if !u.Admits(jwt.ConnectionTypeStandard) {
-		limits = []string{"can log in only by " + strings.Join(u.Types, ", ") + ": an ordinary client is refused"}
+// waysIn returns the limits on how the user connects. The one on connection types counts only for an ordinary client.
+func (u *User) waysIn(ordinary bool) (limits []decision.Other) {
+	if ordinary && !u.Admits(jwt.ConnectionTypeStandard) {
+		limits = append(limits, decision.Other{Cause: "can log in only by " + strings.Join(u.Types, ", ") + ": an ordinary client is refused",
+			Mend: "Connect that way, or add STANDARD to its allowed_connection_types."})
 	}
 	if u.needsProxy() {
-		limits = append(limits, "can log in only through a trusted proxy")
+		limits = append(limits, decision.Other{Cause: "can log in only through a trusted proxy", Mend: "Connect through it, or remove proxy_required."})
 	}
+	return limits
+}
+
+// obstacles returns why a server refuses the login now, and the limits that refuse only some clients.
+func (u *User) obstacles() (refusals []decision.Other, limits []string) {
+	limits = slice.Map(u.waysIn(true), func(o decision.Other) string { return o.Cause })
 	if u.JWT == nil {
 		return u.closedAccount(), limits
 	}
@@ -84,9 +91,8 @@ func OfServers(in *input.Input, wanted func(checks.Hit) bool) (causes []decision
 	if in.Estate == nil {
 		return nil
 	}
-	ctx := checks.Context{Estate: in.Estate, Now: in.Now}
 	for _, s := range in.Estate.Servers {
-		for _, h := range slice.Filter(ctx.Run(s), wanted) {
+		for _, h := range slice.Filter(in.HitsOf(s), wanted) {
 			causes = append(causes, decision.Other{Cause: s.Hide(fmt.Sprintf("%s:%d %s [%s]", h.At.File, h.At.Line, h.Says, h.Code)), Mend: h.Fix})
 		}
 	}
@@ -106,9 +112,9 @@ func (u *User) Suspects(by string) (causes []decision.Other) {
 	add(by != "" && !u.Admits(by), "can log in only by "+types+", and this connection is "+by, "Connect that way, or add "+by+" to its allowed_connection_types.")
 	add(mqtt && u.JWT != nil && !u.Limits.BearerToken && u.Known(), "is no bearer token, and an MQTT client cannot sign", checks.NeedsBearer)
 	add(mqtt && u.Login.ID != nil && u.Login.ID.Name == "nkey", "has an nkey, and an MQTT client cannot sign", "Give the client a user with a password.")
-	add(by == "" && !u.Admits(jwt.ConnectionTypeStandard), "can log in only by "+types+": an ordinary client is refused",
-		"Connect that way, or add STANDARD to its allowed_connection_types.")
-	add(u.needsProxy(), "can log in only through a trusted proxy", "Connect through it, or remove proxy_required.")
+	for _, limit := range u.waysIn(by == "") {
+		add(true, limit.Cause, limit.Mend)
+	}
 	if u.JWT != nil {
 		add(len(u.Limits.Src) > 0, "can log in only from "+strings.Join(u.Limits.Src, ", "),
 			"Connect from there, or issue the credential with the client's address. Behind a proxy, the proxy's address counts.")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
@@ -29,6 +30,30 @@ type Input struct {
 	AnySpace bool
 
 	NscThrough string // precedes nsc in suggested commands
+
+	hits map[any][]checks.Hit // see [Input.HitsOf]
+}
+
+// HitsOf returns what the audit's checks find in a server. They run once, however many lines of a log ask.
+func (s *Input) HitsOf(server *inventory.Server) []checks.Hit {
+	return s.remembered(server, func() []checks.Hit { return (&checks.Context{Estate: s.Estate, Now: s.Now}).Run(server) })
+}
+
+// HitsOfGrants is [Input.HitsOf] for the permissions of a user.
+func (s *Input) HitsOfGrants(u *User) []checks.Hit {
+	return s.remembered(u, func() []checks.Hit { return checks.RunSet(u.Holder()) })
+}
+
+func (s *Input) remembered(key any, run func() []checks.Hit) []checks.Hit {
+	hits, known := s.hits[key]
+	if !known {
+		if s.hits == nil {
+			s.hits = map[any][]checks.Hit{}
+		}
+		hits = run()
+		s.hits[key] = hits
+	}
+	return hits
 }
 
 // Open reads the paths, or takes the contract of cfg if there are none. It fails if nothing could be read.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/calls"
@@ -45,7 +46,7 @@ func (l *learner) addCalls(p *program) {
 		l.propose(p, pr)
 	}
 	for _, n := range p.needs {
-		if durable, _ := calls.LegacyCreate(n.Subject); durable && n.left != nil && strings.Contains(n.left.What, "described differently") {
+		if durable, _ := calls.LegacyCreate(n.Subject); durable && n.left != nil && n.left.Kind == problem.Conflict {
 			n.leave("this request can set any filter, and the consume line of "+n.call.Consumer+" does not allow that",
 				"also set the consumer's name in the program, or write create: false in that line for a pull consumer, or remove its filter")
 		}
@@ -56,8 +57,10 @@ func (l *learner) addCalls(p *program) {
 // or updates, because they would not limit it.
 func (l *learner) mainLine(p *program, n *need, c calls.Call, comment string) proposal {
 	pr := p.line(n, c, comment)
-	if queues := l.queues(p, n.Subject); n.Kind == record.Subscribe && queues != nil {
-		pr.value = "{subject: " + pr.value + ", queue: " + list(queues) + "}"
+	if n.Kind == record.Subscribe && n.Queue != "" {
+		if queues := l.queues(p, n.Subject); queues != nil {
+			pr.value = "{subject: " + pr.value + ", queue: " + list(queues) + "}"
+		}
 	}
 	configures := func(o *need) bool { return o.configuresStore() && o.left == nil && o.store() == n.store() }
 	if n.is("kv put") && c.Key != "" && c.Key != ">" && (slices.ContainsFunc(p.needs, configures) || l.grantsAllKeys(p, n.store())) {

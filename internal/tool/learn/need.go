@@ -56,7 +56,7 @@ func (p *program) open() []*need {
 func (n *need) is(ops ...string) bool { return slices.Contains(ops, n.call.Op) }
 func (n *need) isJetStream() bool     { return strings.HasPrefix(n.Subject, "$JS.") }
 func (n *need) isAck() bool           { return strings.HasPrefix(n.Subject, "$JS.ACK.") }
-func (n *need) isFlow() bool          { return strings.HasPrefix(n.Subject, "$JS.FC.") }
+func (n *need) isFlow() bool          { return strings.HasPrefix(n.Subject, subject.FlowControl) }
 func (n *need) isAPI(verb string) bool {
 	return strings.HasPrefix(n.Subject, n.call.API+"."+verb+".")
 }

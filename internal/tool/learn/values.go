@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/tool/calls"
 )
 
 const (
@@ -85,11 +85,7 @@ func holdable(text string) bool {
 }
 
 // writable reports whether a policy can have the text without marking it as a literal.
-func writable(text string) bool {
-	topic := strings.HasSuffix(text, "/#") || strings.Contains(text, "/+")
-	return holdable(text) && !topic && subject.Plain(text) == text &&
-		!strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) || strings.ContainsRune("{},\"'“”‘’", r) })
-}
+func writable(text string) bool { return holdable(text) && !calls.NeedsLiteral(text) }
 
 func isKeyword(text string) bool {
 	return slices.Contains([]string{"true", "false", "null", "yes", "no", "on", "off"}, strings.ToLower(text))

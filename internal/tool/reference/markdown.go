@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/tool/manual"
 )
 
 // document builds a Markdown page.
@@ -70,15 +71,12 @@ func codes(texts []string) string {
 	return strings.Join(slice.Map(texts, code), ", ")
 }
 
-// anchor returns the link anchor of a heading.
-func anchor(heading string) string { return strings.ReplaceAll(strings.ToLower(heading), " ", "-") }
-
 // link links to the heading "<kind> <name>" on the same page. It returns "" for an empty name.
 func link(kind, name string) string {
 	if name == "" {
 		return ""
 	}
-	return fmt.Sprintf("[%s](#%s)", name, anchor(kind+" "+name))
+	return fmt.Sprintf("[%s](#%s)", name, manual.Anchor(kind+" "+name))
 }
 
 func links(kind string, names []string) string {

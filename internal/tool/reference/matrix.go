@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/tool/manual"
 )
 
 // matrixPage is the page of a whole contract, on which every profile, resource and residual has a heading.
@@ -62,7 +63,7 @@ func (p *matrixPage) head(sections []section) {
 	p.line("")
 	links := make([]string, len(sections))
 	for i, s := range sections {
-		links[i] = fmt.Sprintf("[%s](#%s)", s.heading, anchor(s.heading))
+		links[i] = fmt.Sprintf("[%s](#%s)", s.heading, manual.Anchor(s.heading))
 	}
 	p.line("%s", strings.Join(links, " · "))
 	p.line("")

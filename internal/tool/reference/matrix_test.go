@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/tool/manual"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -45,7 +46,7 @@ func TestMatrixIsComplete(t *testing.T) {
 		for kind, names := range map[string][]string{"Profile": sorted.Keys(c.Profiles), "Resource": sorted.Keys(c.Resources),
 			"Residual": sorted.Keys(c.Residuals)} {
 			for _, name := range names {
-				if !anchors[anchor(kind+" "+name)] {
+				if !anchors[manual.Anchor(kind+" "+name)] {
 					t.Errorf("%s: no heading for %s %s", c.Name, kind, name)
 				}
 			}
@@ -75,7 +76,7 @@ func checkLinks(t *testing.T, name, text string) map[string]bool {
 	anchors := map[string]bool{}
 	for line := range strings.Lines(text) {
 		if heading, ok := strings.CutPrefix(strings.TrimLeft(strings.TrimSpace(line), "#"), " "); ok && strings.HasPrefix(line, "#") {
-			anchors[anchor(heading)] = true
+			anchors[manual.Anchor(heading)] = true
 		}
 	}
 	links := linked.FindAllStringSubmatch(text, -1)

@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/doctorcmd"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 )
 
 // TestDoctorWatch replaces the server under a running --watch. The watch reports the new server's failure, and exits with the code of its

@@ -21,6 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 )
 
 // overtaken lets another command run just before the directory is locked. The wait for the lock is the first to ask for the deadline.

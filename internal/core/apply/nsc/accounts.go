@@ -35,6 +35,8 @@ type account struct {
 	part    part
 	next    version // the stored version with the policy's part applied; signAccounts signs it
 	changes bool
+
+	connected func() (users []keydir.Issued, complete bool) // asks once for all adoptions; nil until one needs it
 }
 
 // versions returns the stored JWT of the account, followed by each different one that a server has.

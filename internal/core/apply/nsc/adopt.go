@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"sync"
 
 	"github.com/nats-io/jwt/v2"
 
@@ -63,7 +64,7 @@ func (r *rollout) noteLosses(a *account, old storedUser, u contract.User) {
 		return
 	}
 	say := func(effect apply.Effect, text string) { r.Plan().Warn(effect, apply.KindUser, u.Name, text) }
-	p, was := r.Req.Policy.Profiles[u.Profile], effective(a.stored.AccountClaims, &claims)
+	p, was := r.Req.Policy.Profiles[u.Profile], inventory.Effective(a.stored.AccountClaims, &claims)
 	if is, _, err := apply.Grants(r.Req.Policy, p, r.Topology.Account(p.Name, p.Home), u.Values, ""); err == nil {
 		for _, note := range apply.AccessNotes(was.Permissions, is) {
 			say(apply.Note, note)
@@ -104,19 +105,6 @@ func within(networks, outer []string) bool {
 	return len(networks) > 0
 }
 
-// effective returns the permissions and limits that a server gives a user.
-func effective(account *jwt.AccountClaims, user *jwt.UserClaims) jwt.UserPermissionLimits {
-	limits := user.UserPermissionLimits
-	if scope := jwtplan.ScopeIn(account, user.Issuer); scope != nil {
-		limits = scope.Template
-		limits.Permissions, _ = inventory.Expand(scope.Template.Permissions, user, account)
-	}
-	if limits.Pub.Empty() && limits.Sub.Empty() && limits.Resp == nil {
-		limits.Permissions = account.DefaultPermissions
-	}
-	return limits
-}
-
 func (r *rollout) adopt(u contract.User, name string) error {
 	p := r.Req.Policy.Profiles[u.Profile]
 	a := r.accountFor(r.Topology.Account(p.Name, p.Home))
@@ -153,10 +141,13 @@ func (r *rollout) adopt(u contract.User, name string) error {
 
 // stillNeeded says why a program may still depend on the old JWT of an adopted user, or returns "".
 func (r *rollout) stillNeeded(a *account, key string, u contract.User) string {
-	live, complete := r.connected(a)
-	switch {
-	case r.rec.Users[u.Name] == nil:
+	if r.rec.Users[u.Name] == nil {
 		return "its programs do not have the file of " + u.Name + " yet"
+	}
+	if a.connected == nil {
+		a.connected = sync.OnceValues(func() ([]keydir.Issued, bool) { return r.connected(a) })
+	}
+	switch live, complete := a.connected(); {
 	case slices.ContainsFunc(live, func(i keydir.Issued) bool { return i.User == key && !slices.ContainsFunc(i.Tags, isMark) }):
 		return "it is connected"
 	case !complete || len(r.servers.links) == 0 || len(r.servers.silent) > 0:
@@ -187,7 +178,7 @@ func (r *rollout) listOutsiders() error {
 				!next.Trusts(u.Issuer) || next.Revokes(u.Issued) || u.Expires < r.Req.Now().Unix() {
 				continue
 			}
-			plan.AddOutsider(name, a.name, effective(next.Claims, &claims).Permissions)
+			plan.AddOutsider(name, a.name, inventory.Effective(next.Claims, &claims).Permissions)
 		}
 	}
 	return nil

@@ -37,7 +37,7 @@ type rollout struct {
 	drawn     map[string]string // new signing keys, by profile
 	seeds     map[string][]byte // seeds that are not yet in the key store, by public key
 	missing   error             // reports a missing key that only Apply needs
-	waiting   []string          // adopted users whose old credential is still connected
+	waiting   []string          // adopted users whose old credential may still be needed; see stillNeeded
 	storesErr error             // why the streams could not be compared
 }
 

@@ -49,6 +49,9 @@ var (
 	unexpanded = lazy.Regexp(`^(\$[A-Z_][A-Z0-9_]*|\$\{\w+(:?[-?=].*)?\}|\$\(\w+\)|<< *\$\w+ *>>|\{\{.+\}\})$`)
 )
 
+// IsBcrypt reports whether a server takes a password of its configuration for a hash.
+func IsBcrypt(password string) bool { return bcryptHash().MatchString(password) }
+
 func inPlainText(n *natsconf.Node) bool {
 	return n != nil && !n.FromEnv &&
 		slices.ContainsFunc(n.Secrets(), func(s string) bool { return !bcryptHash().MatchString(s) && !unexpanded().MatchString(s) })

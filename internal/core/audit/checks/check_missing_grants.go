@@ -22,8 +22,6 @@ var missingGrantChecks = []*Check{{
 	Limits: "Users with a profile of the contract are not checked. A program that uses no client library may need less.",
 }}
 
-const flowControl = "$JS.FC."
-
 // missingCompanionGrants skips users with a profile, because the grants of a contract are deliberate.
 func missingCompanionGrants(s *Set) (hits []Hit) {
 	if s.Profile != nil || s.NoJetStream {
@@ -85,12 +83,12 @@ func (s *Set) pushLacks(g subject.Grant) string {
 	stalls := map[string]string{"OBJ": "large objects stall", "KV": "a watch of a large bucket stalls", "*": "large objects and buckets stall"}
 	kind, _, _ := strings.Cut(stream, "_")
 	switch {
-	case !ok || stalls[kind] == "" || s.Responses || s.publishes(flowControl+stream+".>", flowControl+"*.*."+stream+".>"):
+	case !ok || stalls[kind] == "" || s.Responses || s.publishes(subject.FlowControl+stream+".>", subject.FlowControl+"*.*."+stream+".>"):
 		return ""
 	case stream == "*" && !s.publishes(subject.API+"STREAM.INFO.{}"), stream != "*" && s.publishes(subject.API+"CONSUMER.MSG.NEXT."+stream+".*"):
 		return "" // it opens no bucket, or it pulls
 	}
-	return stalls[kind] + ": grant " + flowControl + strings.TrimPrefix(stream+".>", "*.") + " for flow control"
+	return stalls[kind] + ": grant " + subject.FlowControl + strings.TrimPrefix(stream+".>", "*.") + " for flow control"
 }
 
 // missingImports finds imports of another account's JetStream API without those that its consumers need.
@@ -113,7 +111,7 @@ func missingImports(_ *Context, a *inventory.Account) (hits []Hit) {
 		}
 		lacks(pull, subject.Ack+">", "imports pulls from the account "+from+" without acknowledgements: messages come again")
 		if first(from, jwt.Stream, ">") != nil { // a mirror, source or push consumer delivers through a stream import
-			lacks(create, flowControl+">", "imports consumers from the account "+from+" without flow control: a mirror, source or watch stalls")
+			lacks(create, subject.FlowControl+">", "imports consumers from the account "+from+" without flow control: a mirror, source or watch stalls")
 		}
 	}
 	return hits

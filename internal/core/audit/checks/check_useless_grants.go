@@ -123,13 +123,13 @@ func shortAcks(s *Set) (hits []Hit) {
 	}
 	for _, g := range s.server {
 		t := g.Pattern.Tokens()
-		if g.Dir != subject.Pub || !begins(g, subject.Ack) && !begins(g, "$JS.FC.") || !subject.IsToken(t[2]) || t[2] == subject.NoDomain ||
+		if g.Dir != subject.Pub || !begins(g, subject.Ack) && !begins(g, subject.FlowControl) || !subject.IsToken(t[2]) || t[2] == subject.NoDomain ||
 			len(t) > 5 && subject.IsToken(t[4]) {
 			continue
 		}
 		long := "$JS." + t[1] + ".*.*." + t[2] + ".>"
 		granted := slices.ContainsFunc(s.allowed(), func(p subject.Pattern) bool {
-			short := subject.ShortAck(subject.Pattern(strings.Replace(string(p), "$JS.FC.", subject.Ack, 1)))
+			short := subject.ShortAck(subject.Pattern(strings.Replace(string(p), subject.FlowControl, subject.Ack, 1)))
 			return !short && !subject.Covers(subject.Pattern("$JS."+t[1]+"."+t[2]+".>"), p) && subject.Overlaps(p, subject.Pattern(long))
 		})
 		hits = append(hits, when(!granted, Hit{Grant: g,

@@ -7,12 +7,11 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
+	"strconv"
 
 	"gopkg.in/yaml.v3"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
-	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
@@ -26,14 +25,14 @@ func (d *deployment) readConfigMap(m *value) error {
 	}
 	title := func(file string) string { return "server " + name + "/" + path.Base(file) }
 	var found []loadedConf
-	included := map[string]bool{}
+	included, keys := map[string]bool{}, map[string]string{}
 	for _, key := range sorted.Keys(data.entries()) {
 		text := []byte(data.get(key).text())
 		f := &file{name: key, raw: text, text: text}
 		if !isConf(f) {
 			continue
 		}
-		for _, p := range d.podsUsing(name, key) {
+		for i, p := range d.podsUsing(name, key) {
 			o := p.Options
 			o.Place = func(at problem.Pos) problem.Pos { return d.place(data.get(path.Base(at.File)), at) }
 			o.Read = readKeyOf(data)
@@ -43,13 +42,18 @@ func (d *deployment) readConfigMap(m *value) error {
 			} else if err != nil {
 				return err
 			}
-			p.read, found = true, append(found, loadedConf{Config: c, name: title(key), named: true})
+			server := title(key)
+			if i > 0 { // its flags and variables can make another server of the same text
+				server += fmt.Sprintf(" (%s)", cmp.Or(p.workload.get("metadata", "name").text(), strconv.Itoa(i+1)))
+			}
+			p.read, keys[server] = true, title(key)
+			found = append(found, loadedConf{Config: c, name: server, named: true})
 			for _, file := range c.Includes {
 				included[title(file)] = true
 			}
 		}
 	}
-	d.servers = append(d.servers, slices.DeleteFunc(found, func(c loadedConf) bool { return included[c.name] })...)
+	d.servers = append(d.servers, slices.DeleteFunc(found, func(c loadedConf) bool { return included[keys[c.name]] })...)
 	return nil
 }
 
@@ -61,57 +65,6 @@ func readKeyOf(data *value) func(string) ([]byte, error) {
 		}
 		return nil, errors.New("the ConfigMap has no such key")
 	}
-}
-
-// pod is a container of a workload that runs nats-server.
-type pod struct {
-	natsconf.Options // its flags and variables
-	workload         *value
-	volumes          []*value
-	read             bool // its configuration was found
-}
-
-// anyPod stands for the name of a pod, which matters to no check.
-const anyPod = "nats-0"
-
-func podsOf(workload *value) (pods []*pod) {
-	spec := cmp.Or(workload.get("spec", "template", "spec"), workload.get("spec"))
-	for _, c := range spec.get("containers").list() {
-		env := map[string]string{}
-		for _, e := range c.get("env").list() {
-			if e.get("valueFrom") == nil {
-				env[e.get("name").text()] = strings.ReplaceAll(e.get("value").text(), "$(POD_NAME)", anyPod)
-			}
-		}
-		if flags := serverFlags(c.get("image").text(), false, c.get("command"), c.get("args")); flags != nil {
-			pods = append(pods, &pod{Options: natsconf.Options{Flags: flags, Env: knownIn(env)}, workload: workload, volumes: spec.get("volumes").list()})
-		}
-	}
-	return pods
-}
-
-// podsUsing returns the pods that are started with a key of a ConfigMap. If there are none, it returns one of which nothing is known.
-func (d *deployment) podsUsing(configMap, key string) []*pod {
-	pods := slice.Filter(d.pods, func(p *pod) bool {
-		return path.Base(p.Flags.Config) == key && slices.ContainsFunc(p.volumes, func(v *value) bool { return v.get("configMap", "name").text() == configMap })
-	})
-	if len(pods) == 0 {
-		return []*pod{{}}
-	}
-	return pods
-}
-
-// readPod reads a pod that no ConfigMap of the file configures.
-func (d *deployment) readPod(p *pod) error {
-	name, config := "server "+p.workload.get("metadata", "name").text(), p.Flags.Config
-	mounts := slices.ContainsFunc(p.volumes, func(v *value) bool { return v.get("configMap") != nil || v.get("secret") != nil })
-	if config == "" || path.Base(config) == imageConfig && !mounts {
-		return d.loadFlags(p.Options, name, p.workload.at)
-	}
-	d.elsewhere = append(d.elsewhere, &problem.Problem{Pos: p.workload.at,
-		What: name + " was not checked: its configuration " + config + " is in no ConfigMap that it mounts from this file",
-		Hint: "audit the file with that ConfigMap; if a script or a Secret makes the configuration, audit the file that the pod gets"})
-	return nil
 }
 
 // loadFlags adds a server that has only flags.

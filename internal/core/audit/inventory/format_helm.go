@@ -40,6 +40,7 @@ func (d *deployment) readRelease(object *value) error {
 		version := cmp.Or(release.get("chart", "spec", "version"), release.get("targetRevision"), release.get("version")).text()
 		ofNATS := path.Base(chart) == "nats"
 		if ofNATS && hasOtherValues(from+chart, version) {
+			d.skipRelease(release, hintRelease)
 			continue
 		}
 		helm := cmp.Or(release.get("helm"), release)
@@ -54,7 +55,8 @@ func (d *deployment) readRelease(object *value) error {
 			values = parsed
 		}
 		values.walk(func(v *value) { // Flux and plug-ins of Argo fill in ${NAME}
-			if text, known := interpolate(v.text()); strings.Contains(v.text(), "${") {
+			if strings.Contains(v.text(), "${") {
+				text, known := interpolate(v.text())
 				v.node = v.scalar(map[bool]string{true: text, false: "<< " + text + " >>"}[known]).node
 			}
 		})
@@ -72,6 +74,12 @@ func (d *deployment) readRelease(object *value) error {
 	return nil
 }
 
+// skipRelease notes a server that is not checked, because its chart has other values than the official one.
+func (d *deployment) skipRelease(release *value, hint string) {
+	d.elsewhere = append(d.elsewhere, &problem.Problem{Pos: release.at, Hint: hint,
+		What: "this release was not checked: only the values of the official nats chart, from version 1, can be read"})
+}
+
 // hasOtherValues reports whether a chart named nats is Bitnami's, or the official one before version 1.
 func hasOtherValues(source, version string) bool {
 	return strings.Contains(source, "bitnami") || strings.HasPrefix(strings.TrimLeft(version, "^~>=v "), "0.")
@@ -82,7 +90,11 @@ func hasOtherValues(source, version string) bool {
 func (d *deployment) readListed(releases *value, hint string) error {
 	for _, release := range releases.list() {
 		chart, installed := cmp.Or(release.get("chart"), release.get("name")).text(), release.get("installed")
-		if path.Base(chart) != "nats" || hasOtherValues(release.get("repo").text()+chart, release.get("version").text()) || installed.text() == "false" {
+		if path.Base(chart) != "nats" || installed.text() == "false" {
+			continue
+		}
+		if hasOtherValues(release.get("repo").text()+chart, release.get("version").text()) {
+			d.skipRelease(release, hint)
 			continue
 		}
 		values := release.block()

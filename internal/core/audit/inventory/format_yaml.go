@@ -56,7 +56,7 @@ type deployment struct {
 	pods      []*pod
 	nack      []*value
 	partial   []error // the parts of its servers that could not be read
-	elsewhere []error // the pods whose configuration may be in another file
+	elsewhere []error // the pods and releases whose configuration may be in another file
 }
 
 // readYAML reads the servers and streams of a compose file, of Helm values and of Kubernetes manifests.

@@ -87,15 +87,7 @@ func (e *Estate) join(u *User) {
 	}
 	perms, signed := u.JWT.Permissions, u.SignedByAccount()
 	if signed {
-		scope, _ := u.Account.JWT.SigningKeys.GetScope(u.JWT.Issuer)
-		u.Scope, _ = scope.(*jwt.UserScope)
-	}
-	if u.Scope != nil && u.JWT.HasEmptyPermissions() {
-		u.Limits = &u.Scope.Template
-		perms, u.Expansion = Expand(u.Scope.Template.Permissions, u.JWT, u.Account.JWT)
-	}
-	if signed && unset(perms) {
-		perms = u.Account.JWT.DefaultPermissions
+		perms = u.inherit(u.Account.JWT)
 	}
 	u.Types = u.Limits.AllowedConnectionTypes
 	if u.Expansion == nil || len(u.Expansion.Refused) == 0 {
@@ -156,4 +148,28 @@ func ofJetStream(p subject.Pattern) bool {
 func (a *Account) hasAliases() bool {
 	return slices.ContainsFunc(a.Imports, func(in Import) bool { return in.Subject[0] == '$' && in.Local != in.Subject }) ||
 		slices.ContainsFunc(a.Mappings, func(m Mapping) bool { return strings.HasPrefix(m.To, "$") })
+}
+
+// inherit returns the permissions that a server gives a user whom an account has signed. It also sets what the user has from a scope.
+func (u *User) inherit(account *jwt.AccountClaims) jwt.Permissions {
+	perms := u.JWT.Permissions
+	scope, _ := account.SigningKeys.GetScope(u.JWT.Issuer)
+	u.Scope, _ = scope.(*jwt.UserScope)
+	if u.Scope != nil && u.JWT.HasEmptyPermissions() { // the server refuses any other user of a scoped key
+		u.Limits = &u.Scope.Template
+		perms, u.Expansion = Expand(u.Scope.Template.Permissions, u.JWT, account)
+	}
+	if unset(perms) {
+		return account.DefaultPermissions
+	}
+	return perms
+}
+
+// Effective returns the permissions and limits that a server gives a user whom an account has signed.
+func Effective(account *jwt.AccountClaims, user *jwt.UserClaims) jwt.UserPermissionLimits {
+	u := &User{JWT: user, Limits: &user.UserPermissionLimits}
+	perms := u.inherit(account)
+	limits := *u.Limits
+	limits.Permissions = perms
+	return limits
 }

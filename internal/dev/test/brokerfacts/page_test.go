@@ -17,12 +17,11 @@ import (
 )
 
 var (
-	heading     = regexp.MustCompile(`(?m)^#+ (.+)$`)
-	punctuation = regexp.MustCompile(`[^a-z0-9 _-]`)
-	ownLink     = regexp.MustCompile(`\]\(#([^)]*)\)`)
-	testLine    = regexp.MustCompile("(?m)^Tests?: `Test")
-	testName    = regexp.MustCompile("`(Test\\w+)`")
-	testFunc    = regexp.MustCompile(`\nfunc (Test\w+)\(`)
+	heading  = regexp.MustCompile(`(?m)^#+ (.+)$`)
+	ownLink  = regexp.MustCompile(`\]\(#([^)]*)\)`)
+	testLine = regexp.MustCompile("(?m)^Tests?: `Test")
+	testName = regexp.MustCompile("`(Test\\w+)`")
+	testFunc = regexp.MustCompile(`\nfunc (Test\w+)\(`)
 
 	// The forms of a citation: TestCitationForms has an example of each.
 	byAnchor  = regexp.MustCompile(`broker-facts(?:\.md)?#([\w-]+)`)
@@ -47,19 +46,14 @@ func captures(re *regexp.Regexp, text string) (out []string) {
 	return out
 }
 
-// anchor returns the anchor that GitHub gives a heading.
-func anchor(title string) string {
-	return strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(title), ""), " ", "-")
-}
-
 func anchors(t *testing.T) map[string]bool {
 	t.Helper()
 	out := map[string]bool{}
 	for _, title := range captures(heading, page(t)) {
-		if out[anchor(title)] {
-			t.Errorf("two headings have the anchor #%s", anchor(title))
+		if out[manual.Anchor(title)] {
+			t.Errorf("two headings have the anchor #%s", manual.Anchor(title))
 		}
-		out[anchor(title)] = true
+		out[manual.Anchor(title)] = true
 	}
 	return out
 }
@@ -71,7 +65,7 @@ func cited(text string) []string {
 		out = append(out, strings.Split(strings.ToLower(strings.ReplaceAll(list, " and ", ", ")), ", ")...)
 	}
 	for _, title := range slices.Concat(captures(byHeading, text), captures(byColon, text)) {
-		out = append(out, anchor(title))
+		out = append(out, manual.Anchor(title))
 	}
 	for _, m := range byCall.FindAllStringSubmatchIndex(text, -1) {
 		if m[0] == 0 || !unicode.IsLetter(rune(text[m[0]-1])) { // not the end of a longer name

@@ -49,10 +49,12 @@ type agentRun struct {
 	channels map[string]bool // each channel that was ever joined, and whether it has not been left
 	status   agentOrder      // the presence that was last set
 
-	mu      sync.Mutex // also serializes the output
-	held    map[uint64]heldMessage
-	handled handledMessages
-	failure error // why the last unsent line failed
+	mu        sync.Mutex // also serializes the output
+	held      map[uint64]heldMessage
+	earlier   map[messageID][]uint64 // the refs of those that came before the connection earlierOf
+	earlierOf *cotal.Conn
+	handled   handledMessages
+	failure   error // why the last unsent line failed
 }
 
 func newAgentRun(a *app.App, c *AgentCmd, command string) (*agentRun, error) {

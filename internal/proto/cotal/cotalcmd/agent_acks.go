@@ -2,6 +2,8 @@ package cotalcmd
 
 import (
 	"crypto/sha256"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/cotalctl/cotalctl/cotal"
@@ -73,9 +75,19 @@ func (r *agentRun) hold(m *cotal.Message, ref uint64) {
 func (r *agentRun) holdAgain(m *cotal.Message) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	id := idOf(m)
-	for ref, held := range r.held {
-		if held.conn != r.conn && held.id == id {
+	if r.earlierOf != r.conn { // list them once for each connection
+		r.earlierOf, r.earlier = r.conn, map[messageID][]uint64{}
+		for _, ref := range slices.Sorted(maps.Keys(r.held)) {
+			if held := r.held[ref]; held.conn != r.conn {
+				r.earlier[held.id] = append(r.earlier[held.id], ref)
+			}
+		}
+	}
+	if len(r.earlier) == 0 {
+		return false
+	}
+	for _, ref := range r.earlier[idOf(m)] {
+		if held, ok := r.held[ref]; ok && held.conn != r.conn {
 			r.held[ref] = keepMessage(m, r.conn)
 			return true
 		}

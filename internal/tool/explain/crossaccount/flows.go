@@ -28,15 +28,15 @@ func (q *Question) needs() []decision.Need {
 	if q.copies() {
 		return []decision.Need{
 			{Dir: "publish", Pattern: api + ".CONSUMER.CREATE." + c.Stream},
-			{Dir: "publish", Pattern: "$JS.FC." + c.Stream + ".>"},
+			{Dir: "publish", Pattern: subject.FlowControl + c.Stream + ".>"},
 			{Dir: "subscribe", Pattern: cmp.Or(q.Deliver, "$JS") + "." + strings.ToUpper(c.Op[:1]) + ".>"},
 			{Dir: "subscribe", Pattern: serverInbox},
 		}
 	}
 	needs := c.Needs()
 	flowControl := func(of string) {
-		needs = slices.DeleteFunc(needs, func(n decision.Need) bool { return strings.HasPrefix(n.Pattern, "$JS.FC.") })
-		needs = append(needs, decision.Need{Dir: "publish", Pattern: "$JS.FC." + of + ".>"})
+		needs = slices.DeleteFunc(needs, func(n decision.Need) bool { return strings.HasPrefix(n.Pattern, subject.FlowControl) })
+		needs = append(needs, decision.Need{Dir: "publish", Pattern: subject.FlowControl + of + ".>"})
 	}
 	switch {
 	case q.Deliver != "":
@@ -74,7 +74,7 @@ func (q *Question) flows(longAcks bool) (flows []flow) {
 		}
 		if n.Optional {
 			f.only = "to delete the consumer at once"
-		} else if q.Call.Op == "consume" && strings.HasPrefix(far, "$JS.FC.") {
+		} else if q.Call.Op == "consume" && strings.HasPrefix(far, subject.FlowControl) {
 			f.only = "with flow control"
 		}
 		f.near, f.far = subject.Pattern(near), subject.Pattern(far)

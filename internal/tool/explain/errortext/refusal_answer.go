@@ -158,7 +158,7 @@ func (r refusal) notes(c calls.Call, wasTried bool) (text string) {
 	switch {
 	case strings.HasPrefix(r.pattern, "$JS.ACK."):
 		text = " That is an acknowledgement, so the message is delivered again."
-	case strings.HasPrefix(r.pattern, "$JS.FC."):
+	case strings.HasPrefix(r.pattern, subject.FlowControl):
 		text = " " + calls.Stalls
 	case strings.HasPrefix(r.pattern, "$SYS.") && r.pattern != "$SYS.REQ.USER.INFO":
 		text = " Most $SYS subjects also need a user of the system account."

@@ -123,6 +123,13 @@ func findSymptom(line, lower, context string) (finding, bool) {
 
 var serverLine = lazy.Regexp(`\[\d+\] (?:[\d/]+ [\d:.]+ )?\[[A-Z]{3}\]`)
 
+// endsStart reports whether a fatal line is that of a server which is starting. Clients' loggers write [FTL] too, and the WebSocket
+// listener can fail at any time.
+func (f finding) endsStart() bool {
+	ofClient := !serverLine().MatchString(f.line) && (f.Client || containsAny(f.line, "nats: ", "nats.") || f.Decision == decision.LoginRefused)
+	return !ofClient && !strings.Contains(f.line, "websocket listener error")
+}
+
 // yieldsTo reports whether the other finding explains this one.
 func (f finding) yieldsTo(other finding) bool {
 	return other.Rank < f.Rank && (f.Rank >= consequence || f.Topic != "" && f.Topic == other.Topic)
@@ -135,7 +142,7 @@ var askedSubject = lazy.Regexp(`(?i)responders: '([^']+)'`)
 func (f finding) decision(c calls.Call, lang language) decision.Decision {
 	d := decision.Decision{Op: c.Op, Subject: c.Args(), Verdict: f.Decision}
 	switch {
-	case strings.Contains(f.line, "[FTL]"):
+	case strings.Contains(f.line, "[FTL]") && f.endsStart():
 		d.Verdict = decision.DoesNotStart
 	case d.Verdict == decision.DoesNotStart && containsAny(f.line, "[ERR]", "[WRN]"): // a reload failed, or an account's JWT has the fault
 		d.Verdict = decision.NotPermissions
