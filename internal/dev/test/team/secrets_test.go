@@ -3,19 +3,11 @@
 package team_test
 
 import (
-	"crypto/tls"
-	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
-	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -27,124 +19,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
-
-// userSecret is a Secret as the API server has it.
-type userSecret struct {
-	Metadata struct {
-		Name, ResourceVersion string
-		Labels, Annotations   map[string]string
-	}
-	Data map[string][]byte
-}
-
-// userSecrets returns the Secrets that cotalctl keeps in a namespace, by user. They must be those of exactly these users.
-func userSecrets(t *testing.T, namespace string, users ...string) map[string]userSecret {
-	t.Helper()
-	var list struct{ Items []userSecret }
-	text := kubernetes(t).kubectl(t, "get", "--raw", "/api/v1/namespaces/"+namespace+"/secrets?labelSelector=cotalctl/policy")
-	natstest.OK(t, json.Unmarshal([]byte(text), &list))
-	found, names := map[string]userSecret{}, []string{}
-	for _, s := range list.Items {
-		found[s.Metadata.Annotations["cotalctl/user"]] = s
-		names = append(names, s.Metadata.Annotations["cotalctl/user"])
-	}
-	if slices.Sort(names); !slices.Equal(names, slices.Sorted(slices.Values(users))) {
-		t.Fatalf("%s has the Secrets of %v, want %v", namespace, names, users)
-	}
-	return found
-}
-
-func (s userSecret) wantKeys(t *testing.T, keys ...string) {
-	t.Helper()
-	keys = slices.Sorted(slices.Values(append(keys, "NATS_INBOX_PREFIX", "NATS_URL")))
-	if got := slices.Sorted(maps.Keys(s.Data)); !slices.Equal(got, keys) {
-		t.Fatalf("%s has the keys %v, want %v", s.Metadata.Name, got, keys)
-	}
-}
-
-// dial connects as a service does that has nothing but the Secret.
-func (s userSecret) dial(t *testing.T, options ...nats.Option) (*nats.Conn, error) {
-	options = append(options, nats.CustomInboxPrefix(string(s.Data["NATS_INBOX_PREFIX"])), nats.NoReconnect(), nats.Timeout(natstest.Patience),
-		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
-	for key, value := range s.Data {
-		switch key {
-		case "nats.creds":
-			options = append(options, nats.UserCredentialBytes(value))
-		case "nats.nk":
-			pair := natstest.Must(nkeys.ParseDecoratedNKey(value))(t)
-			options = append(options, nats.Nkey(must.Get(pair.PublicKey()), pair.Sign))
-		case "password":
-			options = append(options, nats.UserInfo(string(s.Data["user"]), string(value)))
-		case "ca.crt":
-			roots := x509.NewCertPool()
-			roots.AppendCertsFromPEM(value)
-			options = append(options, nats.Secure(&tls.Config{RootCAs: roots}))
-		}
-	}
-	nc, err := natstest.Dial(string(s.Data["NATS_URL"]), options...)
-	t.Cleanup(nc.Close)
-	return nc, err
-}
-
-func (s userSecret) connect(t *testing.T, options ...nats.Option) *nats.Conn {
-	t.Helper()
-	nc, err := s.dial(t, options...)
-	if err != nil {
-		t.Fatalf("%s: %v", s.Metadata.Name, err)
-	}
-	return nc
-}
-
-func (s userSecret) wantRefused(t *testing.T) {
-	t.Helper()
-	if _, err := s.dial(t); !errors.Is(err, nats.ErrAuthorization) {
-		t.Fatalf("%s: got %v, want a refused login", s.Metadata.Name, err)
-	}
-}
-
-func (s userSecret) wantUntouched(t *testing.T, before userSecret) {
-	t.Helper()
-	if s.Metadata.ResourceVersion != before.Metadata.ResourceVersion {
-		t.Fatalf("%s was written again", s.Metadata.Name)
-	}
-}
-
-const applyPolicy = "cotalctl apply policy.yaml --yes"
-
-// beginWithSecrets is begin with the state in git, and with Secrets in a new namespace.
-func beginWithSecrets(t *testing.T, users ...string) (c *clone, namespace string) {
-	m := newTeam(t, "git")
-	namespace = m.useKubernetes()
-	c = m.begin(users...)
-	c.sh(0, applyPolicy+" --secrets "+namespace, fmt.Sprintf(`^%d Secrets? written, 0 deleted`, len(users)))
-	return c, namespace
-}
-
-// shInert is sh for a script that must change neither the state in git nor the accounts of the server.
-func (c *clone) shInert(want int, script string, patterns ...string) {
-	c.t.Helper()
-	look := "git -C " + c.origin + " rev-parse cotalctl-state; find " + c.root + " -path '*/server/*.jwt' -exec cksum {} + | sort"
-	before := c.sh(0, look)
-	c.sh(want, script, patterns...)
-	if after := c.sh(0, look); after != before {
-		c.t.Fatalf("%s had an effect:\n%s\n%s", script, before, after)
-	}
-}
-
-// withKubeconfig returns the same clone with another kubeconfig.
-func (c *clone) withKubeconfig(text string) *clone {
-	path := filepath.Join(must.Get(os.MkdirTemp(c.root, "kube")), "config")
-	write(c.t, path, text)
-	return c.with("KUBECONFIG=" + path)
-}
-
-// withClusterAway returns the same clone with a cluster that hangs up.
-func (c *clone) withClusterAway() *clone {
-	away := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
-	c.t.Cleanup(away.Close)
-	api := apiServer{url: away.URL, ca: kubernetes(c.t).ca}
-	return c.withKubeconfig(api.config("{token: unused}"))
-}
 
 func TestSecretsFollowTheUsers(t *testing.T) {
 	t.Parallel()
@@ -427,58 +301,4 @@ func TestSecretsAsManifests(t *testing.T) {
 	c.sh(3, command, `nats-shop-web\.other\.yaml is in the way`)
 	c.sh(0, "cat sealed/nats-shop-web.other.yaml", "^# not from cotalctl$")
 	c.sh(0, "rm sealed/nats-shop-web.other.yaml; "+command+"; grep 'cotalctl/user: web.other' sealed/nats-shop-web.other.yaml")
-}
-
-// certificateGate stands before the API server, which here takes only tokens. It admits the certificate in a folder as the administrator.
-func certificateGate(t *testing.T, folder string) *apiServer {
-	api := kubernetes(t)
-	pool := func(path string) *x509.CertPool {
-		p := x509.NewCertPool()
-		p.AppendCertsFromPEM(must.Get(os.ReadFile(path)))
-		return p
-	}
-	natstest.OK(t, natstest.WriteCertificate(folder, "127.0.0.1"))
-	cert := filepath.Join(folder, "cert.pem")
-	gate := httptest.NewUnstartedServer(&httputil.ReverseProxy{
-		Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool(api.ca)}},
-		Rewrite: func(r *httputil.ProxyRequest) {
-			r.SetURL(must.Get(url.Parse(api.url)))
-			if len(r.In.TLS.VerifiedChains) > 0 {
-				r.Out.Header.Set("Authorization", "Bearer "+api.token)
-			}
-		},
-	})
-	gate.TLS = &tls.Config{ClientAuth: tls.VerifyClientCertIfGiven, ClientCAs: pool(cert),
-		Certificates: []tls.Certificate{must.Get(tls.LoadX509KeyPair(cert, filepath.Join(folder, "key.pem")))}}
-	gate.StartTLS()
-	t.Cleanup(gate.Close)
-	return &apiServer{url: gate.URL, ca: cert}
-}
-
-func TestSecretsWithEachKubeconfig(t *testing.T) {
-	t.Parallel()
-	c, ns := beginWithSecrets(t, "alice", "bob")
-	api, gate := kubernetes(t), certificateGate(t, c.root)
-	in := func(name string) string { return filepath.Join(c.root, name) }
-	write(t, in("right"), api.token+"\n")
-	write(t, in("wrong"), "wrong\n")
-	write(t, in("plugin"), `case $KUBERNETES_EXEC_INFO in *ExecCredential*) ;; *) exit 1;; esac
-printf '{"apiVersion": "client.authentication.k8s.io/v1", "kind": "ExecCredential", "status": {"token": "%s"}}' "$(cat "$TOKEN_FILE")"`)
-	plugin := func(file string) string {
-		return api.config(fmt.Sprintf("{exec: {apiVersion: client.authentication.k8s.io/v1, interactiveMode: Never, command: sh, args: [%q], "+
-			"env: [{name: TOKEN_FILE, value: %q}]}}", in("plugin"), in(file)))
-	}
-	for _, config := range []struct{ wrong, right string }{
-		{api.config("{tokenFile: " + in("wrong") + "}"), api.config("{tokenFile: " + in("right") + "}")},
-		{plugin("wrong"), plugin("right")},
-		{gate.config("{token: wrong}"), gate.config("{client-certificate: " + in("cert.pem") + ", client-key: " + in("key.pem") + "}")},
-	} {
-		api.kubectl(t, "delete", "-n", ns, "secret", "nats-shop-web.bob")
-		c.withKubeconfig(config.wrong).shInert(1, applyPolicy, "401 Unauthorized")
-		c.withKubeconfig(config.right).sh(0, applyPolicy, "^1 Secret written")
-	}
-	userSecrets(t, ns, "web.alice", "web.bob")["web.bob"].connect(t)
-	if strings.Contains(c.log.String(), api.token) {
-		t.Error("a command has printed the token")
-	}
 }
