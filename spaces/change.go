@@ -27,8 +27,16 @@ import (
 type Result struct {
 	Space   string   // the name of the space, which for a policy is the policy's
 	Changes []Change // empty if everything was as wanted
-	Applied bool     // the space is now as wanted; false for a plan and for a refusal
+	Applied bool     // the space is now as wanted; false for a plan, and with any error
 	Servers []string // the servers that have confirmed the result; empty if only the directory has it
+}
+
+// ended completes the result of a call, which may be nil. Only then is it known whether a shared state was saved.
+func (r *Result) ended(planOnly bool, err error) (*Result, error) {
+	if r != nil {
+		r.Applied = err == nil && !planOnly
+	}
+	return r, err
 }
 
 // Change is one line of a plan.
@@ -66,12 +74,9 @@ func (d *Dir) Apply(ctx context.Context, p Policy) (*Result, error) {
 	err := d.use(ctx, state.Edits, p.PlanOnly, func(c call) error {
 		plan, err := c.apply(p)
 		result = resultOfApply(plan)
-		if err == nil && !p.PlanOnly {
-			result.Applied = true // also if there was nothing to do
-		}
 		return err
 	})
-	return result, err
+	return result.ended(p.PlanOnly, err)
 }
 
 // Check returns why Apply would refuse a policy before it looks at any directory or server: the policy must compile, and pass its own tests
@@ -85,7 +90,7 @@ func Check(p Policy) error {
 	return public(context.Background(), err, nil)
 }
 
-func (p Policy) name() string { return cmp.Or(p.File, "policy.yaml") }
+func (p Policy) name() string { return cmp.Or(p.File, "Policy.Text") }
 
 func (p Policy) load(req *target.Request) (err error) {
 	req.Text, req.Renew, req.Force = p.Text, p.Renew, p.Force
@@ -112,7 +117,7 @@ func (c call) apply(p Policy) (*apply.Plan, error) {
 	if err := p.load(&req); err != nil {
 		return nil, err
 	}
-	if len(req.Policy.Users) > 0 && p.Out == "" && c.State == nil && !p.PlanOnly {
+	if len(req.Policy.Users) > 0 && p.Out == "" && c.State == nil {
 		return nil, invalid("policy %s lists users, so Policy.Out must name a folder for their credentials", req.Policy.Name)
 	}
 	job := jobs.Apply{Work: c.Workspace, Servers: servers, File: p.name(), InFile: true, Replace: p.Replace, Copies: p.Out != ""}
@@ -125,7 +130,7 @@ func resultOfApply(plan *apply.Plan) *Result {
 	if plan == nil {
 		return nil
 	}
-	r := &Result{Space: plan.Policy, Applied: plan.Applied, Servers: plan.Servers}
+	r := &Result{Space: plan.Policy, Servers: plan.Servers}
 	for _, item := range plan.Items {
 		action := provision.Update
 		switch {
@@ -176,7 +181,7 @@ func (d *Dir) Provision(ctx context.Context, name string, p Provisioning) (*Resu
 		_, err = c.changer(p.PlanOnly, &result).Provision(c.env, c.Workspace, req, false)
 		return err
 	})
-	return result, err
+	return result.ended(p.PlanOnly, err)
 }
 
 // Revoke ends all credentials that a user has got so far, and closes their connections, like cotalctl revoke. It returns nil only once every
@@ -201,13 +206,13 @@ func (d *Dir) Revoke(ctx context.Context, name, user string) (*Result, error) {
 		}
 		return err
 	})
-	return result, err
+	return result.ended(false, err)
 }
 
 // changer returns a changer that stores its outcome in result.
 func (c call) changer(planOnly bool, result **Result) jobs.Changer {
 	return jobs.Changer{Context: c.env.Context, PlanOnly: planOnly, Offline: c.config.Offline, Show: func(o jobs.Outcome) error {
-		r := &Result{Space: o.Space, Applied: o.Applied, Servers: o.Servers}
+		r := &Result{Space: o.Space, Servers: o.Servers}
 		for _, a := range o.Actions {
 			detail := strings.Join(slices.DeleteFunc(append([]string{a.Reason}, a.Diff...), func(s string) bool { return s == "" }), "; ")
 			if a.Action != provision.None {

@@ -2,6 +2,7 @@ package spaces
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"net"
 	"strings"
@@ -28,7 +29,7 @@ var (
 	// ErrNoSpace is for a directory or space that has not been made.
 	ErrNoSpace = errors.New("no such space")
 	// ErrRefused is for what makes a command exit with 3: servers that are not fit (one that is down among several too), a
-	// risky change, drift, a revoked key.
+	// risky change, drift, a revoked key. It is also for a TLS certificate that either side does not accept.
 	ErrRefused = errors.New("refused")
 	// ErrUnreachable is for servers that do not answer. Trying again later can help.
 	ErrUnreachable = errors.New("no server can be reached")
@@ -95,7 +96,7 @@ func kindOf(err error) error {
 		return ErrNoSpace
 	case errors.Is(err, keydir.ErrLocked), errors.Is(err, state.ErrLeased):
 		return ErrBusy
-	case code == exit.CodeFindings:
+	case code == exit.CodeFindings, distrusted(err):
 		return ErrRefused
 	case code == exit.CodeUsage, faulty:
 		return ErrInvalid
@@ -110,4 +111,11 @@ func unreachable(err error) bool {
 	_, network := errors.AsType[*net.OpError](cause)
 	return network || errors.Is(cause, nats.ErrNoServers) || errors.Is(cause, nats.ErrTimeout) || natserr.TimedOut(cause) ||
 		errors.Is(err, doctorinput.ErrNoBroker)
+}
+
+func distrusted(err error) bool {
+	cause := connect.Cause(err)
+	_, ours := errors.AsType[*tls.CertificateVerificationError](cause)
+	alert, ok := errors.AsType[*net.OpError](cause)
+	return ours || ok && alert.Op == "remote error"
 }

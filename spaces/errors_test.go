@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -78,6 +79,7 @@ func TestKindsOfErrors(t *testing.T) {
 		edit(&u)
 		return u
 	}
+	system := must.Get(os.ReadFile(filepath.Join(config.Dir, "creds", "cotalctl-doctor.creds")))
 	locked := func() error {
 		defer must.Get(must.Get(keydir.Open(config.Dir)).Lock(ctx))()
 		return errorOf(with(func(c *spaces.Config) { c.Timeout = 50 * time.Millisecond }).Apply(ctx, spaces.Policy{Text: []byte(shop)}))
@@ -112,6 +114,7 @@ func TestKindsOfErrors(t *testing.T) {
 		{"no space", errorOf(dir.Mint(ctx, "shoe", web("a"))), spaces.ErrNoSpace},
 		{"a failing test", spaces.Check(spaces.Policy{Text: []byte(shop + "tests: {web.a: {can: [publish x]}}")}), spaces.ErrRefused},
 		{"a revoked key", errorOf(dir.Mint(ctx, "shop", user(func(u *spaces.User) { u.Renew = ended.Creds() }))), spaces.ErrRefused},
+		{"a system credential", errorOf(dir.Mint(ctx, "shop", user(func(u *spaces.User) { u.Renew = system }))), spaces.ErrRefused},
 		{"a key of another space", errorOf(dir.Revoke(ctx, "other", cred.Key)), spaces.ErrRefused},
 		{"a missing server", errorOf(with(func(c *spaces.Config) { c.Servers, c.Timeout = 2, time.Second }).Doctor(ctx, "shop")), spaces.ErrRefused},
 		{"a silent server: doctor", errorOf(frozen.Doctor(ctx, "shop")), spaces.ErrUnreachable},

@@ -80,6 +80,13 @@ func (c call) mint(minter *space.Minter, name string, u User) (*Credential, erro
 	if r.User, seed, err = u.key(); err != nil {
 		return nil, err
 	}
+	if u.Renew != nil {
+		earlier, err := mint.ReadCreds(u.Renew)
+		if err != nil {
+			return nil, invalid("User.Renew is not the text of a credential: %v", err)
+		}
+		r.Earlier = earlier.Claims
+	}
 	if r.Values, err = u.values(); err != nil {
 		return nil, err
 	}

@@ -27,11 +27,12 @@ type MintRequest struct {
 	Dir     string
 	Space   string // "" means the directory's only space
 	Profile string
-	Account string // "" means the profile's own account
-	Scoped  string // name of the scoped signing key to use, if any
-	KeyFile string // file with an existing user's seed; "": generate a new user
-	User    string // public key of a user who keeps the seed; KeyFile, if set, must match it
-	Out     string // the file that the caller will write, or ""
+	Account string          // "" means the profile's own account
+	Scoped  string          // name of the scoped signing key to use, if any
+	KeyFile string          // file with an existing user's seed; "": generate a new user
+	User    string          // public key of a user who keeps the seed; KeyFile, if set, must match it
+	Earlier *jwt.UserClaims // of the credential that User has had, if that is in no file; may be nil
+	Out     string          // the file that the caller will write, or ""
 	Params
 	TTL        time.Duration     // 0 means the profile's default
 	Window     credential.Window // replaces TTL if it has an end

@@ -16,7 +16,8 @@ import (
 
 // readKey reads an existing user's key. It refuses a revoked key, because a newer JWT would admit that user again.
 func (m *minting) readKey() (err error) {
-	if m.key = m.User; m.KeyFile != "" {
+	m.key, m.earlier = m.User, m.Earlier
+	if m.KeyFile != "" {
 		if m.seed, m.key, err = credential.ReadUserKey(m.KeyFile); err != nil {
 			return err
 		}
@@ -35,10 +36,17 @@ func (m *minting) readKey() (err error) {
 		}
 		if m.earlier != nil && m.earlier.IssuerAccount == acc.Public && acc.Claims.IsClaimRevoked(m.earlier) {
 			fmt.Fprintf(m.env.Notes, "cotalctl: warning: %s was revoked with all users; leave out --key if its seed may have leaked\n",
-				show.Path(m.KeyFile))
+				m.earlierName())
 		}
 	}
 	return m.notSystem()
+}
+
+func (m *minting) earlierName() string {
+	if m.KeyFile == "" {
+		return "the earlier credential"
+	}
+	return show.Path(m.KeyFile)
 }
 
 func (m *minting) notRevoked(acc *keydir.Account) error {
@@ -52,7 +60,7 @@ func (m *minting) notRevoked(acc *keydir.Account) error {
 func (m *minting) notSystem() error {
 	for _, p := range sorted.Values(m.contract.Profiles) {
 		if p.Home == contract.SystemAccount && m.earlier != nil && m.earlier.Tags.Contains("profile:"+p.Name) {
-			return exit.Refused(fmt.Errorf("%s is a credential of the system account", show.Path(m.KeyFile)),
+			return exit.Refused(fmt.Errorf("%s is a credential of the system account", m.earlierName()),
 				"leave out --key to mint a new user; cotalctl rotate system renews this one")
 		}
 	}
@@ -100,6 +108,6 @@ func (m *minting) warnLost(now *jwt.UserClaims) {
 		slices.DeleteFunc(slices.Clone(m.earlier.Sub.Allow), now.Sub.Allow.Contains))
 	if len(lost) > 0 {
 		fmt.Fprintf(m.env.Notes, "cotalctl: warning: the new credential lacks %d of the entries of %s, such as %q; "+
-			"--key keeps only the key, so repeat the profile and its parameters\n", len(lost), show.Path(m.KeyFile), lost[len(lost)-1])
+			"--key keeps only the key, so repeat the profile and its parameters\n", len(lost), m.earlierName(), lost[len(lost)-1])
 	}
 }

@@ -83,11 +83,16 @@ func (s *Space) RevokeAll(all []*Revocation, account string, stop bool) (*Change
 			return len(revoked) > 0 && r.User == jwt.All || slices.ContainsFunc(r.target.users, func(user string) bool { return revoked[user] > 0 })
 		})
 	}
+	elsewhere := s.usersElsewhere(records)
+	for _, r := range all {
+		if s.req.PlanOnly && r.Err == nil { // otherwise the search must not delay the revocation
+			r.Err = elsewhere(r.User)
+		}
+	}
 	return s.newChange(plan, func() error {
 		if err := s.deny(denial); err != nil {
 			return err
 		}
-		elsewhere := s.usersElsewhere(records)
 		for _, r := range all {
 			if r.Err == nil {
 				r.Err = cmp.Or(s.confirm(r, account == ""), elsewhere(r.User))
@@ -132,7 +137,7 @@ func (s *Space) usersElsewhere(own []keydir.Issued) func(user string) error {
 		if here[user] != nil || !nkeys.IsValidPublicUserKey(user) || cmp.Or(spaceOf()[user], s.name) == s.name {
 			return nil
 		}
-		return exit.Refused(fmt.Errorf("user %s is revoked in space %s, but its credential is of space %s, and stays valid", user, s.name, spaceOf()[user]),
+		return exit.Refused(fmt.Errorf("user %s has a credential of space %s, which a revocation in space %s does not end", user, spaceOf()[user], s.name),
 			"run it again with --space "+spaceOf()[user])
 	}
 }

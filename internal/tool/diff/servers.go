@@ -15,12 +15,22 @@ import (
 var comparedKeys = strings.Fields(`allowed_connection_types stream service subject response tls verify verify_and_map
 	account_token_position`)
 
-// placeOf identifies a server by its file, and also by its name if the file has several, as a compose file may.
+// placeOf identifies a server by its file. If the file has several, as a compose file may, it adds the name, and for equal names the
+// workload.
 func (s *Side) placeOf(server *inventory.Server) string {
-	if slices.ContainsFunc(s.servers, func(other *inventory.Server) bool { return other != server && other.At.File == server.At.File }) {
-		return strings.TrimSpace(s.relative(server.At.File) + " " + server.Name)
+	place, others := s.relative(server.At.File), []string(nil)
+	for _, other := range s.servers {
+		if other != server && other.At.File == server.At.File {
+			others = append(others, other.Name)
+		}
 	}
-	return s.relative(server.At.File)
+	if others != nil {
+		place += " " + server.Name
+	}
+	if slices.Contains(others, server.Name) {
+		place += " " + server.Workload
+	}
+	return strings.TrimSpace(place)
 }
 
 func (s *Side) server(server *inventory.Server) {

@@ -94,7 +94,7 @@ func TestLibraryWithClientCertificate(t *testing.T) {
 		nc, connected := d.Connect(t.Context(), alice)
 		nc.Close()
 		for call, err := range map[string]error{"Apply": applied, "Doctor": checked, "Connect": connected} {
-			if (err == nil) != want {
+			if (err == nil) != want || errors.Is(err, spaces.ErrUnreachable) {
 				t.Errorf("%s with %s: got %v, want success: %t", call, c.name, err, want)
 			}
 		}

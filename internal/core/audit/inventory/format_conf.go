@@ -27,8 +27,9 @@ type confState struct {
 
 type loadedConf struct {
 	*natsconf.Config
-	name  string // the server's name in findings
-	named bool
+	name     string // the server's name in findings
+	workload string // see [Server.Workload]
+	named    bool
 
 	starts   string // the file that a compose file starts this server with
 	unloaded string // see Server.Unloaded
@@ -139,6 +140,7 @@ func finishConfs(r *reader) {
 			continue
 		}
 		s := newServer(c.name, c.Config)
+		s.Workload = c.workload
 		s.Unloaded = c.unloaded
 		for _, l := range s.Listeners {
 			l.Unknown = l.Unknown || c.partial

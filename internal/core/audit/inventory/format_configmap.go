@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strconv"
 
 	"gopkg.in/yaml.v3"
 
@@ -25,14 +24,14 @@ func (d *deployment) readConfigMap(m *value) error {
 	}
 	title := func(file string) string { return "server " + name + "/" + path.Base(file) }
 	var found []loadedConf
-	included, keys := map[string]bool{}, map[string]string{}
+	included := map[string]bool{}
 	for _, key := range sorted.Keys(data.entries()) {
 		text := []byte(data.get(key).text())
 		f := &file{name: key, raw: text, text: text}
 		if !isConf(f) {
 			continue
 		}
-		for i, p := range d.podsUsing(name, key) {
+		for _, p := range d.podsUsing(name, key) {
 			o := p.Options
 			o.Place = func(at problem.Pos) problem.Pos { return d.place(data.get(path.Base(at.File)), at) }
 			o.Read = readKeyOf(data)
@@ -42,18 +41,14 @@ func (d *deployment) readConfigMap(m *value) error {
 			} else if err != nil {
 				return err
 			}
-			server := title(key)
-			if i > 0 { // its flags and variables can make another server of the same text
-				server += fmt.Sprintf(" (%s)", cmp.Or(p.workload.get("metadata", "name").text(), strconv.Itoa(i+1)))
-			}
-			p.read, keys[server] = true, title(key)
-			found = append(found, loadedConf{Config: c, name: server, named: true})
+			p.read = true
+			found = append(found, loadedConf{Config: c, name: title(key), workload: p.workload.get("metadata", "name").text(), named: true})
 			for _, file := range c.Includes {
 				included[title(file)] = true
 			}
 		}
 	}
-	d.servers = append(d.servers, slices.DeleteFunc(found, func(c loadedConf) bool { return included[keys[c.name]] })...)
+	d.servers = append(d.servers, slices.DeleteFunc(found, func(c loadedConf) bool { return included[c.name] })...)
 	return nil
 }
 
