@@ -9,13 +9,9 @@ jobs:
   access:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with: {fetch-depth: 2, persist-credentials: false} # the merge commit and its base
-      - uses: actions/setup-go@v5
-        with: {go-version: stable}
-      - name: install cotalctl
-        env: {COTALCTL_REPO: "${{ vars.COTALCTL_REPO }}"}
-        run: git clone --depth 1 "$COTALCTL_REPO" "$RUNNER_TEMP/cotalctl" && go install -C "$RUNNER_TEMP/cotalctl" ./cmd/cotalctl
+      - uses: YOUR-ORG/cotalctl@COMMIT
       - name: no new access
         run: cotalctl diff --git HEAD^ HEAD nats --no-new-access > "$RUNNER_TEMP/access.txt" 2>&1
       - name: summary

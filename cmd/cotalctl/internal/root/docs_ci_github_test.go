@@ -14,13 +14,14 @@ import (
 )
 
 type workflowStep struct {
-	Name, If, Run, Uses string
-	With                map[string]string
+	ID, Name, If, Run, Shell, Uses string
+	Env, With                      map[string]string
 }
 
 // TestCIWorkflow runs the shell steps of the GitHub workflow in docs/ci.md, and checks the job's verdict and what it would upload.
 func TestCIWorkflow(t *testing.T) {
 	steps := workflowSteps(t, "ci.md", "# .github/workflows/audit.yml\n", "audit")
+	runner := newActionRunner(t)
 	t.Chdir(t.TempDir())
 	for _, tt := range []struct {
 		name, change string
@@ -36,22 +37,29 @@ func TestCIWorkflow(t *testing.T) {
 		if out, err := exec.Command("sh", "-ec", "rm -f ./*.sarif; "+tt.change).CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", tt.name, err, out)
 		}
-		passes, alerts := runWorkflow(t, steps)
+		passes, alerts := runWorkflow(t, runner, steps)
 		if diff := cmp.Diff([]any{tt.passes, tt.alerts}, []any{passes, alerts}); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
 		}
 	}
+	if runner.builds != 1 {
+		t.Errorf("three jobs built cotalctl %d times, want once", runner.builds)
+	}
 }
 
 // runWorkflow returns whether all steps pass and, for each SARIF file that would be uploaded, whether it has results.
-func runWorkflow(t *testing.T, steps []workflowStep) (passes bool, alerts map[string]bool) {
+func runWorkflow(t *testing.T, runner *actionRunner, steps []workflowStep) (passes bool, alerts map[string]bool) {
 	passes, alerts = true, map[string]bool{}
+	path := runner.path
 	for _, step := range steps {
 		switch file := step.With["sarif_file"]; {
 		case !passes && !strings.HasPrefix(step.If, "always()"):
-		case step.Name == "install cotalctl": // TestMain put the command on the PATH
+		case step.Uses == installAction:
+			path = natstest.Must(runner.install(t, step.With))(t) + ":" + path
 		case step.Run != "":
-			passes = exec.Command("sh", "-ec", step.Run).Run() == nil && passes
+			shell := exec.Command("sh", "-ec", step.Run)
+			shell.Env = append(os.Environ(), "PATH="+path)
+			passes = shell.Run() == nil && passes
 		case step.Uses == "github/codeql-action/upload-sarif@v4":
 			data, err := os.ReadFile(file)
 			if err != nil && strings.HasSuffix(step.If, "&& hashFiles('"+file+"') != ''") {

@@ -89,8 +89,8 @@ func TestCIPage(t *testing.T) {
 			t.Fatalf("a block is no YAML: %v\n%s", err, block[2])
 		}
 		lines = append(lines, scripts(&doc, "")...)
-		for id, a := range hookArgs(t, block[2]) {
-			args[id] = a
+		if strings.HasPrefix(block[2], "# .pre-commit-config.yaml") {
+			args = hookArgs(t, block[2])
 		}
 	}
 	lines = append(lines, hookLines(t, hooks, args)...)

@@ -13,9 +13,11 @@ func TestDiffWorkflow(t *testing.T) {
 		t.Skip(err)
 	}
 	steps, dir := workflowSteps(t, "../examples/github/access.yml", "# .github/workflows/access.yml\n", "access"), t.TempDir()
+	runner := newActionRunner(t)
+	runner.path = dir + ":" + runner.path
 	t.Chdir(dir)
 	for name, value := range map[string]string{"RUNNER_TEMP": dir, "GITHUB_STEP_SUMMARY": "summary", "PR": "7",
-		"PATH": dir + ":" + os.Getenv("PATH"), "GIT_CONFIG_GLOBAL": os.DevNull} {
+		"GIT_CONFIG_GLOBAL": os.DevNull} {
 		t.Setenv(name, value)
 	}
 	const commit = "\ngit add nats; git -c user.name=a -c user.email=a@example.com commit -q --allow-empty -m change"
@@ -29,7 +31,7 @@ func TestDiffWorkflow(t *testing.T) {
 		{"echo 'accounts {' >> nats/a.conf", "Partial", false},
 	} {
 		paste(t, dir, tt.change+commit)
-		passes, _ := runWorkflow(t, steps)
+		passes, _ := runWorkflow(t, runner, steps)
 		comment, err := os.ReadFile("comment")
 		if err != nil || passes != tt.passes || !strings.Contains(string(comment), tt.want) {
 			t.Errorf("%s: passes %v, %v:\n%s", tt.change, passes, err, comment)

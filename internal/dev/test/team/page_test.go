@@ -134,8 +134,8 @@ func (p teamPage) workflow(t *testing.T, m *team) {
 	var workflow struct {
 		Jobs map[string]struct {
 			Steps []struct {
-				Name, Run string
-				Env       map[string]string
+				Run string
+				Env map[string]string
 			}
 		}
 	}
@@ -145,7 +145,7 @@ func (p teamPage) workflow(t *testing.T, m *team) {
 	run := func(job string, runner *clone) (output string) {
 		runner = runner.with("HOME="+t.TempDir(), "RUNNER_TEMP="+t.TempDir(), "KUBECONFIG="+os.DevNull) // git has no user there
 		for _, step := range workflow.Jobs[job].Steps {
-			if step.Run == "" || step.Name == "install cotalctl" {
+			if step.Run == "" { // TestActionInTeamWorkflow runs the action that installs cotalctl
 				continue
 			}
 			shell := runner
