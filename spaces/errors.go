@@ -117,5 +117,5 @@ func distrusted(err error) bool {
 	cause := connect.Cause(err)
 	_, ours := errors.AsType[*tls.CertificateVerificationError](cause)
 	alert, ok := errors.AsType[*net.OpError](cause)
-	return ours || ok && alert.Op == "remote error"
+	return ours || ok && alert.Op == "remote error" || natserr.LeftAfterHandshake(cause) // the alert can be lost
 }
