@@ -122,7 +122,7 @@ func (c call) apply(p Policy) (*apply.Plan, error) {
 	}
 	job := jobs.Apply{Work: c.Workspace, Servers: servers, File: p.name(), InFile: true, Replace: p.Replace, Copies: p.Out != ""}
 	job.Options = rollout.Options{Plan: p.PlanOnly, Yes: true, Print: func(...string) {}}
-	job.Target = space.Target{Dir: c.Dir, Fit: new(c.fit("apply", servers))}
+	job.Target = space.Target{Dir: c.Dir, Agent: c.offer, Fit: new(c.fit("apply", servers))}
 	return job.Run(&req)
 }
 
@@ -178,6 +178,7 @@ func (d *Dir) Provision(ctx context.Context, name string, p Provisioning) (*Resu
 		req := space.On(servers, c.Dir, name)
 		req.Choice = space.Choice{Contract: p.Contract, Topology: p.Topology, Default: DefaultContract}
 		req.Replicas, req.Settings, req.Fit = p.Replicas, p.Settings, new(c.fit("provision space", servers))
+		c.env.Agent = c.offer
 		_, err = c.changer(p.PlanOnly, &result).Provision(c.env, c.Workspace, req, false)
 		return err
 	})

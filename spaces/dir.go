@@ -3,6 +3,7 @@ package spaces
 import (
 	"cmp"
 	"context"
+	"crypto"
 	"crypto/rand"
 	"fmt"
 	"net/url"
@@ -16,6 +17,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/signer"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
@@ -41,6 +44,16 @@ type Config struct {
 	// Offline changes only the directory, although it has servers. A later call without Offline updates them.
 	Offline bool
 
+	// Signers hold Ed25519 keys whose seeds never reach the directory, such as those of a KMS or an HSM. They must be safe for concurrent
+	// use. A key that the directory has and Signers lack is sought in the ssh-agent. Every signature is verified.
+	Signers []crypto.Signer
+	// SignersFor says which new keys Apply and Provision take from Signers: "operator" (it signs accounts), "accounts" (the own key of each),
+	// "signing" (one for each account and for each profile of a policy; they sign users). The directory remembers it, and never makes
+	// a file for such a key. nil keeps what it has, at first "operator" and "accounts".
+	SignersFor []string
+	// SignLimit is the most bytes that the operator's signer takes. Apply refuses a larger account. 0 keeps the limit, at first 10,000.
+	SignLimit int
+
 	// Timeout is the longest wait for a server or a lock. The default is 10s, and 30s for an election or a lock. Doctor waits 2s.
 	Timeout time.Duration
 	// Notes gets each note and warning that a command would print, as one line. It may be nil, and is called from many goroutines.
@@ -51,6 +64,7 @@ type Config struct {
 // not be closed.
 type Dir struct {
 	config Config
+	offer  keydir.Offer
 	minter *space.Minter // nil unless Open has made the Dir
 	turn   chan struct{} // held by the one call that may change a shared state
 }
@@ -60,14 +74,19 @@ func Open(c Config) (*Dir, error) {
 	for _, path := range []*string{&c.Dir, &c.TLSCA, &c.TLSCert, &c.TLSKey} {
 		*path = workspace.Absolute(*path)
 	}
-	var err error
+	c.Signers, c.SignersFor = slices.Clone(c.Signers), slices.Clone(c.SignersFor)
+	keys, err := signer.PublicKeys(c.Signers)
 	switch {
+	case err != nil:
+		err = invalid("Config.Signers: %v", err)
+	case slices.ContainsFunc(c.SignersFor, func(kind string) bool { return !slices.Contains(keydir.Kinds, kind) }):
+		err = invalid("Config.SignersFor must be some of %s", strings.Join(keydir.Kinds, ", "))
 	case c.Dir == "":
 		err = invalid("Config.Dir is empty")
 	case c.Offline && c.Server != "":
 		err = invalid("Config.Offline cannot be used with Config.Server")
-	case c.Servers < 0 || c.Timeout < 0:
-		err = invalid("Config.Servers and Config.Timeout cannot be negative")
+	case c.Servers < 0 || c.Timeout < 0 || c.SignLimit < 0:
+		err = invalid("Config.Servers, Config.SignLimit and Config.Timeout cannot be negative")
 	case (c.TLSCert == "") != (c.TLSKey == ""):
 		err = invalid("Config.TLSCert and Config.TLSKey must be given together")
 	case c.Server != "" && slices.ContainsFunc(strings.Split(c.Server, ","), noURL):
@@ -76,7 +95,8 @@ func Open(c Config) (*Dir, error) {
 	if err != nil {
 		return nil, public(context.Background(), err, nil)
 	}
-	return &Dir{config: c, minter: &space.Minter{}, turn: make(chan struct{}, 1)}, nil
+	offer := keydir.Offer{Keys: keys, For: c.SignersFor, Limit: c.SignLimit}
+	return &Dir{config: c, offer: offer, minter: &space.Minter{}, turn: make(chan struct{}, 1)}, nil
 }
 
 func noURL(text string) bool {
@@ -95,6 +115,7 @@ type call struct {
 	*workspace.Workspace
 	env    *space.Env
 	config Config
+	offer  keydir.Offer // for the calls that make keys
 }
 
 // use runs a method on the directory, or on a copy of the shared state. There it may run it again, if another process was faster.
@@ -102,6 +123,7 @@ func (d *Dir) use(ctx context.Context, access state.Access, planOnly bool, run f
 	if d == nil || d.minter == nil {
 		return public(ctx, invalid("the Dir does not come from Open"), nil)
 	}
+	defer signer.Lend(d.config.Signers, d.offer.Keys)()
 	var copies []string
 	defer func() {
 		for _, folder := range copies {
@@ -126,7 +148,7 @@ func (d *Dir) use(ctx context.Context, access state.Access, planOnly bool, run f
 			if w.State != nil {
 				copies = append(copies, w.State.Path())
 			}
-			return run(call{w, &space.Env{Context: ctx, Now: time.Now, Rand: rand.Reader, Notes: notes}, d.config})
+			return run(call{w, &space.Env{Context: ctx, Now: time.Now, Rand: rand.Reader, Notes: notes}, d.config, d.offer})
 		})
 	}
 	return public(ctx, err, notes.kept())

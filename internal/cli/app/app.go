@@ -13,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login/access"
@@ -27,6 +28,7 @@ type App struct {
 	Stderr io.Writer
 	Now    func() time.Time
 	Rand   io.Reader
+	Agent  keydir.Offer      // see flags.AgentFlags
 	Files  *source.Files     // reads the files named on the command line
 	Given  map[string]bool   // given flags by name, and given arguments as <name>
 	Values map[string]string // values of the given string flags
@@ -65,7 +67,8 @@ func (a *App) Close() { a.release() }
 
 // Env returns the app's environment for package space.
 func (a *App) Env() *space.Env {
-	return &space.Env{Context: a.Ctx, Now: a.Now, Rand: a.Rand, Notes: Escaped{a.Stderr}, Applied: a.progress, Stopping: a.BrokerStops}
+	return &space.Env{Context: a.Ctx, Now: a.Now, Rand: a.Rand, Agent: a.Agent, Notes: Escaped{a.Stderr}, Applied: a.progress,
+		Stopping: a.BrokerStops}
 }
 
 // progress prints an applied step if standard error is a terminal.

@@ -35,6 +35,7 @@ type ApplyCmd struct {
 	flags.NSCFlags
 	confFlags
 	teamFlags
+	flags.AgentFlags
 	flags.ServerFlags `set:"server_help=Server URLs. Default: the broker that runs on the directory, else those that are remembered, else those that the store or configuration names."`
 	flags.FitFlags
 }
@@ -55,6 +56,9 @@ func (ApplyCmd) Help() string {
 }
 
 func (c *ApplyCmd) Run(a *app.App) error {
+	if err := c.OfferKeys(a, ""); err != nil {
+		return err
+	}
 	return c.Use(a, flags.Need{Access: state.Edits, Plan: c.Plan, Target: c.Or(c.Conf), Paths: []*string{&c.File, &c.Out, &c.Creds, &c.Manifests}}, c.run)
 }
 

@@ -33,7 +33,7 @@ func (c *ApplyCmd) target(a *app.App, servers connect.Servers) (target.Target, e
 		store.AdoptLogins = c.AdoptLogin
 		return store, cmp.Or(flags.CheckTargetFlags(a, "nsc"), err)
 	}
-	return space.Target{Dir: c.Dir, Fit: new(c.FitFlags.Before(a, "apply", servers))}, flags.CheckTargetFlags(a, "dir")
+	return space.Target{Dir: c.Dir, Agent: a.Agent, Fit: new(c.FitFlags.Before(a, "apply", servers))}, flags.CheckTargetFlags(a, "dir")
 }
 
 // load reads the flags and the policy.

@@ -9,7 +9,7 @@ import (
 
 type SignCmd struct {
 	File     string `arg:"" help:"File that apply --nsc wrote. The signature is added to it." placeholder:"FILE"`
-	Key      string `required:"" help:"Seed of the operator, or of one of its signing keys." placeholder:"FILE"`
+	Key      string `required:"" help:"Seed of the operator, or of one of its signing keys; for a key in the ssh-agent, its public SSH key." placeholder:"FILE"`
 	Operator string `help:"Your own copy of the operator's JWT. Needed if another of its keys signed the account last." placeholder:"FILE"`
 	Yes      bool   `short:"y" help:"Sign without asking."`
 }

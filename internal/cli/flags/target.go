@@ -27,6 +27,7 @@ func (f NSCFlags) Or(conf string) *workspace.Target {
 // targetsOfFlag maps each target-specific flag to the targets that accept it.
 var targetsOfFlag = map[string][]string{
 	"dir": {"dir"}, "cluster": {"dir"}, "skip-doctor": {"dir"}, "creds": {"dir", "nsc"},
+	"agent-keys": {"dir"}, "agent-for": {"dir"}, "agent-limit": {"dir"},
 	"nsc": {"nsc"}, "nsc-store": {"nsc"}, "nsc-keys": {"nsc"},
 	"conf": {"conf"}, "account": {"conf"}, "adopt-login": {"conf", "nsc"}, "without": {"conf"}, "wait": {"conf"}, "write": {"conf"},
 }

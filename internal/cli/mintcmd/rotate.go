@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
@@ -61,6 +62,7 @@ type RotateSigningKeyCmd struct {
 	RemoveOld bool   `help:"Remove the old key: its users are disconnected and cannot reconnect."`
 	Abandon   bool   `help:"With --remove-old: even if a user has no new credential yet."`
 	TrustFlags
+	flags.AgentFlags
 }
 
 func (RotateSigningKeyCmd) Help() string {
@@ -72,6 +74,9 @@ func (RotateSigningKeyCmd) Help() string {
 }
 
 func (c *RotateSigningKeyCmd) Run(a *app.App) error {
+	if err := c.OfferKeys(a, keydir.ForSigning); err != nil {
+		return err
+	}
 	return c.Use(a, c.need(), c.run)
 }
 
@@ -129,6 +134,7 @@ func (c *RotateSystemCmd) run(a *app.App) error {
 
 type rotateOperatorCmd struct {
 	TakeRoot string `type:"path" help:"Keep the root key offline: write a new one to this file only. The first time, nothing else changes and no server needs a restart." placeholder:"FILE"`
+	flags.AgentFlags
 	flags.DirFlag
 	//lint:ignore SA5008 kong reads each set
 	flags.ServerFlags `set:"server_help=Running servers, to keep the revocations that only they know. Restart them afterwards." set:"offline_help=Change the directory even if it has servers elsewhere. Restart them afterwards."`
@@ -142,6 +148,9 @@ func (rotateOperatorCmd) Help() string {
 }
 
 func (c *rotateOperatorCmd) Run(a *app.App) error {
+	if err := c.OfferKeys(a, keydir.ForOperator); err != nil {
+		return err
+	}
 	return c.Use(a, flags.Need{Access: state.Edits, Plan: c.Plan}, c.run)
 }
 

@@ -28,6 +28,7 @@ type ProvisionSpaceCmd struct {
 	flags.DirFlag
 	flags.ContractFlags
 	OperatorFlags
+	flags.AgentFlags
 	flags.ServerFlags `set:"server_help=Server URLs. Default: the broker that runs on the directory, else those that it remembers, else an embedded one."`
 	flags.FitFlags
 	flags.PlanFlags
@@ -39,6 +40,9 @@ func (ProvisionSpaceCmd) Help() string {
 }
 
 func (c *ProvisionSpaceCmd) Run(a *app.App) error {
+	if err := c.OfferKeys(a, ""); err != nil {
+		return err
+	}
 	return c.Use(a, flags.Need{Access: state.Edits, Plan: c.Plan, Paths: []*string{&c.Creds, &c.Contract, &c.OperatorKey, &c.NscStore, &c.NscKeys}}, c.run)
 }
 

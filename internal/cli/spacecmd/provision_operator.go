@@ -17,7 +17,7 @@ import (
 // OperatorFlags name an operator that exists already.
 type OperatorFlags struct {
 	Operator    string `group:"Under your own operator:" help:"This operator of an nsc store. One of its keys is copied into the space directory." placeholder:"NAME"`
-	OperatorKey string `group:"Under your own operator:" type:"path" help:"The seed of one of its signing keys. Without --operator it needs --creds." placeholder:"FILE"`
+	OperatorKey string `group:"Under your own operator:" type:"path" help:"The seed of one of its signing keys, or its public SSH key if the ssh-agent holds it. Without --operator it needs --creds." placeholder:"FILE"`
 	NscStore    string `group:"Under your own operator:" type:"path" help:"Directory of the operators. Default: the one that nsc uses." placeholder:"DIR"`
 	NscKeys     string `group:"Under your own operator:" type:"path" help:"Key store. Default: the one that nsc uses." placeholder:"DIR"`
 }

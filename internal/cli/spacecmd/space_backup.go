@@ -217,6 +217,7 @@ func (c *spaceBackupCmd) conclude(a *app.App, store backup.Store, made *madeBack
 	if !c.JSON() {
 		app.PrintLines(a.Stdout, fmt.Sprintf("space %s: backup %s in %s", made.Space, made.ID, store),
 			"  "+backupContents(made.Accounts...), "  signed by operator "+made.Operator)
+		app.PrintLines(a.Stdout, keysLeftOut(made.Manifest)...)
 	}
 	if c.Keep == 0 {
 		return nil
@@ -230,6 +231,14 @@ func (c *spaceBackupCmd) conclude(a *app.App, store backup.Store, made *madeBack
 		return fmt.Errorf("space %s is backed up, but its old backups were not all deleted: %w", made.Space, err)
 	}
 	return nil
+}
+
+// keysLeftOut returns a line for each key that stays in an ssh-agent.
+func keysLeftOut(m backup.Manifest) (lines []string) {
+	for _, key := range m.InAgent {
+		lines = append(lines, fmt.Sprintf("  not in the backup: %s, which is %s in the ssh-agent", key.Role, key.Fingerprint))
+	}
+	return lines
 }
 
 func backupContents(accounts ...backup.Account) string {

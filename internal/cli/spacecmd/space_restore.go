@@ -33,6 +33,7 @@ type spaceRestoreCmd struct {
 
 	EndCredentials bool `help:"Revoke all credentials and secrets that were issued before the restore."`
 	backupFlags
+	flags.AgentFlags
 	flags.PlanFlags
 	flags.FitFlags
 }
@@ -76,6 +77,9 @@ func (c *spaceRestoreCmd) check(a *app.App) error {
 }
 
 func (c *spaceRestoreCmd) Run(a *app.App) error {
+	if err := c.OfferKeys(a, ""); err != nil {
+		return err
+	}
 	return c.Use(a, flags.Need{Access: state.Edits, Plan: c.Plan, Paths: []*string{&c.From, &c.Identity}}, c.run)
 }
 
@@ -204,6 +208,7 @@ func (r *restoration) lines() []string {
 	for _, account := range r.Accounts {
 		lines = append(lines, fmt.Sprintf("  account %s: %s", account.Name, backupContents(account)))
 	}
+	lines = append(lines, keysLeftOut(r.Manifest)...)
 	if len(r.Others) > 0 {
 		lines = append(lines, "  other backups: "+textfmt.Some(r.Others, 5))
 	}

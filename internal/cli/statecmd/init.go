@@ -29,6 +29,7 @@ type initCmd struct {
 	Out       string   `default:"creds" help:"Where apply has written the credentials of listed users, which are uploaded too. Default: creds." placeholder:"DIR"`
 	Conf      string   `group:"Other targets:" type:"path" help:"Upload what apply keeps for this nats-server configuration." placeholder:"FILE"`
 	flags.NSCFlags
+	flags.AgentFlags
 }
 
 func (initCmd) Help() string {
@@ -52,6 +53,9 @@ func (c *initCmd) Run(a *app.App) error {
 	}
 	recipients, err := readRecipients(a, c.Recipient)
 	if err != nil {
+		return err
+	}
+	if err := c.OfferKeys(a, ""); err != nil {
 		return err
 	}
 	u, err := c.source(a, p)
@@ -104,6 +108,9 @@ func (c *initCmd) source(a *app.App, p *state.Pointer) (u upload, err error) {
 		return u, exit.Usage(errors.New("a state has one target"), "give --conf FILE, --nsc ACCOUNT, or neither for a space directory")
 	case absent == nil && (!info.IsDir() || c.Conf+c.Nsc != ""):
 		return u, exit.Refused(fmt.Errorf("%s exists", show.Path(c.Dir)), "to make a second state, name another file with --dir")
+	case !a.Agent.Empty() && (absent == nil || c.Conf+c.Nsc != ""):
+		return u, exit.Usage(errors.New("the flags for an ssh-agent are only for a new space directory"),
+			"the keys of one that exists get there by rotation: see cotalctl explain signers")
 	case c.Conf != "":
 		return c.ofConfiguration(p)
 	case c.Nsc != "":

@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/core/signer"
 )
 
 // Minter has the clock and the randomness that credentials are made with.
@@ -141,6 +142,9 @@ func (e Minter) IssueTime(after int64) (time.Time, error) {
 
 // IssuerFrom is an issuer that signs with a key of an account.
 func IssuerFrom(kp nkeys.KeyPair, account string) (*mint.Issuer, error) {
+	if held, is := kp.(*signer.Key); is {
+		return mint.NewSignerIssuer(held.Signer(), account)
+	}
 	seed, err := kp.Seed()
 	if err != nil {
 		return nil, err

@@ -3,6 +3,7 @@ package keydir
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/nats-io/nkeys"
 )
@@ -111,7 +112,16 @@ func (d *Dir) PlanAccount(s AccountSpec) (AccountPlan, error) {
 	if err != nil {
 		return AccountPlan{}, err
 	}
-	return next.AccountPlan, nil
+	if next.text == "" || next.Adopt || s.Keep { // revocations and new keys may use up the room
+		return next.AccountPlan, nil
+	}
+	var claims struct {
+		Nats struct{ Revocations map[string]any }
+	}
+	if err := Payload(next.text+".", &claims); err != nil {
+		return AccountPlan{}, err
+	}
+	return next.AccountPlan, d.CheckSigner(old.Name, len(next.text), len(claims.Nats.Revocations))
 }
 
 // accountKeys are the public keys of an account that is being created.
@@ -122,7 +132,36 @@ type accountKeys struct {
 
 func pendingRel(s AccountSpec) string { return accountRel(s.Space, s.Account) + pendingSuffix }
 
-// drawAccountKeys generates the two keys of a new account, reusing any that a killed run stored. It writes nothing. The caller wipes the
+// accountKey is one of the two keys of a new account.
+type accountKey struct {
+	public        *string
+	kind, purpose string
+}
+
+// missing returns the keys that are still to be drawn.
+func (k *accountKeys) missing(s AccountSpec) []accountKey {
+	name := accountName(s.Space, s.Account)
+	both := []accountKey{{&k.Identity, ForAccounts, "the key of the new account " + name}, {&k.Signing, ForSigning, SigningPurpose(name)}}
+	return slices.DeleteFunc(both, func(key accountKey) bool { return *key.public != "" })
+}
+
+// ReserveAccount fails unless the agent has the keys that a new account needs.
+func (a *Agent) ReserveAccount(s AccountSpec) (err error) {
+	var keys accountKeys
+	if a.dir != nil {
+		if keys, err = a.dir.pendingKeys(s); err != nil {
+			return err
+		}
+	}
+	for _, key := range keys.missing(s) {
+		if _, err := a.Reserve(key.kind, key.purpose); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// drawAccountKeys draws the two keys of a new account, reusing any that a killed run stored. It writes nothing. The caller wipes the
 // new keys.
 func (d *Dir) drawAccountKeys(s AccountSpec) (keys accountKeys, fresh []nkeys.KeyPair, err error) {
 	if err := checkAccount(s.Space, s.Account); err != nil {
@@ -134,15 +173,12 @@ func (d *Dir) drawAccountKeys(s AccountSpec) (keys accountKeys, fresh []nkeys.Ke
 	if keys, err = d.pendingKeys(s); err != nil {
 		return keys, nil, err
 	}
-	for _, public := range []*string{&keys.Identity, &keys.Signing} {
-		if *public != "" {
-			continue
-		}
-		key, name, err := newKey(nkeys.PrefixByteAccount, s.Rand)
+	for _, missing := range keys.missing(s) {
+		key, public, err := d.draw(missing.kind, missing.purpose, s.Rand)
 		if err != nil {
 			return keys, fresh, err
 		}
-		*public, fresh = name, append(fresh, key)
+		*missing.public, fresh = public, append(fresh, key)
 	}
 	return keys, fresh, nil
 }

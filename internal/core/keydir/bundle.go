@@ -18,13 +18,14 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/signer"
 )
 
 // Bundle contains all files of one space, including seeds.
 type Bundle struct {
 	Info     SpaceInfo         `json:"record"`
 	Accounts map[string]string `json:"accounts"` // JWTs, by [AccountID]
-	Seeds    map[string][]byte `json:"seeds"`    // keyed by public key
+	Seeds    map[string][]byte `json:"seeds"`    // by public key; a key in an agent has its reference
 	Files    map[string][]byte `json:"files"`    // other files below spaces/NAME, by slash-separated path
 	Issued   map[string][]byte `json:"issued"`   // files below issued/NAME
 }
@@ -115,7 +116,9 @@ func (b *Bundle) Check(space string) error {
 	}
 	for public, seed := range b.Seeds {
 		got := ""
-		if key, err := nkeys.FromSeed([]byte(strings.TrimSpace(string(seed)))); err == nil {
+		if _, err := signer.Referenced(seed, public); err == nil {
+			got = public
+		} else if key, err := nkeys.FromSeed([]byte(strings.TrimSpace(string(seed)))); err == nil {
 			got, _ = key.PublicKey()
 		}
 		if got != public || !nkeys.IsValidPublicAccountKey(public) {

@@ -58,6 +58,7 @@ type Dir struct {
 	updating atomic.Bool       // see LockAccounts
 	wider    map[string]string // see Widen
 	onWrite  func(rel string) error
+	agent    *Agent // nil until it is needed
 	cache    *Cache // nil unless it was opened through one
 }
 

@@ -33,6 +33,7 @@ type Options struct {
 	// key is discarded afterwards.
 	MintSystem func(SystemIssuer) (map[string][]byte, error)
 	OnWrite    func(rel string) error // see [Dir.Observe]
+	Agent      Offer                  // keys in an ssh-agent
 
 	host *Host // see [EnsureGuest]
 }
@@ -112,13 +113,16 @@ func (d *Dir) make(o Options) error {
 	if _, err := d.write(ignoreFile, []byte(ignoreAll)); err != nil {
 		return err
 	}
-	if err := d.remove("keys", "creds", systemFile, guestFile); err != nil {
+	if err := d.remove("keys", "creds", systemFile, guestFile, agentFile); err != nil {
+		return err
+	}
+	if _, err := d.Accept(o.Agent, false); err != nil {
 		return err
 	}
 	if o.host != nil {
 		return d.makeGuest(o)
 	}
-	key, operator, err := newKey(nkeys.PrefixByteOperator, o.Rand)
+	key, operator, err := d.draw(ForOperator, OperatorPurpose, o.Rand)
 	if err != nil {
 		return err
 	}
@@ -141,7 +145,7 @@ func (d *Dir) unmake(cause error) error {
 	if _, ok := errors.AsType[*stoppedError](cause); ok {
 		return cause
 	}
-	return errors.Join(cause, d.remove("keys", "creds", rescueFile, systemFile, guestFile, ignoreFile, makingFile))
+	return errors.Join(cause, d.remove("keys", "creds", rescueFile, systemFile, guestFile, agentFile, ignoreFile, makingFile))
 }
 
 // makeSystem writes the system account and its credentials. It discards the seeds that could sign further system credentials.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/signer"
 )
 
 const keySuffix = ".nk"
@@ -35,8 +36,11 @@ func newKey(kind nkeys.PrefixByte, rand io.Reader) (nkeys.KeyPair, string, error
 	return key, public, nil
 }
 
-// keepKey writes the seed of a key.
+// keepKey writes the seed of a key, or the reference to a key in an agent.
 func (d *Dir) keepKey(key nkeys.KeyPair, public string) error {
+	if held, is := key.(*signer.Key); is {
+		return d.keepReference(held, public)
+	}
 	seed, err := key.Seed() // seed is not a copy: wiping the key clears it
 	if err != nil {
 		return fmt.Errorf("key %s: %w", public, err)
@@ -45,7 +49,7 @@ func (d *Dir) keepKey(key nkeys.KeyPair, public string) error {
 	return err
 }
 
-// key reads the seed of a public key. It returns ErrNotFound for a missing file, and refuses a file that other users can read or that has
+// key reads the seed of a public key, or its reference. It returns ErrNotFound for a missing file, and refuses a file that other users can read or that has
 // another key's seed.
 func (d *Dir) key(public string) (nkeys.KeyPair, error) {
 	if !nkeys.IsValidPublicKey(public) {
@@ -60,6 +64,13 @@ func (d *Dir) key(public string) (nkeys.KeyPair, error) {
 		return nil, err
 	}
 	defer clear(seed)
+	if signer.IsReference(seed) {
+		held, err := signer.Referenced(seed, public)
+		if err != nil {
+			return nil, damaged(d.join(rel), err)
+		}
+		return held, nil
+	}
 	key, err := nkeys.FromSeed(bytes.TrimSpace(seed))
 	if err != nil {
 		return nil, fmt.Errorf("%s does not contain a seed", d.join(rel))
@@ -110,7 +121,7 @@ func (d *Dir) sealAsOperator(text string) (string, error) {
 	return seal(text, operator)
 }
 
-// HasSeed reports whether the seed of a public key is stored. An unusable seed is an error.
+// HasSeed reports whether the seed of a public key is stored, or a reference to an agent that has it. An unusable seed is an error.
 func (d *Dir) HasSeed(public string) (bool, error) {
 	key, err := d.key(public)
 	if errors.Is(err, ErrNotFound) {

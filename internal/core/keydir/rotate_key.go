@@ -65,7 +65,7 @@ func (d *Dir) BeginRotation(s AccountSpec) (*Rotation, error) {
 	if keys := a.plainSigners(); len(keys) != 1 {
 		return nil, fmt.Errorf("account %s must have one signing key without a scope, not %d", a.Name, len(keys))
 	}
-	key, public, err := newKey(nkeys.PrefixByteAccount, s.Rand)
+	key, public, err := d.draw(ForSigning, SigningPurpose(a.Name), s.Rand)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/core/signer"
 )
 
 // RotateOperator replaces the operator's key and signs all accounts with the new one. Accounts keep their identity, so streams and
@@ -70,31 +72,77 @@ func (d *Dir) dropOperators(public string) error {
 	return nil
 }
 
-// nextOperator returns the new operator key. It reuses the key of a killed run, or generates one and adds it to the operator's signing
-// keys.
+// replacingTag marks an operator that has its new key already, and still accepts the old one.
+const replacingTag = "cotalctl-replacing"
+
+// nextOperator returns the new operator key. It reuses the key of a killed run, or draws one and writes an operator that accepts both.
 func (d *Dir) nextOperator(now time.Time, rand io.Reader) (nkeys.KeyPair, string, error) {
-	for _, public := range d.operator.SigningKeys {
-		if key, err := d.key(public); public != d.SignerKey() && !errors.Is(err, ErrNotFound) {
-			return key, public, err
-		} else if err == nil {
-			key.Wipe()
-		}
+	if key, public, err := d.begunOperator(); key != nil || err != nil {
+		return key, public, err
 	}
 	old, err := d.OperatorSigner()
 	if err != nil {
 		return nil, "", err
 	}
 	defer old.Wipe()
-	key, public, err := newKey(nkeys.PrefixByteOperator, rand)
+	key, public, err := d.draw(ForOperator, OperatorPurpose, rand)
 	if err != nil {
 		return nil, "", err
 	}
 	if err := d.keepKey(key, public); err != nil {
 		return nil, "", err
 	}
-	c := *d.operator
+	c, by := *d.operator, old
 	c.Subject, c.SigningKeys = d.SignerKey(), jwt.StringList{public} // an offline root is dropped here, so its seed is not needed
-	return key, public, d.sign(operatorFile, &c, old, later(now, c.IssuedAt))
+	if _, inAgent := old.(*signer.Key); inAgent {                    // a token may be lost or broken, so the new key signs
+		c.Subject, c.SigningKeys, c.Tags, by = public, jwt.StringList{d.SignerKey()}, jwt.TagList{replacingTag}, key
+	}
+	return key, public, d.sign(operatorFile, &c, by, later(now, c.IssuedAt))
+}
+
+// begunOperator returns the key with which a killed run began to replace the operator, or nil.
+func (d *Dir) begunOperator() (nkeys.KeyPair, string, error) {
+	if d.operator.Tags.Contains(replacingTag) {
+		key, err := d.key(d.operator.Subject)
+		return key, d.operator.Subject, err
+	}
+	for _, public := range d.operator.SigningKeys {
+		if public == d.SignerKey() {
+			continue
+		}
+		if key, err := d.key(public); !errors.Is(err, ErrNotFound) {
+			return key, public, err
+		}
+	}
+	return nil, "", nil
+}
+
+// PlanOperator returns the key of an agent that will replace the operator's, or nil for a file. It fails if that key cannot sign every
+// account.
+func (d *Dir) PlanOperator(accounts []*Account) (*signer.Key, error) {
+	a, err := d.Agent()
+	if err != nil {
+		return nil, err
+	}
+	begun, _, err := d.begunOperator()
+	if err != nil {
+		return nil, err
+	}
+	next, _ := begun.(*signer.Key)
+	if begun != nil {
+		begun.Wipe()
+	} else if next, err = a.Reserve(ForOperator, OperatorPurpose); err != nil {
+		return nil, err
+	}
+	if next == nil {
+		return nil, nil
+	}
+	for _, account := range append([]*Account{{Name: d.system.Name, JWT: d.loaded[1], Claims: d.system}}, accounts...) {
+		if err := a.CheckSize(account.Name, len(account.JWT), len(account.Claims.Revocations)); err != nil {
+			return nil, err
+		}
+	}
+	return next, next.Ready()
 }
 
 // RootOffline reports whether the directory has only a signing key of its operator.

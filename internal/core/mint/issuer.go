@@ -26,8 +26,16 @@ type Issuer struct {
 // own or that of a signing key of the account; only the server checks that. The seed is decoded once, whereas nkeys would derive the key
 // for every signature. Fixture keys are refused because they are public.
 func NewIssuer(signingSeed []byte, account string) (*Issuer, error) {
-	i, err := makeIssuer(signingSeed, account)
-	if err == nil && (contract.IsFixtureKey(i.public) || contract.IsFixtureKey(account)) {
+	return unlessFixture(makeIssuer(signingSeed, account))
+}
+
+// NewSignerIssuer is [NewIssuer] for an Ed25519 key whose seed is elsewhere.
+func NewSignerIssuer(key crypto.Signer, account string) (*Issuer, error) {
+	return unlessFixture(issuerOf(key, account))
+}
+
+func unlessFixture(i *Issuer, err error) (*Issuer, error) {
+	if err == nil && (contract.IsFixtureKey(i.public) || contract.IsFixtureKey(i.account)) {
 		return nil, refuse("the signing key is a key of the fixtures, so it is not secret",
 			"anyone can sign with it: give the account a new identity and signing key")
 	}
@@ -61,12 +69,19 @@ func makeIssuer(signingSeed []byte, account string) (*Issuer, error) {
 	if prefix != nkeys.PrefixByteAccount {
 		return nil, refuse("the signing seed must be of type account, not "+prefix.String(), "sign users with a key of their account")
 	}
+	return issuerOf(ed25519.NewKeyFromSeed(raw), account)
+}
+
+func issuerOf(key crypto.Signer, account string) (*Issuer, error) {
 	if !nkeys.IsValidPublicAccountKey(account) {
 		return nil, refuse("the account must be a public account key, not a key of type "+nkeys.Prefix(account).String(),
 			"give the account's identity key, which begins with A")
 	}
-	key := ed25519.NewKeyFromSeed(raw)
-	public, err := nkeys.Encode(prefix, key[ed25519.SeedSize:])
+	raw, _ := key.Public().(ed25519.PublicKey)
+	if len(raw) != ed25519.PublicKeySize {
+		return nil, refuse("the signing key is no Ed25519 key", "")
+	}
+	public, err := nkeys.Encode(nkeys.PrefixByteAccount, raw)
 	if err != nil {
 		return nil, fmt.Errorf("signing key: %w", err)
 	}

@@ -157,6 +157,11 @@ func (u *accountUpdate) inspectAccounts() error {
 				return err
 			}
 		}
+		if acc.change == keydir.Create {
+			if err := u.reserveAccount(acc.spec); err != nil {
+				return err
+			}
+		}
 		u.accounts = append(u.accounts, acc)
 	}
 	return u.inspectCallout()

@@ -25,8 +25,9 @@ import (
 
 // Target is a space directory as the target of apply. A policy is applied to the space that has the policy's name.
 type Target struct {
-	Dir string
-	Fit *FitRequest
+	Dir   string
+	Fit   *FitRequest
+	Agent keydir.Offer
 }
 
 // Home implements target.Target.
@@ -53,7 +54,7 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 			Hint: "name the place where it was found, with --conf FILE or --nsc ACCOUNT"}, "")
 	}
 	s := &Space{name: req.Policy.Name, contract: req.Policy,
-		env: &Env{Context: req.Context, Now: req.Now, Rand: req.Rand, Notes: req.Notes, Wrote: req.Wrote},
+		env: &Env{Context: req.Context, Now: req.Now, Rand: req.Rand, Agent: t.Agent, Notes: req.Notes, Wrote: req.Wrote},
 		req: Request{Dir: t.Dir, Fit: t.Fit, Server: req.Server, Offline: req.Offline, Creds: req.Creds, Options: req.Options,
 			Timeout: req.Timeout, PlanOnly: req.PlanOnly, applying: true}}
 	s.topology, _ = s.contract.Topology("")
@@ -70,7 +71,7 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 		return nil, err
 	}
 	if err := target.InTurn(s.openDir, r.readRecord, r.noteOthers, r.connect, r.checkHistory, r.planProfiles, r.planUsers, r.planAccounts,
-		r.planLimits, r.planSystem, r.planStores, r.planRecord); err != nil {
+		r.checkSigner, r.planLimits, r.planSystem, r.planStores, r.planRecord); err != nil {
 		r.Close()
 		return nil, err
 	}

@@ -26,8 +26,8 @@ func (r *Rollout) planProfiles() error {
 	s, p := r.s, r.planner
 	p.AddKeys(s.info.Scoped...)
 	p.MaxJWT, p.Usable, p.OwnSystemKeys = s.maxPayload(), s.usable, true
-	p.NewKey = func(string) (string, error) {
-		key, public, err := s.newSigningKey()
+	p.NewKey = func(profile string) (string, error) {
+		key, public, err := s.drawScoped(profile)
 		if err == nil {
 			r.newKeys = append(r.newKeys, key)
 		}

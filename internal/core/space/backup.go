@@ -158,13 +158,19 @@ func (s *Space) Export(w *backup.Writer) (backup.Manifest, error) {
 	if note, err := s.dir.Restoring(s.name); err != nil || note != nil && note.Stage < keydir.RestoreProven {
 		return backup.Manifest{}, cmp.Or(err, Record{s.info, s.req.Dir, s.name}.Here())
 	}
+	err := s.dir.SignerReady() // before the long copy
+	if err != nil {
+		return backup.Manifest{}, err
+	}
 	var all contents
-	var err error
 	if all.Streams, err = s.takeStreams(w); err != nil {
 		return backup.Manifest{}, err
 	}
 	m := backup.Manifest{Space: s.name, ID: w.ID, Contract: s.contract.Name}
 	if all.Bundle, m.Accounts, err = s.bundle(all.Streams); err != nil { // read last, to include revocations and keys added during the copy
+		return m, err
+	}
+	if m.InAgent, err = s.keysInAgent(); err != nil {
 		return m, err
 	}
 	text, err := json.Marshal(all)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
 
@@ -14,6 +15,7 @@ type Env struct {
 	Context context.Context // cancels every wait
 	Now     func() time.Time
 	Rand    io.Reader              // source of keys
+	Agent   keydir.Offer           // keys in an ssh-agent, for those that the command makes
 	Notes   io.Writer              // notes and warnings for the user
 	Applied func(provision.Action) // called after each applied step; may be nil
 	Wrote   func(rel string) error // called after each file write, see keydir.Dir.Observe; may be nil

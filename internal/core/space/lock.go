@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
@@ -61,7 +62,7 @@ func Edit(env *Env, path string, wait time.Duration, edit func(*keydir.Dir) erro
 func (s *Space) lock() error {
 	if s.env.batch.holds() {
 		s.dir = s.env.batch.dir
-		return s.readRecord()
+		return target.InTurn(s.readRecord, s.acceptAgent)
 	}
 	s.dir.Observe(s.env.Wrote)
 	if s.req.urgent {
@@ -72,7 +73,7 @@ func (s *Space) lock() error {
 		return err
 	}
 	s.unlock = unlock
-	if err := s.readRecord(); err != nil || s.req.PlanOnly {
+	if err := target.InTurn(s.readRecord, s.acceptAgent); err != nil || s.req.PlanOnly {
 		return err
 	}
 	return s.writer().Settle(s.env.Context)

@@ -89,9 +89,18 @@ func (s *Space) AddKey(account string) (*Change, error) {
 	for _, k := range o.keys {
 		act := s.addition(k)
 		if act.Action == provision.Create && (k.rotation == nil || !k.seed) { // the key is not generated yet
+			agent, err := s.agent()
+			if err != nil {
+				return nil, err
+			}
+			next, err := agent.Reserve(keydir.ForSigning, keydir.SigningPurpose(k.account.Name))
+			if err != nil {
+				return nil, err
+			}
 			for i := range actions {
 				if actions[i].Account == k.name && actions[i].Action != provision.Refuse {
-					actions[i].Action, actions[i].Diff = provision.Update, append(actions[i].Diff, "signing_keys: a new one beside "+k.account.Signing)
+					actions[i].Action, actions[i].Diff = provision.Update, append(actions[i].Diff,
+						"signing_keys: a new one beside "+k.account.Signing+inAgent(next))
 				}
 			}
 		}

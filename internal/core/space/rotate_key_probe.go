@@ -48,6 +48,10 @@ func (s *Space) probe(k *keyRotation, public string) (*keyProbe, error) {
 	if err != nil || !kept {
 		return p, err
 	}
+	if held, _ := s.dir.AgentKey(public); held != nil && public == k.rotation.Old && held.Ready() != nil { // HasSeed has read it
+		fmt.Fprintf(s.env.Notes, "cotalctl: note: the ssh-agent lacks the old key %s, so no login tests its removal\n", held.Fingerprint())
+		return p, nil
+	}
 	for _, url := range strings.Split(s.dialer.url, ",") {
 		nc, closed, err := p.dial(url)
 		switch {

@@ -110,8 +110,12 @@ func (s *Space) planOperator() (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
+	next, err := s.dir.PlanOperator(all)
+	if err != nil {
+		return nil, err
+	}
 	actions := []provision.Action{{Kind: provision.KindKey, Name: "operator key", Action: provision.Create,
-		Diff: []string{s.dir.SignerKey() + " → a new one; the old seed is removed"}}}
+		Diff: []string{s.dir.SignerKey() + " → a new one" + inAgent(next) + "; the old seed is removed"}}}
 	if warning != "" {
 		actions[0].Diff = append(actions[0].Diff, "warning: "+warning)
 	}

@@ -81,7 +81,7 @@ func (s *Space) provisionScoped(next keydir.ScopedKey) (*Change, error) {
 	} else if usable {
 		next.Key = old.Key
 	} else {
-		key, public, err := s.newSigningKey()
+		key, public, err := s.drawScoped(next.Name)
 		if err != nil {
 			return nil, err
 		}

@@ -72,6 +72,7 @@ type Space struct {
 	recorded Record // as read under the lock
 	info     keydir.SpaceInfo
 	drawn    []nkeys.KeyPair // new signing keys, which Close wipes
+	planned  *keydir.Agent   // stands in for that of dir, while dir is nil
 
 	contract *contract.Contract
 	topology *contract.Topology
@@ -120,7 +121,7 @@ func (s *Space) external() bool { return s.broker == nil && !s.alone }
 // provisioned reports whether the space existed before this run.
 func (s *Space) provisioned() bool { return s.was != "" }
 
-// newSigningKey generates a key that is wiped when the space is closed.
+// newSigningKey generates a key that must be a file, whatever the directory says. It is wiped when the space is closed.
 func (s *Space) newSigningKey() (key nkeys.KeyPair, public string, err error) {
 	if key, public, err = keydir.NewSigningKey(s.env.Rand); err == nil {
 		s.drawn = append(s.drawn, key)
@@ -260,7 +261,8 @@ func (s *Space) openDir() error {
 }
 
 func (s *Space) dirOptions() keydir.Options {
-	return keydir.Options{Now: s.env.Now(), Rand: s.env.Rand, OnWrite: s.env.Wrote, MintSystem: s.env.MintSystem(s.contract, s.topology, s.name)}
+	return keydir.Options{Now: s.env.Now(), Rand: s.env.Rand, OnWrite: s.env.Wrote, Agent: s.env.Agent,
+		MintSystem: s.env.MintSystem(s.contract, s.topology, s.name)}
 }
 
 // isVacant reports whether dir is missing or empty.

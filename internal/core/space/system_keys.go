@@ -198,7 +198,7 @@ func (s *Space) planSystemKey(e *systemEdit, p *contract.Profile, rekey bool) er
 		return err
 	}
 	if !usable || rekey {
-		key, public, err := keydir.NewSigningKey(s.env.Rand)
+		key, public, err := s.drawScoped(p.Name)
 		if err != nil {
 			return err
 		}

@@ -42,6 +42,16 @@ func CheckSize(policy *contract.Contract, maxPayload int) (warnings []string, er
 	return warnings, err
 }
 
+// Sizes returns the most bytes that the JWT of each account of a policy has before any revocation.
+func Sizes(policy *contract.Contract) (map[string]int, error) {
+	sizes, _, err := accountSizes(policy)
+	topology, _ := policy.Topology("")
+	for _, account := range topology.Accounts {
+		sizes[account] = base64.RawURLEncoding.EncodedLen(accountBytes + sizes[account])
+	}
+	return sizes, err
+}
+
 // accountSizes returns, by account, the bytes of JSON that a policy adds and the number of its profiles.
 func accountSizes(policy *contract.Contract) (sizes, profiles map[string]int, err error) {
 	topology, _ := policy.Topology("")

@@ -160,9 +160,9 @@ func Sign(path string, seed, operatorJWT []byte, now time.Time) (review []string
 
 // holderKeys returns the key to sign with, and the keys whose signatures its owner trusts.
 func holderKeys(seed, operatorJWT []byte) (nkeys.KeyPair, []string, error) {
-	key, err := nkeys.ParseDecoratedNKey(plainText(seed))
-	if err != nil || nkeys.CompatibleKeyPair(key, nkeys.PrefixByteOperator) != nil {
-		return nil, nil, exit.Usage(errors.New("--key must be a file with the seed of an operator key"), "such a seed begins with SO")
+	key := operatorKeyIn(plainText(seed))
+	if key == nil {
+		return nil, nil, exit.Usage(errors.New("--key must be a file with the seed of an operator key"), operatorKeyHint)
 	}
 	public, err := key.PublicKey()
 	if err != nil || operatorJWT == nil {

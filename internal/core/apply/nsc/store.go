@@ -21,6 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/signer"
 )
 
 // Target is one account of an nsc store.
@@ -173,18 +174,53 @@ func (t Target) readUsers(account string) (map[string]storedUser, error) {
 	return users, nil
 }
 
-// firstWithSeed returns the first key whose seed is in the key store, or "".
+// firstWithSeed returns the first key whose seed is in the key store, else the first of an operator or account that the ssh-agent holds,
+// else "".
 func (t Target) firstWithSeed(keys ...string) string {
 	for _, public := range keys {
 		if nkeys.IsValidPublicKey(public) && exists(t.seedFile(public)) {
 			return public
 		}
 	}
+	for _, public := range keys {
+		if inAgent(public) != nil {
+			return public
+		}
+	}
 	return ""
 }
 
+// inAgent returns the key of an operator or account if the ssh-agent holds it, or else nil. nsc would stumble over a file that says so.
+func inAgent(public string) *signer.Key {
+	key, err := signer.Named(public)
+	if err != nil || nkeys.IsValidPublicUserKey(public) || key.Ready() != nil {
+		return nil
+	}
+	return key
+}
+
+// operatorKeyIn reads the seed of an operator's key, or the public SSH key of one that the ssh-agent holds. It returns nil for other text.
+func operatorKeyIn(text []byte) nkeys.KeyPair {
+	if raw, err := signer.ParseLine(string(text)); err == nil {
+		key, _ := signer.New(nkeys.PrefixByteOperator, raw) // ParseLine has checked it
+		return key
+	}
+	key, err := nkeys.ParseDecoratedNKey(text)
+	if err != nil || nkeys.CompatibleKeyPair(key, nkeys.PrefixByteOperator) != nil {
+		return nil
+	}
+	return key
+}
+
+const operatorKeyHint = "such a seed begins with SO; for a key in the ssh-agent, name a file with its line of ssh-add -L"
+
 // key reads the seed of a valid public key. The caller wipes it.
 func (t Target) key(public string) (nkeys.KeyPair, error) {
+	if !exists(t.seedFile(public)) {
+		if held := inAgent(public); held != nil {
+			return held, nil
+		}
+	}
 	data, err := readFile(t.seedFile(public))
 	if err != nil {
 		return nil, err

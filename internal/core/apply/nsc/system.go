@@ -137,14 +137,14 @@ func KeyIn(path string, trusted *jwt.OperatorClaims, keys []string) (nkeys.KeyPa
 		return nil, err
 	}
 	defer clear(seed)
-	key, err := nkeys.ParseDecoratedNKey(seed)
-	if err != nil || nkeys.CompatibleKeyPair(key, nkeys.PrefixByteOperator) != nil {
-		return nil, exit.Usage(fmt.Errorf("%s holds no seed of an operator's key", show.Path(path)), "such a seed begins with SO")
+	key := operatorKeyIn(seed)
+	if key == nil {
+		return nil, exit.Usage(fmt.Errorf("%s holds no seed of an operator's key", show.Path(path)), operatorKeyHint)
 	}
 	if public, err := key.PublicKey(); err != nil || !slices.Contains(keys, public) {
 		key.Wipe()
 		return nil, cmp.Or(err, exit.Refused(fmt.Errorf("the key in %s may not sign accounts of %s, the operator that the server trusts; nothing was changed",
-			show.Path(path), trusted.Name), "a server learns of a new signing key only when it restarts with the operator's new JWT"))
+			show.Path(path), trusted.Name), "a server learns of a new signing key only when it restarts with the operator's new JWT; this one is "+public))
 	}
 	return key, nil
 }

@@ -119,7 +119,7 @@ func TestDamageIsRefused(t *testing.T) {
 		"part missing":       {"000001.age", nil, "is missing"},
 		"manifest cut short": {manifestFile, cut, "truncated"},
 		"manifest changed":   {manifestFile, replace("shop", "ship"), "signature of its operator"},
-		"another version":    {manifestFile, replace("backup/v1", "backup/v2"), "another format"},
+		"another version":    {manifestFile, replace("backup/v1", "backup/v9"), "another format"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t)

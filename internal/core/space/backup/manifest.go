@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"crypto/sha512"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -16,6 +17,10 @@ import (
 
 // Schema identifies the format of a backup's manifest and parts.
 const Schema = "cotalctl/backup/v1"
+
+// agentSchema is the format of a backup for which keys in an ssh-agent matter. Its signature covers a digest of the manifest, because a
+// token signs only short texts, and its keys may be references.
+const agentSchema = "cotalctl/backup/v2"
 
 const (
 	manifestFile = "manifest.json"
@@ -33,6 +38,22 @@ type Manifest struct {
 	Ended    time.Time `json:"ended"`
 	Accounts []Account `json:"accounts"`
 	Parts    []Part    `json:"parts"`
+
+	InAgent []AgentKey `json:"in_agent,omitempty"`
+}
+
+// AgentKey is a key that the backup does not hold.
+type AgentKey struct {
+	Role        string `json:"role"`
+	Key         string `json:"key"`
+	Fingerprint string `json:"fingerprint"`
+}
+
+func (m Manifest) schema() string {
+	if len(m.InAgent) > 0 {
+		return agentSchema
+	}
+	return Schema
 }
 
 // Account is an account of the space.
@@ -70,10 +91,16 @@ type Signer interface {
 }
 
 // signed returns the bytes to sign. The schema prefix keeps the signature from being valid for any other kind of document.
-func signed(body []byte) []byte { return append([]byte(Schema+"\n"), body...) }
+func signed(schema string, body []byte) []byte {
+	if schema == agentSchema {
+		sum := sha512.Sum512(body)
+		body = sum[:]
+	}
+	return append([]byte(schema+"\n"), body...)
+}
 
-func envelope(body, signature []byte) []byte {
-	return fmt.Appendf(nil, "{\"schema\": %q,\n\"signature\": %q,\n\"manifest\": %s}\n", Schema, base64.StdEncoding.EncodeToString(signature), body)
+func envelope(schema string, body, signature []byte) []byte {
+	return fmt.Appendf(nil, "{\"schema\": %q,\n\"signature\": %q,\n\"manifest\": %s}\n", schema, base64.StdEncoding.EncodeToString(signature), body)
 }
 
 func (m Manifest) encode(signer Signer) ([]byte, error) {
@@ -81,8 +108,8 @@ func (m Manifest) encode(signer Signer) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	signature, err := signer.Sign(signed(body))
-	return envelope(body, signature), err
+	signature, err := signer.Sign(signed(m.schema(), body))
+	return envelope(m.schema(), body, signature), err
 }
 
 func decode(data []byte) (m Manifest, err error) {
@@ -95,14 +122,15 @@ func decode(data []byte) (m Manifest, err error) {
 		return m, fmt.Errorf("the manifest is larger than %d bytes", maxManifest)
 	}
 	err = json.Unmarshal(data, &file)
-	if file.Schema != "" && file.Schema != Schema {
+	if file.Schema != "" && file.Schema != Schema && file.Schema != agentSchema {
 		return m, fmt.Errorf("%w: %.60q instead of %q", errVersion, file.Schema, Schema)
 	}
-	if err != nil || json.Unmarshal(file.Manifest, &m) != nil || !bytes.Equal(data, envelope(file.Manifest, file.Signature)) {
+	if err != nil || json.Unmarshal(file.Manifest, &m) != nil || !bytes.Equal(data, envelope(m.schema(), file.Manifest, file.Signature)) {
 		return m, errors.New("the manifest is truncated or was changed")
 	}
 	key, err := nkeys.FromPublicKey(m.Operator)
-	if err != nil || !nkeys.IsValidPublicOperatorKey(m.Operator) || len(m.Operator) != 56 || key.Verify(signed(file.Manifest), file.Signature) != nil {
+	if err != nil || !nkeys.IsValidPublicOperatorKey(m.Operator) || len(m.Operator) != 56 ||
+		key.Verify(signed(m.schema(), file.Manifest), file.Signature) != nil {
 		return m, errors.New("the manifest was changed: it does not have the signature of its operator")
 	}
 	return m, m.check()
@@ -118,6 +146,9 @@ func (m Manifest) check() error {
 		for _, s := range a.Streams {
 			names = append(names, s.Name)
 		}
+	}
+	for _, k := range m.InAgent {
+		names = append(names, k.Role, k.Key, k.Fingerprint)
 	}
 	for _, name := range names {
 		if strings.ContainsFunc(name, unicode.IsControl) {

@@ -1,0 +1,68 @@
+package keydir
+
+import (
+	"cmp"
+	"encoding/base64"
+	"errors"
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/signer"
+)
+
+// An account whose operator's key is in an agent keeps room for this many revocations, of this many bytes of JSON each.
+const spareRevocations, revocationBytes = 32, 70
+
+// CheckSize refuses an account that the agent could not sign. size is that of its JWT, which has some revocations. Those use up the
+// room, so that they never block a change that fits.
+func (a *Agent) CheckSize(account string, size, revocations int) error {
+	room := max(0, spareRevocations-revocations)
+	need, limit := size+base64.RawURLEncoding.EncodedLen(room*revocationBytes), cmp.Or(a.note.Limit, signer.TokenLimit)
+	if need <= limit {
+		return nil
+	}
+	hint := "move some profiles to another account"
+	if a.note.Limit == 0 {
+		hint = fmt.Sprintf("that is what a token signs; if the key is in none, add --agent-limit %d; otherwise %s", signer.AgentLimit, hint)
+	}
+	return exit.Refused(fmt.Errorf("account %s: %w for the operator's key in the ssh-agent: it needs %d bytes, with room for %d revocations, "+
+		"but the limit is %d", account, ErrTooLarge, need, room, limit), hint)
+}
+
+// CheckSigner is [Agent.CheckSize] and [Dir.SignerReady] for the key that signs the directory's accounts. A file passes.
+func (d *Dir) CheckSigner(account string, size, revocations int) error {
+	if key, err := d.AgentKey(d.SignerKey()); key == nil {
+		return err
+	}
+	a, err := d.Agent()
+	if err != nil {
+		return err
+	}
+	return cmp.Or(a.CheckSize(account, size, revocations), d.SignerReady())
+}
+
+// SignerReady fails if the key that signs the directory's accounts belongs in an agent, and is not there.
+func (d *Dir) SignerReady() error {
+	key, err := d.AgentKey(d.SignerKey())
+	if key != nil {
+		err = key.Ready()
+	}
+	if err != nil {
+		return fmt.Errorf("operator key: %w", err)
+	}
+	return nil
+}
+
+// AgentKey returns a stored key if it is in an agent, or else nil.
+func (d *Dir) AgentKey(public string) (*signer.Key, error) {
+	key, err := d.key(public)
+	if errors.Is(err, ErrNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer key.Wipe()
+	held, _ := key.(*signer.Key)
+	return held, nil
+}
