@@ -145,7 +145,7 @@ func (c *spaceBackupCmd) run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	recipients, err := backup.Recipients(c.Recipient, a.ReadFile)
+	recipients, err := backup.Recipients(a.Ctx, c.Recipient, a.ReadFile)
 	if err != nil {
 		return err
 	}

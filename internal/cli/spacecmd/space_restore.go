@@ -96,7 +96,7 @@ func (c *spaceRestoreCmd) run(a *app.App) error {
 	}
 	var identities []age.Identity
 	if c.Identity != "" {
-		if identities, err = backup.Identities(c.Identity, a.ReadFile); err != nil {
+		if identities, err = backup.Identities(a.Ctx, c.Identity, a.ReadFile); err != nil {
 			return err
 		}
 	}

@@ -47,7 +47,7 @@ func (f stateFlag) use(a *app.App, access state.Access, run func(*state.Session)
 }
 
 func readRecipients(a *app.App, args []string) ([]string, error) {
-	return state.Recipients(args, func(path string) ([]byte, error) { return a.Files.Read(path, source.MaxBytes) })
+	return state.Recipients(a.Ctx, args, func(path string) ([]byte, error) { return a.Files.Read(path, source.MaxBytes) })
 }
 
 type keysCmd struct {

@@ -2,6 +2,7 @@ package keydir
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
 	"net"
 	"path/filepath"
@@ -114,7 +115,10 @@ func (d *Dir) HelmValues(options ServerOptions) (map[string]any, error) {
 		jetStream["merge"] = values{"sync_interval": "always"}
 	}
 	resolver := values{"enabled": true, "merge": values{"type": "full", "allow_delete": false, "interval": "2s"}}
-	return values{"config": values{"jetstream": jetStream, "resolver": resolver, "merge": merge}}, err
+	// The chart only reloads a changed configuration, and a server takes these two JWTs only when it starts.
+	trust := values{"cotalctl/trust": fmt.Sprintf("sha256:%.8x", sha256.Sum256([]byte(o.operator+o.system)))}
+	return values{"config": values{"jetstream": jetStream, "resolver": resolver, "merge": merge},
+		"podTemplate": values{"merge": values{"metadata": values{"annotations": trust}}}}, err
 }
 
 // ServerConfig returns a configuration that a stock nats-server runs unchanged. It has the listener, limits, operator, accounts, JetStream,

@@ -4,36 +4,36 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net"
-	"net/http"
-	"net/url"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
-	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/base/person"
 )
 
 const (
 	serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount/"
-	requestTime    = 30 * time.Second
 	configHint     = "check that kubectl get secrets works here"
 )
 
-// cluster and user are the entries of a kubeconfig's current context, with their files inlined.
+// cluster and user are the entries of a kubeconfig's current context, with their files inlined. They have only the fields that this
+// package understands. With any other, kubectl makes the requests.
 type cluster struct {
 	Server   string `json:"server"`
 	CA       []byte `json:"certificate-authority-data"`
 	Name     string `json:"tls-server-name"`
 	Insecure bool   `json:"insecure-skip-tls-verify"`
 	Proxy    string `json:"proxy-url"`
+
+	NoCompression bool            `json:"disable-compression"`
+	Extensions    json.RawMessage `json:"extensions"` // only a plug-in with provideClusterInfo gets to see one
 }
 
 type user struct {
@@ -46,96 +46,76 @@ type user struct {
 
 // plugin is a program that prints a credential, as the clouds use.
 type plugin struct {
-	APIVersion, Command string
-	Args                []string
-	Env                 []struct{ Name, Value string }
+	APIVersion, Command, InstallHint, InteractiveMode string
+	Args                                              []string
+	Env                                               []struct{ Name, Value string }
+	ProvideClusterInfo                                bool
 }
 
-// Connect finds the cluster as kubectl does: in a pod without KUBECONFIG by its service account, and else by kubectl's current context.
+// Connect finds the cluster as kubectl does: by the current context, or in a pod that has no kubeconfig by its service account.
 func Connect(ctx context.Context) (*Client, error) {
-	at, as, err := configured(ctx)
-	if err == nil {
-		err = as.resolve(ctx)
-	}
-	var transport *http.Transport
-	if err == nil {
-		transport, err = at.transport(as)
-	}
+	client, err := connect(ctx)
 	if err != nil {
 		return nil, exit.Failed(fmt.Errorf("no Kubernetes cluster is configured: %w", err), configHint)
 	}
-	return &Client{Server: strings.TrimSuffix(at.Server, "/"), token: as.Token, http: &http.Client{Transport: transport, Timeout: requestTime,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}, nil
+	return client, nil
 }
 
-func configured(ctx context.Context) (cluster, user, error) {
+func connect(ctx context.Context) (*Client, error) {
 	host := os.Getenv("KUBERNETES_SERVICE_HOST")
-	if ca, err := os.ReadFile(serviceAccount + "ca.crt"); err == nil && host != "" && os.Getenv("KUBECONFIG") == "" {
-		return cluster{Server: "https://" + net.JoinHostPort(host, os.Getenv("KUBERNETES_SERVICE_PORT")), CA: ca},
-			user{TokenFile: serviceAccount + "token"}, nil
+	if ca, err := os.ReadFile(serviceAccount + "ca.crt"); err == nil && host != "" && !configured("KUBECONFIG", "config") {
+		at := cluster{Server: "https://" + net.JoinHostPort(host, os.Getenv("KUBERNETES_SERVICE_PORT")), CA: ca}
+		return direct(ctx, at, user{TokenFile: serviceAccount + "token"})
 	}
 	var config struct {
-		Clusters []struct{ Cluster cluster }
-		Users    []struct{ User user }
+		Context  string `json:"current-context"`
+		Clusters []struct{ Cluster json.RawMessage }
+		Users    []struct{ User json.RawMessage }
 	}
-	err := decodeOutput(exec.CommandContext(ctx, "kubectl", "config", "view", "--minify", "--flatten", "--raw", "-o", "json"), &config)
+	view := exec.CommandContext(ctx, "kubectl", "config", "view", "--minify", "--flatten", "--raw", "-o", "json")
+	err := decodeOutput(person.With(ctx, io.Discard), view, &config) // it logs in nowhere
+	if errors.Is(err, exec.ErrNotFound) && host != "" && configured("KUBECONFIG", "config") {
+		err = errors.New("this pod has a kubeconfig, which comes before its service account, but no kubectl to read it")
+	}
 	if err != nil || len(config.Clusters) == 0 || len(config.Users) == 0 {
-		return cluster{}, user{}, cmp.Or(err, errors.New("the current context of kubectl lacks a cluster or a user"))
+		return nil, cmp.Or(err, errors.New("the current context of kubectl lacks a cluster or a user"))
 	}
-	return config.Clusters[0].Cluster, config.Users[0].User, nil
+	var at cluster
+	var as user
+	atKnown, asKnown := decodeAll(config.Clusters[0].Cluster, &at), decodeAll(config.Users[0].User, &as)
+	if atKnown && asKnown && at.plain() && as.plain() && !configured("KUBERC", "kuberc") { // a kuberc can set flags, and forbid plug-ins
+		return direct(ctx, at, as)
+	}
+	return throughKubectl(ctx, config.Context, at, as)
 }
 
-// decodeOutput runs a program that prints JSON. The output has secrets, so no error quotes it.
-func decodeOutput(cmd *exec.Cmd, into any) error {
-	cmd.Env = append(cmd.Environ(), "COTALCTL_IDENTITY=") // the key of a shared state is not for this program
-	out, err := cmd.Output()
-	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
-		return fmt.Errorf("%s says %q", cmd.Args[0], textfmt.Shorten(string(bytes.TrimSpace(failed.Stderr)), 200))
-	}
-	if err == nil && json.Unmarshal(out, into) != nil {
-		return fmt.Errorf("%s did not print the expected JSON", cmd.Args[0])
-	}
-	return err
+// configured reports whether kubectl has a file, by a variable or in ~/.kube.
+func configured(variable, name string) bool {
+	home, _ := os.UserHomeDir() // without one there is no such file
+	info, err := os.Stat(filepath.Join(home, ".kube", name))
+	return os.Getenv(variable) != "" || home != "" && err == nil && info.Size() > 0
 }
 
-// resolve replaces a token file or a plugin by the credential that it gives.
-func (u *user) resolve(ctx context.Context) error {
-	if u.TokenFile != "" {
-		token, err := os.ReadFile(u.TokenFile)
-		u.Token = string(bytes.TrimSpace(token))
-		return err
-	}
-	if u.Exec == nil {
-		return nil
-	}
-	cmd := exec.CommandContext(ctx, u.Exec.Command, u.Exec.Args...)
-	cmd.Env = append(os.Environ(),
-		fmt.Sprintf(`KUBERNETES_EXEC_INFO={"apiVersion":%q,"kind":"ExecCredential","spec":{"interactive":false}}`, u.Exec.APIVersion))
-	for _, v := range u.Exec.Env {
-		cmd.Env = append(cmd.Env, v.Name+"="+v.Value)
-	}
-	var got struct {
-		Status struct{ Token, ClientCertificateData, ClientKeyData string }
-	}
-	err := decodeOutput(cmd, &got)
-	u.Token, u.Cert, u.Key = got.Status.Token, []byte(got.Status.ClientCertificateData), []byte(got.Status.ClientKeyData)
-	return err
+// decodeAll decodes the fields that into has, and reports whether those were all.
+func decodeAll(text []byte, into any) bool {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	return decoder.Decode(into) == nil // it goes on after an unknown field
 }
 
-func (c cluster) transport(u user) (*http.Transport, error) {
-	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: c.Name, InsecureSkipVerify: c.Insecure}
-	transport := &http.Transport{TLSClientConfig: config, Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true}
-	if c.Proxy != "" {
-		transport.Proxy = func(*http.Request) (*url.URL, error) { return url.Parse(c.Proxy) }
+// plain reports whether the fields mean just what they say. kubectl sends no login without TLS, and refuses a CA that it is to ignore.
+func (c cluster) plain() bool {
+	return strings.HasPrefix(c.Server, "https://") && !(c.Insecure && len(c.CA) > 0)
+}
+
+// plain reports whether there is one way to log in, and no path that is relative to the kubeconfig.
+func (u user) plain() bool {
+	switch p := u.Exec; {
+	case p != nil:
+		alone := u.Token+u.TokenFile == "" && len(u.Cert) == 0
+		return alone && !p.ProvideClusterInfo && (filepath.IsAbs(p.Command) || filepath.Base(p.Command) == p.Command)
+	case u.TokenFile != "":
+		return u.Token == "" && filepath.IsAbs(u.TokenFile)
 	}
-	if len(c.CA) > 0 {
-		config.RootCAs = x509.NewCertPool()
-		config.RootCAs.AppendCertsFromPEM(c.CA) // with a damaged one, no server is accepted
-	}
-	if len(u.Cert) == 0 {
-		return transport, nil
-	}
-	pair, err := tls.X509KeyPair(u.Cert, u.Key)
-	config.Certificates = []tls.Certificate{pair}
-	return transport, err
+	return true
 }

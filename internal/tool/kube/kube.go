@@ -1,17 +1,17 @@
-// Package kube reads and writes Secrets through the HTTP API of Kubernetes. config.go finds the cluster and the credential.
+// Package kube reads and writes Secrets through the HTTP API of Kubernetes. config.go finds the cluster, and chooses
+// between requests of its own and kubectl.
 package kube
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net/http"
 	"net/url"
 	"regexp"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
@@ -19,6 +19,8 @@ import (
 
 // MaxData is the most bytes that the values of a Secret may have.
 const MaxData = 1 << 20
+
+const requestTime = 30 * time.Second
 
 // Namespace and Name match the names that Kubernetes accepts for a namespace and for a Secret.
 var (
@@ -49,8 +51,7 @@ func (m Metadata) ID() string { return m.Namespace + "/" + m.Name }
 // Client talks to one API server.
 type Client struct {
 	Server string
-	token  string
-	http   *http.Client
+	send   func(ctx context.Context, method, path string, body []byte) ([]byte, error) // an answer other than success is a *refusal
 }
 
 // Get returns fs.ErrNotExist for a missing Secret.
@@ -95,45 +96,33 @@ func (c *Client) do(ctx context.Context, method, namespace, path string, send *S
 	if send != nil {
 		body, _ = json.Marshal(send) // strings and bytes always encode
 	}
-	req, err := http.NewRequestWithContext(ctx, method, c.Server+"/api/v1/namespaces/"+namespace+"/secrets"+path, bytes.NewReader(body))
-	if err != nil {
-		return exit.Failed(errors.New("the address of the Kubernetes cluster is not a URL"), configHint)
+	answer, err := c.send(ctx, method, "/api/v1/namespaces/"+namespace+"/secrets"+path, body)
+	if refused, ok := errors.AsType[*refusal](err); ok {
+		return c.explain(refused)
 	}
-	req.Header.Set("Content-Type", "application/json")
-	if c.token != "" {
-		req.Header.Set("Authorization", "Bearer "+c.token)
-	}
-	answer, err := c.http.Do(req)
-	if err != nil {
-		return exit.Failed(fmt.Errorf("the Kubernetes cluster at %s does not answer: %w", c.Server, errors.Unwrap(err)), configHint)
-	}
-	defer answer.Body.Close()
-	if answer.StatusCode/100 != 2 {
-		return c.refusal(answer)
-	}
-	if err := json.NewDecoder(answer.Body).Decode(into); err != nil {
+	if err == nil && json.Unmarshal(answer, into) != nil {
 		return exit.Failed(fmt.Errorf("the answer of the Kubernetes cluster at %s is incomplete or not JSON", c.Server), configHint)
 	}
-	return nil
+	return err
 }
 
-func (c *Client) refusal(answer *http.Response) error {
-	var status struct {
-		Message, Reason string
-		Details         struct{ Kind string }
-	}
-	_ = json.NewDecoder(io.LimitReader(answer.Body, MaxData)).Decode(&status) // a proxy may answer with a page
-	err := fmt.Errorf("the Kubernetes cluster at %s answers %s: %s", c.Server, answer.Status, textfmt.Shorten(status.Message, 300))
+// refusal is an answer of the API server other than success. kind is that of the object that it is about.
+type refusal struct{ status, reason, kind, message string }
+
+func (r *refusal) Error() string { return r.status + ": " + textfmt.Shorten(r.message, 300) }
+
+func (c *Client) explain(r *refusal) error {
+	err := fmt.Errorf("the Kubernetes cluster at %s answers %s", c.Server, r.Error())
 	switch {
-	case status.Reason == "NotFound" && status.Details.Kind == "secrets":
+	case r.reason == "NotFound" && r.kind == "secrets":
 		return fmt.Errorf("%w: %w", err, fs.ErrNotExist)
-	case status.Reason == "NotFound":
+	case r.reason == "NotFound":
 		return exit.Failed(err, "create the namespace, or check that the current context of kubectl is the right cluster")
-	case status.Reason == "AlreadyExists":
+	case r.reason == "AlreadyExists":
 		return exit.Refused(err, "cotalctl leaves the Secrets of others alone: delete that one, or use another namespace")
-	case status.Reason == "Conflict":
+	case r.reason == "Conflict":
 		return exit.Refused(err, "run it again")
-	case status.Reason == "Forbidden":
+	case r.reason == "Forbidden":
 		return exit.Failed(err, "it needs a Role with get, list, create, update and delete on the Secrets of that namespace")
 	}
 	return exit.Failed(err, configHint)

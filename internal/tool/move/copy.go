@@ -56,7 +56,7 @@ func (m *Move) copy() error {
 
 // readCopy opens and verifies the copy. Decrypting it proves that this move wrote it, because only this move knows the encryption key.
 func (m *Move) readCopy(store backup.Store) (*backup.Reader, error) {
-	identities, err := backup.Identities(m.files.path(".key"), source.ReadFile)
+	identities, err := backup.Identities(m.env.Context, m.files.path(".key"), source.ReadFile)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +75,7 @@ func (m *Move) export(store backup.Store) error {
 	if err != nil {
 		return err
 	}
-	recipients, err := backup.Recipients([]string{key}, nil)
+	recipients, err := backup.Recipients(m.env.Context, []string{key}, nil)
 	if err != nil {
 		return err
 	}

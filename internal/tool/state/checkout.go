@@ -2,10 +2,13 @@ package state
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
@@ -16,6 +19,10 @@ type commit struct {
 	ID string `json:"id"` // the last commit that touched the policy's file
 	// Departed means that another text was applied since, by --previous or --replace. That commit must not silently undo it.
 	Departed bool `json:"departed,omitempty"`
+
+	// A squash or a rebase replaces the commit by another with the same text. But so does a revert, and a checkout from before that is old.
+	Text    string   `json:"text,omitempty"`    // the id of the file's blob, and its path
+	Earlier []string `json:"earlier,omitempty"` // the commits before ID that had that text too
 }
 
 // Checkout is a policy that a run is about to apply.
@@ -39,7 +46,9 @@ func (s *Session) Accept(c Checkout) error {
 	}
 	switch {
 	case c.Replace && now != "", err == nil && c.File != "":
-		was = commit{ID: now}
+		if was.Departed = false; was.ID != now {
+			was = s.describe(c.File, now)
+		}
 	case errors.Is(err, errShallow) && !c.Replace: // even if the policy is unchanged, so that a job's first run shows the fault
 		return err
 	case same, !inGit && was.ID == "":
@@ -84,15 +93,59 @@ func (s *Session) commitOf(c Checkout) (string, error) {
 	return git(s.ctx, folder, nil, "rev-list", "-1", "HEAD", "--", name)
 }
 
+// describe returns the record of the last commit that touched a file. If git fails, only the commit's descendants will be accepted.
+func (s *Session) describe(file, id string) commit {
+	folder, name := locate(file)
+	text, commits, err := s.history(folder, name)
+	if err != nil {
+		return commit{ID: id}
+	}
+	return commit{ID: id, Text: text, Earlier: slices.DeleteFunc(commits[text], func(other string) bool { return other == id })}
+}
+
+// history returns the committed text of a file, and for each of its texts the commits that brought it. See [commit.Text].
+func (s *Session) history(folder, name string) (head string, commits map[string][]string, err error) {
+	prefix, err := git(s.ctx, folder, nil, "rev-parse", "--show-prefix")
+	if err != nil {
+		return "", nil, err
+	}
+	listed, err := git(s.ctx, folder, nil, "rev-list", "--full-history", "--no-merges", "HEAD", "--", name)
+	if err != nil {
+		return "", nil, err
+	}
+	ids := append([]string{"HEAD"}, strings.Fields(listed)...)
+	var asked []byte
+	for _, id := range ids {
+		asked = fmt.Appendf(asked, "%s:%s\n", id, prefix+name)
+	}
+	answer, err := git(s.ctx, folder, asked, "cat-file", "--batch-check=%(objectname)")
+	blobs := strings.Split(answer, "\n")
+	if err != nil || len(blobs) != len(ids) {
+		return "", nil, cmp.Or(err, errors.New("the file's name has a line break"))
+	}
+	commits = map[string][]string{}
+	for i := 1; i < len(ids); i++ {
+		text := blobs[i] + " " + prefix + name
+		commits[text] = append(commits[text], ids[i])
+	}
+	return blobs[0] + " " + prefix + name, commits, nil
+}
+
+// checkFollows refuses a checkout that has neither the commit that was last applied, nor one that has replaced it.
 func (s *Session) checkFollows(file string, was commit, now string) error {
-	if was.Departed && was.ID == now {
+	folder, name := locate(file)
+	unchanged := was.ID == now
+	if _, lacks := git(s.ctx, folder, nil, "merge-base", "--is-ancestor", was.ID, "HEAD"); was.ID != "" && lacks != nil {
+		head, commits, _ := s.history(folder, name) // without a history it is refused
+		if !slices.ContainsFunc(commits[was.Text], func(id string) bool { return !slices.Contains(was.Earlier, id) }) {
+			return exit.Refused(fmt.Errorf("this checkout is out of date: %s was last applied from commit %.12s, which it lacks; nothing was changed",
+				show.Path(file), was.ID), "pull; if that commit was changed on its way here,"+replaceHint[1:])
+		}
+		unchanged = head == was.Text
+	}
+	if was.Departed && unchanged {
 		return exit.Refused(fmt.Errorf("%s was replaced by --previous or --replace, and has not changed since; nothing was changed", show.Path(file)),
 			"commit the policy that should be in force"+replaceHint)
-	}
-	folder, _ := locate(file)
-	if _, err := git(s.ctx, folder, nil, "merge-base", "--is-ancestor", was.ID, "HEAD"); was.ID != "" && err != nil {
-		return exit.Refused(fmt.Errorf("this checkout is out of date: %s was last applied from commit %.12s, which it lacks; nothing was changed",
-			show.Path(file), was.ID), "pull; if that commit was rebased or squashed away,"+replaceHint[1:])
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -34,73 +35,136 @@ func gitBytes(ctx context.Context, folder string, input []byte, args ...string) 
 	out, err := cmd.Output()
 	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
 		said := textfmt.Shorten(strings.Join(strings.Fields(string(failed.Stderr)), " "), 400)
-		err = cmp.Or(ctx.Err(), fmt.Errorf("git says %q", cmp.Or(said, failed.Error())))
+		err = cmp.Or[error](ctx.Err(), &gitError{cmp.Or(said, failed.Error()), bytes.Contains(failed.Stderr, []byte("[remote rejected]"))})
 	}
 	return out, err
 }
 
+type gitError struct {
+	said     string
+	declined bool // the remote has refused a push
+}
+
+func (e *gitError) Error() string { return fmt.Sprintf("git says %q", e.said) }
+
 // branch is a branch of a git remote as a store. Its versions are commits. It uses the repository around folder for its objects and its
 // logins, and changes neither the working tree nor a local branch.
-type branch struct{ folder, remote, ref string }
+//
+// It has two commits: the newest object, and the one that its run began with. Encrypted objects do not compress, so a whole history would
+// make every fetch slower than the one before.
+type branch struct {
+	folder, remote, ref string
 
-// openBranch takes REMOTE or REMOTE#BRANCH.
-func openBranch(ctx context.Context, folder, location string) (*branch, error) {
-	remote, name, _ := strings.Cut(location, "#")
-	b := &branch{folder, remote, "refs/heads/" + cmp.Or(name, defaultBranch)}
-	if _, err := git(ctx, folder, nil, "rev-parse", "--git-dir"); err != nil {
+	wrote  string // this run's last commit
+	base   string // the parent of this run's commits, or ""
+	linear bool   // the remote refuses to lose commits
+}
+
+func (p *Pointer) openBranch(ctx context.Context, remote, name string) (b *branch, err error) {
+	b = &branch{folder: filepath.Dir(p.Path), ref: "refs/heads/" + cmp.Or(name, defaultBranch)}
+	if _, err := git(ctx, b.folder, nil, "rev-parse", "--git-dir"); err != nil {
 		return nil, exit.Failed(err, "a state in a branch needs git, and a clone of the repository")
 	}
-	if _, err := git(ctx, folder, nil, "check-ref-format", b.ref); err != nil {
+	if _, err := git(ctx, b.folder, nil, "check-ref-format", b.ref); err != nil {
 		return nil, cmp.Or(ctx.Err(), exit.Usage(fmt.Errorf("%q is not the name of a branch", name), "write git:REMOTE#BRANCH"))
 	}
-	return b, nil
+	b.remote, err = p.remoteHere(ctx, remote)
+	return b, err
+}
+
+// tip returns the branch's commit on the remote.
+func (b *branch) tip(ctx context.Context) (string, error) {
+	listed, err := git(ctx, b.folder, nil, "ls-remote", "--", b.remote, b.ref)
+	if err != nil {
+		return "", exit.Failed(fmt.Errorf("the state's branch cannot be read: %w", err), remoteHint)
+	}
+	for line := range strings.SplitSeq(listed, "\n") { // the pattern also matches the end of longer names
+		if commit, ok := strings.CutSuffix(line, "\t"+b.ref); ok {
+			return commit, nil
+		}
+	}
+	return "", fs.ErrNotExist
 }
 
 func (b *branch) Get(ctx context.Context, _ int64) ([]byte, string, error) {
-	listed, err := git(ctx, b.folder, nil, "ls-remote", "--", b.remote, b.ref)
-	if err != nil {
-		return nil, "", exit.Failed(fmt.Errorf("the state's branch cannot be read: %w", err), remoteHint)
-	}
-	var version string
-	for line := range strings.SplitSeq(listed, "\n") { // the pattern also matches the end of longer names
-		if commit, ok := strings.CutSuffix(line, "\t"+b.ref); ok {
-			version = commit
+	for fetched := ""; ; { // a save between the two requests replaces the commit that the first has named
+		version, err := b.tip(ctx)
+		if err != nil {
+			return nil, "", err
 		}
+		if data, err := b.read(ctx, version); err == nil {
+			return data, version, nil
+		} else if version == fetched { // a branch without the file is no state
+			return nil, version, ctx.Err()
+		}
+		// It writes no reference, so runs in one clone do not wait for each other, and a kill leaves no lock.
+		if _, err := git(ctx, b.folder, nil, "fetch", "--quiet", "--no-tags", "--no-write-fetch-head", "--no-auto-gc", "--no-recurse-submodules",
+			"--refmap=", "--", b.remote, b.ref); err != nil {
+			if now, failed := b.tip(ctx); failed == nil && now != version {
+				continue
+			}
+			return nil, "", exit.Failed(fmt.Errorf("the state's branch cannot be fetched: %w", err), remoteHint)
+		}
+		if data, err := b.read(ctx, version); err == nil {
+			return data, version, nil
+		}
+		fetched = version
 	}
-	if version == "" {
-		return nil, "", fs.ErrNotExist
-	}
-	if data, err := gitBytes(ctx, b.folder, nil, "cat-file", "blob", version+":"+objectFile); err == nil {
-		return data, version, nil
-	}
-	// It writes no reference, so runs in one clone do not wait for each other, and a kill leaves no lock.
-	if _, err := git(ctx, b.folder, nil, "fetch", "--quiet", "--no-tags", "--no-write-fetch-head", "--no-auto-gc", "--no-recurse-submodules",
-		"--refmap=", "--", b.remote, b.ref); err != nil {
-		return nil, "", exit.Failed(fmt.Errorf("the state's branch cannot be fetched: %w", err), remoteHint)
-	}
-	data, _ := gitBytes(ctx, b.folder, nil, "cat-file", "blob", version+":"+objectFile) // a branch without the file is no state
-	return data, version, nil
+}
+
+func (b *branch) read(ctx context.Context, version string) ([]byte, error) {
+	return gitBytes(ctx, b.folder, nil, "cat-file", "blob", version+":"+objectFile)
 }
 
 func (b *branch) Put(ctx context.Context, data []byte, version string) (string, error) {
+	commit, err := b.put(ctx, data, version)
+	if err != nil {
+		return "", exit.Failed(fmt.Errorf("the state's branch cannot be written: %w", err), remoteHint)
+	}
+	b.wrote = commit
+	return commit, nil
+}
+
+func (b *branch) put(ctx context.Context, data []byte, version string) (string, error) {
 	blob, err := git(ctx, b.folder, data, "hash-object", "-w", "--stdin")
-	var tree, commit string
-	if err == nil {
-		tree, err = git(ctx, b.folder, []byte("100644 blob "+blob+"\t"+objectFile+"\n"), "mktree")
+	if err != nil {
+		return "", err
 	}
-	args := []string{"-c", "user.name=cotalctl", "-c", "user.email=cotalctl@localhost", "commit-tree", "-m", "Save the state", tree}
-	if version != "" {
-		args = append(args, "-p", version)
+	tree, err := git(ctx, b.folder, []byte("100644 blob "+blob+"\t"+objectFile+"\n"), "mktree")
+	if err != nil {
+		return "", err
 	}
-	if err == nil {
-		commit, err = git(ctx, b.folder, nil, args...)
+	if b.linear || version == "" {
+		return b.push(ctx, tree, version, version)
 	}
+	if version != b.wrote {
+		if b.base, err = b.commit(ctx, "The state before the last run", version+"^{tree}", ""); err != nil {
+			return "", err
+		}
+	}
+	commit, err := b.push(ctx, tree, b.base, version)
+	if failed, ok := errors.AsType[*gitError](err); ok && failed.declined {
+		commit, err = b.push(ctx, tree, version, version)
+		b.linear = err == nil
+	}
+	return commit, err
+}
+
+// commit makes a commit of a tree. parent may be "".
+func (b *branch) commit(ctx context.Context, message, tree, parent string) (string, error) {
+	args := []string{"-c", "user.name=cotalctl", "-c", "user.email=cotalctl@localhost", "commit-tree", "-m", message, tree}
+	if parent != "" {
+		args = append(args, "-p", parent)
+	}
+	return git(ctx, b.folder, nil, args...)
+}
+
+// push replaces a version by a new commit.
+func (b *branch) push(ctx context.Context, tree, parent, version string) (string, error) {
+	commit, err := b.commit(ctx, "Save the state", tree, parent)
 	if err == nil {
 		_, err = git(ctx, b.folder, nil, "push", "--quiet", "--no-verify", "--no-follow-tags", "--recurse-submodules=no",
 			"--force-with-lease="+b.ref+":"+version, "--", b.remote, commit+":"+b.ref)
 	}
-	if err != nil {
-		return "", exit.Failed(fmt.Errorf("the state's branch cannot be written: %w", err), remoteHint)
-	}
-	return commit, nil
+	return commit, err
 }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/source"
@@ -33,8 +32,10 @@ func (p *Pointer) keepCopy(data []byte) {
 func (c *client) openCopy(ctx context.Context) bool {
 	p := c.Pointer
 	data, err := source.ReadFileUpTo(p.copyPath(), maxObject)
-	if location, inGit := strings.CutPrefix(p.Location, "git:"); err != nil && inGit {
-		remote, name, _ := strings.Cut(location, "#")
+	if remote, name, inGit := p.inGit(); err != nil && inGit {
+		if remote, err = p.remoteHere(ctx, remote); err != nil {
+			return false
+		}
 		data, err = gitBytes(ctx, filepath.Dir(p.Path), nil, "cat-file", "blob", "refs/remotes/"+remote+"/"+cmp.Or(name, defaultBranch)+":"+objectFile)
 	}
 	if err == nil {

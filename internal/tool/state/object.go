@@ -5,12 +5,12 @@ import (
 	"bytes"
 	"cmp"
 	"compress/gzip"
+	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,6 +19,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/person"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -62,15 +63,15 @@ func (h header) text() []byte {
 }
 
 // seal returns other bytes at each call, so a store's version changes with every write.
-func (o object) seal() ([]byte, error) {
-	recipients, err := backup.Recipients(o.Recipients, func(string) ([]byte, error) { return nil, fs.ErrNotExist })
+func (o object) seal(ctx context.Context) ([]byte, error) {
+	recipients, err := backup.ParseRecipients(ctx, strings.Join(o.Recipients, "\n"))
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("the recipients of the state: %w", err)
 	}
 	var out bytes.Buffer
 	encrypted, err := age.Encrypt(&out, recipients...)
 	if err != nil {
-		return nil, err
+		return nil, backup.PluginFailure(err)
 	}
 	zipped := gzip.NewWriter(encrypted)
 	archive := tar.NewWriter(zipped)
@@ -95,6 +96,8 @@ func (p *Pointer) unseal(data []byte, identities []age.Identity) (o object, err 
 	if _, wrong := errors.AsType[*age.NoIdentityMatchError](err); wrong {
 		return o, exit.Failed(fmt.Errorf("the key in %s does not open the state at %s", IdentityVariable, p),
 			"ask somebody who can open it to add your public key with cotalctl state keys")
+	} else if errors.Is(err, backup.ErrPlugin) {
+		return o, backup.PluginFailure(err)
 	} else if err != nil {
 		return o, damaged
 	}
@@ -129,33 +132,36 @@ func (p *Pointer) unseal(data []byte, identities []age.Identity) (o object, err 
 }
 
 // identities reads the private keys. No error quotes the variable, which may be a damaged key.
-func (p *Pointer) identities() ([]age.Identity, error) {
+func (p *Pointer) identities(ctx context.Context) ([]age.Identity, error) {
 	const hint = "set " + IdentityVariable + " to the private key of a recipient, or to the name of its file"
 	value := os.Getenv(IdentityVariable)
 	if value == "" {
 		return nil, exit.Failed(fmt.Errorf("%s stands for an encrypted state, but %s is not set", show.Path(p.Path), IdentityVariable), hint)
 	}
 	text, err := []byte(value), error(nil)
-	if !strings.Contains(value, "AGE-SECRET-KEY-") && !strings.Contains(value, "PRIVATE KEY") {
+	if !backup.IsIdentity(value) {
 		if text, err = source.ReadFile(value); err != nil {
 			return nil, exit.Failed(errors.New(IdentityVariable+" is no private key, and names no file that can be read"), hint)
 		}
 	}
-	all, err := backup.Identities(IdentityVariable, func(string) ([]byte, error) { return text, nil })
-	if err != nil {
-		return nil, exit.Failed(errors.New(IdentityVariable+" has no age or SSH private key without a passphrase"), hint)
+	all, err := backup.Identities(ctx, IdentityVariable, func(string) ([]byte, error) { return text, nil })
+	if err != nil && !errors.Is(err, backup.ErrPassphrase) {
+		return nil, exit.Failed(errors.New(IdentityVariable+" has no age or SSH private key"), hint)
 	}
-	return all, nil
+	return all, err
 }
 
 // Recipients returns the public keys that args give, each directly or as a file.
-func Recipients(args []string, read func(path string) ([]byte, error)) (keys []string, err error) {
+func Recipients(ctx context.Context, args []string, read func(path string) ([]byte, error)) (keys []string, err error) {
 	texts := map[string]string{}
-	_, err = backup.Recipients(args, func(path string) ([]byte, error) {
+	recipients, err := backup.Recipients(ctx, args, func(path string) ([]byte, error) {
 		text, err := read(path)
 		texts[path] = string(text)
 		return text, err
 	})
+	for _, program := range sorted.Set(backup.Plugins(recipients)) {
+		fmt.Fprintf(person.Stderr(ctx), "cotalctl: note: everybody who changes the state needs %s, and so does every job\n", program)
+	}
 	for _, arg := range args {
 		for line := range strings.Lines(cmp.Or(texts[arg], arg)) {
 			if line = strings.TrimSpace(line); line != "" && line[0] != '#' {

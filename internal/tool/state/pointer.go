@@ -18,8 +18,10 @@ type Pointer struct {
 	Path     string `yaml:"-"` // of this file; absolute
 	Location string `yaml:"state"`
 	ID       string `yaml:"id"`
-	Nsc      string `yaml:"nsc,omitempty"`  // OPERATOR/ACCOUNT, if the state is an nsc store
-	Conf     string `yaml:"conf,omitempty"` // the server configuration whose records it is, relative to this file's folder
+	// Repository has the names of the one repository whose branch is the state. A remote's name alone would make a fork a second state.
+	Repository []string `yaml:"repository,omitempty,flow"`
+	Nsc        string   `yaml:"nsc,omitempty"`  // OPERATOR/ACCOUNT, if the state is an nsc store
+	Conf       string   `yaml:"conf,omitempty"` // the server configuration whose records it is, relative to this file's folder
 }
 
 // Near returns the pointer of that name that is in one of the folders or above it, or nil.

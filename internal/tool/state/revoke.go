@@ -47,7 +47,11 @@ func (c *client) hurry(ctx context.Context, run func(context.Context, *Session) 
 	}()
 	a, answered := within(answers, hasteTime)
 	if away := !answered || a.err != nil && !errors.Is(a.err, fs.ErrNotExist); away && ctx.Err() == nil && c.openCopy(ctx) {
-		fmt.Fprintf(c.notes, "cotalctl: note: the store of %s does not answer, so this run uses the last copy of the state\n", c.Pointer)
+		why := "does not answer"
+		if errors.Is(a.err, errOtherRepository) {
+			why = "is in another repository"
+		}
+		fmt.Fprintf(c.notes, "cotalctl: note: the store of %s %s, so this run uses the last copy of the state\n", c.Pointer, why)
 		if err = c.attempt(ctx, run); c.access != Revokes {
 			return err
 		}

@@ -23,6 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/space/backup"
 )
 
 // Access says what a command does with the state.
@@ -81,7 +82,7 @@ func (p *Pointer) Use(ctx context.Context, access Access, notes io.Writer, run f
 	if c.killed, err = sweep(); err != nil {
 		return err
 	}
-	if c.identities, err = p.identities(); err != nil {
+	if c.identities, err = p.identities(ctx); err != nil {
 		return err
 	}
 	if access == Revokes || access == Peeks {
@@ -239,11 +240,15 @@ func (p *Pointer) Create(ctx context.Context, recipients []string, fill func(*Se
 	s := &Session{client: &client{Pointer: p, access: Owns}, ctx: ctx, cancel: func(error) {}, restored: p.Conf != "", reserve: spare,
 		next: header{Schema: schema, Secret: newSecret(), Recipients: recipients}}
 	p.ID = digest(s.next.Secret)
-	if identities, unset := p.identities(); unset == nil {
-		if err := p.checkOpens(s.next, identities); err != nil {
-			return exit.Refused(err, "add it with --recipient, or unset "+IdentityVariable+" if the state is only for others")
-		}
+	if s.identities, err = p.identities(ctx); err == nil {
+		err = p.checkOpens(ctx, s.next, s.identities, "add it with --recipient, or unset "+IdentityVariable+" if the state is only for others")
+	} else if !errors.Is(err, backup.ErrPassphrase) {
+		err = nil // the state is for others
 	}
+	if err != nil {
+		return err
+	}
+	p.noteRepository(ctx)
 	if s.store, s.limit, err = p.open(ctx); err != nil {
 		return err
 	}
@@ -288,8 +293,9 @@ func (s *Session) SetRecipients(keys []string) (rewritten bool, err error) {
 		next.Secret, next.Former = newSecret(), append(slices.Clone(next.Former), next.Secret)
 	}
 	next.Recipients, p.ID = keys, digest(next.Secret)
-	if err := p.checkOpens(next, s.identities); err != nil {
-		return false, exit.Refused(err, "add it, and let a remaining recipient remove it: that proves that one of them can open the state")
+	const hint = "add it, and let a remaining recipient remove it: that proves that one of them can open the state"
+	if err := p.checkOpens(s.ctx, next, s.identities, hint); err != nil {
+		return false, err
 	}
 	if s.next, rewritten = next, p.ID != s.Pointer.ID; rewritten {
 		s.then = append(s.then, p.Write)
@@ -298,15 +304,15 @@ func (s *Session) SetRecipients(keys []string) (rewritten bool, err error) {
 }
 
 // checkOpens fails unless one of the identities could open an object with this header.
-func (p *Pointer) checkOpens(h header, identities []age.Identity) error {
-	trial, err := object{header: h}.seal()
+func (p *Pointer) checkOpens(ctx context.Context, h header, identities []age.Identity, hint string) error {
+	trial, err := object{header: h}.seal(ctx)
 	if err != nil {
 		return err
 	}
-	if _, err := p.unseal(trial, identities); err != nil {
-		return errors.New("your own key is not among the recipients; nothing was changed")
+	if _, err = p.unseal(trial, identities); err != nil && !errors.Is(err, backup.ErrPlugin) {
+		return exit.Refused(errors.New("your own key is not among the recipients; nothing was changed"), hint)
 	}
-	return nil
+	return err
 }
 
 // ErrLeased says that another run has kept the state for longer than this one may wait.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
@@ -42,10 +41,11 @@ func (p *Pointer) String() string {
 
 // open returns the store, and the most bytes that it takes.
 func (p *Pointer) open(ctx context.Context) (_ store, limit int, err error) {
-	switch kind, at, _ := strings.Cut(p.Location, ":"); {
-	case kind == "git" && at != "":
-		branch, err := openBranch(ctx, filepath.Dir(p.Path), at)
+	if remote, name, inGit := p.inGit(); inGit {
+		branch, err := p.openBranch(ctx, remote, name)
 		return branch, maxObject, err
+	}
+	switch kind, at, _ := strings.Cut(p.Location, ":"); {
 	case kind == "s3" && strings.HasPrefix(at, "//"):
 		object, err := backup.OpenObject(at[2:])
 		return object, maxObject, err
@@ -67,7 +67,7 @@ func get(ctx context.Context, from store) ([]byte, string, error) {
 // errChanged means that the object no longer has the version that a write was to replace.
 var errChanged = errors.New("another run has changed the state")
 
-// saveTries is how often a write is tried while the store answers and has not changed.
+// saveTries is how often a write is tried while the store answers and has not changed. One that asks for patience gets storeTime.
 const saveTries = 3
 
 // swap is Put, but finds out what a failure means: the answer to a write that succeeded may have been lost, and a failure may pass. An
@@ -87,7 +87,7 @@ func swap(ctx context.Context, to store, data []byte, version string) (string, e
 			return next, nil
 		case err == nil && next != version:
 			return "", errChanged
-		case err != nil || try == saveTries || pause.Sleep(limited) != nil:
+		case err != nil || try >= saveTries && !errors.Is(failed, backup.ErrBusy) || pause.Sleep(limited) != nil:
 			return "", failed
 		}
 	}

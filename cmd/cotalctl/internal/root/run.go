@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	_ "github.com/cotalctl/cotalctl/internal/base/lategc"
+	"github.com/cotalctl/cotalctl/internal/base/person"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/proto/aep/aepcmd"
@@ -72,6 +73,7 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	}
 	if err == nil {
 		a.SetPatience(func(note string) { fmt.Fprintln(app.Escaped{To: a.Stderr}, "cotalctl: note:", note) })
+		a.Ctx = person.With(a.Ctx, app.Escaped{To: a.Stderr})
 		err = command.Run(a)
 	}
 	return a.Report(result.Complete(err))

@@ -232,22 +232,22 @@ func TestKeys(t *testing.T) {
 	ok(t, os.WriteFile("ssh.key", pem.EncodeToMemory(must.Get(ssh.MarshalPrivateKey(private, ""))), 0o600))
 
 	var file bytes.Buffer
-	ok(t, must.Get(age.Encrypt(&file, must.Get(Recipients([]string{recipient, "ssh.pub"}, os.ReadFile))...)).Close())
+	ok(t, must.Get(age.Encrypt(&file, must.Get(Recipients(t.Context(), []string{recipient, "ssh.pub"}, os.ReadFile))...)).Close())
 	for _, path := range []string{"age.key", "ssh.key"} {
-		must.Get(age.Decrypt(bytes.NewReader(file.Bytes()), must.Get(Identities(path, os.ReadFile))...))
+		must.Get(age.Decrypt(bytes.NewReader(file.Bytes()), must.Get(Identities(t.Context(), path, os.ReadFile))...))
 		pasted := bytes.ReplaceAll(append([]byte("\n"), must.Get(os.ReadFile(path))...), []byte("\n"), []byte(" \r\n  "))
-		must.Get(Identities(path, func(string) ([]byte, error) { return pasted, nil }))
+		must.Get(Identities(t.Context(), path, func(string) ([]byte, error) { return pasted, nil }))
 	}
 	key := strings.Fields(string(must.Get(os.ReadFile("age.key"))))[4]
 	for _, arg := range []string{key, "age.key", "ssh.key", recipient[:20], os.DevNull} {
-		_, err := Recipients([]string{arg}, os.ReadFile)
+		_, err := Recipients(t.Context(), []string{arg}, os.ReadFile)
 		if wantError(t, err, exit.CodeUsage, "public key"); strings.Contains(err.Error(), key[16:]) {
 			t.Error("the error has the private key")
 		}
 	}
-	_, err = Identities(key, os.ReadFile)
+	_, err = Identities(t.Context(), key, os.ReadFile)
 	wantError(t, err, exit.CodeUsage, "not the key itself")
-	_, err = Identities("ssh.pub", os.ReadFile)
+	_, err = Identities(t.Context(), "ssh.pub", os.ReadFile)
 	wantError(t, err, exit.CodeFailed, "not an age or SSH private key")
 }
 

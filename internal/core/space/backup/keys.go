@@ -2,14 +2,20 @@ package backup
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"strings"
+	"sync"
 
 	"filippo.io/age"
 	"filippo.io/age/agessh"
+	"filippo.io/age/armor"
+	"filippo.io/age/plugin"
+	"filippo.io/age/tag"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
@@ -35,33 +41,36 @@ func NewIdentity(path string) (string, error) {
 	return key.Recipient().String(), err
 }
 
-// Recipients reads public keys. Each argument is a key, or names a file with one key a line.
-func Recipients(args []string, read func(path string) ([]byte, error)) (all []age.Recipient, err error) {
+// Recipients reads public keys. Each argument is a key, or names a file with one key a line. It fails unless it can encrypt to all of them.
+func Recipients(ctx context.Context, args []string, read func(path string) ([]byte, error)) (all []age.Recipient, err error) {
 	for i, arg := range args {
 		text := []byte(arg)
-		if _, err := parseRecipient(arg); err != nil {
+		if _, err := parseRecipient(ctx, arg); err != nil {
 			if text, err = read(arg); err != nil {
 				return nil, exit.Usage(fmt.Errorf("recipient %d is neither a public key nor a file that can be read", i+1), recipientHint)
 			}
 		}
-		found, err := parseRecipients(string(text))
+		found, err := ParseRecipients(ctx, string(text))
 		if err != nil {
 			return nil, exit.Usage(fmt.Errorf("%s: %w", arg, err), recipientHint)
 		}
 		all = append(all, found...)
 	}
-	if _, err := age.Encrypt(io.Discard, all...); err != nil {
+	if _, err := age.Encrypt(io.Discard, all...); errors.Is(err, ErrPlugin) {
+		return nil, PluginFailure(err)
+	} else if err != nil {
 		return nil, exit.Usage(err, recipientHint)
 	}
 	return all, nil
 }
 
-func parseRecipients(text string) (all []age.Recipient, err error) {
+// ParseRecipients reads one public key in each line. It starts no plug-in.
+func ParseRecipients(ctx context.Context, text string) (all []age.Recipient, err error) {
 	for i, line := range strings.Split(text, "\n") {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}
-		recipient, err := parseRecipient(line)
+		recipient, err := parseRecipient(ctx, line)
 		if err != nil {
 			return nil, fmt.Errorf("line %d is not a public key", i+1)
 		}
@@ -73,22 +82,37 @@ func parseRecipients(text string) (all []age.Recipient, err error) {
 	return all, nil
 }
 
-func parseRecipient(key string) (age.Recipient, error) {
-	switch {
+func parseRecipient(ctx context.Context, key string) (age.Recipient, error) {
+	switch kind := key[:max(0, strings.LastIndexByte(key, '1'))]; { // Bech32 has no 1 after its separator
 	case strings.HasPrefix(key, "ssh-"):
 		return agessh.ParseRecipient(key)
-	case strings.HasPrefix(key, "age1pq1"):
+	case kind == "age":
+		return age.ParseX25519Recipient(key)
+	case kind == "age1pq":
 		return age.ParseHybridRecipient(key)
+	case kind == "age1tag", kind == "age1tagpq":
+		return tag.ParseRecipient(key)
 	}
-	return age.ParseX25519Recipient(key)
+	recipient, err := plugin.NewRecipient(key, pluginUI(ctx))
+	return pluginRecipient{recipient}, err
 }
 
-// Identities reads a file with age private keys or an SSH private key.
-func Identities(path string, read func(path string) ([]byte, error)) (all []age.Identity, err error) {
-	if strings.Contains(path, "AGE-SECRET-KEY-") || strings.Contains(path, "PRIVATE KEY") {
+// IsIdentity reports whether a text has a private key, and so is no file name.
+func IsIdentity(text string) bool {
+	return slices.ContainsFunc([]string{"AGE-SECRET-KEY-", pluginPrefix, "PRIVATE KEY", armor.Header}, func(mark string) bool {
+		return strings.Contains(text, mark)
+	})
+}
+
+// Identities reads a file with age private keys or an SSH private key. If it has a passphrase, the context's person is asked for it.
+func Identities(ctx context.Context, path string, read func(path string) ([]byte, error)) (all []age.Identity, err error) {
+	if IsIdentity(path) {
 		return nil, exit.Usage(errors.New("--identity takes a file, not the key itself"), "write the key to a file, or pipe it to --identity -")
 	}
 	text, err := read(path)
+	if err == nil {
+		text, err = decrypted(ctx, path, text)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -97,14 +121,40 @@ func Identities(path string, read func(path string) ([]byte, error)) (all []age.
 	}
 	if bytes.HasPrefix(text, []byte("-----BEGIN")) {
 		all = make([]age.Identity, 1)
-		all[0], err = agessh.ParseIdentity(text)
+		all[0], err = sshIdentity(ctx, path, text)
 	} else {
-		all, err = age.ParseIdentities(bytes.NewReader(text))
+		all, err = ageIdentities(ctx, text)
 	}
-	if err != nil {
-		return nil, exit.Failed(fmt.Errorf("%s is not an age or SSH private key, or has a passphrase", path), identityHint)
+	if err != nil && !errors.Is(err, ErrPassphrase) {
+		return nil, exit.Failed(fmt.Errorf("%s is not an age or SSH private key", path), identityHint)
 	}
-	return all, nil
+	return all, err
+}
+
+// ageIdentities puts the keys of plug-ins last, because those may ask for a touch.
+func ageIdentities(ctx context.Context, text []byte) ([]age.Identity, error) {
+	var own, plugins []age.Identity
+	for line := range strings.Lines(string(text)) {
+		switch line = strings.TrimSpace(line); {
+		case line == "" || line[0] == '#':
+		case strings.HasPrefix(line, pluginPrefix):
+			identity, err := plugin.NewIdentity(line, pluginUI(ctx))
+			if err != nil {
+				return nil, err
+			}
+			plugins = append(plugins, pluginIdentity{identity, &sync.Mutex{}})
+		default:
+			found, err := age.ParseIdentities(strings.NewReader(line))
+			if err != nil {
+				return nil, err
+			}
+			own = append(own, found...)
+		}
+	}
+	if len(own)+len(plugins) == 0 {
+		return nil, errors.New("it has only comments")
+	}
+	return append(own, plugins...), nil
 }
 
 // trimLines removes the white space around each line. Pasting a key adds some, and age refuses it.

@@ -180,5 +180,5 @@ func (r *Reader) decrypt(index int, file io.Reader) (io.Reader, error) {
 		return nil, exit.Refused(fmt.Errorf("backup %s of space %s is not encrypted for this identity", m.ID, m.Space),
 			"--identity takes the private key of a --recipient of the backup")
 	}
-	return plain, err
+	return plain, PluginFailure(err)
 }

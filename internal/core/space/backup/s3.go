@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/minio/minio-go/v7"
@@ -34,6 +35,9 @@ func (b *bucket) String() string { return "s3://" + path.Join(b.name, b.prefix) 
 
 func (b *bucket) object(key string) string { return path.Join(b.prefix, key) }
 
+// ErrBusy means that the store asks to repeat a request later.
+var ErrBusy = errors.New("is busy")
+
 // explain turns an S3 error into a message with a hint.
 func (b *bucket) explain(err error) error {
 	answer, _ := errors.AsType[minio.ErrorResponse](err)
@@ -48,6 +52,11 @@ func (b *bucket) explain(err error) error {
 	case answer.StatusCode == http.StatusForbidden || answer.StatusCode == http.StatusUnauthorized:
 		return exit.Failed(fmt.Errorf("%s refuses the key for %s: %.80s", host, b, answer.Code),
 			"check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY or AWS_PROFILE, the key's permissions, and the clock")
+	case slices.Contains([]int{http.StatusConflict, http.StatusTooManyRequests, http.StatusServiceUnavailable}, answer.StatusCode):
+		return exit.Failed(fmt.Errorf("%s %w: it answers %d for %s: %.200s", host, ErrBusy, answer.StatusCode, b, answer.Error()), "run it again")
+	case answer.StatusCode == http.StatusPreconditionFailed || answer.StatusCode == http.StatusNotImplemented:
+		return exit.Failed(fmt.Errorf("%s answers %d for %s: %.200s", host, answer.StatusCode, b, answer.Error()),
+			"a state needs a store that supports If-Match and If-None-Match on a write; otherwise keep it in git:REMOTE")
 	case answer.StatusCode != 0:
 		return exit.Failed(fmt.Errorf("%s answers %d for %s: %.200s", host, answer.StatusCode, b, answer.Error()), "check the store and AWS_REGION")
 	}

@@ -51,8 +51,8 @@ func openBucket(location string, stall time.Duration) (*bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	core, err := minio.NewCore(endpoint.Host, &minio.Options{Creds: key, Secure: endpoint.Scheme == "https", Transport: transport, MaxRetries: maxAttempts,
-		Region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"), profile["region"])})
+	core, err := minio.NewCore(endpoint.Host, &minio.Options{Creds: key, Secure: endpoint.Scheme == "https", Transport: bareMatch{transport},
+		MaxRetries: maxAttempts, Region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"), profile["region"])})
 	return &bucket{core, name, prefix}, err
 }
 

@@ -68,7 +68,7 @@ func TestBadIdentityIsRefused(t *testing.T) {
 	write(t, damagedFile, good[:len(good)-1])
 	const (
 		wrong   = "error: the key in COTALCTL_IDENTITY does not open the state at git:origin$"
-		damaged = "error: COTALCTL_IDENTITY (has no age or SSH private key without a passphrase|is no private key, and names no file that can be read)$"
+		damaged = "error: COTALCTL_IDENTITY (has no age or SSH private key|is no private key, and names no file that can be read)$"
 	)
 	for _, bad := range []struct{ value, message string }{
 		{"", `error: \.cotal stands for an encrypted state, but COTALCTL_IDENTITY is not set$`},
@@ -131,7 +131,7 @@ func TestStoreThatIsAwayOrReadOnly(t *testing.T) {
 		switch m.storeKind() {
 		case "git":
 			away = m.clone()
-			away.sh(0, "git remote set-url origin "+filepath.Join(m.root, "absent.git"))
+			away.sh(0, "git config remote.origin.uploadpack false")
 			readOnly = c.gated(func(int) bool { return false })
 			unreachable, denied = "the state's branch cannot be read", "the state's branch cannot be written.*hook declined"
 		case "s3":
