@@ -2,6 +2,7 @@ package spaces_test
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
 	"github.com/cotalctl/cotalctl/spaces"
 )
@@ -54,6 +56,29 @@ func kindsOf(t *testing.T, err error, secret string) (kinds []error) {
 	return kinds
 }
 
+// leavesAfterHandshake starts a server that ends each connection after its TLS handshake, without an alert. A client sees that when its
+// certificate is refused and the alert is lost. It returns the address, and the file of the authority.
+func leavesAfterHandshake(t *testing.T) (address, authority string) {
+	folder := t.TempDir()
+	must.OK(natstest.WriteCertificate(folder, "127.0.0.1"))
+	authority = filepath.Join(folder, "cert.pem")
+	config := &tls.Config{Certificates: []tls.Certificate{must.Get(tls.LoadX509KeyPair(authority, filepath.Join(folder, "key.pem")))}}
+	listener := must.Get(net.Listen("tcp", "127.0.0.1:0"))
+	t.Cleanup(func() { listener.Close() })
+	go func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			fmt.Fprint(conn, `INFO {"tls_required":true,"max_payload":1024}`+"\r\n")
+			_ = tls.Server(conn, config).Handshake() // the client reports a failure
+			conn.Close()
+		}
+	}()
+	return listener.Addr().String(), authority
+}
+
 func TestKindsOfErrors(t *testing.T) {
 	ctx := t.Context()
 	dir, config := running(t, spaces.Policy{Text: []byte(shop)})
@@ -69,6 +94,7 @@ func TestKindsOfErrors(t *testing.T) {
 	silent := must.Get(net.Listen("tcp", "127.0.0.1:0"))
 	defer silent.Close()
 	frozen := with(func(c *spaces.Config) { c.Server, c.Timeout = silent.Addr().String(), 100*time.Millisecond })
+	leaving := with(func(c *spaces.Config) { c.Server, c.TLSCA = leavesAfterHandshake(t) })
 	missing := with(func(c *spaces.Config) { c.Dir = filepath.Join(t.TempDir(), "none") })
 	cancelled, cancel := context.WithCancel(ctx)
 	cancel()
@@ -117,6 +143,7 @@ func TestKindsOfErrors(t *testing.T) {
 		{"a system credential", errorOf(dir.Mint(ctx, "shop", user(func(u *spaces.User) { u.Renew = system }))), spaces.ErrRefused},
 		{"a key of another space", errorOf(dir.Revoke(ctx, "other", cred.Key)), spaces.ErrRefused},
 		{"a missing server", errorOf(with(func(c *spaces.Config) { c.Servers, c.Timeout = 2, time.Second }).Doctor(ctx, "shop")), spaces.ErrRefused},
+		{"a server that leaves after the TLS handshake", errorOf(leaving.Revoke(ctx, "shop", ended.Key)), spaces.ErrRefused},
 		{"a silent server: doctor", errorOf(frozen.Doctor(ctx, "shop")), spaces.ErrUnreachable},
 		{"a silent server: revoke", errorOf(frozen.Revoke(ctx, "shop", ended.Key)), spaces.ErrUnreachable},
 		{"a lock", locked(), spaces.ErrBusy},
