@@ -36,7 +36,7 @@ packages = $(sort $(patsubst %/,./%,$(dir $(patsubst ./%,%,$1))))
 .DEFAULT_GOAL := build
 .PHONY: build env tour test test-integration test-race race-stores race-services soak soak-slow soak-long soak-seeds soak-load lint gofmt vet \
 	staticcheck release installed fuzz bench mutants demo interop clients client-calls client-programs team browser browser-lint browser-tests conda \
-	pictures fixtures drift api check clean always
+	openssh pictures fixtures drift api check clean always
 
 build:
 	$(GO) build -o "$(BIN)" ./cmd/cotalctl
@@ -109,7 +109,7 @@ fuzz:
 # With QUICK=1 each runs once at a small size, and the page is only checked. They measure with the garbage collector that users have.
 BENCHMARK = GOGC= $(GO) test -tags integration,clients,bench -run '^$$' -timeout 90m $(if $(BENCH),-bench '$(BENCH)',-bench . -skip Long) \
 	$(if $(QUICK),-short -benchtime 1x,-benchtime 50ms)
-bench: $(PAGE)/node_modules
+bench: $(PAGE)/node_modules openssh
 	@mkdir -p bin
 	{ $(BENCHMARK) ./internal/dev/test/bench ./internal/tool/report ./cotal/bench ./broker/aep/bench ./broker/cbqs/bench && \
 		cd interop && $(BENCHMARK) . || echo FAIL; } | tee bin/bench.txt
@@ -166,14 +166,19 @@ browser-tests: $(PAGE)/node_modules
 	$(GOTEST) $(CLIENTS) ./internal/tool/report ./broker/aep/page -node node -shots "$(call absolute,$(SHOTS))"
 
 # A team's clones with git, SeaweedFS and a Kubernetes API server. TEAM=long races 100 times on each store.
-team: conda
-	$(GOTEST) -tags integration,clients$(TEAM:long=,long) -exec 'select-tests clients' -parallel 4 -timeout 60m ./internal/dev/test/team
+# Then keys in OpenSSH's agent and in SoftHSM.
+team: conda openssh
+	$(GOTEST) -tags integration,clients$(TEAM:long=,long) -exec 'select-tests clients' -parallel 4 -timeout 60m \
+		./internal/dev/test/team ./internal/dev/test/signers
 
 %/node_modules: always
 	@.ci/pinned npm $*
 
 conda:
 	@.ci/pinned conda
+
+openssh:
+	@.ci/pinned openssh
 
 # Draws the pictures of docs/images from their sources and from what the program prints. It needs Graphviz and Chromium.
 pictures:
