@@ -15,7 +15,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/signer"
 )
 
@@ -176,7 +175,7 @@ func (a *Agent) choose(purpose string) (ed25519.PublicKey, error) {
 		return nil, err
 	}
 	if len(free) == 0 {
-		return nil, exit.Refused(fmt.Errorf("it belongs in the ssh-agent, but this run needs more than the %s", textfmt.Count(len(a.drawn), "spare key")),
+		return nil, exit.Refused(errors.New("it belongs in the ssh-agent, but no spare key is left for it"),
 			"add keys to the agent, and list them with --agent-keys FILE; cotalctl explain signers says how many")
 	}
 	return signer.FirstHeld(free...)

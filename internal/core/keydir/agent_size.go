@@ -17,7 +17,8 @@ const spareRevocations, revocationBytes = 32, 70
 // room, so that they never block a change that fits.
 func (a *Agent) CheckSize(account string, size, revocations int) error {
 	room := max(0, spareRevocations-revocations)
-	need, limit := size+base64.RawURLEncoding.EncodedLen(room*revocationBytes), cmp.Or(a.note.Limit, signer.TokenLimit)
+	need := size + base64.RawURLEncoding.EncodedLen(room*revocationBytes+min(room, 1)*len(`"revocations":{},`))
+	limit := cmp.Or(a.note.Limit, signer.TokenLimit)
 	if need <= limit {
 		return nil
 	}

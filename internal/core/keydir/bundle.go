@@ -200,3 +200,23 @@ func (d *Dir) writeTree(rel string, list map[string][]byte) error {
 	}
 	return d.wrote(rel)
 }
+
+// SignersReady fails if a key that signs the space's own logins belongs in an agent, and is not there. A restore needs those keys.
+func (b *Bundle) SignersReady() error {
+	for _, id := range slices.Sorted(maps.Keys(b.Accounts)) {
+		claims, err := jwt.DecodeAccountClaims(b.Accounts[id])
+		if err != nil {
+			return err
+		}
+		for _, public := range slices.Sorted(maps.Keys(claims.SigningKeys)) {
+			key, err := signer.Referenced(b.Seeds[public], public)
+			if err != nil || claims.SigningKeys[public] != nil { // a file, or the key of a profile
+				continue
+			}
+			if err := key.Ready(); err != nil {
+				return fmt.Errorf("signing key of account %s: %w", claims.Name, err)
+			}
+		}
+	}
+	return nil
+}

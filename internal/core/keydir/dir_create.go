@@ -86,12 +86,11 @@ func (d *Dir) checkOurs() error {
 	}
 	var foreign string
 	for _, e := range entries {
-		switch e.Name() {
-		case operatorFile, makingFile:
+		switch name := e.Name(); {
+		case name == operatorFile || name == makingFile:
 			return nil
-		case lockFile, accountsLock, brokerLock, files.TmpPrefix + makingFile + files.TmpSuffix:
-		default:
-			foreign = e.Name()
+		case !IsLock(name) && name != files.TmpPrefix+makingFile+files.TmpSuffix:
+			foreign = name
 		}
 	}
 	if foreign != "" {
@@ -200,3 +199,6 @@ func noPermissions() jwt.Permissions {
 	none := jwt.Permission{Deny: jwt.StringList{">"}}
 	return jwt.Permissions{Pub: none, Sub: none}
 }
+
+// IsLock reports whether a file at the top of a directory is only a lock.
+func IsLock(name string) bool { return name == lockFile || name == accountsLock || name == brokerLock }

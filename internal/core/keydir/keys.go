@@ -118,7 +118,11 @@ func (d *Dir) sealAsOperator(text string) (string, error) {
 		return "", err
 	}
 	defer operator.Wipe()
-	return seal(text, operator)
+	token, err := seal(text, operator)
+	if err != nil {
+		return "", fmt.Errorf("operator key: %w", err)
+	}
+	return token, nil
 }
 
 // HasSeed reports whether the seed of a public key is stored, or a reference to an agent that has it. An unusable seed is an error.

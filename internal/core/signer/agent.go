@@ -25,6 +25,16 @@ const (
 // patience is how long an agent may take for an answer. It may be waiting for a touch or a PIN.
 const patience = time.Minute
 
+// AgentError is the failure of an agent to sign with a key, or to have it.
+type AgentError struct {
+	Key ed25519.PublicKey
+	Err error
+}
+
+func (e *AgentError) Error() string { return "key " + Fingerprint(e.Key) + ": " + e.Err.Error() }
+
+func (e *AgentError) Unwrap() error { return e.Err }
+
 // inAgent calls use with a new connection to the agent.
 func inAgent(use func(agent.Agent) error) error {
 	const hint = "start it, and add the key with ssh-add"
@@ -51,7 +61,7 @@ func signInAgent(raw ed25519.PublicKey, text []byte) (signature []byte, err erro
 		return nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("key %s: %w", Fingerprint(raw), err)
+		return nil, &AgentError{raw, err}
 	}
 	return signature, nil
 }
@@ -104,7 +114,7 @@ func FirstHeld(keys ...ed25519.PublicKey) (found ed25519.PublicKey, err error) {
 		return nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("key %s: %w", Fingerprint(keys[0]), err)
+		return nil, &AgentError{keys[0], err}
 	}
 	return found, nil
 }

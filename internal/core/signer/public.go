@@ -35,7 +35,7 @@ func ParseList(file string, text []byte) (keys []ed25519.PublicKey, err error) {
 	if bytes.Contains(text, []byte("PRIVATE KEY")) {
 		return nil, exit.Usage(fmt.Errorf("%s has a private key, not public ones", file), hint)
 	}
-	for n, line := range strings.Split(string(text), "\n") {
+	for n, line := range strings.Split(strings.TrimPrefix(string(text), "\ufeff"), "\n") {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}

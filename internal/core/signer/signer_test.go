@@ -51,6 +51,7 @@ func TestParseList(t *testing.T) {
 		refusal    string
 	}{
 		{"two keys", a + "\n" + b + "\n", public, ""},
+		{"a byte order mark", "\ufeff" + a + "\r\n", public[:1], ""},
 		{"no last line end", a, public[:1], ""},
 		{"CRLF", a + "\r\n" + b + " nats 2\r\n", public, ""},
 		{"comments and blank lines", "# ours\n\n  " + a + " nats 1\n\t# " + b + "\n", public[:1], ""},

@@ -3,12 +3,14 @@ package space
 import (
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/signer"
 	"github.com/cotalctl/cotalctl/internal/core/space/backup"
@@ -121,4 +123,46 @@ func (s *Space) keysInAgent() (found []backup.AgentKey, err error) {
 		}
 	}
 	return found, err
+}
+
+// needsRehearsal reports whether a first run must be planned before its directory is made. Making it uses up a key of the agent.
+func needsRehearsal(offer keydir.Offer, planOnly bool, server, dir string) bool {
+	return !offer.Empty() && !planOnly && server == "" && isVacant(dir)
+}
+
+// rehearse plans a first provisioning, and returns what refuses it.
+func (s *Space) rehearse() error {
+	if !needsRehearsal(s.env.Agent, s.req.PlanOnly, s.req.Server, s.req.Dir) || s.env.batch != nil {
+		return nil
+	}
+	env, req := *s.env, s.req
+	env.Notes, req.PlanOnly = io.Discard, true
+	dry, err := Prepare(&env, req)
+	if err != nil {
+		return err
+	}
+	defer dry.Close()
+	_, err = dry.Provision()
+	return err
+}
+
+// rehearse plans a first apply, and returns what refuses it.
+func (t Target) rehearse(req target.Request) error {
+	if !needsRehearsal(t.Agent, req.PlanOnly, req.Server, t.Dir) {
+		return nil
+	}
+	req.Notes, req.PlanOnly = io.Discard, true
+	dry, err := t.Plan(req)
+	if err == nil {
+		dry.Close()
+	}
+	return err
+}
+
+// operatorsPlace says in the plan for a new directory that its operator's key is in the agent.
+func operatorsPlace(offer keydir.Offer) string {
+	if key, _ := keydir.NewAgent(offer).Reserve(keydir.ForOperator, keydir.OperatorPurpose); key != nil { // the plan reports a failure
+		return ", whose key is in the ssh-agent"
+	}
+	return ""
 }

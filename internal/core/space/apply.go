@@ -63,7 +63,10 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 		if _, err := jwtplan.CheckSize(req.Policy, 0); err != nil { // before the directory is made
 			return nil, err
 		}
-		where += " (new, with an operator of its own)"
+		if err := t.rehearse(req); err != nil {
+			return nil, err
+		}
+		where += " (new, with an operator of its own" + operatorsPlace(t.Agent) + ")"
 	}
 	r := &Rollout{plan: apply.NewPlan(s.name, where), req: req, s: &accountUpdate{Space: s, edit: accountEdit{reclaim: true}},
 		state: target.State{Home: t.Home(), Policy: s.name}}

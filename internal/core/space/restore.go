@@ -85,7 +85,7 @@ func (i *importer) read() error {
 		return exit.Refused(fmt.Errorf("backup %s: %w", i.backup.Manifest.ID, err), "restore it with the release that made it")
 	}
 	i.info = i.Bundle.Info
-	return nil
+	return i.Bundle.SignersReady()
 }
 
 // loadContract loads the backup's contract. A new directory needs it for its system credentials.

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -162,7 +163,7 @@ func Prepare(env *Env, req Request) (*Space, error) {
 	if err := s.resolve(recorded); err != nil { // a wrong request must not make a directory
 		return nil, err
 	}
-	if err := target.InTurn(s.join, func() error { return s.prepare(recorded, digest) }); err != nil {
+	if err := target.InTurn(s.rehearse, s.join, func() error { return s.prepare(recorded, digest) }); err != nil {
 		s.Close()
 		return nil, err
 	}
@@ -265,10 +266,10 @@ func (s *Space) dirOptions() keydir.Options {
 		MintSystem: s.env.MintSystem(s.contract, s.topology, s.name)}
 }
 
-// isVacant reports whether dir is missing or empty.
+// isVacant reports whether dir is missing, or has only what a failed first run leaves.
 func isVacant(dir string) bool {
 	entries, err := source.ReadDir(dir)
-	return errors.Is(err, fs.ErrNotExist) || err == nil && len(entries) == 0
+	return errors.Is(err, fs.ErrNotExist) || err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !keydir.IsLock(e.Name()) })
 }
 
 // start finds the broker: the named server, the one that runs on the directory, else an embedded one.

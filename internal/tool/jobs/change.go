@@ -3,6 +3,7 @@ package jobs
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/nats-io/nkeys"
@@ -10,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/effect"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/signer"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/secrets"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
@@ -112,7 +114,10 @@ func (c Changer) Revoke(env *space.Env, w *workspace.Workspace, req space.Reques
 	if err == nil {
 		err = c.CarryOut(change)
 	}
+	_, unsigned := errors.AsType[*signer.AgentError](err)
 	switch {
+	case unsigned:
+		return fmt.Errorf("the user is not locked out yet: %w", err)
 	case err != nil || c.PlanOnly:
 		return err
 	case c.Offline:

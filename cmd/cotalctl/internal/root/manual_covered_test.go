@@ -54,7 +54,8 @@ func TestManualIsCovered(t *testing.T) {
 // testSources returns the tests that a script may name.
 func testSources(t *testing.T) string {
 	var all strings.Builder
-	for _, pattern := range []string{"*_test.go", "../../../../interop/*_test.go", "../../../../internal/dev/test/team/*_test.go"} {
+	for _, pattern := range []string{"*_test.go", "../../../../interop/*_test.go", "../../../../internal/dev/test/team/*_test.go",
+		"../../../../internal/dev/test/signers/*_test.go"} {
 		files, _ := filepath.Glob(pattern)
 		for _, file := range files {
 			all.WriteString(readText(t, file))

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/signer"
 )
 
 const (
@@ -149,6 +150,9 @@ func Sign(path string, seed, operatorJWT []byte, now time.Time) (review []string
 	}
 	for n := range file.Accounts {
 		lines, err := file.Accounts[n].sign(key, trusted, now)
+		if _, byAgent := errors.AsType[*signer.AgentError](err); byAgent {
+			return nil, nil, err
+		}
 		if err != nil {
 			return nil, nil, exit.Refused(inFile(path, err), "")
 		}
