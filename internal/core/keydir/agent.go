@@ -39,11 +39,21 @@ type Offer struct {
 	Keys  []ed25519.PublicKey // an agent makes no keys, so new ones are taken from these
 	For   []string            // the kinds that are taken from them; nil leaves that as it is
 	Also  string              // without For: a kind that Keys adds
+	Taken []ed25519.PublicKey // keys that serve elsewhere, and are never drawn
 	Limit int                 // the most bytes that the agent signs; 0 leaves that as it is
 }
 
 // Empty reports whether the offer changes nothing.
-func (o Offer) Empty() bool { return len(o.Keys) == 0 && o.For == nil && o.Limit == 0 }
+func (o Offer) Empty() bool { return len(o.Keys)+len(o.Taken) == 0 && o.For == nil && o.Limit == 0 }
+
+// anyHeld reports whether the offer lists no keys, or one that can sign now.
+func (o Offer) anyHeld() bool {
+	if len(o.Keys) == 0 {
+		return true
+	}
+	_, err := signer.FirstHeld(o.Keys...)
+	return err == nil
+}
 
 const (
 	agentFile   = "agent.json"
@@ -52,7 +62,7 @@ const (
 
 type agentNote struct {
 	Schema string   `json:"schema"`
-	For    []string `json:"for"`
+	For    []string `json:"for"` // nil until it is chosen
 	Limit  int      `json:"limit,omitempty"`
 	Spare  []string `json:"spare"` // see [signer.Line]
 	Used   []string `json:"used"`  // in use or replaced, and never spare again
@@ -78,10 +88,22 @@ func (n *agentNote) take(o Offer) {
 		n.For = o.For
 	case len(o.Keys) > 0 && o.Also != "":
 		n.For = append(n.For, o.Also)
-	case len(o.Keys) > 0 && n.Schema == "":
+	case len(o.Keys) > 0 && n.For == nil:
 		n.For = []string{ForOperator, ForAccounts}
 	}
-	n.For = slices.DeleteFunc(slices.Clone(Kinds), func(kind string) bool { return !slices.Contains(n.For, kind) })
+	if n.For != nil {
+		n.For = slices.DeleteFunc(slices.Clone(Kinds), func(kind string) bool { return !slices.Contains(n.For, kind) })
+	}
+	if len(o.Keys) > 0 { // an earlier list may have been a mistake
+		n.Spare = []string{}
+	}
+	for _, key := range o.Taken {
+		line := signer.Line(key)
+		n.Spare = slices.DeleteFunc(n.Spare, func(spare string) bool { return spare == line })
+		if !slices.Contains(n.Used, line) {
+			n.Used = append(n.Used, line)
+		}
+	}
 	n.Schema, n.Limit = agentSchema, cmp.Or(o.Limit, n.Limit)
 	for _, key := range o.Keys {
 		if line := signer.Line(key); !slices.Contains(n.Spare, line) && !slices.Contains(n.Used, line) {
@@ -120,17 +142,21 @@ func (d *Dir) Accept(o Offer, planOnly bool) (news string, err error) {
 	}
 	before := slices.Clone(a.note.For)
 	a.note.take(o)
-	switch {
-	case slices.Equal(before, a.note.For):
-	case len(a.note.For) == 0:
-		news = "new keys are files"
-	default:
-		news = "new keys come from the ssh-agent for: " + strings.Join(a.note.For, ", ")
+	if !slices.Equal(before, a.note.For) || len(a.note.For) == 0 && len(o.Keys) > 0 {
+		news = a.Rule()
 	}
-	if planOnly {
+	if planOnly || !o.anyHeld() { // a wrong list must not become the rule for later commands
 		return news, nil
 	}
 	return news, d.writeNote(agentFile, a.note)
+}
+
+// Rule says where new keys come from.
+func (a *Agent) Rule() string {
+	if len(a.note.For) == 0 {
+		return "new keys are files"
+	}
+	return "new keys come from the ssh-agent for: " + strings.Join(a.note.For, ", ")
 }
 
 // Draw returns a new key of a kind, without storing it. purpose names it, such as "the key of account shop". The caller wipes it.
@@ -176,7 +202,7 @@ func (a *Agent) choose(purpose string) (ed25519.PublicKey, error) {
 	}
 	if len(free) == 0 {
 		return nil, exit.Refused(errors.New("it belongs in the ssh-agent, but no spare key is left for it"),
-			"add keys to the agent, and list them with --agent-keys FILE; cotalctl explain signers says how many")
+			"add keys to the agent, and run this again with a longer list as --agent-keys FILE; cotalctl explain signers says how many")
 	}
 	return signer.FirstHeld(free...)
 }

@@ -160,7 +160,7 @@ func TestNoFallbackToAFile(t *testing.T) {
 	}{
 		{"no spare key", keydir.Offer{}, "spare key", 0},
 		{"one spare key of two", keydir.Offer{Keys: lentKeys(t, 1)}, "spare key", 0},
-		{"spare keys without an agent", keydir.Offer{Keys: sshagent.NewKeys(2).Public()}, "there is no ssh-agent", 0},
+		{"keys that no agent has are not remembered", keydir.Offer{Keys: sshagent.NewKeys(2).Public()}, "spare key", 0},
 		{"two spare keys", keydir.Offer{Keys: lentKeys(t, 2)}, "", 0},
 		{"only the account's own key", keydir.Offer{Keys: lentKeys(t, 1), For: []string{keydir.ForAccounts}}, "", 1},
 		{"none", keydir.Offer{For: []string{}}, "", 2},

@@ -118,7 +118,7 @@ func (d *Dir) SignerKey() string {
 	if d.Guest() {
 		return d.guest.Signer
 	}
-	if d.rootAway {
+	if d.rootAway || len(d.operator.SigningKeys) > 0 && d.operator.Tags.Contains(replacingTag) { // the servers do not trust the new key yet
 		return d.operator.SigningKeys[0]
 	}
 	return d.operator.Subject

@@ -93,17 +93,28 @@ func later(now time.Time, last int64) time.Time {
 }
 
 func (d *Dir) sign(rel string, c jwt.Claims, key nkeys.KeyPair, now time.Time) error {
+	write, err := d.signed(rel, c, key, now)
+	if err != nil {
+		return err
+	}
+	return write()
+}
+
+// signed signs claims, and returns the function that writes the JWT.
+func (d *Dir) signed(rel string, c jwt.Claims, key nkeys.KeyPair, now time.Time) (write func() error, err error) {
 	vr := jwt.CreateValidationResults()
 	c.Validate(vr)
 	if err := errors.Join(vr.Errors()...); err != nil {
-		return fmt.Errorf("%s: claims: %w", rel, err)
+		return nil, fmt.Errorf("%s: claims: %w", rel, err)
 	}
 	token, err := encode(c, c.Claims(), key, now)
 	if err != nil {
-		return fmt.Errorf("%s: %w", rel, err)
+		return nil, fmt.Errorf("%s: %w", rel, err)
 	}
-	_, err = d.write(rel, []byte(token))
-	return err
+	return func() error {
+		_, err := d.write(rel, []byte(token))
+		return err
+	}, nil
 }
 
 // SignUser signs user claims that do not come from a profile.

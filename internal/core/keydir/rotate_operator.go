@@ -3,9 +3,9 @@ package keydir
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
@@ -29,23 +29,33 @@ func (d *Dir) RotateOperatorKeeping(now time.Time, rand io.Reader, held []string
 	if !d.writable() {
 		return ErrNotLocked
 	}
-	key, public, err := d.nextOperator(now, rand)
+	key, public, writes, err := d.nextOperator(now, rand)
 	if err != nil {
 		return err
 	}
 	defer key.Wipe()
-	if err := d.signAll(key, now, held); err != nil {
+	accounts, err := d.signAll(key, now, held)
+	if err != nil {
 		return err
+	}
+	c := jwt.NewOperatorClaims(public)
+	c.Name, c.SystemAccount = d.operator.Name, d.operator.SystemAccount
+	c.Type, c.Version = jwt.OperatorClaim, claimsVersion
+	replace, err := d.signed(operatorFile, c, key, later(now, d.operator.IssuedAt))
+	if err != nil {
+		return err
+	}
+	for _, write := range append(writes, accounts...) { // only now, because an agent can refuse any signature
+		if err := write(); err != nil {
+			return err
+		}
 	}
 	if d.CopiedFrom() == "" { // a copied server.conf must stay: only it names the old location
 		if _, _, err := d.WriteServerConfig(d.ConfigOptions()); err != nil {
 			return err
 		}
 	}
-	c := jwt.NewOperatorClaims(public)
-	c.Name, c.SystemAccount = d.operator.Name, d.operator.SystemAccount
-	c.Type, c.Version = jwt.OperatorClaim, claimsVersion
-	if err := d.sign(operatorFile, c, key, later(now, d.operator.IssuedAt)); err != nil {
+	if err := replace(); err != nil {
 		return err
 	}
 	return errors.Join(d.load(), d.dropOperators(public))
@@ -75,44 +85,54 @@ func (d *Dir) dropOperators(public string) error {
 // replacingTag marks an operator that has its new key already, and still accepts the old one.
 const replacingTag = "cotalctl-replacing"
 
-// nextOperator returns the new operator key. It reuses the key of a killed run, or draws one and writes an operator that accepts both.
-func (d *Dir) nextOperator(now time.Time, rand io.Reader) (nkeys.KeyPair, string, error) {
-	if key, public, err := d.begunOperator(); key != nil || err != nil {
-		return key, public, err
+// nextOperator returns the new operator key. It reuses the key of a killed run, or draws one. writes then store that key, and an operator that
+// accepts both.
+func (d *Dir) nextOperator(now time.Time, rand io.Reader) (key nkeys.KeyPair, public string, writes []func() error, err error) {
+	key, public, err = d.begunOperator()
+	if key != nil || err != nil {
+		return key, public, nil, err
 	}
+	abandoned := public
 	old, err := d.OperatorSigner()
 	if err != nil {
-		return nil, "", err
+		return nil, "", nil, err
 	}
 	defer old.Wipe()
-	key, public, err := d.draw(ForOperator, OperatorPurpose, rand)
-	if err != nil {
-		return nil, "", err
-	}
-	if err := d.keepKey(key, public); err != nil {
-		return nil, "", err
+	if key, public, err = d.draw(ForOperator, OperatorPurpose, rand); err != nil {
+		return nil, "", nil, err
 	}
 	c, by := *d.operator, old
 	c.Subject, c.SigningKeys = d.SignerKey(), jwt.StringList{public} // an offline root is dropped here, so its seed is not needed
-	if _, inAgent := old.(*signer.Key); inAgent {                    // a token may be lost or broken, so the new key signs
+	if _, inAgent := old.(*signer.Key); inAgent || abandoned != "" { // a token may be lost or broken, so the new key signs
 		c.Subject, c.SigningKeys, c.Tags, by = public, jwt.StringList{d.SignerKey()}, jwt.TagList{replacingTag}, key
+		c.SigningKeys.Add(d.operator.SigningKeys...)
+		c.SigningKeys.Add(abandoned) // it may have signed some accounts
 	}
-	return key, public, d.sign(operatorFile, &c, by, later(now, c.IssuedAt))
+	write, err := d.signed(operatorFile, &c, by, later(now, c.IssuedAt))
+	return key, public, []func() error{func() error { return d.keepKey(key, public) }, write}, err
 }
 
-// begunOperator returns the key with which a killed run began to replace the operator, or nil.
+// begunOperator returns the key with which a killed run began to replace the operator, or nil. Of a key that has left the agent, or that no
+// longer belongs there, it returns only the public half.
 func (d *Dir) begunOperator() (nkeys.KeyPair, string, error) {
+	candidates := d.operator.SigningKeys
 	if d.operator.Tags.Contains(replacingTag) {
-		key, err := d.key(d.operator.Subject)
-		return key, d.operator.Subject, err
+		candidates = []string{d.operator.Subject}
 	}
-	for _, public := range d.operator.SigningKeys {
+	for _, public := range candidates {
 		if public == d.SignerKey() {
 			continue
 		}
-		if key, err := d.key(public); !errors.Is(err, ErrNotFound) {
-			return key, public, err
+		key, err := d.key(public)
+		if errors.Is(err, ErrNotFound) {
+			continue
 		}
+		if held, inAgent := key.(*signer.Key); inAgent {
+			if a, err := d.Agent(); err != nil || !slices.Contains(a.note.For, ForOperator) || held.Ready() != nil {
+				return nil, public, err
+			}
+		}
+		return key, public, err
 	}
 	return nil, "", nil
 }
@@ -208,26 +228,27 @@ func KeepRevocations(c *jwt.AccountClaims, byAccount map[string]jwt.RevocationLi
 	return added
 }
 
-// signAll signs the system account and the accounts of every space with a key of the operator.
-func (d *Dir) signAll(key nkeys.KeyPair, now time.Time, held []string) error {
+// signAll signs the system account and the accounts of every space with a key of the operator, and returns the functions that write them.
+func (d *Dir) signAll(key nkeys.KeyPair, now time.Time, held []string) (writes []func() error, err error) {
 	accounts, err := d.Accounts()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	onServers := Revocations(held, now)
 	KeepRevocations(d.system, onServers)
-	if err := d.sign(systemFile, d.system, key, later(now, d.system.IssuedAt)); err != nil {
-		return fmt.Errorf("%s: %w", systemFile, err)
+	write, err := d.signed(systemFile, d.system, key, later(now, d.system.IssuedAt))
+	if err != nil {
+		return nil, err
 	}
+	writes = append(writes, write)
 	for _, a := range accounts {
-		rel := accountRel(a.Space, a.Account)
-		err := d.writeMerged(a, a.follow(nil)) // servers still hold the JWT that is replaced
-		if KeepRevocations(a.Claims, onServers); err == nil {
-			err = d.sign(rel, a.Claims, key, later(now, a.Claims.IssuedAt))
-		}
+		merged := a.follow(nil) // servers still hold the JWT that is replaced
+		KeepRevocations(a.Claims, onServers)
+		write, err := d.signed(accountRel(a.Space, a.Account), a.Claims, key, later(now, a.Claims.IssuedAt))
 		if err != nil {
-			return fmt.Errorf("%s: %w", filepath.ToSlash(rel), err)
+			return nil, err
 		}
+		writes = append(writes, func() error { return d.writeMerged(a, merged) }, write)
 	}
-	return nil
+	return writes, nil
 }

@@ -136,3 +136,6 @@ func (s cryptoSigner) Public() crypto.PublicKey { return s.key.raw }
 func (s cryptoSigner) Sign(_ io.Reader, text []byte, _ crypto.SignerOpts) ([]byte, error) {
 	return s.key.Sign(text)
 }
+
+// Raw returns the key without its kind.
+func (k *Key) Raw() ed25519.PublicKey { return k.raw }

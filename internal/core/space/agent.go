@@ -159,10 +159,10 @@ func (t Target) rehearse(req target.Request) error {
 	return err
 }
 
-// operatorsPlace says in the plan for a new directory that its operator's key is in the agent.
-func operatorsPlace(offer keydir.Offer) string {
-	if key, _ := keydir.NewAgent(offer).Reserve(keydir.ForOperator, keydir.OperatorPurpose); key != nil { // the plan reports a failure
-		return ", whose key is in the ssh-agent"
+// keysPlace says in the plan for a new directory which of its keys are in the agent.
+func keysPlace(offer keydir.Offer) string {
+	if offer.Empty() {
+		return ""
 	}
-	return ""
+	return "; " + keydir.NewAgent(offer).Rule()
 }

@@ -66,7 +66,7 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 		if err := t.rehearse(req); err != nil {
 			return nil, err
 		}
-		where += " (new, with an operator of its own" + operatorsPlace(t.Agent) + ")"
+		where += " (new, with an operator of its own" + keysPlace(t.Agent) + ")"
 	}
 	r := &Rollout{plan: apply.NewPlan(s.name, where), req: req, s: &accountUpdate{Space: s, edit: accountEdit{reclaim: true}},
 		state: target.State{Home: t.Home(), Policy: s.name}}

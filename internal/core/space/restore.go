@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/signer"
 	"github.com/cotalctl/cotalctl/internal/core/space/backup"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -85,7 +86,25 @@ func (i *importer) read() error {
 		return exit.Refused(fmt.Errorf("backup %s: %w", i.backup.Manifest.ID, err), "restore it with the release that made it")
 	}
 	i.info = i.Bundle.Info
-	return i.Bundle.SignersReady()
+	return cmp.Or(i.Bundle.SignersReady(), i.excludeKeys())
+}
+
+// excludeKeys keeps the directory from drawing a key of the agent that the backup's space has used.
+func (i *importer) excludeKeys() error {
+	env := *i.env
+	if len(i.backup.Manifest.InAgent) > 0 && env.Agent.Empty() && isVacant(i.req.Dir) {
+		fmt.Fprintln(env.Notes, "cotalctl: warning: the space had keys in an ssh-agent, but the new operator's key is a file; "+
+			"--agent-keys FILE puts it in the agent, and --agent-for none ends this warning")
+	}
+	for _, held := range i.backup.Manifest.InAgent {
+		key, err := signer.Named(held.Key)
+		if err != nil {
+			return err
+		}
+		env.Agent.Taken = append(slices.Clip(env.Agent.Taken), key.Raw())
+	}
+	i.env = &env
+	return nil
 }
 
 // loadContract loads the backup's contract. A new directory needs it for its system credentials.

@@ -115,7 +115,7 @@ func (s *Space) planOperator() (*Change, error) {
 		return nil, err
 	}
 	actions := []provision.Action{{Kind: provision.KindKey, Name: "operator key", Action: provision.Create,
-		Diff: []string{s.dir.SignerKey() + " → a new one" + inAgent(next) + "; the old seed is removed"}}}
+		Diff: []string{s.dir.SignerKey() + " → a new one" + inAgent(next) + "; the old key is removed from the directory"}}}
 	if warning != "" {
 		actions[0].Diff = append(actions[0].Diff, "warning: "+warning)
 	}

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
@@ -23,6 +24,7 @@ type commit struct {
 	// A squash or a rebase replaces the commit by another with the same text. But so does a revert, and a checkout from before that is old.
 	Text    string   `json:"text,omitempty"`    // the id of the file's blob, and its path
 	Earlier []string `json:"earlier,omitempty"` // the commits before ID that had that text too
+	At      int64    `json:"at,omitempty"`      // when ID was committed; its replacement is not older
 }
 
 // Checkout is a policy that a run is about to apply.
@@ -100,7 +102,17 @@ func (s *Session) describe(file, id string) commit {
 	if err != nil {
 		return commit{ID: id}
 	}
-	return commit{ID: id, Text: text, Earlier: slices.DeleteFunc(commits[text], func(other string) bool { return other == id })}
+	record := commit{ID: id, Text: text, At: s.committedAt(folder, id)}
+	record.Earlier = slices.DeleteFunc(commits[text], func(other string) bool { return other == id })
+	return record
+}
+
+// committedAt returns the date of a commit in Unix seconds, or 0.
+func (s *Session) committedAt(folder, id string) int64 {
+	listed, _ := git(s.ctx, folder, nil, "rev-list", "-1", "--timestamp", id)
+	seconds, _, _ := strings.Cut(listed, " ")
+	at, _ := strconv.ParseInt(seconds, 10, 64)
+	return at
 }
 
 // history returns the committed text of a file, and for each of its texts the commits that brought it. See [commit.Text].
@@ -137,7 +149,8 @@ func (s *Session) checkFollows(file string, was commit, now string) error {
 	unchanged := was.ID == now
 	if _, lacks := git(s.ctx, folder, nil, "merge-base", "--is-ancestor", was.ID, "HEAD"); was.ID != "" && lacks != nil {
 		head, commits, _ := s.history(folder, name) // without a history it is refused
-		if !slices.ContainsFunc(commits[was.Text], func(id string) bool { return !slices.Contains(was.Earlier, id) }) {
+		replaces := func(id string) bool { return !slices.Contains(was.Earlier, id) && s.committedAt(folder, id) >= was.At }
+		if !slices.ContainsFunc(commits[was.Text], replaces) {
 			return exit.Refused(fmt.Errorf("this checkout is out of date: %s was last applied from commit %.12s, which it lacks; nothing was changed",
 				show.Path(file), was.ID), "pull; if that commit was changed on its way here,"+replaceHint[1:])
 		}

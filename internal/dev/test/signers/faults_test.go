@@ -142,10 +142,20 @@ func TestAgentKilledAtEachSignature(t *testing.T) {
 					s, line := c.setUp(t, agent.Socket, keys)
 					p := newProxy(t, agent.Socket, func(asked int) bool { return asked < n })
 					s.socket = p.socket()
+					unchanged := func() {}
+					if c.name == "rotate operator" { // with some of its signatures stored, no revocation would reach the servers
+						before := s.signed()
+						unchanged = func() {
+							if diff := gocmp.Diff(before, s.signed()); diff != "" {
+								t.Errorf("the failed run has changed the directory (-before +after):\n%s", diff)
+							}
+						}
+					}
 					code, _, stderr := s.try(line)
 					s.socket = agent.Socket
 					if p.ended() {
 						kills++
+						unchanged()
 						wantClear(t, code, stderr, "the ssh-agent has ended|the ssh-agent of SSH_AUTH_SOCK does not answer")
 						if !c.fresh {
 							s.run(0, "users")
