@@ -1,0 +1,171 @@
+//go:build integration
+
+package state
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
+)
+
+// repository has the history of a policy, and a session that remembers what was applied from it.
+type repository struct {
+	*Session
+	folder   string
+	commits  int
+	applied  string
+	previous string
+	played   []string
+}
+
+func newRepository(t *testing.T) *repository {
+	r := &repository{Session: &Session{ctx: t.Context()}, folder: t.TempDir()}
+	r.git("init", "-q", "-b", "main")
+	return r
+}
+
+func isolateGit(t *testing.T) {
+	t.Setenv("GIT_CONFIG_NOSYSTEM", "1")
+	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
+}
+
+func (r *repository) git(args ...string) string {
+	return must.Get(git(r.ctx, r.folder, nil, append([]string{"-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "maintenance.auto=false"},
+		args...)...))
+}
+
+// commit commits a text of a file. The message makes it differ from another commit of that text in the same second.
+func (r *repository) commit(name, text string) {
+	must.OK(os.WriteFile(filepath.Join(r.folder, name), []byte(text), 0o600))
+	r.commits++
+	r.git("add", name)
+	r.git("commit", "-qm", fmt.Sprint("commit ", r.commits))
+}
+
+// apply returns "applied", "unchanged", "old" or "replaced".
+func (r *repository) apply() string {
+	file := filepath.Join(r.folder, "policy.yaml")
+	text := string(must.Get(os.ReadFile(file)))
+	switch err := r.Accept(Checkout{Policy: "shop", File: file, Text: []byte(text), Applied: []byte(r.applied)}); {
+	case err == nil && text == r.applied:
+		return "unchanged"
+	case err == nil:
+		r.applied, r.previous = text, r.applied
+		return "applied"
+	case strings.Contains(err.Error(), "this checkout is out of date"):
+		return "old"
+	case strings.Contains(err.Error(), "was replaced by --previous"):
+		return "replaced"
+	default:
+		return err.Error()
+	}
+}
+
+// play takes steps, and returns the results of those that apply. A step is one of:
+//
+//	a capital letter   commit that text of the policy
+//	other              commit another file
+//	apply, previous    as the command, without and with --previous
+//	git's arguments
+func (r *repository) play(steps string) (results []string) {
+	r.played = append(r.played, steps)
+	for step := range strings.SplitSeq(steps, ", ") {
+		switch {
+		case len(step) == 1:
+			r.commit("policy.yaml", step)
+		case step == "other":
+			r.commit("other", fmt.Sprint(r.commits))
+		case step == "apply":
+			results = append(results, r.apply())
+		case step == "previous":
+			must.OK(r.Accept(Checkout{Policy: "shop", Text: []byte(r.previous), Applied: []byte(r.applied)}))
+			r.applied, r.previous = r.previous, r.applied
+		default:
+			r.git(strings.Fields(step)...)
+		}
+	}
+	return results
+}
+
+func TestAcceptFollowsHistories(t *testing.T) {
+	isolateGit(t)
+	const (
+		topic  = "switch -c topic, B, apply, switch main, other, "
+		squash = "merge --squash topic, commit -m squash, "
+		rebase = "switch topic, rebase main, "
+	)
+	for name, c := range map[string]struct{ steps, want string }{
+		"before the merge":          {topic + "apply, C, apply", "applied old old"},
+		"merge":                     {topic + "merge --no-edit topic, apply, C, apply", "applied unchanged applied"},
+		"squash":                    {topic + squash + "apply, C, apply", "applied unchanged applied"},
+		"squash without a job":      {topic + squash + "C, apply", "applied applied"},
+		"squash of another text":    {topic + "switch topic, C, switch main, " + squash + "apply", "applied old"},
+		"branch after its squash":   {topic + squash + "C, apply, switch topic, apply, D, apply", "applied applied old old"},
+		"rebase":                    {topic + rebase + "apply, C, apply", "applied unchanged applied"},
+		"rebase without a job":      {topic + rebase + "C, apply", "applied applied"},
+		"revert":                    {"B, apply, branch old, A, apply, switch old, apply, C, apply", "applied applied old old"},
+		"revert without a job at B": {"B, branch old, A, apply, switch old, apply, switch main, C, apply", "unchanged old applied"},
+		"first text after a revert": {"B, apply, A, apply, checkout main~2, apply, checkout main~1, apply", "applied applied unchanged old"},
+		"squash after previous":     {topic + "previous, " + squash + "apply, other, apply, C, apply", "applied replaced replaced applied"},
+		"rebase after previous":     {topic + "previous, " + rebase + "apply, C, apply", "applied replaced applied"},
+		"previous after squash":     {topic + squash + "apply, previous, apply, switch topic, apply", "applied unchanged replaced replaced"},
+	} {
+		r := newRepository(t)
+		if diff := cmp.Diff(strings.Fields("applied "+c.want), r.play("A, apply, "+c.steps)); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
+// Changes reach main directly, or are applied from a branch and then merged in any way. Jobs are skipped, and run again for earlier commits.
+// No job may change the policy from a commit before the newest change that a job has seen, and no other job may be refused.
+func TestAcceptNeverGoesBackOnMain(t *testing.T) {
+	isolateGit(t)
+	histories, random := 12, rand.New(rand.NewPCG(tier.Seed(), 0))
+	if tier.Long {
+		histories = 100
+	}
+	for range histories {
+		r := newRepository(t)
+		r.play("A, apply, tag v0")
+		texts, seen := []string{"A"}, 0
+		job := func(at int) {
+			want := "applied"
+			if texts[at] == r.applied {
+				want = "unchanged"
+			} else if at < seen {
+				want = "old"
+			}
+			if got := r.play(fmt.Sprintf("checkout v%d, apply, switch main", at))[0]; got != want {
+				t.Fatalf("got %s, want %s, after: %s", got, want, strings.Join(r.played, ", "))
+			}
+			seen = max(seen, at)
+		}
+		for range 4 {
+			text := string(strings.Replace("ABC", texts[len(texts)-1], "", 1)[random.IntN(2)])
+			merges := []string{"", "merge --no-edit topic", "merge --squash topic, commit -m squash", "cherry-pick topic"}
+			if merge := merges[random.IntN(len(merges))]; merge == "" {
+				r.play(text)
+			} else {
+				if got := r.play("switch -C topic, " + text + ", apply, switch main, other, " + merge)[0]; got != "applied" && got != "unchanged" {
+					t.Fatalf("the branch is %s, after: %s", got, strings.Join(r.played, ", "))
+				}
+				seen = len(texts)
+			}
+			r.play(fmt.Sprint("tag v", len(texts)))
+			texts = append(texts, text)
+			for range random.IntN(3) {
+				job(random.IntN(len(texts)))
+			}
+		}
+		job(len(texts) - 1)
+	}
+}
