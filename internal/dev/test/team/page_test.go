@@ -233,6 +233,7 @@ exec env -i COTALCTL_IDENTITY="$COTALCTL_IDENTITY" TMPDIR=/data KUBERNETES_SERVI
 	"$(command -v unshare)" --root "$1" --wd /data /cotalctl %s`, address.Hostname(), address.Port(), args))
 	inPod := "unshare --mount sh -e ../pod.sh " + image
 	repairs(job, inPod)
+	podPrefersItsKubeconfig(job, account, "./cotalctl state keys --dir state/.cotal")
 
 	api.kubectl(t, "delete", "rolebinding", "cotalctl")
 	natstest.Await(t, func() string { // the API server learns of it a moment later
