@@ -20,14 +20,15 @@ import (
 type repository struct {
 	*Session
 	folder   string
-	commits  int
+	t        *testing.T
+	clock    int // seconds
 	applied  string
 	previous string
 	played   []string
 }
 
 func newRepository(t *testing.T) *repository {
-	r := &repository{Session: &Session{ctx: t.Context()}, folder: t.TempDir()}
+	r := &repository{Session: &Session{ctx: t.Context()}, t: t, folder: t.TempDir()}
 	r.git("init", "-q", "-b", "main")
 	return r
 }
@@ -37,17 +38,19 @@ func isolateGit(t *testing.T) {
 	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
 }
 
+// git runs each command a second after the one before, because the dates of commits count.
 func (r *repository) git(args ...string) string {
+	r.clock++
+	r.t.Setenv("GIT_COMMITTER_DATE", fmt.Sprintf("%d +0000", 1_700_000_000+r.clock))
 	return must.Get(git(r.ctx, r.folder, nil, append([]string{"-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "maintenance.auto=false"},
 		args...)...))
 }
 
-// commit commits a text of a file. The message makes it differ from another commit of that text in the same second.
+// commit commits a text of a file.
 func (r *repository) commit(name, text string) {
 	must.OK(os.WriteFile(filepath.Join(r.folder, name), []byte(text), 0o600))
-	r.commits++
 	r.git("add", name)
-	r.git("commit", "-qm", fmt.Sprint("commit ", r.commits))
+	r.git("commit", "-qm", "change")
 }
 
 // apply returns "applied", "unchanged", "old" or "replaced".
@@ -82,7 +85,7 @@ func (r *repository) play(steps string) (results []string) {
 		case len(step) == 1:
 			r.commit("policy.yaml", step)
 		case step == "other":
-			r.commit("other", fmt.Sprint(r.commits))
+			r.commit("other", fmt.Sprint(r.clock))
 		case step == "apply":
 			results = append(results, r.apply())
 		case step == "previous":
@@ -116,7 +119,9 @@ func TestAcceptFollowsHistories(t *testing.T) {
 		"first text after a revert": {"B, apply, A, apply, checkout main~2, apply, checkout main~1, apply", "applied applied unchanged old"},
 		"squash after previous":     {topic + "previous, " + squash + "apply, other, apply, C, apply", "applied replaced replaced applied"},
 		"rebase after previous":     {topic + "previous, " + rebase + "apply, C, apply", "applied replaced applied"},
-		"previous after squash":     {topic + squash + "apply, previous, apply, switch topic, apply", "applied unchanged replaced replaced"},
+		"previous after squash":     {topic + squash + "apply, previous, apply, switch topic, apply", "applied unchanged replaced old"},
+		"branch after a revert": {topic + squash + "C, apply, B, apply, switch topic, apply, checkout main~1, apply, switch main, D, apply",
+			"applied applied applied unchanged old applied"},
 	} {
 		r := newRepository(t)
 		if diff := cmp.Diff(strings.Fields("applied "+c.want), r.play("A, apply, "+c.steps)); diff != "" {
