@@ -26,12 +26,12 @@ import (
 type kubectl struct {
 	context string // another terminal may change the current one meanwhile
 	server  string
-	prefix  string // the path of the server's URL, which names the cluster behind some proxies, and which --raw drops
+	prefix  string // the path of the server's URL, which names the cluster behind some proxies, if --raw drops it
 }
 
 func throughKubectl(ctx context.Context, name string, at cluster, as user) (*Client, error) {
 	k := &kubectl{context: name, server: strings.TrimSuffix(at.Server, "/")}
-	if u, err := url.Parse(k.server); err == nil && u.Host != "" {
+	if u, err := url.Parse(k.server); err == nil && u.Host != "" && u.Path != "" && rawDropsPrefix(ctx) {
 		k.prefix = u.EscapedPath()
 	}
 	if as.Exec != nil { // a person's login takes longer than a request may, and plug-ins keep its result
@@ -43,6 +43,15 @@ func throughKubectl(ctx context.Context, name string, at cluster, as user) (*Cli
 		}
 	}
 	return &Client{Server: k.server, send: k.send}, nil
+}
+
+// rawDropsPrefix reports whether kubectl is older than 1.34.
+func rawDropsPrefix(ctx context.Context) bool {
+	var got struct{ ClientVersion struct{ GitVersion string } }
+	var minor int
+	err := decodeOutput(person.With(ctx, io.Discard), exec.CommandContext(ctx, "kubectl", "version", "--client", "-o", "json"), &got)
+	_, unknown := fmt.Sscanf(got.ClientVersion.GitVersion, "v1.%d", &minor)
+	return err != nil || unknown != nil || minor < 34 // a doubled prefix fails, but a missing one may reach another cluster
 }
 
 var verbs = map[string][]string{http.MethodGet: {"get"}, http.MethodDelete: {"delete"}, http.MethodPost: {"create", "-f", "-"},

@@ -21,11 +21,17 @@ import (
 var errOtherRepository = errors.New("no remote of this clone is that repository")
 
 // noteRepository records the repository that the location's remote stands for here. A location with a URL needs none.
-func (p *Pointer) noteRepository(ctx context.Context) {
-	if remote, _, inGit := p.inGit(); inGit {
-		all, _ := remotes(ctx, filepath.Dir(p.Path)) // opening the store reports the error
-		p.Repository = all[remote]
+func (p *Pointer) noteRepository(ctx context.Context) error {
+	remote, _, inGit := p.inGit()
+	if !inGit {
+		return nil
 	}
+	all, _ := remotes(ctx, filepath.Dir(p.Path)) // opening the store reports the error
+	if p.Repository = all[remote]; len(p.Repository) > 1 {
+		return exit.Refused(fmt.Errorf("remote %s stands for several repositories, and each would get a state: %s", remote, strings.Join(p.Repository, ", ")),
+			"add a remote with one URL, and name that")
+	}
+	return nil
 }
 
 // inGit splits a location of the form git:REMOTE#BRANCH. The branch may be "".
@@ -78,6 +84,9 @@ func remotes(ctx context.Context, folder string) (map[string][]string, error) {
 
 // repositoryName returns what the URLs of one repository have in common: HOST/PATH, or the absolute path of a local one. It has no login.
 func repositoryName(folder, remote string) string {
+	if helper, address, ok := strings.Cut(remote, "::"); ok && !strings.ContainsAny(helper, "/[:") { // a remote helper, as in codecommit::REGION://NAME
+		remote = address
+	}
 	var host, path string
 	before, after, scp := strings.Cut(remote, ":")
 	switch u, err := url.Parse(remote); {

@@ -31,12 +31,14 @@ func TestRepositoryNameOfAHost(t *testing.T) {
 		"git@git.example.com:/org/shop":                             shop,
 		"git.example.com:org/shop":                                  shop,
 
-		"https://git.example.com/ann/shop.git":       "git.example.com/ann/shop",
-		"https://mirror.example.com/org/shop.git":    "mirror.example.com/org/shop",
-		"https://git.example.com/org/shop.github.io": shop + ".github.io",
-		"https://git.example.com/org/team/shop.git":  "git.example.com/org/team/shop",
-		"ssh://git@[::1]:2222/org/shop.git":          "::1/org/shop",
-		"work:org/shop.git":                          "work/org/shop", // an alias of SSH
+		"https://git.example.com/ann/shop.git":               "git.example.com/ann/shop",
+		"https://mirror.example.com/org/shop.git":            "mirror.example.com/org/shop",
+		"https://git.example.com/org/shop.github.io":         shop + ".github.io",
+		"https://git.example.com/org/team/shop.git":          "git.example.com/org/team/shop",
+		"ssh://git@[::1]:2222/org/shop.git":                  "::1/org/shop",
+		"codecommit::eu-west-1://shop":                       "shop/",
+		"gcrypt::https://ann:TOKEN@git.example.com/org/shop": shop,
+		"work:org/shop.git":                                  "work/org/shop", // an alias of SSH
 
 		// These are no valid URLs. They lose their login all the same.
 		"https://ann:TO%KEN@git.example.com/org/shop.git": "/" + shop,

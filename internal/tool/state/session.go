@@ -248,7 +248,9 @@ func (p *Pointer) Create(ctx context.Context, recipients []string, fill func(*Se
 	if err != nil {
 		return err
 	}
-	p.noteRepository(ctx)
+	if err := p.noteRepository(ctx); err != nil {
+		return err
+	}
 	if s.store, s.limit, err = p.open(ctx); err != nil {
 		return err
 	}

@@ -87,7 +87,8 @@ func swap(ctx context.Context, to store, data []byte, version string) (string, e
 			return next, nil
 		case err == nil && next != version:
 			return "", errChanged
-		case err != nil || try >= saveTries && !errors.Is(failed, backup.ErrBusy) || pause.Sleep(limited) != nil:
+		case err != nil && !errors.Is(err, backup.ErrBusy) && !(version == "" && errors.Is(err, fs.ErrNotExist)),
+			try >= saveTries && !errors.Is(failed, backup.ErrBusy), pause.Sleep(limited) != nil:
 			return "", failed
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/ed25519"
 	"crypto/rsa"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -62,7 +63,7 @@ func decrypted(ctx context.Context, name string, text []byte) ([]byte, error) {
 		text, err = io.ReadAll(plain)
 	}
 	if err != nil {
-		return nil, exit.Failed(fmt.Errorf("the key in %s is encrypted, and damaged", name), identityHint)
+		return nil, exit.Failed(fmt.Errorf("the key in %s has a %w, and is damaged", name, ErrPassphrase), identityHint)
 	}
 	return text, nil
 }
@@ -79,8 +80,11 @@ func sshIdentity(ctx context.Context, name string, text []byte) (age.Identity, e
 	}
 	defer clear(typed)
 	key, err := ssh.ParseRawPrivateKeyWithPassphrase(text, typed)
-	if err != nil {
+	if errors.Is(err, x509.IncorrectPasswordError) || err != nil && len(typed) == 0 {
 		return nil, wrongPassphrase(name)
+	} else if err != nil {
+		return nil, exit.Failed(fmt.Errorf("the key in %s has a %w, and cannot be read: %v", name, ErrPassphrase, err),
+			"ssh-keygen -p -Z aes256-ctr -f FILE encrypts it in the usual way")
 	}
 	switch key := key.(type) {
 	case *ed25519.PrivateKey:

@@ -35,6 +35,16 @@ func (m *team) copyOf(flag string) (string, *clone) {
 
 const otherRepository = `error: the state is in \S+/origin, but no remote of this clone is that repository$`
 
+func TestRemoteWithAPushMirrorGetsNoState(t *testing.T) {
+	t.Parallel()
+	m := newTeam(t, "git")
+	mirror, _ := m.copyOf("--bare")
+	c, begin := m.clone(), "cotalctl state init "+m.location+" --recipient "+m.newKey()
+	c.sh(0, "git remote set-url --add --push origin "+m.origin+"; git remote set-url --add --push origin "+mirror)
+	c.sh(3, begin, "remote origin stands for several repositories")
+	c.sh(0, "git remote set-url --delete --push origin "+mirror+"; "+begin)
+}
+
 func TestForkIsRefused(t *testing.T) {
 	t.Parallel()
 	m := newTeam(t, "git")

@@ -110,6 +110,9 @@ func TestKubeconfigForms(t *testing.T) {
 		{"a relative tokenFile", entry("{tokenFile: token}"), false},
 		{"a token and a plug-in", entry("{token: TOKEN, " + loginEntry("command: 'false'") + "}"), false},
 		{"a prefix", func(a serviceAccount) string { return strings.Replace(prefixed, api.token, a.token, 1) }, false},
+		{"a prefix and as", func(a serviceAccount) string {
+			return strings.Replace(prefixed, api.token, api.token+", as: '"+a.name+"'", 1)
+		}, false},
 	} {
 		t.Log(form.name)
 		may, mayNot := c.withLogin(form.config(writer), writer.token), c.withLogin(form.config(reader), reader.token)

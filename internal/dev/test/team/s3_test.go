@@ -41,7 +41,7 @@ func TestStoreWithConflicts(t *testing.T) {
 		refuseWith(w, http.StatusConflict, "ConditionalRequestConflict")
 		return true
 	})
-	for _, job := range jobsWithEffects[:2] {
+	for _, job := range []string{jobsWithEffects[0], jobsWithEffects[1], "cotalctl state init " + m.location + "2 --dir ../second --recipient ../ci.pub"} {
 		left.Store(4) // more than the tries for another failure
 		if busy.sh(0, job); left.Load() >= 0 {
 			t.Errorf("%s has not written after the conflicts", job)
