@@ -178,7 +178,7 @@ func (d *Dir) Provision(ctx context.Context, name string, p Provisioning) (*Resu
 		req := space.On(servers, c.Dir, name)
 		req.Choice = space.Choice{Contract: p.Contract, Topology: p.Topology, Default: DefaultContract}
 		req.Replicas, req.Settings, req.Fit = p.Replicas, p.Settings, new(c.fit("provision space", servers))
-		c.env.Agent = c.offer
+		space.UseAgent(c.env, c.offer)
 		_, err = c.changer(p.PlanOnly, &result).Provision(c.env, c.Workspace, req, false)
 		return err
 	})

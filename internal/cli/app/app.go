@@ -67,8 +67,9 @@ func (a *App) Close() { a.release() }
 
 // Env returns the app's environment for package space.
 func (a *App) Env() *space.Env {
-	return &space.Env{Context: a.Ctx, Now: a.Now, Rand: a.Rand, Agent: a.Agent, Notes: Escaped{a.Stderr}, Applied: a.progress,
-		Stopping: a.BrokerStops}
+	env := &space.Env{Context: a.Ctx, Now: a.Now, Rand: a.Rand, Notes: Escaped{a.Stderr}, Applied: a.progress, Stopping: a.BrokerStops}
+	space.UseAgent(env, a.Agent)
+	return env
 }
 
 // progress prints an applied step if standard error is a terminal.

@@ -46,6 +46,12 @@ type Offer struct {
 // Empty reports whether the offer changes nothing.
 func (o Offer) Empty() bool { return len(o.Keys)+len(o.Taken) == 0 && o.For == nil && o.Limit == 0 }
 
+// In returns options with which a new directory takes the offer.
+func (o Offer) In(options Options) Options {
+	options.offer = o
+	return options
+}
+
 // anyHeld reports whether the offer lists no keys, or one that can sign now.
 func (o Offer) anyHeld() bool {
 	if len(o.Keys) == 0 {
@@ -112,8 +118,8 @@ func (n *agentNote) take(o Offer) {
 	}
 }
 
-// Agent returns the source of the directory's new keys.
-func (d *Dir) Agent() (*Agent, error) {
+// AgentOf returns the source of the directory's new keys.
+func AgentOf(d *Dir) (*Agent, error) {
 	if d.agent != nil {
 		return d.agent, nil
 	}
@@ -131,12 +137,12 @@ func (d *Dir) Agent() (*Agent, error) {
 
 // Accept adds an offer to what the directory remembers, and forgets earlier draws. With planOnly it writes nothing. If that changes where
 // new keys come from, news says so.
-func (d *Dir) Accept(o Offer, planOnly bool) (news string, err error) {
+func Accept(d *Dir, o Offer, planOnly bool) (news string, err error) {
 	d.agent = nil
 	if o.Empty() {
 		return "", nil
 	}
-	a, err := d.Agent()
+	a, err := AgentOf(d)
 	if err != nil {
 		return "", err
 	}
@@ -282,7 +288,7 @@ func (d *Dir) keepReference(key *signer.Key, public string) error {
 	if _, err := d.write(keyPath(public), key.Reference()); err != nil {
 		return err
 	}
-	a, err := d.Agent()
+	a, err := AgentOf(d)
 	if err != nil {
 		return err
 	}
@@ -296,7 +302,7 @@ func (d *Dir) keepReference(key *signer.Key, public string) error {
 
 // draw is [Agent.Draw] with the directory's agent.
 func (d *Dir) draw(kind, purpose string, rand io.Reader) (nkeys.KeyPair, string, error) {
-	a, err := d.Agent()
+	a, err := AgentOf(d)
 	if err != nil {
 		return nil, "", err
 	}

@@ -32,10 +32,10 @@ func (a *Agent) CheckSize(account string, size, revocations int) error {
 
 // CheckSigner is [Agent.CheckSize] and [Dir.SignerReady] for the key that signs the directory's accounts. A file passes.
 func (d *Dir) CheckSigner(account string, size, revocations int) error {
-	if key, err := d.AgentKey(d.SignerKey()); key == nil {
+	if key, err := AgentKey(d, d.SignerKey()); key == nil {
 		return err
 	}
-	a, err := d.Agent()
+	a, err := AgentOf(d)
 	if err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func (d *Dir) CheckSigner(account string, size, revocations int) error {
 
 // SignerReady fails if the key that signs the directory's accounts belongs in an agent, and is not there.
 func (d *Dir) SignerReady() error {
-	key, err := d.AgentKey(d.SignerKey())
+	key, err := AgentKey(d, d.SignerKey())
 	if key != nil {
 		err = key.Ready()
 	}
@@ -55,7 +55,7 @@ func (d *Dir) SignerReady() error {
 }
 
 // AgentKey returns a stored key if it is in an agent, or else nil.
-func (d *Dir) AgentKey(public string) (*signer.Key, error) {
+func AgentKey(d *Dir, public string) (*signer.Key, error) {
 	key, err := d.key(public)
 	if errors.Is(err, ErrNotFound) {
 		return nil, nil

@@ -35,7 +35,7 @@ func lentKeys(t *testing.T, n int) []ed25519.PublicKey {
 func withAgent(t *testing.T, keys []ed25519.PublicKey) string {
 	t.Helper()
 	path, o := fresh(t), options()
-	o.Agent = keydir.Offer{Keys: keys, For: keydir.Kinds}
+	o = keydir.Offer{Keys: keys, For: keydir.Kinds}.In(o)
 	if _, _, err := keydir.Ensure(t.Context(), path, o); err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func withAgent(t *testing.T, keys []ed25519.PublicKey) string {
 
 func offer(t *testing.T, path string, o keydir.Offer) {
 	t.Helper()
-	edit(t, open(t, path), func(d *keydir.Dir) { must.Get(d.Accept(o, false)) })
+	edit(t, open(t, path), func(d *keydir.Dir) { must.Get(keydir.Accept(d, o, false)) })
 }
 
 func addAccount(t *testing.T, path, space string, wrote func(string) error) (a *keydir.Account, err error) {

@@ -33,9 +33,9 @@ type Options struct {
 	// key is discarded afterwards.
 	MintSystem func(SystemIssuer) (map[string][]byte, error)
 	OnWrite    func(rel string) error // see [Dir.Observe]
-	Agent      Offer                  // keys in an ssh-agent
 
-	host *Host // see [EnsureGuest]
+	offer Offer // see [Offer.In]
+	host  *Host // see [EnsureGuest]
 }
 
 // Ensure opens the directory at path, and reports whether it had to create it. It creates it if the path is missing, empty or left by a
@@ -115,7 +115,7 @@ func (d *Dir) make(o Options) error {
 	if err := d.remove("keys", "creds", systemFile, guestFile, agentFile); err != nil {
 		return err
 	}
-	if _, err := d.Accept(o.Agent, false); err != nil {
+	if _, err := Accept(d, o.offer, false); err != nil {
 		return err
 	}
 	if o.host != nil {

@@ -128,7 +128,7 @@ func (d *Dir) begunOperator() (nkeys.KeyPair, string, error) {
 			continue
 		}
 		if held, inAgent := key.(*signer.Key); inAgent {
-			if a, err := d.Agent(); err != nil || !slices.Contains(a.note.For, ForOperator) || held.Ready() != nil {
+			if a, err := AgentOf(d); err != nil || !slices.Contains(a.note.For, ForOperator) || held.Ready() != nil {
 				return nil, public, err
 			}
 		}
@@ -139,8 +139,8 @@ func (d *Dir) begunOperator() (nkeys.KeyPair, string, error) {
 
 // PlanOperator returns the key of an agent that will replace the operator's, or nil for a file. It fails if that key cannot sign every
 // account.
-func (d *Dir) PlanOperator(accounts []*Account) (*signer.Key, error) {
-	a, err := d.Agent()
+func PlanOperator(d *Dir, accounts []*Account) (*signer.Key, error) {
+	a, err := AgentOf(d)
 	if err != nil {
 		return nil, err
 	}

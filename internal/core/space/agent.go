@@ -19,10 +19,10 @@ import (
 // agent returns the source of the space's new keys.
 func (s *Space) agent() (*keydir.Agent, error) {
 	if s.dir != nil {
-		return s.dir.Agent()
+		return keydir.AgentOf(s.dir)
 	}
 	if s.planned == nil {
-		s.planned = keydir.NewAgent(s.env.Agent)
+		s.planned = keydir.NewAgent(s.env.offer)
 	}
 	_, err := s.planned.Reserve(keydir.ForOperator, keydir.OperatorPurpose)
 	return s.planned, err
@@ -30,7 +30,7 @@ func (s *Space) agent() (*keydir.Agent, error) {
 
 // acceptAgent hands the command's keys to the locked directory.
 func (s *Space) acceptAgent() error {
-	news, err := s.dir.Accept(s.env.Agent, s.req.PlanOnly)
+	news, err := keydir.Accept(s.dir, s.env.offer, s.req.PlanOnly)
 	if news != "" && err == nil {
 		fmt.Fprintf(s.env.Notes, "cotalctl: note: %s; a key that exists stays where it is until it is rotated\n", news)
 	}
@@ -105,7 +105,7 @@ func inAgent(key *signer.Key) string {
 // keysInAgent lists the keys of the operator and of the space's accounts whose seeds the directory does not have.
 func (s *Space) keysInAgent() (found []backup.AgentKey, err error) {
 	note := func(role, public string) {
-		key, failed := s.dir.AgentKey(public)
+		key, failed := keydir.AgentKey(s.dir, public)
 		if err = errors.Join(err, failed); key != nil {
 			found = append(found, backup.AgentKey{Role: role, Key: public, Fingerprint: key.Fingerprint()})
 		}
@@ -132,7 +132,7 @@ func needsRehearsal(offer keydir.Offer, planOnly bool, server, dir string) bool 
 
 // rehearse plans a first provisioning, and returns what refuses it.
 func (s *Space) rehearse() error {
-	if !needsRehearsal(s.env.Agent, s.req.PlanOnly, s.req.Server, s.req.Dir) || s.env.batch != nil {
+	if !needsRehearsal(s.env.offer, s.req.PlanOnly, s.req.Server, s.req.Dir) || s.env.batch != nil {
 		return nil
 	}
 	env, req := *s.env, s.req

@@ -54,7 +54,7 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 			Hint: "name the place where it was found, with --conf FILE or --nsc ACCOUNT"}, "")
 	}
 	s := &Space{name: req.Policy.Name, contract: req.Policy,
-		env: &Env{Context: req.Context, Now: req.Now, Rand: req.Rand, Agent: t.Agent, Notes: req.Notes, Wrote: req.Wrote},
+		env: &Env{Context: req.Context, Now: req.Now, Rand: req.Rand, offer: t.Agent, Notes: req.Notes, Wrote: req.Wrote},
 		req: Request{Dir: t.Dir, Fit: t.Fit, Server: req.Server, Offline: req.Offline, Creds: req.Creds, Options: req.Options,
 			Timeout: req.Timeout, PlanOnly: req.PlanOnly, applying: true}}
 	s.topology, _ = s.contract.Topology("")

@@ -20,8 +20,8 @@ func MakeDir(env *Env, dir string) error {
 		return err
 	}
 	topology, _ := c.Topology("")
-	_, _, err = keydir.Ensure(env.Context, dir, keydir.Options{Now: env.Now(), Rand: env.Rand, Agent: env.Agent,
-		MintSystem: env.MintSystem(c, topology, c.Name)})
+	_, _, err = keydir.Ensure(env.Context, dir, env.offer.In(keydir.Options{Now: env.Now(), Rand: env.Rand,
+		MintSystem: env.MintSystem(c, topology, c.Name)}))
 	return err
 }
 

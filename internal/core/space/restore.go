@@ -92,7 +92,7 @@ func (i *importer) read() error {
 // excludeKeys keeps the directory from drawing a key of the agent that the backup's space has used.
 func (i *importer) excludeKeys() error {
 	env := *i.env
-	if len(i.backup.Manifest.InAgent) > 0 && env.Agent.Empty() && isVacant(i.req.Dir) {
+	if len(i.backup.Manifest.InAgent) > 0 && env.offer.Empty() && isVacant(i.req.Dir) {
 		fmt.Fprintln(env.Notes, "cotalctl: warning: the space had keys in an ssh-agent, but the new operator's key is a file; "+
 			"--agent-keys FILE puts it in the agent, and --agent-for none ends this warning")
 	}
@@ -101,7 +101,7 @@ func (i *importer) excludeKeys() error {
 		if err != nil {
 			return err
 		}
-		env.Agent.Taken = append(slices.Clip(env.Agent.Taken), key.Raw())
+		env.offer.Taken = append(slices.Clip(env.offer.Taken), key.Raw())
 	}
 	i.env = &env
 	return nil

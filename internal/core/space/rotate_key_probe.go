@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 )
 
@@ -48,7 +49,7 @@ func (s *Space) probe(k *keyRotation, public string) (*keyProbe, error) {
 	if err != nil || !kept {
 		return p, err
 	}
-	if held, _ := s.dir.AgentKey(public); held != nil && public == k.rotation.Old && held.Ready() != nil { // HasSeed has read it
+	if held, _ := keydir.AgentKey(s.dir, public); held != nil && public == k.rotation.Old && held.Ready() != nil { // HasSeed has read it
 		fmt.Fprintf(s.env.Notes, "cotalctl: note: the ssh-agent lacks the old key %s, so no login tests its removal\n", held.Fingerprint())
 		return p, nil
 	}

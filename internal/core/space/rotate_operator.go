@@ -110,7 +110,7 @@ func (s *Space) planOperator() (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	next, err := s.dir.PlanOperator(all)
+	next, err := keydir.PlanOperator(s.dir, all)
 	if err != nil {
 		return nil, err
 	}

@@ -262,8 +262,8 @@ func (s *Space) openDir() error {
 }
 
 func (s *Space) dirOptions() keydir.Options {
-	return keydir.Options{Now: s.env.Now(), Rand: s.env.Rand, OnWrite: s.env.Wrote, Agent: s.env.Agent,
-		MintSystem: s.env.MintSystem(s.contract, s.topology, s.name)}
+	return s.env.offer.In(keydir.Options{Now: s.env.Now(), Rand: s.env.Rand, OnWrite: s.env.Wrote,
+		MintSystem: s.env.MintSystem(s.contract, s.topology, s.name)})
 }
 
 // isVacant reports whether dir is missing, or has only what a failed first run leaves.
