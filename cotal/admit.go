@@ -45,8 +45,9 @@ func (c *Conn) trust(ctx context.Context) *ep.Trust {
 
 // signer returns a signer that uses the instance's key, which is registered as a trust anchor.
 func (s *Service) signer() (ep.Signer, error) {
-	key, err := nkeys.FromSeed([]byte(s.user.Seed))
-	return ep.Signer{Space: s.conn.space, KeyID: s.user.Key, Key: key}, err
+	u := s.user()
+	key, err := nkeys.FromSeed([]byte(u.Seed))
+	return ep.Signer{Space: s.conn.space, KeyID: u.Key, Key: key}, err
 }
 
 // admit runs the checks that must pass before a handler may run (§13.9). If one fails, it sets the outcome of the refusal.

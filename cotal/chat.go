@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/backlog"
+	"github.com/cotalctl/cotalctl/cotal/internal/inbox"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/wire"
@@ -128,7 +129,7 @@ func (c *Conn) readMessages(ctx context.Context, q ep.Query) (page ep.Page, err 
 
 // unlessRefused runs a request that publishes on subject, and cancels it as soon as the broker denies that publish.
 func (c *Conn) unlessRefused(ctx context.Context, subject, what string, request func(context.Context) error) error {
-	if !c.nc.IsConnected() {
+	if !inbox.Connected(c.nc) {
 		return declined(ep.Unavailable, "not connected to the broker")
 	}
 	ctx, refuse := context.WithCancelCause(ctx)

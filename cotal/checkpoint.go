@@ -121,7 +121,7 @@ func (c *Checkpoint) afterWait(ctx context.Context, status ep.CheckpointStatus) 
 }
 
 func (s *Service) hasTimers() bool {
-	return slices.Contains(s.user.Publish, s.subject("ept", "*.schedule"))
+	return slices.Contains(s.user().Publish, s.subject("ept", "*.schedule"))
 }
 
 // consumeFires pulls the instance's fired timers from the stream, because the broker does not deliver them to subscribers.

@@ -34,8 +34,9 @@ func declined(code ep.Code, format string, args ...any) *Error {
 type Option func(*options) error
 
 type options struct {
-	file creds.File
-	nats []nats.Option
+	file  creds.File // as at the first connect; see [Conn.user]
+	renew func(context.Context) ([]byte, error)
+	nats  []nats.Option
 
 	oneTask bool
 
@@ -43,19 +44,25 @@ type options struct {
 	login *login // set instead of file
 }
 
-// CredentialsFile names the file that "principal activate" or "endpoint add" has written.
+// CredentialsFile names the file that "principal activate" or "endpoint add" has written. It is also the source of [Renewal].
 func CredentialsFile(path string) Option {
-	return func(o *options) error {
+	read := func(context.Context) ([]byte, error) {
 		f, err := os.Open(path)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		defer f.Close()
-		text, err := io.ReadAll(io.LimitReader(f, creds.MaxBytes+1))
+		return io.ReadAll(io.LimitReader(f, creds.MaxBytes+1))
+	}
+	return func(o *options) error {
+		text, err := read(context.Background())
 		if err != nil {
 			return err
 		} else if err := Credentials(text)(o); err != nil {
 			return fmt.Errorf("%s: %w", path, err)
+		}
+		if o.renew == nil {
+			o.renew = read
 		}
 		return nil
 	}
@@ -81,11 +88,12 @@ type Conn struct {
 	url    string
 	space  ep.Space
 	self   ep.Caller
-	agent  creds.User
+	agent  creds.User // as at the first connect, which has the same grants as any later one
 	nc     *nats.Conn
 	caller *rail.Caller
 	chat   chat
 
+	renewal   renewal
 	contracts contracts
 	redeemed  *Redeemed // set if this connection was made by redeeming a handle
 
@@ -125,12 +133,16 @@ func Connect(url string, opts ...Option) (*Conn, error) {
 		return nil, err
 	}
 	c.life, c.end = context.WithCancelCause(context.Background())
-	if c.nc, err = c.dial(c.agent); err == nil {
+	c.renewal.refused = make(chan struct{}, 1)
+	if c.nc, err = c.dial(0); err == nil {
 		c.caller, err = rail.NewCaller(c.nc, c.space, c.self)
 	}
 	if err != nil {
 		c.Close()
 		return nil, err
+	}
+	if c.renews() {
+		go c.keepRenewed()
 	}
 	return c, nil
 }

@@ -28,32 +28,44 @@ const (
 var ErrDropped = errors.New("CONNECT may exceed the broker's max_control_line; have the operator verify it")
 
 // dial opens a connection for a user of the file. It is closed with c, and c ends if the broker closes it.
-func (c *Conn) dial(u creds.User) (nc *nats.Conn, err error) {
+func (c *Conn) dial(user int) (_ *nats.Conn, err error) {
+	c.renewal.adopting.Lock()
+	defer c.renewal.adopting.Unlock()
+	u := c.user(user)
+	l := &link{index: user}
+	l.user.Store(&u)
 	options := slices.Concat([]nats.Option{nats.Name("cotal " + u.Tag("profile")), nats.ReconnectBufSize(-1), nats.ReconnectWait(reconnectWait),
 		nats.MaxReconnects(maxReconnects), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}, c.nats,
-		[]nats.Option{nats.UserJWTAndSeed(u.JWT, u.Seed), nats.CustomInboxPrefix(u.Inbox())})
+		[]nats.Option{l.login(), nats.CustomInboxPrefix(u.Inbox())})
 	if c.login != nil {
 		options = append(options, c.login.option())
+	} else if c.renews() {
+		options = append(options, nats.IgnoreAuthErrorAbort()) // keepRenewed decides when to give up
 	}
 	for range connectAttempts {
-		if nc, err = nats.Connect(c.url, options...); !dropped(err) {
+		if l.nc, err = nats.Connect(c.url, options...); !dropped(err) {
 			break
 		}
 	}
 	if err != nil {
 		return nil, explain(u, err)
 	}
-	c.onClose(nc.Close)
-	c.endWith(nc, u)
-	return nc, checkFloor(nc)
+	c.onClose(l.nc.Close)
+	c.endWith(l)
+	if c.renews() {
+		err = c.renewWith(l)
+	}
+	return l.nc, cmp.Or(err, checkFloor(l.nc))
 }
 
-// endWith ends c when nc closes. It also closes nc if nc reconnects to a server that is too old (see [checkFloor]).
-func (c *Conn) endWith(nc *nats.Conn, u creds.User) {
+// endWith ends c when a link closes. It also closes the link if that reconnects to a server that is too old (see [checkFloor]).
+func (c *Conn) endWith(l *link) {
+	nc := l.nc
 	var admitted uint64 // the reconnect count at the last successful reconnect; nats.go runs its handlers one at a time
 	reconnected, closed := nc.ReconnectHandler(), nc.ClosedHandler()
 	nc.SetReconnectHandler(func(nc *nats.Conn) {
 		admitted = nc.Stats().Reconnects
+		l.forgetRefusals()
 		if err := checkFloor(nc); err != nil {
 			c.end(err)
 			nc.Close()
@@ -66,7 +78,7 @@ func (c *Conn) endWith(nc *nats.Conn, u creds.User) {
 		if errors.Is(err, nats.ErrNoServers) && nc.Stats().Reconnects >= admitted+connectAttempts {
 			err = io.EOF // servers were reachable, but each dropped the connection
 		}
-		if c.end(fmt.Errorf("the connection is closed: %w", explain(u, err))); closed != nil {
+		if c.end(fmt.Errorf("the connection is closed: %w", explain(*l.user.Load(), err))); closed != nil {
 			closed(nc)
 		}
 	})
@@ -80,16 +92,22 @@ func dropped(err error) bool {
 	return errors.Is(err, io.EOF) || err != nil && strings.Contains(strings.ToLower(err.Error()), "maximum control line")
 }
 
+// isRefusal reports whether a server has refused a credential.
+func isRefusal(err error) bool {
+	return slices.ContainsFunc([]error{nats.ErrAuthorization, nats.ErrAuthExpired, nats.ErrAuthRevoked},
+		func(target error) bool { return natserr.Is(err, target) })
+}
+
+func expired(u creds.User) bool { return !u.Expires.IsZero() && time.Until(u.Expires) < time.Second }
+
 // explain says why a connection has failed. A server says "Authorization Violation" whatever is wrong with a credential.
 func explain(u creds.User, err error) error {
-	refused := slices.ContainsFunc([]error{nats.ErrAuthorization, nats.ErrAuthExpired, nats.ErrAuthRevoked},
-		func(target error) bool { return natserr.Is(err, target) })
 	switch {
 	case dropped(err):
 		return fmt.Errorf("%w (the JWT has %d bytes: %v)", ErrDropped, len(u.JWT), err)
-	case !refused:
+	case !isRefusal(err):
 		return err
-	case !u.Expires.IsZero() && time.Until(u.Expires) < time.Second:
+	case expired(u):
 		return declined(ep.Unauthenticated, "the credential expired at %s", u.Expires.UTC().Format(time.RFC3339))
 	}
 	return declined(ep.Unauthenticated, "the broker refuses the credential: it is revoked, superseded, or for another space")

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/backlog"
+	"github.com/cotalctl/cotalctl/cotal/internal/inbox"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
@@ -127,7 +128,7 @@ func (m *Membership) subscribe(ctx context.Context) error {
 	c := m.conn
 	subject, r := c.space.Subject("chat.*.*", m.Channel), c.messaging().receiver
 	denial := declined(ep.PermissionDenied, "%s may not read %s", c.self.Principal().Actor, m.Channel)
-	for c.nc.IsConnected() {
+	for inbox.Connected(c.nc) {
 		before := c.nc.LastError()
 		sub, err := c.nc.Subscribe(subject, func(msg *nats.Msg) {
 			// A consumer or a Direct Get can send a stored message to any subscription (§9). A Direct Get with no_hdr passes this check, so

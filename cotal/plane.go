@@ -34,7 +34,7 @@ func (c *Conn) askPlane(ctx context.Context, route string, in, out any) error {
 	if c.login != nil {
 		return c.exchange().Call(ctx, c.login, route, in, out)
 	}
-	return c.exchange().Call(ctx, exchange.Prover{User: c.agent, Now: time.Now}, route, in, out)
+	return c.exchange().Call(ctx, exchange.Prover{User: c.user(0), Now: time.Now}, route, in, out)
 }
 
 // dialBearer connects with a login token of the plane. The caller closes the connection, and c outlives it.

@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/backlog"
+	"github.com/cotalctl/cotalctl/cotal/internal/inbox"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
@@ -133,7 +134,8 @@ func (c *Conn) pagePresence(ctx context.Context, add func(key string, data []byt
 
 // watchPresence reads the bucket through a push consumer that expires by itself. An agent has no other way to read it.
 func (c *Conn) watchPresence(ctx context.Context, add func(key string, data []byte)) error {
-	sub, err := c.nc.SubscribeSync(c.nc.NewInbox())
+	subject, _ := inbox.New(c.nc)
+	sub, err := c.nc.SubscribeSync(subject)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/cotalctl/cotalctl/cotal/internal/inbox"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -12,7 +13,7 @@ import (
 func (c *Conn) askServices(ctx context.Context, command string, args, result any) error {
 	c = c.root()
 	answer, err := c.caller.Call(ctx, rail.Call{Op: ep.DeliveryContract().Commands[command].Op(ep.Delivery), Mode: ep.Self, Args: args})
-	if failure, ok := errors.AsType[*Error](err); ok && failure.Code == ep.Unavailable && answer.Error == nil && c.nc.IsConnected() {
+	if failure, ok := errors.AsType[*Error](err); ok && failure.Code == ep.Unavailable && answer.Error == nil && inbox.Connected(c.nc) {
 		failure.Message = "the services of space " + string(c.space) + " are not running"
 	}
 	if err != nil || result == nil {

@@ -68,7 +68,7 @@ type Service struct {
 	Concurrency int
 
 	conn      *Conn
-	user      creds.User // the user of nc
+	userIndex int        // the place of the user of nc in the credential file
 	nc        *nats.Conn // receives calls, and publishes replies, events and requests for records and timers
 	authority *nats.Conn // consumes decisions, pools and timers; nil if the endpoint has none
 	spec      ep.ServiceSpec
@@ -108,7 +108,7 @@ func (c *Conn) Serve(ctx context.Context, want *ep.Definition) (*Service, error)
 
 // connect dials each endpoint-serve user of the credential file. It reads the epoch from the permission to publish replies.
 func (s *Service) connect() (err error) {
-	for _, u := range s.conn.file.Users {
+	for i, u := range s.conn.file.Users {
 		if u.Tag("profile") != "endpoint-serve" {
 			continue
 		}
@@ -119,7 +119,7 @@ func (s *Service) connect() (err error) {
 		if reply < 0 && !binds {
 			continue
 		}
-		nc, err := s.conn.dial(u)
+		nc, err := s.conn.dial(i)
 		if err != nil {
 			return err
 		}
@@ -128,7 +128,7 @@ func (s *Service) connect() (err error) {
 		}
 		if reply >= 0 {
 			epoch, _, _ := strings.Cut(u.Publish[reply][len(replies):], ".")
-			s.user, s.nc = u, nc
+			s.userIndex, s.nc = i, nc
 			s.Self.Epoch, _ = strconv.ParseUint(epoch, 10, 64) // the services refuse epoch 0
 		}
 	}
@@ -137,6 +137,9 @@ func (s *Service) connect() (err error) {
 	}
 	return nil
 }
+
+// user returns the current user of nc.
+func (s *Service) user() creds.User { return s.conn.user(s.userIndex) }
 
 // Handle sets the handler of a command. Call it before [Service.Run].
 func (s *Service) Handle(command string, h Handler) { s.handlers[command] = h }

@@ -30,7 +30,7 @@ func (r *Request) OfferSession(ctx context.Context, limits session.Limits) (*Off
 	} else if refusal := terms.Holder.Current(r.Caller.Target()); refusal != nil {
 		return nil, ep.AsReceived(refusal)
 	}
-	key, err := nkeys.FromSeed([]byte(s.user.Seed))
+	key, err := nkeys.FromSeed([]byte(s.user().Seed))
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +44,7 @@ func (r *Request) OfferSession(ctx context.Context, limits session.Limits) (*Off
 // Accept returns the serving side once the caller has opened the session. It waits at most 30 s. Do not pass the handler's context, which
 // ends when the handler returns.
 func (o *Offer) Accept(ctx context.Context) (*session.Session, error) {
-	return party{o.service.conn, o.Grant, &o.service.user}.open(ctx)
+	return party{o.service.conn, o.Grant, new(o.service.user())}.open(ctx)
 }
 
 // OpenSession redeems a grant, and returns once the serving side has connected. A grant works once, even if that fails; reuse gets conflict.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/cotal/internal/inbox"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/wire"
@@ -76,7 +77,7 @@ func admissible(a ep.Address, c *ep.Command, goalID string, body []byte) (string
 func (c *Conn) appendSubmission(ctx context.Context, a ep.Address, body []byte) error {
 	if ctx.Err() != nil {
 		return declined(ep.Cancelled, "%v", ctx.Err())
-	} else if !c.nc.IsConnected() {
+	} else if !inbox.Connected(c.nc) {
 		return declined(ep.Unavailable, "not connected to the broker")
 	}
 	ctx, end := context.WithCancelCause(ctx)

@@ -33,6 +33,7 @@ type User struct {
 	JWT, Seed string
 
 	Key                string // the public key
+	Issuer             string // the key that has signed the JWT
 	Expires            time.Time
 	Tags               []string
 	Publish, Subscribe []string // allowed subjects; empty for a user of a scoped key
@@ -97,9 +98,9 @@ func Parse(text []byte) (File, error) {
 // NewUser parses a JWT, and checks that the seed belongs to its user.
 func NewUser(jwt, seed string) (User, error) {
 	var claims struct {
-		Sub  string
-		Exp  int64
-		Nats struct {
+		Sub, Iss string
+		Exp      int64
+		Nats     struct {
 			Tags     []string
 			Pub, Sub struct{ Allow []string }
 		}
@@ -116,7 +117,7 @@ func NewUser(jwt, seed string) (User, error) {
 	if public, err := key.PublicKey(); err != nil || public != claims.Sub {
 		return User{}, errors.New("the seed belongs to another user than the JWT")
 	}
-	u := User{JWT: jwt, Seed: seed, Key: claims.Sub, Tags: claims.Nats.Tags, Publish: claims.Nats.Pub.Allow, Subscribe: claims.Nats.Sub.Allow}
+	u := User{JWT: jwt, Seed: seed, Key: claims.Sub, Issuer: claims.Iss, Tags: claims.Nats.Tags, Publish: claims.Nats.Pub.Allow, Subscribe: claims.Nats.Sub.Allow}
 	if claims.Exp != 0 {
 		u.Expires = time.Unix(claims.Exp, 0)
 	}

@@ -6,12 +6,12 @@ import (
 	"context"
 	"crypto/rand"
 	"iter"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/cotal/internal/inbox"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -26,26 +26,23 @@ type Caller struct {
 	Self     ep.Caller
 	Refusals *Refusals
 
-	inbox   string   // inbox plus the nonce is the NATS reply subject of a call; only the broker's "no responders" arrives there
-	pending sync.Map // maps a nonce to a chan *nats.Msg
+	inbox   *inbox.Listener // with the nonce it is the NATS reply subject of a call; only the broker's "no responders" arrives there
+	pending sync.Map        // maps a nonce to a chan *nats.Msg
 	idle    idleLines
 }
 
 // NewCaller subscribes to one inbox, which ends with the connection.
-func NewCaller(nc *nats.Conn, space ep.Space, self ep.Caller) (*Caller, error) {
-	c := &Caller{Conn: nc, Space: space, Self: self, Refusals: WatchRefusals(nc), inbox: nc.NewInbox() + "."}
-	sub, err := nc.Subscribe(c.inbox+"*", func(msg *nats.Msg) {
-		if msg.Header.Get("Status") == "503" && !Replayed(msg) && strings.HasPrefix(msg.Subject, c.inbox) {
-			c.signal(msg.Subject[len(c.inbox):], noResponders)
+func NewCaller(nc *nats.Conn, space ep.Space, self ep.Caller) (c *Caller, err error) {
+	c = &Caller{Conn: nc, Space: space, Self: self, Refusals: WatchRefusals(nc)}
+	c.inbox, err = inbox.Listen(nc, func(nonce string, msg *nats.Msg) {
+		if msg.Header.Get("Status") == "503" && !Replayed(msg) {
+			c.signal(nonce, noResponders)
+		}
+	}, func() {
+		for nonce := range c.pending.Range {
+			c.signal(nonce.(string), closed)
 		}
 	})
-	if err == nil {
-		sub.SetClosedHandler(func(string) {
-			for nonce := range c.pending.Range {
-				c.signal(nonce.(string), closed)
-			}
-		})
-	}
 	return c, err
 }
 
@@ -178,7 +175,7 @@ func (c *Caller) Cast(call Call) error {
 	a, _, body, err := c.Prepare(call, 0)
 	if err != nil {
 		return ep.AsReceived(err)
-	} else if !c.Conn.IsConnected() {
+	} else if !inbox.Connected(c.Conn) {
 		return ep.AsReceived(errNotConnected())
 	} else if err := c.Conn.Publish(a.Subject(), body); err != nil {
 		return ep.AsReceived(ep.Errorf(ep.Unavailable, ep.Unknown, "%v", err))

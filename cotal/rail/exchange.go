@@ -7,6 +7,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/cotal/internal/inbox"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -31,7 +32,7 @@ func (c *Caller) send(ctx context.Context, call Call, backlog int) (exchange, er
 		return exchange{}, err
 	} else if ctx.Err() != nil {
 		return exchange{}, ended(ctx, ep.NotExecuted, a)
-	} else if !c.Conn.IsConnected() {
+	} else if !inbox.Connected(c.Conn) {
 		return exchange{}, errNotConnected()
 	}
 	x := exchange{id: r.ID, bind: call.Bind}
@@ -43,7 +44,7 @@ func (c *Caller) send(ctx context.Context, call Call, backlog int) (exchange, er
 			return x, ep.Refuse(ep.Unavailable, "%v", err)
 		}
 	}
-	if err := c.Conn.PublishRequest(x.subject, x.sentinel, body); err != nil {
+	if err := c.Conn.PublishRequest(x.subject, c.inbox.Subject(x.address.Nonce), body); err != nil {
 		x.close()
 		return x, ep.Errorf(ep.Unavailable, ep.Unknown, "%v", err)
 	}

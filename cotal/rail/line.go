@@ -12,10 +12,10 @@ import (
 
 // line is a reusable reply subscription, with the nonce in its subject. It carries one call at a time (§13.2).
 type line struct {
-	address           ep.Address
-	subject, sentinel string
-	events            chan *nats.Msg
-	close             func()
+	address ep.Address
+	subject string
+	events  chan *nats.Msg
+	close   func()
 
 	earlier   int  // number of earlier calls on this line
 	over      bool // true once the line must not be reused; guarded by idleLines.mu
@@ -25,7 +25,7 @@ type line struct {
 
 func (c *Caller) listen(a ep.Address, backlog int) (*line, error) {
 	nonce := a.Nonce
-	l := &line{address: a, subject: a.Subject(), sentinel: c.inbox + nonce, events: make(chan *nats.Msg, backlog)}
+	l := &line{address: a, subject: a.Subject(), events: make(chan *nats.Msg, backlog)}
 	sub, err := c.Conn.ChanSubscribe(a.Replies(), l.events)
 	if err != nil {
 		return nil, err

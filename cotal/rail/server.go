@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/cotal/internal/inbox"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -253,6 +254,7 @@ func (s *Server) answer(r *Request, data []byte, failure *ep.Error) {
 		s.Observe(r.Address, failure, time.Since(r.Arrived))
 	}
 	if body != nil {
+		inbox.Connected(s.Conn)                           // waits out a renewal
 		_ = s.Conn.Publish(r.Address.Reply(s.Self), body) // if it fails, the caller's outcome is unknown
 	}
 }

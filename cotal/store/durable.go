@@ -13,6 +13,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/cotal/internal/inbox"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -44,6 +45,7 @@ type Durable struct {
 	MustAnswer bool // a pull fails if the consumer does not answer, as while its server is down; otherwise the pull is empty
 
 	inbox string
+	moved <-chan struct{} // closed when inbox no longer works
 	sub   *nats.Subscription
 	msgs  chan *nats.Msg
 	pulls uint64
@@ -167,8 +169,14 @@ func (d *Durable) Fetch(ctx context.Context, limit int, wait time.Duration) (bat
 
 // fetch makes one pull. If the connection changes, it discards the pull and its messages.
 func (d *Durable) fetch(ctx context.Context, limit int, wait time.Duration, changed <-chan nats.Status) (batch []*Delivery, err error) {
+	select {
+	case <-d.moved:
+		d.Close()
+	default:
+	}
 	if d.sub == nil {
-		d.inbox, d.msgs = d.Conn.NewInbox()+".", make(chan *nats.Msg, 2*MaxBatch)
+		d.inbox, d.moved = inbox.New(d.Conn)
+		d.inbox, d.msgs = d.inbox+".", make(chan *nats.Msg, 2*MaxBatch)
 		if d.sub, err = d.Conn.ChanSubscribe(d.inbox+"*", d.msgs); err != nil {
 			return nil, d.fail(err)
 		}
@@ -197,6 +205,9 @@ func (d *Durable) fetch(ctx context.Context, limit int, wait time.Duration, chan
 		case <-changed:
 			d.Close() // the server drops a pull that has no subscriber
 			return nil, nil
+		case <-d.moved:
+			d.Close()
+			return append(batch, d.buffered()...), nil
 		case msg := <-d.msgs:
 			if m := d.delivery(msg); m != nil {
 				batch = append(batch, m)
@@ -250,13 +261,18 @@ func (d *Durable) Close() {
 
 // Drain is [Durable.Close] after a cancelled [Durable.Fetch]. It returns the messages that the server had already sent for that pull, which
 // would otherwise wait for ack_wait. On a cluster it misses a message that is still between two servers.
-func (d *Durable) Drain() (late []*Delivery) {
+func (d *Durable) Drain() []*Delivery {
 	if d.sub == nil || !d.Conn.IsConnected() || d.sub.Drain() != nil {
 		d.Close()
 		return nil
 	}
 	d.sub = nil
 	_ = d.Conn.FlushTimeout(time.Second) // if it fails, the messages are redelivered after ack_wait
+	return d.buffered()
+}
+
+// buffered returns the deliveries that have arrived, and that no fetch has taken.
+func (d *Durable) buffered() (late []*Delivery) {
 	for range len(d.msgs) {
 		if m := d.delivery(<-d.msgs); m != nil {
 			late = append(late, m)

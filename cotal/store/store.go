@@ -14,6 +14,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/cotal/internal/inbox"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
@@ -57,7 +58,8 @@ func Request(ctx context.Context, nc *nats.Conn, msg *nats.Msg, answer any) erro
 }
 
 func client(nc *nats.Conn) jsapi.Client {
-	return jsapi.Client{Send: nc.RequestMsgWithContext, Wait: firstWait, MaxWait: lastWait, Resend: true, Patience: jsapi.Forever}
+	send := func(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) { return inbox.Request(ctx, nc, msg) }
+	return jsapi.Client{Send: send, Wait: firstWait, MaxWait: lastWait, Resend: true, Patience: jsapi.Forever}
 }
 
 // public converts a request's error to an [*APIError], or returns the context's error if the context ended the retries.

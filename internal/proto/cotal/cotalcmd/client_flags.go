@@ -88,7 +88,7 @@ func (f clientFlags) connectWith(a *app.App, text []byte, more ...cotal.Option) 
 		return nil, err
 	}
 	c, err := connect.Through(a.Ctx, func(dialer nats.Option) (*cotal.Conn, error) {
-		return cotal.Connect(servers.URLs, append(slices.Clip(more), cotal.Credentials(text), cotal.NATS(servers.Within(dialer)...))...)
+		return cotal.Connect(servers.URLs, append(slices.Clip(more), cotal.Credentials(text), f.renewal(a), cotal.NATS(servers.Within(dialer)...))...)
 	})
 	if failure, ok := errors.AsType[*cotal.Error](err); ok {
 		return nil, fmt.Errorf("%s: %w", show.Path(f.Creds), failure)

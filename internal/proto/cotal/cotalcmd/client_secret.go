@@ -38,14 +38,25 @@ func (f clientFlags) fetch(a *app.App, secret []byte) ([]byte, error) {
 	return []byte(file.Creds), err
 }
 
+// renewal lets a connection go on with the renewed file, or with one that the secret fetches.
+func (f clientFlags) renewal(a *app.App) cotal.Option {
+	return cotal.Renewal(func(context.Context) ([]byte, error) {
+		text, err := f.read()
+		if err == nil && isSecret(text) {
+			return f.fetch(a, text)
+		}
+		return text, err
+	})
+}
+
 // refused reports whether the broker has refused a connection's credential.
 func refused(err error) bool {
 	failure, ok := errors.AsType[*cotal.Error](err)
 	return ok && failure.Code == ep.Unauthenticated
 }
 
-// stay calls use with a connection, and again with a new one whenever the broker has refused the old credential and there is another: a
-// renewed file, or one that a secret fetches. After the first time, use is also repeated if it fails before it has called ready. Once
+// stay calls use with a connection. If that ends for its credential, as after a change of grants, it calls use with a new one if there is
+// another: a new file, or one that a secret fetches. After the first time, use is also repeated if it fails before it has called ready. Once
 // it has been ready, the end of ctx is no error.
 func (f clientFlags) stay(ctx context.Context, a *app.App, warn func(error), use func(conn *cotal.Conn, ready func()) error, options ...cotal.Option) error {
 	var self ep.Caller // set once use has been ready

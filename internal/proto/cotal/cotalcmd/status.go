@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/cotal"
-	"github.com/cotalctl/cotalctl/cotal/creds"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
@@ -110,11 +109,7 @@ func (c *StatusCmd) asPrincipal(a *app.App) error {
 		if err := c.checkSpace(conn); err != nil {
 			return err
 		}
-		var expires time.Time
-		text, _ := f.read()                             // it has just connected with it
-		if file, err := creds.Parse(text); err == nil { // a secret does not expire
-			expires = file.Users[0].Expires
-		}
+		text, _ := f.read() // it has just connected with it
 		ctx, cancel := context.WithCancelCause(a.Ctx)
 		defer cancel(nil)
 		if c.Watch {
@@ -125,6 +120,10 @@ func (c *StatusCmd) asPrincipal(a *app.App) error {
 			defer done()
 			if conn.Err() != nil {
 				cancel(conn.Err())
+			}
+			var expires time.Time
+			if !isSecret(text) { // a secret does not expire
+				expires = conn.Expires()
 			}
 			return overview.OfPrincipal(ctx, conn, expires, a.Now())
 		})
