@@ -107,7 +107,7 @@ func (j *judging) recognized() []Result {
 				}
 				n++
 				changes := slices.DeleteFunc(shape.StreamDiff(d, actual), func(c resources.Change) bool {
-					return c.Field == "num_replicas" || strings.HasPrefix(c.Field, "metadata")
+					return c.Field == "num_replicas" || strings.HasPrefix(c.Field, "metadata") || shape.Outdated(d, c)
 				})
 				if len(changes) == 0 {
 					continue
@@ -138,6 +138,10 @@ func (j *judging) drift(d resources.Stream, actual resources.Config) (Result, bo
 	changes := slices.DeleteFunc(j.expect.Shape.StreamDiff(d, actual), func(c resources.Change) bool { return c.Field == schedules && c.New == true })
 	if len(changes) == 0 {
 		return Result{}, false
+	}
+	if !slices.ContainsFunc(changes, func(c resources.Change) bool { return !j.expect.Shape.Outdated(d, c) }) {
+		return Result{Object: "stream " + d.Name, Status: Pass, Got: texts(changes, nil),
+			Hint: "these are the settings of an earlier release, and " + j.provisioner() + " updates them"}, true
 	}
 	r := Result{Object: "stream " + d.Name, Status: Fail, Got: texts(changes, d.Protect),
 		Hint: "find out who changed it; " + j.provisioner() + " --plan shows the same difference, and without --plan it is changed back"}

@@ -14,7 +14,7 @@ import (
 
 var (
 	streamOwn = []string{"name", "subjects", "account", "protect", "update", "delete", "closed", "sync", "cite",
-		"manage", "domain", "mirror", "sources", "former-retention"}
+		"manage", "domain", "mirror", "sources", "sources-under", "former-retention", "formerly", "when-full"}
 	bucketOwn = []string{"name", "history", "ttl", "account", "protect", "update", "delete", "closed", "sync", "initial", "cite",
 		"manage", "domain"}
 	objectOwn   = []string{"name", "ttl", "account", "protect", "update", "delete", "closed", "sync", "cite", "manage", "domain"}
@@ -77,6 +77,8 @@ func (l *loader) resource(f source.Field, base map[string]any, kind *storeKind) 
 		l.origins(r, m)
 		l.streamSubjects(r, m)
 		l.formerRetention(r, m.Get("former-retention"))
+		l.formerly(r, m.Get("formerly"))
+		whenFull(r, m.Get("when-full"))
 	}
 }
 

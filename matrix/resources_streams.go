@@ -2,6 +2,7 @@ package matrix
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/source"
@@ -60,6 +61,14 @@ func (l *loader) origins(r *contract.Resource, m source.Map) {
 			r.Config["duplicate_window"] = int64(0) // the server gives a mirror no default
 		}
 	}
+	if under := m.Get("sources-under"); under.Given() {
+		if t, ok := profiles.Template(under); ok && sources.Given() {
+			r.SourcesUnder = &t
+			l.later(func() { l.checkSubject(under, t, l.spaceEnv()) })
+		} else if ok {
+			under.Reject("sources-under needs sources", "")
+		}
+	}
 	for _, n := range append(sources.Elements(), mirror) {
 		if n.IsText() {
 			l.later(func() { l.checkOrigin(r, n) })
@@ -104,5 +113,30 @@ func (l *loader) formerRetention(r *contract.Resource, n source.Node) {
 		n.Reject(`key "former-retention" may not be set`, "in an overlay it would change the replicas of the base's consumers")
 	case r.FormerRetention == r.Config["retention"]:
 		n.Reject("former-retention must differ from the stream's retention", "leave it out")
+	}
+}
+
+// formerly reads the settings of an earlier edition, which provisioning may replace even if they are protected.
+func (l *loader) formerly(r *contract.Resource, n source.Node) {
+	if !n.Given() {
+		return
+	} else if l.overlay {
+		n.Reject(`key "formerly" may not be set`, "a stream of an overlay can be changed by hand")
+	}
+	m := n.Map(append(writable(streamKeys), "sources")...)
+	r.Formerly = settings(m, streamKeys, nil)
+	if sources := m.Get("sources"); sources.Given() && sources.OneOf("none") != "" {
+		r.Formerly["sources"] = nil
+	}
+}
+
+// whenFull reads what a stream does at a bound that its space sets.
+func whenFull(r *contract.Resource, n source.Node) {
+	if !n.Given() {
+		return
+	}
+	r.WhenFull = n.OneOf(contract.DropOldest, contract.RefuseNew)
+	if !r.Update || slices.ContainsFunc(r.Protect, func(key string) bool { return key == "max_bytes" || key == "max_age" || key == "discard" }) {
+		n.Reject("when-full needs a stream whose limits provisioning may change", "add update: true, and do not protect max_bytes, max_age or discard")
 	}
 }

@@ -30,6 +30,10 @@ type Resource struct {
 	Cite      string
 
 	FormerRetention string // the retention of an earlier edition of the contract, which an existing stream may keep; or ""
+
+	Formerly     map[string]any // settings of an earlier edition, as in Config; a stream works with them until it is provisioned again
+	SourcesUnder *Template      // the prefix of the subjects under which it stores the messages of Sources, or nil
+	WhenFull     string         // [DropOldest] or [RefuseNew] if a space may bound the stream; or ""
 }
 
 // Origins returns r and every stream whose messages reach it by mirrors and sources.
@@ -44,6 +48,9 @@ func (c *Contract) Origins(r *Resource) []*Resource {
 	}
 	return out
 }
+
+// What a stream does at the bound that its space has set.
+const DropOldest, RefuseNew = "drop", "refuse"
 
 // SyncAlways requires a message to be on disk before it is acknowledged.
 const SyncAlways = "always"

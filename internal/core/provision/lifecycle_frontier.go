@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -21,6 +23,17 @@ func (l *lifecycle) frontiers(ctx context.Context) (map[string]uint64, error) {
 	out, err := l.lastSequences(ctx)
 	if err != nil {
 		return nil, err
+	}
+	named := map[string]bool{}
+	for i := range l.decl.Records {
+		nameFrontiers(l.decl.Records[i].Value, named)
+	}
+	for _, stream := range sorted.Keys(named) { // a record may also name a stream on which the user has no durable
+		if _, known := out[stream]; !known {
+			if out[stream], err = l.lastSequence(ctx, stream); err != nil {
+				return nil, err
+			}
+		}
 	}
 	for i := range l.decl.Records {
 		if err := l.recorded(ctx, &l.decl.Records[i], out); err != nil {
@@ -82,7 +95,12 @@ func (l *lifecycle) recorded(ctx context.Context, r *contract.LifecycleRecord, f
 		return fmt.Errorf("entry %s/%s is not JSON: %w; deprovision it, or restore it", bucket, key, err)
 	}
 	found := map[string]uint64{}
-	if err := readFrontiers(r.Value, v, found); err != nil {
+	declared := r.Value
+	if stored, ok := v.(map[string]any); ok && declared.Map != nil { // an older entry lacks what was added since
+		declared.Map = maps.Clone(declared.Map)
+		maps.DeleteFunc(declared.Map, func(key string, _ contract.Node) bool { return stored[key] == nil && slices.Contains(r.Added, key) })
+	}
+	if err := readFrontiers(declared, v, found); err != nil {
 		return fmt.Errorf("entry %s/%s %w; deprovision it, or restore it", bucket, key, err)
 	}
 	for stream, seq := range found {

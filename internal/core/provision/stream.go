@@ -53,8 +53,18 @@ func (p *planner) streamAction(r *contract.Resource, declared resources.Config, 
 	write := func(ctx context.Context) error { return p.write(ctx, "CREATE", name, declared) }
 	if actual != nil {
 		changes := resources.Diff(actual.Config, declared)
-		decide(&a, changes, rules{updatable: r.Update, protect: r.Protect, grows: p.space.Contract.Roles[contract.RoleReplicas] != ""})
+		decide(&a, changes, rules{updatable: r.Update, protect: r.Protect, formerly: r.Formerly,
+			grows: p.space.Contract.Roles[contract.RoleReplicas] != ""})
 		write = func(ctx context.Context) error { return p.write(ctx, "UPDATE", name, declared) }
+		if actual.Config["retention"] == "limits" && declared["retention"] == "interest" {
+			update := write
+			write = func(ctx context.Context) error {
+				if err := p.inheritReplicas(ctx, name); err != nil {
+					return err
+				}
+				return update(ctx)
+			}
+		}
 		if !r.Update {
 			write = func(ctx context.Context) error { return p.raise(ctx, name, declared) }
 		}
@@ -69,8 +79,9 @@ func (p *planner) streamAction(r *contract.Resource, declared resources.Config, 
 // rules say what provisioning may change of an existing stream.
 type rules struct {
 	updatable bool
-	protect   []string // settings that no update may weaken
-	grows     bool     // a stream that is not updatable may still get more replicas
+	protect   []string       // settings that no update may weaken
+	formerly  map[string]any // settings that an update may replace although they are protected
+	grows     bool           // a stream that is not updatable may still get more replicas
 }
 
 // replicas is the only setting that may change on a stream that the contract forbids to update. It may only increase.
@@ -88,7 +99,7 @@ func decide(a *Action, changes []resources.Change, r rules) {
 		return
 	}
 	for _, c := range changes {
-		if slices.Contains(r.protect, c.Field) && resources.Weakens(c) {
+		if slices.Contains(r.protect, c.Field) && resources.Weakens(c) && !resources.Outdated(r.formerly, c) {
 			a.Action, a.Reason = Refuse, "the update could weaken the protected setting "+c.Field+
 				": if the contract is wrong, correct it; if the stream is wrong, correct it by hand"
 			return

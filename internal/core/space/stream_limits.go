@@ -12,13 +12,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// adjustable reports whether a space may override a stream's max_bytes and max_age. The contract must set both and protect neither.
+// adjustable reports whether a space may set a stream's max_bytes. The contract says so with when-full, or by setting both max_bytes and
+// max_age and protecting neither.
 func adjustable(r *contract.Resource) bool {
 	open := func(key string) bool {
 		limit, _ := r.Config[key].(int64)
 		return limit > 0 && !slices.Contains(r.Protect, key)
 	}
-	return r.Update && !r.Bucket && open("max_bytes") && open("max_age")
+	return r.WhenFull != "" || r.Update && !r.Bucket && open("max_bytes") && open("max_age")
 }
 
 // Limited returns the contract with a space's stream limits applied.
@@ -33,7 +34,11 @@ func Limited(c *contract.Contract, l keydir.Limits) *contract.Contract {
 			own := *r
 			own.Config = maps.Clone(r.Config)
 			own.Config["max_bytes"] = cmp.Or(l.MaxBytes, r.Config["max_bytes"].(int64))
-			own.Config["max_age"] = cmp.Or(int64(l.MaxAge), r.Config["max_age"].(int64))
+			if r.WhenFull != contract.RefuseNew {
+				own.Config["max_age"] = cmp.Or(int64(l.MaxAge), r.Config["max_age"].(int64))
+			} else if l.MaxBytes != 0 {
+				own.Config["discard"] = "new"
+			}
 			out.Resources[id] = &own
 		}
 	}

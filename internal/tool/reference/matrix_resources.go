@@ -50,6 +50,13 @@ func (p *matrixPage) resource(r *contract.Resource) {
 	if r.FormerRetention != "" {
 		p.line("- A stream that was made with `retention %s` keeps it.", r.FormerRetention)
 	}
+	if r.SourcesUnder != nil {
+		p.line("- It copies %s, and stores those messages under %s.", codes(r.Sources), code(r.SourcesUnder.String()))
+	}
+	if r.WhenFull != "" {
+		p.line("- `--max-bytes` bounds it; it then %s.",
+			map[string]string{contract.DropOldest: "drops its oldest messages", contract.RefuseNew: "refuses new messages"}[r.WhenFull])
+	}
 	if r.Sync != "" {
 		p.line("- `sync: %s`: a message is on the disk before it is acknowledged.", r.Sync)
 	}

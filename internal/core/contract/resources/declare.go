@@ -170,7 +170,15 @@ func setOrigins(s *compile.Scope, r *contract.Resource, out Config) error {
 		if err != nil {
 			return err
 		}
-		sources = append(sources, Config{"name": name})
+		source := Config{"name": name}
+		if r.SourcesUnder != nil {
+			prefix, err := s.Text(*r.SourcesUnder)
+			if err != nil {
+				return err
+			}
+			source["subject_transforms"] = []Config{{"src": ">", "dest": prefix + ".>"}}
+		}
+		sources = append(sources, source)
 		out["sources"] = sources
 	}
 	return nil

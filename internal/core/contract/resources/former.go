@@ -3,6 +3,7 @@ package resources
 import (
 	"encoding/json"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 
@@ -22,6 +23,18 @@ func Keeping(r *contract.Resource, declared, actual Config) Config {
 	out := maps.Clone(declared)
 	out["retention"] = r.FormerRetention
 	return out
+}
+
+// Outdated reports whether a change replaces a setting of an earlier edition of the contract. formerly is [contract.Resource.Formerly].
+func Outdated(formerly map[string]any, c Change) bool {
+	was, known := formerly[c.Field]
+	normal, err := normalize(Config{c.Field: was})
+	return known && err == nil && reflect.DeepEqual(significant(c.Field, normal[c.Field]), c.Old)
+}
+
+// Outdated is the function of that name, for a stream of the space.
+func (s *Space) Outdated(st Stream, c Change) bool {
+	return s.c != nil && s.c.Resources[st.ID] != nil && Outdated(s.c.Resources[st.ID].Formerly, c)
 }
 
 // SetReplicas sets the replicas that a consumer declares, capped at its stream's (0 means 1).

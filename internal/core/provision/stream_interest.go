@@ -1,0 +1,62 @@
+package provision
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+)
+
+// inheritReplicas gives each durable of a stream the stream's replicas. A cluster refuses interest retention until they all have them.
+func (p *planner) inheritReplicas(ctx context.Context, stream string) error {
+	s := p.space.Open()
+	defer s.Close()
+	durables, err := s.ConsumerInfos(ctx, p.account, stream)
+	if err != nil {
+		return err
+	}
+	shape, err := resources.Declare(p.space.Contract, p.space.Topology, p.space.Name, p.space.Replicas)
+	if err != nil {
+		return err
+	}
+	for _, d := range durables {
+		if resources.Number(d.Config[replicas]) == 0 {
+			continue
+		}
+		if err := p.inherit(ctx, stream, d, shape.Recognize(p.account, stream, d.Name)); err != nil {
+			return fmt.Errorf("replicas of durable %s: %w", d.Name, err)
+		}
+	}
+	return nil
+}
+
+// inherit updates one durable. It logs in as the profile that has made it, with the parameters in the durable's name.
+func (p *planner) inherit(ctx context.Context, stream string, d ConsumerInfo, declared []resources.Consumer) error {
+	for _, l := range sorted.Values(p.space.Contract.Lifecycles) {
+		i := slices.IndexFunc(declared, func(c resources.Consumer) bool {
+			return slices.ContainsFunc(l.Durables, func(own contract.LifecycleDurable) bool { return own.Consumer == c.ID })
+		})
+		if i < 0 {
+			continue
+		}
+		in := compile.Input{Values: map[string]any{}}
+		for name, value := range declared[i].Params {
+			in.Values[name] = value
+		}
+		c, err := p.space.Connect(ctx, p.account, l.By, p.space.narrow(l.By, in))
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		config := maps.Clone(d.Config)
+		delete(config, replicas)
+		return writeConsumer(ctx, c, "update", stream, d.Name, config)
+	}
+	return errors.New("the contract does not declare it, so delete it")
+}
