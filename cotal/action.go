@@ -118,16 +118,11 @@ func (j *journal) cancel(ctx context.Context, in *rail.Request) (any, error) {
 	if err := closedArgs(in, &step.Cancel); err != nil {
 		return nil, err
 	}
-	switch answer, err := j.settle(ctx, step); {
-	case err != nil:
+	answer, err := j.settle(ctx, step)
+	if err != nil {
 		return nil, err
-	case answer.Result == nil:
-		return ep.GoalStatus{State: ep.GoalCancelling}, nil
-	case answer.Claim != nil && answer.Claim.CancelID == in.ID && answer.Result.State == ep.GoalCancelled:
-		return ep.GoalStatus{State: ep.GoalCancelled}, nil
-	default:
-		return nil, withOutcome(ep.Refuse(ep.FailedPrecondition, "goal %s is %s", step.Cancel.GoalID, answer.Result.State), answer.Result)
 	}
+	return answer.OfCancel(step)
 }
 
 func (j *journal) resume(ctx context.Context, in *rail.Request) (any, error) {

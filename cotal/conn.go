@@ -38,7 +38,7 @@ type options struct {
 	renew func(context.Context) ([]byte, error)
 	nats  []nats.Option
 
-	oneTask bool
+	oneTask, noTasks bool
 
 	plane exchange.Client
 	login *login // set instead of file
@@ -82,6 +82,9 @@ func NATS(more ...nats.Option) Option {
 // program reads messages ahead of its work, so that it keeps no tasks from the role's other holders. It needs a single loop over Messages.
 func OneTask() Option { return func(o *options) error { o.oneTask = true; return nil } }
 
+// NoTasks makes [Conn.Messages] leave out the tasks of the role. The program takes each with [Conn.Task], when it is free for one.
+func NoTasks() Option { return func(o *options) error { o.noTasks = true; return nil } }
+
 // Conn is an agent's connection to its space. It is safe for concurrent use.
 type Conn struct {
 	options
@@ -122,6 +125,9 @@ func Connect(url string, opts ...Option) (*Conn, error) {
 			return nil, err
 		}
 		c.file.Users = []creds.User{u}
+	}
+	if url == "" && c.file.Pin != "" {
+		c.nats = slices.Insert(c.nats, 0, nats.Secure(exchange.Pinned(c.file.Pin)))
 	}
 	c.url, c.agent = cmp.Or(url, c.file.Server, nats.DefaultURL), c.file.Users[0]
 	c.space, c.self = ep.Space(c.agent.Tag("space")), ep.Caller{ID: c.agent.Tag("principal"), UID: c.agent.Tag("uid")}

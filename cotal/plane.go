@@ -26,6 +26,9 @@ func PlaneTLS(config *tls.Config) Option {
 }
 
 func (c *Conn) exchange() exchange.Client {
+	if c.file.Pin != "" && cmp.Or(c.plane.URL, c.file.Plane) == c.file.Plane {
+		return exchange.Client{URL: c.file.Plane, TLS: exchange.Pinned(c.file.Pin)}
+	}
 	return exchange.Client{URL: cmp.Or(c.plane.URL, c.file.Plane), TLS: c.plane.TLS}
 }
 

@@ -27,7 +27,21 @@ func (r *receiver) start() {
 	answered := make(chan struct{})
 	r.running.Go(func() { r.sendLater(); close(answered) })
 	r.running.Go(func() { r.pump(ep.OfDirect, pollBatch, answered) })
-	r.running.Go(func() { r.pump(ep.OfTasks, 1, answered) })
+	if !r.conn.noTasks {
+		r.running.Go(func() { r.pump(ep.OfTasks, 1, answered) })
+	}
+}
+
+// Task takes the next task of the principal's role. It returns nil if none comes within wait, which may be 0 to 10 s. Let it return: a task
+// that arrives after the end of ctx is unavailable to the role for a minute. Without a role the code is [ep.PermissionDenied]. See [NoTasks].
+func (c *Conn) Task(ctx context.Context, wait time.Duration) (*Message, error) {
+	r := c.messaging().receiver
+	r.pumps.Do(r.start)
+	page, err := c.readMessages(ctx, ep.Query{Of: ep.OfTasks, Max: 1, WaitMs: uint64(min(max(wait, 0), pollWait).Milliseconds())})
+	if err != nil || len(page.Items) == 0 {
+		return nil, err
+	}
+	return r.admit(durableItem{page.Items[0], ep.OfTasks}), nil
 }
 
 // pump reads the durables of one kind. It has unacknowledged messages redelivered at its start (those of an earlier connection) and at its

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cotal/internal/inbox"
 	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -71,4 +72,26 @@ func (c *Conn) readData(ctx context.Context, of, name string) ([]byte, error) {
 		return nil, err
 	}
 	return page.Items[0].Data, nil
+}
+
+// Peers returns the principals that can get messages, whether they are online or not.
+func (c *Conn) Peers(ctx context.Context) (all []ep.Peer, err error) {
+	for q := (ep.Query{Of: ep.OfPeers, Max: store.MaxBatch}); ; {
+		page, err := c.Read(ctx, q)
+		for _, item := range page.Items {
+			var peer ep.Peer
+			if ep.Unmarshal(item.Data, &peer) == nil {
+				all = append(all, peer)
+			}
+		}
+		if q.After = page.Next; err != nil || page.Next == 0 {
+			return all, err
+		}
+	}
+}
+
+// Waiting counts what the space keeps for the principal.
+func (c *Conn) Waiting(ctx context.Context) (w ep.Waiting, err error) {
+	_, err = c.readOne(ctx, ep.OfWaiting, "", &w)
+	return w, err
 }

@@ -37,7 +37,7 @@ type SendOption func(*wire.CotalMessage)
 func Mention(names ...string) SendOption {
 	return func(m *wire.CotalMessage) {
 		for _, name := range names {
-			m.Mentions = append(m.Mentions, strings.ToLower(name))
+			m.Mentions = append(m.Mentions, strings.ToLower(strings.TrimPrefix(name, "@")))
 		}
 	}
 }
@@ -53,7 +53,7 @@ func Parts(parts ...wire.Part) SendOption {
 	return func(m *wire.CotalMessage) { m.Parts = append(m.Parts, parts...) }
 }
 
-// Send sends a message, and returns once the broker has stored it. Success does not prove that the recipient exists.
+// Send sends a message, and returns once the broker has stored it. Success does not prove that the recipient exists; [Conn.Peers] tells.
 func (c *Conn) Send(ctx context.Context, to Destination, text string, opts ...SendOption) error {
 	_, err := c.Post(ctx, to, text, opts...)
 	return err

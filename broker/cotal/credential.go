@@ -92,6 +92,42 @@ func (p *Plane) MintStatic(ctx context.Context, h wire.Holder, epoch uint64, use
 	return p.mintStatic(ctx, seen, userJWT, "uid:"+seen.uid)
 }
 
+// Enter records a user JWT that somebody else has signed as a root credential of the lifecycle. account is the public key of its account. The
+// JWT need not have the lifecycle's tags: the revocation of its key ends its connections.
+func (p *Plane) Enter(ctx context.Context, h wire.Holder, user, account string, issuedAt, expires time.Time) (Credential, error) {
+	if p.config.RevokeKeys == nil {
+		return Credential{}, errNoKeyRevocation()
+	}
+	seen, err := p.observe(ctx, h)
+	if err != nil {
+		return Credential{}, explain(err)
+	}
+	c := seen.cred(user, expires, rows.Root)
+	c.Static = rows.Static{Account: account, IssuedAt: issuedAt.Unix()}
+	if c, err = p.extend(ctx, c); err == nil {
+		c, err = p.mint(ctx, seen, c)
+	}
+	if err != nil {
+		return Credential{}, explain(err)
+	}
+	return credentialOf(c), nil
+}
+
+// extend makes the entry of a user whose key was used again cover both its JWTs, and returns what that entry must be.
+func (p *Plane) extend(ctx context.Context, c rows.Cred) (rows.Cred, error) {
+	earlier, revision, err := get[rows.Cred](ctx, p.auth, c.Key())
+	if err != nil || revision == 0 {
+		return c, err
+	}
+	c.Expires, c.Static.IssuedAt = max(c.Expires, earlier.Expires), max(c.Static.IssuedAt, earlier.Static.IssuedAt)
+	_, err = update(ctx, p, c.Key(), func(stored *rows.Cred, _ uint64) (bool, error) {
+		later := c.Expires > stored.Expires || c.Static.IssuedAt > stored.Static.IssuedAt
+		stored.Expires, stored.Static.IssuedAt = c.Expires, c.Static.IssuedAt
+		return later && stored.State == rows.Active, nil
+	}, p.retention(ctx, c)...)
+	return c, err
+}
+
 func (p *Plane) mintStatic(ctx context.Context, seen observed, userJWT string, tags ...string) (Credential, error) {
 	if p.config.RevokeKeys == nil {
 		return Credential{}, errNoKeyRevocation()
@@ -139,13 +175,19 @@ func (p *Plane) Verify(ctx context.Context, claimed Credential) (Credential, err
 }
 
 func (p *Plane) checkInForce(ctx context.Context, c rows.Cred) error {
+	var epoch uint64
 	if c.Endpoint == "" {
 		who, _ := wire.ParsePrincipal(c.Holder) // validated when the entry was parsed
-		if h, err := p.current(ctx, wire.Holder{Principal: who, LifecycleUID: c.UID}); err != nil {
+		h, err := p.current(ctx, wire.Holder{Principal: who, LifecycleUID: c.UID})
+		if err != nil {
 			return err
 		} else if c.BearerRoot() && h.Root != c.ID {
 			return refuse(Expired, "credential %s is not the root of epoch %d of %s", c.ID, h.Epoch, who)
 		}
+		epoch = h.Epoch
+	}
+	if err := p.checkBars(c, epoch); err != nil {
+		return err
 	}
 	if c.State != rows.Active {
 		return errRevoked(c)

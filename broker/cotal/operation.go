@@ -1,6 +1,7 @@
 package cotal
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -146,6 +147,10 @@ func (p *Plane) run(ctx context.Context, op Op, kind string, r request) error {
 	}
 	if err == nil || errors.As(err, new(notBegun)) || errors.Is(err, ledger.ErrAbandoned) || errors.Is(err, ledger.ErrConflict) {
 		return explain(err)
+	}
+	if errors.Is(err, ledger.ErrNotBegun) {
+		failure := classify(fmt.Errorf("the %s has not begun: %w", kind, err))
+		return failure.hint(cmp.Or(failure.next, "nothing was stored, so run it again; cotalctl doctor checks the servers"))
 	}
 	return explain(fmt.Errorf("%w: %w", ErrUnfinished, err))
 }

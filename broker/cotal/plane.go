@@ -99,6 +99,8 @@ type Plane struct {
 	ops           *ledger.Operations
 	clock         brokerClock
 
+	bars atomic.Pointer[[]Bar]
+
 	settledIntents, settledSessions atomic.Uint64 // see [Plane.scanOpen]
 }
 

@@ -42,6 +42,8 @@ var (
 	ErrClosed = errors.New("the gate is closed")
 	// ErrConflict means that the id of an operation is in use with another kind or other arguments.
 	ErrConflict = errors.New("the id belongs to another operation")
+	// ErrNotBegun is matched by the error of a call of [Operations.Run] that has stored nothing.
+	ErrNotBegun = errors.New("the operation has not begun")
 	// ErrAbandoned means that an operation has failed permanently.
 	ErrAbandoned = errors.New("the operation was abandoned")
 )

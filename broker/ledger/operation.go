@@ -117,7 +117,9 @@ func (o *Operations) attempt(ctx context.Context, key string, asked *Intent) err
 		}
 		return o.begin(ctx, *asked)
 	}, o.options(0)...)
-	if err != nil || r.Revision == 0 {
+	if err != nil && asked != nil && !errors.Is(err, ErrUnknown) {
+		return unstored{err}
+	} else if err != nil || r.Revision == 0 {
 		return err
 	}
 	var in Intent
@@ -133,6 +135,12 @@ func (o *Operations) attempt(ctx context.Context, key string, asked *Intent) err
 	}
 	return o.finish(ctx, r, in)
 }
+
+// unstored is the error of an attempt that has failed before its first write.
+type unstored struct{ error }
+
+func (u unstored) Unwrap() error      { return u.error }
+func (unstored) Is(target error) bool { return target == ErrNotBegun }
 
 // abandoned is the stored error of a lost operation.
 type abandoned string

@@ -76,6 +76,18 @@ func (q *Queue) ReadAsked(ctx context.Context, query ep.Query, asked, until time
 	return q.take(ctx, query.Limit(), asked, until)
 }
 
+// Waiting returns, for each durable, how many messages are not acknowledged.
+func (q *Queue) Waiting(ctx context.Context) (counts []uint64, err error) {
+	for _, d := range q.durables {
+		info, err := d.Info(ctx)
+		if err != nil {
+			return nil, err
+		}
+		counts = append(counts, info.NumPending+uint64(info.NumAckPending))
+	}
+	return counts, nil
+}
+
 // PutBack returns items to the front of the queue.
 func (q *Queue) PutBack(items []ep.Stored) {
 	if len(items) > 0 {

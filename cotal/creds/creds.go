@@ -25,6 +25,7 @@ const MaxBytes = 256 << 10
 type File struct {
 	Server string // URLs of the broker, or ""
 	Plane  string // URL of the authority plane, or ""
+	Pin    string // identifies the certificate of both, if no CA has signed it; see exchange.Pinned
 	Users  []User
 }
 
@@ -66,7 +67,7 @@ func (u User) Inbox() string {
 var (
 	blocks   = regexp.MustCompile(`(?m)^\s*-{3,}BEGIN (NATS USER JWT|USER NKEY SEED)-{3,}\s+([\w.=-]+)\s+-{3,}END`)
 	begins   = regexp.MustCompile(`(?m)^\s*-{3,}BEGIN (NATS USER JWT|USER NKEY SEED)`)
-	comments = regexp.MustCompile(`(?m)^# (server|plane): *(\S+)`)
+	comments = regexp.MustCompile(`(?m)^# (server|plane|pin): *(\S+)`)
 )
 
 // Parse parses a credential file. Its errors never quote the file.
@@ -77,7 +78,7 @@ func Parse(text []byte) (File, error) {
 	}
 	text = bytes.TrimPrefix(text, []byte("\uFEFF"))
 	for _, line := range comments.FindAllSubmatch(text, -1) {
-		*map[string]*string{"server": &f.Server, "plane": &f.Plane}[string(line[1])] = string(line[2])
+		*map[string]*string{"server": &f.Server, "plane": &f.Plane, "pin": &f.Pin}[string(line[1])] = string(line[2])
 	}
 	found := blocks.FindAllSubmatch(text, -1)
 	if begun := len(begins.FindAllIndex(text, -1)); begun > len(found) || len(found)%2 != 0 { // a truncated file would connect with only some of its users
@@ -127,7 +128,7 @@ func NewUser(jwt, seed string) (User, error) {
 // Text is the content of the file.
 func (f File) Text() []byte {
 	var text []byte
-	for _, line := range [][2]string{{"server", f.Server}, {"plane", f.Plane}} {
+	for _, line := range [][2]string{{"server", f.Server}, {"plane", f.Plane}, {"pin", f.Pin}} {
 		if line[1] != "" {
 			text = fmt.Appendf(text, "# %s: %s\n", line[0], line[1])
 		}

@@ -48,6 +48,9 @@ func CodeOf(err error) int {
 	return 0
 }
 
+// IsFull reports whether a write has failed because the server or the account has no room.
+func IsFull(err error) bool { return jsapi.NoRoom(CodeOf(err)) }
+
 // Request asks JetStream until it answers or ctx ends, and decodes the answer. The request must be safe to repeat.
 func Request(ctx context.Context, nc *nats.Conn, msg *nats.Msg, answer any) error {
 	data, err := client(nc).Request(ctx, msg)

@@ -537,7 +537,10 @@ lifecycles:
             DLV: "{frontier.DLV}"
           capabilities: "{capabilities}" # mediated reads are authorized against capabilities and readers (§13.9)
           readers: "{readers}"
-        added: [capabilities, readers]
+          joined:                        # until its first join or leave, the lifecycle is a member of these channels, or else of all that it may read
+            after: "{frontier.CHAT}"
+            channels: "{subscribe}"
+        added: [capabilities, readers, joined]
 
   # The durables of one endpoint: its instances share eff_ and pool_, while each has its own fire_. Registration writes the service spec and
   # the governance head, so they are not listed here. A spec names the digests of cluster documents, and every registration contends on the

@@ -424,9 +424,18 @@
   title: nobody else inspects a stream
   severity: error
   verb: stream.info
-  on: [TASK, INBOX, DLV, EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, WFJ, EPC, acl, managerLease]
+  on: [TASK, INBOX, EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, WFJ, EPC, acl, managerLease]
   by: [provisioner, inspector]
   cite: "§9 metadata bound; App. B Agent"
+
+- code: C878
+  kind: verb-holders
+  title: who counts the waiting copies
+  severity: error
+  verb: stream.info
+  on: [DLV]
+  by: [delivery, provisioner, inspector]
+  cite: "§9 metadata bound; §8 Durable backstop (fixed here)"
 
 - code: C631
   kind: verb-holders

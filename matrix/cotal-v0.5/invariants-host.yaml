@@ -130,10 +130,10 @@
     - "{P}.ep.reply.*.*.*.{cT}.*"
     - family: "{P}.ep.one.manager.{command}.>"
       queue: manager
-      each: ["[describe, cancel, spawn, stop, despawn, attach, list] as command"]
-    - {family: "{P}.ep.all.manager.{command}.>", each: ["[describe, cancel, spawn, stop, despawn, attach, list] as command"]}
+      each: ["[describe, cancel, resume, spawn, stop, despawn, attach, list] as command"]
+    - {family: "{P}.ep.all.manager.{command}.>", each: ["[describe, cancel, resume, spawn, stop, despawn, attach, list] as command"]}
     - family: "{P}.ep.inst.manager.{instance}.{command}.>"
-      each: ["[describe, cancel, spawn, stop, despawn, attach, list] as command"]
+      each: ["[describe, cancel, resume, spawn, stop, despawn, attach, list] as command"]
     - "{P}.ept.manager.{instance}.{epoch}.*.fire"
   cite: "App. B supervisor; §13.9 Serve subscribe"
 
@@ -153,7 +153,7 @@
     - "$JS.ACK.{CHAT}.fanout.>"
     - {family: "$JS.API.CONSUMER.{verb}.{INBOX}.reader", each: ["[INFO, MSG.NEXT] as verb"]}
     - "$JS.ACK.{INBOX}.reader.>"
-    - {family: "$JS.API.STREAM.INFO.{s.name}", each: ["[CHAT, presence, members] as s"]}
+    - {family: "$JS.API.STREAM.INFO.{s.name}", each: ["[CHAT, DLV, presence, members] as s"]}
     - {family: "$JS.API.STREAM.MSG.GET.{s.name}", each: ["[channels, presence, acl, members, deliveryLease] as s"]}
     - "$KV.{members.bucket}.>"
     - "$KV.{deliveryLease.bucket}.lease"
@@ -325,7 +325,7 @@
       when: {c.messages: true, c.role: present}
     - {family: "$JS.ACK.{TASK}.svc_{c.role}.>", each: [callers as c], when: {c.messages: true, c.role: present}}
     - {family: "$JS.API.STREAM.INFO.{s.name}", each: ["[CHAT, presence, channels] as s"]}
-    - {family: "$JS.API.STREAM.MSG.GET.{s.name}", each: ["[presence, channels, acl] as s"]}
+    - {family: "$JS.API.STREAM.MSG.GET.{s.name}", each: ["[presence, channels, acl, EPF] as s"]}
   cite: "§13.9 Mediated reads, Caller durable reads, Contract-artifact read, Reply publish"
 
 # ---- subscribers of the two host endpoints' rails ----
@@ -388,7 +388,7 @@
   severity: error
   verb: any
   on: [DLV]
-  by: [agent, provisioner, deprovisioner, teardown, inspector, read-mediator]
+  by: [agent, delivery, provisioner, deprovisioner, teardown, inspector, read-mediator]
   cite: "App. B; §8 Durable backstop"
 
 - code: C865

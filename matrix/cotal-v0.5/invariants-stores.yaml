@@ -5,7 +5,7 @@
   kind: setting
   title: every store is primary and takes no power beyond a plain publish
   severity: error
-  on: [CHAT, DM, TASK, INBOX, DLV, EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, WFJ, EPC, presence, channels, membership, members, acl,
+  on: [CHAT, DM, TASK, DLV, EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, WFJ, EPC, presence, channels, membership, members, acl,
        deliveryLease, managerLease, records, auth]
   settings:
     mirror: none
@@ -20,6 +20,24 @@
   protect: [subjects, mirror, sources, republish, subject_transform, deny_delete, allow_msg_counter, allow_atomic, allow_batched,
             subject_delete_marker_ttl]
   cite: "§13.12 Shape is proved at bind; §13.12 Retention floor"
+
+- code: C877                            # its sources are declared streams of its account, and only the reader may read it
+  kind: setting
+  title: the pre-auth store takes no power beyond a plain publish and its sources
+  severity: error
+  on: [INBOX]
+  settings:
+    mirror: none
+    republish: none
+    subject_transform: none
+    deny_delete: true
+    allow_msg_counter: false
+    allow_atomic: false
+    allow_batched: false
+    subject_delete_marker_ttl: 0s
+  protect: [subjects, mirror, sources, republish, subject_transform, deny_delete, allow_msg_counter, allow_atomic, allow_batched,
+            subject_delete_marker_ttl]
+  cite: "§8 Durable backstop (fixed here)"
 
 - code: C501
   kind: setting
@@ -155,11 +173,12 @@
 
 - code: C876
   kind: setting
-  title: a durable copy stays, whether its member has a durable or not
+  title: a durable copy stays until its member has acknowledged it
   severity: error
   on: [DLV]
   settings:
-    retention: limits
+    retention: interest
+    max_age: 0s
   protect: [retention]
   cite: "§8 Durable backstop (fixed here)"
 

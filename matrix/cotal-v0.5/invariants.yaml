@@ -1105,7 +1105,7 @@
   severity: error
   verb: stream.msg-get
   on: [EPF]
-  by: [canonicalizer, commit, goal-writer, admission-mediator, retirement-cleaner, retirement-executor]
+  by: [canonicalizer, commit, goal-writer, admission-mediator, retirement-cleaner, retirement-executor, read-mediator]
   cite: "§13.9 Mediated reads"
 
 - code: C283

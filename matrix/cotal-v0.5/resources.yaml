@@ -72,6 +72,7 @@ streams:
     discard: old
     allow_direct: true                   # §8 asks for it; no profile holds a DIRECT.GET on it
     deny_purge: false                    # for the purger
+    when-full: drop
     update: true
     delete: true
     protect: [subjects, mirror, sources, republish, subject_transform, storage, deny_delete, allow_rollup_hdrs, allow_msg_ttl,
@@ -85,6 +86,7 @@ streams:
     account: space
     allow_direct: false                  # §8: Direct Get would bypass the consumer-create deny
     deny_purge: false                    # for the purger
+    when-full: refuse                    # the plane makes room by purging what was read
     update: true
     delete: true
     protect: [subjects, mirror, sources, republish, subject_transform, storage, allow_direct, mirror_direct, deny_delete,
@@ -99,6 +101,7 @@ streams:
     account: space
     retention: workqueue
     allow_direct: false                  # §8: as DM
+    when-full: refuse
     update: true
     delete: true
     protect: [subjects, mirror, sources, republish, subject_transform, retention, storage, allow_direct, mirror_direct,
@@ -106,15 +109,20 @@ streams:
               allow_atomic, allow_batched, allow_msg_schedules]
     cite: "§8 Backing streams"
 
-  # The mixed pre-auth fan-out store. As a work queue it keeps an entry until the reader acknowledges it, and it has only one reader,
-  # because the broker refuses a second consumer with an overlapping filter.
+  # The mixed pre-auth store. As a work queue it keeps an entry until the reader acknowledges it, and it has only one reader, because the
+  # broker refuses a second consumer with an overlapping filter. It copies each post, which CHAT may drop in a burst before the fan-out sees it.
   INBOX:
     name: "INBOX_{space}"
     closed: true
     subjects: ["{P}.dinbox.>"]
     account: space
+    sources: [CHAT]
+    sources-under: "{P}.dinbox.post"
+    formerly:
+      sources: none
     retention: workqueue
-    max_age: 720h                        # §4 bounds durable delivery by retention; entries of retired lifecycles must expire
+    max_age: 720h                        # §4 bounds durable delivery by retention
+    when-full: drop                      # members then get a notice of the gap
     allow_direct: false
     update: true
     delete: true
@@ -123,17 +131,19 @@ streams:
               allow_atomic, allow_batched, allow_msg_schedules]
     cite: "§8 Durable backstop (fixed here)"
 
-  # The per-member handoff. "The entry remains pending" in the member's durable until the member confirms it (§8). It stays stored until
-  # max_age, which lets that durable have one replica (design/cotal#consumer-replicas). An entry for a member without a durable waits; interest retention would
-  # silently lose it.
+  # The per-member handoff. "The entry remains pending" in the member's durable until the member confirms it (§8). It goes with that
+  # confirmation, or with the durable. The services make a copy only for a lifecycle with an ACL entry, and limit what waits for one member.
   DLV:
     name: "DLV_{space}"
     closed: true
     subjects: ["{P}.dlv.>"]
     account: space
-    retention: limits
-    former-retention: workqueue          # the broker cannot change a retention, so older spaces keep this one
-    max_age: 720h
+    retention: interest
+    former-retention: workqueue          # the broker cannot change this one, so the oldest spaces keep it
+    formerly:
+      retention: limits
+      max_age: 720h
+    when-full: refuse
     allow_direct: false
     update: true
     delete: true
@@ -444,7 +454,7 @@ consumers:
     ack: explicit
     ack_wait: 60000ms
     max_deliver: -1
-    replicas: 1                          # with three, each agent would cost two Raft groups (design/cotal#consumer-replicas)
+    replicas: 1                          # with three, each agent would cost a second Raft group (design/cotal#consumer-replicas)
     unique: "as chatHistD"
     cite: "§8 Durable consumers"
 
@@ -457,7 +467,6 @@ consumers:
     ack: explicit
     ack_wait: 60000ms
     max_deliver: -1
-    replicas: 1
     unique: "as chatHistD"
     cite: "§8 Durable backstop; App. B dlvD"
 

@@ -255,10 +255,10 @@
   cite: "App. B deprovisioner; §13.1 Cross-plane scoping"
 
 # ---- supervisor: serves manager ----
-# The closed list of manager's commands: the reserved two (§13.6, §13.7) and the words of §13.6 and Appendix B.
+# The closed list of manager's commands: the reserved three (§13.6, §13.7) and the words of §13.6 and Appendix B.
 - id: MANAGER-SERVE-ONE
   profile: supervisor
-  each: ["[describe, cancel, spawn, stop, despawn, attach, list] as command"]
+  each: ["[describe, cancel, resume, spawn, stop, despawn, attach, list] as command"]
   serve:
     subject: "{P}.ep.one.manager.{command}.>"
     queue: manager                       # never a plain subscribe: only the instance that the queue selects sees a nonce (§13.2)
@@ -268,7 +268,7 @@
 
 - id: MANAGER-SERVE-ALL
   profile: supervisor
-  each: ["[describe, cancel, spawn, stop, despawn, attach, list] as command"]
+  each: ["[describe, cancel, resume, spawn, stop, despawn, attach, list] as command"]
   subscribe: "{P}.ep.all.manager.{command}.>"
   class: direct
   residuals: [INGRESS-EPOCH]
@@ -276,7 +276,7 @@
 
 - id: MANAGER-SERVE-INST
   profile: supervisor
-  each: ["[describe, cancel, spawn, stop, despawn, attach, list] as command"]
+  each: ["[describe, cancel, resume, spawn, stop, despawn, attach, list] as command"]
   subscribe: "{P}.ep.inst.manager.{instance}.{command}.>"
   class: direct
   residuals: [INGRESS-EPOCH]
@@ -433,6 +433,15 @@
   class: mediated
   residuals: [HANDOFF-FORGE, EXHAUST, REDIRECT-ACK, HEADER-ORACLE, JUNK-TOKEN]
   cite: "App. B DLV; §8 Durable backstop"
+
+- id: READER-DLV-INFO
+  profile: delivery
+  stream:                                # how many copies wait for each member
+    stream: DLV
+    verbs: [info]
+  class: mediated
+  residuals: [META, REDIRECT-API]
+  cite: "§8 Durable backstop (fixed here)"
 
 - id: READER-ACL-GET
   profile: delivery

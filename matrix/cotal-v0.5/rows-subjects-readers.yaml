@@ -147,6 +147,16 @@
   residuals: [BODY-READ, REDIRECT-API]
   cite: "§13.9 Mediated reads; §6"
 
+- id: READER-FACTS-GET
+  profile: read-mediator
+  read:                                  # a durable cannot look up a name
+    stream: EPF
+    how: msg-get
+    why: data
+  class: mediated
+  residuals: [BODY-READ, REDIRECT-API]
+  cite: "§13.9 Mediated reads"
+
 - id: READER-CHANNELS-GET
   profile: read-mediator
   read:

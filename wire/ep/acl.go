@@ -13,6 +13,28 @@ type ACL struct {
 	Role           string            `json:"role,omitzero"`
 	Capabilities   []Capability      `json:"capabilities,omitzero"` // nil in an old entry without this list
 	Readers        []json.RawMessage `json:"readers,omitzero"`      // each a map from its kind to a [Reader]
+	Joined         *Joined           `json:"joined,omitzero"`       // nil in an old entry
+}
+
+// Joined is the membership that a lifecycle has from its activation until its first join or leave.
+type Joined struct {
+	After    uint64   `json:"after"`             // the last sequence of CHAT at the activation
+	Channels []string `json:"channels,omitzero"` // none stands for all that it may read
+}
+
+// FirstMemberships returns the memberships of a lifecycle that has neither joined nor left a channel.
+func (a *ACL) FirstMemberships() (first Memberships) {
+	if a.Joined == nil {
+		return first
+	}
+	channels := a.Joined.Channels
+	if len(channels) == 0 {
+		channels = a.AllowSubscribe
+	}
+	for _, channel := range channels {
+		first.Memberships = append(first.Memberships, Membership{Channel: channel, JoinCursor: a.Joined.After})
+	}
+	return first
 }
 
 // Capability is what an [ACL] grants on one endpoint.

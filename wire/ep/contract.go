@@ -53,7 +53,8 @@ type Declaration struct {
 	Guard  string `json:"guard,omitzero"`  // the endpoint that must allow each effect
 	Priced bool   `json:"priced,omitzero"` // the command needs a proof of payment, and leaves a receipt
 
-	Reauthorize bool `json:"reauthorize,omitzero"` // the action fails at a checkpoint if its caller has lost the grant
+	Reauthorize  bool `json:"reauthorize,omitzero"`  // the action fails at a checkpoint if its caller has lost the grant
+	SignedResume bool `json:"signedResume,omitzero"` // only a [SignedResume] resumes the action's checkpoints
 
 	// ModesAlias is Modes under the key that the reference implementation needs. Set either; setting this one changes the cluster's digest.
 	ModesAlias []Mode `json:"modes,omitempty"`
@@ -244,6 +245,8 @@ func (c *Command) check() error {
 		return errors.New("a pool's name must be 1 to 32 characters from a-z 0-9 -, and an action cannot have a pool")
 	case (c.ReadinessDeadlineMs != 0 || c.Reauthorize) && !c.Action:
 		return errors.New("only an action can have a readiness deadline or be reauthorized")
+	case c.SignedResume && !c.Action:
+		return errors.New("only an action can require a signed resume")
 	case c.Guard != "" && !wire.ValidEndpoint(c.Guard):
 		return fmt.Errorf("guard must be the name of an endpoint, not %.80q", c.Guard)
 	}

@@ -10,11 +10,15 @@ const Manager = "manager"
 
 // The commands of [Manager], beside [ListCommand].
 const (
-	SpawnCommand   = "spawn"   // has no target; takes [Spawn] and returns [Process]
+	StartCommand   = "start"   // an action without a target; takes [Spawn], and its result is a [Process]
+	SpawnCommand   = "spawn"   // the same as a call, which answers by the caller's deadline
 	StopCommand    = "stop"    // modes self, owner and any; returns [Process]
 	DespawnCommand = "despawn" // modes owner and any; returns [Process]
 	AttachCommand  = "attach"  // modes owner and any; returns a session grant
 )
+
+// ReadinessMs is how long a spawned agent has to appear in presence or exit (§13.6).
+const ReadinessMs = 30_000
 
 // Spawn is a request to start an agent that runs one of the manager's programs. The agent gets the same owner as the caller.
 type Spawn struct {
@@ -58,12 +62,15 @@ func ManagerDefinition() Definition {
 	command := func(name, effect, input string, modes ...Mode) CommandDefinition {
 		return CommandDefinition{Declaration{Name: name, Effect: effect, Modes: modes}, json.RawMessage(input), json.RawMessage(object)}
 	}
+	start := command(StartCommand, Write, spawn)
+	start.Action, start.ReadinessDeadlineMs = true, ReadinessMs
 	return Definition{Endpoint: Manager, URN: "ai.cotal.manager", Commands: []CommandDefinition{
 		command(SpawnCommand, Write, spawn),
 		command(ListCommand, Read, none),
 		command(StopCommand, Write, none, Self, Owner, Any),
 		command(DespawnCommand, Write, none, Owner, Any),
 		command(AttachCommand, Write, none, Owner, Any),
+		start,
 	}}
 }
 

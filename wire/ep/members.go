@@ -12,11 +12,31 @@ type ChannelArgs struct {
 	Cursor  *uint64 `json:"cursor,omitzero"` // the last CHAT sequence that a joining caller saw before it subscribed
 }
 
-// Membership is the range of CHAT sequences for which a lifecycle gets durable copies of a channel's messages (§7). It is the answer to join.
+// Membership is the range of CHAT sequences for which a lifecycle gets durable copies of a channel's messages (§7).
 type Membership struct {
 	Channel     string  `json:"channel"`
 	JoinCursor  uint64  `json:"joinCursor"`
 	LeaveCursor *uint64 `json:"leaveCursor,omitzero"`
+}
+
+// Joining is the answer to join.
+type Joining struct {
+	Membership
+	Since *uint64 `json:"since,omitzero"` // set if the channel's first membership has just ended there: the caller reads the rest from the history
+}
+
+// Waiting is the answer to a read of [OfWaiting]: what the space keeps for a lifecycle.
+type Waiting struct {
+	Direct uint64 `json:"direct"` // direct messages that are not acknowledged
+	Posts  uint64 `json:"posts"`  // likewise, copies of channel messages
+	Tasks  uint64 `json:"tasks"`  // likewise, tasks of its role
+	Missed uint64 `json:"missed"` // channel messages of which it has got, or will get, a notice instead of a copy
+}
+
+// Peer is an item of a read of [OfPeers].
+type Peer struct {
+	ID   string `json:"id"`
+	Role string `json:"role,omitzero"`
 }
 
 // Memberships lists a lifecycle's memberships, oldest first. It is stored in the members bucket, and is the answer to leave and list.

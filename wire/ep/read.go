@@ -21,6 +21,8 @@ const (
 	OfChannels  = "channels"
 	OfGrants    = "grants"
 	OfPeer      = "peer"     // the state of a principal, as a JSON string
+	OfPeers     = "peers"    // every principal that can get messages, as a [Peer]
+	OfWaiting   = "waiting"  // a [Waiting]
 	OfRelation  = "relation" // a [Related]; the name is a [Relation] as JSON
 )
 

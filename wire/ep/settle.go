@@ -164,3 +164,17 @@ type Manifest struct {
 	Generation uint64          `json:"generation"` // from 1; never used twice
 	Inventory  json.RawMessage `json:"inventory"`
 }
+
+// OfCancel turns the answer to a [StepCancel] into that of the command cancel.
+func (s Settled) OfCancel(step Settle) (GoalStatus, error) {
+	switch {
+	case s.Result == nil:
+		return GoalStatus{State: GoalCancelling}, nil
+	case s.Claim != nil && s.Claim.CancelID == step.ID && s.Result.State == GoalCancelled:
+		return GoalStatus{State: GoalCancelled}, nil
+	}
+	data, _ := Marshal(s.Result) // cannot fail: it was decoded from JSON
+	refusal := Refuse(FailedPrecondition, "goal %s is %s", step.Cancel.GoalID, s.Result.State)
+	refusal.Details = []Detail{{Kind: CachedOutcome, Data: data}}
+	return GoalStatus{}, refusal
+}

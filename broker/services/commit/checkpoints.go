@@ -119,8 +119,8 @@ func (e *endpoint) resume(ctx context.Context, r *request) (none ep.Settled, err
 	return answer, nil
 }
 
-// checkHolder refuses any caller but the checkpoint's holder, and a signed resume that does not verify. over is true if the goal has ended
-// or its target is retiring.
+// checkHolder refuses any caller but the checkpoint's holder, and a resume whose signature is wrong, or required and missing. over is true
+// if the goal has ended or its target is retiring.
 func (e *endpoint) checkHolder(ctx context.Context, r *request) (over bool, err error) {
 	token := r.Resume.Token
 	spec, err := get[ep.CheckpointSpec](ctx, e.records, ep.CheckpointKey(e.name, token, "spec"))
@@ -143,7 +143,11 @@ func (e *endpoint) checkHolder(ctx context.Context, r *request) (over bool, err 
 	d, err := e.acceptance(ctx, spec.Caller, spec.ID)
 	if err != nil {
 		return false, err
-	} else if end, err := e.ended(ctx, d); err != nil || end.Done() {
+	}
+	if c := e.contract.Commands[d.Request.Op.Command]; c != nil && c.SignedResume && r.Data == nil {
+		return false, ep.Refuse(ep.PermissionDenied, "%s of %s takes only a signed resume", c.Name, e.name)
+	}
+	if end, err := e.ended(ctx, d); err != nil || end.Done() {
 		return true, err
 	}
 	return e.retiring(ctx, d)

@@ -76,6 +76,9 @@ var steps = map[string]struct {
 func Start(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
 	s := &service{Env: g.Env}
 	d.Handle(ep.SettleCommand, s.settle)
+	d.Settle = func(ctx context.Context, from ep.Caller, step ep.Settle) (ep.Settled, error) {
+		return s.run(ctx, &request{Settle: step, from: from})
+	}
 	return g.EachEndpoint(ctx, "commit", func(ctx context.Context, g *duty.Group, registered *duty.Endpoint) error {
 		if !registered.Contract.Journaled() {
 			return nil

@@ -1,5 +1,6 @@
-// Package delivery delivers channel messages durably (§7, §8). members.go records memberships. fanout.go copies each message of
-// CHAT into INBOX for the channel's members and for mentioned agents. reader.go authorizes each copy again and forwards it to DLV.
+// Package delivery delivers channel messages durably (§7, §8). members.go records memberships. intake.go takes each post once and
+// in order, from CHAT or from its copy in INBOX. fanout.go authorizes a copy for each member and mentioned agent, and stores it in DLV. gaps.go
+// limits what waits for a member, and tells it what it has missed.
 package delivery
 
 import (
@@ -13,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -26,7 +28,8 @@ type service struct {
 	conn     *nats.Conn // connected to the space's account
 	members  *store.Mirror[duty.Member]
 	roster   *store.Mirror[duty.Peer]
-	acls     *store.Cache[*ep.ACL]
+	holders  *store.Mirror[duty.Holder]
+	gaps     *store.Mirror[duty.Gap]
 	mappings *store.Cache[*ep.Mapping]
 
 	// routing is read-locked by a join or a leave, and write-locked while the fan-out chooses recipients. So no message is routed between
@@ -34,7 +37,11 @@ type service struct {
 	routing sync.RWMutex
 	routed  uint64 // the last sequence of CHAT whose recipients may have been chosen
 
-	fetched nats.SequenceInfo // the newest message that the fan-out has fetched; only the fan-out uses it
+	copying  sync.Mutex     // held while copies or gaps are written; it guards the next fields
+	copied   uint64         // the last sequence of CHAT whose copies are stored
+	doubted  uint64         // see [service.fromInbox]
+	silent   bool           // INBOX was awaited in vain, and has had nothing since
+	progress wake.Broadcast // sent after each batch of INBOX
 }
 
 // Start checks the durables fanout and reader, and adds the commands join, leave and list.
@@ -51,18 +58,21 @@ func Start(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
 	} else if _, err := reader.Info(ctx); err != nil {
 		return err
 	}
-	s := &service{Group: g, conn: d.Conn, routed: info.Delivered.Stream, fetched: info.Delivered,
-		members: duty.Members(authority, g.Space), roster: duty.Roster(d.Conn, g.Space),
-		acls:     &store.Cache[*ep.ACL]{Store: store.Bucket(authority, g.Space.Bucket("acl")), Pattern: ">", Parse: parse[ep.ACL]},
+	s := &service{Group: g, conn: d.Conn, members: duty.Members(authority, g.Space), roster: duty.Roster(d.Conn, g.Space),
+		holders: duty.Holders(authority, g.Space), gaps: duty.Gaps(authority, g.Space),
 		mappings: &store.Cache[*ep.Mapping]{Store: g.Registry.Records, Pattern: ep.MappingKey("*.*"), Parse: parse[ep.Mapping]}}
-	if err := s.renewLease(ctx); err != nil {
+	if err := s.resume(ctx, info); err != nil {
 		return err
 	}
+	if err := s.renewLease(ctx); err != nil && !store.IsFull(err) { // members must be able to read a full space empty
+		return err
+	}
+	d.GapOf = s.gapOf
 	d.Handle(ep.JoinCommand, s.command(s.join))
 	d.Handle(ep.LeaveCommand, s.command(s.leave))
 	d.Handle(ep.ListCommand, s.list)
-	g.Go("fanout", func(ctx context.Context) error { return fanout.Consume(ctx, fanOutBatch, s.fanOut) })
-	g.Go("reader", func(ctx context.Context) error { return reader.Consume(ctx, store.MaxBatch, s.handOff) })
+	g.Go("fanout", func(ctx context.Context) error { return fanout.Consume(ctx, fanOutBatch, s.fromChat) })
+	g.Go("reader", func(ctx context.Context) error { return reader.Consume(ctx, store.MaxBatch, s.fromInbox) })
 	g.Go("delivery", s.upkeep)
 	return nil
 }
@@ -78,24 +88,9 @@ func parse[T any](e store.Entry) *T {
 	return row
 }
 
-// refresh updates the caches behind [service.mayRead] from the leader.
-func (s *service) refresh(ctx context.Context) error {
-	return errors.Join(s.acls.Refresh(ctx), s.mappings.Refresh(ctx))
-}
-
-// mayRead reports whether the lifecycle is current and its read ACL covers the channel.
-func (s *service) mayRead(ctx context.Context, who ep.Caller, channel string) (bool, error) {
-	acl, err := s.acls.Get(ctx, who.Dash())
-	if err != nil || acl == nil || !acl.MayRead(channel) {
-		return false, err
-	}
-	m, err := s.mappings.Get(ctx, ep.MappingKey(who.ID))
-	return err == nil && (m == nil || m.Current(who.Target()) == nil), err
-}
-
 func (s *service) upkeep(ctx context.Context) error {
 	for retry.Sleep(ctx, retry.Aligned(upkeepTime)) == nil {
-		if err := errors.Join(s.renewLease(ctx), s.sweep(ctx)); err != nil {
+		if err := errors.Join(s.renewLease(ctx), s.sweep(ctx), s.sendNotices(ctx)); err != nil {
 			return err
 		}
 	}

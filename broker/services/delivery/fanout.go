@@ -11,7 +11,6 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cotal/backlog"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/wire"
@@ -26,67 +25,95 @@ type post struct {
 	mentions []string // the mentioned names, which get a copy
 }
 
-// fanOut stores the copies of a batch, and then acknowledges it. Each recipient gets its copies in order.
-func (s *service) fanOut(ctx context.Context, batch []*store.Delivery) error {
-	s.reportLost(batch)
-	posts, err := s.posts(ctx, batch)
-	if err != nil {
-		return err
+// lifecycle is a current lifecycle, with what decides which posts it gets.
+type lifecycle struct {
+	ep.Caller
+	ep.Memberships
+	acl *ep.ACL
+}
+
+// lifecycles reads the current lifecycles from the leader.
+func (s *service) lifecycles(ctx context.Context) (map[ep.Caller]*lifecycle, error) {
+	members, err := s.members.Rows(ctx)
+	holders, failed := s.holders.Rows(ctx)
+	if err := errors.Join(err, failed, s.mappings.Refresh(ctx)); err != nil {
+		return nil, err
 	}
-	copies, err := s.route(ctx, posts, batch[len(batch)-1].Seq)
-	if err != nil {
-		return err
-	}
-	err = store.Each(ctx, slices.Collect(maps.Keys(copies)), func(ctx context.Context, who ep.Caller) error {
-		for _, p := range copies[who] {
-			if err := s.put(ctx, "INBOX", "dinbox", who, p.Stored, p.live); err != nil {
-				return err
-			}
-			s.Count("fanout", "copied")
+	all := map[ep.Caller]*lifecycle{}
+	for key, h := range holders {
+		if m, err := s.mappings.Get(ctx, ep.MappingKey(h.ID)); err != nil {
+			return nil, err
+		} else if m != nil && m.Current(h.Target()) != nil {
+			continue
 		}
+		member, has := members[key]
+		if !has {
+			member.Memberships = h.ACL.FirstMemberships()
+		}
+		all[h.Caller] = &lifecycle{h.Caller, member.Memberships, h.ACL}
+	}
+	return all, nil
+}
+
+// fanOut stores the copies of the messages that have none yet, and notes what a member misses. Each recipient gets its copies in order. The
+// caller holds the lock copying.
+func (s *service) fanOut(ctx context.Context, messages []ep.Stored) error {
+	messages = slices.DeleteFunc(slices.Clone(messages), func(m ep.Stored) bool { return m.Seq <= s.copied })
+	if len(messages) == 0 {
 		return nil
+	}
+	slices.SortFunc(messages, func(a, b ep.Stored) int { return cmp.Compare(a.Seq, b.Seq) })
+	last, lost := messages[len(messages)-1].Seq, holes(s.copied, messages)
+	posts, err := s.posts(ctx, messages)
+	if err != nil {
+		return err
+	}
+	lifecycles, err := s.lifecyclesUpTo(ctx, last)
+	if err != nil {
+		return err
+	}
+	copies, err := s.route(ctx, posts, lifecycles)
+	if err != nil {
+		return err
+	}
+	b, err := s.measure(ctx, copies)
+	if err != nil {
+		return err
+	}
+	s.reportLost(lost)
+	err = store.Each(ctx, slices.Collect(maps.Values(lifecycles)), func(ctx context.Context, l *lifecycle) error {
+		return s.deliver(ctx, l, copies[l.Caller], lost, b)
 	})
 	if err != nil {
 		return err
 	}
-	return store.Each(ctx, batch, func(ctx context.Context, m *store.Delivery) error {
-		if slices.ContainsFunc(posts, func(p *post) bool { return p.Seq == m.Seq }) {
-			return m.Answer(ctx, store.Ack)
-		}
-		s.Count("fanout", "junk")
-		return m.Answer(ctx, store.Term)
-	})
+	data, _ := ep.Marshal(cursor{last}) // cannot fail: a number
+	if _, err := s.members.Store.Append(ctx, cursorKey, data, nil); err != nil {
+		return err
+	}
+	s.copied = last
+	return nil
 }
 
-// reportLost warns of messages that CHAT has dropped before the fan-out fetched them: it keeps only the newest of each sender in a channel
-// (§8). The durable skips those, so the stream's sequence advances further than its own.
-func (s *service) reportLost(batch []*store.Delivery) {
-	var lost int64
-	for _, m := range batch {
-		if m.Seq > s.fetched.Stream {
-			if m.ConsumerSeq > s.fetched.Consumer {
-				lost += max(int64(m.Seq-s.fetched.Stream)-int64(m.ConsumerSeq-s.fetched.Consumer), 0)
-			}
-			s.fetched = nats.SequenceInfo{Stream: m.Seq, Consumer: m.ConsumerSeq}
-		}
-	}
-	if lost > 0 {
+func (s *service) reportLost(lost []hole) {
+	for _, h := range lost {
 		s.Count("fanout", "overrun")
-		s.Log.Warn("channel messages were dropped or purged before members got their copies", "service", "fanout", "messages", lost)
+		s.Log.Warn("channel messages were dropped or purged before members got their copies", "service", "fanout", "messages", h.last-h.after)
 	}
 }
 
-// posts parses a batch, and skips the invalid messages (the "permanent anomalies" of §4).
-func (s *service) posts(ctx context.Context, batch []*store.Delivery) (posts []*post, err error) {
+// posts parses messages, and skips the invalid ones (the "permanent anomalies" of §4).
+func (s *service) posts(ctx context.Context, messages []ep.Stored) (posts []*post, err error) {
 	classes := backlog.Classes{}
-	for _, m := range batch {
+	for _, m := range messages {
 		d, err := wire.Boundary{Open: true}.Receive(m.Subject, m.Data)
 		channel := d.Subject.Channel
 		if err = cmp.Or(err, ep.CheckChannel(channel)); err != nil {
+			s.Count("fanout", "junk")
 			s.Log.Warn("discarded", "service", "fanout", "subject", ep.Cut(m.Subject, 200), "seq", m.Seq, "error", ep.Cut(err.Error(), 200))
 			continue
 		}
-		p := &post{Stored: ep.Stored{Subject: m.Subject, Seq: m.Seq, Data: m.Data}, channel: channel}
+		p := &post{Stored: m, channel: channel}
 		if p.live, err = classes.Live(ctx, s.conn, s.Space, channel); err != nil {
 			return nil, err
 		}
@@ -98,23 +125,18 @@ func (s *service) posts(ctx context.Context, batch []*store.Delivery) (posts []*
 }
 
 // route chooses the recipients of each post: the channel's members, or on a live channel the mentioned agents.
-func (s *service) route(ctx context.Context, posts []*post, last uint64) (map[ep.Caller][]*post, error) {
-	members, err := s.membersUpTo(ctx, last)
-	if err = errors.Join(err, s.refresh(ctx)); err != nil {
-		return nil, err
-	}
+func (s *service) route(ctx context.Context, posts []*post, lifecycles map[ep.Caller]*lifecycle) (_ map[ep.Caller][]*post, err error) {
 	var names map[string]ep.Caller
 	if slices.ContainsFunc(posts, func(p *post) bool { return len(p.mentions) > 0 }) {
-		if names, err = s.names(ctx); err != nil {
+		if names, err = s.names(ctx, lifecycles); err != nil {
 			return nil, err
 		}
 	}
 	copies := map[ep.Caller][]*post{}
 	for _, p := range posts {
-		for _, who := range p.recipients(members, names) {
-			if allowed, err := s.mayRead(ctx, who, p.channel); err != nil {
-				return nil, err
-			} else if allowed {
+		for who, l := range lifecycles {
+			mentioned := slices.ContainsFunc(p.mentions, func(name string) bool { return names[name] == who })
+			if (mentioned || !p.live && l.Include(p.channel, p.Seq)) && l.acl.MayRead(p.channel) {
 				copies[who] = append(copies[who], p)
 			}
 		}
@@ -122,61 +144,66 @@ func (s *service) route(ctx context.Context, posts []*post, last uint64) (map[ep
 	return copies, nil
 }
 
-func (p *post) recipients(members map[string]duty.Member, names map[string]ep.Caller) (all []ep.Caller) {
-	for _, name := range p.mentions {
-		if names[name].Valid() {
-			all = append(all, names[name])
-		}
-	}
-	if !p.live {
-		for _, member := range members {
-			if member.Include(p.channel, p.Seq) {
-				all = append(all, member.Caller)
-			}
-		}
-	}
-	return all
-}
-
-// membersUpTo marks the messages up to last as routed, and returns the current members. A later join starts after last.
-func (s *service) membersUpTo(ctx context.Context, last uint64) (map[string]duty.Member, error) {
+// lifecyclesUpTo marks the messages up to last as routed, and returns the current lifecycles. A later join starts after last.
+func (s *service) lifecyclesUpTo(ctx context.Context, last uint64) (map[ep.Caller]*lifecycle, error) {
 	s.routing.Lock()
 	defer s.routing.Unlock()
 	s.routed = max(s.routed, last)
-	return s.members.Rows(ctx)
+	return s.lifecycles(ctx)
 }
 
-// names maps the names in presence to their lifecycles. An ambiguous name maps to the zero value (§4). An offline peer keeps its name
-// unless a live peer has the same one.
-func (s *service) names(ctx context.Context) (map[string]ep.Caller, error) {
+// names maps names to lifecycles. An ambiguous name maps to the zero value (§4). A live peer's name comes before that of an offline one, and
+// that before the actor of a lifecycle without presence.
+func (s *service) names(ctx context.Context, lifecycles map[ep.Caller]*lifecycle) (map[string]ep.Caller, error) {
 	peers, err := s.roster.Rows(ctx)
 	if err != nil {
 		return nil, err
 	}
-	live, offline := map[string]ep.Caller{}, map[string]ep.Caller{}
-	for id, peer := range peers {
-		names, name, who := live, strings.ToLower(peer.Card.Name), ep.Caller{ID: id, UID: peer.LifecycleUID}
-		if peer.Status == wire.StatusOffline {
-			names = offline
-		}
+	live, offline, absent := map[string]ep.Caller{}, map[string]ep.Caller{}, map[string]ep.Caller{}
+	add := func(names map[string]ep.Caller, name string, who ep.Caller) {
+		name = strings.ToLower(name)
 		if _, taken := names[name]; taken {
 			who = ep.Caller{}
 		}
-		names[name] = who // unverified; mayRead checks the lifecycle against the mapping
+		names[name] = who
 	}
-	maps.Copy(offline, live)
-	return offline, nil
+	for who := range lifecycles {
+		if _, present := peers[who.ID]; !present {
+			add(absent, who.Principal().Actor, who)
+		}
+	}
+	for id, peer := range peers {
+		names := live
+		if peer.Status == wire.StatusOffline {
+			names = offline
+		}
+		add(names, peer.Card.Name, ep.Caller{ID: id, UID: peer.LifecycleUID}) // unverified; route takes only a current lifecycle
+	}
+	maps.Copy(absent, offline)
+	maps.Copy(absent, live)
+	return absent, nil
 }
 
 // put stores a copy. Its Nats-Msg-Id deduplicates retries. That id is built from the stream sequence, because the sender controls the
 // message's own id.
-func (s *service) put(ctx context.Context, stream, kind string, who ep.Caller, m ep.Stored, mention bool) error {
-	seq := strconv.FormatUint(m.Seq, 10)
-	header := nats.Header{nats.MsgIdHdr: {seq + "." + who.Dash()}, ep.CopySubject: {m.Subject}, ep.CopySeq: {seq}}
+func (s *service) put(ctx context.Context, who ep.Caller, m ep.Stored, mention bool) error {
+	header := nats.Header{}
 	if mention {
 		header.Set(ep.CopyMention, "1")
 	}
-	to, subject := store.Stream(s.conn, s.Space.Stream(stream)), s.Space.Subject(kind, who.Tokens())
+	err := s.store(ctx, who, m, strconv.FormatUint(m.Seq, 10), header)
+	if err == nil {
+		s.Count("fanout", "copied")
+		s.Count("reader", "delivered")
+	}
+	return err
+}
+
+func (s *service) store(ctx context.Context, who ep.Caller, m ep.Stored, id string, header nats.Header) error {
+	header.Set(nats.MsgIdHdr, id+"."+who.Dash())
+	header.Set(ep.CopySubject, m.Subject)
+	header.Set(ep.CopySeq, strconv.FormatUint(m.Seq, 10))
+	to, subject := store.Stream(s.conn, s.Space.Stream("DLV")), s.Space.Subject("dlv", who.Tokens())
 	_, err := to.Append(ctx, subject, m.Data, header)
 	if errors.Is(err, nats.ErrMaxPayload) { // store an empty copy; the member reads the body from the channel's history
 		_, err = to.Append(ctx, subject, nil, header)

@@ -20,6 +20,12 @@ type Delivery struct {
 	handlers map[string]rail.Handler
 	server   *rail.Server
 
+	// GapOf reads a lifecycle's gap. The service that records gaps sets it, because no other may read their bucket.
+	GapOf func(context.Context, ep.Caller) (Gap, error)
+
+	// Settle is the command settle, for an endpoint that the services serve themselves. The commit service sets it.
+	Settle func(ctx context.Context, from ep.Caller, step ep.Settle) (ep.Settled, error)
+
 	// Serving ends when the services begin to stop. Calls that are only waiting then return, so that their callers move to the next copy.
 	Serving context.Context
 	stop    context.CancelFunc
@@ -30,6 +36,10 @@ func OpenDelivery(ctx context.Context, g *Group) (*Delivery, error) {
 	nc, err := g.Dial(ctx, "delivery", InSpace, nil)
 	d := &Delivery{Conn: nc, handlers: map[string]rail.Handler{}, server: &rail.Server{Conn: nc, Space: g.Space, Endpoint: ep.Delivery,
 		Self: ep.Incarnation{Instance: g.Self.UID, Epoch: g.Epoch}, MaxInFlight: maxCalls, MaxPerCaller: maxCallsOfOne}}
+	d.GapOf = func(context.Context, ep.Caller) (Gap, error) { return Gap{}, nil }
+	d.Settle = func(context.Context, ep.Caller, ep.Settle) (ep.Settled, error) {
+		return ep.Settled{}, ep.Refuse(ep.Unavailable, "the commit service does not run")
+	}
 	d.Serving, d.stop = context.WithCancel(g.ctx)
 	d.server.Observe = func(a ep.Address, failure *ep.Error, _ time.Duration) {
 		if failure == nil {

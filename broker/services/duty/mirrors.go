@@ -29,13 +29,50 @@ type Member struct {
 	ep.Caller
 	ep.Memberships
 	Revision uint64
+	Written  time.Time
 }
 
 // Members returns a mirror of the members bucket. It ignores damaged entries.
 func Members(nc *nats.Conn, space ep.Space) *store.Mirror[Member] {
-	return &store.Mirror[Member]{Store: store.Bucket(nc, space.Bucket("members")), Parse: func(e store.Entry) (m Member, ok bool) {
+	return &store.Mirror[Member]{Store: store.Bucket(nc, space.Bucket("members")), Pattern: "*", Parse: func(e store.Entry) (m Member, ok bool) {
 		m.Caller, ok = ep.ParseDash(e.Key)
-		m.Revision, ok = e.Seq, ok && ep.UnmarshalClosed(e.Data, &m.Memberships) == nil
+		m.Revision, m.Written, ok = e.Seq, e.Time, ok && ep.UnmarshalClosed(e.Data, &m.Memberships) == nil
 		return m, ok
 	}}
+}
+
+// Holder is an entry of the ACL bucket.
+type Holder struct {
+	ep.Caller
+	ACL      *ep.ACL
+	Revision uint64
+}
+
+// Holders returns a mirror of the ACL bucket. It ignores damaged entries.
+func Holders(nc *nats.Conn, space ep.Space) *store.Mirror[Holder] {
+	return &store.Mirror[Holder]{Store: store.Bucket(nc, space.Bucket("acl")), Pattern: ">", Parse: func(e store.Entry) (h Holder, ok bool) {
+		h.Caller, ok = ep.ParseDash(e.Key)
+		h.Revision, h.ACL = e.Seq, new(ep.ACL)
+		return h, ok && ep.Unmarshal(e.Data, h.ACL) == nil
+	}}
+}
+
+// Gap counts the channel messages of which a lifecycle has got no copy. The members bucket has it under [GapKey].
+type Gap struct {
+	Missed  uint64 `json:"missed"`           // in all
+	Untold  uint64 `json:"untold,omitzero"`  // since the last notice
+	Last    uint64 `json:"last"`             // the sequence in CHAT of the latest
+	Channel string `json:"channel,omitzero"` // a channel that the lifecycle may read, for the notice
+}
+
+// GapKey is the key of a lifecycle's [Gap].
+func GapKey(who ep.Caller) string { return "gap." + who.Dash() }
+
+// Gaps returns a mirror of the gaps.
+func Gaps(nc *nats.Conn, space ep.Space) *store.Mirror[Gap] {
+	return &store.Mirror[Gap]{Store: store.Bucket(nc, space.Bucket("members")), Pattern: "gap.*",
+		Parse: func(e store.Entry) (g Gap, ok bool) {
+			ok = ep.Unmarshal(e.Data, &g) == nil
+			return g, ok
+		}}
 }

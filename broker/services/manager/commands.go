@@ -38,7 +38,7 @@ func (m *manager) server(nc *nats.Conn) *rail.Server {
 
 func (m *manager) listen(server *rail.Server) error {
 	for name, handle := range map[string]rail.Handler{ep.Describe: m.Describe(ep.Manager, ep.ManagerContract),
-		ep.SpawnCommand: m.spawn, ep.ListCommand: m.list,
+		ep.SpawnCommand: m.spawn, ep.ListCommand: m.list, ep.CancelGoal: m.cancel, ep.Resume: noCheckpoint,
 		ep.StopCommand: m.onAgent(m.stopAgent), ep.DespawnCommand: m.onAgent(m.despawn), ep.AttachCommand: m.onAgent(m.attach)} {
 		if err := server.Listen(m.work.Context(), ep.ManagerContract().Commands[name], handle, ep.All, ep.Inst); err != nil {
 			return err
@@ -84,23 +84,28 @@ func (m *manager) list(ctx context.Context, _ *rail.Request) (any, error) {
 }
 
 func (m *manager) spawn(ctx context.Context, r *rail.Request) (any, error) {
-	var args ep.Spawn
-	if err := ep.Unmarshal(r.Args, &args); err != nil {
-		return nil, ep.Refuse(ep.BadRequest, "args: %v", err)
-	}
-	p, listed := m.agentProgram(args.Program)
-	who := wire.Principal{Owner: r.Address.Caller.Principal().Owner, Actor: cmp.Or(args.Actor, args.Program)}
-	if !listed {
-		return nil, ep.Refuse(ep.NotFound, "the manager has no agent program %q; it has %v. "+
-			"The operator lists programs in the file of --programs, for cotalctl up or services serve", args.Program, m.agentPrograms())
-	} else if err := who.Validate(); err != nil {
-		return nil, ep.Refuse(ep.BadRequest, "%v", err)
-	}
-	u, before, err := m.admit(ctx, r.Address.Caller, who.Dot(), p)
+	u, before, err := m.launch(ctx, r.Address.Caller, r.Args)
 	if err != nil {
 		return nil, err
 	}
 	return m.awaitReady(ctx, u, before)
+}
+
+// launch checks the arguments of spawn or start, and admits the agent.
+func (m *manager) launch(ctx context.Context, caller ep.Caller, data []byte) (*unit, uint64, error) {
+	var args ep.Spawn
+	if err := ep.Unmarshal(data, &args); err != nil {
+		return nil, 0, ep.Refuse(ep.BadRequest, "args: %v", err)
+	}
+	p, listed := m.agentProgram(args.Program)
+	who := wire.Principal{Owner: caller.Principal().Owner, Actor: cmp.Or(args.Actor, args.Program)}
+	if !listed {
+		return nil, 0, ep.Refuse(ep.NotFound, "the manager has no agent program %q; it has %v. "+
+			"The operator lists programs in the file of --programs, for cotalctl up or services serve", args.Program, m.agentPrograms())
+	} else if err := who.Validate(); err != nil {
+		return nil, 0, ep.Refuse(ep.BadRequest, "%v", err)
+	}
+	return m.admit(ctx, caller, who.Dot(), p)
 }
 
 // admit creates a new agent, or wakes a stopped one. It returns the last epoch in which the agent ran.
@@ -136,22 +141,15 @@ func (m *manager) admit(ctx context.Context, parent ep.Caller, principal string,
 	return u, status.Epoch, err
 }
 
-// awaitReady waits until the agent is present or has exited. If it exits first, a new agent is retired and an existing one is stopped
-// again.
+// awaitReady waits until the agent is present or has exited, at most until just before the caller's deadline.
 func (m *manager) awaitReady(ctx context.Context, u *unit, before uint64) (any, error) {
 	deadline, _ := ctx.Deadline()
 	limit := time.Now().Add(min(readiness, time.Until(deadline)-answerMargin))
 	for {
-		o, err := u.observe(ctx)
-		answer := u.process(o)
-		switch {
-		case err != nil:
-			return nil, err
-		case o.current && o.Epoch > before && o.State == ep.Ready:
-			return answer, nil
-		case !o.current || o.State == ep.Stopped || slices.ContainsFunc(o.Restarts, func(r ep.Restart) bool { return r.Epoch > before }):
-			return nil, m.abandon(ctx, u, before == 0)
-		case time.Now().After(limit):
+		answer, ready, err := m.readiness(ctx, u, before)
+		if ready || err != nil {
+			return answer, err
+		} else if time.Now().After(limit) {
 			answer.State = ep.Uncertain
 			return answer, nil
 		}
@@ -161,15 +159,35 @@ func (m *manager) awaitReady(ctx context.Context, u *unit, before uint64) (any, 
 	}
 }
 
-func (m *manager) abandon(ctx context.Context, u *unit, retire bool) error {
-	how, undo := cmp.Or(u.exit.Load(), new("it was stopped")), m.stopAgent
-	if retire {
-		undo = m.despawn
+// readiness reports whether a launched agent is present. If it has exited instead, the spawn is taken back.
+func (m *manager) readiness(ctx context.Context, u *unit, before uint64) (_ ep.Process, ready bool, err error) {
+	o, err := u.observe(ctx)
+	switch {
+	case err != nil:
+	case o.current && o.Epoch > before && o.State == ep.Ready:
+		ready = true
+	case !o.current || o.State == ep.Stopped || slices.ContainsFunc(o.Restarts, func(r ep.Restart) bool { return r.Epoch > before }):
+		err = m.abandon(ctx, u, before == 0)
 	}
-	if _, err := undo(ctx, u, nil); err != nil {
+	return u.process(o), ready, err
+}
+
+func (m *manager) abandon(ctx context.Context, u *unit, retire bool) error {
+	how := cmp.Or(u.exit.Load(), new("it was stopped"))
+	if err := m.undo(ctx, u, retire); err != nil {
 		return ep.Errorf(ep.Unavailable, ep.Executed, "%s exited before it was ready, and may be restarted: %v", u.Program, err)
 	}
 	return ep.Errorf(ep.FailedPrecondition, ep.Executed, "%s exited before it was ready: %s", u.Program, *how)
+}
+
+// undo takes a spawn back: it retires a new agent, and stops one that existed before.
+func (m *manager) undo(ctx context.Context, u *unit, retire bool) (err error) {
+	if retire {
+		_, err = m.despawn(ctx, u, nil)
+	} else {
+		_, err = m.stopAgent(ctx, u, nil)
+	}
+	return err
 }
 
 // onAgent returns a handler that looks up the call's target among the spawned agents. The broker has already checked the mode and the

@@ -78,6 +78,8 @@ type manager struct {
 	*duty.Env
 	work              *duty.Group // runs the units; it ends before their connections are closed
 	records, presence store.Store
+	delivery          *duty.Delivery
+	starting          sync.Map     // the subjects of the decisions whose start is running
 	sessions          sync.RWMutex // see [session.Side]
 
 	loaded   chan struct{} // closed once the agents that an earlier manager spawned are loaded
@@ -94,7 +96,7 @@ func (c Config) Start(ctx context.Context, g *duty.Group, d *duty.Delivery) erro
 	if err != nil {
 		return err
 	}
-	m := &manager{Config: c, Env: g.Env, work: duty.NewGroup(g.Context(), g.Env), loaded: make(chan struct{}),
+	m := &manager{Config: c, Env: g.Env, delivery: d, work: duty.NewGroup(g.Context(), g.Env), loaded: make(chan struct{}),
 		records: g.Registry.Records, presence: store.Bucket(d.Conn, g.Space.Bucket("presence")),
 		units: map[string]*unit{}, mediators: map[string]*lockedMediator{}}
 	server := m.server(calls)
@@ -110,6 +112,9 @@ func (c Config) Start(ctx context.Context, g *duty.Group, d *duty.Delivery) erro
 		return nil
 	})
 	m.work.Go(service, m.adoptAgents)
+	if err := m.takeStarts(ctx); err != nil {
+		return err
+	}
 	for _, p := range c.Programs {
 		if p.Endpoint != "" {
 			m.work.Go(service, func(ctx context.Context) error { return m.keepInstance(ctx, p) })

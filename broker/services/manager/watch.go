@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	readiness = 30 * time.Second // how long an agent has to appear in presence or exit (§13.6)
+	readiness = ep.ReadinessMs * time.Millisecond
 	grace     = 10 * time.Second // time between asking a process to stop and killing it
 	leaveWait = time.Second      // replaces grace when the manager itself stops, because the next manager is waiting
 	renewal   = time.Minute      // a process is restarted this long before its credential expires

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/cotal/backlog"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/wire"
@@ -81,4 +82,40 @@ func (s *service) presence(ctx context.Context, c *call) error {
 	slices.SortFunc(items, func(a, b ep.Stored) int { return cmp.Compare(a.Seq, b.Seq) })
 	c.page.addAll(items)
 	return err
+}
+
+// peers lists the principals that have an ACL entry. Their names are as public in a space as presence is.
+func (s *service) peers(ctx context.Context, c *call) error {
+	holders, err := s.holders.Rows(ctx)
+	var items []ep.Stored
+	for _, h := range holders {
+		if h.Revision > c.After && h.Principal() != registration.Hosts {
+			data, _ := ep.Marshal(ep.Peer{ID: h.ID, Role: h.ACL.Role}) // cannot fail: it was decoded from JSON
+			items = append(items, ep.Stored{Subject: h.ID, Seq: h.Revision, Data: data})
+		}
+	}
+	slices.SortFunc(items, func(a, b ep.Stored) int { return cmp.Compare(a.Seq, b.Seq) })
+	c.page.addAll(items)
+	return err
+}
+
+// waiting counts the caller's unacknowledged messages, and those that it has missed.
+func (s *service) waiting(ctx context.Context, c *call) error {
+	gap, err := s.endpoint.GapOf(ctx, c.who)
+	if err != nil {
+		return err
+	}
+	return s.logins.with(ctx, c, duty.InSpace, func(l *login) error {
+		own, err := l.queues[ep.OfDirect].Waiting(ctx)
+		if err != nil {
+			return err
+		}
+		tasks := []uint64{0}
+		if queue := l.queues[ep.OfTasks]; queue != nil {
+			if tasks, err = queue.Waiting(ctx); err != nil {
+				return err
+			}
+		}
+		return c.page.addValue(c.who.Dash(), 1, ep.Waiting{Direct: own[0], Posts: own[1], Tasks: tasks[0], Missed: gap.Missed})
+	})
 }

@@ -26,6 +26,7 @@ type service struct {
 	acls           store.Store
 	facts, records *source
 	roster         *store.Mirror[duty.Peer]
+	holders        *store.Mirror[duty.Holder]
 	instances      instances
 	logins         logins
 }
@@ -47,7 +48,7 @@ func Start(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
 
 func start(ctx context.Context, g *duty.Group, d *duty.Delivery, loginLimit int) error {
 	own := duty.Params{"endpoint": ep.Delivery}
-	acls, err := g.Dial(ctx, "read-mediator", duty.InAuthority, own)
+	authority, err := g.Dial(ctx, "read-mediator", duty.InAuthority, own)
 	if err != nil {
 		return err
 	}
@@ -55,13 +56,9 @@ func start(ctx context.Context, g *duty.Group, d *duty.Delivery, loginLimit int)
 	if err != nil {
 		return err
 	}
-	// Facts are read with the profile "commit". One login reads the facts of all endpoints, because NATS cannot limit a leader read by subject.
-	commit, err := g.Dial(ctx, "commit", duty.InAuthority, own)
-	if err != nil {
-		return err
-	}
-	s := &service{Group: g, endpoint: d, mediator: mediator, acls: store.Bucket(acls, g.Space.Bucket("acl")),
-		facts:   &source{Store: store.Stream(commit, g.Space.Stream("EPF")), prefix: g.Space.Subject("epf", "")},
+	s := &service{Group: g, endpoint: d, mediator: mediator, acls: store.Bucket(authority, g.Space.Bucket("acl")),
+		holders: duty.Holders(authority, g.Space),
+		facts:   &source{Store: store.Stream(authority, g.Space.Stream("EPF")), prefix: g.Space.Subject("epf", "")},
 		records: &source{Store: g.Registry.Records}, roster: duty.Roster(mediator, g.Space),
 		instances: instances{records: g.Registry.Records, keys: map[string][]string{}},
 		logins:    logins{group: g, limit: loginLimit, open: map[loginKey]*login{}}}
@@ -110,6 +107,10 @@ func (s *service) fill(ctx context.Context, c *call) error {
 		return s.mapping(ctx, c)
 	case ep.OfPeer:
 		return s.peer(ctx, c)
+	case ep.OfPeers:
+		return s.peers(ctx, c)
+	case ep.OfWaiting:
+		return s.waiting(ctx, c)
 	case ep.OfRelation:
 		return s.relation(ctx, c)
 	case ep.OfGrants:

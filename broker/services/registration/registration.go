@@ -29,6 +29,12 @@ import (
 // Services is the principal of the trusted services. It serves the endpoints whose names have no dot.
 var Services = wire.Principal{Owner: wire.OpenOwner, Actor: "manager"}
 
+// Hosts is the principal under which the ledger has the credentials of host profiles. Its takeover revokes them all.
+var Hosts = wire.Principal{Owner: wire.OpenOwner, Actor: "host_credentials"}
+
+// Own reports whether the plane activates a principal by itself.
+func Own(who wire.Principal) bool { return who == Services || who == Hosts }
+
 // Durables creates and removes the durables of a user with the profile endpoint-serve. All methods must be idempotent.
 type Durables interface {
 	Check(params cotal.Params) error

@@ -153,6 +153,12 @@ func Suggest(got string, words []string) string {
 	return fmt.Sprintf("did you mean %q?", best)
 }
 
+// Nearest returns words in the order of their distance from a misspelt one, whatever their case.
+func Nearest(got string, words []string) []string {
+	far := func(word string) int { return distance(strings.ToLower(got), strings.ToLower(word)) }
+	return slices.SortedStableFunc(slices.Values(words), func(a, b string) int { return far(a) - far(b) })
+}
+
 // distance returns the edit distance between two words, or 64 if either is longer than that.
 func distance(a, b string) int {
 	if len(a) > 64 || len(b) > 64 {

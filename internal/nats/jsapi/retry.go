@@ -26,6 +26,11 @@ func Transient(err error) bool {
 	return errors.Is(err, nats.ErrNoResponders) || errors.Is(err, nats.ErrReconnectBufExceeded) || errors.Is(err, nats.ErrConnectionReconnecting)
 }
 
+// NoRoom reports whether a code means that the server or the account can store no more.
+func NoRoom(code int) bool {
+	return code == CodeAccountFull || code == CodeNoResources || code == CodeNoStorage
+}
+
 // peersWait is how long a new leader may take to hear of all its peers.
 const peersWait = 2 * time.Second
 
