@@ -48,6 +48,8 @@ type Plane interface {
 	Runs(a *App, dir, space string) bool
 	// Ledger returns the plane of a space as the login commands use it.
 	Ledger(a *App, dir, space string) access.Plane
+	// EnterHosts has the plane enter the host credentials that the directory has recorded in its ledger.
+	EnterHosts(ctx context.Context, dir, space string) error
 	// CheckNotOwned returns an error if the plane owns the lifecycle that values identify, so that a command must not change it.
 	CheckNotOwned(a *App, dir, space string, values map[string]any) error
 	// WarnOfSystemCreds warns if the space had a plane in its old directory (from), and the new one (dir) lacks the plane's system credentials.
@@ -69,6 +71,9 @@ func (a *App) Close() { a.release() }
 func (a *App) Env() *space.Env {
 	env := &space.Env{Context: a.Ctx, Now: a.Now, Rand: a.Rand, Notes: Escaped{a.Stderr}, Applied: a.progress, Stopping: a.BrokerStops}
 	space.UseAgent(env, a.Agent)
+	if a.Plane != nil {
+		space.UsePlane(env, a.Plane.EnterHosts)
+	}
 	return env
 }
 

@@ -21,6 +21,7 @@ const LogSchema = "cotalctl/log/v1"
 const (
 	LogSkipDoctor   = "skip-doctor"   // the command ran without the doctor
 	LogDoctorPassed = "doctor-passed" // the servers met every minimum requirement
+	LogUnledgered   = "unledgered"    // a credential was issued beside a plane that has not entered it in the ledger
 )
 
 const (
@@ -36,7 +37,7 @@ type LogEntry struct {
 	Event    string     `json:"event"`
 	Server   string     `json:"server"`             // URLs that were connected to
 	User     string     `json:"user,omitempty"`     // public key of the credential that was minted
-	Reason   string     `json:"reason,omitempty"`   // set for LogSkipDoctor
+	Reason   string     `json:"reason,omitempty"`   // set for LogSkipDoctor and LogUnledgered
 	Skipped  []string   `json:"skipped,omitempty"`  // the check ids; set for LogSkipDoctor
 	Servers  int        `json:"servers,omitempty"`  // how many servers answered; set for LogDoctorPassed
 	Versions []string   `json:"versions,omitempty"` // the servers' versions; set for LogDoctorPassed
@@ -51,6 +52,15 @@ type LogFloors struct {
 }
 
 func logRel(space string) string { return filepath.Join("spaces", space, logFile) }
+
+// LogSize returns the size of a space's log, which only grows. It is 0 without one.
+func LogSize(d *Dir, space string) int64 {
+	info, err := os.Stat(d.join(logRel(space)))
+	if err != nil {
+		return 0
+	}
+	return info.Size()
+}
 
 // AppendLog adds lines to the log of a space and syncs them, creating the space's folder if needed. It needs no lock, because it
 // appends with a single write. A partial line from a killed process is kept and ended with a newline.

@@ -315,7 +315,10 @@ func (m *minting) putOnRecord(all ...*Minted) error {
 	}); err != nil {
 		return err
 	}
-	return effect.Before(m.env.Context)
+	if err := effect.Before(m.env.Context); err != nil {
+		return err
+	}
+	return m.enterInLedger(records)
 }
 
 // input reads the parameters once, because standard input cannot be read twice. For a policy it reports all missing ones in one error.

@@ -278,14 +278,18 @@ func (r *Resident) Edit(ctx context.Context, change func(*keydir.SpaceInfo) erro
 	})
 }
 
-// Unledgered returns the valid credentials that were minted before the space had a plane, and that only the plane may issue now. The
-// plane's own credentials are recognized by a tag with their key.
-func (r *Resident) Unledgered() (found []keydir.Issued, err error) {
-	issued, err := r.Dir.Issued(r.Name, r.env.Now())
-	issued = slices.DeleteFunc(issued, func(i keydir.Issued) bool {
+// Unledgered returns the valid credentials that were minted before the space had a plane, and that only the plane may issue now.
+func (r *Resident) Unledgered() ([]keydir.Issued, error) {
+	return r.valid(func(i keydir.Issued) bool {
 		p := r.Contract.Profiles[i.Profile]
-		return p == nil || !Ledgered(p) || slices.Contains(i.Tags, "credential:"+i.User)
+		return p != nil && Ledgered(p) && !byPlane(i)
 	})
+}
+
+// valid returns the recorded credentials that keep accepts, unless they are expired or revoked.
+func (r *Resident) valid(keep func(keydir.Issued) bool) (found []keydir.Issued, err error) {
+	issued, err := r.Dir.Issued(r.Name, r.env.Now())
+	issued = slice.Filter(issued, keep)
 	if err != nil || len(issued) == 0 {
 		return nil, err
 	}

@@ -26,6 +26,11 @@ func (Plane) Runs(a *app.App, dir, space string) bool {
 	return api.Operator(dir, space).Listening(a.Ctx)
 }
 
+// EnterHosts implements [app.Plane].
+func (Plane) EnterHosts(ctx context.Context, dir, space string) error {
+	return api.EnterHostsOf(ctx, dir, space)
+}
+
 // Ledger implements [app.Plane].
 func (Plane) Ledger(a *app.App, dir, space string) access.Plane {
 	return planeLedger{PlaneFlags{space, flags.DirFlag{Dir: dir}}, a}

@@ -43,7 +43,7 @@ func (s *Server) fetch(ctx context.Context, _ api.Done) (none api.File, err erro
 		return none, api.Errorf(api.FailedPrecondition, "a takeover revokes them", "%s already has %d valid credentials", who.Dot(), maxFetched)
 	}
 	var out api.Outcome
-	if err := s.mintFile(ctx, status, h, space.Duty{Fetched: true}, &out); err != nil {
+	if err := s.mintFile(ctx, status, h, space.Duty{Fetched: true, TTL: s.config.FetchedTTL}, &out); err != nil {
 		return none, err
 	}
 	file := api.File{Creds: out.Creds, Expires: out.Expires}

@@ -67,7 +67,7 @@ func (s *Server) takeoverInstance(ctx context.Context, in api.InstanceOperation)
 	if err != nil {
 		return api.Outcome{}, err
 	}
-	return s.takeover(ctx, api.Operation{Who: api.Who{Name: h.Dot()}, UID: h.LifecycleUID, Epoch: in.Epoch, Creds: in.Creds,
+	return s.orShutOut(takeover, s.takeover)(ctx, api.Operation{Who: api.Who{Name: h.Dot()}, UID: h.LifecycleUID, Epoch: in.Epoch, Creds: in.Creds,
 		Secret: in.Secret, TTL: in.TTL})
 }
 

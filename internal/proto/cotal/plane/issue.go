@@ -1,6 +1,7 @@
 package plane
 
 import (
+	"cmp"
 	"context"
 	"regexp"
 	"time"
@@ -43,12 +44,14 @@ func (s *Server) issue(ctx context.Context, in api.Operation, h wire.Holder, epo
 		} else if epoch != status.Epoch {
 			return none, api.Errorf(api.Expired, "", "%s has been taken over since", h.Dot())
 		}
-		out.Plane = s.url
+		out.Plane, out.Pin = s.url, s.config.Pin
 	}
 	if in.Creds {
-		err = s.mintFile(ctx, status, h, space.Duty{TTL: in.TTL}, &out)
+		if err := s.mintFile(ctx, status, h, space.Duty{TTL: in.TTL}, &out); err != nil {
+			return out, unissued{err}
+		}
 	}
-	return out, err
+	return out, nil
 }
 
 // mintFile records a credential file in the ledger, and adds it to out. how has the file's lifetime, and whether a secret fetches it.
@@ -97,7 +100,7 @@ func agentDuty(h wire.Holder, grants cotal.Params, ttl time.Duration) space.Duty
 
 // credsFile builds a credential file. It includes the URLs of the broker and the plane, so that its user needs nothing else.
 func (s *Server) credsFile(users []*space.Minted) (string, error) {
-	file := creds.File{Server: withoutLogins(s.config.Space.Server), Plane: s.url}
+	file := creds.File{Server: cmp.Or(s.config.PublicServer, withoutLogins(s.config.Space.Server)), Plane: s.url, Pin: s.config.Pin}
 	for _, user := range users {
 		one, err := creds.Parse(user.Text)
 		if err != nil {

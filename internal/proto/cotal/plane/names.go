@@ -1,6 +1,7 @@
 package plane
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -107,7 +108,13 @@ func (s *Server) show(ctx context.Context, w api.Who) (_ []api.Principal, err er
 		if err != nil {
 			return nil, err
 		}
-		list = append(list, describe(status))
+		p := describe(status)
+		for _, d := range s.deferredNow() {
+			if d.LifecycleUID == p.UID && d.Epoch == p.Epoch && p.State != retired {
+				p.Pending = cmp.Or(p.Pending, d.Kind)
+			}
+		}
+		list = append(list, p)
 	}
 	return list, err
 }

@@ -57,7 +57,7 @@ func (s *Server) activate(ctx context.Context, in api.Activation) (none api.Outc
 	if err := s.rehearse(ctx, in.Operation, who, grants); err != nil {
 		return none, err
 	}
-	if who != registration.Services { // the services are exempt: activating them is part of the plane's start
+	if !registration.Own(who) { // activating those is part of the plane's start
 		if err := s.checkFit(!exists); err != nil {
 			return none, err
 		}

@@ -29,7 +29,7 @@ func (s *Server) grant(ctx context.Context, in api.GrantChange) (none api.Outcom
 	if err != nil {
 		return none, err
 	}
-	if status.Grants[endpointKey] != nil || h.Principal == registration.Services {
+	if status.Grants[endpointKey] != nil || registration.Own(h.Principal) {
 		return none, api.Errorf(api.FailedPrecondition, "remove the instance with cotalctl endpoint remove, and add it again",
 			"%s serves an endpoint, so its grants cannot change", h.Dot())
 	}

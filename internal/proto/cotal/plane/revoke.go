@@ -24,17 +24,28 @@ func (s *Server) revokeLogin(ctx context.Context, in api.LoginRevocation) (api.R
 	}
 	if in.Name != "" {
 		err := s.revokePrincipal(ctx, in.Name, &out)
+		if cotal.NoRoom(err) {
+			err = s.shutOut(ctx, revocation, api.Operation{Who: api.Who{Name: in.Name}}, err)
+		}
 		return out, err
 	}
-	var creds []cotal.Credential
-	for _, key := range in.Rows {
+	creds, err := s.revokeRows(ctx, in.Rows, out.Rows)
+	if cotal.NoRoom(err) {
+		err = s.shutOutCredentials(ctx, creds)
+	}
+	return out, err
+}
+
+// revokeRows revokes credentials by the keys of their entries, and returns them.
+func (s *Server) revokeRows(ctx context.Context, keys []string, wasActive map[string]bool) (creds []cotal.Credential, err error) {
+	for _, key := range keys {
 		c, err := s.plane.Credential(ctx, key)
 		if err != nil {
-			return out, err
+			return nil, err
 		}
 		creds = append(creds, c)
 	}
-	return out, s.revokeCredentials(ctx, creds, out.Rows)
+	return creds, s.revokeCredentials(ctx, creds, wasActive)
 }
 
 // revokePrincipal revokes all credentials of a lifecycle, and repeats until no new one has been issued meanwhile.

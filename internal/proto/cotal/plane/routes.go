@@ -12,9 +12,10 @@ func (s *Server) routes() {
 	s.operator, s.holders = &api.Mux{Around: s.asOperator}, &api.Mux{Around: s.asHolder}
 
 	api.Activate.Handle(s.operator, s.activate)
-	api.Takeover.Handle(s.operator, s.takeover)
+	api.Takeover.Handle(s.operator, s.orShutOut(takeover, s.takeover))
 	api.Grant.Handle(s.operator, s.grant)
-	api.Retire.Handle(s.operator, s.retire)
+	api.Retire.Handle(s.operator, s.orShutOut(retirement, s.retire))
+	api.EnterHosts.Handle(s.operator, s.enterHosts)
 	api.Show.Handle(s.operator, s.show)
 	api.RevokeLogin.Handle(s.operator, s.revokeLogin)
 

@@ -53,6 +53,11 @@ type Config struct {
 	Log      *slog.Logger
 	Buffer   *daemon.LogBuffer // the buffer that Log writes to, if any
 
+	// For the credential files that it issues:
+	PublicServer string        // the broker's URL for clients, if that is not the plane's own
+	Pin          string        // see [api.Invitation]
+	FetchedTTL   time.Duration // the lifetime of a file that a secret fetches; the profile's if 0
+
 	// For a process with many planes:
 	Pings   nats.Option   // overrides the ping interval of reconnecting connections
 	Recheck time.Duration // how often to check the claim (default 1 s) and, while idle, the ledger's bucket (default 2 s)
@@ -75,6 +80,8 @@ type Server struct {
 	services   servicesState
 	adding     sync.Map // a *sync.RWMutex for each endpoint or lifecycle; see lockOf
 	fitness    fitness
+	deferrals  deferrals
+	hosts      hostsState
 
 	url             string
 	keys            exchangeKeys
@@ -107,7 +114,7 @@ func Start(c Config) (*Server, error) {
 	c.Lifetime = cmp.Or(c.Lifetime, defaultLifetime)
 	s := &Server{config: c, log: c.Log, webs: map[net.Listener]*http.Server{}}
 	s.life, s.end = context.WithCancelCause(context.Background())
-	for _, step := range []func(context.Context) error{s.openSpace, s.openPlane, s.openRegistrar, s.listen, s.prepareFolder,
+	for _, step := range []func(context.Context) error{s.openSpace, s.openPlane, s.openRegistrar, s.listen, s.prepareFolder, s.loadDeferred,
 		s.openVerifiers, s.startCallout, s.serveRail} {
 		if err := step(c.Env.Context); err != nil {
 			return nil, errors.Join(err, s.Close())
@@ -122,6 +129,9 @@ func Start(c Config) (*Server, error) {
 		s.webs[s.port] = serveHTTP(s.port, boundBodies(http.HandlerFunc(s.serveHolder)), s.log, s.end)
 	}
 	s.sweep("operations", s.plane.Resume)
+	s.sweep("deferred", s.resumeDeferred)
+	s.sweep("hosts", s.enterLogged)
+	s.sweep("direct", s.trimDirect)
 	s.sweep("registrations", s.resumeRegistrations)
 	s.sweep("sessions", s.plane.SweepSessions)
 	return s, nil

@@ -242,6 +242,9 @@ func (s *Server) storeFloors(context.Context, api.Done) (floors api.Floors, err 
 		if floor.Config, err = json.Marshal(declared); err != nil {
 			return floors, err
 		}
+		if r.Formerly != nil {
+			floor.Formerly, _ = json.Marshal(r.Formerly) // cannot fail: plain values
+		}
 		floors.Streams = append(floors.Streams, floor)
 	}
 	for _, kind := range sorted.Values(c.Kinds) {

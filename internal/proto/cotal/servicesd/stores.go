@@ -82,8 +82,9 @@ func proveStream(ctx context.Context, nc *nats.Conn, floor api.Floor) (uint64, e
 	} else if floor.FormerRetention != "" && actual["retention"] == floor.FormerRetention {
 		declared["retention"] = floor.FormerRetention
 	}
+	formerly, _ := resources.Decode(floor.Formerly) // most streams have none
 	for _, c := range resources.Diff(actual, declared) {
-		if slices.Contains(floor.Protect, c.Field) {
+		if slices.Contains(floor.Protect, c.Field) && !resources.Outdated(formerly, c) {
 			return 0, fmt.Errorf("%w: restore %s", errBelowFloor, c)
 		}
 	}

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"context"
+	"errors"
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
@@ -97,6 +99,7 @@ type Outcome struct {
 	Expires   time.Time `json:"expires,omitzero"`
 	Secret    string    `json:"secret,omitempty"`
 	Plane     string    `json:"plane,omitempty"` // the URL that takes the secret
+	Pin       string    `json:"pin,omitempty"`   // see [Invitation]
 }
 
 // Login is the body of a request to [Exchange]. A request with a managed agent's secret needs no body.
@@ -107,6 +110,24 @@ type Login struct {
 
 // Bearer is a login token, with everything else that a user needs to connect.
 type Bearer = exchange.Bearer
+
+// EnterHosts is the operator's route that enters the host credentials of the space directory in the ledger.
+const EnterHosts Route[Done, Done] = "/v1/hosts/enter"
+
+// enterWait is how long a mint waits for the plane.
+const enterWait = 10 * time.Second
+
+// EnterHostsOf calls [EnterHosts] at the plane of a space directory.
+func EnterHostsOf(ctx context.Context, dir, space string) error {
+	ctx, cancel := context.WithTimeout(ctx, enterWait)
+	defer cancel()
+	client := Operator(dir, space)
+	if !client.Listening(ctx) {
+		return errors.New("it does not run here")
+	}
+	_, err := EnterHosts.Call(ctx, client, Done{})
+	return err
+}
 
 // RevokeLogin is the operator's route that revokes credentials and verifies that their connections are gone.
 const RevokeLogin Route[LoginRevocation, RevokedLogins] = "/v1/login/revoke"

@@ -47,6 +47,7 @@ type Floor struct {
 	Config          json.RawMessage `json:"config"`
 	Protect         []string        `json:"protect"` // the settings that must be as declared
 	FormerRetention string          `json:"formerRetention,omitempty"`
+	Formerly        json.RawMessage `json:"formerly,omitempty"` // settings of an earlier release, which pass too
 }
 
 // ServiceLogin asks for a login token for one of the services' profiles.
