@@ -272,12 +272,20 @@ func (r *agentRun) typed(line string) {
 	if err == nil {
 		ctx, cancel := r.bounded(r.app)
 		defer cancel()
-		err = r.conn.Send(ctx, to, text)
+		if err = r.conn.Send(ctx, to, text); err == nil {
+			r.warnOfNobody(roleIn(word), nil)
+		}
 	}
 	if err != nil {
 		r.mu.Lock()
 		r.failure = err
 		r.mu.Unlock()
 		r.warn(clientError(err))
+	}
+}
+
+func (r *agentRun) warnOfNobody(role string, mentions []string) {
+	for _, doubt := range r.peers.doubts(role, mentions) {
+		r.warn(doubt)
 	}
 }

@@ -111,6 +111,9 @@ func (r *agentRun) carryOut(o agentOrder, done *agentEvent) (err error) {
 	defer cancel()
 	done.ID, err = r.conn.Post(ctx, to, o.Text, cotal.Parts(o.Parts...), cotal.Mention(o.Mentions...), cotal.ReplyTo(o.ReplyTo),
 		cotal.InContext(o.ContextID))
+	if err == nil {
+		r.warnOfNobody(o.ToService, o.Mentions)
+	}
 	return err
 }
 

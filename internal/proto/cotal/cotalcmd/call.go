@@ -36,6 +36,8 @@ type CallCmd struct {
 	Follow    string   `help:"Instead of a command: wait for your submission with this id." placeholder:"ID"`
 	Cancel    string   `help:"Instead of a command: cancel your action with this id, and wait for its end." placeholder:"ID"`
 	Terminate bool     `help:"With --cancel: end it at once, and let its handler undo nothing."`
+
+	running *cotal.Submission // set if the wait for accepted work has ended before the work
 }
 
 func (CallCmd) Help() string {
@@ -246,7 +248,7 @@ func (c *CallCmd) submit(ctx context.Context, a *app.App, e *cotal.Endpoint, arg
 	s, err := e.Submit(ctx, c.Command, args, append(options, cotal.ID(id))...)
 	if err == nil {
 		fmt.Fprintf(a.Stderr, "cotalctl: accepted with the id %s\n", id)
-		err = await(ctx, a, s, &result)
+		err = c.await(ctx, a, s, &result)
 	}
 	failure, _ := errors.AsType[*cotal.Error](err)
 	err = c.end(a, result, err)
@@ -257,7 +259,7 @@ func (c *CallCmd) submit(ctx context.Context, a *app.App, e *cotal.Endpoint, arg
 }
 
 // await prints the progress of accepted work and waits for its result, without a limit unless --timeout is given.
-func await(ctx context.Context, a *app.App, s *cotal.Submission, result *json.RawMessage) error {
+func (c *CallCmd) await(ctx context.Context, a *app.App, s *cotal.Submission, result *json.RawMessage) error {
 	defer s.Close()
 	if !a.Given["timeout"] {
 		ctx = a.Ctx
@@ -268,7 +270,11 @@ func await(ctx context.Context, a *app.App, s *cotal.Submission, result *json.Ra
 		}
 		fmt.Fprintf(a.Stderr, "cotalctl: progress: %s\n", app.ResultText(event.Data))
 	}
-	return s.Result(ctx, result)
+	err := s.Result(ctx, result)
+	if failure, ok := errors.AsType[*cotal.Error](err); ok && !failure.Has(ep.CachedOutcome) && (ctx.Err() != nil || failure.Code == ep.DeadlineExceeded) {
+		c.running = s
+	}
+	return err
 }
 
 // pickUp follows or cancels earlier work. A cancel succeeds if the goal ends as cancelled.
@@ -283,7 +289,7 @@ func (c *CallCmd) pickUp(ctx context.Context, a *app.App, e *cotal.Endpoint) err
 	if err != nil {
 		return c.end(a, nil, err)
 	}
-	err = await(ctx, a, s, &result)
+	err = c.await(ctx, a, s, &result)
 	switch failure, _ := errors.AsType[*cotal.Error](err); {
 	case c.Cancel != "" && err == nil:
 		err = ep.Errorf(ep.FailedPrecondition, ep.Executed, "%s has succeeded before it could be cancelled", c.Cancel)

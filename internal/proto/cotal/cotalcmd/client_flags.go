@@ -28,7 +28,7 @@ import (
 
 // clientFlags are for commands that join a space with only a credential file.
 type clientFlags struct {
-	Creds string `required:"" type:"path" help:"Credential file or secret, from principal activate or endpoint add." placeholder:"FILE"`
+	Creds string `required:"" type:"path" help:"Credential file, invitation or secret, from principal activate or endpoint add." placeholder:"FILE"`
 	reachFlags
 
 	dir string // the space directory of a command that has one

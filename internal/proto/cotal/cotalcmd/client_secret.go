@@ -16,13 +16,18 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
+// isSecret reports whether a file has a secret or an invitation, instead of a credential.
 func isSecret(text []byte) bool {
-	return bytes.HasPrefix(bytes.TrimSpace(text), []byte(api.SecretPrefix))
+	return bytes.HasPrefix(bytes.TrimSpace(text), []byte(api.SecretPrefix)) || isInvitation(text)
+}
+
+func isInvitation(text []byte) bool {
+	return bytes.HasPrefix(bytes.TrimSpace(text), []byte(api.InvitationPrefix))
 }
 
 // fetch gets a credential file for a secret. The file stays in memory.
 func (f clientFlags) fetch(a *app.App, secret []byte) ([]byte, error) {
-	if f.Plane == "" {
+	if f.Plane == "" && !isInvitation(secret) {
 		return nil, exit.Usage(fmt.Errorf("%s is a secret, which needs the plane's URL", show.Path(f.Creds)), "add --plane URL")
 	}
 	client, err := exchangeFlags{f.Plane, f.PlaneCA}.presenting(a, f.Creds, secret)

@@ -31,6 +31,7 @@ type instanceFileFlags struct {
 	TTL flags.LifetimeFlag `help:"Lifetime of that file, such as 12h. Default: the profile's, 24h." placeholder:"DURATION"`
 
 	SecretOut string `help:"Write the secret with which cotalctl serve fetches its own files." placeholder:"FILE"`
+	Invite    string `help:"Write an invitation: that secret in one line with the plane's address and certificate." placeholder:"FILE"`
 }
 
 func (f instanceFileFlags) Issue() IssueFlags { return IssueFlags(f) }
@@ -90,7 +91,7 @@ func (c *EndpointAddCmd) definition(a *app.App) (def ep.Definition, err error) {
 // Registration returns what the flags ask the plane to register.
 func (c *EndpointAddCmd) Registration(a *app.App) (in api.Registration, err error) {
 	in = api.Registration{Instance: c.Instance, Owner: c.Owner, Params: map[string]any{}, Creds: c.Out != "", TTL: time.Duration(c.TTL)}
-	in.Revise, in.Secret, in.Runs = c.ReviseTraits, c.SecretOut != "", c.Runs
+	in.Revise, in.Secret, in.Runs = c.ReviseTraits, c.SecretOut+c.Invite != "", c.Runs
 	if in.Definition, err = c.definition(a); err == nil {
 		in.Calls, err = c.grant(in.Params)
 	}
@@ -126,10 +127,10 @@ func printInstance(a *app.App, out api.Outcome, state string) {
 }
 
 func (f instanceFileFlags) store(a *app.App, out api.Outcome) error {
-	if _, id, _ := strings.Cut(out.Principal.Principal, "."); f.Out+f.SecretOut == "" && out.Changed {
+	if _, id, _ := strings.Cut(out.Principal.Principal, "."); f.Out+f.SecretOut+f.Invite == "" && out.Changed {
 		a.Next("unless the manager starts it, it needs a file: cotalctl endpoint add %s --instance %s -o FILE", out.Principal.Endpoint, id)
 	}
-	if err := f.Issue().Store(a, out); err != nil || f.Out+f.SecretOut == "" {
+	if err := f.Issue().Store(a, out); err != nil || f.Out+f.SecretOut+f.Invite == "" {
 		return err
 	}
 	a.Next("cotalctl serve %s -- PROGRAM", f.Issue().credsArgs(out, show.Arg))

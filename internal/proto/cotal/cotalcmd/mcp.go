@@ -38,8 +38,10 @@ type mcpServer struct {
 	agent    *agentRun // joins the channels, and remembers which messages are handled
 	inbox    *inbox
 	host     *mcpStdio
+	waits    chan struct{} // signals that a call of inbox has begun to wait
 	retry    chan struct{} // asks for the next attempt to connect at once
 	lastCall atomic.Int64  // when a tool last returned, in Unix seconds
+	roleless atomic.Bool   // the connection has been refused a task
 	away     atomic.Bool   // the connection has lost the broker, and is reconnecting
 
 	mu      sync.Mutex
@@ -53,7 +55,8 @@ func (c *MCPCmd) Run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	s := &mcpServer{agent: agent, inbox: &inbox{handled: &agent.handled}, retry: make(chan struct{}, 1), failure: errConnecting}
+	s := &mcpServer{agent: agent, inbox: &inbox{handled: &agent.handled}, retry: make(chan struct{}, 1), waits: make(chan struct{}, 1),
+		failure: errConnecting}
 	s.host = newMCPStdio(a.Stdin, a.Stdout, s.inbox)
 	ctx, stop := context.WithCancel(a.Ctx)
 	var connected sync.WaitGroup
@@ -76,7 +79,7 @@ func (s *mcpServer) stayConnected(ctx context.Context) {
 	for pause := retry.NewBackoff(500*time.Millisecond, 30*time.Second); ctx.Err() == nil; {
 		s.setConn(nil, s.agent.stay(ctx, s.agent.app, func(err error) { s.setConn(nil, clientError(err)) }, func(conn *cotal.Conn, ready func()) error {
 			return s.use(ctx, conn, func() { ready(); pause.Reset() })
-		}, cotal.OneTask(), cotal.NATS(nats.DisconnectErrHandler(func(nc *nats.Conn, _ error) { s.away.Store(nc.IsReconnecting()) }),
+		}, cotal.NoTasks(), cotal.NATS(nats.DisconnectErrHandler(func(nc *nats.Conn, _ error) { s.away.Store(nc.IsReconnecting()) }),
 			nats.ReconnectHandler(func(*nats.Conn) { s.away.Store(false) }))))
 		select {
 		case <-ctx.Done():
@@ -102,10 +105,12 @@ func (s *mcpServer) use(ctx context.Context, conn *cotal.Conn, ready func()) err
 	}
 	ready()
 	s.away.Store(false)
+	s.roleless.Store(false)
 	s.setConn(conn, nil)
 	ctx, stop := context.WithCancel(ctx)
 	var tending sync.WaitGroup
 	tending.Go(func() { s.tend(ctx, conn) })
+	tending.Go(func() { s.watchTasks(ctx, conn) })
 	s.listen(ctx, conn)
 	s.setConn(nil, errConnecting)
 	stop()

@@ -37,13 +37,14 @@ type inbox struct {
 	readers atomic.Int32 // calls that wait for a message
 	acking  sync.Mutex
 
-	mu       sync.Mutex
-	unread   []*unreadMessage
-	answers  []*inboxAnswer // not yet acknowledged
-	dropped  int64
-	warnings []string
-	woken    time.Time // when the host was last woken; zero if it has not been told of the newest message
-	changed  wake.Broadcast
+	mu        sync.Mutex
+	unread    []*unreadMessage
+	answers   []*inboxAnswer // not yet acknowledged
+	dropped   int64
+	warnings  []string
+	unclaimed *messageID // a task of the role that no holder has taken
+	woken     time.Time  // when the host was last woken; zero if it has not been told of the newest message
+	changed   wake.Broadcast
 }
 
 type unreadMessage struct {
@@ -120,7 +121,7 @@ func (b *inbox) warn(err error) {
 }
 
 // await returns true once a message can be taken, and false if ctx or the connection ends before.
-func (b *inbox) await(ctx context.Context, closed <-chan struct{}) bool {
+func (b *inbox) await(ctx context.Context, closed <-chan struct{}, begun func()) bool {
 	b.readers.Add(1)
 	defer b.readers.Add(-1)
 	for {
@@ -130,6 +131,7 @@ func (b *inbox) await(ctx context.Context, closed <-chan struct{}) bool {
 		if ready {
 			return true
 		}
+		begun()
 		select {
 		case <-changed:
 		case <-closed:
@@ -243,6 +245,23 @@ func (b *inbox) acknowledge(age time.Duration) {
 
 const continued = " (continued) "
 
+func (b *inbox) hasTask() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.ContainsFunc(b.unread, func(u *unreadMessage) bool { return u.Kind == wire.DeliveryAnycast })
+}
+
+// noteUnclaimed notes which task waits in the broker, or with nil that none does.
+func (b *inbox) noteUnclaimed(task *cotal.Message) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if task == nil {
+		b.unclaimed = nil
+	} else if id := idOf(task); b.unclaimed == nil || *b.unclaimed != id {
+		b.unclaimed, b.woken = &id, time.Time{}
+	}
+}
+
 // returnTasks gives the tasks that have been unread for age back to their role. One that is partly read stays, unless age is 0.
 func (b *inbox) returnTasks(age time.Duration) {
 	var stale []*cotal.Message
@@ -267,6 +286,8 @@ func (b *inbox) dueForWaking(hostListens bool) (n int) {
 	defer b.mu.Unlock()
 	if !hostListens || time.Since(b.woken) < time.Minute {
 		return 0
+	} else if b.unclaimed != nil {
+		n, b.woken = 1, time.Now()
 	}
 	for _, u := range b.unread {
 		if u.personal && u.lent == 0 {

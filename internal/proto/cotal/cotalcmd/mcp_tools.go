@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -46,11 +47,12 @@ type (
 		Since   string `json:"since,omitempty" jsonschema:"Only messages stored within this time, such as 30m or 2h."`
 	}
 	callArgs struct {
-		Endpoint string         `json:"endpoint" jsonschema:"Such as com.acme.dice."`
+		Endpoint string         `json:"endpoint,omitempty" jsonschema:"Such as com.acme.dice."`
 		Command  string         `json:"command,omitempty"`
 		Args     map[string]any `json:"args,omitempty"`
 		Target   string         `json:"target,omitempty" jsonschema:"Whom the command acts on, if it needs that: self or a peer."`
-		ID       string         `json:"id,omitempty" jsonschema:"Only for a journal command: the id of an earlier call, to wait for its result. Any other command would run again."`
+		ID       string         `json:"id,omitempty" jsonschema:"Without a command: the id of a call that is still running, to wait for its result."`
+		Cancel   bool           `json:"cancel,omitempty" jsonschema:"With id: cancel that call."`
 	}
 )
 
@@ -65,7 +67,8 @@ func (s *mcpServer) tools() *mcp.Server {
 	addTool(s, server, &mcp.Tool{Name: "send", Description: "Send a message to a channel, a peer or a role."}, s.send)
 	addTool(s, server, &mcp.Tool{Name: "peers", Description: "Show your name, your channels, and who is present.", Annotations: reads}, s.peers)
 	addTool(s, server, &mcp.Tool{Name: "history", Description: "Read the newest 50 messages of a channel.", Annotations: reads}, s.history)
-	addTool(s, server, &mcp.Tool{Name: "call", Description: "Call a command of an endpoint. Without a command, list the commands and their schemas."}, s.call)
+	addTool(s, server, &mcp.Tool{Name: "call", Description: "Call a command of an endpoint. Without an endpoint, list those that you may call. " +
+		"Without a command, list the commands and their schemas. A long call answers that it is running, with an id."}, s.call)
 	return server
 }
 
@@ -101,8 +104,12 @@ func errorText(err error) string {
 	if coded, ok := errors.AsType[*exit.Error](err); ok && coded.Hint != "" && coded.Code != exit.CodeUsage { // that hint is about a command line
 		text += "; hint: " + ep.Cut(textfmt.Clean(coded.Hint), 2000)
 	}
-	return text
+	return asArguments.Replace(text)
 }
+
+// asArguments turns the flags in a command's messages into the arguments of its tool.
+var asArguments = strings.NewReplacer("arguments, --all, --instance, --target, --attach and --id", "args and target",
+	"--follow and --cancel take the id that call has printed, and no command", "id must be that of an earlier call", "--target", "target", "--id", "id")
 
 // fence labels clean lines as peers' text. A peer cannot end the fence early, because it does not know the mark.
 func fence(mark string, lines []string) string {
@@ -149,10 +156,15 @@ func (s *mcpServer) read(c *toolCall, args inboxArgs) (string, error) {
 		return "", fmt.Errorf("wait_seconds must be 0 to %d", maxWaitSeconds)
 	}
 	s.inbox.acknowledge(0) // so that only the last answer can repeat after a crash
+	looking, stop := context.WithTimeout(context.WithoutCancel(c.Ctx), taskPoll)
+	defer stop()
+	if m, _ := s.nextTask(looking, c.conn, 0); m != nil { // a task comes first, also when posts never cease
+		s.keepTask(c.conn, m)
+	}
 	// Just after connecting, the messages that waited in the broker are still on their way.
 	ctx, cancel := context.WithTimeout(c.Ctx, max(time.Duration(args.WaitSeconds)*time.Second, 250*time.Millisecond))
 	defer cancel()
-	for conn := c.conn; !s.inbox.await(ctx, conn.Done()); {
+	for conn := c.conn; !s.inbox.await(ctx, conn.Done(), func() { wake.Up(s.waits) }); {
 		var err error
 		if conn, err = s.connection(ctx); err != nil { // an empty answer would say that nobody has written
 			return "", err
@@ -174,7 +186,7 @@ func (s *mcpServer) send(c *toolCall, args sendArgs) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return strings.TrimSpace("Sent with the id " + id + ".\n" + c.note.String()), nil
+	return strings.TrimSpace("Sent with the id " + id + ".\n" + strings.ReplaceAll(c.note.String(), "cotalctl: ", "")), nil
 }
 
 func (s *mcpServer) peers(c *toolCall, _ struct{}) (string, error) {
@@ -221,25 +233,4 @@ func (s *mcpServer) history(c *toolCall, args historyArgs) (string, error) {
 		}
 	}
 	return fmt.Sprintf("The newest %d of %d messages, oldest first.", len(lines), stored) + fenceSome(lines...), nil
-}
-
-// call fences an error too, because an endpoint may have written it.
-func (s *mcpServer) call(c *toolCall, args callArgs) (string, error) {
-	var exact struct{ Args json.RawMessage } // args.Args has rounded large numbers
-	_ = json.Unmarshal(c.arguments, &exact)  // the SDK has checked it
-	command := &CallCmd{clientFlags: s.agent.clientFlags, Endpoint: args.Endpoint, Command: args.Command, Target: args.Target, ID: args.ID}
-	c.Given["target"], c.Given["id"] = args.Target != "", args.ID != ""
-	if args.Command == "" {
-		command.Output = "json"
-	} else {
-		command.Args = string(exact.Args)
-	}
-	input, err := command.check(c.App)
-	if err == nil {
-		err = command.runOn(c.App, c.conn, nil, input)
-	}
-	if err != nil {
-		return "The call has failed." + fenceSome(errorText(err)), err
-	}
-	return "The endpoint has answered." + fenceSome(app.ResultText(json.RawMessage(c.out.String()))), nil
 }

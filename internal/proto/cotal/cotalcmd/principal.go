@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 type PrincipalCmd struct {
@@ -147,7 +148,25 @@ func (c *PrincipalRetireCmd) Run(a *app.App) error {
 		return c.perhapsForgotten(a, err)
 	}
 	printOutcome(a, out, "retired")
+	c.nameSpawned(a, out.Principal)
 	return c.CheckGap(a, out.Principal.Principal)
+}
+
+// nameSpawned names the agents that a retired lifecycle has spawned. They are principals of their own, and go on running.
+func (c *PrincipalRetireCmd) nameSpawned(a *app.App, retired api.Principal) {
+	all, err := askPlane(a, c.PlaneFlags, api.Show, api.Who{})
+	if err != nil {
+		fmt.Fprintln(a.Stderr, "cotalctl: warning: agents that it has spawned may go on running; cotalctl status shows them")
+	}
+	var names []string
+	for _, p := range all {
+		if p.State != "retired" && p.Spawner == (ep.Caller{ID: retired.Principal, UID: retired.UID}) {
+			names = append(names, p.Principal)
+		}
+	}
+	if len(names) > 0 {
+		fmt.Fprintf(a.Stderr, "cotalctl: warning: the agents that it has spawned go on running, until you retire them too: %s\n", strings.Join(names, ", "))
+	}
 }
 
 type principalShowCmd struct {

@@ -45,7 +45,7 @@ func (c *principalGrantCmd) Run(a *app.App) (err error) {
 	params := out.Principal.Params
 	fmt.Fprintf(a.Stdout, "reads %s; posts to %s; calls %s\n", channelCell(params["allowSubscribe"]), channelCell(params["allowPublish"]),
 		channelCell(calledEndpoints(params["capabilities"])))
-	if c.Out == "" && c.SecretOut == "" && out.Changed {
+	if c.Out+c.SecretOut+c.Invite == "" && out.Changed {
 		a.Next("unless it has a secret or logs in by OIDC, it needs a new file: cotalctl principal activate %s -o FILE", out.Principal.Principal)
 	} else if err := c.storeAgent(a, out, c.Subject); err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
@@ -42,11 +43,20 @@ func (f exchangeFlags) holder(a *app.App, file string) (*api.Client, error) {
 
 // presenting is holder for the text of the file.
 func (f exchangeFlags) presenting(a *app.App, file string, text []byte) (*api.Client, error) {
-	token := strings.TrimSpace(string(text))
+	token, config := strings.TrimSpace(string(text)), &tls.Config{}
+	if isInvitation(text) {
+		invitation, err := api.ParseInvitation(token)
+		if err != nil {
+			return nil, exit.Usage(fmt.Errorf("%s: %w", show.Path(file), err), "copy the whole file that --invite has written")
+		}
+		token, f.Plane = invitation.Secret, invitation.Plane
+		if invitation.Pin != "" {
+			config, f.PlaneCA = exchange.Pinned(invitation.Pin), ""
+		}
+	}
 	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r >= unicode.MaxASCII }) {
 		return nil, exit.Usage(fmt.Errorf("%s does not contain exactly one token or secret", show.Path(file)), "a .creds file needs no exchange")
 	}
-	config := &tls.Config{}
 	if f.PlaneCA != "" {
 		pem, err := source.ReadFile(f.PlaneCA)
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/wire"
@@ -26,8 +27,8 @@ type SayCmd struct {
 
 func (SayCmd) Help() string {
 	return "Exits when the broker has stored the message, and prints nothing; -o json prints its id. " +
-		"For a peer that is not present, or a role, it does not check that the message is received. The exit code is 3 if the sender may not post " +
-		"there, or the peer is retired.\n\n" +
+		"It warns of a role or a mention that nobody has. The exit code is 3 if the sender may not post there, or the peer is unknown or " +
+		"retired.\n\n" +
 		app.Examples("cotalctl say --creds alice.creds team.backend I rolled a 4", "cotalctl say --creds alice.creds @bob are you there")
 }
 
@@ -63,15 +64,30 @@ func (c *SayCmd) Run(a *app.App) error {
 
 func (c *SayCmd) post(a *app.App, conn *cotal.Conn, text string) (id string, err error) {
 	to, err := destination(c.To)
+	known := &peers{app: a, flags: c.clientFlags, conn: conn}
 	if name, ok := strings.CutPrefix(c.To, "@"); ok && err == nil {
-		to, err = (&peers{app: a, flags: c.clientFlags, conn: conn}).find(name)
+		to, err = known.find(name)
 	}
 	if err != nil {
 		return "", err
 	}
 	ctx, cancel := c.bounded(a)
 	defer cancel()
-	return conn.Post(ctx, to, text, cotal.Mention(c.Mention...), cotal.ReplyTo(c.ReplyTo))
+	if id, err = conn.Post(ctx, to, text, cotal.Mention(c.Mention...), cotal.ReplyTo(c.ReplyTo)); err != nil {
+		return id, err
+	}
+	for _, doubt := range known.doubts(roleIn(c.To), c.Mention) {
+		fmt.Fprintln(a.Stderr, "cotalctl: warning:", textfmt.Clean(doubt.Message))
+	}
+	return id, nil
+}
+
+// roleIn returns the name in %role, and "" for any other destination.
+func roleIn(word string) string {
+	if role, ok := strings.CutPrefix(word, "%"); ok {
+		return role
+	}
+	return ""
 }
 
 // destination reads #channel, @peer or %role. The # may be left out.

@@ -7,7 +7,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -22,15 +26,22 @@ type peers struct {
 	roster []wire.Presence // cached for one heartbeat interval
 	read   time.Time
 
+	known  []ep.Peer // all that can get messages; cached as long, and nil if the services do not tell
+	listed time.Time
+
 	checked string // the name that was last found not to be retired; cached as long
 	at      time.Time
 }
 
-// find returns the destination of a name, unless that principal is retired and would never get the message.
+// find returns the destination of a name, unless nobody has it, or that principal is retired. The message would never arrive.
 func (p *peers) find(name string) (to cotal.Destination, err error) {
 	if name != p.checked || time.Since(p.at) > wire.HeartbeatInterval {
 		if id, state := p.stateOf(name); state != "" && state != "active" {
 			return to, ep.Refuse(ep.Expired, "%s is %s, and would never get the message", id, state)
+		} else if state == "" && p.lacks(func(peer ep.Peer) bool {
+			return slices.Contains(p.meant(name), peer.ID) || strings.HasSuffix(peer.ID, "."+name)
+		}) {
+			return to, ep.Refuse(ep.NotFound, "the space has no peer %s%s", name, nearest(name, slice.Map(p.known, nameOf)))
 		}
 		p.checked, p.at = name, time.Now()
 	}
@@ -113,4 +124,48 @@ func (p *peers) named(name string) (ids []string) {
 		}
 	}
 	return ids
+}
+
+// lacks reports whether the services know that no peer matches. It asks them again before it says so.
+func (p *peers) lacks(match func(ep.Peer) bool) bool {
+	if time.Since(p.listed) < wire.HeartbeatInterval && (p.known == nil || slices.ContainsFunc(p.known, match)) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(p.app.Ctx, min(p.flags.Timeout.Duration(), wire.HeartbeatInterval))
+	defer cancel()
+	var err error
+	if p.known, err = p.conn.Peers(ctx); err != nil {
+		p.known = nil
+	}
+	p.listed = time.Now()
+	return p.known != nil && !slices.ContainsFunc(p.known, match)
+}
+
+// doubts returns a warning for a role, and for each mention, that nobody has. Such a message is still sent: a role may get a holder later.
+func (p *peers) doubts(role string, mentions []string) (warnings []*ep.Error) {
+	if role != "" && p.lacks(func(peer ep.Peer) bool { return peer.Role == role }) {
+		roles := slice.Map(p.known, func(peer ep.Peer) string { return peer.Role })
+		warnings = append(warnings, ep.Errorf(ep.NotFound, ep.Executed, "nobody has the role %s, so the task waits for its first holder%s", role,
+			nearest(role, roles)))
+	}
+	for _, name := range mentions {
+		name = strings.TrimPrefix(name, "@")
+		if p.lacks(func(peer ep.Peer) bool { return strings.EqualFold(nameOf(peer), name) }) {
+			warnings = append(warnings, ep.Errorf(ep.NotFound, ep.Executed, "the space has no peer %.64q, so that mention wakes nobody%s", name,
+				nearest(name, slice.Map(p.known, nameOf))))
+		}
+	}
+	return warnings
+}
+
+func nameOf(peer ep.Peer) string { return ep.Caller{ID: peer.ID}.Principal().Actor }
+
+// nearest is the end of a message about an unknown name.
+func nearest(name string, known []string) string {
+	const most = 3
+	known = slices.DeleteFunc(sorted.Set(known), func(other string) bool { return other == "" || other == registration.Services.Actor })
+	if known = source.Nearest(name, known); len(known) == 0 {
+		return ""
+	}
+	return "; the nearest: " + strings.Join(known[:min(len(known), most)], ", ")
 }

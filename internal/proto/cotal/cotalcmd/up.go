@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
@@ -24,15 +25,17 @@ type UpCmd struct {
 	Space string `help:"Space. Default: the directory's only one, else main." placeholder:"NAME"`
 	All   bool   `help:"Serve every space that has a plane; see cotalctl plane enable."`
 	flags.DirFlag
-	Broker   string `aliases:"listen" default:"127.0.0.1:4222" help:"Address of the broker; port -1 is any free one. Default: ${default}." placeholder:"HOST:PORT"`
-	Exchange string `help:"Loopback address of the plane. Default: 127.0.0.1:4280, or any free port if the broker has one." placeholder:"HOST:PORT"`
-	Verbose  bool   `short:"v" help:"Log all that happens, not only warnings."`
+	Broker   string             `aliases:"listen" default:"127.0.0.1:4222" help:"Address of the broker; port -1 is any free one. Default: ${default}." placeholder:"HOST:PORT"`
+	Exchange string             `help:"Address of the plane: loopback, unless --public is given. Default: port 4280, or any free one if the broker has one." placeholder:"HOST:PORT"`
+	Public   string             `help:"Admit other machines, with TLS: the name or address by which they reach this one, and the broker's port there. Default port: 4223." placeholder:"HOST[:PORT]"`
+	TTL      flags.LifetimeFlag `help:"Lifetime of each credential that an invitation or a secret fetches. Default: the profile's." placeholder:"DURATION"`
+	Verbose  bool               `short:"v" help:"Log all that happens, not only warnings."`
 	dutyFlags
 }
 
 func (c *UpCmd) Help() string {
 	return "It makes the space if there is none, and runs broker, evictor, plane and services in one process until SIGTERM. " +
-		"It is for trying things: for several machines, see cotalctl explain services#cotals-services.\n\n" +
+		"With --public, other machines join by invitation. For a cluster, see cotalctl explain services#cotals-services.\n\n" +
 		app.Examples("cotalctl up &", "cotalctl endpoint add com.acme.dice roll -o dice.creds")
 }
 
@@ -53,6 +56,11 @@ func (c *UpCmd) serve(a *app.App, p *serve.Process) (err error) {
 	if err != nil {
 		return err
 	}
+	public, err := c.listenPublic(&parts.Plane)
+	if err != nil {
+		return err
+	}
+	defer public.close()
 	life, end := context.WithCancelCause(a.Ctx) // cancelled by a signal or by a storage failure
 	defer end(nil)
 	started := serve.AnnounceStart(c.Dir)
@@ -63,6 +71,9 @@ func (c *UpCmd) serve(a *app.App, p *serve.Process) (err error) {
 	}
 	if err == nil {
 		parts.Plane.Space.Server = broker.ClientURL()
+		err = public.open(life, a, c.Dir, &parts.Plane)
+	}
+	if err == nil {
 		serve := c.serveOne
 		if c.All {
 			serve = c.serveAll
@@ -88,7 +99,7 @@ func (c *UpCmd) parts(a *app.App, p *serve.Process) (parts host.Parts, err error
 		usual = "127.0.0.1:0"
 	}
 	parts = host.Parts{Holder: "up", Plane: plane.Config{Env: a.Env(), Claims: new(sync.Map), Space: space.Request{Dir: c.Dir, Timeout: serve.Wait},
-		Web: plane.Web{Address: cmp.Or(c.Exchange, usual)}, Log: p.ForPeople(c.Verbose)}}
+		Web: plane.Web{Address: cmp.Or(c.Exchange, usual)}, FetchedTTL: time.Duration(c.TTL), Log: p.ForPeople(c.Verbose)}}
 	parts.Services, err = c.services(a)
 	return parts, err
 }
@@ -97,7 +108,7 @@ func (c *UpCmd) serveOne(life context.Context, a *app.App, parts host.Parts, sta
 	watch := host.Watch{Dir: c.Dir, Space: c.Space, Log: parts.Plane.Log, Away: func() error { started(); return nil }}
 	return watch.WhileHere(life, func(ctx context.Context, name string) error {
 		parts.Plane.Space.Name = name
-		greet := sync.OnceFunc(func() { c.greet(a, parts.Plane.Space.Server) })
+		greet := sync.OnceFunc(func() { c.greet(a, parts.Plane) })
 		parts.Own = new(ep.Incarnation)
 		return host.Restart(ctx, parts.Plane.Log, func(ready func()) error {
 			return parts.Serve(ctx, func(s *host.Space) {
@@ -157,9 +168,14 @@ func (c *UpCmd) provision(a *app.App) error {
 	return plane.Enable(a.Ctx, made)
 }
 
-func (c *UpCmd) greet(a *app.App, url string) {
-	fmt.Fprintf(a.Stdout, "space %s is ready on %s\n", c.Space, url)
+func (c *UpCmd) greet(a *app.App, config plane.Config) {
 	where := a.Repeat("dir", "space")
+	if c.Public != "" {
+		fmt.Fprintf(a.Stdout, "space %s is ready on %s, and for other machines on %s and %s\n", c.Space, config.Space.Server, config.PublicServer, config.Web.URL)
+		a.Next("cotalctl principal activate bob%s --channel team.backend --invite bob.invite", where)
+		return
+	}
+	fmt.Fprintf(a.Stdout, "space %s is ready on %s\n", c.Space, config.Space.Server)
 	a.Next("cotalctl endpoint add com.acme.dice roll%s -o dice.creds", where)
 	a.Next("cotalctl principal activate alice%s --channel team.backend --call com.acme.dice -o alice.creds", where)
 }

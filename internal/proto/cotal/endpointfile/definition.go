@@ -83,12 +83,13 @@ func endpointCommand(n source.Node) ep.CommandDefinition {
 		return ep.CommandDefinition{Declaration: ep.Declaration{Name: n.Text()}}
 	}
 	m := n.Map("name", "input", "output", "effect", "authz", "modes", "class", "action", "pool", "guard", "priced", "reauthorize",
-		"admissionCeiling", "readinessDeadlineMs")
+		"signedResume", "admissionCeiling", "readinessDeadlineMs")
 	ceiling := m.Get("admissionCeiling").Map("maxBytes", "maxDepth", "maxItems")
 	bound := func(key string) int { return int(ceiling.Get(key).Int(1, math.MaxInt32)) }
 	d := ep.Declaration{Name: m.Need("name").Text(), Class: m.Get("class").OneOf(wire.ClassEphemeral, wire.ClassJournal),
 		Effect: m.Get("effect").OneOf(ep.Read, ep.Write), Action: m.Get("action").Bool(), Pool: m.Get("pool").Text(),
 		Guard: m.Get("guard").Text(), Priced: m.Get("priced").Bool(), Reauthorize: m.Get("reauthorize").Bool(),
+		SignedResume:        m.Get("signedResume").Bool(),
 		ReadinessDeadlineMs: positive(m.Get("readinessDeadlineMs")),
 		Ceiling:             ep.Size{Bytes: bound("maxBytes"), Depth: bound("maxDepth"), Items: bound("maxItems")}}
 	d.Modes, d.ModesAlias = endpointModes(m.Get("authz")), endpointModes(m.Get("modes"))

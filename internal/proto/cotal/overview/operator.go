@@ -33,6 +33,8 @@ type Operator struct {
 	goals, handles *store.Mirror[[]byte]
 	records        store.Store
 	lease, pools   *nats.Conn
+	messages       *nats.Conn
+	gaps           *store.Mirror[duty.Gap]
 }
 
 // Open logs in with profiles that the space's services have too. It never writes.
@@ -60,6 +62,8 @@ func Open(ctx context.Context, r *space.Resident, plane *api.Client) (o *Operato
 	o.records = store.Bucket(dial("mapping-reader", duty.InAuthority, map[string]any{}), o.space.Bucket("records"))
 	o.lease = dial("supervisor", duty.InAuthority, map[string]any{})
 	o.pools = dial("inspector", duty.InAuthority, map[string]any{})
+	o.messages = dial("inspector", duty.InSpace, map[string]any{})
+	o.gaps = duty.Gaps(dial("membership-rw", duty.InAuthority, map[string]any{}), o.space)
 	raw := func(e store.Entry) ([]byte, bool) { return e.Data, true }
 	o.goals = &store.Mirror[[]byte]{Store: o.records, Pattern: "goalidx.>", Parse: raw}
 	o.handles = &store.Mirror[[]byte]{Store: o.records, Pattern: "handle.>", Parse: raw}
@@ -109,6 +113,7 @@ func (o *Operator) Read(ctx context.Context, now time.Time, wait time.Duration) 
 		})
 	}
 	within("who is online", func(ctx context.Context) error { return o.principals(ctx, s, ledger) })
+	within("the unread messages", func(ctx context.Context) error { return o.unread(ctx, s) })
 	within("the actions", func(ctx context.Context) error { return o.actions(ctx, s) })
 	within("the handles", func(ctx context.Context) error { return o.registeredHandles(ctx, s, ledger) })
 	return s.sorted()
@@ -119,7 +124,7 @@ func (o *Operator) principals(ctx context.Context, s *Status, ledger []api.Princ
 	for _, known := range ledger {
 		peer, there := online[known.Principal]
 		delete(online, known.Principal)
-		if known.State == "retired" || known.Principal == registration.Services.Dot() && known.Pending == "" {
+		if known.State == "retired" || (known.Principal == registration.Services.Dot() || known.Principal == registration.Hosts.Dot()) && known.Pending == "" {
 			continue
 		}
 		var last time.Time // a principal can log in until its last file expires

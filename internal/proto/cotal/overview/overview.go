@@ -31,6 +31,8 @@ type Status struct {
 	Plane      Part        `json:"plane"`
 	Services   Part        `json:"services"`
 	Principals []Principal `json:"principals"`
+	Unread     []Unread    `json:"unread"`
+	Tasks      []Tasks     `json:"tasks"`
 	Instances  []Instance  `json:"instances"`
 	Actions    []Action    `json:"actions"`
 	Pools      []Pool      `json:"pools"`
@@ -55,6 +57,20 @@ type Principal struct {
 	Activity  string              `json:"activity,omitempty"`
 	Spawner   string              `json:"spawner,omitempty"`
 	Pending   string              `json:"pending,omitempty"` // the kind of an unfinished operation
+}
+
+// Unread is what waits for a principal, and what it has missed. A principal with neither is not listed.
+type Unread struct {
+	Principal string `json:"principal"`
+	Direct    uint64 `json:"direct"`
+	Posts     uint64 `json:"posts"`
+	Missed    uint64 `json:"missed"` // posts of which it gets only a notice
+}
+
+// Tasks are the unacknowledged tasks of a role that has any.
+type Tasks struct {
+	Role    string `json:"role"`
+	Waiting uint64 `json:"waiting"`
 }
 
 // Instance is an instance of an endpoint, with the state that it has last reported.
@@ -99,7 +115,8 @@ type Expiry struct {
 
 func newStatus(space, as string, now time.Time) *Status {
 	return &Status{Schema: Schema, Space: space, As: as, At: now.UTC().Truncate(time.Second), Plane: Part{State: Unknown},
-		Services: Part{State: Unknown}, Principals: []Principal{}, Instances: []Instance{}, Actions: []Action{}, Pools: []Pool{},
+		Services: Part{State: Unknown}, Principals: []Principal{}, Unread: []Unread{}, Tasks: []Tasks{},
+		Instances: []Instance{}, Actions: []Action{}, Pools: []Pool{},
 		Handles: []Handle{}, Expiries: []Expiry{}, Hidden: []string{}, Faults: []string{}}
 }
 
@@ -117,6 +134,10 @@ func (s *Status) read(what string, err error) {
 
 func (s *Status) sorted() *Status {
 	slices.SortFunc(s.Principals, func(a, b Principal) int { return cmp.Compare(a.Principal, b.Principal) })
+	s.Unread = slices.DeleteFunc(s.Unread, func(u Unread) bool { return u.Direct+u.Posts+u.Missed == 0 })
+	s.Tasks = slices.DeleteFunc(s.Tasks, func(t Tasks) bool { return t.Waiting == 0 })
+	slices.SortFunc(s.Unread, func(a, b Unread) int { return cmp.Compare(a.Principal, b.Principal) })
+	slices.SortFunc(s.Tasks, func(a, b Tasks) int { return cmp.Compare(a.Role, b.Role) })
 	slices.SortFunc(s.Instances, func(a, b Instance) int {
 		return cmp.Or(cmp.Compare(a.Endpoint, b.Endpoint), cmp.Compare(a.Name, b.Name))
 	})

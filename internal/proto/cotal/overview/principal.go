@@ -29,6 +29,7 @@ func OfPrincipal(ctx context.Context, conn *cotal.Conn, expires, now time.Time) 
 		s.Services = Part{Down, "without them, endpoints and actions are not shown"}
 	} else if s.read("the grants", err); err == nil {
 		s.Services.State = Up
+		s.read("the unread messages", unreadOf(ctx, conn, acl, s))
 		s.read("the endpoints", instancesFor(ctx, conn, acl, s))
 		s.read("the actions", actionsOf(ctx, conn, s))
 	}
@@ -87,4 +88,13 @@ func actionsOf(ctx context.Context, conn *cotal.Conn, s *Status) error {
 			s.Actions = append(s.Actions, Action{Endpoint: ep.Name(tokens[1]), Caller: s.As, GoalID: tokens[5], State: string(status.State)})
 		}
 	})
+}
+
+func unreadOf(ctx context.Context, conn *cotal.Conn, acl ep.ACL, s *Status) error {
+	w, err := conn.Waiting(ctx)
+	if ep.CodeOf(err) == ep.BadRequest { // the services are of an earlier release
+		return nil
+	}
+	s.Unread, s.Tasks = append(s.Unread, Unread{s.As, w.Direct, w.Posts, w.Missed}), append(s.Tasks, Tasks{acl.Role, w.Tasks})
+	return err
 }

@@ -34,6 +34,13 @@ func (s *Status) Text() string {
 		}
 		return []any{wire.ShortID(p.Principal), status, p.Role, wire.ShortID(p.Spawner), textfmt.Shorten(p.Activity, 60)}
 	})
+	unread := slices.SortedStableFunc(slices.Values(s.Unread), func(a, b Unread) int {
+		return cmp.Or(cmp.Compare(b.Missed, a.Missed), cmp.Compare(b.Direct+b.Posts, a.Direct+a.Posts))
+	})
+	table(&b, "UNREAD BY\tDIRECT\tPOSTS\tMISSED", maxRows, unread, func(u Unread) []any {
+		return []any{wire.ShortID(u.Principal), u.Direct, u.Posts, u.Missed}
+	})
+	table(&b, "TASKS OF ROLE\tWAITING", maxRows, s.Tasks, func(t Tasks) []any { return []any{t.Role, t.Waiting} })
 	table(&b, "ENDPOINT\tINSTANCE\tLAST STATE", maxRows, s.Instances, func(i Instance) []any { return []any{i.Endpoint, i.Name, i.State} })
 	table(&b, "ACTION\tENDPOINT\tCOMMAND\tCALLER\tSTATE", maxRows, s.Actions, func(a Action) []any {
 		return []any{a.GoalID, a.Endpoint, a.Command, wire.ShortID(a.Caller), a.State}

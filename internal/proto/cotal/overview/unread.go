@@ -1,0 +1,74 @@
+package overview
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// unread adds what waits in the durables of principals and roles, and the gaps.
+func (o *Operator) unread(ctx context.Context, s *Status) error {
+	gaps, err := o.gaps.Rows(ctx)
+	if err != nil {
+		return err
+	}
+	direct, err := o.waiting(ctx, "DM", "dm_")
+	if err != nil {
+		return err
+	}
+	posts, err := o.waiting(ctx, "DLV", "dlv_")
+	if err != nil {
+		return err
+	}
+	for key := range direct {
+		if who, ok := ep.ParseDash(key); ok {
+			s.Unread = append(s.Unread, Unread{who.ID, direct[key], posts[key], gaps[duty.GapKey(who)].Missed})
+		}
+	}
+	return o.tasks(ctx, s)
+}
+
+// waiting returns how many messages each durable of a stream has yet to acknowledge, by its name without the prefix.
+func (o *Operator) waiting(ctx context.Context, stream, prefix string) (map[string]uint64, error) {
+	counts := map[string]uint64{}
+	for offset := 0; ; {
+		var page struct {
+			Total     int
+			Consumers []nats.ConsumerInfo
+		}
+		request := &nats.Msg{Subject: "$JS.API.CONSUMER.LIST." + o.space.Stream(stream), Data: fmt.Appendf(nil, `{"offset":%d}`, offset)}
+		if err := store.Request(ctx, o.messages, request, &page); err != nil {
+			return nil, err
+		}
+		for _, c := range page.Consumers {
+			counts[strings.TrimPrefix(c.Name, prefix)] = c.NumPending + uint64(c.NumAckPending)
+		}
+		if offset += len(page.Consumers); len(page.Consumers) == 0 || offset >= page.Total {
+			return counts, nil
+		}
+	}
+}
+
+// tasks counts by subject, because a role that nobody has had has no durable.
+func (o *Operator) tasks(ctx context.Context, s *Status) error {
+	var info nats.StreamInfo
+	request := &nats.Msg{Subject: "$JS.API.STREAM.INFO." + o.space.Stream("TASK"), Data: []byte(`{"subjects_filter":">"}`)}
+	if err := store.Request(ctx, o.messages, request, &info); err != nil {
+		return err
+	}
+	byRole := map[string]uint64{}
+	for subject, count := range info.State.Subjects {
+		role, _, _ := strings.Cut(strings.TrimPrefix(subject, o.space.Subject("svc", "")), ".")
+		byRole[role] += count
+	}
+	for role, count := range byRole {
+		s.Tasks = append(s.Tasks, Tasks{role, count})
+	}
+	return nil
+}
