@@ -130,7 +130,7 @@ func (s *Server) postpone(d deferred) error {
 
 // errFull says how far an operation has got with a full ledger.
 func errFull(who, kind string, unenforced, unnoted error) error {
-	const room = "give the servers more storage, or let the members read; cotalctl explain cotal-storage says how to prevent this"
+	const room = "give the servers more storage, or let the members read; cotalctl explain cotal/storage says how to prevent this"
 	switch {
 	case unenforced != nil:
 		return api.Errorf(api.Unavailable, room+"; then run this again", "the space is full, and %s is not shut out yet: %v", who, unenforced)
