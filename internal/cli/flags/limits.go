@@ -12,8 +12,8 @@ import (
 
 // LimitFlags limit how much data a space keeps. The values are saved in the space's record.
 type LimitFlags struct {
-	MaxBytes sizeFlag `help:"Size of the log of events, such as 512MiB. Default: the space's, else the contract's." placeholder:"SIZE"`
-	MaxAge   ageFlag  `help:"How long events are kept, such as 30d. Default: the space's, else the contract's." placeholder:"AGE"`
+	MaxBytes sizeFlag `help:"Size of AEP's log, or of each of Cotal's streams of messages, such as 512MiB. Default: the space's, else the contract's." placeholder:"SIZE"`
+	MaxAge   ageFlag  `help:"How long events or posts are kept, such as 30d. Default: the space's, else the contract's." placeholder:"AGE"`
 }
 
 // Limits returns the limits that were given; the others are zero.
