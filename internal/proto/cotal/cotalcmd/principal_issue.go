@@ -12,6 +12,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
@@ -109,6 +110,7 @@ func (f IssueFlags) storeAgent(a *app.App, out api.Outcome, subject string) erro
 		a.Next("cotalctl agent %s", f.credsArgs(out, show.Arg))
 		a.Next("or add it to claude or codex: claude mcp add cotal -- cotalctl mcp %s",
 			f.credsArgs(out, func(path string) string { return show.Word(kong.ExpandPath(path)) })) // they start it in any folder
+	case out.Principal.Principal == registration.Hosts.Dot(): // its credentials come from mint
 	case out.Changed && subject == "":
 		a.Next("unless it logs in by OIDC, it needs a new file: cotalctl principal activate %s with -o FILE or --secret-out FILE",
 			out.Principal.Principal)
