@@ -136,6 +136,22 @@ func TestLoadResources(t *testing.T) {
 	}
 }
 
+// The control of the cases of errors.txtar about formerly, sources-under and when-full.
+func TestLoadChangesOfAStream(t *testing.T) {
+	edit := errorCase{file: "resources.yaml", old: "retention: workqueue,", new: `retention: workqueue, update: true, when-full: refuse,
+    sources: [GOODS], sources-under: "{P}.queue.copy", formerly: {sources: none, max_age: 30s},`}
+	c, err := Load(edit.apply(t, base(t)), "c")
+	if err != nil {
+		t.Fatal(err)
+	}
+	queue := c.Resources["QUEUE"]
+	got := []any{queue.WhenFull, queue.SourcesUnder.String(), queue.Formerly}
+	want := []any{contract.RefuseNew, "{P}.queue.copy", map[string]any{"sources": nil, "max_age": 30 * secs}}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
 func TestLoadProfilesAndRest(t *testing.T) {
 	c := loadFull(t)
 	porter := c.Profiles["porter"]

@@ -3,6 +3,7 @@ package matrix
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/source"
@@ -62,7 +63,9 @@ func (l *loader) origins(r *contract.Resource, m source.Map) {
 		}
 	}
 	if under := m.Get("sources-under"); under.Given() {
-		if t, ok := profiles.Template(under); ok && sources.Given() {
+		if t, ok := profiles.Template(under); ok && strings.ContainsAny(t.Source, "*>") {
+			under.Reject("sources-under is a prefix, and cannot have a wildcard", "")
+		} else if ok && sources.Given() {
 			r.SourcesUnder = &t
 			l.later(func() { l.checkSubject(under, t, l.spaceEnv()) })
 		} else if ok {
