@@ -79,7 +79,7 @@ soak:
 soak-slow:
 	SLOW=1 .ci/run
 
-# The first three tiers at full size, with a fresh seed for the property tests. The life test is one of them.
+# The first three tiers at full size, with a fresh seed for the property tests. They include the life test and the month of a Cotal space.
 soak-long:
 	RAPID_SEED=$(SEED) $(GO) test -tags integration,long -count=1 -timeout 6h ./...
 

@@ -27,6 +27,10 @@ type clock struct {
 
 func newClock(path string) *clock {
 	writeFile(path, string(make([]byte, 16)))
+	return openClock(path)
+}
+
+func openClock(path string) *clock {
 	file := must.Get(os.OpenFile(path, os.O_RDWR, 0))
 	defer file.Close()
 	mapped := must.Get(syscall.Mmap(int(file.Fd()), 0, 16, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED))

@@ -48,7 +48,7 @@
 //
 // The test is in the long tier, and runs only on Linux:
 //
-//	go test -tags integration,long -v -timeout 3h ./internal/dev/test/life
+//	go test -tags integration,long -v -timeout 3h -run '^TestLife$' ./internal/dev/test/life
 //
 // Without settings, it runs some short histories that once showed a fault, and four seeds. These environment variables change that:
 //
@@ -62,4 +62,13 @@
 //	LIFE_SHRINK=10m             the time for shrinking each kind of fault; the default is 5m for seeds, and none for given steps
 //	LIFE_SOURCE=DIR             build the programs from this source tree, such as a worktree of a release
 //	LIFE_BIN=DIR                keep the programs in this folder, so that the next run need not link them again
+//
+// # A Cotal space in daily use
+//
+// Other tests here cover what TestLife leaves out: connections that stay open, endpoints and stored messages. They run cotalctl up on Linux.
+//
+//	TestMonth          long         50 agents for 30 days on the same clock; it takes LIFE_BIN
+//	TestShortMonth     integration  the same for a few seconds on the real clock, without the check of memory
+//	TestSecondMachine  integration  an invitation across two network namespaces; it needs unshare, nsenter and ip
+//	TestUpgrade        long         a space and the clients of release 1dee6012, built from git unless RELEASE_BIN names its folder
 package life_test
