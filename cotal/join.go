@@ -182,16 +182,12 @@ func (m *Membership) enrol(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, stepWait)
 	defer cancel()
-	var granted ep.Joining
+	var granted ep.Membership
 	if err := m.conn.askServices(ctx, ep.JoinCommand, ep.ChannelArgs{Channel: m.Channel, Cursor: &m.state.Frontier}, &granted); err != nil {
 		return err
 	}
 	// Durable copies start after JoinCursor, which may be later than the watermark. Read the messages in between from the history.
-	after := m.state.Frontier
-	if granted.Since != nil {
-		after = min(after, *granted.Since)
-	}
-	m.conn.messaging().receiver.add(&backfill{of: m, after: after, until: granted.JoinCursor})
+	m.conn.messaging().receiver.add(&backfill{of: m, after: m.state.Frontier, until: granted.JoinCursor})
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.durable = true

@@ -16,7 +16,7 @@ type ACL struct {
 	Joined         *Joined           `json:"joined,omitzero"`       // nil in an old entry
 }
 
-// Joined is the membership that a lifecycle has from its activation until its first join or leave.
+// Joined is the membership that a lifecycle has from its activation on.
 type Joined struct {
 	After    uint64   `json:"after"`             // the last sequence of CHAT at the activation
 	Channels []string `json:"channels,omitzero"` // none stands for all that it may read

@@ -12,17 +12,11 @@ type ChannelArgs struct {
 	Cursor  *uint64 `json:"cursor,omitzero"` // the last CHAT sequence that a joining caller saw before it subscribed
 }
 
-// Membership is the range of CHAT sequences for which a lifecycle gets durable copies of a channel's messages (§7).
+// Membership is the range of CHAT sequences for which a lifecycle gets durable copies of a channel's messages (§7). It is the answer to join.
 type Membership struct {
 	Channel     string  `json:"channel"`
 	JoinCursor  uint64  `json:"joinCursor"`
 	LeaveCursor *uint64 `json:"leaveCursor,omitzero"`
-}
-
-// Joining is the answer to join.
-type Joining struct {
-	Membership
-	Since *uint64 `json:"since,omitzero"` // set if the channel's first membership has just ended there: the caller reads the rest from the history
 }
 
 // Waiting is the answer to a read of [OfWaiting]: what the space keeps for a lifecycle.

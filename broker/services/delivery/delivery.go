@@ -39,9 +39,7 @@ type service struct {
 
 	copying  sync.Mutex     // held while copies or gaps are written; it guards the next fields
 	copied   uint64         // the last sequence of CHAT whose copies are stored
-	doubted  uint64         // see [service.fromInbox]
-	silent   bool           // INBOX was awaited in vain, and has had nothing since
-	progress wake.Broadcast // sent after each batch of INBOX
+	progress wake.Broadcast // sent when copied or the next of a source has changed
 }
 
 // Start checks the durables fanout and reader, and adds the commands join, leave and list.
@@ -71,8 +69,9 @@ func Start(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
 	d.Handle(ep.JoinCommand, s.command(s.join))
 	d.Handle(ep.LeaveCommand, s.command(s.leave))
 	d.Handle(ep.ListCommand, s.list)
-	g.Go("fanout", func(ctx context.Context) error { return fanout.Consume(ctx, fanOutBatch, s.fromChat) })
-	g.Go("reader", func(ctx context.Context) error { return reader.Consume(ctx, store.MaxBatch, s.fromInbox) })
+	chat, inbox := newSources()
+	g.Go("fanout", s.read(chat, fanout, fanOutBatch, ofChat))
+	g.Go("reader", s.read(inbox, reader, store.MaxBatch, s.ofInbox))
 	g.Go("delivery", s.upkeep)
 	return nil
 }

@@ -55,14 +55,9 @@ func (s *service) lifecycles(ctx context.Context) (map[ep.Caller]*lifecycle, err
 	return all, nil
 }
 
-// fanOut stores the copies of the messages that have none yet, and notes what a member misses. Each recipient gets its copies in order. The
-// caller holds the lock copying.
+// fanOut stores the copies of the next messages, and notes what a member misses. Each recipient gets its copies in order. The caller holds
+// the lock copying.
 func (s *service) fanOut(ctx context.Context, messages []ep.Stored) error {
-	messages = slices.DeleteFunc(slices.Clone(messages), func(m ep.Stored) bool { return m.Seq <= s.copied })
-	if len(messages) == 0 {
-		return nil
-	}
-	slices.SortFunc(messages, func(a, b ep.Stored) int { return cmp.Compare(a.Seq, b.Seq) })
 	last, lost := messages[len(messages)-1].Seq, holes(s.copied, messages)
 	posts, err := s.posts(ctx, messages)
 	if err != nil {

@@ -80,7 +80,7 @@ func (s *service) deliver(ctx context.Context, l *lifecycle, posts []*post, lost
 		}
 	}
 	if gap.Untold > 0 && room > b.share/4 { // not at each acknowledgement of a slow reader
-		if err = s.tell(ctx, l.Caller, gap); err == nil {
+		if err = s.tell(ctx, l, gap); err == nil {
 			gap.Untold, room = 0, room-1
 		}
 	}
@@ -118,14 +118,23 @@ func (l *lifecycle) missedIn(h hole) (count uint64, channel string) {
 	for _, m := range l.Memberships.Memberships {
 		after, last := max(h.after, m.JoinCursor), min(h.last, *cmp.Or(m.LeaveCursor, &h.last))
 		if last > after && last-after > count && l.acl.MayRead(m.Channel) {
-			count, channel = last-after, strings.NewReplacer("*", "notice", ">", "notice").Replace(m.Channel)
+			count, channel = last-after, concrete(m.Channel)
 		}
 	}
 	return count, channel
 }
 
+// concrete returns a channel that a pattern covers.
+func concrete(pattern string) string {
+	return strings.NewReplacer("*", "notice", ">", "notice").Replace(pattern)
+}
+
 // tell stores the notice of a gap. It has the form of a post by the services, so that every client shows it.
-func (s *service) tell(ctx context.Context, who ep.Caller, gap duty.Gap) error {
+func (s *service) tell(ctx context.Context, l *lifecycle, gap duty.Gap) error {
+	who := l.Caller
+	if !l.acl.MayRead(gap.Channel) && len(l.acl.AllowSubscribe) > 0 { // its grants have changed, and a client would discard the notice
+		gap.Channel = concrete(l.acl.AllowSubscribe[0])
+	}
 	text := fmt.Sprintf("Gap: you have missed up to %s, because the space could not keep more for you. The history of your channels may "+
 		"still have them.", textfmt.Count(int(gap.Untold), "channel message"))
 	notice := wire.CotalMessage{ID: "gap-" + strconv.FormatUint(gap.Last, 10), TS: float64(s.Now().UnixMilli()), Space: string(s.Space),

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -21,7 +22,7 @@ import (
 // cursorKey is where the members bucket has the last sequence of CHAT whose copies are stored.
 const cursorKey = "fanout.cursor"
 
-// sourceWait is how long INBOX may be silent before the posts that CHAT has dropped count as lost. It is below ack_wait.
+// sourceWait is how long a source may be silent before the posts that the other lacks count as lost. It is below ack_wait.
 const sourceWait = 20 * time.Second
 
 type cursor struct {
@@ -41,34 +42,145 @@ func (s *service) resume(ctx context.Context, fanout *nats.ConsumerInfo) error {
 	return err
 }
 
-// fromChat delivers posts from CHAT, which is the quick way. CHAT keeps only the newest posts of a sender in a channel (§8), so at a hole
-// it lets INBOX go first.
-func (s *service) fromChat(ctx context.Context, batch []*store.Delivery) error {
-	posts := slice.Map(batch, func(m *store.Delivery) ep.Stored { return ep.Stored{Subject: m.Subject, Seq: m.Seq, Data: m.Data} })
-	s.copying.Lock()
-	s.awaitHoles(ctx, posts)
-	err := s.fanOut(ctx, posts)
-	s.copying.Unlock()
-	if err != nil {
-		return err
-	}
-	return acknowledge(ctx, batch)
+// source is one of the two readers of posts. CHAT is the quick way, but keeps only the newest posts of a sender in a channel (§8). INBOX has
+// the broker's copy of each. Whichever has the next post delivers it.
+type source struct {
+	name      string
+	other     *source
+	delivered uint64 // the consumer's sequence of the last delivery
+	cut       bool   // a delivery was lost on its way since the reader started
+	next      uint64 // the post with which it waits at a hole, or 0
+	silent    bool   // it was awaited in vain, and has had no post since
 }
 
-// awaitHoles returns when the posts follow the copied ones without a hole, or INBOX has fallen silent. The caller holds the lock copying.
-func (s *service) awaitHoles(ctx context.Context, posts []ep.Stored) {
-	for !s.silent && ctx.Err() == nil && holes(s.copied, posts) != nil {
-		progress, silent := s.progress.Next(), false
-		s.copying.Unlock()
-		select {
-		case <-progress:
-		case <-ctx.Done():
-		case <-time.After(sourceWait):
-			silent = true
+func newSources() (chat, inbox *source) {
+	chat, inbox = &source{name: "CHAT"}, &source{name: "INBOX"}
+	chat.other, inbox.other = inbox, chat
+	return chat, inbox
+}
+
+// read returns the loop that reads a durable. posts returns those of a batch, and handles its other messages.
+func (s *service) read(from *source, d *store.Durable, limit int, posts func(context.Context, []*store.Delivery) ([]ep.Stored, error)) func(context.Context) error {
+	return func(ctx context.Context) error {
+		info, err := d.Info(ctx)
+		if err != nil {
+			return err
 		}
-		s.copying.Lock()
-		s.silent = silent
+		from.delivered, from.cut = info.Delivered.Consumer, false
+		return d.Consume(ctx, limit, func(ctx context.Context, batch []*store.Delivery) error {
+			from.count(batch)
+			s.copying.Lock()
+			found, err := posts(ctx, batch)
+			if err == nil {
+				err = s.merge(ctx, from, found)
+			}
+			s.copying.Unlock()
+			if err != nil {
+				return err
+			}
+			return store.Each(ctx, batch, func(ctx context.Context, m *store.Delivery) error { return m.Answer(ctx, store.Ack) })
+		})
 	}
+}
+
+func (from *source) count(batch []*store.Delivery) {
+	last := slices.MaxFunc(batch, func(a, b *store.Delivery) int { return cmp.Compare(a.ConsumerSeq, b.ConsumerSeq) }).ConsumerSeq
+	from.cut = from.cut || last != from.delivered+uint64(len(batch))
+	from.delivered = last
+}
+
+// errOvertaken makes a reader start again, with the deliveries that were lost on their way.
+var errOvertaken = errors.New("posts have come out of order")
+
+// merge delivers the posts of a source. At a hole it waits until the other has filled it, has reached it too, or falls silent. The caller holds
+// the lock copying.
+func (s *service) merge(ctx context.Context, from *source, posts []ep.Stored) error {
+	defer func() { from.next = 0 }()
+	from.silent = from.silent && len(posts) == 0
+	for ctx.Err() == nil {
+		if posts = slices.DeleteFunc(posts, func(p ep.Stored) bool { return p.Seq <= s.copied }); len(posts) == 0 {
+			return nil
+		}
+		first, n := posts[0].Seq, 1
+		for n < min(len(posts), fanOutBatch) && posts[n].Seq == posts[n-1].Seq+1 {
+			n++
+		}
+		switch {
+		case first == s.copied+1:
+		case from.cut:
+			return errOvertaken
+		case from.other.silent:
+			n = min(len(posts), fanOutBatch)
+		case from.other.next < first:
+			s.await(ctx, from, first)
+			continue
+		}
+		if err := s.fanOut(ctx, posts[:n]); err != nil {
+			return err
+		}
+		s.progress.Send()
+	}
+	return ctx.Err()
+}
+
+// await unlocks copying until there is news of the other source.
+func (s *service) await(ctx context.Context, from *source, first uint64) {
+	if from.next != first {
+		from.next = first
+		s.progress.Send()
+	}
+	progress, copied, silent := s.progress.Next(), s.copied, false
+	s.copying.Unlock()
+	select {
+	case <-progress:
+	case <-ctx.Done():
+	case <-time.After(sourceWait):
+		silent = true
+	}
+	s.copying.Lock()
+	if silent && s.copied == copied {
+		from.other.silent = true
+		s.Log.Warn("posts that "+from.name+" has dropped did not come from "+from.other.name, "service", "fanout",
+			"hint", "cotalctl explain cotal/storage#gaps")
+	}
+}
+
+func ofChat(_ context.Context, batch []*store.Delivery) ([]ep.Stored, error) {
+	return slice.Map(batch, func(m *store.Delivery) ep.Stored { return ep.Stored{Subject: m.Subject, Seq: m.Seq, Data: m.Data} }), nil
+}
+
+// ofInbox is the trusted reader (§8). Most entries are posts that were delivered from CHAT already. After a restart the broker may copy all
+// of CHAT again.
+func (s *service) ofInbox(ctx context.Context, batch []*store.Delivery) (posts []ep.Stored, _ error) {
+	for _, m := range batch {
+		subject, sourced := strings.CutPrefix(m.Subject, s.Space.Subject("dinbox.post", ""))
+		if seq, known := sourceSeq(m.Msg); sourced && known {
+			posts = append(posts, ep.Stored{Subject: subject, Seq: seq, Data: m.Data})
+		} else if err := s.handOff(ctx, m); err != nil {
+			return nil, err
+		}
+	}
+	slices.SortFunc(posts, func(a, b ep.Stored) int { return cmp.Compare(a.Seq, b.Seq) })
+	return posts, nil
+}
+
+// sourceSeq returns the sequence that the broker has noted in the last header of a copy. The sender has written the headers before it. So the
+// value counts only if no other header mentions the key, and too few bytes are unaccounted for to hold the broker's line.
+func sourceSeq(m *nats.Msg) (uint64, bool) {
+	const key, frame, leastLine = "Nats-Stream-Source", len("NATS/1.0\n\n"), len("Nats-Stream-Source: CHAT_ 1")
+	unread, mentions := m.Size()-len(m.Subject)-len(m.Reply)-len(m.Data)-frame, 0
+	for name, values := range m.Header {
+		for _, value := range values {
+			unread -= len(name + ":" + value + "\n")
+			mentions += strings.Count(name+":"+value, key+":")
+		}
+	}
+	fields := strings.Fields(m.Header.Get(key))                                               // the stream, the sequence, and more
+	if len(fields) < 2 || mentions != 1 || unread >= leastLine || m.Header["Status"] != nil { // the client makes a status up from the first line
+		return 0, false
+	}
+	seq, err := strconv.ParseUint(fields[1], 10, 53)
+	return seq, err == nil
 }
 
 // hole is a run of sequences that no post has.
@@ -82,47 +194,6 @@ func holes(copied uint64, posts []ep.Stored) (all []hole) {
 		copied = max(copied, p.Seq)
 	}
 	return all
-}
-
-// errOvertaken makes the reader start again, with the deliveries that were lost on their way.
-var errOvertaken = errors.New("posts have come out of order")
-
-// fromInbox is the trusted reader (§8). Most entries are posts that fromChat has delivered already. After a restart the broker may copy all
-// of CHAT again.
-func (s *service) fromInbox(ctx context.Context, batch []*store.Delivery) error {
-	s.copying.Lock()
-	defer s.copying.Unlock()
-	defer s.progress.Send()
-	var posts []ep.Stored
-	for _, m := range batch {
-		if p, ok := s.sourced(m); ok {
-			posts, s.silent = append(posts, p), false
-		} else if err := s.handOff(ctx, m); err != nil {
-			return err
-		}
-	}
-	if found := holes(s.copied, posts); found != nil && found[0].after != s.doubted-1 {
-		s.doubted = found[0].after + 1 // a hole that is still there at the second try is real
-		return errOvertaken
-	}
-	for some := range slices.Chunk(posts, fanOutBatch) {
-		if err := s.fanOut(ctx, some); err != nil {
-			return err
-		}
-	}
-	return acknowledge(ctx, batch)
-}
-
-// sourced returns the post that the broker has copied into an entry of INBOX. Its header comes after those of the sender.
-func (s *service) sourced(m *store.Delivery) (ep.Stored, bool) {
-	subject, ok := strings.CutPrefix(m.Subject, s.Space.Subject("dinbox.post", ""))
-	origins := m.Header.Values("Nats-Stream-Source")
-	if !ok || len(origins) == 0 {
-		return ep.Stored{}, false
-	}
-	fields := append(strings.Fields(origins[len(origins)-1]), "", "") // the stream, the sequence, and more
-	seq, err := strconv.ParseUint(fields[1], 10, 53)
-	return ep.Stored{Subject: subject, Seq: seq, Data: m.Data}, err == nil
 }
 
 // handOff delivers an entry of INBOX that is for one member. An earlier release has made those.
@@ -145,8 +216,4 @@ func (s *service) handOff(ctx context.Context, m *store.Delivery) error {
 		return nil
 	}
 	return s.put(ctx, who, message, mention)
-}
-
-func acknowledge(ctx context.Context, batch []*store.Delivery) error {
-	return store.Each(ctx, batch, func(ctx context.Context, m *store.Delivery) error { return m.Answer(ctx, store.Ack) })
 }

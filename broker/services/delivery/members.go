@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -26,7 +25,6 @@ type change struct {
 	ep.ChannelArgs
 	acl      *ep.ACL
 	frontier uint64
-	recent   bool // the entry was written within the last minute
 }
 
 // command returns a handler that runs apply on the caller's entry. apply returns the answer, and whether it has changed the entry.
@@ -46,15 +44,8 @@ func (s *service) command(apply func(*ep.Memberships, change) (any, bool, error)
 			return nil, duty.Refusal(err)
 		}
 		for key := r.Address.Caller.Dash(); ; {
-			member, err := s.row(ctx, key)
+			member, err := s.row(ctx, key, c.acl)
 			row, revision, changed := member.Memberships, member.Revision, false
-			if c.recent = time.Since(member.Written) < time.Minute; revision == 0 {
-				row = c.acl.FirstMemberships() // they end here, because the lifecycle now chooses its channels
-				for i := range row.Memberships {
-					row.Memberships[i].LeaveCursor = &c.frontier
-				}
-				c.recent = true
-			}
 			if err == nil {
 				answer, changed, err = apply(&row, c)
 			}
@@ -69,11 +60,14 @@ func (s *service) command(apply func(*ep.Memberships, change) (any, bool, error)
 	}
 }
 
-// row reads the memberships of a lifecycle. An entry that is deleted or damaged has none, and the next join replaces it.
-func (s *service) row(ctx context.Context, key string) (duty.Member, error) {
+// row reads the memberships of a lifecycle. Without an entry it has those of its activation. An entry that is deleted or damaged has none, and
+// the next join replaces it.
+func (s *service) row(ctx context.Context, key string, acl *ep.ACL) (duty.Member, error) {
 	e, err := s.members.Store.Get(ctx, key)
 	if member, ok := s.members.Parse(e); ok && err == nil {
 		return member, nil
+	} else if e.Seq == 0 && err == nil {
+		return duty.Member{Memberships: acl.FirstMemberships()}, nil
 	} else if errors.Is(err, store.ErrMarker) {
 		err = nil
 	}
@@ -89,8 +83,10 @@ func indexOpen(row *ep.Memberships, channel string) int {
 func (s *service) join(row *ep.Memberships, c change) (any, bool, error) {
 	if !c.acl.MayRead(c.Channel) {
 		return nil, false, ep.Refuse(ep.PermissionDenied, "%s is outside the caller's read ACL", c.Channel)
-	} else if i := indexOpen(row, c.Channel); i >= 0 {
-		return row.Memberships[i], false, nil
+	}
+	chosen := choose(row, c)
+	if i := indexOpen(row, c.Channel); i >= 0 {
+		return row.Memberships[i], chosen, nil
 	}
 	if len(row.Memberships) >= maxMemberships {
 		i := slices.IndexFunc(row.Memberships, func(m ep.Membership) bool { return m.LeaveCursor != nil })
@@ -103,12 +99,24 @@ func (s *service) join(row *ep.Memberships, c change) (any, bool, error) {
 	if c.Cursor != nil {
 		m.JoinCursor = min(max(*c.Cursor, s.routed), c.frontier)
 	}
-	answer := ep.Joining{Membership: m}
-	if own := entriesOf(row, c.Channel); c.recent && len(own) == 1 && c.acl.Joined != nil && own[0].JoinCursor == c.acl.Joined.After {
-		answer.Since = own[0].LeaveCursor // a client joins its channels one by one
-	}
 	row.Memberships = append(row.Memberships, m)
-	return answer, true, nil
+	return m, true, nil
+}
+
+// choose ends the memberships of the activation whose pattern covers a channel that is joined or left. A lifecycle that may read many channels
+// then gets only those that it asks for. It reports whether it has changed the row.
+func choose(row *ep.Memberships, c change) (changed bool) {
+	for i, m := range row.Memberships {
+		if c.acl.Joined == nil || m.LeaveCursor != nil || m.JoinCursor != c.acl.Joined.After || !strings.ContainsAny(m.Channel, "*>") ||
+			!ep.Covers(m.Channel, c.Channel) || len(entriesOf(row, m.Channel)) > 1 {
+			continue
+		}
+		row.Memberships[i].LeaveCursor, changed = &c.frontier, true
+		if m.Channel == c.Channel { // it goes on in a second entry, which marks it as the lifecycle's own choice
+			row.Memberships = append(row.Memberships, ep.Membership{Channel: m.Channel, JoinCursor: c.frontier})
+		}
+	}
+	return changed
 }
 
 func entriesOf(row *ep.Memberships, channel string) []ep.Membership {
@@ -117,20 +125,20 @@ func entriesOf(row *ep.Memberships, channel string) []ep.Membership {
 
 // leave ends a membership. It does not check the ACL: a caller may leave a channel that it can no longer read.
 func (s *service) leave(row *ep.Memberships, c change) (any, bool, error) {
+	chosen := choose(row, c)
 	i := indexOpen(row, c.Channel)
 	if i >= 0 {
 		row.Memberships[i].LeaveCursor = &c.frontier
-	} else if c.acl.Joined != nil && len(entriesOf(row, c.Channel)) == 1 { // an empty membership records that the first one was left
-		i, row.Memberships = 0, append(row.Memberships, ep.Membership{Channel: c.Channel, JoinCursor: c.frontier, LeaveCursor: &c.frontier})
 	}
-	return row.Open(), i >= 0, nil
+	return row.Open(), chosen || i >= 0, nil
 }
 
 func (s *service) list(ctx context.Context, r *rail.Request) (any, error) {
-	if _, err := s.Registry.Authorize(ctx, s.holders.Store, r.Address.Caller); err != nil {
+	acl, err := s.Registry.Authorize(ctx, s.holders.Store, r.Address.Caller)
+	if err != nil {
 		return nil, duty.Refusal(err)
 	}
-	member, err := s.row(ctx, r.Address.Caller.Dash())
+	member, err := s.row(ctx, r.Address.Caller.Dash(), acl)
 	if err == nil {
 		member.Memberships, err = backlog.Classes{}.Durable(ctx, s.conn, s.Space, member.Memberships)
 	}

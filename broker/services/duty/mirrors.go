@@ -29,14 +29,13 @@ type Member struct {
 	ep.Caller
 	ep.Memberships
 	Revision uint64
-	Written  time.Time
 }
 
 // Members returns a mirror of the members bucket. It ignores damaged entries.
 func Members(nc *nats.Conn, space ep.Space) *store.Mirror[Member] {
 	return &store.Mirror[Member]{Store: store.Bucket(nc, space.Bucket("members")), Pattern: "*", Parse: func(e store.Entry) (m Member, ok bool) {
 		m.Caller, ok = ep.ParseDash(e.Key)
-		m.Revision, m.Written, ok = e.Seq, e.Time, ok && ep.UnmarshalClosed(e.Data, &m.Memberships) == nil
+		m.Revision, ok = e.Seq, ok && ep.UnmarshalClosed(e.Data, &m.Memberships) == nil
 		return m, ok
 	}}
 }
