@@ -173,7 +173,7 @@ func (c *Conn) adopt(wanted func(next []creds.User) bool) bool {
 		return false
 	}
 	file, err := creds.Parse(text)
-	if err != nil || !slices.EqualFunc(c.file.Users, file.Users, continues) || !wanted(file.Users) {
+	if err != nil || c.file.Epoch != "" && file.Epoch != c.file.Epoch || !slices.EqualFunc(c.file.Users, file.Users, continues) || !wanted(file.Users) {
 		return false
 	}
 	c.renewal.adopting.Lock()

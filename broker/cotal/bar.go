@@ -8,11 +8,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
-// Bar stands in for a revocation that a full ledger cannot store. It names an incarnation, or else single credentials.
+// Bar stands in for a revocation that a full ledger cannot store. It names a lifecycle, or else single credentials.
 type Bar struct {
 	Principal    string   `json:"principal,omitempty"`
 	LifecycleUID string   `json:"lifecycleUid,omitempty"`
-	Epoch        uint64   `json:"epoch,omitempty"`       // the last one that is barred
 	Credentials  []string `json:"credentials,omitempty"` // keys of entries
 }
 
@@ -25,11 +24,11 @@ func NoRoom(err error) bool {
 // SetBars replaces the bars. The plane neither mints nor verifies what they name. Its caller keeps them across a restart.
 func (p *Plane) SetBars(bars []Bar) { p.bars.Store(&bars) }
 
-func (p *Plane) checkBars(c rows.Cred, epoch uint64) error {
+func (p *Plane) checkBars(c rows.Cred) error {
 	bars := p.bars.Load()
 	if bars != nil && slices.ContainsFunc(*bars, func(b Bar) bool {
 		return slices.Contains(b.Credentials, c.Key()) ||
-			b.Principal == c.Holder && (c.Endpoint != "" || b.LifecycleUID == c.UID) && epoch <= b.Epoch
+			b.Principal == c.Holder && (c.Endpoint != "" || b.LifecycleUID == c.UID)
 	}) {
 		return errRevoked(c)
 	}

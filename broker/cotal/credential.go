@@ -175,7 +175,6 @@ func (p *Plane) Verify(ctx context.Context, claimed Credential) (Credential, err
 }
 
 func (p *Plane) checkInForce(ctx context.Context, c rows.Cred) error {
-	var epoch uint64
 	if c.Endpoint == "" {
 		who, _ := wire.ParsePrincipal(c.Holder) // validated when the entry was parsed
 		h, err := p.current(ctx, wire.Holder{Principal: who, LifecycleUID: c.UID})
@@ -184,9 +183,8 @@ func (p *Plane) checkInForce(ctx context.Context, c rows.Cred) error {
 		} else if c.BearerRoot() && h.Root != c.ID {
 			return refuse(Expired, "credential %s is not the root of epoch %d of %s", c.ID, h.Epoch, who)
 		}
-		epoch = h.Epoch
 	}
-	if err := p.checkBars(c, epoch); err != nil {
+	if err := p.checkBars(c); err != nil {
 		return err
 	}
 	if c.State != rows.Active {

@@ -66,7 +66,7 @@ func (seen observed) cred(id string, expires time.Time, sources ...string) rows.
 // mint runs the protocol of SPEC 13.1: observe the gate, write the entries, CAS the gate, release. The caller observes the gate first, and may
 // release the credential only if the error is nil. Minting an id again returns the stored entry, with its stored expiry.
 func (p *Plane) mint(ctx context.Context, seen observed, c rows.Cred) (rows.Cred, error) {
-	if err := cmp.Or(p.checkBars(c, seen.epoch), p.checkMint(ctx, c)); err != nil {
+	if err := cmp.Or(p.checkBars(c), p.checkMint(ctx, c)); err != nil {
 		return rows.Cred{}, err
 	}
 	stored, err := p.writeCred(ctx, c)

@@ -26,6 +26,7 @@ type File struct {
 	Server string // URLs of the broker, or ""
 	Plane  string // URL of the authority plane, or ""
 	Pin    string // identifies the certificate of both, if no CA has signed it; see exchange.Pinned
+	Epoch  string // of the lifecycle, or ""
 	Users  []User
 }
 
@@ -67,7 +68,7 @@ func (u User) Inbox() string {
 var (
 	blocks   = regexp.MustCompile(`(?m)^\s*-{3,}BEGIN (NATS USER JWT|USER NKEY SEED)-{3,}\s+([\w.=-]+)\s+-{3,}END`)
 	begins   = regexp.MustCompile(`(?m)^\s*-{3,}BEGIN (NATS USER JWT|USER NKEY SEED)`)
-	comments = regexp.MustCompile(`(?m)^# (server|plane|pin): *(\S+)`)
+	comments = regexp.MustCompile(`(?m)^# (server|plane|pin|epoch): *(\S+)`)
 )
 
 // Parse parses a credential file. Its errors never quote the file.
@@ -78,7 +79,7 @@ func Parse(text []byte) (File, error) {
 	}
 	text = bytes.TrimPrefix(text, []byte("\uFEFF"))
 	for _, line := range comments.FindAllSubmatch(text, -1) {
-		*map[string]*string{"server": &f.Server, "plane": &f.Plane, "pin": &f.Pin}[string(line[1])] = string(line[2])
+		*map[string]*string{"server": &f.Server, "plane": &f.Plane, "pin": &f.Pin, "epoch": &f.Epoch}[string(line[1])] = string(line[2])
 	}
 	found := blocks.FindAllSubmatch(text, -1)
 	if begun := len(begins.FindAllIndex(text, -1)); begun > len(found) || len(found)%2 != 0 { // a truncated file would connect with only some of its users
@@ -128,7 +129,7 @@ func NewUser(jwt, seed string) (User, error) {
 // Text is the content of the file.
 func (f File) Text() []byte {
 	var text []byte
-	for _, line := range [][2]string{{"server", f.Server}, {"plane", f.Plane}, {"pin", f.Pin}} {
+	for _, line := range [][2]string{{"server", f.Server}, {"plane", f.Plane}, {"pin", f.Pin}, {"epoch", f.Epoch}} {
 		if line[1] != "" {
 			text = fmt.Appendf(text, "# %s: %s\n", line[0], line[1])
 		}

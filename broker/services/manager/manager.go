@@ -28,6 +28,8 @@ type Program struct {
 	Name string
 	Max  int // limit of agents, including stopped ones
 
+	Renews bool // it reads its credential file again before that expires, and so needs no restart
+
 	// For a program that serves an endpoint:
 	Endpoint, Instance string        // the instance's name
 	Idle               time.Duration // idle time after which a virtual endpoint's process is stopped
@@ -55,6 +57,16 @@ type Plane interface {
 // Lineage is a [Plane] that records who has spawned an agent, for the mode child. Without it no agent has a parent.
 type Lineage interface {
 	SpawnChild(ctx context.Context, parent ep.Caller, principal, program string) (duty.Issued, error)
+}
+
+// Renewer is a [Plane] that issues another credential file in the same epoch. Without it a program is restarted before its file expires.
+type Renewer interface {
+	Renew(ctx context.Context, who ep.Caller, epoch uint64) (duty.Issued, error)
+}
+
+// Renewable is a [Process] whose credential file can be replaced.
+type Renewable interface {
+	Renew(file []byte) error
 }
 
 // Process is a running program.

@@ -27,6 +27,8 @@ type watch struct {
 	presence uint64     // the sequence of the agent's presence entry before the start
 	ready    bool
 	logged   string
+
+	unrenewed bool // the last renewal has failed
 }
 
 // run returns when the process has ended.
@@ -56,11 +58,33 @@ func (w *watch) run(ctx context.Context, file []byte) error {
 		case <-w.poked:
 		case <-time.After(wait):
 		}
+		w.renew(ctx, p)
 		if !w.wanted(ctx) {
 			w.stop(ctx, p)
 			return nil
 		}
 	}
+}
+
+// renew replaces the credential file in the last third of its time. A client looks for the next one in the last quarter.
+func (w *watch) renew(life context.Context, p Process) {
+	plane, can := w.m.Plane.(Renewer)
+	process, takes := p.(Renewable)
+	if !can || !takes || !w.program.Renews || w.next.Expires.Sub(w.m.Now()) > w.next.Expires.Sub(w.issued)/3 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(life, readWait)
+	defer cancel()
+	next, err := plane.Renew(ctx, w.Caller, w.epoch)
+	if err == nil {
+		err = process.Renew(next.Creds)
+	}
+	if err == nil {
+		w.next, w.issued = next, time.Now()
+	} else if w.m.Count(service, "failed"); !w.unrenewed {
+		w.m.Log.Warn("not renewed", "service", service, "program", w.Program, "error", err)
+	}
+	w.unrenewed = err != nil
 }
 
 // stop ends a process that is no longer wanted.

@@ -30,22 +30,32 @@ type peers struct {
 	listed time.Time
 
 	checked string // the name that was last found not to be retired; cached as long
+	active  string // its id, if the services have told that it is active
 	at      time.Time
 }
 
 // find returns the destination of a name, unless nobody has it, or that principal is retired. The message would never arrive.
 func (p *peers) find(name string) (to cotal.Destination, err error) {
 	if name != p.checked || time.Since(p.at) > wire.HeartbeatInterval {
+		usual := wire.FullID(name)
 		if id, state := p.stateOf(name); state != "" && state != "active" {
 			return to, ep.Refuse(ep.Expired, "%s is %s, and would never get the message", id, state)
-		} else if state == "" && p.lacks(func(peer ep.Peer) bool {
-			return slices.Contains(p.meant(name), peer.ID) || strings.HasSuffix(peer.ID, "."+name)
-		}) {
-			return to, ep.Refuse(ep.NotFound, "the space has no peer %s%s", name, nearest(name, slice.Map(p.known, nameOf)))
+		} else if id != usual && p.lacks(func(peer ep.Peer) bool { return peer.ID == usual }) {
+			return to, p.errUnknown(name)
 		}
 		p.checked, p.at = name, time.Now()
 	}
 	return p.resolve(name)
+}
+
+// errUnknown says that no principal was activated under a name, and who may be meant.
+func (p *peers) errUnknown(name string) error {
+	owned := slice.Filter(p.known, func(peer ep.Peer) bool { return nameOf(peer) == name })
+	if len(owned) == 0 {
+		return ep.Refuse(ep.NotFound, "the space has no peer %s%s", name, nearest(name, slice.Map(p.known, nameOf)))
+	}
+	ids := sorted.Set(slice.Map(owned, func(peer ep.Peer) string { return peer.ID }))
+	return ep.Refuse(ep.Conflict, "every %s has an owner: write to @%s", name, strings.Join(ids, ", or to @"))
 }
 
 // meant returns the ids that a name can stand for: the agent that was activated under it, and that of the principal's own owner.
@@ -110,6 +120,8 @@ func (p *peers) resolve(name string) (to cotal.Destination, err error) {
 		return to, ep.Refuse(ep.Conflict, "the %s that is present has another owner: write to @%s, or to @%s", name, ids[0], usual)
 	case err != nil: // sending works without the roster
 		fmt.Fprintf(p.app.Stderr, "cotalctl: the roster cannot be read, so @%s is taken to be %s\n", name, usual)
+	case len(ids) == 0 && p.active == usual:
+		fmt.Fprintf(p.app.Stderr, "cotalctl: no %s is present, so the message waits for %s\n", name, usual)
 	case len(ids) == 0:
 		fmt.Fprintf(p.app.Stderr, "cotalctl: no %s is present, so the message waits for %s, if that exists\n", name, usual)
 	}

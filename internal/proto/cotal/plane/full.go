@@ -28,7 +28,8 @@ const revocation = "revocation"
 
 // deferred is an operation that the ledger had no room for. Its bar keeps the principal out meanwhile.
 type deferred struct {
-	Kind string `json:"kind"`
+	Kind  string `json:"kind"`
+	Epoch uint64 `json:"epoch,omitempty"` // in which it was asked for
 	cotal.Bar
 }
 
@@ -39,6 +40,8 @@ type deferredFile struct {
 
 // deferrals are the deferred operations of a plane.
 type deferrals struct {
+	resuming sync.Mutex
+
 	mu  sync.Mutex
 	all []deferred
 }
@@ -86,6 +89,7 @@ func (u unissued) Unwrap() error { return u.error }
 // orShutOut returns an operation that still shuts its principal out if the ledger is full.
 func (s *Server) orShutOut(kind string, run func(context.Context, api.Operation) (api.Outcome, error)) func(context.Context, api.Operation) (api.Outcome, error) {
 	return func(ctx context.Context, in api.Operation) (api.Outcome, error) {
+		_ = s.resumeDeferred(ctx) // so that no bar refuses the new credential; the sweep reports a failure
 		out, err := run(ctx, in)
 		if !cotal.NoRoom(err) || errors.As(err, new(unissued)) {
 			return out, err
@@ -104,7 +108,7 @@ func (s *Server) shutOut(ctx context.Context, kind string, in api.Operation, cau
 	if err != nil {
 		return errors.Join(cause, err)
 	}
-	noted := s.postpone(deferred{kind, cotal.Bar{Principal: h.Dot(), LifecycleUID: h.LifecycleUID, Epoch: status.Epoch}})
+	noted := s.postpone(deferred{kind, status.Epoch, cotal.Bar{Principal: h.Dot(), LifecycleUID: h.LifecycleUID}})
 	status, err = s.plane.Show(ctx, h.Principal) // nothing is minted from here on
 	for _, i := range instances {
 		instance, failed := s.plane.ShowInstance(ctx, i)
@@ -118,7 +122,7 @@ func (s *Server) shutOut(ctx context.Context, kind string, in api.Operation, cau
 
 // shutOutCredentials is shutOut for single credentials.
 func (s *Server) shutOutCredentials(ctx context.Context, creds []cotal.Credential) error {
-	noted := s.postpone(deferred{revocation, cotal.Bar{Credentials: slice.Map(creds, credentialKey)}})
+	noted := s.postpone(deferred{Kind: revocation, Bar: cotal.Bar{Credentials: slice.Map(creds, credentialKey)}})
 	return errFull("the login", revocation, s.plane.ShutOut(ctx, "", creds), noted)
 }
 
@@ -142,6 +146,8 @@ func errFull(who, kind string, unenforced, unnoted error) error {
 
 // resumeDeferred carries out the deferred operations that now have room.
 func (s *Server) resumeDeferred(ctx context.Context) error {
+	s.deferrals.resuming.Lock()
+	defer s.deferrals.resuming.Unlock()
 	var errs []error
 	for _, d := range s.deferredNow() {
 		err := s.carryOut(context.WithValue(ctx, callKey{}, new(call)), d)
@@ -156,17 +162,18 @@ func (s *Server) resumeDeferred(ctx context.Context) error {
 }
 
 func (s *Server) carryOut(ctx context.Context, d deferred) (err error) {
-	in := api.Operation{Who: api.Who{Name: d.Principal}, UID: d.LifecycleUID, Epoch: d.Epoch}
+	in := api.Operation{Who: api.Who{Name: d.Principal}, UID: d.LifecycleUID}
 	switch {
 	case d.Kind == retirement:
 		_, err = s.retire(ctx, in)
 	case d.Kind == takeover:
+		in.Epoch = d.Epoch
 		_, err = s.takeover(ctx, in)
 	case d.Principal == "":
 		_, err = s.revokeRows(ctx, d.Credentials, map[string]bool{})
 	default:
 		var status cotal.Status
-		if _, status, err = s.find(ctx, in); err == nil && status.Epoch == d.Epoch && status.State == active {
+		if _, status, err = s.find(ctx, in); err == nil && status.State == active {
 			err = s.revokePrincipal(ctx, d.Principal, &api.RevokedLogins{Rows: map[string]bool{}})
 		}
 	}

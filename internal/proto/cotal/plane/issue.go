@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"regexp"
+	"strconv"
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
@@ -75,7 +76,7 @@ func (s *Server) mintFile(ctx context.Context, status cotal.Status, h wire.Holde
 		users = append(users, serving...)
 	}
 	out.Inbox, out.Expires = minted.Inbox, time.Unix(minted.Expires, 0)
-	out.Creds, err = s.credsFile(users)
+	out.Creds, err = s.credsFile(users, status.Epoch)
 	return err
 }
 
@@ -99,8 +100,9 @@ func agentDuty(h wire.Holder, grants cotal.Params, ttl time.Duration) space.Duty
 }
 
 // credsFile builds a credential file. It includes the URLs of the broker and the plane, so that its user needs nothing else.
-func (s *Server) credsFile(users []*space.Minted) (string, error) {
-	file := creds.File{Server: cmp.Or(s.config.PublicServer, withoutLogins(s.config.Space.Server)), Plane: s.url, Pin: s.config.Pin}
+func (s *Server) credsFile(users []*space.Minted, epoch uint64) (string, error) {
+	file := creds.File{Server: cmp.Or(s.config.PublicServer, withoutLogins(s.config.Space.Server)), Plane: s.url, Pin: s.config.Pin,
+		Epoch: strconv.FormatUint(epoch, 10)}
 	for _, user := range users {
 		one, err := creds.Parse(user.Text)
 		if err != nil {

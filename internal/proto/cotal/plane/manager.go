@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/cotal/session"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
@@ -33,6 +34,8 @@ func (s *Server) spawnAgent(ctx context.Context, in api.Spawning) (none api.Outc
 	who, err := wire.ParsePrincipal(in.Name)
 	if err != nil || in.Program == "" {
 		return none, api.Errorf(api.BadRequest, "", "a spawn needs a name in the form OWNER.ACTOR, and a program")
+	} else if registration.Own(who) {
+		return none, api.Errorf(api.PermissionDenied, "", "%s is a name of the plane's own: choose another actor", who)
 	} else if _, err := s.servicesRoot(ctx, in.By); err != nil {
 		return none, err
 	}

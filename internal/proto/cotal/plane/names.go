@@ -110,7 +110,7 @@ func (s *Server) show(ctx context.Context, w api.Who) (_ []api.Principal, err er
 		}
 		p := describe(status)
 		for _, d := range s.deferredNow() {
-			if d.LifecycleUID == p.UID && d.Epoch == p.Epoch && p.State != retired {
+			if d.LifecycleUID == p.UID && p.State != retired {
 				p.Pending = cmp.Or(p.Pending, d.Kind)
 			}
 		}

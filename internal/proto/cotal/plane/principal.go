@@ -35,6 +35,9 @@ func (s *Server) activate(ctx context.Context, in api.Activation) (none api.Outc
 		return none, err
 	}
 	note(ctx, "principal", who.Dot())
+	if who == registration.Hosts && (in.Creds || in.Secret || len(in.Calls)+len(encodeGrants(in.Grants)) > 0) {
+		return none, api.Errorf(api.PermissionDenied, "choose another name", "%s stands for the credentials of host profiles", who)
+	}
 	status, err := s.plane.Show(ctx, who)
 	if err != nil && cotal.CodeOf(err) != cotal.NotFound {
 		return none, err

@@ -206,6 +206,14 @@ func (s *Server) manage(ctx context.Context, in api.Management) (none api.Outcom
 	switch {
 	case o.Name == registration.Services.Dot() || o.Name == registration.Services.Actor:
 		return none, api.Errorf(api.PermissionDenied, "", "the services cannot take over or retire their own principal")
+	case o.Name == registration.Hosts.Dot() || o.Name == registration.Hosts.Actor:
+		return none, api.Errorf(api.PermissionDenied, "", "the services cannot revoke the credentials of host profiles")
+	case in.Do == api.DoRenew && in.Epoch != 0:
+		h, _, err := s.find(ctx, o)
+		if err != nil {
+			return none, err
+		}
+		return s.issue(ctx, o, h, in.Epoch, false)
 	case in.Do == api.DoTakeover && in.Epoch != 0:
 		_, status, _ := s.find(ctx, o) // on an error, s.takeover below reports it
 		if endpoint, ok := status.Grants[endpointKey].(string); ok {
@@ -217,7 +225,7 @@ func (s *Server) manage(ctx context.Context, in api.Management) (none api.Outcom
 	case in.Do == api.DoRetire:
 		return s.retire(ctx, o)
 	}
-	return none, api.Errorf(api.BadRequest, "", "the operation must be retire, or takeover with an epoch")
+	return none, api.Errorf(api.BadRequest, "", "the operation must be retire, or takeover or renew with an epoch")
 }
 
 var placeholder = regexp.MustCompile(`\{[^}]*\}`)

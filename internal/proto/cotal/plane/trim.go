@@ -3,6 +3,7 @@ package plane
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"strings"
 
 	"github.com/nats-io/nats.go"
@@ -13,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -42,22 +44,36 @@ func (s *Server) trimDirect(ctx context.Context) error {
 	read := map[string]uint64{} // for each recipient's filter, the last sequence that may go
 	for subject := range stream.State.Subjects {
 		if tokens := strings.SplitAfter(subject, "."); len(tokens) > 5 {
-			read[strings.Join(tokens[:5], "")+">"] = stream.State.LastSeq // a durable that is made later starts after it
+			read[strings.Join(tokens[:5], "")+">"] = stream.State.LastSeq
 		}
 	}
 	durables, err := session.ConsumerInfos(ctx, account, name)
 	if err != nil {
 		return err
 	}
+	unclaimed := maps.Clone(read)
 	for _, d := range durables {
 		filter, _ := d.Config["filter_subject"].(string)
+		delete(unclaimed, filter)
 		if last, has := read[filter]; has && d.Pending+d.Unacked > 0 {
 			read[filter] = min(last, max(d.AckFloor.Seq+1, uint64(resources.Number(d.Config["opt_start_seq"])))-1)
 		} else if has {
 			read[filter] = min(last, d.Delivered.Seq)
 		}
 	}
+	for filter := range unclaimed {
+		if s.mayGetDurable(ctx, filter) {
+			delete(read, filter)
+		}
+	}
 	return s.purge(ctx, name, read)
+}
+
+// mayGetDurable reports whether the recipient of a filter may be in its activation, whose durable will start at an earlier message.
+func (s *Server) mayGetDurable(ctx context.Context, filter string) bool {
+	tokens := strings.Split(filter, ".")
+	status, err := s.plane.Show(ctx, wire.Principal{Owner: tokens[3], Actor: tokens[4]})
+	return cotal.CodeOf(err) != cotal.NotFound && cotal.CodeOf(err) != cotal.BadRequest && status.State != retired
 }
 
 func (s *Server) purge(ctx context.Context, stream string, upTo map[string]uint64) error {

@@ -77,16 +77,17 @@ func readProgram(f source.Field, dir string) Program {
 	var m source.Map
 	switch agent, endpoint := f.Value.Has("agent"), f.Value.Has("endpoint"); {
 	case agent && !endpoint:
-		m = f.Value.Map("command", "env", "agent", "calls", "max")
+		m = f.Value.Map("command", "env", "renews", "agent", "calls", "max")
 		p.readAgent(m)
 	case endpoint && !agent:
-		m = f.Value.Map("command", "env", "endpoint", "instance", "run", "idle")
+		m = f.Value.Map("command", "env", "renews", "endpoint", "instance", "run", "idle")
 		p.readInstance(m)
 	default:
-		f.Value.Map("command", "env", "agent", "calls", "max", "endpoint", "instance", "run", "idle") // reports a misspelt key
+		f.Value.Map("command", "env", "renews", "agent", "calls", "max", "endpoint", "instance", "run", "idle") // reports a misspelt key
 		f.Key.Reject("a program needs exactly one of the keys agent and endpoint", "an agent without grants has agent: {}")
 		return p
 	}
+	p.Renews = p.Run != runSelf || m.Get("renews").Bool()
 	p.readCommand(m.Need("command"))
 	for _, variable := range m.Get("env").Entries() {
 		if variable.Name == "" || strings.Contains(variable.Name, "=") {

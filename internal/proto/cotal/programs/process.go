@@ -14,6 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/services/manager"
 	"github.com/cotalctl/cotalctl/cotal/program"
+	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -27,9 +28,10 @@ const lastWords = 4 << 10
 // process is a running program, in its own process group.
 type process struct {
 	io.Writer
-	cmd  *exec.Cmd
-	done chan struct{}
-	err  error
+	cmd   *exec.Cmd
+	creds string
+	done  chan struct{}
+	err   error
 }
 
 // launch starts the program. Its credential file is in a private directory, which is removed when it ends.
@@ -39,7 +41,7 @@ func (p Program) launch(file []byte, output io.Writer) (manager.Process, error) 
 		return nil, err
 	}
 	creds, screen := filepath.Join(dir, p.Name+".creds"), &recorder{to: output}
-	child := &process{done: make(chan struct{})}
+	child := &process{creds: creds, done: make(chan struct{})}
 	if child.cmd, err = p.command(creds, screen); err == nil {
 		child.Writer, err = child.cmd.StdinPipe()
 	}
@@ -93,6 +95,9 @@ func (p *process) wait(screen *recorder) {
 func (p *process) Done() <-chan struct{} { return p.done }
 
 func (p *process) Err() error { return p.err }
+
+// Renew implements [manager.Renewable].
+func (p *process) Renew(file []byte) error { return files.Replace(p.creds, file) }
 
 // Stop sends SIGTERM, kills the process after grace, and returns when it has ended.
 func (p *process) Stop(grace time.Duration) {

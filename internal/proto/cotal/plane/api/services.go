@@ -66,7 +66,7 @@ type Management struct {
 }
 
 // The values of [Management.Do].
-const DoTakeover, DoRetire = "takeover", "retire"
+const DoTakeover, DoRenew, DoRetire = "takeover", "renew", "retire"
 
 // Manager is the [duty.Plane] of one incarnation of the services.
 type Manager struct {
@@ -83,6 +83,11 @@ func (m Manager) call(ctx context.Context, in Management) (duty.Issued, error) {
 // Takeover implements [duty.Plane].
 func (m Manager) Takeover(ctx context.Context, who ep.Caller, epoch uint64) (duty.Issued, error) {
 	return m.call(ctx, Management{Do: DoTakeover, Name: who.ID, UID: who.UID, Epoch: epoch})
+}
+
+// Renew returns another credential file for the current epoch.
+func (m Manager) Renew(ctx context.Context, who ep.Caller, epoch uint64) (duty.Issued, error) {
+	return m.call(ctx, Management{Do: DoRenew, Name: who.ID, UID: who.UID, Epoch: epoch})
 }
 
 // Retire implements [duty.Plane].
