@@ -105,10 +105,10 @@ var controls = []control{
 			map[string]any{"record": map[string]any{"gid": "g2", "n": "0", "subtree": "svc.com_acme_deploy.>"}}}}, caller)}},
 		space: held{pub: slices.Concat([]string{"P.ep.reply.<e>.<iid>.<epoch>.*.*.*.*"}, bind("EPE_<space>",
 			"eve_"+callerUID+"-<e>-g1-<0|1>"), registries)},
-		authority: held{pub: slices.Concat(artifactsAndACL, bind("EPF_<space>",
+		authority: held{pub: slices.Concat(readsByName, bind("EPF_<space>",
 			"<dec|goal>_"+callerUID+"-<e>"),
 			bind("<REC>", "rec_"+callerUID+"-g2-0"))},
-		never: slices.Concat(manage, []string{"API.CONSUMER.<CREATE|DELETE>.>", "API.STREAM.MSG.GET.<CHAT_main|EPF_main|KV_cotal_records_main>",
+		never: slices.Concat(manage, []string{"API.CONSUMER.<CREATE|DELETE>.>", "API.STREAM.MSG.GET.<CHAT_main|KV_cotal_records_main>",
 			"API.CONSUMER.MSG.NEXT.<CHAT_main|DM_main|DLV_main|TASK_main>.>",
 			"API.DIRECT.GET.<EPF_main|EPE_main|KV_cotal_records_main>.>", "P.ep.reply.<e>.<iid>.8.>", "P.<epf|epe|epr|epj|epw|epc>.>",
 			"records.>", "API.CONSUMER.<INFO|MSG.NEXT>.EPF_<space>.dec_<uid>-<e>", "API.CONSUMER.<INFO|MSG.NEXT>.EPF_<space>.eff_<e>"}),
@@ -120,7 +120,7 @@ var controls = []control{
 			bind("TASK_<space>", "svc_r"), []string{"P.ep.reply.<e>.<iid>.<epoch>.*.*.*.*",
 				"API.CONSUMER.CREATE.CHAT_<space>.chathist_local-bob-" + callerUID + ".P.chat.*.*.team.>",
 				"API.CONSUMER.<INFO|MSG.NEXT|DELETE>.CHAT_<space>.chathist_local-bob-" + callerUID})},
-		authority: held{pub: artifactsAndACL},
+		authority: held{pub: readsByName},
 		never:     slices.Concat(manage, []string{"API.CONSUMER.<CREATE|DELETE>.<DM_main|DLV_main|TASK_main>.>", "P.<chat|inst|svc|dlv>.>"}),
 		neverIn:   []string{"P.>"}},
 
@@ -273,5 +273,5 @@ func drain(profile, param, kase string, fields map[string]any, subject string) c
 var (
 	registries = []string{"API.STREAM.INFO.CHAT_<space>", "API.STREAM.<INFO|MSG.GET>.<KV_cotal_presence_main|KV_cotal_channels_main>"}
 
-	artifactsAndACL = []string{"API.DIRECT.GET.EPC_<space>.P.epc.>", "API.STREAM.MSG.GET.KV_cotal_acl_<space>"}
+	readsByName = []string{"API.DIRECT.GET.EPC_<space>.P.epc.>", "API.STREAM.MSG.GET.<KV_cotal_acl_main|EPF_main>"}
 )
