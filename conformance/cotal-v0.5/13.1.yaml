@@ -296,7 +296,7 @@ sentences:
       - {planeless: "`mint` writes no row"}
       - {script: plane_runs}
       - {departure: the-planes-own-credentials-have-no-ledger-entry}
-      - {departure: host-profiles-can-be-minted-beside-a-plane}
+      - {departure: a-host-credential-can-precede-its-ledger-entry}
   - id: "13.1-033"
     digest: "73ec162b721d"
     must: MUST

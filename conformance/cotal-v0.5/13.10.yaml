@@ -68,7 +68,7 @@ sentences:
       - {test: broker/services/commit.TestSignedResume}
       - {test: wire.TestVerifyPresentation}
       - {test: wire.TestRequiredClaims}
-      - {departure: a-resume-need-not-be-signed}
+      - {departure: a-resume-is-unsigned-by-default}
   - id: "13.10-008"
     digest: "24dbaec0d8ce"
     must: only

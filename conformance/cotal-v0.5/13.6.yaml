@@ -28,7 +28,7 @@ sentences:
       - {client: "owner: persists the readiness bound at acceptance", of: endpoint}
       - {test: broker/services/commit.TestActions}
       - {test: canonicalizer.TestDecisions}
-      - {departure: spawn-is-a-call}
+      - {departure: the-action-that-spawns-is-named-start}
   - id: "13.6-004"
     digest: "ee4c765ea7bd"
     must: never

@@ -355,7 +355,7 @@ sentences:
       - {test: reads.TestReads}
       - {test: compile.TestControlProfiles}
       - {departure: the-read-mediator-has-no-row-for-receipts}
-      - {departure: reads-by-name-use-the-profile-commit}
+      - {departure: a-read-by-name-is-a-message-get}
       - {departure: most-services-share-one-principal}
   - id: "13.9-026"
     digest: "af730634b1a8"
@@ -446,7 +446,8 @@ sentences:
       - {row: RECW-GET}
       - {invariant: C159}
       - {invariant: C160}
-      - {departure: reads-by-name-use-the-profile-commit}
+      - {row: READER-FACTS-GET}
+      - {departure: a-read-by-name-is-a-message-get}
   - id: "13.9-030"
     digest: "65daa8f3d8bb"
     must: ONLY
@@ -732,7 +733,6 @@ sentences:
       - {invariant: C282}
       - {invariant: C287}
       - {residual: BODY-READ}
-      - {departure: reads-by-name-use-the-profile-commit}
   - id: "13.9-055"
     digest: "fa0dbbe0bb82"
     must: only

@@ -104,6 +104,7 @@ sentences:
       - {test: delivery.TestDelivery}
       - {test: cotal.TestChat}
       - {test: compile.TestSoleHolders}
+      - {departure: membership-begins-at-activation}
   - id: "7-013"
     digest: "ed3f1fa164b7"
     must: MUST
@@ -132,6 +133,7 @@ sentences:
       - {client: "delivery: copies between the two cursors", of: service}
       - {test: delivery.TestDelivery}
       - {test: cotal.TestChat}
+      - {departure: membership-begins-at-activation}
   - id: "7-016"
     digest: "4f9a5bf77d8d"
     must: only

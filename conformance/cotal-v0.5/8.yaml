@@ -75,6 +75,8 @@ sentences:
       - {client: "delivery: acknowledges once the copy is stored", of: service}
       - {test: delivery.TestKilled}
       - {test: matrix.TestStatedConsumers}
+      - {invariant: C876}
+      - {decision: "conformance/departures.md#how-long-messages-are-stored-4-8"}
   - id: "8-007"
     digest: "c7af941330c0"
     must: never
@@ -194,6 +196,7 @@ sentences:
       - {resource: DM, setting: allow_direct}
       - {test: spacetest.TestSettings}
       - {test: matrix.TestStatedStores}
+      - {decision: "conformance/departures.md#how-long-messages-are-stored-4-8"}
   - id: "8-017"
     digest: "16ff9e718d1f"
     must: row

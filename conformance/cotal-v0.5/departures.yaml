@@ -142,13 +142,13 @@ departures:
       §13.6 fixes authorization at acceptance, and lets accepted work outlast its handle. But §13.9 lets the canonicalizer read no anchor or
       revocation. So the handler is the first to verify a handle, and §13.10 makes every verifier refuse one that is no longer valid. cotalctl
       follows §13.10: work is refused if its handle expires or is revoked while it is queued.
-  - title: "A resume need not be signed"
+  - title: "A resume is unsigned by default"
     at: "§13.10"
     basis: judgment
     reason: |
-      §13.6 describes the command `resume`, and §13.10 makes it a signed artifact. The holder may present a signed resume in the auth slot, and
-      the commit service verifies it. An unsigned call by the holder is still accepted, and also works once. The broker authenticates the holder,
-      released clients do not sign, and a signature needs an anchor for every approver.
+      §13.6 describes the command `resume`, and §13.10 makes it a signed artifact. An action that declares `signedResume` takes only a signed
+      resume. Any other action verifies a signature if there is one, and also accepts an unsigned call by the holder, once. The broker
+      authenticates the holder, released clients do not sign, and a signature needs an anchor for every approver.
   - title: "A receipt outlives its key"
     at: "§13.10"
     basis: measurement
@@ -272,13 +272,13 @@ departures:
       §13.9 gives each writer and the read mediator a principal of its own. Here only the record writers have one each, `local.records_<kind>`.
       The other services share `local.manager`, though each login has only its profile's permissions. One process holds all these logins, and
       one takeover revokes them all. A flaw in one service can therefore expose the logins of the others.
-  - title: "Reads by name use the profile commit"
+  - title: "A read by name is a message get"
     at: "§13.9"
     basis: judgment
     reason: |
       §13.9 has the read mediator bind durables, and allows `STREAM.MSG.GET` only for reads that guard a write. The read service does bind those
-      durables. But it gets a fact or a record by name from the leader, because a durable cannot look up a name. For the facts of all endpoints it
-      uses one login of the profile `commit`.
+      durables. But it gets a fact or a record by name from the leader, because a durable cannot look up a name. For facts, the profile
+      `read-mediator` has the row `READER-FACTS-GET`.
   - title: "The admission mediator takes no requests"
     at: "§13.6, §13.8"
     basis: contradiction
@@ -286,12 +286,12 @@ departures:
       §13.6 and §13.8 have the canonicalizer ask the mediator, on a subject that proves the endpoint. But §13.9 denies what no row grants, and no
       row lets the canonicalizer send that request or the mediator receive it. Here the mediator is a package with its own login, in the
       canonicalizer's process. It is built for one endpoint, and takes the caller from the submission's subject.
-  - title: "Spawn is a call"
+  - title: "The action that spawns is named start"
     at: "§13.6"
     basis: judgment
     reason: |
-      §13.6 uses `spawn` as its example of an action with a readiness deadline. The manager's `spawn` is an ephemeral call, as in the contract's
-      rows. So it has no goal and no terminal fact.
+      §13.6 uses `spawn` as its example of an action with a readiness deadline. The manager has that action under the name `start`. Released
+      clients use `spawn` as an ephemeral call, so it stays one, without a goal or a terminal fact.
   - title: "One profile may update protected stores"
     at: "§13.9, §13.12"
     basis: measurement
@@ -326,13 +326,22 @@ departures:
       §13.1 wants a ledger entry before any credential is released. But writing that entry needs a credential, and so does creating the store
       that holds it. §13.9 also says of the retirement's short-lived credentials that no entry backs them. So the plane signs its own
       credentials and the provisioner's without an entry.
-  - title: "Host profiles can be minted beside a plane"
+  - title: "A host credential can precede its ledger entry"
     at: "§13.1"
     basis: judgment
     reason: |
-      With a plane, `mint` refuses the profiles of agents and `endpoint-serve`, and the logins of the services depend on a ledger entry. But
-      `mint` still issues the other profiles without an entry, such as `delivery`, `run-driver` and `auth-barrier`. An operator needs some of
-      them for repairs while the plane is down. Such a credential needs the space's keys, and `cotalctl revoke` revokes it.
+      §13.1 wants a ledger entry before any credential is released. `mint` has the plane enter a credential of a host profile, such as
+      `delivery`, under the principal `local.host_credentials`. But an operator needs some of these profiles for repairs while the plane is
+      down. So if the plane does not answer, `mint` warns, writes the event `unledgered` to the space's log, and issues the credential. The plane
+      enters it later. Such a credential needs the space's keys, and `cotalctl revoke` revokes it.
+  - title: "Membership begins at activation"
+    at: "§7"
+    basis: judgment
+    reason: |
+      In §7 a membership begins when the agent joins, and earlier posts are only in the history. An agent that has not yet connected would then
+      miss posts that their senders saw confirmed. So the provisioner writes a first membership into the lifecycle's ACL entry. It starts at the
+      activation, and covers the channels of `subscribe`, or else all that the agent may read. It ends with the agent's first join or leave.
+      The agent cannot write that entry, and each copy is still checked against its read ACL.
   - title: "A socket replaces the pidfile"
     at: "§13.13"
     basis: measurement
@@ -421,6 +430,16 @@ choices:
     at: "§7, §8"
     reason: |
       §7 calls a leave a hard boundary, and §8 keeps earlier entries deliverable. cotalctl follows §8.
+  - title: "How long messages are stored"
+    at: "§4, §8"
+    reason: |
+      §8 leaves the layout of durable delivery open, and §4 promises delivery only within retention.
+
+      - CHAT keeps 1,000 posts of a sender in a channel, so a burst can drop a post before it is copied. INBOX therefore has CHAT as a source,
+        and keeps each post until its copies are stored.
+      - DLV has interest retention. A copy stays until its member acknowledges it or is retired.
+      - DM has the limits retention of §8, so it keeps what was read. If `--max-bytes` bounds it, it refuses new messages when it is full. Once it
+        is half full, the plane purges the messages for which no durable waits. An observer can then no longer read them.
   - title: "Fixed names"
     at: "§8"
     reason: |
@@ -430,7 +449,7 @@ choices:
 
       | Name | Purpose |
       |---|---|
-      | `INBOX_<space>` | captures `dinbox.<owner>.<actor>.<uid>`; no agent reads it |
+      | `INBOX_<space>` | has the posts of CHAT under `dinbox.post`, and captures `dinbox.<owner>.<actor>.<uid>`; no agent reads it |
       | `DLV_<space>` | captures `dlv.<owner>.<actor>.<uid>`; each member binds its own `dlv_` durable |
       | `cotal_members_<space>`, `cotal_acl_<space>` | written by the delivery and provisioning profiles, never by an agent |
       | `cotal_delivery_<space>`, `cotal_manager_<space>` | leases, with TTLs of 30 s and 10 s |
@@ -476,6 +495,7 @@ choices:
     reason: |
       Appendix B grants the manager's lifecycle commands, but defines no arguments or results for them.
 
+      - `start` takes the arguments of `spawn`, and is an action.
       - `stop`, `despawn` and `attach` apply only to spawned agents.
       - A spawned agent has its program's name among its grants. So a successor finds it, and `spawn` cannot take an operator's principal.
       - An agent's state is in `svc.manager.<lifecycleUid>.status`. That key has no spec, so it does not count as an instance.
