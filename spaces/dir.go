@@ -20,7 +20,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/signer"
 	"github.com/cotalctl/cotalctl/internal/core/space"
-	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
@@ -149,9 +148,7 @@ func (d *Dir) use(ctx context.Context, access state.Access, planOnly bool, run f
 			if w.State != nil {
 				copies = append(copies, w.State.Path())
 			}
-			env := &space.Env{Context: ctx, Now: time.Now, Rand: rand.Reader, Notes: notes}
-			space.UsePlane(env, api.EnterHostsOf)
-			return run(call{w, env, d.config, d.offer})
+			return run(call{w, &space.Env{Context: ctx, Now: time.Now, Rand: rand.Reader, Notes: notes}, d.config, d.offer})
 		})
 	}
 	return public(ctx, err, notes.kept())
