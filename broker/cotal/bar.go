@@ -24,6 +24,11 @@ func NoRoom(err error) bool {
 // SetBars replaces the bars. The plane neither mints nor verifies what they name. Its caller keeps them across a restart.
 func (p *Plane) SetBars(bars []Bar) { p.bars.Store(&bars) }
 
+// Barred reports whether a bar names a credential. It reads no entry.
+func (p *Plane) Barred(c Credential) bool {
+	return p.checkBars(rows.Cred{ID: c.ID, Holder: c.Principal, UID: c.LifecycleUID, Endpoint: c.Endpoint}) != nil
+}
+
 func (p *Plane) checkBars(c rows.Cred) error {
 	bars := p.bars.Load()
 	if bars != nil && slices.ContainsFunc(*bars, func(b Bar) bool {

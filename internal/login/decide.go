@@ -39,6 +39,9 @@ func (r *Rules) Decide(id *identity.Identity, conn Connection, now time.Time) (*
 	if slices.Contains(r.Revoked, g.Name) {
 		return nil, &identity.Refusal{Reason: ByRule, Detail: "user " + g.Name + " is revoked", Hint: "to admit this user, remove the name under revoked"}
 	}
+	if r.Barred != nil && r.Barred(id.Claims) {
+		return nil, &identity.Refusal{Reason: ByRule, Detail: "the credential of user " + g.Name + " is revoked"}
+	}
 	g.TTL = ttl.Truncate(time.Second)
 	g.Expires = start.Add(g.TTL)
 	return &g, nil

@@ -32,6 +32,8 @@ type Rules struct {
 
 	// ChosenID returns the inbox id that a client has chosen. If it is nil, that is the user name.
 	ChosenID func(claims map[string]any, conn Connection) string
+	// Barred reports whether to refuse an identity whose required rows do not show its revocation yet. It may be nil.
+	Barred func(claims map[string]any) bool
 
 	judges judges
 	cache  cache

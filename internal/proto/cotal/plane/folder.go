@@ -46,6 +46,7 @@ func (s *Server) prepareFolder(ctx context.Context) (err error) {
 		return err
 	}
 	acceptNamesAsIDs(s.rules)
+	s.rules.Barred = s.barred
 	if hasOtherCallout(s.space, before) {
 		return exit.Refused(fmt.Errorf("space %s has a callout, and the plane does not have its keys", s.space.Name),
 			"replace it, which disconnects its logins: "+s.provisionCommand()+" --rotate")

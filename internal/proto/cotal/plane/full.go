@@ -81,6 +81,12 @@ func (s *Server) deferredNow() []deferred {
 	return s.deferrals.all
 }
 
+// barred reports whether a deferred operation covers a login token. The callout reads only the ledger, where its entry is still active.
+func (s *Server) barred(claims map[string]any) bool {
+	var act Act
+	return len(s.deferredNow()) > 0 && (recode(claims["act"], &act) != nil || s.plane.Barred(act.credential()))
+}
+
 // unissued is the failure to issue a credential after an operation that has finished.
 type unissued struct{ error }
 
