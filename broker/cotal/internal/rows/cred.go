@@ -93,6 +93,9 @@ func (c Cred) follows(old Cred) error {
 	if c.State == Active && old.BearerRoot() {
 		old.Expires = max(old.Expires, c.Expires)
 	}
+	if c.State == Active && old.Static != (Static{}) { // a host credential that is renewed with the same key
+		old.Expires, old.Static.IssuedAt = max(old.Expires, c.Expires), max(old.Static.IssuedAt, c.Static.IssuedAt)
+	}
 	return unchanged(old, c)
 }
 
