@@ -16,7 +16,7 @@ import (
 
 var (
 	buckets      = []string{"auth", "records", "acl"}
-	streams      = []string{"DM", "DLV", "TASK"}
+	streams      = []string{"CHAT", "DM", "DLV", "TASK"}
 	headRevision = regexp.MustCompile(`"headRevision":\d+`)
 	secretSalt   = regexp.MustCompile(`"secretSalt":"\w+"`)
 )

@@ -28,24 +28,36 @@ import (
 type rig struct {
 	*Server
 	t      *testing.T
-	broker *embedded.Server
+	broker broker
 	sso    *local.Issuer
 	admin  *api.Client
 	stop   func() error
 }
 
+type broker interface {
+	ClientURL() string
+	Shutdown() error
+}
+
+func builtinBroker(t *testing.T, dir *keydir.Dir) broker {
+	return natstest.Must(embedded.Start(t.Context(), embedded.Options{Dir: dir, Announce: true, Config: keydir.ServerOptions{Port: -1}}))(t)
+}
+
 func newRig(t *testing.T, topology string) *rig {
+	return newRigOn(t, topology, keydir.Limits{}, builtinBroker)
+}
+
+func newRigOn(t *testing.T, topology string, limits keydir.Limits, startBroker func(*testing.T, *keydir.Dir) broker) *rig {
 	t.Parallel()
 	env := &space.Env{Context: t.Context(), Now: time.Now, Rand: rand.Reader, Notes: io.Discard}
-	req := space.Request{Dir: filepath.Join(t.TempDir(), "D"), Name: "main", Timeout: time.Minute,
+	req := space.Request{Dir: filepath.Join(t.TempDir(), "D"), Name: "main", Timeout: time.Minute, Limits: limits,
 		Choice: space.Choice{Contract: "cotal-v0.5", Topology: topology}}
 	s := natstest.Must(space.Prepare(env, req))(t)
 	natstest.OK(t, natstest.Must(s.Provision())(t).Apply())
 	s.Close()
 	r := &rig{t: t, sso: natstest.Must(local.Start())(t), admin: api.Operator(req.Dir, req.Name)}
 	t.Cleanup(r.sso.Close)
-	r.broker = natstest.Must(embedded.Start(t.Context(),
-		embedded.Options{Dir: natstest.Must(keydir.Open(req.Dir))(t), Announce: true, Config: keydir.ServerOptions{Port: -1}}))(t)
+	r.broker = startBroker(t, natstest.Must(keydir.Open(req.Dir))(t))
 	t.Cleanup(func() { natstest.OK(t, r.broker.Shutdown()) })
 	req.Server = r.broker.ClientURL()
 	evictor := natstest.Must(evictord.New(evictord.Config{Dir: req.Dir, AuthTimeout: time.Millisecond, Timeout: time.Minute,
