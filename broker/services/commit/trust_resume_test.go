@@ -14,7 +14,10 @@ import (
 )
 
 func TestSignedResume(t *testing.T) {
-	shared(t, map[string]func(*testing.T, *world){"one checkpoint": testSignedResume})
+	inOneSpace(t, map[string]func(*testing.T, *cotaltest.Space){
+		"one checkpoint": func(t *testing.T, s *cotaltest.Space) { testSignedResume(t, newWorld(t, s)) },
+		"required":       testRequiredSignature,
+	})
 }
 
 func testSignedResume(t *testing.T, w *world) {
@@ -65,4 +68,25 @@ func testSignedResume(t *testing.T, w *world) {
 
 	equal(t, "bad-request not-executed", verdictOf(w.try("ping", good)))
 	equal(t, "ok", verdictOf(w.try("ping")))
+}
+
+// testRequiredSignature resumes an action that declares signedResume, and one that does not.
+func testRequiredSignature(t *testing.T, s *cotaltest.Space) {
+	w := newWorld(t, s, func(d *ep.Definition) {
+		d.Commands = append(d.Commands, ep.CommandDefinition{Declaration: ep.Declaration{Name: "deploy", Action: true, SignedResume: true}})
+	})
+	signer := w.Signer(w.alice.Self().ID, map[string]any{wire.RoleResume: []any{w.def.Endpoint}})
+	issuer := cotal.Issuer{Space: string(signer.Space), KeyID: signer.KeyID, Key: signer.Key}
+	w.serve(w.creds, handlers{"build": pause, "deploy": pause})
+
+	goal := w.submit("deploy", long)
+	token := cotaltest.Must(goal.Waiting(w.ctx))(t)
+	equal(t, denied, verdictOf(w.e.Resume(w.ctx, token, "unsigned")))
+	signed := cotaltest.Must(issuer.SignResume(ep.SignedResume{Token: token, GoalID: goal.GoalID, AnswerID: "signed", Holder: w.alice.Self()}, time.Hour))(t)
+	equal(t, "ok", verdictOf(w.e.Resume(w.ctx, token, "signed", signed)))
+	w.ends(goal, `succeeded "signed"`)
+
+	goal = w.submit("build", long)
+	equal(t, "ok", verdictOf(w.e.Resume(w.ctx, cotaltest.Must(goal.Waiting(w.ctx))(t), "unsigned")))
+	w.ends(goal, `succeeded "unsigned"`)
 }
