@@ -24,7 +24,8 @@ type member struct {
 	name, team string
 	live       bool // whether it also subscribes; otherwise it has only its durable copies
 	plane      *api.Client
-	fetched    atomic.Int64
+
+	fetched, failedAcks atomic.Int64
 
 	conn *cotal.Conn // nil while it is away
 	quit func()
@@ -64,7 +65,9 @@ func (a *member) arrive(t *testing.T) {
 		for m, err := range conn.Messages(ctx) {
 			if err == nil {
 				a.note(t, m)
-				m.Ack() // after a failure the copy comes again
+				if m.Ack() != nil { // the copy comes again
+					a.failedAcks.Add(1)
+				}
 			}
 		}
 		if ctx.Err() == nil {

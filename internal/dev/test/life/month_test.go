@@ -21,6 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // TestShortMonth is TestMonth for four agents, on the real clock. A day lasts as long as a credential: two seconds.
@@ -51,6 +52,7 @@ type month struct {
 	actions       []*cotal.Submission
 	numbers       atomic.Int64  // of the attempts to post
 	confirmed     atomic.Int64  // posts
+	stuck         int           // how often a member has asked for its copies again
 	memory        map[int][]int // by day, the KB of the space's process at the end of each shift
 }
 
@@ -64,7 +66,12 @@ func (m *month) live() {
 		if m.t.Failed() {
 			m.t.Fatalf("stopped on day %d", day)
 		}
-		m.t.Logf("day %d: %d posts, memory in KB %v", day, m.confirmed.Load(), m.memory[day])
+		var failed int64
+		for _, a := range m.members {
+			failed += a.failedAcks.Load()
+		}
+		m.t.Logf("day %d: memory in KB %v; so far %d posts, %d failed acknowledgements, %d requests for redelivery",
+			day, m.memory[day], m.confirmed.Load(), failed, m.stuck)
 	}
 	m.attend(func(int) bool { return true })
 	m.awaitRead()
@@ -182,16 +189,22 @@ func (m *month) awaitRead() {
 	}
 }
 
-// awaitMember is patient as long as the member makes progress. A copy whose delivery a restart has lost comes again after a minute.
+// awaitMember is patient as long as the member makes progress. If a reconnect has lost a delivery or its acknowledgement, the copy would come
+// again after a minute. So a member that is stuck asks for its copies now, as a new connection does.
 func (m *month) awaitMember(a *member) {
-	last, since := "", time.Now()
-	for pause := time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
+	last, since, asked := "", time.Now(), time.Now()
+	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
 		ctx, cancel := context.WithTimeout(m.t.Context(), 2*time.Second)
 		behind := a.behind(ctx)
-		if cancel(); behind == "" {
+		if behind != last {
+			last, since, asked = behind, time.Now(), time.Now()
+		} else if behind != "" && time.Since(asked) > 300*time.Millisecond {
+			a.conn.Read(ctx, ep.Query{Of: ep.OfDirect, Release: true}) // it is repeated if it fails
+			asked, m.stuck = time.Now(), m.stuck+1
+		}
+		cancel()
+		if behind == "" {
 			return
-		} else if behind != last {
-			last, since = behind, time.Now()
 		} else if time.Since(since) > 2*natstest.Patience || a.conn.Err() != nil {
 			m.t.Fatal(behind)
 		}

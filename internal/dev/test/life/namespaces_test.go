@@ -83,7 +83,7 @@ func twoNamespaces(t *testing.T) (first, second []string) {
 	ip := func(enter []string, commands ...string) {
 		cmd := exec.Command(enter[0], slices.Concat(enter[1:], []string{"ip", "-batch", "-"})...)
 		cmd.Env = append(os.Environ(), "PATH="+os.Getenv("PATH")+":/usr/sbin:/sbin")
-		cmd.Stdin = strings.NewReader(strings.Join(commands, "\n")+"\n")
+		cmd.Stdin = strings.NewReader(strings.Join(commands, "\n") + "\n")
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Skipf("cannot connect two network namespaces: %v: %s", err, out)
 		}
