@@ -38,12 +38,14 @@ type peers struct {
 func (p *peers) find(name string) (to cotal.Destination, err error) {
 	if name != p.checked || time.Since(p.at) > wire.HeartbeatInterval {
 		usual := wire.FullID(name)
-		if id, state := p.stateOf(name); state != "" && state != "active" {
+		id, state := p.stateOf(name)
+		if state != "" && state != "active" {
 			return to, ep.Refuse(ep.Expired, "%s is %s, and would never get the message", id, state)
 		} else if id != usual && p.lacks(func(peer ep.Peer) bool { return peer.ID == usual }) {
 			return to, p.errUnknown(name)
 		}
 		p.checked, p.at = name, time.Now()
+		p.active = id
 	}
 	return p.resolve(name)
 }
