@@ -288,6 +288,9 @@ func writeAndRead(ctx context.Context, js jetstream.JetStream, config jetstream.
 	if err != nil {
 		return fmt.Errorf("write to %s: %w", config.Name, err)
 	}
+	if config.Retention == jetstream.InterestPolicy { // no consumer waits for the message, so it is not kept
+		return nil
+	}
 	answer, err := js.Conn().RequestWithContext(ctx, "$JS.API.STREAM.MSG.GET."+config.Name, fmt.Appendf(nil, `{"seq":%d}`, ack.Sequence))
 	var read struct{ Message struct{ Data []byte } }
 	if err == nil && (json.Unmarshal(answer.Data, &read) != nil || !bytes.Equal(read.Message.Data, data)) {

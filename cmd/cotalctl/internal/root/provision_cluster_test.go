@@ -93,7 +93,7 @@ func TestCluster(t *testing.T) {
 			for c := range js.ConsumersInfo(s.Config.Name) {
 				consumers++
 				want := 2
-				if strings.HasPrefix(c.Name, "dm_") || strings.HasPrefix(c.Name, "dlv_") {
+				if strings.HasPrefix(c.Name, "dm_") { // dlv_ has the replicas of its stream, as interest retention requires
 					want = 0
 				}
 				if c.Cluster == nil || len(c.Cluster.Replicas) != want {

@@ -9,8 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-// TestClusterReplicas raises a space from one replica to three. Everything but an agent's own durables must be current when the command
-// ends, and lowering is refused. TestReplicas in internal/core/provision is the quick version.
+// TestClusterReplicas raises a space from one replica to three. Everything but an agent's durable on DM must be current when the
+// command ends, and lowering is refused. TestReplicas in internal/core/provision is the quick version.
 func TestClusterReplicas(t *testing.T) {
 	t.Parallel()
 	dir, d := provisioned(t, "first")
@@ -35,7 +35,7 @@ func TestClusterReplicas(t *testing.T) {
 			natstest.WantCurrent(t, "stream "+s.Config.Name, s.Cluster)
 			for c := range js.ConsumersInfo(s.Config.Name) {
 				consumers++
-				if !strings.HasPrefix(c.Name, "dm_") && !strings.HasPrefix(c.Name, "dlv_") {
+				if !strings.HasPrefix(c.Name, "dm_") {
 					natstest.WantCurrent(t, "consumer "+s.Config.Name+"/"+c.Name, c.Cluster)
 				} else if n := len(c.Cluster.Replicas) + 1; n != 1 {
 					t.Errorf("consumer %s is on %d servers, want 1", c.Name, n)

@@ -50,7 +50,7 @@ func TestUp(t *testing.T) {
 			wide = append(wide, c, 0)
 		}
 		s.ok(os.WriteFile(filepath.Join(s.work, "wide.creds"), wide, 0o600))
-		s.run("cotalctl say --creds wide.creds @bob hello")
+		s.ends(s.start("cotalctl say --creds wide.creds @bob hello"), 3, "the space has no peer bob") // only the services can tell
 		s.ok(up.Process.Signal(signal))
 		s.ends(up, map[syscall.Signal]int{syscall.SIGKILL: -1}[signal], "")
 	}
