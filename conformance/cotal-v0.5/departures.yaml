@@ -333,7 +333,8 @@ departures:
       §13.1 wants a ledger entry before any credential is released. `mint` has the plane enter a credential of a host profile, such as
       `delivery`, under the principal `local.host_credentials`. But an operator needs some of these profiles for repairs while the plane is
       down. So if the plane does not answer, `mint` warns, writes the event `unledgered` to the space's log, and issues the credential. The plane
-      enters it later. Such a credential needs the space's keys, and `cotalctl revoke` revokes it.
+      enters it later. Package spaces knows no protocol, so it always takes the way through the log. Such a credential needs the space's keys,
+      and `cotalctl revoke` revokes it.
   - title: "Membership begins at activation"
     at: "§7"
     basis: judgment
