@@ -95,8 +95,12 @@ func refusedReads(t *testing.T, s *spacetest.Space, v service, med *spacetest.Ho
 	t.Helper()
 	bind, ack := "PUB $JS.API.CONSUMER.MSG.NEXT."+d.stream+"."+d.name, "PUB $JS.ACK."+d.stream+"."+d.name+".1.1.1.1.0"
 	med.Admits("PUB $JS.API.CONSUMER.INFO." + d.stream + "." + d.name)
-	med.Refuses("PUB $JS.API.CONSUMER.CREATE."+d.stream+"."+d.name+"."+d.filter, "PUB $JS.API.CONSUMER.DELETE."+d.stream+"."+d.name,
-		"PUB $JS.API.STREAM.MSG.GET."+d.stream)
+	med.Refuses("PUB $JS.API.CONSUMER.CREATE."+d.stream+"."+d.name+"."+d.filter, "PUB $JS.API.CONSUMER.DELETE."+d.stream+"."+d.name)
+	if get := "PUB $JS.API.STREAM.MSG.GET." + d.stream; d.resource == "EPF" { // it looks facts up by name
+		med.Admits(get)
+	} else {
+		med.Refuses(get)
+	}
 	s.At(t, d.resource, "read-mediator", reads(v, otherUID)).Refuses(bind, ack)
 	agent := v.agent("read")
 	agent["reads"] = "direct"

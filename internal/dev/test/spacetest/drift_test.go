@@ -340,6 +340,8 @@ func weaker(t *testing.T, c *contract.Contract, key string) (edited *contract.Co
 				t.Fatal(err)
 			}
 			weak.Subjects = append(slices.Clone(r.Subjects), more)
+		} else if key == "sources" && r.Sources != nil {
+			weak.Sources = append(slices.Clone(r.Sources), "DM")
 		} else {
 			weak.Config[key] = other(key, r.Config[key])
 		}

@@ -82,6 +82,7 @@ func TestDoctorMovesNothing(t *testing.T) {
 	t.Parallel()
 	s := spacetest.NewResolved(t, load(t), "split", 3)
 	v := newVault(t, s)
+	v.put("DLV", "old") // the server advances the first sequence of an empty stream with interest retention
 	v.loosen()
 	v.refused(clustered, onMeta)
 	v.controls(s.Unlimited(t, "space"), clustered)

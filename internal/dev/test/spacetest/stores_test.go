@@ -79,6 +79,10 @@ func newVault(t *testing.T, s *spacetest.Space) *vault {
 			t.Fatal(err)
 		}
 	}
+	waiting := &nats.ConsumerConfig{Durable: "victim", AckPolicy: nats.AckExplicitPolicy}
+	if _, err := v.in("DLV").AddConsumer(s.Stream(t, "DLV"), waiting); err != nil { // DLV stores only what a durable waits for
+		t.Fatal(err)
+	}
 	return v
 }
 
