@@ -35,8 +35,10 @@ func newRoom(t *testing.T, s *cotaltest.Space, name, reads string) *room {
 	return r
 }
 
+// reader activates an agent that may read all channels of the room, and begins as a member of the first.
 func (r *room) reader(suffix string) []byte {
-	return r.space.Activate(r.name+suffix, map[string]any{"allowSubscribe": []any{r.name, r.name + ".>"}, "role": r.name, "reads": r.reads})
+	return r.space.Activate(r.name+suffix, map[string]any{"allowSubscribe": []any{r.name, r.name + ".>"}, "subscribe": []any{r.name},
+		"role": r.name, "reads": r.reads})
 }
 
 func (r *room) send(to cotal.Destination, texts ...string) {

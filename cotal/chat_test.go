@@ -94,8 +94,8 @@ func chatKinds(r *room) {
 }
 
 func chatAway(r *room) {
-	r.member(r.bob, r.name+".>")
-	r.send(cotal.Channel(r.name), "not joined")
+	r.member(r.bob, r.name+".x.>")
+	r.send(cotal.Channel(r.name+".other"), "not joined")
 	r.send(cotal.Channel(r.name+".x.y"), "copy")
 	r.send(cotal.Peer(r.name+"b"), "direct")
 	r.send(cotal.Role(r.name), "task")
@@ -352,20 +352,21 @@ func chatSlow(r *room) {
 
 func chatSuccessor(r *room) {
 	r.member(r.bob, r.name)
+	r.member(r.bob, r.name+".old")
 	r.send(cotal.Channel(r.name), "for the predecessor")
 	r.send(cotal.Peer(r.name+"b"), "to the predecessor")
 	cotaltest.OK(r, r.space.Retire(r.name+"b"))
 	r.send(cotal.Peer(r.name+"b"), "to nobody")
 	next := r.reader("b")
-	r.send(cotal.Channel(r.name), "not a member")
+	r.send(cotal.Channel(r.name), "since the activation")
 	bob := r.space.Connect(next)
-	if got := cotaltest.Must(bob.Memberships(r.Context()))(r); got != nil {
-		r.Errorf("it has inherited %v", got)
+	if got := cotaltest.Must(bob.Memberships(r.Context()))(r); !slices.Equal(got, []string{r.name}) {
+		r.Errorf("got the memberships %v, want only those of its activation", got)
 	}
 	r.member(next, r.name)
 	r.send(cotal.Channel(r.name), "copy")
 	r.send(cotal.Peer(r.name+"b"), "direct")
-	r.hear(bob, "copy", "direct")
+	r.hear(bob, "since the activation", "copy", "direct")
 }
 
 func TestChatWithoutServices(t *testing.T) {

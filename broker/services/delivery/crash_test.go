@@ -44,7 +44,7 @@ func testBroken(t *testing.T, servers int, freeze bool, step int) {
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Fatalf("stopped before the last of %q: %s", r.breaker.Writes(), diff)
 		}
-		const writes = 18 // 3 rows, 3 acknowledgements of CHAT, and 3 for each of 4 copies
+		const writes = 14 // 3 rows, 4 copies, 3 acknowledgements each of CHAT and INBOX, and the cursor at least once
 		if r.next == nil {
 			if n <= writes {
 				t.Errorf("the story has ended after %q", r.breaker.Writes())

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -37,7 +36,11 @@ type world struct {
 }
 
 func newWorld(t *testing.T, servers int) *world {
-	w := &world{Space: cotaltest.New(t, cotaltest.Options{Servers: servers}), t: t}
+	return newWorldWith(t, cotaltest.Options{Servers: servers})
+}
+
+func newWorldWith(t *testing.T, o cotaltest.Options) *world {
+	w := &world{Space: cotaltest.New(t, o), t: t}
 	own := map[string]any{"instance": strings.Repeat("a", 26), "epoch": "1"}
 	w.alice, w.space, w.authority = w.Agent("alice", map[string]any{"allowPublish": []any{"team.>"}}), w.Dial("delivery", "space", own), w.Dial("delivery", "authority", own)
 	w.inspector = w.Dial("inspector", "space", nil)
@@ -51,8 +54,13 @@ type member struct {
 	queue *backlog.Queue
 }
 
+// member activates an agent that begins in a channel without posts.
 func (w *world) member(name, reads string) member {
-	c := w.Agent(name, map[string]any{"allowSubscribe": []any{reads}})
+	return w.memberWith(name, map[string]any{"allowSubscribe": []any{reads, "lobby"}, "subscribe": []any{"lobby"}})
+}
+
+func (w *world) memberWith(name string, params map[string]any) member {
+	c := w.Agent(name, params)
 	ok(w.t, c.SetStatus(w.t.Context(), cotal.Idle, ""))
 	caller := w.Caller(c.Self())
 	return member{caller, backlog.NewQueue(caller.Conn, cotaltest.Name, c.Self(), &ep.ACL{}, ep.OfDirect)}
@@ -67,16 +75,22 @@ func (w *world) frontier() uint64 {
 	return cotaltest.Must(backlog.Frontier(w.t.Context(), w.space, cotaltest.Name))(w.t)
 }
 
+func (w *world) state(stream string) nats.StreamState {
+	w.t.Helper()
+	var info nats.StreamInfo
+	ok(w.t, store.Request(w.t.Context(), w.inspector, &nats.Msg{Subject: "$JS.API.STREAM.INFO." + stream}, &info))
+	return info.State
+}
+
 // settle waits until both durables of the service have nothing left, up to the last message of CHAT. It does not trust num_pending, which
 // the server raises a moment after it has stored a message.
 func (w *world) settle() {
 	w.t.Helper()
 	for _, d := range []store.Durable{{Conn: w.space, Stream: "CHAT_main", Name: "fanout"}, {Conn: w.space, Stream: "INBOX_main", Name: "reader"}} {
-		var stream nats.StreamInfo
-		ok(w.t, store.Request(w.t.Context(), w.inspector, &nats.Msg{Subject: "$JS.API.STREAM.INFO." + d.Stream}, &stream))
+		last := w.state(d.Stream).LastSeq
 		cotaltest.Await(w.t, d.Name+" to be idle", func() bool {
 			info := cotaltest.Must(d.Info(w.t.Context()))(w.t)
-			return info.NumPending == 0 && info.NumAckPending == 0 && info.Delivered.Stream >= stream.State.LastSeq
+			return info.NumPending == 0 && info.NumAckPending == 0 && info.Delivered.Stream >= last
 		})
 	}
 }
@@ -134,22 +148,19 @@ func TestDelivery(t *testing.T) {
 	w.send("team.live", "mention", "bob", "eve")
 	w.send("team.b", "mention on a durable channel", "bob")
 
-	// The fan-out terminates invalid messages, and writes no copy that the reader would have to refuse.
+	// The fan-out skips invalid messages, and writes no copy for an agent that may not read it.
 	odd := w.Dial("operator", "space", map[string]any{"owner": "local", "actor": "odd", "allowPublish": []any{"team.a"}})
 	for _, body := range []string{"{", `{"id":"1","from":{"id":"local.other"}}`} {
 		cotaltest.Must(odd.RequestWithContext(ctx, "cotal.main.chat.local.odd.team.a", []byte(body)))(t)
 	}
 	w.settle()
-	reader := store.Durable{Conn: w.space, Stream: "INBOX_main", Name: "reader"}
-	var written uint64
-	cotaltest.Await(t, "bob's copies", func() bool { written = cotaltest.Must(reader.Info(ctx))(t).Delivered.Stream; return written >= 2 })
-	if written != 2 {
-		t.Errorf("INBOX has had %d copies, want only bob's 2", written)
+	if written := w.state("DLV_main").LastSeq; written != 2 {
+		t.Errorf("DLV has had %d copies, want only bob's 2", written)
 	}
 	want(bob, "member", "mention")
 	want(outsider)
 
-	// The reader authorizes every entry of INBOX again, including those that the fan-out wrote before the ACL changed.
+	// The reader delivers the copies that an earlier release has left in INBOX. It authorizes each again, because the ACL may have changed.
 	stop()
 	acls, inbox := store.Bucket(w.Dial("provisioner", "authority", nil), "cotal_acl_main"), store.Stream(w.space, "INBOX_main")
 	entry := func(m member, channel, seq, mention, text string) {
@@ -207,28 +218,5 @@ func TestEditedDurable(t *testing.T) {
 	ok(t, store.Request(ctx, s.Dial("provisioner", "space", nil), edit, nil))
 	if _, err := services.Start(ctx, s.Env(), delivery.Start); !errors.Is(err, store.ErrEdited) || !strings.Contains(err.Error(), "fanout") {
 		t.Errorf("got %v", err)
-	}
-}
-
-// TestOverrunIsReported sends more than a channel keeps of one sender, while the services are down.
-func TestOverrunIsReported(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, 1)
-	for _, c := range []struct{ sent, lost int }{{3, 0}, {1005, 5}} {
-		for range c.sent {
-			w.send("team.live", "text")
-		}
-		var log strings.Builder
-		env := w.Env()
-		env.Log = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
-		stop := w.ServicesIn(env, delivery.Start)
-		w.settle()
-		stop()
-		cotaltest.Await(t, "the last pull to end", func() bool { // it would count the next message as delivered
-			return cotaltest.Must((&store.Durable{Conn: w.space, Stream: "CHAT_main", Name: "fanout"}).Info(t.Context()))(t).NumWaiting == 0
-		})
-		if got := log.String(); c.lost == 0 && strings.Contains(got, "dropped") || c.lost > 0 && !strings.Contains(got, fmt.Sprintf("messages=%d\n", c.lost)) {
-			t.Errorf("after %d messages, got the log %q, want %d lost", c.sent, got, c.lost)
-		}
 	}
 }

@@ -28,6 +28,7 @@ const Name ep.Space = "main"
 type Options struct {
 	Servers  int    // 1 if 0; with more, every stream has that many replicas
 	Topology string // "split" if empty
+	MaxBytes int64  // bounds each stream of messages, if set
 }
 
 // Space is a provisioned space with its evictor and its plane. All of it is removed when the test ends.
@@ -64,10 +65,21 @@ func New(t testing.TB, o Options) *Space {
 	base := testspace.New(t, testspace.Options{Name: string(Name), Contract: "cotal-v0.5", Topology: cmp.Or(o.Topology, "split"), Servers: o.Servers})
 	s := &Space{URL: base.URL, Dir: base.Dir, t: t, env: base.Env, request: base.Request, resident: base.Resident,
 		operator: api.Operator(base.Dir, string(Name))}
+	if o.MaxBytes != 0 {
+		s.bound(o.MaxBytes)
+	}
 	s.startEvictor()
 	s.startPlane()
 	t.Cleanup(func() { _ = s.plane.Close() }) // the plane's claim disappears with the servers
 	return s
+}
+
+func (s *Space) bound(maxBytes int64) {
+	request := s.request
+	request.Limits.MaxBytes = maxBytes
+	prepared := Must(space.Prepare(s.env, request))(s.t)
+	defer prepared.Close()
+	OK(s.t, Must(prepared.Provision())(s.t).Apply())
 }
 
 func (s *Space) startPlane(options ...nats.Option) {
