@@ -43,6 +43,8 @@ func TestMain(m *testing.M) {
 	case "mute":
 		signal.Ignore(syscall.SIGTERM)
 		time.Sleep(time.Minute)
+	case "absent":
+		time.Sleep(time.Minute)
 	case "parent":
 		check(listed("mute", "mute", os.Getenv(startsVariable)).launch(nil, io.Discard))
 		time.Sleep(time.Minute)

@@ -1,0 +1,205 @@
+//go:build integration
+
+package cotal_test
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/cotal/session"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// briefTTL is the lifetime of a credential that a test waits out.
+const briefTTL = 6 * time.Second
+
+// network dials for a connection, and can cut all that it has dialled.
+type network struct {
+	mu    sync.Mutex
+	conns []net.Conn
+}
+
+func (n *network) Dial(kind, address string) (net.Conn, error) {
+	conn, err := net.Dial(kind, address)
+	if err == nil {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.conns = append(n.conns, conn)
+	}
+	return conn, err
+}
+
+func (n *network) cut() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, conn := range n.conns {
+		conn.Close()
+	}
+	n.conns = nil
+}
+
+// busy is an instance that runs an action, holds a task and serves a session.
+type busy struct {
+	*testing.T
+	ctx   context.Context
+	space *cotaltest.Space
+	def   ep.Definition
+
+	conn       *cotal.Conn
+	network    network
+	reconnects atomic.Int64
+	next       atomic.Pointer[[]byte] // the file that a renewal gets
+
+	runs    atomic.Int64
+	finish  chan struct{}
+	stopped chan struct{} // closed if the action is interrupted
+
+	alice        *cotal.Conn
+	goal         *cotal.Submission
+	task         *cotal.Message
+	near, remote *session.Session
+}
+
+// file returns a new credential file for the instance's current epoch.
+func (b *busy) file(role string, ttl time.Duration) []byte {
+	in := api.Registration{Definition: b.def, Instance: "first", Params: map[string]any{"role": role}, Creds: true, TTL: ttl}
+	return []byte(cotaltest.Must(api.AddEndpoint.Call(b.Context(), b.space.Operator(), in))(b).Creds)
+}
+
+func newBusy(t *testing.T, s *cotaltest.Space, name string, ttl time.Duration) *busy {
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second) // below ack_wait
+	t.Cleanup(cancel)
+	b := &busy{T: t, ctx: ctx, space: s, finish: make(chan struct{}), stopped: make(chan struct{}),
+		def: ep.Definition{Endpoint: "com.acme." + name, Commands: []ep.CommandDefinition{
+			{Declaration: ep.Declaration{Name: "build", Action: true}}, {Declaration: ep.Declaration{Name: "attach"}}}}}
+	b.next.Store(new(b.file(name, 0)))
+	b.alice = s.Agent(name, granting(cotaltest.Grant(b.def)))
+	b.conn = s.Connect(b.file(name, ttl), cotal.NoTasks(), cotal.Renewal(func(context.Context) ([]byte, error) { return *b.next.Load(), nil }),
+		cotal.NATS(nats.SetCustomDialer(&b.network), nats.ReconnectWait(10*time.Millisecond),
+			nats.ReconnectHandler(func(*nats.Conn) { b.reconnects.Add(1) })))
+	service := cotaltest.Must(b.conn.Serve(ctx, nil))(t)
+	service.Handle("build", b.build)
+	accepted := make(chan *session.Session, 1)
+	service.Handle("attach", func(call context.Context, r *cotal.Request) (any, error) {
+		offer, err := r.OfferSession(call, session.Limits{})
+		if err != nil {
+			return nil, err
+		}
+		go func() {
+			remote, _ := offer.Accept(ctx) // if it fails, so does the caller's side
+			accepted <- remote
+		}()
+		return offer.Grant, nil
+	})
+	cotaltest.Run(t, service)
+
+	e := cotaltest.Must(b.alice.Endpoint(ctx, b.def.Endpoint))(t)
+	b.goal = cotaltest.Must(e.Submit(ctx, "build", nil))(t)
+	b.near = cotaltest.Must(e.Session(ctx, "attach", nil))(t)
+	b.remote = <-accepted
+	b.task = b.pass(name, "held")
+	cotaltest.Await(t, "the action to start", func() bool { return b.runs.Load() > 0 })
+	return b
+}
+
+func (b *busy) build(ctx context.Context, _ *cotal.Request) (any, error) {
+	run := b.runs.Add(1)
+	select {
+	case <-b.finish:
+		return run, nil
+	case <-ctx.Done():
+		if run == 1 {
+			close(b.stopped)
+		}
+		return nil, ctx.Err()
+	}
+}
+
+// pass sends a task, and checks that it is the next one that the instance gets.
+func (b *busy) pass(role, text string) *cotal.Message {
+	b.Helper()
+	cotaltest.OK(b, b.alice.Send(b.ctx, cotal.Role(role), text))
+	task := cotaltest.Must(b.conn.Task(b.ctx, 10*time.Second))(b)
+	if task == nil || task.Text() != text {
+		b.Fatalf("got the task %v, want %q", task, text)
+	}
+	return task
+}
+
+// goesOn finishes the session, the task and the action.
+func (b *busy) goesOn(role string) {
+	cotaltest.OK(b, b.conn.Err())
+	for from, to := range map[*session.Session]*session.Session{b.near: b.remote, b.remote: b.near} {
+		cotaltest.OK(b, from.Send(session.Frame{Kind: session.Data, Data: []byte("hello")}))
+		if f := cotaltest.Must(to.Receive(b.ctx))(b); string(f.Data) != "hello" {
+			b.Errorf("got the frame %+v, want hello", f)
+		}
+	}
+	next := b.pass(role, "next")
+	cotaltest.OK(b, errors.Join(b.task.Ack(), next.Ack()))
+	cotaltest.Await(b, "no waiting task", func() bool { return cotaltest.Must(b.conn.Waiting(b.ctx))(b).Tasks == 0 })
+	close(b.finish)
+	var run int
+	cotaltest.OK(b, b.goal.Result(b.ctx, &run))
+	if run != 1 || b.runs.Load() != 1 {
+		b.Errorf("got the result of run %d of %d, want one run", run, b.runs.Load())
+	}
+}
+
+func (b *busy) stops() {
+	for what, done := range map[string]<-chan struct{}{"connection": b.conn.Done(), "action": b.stopped, "session": b.near.Done()} {
+		select {
+		case <-done:
+		case <-b.ctx.Done():
+			b.Errorf("the %s goes on", what)
+		}
+	}
+	if runs := b.runs.Load(); runs != 1 {
+		b.Errorf("got %d runs, want 1", runs)
+	}
+}
+
+func TestWorkOutlivesAConnection(t *testing.T) {
+	t.Parallel()
+	s := cotaltest.New(t, cotaltest.Options{})
+	s.Services()
+	var all sync.WaitGroup
+	for name, test := range map[string]func(*testing.T, string){
+		"renewal": func(t *testing.T, name string) {
+			b := newBusy(t, s, name, briefTTL)
+			expired := time.After(briefTTL) // the broker then closes what still uses the first file
+			cotaltest.Await(t, "the renewal", func() bool { return time.Until(b.conn.Expires()) > briefTTL })
+			<-expired
+			b.goesOn(name)
+		},
+		"reconnect": func(t *testing.T, name string) {
+			b := newBusy(t, s, name, 0)
+			b.network.cut()
+			cotaltest.Await(t, "the reconnects", func() bool { return b.reconnects.Load() >= 4 }) // an agent, two users of the endpoint, a session
+			b.goesOn(name)
+		},
+		"takeover": func(t *testing.T, name string) {
+			b := newBusy(t, s, name, 0)
+			b.next.Store(new(s.TakeoverInstance(b.def.Endpoint, "first")))
+			b.stops()
+		},
+		"retirement": func(t *testing.T, name string) {
+			b := newBusy(t, s, name, 0)
+			cotaltest.OK(t, s.RemoveInstance(b.def.Endpoint, "first"))
+			b.stops()
+		},
+	} {
+		all.Go(func() { t.Run(name, func(t *testing.T) { test(t, name) }) }) // the cases mostly wait, so they run outside the -parallel limit
+	}
+	all.Wait()
+}
