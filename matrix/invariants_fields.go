@@ -273,6 +273,8 @@ func (l *loader) ruleSettings(inv *contract.Invariant, m source.Map) {
 		switch v := given.Get(key); {
 		case v.Given() && key == "subjects" && v.IsList():
 			inv.Settings[key] = contract.SubjectList(l.familyList(v.Items()))
+		case v.Given() && key == "sources" && v.IsList():
+			inv.Settings[key] = contract.SourceList(declaredList(v, l.c.Resources, "resource"))
 		case v.Given():
 			v.OneOf("none")
 			inv.Settings[key] = nil

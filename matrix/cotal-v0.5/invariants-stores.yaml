@@ -21,13 +21,14 @@
             subject_delete_marker_ttl]
   cite: "§13.12 Shape is proved at bind; §13.12 Retention floor"
 
-- code: C877                            # its sources are declared streams of its account, and only the reader may read it
+- code: C877                            # only the reader may read it
   kind: setting
-  title: the pre-auth store takes no power beyond a plain publish and its sources
+  title: the pre-auth store takes no power beyond a plain publish and a copy of the chat
   severity: error
   on: [INBOX]
   settings:
     mirror: none
+    sources: [CHAT]
     republish: none
     subject_transform: none
     deny_delete: true

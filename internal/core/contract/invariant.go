@@ -129,9 +129,20 @@ func (r *Resource) Setting(key string) any {
 			return nil
 		}
 		return SubjectList(r.Subjects)
+	case "sources":
+		if len(r.Sources) > 0 {
+			return SourceList(r.Sources)
+		}
+	case "mirror":
+		if r.Mirror != "" {
+			return r.Mirror
+		}
 	}
 	return r.Config[key]
 }
+
+// SourceList formats the ids of streams for comparison with [Invariant].Settings.
+func SourceList(ids []string) string { return strings.Join(slices.Sorted(slices.Values(ids)), " ") }
 
 // SubjectList formats subjects for comparison with [Invariant].Settings.
 func SubjectList(list []Template) string {

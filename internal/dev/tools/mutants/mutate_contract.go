@@ -182,6 +182,10 @@ func (p *planner) setting(r *contract.Resource, key string, v setting) {
 	if key == keySubjects {
 		weak.Subjects = append(weak.Subjects, contract.Lit(fmt.Sprint(v.to)))
 		before = fmt.Sprintf("%d subjects", len(r.Subjects))
+	} else if key == "sources" && len(r.Sources) > 0 {
+		ids := sorted.Keys(p.w.c.Resources)
+		v.to = ids[slices.IndexFunc(ids, func(id string) bool { return id != r.ID && !slices.Contains(r.Sources, id) })]
+		weak.Sources, before = append(slices.Clone(r.Sources), fmt.Sprint(v.to)), contract.SourceList(r.Sources)
 	} else {
 		if have, ok := r.Config[key]; ok {
 			before = fmt.Sprint(have)
