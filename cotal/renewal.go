@@ -2,6 +2,7 @@ package cotal
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,11 +18,14 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // Renewal names the source of later credential files. The connection asks it in the last quarter of a credential's time, and when the
 // broker refuses a credential that has expired or whose signing key was replaced. It then logs in again, and everything that runs on it goes
 // on. A file for another lifecycle or epoch, or with fewer grants, is not used, and a revocation always ends the connection.
+//
+// After an error, next is asked again as long as the client reconnects, unless the error has the code [ep.Unauthenticated].
 func Renewal(next func(context.Context) ([]byte, error)) Option {
 	return func(o *options) error { o.renew = next; return nil }
 }
@@ -131,7 +135,7 @@ func (c *Conn) keepRenewed() {
 				c.afterRefusal()
 			case <-time.After(pause):
 				if !old.Expires.IsZero() && time.Until(old.Expires) < margin {
-					c.adopt(func(next []creds.User) bool { return next[0].Expires.After(old.Expires) })
+					_, _ = c.adopt(func(next []creds.User) bool { return next[0].Expires.After(old.Expires) }) // it is asked again
 				}
 			}
 		}
@@ -151,8 +155,10 @@ func (c *Conn) afterRefusal() {
 		// After a takeover, the successor's file has the same signing key. So it is not mistaken for a renewal while this one is valid.
 		u := *l.user.Load()
 		mends := func(next []creds.User) bool { return expired(u) || next[l.index].Issuer != u.Issuer }
-		if !revoked && c.adopt(mends) {
-			return
+		if !revoked {
+			if adopted, err := c.adopt(mends); adopted || err != nil && ep.CodeOf(err) != ep.Unauthenticated { // the plane may be down
+				return
+			}
 		}
 		if final {
 			c.end(fmt.Errorf("the connection is closed: %w", explain(u, err)))
@@ -164,17 +170,22 @@ func (c *Conn) afterRefusal() {
 	}
 }
 
-// adopt asks for a credential file, and moves every link to it if it continues the current one and is wanted.
-func (c *Conn) adopt(wanted func(next []creds.User) bool) bool {
+// adopt asks for a credential file, and moves every link to it if it continues the current one and is wanted. After an error another try may help.
+func (c *Conn) adopt(wanted func(next []creds.User) bool) (bool, error) {
 	ctx, cancel := rail.Bounded(c.life)
 	defer cancel()
 	text, err := c.renew(ctx)
 	if err != nil {
-		return false
+		return false, err
 	}
 	file, err := creds.Parse(text)
-	if err != nil || c.file.Epoch != "" && file.Epoch != c.file.Epoch || !slices.EqualFunc(c.file.Users, file.Users, continues) || !wanted(file.Users) {
-		return false
+	if err != nil || c.file.Epoch != "" && file.Epoch != c.file.Epoch || !slices.EqualFunc(c.file.Users, file.Users, continues) {
+		return false, nil
+	}
+	if stale := slices.ContainsFunc(file.Users, expired); stale && file.Users[0].JWT != c.user(0).JWT {
+		return false, errors.New("the next credential has expired on its way")
+	} else if stale || !wanted(file.Users) {
+		return false, nil
 	}
 	c.renewal.adopting.Lock()
 	defer c.renewal.adopting.Unlock()
@@ -185,7 +196,7 @@ func (c *Conn) adopt(wanted func(next []creds.User) bool) bool {
 		l.forgetRefusals()
 		l.inbox.Move(u.Inbox())
 	}
-	return true
+	return true, nil
 }
 
 // continues reports whether a user can do the work of an earlier one. An endpoint's grants name its epoch.
@@ -198,5 +209,5 @@ func continues(old, next creds.User) bool {
 	covers := func(had, has []string) bool {
 		return !slices.ContainsFunc(had, func(grant string) bool { return !slices.Contains(has, strings.ReplaceAll(grant, old.Key, next.Key)) })
 	}
-	return !expired(next) && covers(old.Publish, next.Publish) && covers(old.Subscribe, next.Subscribe)
+	return covers(old.Publish, next.Publish) && covers(old.Subscribe, next.Subscribe)
 }

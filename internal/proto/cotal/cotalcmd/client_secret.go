@@ -48,9 +48,14 @@ func (f clientFlags) renewal(a *app.App) cotal.Option {
 	return cotal.Renewal(func(context.Context) ([]byte, error) {
 		text, err := f.read()
 		if err == nil && isSecret(text) {
-			return f.fetch(a, text)
+			if text, err = f.fetch(a, text); err == nil || worthRetrying(err, true) {
+				return text, err
+			}
 		}
-		return text, err
+		if err != nil {
+			return nil, ep.Refuse(ep.Unauthenticated, "%v", err)
+		}
+		return text, nil
 	})
 }
 
