@@ -4,7 +4,7 @@ package doctor_test
 
 import (
 	"bytes"
-	"reflect"
+	"encoding/json"
 	"regexp"
 	"strings"
 	"time"
@@ -42,8 +42,9 @@ func (s *rig) awaitReplicas() {
 			}
 		}
 		for name, configs := range held {
+			first := natstest.Must(json.Marshal(configs[0]))(s.t) // a source has an unexported field that only the leader sets
 			for _, c := range configs {
-				if len(configs) != configs[0].Replicas || !reflect.DeepEqual(c, configs[0]) {
+				if len(configs) != configs[0].Replicas || !bytes.Equal(natstest.Must(json.Marshal(c))(s.t), first) {
 					return "the replicas of " + name
 				}
 			}
