@@ -87,7 +87,7 @@ func TestDeclaredForms(t *testing.T) {
 	writer := contract.Invariant{Kind: audit.KindPlacement, Profiles: []string{"writer"}, Accounts: []string{"main"}}
 	primary := contract.Invariant{Kind: audit.KindSetting, On: []string{"LOG", "desk"}, Settings: map[string]any{"mirror": nil}}
 	log := contract.Invariant{Kind: audit.KindSetting, On: []string{"LOG"}, Settings: map[string]any{"subjects": "{P}.log.>"}}
-	copies := contract.Invariant{Kind: audit.KindSetting, On: []string{"LOG"}, Settings: map[string]any{"sources": "vault"}}
+	copies := contract.Invariant{Kind: audit.KindSetting, On: []string{"LOG"}, Settings: map[string]any{"sources": nil}}
 	keys := contract.Invariant{Kind: audit.KindSetting, On: []string{"desk"}, Settings: map[string]any{"subjects": nil}}
 	for _, tt := range []struct {
 		name string
@@ -105,9 +105,8 @@ func TestDeclaredForms(t *testing.T) {
 			[]string{"LOG : mirror is OTHER, but the invariant requires none"}},
 		{"a declared mirror", primary, func(c *contract.Contract) { c.Resources["LOG"].Mirror = "vault" },
 			[]string{"LOG : mirror is vault, but the invariant requires none"}},
-		{"the listed source", copies, func(c *contract.Contract) { c.Resources["LOG"].Sources = []string{"vault"} }, nil},
-		{"one source more", copies, func(c *contract.Contract) { c.Resources["LOG"].Sources = []string{"vault", "desk"} },
-			[]string{"LOG : sources is desk vault, but the invariant requires vault"}},
+		{"declared sources", copies, func(c *contract.Contract) { c.Resources["LOG"].Sources = []string{"vault", "desk"} },
+			[]string{"LOG : sources is desk vault, but the invariant requires none"}},
 		{"one subject more", log, func(c *contract.Contract) {
 			c.Resources["LOG"].Subjects = append(c.Resources["LOG"].Subjects, Tmpl(t, "{P}.all.>"))
 		}, []string{"LOG : subjects is {P}.all.> {P}.log.>, but the invariant requires {P}.log.>"}},
