@@ -341,7 +341,8 @@ departures:
     reason: |
       In §7 a membership begins when the agent joins, and earlier posts are only in the history. An agent that has not yet connected would then
       miss posts that their senders saw confirmed. So the provisioner writes a first membership into the lifecycle's ACL entry. It starts at the
-      activation, and covers the channels of `subscribe`, or else all that the agent may read. It ends with the agent's first join or leave.
+      activation, and covers the channels of `subscribe`, or else all that the agent may read. It lasts until the agent leaves the channel.
+      A pattern's membership ends when the agent joins or leaves one of its channels.
       The agent cannot write that entry, and each copy is still checked against its read ACL.
   - title: "A socket replaces the pidfile"
     at: "§13.13"

@@ -537,7 +537,7 @@ lifecycles:
             DLV: "{frontier.DLV}"
           capabilities: "{capabilities}" # mediated reads are authorized against capabilities and readers (§13.9)
           readers: "{readers}"
-          joined:                        # until its first join or leave, the lifecycle is a member of these channels, or else of all that it may read
+          joined:                        # the lifecycle begins as a member of these channels, or else of all that it may read
             after: "{frontier.CHAT}"
             channels: "{subscribe}"
         added: [capabilities, readers, joined]

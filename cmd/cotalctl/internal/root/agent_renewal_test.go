@@ -4,8 +4,13 @@ package root
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // TestRenewedFile lets the files of an agent and an endpoint expire. A process whose file was renewed goes on, and the others exit.
@@ -49,6 +54,62 @@ func TestRenewedFile(t *testing.T) {
 		t.Errorf("a renewed file needs no warning:\n%s", ann.output())
 	}
 }
+
+// TestWorkOutlivesAFetchedFile keeps an action running and a task unacknowledged until the credentials that began them have expired.
+func TestWorkOutlivesAFetchedFile(t *testing.T) {
+	s := newPlaneShell(t)
+	up := s.up("--ttl 6s")
+	for name, text := range map[string]string{
+		"ship.yaml": "endpoint: com.acme.ship\ncommands: [{name: deploy, action: true}]\n",
+		"deploy.sh": "echo start >>runs; read -r result <release; echo $result\n",
+		"runs":      "",
+	} {
+		s.ok(os.WriteFile(filepath.Join(s.work, name), []byte(text), 0o600))
+	}
+	s.run("mkfifo release")
+	s.run("cotalctl endpoint add -f ship.yaml --invite ship.invite")
+	s.run("cotalctl principal activate ann --role reviewer --invite ann.invite")
+	s.run("cotalctl principal activate dana --call com.acme.ship --invite dana.invite")
+	served := s.start("cotalctl serve --creds ship.invite -- sh deploy.sh")
+	s.await("serves", served.output)
+	ann := s.lineAgent("--creds ann.invite --manual-ack")
+	call := s.start("cotalctl call --creds dana.invite com.acme.ship deploy")
+	s.await("start", func() string { return s.read("runs") })
+	s.say("%reviewer", "held")
+	held := ann.hears("held")
+
+	// A connection fetches its next file in the last quarter of a file's time. So after two more, the present one has expired.
+	before := len(up.output())
+	natstest.Await(s, func() string {
+		fetches := map[string]int{}
+		renewed := 0
+		for _, m := range fetchedFor.FindAllStringSubmatch(up.output()[before:], -1) {
+			if fetches[m[1]]++; fetches[m[1]] == 2 {
+				renewed++
+			}
+		}
+		if renewed < 3 {
+			return fmt.Sprint("two more files each for serve, agent and call, after ", fetches)
+		}
+		return ""
+	})
+
+	s.start("echo 42 >release")
+	s.ends(call, 0, "\n42")
+	ann.do(fmt.Sprint(`"ack": `, held))
+	s.say("%reviewer", "next")
+	ann.hears("next")
+	ann.wantHeard(map[string]int{"held": 1, "next": 1})
+	if runs := s.read("runs"); runs != "start" {
+		t.Errorf("want one start of the action, got %q", runs)
+	}
+	if len(ann.lines("warning")) > 0 || served.output() != "com.acme.ship serves deploy" {
+		t.Errorf("a renewal needs no warning:\n%s\n%s", ann.output(), served.output())
+	}
+}
+
+// fetchedFor matches the plane's log of a credential file that a secret has fetched.
+var fetchedFor = regexp.MustCompile(`answered .*route=/v1/credentials .*principal=(\S+)`)
 
 // TestSecretOutlivesKeys refuses the fetched files of an agent and an endpoint in two ways. Both go on where they were, as does the plane.
 func TestSecretOutlivesKeys(t *testing.T) {

@@ -19,7 +19,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
-	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -70,7 +69,9 @@ func TestMCP(t *testing.T) {
 		{"retired", "direct", mcpRetired}, {"pieces", "direct", mcpPieces}, {"empty id", "direct", mcpEmptyID},
 		{"one task", "direct", mcpOneTask}, {"one task", "mediated", mcpOneTask},
 		{"backlog", "direct", mcpBacklog}, {"backlog", "mediated", mcpBacklog}, {"flood", "direct", mcpFlood},
-		{"code", "direct", mcpCode},
+		{"code", "direct", mcpCode}, {"nobody", "direct", mcpNobody},
+		{"idle holder", "direct", mcpIdleHolder}, {"idle holder", "mediated", mcpIdleHolder},
+		{"long action", "direct", mcpLongAction}, {"abandoned action", "direct", mcpAbandonedAction},
 	} {
 		t.Run(c.name+"/"+c.reads, func(t *testing.T) {
 			t.Parallel()
@@ -86,8 +87,8 @@ func (r *mcpRoom) activate() *mcpRoom {
 	return r
 }
 
-func (r *mcpRoom) start() *mcpHost {
-	return startMCP(r.T, r.dir, "--creds", "creds", "--server", r.space.URL)
+func (r *mcpRoom) start(flags ...string) *mcpHost {
+	return startMCP(r.T, r.dir, append(flags, "--creds", "creds", "--server", r.space.URL)...)
 }
 
 func (r *mcpRoom) send(to cotal.Destination, text string, options ...cotal.SendOption) {
@@ -127,6 +128,9 @@ func mcpTools(r *mcpRoom) {
 	h.hears("@" + r.name + " ann: direct")
 	r.contains(h.do("inbox", "{}"), "Messages in this answer: 0. Still unread: 0.")
 	r.contains(h.do("history", `{"channel": "#`+r.name+`", "since": "1h"}`), "The newest 3 of 3", r.name+": mine\n", "ann: while away\n")
+	if got := h.fenced(h.do("call", "{}")); !slices.Equal(got, []string{"com.acme.echo: fail, say"}) {
+		r.Errorf("want the one endpoint without its command secret, got %q", got)
+	}
 	r.contains(h.do("call", `{"endpoint": "com.acme.echo"}`), `"name": "say"`)
 	r.contains(h.do("call", `{"endpoint": "com.acme.echo", "command": "say", "args": {"text": 1234567890123456}}`), "\n1234567890123456\n")
 }
@@ -169,6 +173,12 @@ func mcpBadCalls(r *mcpRoom) {
 		{"history", `{"channel": "other"}`, "refused"}, {"history", `{"channel": "` + r.name + `", "since": "yesterday"}`, "such as 30m"},
 		{"call", `{"endpoint": "com.acme.echo", "command": "secret"}`, "may not call secret"}, {"call", `{"endpoint": "no name"}`, "endpoint"},
 		{"call", `{"endpoint": "com.acme.echo", "command": "say", "args": [1]}`, "args"},
+		{"call", `{"command": "say"}`, "endpoint"}, {"call", `{"endpoint": "com.acme.echo", "target": "self"}`, "args and target need a command"},
+		{"call", `{"endpoint": "com.acme.echo", "command": "say", "target": "self"}`, "say takes no target"},
+		{"call", `{"endpoint": "com.acme.echo", "command": "say", "target": "a b"}`, "target must be"},
+		{"call", `{"endpoint": "com.acme.echo", "command": "say", "id": "a b"}`, "1 to 64 characters"},
+		{"call", `{"endpoint": "com.acme.echo", "id": "a b"}`, "id must be that of an earlier call"},
+		{"call", `{"endpoint": "com.acme.echo", "cancel": true}`, "cancel needs the endpoint and the id"},
 	} {
 		h.refuses(c[0], c[1], c[2])
 	}
@@ -273,10 +283,6 @@ func mcpOneTask(r *mcpRoom) {
 	}
 	h := r.start()
 	h.hears("%" + r.name + " ann: a")
-	js := admin(r, natstest.Must(keydir.Open(r.space.Dir))(r), r.space.URL, "main", "")
-	cotaltest.Await(r.T, "the server to fetch the next task", func() bool {
-		return natstest.Must(js.ConsumerInfo("TASK_main", "svc_"+r.name))(r).Delivered.Consumer >= 2
-	})
 	takes := func(want string) {
 		r.Helper()
 		for m, err := range other.Messages(bounded(r)) { // ends before the broker would take a task back
@@ -288,10 +294,9 @@ func mcpOneTask(r *mcpRoom) {
 		}
 		r.Fatalf("the other holder did not get the task %s", want)
 	}
+	takes("b")
 	takes("c")
 	takes("d")
-	h.close()
-	takes("b")
 }
 
 // mcpBacklog has more messages waiting than a durable delivers without an acknowledgement.

@@ -119,9 +119,9 @@ func (s *planeShell) logOnFailure(name string, job shellJob) {
 }
 
 // up runs "cotalctl up" until the test ends.
-func (s *planeShell) up() shellJob {
+func (s *planeShell) up(flags ...string) shellJob {
 	s.Helper()
-	job := s.start("cotalctl up -v --broker 127.0.0.1:-1")
+	job := s.start("cotalctl up -v --broker 127.0.0.1:-1 " + strings.Join(flags, " "))
 	s.logOnFailure("up", job)
 	s.broker = strings.Fields(s.await(`is ready on \S+`, job.output))[3]
 	s.exchange = regexp.MustCompile(`http://[\d.:]+`).FindString(s.run("cotalctl principal activate sender --channel '>' --secret-out sender.secret"))

@@ -79,8 +79,13 @@ func (h *mcpHost) refuses(tool, args, why string) string {
 	if !failed || !strings.Contains(text, why) {
 		h.Errorf("%s %s: want an error with %q, got: %s", tool, args, why, text)
 	}
+	if flag := flagName.FindString(text); flag != "" {
+		h.Errorf("%s %s: the error names%s, which a model cannot give: %s", tool, args, flag, text)
+	}
 	return text
 }
+
+var flagName = regexp.MustCompile(`\s--[a-z]+`)
 
 // awaitPeers waits until the answer or the error of the tool peers has the text.
 func (h *mcpHost) awaitPeers(want string) (text string) {

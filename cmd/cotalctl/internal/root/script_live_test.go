@@ -5,6 +5,7 @@ package root
 import (
 	"bufio"
 	"errors"
+	"fmt"
 	"maps"
 	"os"
 	"os/exec"
@@ -14,6 +15,8 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // TestLiveScripts runs the scripts that start a broker or a daemon, or that are slow.
@@ -28,9 +31,19 @@ func liveParams(t *testing.T, dir string) testscript.Params {
 	maps.Copy(params.Cmds, map[string]func(*testscript.TestScript, bool, []string){
 		"broker": broker, "oldserver": oldServer, "stockserver": stockServerOn, "killstock": killStock, "configured": configuredServer,
 		"daemon": runDaemon, "job": job, "plane": servePlane, "refchain": serveRefchain, "visitor": visitor, "putrow": putRow,
-		"holdlock": holdLock, "snapshot": snapshot, "remap": remap, "unpack": unpack, "publicdir": publicDir,
+		"holdlock": holdLock, "snapshot": snapshot, "remap": remap, "unpack": unpack, "publicdir": publicDir, "freeaddress": freeAddress,
 	})
 	return params
+}
+
+// freeaddress VAR…: put a free HOST:PORT on loopback into each variable.
+func freeAddress(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) == 0 {
+		ts.Fatalf("usage: freeaddress VAR...")
+	}
+	for i, port := range natstest.FreePorts(ts.Value("T").(testing.TB), len(args)) {
+		ts.Setenv(args[i], fmt.Sprint("127.0.0.1:", port))
+	}
 }
 
 // publicdir: continue in a new directory that every user can reach. Both $REPO and $WORK may lie below a private directory, whose mode a
