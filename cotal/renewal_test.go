@@ -15,6 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/cotal/creds"
 	"github.com/cotalctl/cotalctl/cotal/session"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -22,6 +23,9 @@ import (
 
 // briefTTL is the lifetime of a credential that a test waits out.
 const briefTTL = 6 * time.Second
+
+// manyRefusals is far more than a client accepts from one server before it gives up a credential.
+const manyRefusals = 20
 
 // network dials for a connection, and can cut all that it has dialled.
 type network struct {
@@ -169,6 +173,53 @@ func (b *busy) stops() {
 	}
 }
 
+// expiring is an agent whose first credential lasts for briefTTL.
+type expiring struct {
+	*cotal.Conn
+	t        *testing.T
+	later    creds.File   // lasts for an hour
+	refusals atomic.Int64 // how often the broker has refused its credential
+}
+
+func newExpiring(t *testing.T, s *cotaltest.Space, name string, source func(*expiring) ([]byte, error)) *expiring {
+	e := &expiring{t: t, later: cotaltest.Must(creds.Parse(s.ActivateFor(name, time.Hour)))(t)}
+	e.Conn = s.Connect(s.ActivateFor(name, briefTTL), cotal.Renewal(func(context.Context) ([]byte, error) { return source(e) }),
+		cotal.NATS(nats.ReconnectWait(10*time.Millisecond), nats.ReconnectJitter(0, 0),
+			nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) { e.refusals.Add(1) })))
+	return e
+}
+
+// wantEnd checks that the connection ends with the code. If the code is "", it checks that the agent goes on with the later file.
+func (e *expiring) wantEnd(code ep.Code) {
+	e.t.Helper()
+	cotaltest.Await(e.t, "the renewal or the end", func() bool { return e.Err() != nil || time.Until(e.Expires()) > briefTTL })
+	if err := e.Err(); ep.CodeOf(err) != code {
+		e.t.Fatalf("got the error %v, want the code %q", err, code)
+	}
+	if code == "" {
+		cotaltest.Await(e.t, "a write with the later file", func() bool { return e.SetStatus(e.t.Context(), cotal.Idle, "") == nil })
+	}
+}
+
+// inEpoch returns a source whose file differs from a renewal at most in its epoch line.
+func inEpoch(epoch string) func(*expiring) ([]byte, error) {
+	return func(e *expiring) ([]byte, error) {
+		file := e.later
+		file.Epoch = epoch
+		return file.Text(), nil
+	}
+}
+
+// failingWith returns a source that fails until the broker has refused the expired credential many times.
+func failingWith(err error) func(*expiring) ([]byte, error) {
+	return func(e *expiring) ([]byte, error) {
+		if e.refusals.Load() < manyRefusals {
+			return nil, err
+		}
+		return e.later.Text(), nil
+	}
+}
+
 func TestWorkOutlivesAConnection(t *testing.T) {
 	t.Parallel()
 	s := cotaltest.New(t, cotaltest.Options{})
@@ -197,6 +248,18 @@ func TestWorkOutlivesAConnection(t *testing.T) {
 			b := newBusy(t, s, name, 0)
 			cotaltest.OK(t, s.RemoveInstance(b.def.Endpoint, "first"))
 			b.stops()
+		},
+		"same_epoch": func(t *testing.T, name string) {
+			newExpiring(t, s, name, inEpoch("1")).wantEnd("")
+		},
+		"other_epoch": func(t *testing.T, name string) {
+			newExpiring(t, s, name, inEpoch("2")).wantEnd(ep.Unauthenticated)
+		},
+		"source_down": func(t *testing.T, name string) {
+			newExpiring(t, s, name, failingWith(errors.New("the plane is down"))).wantEnd("")
+		},
+		"source_refuses": func(t *testing.T, name string) {
+			newExpiring(t, s, name, failingWith(ep.Refuse(ep.Unauthenticated, "the secret is revoked"))).wantEnd(ep.Unauthenticated)
 		},
 	} {
 		all.Go(func() { t.Run(name, func(t *testing.T) { test(t, name) }) }) // the cases mostly wait, so they run outside the -parallel limit

@@ -11,10 +11,12 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/services/delivery"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -65,12 +67,40 @@ func notice(missed int) string {
 	return fmt.Sprintf("Gap: you have missed up to %d channel messages", missed)
 }
 
-// TestBurstLosesNothing sends more than a channel keeps of one sender, while the services are down.
+// sendWithSourceHeaders sends posts in team.a that claim a sequence in the way that the broker notes it in a copy. The broker refuses that
+// header itself, and stores posts whose other headers mention it. It returns the texts of the stored posts.
+func (w *world) sendWithSourceHeaders(seq int) (texts []string) {
+	const key, headerNotAllowed = "Nats-Stream-Source", 10227
+	nc := w.Dial("operator", "space", map[string]any{"owner": "local", "actor": "odd", "allowPublish": []any{"team.a"}})
+	claim := fmt.Sprintf("CHAT_main %d > >", seq)
+	for i, header := range []nats.Header{{key: {claim}}, {"A-" + key: {claim}}, {"A-Note": {key + ": " + claim}}, {"A-Note": {claim}}} {
+		text := fmt.Sprint("header", i)
+		m := wire.CotalMessage{ID: text, TS: 1, Space: string(cotaltest.Name), From: wire.EndpointRef{ID: "local.odd", Name: "odd"},
+			Channel: "team.a", Parts: []wire.Part{wire.TextPart(text)}}
+		body := cotaltest.Must(ep.Marshal(m))(w.t)
+		_, err := store.Stream(nc, "CHAT_main").Append(w.t.Context(), "cotal.main.chat.local.odd.team.a", body, header)
+		if header[key] == nil {
+			ok(w.t, err)
+			texts = append(texts, text)
+		} else if store.CodeOf(err) != headerNotAllowed {
+			w.t.Fatalf("got %v for the header %s, want the code %d", err, key, headerNotAllowed)
+		}
+	}
+	return texts
+}
+
+// TestBurstLosesNothing sends more than a channel keeps of one sender, while the services are down. During the burst, another sender claims
+// the sequence of a post that only INBOX will have.
 func TestBurstLosesNothing(t *testing.T) {
 	t.Parallel()
 	w, texts := newWorld(t, 1), numbered(3000)
 	bob, carol := w.reader("bob"), w.reader("carol")
-	for _, text := range texts {
+	const middle = 100
+	var odd []string
+	for i, text := range texts {
+		if i == middle {
+			odd = w.sendWithSourceHeaders(2 * middle)
+		}
 		w.send("team.a", text)
 	}
 	if kept := w.state("CHAT_main").Msgs; kept >= uint64(len(texts)) {
@@ -78,7 +108,7 @@ func TestBurstLosesNothing(t *testing.T) {
 	}
 	w.Services(delivery.Start)
 	w.send("team.a", "last")
-	texts = append(texts, "last")
+	texts = slices.Concat(texts[:middle], odd, texts[middle:], []string{"last"})
 
 	w.gets(bob, texts...)
 	w.awaitStored("DLV_main", uint64(len(texts))) // only the copies that carol has not read
@@ -142,6 +172,19 @@ func TestPostsFromTheActivationOn(t *testing.T) {
 	w.send("team.b", "in a channel that bob has not chosen")
 	w.send("team.a", "a2")
 	w.gets(bob, "b2", "b3", "a2")
+
+	// A join or a leave ends only the pattern that covers its channel. The other memberships of the activation stay.
+	first := map[string]any{"allowSubscribe": []any{"team.>"}, "subscribe": []any{"team.a", "team.x.>", "team.y.>"}}
+	ella, finn := w.memberWith("ella", first), w.memberWith("finn", first)
+	for _, channel := range []string{"team.b", "team.x.one"} {
+		ok(t, ella.Ask(ctx, ep.JoinCommand, ep.ChannelArgs{Channel: channel}, nil))
+		ok(t, finn.Ask(ctx, ep.LeaveCommand, ep.ChannelArgs{Channel: channel}, nil))
+	}
+	for _, channel := range []string{"team.b", "team.x.one", "team.x.two", "team.y.one", "team.a"} {
+		w.send(channel, channel)
+	}
+	w.gets(ella, "team.b", "team.x.one", "team.y.one", "team.a")
+	w.gets(finn, "team.y.one", "team.a")
 }
 
 // testGap sends 30 posts, of which carol reads each at once and bob none.

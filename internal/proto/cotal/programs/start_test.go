@@ -15,7 +15,7 @@ import (
 func TestStartAction(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1)
-	r.start(r.program("worker", "agent"), r.program("broken", "crash"), r.program("slow", "absent"))
+	r.start(r.program("worker", "agent"), r.program("other", "agent"), r.program("broken", "crash"), r.program("slow", "absent"))
 	ann := r.boss("ann")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -37,6 +37,14 @@ func TestStartAction(t *testing.T) {
 
 	ends("broken", start("broken"), ep.GoalFailed, ep.FailedPrecondition)
 	ends("unknown", start("unknown"), ep.GoalFailed, ep.NotFound)
+
+	// Neither start nor spawn gives an agent the name under which the ledger has the host credentials.
+	local, reserved := r.boss("local.ben"), ep.Spawn{Program: "other", Actor: "host_credentials"}
+	ends("other", cotaltest.Must(local.Submit(ctx, ep.StartCommand, reserved))(t), ep.GoalFailed, ep.PermissionDenied)
+	_, err := local.spawn(ctx, reserved.Program, reserved.Actor)
+	equal(t, "a spawn with the reserved name", ep.CodeOf(err), ep.PermissionDenied)
+	cotaltest.Must(local.spawn(ctx, reserved.Program, reserved.Actor+"2"))(t)
+	equal(t, "the starts of other", r.starts("other"), 1)
 
 	slow := start("slow")
 	cotaltest.Await(t, "the start of slow", func() bool { return r.alive("slow") == 1 })
