@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/internal/inbox"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -150,6 +151,10 @@ func brokerError(err error, outcome ep.Outcome) error {
 		return ep.AsReceived(err)
 	case store.CodeOf(err) == store.CodeNoConsumer:
 		return declined(ep.FailedPrecondition, "the lifecycle is not provisioned, or is retired: %v", err)
+	case store.IsFull(err):
+		return declined(ep.Unavailable, "the space is full: %v", err)
+	case store.CodeOf(err) == jsapi.CodeStoreFailed && strings.Contains(err.Error(), "maximum bytes"):
+		return declined(ep.Unavailable, "unread messages have filled their stream, and the operator's status shows whose they are: %v", err)
 	case store.CodeOf(err) != 0:
 		return declined(ep.Unavailable, "%v", err)
 	case errors.Is(err, context.Canceled):

@@ -28,7 +28,8 @@ const (
 	Working = wire.StatusWorking
 )
 
-// SetStatus publishes the principal's presence, and repeats it every 2 s until Close (§6).
+// SetStatus publishes the principal's presence, and repeats it every 2 s until Close (§6). If the space is full, it returns an error
+// but still repeats the presence, which then shows as soon as there is room.
 func (c *Conn) SetStatus(ctx context.Context, status wire.PresenceStatus, activity string) error {
 	p := wire.Presence{Status: status, Activity: activity, LifecycleUID: c.self.UID, TS: float64(time.Now().UnixMilli()),
 		Card: wire.AgentCard{ID: c.self.ID, Name: c.self.Principal().Actor, Kind: wire.CardAgent, Role: c.role(ctx), ProtocolVersion: wire.ProtocolVersion}}
@@ -50,14 +51,14 @@ func (c *Conn) SetStatus(ctx context.Context, status wire.PresenceStatus, activi
 		_, err := store.Bucket(c.nc, c.space.Bucket("presence")).Append(ctx, c.self.ID, body, nil)
 		return err
 	})
-	if err != nil {
+	if err != nil && !store.IsFull(err) {
 		return brokerError(err, ep.Unknown)
 	} else if ch.presence.Status == "" {
 		go c.keepBeating()
 		c.onClose(c.beat)
 	}
 	ch.presence = p
-	return nil
+	return brokerError(err, ep.Unknown)
 }
 
 // SetAttention tells peers which messages the principal prefers, from its next heartbeat or [Conn.SetStatus] on. It filters nothing. Each

@@ -98,6 +98,8 @@ func judgeOrigins(j *judging) []Result {
 				switch {
 				case o.Error != "":
 					r.Status, r.Got = Fail, "cannot copy from "+o.Name+": "+o.Error
+				case o.Active < 0 && slices.ContainsFunc(streams, func(other *seenStream) bool { return other.name == o.Name }):
+					continue // it is in the same account, and the server connects it within seconds of a start
 				case o.Active < 0: // also for a moment after a start
 					r.Got = "has never heard from " + o.Name
 				case o.Active > maxQuiet:

@@ -39,6 +39,7 @@ type service struct {
 
 	copying  sync.Mutex     // held while copies or gaps are written; it guards the next fields
 	copied   uint64         // the last sequence of CHAT whose copies are stored
+	revision uint64         // of the stored cursor, when it was last read or written
 	progress wake.Broadcast // sent when copied or the next of a source has changed
 }
 

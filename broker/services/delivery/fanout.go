@@ -82,12 +82,7 @@ func (s *service) fanOut(ctx context.Context, messages []ep.Stored) error {
 	if err != nil {
 		return err
 	}
-	data, _ := ep.Marshal(cursor{last}) // cannot fail: a number
-	if _, err := s.members.Store.Append(ctx, cursorKey, data, nil); err != nil {
-		return err
-	}
-	s.copied = last
-	return nil
+	return s.advance(ctx, last)
 }
 
 func (s *service) reportLost(lost []hole) {

@@ -33,13 +33,41 @@ type cursor struct {
 // all that an earlier release has left.
 func (s *service) resume(ctx context.Context, fanout *nats.ConsumerInfo) error {
 	at := cursor{fanout.AckFloor.Stream}
-	if _, err := duty.Read(ctx, s.members.Store, cursorKey, &at); err != nil {
+	revision, err := duty.Read(ctx, s.members.Store, cursorKey, &at)
+	if err != nil {
 		return err
 	}
+	s.revision = revision
 	frontier, err := backlog.Frontier(ctx, s.conn, s.Space)
 	s.copied = min(at.Copied, frontier) // CHAT may have been made anew
 	s.routed = max(s.copied, fanout.Delivered.Stream)
 	return err
+}
+
+// catchUp adopts the cursor of another copy of the services. Two copies overlap if one was frozen, and each then sees only some posts.
+func (s *service) catchUp(ctx context.Context) error {
+	var at cursor
+	revision, err := duty.Read(ctx, s.members.Store, cursorKey, &at)
+	if err == nil && revision != s.revision {
+		s.revision, s.copied = revision, max(s.copied, at.Copied)
+	}
+	return err
+}
+
+// advance stores the cursor. It never moves that of another copy back.
+func (s *service) advance(ctx context.Context, last uint64) error {
+	for s.copied < last {
+		data, _ := ep.Marshal(cursor{last}) // cannot fail: a number
+		revision, err := s.members.Store.Update(ctx, cursorKey, data, s.revision)
+		if err == nil {
+			s.revision, s.copied = revision, last
+		} else if !errors.Is(err, store.ErrLost) {
+			return err
+		} else if err := s.catchUp(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // source is one of the two readers of posts. CHAT is the quick way, but keeps only the newest posts of a sender in a channel (§8). INBOX has
@@ -98,6 +126,11 @@ func (s *service) merge(ctx context.Context, from *source, posts []ep.Stored) er
 	defer func() { from.next = 0 }()
 	from.silent = from.silent && len(posts) == 0
 	for ctx.Err() == nil {
+		if len(posts) > 0 && posts[0].Seq > s.copied+1 {
+			if err := s.catchUp(ctx); err != nil {
+				return err
+			}
+		}
 		if posts = slices.DeleteFunc(posts, func(p ep.Stored) bool { return p.Seq <= s.copied }); len(posts) == 0 {
 			return nil
 		}

@@ -283,20 +283,18 @@ func mcpOneTask(r *mcpRoom) {
 	}
 	h := r.start()
 	h.hears("%" + r.name + " ann: a")
-	takes := func(want string) {
-		r.Helper()
-		for m, err := range other.Messages(bounded(r)) { // ends before the broker would take a task back
-			if natstest.OK(r, err); m.Text() != want {
-				r.Fatalf("the other holder got the task %s, want %s", m.Text(), want)
-			}
-			natstest.OK(r, m.Ack())
-			return
+	var taken []string
+	for m, err := range other.Messages(bounded(r)) { // ends before the broker would take a task back
+		natstest.OK(r, err)
+		natstest.OK(r, m.Ack())
+		if taken = append(taken, m.Text()); len(taken) == 3 {
+			break
 		}
-		r.Fatalf("the other holder did not get the task %s", want)
 	}
-	takes("b")
-	takes("c")
-	takes("d")
+	slices.Sort(taken) // the server holds a task for a moment when it looks for an unclaimed one
+	if !slices.Equal(taken, []string{"b", "c", "d"}) {
+		r.Errorf("the other holder got the tasks %q, want all but the first", taken)
+	}
 }
 
 // mcpBacklog has more messages waiting than a durable delivers without an acknowledgement.

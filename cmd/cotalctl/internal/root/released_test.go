@@ -105,8 +105,8 @@ func untar(archive, into string) error {
 	}
 }
 
-// plans FILE none|accounts: the plan in FILE changes nothing that the release made or, with "accounts", only updates accounts. Kinds that
-// the release did not know are ignored.
+// plans FILE none|accounts: the plan in FILE changes nothing that the release made or, with "accounts", only updates accounts and the two
+// streams of docs/upgrade.md. Kinds that the release did not know are ignored.
 func plans(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 || args[1] != "none" && args[1] != "accounts" {
 		ts.Fatalf("usage: plans FILE none|accounts")
@@ -121,7 +121,8 @@ func plans(ts *testscript.TestScript, neg bool, args []string) {
 			continue
 		}
 		checked++
-		if a.Action != "none" && (a.Kind != "account" || a.Action != "update" || args[1] == "none") {
+		migrated := a.Kind == "stream" && (strings.HasPrefix(a.Name, "DLV_") || strings.HasPrefix(a.Name, "INBOX_"))
+		if a.Action != "none" && (a.Kind != "account" && !migrated || a.Action != "update" || args[1] == "none") {
 			ts.Fatalf("%s %s, which the released version made, got %s", a.Kind, a.Name, a.Action)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -43,18 +44,24 @@ func (f clientFlags) fetch(a *app.App, secret []byte) ([]byte, error) {
 	return []byte(file.Creds), err
 }
 
-// renewal lets a connection go on with the renewed file, or with one that the secret fetches.
+// renewal lets a connection go on with the renewed file, or with one that the secret fetches. It warns once of each failure that may pass.
 func (f clientFlags) renewal(a *app.App) cotal.Option {
+	warned := ""
 	return cotal.Renewal(func(context.Context) ([]byte, error) {
 		text, err := f.read()
 		if err == nil && isSecret(text) {
-			if text, err = f.fetch(a, text); err == nil || worthRetrying(err, true) {
-				return text, err
+			if text, err = f.fetch(a, text); err != nil && worthRetrying(err, true) {
+				if failure, _ := errors.AsType[*api.Error](err); failure == nil && err.Error() != warned { // the plane itself has not answered
+					warned = err.Error()
+					fmt.Fprintf(a.Stderr, "cotalctl: warning: the credential is not renewed yet, trying again: %s\n", textfmt.Escape(warned))
+				}
+				return nil, err
 			}
 		}
 		if err != nil {
 			return nil, ep.Refuse(ep.Unauthenticated, "%v", err)
 		}
+		warned = ""
 		return text, nil
 	})
 }

@@ -31,7 +31,9 @@ func (s *mcpServer) call(c *toolCall, args callArgs) (string, error) {
 	} else if running != nil {
 		return stillRunning(args.Endpoint, running) + fenceSome(progressIn(c.note.String())...), nil
 	}
-	if err != nil {
+	if err != nil && strings.Contains(err.Error(), "no instance of") {
+		return "The call has failed. If the name may be wrong, use this tool without an endpoint to list them." + fenceSome(errorText(err)), err
+	} else if err != nil {
 		return "The call has failed." + fenceSome(errorText(err)), err
 	}
 	return "The endpoint has answered." + fenceSome(app.ResultText(json.RawMessage(c.out.String()))), nil

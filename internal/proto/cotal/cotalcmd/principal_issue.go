@@ -123,5 +123,9 @@ func (f IssueFlags) credsArgs(out api.Outcome, file func(path string) string) st
 	if f.Out+f.Invite != "" {
 		return "--creds " + file(cmp.Or(f.Invite, f.Out))
 	}
-	return "--creds " + file(f.SecretOut) + " --plane " + show.Arg(cmp.Or(out.Plane, "URL"))
+	args := "--creds " + file(f.SecretOut) + " --plane " + show.Arg(cmp.Or(out.Plane, "URL"))
+	if out.PlaneCA != "" {
+		args += " --plane-ca " + file(out.PlaneCA)
+	}
+	return args
 }

@@ -3,6 +3,7 @@ package plane
 import (
 	"cmp"
 	"context"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"time"
@@ -46,6 +47,9 @@ func (s *Server) issue(ctx context.Context, in api.Operation, h wire.Holder, epo
 			return none, api.Errorf(api.Expired, "", "%s has been taken over since", h.Dot())
 		}
 		out.Plane, out.Pin = s.url, s.config.Pin
+		if out.Pin != "" {
+			out.PlaneCA, _ = filepath.Abs(s.config.Web.Cert) // it is only for a hint
+		}
 	}
 	if in.Creds {
 		if err := s.mintFile(ctx, status, h, space.Duty{TTL: in.TTL}, &out); err != nil {

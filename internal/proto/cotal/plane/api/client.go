@@ -125,12 +125,17 @@ func (c *Client) call(ctx context.Context, path string, in, out any) error {
 		return c.unanswered(err)
 	}
 	defer response.Body.Close()
-	decoder := json.NewDecoder(io.LimitReader(response.Body, maxAnswer))
+	answer := io.LimitReader(response.Body, maxAnswer)
 	if response.StatusCode == http.StatusOK {
-		return c.unanswered(decoder.Decode(out))
+		return c.unanswered(json.NewDecoder(answer).Decode(out))
+	}
+	text, _ := io.ReadAll(answer)                                                        // an incomplete text does not decode
+	if bytes.HasPrefix(text, []byte("Client sent an HTTP request to an HTTPS server")) { // the answer of net/http
+		return exit.Usage(fmt.Errorf("the plane %s now needs https", c.where),
+			"ask for a new invitation, or give --plane with https and --plane-ca; cotalctl up --public turns TLS on for this machine too")
 	}
 	var failure Error
-	if decoder.Decode(&failure) != nil || failure.Code == "" {
+	if json.Unmarshal(text, &failure) != nil || failure.Code == "" {
 		return exit.Failed(fmt.Errorf("the plane %s answers %s with status %d", c.where, path, response.StatusCode),
 			"check the address, and that the plane runs this version of cotalctl")
 	}
@@ -157,7 +162,11 @@ func (c *Client) unanswered(err error) error {
 			"start it with cotalctl plane serve, or the whole space with cotalctl up; with --all, they serve it after cotalctl plane enable NAME")
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return exit.Failed(err, "trust the CA of the plane's certificate")
+		return exit.Failed(err, "trust the CA of the plane's certificate with --plane-ca; for cotalctl up --public, that is tls/cert.pem")
+	}
+	if errors.Is(err, exchange.ErrPin) {
+		return exit.Failed(fmt.Errorf("the plane %s is not trusted, so nothing was sent: %w", c.where, err),
+			"check that the address leads to the right machine; if its key is new, ask for a new invitation")
 	}
 	if strings.Contains(err.Error(), "malformed HTTP") { // net/http has no error type for this case
 		return exit.Failed(fmt.Errorf("%w %s: that port does not speak HTTP", ErrNoPlane, c.where), "give the URL that plane serve prints")

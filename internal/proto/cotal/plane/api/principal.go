@@ -98,8 +98,9 @@ type Outcome struct {
 	Inbox     string    `json:"inbox,omitempty"`
 	Expires   time.Time `json:"expires,omitzero"`
 	Secret    string    `json:"secret,omitempty"`
-	Plane     string    `json:"plane,omitempty"` // the URL that takes the secret
-	Pin       string    `json:"pin,omitempty"`   // see [Invitation]
+	Plane     string    `json:"plane,omitempty"`   // the URL that takes the secret
+	Pin       string    `json:"pin,omitempty"`     // see [Invitation]
+	PlaneCA   string    `json:"planeCA,omitempty"` // with Pin, the file of that certificate on the plane's machine
 }
 
 // Login is the body of a request to [Exchange]. A request with a managed agent's secret needs no body.
