@@ -50,28 +50,28 @@ func (s *site) awaitPass() {
 	natstest.Await(s.t, func() string { return strings.Join(spaceRows(s.judge(s.opts)), "; ") })
 }
 
-// On three servers, an agent's durables have one replica. When their server is lost the doctor names them, and after its removal they
-// redeliver everything.
+// On three servers, an agent's dm_ durable has one replica. When its server is lost the doctor names it, and after the removal it
+// redelivers everything.
 func TestServicesOneReplica(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, "split", 3)
 	s.Provision(t, "principal", agentOf("ann"))
 	js := s.Admin(t, "DLV")
-	want := map[string]int{"DM_main Limits": 3, "DLV_main Limits": 3, "TASK_main WorkQueue": 3, "dm_local-ann": 1, "dlv_local-ann": 1, "svc_r": 3}
+	want := map[string]int{"DM_main Limits": 3, "DLV_main Interest": 3, "TASK_main WorkQueue": 3, "dm_local-ann": 1, "dlv_local-ann": 3, "svc_r": 3}
 	if d := cmp.Diff(want, holders(t, js)); d != "" {
 		t.Fatalf("servers (-want +got):\n%s", d)
 	}
 	s.awaitPass()
 
 	actor, lost := s.agentElsewhere(js)
-	durable := "dlv_local-" + actor + "-" + annUID
+	durable := "dm_local-" + actor + "-" + annUID
 	agent := s.Open(t, "agent", agentOf(actor))
 	for _, text := range []string{"confirmed", "waiting"} {
-		if _, err := js.Publish("cotal.main.dlv.local."+actor+"."+annUID, []byte(text)); err != nil {
+		if _, err := js.Publish("cotal.main.inst.local."+actor+".local.ann", []byte(text)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	agent.Ack(agent.Next("DLV_main", durable))
+	agent.Ack(agent.Next("DM_main", durable))
 	lost.Shutdown()
 	lost.WaitForShutdown()
 
@@ -95,25 +95,25 @@ func TestServicesOneReplica(t *testing.T) {
 
 	system := s.Servers[0].Connect(t, s.Servers[0].System.User(t, jwt.Permissions{}))
 	natstest.Await(t, func() string {
-		if c, err := js.ConsumerInfo("DLV_main", durable, nats.MaxWait(time.Second)); err == nil && c.Cluster.Leader != "" {
+		if c, err := js.ConsumerInfo("DM_main", durable, nats.MaxWait(time.Second)); err == nil && c.Cluster.Leader != "" {
 			return ""
 		}
 		_, err := system.Request("$JS.API.SERVER.REMOVE", fmt.Appendf(nil, `{"peer":%q}`, lost.Name()), time.Second)
 		return fmt.Sprintf("the durable on another server (removal: %v)", err)
 	})
 	for _, want := range []string{"confirmed", "waiting"} {
-		if got := string(agent.Next("DLV_main", durable).Data); got != want {
+		if got := string(agent.Next("DM_main", durable).Data); got != want {
 			t.Errorf("after the removal: got %q, want %q", got, want)
 		}
 	}
 }
 
-// agentElsewhere provisions agents until one's dlv_ durable is placed on a server other than the first, which the test is connected to.
+// agentElsewhere provisions agents until one's dm_ durable is placed on a server other than the first, which the test is connected to.
 func (s *site) agentElsewhere(js nats.JetStreamContext) (actor string, on *natstest.Server) {
 	for i := range 50 {
 		actor = fmt.Sprint("a", i)
 		s.Provision(s.t, "principal", agentOf(actor))
-		c, err := js.ConsumerInfo("DLV_main", "dlv_local-"+actor+"-"+annUID)
+		c, err := js.ConsumerInfo("DM_main", "dm_local-"+actor+"-"+annUID)
 		if err != nil {
 			s.t.Fatal(err)
 		}
