@@ -25,8 +25,9 @@ import (
 // the agents post.
 //
 // No confirmed post may be missing at a member, beyond the numbers in its notices of gaps. No connection may end, and each action must start
-// once and succeed. At the end the stores may take twice the disk space of the chat stream. One process runs the space from day 6 to day 29, and
-// its median memory in the last week may be a quarter above that of its first week.
+// once and succeed. At the end the stores may take twice the disk space of the chat stream. One process runs the space from day 6 to day 29.
+// Around day 16 the senders reach their 1,000 posts in CHAT, and the broker caches its old blocks to drop posts from them. Its median memory may
+// rise by the size of that stream and a quarter, and afterwards by a tenth.
 func TestMonth(t *testing.T) {
 	if os.Getenv("LIFE_CLOCK") == "" {
 		runOnTheClock(t)
@@ -41,10 +42,10 @@ func TestMonth(t *testing.T) {
 		},
 		pass: func() { clock.jump(day / 6) }}
 	m.live()
-	early, late := m.medianMemory(7, 13), m.medianMemory(23, 29)
-	t.Logf("memory of the space's process: %d MB on days 7 to 13, %d MB on days 23 to 29", early>>10, late>>10)
-	if late > early*5/4 {
-		t.Error("the memory has grown by more than a quarter")
+	early, full, late := m.medianMemory(7, 13), m.medianMemory(18, 23), m.medianMemory(24, 29)
+	t.Logf("memory of the space's process: %d MB on days 7 to 13, %d MB on days 18 to 23, %d MB on days 24 to 29", early>>10, full>>10, late>>10)
+	if chat := int(m.streamBytes()["CHAT_main"] >> 10); full > early*5/4+chat || late > full*11/10 {
+		t.Error("the memory keeps growing")
 	}
 }
 
