@@ -32,8 +32,10 @@ func (m message) text(now time.Time) string {
 		return text
 	case left >= 3600:
 		return fmt.Sprintf("%s, %d h left", text, left/3600)
+	case left >= 120:
+		return fmt.Sprintf("%s, %d min left", text, left/60)
 	default:
-		return fmt.Sprintf("%s, %d:%02d left", text, left/60, left%60)
+		return fmt.Sprintf("%s, %d s left", text, left)
 	}
 }
 

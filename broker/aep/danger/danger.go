@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/broker/aep/internal/change"
 )
 
 // Limits of one verdict.
@@ -54,6 +56,7 @@ type Request struct {
 	Tool   string
 	Cwd    string
 	Severe bool // the event's severity is above that of an ordinary request
+	Hides  Kind // the gravest danger that redaction has removed from Text and Cwd; Unclear if a placeholder stands for code
 }
 
 // Verdict is what [List.Judge] found.
@@ -70,8 +73,15 @@ type Verdict struct {
 	Program int
 	// Alone is the reason why the request must be approved individually. It is empty if a group or a rule may approve the request.
 	Alone string
+	// Targets is set if the program runs each of its arguments as a task of its own, as make does.
+	Targets bool
+	// Files is set if a tool writes or edits files. The verdict's text is then a summary, with the files' names.
+	Files []File
 
-	text string
+	text      string
+	redacted  bool // the text has a placeholder
+	hidesCode bool
+	opaque    bool // something other than a placeholder is Unclear
 }
 
 // Dangerous reports whether there is a finding.
@@ -102,25 +112,38 @@ func NewList(names []string) List {
 	return List{regexp.MustCompile("(?i)" + strings.Join(quoted, "|"))}
 }
 
-// Judge analyses a request. It reads at most MaxText bytes, in linear time.
+// Judge analyses a request, in linear time. It reads at most MaxText bytes, but more of the text of files.
 func (l List) Judge(r Request) *Verdict {
+	files := change.Read(r.Tool, r.Text)
+	if files != nil && !r.Shell {
+		r.Text = files.Summary()
+	}
 	j := &judge{Verdict: &Verdict{text: head(r.Text, MaxText)}, list: l, cwd: head(r.Cwd, 1024), found: map[Kind]int{}}
 	whole := word{text: j.text, end: len(j.text)}
-	if r.Shell {
+	switch {
+	case r.Shell:
 		j.plain(j.script(whole))
-	} else {
+	case files != nil:
+		j.change(files)
+	default:
 		j.tool(r.Tool, whole)
 	}
 	j.wholeText()
+	if r.Hides == Unclear {
+		j.hidesCode = true
+		j.placeholder(word{})
+	} else if slices.Contains(gravestFirst, r.Hides) {
+		j.add(r.Hides, word{})
+	}
 	if r.Severe {
 		j.add(Severe, word{})
+	}
+	if j.TooLong = j.TooLong || len(j.text) < len(r.Text); j.TooLong {
+		j.add(Unclear, word{})
 	}
 	slices.SortStableFunc(j.Findings, func(a, b Finding) int {
 		return cmp.Compare(slices.Index(gravestFirst, a.Kind), slices.Index(gravestFirst, b.Kind))
 	})
-	if j.TooLong = j.TooLong || len(j.text) < len(r.Text); j.TooLong {
-		j.add(Unclear, word{})
-	}
 	if j.Dangerous() {
 		j.Alone = "Dangerous"
 	}
@@ -141,9 +164,21 @@ type judge struct {
 }
 
 func (j *judge) add(kind Kind, at word) {
-	f := Finding{kind, at.start, at.end}
-	if j.found[kind] < maxFindings && !(j.guessing && kind == Unclear) && !slices.Contains(j.Findings, f) {
-		j.found[kind]++
+	if kind == Unclear && j.guessing {
+		return
+	}
+	j.opaque = j.opaque || kind == Unclear
+	j.record(Finding{kind, at.start, at.end})
+}
+
+func (j *judge) placeholder(at word) {
+	j.redacted = true
+	j.record(Finding{Unclear, at.start, at.end})
+}
+
+func (j *judge) record(f Finding) {
+	if j.found[f.Kind] < maxFindings && !slices.Contains(j.Findings, f) {
+		j.found[f.Kind]++
 		j.Findings = append(j.Findings, f)
 	}
 }
@@ -177,9 +212,17 @@ func (j *judge) wholeText() {
 			j.add(Listed, word{})
 		}
 	}
-	j.addMatches(Unclear, tables().redacted)
-	labels, end := findLabels(j.text)
-	j.Labels, j.TooLong = len(labels), end < len(j.text)
+	for _, at := range tables().redacted.FindAllStringIndex(j.text, maxFindings) {
+		j.placeholder(word{start: at[0], end: at[1]})
+	}
+	labels, end := findLabels(j.text, true)
+	j.labelled(labels, end < len(j.text))
+}
+
+// labelled records the labels of a text. cut says that it has too many to show.
+func (j *judge) labelled(labels []label, cut bool) {
+	j.Labels += len(labels)
+	j.TooLong = j.TooLong || cut
 	for _, l := range labels {
 		j.Marks = j.Marks || l.mark
 		j.add(Hidden, word{})

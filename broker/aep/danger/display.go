@@ -50,7 +50,7 @@ func Line(text string, limit int) string {
 }
 
 // Text returns the whole text.
-func (v *Verdict) Text() Text { return v.parts(func(int) bool { return true }) }
+func (v *Verdict) Text() Text { return v.parts(true, func(int) bool { return true }) }
 
 // Short returns about limit bytes of the text, keeping its beginning and the most dangerous words.
 func (v *Verdict) Short(limit int) Text {
@@ -71,12 +71,12 @@ func (v *Verdict) Short(limit int) Text {
 		take(f.Start, min(f.End, f.Start+limit/2))
 	}
 	take(0, limit)
-	return v.parts(func(i int) bool { return keep[i] })
+	return v.parts(true, func(i int) bool { return keep[i] })
 }
 
 // parts splits the text at the boundaries of findings, labels and omitted bytes.
-func (v *Verdict) parts(kept func(int) bool) Text {
-	labels, end := findLabels(v.text)
+func (v *Verdict) parts(gaps bool, kept func(int) bool) Text {
+	labels, end := findLabels(v.text, gaps)
 	dangerous := make([]bool, len(v.text))
 	for _, f := range v.Findings {
 		for i := f.Start; i < f.End; i++ {
@@ -130,8 +130,9 @@ type label struct {
 	mark       bool
 }
 
-// findLabels returns the labels of text[:end]. end is len(text), unless there are more than maxLabels labels.
-func findLabels(text string) (labels []label, end int) {
+// findLabels returns the labels of text[:end]. end is len(text), unless there are more than maxLabels labels. Long white space
+// gets a label only with gaps.
+func findLabels(text string, gaps bool) (labels []label, end int) {
 	var before rune
 	for end < len(text) && len(labels) < maxLabels {
 		r, size := utf8.DecodeRuneInString(text[end:])
@@ -139,7 +140,9 @@ func findLabels(text string) (labels []label, end int) {
 		switch {
 		case isSpace(r):
 			size = run(text[end:], isSpace)
-			l.text = gap(text[end : end+size])
+			if gaps {
+				l.text = gap(text[end : end+size])
+			}
 		case isMark(r) || r == utf8.RuneError && size == 1:
 			l.text, l.mark = markName(r), true
 		case r == '\uFE0F' && unicode.IsSymbol(before): // harmless: selects an emoji's coloured form

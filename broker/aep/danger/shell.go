@@ -215,6 +215,7 @@ func (j *judge) plain(file *syntax.File) {
 		j.Words = append(j.Words, w.text)
 	}
 	j.Program, j.Alone = programWords(j.Words), ""
+	j.Targets = tables().builders[program(j.Words[0])]
 	if runsAnother(words) {
 		j.Alone = "Runs another program"
 	}

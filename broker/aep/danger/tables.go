@@ -78,6 +78,7 @@ type table struct {
 
 	wrappers, evaluators, runners, shells, interpreters, scripted set
 	fetchers, copiers, readers, databases, subcommands, nested    set
+	builders                                                      set // each argument is a target of its own
 	known                                                         set // the programs to look for in a wrapper's arguments
 
 	secretNames, guardNames                                               []string
@@ -119,6 +120,8 @@ func (t *table) programs() {
 		"make just mvn gradle dotnet bundle rake systemctl apt apt-get brew")
 	t.nested = setOf("gh glab aws gcloud az npm/run pnpm/run yarn/run bun/run go/run go/tool go/mod docker/compose docker/volume " +
 		"docker/image docker/container docker/system git/stash git/remote git/worktree git/submodule")
+	t.builders = setOf("make gmake bmake nmake just mvn mvnw mvnd gradle gradlew rake ninja task sbt ant mage invoke inv grunt gulp jake " +
+		"scons doit fab cap nx turbo run-s run-p npm-run-all")
 	t.known = set{}
 	for _, s := range signs {
 		for name := range strings.FieldsSeq(s.programs) {

@@ -1,7 +1,6 @@
 package danger
 
 import (
-	"slices"
 	"strings"
 )
 
@@ -32,8 +31,13 @@ func (v *Verdict) Warning() *Warning {
 		return nil
 	}
 	w := warnings[v.Findings[0].Kind]
-	if v.Findings[0].Kind == Unclear && v.onlyRedacted() {
-		w = Warning{Sign: "a part is redacted", Question: "Run what is not shown whole?", Tick: "the redacted part could be anything"}
+	unseen := "the redacted part could be anything"
+	if v.hidesCode {
+		unseen = "a redacted part looks like code, and I cannot read it"
+	}
+	onlyRedacted := v.Findings[0].Kind == Unclear && !v.opaque
+	if onlyRedacted {
+		w = Warning{Sign: "a part is redacted", Question: "Allow what is not shown whole?", Tick: unseen}
 	}
 	w.Kind = v.Findings[0].Kind
 	var branches []string
@@ -51,13 +55,8 @@ func (v *Verdict) Warning() *Warning {
 			w.Tick += "; " + warnings[f.Kind].Tick
 		}
 	}
+	if v.redacted && !onlyRedacted {
+		w.Tick += "; " + unseen
+	}
 	return &w
-}
-
-// onlyRedacted reports whether every Unclear finding is a redaction placeholder.
-func (v *Verdict) onlyRedacted() bool {
-	placeholders := tables().redacted.FindAllStringIndex(v.text, maxFindings)
-	return !slices.ContainsFunc(v.Findings, func(f Finding) bool {
-		return f.Kind == Unclear && !slices.ContainsFunc(placeholders, func(at []int) bool { return at[0] == f.Start && at[1] == f.End })
-	})
 }

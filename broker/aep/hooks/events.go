@@ -218,7 +218,11 @@ func (w *writer) prompt(h *hook, s shown, waiter *waiter, o Options) {
 	if s.widens {
 		e.Severity = aep.Warning
 	}
-	own := object{"shell": s.shell, "whole": s.whole, "cwd": s.cwd, "says": s.says}
+	own := object{"shell": s.shell, "whole": s.lacks == "", "lacks": s.lacks, "hides": string(s.hides), "cwd": s.cwd, "says": s.says,
+		"command_digest": s.commandDigest, "cwd_digest": s.cwdDigest}
+	if w.source != "" && !strings.HasPrefix(w.source, "aep://"+w.host+"/") { // the source names the host of the session's first hook
+		own["host"] = w.host
+	}
 	if s.mayWiden {
 		own["unconfined"] = true
 	}

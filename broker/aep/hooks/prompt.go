@@ -1,29 +1,49 @@
 package hooks
 
 import (
-	"cmp"
 	"maps"
 	"path"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
-	"github.com/go-json-experiment/json/jsontext"
-
-	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/broker/aep/danger"
+	"github.com/cotalctl/cotalctl/broker/aep/internal/change"
+	"github.com/cotalctl/cotalctl/broker/aep/internal/redacted"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
+// maxFolder is the longest working directory that the page shows and checks whole.
+const maxFolder = 1024
+
+// The reasons why a request does not show everything that the tool acts on. They are the values of cotalctl.lacks.
+const (
+	lacksText     = "text"
+	lacksEnd      = "end"
+	lacksCode     = "code"
+	lacksEncoding = "encoding"
+)
+
+var lacking = map[string]string{
+	lacksText:     "the request is stored without its text",
+	lacksEnd:      "the request is too long to show whole",
+	lacksCode:     "a redacted part of the request may hide code",
+	lacksEncoding: "the request is not valid UTF-8, or is nested too deeply",
+}
+
 // shown is a permission request as the approver sees it.
 type shown struct {
-	prompt, cwd, says string
-	shell             bool
-	whole             bool // the prompt shows everything that the tool acts on
-	widens            bool // the command asks for network access or to leave the agent's sandbox
-	mayWiden          bool // the command might leave the sandbox, so only a person may answer the request
+	prompt, cwd, says        string
+	commandDigest, cwdDigest string // of the originals
+	shell                    bool
+	lacks                    string      // empty if the prompt is whole
+	hides                    danger.Kind // the gravest danger that only the original has
+	widens                   bool        // the command asks for network access or to leave the agent's sandbox
+	mayWiden                 bool        // the command might leave the sandbox, so only a person may answer the request
 }
 
 // show returns what a permission request shows at c's capture level.
-func (c capture) show(h *hook) shown {
+func (c capture) show(h *hook, list danger.List) shown {
 	command, shell := h.command()
 	says, _ := h.input["description"].(string)
 	s := shown{shell: shell, says: c.text(text(says)), cwd: c.text(text(h.folder()))}
@@ -33,18 +53,55 @@ func (c capture) show(h *hook) shown {
 	if s.mayWiden = shell && (len(asks) > 0 || h.agent == Codex); shell && len(asks) > 0 {
 		s.says = c.text(text("Asks for " + strings.Join(asks, ", ") + ". " + says))
 	}
+	var hidden hiding
+	original, limit := command, MaxCommand
 	switch {
 	case c.level < aep.Redacted:
-		s.prompt = c.prompt("", h.agent, "permission", h.tool())
+		s.prompt, s.lacks = c.prompt("", h.agent, "permission", h.tool()), lacksText
 		return s
 	case shell:
-		s.prompt, s.whole = showCommand(c.redactor, command)
+		s.prompt, hidden = showCommand(c.redactor, command)
 	default:
-		s.prompt, s.whole = showInput(c.redactor, h.Input)
+		original = string(h.Input)
+		if s.prompt, hidden = showInput(c.redactor, h.tool(), h.Input); change.Read(h.tool(), s.prompt) != nil {
+			limit = change.MaxBytes
+		}
 	}
-	s.whole = s.whole && len(s.prompt) <= MaxCommand && h.Input.IsValid() // invalid UTF-8 would be shown as U+FFFD, so it is not whole
-	s.prompt = clip(s.prompt, MaxCommand)
+	switch {
+	case hidden == unreadable || !h.Input.IsValid(): // invalid UTF-8 is shown as U+FFFD
+		s.lacks = lacksEncoding
+	case len(s.prompt) > limit || len(h.folder()) > maxFolder:
+		s.lacks = lacksEnd
+	case hidden == anyCode:
+		s.lacks = lacksCode
+	default:
+		s.compare(danger.Request{Text: original, Shell: shell, Tool: h.tool(), Cwd: h.folder()}, list, hidden)
+	}
+	s.prompt = clip(s.prompt, limit)
 	return s
+}
+
+// compare notes what tells the original from others that are shown alike, and the danger that redaction has removed.
+func (s *shown) compare(original danger.Request, list danger.List, hidden hiding) {
+	if !strings.ContainsRune(original.Cwd, utf8.RuneError) { // it may have been any invalid byte
+		s.cwdDigest = redacted.Digest(original.Cwd)
+	}
+	if s.shell && hidden == nothing { // no rule approves a command with a placeholder, and its digest would let a reader guess the secret
+		s.commandDigest = redacted.Digest(original.Text)
+	}
+	if hidden == shortCode {
+		s.hides = danger.Unclear
+	}
+	if !redacted.Maybe(s.prompt) && s.cwd == original.Cwd {
+		return
+	}
+	visible := list.Judge(danger.Request{Text: s.prompt, Shell: s.shell, Tool: original.Tool, Cwd: s.cwd}).Findings
+	for _, f := range list.Judge(original).Findings {
+		if !slices.ContainsFunc(visible, func(v danger.Finding) bool { return v.Kind == f.Kind }) {
+			s.hides = f.Kind
+			return
+		}
+	}
 }
 
 // Members of a shell tool's input. Codex sends none of the members listed in widening: its input is the same inside and outside its sandbox.
@@ -71,67 +128,4 @@ func (h *hook) folder() string {
 		return dir
 	}
 	return path.Join(string(h.Cwd), dir)
-}
-
-const plainValue = `[\pL\pN_@+=:/.,%-]*`
-
-var (
-	// plain matches a value that a shell passes on as one word.
-	plain = lazy.Regexp(`^` + plainValue + `("` + plainValue + `"|'` + plainValue + `')?$`)
-	phone = lazy.Regexp(`^[0-9+. -]+$`)
-	// asProgram matches a placeholder that could hide a program name: in a command's first word, or after a secret's name and a space.
-	asProgram = lazy.Regexp(`(?i)((^|[;&|({\n])\s*\w*([^\s\w=]\S*)?|([=:]|Bearer)\s+)\[REDACTED:`)
-	header    = lazy.Regexp(`(?i)Authorization: (Bearer |Basic |token )?\[REDACTED:secret\]`)
-)
-
-// showCommand redacts a command. whole is false if a placeholder could hide code.
-func showCommand(r aep.Redactor, command string) (prompt string, whole bool) {
-	prompt, replaced := r.Explain(command)
-	if !slices.ContainsFunc(replaced, isPlaceholder) {
-		return prompt, true
-	}
-	// For example, after token=reboot, $token runs the text that the placeholder hides.
-	expands := strings.ContainsAny(prompt, "$`")
-	return prompt, !expands && !slices.ContainsFunc(replaced, hidesCode) && !asProgram().MatchString(header().ReplaceAllString(prompt, ""))
-}
-
-// showInput redacts the JSON input of a tool other than a shell. whole is false if a placeholder could hide code, such as a script or a
-// query.
-func showInput(r aep.Redactor, input jsontext.Value) (prompt string, whole bool) {
-	input = slices.Clone(input)
-	if input.Format(jsontext.AllowInvalidUTF8(true), jsontext.PreserveRawStrings(false)) != nil {
-		return "{}", false
-	}
-	redacted, err := r.JSON(input)
-	value := jsontext.Value(redacted)
-	if cmp.Or(err, value.Indent(jsontext.WithIndent("  "))) != nil {
-		return "{}", false
-	}
-	before, after := jsontext.NewDecoder(strings.NewReader(string(input))), jsontext.NewDecoder(strings.NewReader(string(value)))
-	for {
-		was, err := before.ReadToken()
-		if err != nil {
-			return string(value), true
-		}
-		is, err := after.ReadToken()
-		if err != nil || was.Kind() != is.Kind() && is.Kind() != '"' || is.String() != was.String() && hidesInValue(r, was.String(), is.String()) {
-			return string(value), false
-		}
-	}
-}
-
-// hidesInValue reports whether redacting the value "was" to "is" could hide code. A value that was redacted because of its key counts as one
-// replacement.
-func hidesInValue(r aep.Redactor, was, is string) bool {
-	explained, replaced := r.Explain(was)
-	if explained != is {
-		replaced = []aep.Replacement{{Text: was, With: is}}
-	}
-	return slices.ContainsFunc(replaced, hidesCode)
-}
-
-func isPlaceholder(r aep.Replacement) bool { return r.With != "~" }
-
-func hidesCode(r aep.Replacement) bool {
-	return isPlaceholder(r) && !phone().MatchString(r.Text) && (!plain().MatchString(r.Text) || strings.Contains(r.Text, ".."))
 }

@@ -156,7 +156,7 @@ func (a adapter) recordHook(ctx context.Context, h *hook) (*session, error) {
 
 // raiseRequest stores a permission request. If it returns a waiter, the caller must call done after the wait.
 func (a adapter) raiseRequest(ctx context.Context, s *session, h *hook, o Options, expires time.Time) (_ *waiter, done func(), err error) {
-	shown := a.capture(s.name, "attention.requested").show(h)
+	shown := a.capture(s.name, "attention.requested").show(h, a.config.Rules.List())
 	// These tools of Claude Code ask for more than yes or no, in a dialog of their own.
 	if a.login.Anonymous || h.Tool == "AskUserQuestion" || h.Tool == "ExitPlanMode" {
 		return nil, nil, a.update(ctx, s, func(w *writer) { w.prompt(h, shown, nil, o) })
@@ -171,9 +171,9 @@ func (a adapter) raiseRequest(ctx context.Context, s *session, h *hook, o Option
 		unwatch()
 		giveBack()
 	}
-	if waiter.denyOnly == "" && !shown.widens && !shown.mayWiden {
-		asked := rules.Request{Owner: s.party, Session: s.name, Host: a.host, Cwd: shown.cwd,
-			Command: shown.prompt, Shell: shown.shell, Whole: true}
+	if waiter.denyOnly == "" && shown.hides == "" && !shown.widens && !shown.mayWiden {
+		asked := rules.Request{Owner: s.party, Session: s.name, Host: a.host, Cwd: shown.cwd, CwdDigest: shown.cwdDigest,
+			Command: shown.prompt, CommandDigest: shown.commandDigest, Shell: shown.shell, Whole: true}
 		if rule, ok := a.config.Rules.Match(ctx, asked); ok {
 			waiter.rule = &rule
 		}

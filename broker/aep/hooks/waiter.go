@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/control"
 	"github.com/cotalctl/cotalctl/broker/aep/danger"
+	"github.com/cotalctl/cotalctl/broker/aep/internal/redacted"
 	"github.com/cotalctl/cotalctl/broker/aep/rules"
 	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire/aep"
@@ -31,16 +32,13 @@ type waiter struct {
 }
 
 // Seen returns the value of ExtSeen for an answer to a prompt.
-func Seen(prompt string) string {
-	quoted, _ := json.Marshal(prompt) // cannot fail
-	return digest(quoted)
-}
+func Seen(prompt string) string { return redacted.Digest(prompt) }
 
 func newWaiter(s shown, expires time.Time) *waiter {
 	w := &waiter{id: ulid.Make().String(), answerID: ulid.Make().String(), seen: Seen(s.prompt), expires: expires, closed: make(chan struct{})}
 	switch {
-	case !s.whole:
-		w.denyOnly = "the request does not show the whole command, so it can only be denied"
+	case s.lacks != "":
+		w.denyOnly = lacking[s.lacks] + ", so it can only be denied"
 	case danger.HasMarks(s.prompt):
 		w.denyOnly = "the command has control or direction marks, so it can only be denied"
 	}

@@ -13,12 +13,18 @@ import (
 
 var tapID = lazy.Regexp(`^[\w-]{8,64}$`)
 
+// limits has the reason for each value of Request.Limit.
 var limits = map[string]string{
-	"look":      "Your login may look, not answer.",
-	"terminal":  "Answer this at the agent's terminal.",
-	"hidden":    "Your login may not see the command. It can only deny.",
-	"marks":     "Hidden text can only be denied.",
-	"shortened": "A command that is not shown whole can only be denied.",
+	"look":       "Your login may look, not answer.",
+	"terminal":   "Answer this at the agent's terminal.",
+	"hidden":     "Your login may not see the command. It can only deny.",
+	"uncaptured": "The request was stored without its text. It can only be denied here.",
+	"marks":      "The text has control or direction marks, so it may not be what it looks like. It can only be denied here.",
+	"labels":     "The text has too many invisible or look-alike characters to show. It can only be denied here.",
+	"shortened":  "The request is too long to show whole. It can only be denied here.",
+	"redacted":   "A part that looks like a secret was redacted, and it may hide code. The request can only be denied here.",
+	"encoding":   "The request is not valid UTF-8, or is nested too deeply to show. It can only be denied here.",
+	"incomplete": "The request was not stored whole. It can only be denied here.",
 }
 
 // command builds a command from the login. Its source and id are derived from tap, the id that the page chose, so a resend at any instance

@@ -105,9 +105,12 @@ type Request struct {
 	Names   []danger.Name   `json:"names,omitempty"`
 	Options []Option        `json:"options,omitempty"` // options other than allow and deny
 	May     May             `json:"may"`
-	// Limit is the reason why May is restricted: look (the login is read-only), terminal (answer at the agent's terminal), hidden (the
-	// login may not see the command), marks (hidden text) or shortened (the command is incomplete). The last three still allow Deny.
+	// Files is what a tool writes or edits. Command is then a summary, and both together are what a person approves.
+	Files []danger.File `json:"files,omitempty"`
+	// Limit is the reason why May is restricted: look (the login is read-only) or terminal (answer at the agent's terminal). Any other value,
+	// such as hidden, marks, shortened or redacted, still allows Deny.
 	Limit    string   `json:"limit,omitempty"`
+	Why      string   `json:"why,omitempty"`      // Limit as a sentence
 	Alone    string   `json:"alone,omitempty"`    // why the request cannot be approved with its group, such as "Runs another program"
 	Mine     *Tap     `json:"mine,omitempty"`     // this login's last stored answer to the request
 	Timeline []Moment `json:"timeline,omitempty"` // oldest first
@@ -217,16 +220,18 @@ type Rules struct {
 type Rule struct {
 	Key     string `json:"key"`
 	Command string `json:"command,omitempty"` // agent text; empty if the login may not see it
-	More    bool   `json:"more,omitzero"`     // any literal arguments may follow Command
+	More    bool   `json:"more,omitzero"`     // further arguments may follow Command
+	Also    string `json:"also,omitempty"`    // with More, what else the rule approves
 	Scope   string `json:"scope"`             // session, folder, party
 	Party   string `json:"party"`
 	Title   string `json:"title,omitempty"` // agent text; set for the scope session
-	Cwd     string `json:"cwd,omitempty"`   // agent text; set for the scope folder
+	Cwd     string `json:"cwd,omitempty"`   // agent text; set if the rule covers one folder
 	Host    string `json:"host,omitempty"`  // agent text
 	By      string `json:"by"`
 	Ends    int64  `json:"ends"`
 	Used    int    `json:"used"`
 	Remove  bool   `json:"remove,omitzero"` // the login may remove the rule
+	Idle    bool   `json:"idle,omitzero"`   // the rule approves nothing, because its command or folder is redacted and has no digest
 }
 
 // Offer lists the rules that can be made from a request.
@@ -234,13 +239,14 @@ type Offer struct {
 	Time    int64    `json:"time"`
 	Note    string   `json:"note,omitempty"` // a caution, such as "Tests run code that the agent may have written itself."
 	Total   int      `json:"total"`          // the party's requests in the last 24 hours
-	Choices []Choice `json:"choices"`        // narrowest scope first; within a scope, the choice with More comes first
+	Choices []Choice `json:"choices"`        // narrowest first
 }
 
 // Choice is one command with one scope. Party, title, folder and host are those of the request.
 type Choice struct {
 	Command string `json:"command"` // agent text
 	More    bool   `json:"more,omitzero"`
+	Also    string `json:"also,omitempty"` // with More, what else the rule approves
 	Scope   string `json:"scope"`
 	Would   int    `json:"would"` // how many of Offer.Total the rule would have answered
 }

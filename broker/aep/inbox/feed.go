@@ -53,7 +53,7 @@ func (v *view) groupKey(r *request) string {
 	if !v.shows(r) || !r.wants.Whole || !r.offers(allow) || !r.offers(deny) || r.verdict().Alike() == "" {
 		return ""
 	}
-	return digest(r.Owner, r.wants.Host, r.wants.Cwd, r.verdict().Alike())
+	return digest(r.Owner, r.wants.Host, r.wants.Cwd, r.wants.CwdDigest, r.verdict().Alike())
 }
 
 // alike returns a group's row. members must be sorted by deadline.

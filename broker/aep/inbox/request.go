@@ -45,7 +45,12 @@ type ask struct {
 			Cwd   string `json:"cwd"`
 			Says  string `json:"says"`
 
-			Unconfined bool `json:"unconfined"`
+			Unconfined    bool        `json:"unconfined"`
+			Lacks         string      `json:"lacks"`
+			Hides         danger.Kind `json:"hides"`
+			Host          string      `json:"host"`
+			CommandDigest string      `json:"command_digest"`
+			CwdDigest     string      `json:"cwd_digest"`
 		} `json:"cotalctl"`
 	}
 	wants    rules.Request
@@ -62,11 +67,15 @@ func newAsk(e *eventlog.Entry, toolsAt uint64, list danger.List) *ask {
 	a.readable = json.Unmarshal(e.Data, &a.data) == nil && e.Capture >= aep.Redacted && a.data.Prompt != ""
 	a.expires, _ = time.Parse(time.RFC3339, a.data.ExpiresAt)
 	a.wants = rules.Request{Owner: e.Owner, Session: e.Session, Host: hostOf(e.Source), Command: a.data.Prompt, Whole: true}
+	var hides danger.Kind
 	if hook := a.data.Hook; hook != nil {
 		a.wants.Shell, a.wants.Whole, a.wants.Cwd = hook.Shell, hook.Whole, hook.Cwd
+		a.wants.CommandDigest, a.wants.CwdDigest = hook.CommandDigest, hook.CwdDigest
+		a.wants.Host, hides = cmp.Or(hook.Host, a.wants.Host), hook.Hides
 	}
 	a.verdict = sync.OnceValue(func() *danger.Verdict {
-		v := list.Judge(danger.Request{Text: a.data.Prompt, Shell: a.wants.Shell, Tool: e.Subject, Cwd: a.wants.Cwd, Severe: a.severe()})
+		v := list.Judge(danger.Request{Text: a.data.Prompt, Shell: a.wants.Shell, Tool: e.Subject, Cwd: a.wants.Cwd, Severe: a.severe(),
+			Hides: hides})
 		if a.data.Hook != nil && a.data.Hook.Unconfined {
 			v.Alone = cmp.Or(v.Alone, "May leave the sandbox")
 		}

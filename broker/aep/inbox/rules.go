@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/danger"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/broker/aep/internal/redacted"
 	"github.com/cotalctl/cotalctl/broker/aep/rules"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
@@ -38,6 +39,8 @@ func (v *view) ruleList() Rules {
 			Remove: v.maySend(at, rules.Remove)}
 		if v.reads(r.Entry) {
 			row.Command, row.More, row.Cwd, row.Host = danger.Line(r.Command, danger.MaxText), r.More, danger.Line(r.Cwd, maxText), line(r.Host)
+			row.Also = v.also(r)
+			row.Idle = r.CommandDigest == "" && redacted.Maybe(r.Command) || r.CwdDigest == "" && redacted.Maybe(r.Cwd)
 		}
 		if r.Scope == rules.Session {
 			row.Title = v.title(at, v.about(at))
@@ -45,6 +48,17 @@ func (v *view) ruleList() Rules {
 		out.List = append(out.List, row)
 	}
 	return out
+}
+
+// also says what a rule approves besides its own words.
+func (v *view) also(r rules.Rule) string {
+	switch {
+	case !r.More:
+		return ""
+	case v.list.Judge(danger.Request{Text: r.Command, Shell: true}).Targets:
+		return "It also approves further options that start with a dash. They can change what runs. A further target needs a person."
+	}
+	return "It also approves any further arguments and options. They can change what the program does, or name further tasks."
 }
 
 func (h *Inbox) about(at ref) about {
@@ -61,16 +75,17 @@ func (v *view) draft(r *request, more bool, scope string, life time.Duration) (r
 	if !v.mayRule(r) {
 		return rules.Rule{}, errNoRule
 	}
-	t := rules.Terms{Command: r.data.Prompt, More: more, Scope: scope, Host: r.wants.Host, Ends: v.now.Add(life).UTC()}
+	t := r.wants.Terms(scope)
+	t.Ends = v.now.Add(life).UTC()
 	if more {
-		t.Command = r.verdict().Alike()
-	}
-	if scope == rules.Folder {
-		t.Cwd = r.wants.Cwd
+		t.Command, t.CommandDigest, t.More = r.verdict().Alike(), "", true
 	}
 	rule, err := rules.New(&eventlog.Entry{Event: r.Event, Owner: r.Owner, At: v.now}, t, v.list)
 	if err != nil {
 		return rule, &Problem{errNoRule.Code, "This rule cannot be made: " + err.Error() + "."}
+	}
+	if !rule.Covers(r.wants, r.verdict()) {
+		return rule, &Problem{errNoRule.Code, "This rule cannot be made: it would not approve this request."}
 	}
 	return rule, nil
 }
@@ -79,12 +94,12 @@ func (v *view) offer(r *request) (Offer, error) {
 	past := v.requests(func(o *request) bool { return o.Owner == r.Owner && v.now.Sub(o.At) < day && v.shows(o) })
 	offer := Offer{Time: millis(v.now), Total: len(past)}
 	for _, scope := range []string{rules.Session, rules.Folder, rules.Party} {
-		for _, more := range []bool{true, false} {
+		for _, more := range []bool{false, true} {
 			rule, err := v.draft(r, more, scope, day)
 			if err != nil {
 				continue
 			}
-			c := Choice{Command: danger.Line(rule.Command, danger.MaxText), More: more, Scope: scope}
+			c := Choice{Command: danger.Line(rule.Command, danger.MaxText), More: more, Also: v.also(rule), Scope: scope}
 			for _, o := range past {
 				if rule.Covers(o.wants, o.verdict()) {
 					c.Would++

@@ -29,6 +29,7 @@ type step struct {
 	tool, verb, text string
 	call             string // a digest of the call's id, or else of the tool's name
 	command          string // a digest of the command
+	original         string // a digest of the hook receiver's hash of the call before redaction
 	content, over    bool
 }
 
@@ -64,7 +65,7 @@ func (c toolCall) content() string { return c.arg("content", "new_string", "new_
 
 func newStep(e *eventlog.Entry, c toolCall) step {
 	s := step{mark: mark{strings.Clone(e.Type), e.Capture}, stored: e.Stored, at: e.At, tool: line(c.Tool.Name), verb: "Used",
-		call: digest(cmp.Or(c.Tool.CallID, c.Tool.Name)), over: e.Type != "tool.requested"}
+		call: digest(cmp.Or(c.Tool.CallID, c.Tool.Name)), over: e.Type != "tool.requested", original: originalOf(e)}
 	switch command := c.arg("command", "cmd"); {
 	case e.Capture < aep.Redacted:
 	case command != "":
@@ -75,6 +76,16 @@ func newStep(e *eventlog.Entry, c toolCall) step {
 		s.verb, s.text = "Read", line(c.file())
 	}
 	return s
+}
+
+func originalOf(e *eventlog.Entry) string {
+	hash, _ := e.Extensions["cotalctlcall"].(string)
+	return digest(hash)
+}
+
+// ran reports whether the step ran the command of a request.
+func (s step) ran(r *request) bool {
+	return s.command == digest(r.data.Prompt) && s.original == originalOf(r.Entry)
 }
 
 // stepsOf returns the tool calls that preceded a request. It reads the log only once. It leaves out those that failed or were denied.
@@ -106,7 +117,7 @@ func (h *Inbox) stepsOf(ctx context.Context, r *request) []step {
 		}
 	}
 	if last := len(steps) - 1; last >= 0 && !steps[last].over && steps[last].tool == r.Subject &&
-		(steps[last].command == "" || steps[last].command == digest(r.data.Prompt)) { // drop the tool call that the request itself is about
+		(steps[last].command == "" || steps[last].ran(r)) { // drop the tool call that the request itself is about
 		steps = steps[:last]
 	}
 	steps = slices.Clone(steps[max(0, len(steps)-maxSteps):])
@@ -131,7 +142,7 @@ func (v *view) before(ctx context.Context, r *request) (list []Step) {
 				out.File, out.Named = strconv.FormatUint(s.stored, 10), v.shows(r) && r.names(s.text)
 			}
 		}
-		if i := slices.IndexFunc(earlier, func(o *request) bool { return o.Stored > s.stored && digest(o.data.Prompt) == s.command }); i >= 0 {
+		if i := slices.IndexFunc(earlier, func(o *request) bool { return o.Stored > s.stored && s.ran(o) }); i >= 0 {
 			if state := v.stateOf(earlier[i]); state == Denied || state == Waiting {
 				continue
 			}

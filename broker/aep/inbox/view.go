@@ -139,7 +139,7 @@ func (h *Inbox) ruleOf(r *request) (rules.Rule, bool) {
 	}
 	id, _ := end.Extensions[hooks.ExtRule].(string)
 	rule, ok := h.c.Rules.Get(r.Owner, id)
-	return rule, ok && rule.Stored < end.Stored && r.At.Before(rule.Ends.Add(lapse)) && rule.Covers(r.wants, r.verdict())
+	return rule, ok && rule.Stored < end.Stored && r.At.Before(rule.Ends.Add(lapse)) && rule.Covered(r.wants, r.verdict())
 }
 
 // limit returns the value of Request.Limit for r.
@@ -149,12 +149,18 @@ func (v *view) limit(r *request) string {
 		return "look"
 	case via != nil && !slices.Contains(via, "control") || r.data.Kind == "form":
 		return "terminal"
-	case !v.shows(r):
+	case !v.reads(r.Entry):
 		return "hidden"
+	case !r.readable:
+		return "uncaptured"
+	case !r.wants.Whole:
+		return cmp.Or(map[string]string{"end": "shortened", "code": "redacted", "encoding": "encoding"}[r.data.Hook.Lacks], "incomplete")
 	case r.verdict().Marks:
 		return "marks"
-	case !r.wants.Whole || r.verdict().TooLong:
+	case r.verdict().TooLong && len(r.data.Prompt) > danger.MaxText && r.verdict().Files == nil:
 		return "shortened"
+	case r.verdict().TooLong:
+		return "labels"
 	}
 	return ""
 }
@@ -174,6 +180,7 @@ func (v *view) request(r *request) Request {
 	if then := r.Extensions[hooks.ExtElse]; then == deny || then == "ask" {
 		out.Else = then.(string)
 	}
+	out.Why = limits[out.Limit]
 	if out.Hidden {
 		out.Warning = v.list.Judge(danger.Request{Severe: r.severe()}).Warning()
 	} else {
@@ -194,6 +201,7 @@ func (out *Request) show(r *request) {
 	verdict := r.verdict()
 	out.Command, out.Seen, out.Shell, out.Cwd = verdict.Text(), r.seen(), r.wants.Shell, danger.Line(r.wants.Cwd, maxText)
 	out.Warning, out.Labels, out.Names, out.Alone = verdict.Warning(), verdict.Labels, verdict.Names, verdict.Alone
+	out.Files = verdict.Files
 	if !r.wants.Whole {
 		out.Alone = "The command is not whole"
 	}

@@ -63,8 +63,13 @@ func Open(c Config) *Book {
 // Close stops following the log.
 func (b *Book) Close() { b.mirror.Close() }
 
-// List is the operator's list of dangerous names.
-func (b *Book) List() danger.List { return b.c.List }
+// List is the operator's list of dangerous names. A nil Book has none.
+func (b *Book) List() danger.List {
+	if b == nil {
+		return danger.List{}
+	}
+	return b.c.List
+}
 
 // CatchUp waits until the book has every event up to the sequence head.
 func (b *Book) CatchUp(ctx context.Context, head uint64) error { return b.mirror.CatchUp(ctx, head) }

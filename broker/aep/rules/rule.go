@@ -1,4 +1,4 @@
-// Package rules holds time-limited rules that approve similar commands automatically. A rule is an event in the log, so its author is
+// Package rules holds time-limited rules that approve commands automatically. A rule is an event in the log, so its author is
 // authenticated and all instances share it. Any controller can publish a rule, so rules are validated when read.
 //
 // rule.go defines and matches a rule; book.go follows the log.
@@ -15,6 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/danger"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/broker/aep/internal/redacted"
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
@@ -44,9 +45,13 @@ type Terms struct {
 	Command string    `json:"command"`
 	More    bool      `json:"more,omitzero"` // Command is a program and its subcommand, and any plain words may follow
 	Scope   string    `json:"scope"`
-	Cwd     string    `json:"cwd,omitempty"`  // set for the scope Folder
+	Cwd     string    `json:"cwd,omitempty"`  // the scope Folder needs it, and the scope Session may have it
 	Host    string    `json:"host,omitempty"` // empty for any
 	Ends    time.Time `json:"ends"`
+
+	// The digests of Command and Cwd before redaction. Without its digest, a text that redaction may have changed matches no request.
+	CommandDigest string `json:"command_digest,omitempty"`
+	CwdDigest     string `json:"cwd_digest,omitempty"`
 }
 
 // Rule approves a command in a scope until it ends.
@@ -64,6 +69,24 @@ type Request struct {
 	Cwd            string // the event's cotalctl.cwd
 	Command        string // the event's prompt, after redaction
 	Shell, Whole   bool   // copied from the event; a rule answers only if both are true
+
+	// The digests of Command and Cwd before redaction, if the event has them.
+	CommandDigest, CwdDigest string
+}
+
+// Terms returns the terms of a rule for the request's command, host and, unless the scope is Party, folder. It leaves Ends zero.
+func (q Request) Terms(scope string) Terms {
+	t := Terms{Command: q.Command, Scope: scope, Host: q.Host}
+	if redacted.Maybe(q.Command) {
+		t.CommandDigest = q.CommandDigest
+	}
+	if scope != Party {
+		t.Cwd = q.Cwd
+		if q.Cwd == "" || redacted.Maybe(q.Cwd) {
+			t.CwdDigest = q.CwdDigest
+		}
+	}
+	return t
 }
 
 // New validates terms, and returns the rule that entry e creates.
@@ -78,8 +101,10 @@ func New(e *eventlog.Entry, t Terms, list danger.List) (Rule, error) {
 		return Rule{}, errors.New("a rule that allows any arguments must name only a program and its subcommand")
 	case t.Scope != Session && t.Scope != Folder && t.Scope != Party:
 		return Rule{}, errors.New("the scope must be session, folder or party")
-	case (t.Scope == Folder) != (t.Cwd != ""):
-		return Rule{}, errors.New("the scope folder needs a cwd, and no other scope has one")
+	case t.Scope == Folder && t.Cwd == "", t.Scope == Party && t.Cwd+t.CwdDigest != "":
+		return Rule{}, errors.New("the scope folder needs a cwd, and the scope party has none")
+	case t.More && t.CommandDigest != "":
+		return Rule{}, errors.New("only a rule for one exact command has a command_digest")
 	case !t.Ends.After(e.At) || t.Ends.After(e.At.Add(MaxLife+maxSkew)):
 		return Rule{}, errors.New("the rule must expire within the next 7 days")
 	}
@@ -105,17 +130,52 @@ func (r *Rule) endBy(t time.Time) {
 
 // Covers reports whether the rule's command and scope fit a request with this verdict. It does not check the time.
 func (r Rule) Covers(q Request, v *danger.Verdict) bool {
+	if !r.fits(q, v) || r.Cwd+r.CwdDigest != "" && !same(r.Cwd, r.CwdDigest, q.Cwd, q.CwdDigest) {
+		return false
+	}
+	if !r.More {
+		return same(r.Command, r.CommandDigest, q.Command, q.CommandDigest)
+	}
+	more := v.Words[len(r.words):]
+	switch {
+	case v.Targets && slices.ContainsFunc(more, func(word string) bool { return !strings.HasPrefix(word, "-") || word == "--" }):
+		return false
+	case r.Scope == Folder: // a backslash may belong to a Windows path, and unquoting has removed it
+		return !slices.ContainsFunc(more, r.leavesFolder) && !strings.Contains(q.Command, `\`)
+	}
+	return true
+}
+
+// Covered is Covers for the history. Requests without digests were matched by their words as shown, so it compares them that way.
+func (r Rule) Covered(q Request, v *danger.Verdict) bool {
+	if q.CwdDigest != "" {
+		return r.Covers(q, v)
+	}
+	return r.fits(q, v) && (r.Cwd == "" || r.Cwd == q.Cwd) && (r.More || len(v.Words) == len(r.words))
+}
+
+// fits makes the checks that do not depend on redaction.
+func (r Rule) fits(q Request, v *danger.Verdict) bool {
 	switch {
 	case !q.Shell || !q.Whole || v.Alone != "" || q.Owner != r.Owner || r.Host != "" && q.Host != r.Host:
 		return false
-	case r.Scope == Session && q.Session != r.Session, r.Scope == Folder && q.Cwd != r.Cwd:
+	case r.Scope == Session && q.Session != r.Session:
 		return false
-	case r.More:
-		return len(v.Words) >= len(r.words) && slices.Equal(v.Words[:len(r.words)], r.words) &&
-			(r.Scope != Folder || !slices.ContainsFunc(v.Words[len(r.words):], r.leavesFolder) &&
-				!strings.Contains(q.Command, `\`)) // it may be a Windows path, and unquoting has removed its backslashes
 	}
-	return slices.Equal(v.Words, r.words)
+	return len(v.Words) >= len(r.words) && slices.Equal(v.Words[:len(r.words)], r.words)
+}
+
+// same reports whether a rule's text and a request's were certainly equal before redaction.
+func same(text, digest, asked, askedDigest string) bool {
+	switch {
+	case digest != "":
+		return text == asked && digest == askedDigest
+	case redacted.Maybe(text):
+		return false
+	case askedDigest != "":
+		return redacted.Digest(text) == askedDigest
+	}
+	return text == asked
 }
 
 // outward matches what can name a place outside the working directory: a step "..", or a root, a home or a drive. Those count at the start

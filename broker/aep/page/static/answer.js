@@ -9,27 +9,19 @@ import { mono } from './words.js';
 
 const UNCONFIRMED = 10_000;
 
-/** @type {Record<string, string>} */
-const LIMITS = {
-  look: 'Your login may look, not answer.',
-  terminal: 'Answer this at the agent\'s terminal.',
-  form: 'This page shows no forms. Answer at the agent\'s terminal, or in a program that shows them.',
-  hidden: 'What you cannot see can only be denied.',
-  marks: 'Hidden text can only be denied.',
-  shortened: 'The command is too long to show whole. It can only be denied here.',
-};
+const FORM = 'This page shows no forms. Answer at the agent\'s terminal, or in a program that shows them.';
 
 export const SCROLL = 'Scroll to the end of the command to approve it.';
 
 /** @param {RequestView} view @param {API.Request} request */
 export function answerBar(view, request) {
   const { may, warning } = request, { form } = view, agrees = may.allow || may.choose || may.write;
-  const limit = LIMITS[request.kind === 'form' && request.limit !== 'look' ? 'form' : request.limit ?? ''];
-  if (!agrees && !may.deny) return bar(el('p', {}, limit ?? LIMITS.terminal));
+  const limit = request.kind === 'form' && request.limit !== 'look' ? FORM : request.why;
+  if (!agrees && !may.deny) return bar(el('p', {}, limit ?? 'Answer this at the agent\'s terminal.'));
 
   const sent = sending(view, request), off = Boolean(state.lost || view.busy || sent.waits), unseen = !endSeen(request);
   const unready = off || unseen || form.explains || Boolean(warning && !form.ticked);
-  const hint = sent.says || view.note || limit || agrees && unseen && SCROLL;
+  const hint = sent.says || view.note || limit || agrees && unseen && (request.files ? 'Scroll to the end of the change to approve it.' : SCROLL);
   const deny = () => view.answer('deny', form.explains ? form.text.trim() : '');
   return bar(hint && el('p', { id: 'hint' }, hint),
     (form.explains || may.write) && textField(form, may.write ? 'Your answer' : 'Why? The agent reads this.'),

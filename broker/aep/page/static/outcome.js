@@ -1,5 +1,6 @@
 // A closed request: who answered, when and why, and whether this page's answer was used.
 import { el } from './dom.js';
+import { changes } from './files.js';
 import { state } from './state.js';
 import { bar, facts, hasty, heading, link, notice, pane, timeline, toList } from './view.js';
 import { MINUTE, count, mono, span, whole } from './words.js';
@@ -48,8 +49,8 @@ export function outcomePane(view, request) {
       el('p.said', {}, mono(request.options?.find(({ id }) => id === chosen)?.label || chosen))],
     outcome?.reason && [el('p.caption', {}, `${who(outcome.by) ?? 'The answer'} wrote`),
       el('p.said', {}, whole([{ text: outcome.reason }]))],
-    el('p.caption', {}, request.hidden ? 'Your login may not see the command.' : `The ${request.shell ? 'command' : 'request'} was`),
-    !request.hidden && el('div.band', { class: request.shell && 'shell' }, whole(request.command)),
+    el('p.caption', {}, request.hidden ? unseen(request) : `The ${request.shell ? 'command' : 'request'} was`),
+    !request.hidden && el('div.band', { class: request.shell && 'shell' }, whole(request.command), changes(request)),
     timeline(moments(view, request)),
     !request.mine && !view.tap &&
       facts({ Where: [mono(request.host), mono(request.cwd)], For: [mono(request.title), el('small', {}, request.party)] }),
@@ -79,3 +80,6 @@ function told({ what, by, option, why, mine, used }, request) {
     default: return verdict(request);
   }
 }
+
+/** Why a request has no command. @param {API.Request} request */
+export const unseen = ({ limit }) => limit === 'uncaptured' ? 'The command was not stored.' : 'Your login may not see the command.';

@@ -3,8 +3,9 @@ import { answerBar } from './answer.js';
 import { call, newID, pathOf } from './api.js';
 import { say } from './calls.js';
 import { el, icon } from './dom.js';
+import { changes, fileQuestion } from './files.js';
 import { endOf } from './guard.js';
-import { outcomePane, verdict } from './outcome.js';
+import { outcomePane, unseen, verdict } from './outcome.js';
 import { serverTime, state } from './state.js';
 import { View, bar, facts, head, heading, pane, timeline } from './view.js';
 import { clock, count, inline, mono, span, timer, whole } from './words.js';
@@ -125,23 +126,24 @@ const QUESTIONS = {
 const THEN = { deny: ', then it is denied', ask: ', then it is asked at the terminal' };
 
 /** @param {API.Request} request */
-function question({ asked, expires, warning, shell, kind, else: then }) {
+function question(request) {
+  const { asked, expires, warning, shell, kind, else: then } = request;
   const silence = (then === 'deny' || then === 'ask') && THEN[then];
   const left = expires ? [el('b', {}, timer(expires - serverTime())), ' left', silence] : 'No time limit';
   return el('div.question', { 'data-key': 'question' },
     state.lost ? el('p.until', {}, 'Time left is unknown') : el('p.until', {}, `Asked at ${clock(asked)}. `, left),
     warning && el('p.signed.danger', {}, icon('stop'), `Dangerous: ${warning.sign}`),
-    heading(warning?.question || (shell ? 'Run this command?' : QUESTIONS[kind] ?? 'The agent asks for you')));
+    heading(warning?.question || fileQuestion(request) || (shell ? 'Run this command?' : QUESTIONS[kind] ?? 'The agent asks for you')));
 }
 
 /** @param {API.Request} request */
 function band(request) {
   const { labels = 0, hidden, shell, command } = request;
-  if (hidden) return el('p.notice', {}, 'Your login may not see the command.');
+  if (hidden) return el('p.notice', {}, unseen(request));
   const marked = labels === 1 ? '1 place hides something or pretends to be something else. It is marked yellow.'
     : `${labels} places hide something or pretend to be something else. They are marked yellow.`;
   return el('div.band', { 'data-key': 'band', class: shell && 'shell' },
-    whole(command), endOf(request), labels > 0 && el('small', {}, marked));
+    whole(command), changes(request), endOf(request), labels > 0 && el('small', {}, marked));
 }
 
 /** For example "Branch main on origin, 1 file". @param {API.Name[]} names @returns {Piece[]} */

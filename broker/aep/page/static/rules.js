@@ -10,6 +10,8 @@ import { DAY, HOUR, count, mono, span, whole } from './words.js';
 /** @param {{command?: string, more?: boolean}} rule */
 const pattern = ({ command, more }) => `${command}${more ? ' …' : ''}`;
 
+const IDLE = 'It approves nothing: its command or folder is redacted, so requests cannot be told apart. Make it again.';
+
 export class RulesView extends View {
   tab = 'rules';
   /** @type {API.Rules | undefined} */
@@ -32,11 +34,13 @@ export class RulesView extends View {
   /** @param {API.Rule} rule */
   #row(rule) {
     const takeBack = () => this.act(() => call('DELETE', pathOf('rules', rule.key)).then(() => 'The rule is taken back.'));
-    const scope = rule.scope === 'session' ? [`One session of ${rule.party}`, rule.title && ': ', mono(rule.title)]
-      : [`All sessions of ${rule.party}`, rule.cwd && ' in ', mono(rule.cwd), rule.host && ' on ', mono(rule.host)];
+    const who = rule.scope === 'session' ? [`One session of ${rule.party}`, rule.title && ': ', mono(rule.title)]
+      : [`All sessions of ${rule.party}`];
+    const scope = [...who, rule.cwd && ' in ', mono(rule.cwd), rule.host && ' on ', mono(rule.host)];
     const about = `rule-${rule.key}`;
     return el('li.rule', { 'data-key': rule.key },
       el('div', { id: about }, rule.command ? mono(pattern(rule)) : el('span.quiet', {}, 'Command not visible'), el('small', {}, scope),
+        rule.idle ? el('small.soon', {}, IDLE) : rule.also && el('small', {}, rule.also),
         el('small', {}, `By ${rule.by}, ${span(rule.ends - serverTime())} left, ${rule.used ? count(rule.used, 'time') : 'not used yet'}`)),
       rule.remove && button('button.low', 'Take back', takeBack, { off: Boolean(state.lost), about }));
   }
@@ -72,10 +76,10 @@ export class NewRuleView extends View {
       el('div.question', {}, heading('Approve for longer'),
         el('p.quiet', {}, 'A rule answers in your name. You can take it back at any time.')),
       el('div.band', {}, whole([{ text: pattern(chosen) }]),
-        el('small', {}, chosen.more ? 'Any plain words after it, but no second command, pipe or redirect' : 'Exactly this command')),
+        el('small', {}, chosen.also ?? 'Exactly this command')),
       el('div.pad.stack', {}, offer.note && el('p', {}, offer.note),
         waits && el('div', {}, el('small', {}, 'It also approves the request that waits:'), whole(request.command), endOf(request)),
-        this.#exact(offer, chosen), this.#scopes(request, offer, chosen), this.#ends(chosen)),
+        this.#wider(offer, chosen), this.#scopes(request, offer, chosen), this.#ends(chosen)),
       bar(el('p.notice.preview', {}, `In the last 24 hours it would have answered ${chosen.would} of ${count(offer.total, 'request')}. `,
         `It ends within ${span(this.lasts)}.`),
         hint && el('p', { id: 'hint' }, hint), button('button', 'Cancel', () => go(this.back.href)),
@@ -86,9 +90,9 @@ export class NewRuleView extends View {
   #scopes({ title, cwd, host, party }, offer, chosen) {
     /** @type {Record<string, import('./dom.js').Piece[]>} */
     const labels = {
-      session: ['This session', el('small', {}, mono(title))],
+      session: ['This session', cwd && ' in ', mono(cwd), el('small', {}, mono(title))],
       folder: ['All sessions in ', mono(cwd), ` of ${party}`],
-      party: [`All sessions of ${party}`],
+      party: [`All sessions of ${party}, in any folder`],
     };
     const where = () => host && el('small', {}, 'Only on the host ', mono(host));
     return fieldset('For whom', offer.choices.filter(({ more }) => more === chosen.more)
@@ -96,9 +100,9 @@ export class NewRuleView extends View {
   }
 
   /** @param {API.Offer} offer @param {API.Choice} chosen */
-  #exact(offer, chosen) {
+  #wider(offer, chosen) {
     const other = offer.choices.find(one => one.scope === chosen.scope && one !== chosen);
-    return other && choice('checkbox', 'exact', !chosen.more, () => this.chosen = other, 'Only exactly this command');
+    return other && choice('checkbox', 'more', Boolean(chosen.more), () => this.chosen = other, 'Also with other arguments');
   }
 
   /** @param {API.Choice} chosen */

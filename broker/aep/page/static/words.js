@@ -24,11 +24,8 @@ export function span(ms) {
   return ms < 2 * DAY ? `${Math.round(ms / HOUR)}\u00a0h` : count(Math.round(ms / DAY), 'day');
 }
 
-/** Formats as 3:42. @param {number} ms */
-export function timer(ms) {
-  const seconds = Math.max(0, Math.floor(ms / 1000));
-  return ms < HOUR ? `${Math.floor(seconds / 60)}:${two(seconds % 60)}` : span(ms);
-}
+/** Formats a time left as "9 min", or as "95 s" when it is short. 9:42 would look like a time of day. @param {number} ms */
+export const timer = ms => ms < 2 * MINUTE ? `${Math.max(0, Math.floor(ms / 1000))}\u00a0s` : span(ms);
 
 /** The time left of a row. @param {number | undefined} expires */
 export function left(expires) {
@@ -58,18 +55,21 @@ function words(text) {
   });
 }
 
-/** @param {API.Part} part */
-function piece({ text = '', danger, label, cut }) {
+/** @param {API.Part} part @param {(text: string) => import('./dom.js').Piece[]} split */
+function piece({ text = '', danger, label, cut }, split) {
   if (label) return [el('mark', { role: 'img', 'aria-label': `marked: ${label}` }, label)];
   if (cut) return [el('span.cut', { role: 'img', 'aria-label': 'text left out' }, '…')];
-  return danger ? [el('strong', {}, words(text))] : words(text);
+  return danger ? [el('strong', {}, split(text))] : split(text);
 }
 
 /** An agent's text within a line. @param {API.Part[] | undefined} parts */
-export const inline = (parts = []) => el('samp', {}, parts.flatMap(piece));
+export const inline = (parts = []) => el('samp', {}, parts.flatMap(part => piece(part, words)));
 
 /** An agent's text with every space and line of it. @param {API.Part[] | undefined} parts */
-export const whole = (parts = []) => el('samp.whole', {}, parts.flatMap(piece));
+export const whole = (parts = []) => el('samp.whole', {}, parts.flatMap(part => piece(part, words)));
+
+/** Lines of a file. They stay one node, because a file can have many words. @param {API.Part[] | undefined} parts */
+export const code = (parts = []) => el('samp.whole', {}, parts.flatMap(part => piece(part, text => [text])));
 
 /** @param {API.Row} row */
 export const commandOf = row => row.hidden ? el('span.quiet', {}, 'Command not visible') : inline(row.command);
