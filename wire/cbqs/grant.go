@@ -167,6 +167,8 @@ func (g *Grant) checkScopes(request RequestBody) error {
 		return g.CheckGroup(r.LaneID, r.GroupID)
 	case *GetGroup:
 		return g.CheckGroup(r.LaneID, r.GroupID)
+	case *GetBacklog:
+		return g.CheckGroup(r.LaneID, r.GroupID)
 	case *OpenSubscription:
 		if r.Group != nil {
 			return g.CheckGroup(r.Group.LaneID, r.Group.GroupID)

@@ -124,6 +124,17 @@ func (r *GetGroup) codeRequest(c *coder) {
 	c.u64(&r.GroupID)
 }
 
+// GetBacklog asks what a group has yet to deliver, and whether it can. It is an extension of cotalctl.
+type GetBacklog struct {
+	LaneID  uint64
+	GroupID uint64
+}
+
+func (r *GetBacklog) codeRequest(c *coder) {
+	c.u64(&r.LaneID)
+	c.u64(&r.GroupID)
+}
+
 // GetCursorProgress asks how far a cursor has scanned.
 type GetCursorProgress struct{ SubscriptionID ID }
 

@@ -48,6 +48,25 @@ type Group struct{ Config GroupConfig }
 
 func (r *Group) codeResponse(c *coder) { r.Config.code(c) }
 
+// Backlog answers GetBacklog.
+type Backlog struct {
+	Waiting   uint64 // records that are ready for a lease
+	Uncounted uint64 // later records of the stream, any number of which may wait too
+	Leased    uint64
+	Resting   uint64 // records that were given back, and are not ready yet
+	Stalled   Code   // why the group gives this holder no lease now, or 0
+	Cause     string // the same in words; it may contain any bytes
+}
+
+func (r *Backlog) codeResponse(c *coder) {
+	c.u64(&r.Waiting)
+	c.u64(&r.Uncounted)
+	c.u64(&r.Leased)
+	c.u64(&r.Resting)
+	number(c, &r.Stalled, 2)
+	c.text(&r.Cause, bound{"cause", MaxErrorMessageBytes, 1, MalformedFrame})
+}
+
 // GroupCreated answers CreateGroup.
 type GroupCreated struct{ GroupID uint64 }
 

@@ -27,7 +27,7 @@ var (
 	}
 	responses = []variant{
 		is[Appended](1), is[LaneCreated](2), is[Lanes](3), is[Settings](4), is[Checkpoint](5),
-		is[Group](6), is[GroupCreated](7), is[OK](8), is[CursorProgress](9),
+		is[Group](6), is[GroupCreated](7), is[OK](8), is[CursorProgress](9), is[Backlog](firstExtension),
 	}
 	requests = []variant{
 		method[Append, Appended](1, VerbAppend),
@@ -49,8 +49,12 @@ var (
 		method[GetCheckpoint, Checkpoint](17, VerbConsume|VerbReplay),
 		method[GetGroup, Group](18, VerbConsume|VerbGroupAdmin),
 		method[GetCursorProgress, CursorProgress](19, VerbConsume|VerbReplay), // our choice: CIP-39 gives no tag or verbs
+		method[GetBacklog, Backlog](firstExtension, VerbConsume|VerbGroupAdmin),
 	}
 )
+
+// firstExtension is the lowest tag of the requests and responses that cotalctl adds. Other brokers answer them with UnknownMethod.
+const firstExtension = 192
 
 // The tags of §5.
 var instructions = []variant{
@@ -70,11 +74,13 @@ func (v variant) method() Method {
 	return Method{v.tag, v.typ.Elem().Name(), v.verbs, v.answer.Elem().Name()}
 }
 
-// Methods returns all methods by their tags.
+// Methods returns the methods of §11.1 by their tags.
 func Methods() []Method {
 	var all []Method
 	for _, v := range requests {
-		all = append(all, v.method())
+		if v.tag < firstExtension {
+			all = append(all, v.method())
+		}
 	}
 	return all
 }

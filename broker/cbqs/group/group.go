@@ -59,6 +59,9 @@ func (g *Group) Config() cbqs.GroupConfig { return g.config }
 // Counts returns the group's counts as of the last Sweep.
 func (g *Group) Counts() Counts { return Counts{Leased: g.leased, Tracked: len(g.cycles)} }
 
+// Ready returns how many of the tracked cycles can be leased again, as of the last Sweep.
+func (g *Group) Ready() int { return len(g.ready) }
+
 // TakeExpired returns how many cycles have ended without an Ack since the last call.
 func (g *Group) TakeExpired() (n uint64) {
 	n, g.expired = g.expired, 0

@@ -44,13 +44,21 @@ func (g *Group) Retry(at Moment) (Record, bool) {
 // Skip checks r, the lane's next record at the frontier. If r is below the floor or past its deadline, Skip moves the frontier past it and
 // reports true.
 func (g *Group) Skip(at Moment, r Record) bool {
-	lapsed := r.Sequence < g.lapsed.Sequence && r.CommittedAtMS <= g.lapsed.CommittedAtMS
-	if r.Sequence >= at.Floor && !lapsed && !g.pastDeadline(at.NowMS, r) {
+	if g.Wants(at)(r) {
 		return false
 	}
 	g.expired++
 	g.pass(r)
 	return true
+}
+
+// Wants returns a function that reports whether Skip would keep a record at this moment. The function does not use the group.
+func (g *Group) Wants(at Moment) func(Record) bool {
+	lapsed, deadlineMS := g.lapsed, g.config.RecordDeadlineMS
+	return func(r Record) bool {
+		return r.Sequence >= at.Floor && at.NowMS < r.CommittedAtMS+deadlineMS &&
+			(r.Sequence >= lapsed.Sequence || r.CommittedAtMS > lapsed.CommittedAtMS)
+	}
 }
 
 // Lease leases r to a holder. At the same Moment, Room must have returned nil, and r must come from Retry or be a record that Skip did not

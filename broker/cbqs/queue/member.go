@@ -1,7 +1,6 @@
 package queue
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -120,5 +119,5 @@ func (m *member) blocked() error {
 	if g == nil {
 		return nil
 	}
-	return cmp.Or(q.snapshot().CheckAccount(), g.Room(q.moment(), m.holder))
+	return q.stall(g, m.holder)
 }

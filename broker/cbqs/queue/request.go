@@ -32,6 +32,8 @@ func (q *Queue) do(ctx context.Context, g *cbqs.Grant, s *cbqs.Snapshot, request
 		} else {
 			q.decide(ctx, func() (cbqs.ResponseBody, error) { return nil, err }, done)
 		}
+	case *cbqs.GetBacklog:
+		done(q.backlog(ctx, g.HolderKey, r))
 	case *cbqs.CloseLane: // answer only after the lane's pending appends, so that no record follows the Ok
 		q.decide(ctx, serve, func(response cbqs.ResponseBody, err error) {
 			if err != nil {

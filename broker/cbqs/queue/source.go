@@ -128,7 +128,8 @@ func (s *Source) Progress() cbqs.CursorProgress {
 	return p
 }
 
-// Blocked returns why the group cannot lease to this source now: AccountSuspended, Backpressure or HolderInFlightLimitExceeded.
+// Blocked returns why the group cannot lease to this source now: AccountSuspended, Backpressure, HolderInFlightLimitExceeded, or
+// Internal if the store takes no lease.
 func (s *Source) Blocked() error {
 	if s.member == nil {
 		return nil

@@ -136,8 +136,11 @@ func (s *Store) takeOver(ctx context.Context) error {
 		return err
 	}
 	context.AfterFunc(s.life, func() { _ = pings.Unsubscribe() })
+	if err := s.retry(ctx, s.readReserve); err != nil {
+		return err
+	}
 	go s.commitAll()
-	err = s.writeClaim()
+	err = s.writeClaim(false)
 	if errors.Is(err, ErrFull) { // serve anyway: reads work, and retention frees space
 		err = s.retry(ctx, func(ctx context.Context) (err error) {
 			s.claim, err = s.lastClaim(ctx)
@@ -150,10 +153,11 @@ func (s *Store) takeOver(ctx context.Context) error {
 	return err
 }
 
-func (s *Store) writeClaim() error {
+// writeClaim marks the takeover. As a probe, it finds out whether there is room for records.
+func (s *Store) writeClaim(probe bool) error {
 	s.claiming.Lock()
 	defer s.claiming.Unlock()
-	stored, err := s.write(message{subject: s.prefix + "writer", body: []byte{version}})
+	stored, err := s.submit(&write{messages: []message{{subject: s.prefix + "writer", body: []byte{version}}}, records: probe})
 	if err == nil {
 		s.claim = stored
 		s.purgeSoon(s.prefix+"writer", stored)
@@ -190,7 +194,7 @@ func (s *Store) watch() {
 		}
 		s.unreachable.Store(nil)
 		if s.unwritable.Load() != nil {
-			_ = s.writeClaim()
+			_ = s.writeClaim(true)
 		}
 	}
 }

@@ -133,7 +133,8 @@ func (l *Log) commit(runs []run, messages []message) error {
 	if err != nil {
 		return err
 	}
-	first, err := l.store.write(append(messages, message{subject: l.receiptSubject(tail.receipt.ID()), body: tail.encode()})...)
+	receipt := message{subject: l.receiptSubject(tail.receipt.ID()), body: tail.encode()}
+	first, err := l.store.submit(&write{messages: append(messages, receipt), records: len(messages) > 0})
 	if err != nil {
 		return err
 	}

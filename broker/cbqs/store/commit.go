@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -30,13 +31,18 @@ const diskHint = "see the NATS server's log; if its disk is or was full, free sp
 // write is a set of messages that must be stored atomically.
 type write struct {
 	messages []message
+	records  bool   // it needs a complete reserve; other writes may use the reserve up
 	first    uint64 // JetStream sequence of the first message
 	done     chan error
 }
 
 // write stores messages atomically and returns the JetStream sequence of the first. It blocks while the server is unreachable.
 func (s *Store) write(messages ...message) (uint64, error) {
-	w := &write{messages: messages, done: make(chan error, 1)}
+	return s.submit(&write{messages: messages})
+}
+
+func (s *Store) submit(w *write) (uint64, error) {
+	w.done = make(chan error, 1)
 	select {
 	case s.writes <- w:
 		err := <-w.done
@@ -58,33 +64,60 @@ func (s *Store) commitAll() {
 			}
 		}
 		var writes []*write
-		var messages []message
-		for bytes := 0; next != nil && (writes == nil || len(messages)+len(next.messages) <= maxCommitMessages && bytes < maxCommitBytes); {
-			next.first = s.last + uint64(len(messages)) + 1
-			writes, messages, bytes = append(writes, next), append(messages, next.messages...), bytes+sizeOf(next.messages)
+		alone := s.unwritable.Load() != nil // a server that gets full in the middle of a batch stores a part of it
+		for count, bytes := 0, 0; next != nil && (writes == nil || !alone && count+len(next.messages) <= maxCommitMessages && bytes < maxCommitBytes); {
+			writes, count, bytes = append(writes, next), count+len(next.messages), bytes+sizeOf(next.messages)
 			select {
 			case next = <-s.writes:
 			default:
 				next = nil
 			}
 		}
-		s.committing.Store(new(time.Now()))
-		err := s.commit(messages)
-		s.committing.Store(nil)
-		s.account(messages, err)
-		for _, w := range writes {
-			w.done <- err
-		}
+		s.answer(writes)
 	}
 }
 
-func (s *Store) account(messages []message, err error) {
+// answer commits writes together, and tells each its result.
+func (s *Store) answer(writes []*write) {
+	var err error
+	if slices.ContainsFunc(writes, func(w *write) bool { return w.records }) {
+		err = s.fillReserve(writes)
+	}
+	if err == nil {
+		err = s.commitWrites(writes...)
+	}
+	for _, w := range writes {
+		own := err
+		switch {
+		case w.records && err == nil:
+			s.reserve.logBytes = min(s.reserve.logBytes+sizeOf(w.messages), reserveShare*maxReserve)
+			s.unwritable.Store(nil)
+		case !w.records && errors.Is(err, ErrFull):
+			own = s.commitOnReserve(w)
+		}
+		if own == nil {
+			s.stateRefused.Store(nil)
+		} else if !w.records {
+			s.stateRefused.Store(&own)
+		}
+		w.done <- own
+	}
+}
+
+// commitWrites stores writes in one commit.
+func (s *Store) commitWrites(writes ...*write) error {
+	var messages []message
+	for _, w := range writes {
+		w.first, messages = s.last+uint64(len(messages))+1, append(messages, w.messages...)
+	}
+	s.committing.Store(new(time.Now()))
+	err := s.commit(messages)
+	s.committing.Store(nil)
 	switch {
 	case err == nil:
 		s.last += uint64(len(messages))
 		s.counts.commits.Add(1)
 		s.counts.bytes.Add(int64(sizeOf(messages)))
-		s.unwritable.Store(nil)
 	case errors.Is(err, ErrFenced):
 		s.end(err)
 	case s.Err() == nil:
@@ -93,6 +126,7 @@ func (s *Store) account(messages []message, err error) {
 			s.log.Error("the server refuses a commit", "error", err, "refusals", n, "hint", diskHint)
 		}
 	}
+	return err
 }
 
 // commit stores messages, with retries. Every attempt expects the same last sequence, so at most one succeeds.

@@ -92,6 +92,9 @@ func (j *Journal) Replace(entries [][]byte) {
 func (j *Journal) Due() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	if j.store.unwritable.Load() != nil { // it has only the reserve
+		return j.since > j.base+16<<10
+	}
 	return j.since > 2*j.base+256<<10
 }
 

@@ -60,15 +60,17 @@ type Store struct {
 	close   sync.Once
 	busy    atomic.Int64 // number of logs and journals that have something to write
 
-	writes chan *write
-	reads  chan struct{} // limits concurrent reads
-	last   uint64        // the stream's last sequence; used only by the committing goroutine
+	writes  chan *write
+	reads   chan struct{} // limits concurrent reads
+	last    uint64        // the stream's last sequence; used only by the committing goroutine
+	reserve reserve
 
 	claiming sync.Mutex
 	claim    uint64 // JetStream sequence of the last message on the subject "writer"
 
 	committing              atomic.Pointer[time.Time]
 	unwritable, unreachable atomic.Pointer[error]
+	stateRefused            atomic.Pointer[error] // set while even the reserve does not help
 	counts                  struct{ commits, failures, bytes, records, receipts, waiting atomic.Int64 }
 }
 
@@ -105,6 +107,14 @@ func (s *Store) Ready() error {
 		}
 	}
 	return nil
+}
+
+// TakesState returns nil if the store can take leases and other state, and otherwise the reason. A full store can, until its reserve is used up.
+func (s *Store) TakesState() error {
+	if err := s.stateRefused.Load(); err != nil {
+		return *err
+	}
+	return s.stalled()
 }
 
 func (s *Store) stalled() error {

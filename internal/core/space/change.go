@@ -45,6 +45,10 @@ func (s *Space) change(plan *provision.Plan, err error) (*Change, error) {
 		if err := s.begin(plan); err != nil {
 			return err
 		}
-		return plan.Apply(s.env.Context, s.env.applied)
+		return s.applyPlan(plan)
 	}), nil
+}
+
+func (s *Space) applyPlan(plan *provision.Plan) error {
+	return s.explainRoom(plan.Apply(s.env.Context, s.env.applied))
 }

@@ -63,7 +63,7 @@ func (s *Space) DeleteOld(cut *contract.Cutover) (*Change, error) {
 	}
 	actions, err := s.oldDurables(cut)
 	plan := newPlan(s.name, actions...)
-	return s.newChange(plan, func() error { return plan.Apply(s.env.Context, s.env.applied) }), err
+	return s.newChange(plan, func() error { return s.applyPlan(plan) }), err
 }
 
 // oldDurables plans to delete the old contract's durables. It matches name and filter, because a new durable may have the same name.

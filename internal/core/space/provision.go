@@ -109,5 +109,5 @@ func (u *accountUpdate) provision(plan *provision.Plan, system *systemEdit) erro
 	if err := u.converge(); err != nil {
 		return err
 	}
-	return plan.Apply(u.env.Context, u.env.applied)
+	return u.applyPlan(plan)
 }

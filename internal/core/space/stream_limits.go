@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
 
 // adjustable reports whether a space may set a stream's max_bytes. The contract says so with when-full, or by setting both max_bytes and
@@ -53,4 +54,26 @@ func (s *Space) limits(old Record) (keydir.Limits, error) {
 			"leave out --max-bytes and --max-age")
 	}
 	return keydir.Limits{MaxBytes: cmp.Or(asked.MaxBytes, old.Limits.MaxBytes), MaxAge: cmp.Or(asked.MaxAge, old.Limits.MaxAge)}, nil
+}
+
+// explainRoom adds the size that the space reserves to a broker's refusal for lack of room, if --max-bytes changes that size.
+func (s *Space) explainRoom(err error) error {
+	if !provision.NoRoom(err) || s.contract == nil {
+		return err
+	}
+	var reserved int64
+	for _, r := range Limited(s.contract, s.info.Limits).Resources {
+		if size, _ := r.Config["max_bytes"].(int64); adjustable(r) {
+			reserved += max(0, size)
+		}
+	}
+	if reserved == 0 {
+		return err
+	}
+	size := fmt.Sprintf("%dMiB", reserved>>20)
+	if reserved%(1<<30) == 0 {
+		size = fmt.Sprintf("%dGiB", reserved>>30)
+	}
+	return exit.Failed(fmt.Errorf("space %s reserves %s for its messages, and the broker has no room for that: %w", s.name, size, err),
+		"give a smaller --max-bytes, or make room: without max_file_store, a broker takes at most 3/4 of the free disk")
 }

@@ -110,10 +110,6 @@ func (s *setup) provision(server string) error {
 			fmt.Fprintf(s.App.Stderr, "cotalctl: the disk is small, so the log keeps %dMiB of events; --max-bytes changes that\n", size>>20)
 		}
 	}
-	if provision.NoRoom(err) {
-		return exit.Failed(fmt.Errorf("the broker has no room for the log of space %s", s.name),
-			"free some space, or give a smaller --max-bytes: a broker takes at most 3/4 of the free disk")
-	}
 	return err
 }
 

@@ -24,7 +24,7 @@ type cbqsConsumeCmd struct {
 
 	From   cbqsStartFlag  `default:"floor" help:"Where a cursor begins: floor, head or a sequence. Default: floor, the oldest retained record." placeholder:"START"`
 	Lane   []uint64       `help:"Only these lanes, or the lane of the group. Default: those of the grant; for a group its only one, else 0." placeholder:"N"`
-	Group  uint64         `help:"Take records from this group, and acknowledge each when it is written out." placeholder:"N"`
+	Group  uint64         `help:"Take records from this group, and acknowledge each when its reader has taken it." placeholder:"N"`
 	Follow bool           `short:"f" help:"Wait for new records. --from head implies it."`
 	Count  uint64         `short:"n" help:"Exit after this many records." placeholder:"N"`
 	Idle   flags.WaitFlag `default:"1s" help:"Without --follow, exit when the group delivers nothing for this long. Default: 1s." placeholder:"DURATION"`

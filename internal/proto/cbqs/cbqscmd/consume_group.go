@@ -6,9 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
+	"os/signal"
+	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/client"
@@ -19,9 +23,6 @@ import (
 
 // mostAhead is how many records are leased ahead at most. The group's own limits apply too.
 const mostAhead = 1024
-
-// spareRoom is the part of a pipe that is not counted on, because its pages may be partly filled.
-const spareRoom = 8 << 10
 
 // smallestDelivery is the size of the frame of a leased record without payload. So n times as much credit leases n records at most.
 var smallestDelivery = sync.OnceValue(func() uint64 {
@@ -37,8 +38,10 @@ type cbqsWorker struct {
 	group  cbqs.GroupConfig
 	sub    *client.Subscription
 	failed int
-	room   func() int   // see [app.Room]
-	ahead  uint64       // how many records it may lease beyond the current one
+	ahead  uint64       // how many records it may hold beyond the current one
+	file   bool         // the output never waits for a reader
+	pipe   *cbqsPipe    // nil unless the records are printed into a pipe
+	stall  string       // the last cause of a stall that was reported
 	sent   []cbqsAnswer // the answers that the broker has yet to confirm, the oldest first
 }
 
@@ -70,7 +73,11 @@ func (c *cbqsConsumeCmd) join(h *cbqsHolder) (*cbqsWorker, error) {
 	ctx, cancel := h.patiently()
 	defer cancel()
 	sub, err := h.SubscribeWindow(ctx, cbqs.OpenSubscription{Group: source}, 0)
-	return &cbqsWorker{cbqsConsumeCmd: c, h: h, group: group.Config, sub: sub, room: app.Room(h.app.Stdout)}, err
+	w := &cbqsWorker{cbqsConsumeCmd: c, h: h, group: group.Config, sub: sub}
+	if len(c.Command) == 0 {
+		w.file, w.pipe = app.NeverWaits(h.app.Stdout), newPipe(h.app.Stdout)
+	}
+	return w, err
 }
 
 func (c *cbqsConsumeCmd) work(h *cbqsHolder) error {
@@ -81,9 +88,20 @@ func (c *cbqsConsumeCmd) work(h *cbqsHolder) error {
 	if c.Follow {
 		h.note("following the group; press Ctrl-C to stop")
 	}
+	broken := make(chan os.Signal, 1)
+	signal.Notify(broken, syscall.SIGPIPE) // otherwise a reader that leaves ends the process, which then cannot give its records back
+	defer signal.Stop(broken)
 	err = w.handleAll()
+	if w.pipe != nil {
+		err = w.closePipe(err)
+	}
 	if err = cmp.Or(w.confirm(0), err); err != nil {
 		return err
+	}
+	if w.pipe != nil {
+		for _, sequence := range slices.Sorted(maps.Keys(w.pipe.late)) {
+			w.tooLate(sequence, cbqs.LeaseStale)
+		}
 	}
 	if w.failed > 0 {
 		return exit.Refused(fmt.Errorf("deliveries not acknowledged: %d", w.failed),
@@ -93,22 +111,30 @@ func (c *cbqsConsumeCmd) work(h *cbqsHolder) error {
 }
 
 func (w *cbqsWorker) handleAll() error {
-	for n := uint64(0); w.Count == 0 || n < w.Count; n++ {
+	for n := uint64(0); w.Count == 0 || n < w.Count; {
+		held, err := w.awaitReader(func() uint64 { return w.ahead })
+		if err != nil {
+			return err
+		}
+		window := w.ahead - held
 		if w.Count > 0 {
-			w.ahead = min(w.ahead, w.Count-n-1)
+			window = min(window, w.Count-n-1)
 		}
 		if w.h.app.Ctx.Err() != nil { // lease no more, but handle those that have arrived
-			w.ahead = 0
+			window = 0
 		}
-		w.sub.SetWindow(uint32(w.ahead * smallestDelivery()))
+		w.sub.SetWindow(uint32(window * smallestDelivery()))
 		d, err := w.next()
 		if d == nil && w.stopped(w.h.app, err) {
 			return nil
 		} else if d == nil {
 			return err
 		}
-		if err := w.handle(d); err != nil {
+		fresh, err := w.handle(d)
+		if err != nil {
 			return err
+		} else if fresh {
+			n++
 		}
 	}
 	return nil
@@ -116,30 +142,79 @@ func (w *cbqsWorker) handleAll() error {
 
 // next returns nil when the group is idle.
 func (w *cbqsWorker) next() (*cbqs.Delivery, error) {
+	for pause := firstPause; w.pipe != nil && len(w.pipe.unread) > 0; pause = min(2*pause, longestPause) {
+		if d, err := w.within(pause); !errors.Is(err, context.DeadlineExceeded) {
+			return d, err
+		}
+		if err := w.acknowledgeTaken(); err != nil {
+			return nil, err
+		}
+	}
 	if w.sub.Buffered() == 0 { // report a refused acknowledgement before a wait that may be long
 		if err := w.confirm(0); err != nil {
 			return nil, err
 		}
 	}
 	if w.Follow {
-		return w.sub.Next(w.h.app.Ctx)
+		return w.follow()
 	}
 	const deliveryLag = 250 * time.Millisecond
-	for {
+	for began := time.Now(); ; {
 		throttled := w.h.Conn().Throttled()
 		if d, err := w.within(w.Idle.Duration()); !errors.Is(err, context.DeadlineExceeded) {
 			return d, err
 		}
 		// The silence of a broker that is stalled or throttled does not mean that the group is done.
-		if _, err := cbqsAsk[*cbqs.Group](w.h, &cbqs.GetGroup{LaneID: w.group.LaneID, GroupID: w.group.GroupID}); err != nil {
+		b, err := w.h.backlog(w.group)
+		if err != nil {
 			return nil, err
 		}
-		// After a stall, the answer to GetGroup can arrive just before the delayed deliveries.
+		// After a stall, the answer can arrive just before the delayed deliveries.
 		if d, err := w.within(min(w.Idle.Duration(), deliveryLag)); !errors.Is(err, context.DeadlineExceeded) {
 			return d, err
 		}
-		if w.sub.Buffered() == 0 && throttled == w.h.Conn().Throttled() {
+		switch {
+		case w.sub.Buffered() > 0 || throttled != w.h.Conn().Throttled():
+		case b == nil:
 			return nil, nil
+		case stalled(b) != nil:
+			return nil, stalled(b)
+		case b.Waiting == 0:
+			if open := b.Leased + b.Resting; open > uint64(w.failed) {
+				w.h.note("no record waits, but the group has not finished; leased: %d, resting before another attempt: %d", b.Leased, b.Resting)
+			}
+			return nil, nil
+		case time.Since(began) > w.Timeout.Duration():
+			return nil, exit.Failed(fmt.Errorf("the group delivers nothing; records that wait: %d", b.Waiting),
+				"try again with a longer --timeout, or ask the provider")
+		}
+	}
+}
+
+// stalled returns an error if records wait, and the group cannot deliver them.
+func stalled(b *cbqs.Backlog) error {
+	if b == nil || b.Stalled == 0 || b.Waiting+b.Uncounted == 0 {
+		return nil
+	}
+	return fmt.Errorf("the group is stalled; records that wait: %d: %w", b.Waiting, stallOf(b))
+}
+
+// follow waits for a record without a limit. It reports a stall, but goes on, because most stalls end by themselves.
+func (w *cbqsWorker) follow() (*cbqs.Delivery, error) {
+	const checkEvery = 5 * time.Second
+	for {
+		if d, err := w.within(checkEvery); !errors.Is(err, context.DeadlineExceeded) {
+			return d, err
+		}
+		if err := w.acknowledgeTaken(); err != nil {
+			return nil, err
+		}
+		b, _ := w.h.backlog(w.group) // if the session has ended, the subscription says so
+		if err := stalled(b); err == nil {
+			w.stall = ""
+		} else if b.Cause != w.stall {
+			w.stall = b.Cause
+			w.h.note("%v", err)
 		}
 	}
 }
@@ -150,29 +225,39 @@ func (w *cbqsWorker) within(wait time.Duration) (*cbqs.Delivery, error) {
 	return w.sub.Next(ctx)
 }
 
-// handle passes on a record and sends the answer.
-func (w *cbqsWorker) handle(d *cbqs.Delivery) error {
+// handle passes on a record, and answers for it unless it is in a pipe. It reports false for a record that it has printed before.
+func (w *cbqsWorker) handle(d *cbqs.Delivery) (fresh bool, err error) {
 	var failure error
-	if len(w.Command) > 0 {
+	switch {
+	case w.pipe != nil:
+		return w.printToPipe(d)
+	case len(w.Command) > 0:
 		failure = w.run(d)
-	} else {
+	default:
 		_, failure = w.h.app.Stdout.Write(w.format(w.h.app, d))
-	}
-	// The records that are leased ahead must fit into the output, or their leases would expire behind a slow reader. A lease also uses up an
-	// attempt if its record is never handled, so a group with a single attempt gets no window.
-	fitting := uint64(max(0, w.room()-spareRoom)) / (2 * smallestDelivery())
-	if w.ahead = min(w.ahead+2, mostAhead, fitting); len(w.Command) > 0 || failure != nil || w.group.MaxAttempts < 2 {
-		w.ahead = 0
 	}
 	var answer cbqs.RequestBody = &cbqs.Ack{Lease: *d.Lease}
 	if failure != nil {
-		answer = &cbqs.Nack{Lease: *d.Lease}
+		answer, w.ahead = &cbqs.Nack{Lease: *d.Lease}, 0
+	} else if w.file {
+		w.widen()
 	}
-	// The work is done, so send the answer even after a signal.
+	return true, w.send(answer, d.Sequence, failure)
+}
+
+// widen leases further ahead. A lease uses up an attempt even if its record is never handled, so a group with a single attempt gets no window.
+func (w *cbqsWorker) widen() {
+	if w.group.MaxAttempts > 1 {
+		w.ahead = min(w.ahead+2, mostAhead)
+	}
+}
+
+// send answers for a record. The work is done, so it does that even after a signal.
+func (w *cbqsWorker) send(answer cbqs.RequestBody, sequence uint64, failure error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), w.Timeout.Duration())
 	defer cancel()
 	call, err := w.h.Send(ctx, answer)
-	sent := cbqsAnswer{call, d.Sequence, failure}
+	sent := cbqsAnswer{call, sequence, failure}
 	if err != nil {
 		return w.settle(sent, err)
 	}
@@ -205,16 +290,22 @@ func (w *cbqsWorker) settle(a cbqsAnswer, err error) error {
 	case a.failure != nil:
 		w.failed++
 		w.h.note("record %d: %s: %v", a.sequence, w.Command[0], a.failure)
+	case w.pipe != nil && errors.Is(err, cbqs.LeaseStale):
+		w.pipe.late[a.sequence] = true
 	case late:
-		lasts := w.group.MaxVisibilityMS
-		if len(w.Command) == 0 { // only the lease of a job is extended
-			lasts = w.group.VisibilityTimeoutMS
-		}
-		w.failed++
-		w.h.note("record %d: the acknowledgement came too late; a lease of this group lasts at most %v: %v",
-			a.sequence, time.Duration(lasts)*time.Millisecond, err)
+		w.tooLate(a.sequence, err)
 	}
 	return nil
+}
+
+func (w *cbqsWorker) tooLate(sequence uint64, err error) {
+	lasts := w.group.MaxVisibilityMS
+	if len(w.Command) == 0 { // only the lease of a job is extended
+		lasts = w.group.VisibilityTimeoutMS
+	}
+	w.failed++
+	w.h.note("record %d: the acknowledgement came too late; a lease of this group lasts at most %v: %v",
+		sequence, time.Duration(lasts)*time.Millisecond, err)
 }
 
 func (w *cbqsWorker) run(d *cbqs.Delivery) error {

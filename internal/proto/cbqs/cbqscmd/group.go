@@ -12,7 +12,7 @@ import (
 
 type cbqsGroupCmd struct {
 	Create cbqsGroupCreateCmd `cmd:"" next:"cbqs consume" help:"Create a consumer group on a lane, and print its id."`
-	Show   cbqsGroupShowCmd   `cmd:"" next:"cbqs group update,cbqs consume" help:"Print the configuration of a group."`
+	Show   cbqsGroupShowCmd   `cmd:"" next:"cbqs group update,cbqs consume" help:"Print the configuration and the backlog of a group."`
 	Update cbqsGroupUpdateCmd `cmd:"" next:"cbqs consume" help:"Change the configuration of a group."`
 	Delete cbqsGroupDeleteCmd `cmd:"" next:"cbqs group create" help:"Delete a group with its leases and subscriptions."`
 }
@@ -90,8 +90,30 @@ func (f cbqsGroupArg) get(h *cbqsHolder) (*cbqs.Group, error) {
 	return cbqsAsk[*cbqs.Group](h, &cbqs.GetGroup{LaneID: h.lane(f.Lane), GroupID: f.Group})
 }
 
-func (f cbqsJSONFlag) printGroup(w io.Writer, g cbqs.GroupConfig) error {
-	return f.print(w, "cotalctl/cbqs-group/v1", []fact{
+// backlog returns nil if the provider does not know the request, which is an extension of cotalctl.
+func (h *cbqsHolder) backlog(g cbqs.GroupConfig) (*cbqs.Backlog, error) {
+	b, err := cbqsAsk[*cbqs.Backlog](h, &cbqs.GetBacklog{LaneID: g.LaneID, GroupID: g.GroupID})
+	if errors.Is(err, cbqs.UnknownMethod) {
+		return nil, nil
+	}
+	return b, err
+}
+
+func backlogFacts(b *cbqs.Backlog) []fact {
+	facts := []fact{{"waiting", b.Waiting}, {"leased", b.Leased}, {"resting", b.Resting}}
+	if b.Uncounted > 0 {
+		facts = append(facts, fact{"uncounted", b.Uncounted})
+	}
+	if b.Stalled != 0 {
+		facts = append(facts, fact{"stalled", stallOf(b).Error()})
+	}
+	return facts
+}
+
+func stallOf(b *cbqs.Backlog) error { return &cbqs.Error{Code: b.Stalled, Message: b.Cause} }
+
+func (f cbqsJSONFlag) printGroup(w io.Writer, g cbqs.GroupConfig, more ...fact) error {
+	return f.print(w, "cotalctl/cbqs-group/v1", append([]fact{
 		{"group_id", g.GroupID},
 		{"lane_id", g.LaneID},
 		{"start", g.Start.Sequence},
@@ -101,7 +123,7 @@ func (f cbqsJSONFlag) printGroup(w io.Writer, g cbqs.GroupConfig) error {
 		{"max_in_flight_per_holder", g.MaxInFlightPerHolder},
 		{"max_attempts", g.MaxAttempts},
 		{"record_deadline_ms", g.RecordDeadlineMS},
-	})
+	}, more...))
 }
 
 type cbqsGroupShowCmd struct {
@@ -110,7 +132,10 @@ type cbqsGroupShowCmd struct {
 	cbqsSessionFlags
 }
 
-func (cbqsGroupShowCmd) Help() string { return app.Examples("cotalctl cbqs group show 1") }
+func (cbqsGroupShowCmd) Help() string {
+	return "The backlog is the records that wait for a lease, are leased, or rest before another attempt. If the group gives this holder " +
+		"no lease now, stalled says why.\n\n" + app.Examples("cotalctl cbqs group show 1")
+}
 
 func (c *cbqsGroupShowCmd) Run(a *app.App) error {
 	return c.withSession(a, func(h *cbqsHolder) error {
@@ -118,7 +143,15 @@ func (c *cbqsGroupShowCmd) Run(a *app.App) error {
 		if err != nil {
 			return err
 		}
-		return c.printGroup(a.Stdout, g.Config)
+		b, err := h.backlog(g.Config)
+		switch {
+		case err != nil:
+			return err
+		case b == nil:
+			h.note("the provider does not report a group's backlog")
+			return c.printGroup(a.Stdout, g.Config)
+		}
+		return c.printGroup(a.Stdout, g.Config, backlogFacts(b)...)
 	})
 }
 

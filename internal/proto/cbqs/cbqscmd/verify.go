@@ -66,10 +66,19 @@ func (c *cbqsVerifyCmd) Run(a *app.App) error {
 	if err != nil {
 		return err
 	}
+	if err := c.saveAnchor(result); err != nil { // first, because a reader that leaves early ends the process
+		return err
+	}
 	if err := c.printResult(a.Stdout, result); err != nil {
 		return err
 	}
-	return c.conclude(result)
+	switch result.Verdict {
+	case cbqs.Valid:
+		return nil
+	case cbqs.Invalid:
+		return exit.ErrFindings
+	}
+	return &exit.Error{Code: exit.CodeFailed}
 }
 
 func (c *cbqsVerifyCmd) readAnchor() (*evidence.Receipt, error) {
@@ -149,13 +158,8 @@ func (c *cbqsVerifyCmd) check(a *app.App, path string, o evidence.Options) (*evi
 	return evidence.Check(io.MultiReader(&head, file), s, o)
 }
 
-func (c *cbqsVerifyCmd) conclude(r *evidence.Result) error {
-	switch {
-	case r.Verdict == cbqs.Invalid:
-		return exit.ErrFindings
-	case r.Verdict != cbqs.Valid:
-		return &exit.Error{Code: exit.CodeFailed}
-	case c.Anchor == "":
+func (c *cbqsVerifyCmd) saveAnchor(r *evidence.Result) error {
+	if r.Verdict != cbqs.Valid || c.Anchor == "" {
 		return nil
 	}
 	text, err := r.Latest.MarshalText()

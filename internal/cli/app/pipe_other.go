@@ -1,0 +1,7 @@
+//go:build !linux
+
+package app
+
+import "os"
+
+func watchPipe(*os.File) Pipe { return nil }
