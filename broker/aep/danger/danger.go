@@ -76,7 +76,7 @@ type Verdict struct {
 	// Targets is set if the program runs each of its arguments as a task of its own, as make does.
 	Targets bool
 	// Files is set if a tool writes or edits files. The verdict's text is then a summary, with the files' names.
-	Files []File
+	Files []FileChange
 
 	text      string
 	redacted  bool // the text has a placeholder

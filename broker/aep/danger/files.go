@@ -6,8 +6,8 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/internal/change"
 )
 
-// File is what a request does to one file.
-type File struct {
+// FileChange is what a request does to one file.
+type FileChange struct {
 	Verb   string  `json:"verb"` // Write, Edit or Delete
 	Path   string  `json:"path"` // agent text
 	Blocks []Block `json:"blocks,omitempty"`
@@ -32,7 +32,7 @@ func (j *judge) change(c *change.Change) {
 		if f.Verb == change.Delete {
 			j.add(Deletes, j.find(f.Verb+" "+f.Path))
 		}
-		file := File{Verb: f.Verb, Path: Line(f.Path, MaxText)}
+		file := FileChange{Verb: f.Verb, Path: Line(f.Path, MaxText)}
 		for _, b := range f.Blocks {
 			file.Blocks = append(file.Blocks, Block{Kind: b.Kind, Text: j.code(b.Text)})
 		}

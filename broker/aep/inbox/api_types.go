@@ -106,7 +106,7 @@ type Request struct {
 	Options []Option        `json:"options,omitempty"` // options other than allow and deny
 	May     May             `json:"may"`
 	// Files is what a tool writes or edits. Command is then a summary, and both together are what a person approves.
-	Files []danger.File `json:"files,omitempty"`
+	Files []danger.FileChange `json:"files,omitempty"`
 	// Limit is the reason why May is restricted: look (the login is read-only) or terminal (answer at the agent's terminal). Any other value,
 	// such as hidden, marks, shortened or redacted, still allows Deny.
 	Limit    string   `json:"limit,omitempty"`

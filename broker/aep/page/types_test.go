@@ -44,7 +44,11 @@ func (d declarations) of(t reflect.Type) string {
 				members += fmt.Sprintf("    %s: %s\n", name, d.of(f.Type))
 			}
 		}
-		d[t.Name()] = fmt.Sprintf("  interface %s {\n%s  }\n", t.Name(), members)
+		declaration := fmt.Sprintf("  interface %s {\n%s  }\n", t.Name(), members)
+		if other, taken := d[t.Name()]; taken && other != declaration {
+			panic("two types of the API have the name " + t.Name())
+		}
+		d[t.Name()] = declaration
 		return t.Name()
 	}
 	return "number"

@@ -22,15 +22,25 @@ declare namespace API {
     seen?: string
     ticked?: boolean
   }
+  interface Block {
+    kind?: string
+    text?: Part[]
+  }
   interface Choice {
     command: string
     more?: boolean
+    also?: string
     scope: string
     would: number
   }
   interface File {
     path: string
     text?: Part[]
+  }
+  interface FileChange {
+    verb: string
+    path: string
+    blocks?: Block[]
   }
   interface Group {
     key: string
@@ -158,7 +168,9 @@ declare namespace API {
     names?: Name[]
     options?: Option[]
     may: May
+    files?: FileChange[]
     limit?: string
+    why?: string
     alone?: string
     mine?: Tap
     timeline?: Moment[]
@@ -182,6 +194,7 @@ declare namespace API {
     key: string
     command?: string
     more?: boolean
+    also?: string
     scope: string
     party: string
     title?: string
@@ -191,6 +204,7 @@ declare namespace API {
     ends: number
     used: number
     remove?: boolean
+    idle?: boolean
   }
   interface Rules {
     time: number
