@@ -114,7 +114,7 @@ func NewList(names []string) List {
 
 // Judge analyses a request, in linear time. It reads at most MaxText bytes, but more of the text of files.
 func (l List) Judge(r Request) *Verdict {
-	files := change.Read(r.Tool, r.Text)
+	files, input := change.Read(r.Tool, r.Text), r.Text
 	if files != nil && !r.Shell {
 		r.Text = files.Summary()
 	}
@@ -124,6 +124,7 @@ func (l List) Judge(r Request) *Verdict {
 	case r.Shell:
 		j.plain(j.script(whole))
 	case files != nil:
+		j.Marks = HasMarks(input) // the hook receiver also refuses a mark in the lines that a diff leaves out
 		j.change(files)
 	default:
 		j.tool(r.Tool, whole)
