@@ -1,6 +1,8 @@
 package change
 
 import (
+	"bytes"
+	"fmt"
 	"strings"
 
 	"github.com/rogpeppe/go-internal/diff"
@@ -44,19 +46,32 @@ func (b *blocks) end() []Block {
 	return b.done
 }
 
+// diffHeader is the number of lines before the first hunk of a unified diff.
+const diffHeader = 3
+
 // compare returns the diff of two texts. Lines that redaction may have changed never count as equal, because they may have differed before.
 func compare(before, after string) []Block {
-	lines := strings.Split(string(diff.Diff("", tagged(before, '<'), "", tagged(after, '>'))), "\n")
+	old := tagged(before, '<')
+	lines := strings.Split(string(diff.Diff("", old, "", tagged(after, '>'))), "\n")
 	if len(lines) == 1 {
 		return []Block{{Text: after}}
 	}
 	var b blocks
-	for _, line := range lines[4 : len(lines)-1] { // after the headers of the diff and of its first hunk
+	next := 1 // the first line of old after the last hunk
+	for _, line := range lines[diffHeader : len(lines)-1] {
 		if kind, known := kinds[line[0]]; known {
 			b.add(kind, line[2:])
-		} else {
+			continue
+		}
+		var first, count int
+		_, _ = fmt.Sscanf(line, "@@ -%d,%d", &first, &count) // any other line begins a hunk
+		if first > next {
 			b.add(Gap, "")
 		}
+		next = max(next, first+count)
+	}
+	if next <= bytes.Count(old, []byte("\n")) {
+		b.add(Gap, "")
 	}
 	return b.end()
 }

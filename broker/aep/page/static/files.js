@@ -3,7 +3,7 @@ import { el } from './dom.js';
 import { code, mono } from './words.js';
 
 /** @type {Record<string, string[]>} The sign and the name of each kind of block. */
-const KINDS = { added: ['+', 'added'], removed: ['−', 'removed'], gap: ['⋮', 'further down'], unknown: ['?', 'added or removed'] };
+const KINDS = { added: ['+', 'added'], removed: ['−', 'removed'], gap: ['⋮', 'lines left out'], unknown: ['?', 'added or removed'] };
 
 /** The sign stands in a column of its own, which the agent's text cannot reach. @param {API.Block} block */
 function lines({ kind = '', text }) {
