@@ -43,10 +43,15 @@ var (
 	startsProgram = lazy.Regexp("[$<]\\(|`.*`|[|\n]")
 )
 
+// isHome reports whether a replacement is only a home directory. The agent can choose the path from which the home is guessed.
+func isHome(r aep.Replacement) bool {
+	return r.With == "~" && !strings.ContainsAny(r.Text, ";&|<>$`\n")
+}
+
 // inCode judges a replacement in a text that a program runs.
 func inCode(r aep.Replacement) hiding {
 	switch {
-	case r.With == "~":
+	case isHome(r):
 		return nothing
 	case phone().MatchString(r.Text) && !strings.ContainsAny(r.Text, "()"), plain().MatchString(r.Text) && !strings.Contains(r.Text, ".."):
 		return values
@@ -58,7 +63,7 @@ func inCode(r aep.Replacement) hiding {
 // a few characters of code may stay unseen there.
 func inText(r aep.Replacement) hiding {
 	switch rest := pem().ReplaceAllString(r.Text, ""); {
-	case r.With == "~":
+	case isHome(r):
 		return nothing
 	case phone().MatchString(rest) || literal().MatchString(rest):
 		return values
