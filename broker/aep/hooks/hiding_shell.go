@@ -1,7 +1,6 @@
 package hooks
 
 import (
-	"slices"
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
@@ -58,11 +57,7 @@ func showCommand(r aep.Redactor, command string) (prompt string, hidden hiding) 
 			spans[i].end--
 			replaced[i].Text = command[s.start : s.end-1]
 		}
-		judge := inCode
-		if slices.ContainsFunc(o.messages, func(m message) bool { return m.text.contains(spans[i]) }) {
-			judge = inText
-		}
-		hidden = max(hidden, judge(replaced[i]))
+		hidden = max(hidden, o.judge(spans[i], replaced[i]))
 		secrets = secrets || replaced[i].With == aep.SecretPlaceholder
 	}
 	code := replace(o.blank(command), spans, replaced)
@@ -71,6 +66,19 @@ func showCommand(r aep.Redactor, command string) (prompt string, hidden hiding) 
 		hidden = anyCode
 	}
 	return replace(command, spans, replaced), hidden
+}
+
+// judge judges a replacement by its place in the command.
+func (o outline) judge(at span, r aep.Replacement) hiding {
+	for _, m := range o.messages {
+		switch {
+		case m.text.contains(at):
+			return inText(r)
+		case m.quoted.contains(at): // it hides where a here-document ends, so the commands after it would look like the message
+			return anyCode
+		}
+	}
+	return inCode(r)
 }
 
 // locate returns where each replacement was in the original, or nil if that cannot be told.
