@@ -72,6 +72,7 @@ func (q *Queue) countUnseen(ctx context.Context, b *cbqs.Backlog, lane uint64, f
 			return err
 		}
 		for _, r := range records {
+			read += max(0, len(r.Payload)-readBytes) // one record may exceed readBytes
 			switch {
 			case r.Sequence >= head.Sequence || !wants(cycleOf(r)):
 			case oneLane:
