@@ -24,6 +24,9 @@ import (
 // mostAhead is how many records are leased ahead at most. The group's own limits apply too.
 const mostAhead = 1024
 
+// deliveryLag is how long after the answer to a later request a delivery may still arrive.
+const deliveryLag = 250 * time.Millisecond
+
 // smallestDelivery is the size of the frame of a leased record without payload. So n times as much credit leases n records at most.
 var smallestDelivery = sync.OnceValue(func() uint64 {
 	frame, _ := cbqs.EncodeServer(&cbqs.Delivery{Lease: &cbqs.ID{}}) // cannot fail: it is complete and small
@@ -158,7 +161,6 @@ func (w *cbqsWorker) next() (*cbqs.Delivery, error) {
 	if w.Follow {
 		return w.follow()
 	}
-	const deliveryLag = 250 * time.Millisecond
 	for began := time.Now(); ; {
 		throttled := w.h.Conn().Throttled()
 		if d, err := w.within(w.Idle.Duration()); !errors.Is(err, context.DeadlineExceeded) {
