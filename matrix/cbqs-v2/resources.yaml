@@ -8,7 +8,7 @@ streams:
     sync: always
     discard: new                  # a full disk refuses new records and drops no old ones
     duplicate_window: 100ms       # the server's minimum; no message has an id
-    allow_atomic: true            # records and their receipt are one commit
+    allow_atomic: true            # a large commit is one batch
     allow_direct: true
     deny_delete: true
     protect: [subjects, mirror, sources, republish, subject_transform, storage, persist_mode, retention, discard, deny_delete,

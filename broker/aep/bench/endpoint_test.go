@@ -13,12 +13,14 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cotalctl/cotalctl/broker/aep/endpoint"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/timing"
+	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
 func BenchmarkAEP(b *testing.B) {
@@ -33,7 +35,50 @@ func BenchmarkAEP(b *testing.B) {
 		ways["one"+name], ways["batches"+name] = timing.Load(1, 2000, c.posting(1)), timing.Load(4, 200, c.posting(100))
 		ways["fan-out/1"+name], ways["fan-out/4"+name] = c.fanningOut(1), c.fanningOut(4)
 	}
+	ways["batches/plain"] = timing.Load(4, 200, publishing(b, 100))
 	timing.Turns(b, 5, ways)
+}
+
+// publishing returns an operation that publishes n events straight to the stream of a space without an instance, and waits for their
+// acknowledgements.
+func publishing(b *testing.B, n int) func() error {
+	emitter := map[string]any{"party": "coder", "emits": []any{map[string]any{"capture": "full"}}}
+	js := natstest.Must(jetstream.New(aeptest.New(b, aeptest.Options{}).Dial("emitter", "main", emitter)))(b)
+	var seq atomic.Int64
+	return func() error {
+		body, session := events(&seq, n)
+		subject := aeptest.Name.Format(aep.Address{Level: "meta", Owner: "coder", By: "coder", Session: session, Type: "tool.completed"})
+		acks := make([]jetstream.PubAckFuture, 0, n)
+		for line := range bytes.Lines(body) {
+			ack, err := js.PublishAsync(subject, line[:len(line)-1])
+			if err != nil {
+				return err
+			}
+			acks = append(acks, ack)
+		}
+		for _, ack := range acks {
+			select {
+			case <-ack.Ok():
+			case err := <-ack.Err():
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+// events returns the lines of n new events of one of eight sessions.
+func events(count *atomic.Int64, n int) (body []byte, session string) {
+	last := count.Add(int64(n))
+	body, session = make([]byte, 0, 400*n), fmt.Sprint("s_", last/int64(n)%8)
+	for seq := last - int64(n); seq < last; seq++ {
+		body = fmt.Appendf(body, `{"aep":"0.1","id":"01JX9YB3P4T9%014d","type":"tool.completed","subject":"Bash",`+
+			`"time":"2026-07-03T10:15:04.221Z",`+
+			`"source":"aep://host-a/agent/coder/session/%[2]s","agent":"coder","session":"%[2]s","run":"r_0042","seq":%[1]d,`+
+			`"data":{"tool":{"name":"Bash","call_id":"t_91"},"status":"success","duration_ms":1240,"gen_ai.usage.input_tokens":142}}`+"\n",
+			seq, session)
+	}
+	return body, session
 }
 
 type caller struct {
@@ -63,18 +108,10 @@ func (c *caller) do(method, path, token string, body []byte, status int) (io.Rea
 	return response.Body, nil
 }
 
-// posting returns an operation that posts n new events of one of eight sessions.
+// posting returns an operation that posts n new events.
 func (c *caller) posting(n int) func() error {
 	return func() error {
-		last := c.seq.Add(int64(n))
-		body := make([]byte, 0, 400*n)
-		for seq := last - int64(n); seq < last; seq++ {
-			body = fmt.Appendf(body, `{"aep":"0.1","id":"01JX9YB3P4T9%014d","type":"tool.completed","subject":"Bash",`+
-				`"time":"2026-07-03T10:15:04.221Z",`+
-				`"source":"aep://host-a/agent/coder/session/s_%[2]d","agent":"coder","session":"s_%[2]d","run":"r_0042","seq":%[1]d,`+
-				`"data":{"tool":{"name":"Bash","call_id":"t_91"},"status":"success","duration_ms":1240,"gen_ai.usage.input_tokens":142}}`+"\n",
-				seq, last/int64(n)%8)
-		}
+		body, _ := events(&c.seq, n)
 		answer, err := c.do("POST", "/events", c.emitter, body, http.StatusAccepted)
 		if err != nil {
 			return err

@@ -165,7 +165,7 @@ func (l *Log) publish(ctx context.Context, conn *nats.Conn, round []outgoing, he
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestWait)
 	defer cancel()
-	if err := l.await(ctx, stored); err != nil {
+	if err := l.await(ctx, stored, false); err != nil {
 		return 0, fmt.Errorf("waiting to read the events back: %w", err)
 	}
 	for i := range others {

@@ -67,7 +67,7 @@ func (c *Cursor) NextUpTo(ctx context.Context, head uint64) (batch []*Entry, err
 }
 
 func (c *Cursor) step(ctx context.Context) ([]*Entry, error) {
-	if err := c.log.await(ctx, c.after+1); err != nil {
+	if err := c.log.await(ctx, c.after+1, true); err != nil {
 		return nil, err
 	}
 	batch, upTo, inMemory := c.log.recent.after(c.after)

@@ -73,7 +73,7 @@ func (s *skipper) join(l *Log, waiter *skip, after uint64) bool {
 // the error.
 func (s *skipper) run(l *Log, position uint64) {
 	for running := true; running; {
-		err := l.await(context.Background(), position+1)
+		err := l.await(context.Background(), position+1, false)
 		batch, upTo, inMemory := l.recent.after(position)
 		s.mu.Lock()
 		for waiter := range s.waiting {

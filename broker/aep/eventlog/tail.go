@@ -18,6 +18,12 @@ const (
 
 	// maxGathered limits how many messages of a burst are read before the cursors are woken. Each wake-up costs every subscriber a write.
 	maxGathered = 256
+
+	// While events keep coming, many waiting cursors are woken late, so that one write to each subscriber carries several batches. The delay
+	// is about what their writes take. It is left out if it would be below leastDelay, and for the first event after a lull.
+	delayPerCursor         = 40 * time.Microsecond
+	leastDelay, worstDelay = 500 * time.Microsecond, 5 * time.Millisecond
+	lull                   = 25 * time.Millisecond
 )
 
 // tail reads every new message into the cache, and recreates its consumer after each failure.
@@ -89,6 +95,11 @@ type recent struct {
 	entries    []*Entry
 	bytes      int
 	grown      wake.Broadcast // sent by announce
+
+	offered   wake.Broadcast // wakes the cursors
+	cursors   int            // how many wait for offered
+	offeredAt time.Time
+	delayed   bool // a timer will send offered
 }
 
 func size(e *Entry) int { return entryBytes + len(e.Bytes()) }
@@ -125,10 +136,27 @@ func (r *recent) announce() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.grown.Send()
+	switch delay := min(time.Duration(r.cursors)*delayPerCursor, worstDelay); {
+	case r.delayed:
+	case delay < leastDelay || time.Since(r.offeredAt) > lull:
+		r.offer()
+	default:
+		r.delayed = true
+		time.AfterFunc(delay, func() {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.offer()
+		})
+	}
 }
 
-// await waits until the tail has read a sequence.
-func (l *Log) await(ctx context.Context, stored uint64) error {
+func (r *recent) offer() {
+	r.offered.Send()
+	r.cursors, r.offeredAt, r.delayed = 0, time.Now(), false
+}
+
+// await waits until the tail has read a sequence. A cursor may be woken a little later than a publisher.
+func (l *Log) await(ctx context.Context, stored uint64, cursor bool) error {
 	r := &l.recent
 	for {
 		r.mu.Lock()
@@ -136,7 +164,12 @@ func (l *Log) await(ctx context.Context, stored uint64) error {
 			r.mu.Unlock()
 			return nil
 		}
-		grown := r.grown.Next()
+		news := &r.grown
+		if cursor {
+			news = &r.offered
+			r.cursors++
+		}
+		grown := news.Next()
 		r.mu.Unlock()
 		select {
 		case <-grown:

@@ -21,6 +21,7 @@ const (
 	maxCommitMessages = 1000    // the server's limit for one atomic batch
 	maxCommitBytes    = 8 << 20 // a commit of this size accepts no more writes
 	commitHeader      = "Cbqs-Commit"
+	maxSingly         = 4 // a commit of up to so many messages is sent one by one: the server makes a store of its own for each atomic batch
 	maxRefusals       = 3 // a commit fails after this many refusals; a leader change causes one
 )
 
@@ -28,7 +29,8 @@ const (
 // disk keeps the space that was free then as its limit.
 const diskHint = "see the NATS server's log; if its disk is or was full, free space and then restart that server"
 
-// write is a set of messages that must be stored atomically.
+// write is a set of messages that are stored in a row. If only its first ones are stored, the store ends, and the next writer finds them as
+// after a power cut.
 type write struct {
 	messages []message
 	records  bool   // it needs a complete reserve; other writes may use the reserve up
@@ -36,7 +38,7 @@ type write struct {
 	done     chan error
 }
 
-// write stores messages atomically and returns the JetStream sequence of the first. It blocks while the server is unreachable.
+// write stores messages and returns the JetStream sequence of the first. It blocks while the server is unreachable.
 func (s *Store) write(messages ...message) (uint64, error) {
 	return s.submit(&write{messages: messages})
 }
@@ -129,58 +131,76 @@ func (s *Store) commitWrites(writes ...*write) error {
 	return err
 }
 
-// commit stores messages, with retries. Every attempt expects the same last sequence, so at most one succeeds.
+// commit stores messages, with retries. Every attempt at a message expects the same last sequence, so at most one succeeds.
 func (s *Store) commit(messages []message) error {
-	id, refusals := rand.Text(), 0
+	id, refusals, stored := rand.Text(), 0, 0
 	for s.Err() == nil {
-		err := s.send(messages, id)
+		next := messages[stored:]
+		if len(messages) <= maxSingly {
+			next = next[:1]
+		}
+		err := s.send(next, s.last+uint64(stored), id)
 		if err == nil {
+			stored += len(next)
+		} else if found, failure := s.countStored(stored, len(next), id); failure != nil {
+			return failure
+		} else if found > stored {
+			stored, err = found, nil
+		}
+		if stored == len(messages) {
 			return nil
+		} else if err == nil {
+			continue
 		}
-		if stored, err := s.isStored(len(messages), id); stored || err != nil {
-			return err
-		}
+		var refusal error
 		switch jsapi.CodeOf(err) {
 		case 0, jsapi.CodeWrongSequence:
 		case jsapi.CodeAccountFull, jsapi.CodeNoResources, jsapi.CodeNoStorage, jsapi.CodeStoreFailed:
-			return fmt.Errorf("%w: %w", ErrFull, err)
+			refusal = fmt.Errorf("%w: %w", ErrFull, err)
 		default:
 			if jsapi.Transient(err) {
 				break
 			}
 			if refusals++; refusals == maxRefusals {
-				return err
+				refusal = err
 			}
+		}
+		if refusal != nil && stored > 0 {
+			return errPartial
+		} else if refusal != nil {
+			return refusal
 		}
 		_ = retry.Sleep(s.life, retryEvery)
 	}
 	return s.Err()
 }
 
-// isStored reports whether the commit is stored, asking the leader until it answers. It returns ErrFenced if the stream ends neither before
-// the commit nor with it.
-func (s *Store) isStored(count int, id string) (bool, error) {
+var errPartial = fmt.Errorf("%w: the server has stored a part of a batch, as it does when it gets full", ErrFenced)
+
+// countStored returns how many messages of a commit are stored, asking the leader until it answers. That is either known, or known and sent.
+// If the stream ends elsewhere, it returns ErrFenced.
+func (s *Store) countStored(known, sent int, id string) (int, error) {
 	m, err := s.lastMessage(s.life)
 	for ; err != nil; m, err = s.lastMessage(s.life) {
 		if retry.Sleep(s.life, retryEvery) != nil {
-			return false, s.Err()
+			return 0, s.Err()
 		}
 	}
-	switch ours := m.header.Get(commitHeader) == id; {
-	case m.stored == s.last:
-		return false, nil
-	case m.stored == s.last+uint64(count) && ours:
-		return true, nil
-	case m.stored < s.last:
-		return false, fmt.Errorf("%w: it has lost acknowledged messages, and ends at %d instead of %d", ErrFenced, m.stored, s.last)
+	switch before, ours := s.last+uint64(known), m.header.Get(commitHeader) == id; {
+	case m.stored == before:
+		return known, nil
+	case m.stored == before+uint64(sent) && ours:
+		return known + sent, nil
+	case m.stored < before:
+		return 0, fmt.Errorf("%w: it has lost acknowledged messages, and ends at %d instead of %d", ErrFenced, m.stored, before)
 	case ours:
-		return false, fmt.Errorf("%w: the server has stored a part of a batch, as it does when it gets full", ErrFenced)
+		return 0, errPartial
 	}
-	return false, errReplaced
+	return 0, errReplaced
 }
 
-// send publishes the messages as one atomic batch, and waits for the server's answer to each.
-func (s *Store) send(messages []message, id string) error {
+// send publishes the messages as one atomic batch that follows the sequence after, and waits for the server's answer to each.
+func (s *Store) send(messages []message, after uint64, id string) error {
 	if !s.conn.IsConnected() {
 		return nats.ErrDisconnected
 	}
@@ -193,7 +213,7 @@ func (s *Store) send(messages []message, id string) error {
 	for i, m := range messages {
 		header, last := nats.Header{commitHeader: {id}}, i == len(messages)-1
 		if i == 0 {
-			header.Set(jetstream.ExpectedLastSeqHeader, strconv.FormatUint(s.last, 10))
+			header.Set(jetstream.ExpectedLastSeqHeader, strconv.FormatUint(after, 10))
 		}
 		if len(messages) > 1 {
 			header["Nats-Batch-Id"], header["Nats-Batch-Sequence"] = []string{batch}, []string{strconv.Itoa(i + 1)}
@@ -209,7 +229,7 @@ func (s *Store) send(messages []message, id string) error {
 		}
 		for unanswered = 0; answered <= i; answered++ {
 			stored, err := s.nextAnswer(answers)
-			if err != nil || stored == s.last+uint64(len(messages)) {
+			if err != nil || stored == after+uint64(len(messages)) {
 				return err
 			}
 		}

@@ -67,11 +67,31 @@ func TestCommitSentTwice(t *testing.T) {
 	old.Close()
 	s := &Store{conn: old.conn, log: old.log, name: old.name, prefix: old.prefix, last: old.last, life: t.Context(), reads: old.reads}
 	messages := []message{{subject: "cbqs.main.state.a"}, {subject: "cbqs.main.state.b"}}
-	if first, again := s.send(messages, "mine"), s.send(messages, "mine"); first != nil || again == nil || r.state().LastSeq != 3 {
+	if first, again := s.send(messages, s.last, "mine"), s.send(messages, s.last, "mine"); first != nil || again == nil || r.state().LastSeq != 3 {
 		t.Errorf("got %v, then %v, and %d messages", first, again, r.state().LastSeq)
 	}
-	if _, err := s.isStored(2, "another"); !must.Get(s.isStored(2, "mine")) || !errors.Is(err, ErrFenced) {
+	if _, err := s.countStored(0, 2, "another"); must.Get(s.countStored(0, 2, "mine")) != 2 || !errors.Is(err, ErrFenced) {
 		t.Errorf("a commit is not told from another writer's: %v", err)
+	}
+}
+
+// TestCommitGoesOnAfterALostAnswer repeats a commit of which one message is stored, or which another writer has interrupted.
+func TestCommitGoesOnAfterALostAnswer(t *testing.T) {
+	r := newRig(t)
+	old := r.acquire()
+	old.Close()
+	s := &Store{conn: old.conn, log: old.log, name: old.name, prefix: old.prefix, last: old.last, life: t.Context(), reads: old.reads}
+	one := []message{{subject: "cbqs.main.state.a"}}
+	must.OK(s.send(one, s.last, "mine"))
+	if got := must.Get(s.countStored(0, 1, "mine")); got != 1 {
+		t.Errorf("got %d stored messages after the first, want 1", got)
+	}
+	if got := must.Get(s.countStored(1, 1, "mine")); got != 1 {
+		t.Errorf("got %d stored messages without the second, want 1", got)
+	}
+	must.OK(s.send(one, s.last+1, "another"))
+	if _, err := s.countStored(1, 1, "mine"); !errors.Is(err, ErrFenced) || s.send(one, s.last+1, "mine") == nil {
+		t.Errorf("the rest of a commit is not fenced: %v", err)
 	}
 }
 
