@@ -21,7 +21,8 @@ export function answerBar(view, request) {
 
   const sent = sending(view, request), off = Boolean(state.lost || view.busy || sent.waits), unseen = !endSeen(request);
   const unready = off || unseen || form.explains || Boolean(warning && !form.ticked);
-  const hint = sent.says || view.note || limit || agrees && unseen && (request.files ? 'Scroll to the end of the change to approve it.' : SCROLL);
+  const scroll = request.files ? 'Scroll to the end of the change to approve it.' : SCROLL;
+  const hint = sent.says || view.note || limit || agrees && unseen && scroll;
   const deny = () => view.answer('deny', form.explains ? form.text.trim() : '');
   return bar(hint && el('p', { id: 'hint' }, hint),
     (form.explains || may.write) && textField(form, may.write ? 'Your answer' : 'Why? The agent reads this.'),

@@ -127,13 +127,15 @@ const THEN = { deny: ', then it is denied', ask: ', then it is asked at the term
 
 /** @param {API.Request} request */
 function question(request) {
-  const { asked, expires, warning, shell, kind, else: then } = request;
+  const { asked, expires, warning, shell, kind, may, else: then } = request;
+  const denyOnly = may.deny && !may.allow && request.limit && 'This can only be denied';
   const silence = (then === 'deny' || then === 'ask') && THEN[then];
   const left = expires ? [el('b', {}, timer(expires - serverTime())), ' left', silence] : 'No time limit';
   return el('div.question', { 'data-key': 'question' },
     state.lost ? el('p.until', {}, 'Time left is unknown') : el('p.until', {}, `Asked at ${clock(asked)}. `, left),
     warning && el('p.signed.danger', {}, icon('stop'), `Dangerous: ${warning.sign}`),
-    heading(warning?.question || fileQuestion(request) || (shell ? 'Run this command?' : QUESTIONS[kind] ?? 'The agent asks for you')));
+    heading(denyOnly || warning?.question || fileQuestion(request) ||
+      (shell ? 'Run this command?' : QUESTIONS[kind] ?? 'The agent asks for you')));
 }
 
 /** @param {API.Request} request */
