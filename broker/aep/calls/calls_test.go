@@ -134,7 +134,7 @@ func TestCalls(t *testing.T) {
 		const left = 8 * time.Second
 		asked := r.ask(t, "coder", "ls word", left)
 		first, second := r.next(t, "first"), r.next(t, "second")
-		if !regexp.MustCompile(`^{"text":"coder: 1 request, 0:0\d left\\nhttps://agents.example/#request=\d+"}$`).MatchString(first.body) ||
+		if !regexp.MustCompile(`^{"text":"coder: 1 request, \d s left\\nhttps://agents.example/#request=\d+"}$`).MatchString(first.body) ||
 			first.at.Sub(asked) < after {
 			t.Errorf("the first call: %q after %s", first.body, first.at.Sub(asked))
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/broker/aep/hooks"
+	"github.com/cotalctl/cotalctl/broker/aep/internal/redacted"
 	"github.com/cotalctl/cotalctl/broker/aep/rules"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -23,7 +24,8 @@ func whoAnswers(t *testing.T, r rig) {
 	const party = "ruled"
 	r.Add(party, "emitter", "emits: [{capture: redacted}]")
 	r = rig{r.Space, r.Serve(), r.Serve()}
-	terms := object{"command": "go test ./...", "scope": "folder", "cwd": "~/shop", "ends": time.Now().Add(time.Hour)}
+	terms := object{"command": "go test ./...", "scope": "folder", "cwd": "~/shop", "cwd_digest": redacted.Digest("/home/dev/shop"),
+		"ends": time.Now().Add(time.Hour)}
 	rule := r.session(t, "").command("on-call", rules.Add, "", terms, nil)
 	_, err := r.b.Log.Send(t.Context(), r.b.Login("on-call"), rule, eventlog.Target{Owner: party})
 	natstest.OK(t, err)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/broker/aep/danger"
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
@@ -15,7 +16,7 @@ func showOf(t *testing.T, tool string, input any) shown {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return capture{aep.Redacted, aep.Redactor{Homes: []string{"/home/ann"}}}.show(h)
+	return capture{aep.Redacted, aep.Redactor{Homes: []string{"/home/ann"}}}.show(h, danger.List{})
 }
 
 func TestRedactionHidesNoCode(t *testing.T) {
@@ -43,29 +44,29 @@ func TestRedactionHidesNoCode(t *testing.T) {
 		`ls; ./a@example.com`:                                   false,
 		"echo -----BEGIN A-----\nreboot\necho -----END A-----":  false,
 	} {
-		if s := showOf(t, "Bash", object{"command": command}); s.whole != whole {
-			t.Errorf("%q is shown as %q: got whole %v, want %v", command, s.prompt, s.whole, whole)
+		if s := showOf(t, "Bash", object{"command": command}); (s.lacks == "") != whole {
+			t.Errorf("%q is shown as %q: it lacks %q, want whole %v", command, s.prompt, s.lacks, whole)
 		}
 	}
 }
 
 func TestInputIsShownWhole(t *testing.T) {
 	for _, c := range []struct {
-		input object
-		want  shown
+		input         object
+		prompt, lacks string
 	}{
-		{object{"file_path": "/home/ann/a", "content": "<a>\n"}, shown{prompt: "{\n  \"content\": \"<a>\\n\",\n  \"file_path\": \"~/a\"\n}", whole: true}},
-		{object{"password": 1234}, shown{prompt: "{\n  \"password\": \"[REDACTED:secret]\"\n}", whole: true}},
-		{object{"token": "drop table orders"}, shown{prompt: "{\n  \"token\": \"[REDACTED:secret]\"\n}"}},
-		{object{"content": "token=$(./x)"}, shown{prompt: "{\n  \"content\": \"token=[REDACTED:secret]\"\n}"}},
+		{object{"file_path": "/home/ann/a", "content": "<a>\n"}, "{\n  \"content\": \"<a>\\n\",\n  \"file_path\": \"~/a\"\n}", ""},
+		{object{"password": 1234}, "{\n  \"password\": \"[REDACTED:secret]\"\n}", ""},
+		{object{"token": "drop table orders"}, "{\n  \"token\": \"[REDACTED:secret]\"\n}", lacksCode},
+		{object{"content": "token=$(./x)"}, "{\n  \"content\": \"token=[REDACTED:secret]\"\n}", lacksCode},
 	} {
-		if got := showOf(t, "Write", c.input); got != c.want {
-			t.Errorf("got %+v, want %+v", got, c.want)
+		if got := showOf(t, "Write", c.input); got.prompt != c.prompt || got.lacks != c.lacks {
+			t.Errorf("got %q that lacks %q, want %q that lacks %q", got.prompt, got.lacks, c.prompt, c.lacks)
 		}
 	}
 }
 
-// FuzzHook checks that a command reported as whole keeps all its shell metacharacters after redaction.
+// FuzzHook checks that a command reported as whole keeps all its shell metacharacters after redaction, unless it has a message.
 func FuzzHook(f *testing.F) {
 	f.Add(`{"hook_event_name":"PermissionRequest","session_id":"s","tool_name":"Bash","tool_input":{"command":"token=a; b"}}`)
 	f.Add(`{"hook_event_name":"PermissionRequest","session_id":"é","tool_name":"W","tool_input":[{"secret":"\ud800"}],"cwd":7}`)
@@ -77,10 +78,11 @@ func FuzzHook(f *testing.F) {
 		if !safe().MatchString(identifier(h.Session)) {
 			t.Errorf("the session %q is not safe", identifier(h.Session))
 		}
-		s := capture{level: aep.Redacted}.show(h)
+		s := capture{level: aep.Redacted}.show(h, danger.List{})
 		command, shell := h.command()
+		hasMessage := len(outlineOf(command).messages) > 0
 		for _, mark := range "$`;&|<>()\n*?{}" {
-			if shell && s.whole && strings.Count(command, string(mark)) != strings.Count(s.prompt, string(mark)) {
+			if shell && s.lacks == "" && !hasMessage && strings.Count(command, string(mark)) != strings.Count(s.prompt, string(mark)) {
 				t.Errorf("%q is shown as %q", command, s.prompt)
 			}
 		}

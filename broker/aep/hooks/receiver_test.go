@@ -14,6 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/broker/aep/hooks"
+	"github.com/cotalctl/cotalctl/broker/aep/internal/redacted"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
@@ -59,7 +60,8 @@ func fixtures(t *testing.T, r rig) {
 		p := s.ask(r.a, fixture(t, c.request))
 		data := decode(p.Data)
 		aeptest.Equal(t, "source", "aep://build-7/agent/"+c.agent+"/session/"+s.name, p.Source)
-		own := object{"shell": true, "whole": true, "cwd": c.cwd, "says": c.says}
+		own := object{"shell": true, "whole": true, "cwd": c.cwd, "says": c.says,
+			"command_digest": redacted.Digest(c.prompt), "cwd_digest": redacted.Digest(c.cwd)}
 		if c.agent == "codex" {
 			own["unconfined"] = true
 		}

@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-var allow, deny = inbox.Answer{Option: "allow"}, inbox.Answer{Option: "deny"}
+var allow, ticked, deny = inbox.Answer{Option: "allow"}, inbox.Answer{Option: "allow", Ticked: true}, inbox.Answer{Option: "deny"}
 
 // rig is a space with two instances.
 type rig struct {
@@ -32,7 +32,7 @@ func (r rig) as(name string, at *aeptest.Instance) user {
 }
 
 func configure(c *aeptest.Config) {
-	c.Anonymous, c.Dangerous, c.Hooks.Ceilings = "on-call", []string{"db-prod"}, map[string]aep.Capture{"": aep.Redacted}
+	c.Anonymous, c.Dangerous, c.Hooks.Ceilings = "on-call", []string{"db-prod", "/home/payroll"}, map[string]aep.Capture{"": aep.Redacted}
 }
 
 func TestInbox(t *testing.T) {
@@ -48,6 +48,8 @@ func TestInbox(t *testing.T) {
 		"the terminal": terminal, "steps": steps, "stop": stop, "other emitters": otherEmitters, "forgeries": forgeries,
 		"history": history, "the feed ends with its login": revoked, "rules": rulesFromThePage, "native rules": nativeRules,
 		"a rule ends with its maker": ruleOfALeaver, "what may leave the sandbox is approved alone": unconfined,
+		"an exact rule": exactRule, "a rule for further options": ruleForOptions, "rules without digests": oldRules,
+		"a danger that redaction removes": redactedDanger, "why a request can only be denied": denyOnly, "everyday requests": everyday,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -83,7 +85,6 @@ func refusals(t rig) {
 	forced, marked := coder.ask("forced", bash("git push --force origin main")), coder.ask("marked", bash("ls \u202ea"))
 	r, m := onCall.waiting("forced"), onCall.waiting("marked")
 	aeptest.Equal(t, "warning", "Overwrite a shared branch? main", r.Warning.Question+" "+r.Warning.On)
-	ticked := inbox.Answer{Option: "allow", Ticked: true}
 	for i, c := range []struct {
 		code string
 		by   user

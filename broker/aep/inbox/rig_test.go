@@ -11,6 +11,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -34,6 +35,7 @@ type user struct {
 	name  string
 	token string
 	agent string // whose hooks it posts; empty for Claude Code
+	host  string // of its hooks; empty for build-7
 }
 
 func (u user) open(ctx context.Context, method, path string, body any) (*http.Response, error) {
@@ -143,7 +145,7 @@ func (u user) waiting(session string) inbox.Request {
 // hook posts a hook of the user's agent, and returns the decision: allow, deny, or "" for none.
 func (u user) hook(ctx context.Context, session, event string, more object) string {
 	more["session_id"], more["hook_event_name"], more["cwd"] = session, event, cmp.Or[any](more["cwd"], "/srv/"+session)
-	response, err := u.open(ctx, "POST", "/hooks/"+cmp.Or(u.agent, "claude-code")+"?host=build-7&else=deny", more)
+	response, err := u.open(ctx, "POST", "/hooks/"+cmp.Or(u.agent, "claude-code")+"?else=deny&host="+cmp.Or(u.host, "build-7"), more)
 	if err != nil {
 		return ""
 	}
@@ -161,6 +163,41 @@ func (u user) hook(ctx context.Context, session, event string, more object) stri
 
 func bash(command string) object {
 	return object{"tool_name": "Bash", "tool_input": object{"command": command}}
+}
+
+func write(content string) object {
+	return object{"tool_name": "Write", "tool_input": object{"file_path": "/srv/shop/a", "content": content}}
+}
+
+func edit(before, after string) object {
+	return object{"tool_name": "Edit", "tool_input": object{"file_path": "/srv/shop/a", "old_string": before, "new_string": after}}
+}
+
+func patch(body string) object {
+	return object{"tool_name": "apply_patch", "tool_input": object{"command": "*** Begin Patch\n" + body + "\n*** End Patch\n"}}
+}
+
+func inFolder(cwd string, call object) object {
+	call["cwd"] = cwd
+	return call
+}
+
+// raise starts a permission request of an agent, and returns it as the user sees it once it is stored. It is faster than waiting, because
+// the feed has at most a line a second.
+func (u user) raise(agent user, session string, call object) (inbox.Request, <-chan string) {
+	u.t.Helper()
+	cursor := agent.at.Log.Follow(natstest.Must(agent.at.Log.Head(u.t.Context()))(u.t))
+	defer cursor.Close()
+	decision := agent.ask(session, call)
+	ctx, cancel := context.WithTimeout(u.t.Context(), patience)
+	defer cancel()
+	for {
+		for _, e := range natstest.Must(cursor.Next(ctx))(u.t) {
+			if e.Type == "attention.requested" && e.Owner == agent.name && e.Session == session {
+				return u.request(strconv.FormatUint(e.Stored, 10)), decision
+			}
+		}
+	}
 }
 
 // ask starts a permission request, which ends with the test at the latest.

@@ -20,7 +20,7 @@ func rulesFromThePage(t rig) {
 	r := onCall.waiting("ruled")
 	path := "/inbox/requests/" + r.Key + "/rule"
 	offer := get[inbox.Offer](onCall, "requests/"+r.Key+"/rule")
-	aeptest.Equal(t, "first choice", inbox.Choice{Command: "go vet", More: true, Scope: "session", Would: 1}, offer.Choices[0])
+	aeptest.Equal(t, "first choice", inbox.Choice{Command: "go vet ./a", Scope: "session", Would: 1}, offer.Choices[0])
 
 	rule, sent := inbox.NewRule{ID: rand.Text(), Seen: r.Seen, More: true, Scope: "folder", Seconds: 8 * 86400}, inbox.Sent{}
 	aeptest.Equal(t, "8 days", "invalid", onCall.do("POST", path, rule, nil))
@@ -38,7 +38,7 @@ func rulesFromThePage(t rig) {
 		aeptest.Equal(t, "outcome", "approved rule on-call", outcome(get[inbox.History](u, "history?session="+r.Session).Rows[0]))
 		list := slices.DeleteFunc(get[inbox.Rules](u, "rules").List, func(r inbox.Rule) bool { return r.Party != "builder" })
 		aeptest.Equal(t, "rules", []inbox.Rule{{Key: sent.Rule, Command: "go vet", More: true, Scope: "folder", Party: "builder", Cwd: "/srv/ruled",
-			Host: "build-7", By: "on-call", Ends: list[0].Ends, Used: 1, Remove: true}}, list)
+			Host: "build-7", By: "on-call", Ends: list[0].Ends, Used: 1, Remove: true, Also: offer.Choices[1].Also}}, list)
 	}
 
 	aeptest.Equal(t, "a reader takes it back", "forbidden", t.as("reader", t.b).do("DELETE", "/inbox/rules/"+sent.Rule, nil, nil))

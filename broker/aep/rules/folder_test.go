@@ -1,26 +1,29 @@
 package rules_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/broker/aep/danger"
+	"github.com/cotalctl/cotalctl/broker/aep/internal/redacted"
 	"github.com/cotalctl/cotalctl/broker/aep/rules"
 )
 
 // covered reports whether a rule for "go test" with any arguments answers a request in cwd.
 func covered(t *testing.T, scope, cwd, arguments string) bool {
 	t.Helper()
-	edited := terms
-	if edited.Scope = scope; scope == rules.Folder {
-		edited.Cwd = cwd
+	edited, digest := terms, redacted.Digest(strings.Replace(cwd, "~", "/home/ann", 1))
+	edited.Scope = scope
+	if scope == rules.Folder {
+		edited.Cwd, edited.CwdDigest = cwd, digest
 	}
 	rule, err := rules.New(made, edited, list)
 	if err != nil {
 		t.Fatal(err)
 	}
-	q := rules.Request{Owner: "coder", Session: "s", Cwd: cwd, Command: "go test " + arguments, Shell: true, Whole: true}
+	q := rules.Request{Owner: "coder", Session: "s", Cwd: cwd, CwdDigest: digest, Command: "go test " + arguments, Shell: true, Whole: true}
 	return rule.Covers(q, list.Judge(danger.Request{Text: q.Command, Shell: true, Cwd: cwd}))
 }
 

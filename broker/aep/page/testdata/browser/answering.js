@@ -9,6 +9,7 @@ export function answering() {
   scene('hostile text stays text', hostile);
   scene('each of a group gets its own answer, and none joins unseen', group);
   scene('a rule is made, answers, and is taken back', rule);
+  scene('a rule is exact unless the person widens it', exactRule);
   scene('a request expires, its agent goes, or its run is stopped', ends);
   scene('after five fast approvals the page offers to look again', haste);
 }
@@ -118,7 +119,8 @@ async function hostile(s) {
   await s.hook({ ...fixture('request'), hook_event_name: 'UserPromptSubmit', prompt: markup });
   const asked = s.ask({ ...fixture('request'), cwd: `/srv/${markup}`, tool_input }), page = await s.person();
   await row(page, 'rm -rf').tap();
-  await shows(page, 'Hidden text can only be denied.');
+  await heading(page, 'This can only be denied').waitFor();
+  await shows(page, 'The text has control or direction marks');
   await awake(page);
   await shot(page, '7-hidden-text');
   assert.deepEqual(await page.locator('.band mark').allTextContents(), ['Cyrillic o', '412 spaces', 'right-to-left mark']);
@@ -154,6 +156,8 @@ async function rule(s) {
   await row(page, 'go test').tap();
   await button(page, 'Approve for longer').tap();
   await shows(page, /it would have answered \d of 1 request/);
+  await page.getByLabel('Also with other arguments').check();
+  await shows(page, 'It also approves any further arguments');
   await button(page, 'Make the rule').tap();
   assert.equal(await behavior(first), 'allow');
   await heading(page, '1 rule').waitFor();
@@ -176,6 +180,20 @@ async function rule(s) {
   await page.reload();
   await row(page, 'go test ./cart').tap();
   await heading(page, `A rule of ${s.party}-on-call approved this`).waitFor();
+}
+
+async function exactRule(s) {
+  const session = { session_id: 'with-an-exact-rule' }, first = s.ask('make test', session), page = await s.person();
+  await row(page, 'make test').tap();
+  await button(page, 'Approve for longer').tap();
+  await shows(page, 'Exactly this command');
+  assert.equal(await page.getByLabel('Also with other arguments').isChecked(), false);
+  await button(page, 'Make the rule').tap();
+  assert.equal(await behavior(first), 'allow');
+  assert.equal(await behavior(s.ask('make test', session)), 'allow');
+  const others = ['make test deploy', 'make test -j4'].map(command => s.ask(command, session));
+  await page.getByRole('link', { name: 'Waiting (2)' }).waitFor();
+  assert.ok(others.every(({ open }) => open));
 }
 
 async function ends(s) {

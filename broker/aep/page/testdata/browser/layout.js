@@ -46,7 +46,7 @@ function faults() {
   ];
 }
 
-async function look(page, name) {
+export async function look(page, name) {
   if (SHOTS && await page.locator('[data-sleeps]').count()) await awake(page);
   for (const [size, viewport, text] of [['320', narrow], ['large', narrow, '200%'], ['900', { width: 900, height: 700 }], ['desk', desk],
     ['390', phone]]) {
@@ -84,9 +84,10 @@ async function everyView(s) {
   await visit('file', button(page, 'Show it').click(), 'What the agent wrote');
   await visit('7-alike', page.goBack().then(() => row(page, 'times go test').click()), /requests are alike/);
   await visit('7-new-rule', button(page, 'Approve for longer').click(), 'Approve for longer');
+  await visit('7-wide-rule', page.getByLabel('Also with other arguments').check(), 'Approve for longer');
   assert.equal(await page.getByLabel('Only on the host build-7').count(), 3);
   await page.getByLabel('All sessions in').check();
-  await page.getByText('It also approves').scrollIntoViewIfNeeded();
+  await page.getByText('It also approves the request').scrollIntoViewIfNeeded();
   await visit('7-rules', button(page, 'Make the rule').click(), '1 rule');
   assert.equal(await behavior(s.ask('go test ./mail', { cwd: '/home/agent/shop/api' })), 'allow');
   await visit('6-history', tab('History'), 'History');

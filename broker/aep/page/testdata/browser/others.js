@@ -111,6 +111,6 @@ async function notification(s) {
     ServiceWorkerRegistration.prototype.showNotification = async (title, { body }) => window.shown = `${title}\n${body}`;
   });
   s.ask('make migrate');
-  assert.match(await (await page.waitForFunction(() => window.shown)).jsonValue(), /^1 waiting\nteam\d+: 1 request, \d+:\d\d left$/);
+  assert.match(await (await page.waitForFunction(() => window.shown)).jsonValue(), /^1 waiting\nteam\d+: 1 request, \d\smin left$/);
   assert.ok(await page.evaluate(() => window.sounded));
 }
