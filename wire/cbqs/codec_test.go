@@ -78,6 +78,7 @@ func samples() []sample {
 		request(&cbqs.GetCheckpoint{}, 17, 0),
 		request(&cbqs.GetGroup{LaneID: 3, GroupID: 4}, 18, u64(3), u64(4)),
 		request(&cbqs.GetCursorProgress{SubscriptionID: id(3)}, 19, id(3)),
+		request(&cbqs.GetBacklog{LaneID: 3, GroupID: 4}, 192, u64(3), u64(4)),
 
 		{&cbqs.SessionChallenge{RequestID: id(1), SessionID: id(2), Challenge: id(3), ExpiresAtMS: 4}, lay(2, 1, id(1), id(2), id(3), u64(4))},
 		{&cbqs.SessionOpened{RequestID: id(1), SessionID: id(2), SnapshotHeight: 3}, lay(2, 2, id(1), id(2), u64(3))},
@@ -96,6 +97,9 @@ func samples() []sample {
 		response(&cbqs.GroupCreated{GroupID: 3}, 7, u64(3)),
 		response(&cbqs.OK{}, 8),
 		response(&cbqs.CursorProgress{SubscriptionID: id(3), LaneID: 4, ScannedThrough: 5}, 9, id(3), u64(4), u64(5)),
+		response(&cbqs.Backlog{Waiting: 3, Uncounted: 4, Leased: 5, Resting: 6, Stalled: cbqs.SettingsInvalid, Cause: "no"},
+			192, u64(3), u64(4), u64(5), u64(6), u16(3952), u32(2), "no"),
+		response(&cbqs.Backlog{}, 192, make([]byte, 32), u16(0), u32(0)),
 	}
 }
 
@@ -214,6 +218,7 @@ func TestRefusedBytes(t *testing.T) {
 	text := func(m, d int) sample {
 		return server(2, 5, 0, u16(3901), u32(m), make([]byte, m), u32(d), make([]byte, d))
 	}
+	cause := func(n int) sample { return response(nil, 192, make([]byte, 32), u16(3999), u32(n), make([]byte, n)) }
 	page := func(n int) sample { return response(nil, 3, u32(n), bytes.Repeat(lay(2, id(1), u64(1), 1), n), 0) }
 	for name, c := range map[string]struct {
 		sample
@@ -224,6 +229,9 @@ func TestRefusedBytes(t *testing.T) {
 		"server tag 7":           {server(2, 7, id(1)), cbqs.MalformedFrame},
 		"method 0":               {request(nil, 0), cbqs.UnknownMethod},
 		"method 20 with a body":  {request(nil, 20, "body"), cbqs.UnknownMethod},
+		"method 193":             {request(nil, 193), cbqs.UnknownMethod},
+		"cause of 2048":          {cause(2048), 0},
+		"cause of 2049":          {cause(2049), cbqs.MalformedFrame},
 		"response 10":            {response(nil, 10), cbqs.MalformedFrame},
 		"state 2":                {server(2, 6, id(1), id(2), 2, u32(3)), cbqs.MalformedFrame},
 		"option 2":               {request(nil, 17, 2, id(1)), cbqs.MalformedFrame},

@@ -127,7 +127,8 @@ func TestVerbs(t *testing.T) {
 			}
 		}
 	}
-	same(t, "requests", 21, len(needs))
+	needs[&cbqs.GetBacklog{}] = cbqs.VerbConsume | cbqs.VerbGroupAdmin // no published table has it
+	same(t, "requests", 23, len(needs))
 	g := grant()
 	for body, verbs := range needs {
 		for bit := range 8 {
@@ -157,6 +158,7 @@ func TestScopes(t *testing.T) {
 	for at, want := range map[[2]u64]cbqs.Code{{1, 7}: 0, {3, 7}: cbqs.LaneScopeDenied, {1, 8}: cbqs.GroupScopeDenied} {
 		cases[group(at[0], at[1])] = want
 		cases[&cbqs.GetGroup{LaneID: at[0], GroupID: at[1]}] = want
+		cases[&cbqs.GetBacklog{LaneID: at[0], GroupID: at[1]}] = want
 		cases[&cbqs.DeleteGroup{LaneID: at[0], GroupID: at[1]}] = want
 		cases[&cbqs.UpdateGroup{Config: cbqs.GroupConfig{LaneID: at[0], GroupID: at[1]}}] = want
 	}

@@ -104,8 +104,9 @@ func TestLogAgainstModel(t *testing.T) {
 			t.Fatalf("below the floor: %v", err)
 		}
 	}
-	if err := l.Purge(t.Context(), must.Get(l.Trim(t.Context(), cbqs.StreamSettings{}))); err != nil || r.state().Msgs != 2 || split == 0 {
-		t.Errorf("%v; %d messages are left, want the claim and the last receipt; the floor was inside a batch %d times", err, r.state().Msgs, split)
+	err := l.Purge(t.Context(), must.Get(l.Trim(t.Context(), cbqs.StreamSettings{})))
+	if left := r.state().Msgs - r.fillers(); err != nil || left != 2 || split == 0 {
+		t.Errorf("%v; %d messages are left, want the claim and the last receipt; the floor was inside a batch %d times", err, left, split)
 	}
 }
 

@@ -59,6 +59,12 @@ func (r *rig) current() *cbqs.Snapshot { return cmp.Or(r.later.Load(), r.snapsho
 
 func (r *rig) state() jetstream.StreamState { return must.Get(r.stream.Info(r.Context())).State }
 
+// fillers returns how many messages of the log are the reserve.
+func (r *rig) fillers() uint64 {
+	const subject = "cbqs.main.state.reserve.filler"
+	return must.Get(r.stream.Info(r.Context(), jetstream.WithSubjectFilter(subject))).State.Subjects[subject]
+}
+
 func (r *rig) limit(bytes int64) {
 	config := r.stream.CachedInfo().Config
 	config.MaxBytes = bytes

@@ -236,10 +236,11 @@ func queueDeliveredRate(r *queueRig) {
 	same(r, "an answer's wait", time.Duration(0), r.Spend(35))
 }
 
+// The log is too small to have a reserve, so the store refuses state too.
 func TestQueueOnAFullStore(t *testing.T) {
 	t.Parallel()
 	r := newQueueSpace(t).rig(t)
-	r.must(r.settings(func(s *cbqs.StreamSettings) { s.RetentionMS = 600_000 }), &cbqs.Append{Payload: make([]byte, 100_000)})
+	r.must(r.settings(func(s *cbqs.StreamSettings) { s.RetentionMS = 600_000 }), &cbqs.Append{Payload: make([]byte, 50_000)})
 	r.nowMS.Add(300_000)
 	r.must(&cbqs.Append{}, &cbqs.Append{}, queueGroup(0, cbqs.At(2)))
 	source := r.join(0, 1)

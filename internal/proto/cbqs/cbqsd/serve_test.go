@@ -293,7 +293,7 @@ func TestServeIsUnreadyWhileTheServerIsFull(t *testing.T) {
 	same(s.t, "refusal", cbqs.Internal, cbqs.CodeOf(err))
 	receipt, err := session.Checkpoint(t.Context(), nil)
 	natstest.OK(s.t, err)
-	same(s.t, "last sequence", acknowledged, receipt.LastSequence)
+	same(s.t, "the torn record has got its receipt from the reserve", acknowledged+1, receipt.LastSequence)
 
 	restartWith(small, sync)
 	var sequence uint64
@@ -313,5 +313,5 @@ func TestServeIsUnreadyWhileTheServerIsFull(t *testing.T) {
 		}
 		return ""
 	})
-	same(s.t, "the torn record has got its receipt", true, sequence >= acknowledged+2)
+	same(s.t, "the log continues after the torn record", true, sequence >= acknowledged+2)
 }

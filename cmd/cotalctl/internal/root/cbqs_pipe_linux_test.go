@@ -1,0 +1,162 @@
+//go:build integration
+
+package root
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+)
+
+// cbqsReader is the only reader of a command's output. It takes no byte beyond the lines that it returns.
+type cbqsReader struct {
+	*os.File
+	user *cbqsUser
+}
+
+func (u *cbqsUser) pipe(command string) (*cbqsCommand, cbqsReader) {
+	r, w, err := os.Pipe()
+	natstest.OK(u, err)
+	defer w.Close()
+	u.Cleanup(func() { r.Close() })
+	return u.start(command, w), cbqsReader{r, u}
+}
+
+func (r cbqsReader) lines(n int) string {
+	r.user.Helper()
+	var text []byte
+	for b := make([]byte, 1); n > 0; text = append(text, b...) {
+		natstest.Must(r.Read(b))(r.user)
+		if b[0] == '\n' {
+			n--
+		}
+	}
+	return string(text)
+}
+
+func (r cbqsReader) awaitUnread() {
+	natstest.Until(r.user, "a record in the pipe", func() bool {
+		return natstest.Must(unix.IoctlGetInt(int(r.Fd()), unix.TIOCINQ))(r.user) > 0
+	})
+}
+
+// awaitExpiry waits until group 1 has no lease.
+func (u *cbqsUser) awaitExpiry() {
+	natstest.Until(u, "the expiry of the leases", func() bool { return strings.Contains(u.run(0, "group show 1 -o json"), `"leased": 0`) })
+}
+
+func TestCBQSConsumeIntoAPipe(t *testing.T) {
+	withCBQSUsers(t, map[string]func(*cbqsUser){
+		"the reader leaves after one line":   func(u *cbqsUser) { readerLeaves(u, 5000, 1) },
+		"the reader leaves at full speed":    func(u *cbqsUser) { readerLeaves(u, 3000, 1000) },
+		"the reader is slower than a lease":  slowReader,
+		"the reader leaves with all it asks": satisfiedReader,
+		"the group makes one attempt":        oneAttempt,
+		"a signal leaves the unread records": interruptedConsumer,
+	})
+}
+
+func readerLeaves(u *cbqsUser, records, taken int) {
+	u.append(0, records, 10)
+	u.run(0, "group create")
+	consumer, reader := u.pipe("consume --group 1")
+	u.hasOnce(reader.lines(taken), 1, uint64(taken))
+	reader.awaitUnread()
+	natstest.Must(reader.Read(make([]byte, 3)))(u) // a part of a record does not count
+	reader.Close()
+	consumer.exits(1, fmt.Sprintf("the reader has closed the pipe; records that it had taken and may not have handled: %d; given back", taken))
+	if strings.Contains(consumer.stderr.String(), "given back to the group: 0") {
+		u.Errorf("it has given nothing back: %s", consumer.stderr.String())
+	}
+	u.shows("1", records-taken, 0, 0)
+
+	second, reader := u.pipe("consume --group 1 --idle 20ms")
+	u.hasOnce(string(natstest.Must(io.ReadAll(reader))(u)), uint64(taken+1), uint64(records))
+	second.exits(0)
+	u.shows("1", 0, 0, 0)
+}
+
+// slowReader reads fast at first, so that several records are in the pipe when their leases expire.
+func slowReader(u *cbqsUser) {
+	u.append(0, 40, 10)
+	u.run(0, "group create --visibility 300ms")
+	consumer, reader := u.pipe("consume --group 1 --idle 20ms")
+	var got string
+	for _, lines := range []int{10, 1, 1} {
+		got += reader.lines(lines)
+		reader.awaitUnread()
+		u.awaitExpiry()
+	}
+	got += string(natstest.Must(io.ReadAll(reader))(u))
+	consumer.exits(0)
+	u.hasOnce(got, 1, 40)
+	u.shows("1", 0, 0, 0)
+}
+
+func satisfiedReader(u *cbqsUser) {
+	u.append(0, 3, 10)
+	u.run(0, "group create")
+	consumer, reader := u.pipe("consume --group 1 --count 1")
+	grep := exec.Command("grep", "-q", "xxx")
+	grep.Stdin = reader.File
+	natstest.OK(u, grep.Start())
+	reader.Close()
+	natstest.OK(u, grep.Wait())
+	consumer.exits(0)
+	u.shows("1", 2, 0, 0)
+}
+
+// oneAttempt loses the record in the pipe, because a lease is an attempt. So no more than one may be there.
+func oneAttempt(u *cbqsUser) {
+	u.append(0, 50, 10)
+	u.run(0, "group create --max-attempts 1")
+	consumer, reader := u.pipe("consume --group 1")
+	u.hasOnce(reader.lines(20), 1, 20)
+	reader.awaitUnread()
+	reader.Close()
+	consumer.exits(1, "it does not deliver record 21 again", "may not have handled: 20; given back to the group: 0")
+	u.hasOnce(u.run(0, "consume --group 1 --idle 20ms"), 22, 50)
+}
+
+func interruptedConsumer(u *cbqsUser) {
+	u.append(0, 50, 10)
+	u.run(0, "group create")
+	consumer, reader := u.pipe("consume --group 1 --follow")
+	u.hasOnce(reader.lines(5), 1, 5)
+	reader.awaitUnread()
+	natstest.OK(u, consumer.Process.Signal(os.Interrupt))
+	consumer.exits(0, "records that the reader had not taken, and that come again")
+	u.hasOnce(u.run(0, "consume --group 1 --idle 20ms"), 6, 50)
+}
+
+func TestCBQSVerifySavesTheAnchorFirst(t *testing.T) {
+	withCBQSUsers(t, map[string]func(*cbqsUser){"a closed pipe": func(u *cbqsUser) {
+		anchor := filepath.Join(u.dir, "anchor")
+		verify := "verify --chain " + u.space.ChainURL + " --anchor " + anchor
+		u.append(0, 1, 10)
+		u.run(0, verify)
+		u.append(0, 1, 10)
+		r, w, err := os.Pipe()
+		natstest.OK(u, err)
+		defer w.Close()
+		r.Close()
+		if err := u.start(verify, w).Wait(); err == nil {
+			u.Error("it has printed into a closed pipe")
+		}
+		u.append(0, 1, 10)
+		if out := u.run(0, verify); !strings.Contains(out, "sequences 3 to 3") {
+			u.Errorf("the anchor is not at record 2:\n%s", out)
+		}
+		if out := u.run(1, verify+".d/anchor"); strings.Contains(out, "valid") {
+			u.Errorf("it cannot save the anchor, and prints %q", out)
+		}
+	}})
+}
