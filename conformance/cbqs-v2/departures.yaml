@@ -14,7 +14,14 @@ departures:
     basis: judgment
     reason: |
       The specification answers a lease without room with `Backpressure` or `HolderInFlightLimitExceeded`. On the WebSocket no request asks for a
-      lease, and an error would end the subscription. So it waits, and only a NATS client's request for leases gets these codes.
+      lease, and an error would end the subscription. So it waits. A NATS client's request for leases gets these codes, and `GetBacklog`
+      reports them.
+  - title: "GetBacklog is an extension"
+    at: "CIP-39 §11.1"
+    basis: judgment
+    reason: |
+      The specification has no request that tells a stalled group from an empty one, and an unknown tag gets `UnknownMethod`. The broker
+      answers tag 192 with [a group's backlog](../docs/reference/cbqs.md#backlog). Our commands also work with a broker that refuses it.
   - title: "DeliveryTerminal comes before LeaseStale"
     at: "CIP-39 §9.2, §14"
     basis: contradiction
