@@ -171,8 +171,15 @@ func (w *cbqsWorker) next() (*cbqs.Delivery, error) {
 		if err != nil {
 			return nil, err
 		}
-		// After a stall, the answer can arrive just before the delayed deliveries.
-		if d, err := w.within(min(w.Idle.Duration(), deliveryLag)); !errors.Is(err, context.DeadlineExceeded) {
+		lag := min(w.Idle.Duration(), deliveryLag) // after a stall, the answer can arrive just before the delayed deliveries
+		if b == nil || b.Leased > 0 && b.Stalled != cbqs.Internal {
+			// Some of the leases may be this worker's, and not stored yet. Unlike GetBacklog, GetGroup waits for that.
+			if _, err := cbqsAsk[*cbqs.Group](w.h, &cbqs.GetGroup{LaneID: w.group.LaneID, GroupID: w.group.GroupID}); err != nil {
+				return nil, err
+			}
+			lag = deliveryLag
+		}
+		if d, err := w.within(lag); !errors.Is(err, context.DeadlineExceeded) {
 			return d, err
 		}
 		switch {
