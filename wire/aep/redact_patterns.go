@@ -33,9 +33,11 @@ func find(text string, patterns ...pattern) (spans []span) {
 }
 
 const (
-	secretName = `(?i:password|passwd|secret|api[_-]?key|token|(?:secret|private)[_-]?(?:access[_-]?)?key)`
-	blank      = `[\s\v\p{Z}]`
-	credential = "([^\\s\"'`$;&|<>(),\\\\]+)" // a credential ends at a shell delimiter or a quote
+	secretName  = `(?i:password|passwd|secret|api[_-]?key|token|(?:secret|private)[_-]?(?:access[_-]?)?key)`
+	blank       = `[\s\v\p{Z}]`
+	assignment  = `(?:[ \t]*(?::=|=>|[!=]?==?)|(?::[ \t]*&?|[ \t]+)(?i:str|string)[ \t]*=)[ \t]*`
+	quotedValue = "[\"'`]([^\"'`$\\n;&|]+)[\"'`]"
+	credential  = "([^\\s\"'`$;&|<>(),\\\\]+)" // a credential ends at a shell delimiter or a quote
 )
 
 var (
@@ -52,6 +54,9 @@ var (
 		// NATS seeds.
 		{secretClues, lazy.Regexp(secretName + `["']?` + blank + `*[=:]` + blank + `*("[^"\n;&|]*"|'[^'\n;&|]*')`), hasBlank},
 		{secretClues, lazy.Regexp(secretName + `\\?["']\s*[=:]\s*\\?["']([^\s"']*[^\s"'\\])`), nil},
+		// In source code, the protocol's rule takes only the rest of an operator such as :=, a type, or the sign of a patch's next line.
+		{secretClues, lazy.Regexp(secretName + `["']?\]?` + assignment + quotedValue), nil},
+		{secretClues, lazy.Regexp(secretName + `[ \t]*[=:][ \t]*\r?\n[+-][ \t]+(\S+)`), nil},
 		{[]string{"authorization"}, lazy.Regexp(`(?i:authorization["']?\s*[=:]\s*["']?(?:bearer|basic|token)) +` + credential), nil},
 		{[]string{"://"}, lazy.Regexp(`://[^\s/:@"']*:([^\s/@"']+)@`), nil},
 		{[]string{"gh", "github_pat_", "sk-", "xox"}, lazy.Regexp(`\b(?:gh[pousr]_|github_pat_|sk-|xox[abprs]-)[\w-]{20,}`), hasDigit},
@@ -115,7 +120,7 @@ func occurrences(text, part string) (spans []span) {
 
 var (
 	pemMarker = lazy.Regexp(`-----(BEGIN|END) [A-Z0-9 ]+-----`)
-	pemLines  = lazy.Regexp(`^(?:(?:\s|\\[rn])+[A-Za-z0-9+/=]{16,})+`)
+	pemLines  = lazy.Regexp(`^(?:(?:\s|\\[rn])+-?[A-Za-z0-9+/=]{16,})+`)
 )
 
 // findPEM finds blocks from BEGIN to END. For a truncated block it matches only the lines of base64, not the rest of the text.

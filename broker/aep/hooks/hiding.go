@@ -28,7 +28,7 @@ const maxUnseen = 100
 
 const (
 	plainValue = `[\pL\pN_@+=:/.,%-]*`
-	pemBreak   = `(?:\s|\\[rn]|["'+,])+`
+	pemBreak   = `(?:\s|\\[rn]|["'+,-])+`
 )
 
 var (

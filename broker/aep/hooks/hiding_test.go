@@ -123,7 +123,8 @@ func TestWhatAFileHides(t *testing.T) {
 		},
 	} {
 		for _, text := range texts {
-			patch := "*** Begin Patch\n*** Update File: a\n+" + strings.ReplaceAll(text, "\n", "\n+") + "\n*** End Patch"
+			signed := func(sign string) string { return "\n" + sign + strings.ReplaceAll(text, "\n", "\n"+sign) }
+			patch := "*** Begin Patch\n*** Update File: a" + signed("-") + signed("+") + "\n*** End Patch"
 			for tool, input := range map[string]object{
 				"Write":       {"file_path": "a", "content": text},
 				"Edit":        {"file_path": "a", "old_string": "x", "new_string": text},

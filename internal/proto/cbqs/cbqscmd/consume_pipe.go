@@ -80,9 +80,10 @@ func (w *cbqsWorker) acknowledgeTaken() error {
 	for len(p.unread) > 0 && p.unread[0].end <= p.written-unread {
 		r := p.unread[0]
 		p.unread, p.taken = p.unread[1:], p.taken+1
-		if time.Since(r.at) < time.Duration(w.group.VisibilityTimeoutMS)*time.Millisecond/8 {
+		switch waited, lease := time.Since(r.at), time.Duration(w.group.VisibilityTimeoutMS)*time.Millisecond; {
+		case waited < lease/5: // the window triples meanwhile, and so may the wait
 			w.widen()
-		} else {
+		case waited > lease/2:
 			w.ahead /= 2
 		}
 		if err := w.send(&cbqs.Ack{Lease: r.lease}, r.sequence, nil); err != nil {
