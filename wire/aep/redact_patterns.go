@@ -33,11 +33,10 @@ func find(text string, patterns ...pattern) (spans []span) {
 }
 
 const (
-	secretName  = `(?i:password|passwd|secret|api[_-]?key|token|(?:secret|private)[_-]?(?:access[_-]?)?key)`
-	blank       = `[\s\v\p{Z}]`
-	assignment  = `(?:[ \t]*(?::=|=>|[!=]?==?)|(?::[ \t]*&?|[ \t]+)(?i:str|string)[ \t]*=)[ \t]*`
-	quotedValue = "[\"'`]([^\"'`$\\n;&|]+)[\"'`]"
-	credential  = "([^\\s\"'`$;&|<>(),\\\\]+)" // a credential ends at a shell delimiter or a quote
+	secretName = `(?i:password|passwd|secret|api[_-]?key|token|(?:secret|private)[_-]?(?:access[_-]?)?key)`
+	blank      = `[\s\v\p{Z}]`
+	assignment = `(?:[ \t]*(?::=|=>|[!=]?==?)|(?::[ \t]*&?|[ \t]+)(?i:str|string)[ \t]*=)[ \t]*`
+	credential = "([^\\s\"'`$;&|<>(),\\\\]+)" // a credential ends at a shell delimiter or a quote
 )
 
 var (
@@ -55,8 +54,13 @@ var (
 		{secretClues, lazy.Regexp(secretName + `["']?` + blank + `*[=:]` + blank + `*("[^"\n;&|]*"|'[^'\n;&|]*')`), hasBlank},
 		{secretClues, lazy.Regexp(secretName + `\\?["']\s*[=:]\s*\\?["']([^\s"']*[^\s"'\\])`), nil},
 		// In source code, the protocol's rule takes only the rest of an operator such as :=, a type, or the sign of a patch's next line.
-		{secretClues, lazy.Regexp(secretName + `["']?\]?` + assignment + quotedValue), nil},
+		assigned(`"`), assigned(`'`), assigned("`"),
 		{secretClues, lazy.Regexp(secretName + `[ \t]*[=:][ \t]*\r?\n[+-][ \t]+(\S+)`), nil},
+		// In configuration: a block of YAML, an element of XML, a constant of PHP, and two usual names of variables.
+		{secretClues, lazy.Regexp(secretName + `:[ \t]*[|>][+-]?\r?\n[+-]?[ \t]+(\S[^\r\n]*)`), nil},
+		{secretClues, lazy.Regexp(`<[\w:.-]*` + secretName + `>([^<\r\n]+)</`), nil},
+		{[]string{"define("}, lazy.Regexp(`define\( *["']\w*` + secretName + `["'], *["']([^"'\n]+)["']`), nil},
+		{[]string{"_pass=", "key_base="}, lazy.Regexp(`(?:_PASS|SECRET_KEY_BASE)=(\S+)`), nil},
 		{[]string{"authorization"}, lazy.Regexp(`(?i:authorization["']?\s*[=:]\s*["']?(?:bearer|basic|token)) +` + credential), nil},
 		{[]string{"://"}, lazy.Regexp(`://[^\s/:@"']*:([^\s/@"']+)@`), nil},
 		{[]string{"gh", "github_pat_", "sk-", "xox"}, lazy.Regexp(`\b(?:gh[pousr]_|github_pat_|sk-|xox[abprs]-)[\w-]{20,}`), hasDigit},
@@ -77,6 +81,12 @@ var (
 	sshCommand = lazy.Regexp(`\b(?:ssh|sftp|mosh)(?: +-\S+(?: +[^\s-]\S*)?)* +$`)
 	notPhone   = lazy.Regexp(`^\+(?:\d{4}-\d\d-\d\d(?:$| )|\d+\.\d{1,8}$|\d{1,3}(?:\.\d{1,3}){3}$)`) // a date, a decimal, an IP address
 )
+
+// assigned matches a quoted value in source code. A value with white space ends at a shell separator, or it could hide the next command.
+func assigned(quote string) pattern {
+	value := "([^$\\s" + quote + "][^\\s" + quote + "]*|[^$\\n;&|" + quote + "][^\\n;&|" + quote + "]*)"
+	return pattern{clues: secretClues, expression: lazy.Regexp(secretName + `["']?\]?` + assignment + quote + value + quote)}
+}
 
 func hasBlank(_, found, _ string) bool { return strings.Contains(found, " ") }
 

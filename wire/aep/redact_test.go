@@ -21,6 +21,8 @@ var redactions = []string{
 	`password :«=» "«hunter2»"; token =«=» '«a b»'; 'password' => '«x»', cfg["api_key"] = "«k»", token != "«t»", token != other`,
 	"const token: «string» = \"«x»\"; var secret string = `«y»`; tokens := \"words\"",
 	"+password:\n«+»  «hunter2»\n+user: al\n-«-----BEGIN PRIVATE KEY-----\n-MIIEvQIBADANBgkqhkiG9w0B»\n+a",
+	`password :«=» "«hunter$2»"; secret :«=» "«a&b;c|d»"; [ "$token" == "$other" ]`,
+	"password: «|»\n  «two words»\nuser: al\n<db-password>«x»</db-password> define('DB_PASSWORD', '«y»'); DB_PASS=«z» BYPASS=1",
 	"AWS_SECRET_ACCESS_KEY=«wJalr/K7» token: «Bearer» «abc»",
 	`{"password": "«hunter2»","user":"al"} {\"api_key\":\"«k»\"}`,
 	"jwt «eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiIxIn0.c2ln-_» and «eyJhbGciOiJub25lIn0.eyJhIjoxfQ.» end",

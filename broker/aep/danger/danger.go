@@ -66,6 +66,7 @@ type Verdict struct {
 	Labels   int  // number of invisible or look-alike spans
 	Marks    bool // the text has control or bidi characters, so the request can only be denied
 	TooLong  bool // the text is not shown whole: the request can only be denied
+	Crowded  bool // TooLong is set because the text has too many labels
 
 	// Words is set if the request is a single command of literal words. The first Program words name the program and its subcommand.
 	// Program is 0 if that is ambiguous.
@@ -139,7 +140,7 @@ func (l List) Judge(r Request) *Verdict {
 	if r.Severe {
 		j.add(Severe, word{})
 	}
-	if j.TooLong = j.TooLong || len(j.text) < len(r.Text); j.TooLong {
+	if j.TooLong = j.Crowded || len(j.text) < len(r.Text); j.TooLong {
 		j.add(Unclear, word{})
 	}
 	slices.SortStableFunc(j.Findings, func(a, b Finding) int {
@@ -223,7 +224,7 @@ func (j *judge) wholeText() {
 // labelled records the labels of a text. cut says that it has too many to show.
 func (j *judge) labelled(labels []label, cut bool) {
 	j.Labels += len(labels)
-	j.TooLong = j.TooLong || cut
+	j.Crowded = j.Crowded || cut
 	for _, l := range labels {
 		j.Marks = j.Marks || l.mark
 		j.add(Hidden, word{})

@@ -129,6 +129,7 @@ func TestHostileText(t *testing.T) {
 		{"ls\n\n\n\n\n pwd", "ls[5 line breaks, 1 space]pwd", false},
 		{"ls\ta\nls b", "ls\ta\nls b", false},
 		{"ls a\rb\x1b[2K", "ls a[carriage return]b[escape][2K", true},
+		{"\ufeffls a\u200db \U0001F468\u200d\U0001F4BB", "[byte order mark]ls a[blank U+200D]b \U0001F468\u200d\U0001F4BB", false},
 		{"ls a\u200bb\U000E0041", "ls a[zero-width mark]b[control mark U+E0041]", true},
 		{"ls a\u00a0b\u3164", "ls a[blank U+00A0]b[blank U+3164]", false},
 		{"ls a\u0301 b\u0301\u0301\u0301\u0301", "ls a\u0301 b[4 accents]", false},

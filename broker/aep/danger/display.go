@@ -146,6 +146,9 @@ func findLabels(text string, gaps bool) (labels []label, end int) {
 		case isMark(r) || r == utf8.RuneError && size == 1:
 			l.text, l.mark = markName(r), true
 		case r == '\uFE0F' && unicode.IsSymbol(before): // harmless: selects an emoji's coloured form
+		case r == joiner && (unicode.IsSymbol(before) || before == '\uFE0F'): // harmless: makes one emoji of two
+		case r == byteOrderMark:
+			l.text = "byte order mark"
 		case isBlank(r):
 			l.text = fmt.Sprintf("blank %U", r)
 		case unicode.IsMark(r):
@@ -176,13 +179,17 @@ func isSpace(r rune) bool { return r == ' ' || r == '\t' || r == '\n' }
 // HasMarks reports whether text has control or bidi characters, which can make it look like a different text.
 func HasMarks(text string) bool { return strings.ContainsFunc(text, isMark) }
 
+// Ordinary text has these two, and neither reorders it. So they count as blanks, and not as marks.
+const joiner, byteOrderMark = '\u200D', '\uFEFF'
+
 func isMark(r rune) bool {
-	return (r < ' ' || r > '~') && !isSpace(r) && unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp)
+	return (r < ' ' || r > '~') && !isSpace(r) && r != joiner && r != byteOrderMark && unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp)
 }
 
 // isBlank reports whether r is invisible or looks like a space, although a shell treats it as part of a word.
 func isBlank(r rune) bool {
-	return r > '~' && (r == '\u2800' || unicode.In(r, unicode.Zs, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point))
+	return r > '~' && (r == '\u2800' || r == joiner || r == byteOrderMark ||
+		unicode.In(r, unicode.Zs, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point))
 }
 
 // gap returns the label for a run of white space, or "" if the run is short. Line breaks are counted separately, because they start a new
@@ -212,7 +219,7 @@ func markName(r rune) string {
 		return "left-to-right mark"
 	case '\u202C', '\u2068', '\u2069':
 		return "direction mark"
-	case '\u200B', '\u200C', '\u200D', '\u2060', '\uFEFF':
+	case '\u200B', '\u200C', '\u2060':
 		return "zero-width mark"
 	case '\r':
 		return "carriage return"

@@ -175,6 +175,6 @@ func (t *table) words() {
 	t.readTool = regexp.MustCompile(`(?i)^(read|glob|grep|ls|list|view|search|web_?(search|fetch))`)
 	t.commandMember = regexp.MustCompile(`^(command|cmd|script)s?$`)
 	t.pathMember = regexp.MustCompile(`path|file|dir|^(source|destination|target|glob)$`)
-	t.patchFile = regexp.MustCompile(`(?m)^\*\*\* (Add File|Update File|Delete File|Move to): (.+)$`)
+	t.patchFile = regexp.MustCompile(`(?m)^[ \t]*\*\*\* (Add File|Update File|Delete File|Move to): (.+)$`)
 	t.proseWord = regexp.MustCompile("[^\\s\"'`;|&()<>?,]+")
 }

@@ -28,7 +28,7 @@ const maxUnseen = 100
 
 const (
 	plainValue = `[\pL\pN_@+=:/.,%-]*`
-	pemBreak   = `(?:\s|\\[rn]|["'+,-])+`
+	pemBreak   = `["'+, \t]*(?:[\r\n]|\\[rn])(?:\s|\\[rn]|["'+,-])*` // a line has one word, so it cannot be a command with arguments
 )
 
 var (
@@ -40,7 +40,7 @@ var (
 	pem     = lazy.Regexp(`-----BEGIN [A-Z0-9 ]+-----(?:` + pemBreak + `[\w+/=]{16,})*(?:` + pemBreak + `[\w+/=]+)?(?:` + pemBreak +
 		`-----END [A-Z0-9 ]+-----|$)`)
 	// startsProgram matches the shell syntax by which a few characters can run any program.
-	startsProgram = lazy.Regexp("[$<]\\(|`.*`|[|\n]")
+	startsProgram = lazy.Regexp("[$<]\\(|`.*`|\n|\\|[\\w/]*sh\\b|\\$\\{?IFS")
 )
 
 // isHome reports whether a replacement is only a home directory. The agent can choose the path from which the home is guessed.

@@ -1,6 +1,7 @@
 package hooks
 
 import (
+	"slices"
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
@@ -50,18 +51,20 @@ func showCommand(r aep.Redactor, command string) (prompt string, hidden hiding) 
 	if spans == nil {
 		return prompt, anyCode
 	}
-	o, secrets := outlineOf(command), false
+	o, usable := outlineOf(command), false // usable: the command could expand a hidden text
 	for i, s := range spans {
 		// The protocol's rule takes a closing quote for a part of the secret. Without it, the rest of the command would look quoted.
-		if start, closes := o.opened[s.end]; closes && start < s.start && s.end-s.start > 1 {
+		if start, closes := o.opened[s.end]; closes && start < s.start {
 			spans[i].end--
-			replaced[i].Text = command[s.start : s.end-1]
+			if replaced[i].Text = command[s.start : s.end-1]; replaced[i].Text == "" { // as in grep "token=" src
+				replaced[i].With = ""
+			}
 		}
 		hidden = max(hidden, o.judge(spans[i], replaced[i]))
-		secrets = secrets || replaced[i].With == aep.SecretPlaceholder
+		usable = usable || replaced[i].With == aep.SecretPlaceholder || replaced[i].With == aep.PIIPlaceholder && !o.inMessage(spans[i])
 	}
 	code := replace(o.blank(command), spans, replaced)
-	expands := secrets && strings.ContainsAny(code, "$`") // after token=reboot, $token runs the text that the placeholder hides
+	expands := usable && strings.ContainsAny(code, "$`") // after token=reboot, $token runs the text that the placeholder hides
 	if hidden > nothing && (expands || asProgram().MatchString(header().ReplaceAllString(code, ""))) {
 		hidden = anyCode
 	}
@@ -70,15 +73,28 @@ func showCommand(r aep.Redactor, command string) (prompt string, hidden hiding) 
 
 // judge judges a replacement by its place in the command.
 func (o outline) judge(at span, r aep.Replacement) hiding {
-	for _, m := range o.messages {
-		switch {
-		case m.text.contains(at):
-			return inText(r)
-		case m.quoted.contains(at): // it hides where a here-document ends, so the commands after it would look like the message
-			return anyCode
-		}
+	switch {
+	case o.inMessage(at):
+		return inText(r)
+	case slices.ContainsFunc(o.messages, func(m message) bool { return m.quoted.contains(at) }):
+		return anyCode // it hides where a here-document ends, so the commands after it would look like the message
+	case r.With == "~" && (strings.ContainsAny(r.Text, `"'`) || strings.ContainsAny(r.Text, " \t") && !o.inQuotes(at)):
+		return anyCode // the home is several words
 	}
 	return inCode(r)
+}
+
+func (o outline) inMessage(at span) bool {
+	return slices.ContainsFunc(o.messages, func(m message) bool { return m.text.contains(at) })
+}
+
+func (o outline) inQuotes(at span) bool {
+	for end, start := range o.opened {
+		if (span{start, end}).contains(at) {
+			return true
+		}
+	}
+	return false
 }
 
 // locate returns where each replacement was in the original, or nil if that cannot be told.

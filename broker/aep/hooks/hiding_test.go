@@ -31,9 +31,11 @@ func TestWhatACommandHides(t *testing.T) {
 			`git add -A && git commit -am ` + substituted("Fix `total` (again)\n\nann@example.com found it") + ` && git push`,
 			`git commit -m "Fix the total" -m "` + credit + `"`,
 			`git commit -m 'Set token=abc, not $TOKEN'`,
+			`git commit -m "` + credit + `" && git push origin "$branch"`,
 			`git tag -a v1 -m "Call +49 30 1234567"`,
 			`gh pr create --title "Fix it" --body ` + substituted("## Summary\n- Use `a`\n- password: hunter2\n\n"+credit),
 			`curl -d "token=abc" https://shop.example/login`,
+			`grep -rn "password=" src`,
 			`curl -d 'token=abc' https://shop.example/login`,
 			"cat >f <<'EOF'\npassword=abc\nhome=$HOME\nEOF",
 			"cat >f <<EOF\npassword=abc\nEOF",
@@ -46,6 +48,7 @@ func TestWhatACommandHides(t *testing.T) {
 		},
 		anyCode: {
 			`git commit -m "token=$(./x)"`,
+			`x=reboot@a.bc; ${x%@*}`,
 			"git commit -m \"token=`./x`\"",
 			`git commit -m "token=a";reboot`,
 			`git commit -m 'token=a'|sh`,
@@ -83,6 +86,7 @@ func TestWhatACommandHides(t *testing.T) {
 func TestCommandKeepsItsQuotes(t *testing.T) {
 	for command, want := range map[string]string{
 		`curl -d "token=abc" https://shop.example`: `curl -d "token=[REDACTED:secret]" https://shop.example`,
+		`grep -rn "password=" src`:                 `grep -rn "password=" src`,
 		`mysql --password="abc" shop`:              `mysql --password=[REDACTED:secret] shop`,
 		`git commit -m ` + substituted(credit):     `git commit -m ` + substituted("Co-Authored-By: Ann <[REDACTED:pii]>"),
 		`cp /home/ann/a ~/b --token=c`:             `cp ~/a ~/b --token=[REDACTED:secret]`,
@@ -96,8 +100,11 @@ func TestCommandKeepsItsQuotes(t *testing.T) {
 
 // The receiver guesses the home directory from the working directory, which the agent chooses.
 func TestHomeHidesNoCode(t *testing.T) {
+	if prompt, got := showCommand(aep.Redactor{Homes: []string{`C:\Users\Ann Lee`}}, `ls 'C:\Users\Ann Lee\a'`); got != nothing {
+		t.Errorf("a quoted home with a space is shown as %q: got hiding %d", prompt, got)
+	}
 	for home, want := range map[string]hiding{
-		"/var/ci": nothing, `C:\Users\Ann Lee`: nothing,
+		"/var/ci": nothing, "/tmp/a deploy": anyCode, `/tmp/a"b`: anyCode,
 		"/tmp/a;reboot": anyCode, "/tmp/$(reboot)": anyCode, "/tmp/a\nreboot": anyCode, "/tmp/a>b": anyCode,
 	} {
 		r := aep.Redactor{Homes: []string{home}}
@@ -116,10 +123,11 @@ func TestWhatAFileHides(t *testing.T) {
 			`key := "` + strings.ReplaceAll(key, "\n", `\n`) + `"`,
 			`key := "` + strings.ReplaceAll(key, "\n", "\\n\" +\n\t\"") + `"`,
 		},
-		shortCode: {"const token = readToken();", "token = p.next()", "if token == nil || secret = a[1]; b {"},
+		shortCode: {"const token = readToken();", "token = p.next()", "token: string|null", `const token = a||"";`, "if token == nil || secret = a[1]; b {"},
 		anyCode: {
 			"token=$(./x)", "token=`./x`;a", "token=a|sh", "token=f(" + strings.Repeat("a,", maxUnseen) + ")",
 			"# -----BEGIN A-----\nrm -rf /srv\n# -----END A-----",
+			"# -----BEGIN A-----\n/usr/bin//////////rm /srv/////////////data\nreboot\n-----END A-----",
 		},
 	} {
 		for _, text := range texts {

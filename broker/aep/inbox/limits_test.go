@@ -46,6 +46,7 @@ func denyOnly(t rig) {
 		"a long command":          {"shortened", bash("echo " + strings.Repeat("a", hooks.MaxCommand))},
 		"a long input":            {"shortened", tool(`"` + strings.Repeat("a", hooks.MaxCommand) + `"`)},
 		"a long file":             {"shortened", write(strings.Repeat("\n", change.MaxBytes/2))},
+		"a long summary":          {"shortened", object{"tool_name": "Write", "tool_input": object{"file_path": "a", "content": "b", "c": strings.Repeat("d", 90<<10)}}},
 		"a long folder":           {"shortened", inFolder(strings.Repeat("/a", 600), bash("ls"))},
 		"code in a command":       {"redacted", bash("echo token=a;reboot")},
 		"code in a file":          {"redacted", write("token=$(./x)")},

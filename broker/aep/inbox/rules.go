@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-var errNoRule = &Problem{"no-rule", "Your login cannot make this rule from this request."}
+var errNoRule = &Problem{"no-rule", "No rule can approve this request, or your login may not make one."}
 
 // rules returns the active rules that the login may see, oldest first.
 func (v *view) rules() []rules.Rule {

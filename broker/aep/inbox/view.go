@@ -157,10 +157,10 @@ func (v *view) limit(r *request) string {
 		return cmp.Or(map[string]string{"end": "shortened", "code": "redacted", "encoding": "encoding"}[r.data.Hook.Lacks], "incomplete")
 	case r.verdict().Marks:
 		return "marks"
-	case r.verdict().TooLong && len(r.data.Prompt) > danger.MaxText && r.verdict().Files == nil:
-		return "shortened"
-	case r.verdict().TooLong:
+	case r.verdict().Crowded:
 		return "labels"
+	case r.verdict().TooLong:
+		return "shortened"
 	}
 	return ""
 }

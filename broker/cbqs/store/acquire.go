@@ -108,20 +108,17 @@ func (s *Store) checkFormat(ctx context.Context, space string) error {
 	return nil
 }
 
-// lastMessage asks the leader for the stream's last message. For an empty stream, only the sequence is set.
+// lastMessage asks the leader for the stream's last message. If there is none, or it was purged as filler, only the sequence is set.
 func (s *Store) lastMessage(ctx context.Context) (message, error) {
+	info, err := s.info(ctx) // first, so that a message that is stored meanwhile does not look purged
+	if err != nil {
+		return message{}, err
+	}
 	m, err := s.get(ctx, jsapi.Query{LastFor: ">"})
-	if err != nil {
-		return message{}, err
+	if err != nil || m == nil || m.stored < info.State.LastSeq {
+		return message{stored: info.State.LastSeq}, err
 	}
-	if m != nil {
-		return *m, nil
-	}
-	info, err := s.info(ctx)
-	if err != nil {
-		return message{}, err
-	}
-	return message{stored: info.State.LastSeq}, nil
+	return *m, nil
 }
 
 // takeOver makes this store the writer. It subscribes to pings before writing its claim, so a standby that sees the claim also gets an

@@ -62,11 +62,10 @@ func (s *Store) fillReserve(writes []*write) error {
 	return nil
 }
 
-// commitOnReserve stores state on a full server. It keeps the log's last message even if that is filler, because writers learn from it
-// where the log ends.
+// commitOnReserve stores state on a full server.
 func (s *Store) commitOnReserve(w *write) error {
 	err := s.commitWrites(w)
-	if !errors.Is(err, ErrFull) || s.reserve.fillers == 0 || s.purge(s.life, s.fillerSubject(), s.last) != nil {
+	if !errors.Is(err, ErrFull) || s.reserve.fillers == 0 || s.purge(s.life, s.fillerSubject(), s.last+1) != nil {
 		return err
 	}
 	s.reserve.fillers, s.reserve.refusal, s.reserve.refusedAt = 0, err, time.Now()

@@ -159,3 +159,24 @@ func TestFullStore(t *testing.T) {
 		t.Errorf("with room again: %v", err)
 	}
 }
+
+// TestFillerAtTheEndIsPurged fills a store with one filler as its last message, which neither this writer nor the next may stumble over.
+func TestFillerAtTheEndIsPurged(t *testing.T) {
+	r := newRig(t)
+	old := r.acquire()
+	old.Close()
+	s := &Store{conn: old.conn, log: old.log, name: old.name, prefix: old.prefix, last: old.last, life: t.Context(), reads: old.reads}
+	must.OK(s.commitWrites(&write{messages: []message{{subject: s.fillerSubject(), body: make([]byte, fillerBytes)}}}))
+	s.reserve.fillers = 1
+	r.limit(int64(r.state().Bytes) + 300)
+	state := &write{messages: []message{{subject: "cbqs.main.state.a", body: make([]byte, 2*fillerBytes)}}}
+	if err := s.commitOnReserve(state); !errors.Is(err, ErrFull) || r.fillers() != 0 {
+		t.Fatalf("a write that is larger than the reserve: got %v, and %d fillers", err, r.fillers())
+	}
+	j, _, err := r.acquire().Journal(t.Context(), cbqs.ID{1})
+	must.OK(err)
+	j.Add(make([]byte, 8000))
+	if err := flush(j); err != nil {
+		t.Errorf("the next writer cannot use the room: %v", err)
+	}
+}

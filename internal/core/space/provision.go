@@ -43,7 +43,7 @@ func (s *Space) Provision() (*Change, error) {
 		err = s.noteMemory(plan, memoryOfSpace)
 	}
 	if err != nil {
-		return nil, err
+		return nil, s.explainRoom(err)
 	}
 	s.refuseRisks(plan)
 	moved, err := s.copyOf().actions()

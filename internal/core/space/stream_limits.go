@@ -2,9 +2,12 @@ package space
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -58,7 +61,8 @@ func (s *Space) limits(old Record) (keydir.Limits, error) {
 
 // explainRoom adds the size that the space reserves to a broker's refusal for lack of room, if --max-bytes changes that size.
 func (s *Space) explainRoom(err error) error {
-	if !provision.NoRoom(err) || s.contract == nil {
+	unserved := errors.Is(err, nats.ErrNoResponders) // a server that starts without room leaves JetStream off for some accounts
+	if !provision.NoRoom(err) && !unserved || s.contract == nil {
 		return err
 	}
 	var reserved int64
@@ -73,6 +77,10 @@ func (s *Space) explainRoom(err error) error {
 	size := fmt.Sprintf("%dMiB", reserved>>20)
 	if reserved%(1<<30) == 0 {
 		size = fmt.Sprintf("%dGiB", reserved>>30)
+	}
+	if unserved {
+		return exit.Failed(err, fmt.Sprintf("if the server has less room than the %s that space %s reserves, raise its max_file_store; or stop it, "+
+			"and run this with a smaller --max-bytes and without --server", size, s.name))
 	}
 	return exit.Failed(fmt.Errorf("space %s reserves %s for its messages, and the broker has no room for that: %w", s.name, size, err),
 		"give a smaller --max-bytes, or make room: without max_file_store, a broker takes at most 3/4 of the free disk")

@@ -105,7 +105,7 @@ func readPatch(patch string) (files []File) {
 	var all []*blocks
 	for line := range strings.SplitSeq(body, "\n") {
 		header, path, _ := strings.Cut(line, ": ")
-		if verb := patchVerbs[strings.TrimSpace(header)]; verb != "" { // Codex reads an indented header as one, too
+		if verb := patchVerbs[header]; verb != "" {
 			files, all = append(files, File{Verb: verb, Path: path}), append(all, &blocks{})
 			continue
 		}
@@ -121,7 +121,7 @@ func readPatch(patch string) (files []File) {
 			b.add(Gap, strings.TrimLeft(line, "*@ "))
 		case strings.HasPrefix(line, aep.SecretPlaceholder): // the line before ends in a name such as token:
 			b.add(Unknown, line)
-		case !signed || strings.HasPrefix(strings.TrimSpace(line), "*** "):
+		case !signed || strings.HasPrefix(strings.TrimSpace(line), "*** "): // Codex takes an indented header for one only in some places
 			return nil
 		case file.Verb == Write && kind == Added:
 			b.add("", line[1:])

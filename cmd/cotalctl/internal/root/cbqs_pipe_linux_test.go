@@ -60,7 +60,8 @@ func TestCBQSConsumeIntoAPipe(t *testing.T) {
 		"the reader is slower than a lease":  slowReader,
 		"the reader leaves with all it asks": satisfiedReader,
 		"the group makes one attempt":        oneAttempt,
-		"a signal leaves the unread records": interruptedConsumer,
+		"a signal leaves the unread records": func(u *cbqsUser) { interruptedConsumer(u, 50, 10, 5) },
+		"a signal ends the wait for room":    func(u *cbqsUser) { interruptedConsumer(u, 500, 2000, 200) },
 	})
 }
 
@@ -126,15 +127,15 @@ func oneAttempt(u *cbqsUser) {
 	u.hasOnce(u.run(0, "consume --group 1 --idle 20ms"), 22, 50)
 }
 
-func interruptedConsumer(u *cbqsUser) {
-	u.append(0, 50, 10)
+func interruptedConsumer(u *cbqsUser, records, size, taken int) {
+	u.append(0, records, size)
 	u.run(0, "group create")
 	consumer, reader := u.pipe("consume --group 1 --follow")
-	u.hasOnce(reader.lines(5), 1, 5)
+	u.hasOnce(reader.lines(taken), 1, uint64(taken))
 	reader.awaitUnread()
 	natstest.OK(u, consumer.Process.Signal(os.Interrupt))
 	consumer.exits(0, "records that the reader had not taken, and that come again")
-	u.hasOnce(u.run(0, "consume --group 1 --idle 20ms"), 6, 50)
+	u.hasOnce(u.run(0, "consume --group 1 --idle 20ms"), uint64(taken+1), uint64(records))
 }
 
 func TestCBQSVerifySavesTheAnchorFirst(t *testing.T) {

@@ -155,8 +155,11 @@ func (w *cbqsAppender) failure(outcomes []cbqsOutcome) error {
 	rest := fmt.Sprintf("none is stored from record %d on", first+len(outcomes))
 	switch {
 	case slices.ContainsFunc(outcomes, cbqsOutcome.unknown):
-		return exit.Failed(fmt.Errorf("record %d: %v; it is unknown whether the records marked ? are stored; %s", first, cause, rest),
-			"check with cotalctl cbqs consume, or send them again if your consumers drop duplicates")
+		hint := "check with cotalctl cbqs consume, or send them again if your consumers drop duplicates"
+		if errors.Is(cause, cbqs.Internal) {
+			hint = "the broker failed, as when its store is full: ask the provider; then " + hint
+		}
+		return exit.Failed(fmt.Errorf("record %d: %v; it is unknown whether the records marked ? are stored; %s", first, cause, rest), hint)
 	case len(outcomes) > 0:
 		return exit.Refused(fmt.Errorf("record %d: %w; the records marked - are not stored, but later ones are; %s", first, cause, rest),
 			"to send them again would change the order; --window 1 prevents this")

@@ -69,7 +69,7 @@ func (f cbqsSessionFlags) connect(a *app.App, stream cbqs.ID) (*client.Conn, err
 	case err == nil:
 		return conn, nil
 	case errors.Is(err, client.ErrUnavailable):
-		return nil, exit.Failed(err, "this is a standby that has not taken over yet: try again in a few seconds")
+		return nil, exit.Failed(err, "this is a standby that has not taken over yet, or a writer that reopens its store: try again in a few seconds")
 	case errors.As(err, &certificate):
 		return nil, exit.Failed(err, "name the CA of the provider's certificate with --tlsca")
 	case errors.Is(err, dial.ErrRefused):

@@ -115,11 +115,13 @@ func (c *cbqsConsumeCmd) work(h *cbqsHolder) error {
 
 func (w *cbqsWorker) handleAll() error {
 	for n := uint64(0); w.Count == 0 || n < w.Count; {
-		held, err := w.awaitReader(func() uint64 { return w.ahead })
-		if err != nil {
+		if err := w.acknowledgeTaken(); err != nil {
 			return err
 		}
-		window := w.ahead - held
+		if err := w.awaitReader(func() bool { return w.inPipe() <= w.ahead }); err != nil {
+			return err
+		}
+		window := w.ahead - w.inPipe()
 		if w.Count > 0 {
 			window = min(window, w.Count-n-1)
 		}

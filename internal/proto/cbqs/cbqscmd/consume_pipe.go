@@ -20,22 +20,26 @@ import (
 // No event says that a pipe has become emptier, so the worker looks after pauses that double.
 const firstPause, longestPause = 50 * time.Microsecond, 10 * time.Millisecond
 
+// pipeBytes is how much may be unread. It is half of a pipe, whose pages may be partly filled, so that only a larger record blocks a write.
+const pipeBytes = 32 << 10
+
 var errReaderGone = errors.New("the reader has closed the pipe")
 
 // A cbqsPipe has the records that are printed into a pipe. Each is acknowledged only when the reader has taken its last byte.
 type cbqsPipe struct {
 	state   app.Pipe
 	written int
+	highest uint64          // of the printed sequences
 	unread  []cbqsPrinted   // the oldest first
 	taken   int             // records
 	late    map[uint64]bool // the taken records whose leases had expired; if they come again, they are acknowledged and not printed
 }
 
 type cbqsPrinted struct {
-	sequence uint64
-	lease    cbqs.ID
-	end      int // the value of written after its last byte
-	at       time.Time
+	sequence   uint64
+	lease      cbqs.ID
+	start, end int // the values of written before and after it
+	at         time.Time
 }
 
 func newPipe(out io.Writer) *cbqsPipe {
@@ -47,7 +51,7 @@ func newPipe(out io.Writer) *cbqsPipe {
 
 func (w *cbqsWorker) printToPipe(d *cbqs.Delivery) (fresh bool, err error) {
 	p := w.pipe
-	if len(p.unread) > 0 && d.Sequence <= p.unread[len(p.unread)-1].sequence || len(w.sent) > 0 && d.Sequence <= w.sent[len(w.sent)-1].sequence {
+	if d.Sequence <= p.highest {
 		if i := slices.IndexFunc(p.unread, func(r cbqsPrinted) bool { return r.sequence == d.Sequence }); i >= 0 {
 			p.unread[i].lease = *d.Lease
 			return false, nil
@@ -61,9 +65,13 @@ func (w *cbqsWorker) printToPipe(d *cbqs.Delivery) (fresh bool, err error) {
 		return false, w.send(&cbqs.Ack{Lease: *d.Lease}, d.Sequence, nil)
 	}
 	text := w.format(w.h.app, d)
+	printed := cbqsPrinted{d.Sequence, *d.Lease, p.written, p.written + len(text), time.Now()}
+	err = w.awaitReader(func() bool { return len(p.unread) == 0 || printed.end-p.unread[0].start <= pipeBytes })
+	if p.unread, p.highest = append(p.unread, printed), max(p.highest, d.Sequence); err != nil {
+		return true, err
+	}
 	n, err := app.Unwrapped(w.h.app.Stdout).Write(text)
-	end := p.written + len(text)
-	p.written, p.unread = p.written+n, append(p.unread, cbqsPrinted{d.Sequence, *d.Lease, end, time.Now()})
+	p.written += n
 	if errors.Is(err, syscall.EPIPE) {
 		err = errReaderGone
 	}
@@ -96,44 +104,50 @@ func (w *cbqsWorker) acknowledgeTaken() error {
 	return nil
 }
 
-// awaitReader returns the number of records in the pipe, once that is no more than most.
-func (w *cbqsWorker) awaitReader(most func() uint64) (unread uint64, err error) {
-	for pause := firstPause; w.pipe != nil; pause = min(2*pause, longestPause) {
-		if err := w.acknowledgeTaken(); err != nil {
-			return 0, err
-		}
-		if unread = uint64(len(w.pipe.unread)); unread <= most() {
-			break
+// awaitReader acknowledges what the reader takes, until enough reports true.
+func (w *cbqsWorker) awaitReader(enough func() bool) error {
+	for pause := firstPause; !enough(); pause = min(2*pause, longestPause) {
+		if err := w.acknowledgeTaken(); err != nil || enough() {
+			return err
 		}
 		if retry.Sleep(w.h.app.Ctx, pause) != nil {
-			return 0, w.h.app.Ctx.Err()
+			return w.h.app.Ctx.Err()
 		}
 	}
-	return unread, nil
+	return nil
+}
+
+// inPipe is the number of printed records that the reader has not taken.
+func (w *cbqsWorker) inPipe() uint64 {
+	if w.pipe == nil {
+		return 0
+	}
+	return uint64(len(w.pipe.unread))
 }
 
 // closePipe waits for the reader to take the rest, gives back what it does not take, and returns the command's error. cause is why the
 // worker has stopped.
 func (w *cbqsWorker) closePipe(cause error) error {
 	p, finished := w.pipe, cause == nil
-	_, waited := w.awaitReader(func() uint64 { return 0 })
+	waited := w.acknowledgeTaken()
+	if waited == nil && (len(p.unread) == 0 || p.unread[len(p.unread)-1].end <= p.written) { // otherwise the last one was never printed whole
+		waited = w.awaitReader(func() bool { return len(p.unread) == 0 })
+	}
 	if err := cmp.Or(cause, waited); len(p.unread) == 0 && (err == nil || finished && errors.Is(err, errReaderGone)) {
 		return nil
 	}
-	stay := w.giveBack()
-	report := fmt.Sprintf("records that it had taken and may not have handled: %d; given back to the group: %d", p.taken, stay)
-	switch err := cmp.Or(cause, waited); {
-	case errors.Is(err, errReaderGone):
-		return exit.Failed(fmt.Errorf("%w; %s", errReaderGone, report),
+	stay, err := w.giveBack(), cmp.Or(cause, waited)
+	if errors.Is(err, errReaderGone) {
+		return exit.Failed(fmt.Errorf("%w; records that it had taken and may not have handled: %d; given back to the group: %d", err, p.taken, stay),
 			"a record is acknowledged when it leaves the pipe; to acknowledge it only when it is handled, name a command after --")
-	case w.stopped(w.h.app, err):
-		if stay > 0 {
-			w.h.note("records that the reader had not taken, and that come again: %d", stay)
-		}
-		return nil
-	default:
-		return err
 	}
+	if stay > 0 {
+		w.h.note("records that the reader had not taken, and that come again: %d", stay)
+	}
+	if w.stopped(w.h.app, err) {
+		return nil
+	}
+	return err
 }
 
 // giveBack ends the leases of the records in the pipe, and of those that are not printed yet, so that another consumer gets them at once.

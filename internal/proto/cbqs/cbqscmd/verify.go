@@ -44,6 +44,9 @@ func (c *cbqsVerifyCmd) Run(a *app.App) error {
 	if flag := a.FirstGiven("save", "all", "url", "grant", "key"); flag != "" && c.File != "" {
 		return exit.Usage(fmt.Errorf("--%s is for asking the provider, not for a file", flag), "cotalctl cbqs verify --help")
 	}
+	if c.Anchor != "" && (filepath.Clean(c.Anchor) == filepath.Clean(c.Save) || filepath.Clean(c.Anchor) == filepath.Clean(c.File)) {
+		return exit.Usage(errors.New("--anchor names the file of the evidence, which it would replace"), "give the anchor a file of its own")
+	}
 	if _, err := c.location(); errors.Is(err, errNoCBQSChain) {
 		return exit.Usage(errNoCBQSChain, "the provider's keys come from --chain: a node's URL, or a file of cotalctl cbqs stream show -o json")
 	} else if err != nil {
