@@ -32,9 +32,10 @@ func BenchmarkAEP(b *testing.B) {
 	ways := timing.Ways{}
 	for name, url := range map[string]string{"/stored": instance.URL, "/bare": bare.URL} {
 		c := newCaller(b, space, url)
-		ways["one"+name], ways["batches"+name] = timing.Load(1, 2000, c.posting(1)), timing.Load(4, 200, c.posting(100))
+		ways["one"+name] = timing.Load(1, 2000, c.posting(1))
 		ways["fan-out/1"+name], ways["fan-out/4"+name] = c.fanningOut(1), c.fanningOut(4)
 	}
+	ways["batches/stored"] = timing.Load(4, 200, newCaller(b, space, instance.URL).posting(100))
 	ways["batches/plain"] = timing.Load(4, 200, publishing(b, 100))
 	timing.Turns(b, 5, ways)
 }

@@ -122,11 +122,14 @@ func (l *Log) prepare(ctx context.Context, w Writer, events []*aep.Event, owners
 	all := make([]outgoing, len(events))
 	for i, e := range events {
 		owner := cmp.Or(owners[e], w.Party())
-		subject, err := l.space.Subject(e, owner, w.Party())
-		switch {
-		case w.Party() == "" || err == nil && !w.MayPublish(subject):
+		var subject string
+		var err error
+		if i > 0 && all[i-1].hasSubjectOf(e, owner) {
+			subject = all[i-1].subject
+		} else if subject, err = l.space.Subject(e, owner, w.Party()); w.Party() == "" || err == nil && !w.MayPublish(subject) {
 			err = ErrForbidden
-		case len(e.Bytes()) > MaxEventBytes:
+		}
+		if !errors.Is(err, ErrForbidden) && len(e.Bytes()) > MaxEventBytes {
 			err = ErrTooLarge
 		}
 		if err != nil {

@@ -19,6 +19,11 @@ type outgoing struct {
 	twin               *outgoing // the next outgoing event with the same hash
 }
 
+// hasSubjectOf reports whether an event of the same publisher gets the same subject.
+func (o *outgoing) hasSubjectOf(e *aep.Event, owner string) bool {
+	return o.owner == owner && o.event.Type == e.Type && o.event.Session == e.Session && o.event.Capture == e.Capture
+}
+
 // pending indexes the events that this instance is publishing by the hash of their bytes, so that tail need not parse them again.
 type pending struct {
 	mu     sync.Mutex

@@ -53,6 +53,7 @@ type Subscription struct {
 	log    *eventlog.Log
 	buffer int
 	reader eventlog.Reader
+	rights lastAnswer
 	head   uint64 // replay ends here, and the live events begin after it
 
 	sweep   *sweep       // set during a replay of all sessions
@@ -60,6 +61,20 @@ type Subscription struct {
 	queue   []replayItem // remaining items of the current replay
 	live    *eventlog.Cursor
 	items   []Item
+}
+
+// lastAnswer asks a reader only once about a run of events on one subject.
+type lastAnswer struct {
+	reader  eventlog.Reader
+	subject string
+	may     bool
+}
+
+func (a *lastAnswer) MaySubscribe(subject string) bool {
+	if subject != a.subject {
+		a.subject, a.may = subject, a.reader.MaySubscribe(subject)
+	}
+	return a.may
 }
 
 // replay is a session to replay. Without a position it is replayed whole.
@@ -77,7 +92,8 @@ func (s Source) Open(ctx context.Context, r eventlog.Reader, request Request) (*
 	if err != nil {
 		return nil, err
 	}
-	sub := &Subscription{Request: request, log: s.Log, buffer: cmp.Or(s.Buffer, DefaultBuffer), reader: r, head: head, live: s.Log.Follow(head)}
+	sub := &Subscription{Request: request, log: s.Log, buffer: cmp.Or(s.Buffer, DefaultBuffer), reader: r, rights: lastAnswer{reader: r},
+		head: head, live: s.Log.Follow(head)}
 	if after := request.After; after != nil && *after <= head {
 		sub.live = s.Log.Follow(*after)
 	} else if after != nil { // the cursor is from a log that was replaced, so every event is new
@@ -149,6 +165,7 @@ func (s *Subscription) Close() { s.live.Close() }
 
 func (s *Subscription) nextLive(ctx context.Context) error {
 	entries, err := s.live.Next(ctx)
+	s.rights = lastAnswer{reader: s.reader}
 	for _, e := range entries {
 		if event := s.view(e); event != nil {
 			s.items = append(s.items, Item{Event: event})
@@ -162,12 +179,12 @@ func (s *Subscription) nextLive(ctx context.Context) error {
 
 // view returns the event as the subscriber gets it, or nil. The filter sees all that the login may see; Request.Ceiling is applied afterwards.
 func (s *Subscription) view(e *eventlog.Entry) *aep.Event {
-	event := e.For(s.reader, aep.Full)
+	event := e.For(&s.rights, aep.Full)
 	if event == nil || !s.Filter.Match(event) {
 		return nil
 	}
 	if event.Capture > s.Ceiling {
-		return e.For(s.reader, s.Ceiling)
+		return e.For(&s.rights, s.Ceiling)
 	}
 	return event
 }

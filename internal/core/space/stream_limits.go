@@ -73,14 +73,13 @@ func (s *Space) explainRoom(err error) error {
 	}
 	if reserved == 0 {
 		return err
+	} else if unserved {
+		return exit.Failed(err, "if the server has less room than the space has reserved, raise its max_file_store; or stop it, and run this "+
+			"with a smaller --max-bytes and without --server")
 	}
 	size := fmt.Sprintf("%dMiB", reserved>>20)
 	if reserved%(1<<30) == 0 {
 		size = fmt.Sprintf("%dGiB", reserved>>30)
-	}
-	if unserved {
-		return exit.Failed(err, fmt.Sprintf("if the server has less room than the %s that space %s reserves, raise its max_file_store; or stop it, "+
-			"and run this with a smaller --max-bytes and without --server", size, s.name))
 	}
 	return exit.Failed(fmt.Errorf("space %s reserves %s for its messages, and the broker has no room for that: %w", s.name, size, err),
 		"give a smaller --max-bytes, or make room: without max_file_store, a broker takes at most 3/4 of the free disk")
