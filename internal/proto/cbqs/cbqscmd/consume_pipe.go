@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"slices"
 	"syscall"
 	"time"
@@ -17,8 +18,9 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// No event says that a pipe has become emptier, so the worker looks after pauses that double.
-const firstPause, longestPause = 50 * time.Microsecond, 10 * time.Millisecond
+// No event says that a pipe has become emptier, so the worker looks after pauses that double. At first it does not pause, because the
+// shortest pause lasts a millisecond, and a waiting reader is much quicker.
+const eagerFor, firstPause, longestPause = 300 * time.Microsecond, time.Millisecond, 10 * time.Millisecond
 
 // pipeBytes is how much may be unread. It is half of a pipe, whose pages may be partly filled, so that only a larger record blocks a write.
 const pipeBytes = 32 << 10
@@ -106,13 +108,18 @@ func (w *cbqsWorker) acknowledgeTaken() error {
 
 // awaitReader acknowledges what the reader takes, until enough reports true.
 func (w *cbqsWorker) awaitReader(enough func() bool) error {
-	for pause := firstPause; !enough(); pause = min(2*pause, longestPause) {
+	for began, pause := time.Now(), firstPause; !enough(); {
 		if err := w.acknowledgeTaken(); err != nil || enough() {
 			return err
+		}
+		if time.Since(began) < eagerFor {
+			runtime.Gosched()
+			continue
 		}
 		if retry.Sleep(w.h.app.Ctx, pause) != nil {
 			return w.h.app.Ctx.Err()
 		}
+		pause = min(2*pause, longestPause)
 	}
 	return nil
 }
