@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 	"github.com/cotalctl/cotalctl/wire/aep"
@@ -75,7 +75,7 @@ func TestSourceFilesCanBeApproved(t *testing.T) {
 
 // sourceFiles returns GOROOT/src and the Go files below it.
 func sourceFiles(t *testing.T) (root string, paths []string) {
-	goroot := natstest.Must(exec.CommandContext(t.Context(), "go", "env", "GOROOT").Output())(t)
+	goroot := natstest.Must(binaries.Go("env", "GOROOT").Output())(t)
 	root = filepath.Join(strings.TrimSpace(string(goroot)), "src")
 	natstest.OK(t, fs.WalkDir(os.DirFS(root), ".", func(path string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() && strings.HasSuffix(path, ".go") {

@@ -104,7 +104,7 @@ func (s *Server) start(ctx context.Context, o Options) error {
 		return fmt.Errorf("server configuration: %w", err)
 	}
 	opts.NoSigs = true
-	opts.MaxClosedClients = 256 // the server keeps the JWT of each, and its default of 10,000 grows to 200 MB as credentials are renewed
+	opts.MaxClosedClients = 256              // the server keeps the JWT of each, and its default of 10,000 grows to 200 MB as credentials are renewed
 	opts.PidFile, opts.PortsFileDir = "", "" // these files would suggest a stock server
 	if err = s.admitLocal(opts.TLSConfig); err == nil {
 		s.srv, err = server.NewServer(opts)

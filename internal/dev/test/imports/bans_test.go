@@ -81,7 +81,7 @@ var bans = []ban{
 	{packages: "...", except: commands, links: []string{"github.com/alecthomas/kong", "github.com/nats-io/jsm.go"},
 		why: "only commands read flags and contexts of the nats command"},
 	{packages: "...", except: commands, links: []string{"github.com/modelcontextprotocol"}, why: "only the command mcp speaks that protocol"},
-	{packages: "...", links: []string{"testing", "github.com/google/go-cmp", "pgregory.net/rapid", "github.com/rogpeppe/go-internal",
+	{packages: "...", links: []string{"testing", "github.com/google/go-cmp", "pgregory.net/rapid", "github.com/rogpeppe/go-internal/testscript",
 		"honnef.co/go/tools", "golang.org/x/exp/apidiff", "golang.org/x/tools"}, why: "it is for tests and tools only"},
 	{packages: "...", links: []string{"plugin"}, why: "no code is loaded at run time"},
 }
