@@ -64,7 +64,9 @@ func TestUpgrade(t *testing.T) {
 		worker.await(text("task", i))
 	}
 	bob.await("before the migration")
+	alice = old.start("agent", "--creds", "alice.creds", "--no-replay").await("before the migration") // one unread copy would keep its whole file
 	awaitCopies(0, 0)
+	alice.stop(syscall.SIGINT)
 
 	// 4. The clients of the release work.
 	old.start("serve", "--creds", "ship.creds", "--", "sh", "-c", `echo "\"done $0\""`).await("serves")
