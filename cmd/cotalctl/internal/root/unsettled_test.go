@@ -167,6 +167,10 @@ func TestCommandsDuringARealElection(t *testing.T) {
 			servers.Stop(0)
 			servers.Start(0)
 			servers.Start(1)
+			natstest.Until(t, "the route between two servers", func() bool { // the doctor does not wait while it finds no quorum
+				a, b := servers.Embedded[0], servers.Embedded[1]
+				return a.SystemAccount().Interest("$SYS.REQ.SERVER."+b.ID()+".VARZ") > 0 && b.SystemAccount().Interest("$SYS.REQ.SERVER."+a.ID()+".VARZ") > 0
+			})
 			if name != "revoke" {
 				commandWaits(t, func() { servers.Start(2) }, args...)
 			} else if _, said := command(t, 3, args...); strings.Contains(said, "waiting up to") && !strings.Contains(said, "in force on n1, n2;") {
