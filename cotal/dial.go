@@ -78,7 +78,8 @@ func (c *Conn) endWith(l *link) {
 		if errors.Is(err, nats.ErrNoServers) && nc.Stats().Reconnects >= admitted+connectAttempts {
 			err = io.EOF // servers were reachable, but each dropped the connection
 		}
-		if c.end(fmt.Errorf("the connection is closed: %w", explain(*l.user.Load(), err))); closed != nil {
+		c.end(fmt.Errorf("the connection is closed: %w", explain(*l.user.Load(), err)))
+		if closed != nil {
 			closed(nc)
 		}
 	})

@@ -63,7 +63,8 @@ func (c capture) show(h *hook, list danger.List) shown {
 		s.prompt, hidden = showCommand(c.redactor, command)
 	default:
 		original = string(h.Input)
-		if s.prompt, hidden = showInput(c.redactor, h.tool(), h.Input); change.Read(h.tool(), s.prompt) != nil {
+		s.prompt, hidden = showInput(c.redactor, h.tool(), h.Input)
+		if change.Read(h.tool(), s.prompt) != nil {
 			limit = change.MaxBytes
 		}
 	}

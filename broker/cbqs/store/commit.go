@@ -153,9 +153,9 @@ func (s *Store) commit(messages []message) error {
 			continue
 		}
 		var refusal error
-		switch jsapi.CodeOf(err) {
-		case 0, jsapi.CodeWrongSequence:
-		case jsapi.CodeAccountFull, jsapi.CodeNoResources, jsapi.CodeNoStorage, jsapi.CodeStoreFailed:
+		switch code := jsapi.CodeOf(err); {
+		case code == 0, code == jsapi.CodeWrongSequence:
+		case jsapi.NoRoom(code), code == jsapi.CodeStoreFailed:
 			refusal = fmt.Errorf("%w: %w", ErrFull, err)
 		default:
 			if jsapi.Transient(err) {

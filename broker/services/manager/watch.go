@@ -81,8 +81,11 @@ func (w *watch) renew(life context.Context, p Process) {
 	}
 	if err == nil {
 		w.next, w.issued = next, time.Now()
-	} else if w.m.Count(service, "failed"); !w.unrenewed {
-		w.m.Log.Warn("not renewed", "service", service, "program", w.Program, "error", err)
+	} else {
+		w.m.Count(service, "failed")
+		if !w.unrenewed {
+			w.m.Log.Warn("not renewed", "service", service, "program", w.Program, "error", err)
+		}
 	}
 	w.unrenewed = err != nil
 }

@@ -184,12 +184,12 @@ func (w *cbqsWorker) next() (*cbqs.Delivery, error) {
 		if d, err := w.within(lag); !errors.Is(err, context.DeadlineExceeded) {
 			return d, err
 		}
-		switch {
+		switch stall := stalled(b); {
 		case w.sub.Buffered() > 0 || throttled != w.h.Conn().Throttled():
 		case b == nil:
 			return nil, nil
-		case stalled(b) != nil:
-			return nil, stalled(b)
+		case stall != nil:
+			return nil, stall
 		case b.Waiting == 0:
 			if open := b.Leased + b.Resting; open > uint64(w.failed) {
 				w.h.note("no record waits, but the group has not finished; leased: %d, resting before another attempt: %d", b.Leased, b.Resting)

@@ -140,10 +140,11 @@ func (w *cbqsWorker) closePipe(cause error) error {
 	if waited == nil && (len(p.unread) == 0 || p.unread[len(p.unread)-1].end <= p.written) { // otherwise the last one was never printed whole
 		waited = w.awaitReader(func() bool { return len(p.unread) == 0 })
 	}
-	if err := cmp.Or(cause, waited); len(p.unread) == 0 && (err == nil || finished && errors.Is(err, errReaderGone)) {
+	err := cmp.Or(cause, waited)
+	if len(p.unread) == 0 && (err == nil || finished && errors.Is(err, errReaderGone)) {
 		return nil
 	}
-	stay, err := w.giveBack(), cmp.Or(cause, waited)
+	stay := w.giveBack()
 	if errors.Is(err, errReaderGone) {
 		return exit.Failed(fmt.Errorf("%w; records that it had taken and may not have handled: %d; given back to the group: %d", err, p.taken, stay),
 			"a record is acknowledged when it leaves the pipe; to acknowledge it only when it is handled, name a command after --")

@@ -55,7 +55,8 @@ func (s *mcpServer) nextTask(ctx context.Context, conn *cotal.Conn, wait time.Du
 }
 
 func (s *mcpServer) keepTask(conn *cotal.Conn, m *cotal.Message) {
-	if s.inbox.noteUnclaimed(nil); !s.inbox.add(m, conn.Self()) {
+	s.inbox.noteUnclaimed(nil)
+	if !s.inbox.add(m, conn.Self()) {
 		s.agent.warn(m.Ack())
 		wake.Up(s.waits)
 	}
