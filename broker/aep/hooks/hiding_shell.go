@@ -37,7 +37,7 @@ type message struct {
 
 // outline has the parts of a command that decide what a placeholder can hide.
 type outline struct {
-	messages []message   // in order
+	messages []message
 	opened   map[int]int // where each quoted string begins, by where it ends
 }
 
