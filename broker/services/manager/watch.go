@@ -81,7 +81,7 @@ func (w *watch) renew(life context.Context, p Process) {
 	}
 	if err == nil {
 		w.next, w.issued = next, time.Now()
-	} else {
+	} else if life.Err() == nil {
 		w.m.Count(service, "failed")
 		if !w.unrenewed {
 			w.m.Log.Warn("not renewed", "service", service, "program", w.Program, "error", err)

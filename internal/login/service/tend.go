@@ -33,7 +33,7 @@ func (s *Service) tend(ctx context.Context, conn *nats.Conn, dial func(name stri
 		return func() {}
 	}
 	b := &beacon{name: s.config.Beacon, dial: dial, log: s.log}
-	b.show(s.rules.Current())
+	b.show(ctx, s.rules.Current())
 	ctx, cancel := context.WithCancel(ctx)
 	var group sync.WaitGroup
 	group.Go(func() {
@@ -41,7 +41,7 @@ func (s *Service) tend(ctx context.Context, conn *nats.Conn, dial func(name stri
 		for retry.Sleep(ctx, tendInterval) == nil {
 			if conn.IsConnected() {
 				s.followKeys(conn)
-				b.show(s.rules.Current())
+				b.show(ctx, s.rules.Current())
 			}
 		}
 	})
@@ -78,14 +78,14 @@ type beacon struct {
 }
 
 // show replaces the connection if its name no longer fits. The old one stays until then, so the instance is never taken for current.
-func (b *beacon) show(rules *login.Rules) {
+func (b *beacon) show(ctx context.Context, rules *login.Rules) {
 	open := b.conn != nil && !b.conn.IsClosed()
 	if open && rules == b.rules {
 		return
 	}
 	if name := b.name(rules); !open || name != b.conn.Opts.Name {
 		next, err := b.dial(name)
-		if err != nil && !b.failed {
+		if err != nil && !b.failed && ctx.Err() == nil {
 			b.log.Warn("apply cannot see which policy this instance serves", "error", err)
 		}
 		b.failed = err != nil
