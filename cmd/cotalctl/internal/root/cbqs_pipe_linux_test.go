@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -48,9 +49,11 @@ func (r cbqsReader) awaitUnread() {
 	})
 }
 
-// awaitExpiry waits until group 1 has no lease.
-func (u *cbqsUser) awaitExpiry() {
-	natstest.Until(u, "the expiry of the leases", func() bool { return strings.Contains(u.run(0, "group show 1 -o json"), `"leased": 0`) })
+// awaitExpiry waits until a group has no lease.
+func (u *cbqsUser) awaitExpiry(group string) {
+	natstest.Until(u, "the expiry of the leases", func() bool {
+		return strings.Contains(u.run(0, "group show "+group+" -o json"), `"leased": 0`)
+	})
 }
 
 func TestCBQSConsumeIntoAPipe(t *testing.T) {
@@ -58,6 +61,8 @@ func TestCBQSConsumeIntoAPipe(t *testing.T) {
 		"the reader leaves after one line":   func(u *cbqsUser) { readerLeaves(u, 5000, 1) },
 		"the reader leaves at full speed":    func(u *cbqsUser) { readerLeaves(u, 3000, 1000) },
 		"the reader is slower than a lease":  slowReader,
+		"the reader pauses and goes on":      func(u *cbqsUser) { pausingReader(u, false) },
+		"the reader pauses and leaves":       func(u *cbqsUser) { pausingReader(u, true) },
 		"the reader leaves with all it asks": satisfiedReader,
 		"the group makes one attempt":        oneAttempt,
 		"a signal leaves the unread records": func(u *cbqsUser) { interruptedConsumer(u, 50, 10, 5) },
@@ -94,11 +99,35 @@ func slowReader(u *cbqsUser) {
 	for _, lines := range []int{10, 1, 1} {
 		got += reader.lines(lines)
 		reader.awaitUnread()
-		u.awaitExpiry()
+		u.awaitExpiry("1")
 	}
 	got += string(natstest.Must(io.ReadAll(reader))(u))
 	consumer.exits(0)
 	u.hasOnce(got, 1, 40)
+	u.shows("1", 0, 0, 0)
+}
+
+// pausingReader leaves two records in the pipe for longer than all their attempts would last, while the consumer has credit for many more.
+func pausingReader(u *cbqsUser, leaves bool) {
+	u.append(0, 502, 10)
+	u.run(0, "group create --visibility 300ms --max-attempts 10")
+	u.run(0, "group create --visibility 4s")
+	consumer, reader := u.pipe("consume --group 1 --idle 20ms")
+	u.hasOnce(reader.lines(500), 1, 500)
+	reader.awaitUnread()
+	u.lease(0, 2, 1)
+	u.awaitExpiry("2")
+	if leaves {
+		reader.Close()
+		consumer.exits(1, "the reader has closed the pipe")
+		rest := u.printed(u.run(0, "consume --group 1 --idle 20ms"))
+		if !slices.Contains(rest, 501) || !slices.Contains(rest, 502) {
+			u.Errorf("the next consumer got %v, want 501 and 502", rest)
+		}
+		return
+	}
+	u.hasOnce(string(natstest.Must(io.ReadAll(reader))(u)), 501, 502)
+	consumer.exits(0)
 	u.shows("1", 0, 0, 0)
 }
 

@@ -65,22 +65,31 @@ func (c *cbqsConsumeCmd) join(h *cbqsHolder) (*cbqsWorker, error) {
 	if err := h.Grant().Authorize(&cbqs.Ack{}); err != nil {
 		return nil, err
 	}
-	source := &cbqs.GroupSource{LaneID: h.lane(nil), GroupID: c.Group}
+	lane := h.lane(nil)
 	if len(c.Lane) > 0 {
-		source.LaneID = c.Lane[0]
+		lane = c.Lane[0]
 	}
-	group, err := cbqsAsk[*cbqs.Group](h, &cbqs.GetGroup{LaneID: source.LaneID, GroupID: source.GroupID})
+	group, err := cbqsAsk[*cbqs.Group](h, &cbqs.GetGroup{LaneID: lane, GroupID: c.Group})
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := h.patiently()
-	defer cancel()
-	sub, err := h.SubscribeWindow(ctx, cbqs.OpenSubscription{Group: source}, 0)
-	w := &cbqsWorker{cbqsConsumeCmd: c, h: h, group: group.Config, sub: sub}
+	w := &cbqsWorker{cbqsConsumeCmd: c, h: h, group: group.Config}
 	if len(c.Command) == 0 {
 		w.file, w.pipe = app.NeverWaits(h.app.Stdout), newPipe(h.app.Stdout)
 	}
-	return w, err
+	return w, w.subscribe()
+}
+
+// subscribe opens a subscription without credit.
+func (w *cbqsWorker) subscribe() error {
+	ctx, cancel := w.h.patiently()
+	defer cancel()
+	source := &cbqs.GroupSource{LaneID: w.group.LaneID, GroupID: w.group.GroupID}
+	sub, err := w.h.SubscribeWindow(ctx, cbqs.OpenSubscription{Group: source}, 0)
+	if err == nil {
+		w.sub = sub
+	}
+	return err
 }
 
 func (c *cbqsConsumeCmd) work(h *cbqsHolder) error {
@@ -130,6 +139,11 @@ func (w *cbqsWorker) handleAll() error {
 		}
 		w.sub.SetWindow(uint32(window * smallestDelivery()))
 		d, err := w.next()
+		if w.pipe != nil && errors.Is(err, client.ErrClosed) { // by watchReader
+			if err = w.resubscribe(); err == nil {
+				continue
+			}
+		}
 		if d == nil && w.stopped(w.h.app, err) {
 			return nil
 		} else if d == nil {

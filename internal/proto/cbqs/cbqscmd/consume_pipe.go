@@ -35,6 +35,7 @@ type cbqsPipe struct {
 	unread  []cbqsPrinted   // the oldest first
 	taken   int             // records
 	late    map[uint64]bool // the taken records whose leases had expired; if they come again, they are acknowledged and not printed
+	watch   *time.Timer     // runs while a record is unread
 }
 
 type cbqsPrinted struct {
@@ -69,8 +70,13 @@ func (w *cbqsWorker) printToPipe(d *cbqs.Delivery) (fresh bool, err error) {
 	text := w.format(w.h.app, d)
 	printed := cbqsPrinted{d.Sequence, *d.Lease, p.written, p.written + len(text), time.Now()}
 	err = w.awaitReader(func() bool { return len(p.unread) == 0 || printed.end-p.unread[0].start <= pipeBytes })
-	if p.unread, p.highest = append(p.unread, printed), max(p.highest, d.Sequence); err != nil {
+	p.unread = append(p.unread, printed)
+	p.highest = max(p.highest, d.Sequence)
+	if err != nil {
 		return true, err
+	}
+	if len(p.unread) == 1 {
+		w.watchReader()
 	}
 	n, err := app.Unwrapped(w.h.app.Stdout).Write(text)
 	p.written += n
@@ -80,30 +86,60 @@ func (w *cbqsWorker) printToPipe(d *cbqs.Delivery) (fresh bool, err error) {
 	return true, err
 }
 
-// acknowledgeTaken answers for the records that have left the pipe. The window shrinks if they waited there for much of their lease.
+// acknowledgeTaken answers for the records that have left the pipe. The window shrinks if records wait for much of their lease.
 func (w *cbqsWorker) acknowledgeTaken() error {
 	p := w.pipe
 	if p == nil {
 		return nil
 	}
 	unread, gone := p.state()
+	before, inPipe, queued := p.taken, len(p.unread), w.sub.Buffered()
 	for len(p.unread) > 0 && p.unread[0].end <= p.written-unread {
 		r := p.unread[0]
 		p.unread, p.taken = p.unread[1:], p.taken+1
-		switch waited, lease := time.Since(r.at), time.Duration(w.group.VisibilityTimeoutMS)*time.Millisecond; {
-		case waited < lease/5: // the window triples meanwhile, and so may the wait
+		// The wait of the newest lease, which also has to pass the subscription's queue.
+		switch wait := time.Since(r.at) * time.Duration(inPipe+queued) / time.Duration(inPipe); {
+		case wait < w.leaseTime()/5: // the window triples meanwhile, and so may the wait
 			w.widen()
-		case waited > lease/2:
+		case wait > w.leaseTime()/2:
 			w.ahead /= 2
 		}
 		if err := w.send(&cbqs.Ack{Lease: r.lease}, r.sequence, nil); err != nil {
 			return err
 		}
 	}
+	if p.taken > before {
+		w.watchReader()
+	}
 	if gone {
 		return errReaderGone
 	}
 	return nil
+}
+
+func (w *cbqsWorker) leaseTime() time.Duration {
+	return time.Duration(w.group.VisibilityTimeoutMS) * time.Millisecond
+}
+
+// watchReader closes the subscription if the oldest unread record stays in the pipe for half of a lease. That is the only way to take credit
+// back. With credit left, the broker would lease the unread records again at each expiry, and give them up after their last attempt.
+func (w *cbqsWorker) watchReader() {
+	p := w.pipe
+	if p.watch != nil {
+		p.watch.Stop()
+	}
+	if len(p.unread) > 0 {
+		p.watch = time.AfterFunc(w.leaseTime()/2-time.Since(p.unread[0].at), w.sub.Close)
+	}
+}
+
+// resubscribe waits until the reader has emptied the pipe, and then starts again with one lease at a time.
+func (w *cbqsWorker) resubscribe() error {
+	if err := w.awaitReader(func() bool { return w.inPipe() == 0 }); err != nil {
+		return err
+	}
+	w.ahead = 0
+	return w.subscribe()
 }
 
 // awaitReader acknowledges what the reader takes, until enough reports true.
