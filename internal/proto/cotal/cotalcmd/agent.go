@@ -268,18 +268,12 @@ func (r *agentRun) typed(line string) {
 	if strings.ContainsAny(line[:1], "#@%") {
 		word, text, _ = strings.Cut(line, " ")
 	}
-	to, err := destination(word)
+	d, err := draftTo(word)
 	if word == "" || text == "" {
 		err = errors.New("the line must begin with #channel, @peer or %role, followed by a text")
-	} else if err == nil && word[0] == '@' {
-		to, err = r.peers.find(word[1:])
-	}
-	if err == nil {
-		ctx, cancel := r.bounded(r.app)
-		defer cancel()
-		if err = r.conn.Send(ctx, to, text); err == nil {
-			r.warnOfNobody(roleIn(word), nil)
-		}
+	} else if err == nil {
+		d.text = text
+		_, err = r.post(d)
 	}
 	if err != nil {
 		r.mu.Lock()
@@ -289,8 +283,10 @@ func (r *agentRun) typed(line string) {
 	}
 }
 
-func (r *agentRun) warnOfNobody(role string, mentions []string) {
-	for _, doubt := range r.peers.doubts(role, mentions) {
-		r.warn(doubt)
+func (r *agentRun) post(d draft) (id string, err error) {
+	id, warnings, err := r.peers.post(d)
+	for _, warning := range warnings {
+		r.warn(warning)
 	}
+	return id, err
 }

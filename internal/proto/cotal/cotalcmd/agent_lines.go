@@ -77,7 +77,6 @@ func (r *agentRun) carryOut(o agentOrder, done *agentEvent) (err error) {
 	}
 	ctx, cancel := r.bounded(r.app)
 	defer cancel()
-	to := cotal.Channel(o.Channel)
 	switch {
 	case given != 1:
 		return ep.Refuse(ep.BadRequest, "a line must have exactly one of channel, to, toService, status, join, leave, ack, nak and roster")
@@ -100,20 +99,9 @@ func (r *agentRun) carryOut(o agentOrder, done *agentEvent) (err error) {
 		return err
 	case o.Text == "" && len(o.Parts) == 0:
 		return ep.Refuse(ep.BadRequest, "a message needs text or parts")
-	case o.To != "":
-		if to, err = r.peers.find(strings.TrimPrefix(o.To, "@")); err != nil {
-			return err
-		}
-	case o.ToService != "":
-		to = cotal.Role(o.ToService)
 	}
-	ctx, cancel = r.bounded(r.app) // looking up the peer may have used up the timeout
-	defer cancel()
-	done.ID, err = r.conn.Post(ctx, to, o.Text, cotal.Parts(o.Parts...), cotal.Mention(o.Mentions...), cotal.ReplyTo(o.ReplyTo),
-		cotal.InContext(o.ContextID))
-	if err == nil {
-		r.warnOfNobody(o.ToService, o.Mentions)
-	}
+	done.ID, err = r.post(draft{channel: o.Channel, peer: strings.TrimPrefix(o.To, "@"), role: o.ToService, text: o.Text, mentions: o.Mentions,
+		options: []cotal.SendOption{cotal.Parts(o.Parts...), cotal.ReplyTo(o.ReplyTo), cotal.InContext(o.ContextID)}})
 	return err
 }
 

@@ -33,7 +33,7 @@ func (SayCmd) Help() string {
 }
 
 func (c *SayCmd) Run(a *app.App) error {
-	if _, err := destination(c.To); err != nil {
+	if _, err := draftTo(c.To); err != nil {
 		return exit.Usage(err, "cotalctl say --help")
 	}
 	text := strings.Join(c.Text, " ")
@@ -63,43 +63,29 @@ func (c *SayCmd) Run(a *app.App) error {
 }
 
 func (c *SayCmd) post(a *app.App, conn *cotal.Conn, text string) (id string, err error) {
-	to, err := destination(c.To)
-	known := &peers{app: a, flags: c.clientFlags, conn: conn}
-	if name, ok := strings.CutPrefix(c.To, "@"); ok && err == nil {
-		to, err = known.find(name)
-	}
+	d, err := draftTo(c.To)
 	if err != nil {
 		return "", err
 	}
-	ctx, cancel := c.bounded(a)
-	defer cancel()
-	if id, err = conn.Post(ctx, to, text, cotal.Mention(c.Mention...), cotal.ReplyTo(c.ReplyTo)); err != nil {
-		return id, err
+	d.text, d.mentions = text, c.Mention
+	d.options = []cotal.SendOption{cotal.ReplyTo(c.ReplyTo)}
+	id, warnings, err := (&peers{app: a, flags: c.clientFlags, conn: conn}).post(d)
+	for _, warning := range warnings {
+		fmt.Fprintln(a.Stderr, "cotalctl: warning:", textfmt.Clean(warning.Message))
 	}
-	for _, doubt := range known.doubts(roleIn(c.To), c.Mention) {
-		fmt.Fprintln(a.Stderr, "cotalctl: warning:", textfmt.Clean(doubt.Message))
-	}
-	return id, nil
+	return id, err
 }
 
-// roleIn returns the name in %role, and "" for any other destination.
-func roleIn(word string) string {
-	if role, ok := strings.CutPrefix(word, "%"); ok {
-		return role
-	}
-	return ""
-}
-
-// destination reads #channel, @peer or %role. The # may be left out.
-func destination(word string) (cotal.Destination, error) {
+// draftTo starts a message to #channel, @peer or %role. The # may be left out.
+func draftTo(word string) (draft, error) {
 	if peer, ok := strings.CutPrefix(word, "@"); ok {
 		if p, err := wire.ParsePrincipal(wire.FullID(peer)); err != nil || !wire.ValidOpenOwner(p.Owner) {
-			return cotal.Destination{}, fmt.Errorf("a peer must be owner.actor or a name such as bob, not %.140q", peer)
+			return draft{}, fmt.Errorf("a peer must be owner.actor or a name such as bob, not %.140q", peer)
 		}
-		return cotal.Peer(peer), nil
+		return draft{peer: peer}, nil
 	} else if role, ok := strings.CutPrefix(word, "%"); ok {
-		return cotal.Role(role), wire.ValidateRole(role)
+		return draft{role: role}, wire.ValidateRole(role)
 	}
 	channel := strings.TrimPrefix(word, "#")
-	return cotal.Channel(channel), cmp.Or(wire.ValidateChannel(channel), checkChannel(channel))
+	return draft{channel: channel}, cmp.Or(wire.ValidateChannel(channel), checkChannel(channel))
 }

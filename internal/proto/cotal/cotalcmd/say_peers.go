@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// peers resolves bare peer names. It is not safe for concurrent use.
+// peers sends messages, and resolves the names in them. It is not safe for concurrent use.
 type peers struct {
 	app   *app.App
 	flags clientFlags
@@ -34,15 +34,44 @@ type peers struct {
 	at      time.Time
 }
 
+// A draft is a message for a channel, a peer or a role.
+type draft struct {
+	channel, peer, role string
+	text                string
+	mentions            []string
+	options             []cotal.SendOption
+}
+
+// post sends a message. Only once that is stored does it say that the message waits, and return the warnings.
+func (p *peers) post(d draft) (id string, warnings []*ep.Error, err error) {
+	to, note := cotal.Channel(d.channel), ""
+	if d.role != "" {
+		to = cotal.Role(d.role)
+	} else if d.peer != "" {
+		if to, note, err = p.find(d.peer); err != nil {
+			return "", nil, err
+		}
+	}
+	ctx, cancel := p.flags.bounded(p.app)
+	defer cancel()
+	if id, err = p.conn.Post(ctx, to, d.text, append(d.options, cotal.Mention(d.mentions...))...); err != nil {
+		return id, nil, err
+	}
+	if note != "" {
+		fmt.Fprintln(p.app.Stderr, "cotalctl:", note)
+	}
+	return id, p.doubts(d.role, d.mentions), nil
+}
+
 // find returns the destination of a name, unless nobody has it, or that principal is retired. The message would never arrive.
-func (p *peers) find(name string) (to cotal.Destination, err error) {
+func (p *peers) find(name string) (to cotal.Destination, note string, err error) {
 	if name != p.checked || time.Since(p.at) > wire.HeartbeatInterval {
 		usual := wire.FullID(name)
 		id, state := p.stateOf(name)
 		if state != "" && state != "active" {
-			return to, ep.Refuse(ep.Expired, "%s is %s, and would never get the message", id, state)
+			return to, "", ep.Refuse(ep.Expired, "%s is %s, and would never get the message", id, state)
 		} else if id != usual && p.lacks(func(peer ep.Peer) bool { return peer.ID == usual }) {
-			return to, p.errUnknown(name)
+			return to, "", p.errUnknown(name)
 		}
 		p.checked, p.at = name, time.Now()
 		p.active = id
@@ -103,10 +132,10 @@ func (p *peers) present(name string) (ep.Target, error) {
 
 // resolve resolves a name to the agent that was activated under it, even if that agent is offline. It fails if another owner's peer of that
 // name is online, so that a message never goes to the wrong one of the two.
-func (p *peers) resolve(name string) (to cotal.Destination, err error) {
+func (p *peers) resolve(name string) (to cotal.Destination, note string, err error) {
 	usual := wire.FullID(name)
 	if _, invalid := wire.ParsePrincipal(usual); invalid != nil || usual == name {
-		return cotal.Peer(name), nil
+		return cotal.Peer(name), "", nil
 	}
 	ids := p.named(name)
 	if len(ids) == 0 || time.Since(p.read) > wire.HeartbeatInterval {
@@ -117,17 +146,17 @@ func (p *peers) resolve(name string) (to cotal.Destination, err error) {
 	}
 	switch {
 	case len(ids) > 1:
-		return to, ep.Refuse(ep.Conflict, "several peers are called %s: write to one of @%s", name, strings.Join(ids, ", @"))
+		return to, "", ep.Refuse(ep.Conflict, "several peers are called %s: write to one of @%s", name, strings.Join(ids, ", @"))
 	case len(ids) == 1 && ids[0] != usual:
-		return to, ep.Refuse(ep.Conflict, "the %s that is present has another owner: write to @%s, or to @%s", name, ids[0], usual)
+		return to, "", ep.Refuse(ep.Conflict, "the %s that is present has another owner: write to @%s, or to @%s", name, ids[0], usual)
 	case err != nil: // sending works without the roster
-		fmt.Fprintf(p.app.Stderr, "cotalctl: the roster cannot be read, so @%s is taken to be %s\n", name, usual)
+		note = fmt.Sprintf("the roster cannot be read, so @%s is taken to be %s", name, usual)
 	case len(ids) == 0 && p.active == usual:
-		fmt.Fprintf(p.app.Stderr, "cotalctl: no %s is present, so the message waits for %s\n", name, usual)
+		note = fmt.Sprintf("no %s is present, so the message waits for %s", name, usual)
 	case len(ids) == 0:
-		fmt.Fprintf(p.app.Stderr, "cotalctl: no %s is present, so the message waits for %s, if that exists\n", name, usual)
+		note = fmt.Sprintf("no %s is present, so the message waits for %s, if that exists", name, usual)
 	}
-	return cotal.Peer(usual), nil
+	return cotal.Peer(usual), note, nil
 }
 
 // named returns the ids of the present peers with this actor name. It matches the authenticated id, not the self-reported name on the card.
