@@ -140,7 +140,11 @@ func (o *Operator) principals(ctx context.Context, s *Status, ledger []api.Princ
 		if there {
 			p = present(peer.Presence)
 		}
-		if p.Spawner, p.Pending = known.Spawner.ID, known.Pending; known.Endpoint == "" || known.Pending != "" {
+		if role, _ := known.Params["role"].(string); role != "" { // the granted role gets the tasks, whatever the card says
+			p.Role = role
+		}
+		p.Spawner, p.Pending = known.Spawner.ID, known.Pending
+		if known.Endpoint == "" || known.Pending != "" {
 			s.Principals = append(s.Principals, p)
 		}
 	}
