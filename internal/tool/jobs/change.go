@@ -62,7 +62,8 @@ func (c Changer) Repair(change *space.Change) error {
 		return err
 	}
 	if drift := change.Plan.Drift(); drift > 0 {
-		return exit.Refused(fmt.Errorf("%d of %d differ from the contract", drift, len(change.Plan.Actions)), "run it without --plan to repair them")
+		return exit.Refused(fmt.Errorf("%d of %d differ from the contract or from what the flags ask for", drift, len(change.Plan.Actions)),
+			"run it without --plan to change them")
 	}
 	return nil
 }
