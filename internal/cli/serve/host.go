@@ -81,12 +81,14 @@ func (h *Host) Watch(location string) {
 	}
 }
 
-// InTurn repeats an attempt while another process is setting up the same directory.
+// InTurn repeats an attempt while another process is setting up the same directory. A stock server is not joined unasked, because the
+// service would start its own broker on the same stores while that server restarts.
 func (h *Host) InTurn(attempt func() error) error {
 	for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
 		err := attempt()
-		_, runs := errors.AsType[*embedded.RunningError](err)
-		if !runs && !errors.Is(err, keydir.ErrLocked) || time.Since(began) > Wait || h.Life.Err() != nil {
+		other, runs := errors.AsType[*embedded.RunningError](err)
+		passing := runs && !other.Running.Stock || errors.Is(err, keydir.ErrLocked)
+		if !passing || time.Since(began) > Wait || h.Life.Err() != nil {
 			return err
 		}
 	}

@@ -24,6 +24,7 @@ type Running struct {
 	PID      int    `json:"pid"`
 	URL      string `json:"url"`       // nats://host:port
 	ServerID string `json:"server_id"` // detects another server on a reused port
+	Stock    bool   `json:"-"`         // a stock nats-server, and not the built-in broker
 
 	WebSocket string `json:"websocket,omitempty"` // ws://host:port, if that listener is open
 

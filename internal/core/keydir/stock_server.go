@@ -31,6 +31,7 @@ func (d *Dir) findStockServer(ctx context.Context) (*Running, error) {
 		named := r != nil && name != "" && (name == mine[0] || name == mine[1])
 		switch {
 		case r != nil && (s == certain || s == likely && named):
+			r.Stock = true
 			return r, nil
 		case s != stale || named: // named: a server on another machine or in a container, whose process is invisible
 			if locked == nil || r != nil { // a process may have two files; prefer the one with the URL

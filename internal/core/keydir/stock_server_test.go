@@ -260,7 +260,7 @@ func TestForeignRunning(t *testing.T) {
 	url := "nats://" + greeter(t, info("ID1", brokerName(d)))
 	portsOf(filepath.Base(os.Args[0]), pid, url).write(t, d)
 	_, running, err := d.AcquireBroker(t.Context(), 0)
-	if diff := cmp.Diff(&keydir.Running{PID: pid, URL: url, ServerID: "ID1"}, running); err != nil || diff != "" {
+	if diff := cmp.Diff(&keydir.Running{PID: pid, URL: url, ServerID: "ID1", Stock: true}, running); err != nil || diff != "" {
 		t.Errorf("%v\n%s", err, diff)
 	}
 }

@@ -44,7 +44,7 @@ type AEPServeCmd struct {
 	flags.DirFlag
 	Broker                string `group:"Connection:" help:"Address of the broker in this process. Default: 127.0.0.1:4222, else any free port." placeholder:"HOST:PORT"`
 	Keys                  string `group:"Connection:" help:"Sign with the keys from callout provision, and need no directory." placeholder:"FILE"`
-	flags.ConnectionFlags `set:"server_help=Server URLs. Default: the broker that runs on the directory, else one in this process."`
+	flags.ConnectionFlags `set:"server_help=Server URLs. Default: the built-in broker that runs on the directory, else one in this process."`
 }
 
 func (c *AEPServeCmd) Help() string {

@@ -43,7 +43,7 @@ type cbqsServeCmd struct {
 	FrontCreds            string `group:"Connection:" type:"path" help:"With --creds: the same in the account front, for native clients." placeholder:"FILE"`
 	DoctorCreds           string `group:"Connection:" type:"path" xor:"doctor" help:"With --creds: the doctor's credential, to ask the servers whether they sync." placeholder:"FILE"`
 	SkipDoctor            string `group:"Connection:" xor:"doctor" help:"Do not ask the servers whether they sync; the reason goes into the log." placeholder:"REASON"`
-	flags.ConnectionFlags `set:"server_help=Server URLs. Default: the server that runs on the directory, else one in this process."`
+	flags.ConnectionFlags `set:"server_help=Server URLs. Default: the built-in broker that runs on the directory, else one in this process."`
 
 	started func() // releases the commands that wait for the start
 }
