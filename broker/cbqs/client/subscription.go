@@ -17,7 +17,8 @@ type subscriptionKey struct{ session, subscription cbqs.ID }
 
 type delivery struct {
 	*cbqs.Delivery
-	size int
+	size    int
+	arrived time.Time
 }
 
 // A Subscription receives records and renews its credit as Next returns them. It buffers at most its window, or one frame if that is
@@ -28,6 +29,7 @@ type Subscription struct {
 	opener  cbqs.ID // the id of its OpenSubscription
 	leased  bool
 	window  int64
+	arrived time.Time // of the record that Next has last returned
 	news    chan struct{}
 	life    context.Context
 	end     context.CancelCauseFunc
@@ -128,6 +130,10 @@ func (s *Subscription) Next(ctx context.Context) (*cbqs.Delivery, error) {
 	}
 }
 
+// Arrived returns when the record that Next has last returned came from the broker. Its lease has run since then. Call it from the goroutine
+// that calls Next.
+func (s *Subscription) Arrived() time.Time { return s.arrived }
+
 // Buffered returns how many records Next can return without waiting.
 func (s *Subscription) Buffered() int {
 	s.session.conn.mu.Lock()
@@ -156,6 +162,7 @@ func (s *Subscription) take() *cbqs.Delivery {
 	d := s.queue[0]
 	s.queue[0], s.queue = delivery{}, s.queue[1:]
 	s.queued -= int64(d.size)
+	s.arrived = d.arrived
 	return d.Delivery
 }
 
@@ -197,7 +204,7 @@ func (s *Subscription) deliver(d *cbqs.Delivery, size int) error {
 	case s.leased != (d.Lease != nil):
 		return fmt.Errorf("%w: it sent a group delivery without a lease, or a cursor delivery with one", ErrProtocol)
 	}
-	s.queue = append(s.queue, delivery{d, size})
+	s.queue = append(s.queue, delivery{d, size, time.Now()})
 	s.credit -= int64(size)
 	s.queued += int64(size)
 	s.needed = 0

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -54,6 +55,13 @@ func (u *cbqsUser) awaitExpiry(group string) {
 	natstest.Until(u, "the expiry of the leases", func() bool {
 		return strings.Contains(u.run(0, "group show "+group+" -o json"), `"leased": 0`)
 	})
+}
+
+// outlastLease waits until a lease of this length has expired, in a group of its own.
+func (u *cbqsUser) outlastLease(visibility string) {
+	group := strings.TrimSpace(u.run(0, "group create --visibility "+visibility))
+	u.lease(0, natstest.Must(strconv.ParseUint(group, 10, 64))(u), 1)
+	u.awaitExpiry(group)
 }
 
 func TestCBQSConsumeIntoAPipe(t *testing.T) {
@@ -111,24 +119,66 @@ func slowReader(u *cbqsUser) {
 func pausingReader(u *cbqsUser, leaves bool) {
 	u.append(0, 502, 10)
 	u.run(0, "group create --visibility 300ms --max-attempts 10")
-	u.run(0, "group create --visibility 4s")
 	consumer, reader := u.pipe("consume --group 1 --idle 20ms")
-	u.hasOnce(reader.lines(500), 1, 500)
+	got := reader.lines(500)
 	reader.awaitUnread()
-	u.lease(0, 2, 1)
-	u.awaitExpiry("2")
-	if leaves {
-		reader.Close()
-		consumer.exits(1, "the reader has closed the pipe")
-		rest := u.printed(u.run(0, "consume --group 1 --idle 20ms"))
-		if !slices.Contains(rest, 501) || !slices.Contains(rest, 502) {
-			u.Errorf("the next consumer got %v, want 501 and 502", rest)
-		}
+	u.outlastLease("4s")
+	if !leaves {
+		u.hasOnce(got+string(natstest.Must(io.ReadAll(reader))(u)), 1, 502)
+		consumer.exits(0)
+		u.shows("1", 0, 0, 0)
 		return
 	}
-	u.hasOnce(string(natstest.Must(io.ReadAll(reader))(u)), 501, 502)
+	reader.Close()
+	consumer.exits(1, "the reader has closed the pipe")
+	u.awaitExpiry("1")
+	u.run(0, "group update 1 --visibility 30s")
+	got += u.run(0, "consume --group 1 --idle 20ms")
+	if n := len(slices.Compact(u.printed(got))); n != 502 {
+		u.Errorf("both readers together got %d of 502 records", n)
+	}
+}
+
+// The consumer stops leasing for a reader that pauses. These tests need leases that are long even on a busy machine.
+func TestCBQSConsumeStopsLeasing(t *testing.T) {
+	withCBQSUsers(t, map[string]func(*cbqsUser){
+		"deliveries are on their way": busyProducer,
+		"the last records are queued": slowingReader,
+	})
+}
+
+// busyProducer appends at about the moment when the consumer closes its subscription.
+func busyProducer(u *cbqsUser) {
+	u.append(0, 402, 10)
+	u.run(0, "group create --visibility 3s")
+	producer := u.session()
+	consumer, reader := u.pipe("consume --group 1 --idle 20ms")
+	got := reader.lines(400)
+	reader.awaitUnread()
+	u.outlastLease("1300ms")
+	for range 300 {
+		natstest.Must(producer.Append(u.Context(), 0, []byte("x")))(u)
+	}
+	u.hasOnce(got+string(natstest.Must(io.ReadAll(reader))(u)), 1, 702)
 	consumer.exits(0)
-	u.shows("1", 0, 0, 0)
+}
+
+// slowingReader leaves no record in the pipe for half of a lease, until the last ones have spent most of theirs in the consumer's queue.
+func slowingReader(u *cbqsUser) {
+	u.append(0, 1100, 1000)
+	u.run(0, "group create --visibility 4s --max-attempts 2")
+	consumer, reader := u.pipe("consume --group 1 --idle 20ms")
+	var got strings.Builder
+	for _, lines := range []int{1000, 36, 36} {
+		for range lines {
+			natstest.Must(io.CopyN(&got, reader, 1000))(u)
+			got.WriteString(reader.lines(1))
+		}
+		u.outlastLease("1500ms")
+	}
+	u.outlastLease("5s")
+	u.hasOnce(got.String()+string(natstest.Must(io.ReadAll(reader))(u)), 1, 1100)
+	consumer.exits(0)
 }
 
 func satisfiedReader(u *cbqsUser) {

@@ -46,6 +46,9 @@ type cbqsWorker struct {
 	pipe   *cbqsPipe    // nil unless the records are printed into a pipe
 	stall  string       // the last cause of a stall that was reported
 	sent   []cbqsAnswer // the answers that the broker has yet to confirm, the oldest first
+
+	// Closing a subscription drops the deliveries that are on their way. Their leases have expired by this time.
+	strayUntil time.Time
 }
 
 // cbqsAnswer is an Ack or Nack in flight.
@@ -182,6 +185,7 @@ func (w *cbqsWorker) next() (*cbqs.Delivery, error) {
 		if d, err := w.within(w.Idle.Duration()); !errors.Is(err, context.DeadlineExceeded) {
 			return d, err
 		}
+		strays := time.Now().Before(w.strayUntil)
 		// The silence of a broker that is stalled or throttled does not mean that the group is done.
 		b, err := w.h.backlog(w.group)
 		if err != nil {
@@ -204,6 +208,8 @@ func (w *cbqsWorker) next() (*cbqs.Delivery, error) {
 			return nil, nil
 		case stall != nil:
 			return nil, stall
+		case strays && b.Leased > 0:
+			began = time.Now()
 		case b.Waiting == 0:
 			if open := b.Leased + b.Resting; open > uint64(w.failed) {
 				w.h.note("no record waits, but the group has not finished; leased: %d, resting before another attempt: %d", b.Leased, b.Resting)

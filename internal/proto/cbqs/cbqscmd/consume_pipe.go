@@ -42,7 +42,7 @@ type cbqsPrinted struct {
 	sequence   uint64
 	lease      cbqs.ID
 	start, end int // the values of written before and after it
-	at         time.Time
+	leasedAt   time.Time
 }
 
 func newPipe(out io.Writer) *cbqsPipe {
@@ -68,7 +68,7 @@ func (w *cbqsWorker) printToPipe(d *cbqs.Delivery) (fresh bool, err error) {
 		return false, w.send(&cbqs.Ack{Lease: *d.Lease}, d.Sequence, nil)
 	}
 	text := w.format(w.h.app, d)
-	printed := cbqsPrinted{d.Sequence, *d.Lease, p.written, p.written + len(text), time.Now()}
+	printed := cbqsPrinted{d.Sequence, *d.Lease, p.written, p.written + len(text), w.sub.Arrived()}
 	err = w.awaitReader(func() bool { return len(p.unread) == 0 || printed.end-p.unread[0].start <= pipeBytes })
 	p.unread = append(p.unread, printed)
 	p.highest = max(p.highest, d.Sequence)
@@ -86,23 +86,19 @@ func (w *cbqsWorker) printToPipe(d *cbqs.Delivery) (fresh bool, err error) {
 	return true, err
 }
 
-// acknowledgeTaken answers for the records that have left the pipe. The window shrinks if records wait for much of their lease.
+// acknowledgeTaken answers for the records that have left the pipe. The window grows if that was early in their lease.
 func (w *cbqsWorker) acknowledgeTaken() error {
 	p := w.pipe
 	if p == nil {
 		return nil
 	}
 	unread, gone := p.state()
-	before, inPipe, queued := p.taken, len(p.unread), w.sub.Buffered()
+	before := p.taken
 	for len(p.unread) > 0 && p.unread[0].end <= p.written-unread {
 		r := p.unread[0]
 		p.unread, p.taken = p.unread[1:], p.taken+1
-		// The wait of the newest lease, which also has to pass the subscription's queue.
-		switch wait := time.Since(r.at) * time.Duration(inPipe+queued) / time.Duration(inPipe); {
-		case wait < w.leaseTime()/5: // the window triples meanwhile, and so may the wait
+		if time.Since(r.leasedAt) < w.leaseTime()/5 { // the window triples meanwhile, and so may the wait
 			w.widen()
-		case wait > w.leaseTime()/2:
-			w.ahead /= 2
 		}
 		if err := w.send(&cbqs.Ack{Lease: r.lease}, r.sequence, nil); err != nil {
 			return err
@@ -121,15 +117,15 @@ func (w *cbqsWorker) leaseTime() time.Duration {
 	return time.Duration(w.group.VisibilityTimeoutMS) * time.Millisecond
 }
 
-// watchReader closes the subscription if the oldest unread record stays in the pipe for half of a lease. That is the only way to take credit
+// watchReader closes the subscription when half of the oldest unread record's lease has passed. That is the only way to take credit
 // back. With credit left, the broker would lease the unread records again at each expiry, and give them up after their last attempt.
 func (w *cbqsWorker) watchReader() {
 	p := w.pipe
 	if p.watch != nil {
 		p.watch.Stop()
 	}
-	if len(p.unread) > 0 {
-		p.watch = time.AfterFunc(w.leaseTime()/2-time.Since(p.unread[0].at), w.sub.Close)
+	if len(p.unread) > 0 && w.group.MaxAttempts > 1 { // with one attempt there is no window, and so no credit is left
+		p.watch = time.AfterFunc(w.leaseTime()/2-time.Since(p.unread[0].leasedAt), w.sub.Close)
 	}
 }
 
@@ -139,7 +135,9 @@ func (w *cbqsWorker) resubscribe() error {
 		return err
 	}
 	w.ahead = 0
-	return w.subscribe()
+	err := w.subscribe()
+	w.strayUntil = time.Now().Add(w.leaseTime())
+	return err
 }
 
 // awaitReader acknowledges what the reader takes, until enough reports true.
