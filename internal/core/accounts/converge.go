@@ -44,6 +44,7 @@ type convergence struct {
 	seen   map[string][]string // every JWT that was read, heard or pushed, by account
 	failed map[string]error    // by account
 	pushed []string            // names of accounts
+	isAway bool                // read with the accounts, because the space's record grows with their number
 }
 
 // goal is the JWT that some servers lack.
@@ -168,6 +169,7 @@ func (c *convergence) compare() (goals []goal, err error) {
 	if all, err = c.accounts(); err != nil {
 		return nil, err
 	}
+	c.isAway = c.away()
 	for _, a := range all {
 		if !asked[a.Public] || c.failed[a.Public] != nil { // another command has just made it, and will push it
 			continue
@@ -220,7 +222,7 @@ func (c *convergence) render(a *keydir.Account) (string, error) {
 		return token, err
 	}
 	seen := c.seen[a.Public]
-	if shut := slice.Filter(seen, keydir.IsShut); len(shut) > 0 && c.away() {
+	if shut := slice.Filter(seen, keydir.IsShut); len(shut) > 0 && c.isAway {
 		seen = shut
 	}
 	return c.Dir.DenyOnly(a, seen, c.denial.Users[a.Public], c.denial.Signers[a.Public], c.Now())
@@ -229,7 +231,7 @@ func (c *convergence) render(a *keydir.Account) (string, error) {
 // mergeAccount returns the record's JWT of an account, or "" if the record does not count.
 func (c *convergence) mergeAccount(a *keydir.Account) (token string, err error) {
 	seen := c.seen[a.Public]
-	if stale := c.Dir.CheckCurrent(a, seen); stale != nil || c.Detached || c.away() {
+	if stale := c.Dir.CheckCurrent(a, seen); stale != nil || c.Detached || c.isAway {
 		c.Outdated = cmp.Or(c.Outdated, stale)
 		return "", nil
 	}
@@ -249,6 +251,7 @@ func (c *convergence) mergeAccount(a *keydir.Account) (token string, err error) 
 		}
 		return r.preload()
 	})
+	c.isAway = c.away() // a move may have had the lock meanwhile
 	return token, err
 }
 
