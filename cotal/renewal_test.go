@@ -90,7 +90,11 @@ func newBusy(t *testing.T, s *cotaltest.Space, name string, ttl time.Duration) *
 	b.alice = s.Agent(name, granting(cotaltest.Grant(b.def)))
 	b.conn = s.Connect(b.file(name, ttl), cotal.NoTasks(), cotal.Renewal(func(context.Context) ([]byte, error) { return *b.next.Load(), nil }),
 		cotal.NATS(nats.SetCustomDialer(&b.network), nats.ReconnectWait(10*time.Millisecond),
-			nats.ReconnectHandler(func(*nats.Conn) { b.reconnects.Add(1) })))
+			nats.ReconnectHandler(func(nc *nats.Conn) {
+				if nc.Flush() == nil { // until the server has the subscriptions again, it drops a session's frames
+					b.reconnects.Add(1)
+				}
+			})))
 	service := cotaltest.Must(b.conn.Serve(ctx, nil))(t)
 	service.Handle("build", b.build)
 	accepted := make(chan *session.Session, 1)

@@ -113,10 +113,9 @@ func (r rig) namedOwner(t *testing.T) {
 }
 
 func (r rig) claimOnItsWay(t *testing.T) {
-	const grace = time.Second
-	waiting, l := router(t, r.b, control.Config{Grace: grace}), link(t, r.a, "coder")
-	natstest.OK(t, waiting.Settle(t.Context()))
-	time.AfterFunc(grace/50, func() { l.Claim("travelling") })
+	waiting, l := router(t, r.b, control.Config{Grace: patience}), link(t, r.a, "coder")
+	waiting.EndSettling()
+	time.AfterFunc(20*time.Millisecond, func() { l.Claim("travelling") })
 	natstest.OK(t, waiting.Send(t.Context(), r.b.Login("all"), command(t, "control.cancel", "c", "travelling"), ""))
 	wantCommand(t, l, "c")
 }
