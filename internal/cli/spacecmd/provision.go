@@ -35,8 +35,8 @@ type ProvisionSpaceCmd struct {
 }
 
 func (ProvisionSpaceCmd) Help() string {
-	return app.Examples("cotalctl provision space main --plan", "cotalctl provision space main --operator acme --server nats://n1:4222") + "\n\nA second run changes nothing. A change that would weaken a protected " +
-		"setting is refused."
+	return app.Examples("cotalctl provision space main --plan") + "\n\nA second run changes nothing. A change that would weaken a protected " +
+		"setting is refused. For servers that already have an operator, give --operator and --server."
 }
 
 func (c *ProvisionSpaceCmd) Run(a *app.App) error {

@@ -65,6 +65,12 @@ func TestExamples(t *testing.T) {
 			paste(t, other, "cotalctl provision space main")
 			runBroker(t, other, strings.TrimSpace(lines[0]))
 		case "cotalctl callout check", "cotalctl callout explain": // these need a logins file; their testscripts run them
+		case "cotalctl init": // its examples are alternatives
+			for _, block := range lines {
+				other := t.TempDir()
+				paste(t, other, "echo 'authorization {users: [{user: app, password: secret}]}' > nats.conf")
+				paste(t, other, block)
+			}
 		case "cotalctl help": // the second block of this help text is exampleStart
 			paste(t, dir, lines[0])
 		default:

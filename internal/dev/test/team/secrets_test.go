@@ -95,7 +95,7 @@ func TestSecretsRefusedByTheCluster(t *testing.T) {
 	c.commit(policy("alice", "bob"))
 
 	c.shInert(1, applyPolicy+" --secrets "+ns+"-missing", ns+`-missing" not found`, "hint: create the namespace")
-	c.withClusterAway().shInert(1, applyPolicy, "does not answer")
+	c.withClusterAway().shInert(1, applyPolicy, `Kubernetes cluster at \S+ has failed: kubectl says`)
 	c.with("KUBECONFIG="+os.DevNull).shInert(1, applyPolicy, "no Kubernetes cluster is configured")
 
 	api.kubectl(t, "create", "-n", ns, "serviceaccount", "job")
