@@ -72,6 +72,7 @@ func TestMCP(t *testing.T) {
 		{"code", "direct", mcpCode}, {"nobody", "direct", mcpNobody},
 		{"idle holder", "direct", mcpIdleHolder}, {"idle holder", "mediated", mcpIdleHolder},
 		{"long action", "direct", mcpLongAction}, {"abandoned action", "direct", mcpAbandonedAction},
+		{"abandoned submission", "direct", mcpAbandonedSubmission},
 	} {
 		t.Run(c.name+"/"+c.reads, func(t *testing.T) {
 			t.Parallel()

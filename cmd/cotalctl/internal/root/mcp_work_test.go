@@ -3,17 +3,24 @@
 package root
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"regexp"
 	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -135,7 +142,24 @@ func mcpLongAction(r *mcpRoom) {
 // mcpAbandonedAction lets the host cancel a call of the tool before the model has learnt the action's id.
 func mcpAbandonedAction(r *mcpRoom) {
 	a := r.serveSlowAction()
-	h := r.start("--timeout", patience.String()).connected()
+	a.abandon(r, r.start("--timeout", patience.String()).connected())
+	a.wantCancelled(r)
+}
+
+// mcpAbandonedSubmission cancels even earlier: the action runs, but the MCP server has not heard that it was accepted.
+func mcpAbandonedSubmission(r *mcpRoom) {
+	a := r.serveSlowAction()
+	url, release := holdAnswers(r.T, r.space.URL, ".epj.")
+	defer release()
+	h := startMCP(r.T, r.dir, "--timeout", patience.String(), "--creds", "creds", "--server", url).connected()
+	a.abandon(r, h)
+	natstest.OK(r, h.session.Ping(r.Context(), nil)) // so it has read the cancellation
+	release()
+	a.wantCancelled(r)
+}
+
+// abandon calls the action, and cancels that call of the tool once the action runs.
+func (a *slowAction) abandon(r *mcpRoom, h *mcpHost) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	ended := make(chan error, 1)
@@ -148,5 +172,36 @@ func mcpAbandonedAction(r *mcpRoom) {
 	if err := <-ended; !errors.Is(err, context.Canceled) {
 		r.Fatalf("the call has ended before the host cancelled it: %v", err)
 	}
-	a.wantCancelled(r)
+}
+
+// holdAnswers relays connections to a server. Once a client has sent the text, nothing reaches the clients until release is called.
+func holdAnswers(t *testing.T, server, text string) (url string, release func()) {
+	listener := natstest.Must(net.Listen("tcp", "127.0.0.1:0"))(t)
+	t.Cleanup(func() { listener.Close() })
+	var held atomic.Bool
+	released := make(chan struct{})
+	pass := func(to, from net.Conn, before func([]byte)) {
+		defer to.Close()
+		buffer := make([]byte, 64<<10)
+		for n, err := from.Read(buffer); err == nil; n, err = from.Read(buffer) {
+			before(buffer[:n])
+			_, _ = to.Write(buffer[:n])
+		}
+	}
+	go func() {
+		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
+			broker, err := net.Dial("tcp", strings.TrimPrefix(server, "nats://"))
+			if err != nil {
+				client.Close()
+				continue
+			}
+			go pass(broker, client, func(data []byte) { held.CompareAndSwap(false, bytes.Contains(data, []byte(text))) })
+			go pass(client, broker, func([]byte) {
+				if held.Load() {
+					<-released
+				}
+			})
+		}
+	}()
+	return "nats://" + listener.Addr().String(), sync.OnceFunc(func() { close(released) })
 }

@@ -38,6 +38,7 @@ type CallCmd struct {
 	Terminate bool     `help:"With --cancel: end it at once, and let its handler undo nothing."`
 
 	running *cotal.Submission // set if the wait for accepted work has ended before the work
+	lasting context.Context   // if set, only this interrupts a submission that has begun, so that the caller learns what it has started
 }
 
 func (CallCmd) Help() string {
@@ -245,7 +246,14 @@ func (c *CallCmd) send(ctx context.Context, a *app.App, e *cotal.Endpoint, args 
 
 func (c *CallCmd) submit(ctx context.Context, a *app.App, e *cotal.Endpoint, args any, options []cotal.CallOption) error {
 	id, result := cmp.Or(c.ID, rand.Text()), json.RawMessage("null")
-	s, err := e.Submit(ctx, c.Command, args, append(options, cotal.ID(id))...)
+	submitting := ctx
+	if c.lasting != nil && ctx.Err() == nil {
+		var cancel context.CancelFunc
+		deadline, _ := ctx.Deadline()
+		submitting, cancel = context.WithDeadline(c.lasting, deadline)
+		defer cancel()
+	}
+	s, err := e.Submit(submitting, c.Command, args, append(options, cotal.ID(id))...)
 	if err == nil {
 		fmt.Fprintf(a.Stderr, "cotalctl: accepted with the id %s\n", id)
 		err = c.await(ctx, a, s, &result)

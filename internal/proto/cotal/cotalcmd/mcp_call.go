@@ -41,7 +41,8 @@ func (s *mcpServer) call(c *toolCall, args callArgs) (string, error) {
 
 // callCommand returns the command line that the arguments of the tool stand for.
 func (s *mcpServer) callCommand(c *toolCall, args callArgs) *CallCmd {
-	command := &CallCmd{clientFlags: s.agent.clientFlags, Endpoint: args.Endpoint, Command: args.Command, Target: args.Target}
+	command := &CallCmd{clientFlags: s.agent.clientFlags, Endpoint: args.Endpoint, Command: args.Command, Target: args.Target,
+		lasting: s.agent.app.Ctx}
 	c.Given["target"] = args.Target != ""
 	switch {
 	case args.Command != "":
