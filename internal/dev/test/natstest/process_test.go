@@ -4,6 +4,7 @@ package natstest_test
 
 import (
 	"fmt"
+	"math"
 	"net"
 	"strings"
 	"testing"
@@ -35,18 +36,24 @@ func TestProcessesFormOneCluster(t *testing.T) {
 	}
 
 	n3 := f.Server(t, "n3")
-	n3.Freeze()
-	if got := natstest.Ping(t, nc, "VARZ", "", 3, time.Second); len(got) != 2 {
-		t.Errorf("answers with n3 frozen: got %d, want 2", len(got))
+	wantSilent := func(state string) {
+		if diff := cmp.Diff(map[string]string{"n1": "test", "n2": "test"}, natstest.Answering(t, nc, 2)); diff != "" {
+			t.Errorf("with n3 %s (-want +got):\n%s", state, diff)
+		}
+		for _, a := range natstest.Ping(t, nc, "VARZ", "", math.MaxInt, time.Second) {
+			if a.Server.Name == "n3" {
+				t.Errorf("n3 answers although it is %s", state)
+			}
+		}
 	}
+	n3.Freeze()
+	wantSilent("frozen")
 	n3.Thaw()
 	if diff := cmp.Diff(whole, natstest.Answering(t, nc, 3)); diff != "" {
 		t.Errorf("with n3 thawed (-want +got):\n%s", diff)
 	}
 	n3.Stop()
-	if got := natstest.Ping(t, nc, "VARZ", "", 3, time.Second); len(got) != 2 {
-		t.Errorf("answers with n3 stopped: got %d, want 2", len(got))
-	}
+	wantSilent("stopped")
 	url := n3.URL()
 	n3.Restart()
 	f.AwaitReady(t)
