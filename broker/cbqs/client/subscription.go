@@ -130,8 +130,8 @@ func (s *Subscription) Next(ctx context.Context) (*cbqs.Delivery, error) {
 	}
 }
 
-// Arrived returns when the record that Next has last returned came from the broker. Its lease has run since then. Call it from the goroutine
-// that calls Next.
+// Arrived returns the time at which the client received the record that Next returned last. The record's lease was already running then,
+// also while the record was buffered. Call Arrived from the goroutine that calls Next.
 func (s *Subscription) Arrived() time.Time { return s.arrived }
 
 // Buffered returns how many records Next can return without waiting.

@@ -81,8 +81,8 @@ func (h *Host) Watch(location string) {
 	}
 }
 
-// InTurn repeats an attempt while another process is setting up the same directory. A stock server is not joined unasked, because the
-// service would start its own broker on the same stores while that server restarts.
+// InTurn repeats an attempt while another process is setting up the same directory. It fails at once if a stock nats-server runs there.
+// Joining that server without --server is unsafe: during its restart, the service would start its own broker on the same stores.
 func (h *Host) InTurn(attempt func() error) error {
 	for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
 		err := attempt()

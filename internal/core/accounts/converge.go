@@ -44,7 +44,7 @@ type convergence struct {
 	seen   map[string][]string // every JWT that was read, heard or pushed, by account
 	failed map[string]error    // by account
 	pushed []string            // names of accounts
-	isAway bool                // read with the accounts, because the space's record grows with their number
+	isAway bool                // caches away(), which parses the space's whole record
 }
 
 // goal is the JWT that some servers lack.

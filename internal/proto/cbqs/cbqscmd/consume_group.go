@@ -47,7 +47,8 @@ type cbqsWorker struct {
 	stall  string       // the last cause of a stall that was reported
 	sent   []cbqsAnswer // the answers that the broker has yet to confirm, the oldest first
 
-	// Closing a subscription drops the deliveries that are on their way. Their leases have expired by this time.
+	// Closing a subscription drops the deliveries that are in flight, and those records come again only when their leases expire.
+	// strayUntil is the latest time for that, and the worker does not end as idle before it while any record is leased.
 	strayUntil time.Time
 }
 
@@ -142,7 +143,7 @@ func (w *cbqsWorker) handleAll() error {
 		}
 		w.sub.SetWindow(uint32(window * smallestDelivery()))
 		d, err := w.next()
-		if w.pipe != nil && errors.Is(err, client.ErrClosed) { // by watchReader
+		if w.pipe != nil && errors.Is(err, client.ErrClosed) { // watchReader has closed the subscription
 			if err = w.resubscribe(); err == nil {
 				continue
 			}
@@ -339,9 +340,14 @@ func (w *cbqsWorker) tooLate(sequence uint64, err error) {
 		sequence, time.Duration(lasts)*time.Millisecond, err)
 }
 
+// leaseTime is how long a lease lasts unless it is extended.
+func (w *cbqsWorker) leaseTime() time.Duration {
+	return time.Duration(w.group.VisibilityTimeoutMS) * time.Millisecond
+}
+
 func (w *cbqsWorker) run(d *cbqs.Delivery) error {
 	if w.group.MaxVisibilityMS > w.group.VisibilityTimeoutMS {
-		defer time.AfterFunc(time.Duration(w.group.VisibilityTimeoutMS/2)*time.Millisecond, func() { w.extend(d) }).Stop()
+		defer time.AfterFunc(w.leaseTime()/2, func() { w.extend(d) }).Stop()
 	}
 	cmd := exec.Command(w.Command[0], w.Command[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(d.Payload), w.h.app.Stdout, w.h.app.Stderr

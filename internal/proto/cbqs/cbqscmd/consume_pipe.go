@@ -35,7 +35,7 @@ type cbqsPipe struct {
 	unread  []cbqsPrinted   // the oldest first
 	taken   int             // records
 	late    map[uint64]bool // the taken records whose leases had expired; if they come again, they are acknowledged and not printed
-	watch   *time.Timer     // runs while a record is unread
+	watch   *time.Timer     // set by watchReader; it closes the subscription
 }
 
 type cbqsPrinted struct {
@@ -86,7 +86,7 @@ func (w *cbqsWorker) printToPipe(d *cbqs.Delivery) (fresh bool, err error) {
 	return true, err
 }
 
-// acknowledgeTaken answers for the records that have left the pipe. The window grows if that was early in their lease.
+// acknowledgeTaken acknowledges the records that the reader has taken. It widens the window for each that was taken early in its lease.
 func (w *cbqsWorker) acknowledgeTaken() error {
 	p := w.pipe
 	if p == nil {
@@ -111,10 +111,6 @@ func (w *cbqsWorker) acknowledgeTaken() error {
 		return errReaderGone
 	}
 	return nil
-}
-
-func (w *cbqsWorker) leaseTime() time.Duration {
-	return time.Duration(w.group.VisibilityTimeoutMS) * time.Millisecond
 }
 
 // watchReader closes the subscription when half of the oldest unread record's lease has passed. That is the only way to take credit

@@ -38,7 +38,10 @@ type CallCmd struct {
 	Terminate bool     `help:"With --cancel: end it at once, and let its handler undo nothing."`
 
 	running *cotal.Submission // set if the wait for accepted work has ended before the work
-	lasting context.Context   // if set, only this interrupts a submission that has begun, so that the caller learns what it has started
+
+	// If lasting is set, Submit uses it in place of the call's context, with the same deadline. A call that is cancelled meanwhile then still
+	// learns of the accepted work, and can cancel it.
+	lasting context.Context
 }
 
 func (CallCmd) Help() string {

@@ -76,7 +76,7 @@ func (c *SayCmd) post(a *app.App, conn *cotal.Conn, text string) (id string, err
 	return id, err
 }
 
-// draftTo starts a message to #channel, @peer or %role. The # may be left out.
+// draftTo parses #channel, @peer or %role, and returns an empty draft for it. The # may be left out.
 func draftTo(word string) (draft, error) {
 	if peer, ok := strings.CutPrefix(word, "@"); ok {
 		if p, err := wire.ParsePrincipal(wire.FullID(peer)); err != nil || !wire.ValidOpenOwner(p.Owner) {

@@ -42,7 +42,8 @@ type draft struct {
 	options             []cotal.SendOption
 }
 
-// post sends a message. Only once that is stored does it say that the message waits, and return the warnings.
+// post sends a message. After the broker has stored it, post prints a note if the peer is offline, and returns warnings about unknown roles
+// and mentions.
 func (p *peers) post(d draft) (id string, warnings []*ep.Error, err error) {
 	to, note := cotal.Channel(d.channel), ""
 	if d.role != "" {

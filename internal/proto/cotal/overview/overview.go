@@ -49,7 +49,7 @@ type Part struct {
 	Detail string `json:"detail,omitempty"`
 }
 
-// Principal is an agent or a person. Only a principal's name, spawner and pending operation are authenticated.
+// Principal is an agent or a person. Only its name, spawner, pending operation and a role from the ledger are authenticated.
 type Principal struct {
 	Principal string              `json:"principal"`
 	Status    wire.PresenceStatus `json:"status"`
