@@ -26,6 +26,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
 	"github.com/cotalctl/cotalctl/internal/login/verify"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
@@ -149,8 +150,8 @@ func (c *calloutVerifyCmd) connect(a *app.App, servers connect.Servers, ct *cont
 		return nc, nil
 	}
 	what := "server " + connect.Redacted(servers.URLs)
-	if !k.OperatorMode() && (errors.Is(err, nats.ErrAuthorization) || errors.Is(err, os.ErrDeadlineExceeded)) {
-		return nil, exit.Failed(fmt.Errorf("%s did not admit the system user: %w", what, err),
+	if !k.OperatorMode() && (errors.Is(err, nats.ErrAuthorization) || natserr.Unanswered(err)) {
+		return nil, exit.Failed(fmt.Errorf("%s did not admit the system user: %s", what, natserr.Of(err).What),
 			"if its credentials are right, the system account is delegated: set allowed_accounts: ["+k.Callout.Account+"] in auth_callout")
 	}
 	return nil, connect.Explained(what, err)

@@ -1,12 +1,10 @@
 package connect
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"net"
 	"slices"
 	"sync/atomic"
@@ -139,36 +137,8 @@ func (d *dialer) Dial(network, address string) (net.Conn, error) {
 		answered()
 		return conn, nil
 	}
-	return &firstLineConn{Conn: conn, left: maxFirstLine, answered: answered}, nil
+	return &loginConn{Conn: conn, left: maxFirstLine, answered: answered}, nil
 }
 
 // SkipTLSHandshake tells the client library that the handshake was done.
 func (d *dialer) SkipTLSHandshake() bool { return d.secured.Load() }
-
-// maxFirstLine limits a server's INFO line, in bytes. nats.go would buffer an endless line until its timeout.
-const maxFirstLine = 1 << 20
-
-// firstLineConn limits the length of the first line. It is not safe for concurrent reads.
-type firstLineConn struct {
-	net.Conn
-	left     int    // bytes left for the first line; 0 once it has ended
-	answered func() // called with the first bytes
-}
-
-// Read implements net.Conn.
-func (c *firstLineConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	if n > 0 && c.left == maxFirstLine {
-		c.answered()
-	}
-	switch {
-	case c.left == 0:
-	case bytes.IndexByte(p[:n], '\n') >= 0:
-		c.left = 0
-	case n >= c.left:
-		return 0, fmt.Errorf("the program at this address does not send the INFO line of a nats-server: its first line has more than %d bytes", maxFirstLine)
-	default:
-		c.left -= n
-	}
-	return n, err
-}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net"
 	"slices"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 )
 
 const (
@@ -69,25 +69,19 @@ func (s *Service) Run(ctx context.Context, servers string, options []nats.Option
 
 const provisionHint = "the server must run with the settings that cotalctl callout provision made for these keys"
 
+// keysHint is for a login that stays unanswered. With outdated keys, the server sends the service's own login to the callout.
 const keysHint = "if the keys were rotated, restart the service with the current keys.json; else check the server's address and load"
-
-// unanswered reports whether err is a read timeout. That is the symptom of outdated keys: the server sends the service's own login to the
-// callout, and no instance answers.
-func unanswered(err error) bool {
-	op, ok := errors.AsType[*net.OpError](err)
-	return ok && op.Op == "read" && op.Timeout()
-}
 
 func (s *Service) connectionError(_ *nats.Conn, _ *nats.Subscription, err error) {
 	attrs := []any{"error", err}
-	if unanswered(err) || errors.Is(err, nats.ErrAuthorization) {
+	if natserr.Unanswered(err) || errors.Is(err, nats.ErrAuthorization) {
 		attrs = append(attrs, "hint", keysHint)
 	}
 	s.log.Error("connection error", attrs...)
 }
 
 func explained(servers string, err error) error {
-	if unanswered(err) {
+	if natserr.Unanswered(err) {
 		return exit.Failed(errors.New(connect.Redacted(servers)+" did not accept the service's keys in time"), keysHint)
 	}
 	if errors.Is(err, nats.ErrAuthorization) {

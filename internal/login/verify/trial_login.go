@@ -13,12 +13,16 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 )
 
 const (
 	invalidToken = "cotalctl-callout-verify"
 	trialUser    = "cotalctlcalloutverifytrial" // the CONNECT user name, for rules that read connect.user
 	hintLog      = "the reason is in the service's log, or else in the server's"
+	hintStuck    = "check that the service is not stuck and that the sentinel is valid"
+
+	firstPing = 2 * time.Second // see [natserr.SlowLogin]
 
 	// To measure the login rate, trialClients clients log in trialRounds times each.
 	trialClients = 8
@@ -49,10 +53,11 @@ func (s *facts) checkService(ctx context.Context, r *Result) string {
 	}
 	began := s.Now()
 	err := s.login(ctx, cmp.Or(s.Token, invalidToken))
-	switch {
-	case err != nil && s.Now().Sub(began) >= s.connected.AuthTimeout:
-		r.fail("check that the service is not stuck and that the sentinel is valid",
-			"a trial login got no answer within %s", s.connected.AuthTimeout)
+	switch took := s.Now().Sub(began); {
+	case err != nil && took >= s.connected.AuthTimeout:
+		r.fail(hintStuck, "a trial login got no answer within %s", s.connected.AuthTimeout)
+	case natserr.SlowLogin(err), err == nil && took >= firstPing:
+		r.fail(hintStuck, "a trial login got no answer within %s, after which Go clients give up", firstPing)
 	case err != nil && !errors.Is(err, nats.ErrAuthorization):
 		r.unknown("check --server, the TLS flags and the control line", "the trial login did not reach the service: %v", err)
 	case err != nil && s.Token != "":

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"net"
 	"strings"
 
 	"github.com/nats-io/nats.go"
@@ -90,6 +91,8 @@ func networkErrors() []explanation {
 		{is(nats.ErrNoServers), NoServer.What, NoServer.Hint},
 		{is(nats.ErrNoResponders), "nothing answers this request in the account of the credential",
 			"use a credential of the right account, and check that JetStream is on"},
+		{SlowLogin, "the server did not decide on the login in time",
+			"if it has an auth callout, check that the service runs and answers; else check the server's load"},
 		{func(err error) bool {
 			return errors.Is(err, nats.ErrTimeout) || errors.Is(err, context.DeadlineExceeded) || TimedOut(err)
 		},
@@ -111,8 +114,19 @@ func LeftAfterHandshake(err error) bool {
 	return says("closed by remote after tls handshake")(err) || says("tls: certificate required")(err)
 }
 
-// TimedOut reports whether err is a timeout of the network.
+// SlowLogin reports whether nats.go has given up on a login because the server sent a PING in place of a verdict. A server does that if it
+// has not decided after about two seconds (docs/broker-facts.md#a-login-that-takes-two-seconds-fails-in-natsgo).
+func SlowLogin(err error) bool { return err != nil && says("expected 'pong', got 'ping'")(err) }
+
+// TimedOut reports whether err is a timeout of the network, or a [SlowLogin].
 func TimedOut(err error) bool {
 	var t interface{ Timeout() bool }
-	return errors.As(err, &t) && t.Timeout()
+	return errors.As(err, &t) && t.Timeout() || SlowLogin(err)
+}
+
+// Unanswered reports whether a server has accepted a connection, and then kept the client waiting until it gave up. A login that the server
+// sends to a silent auth callout ends like this.
+func Unanswered(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "read" && op.Timeout() || SlowLogin(err)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/nats/greeting"
+	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 )
 
 // behindBalancer logs in at the only reachable address again and again, because a load balancer may lead to another server each time. It
@@ -58,9 +59,10 @@ func unnamedBehind(url string, err error) server {
 	return server{url: url, name: "a server behind " + url, shared: true, err: err}
 }
 
-// unlessRefusal returns nil if a server has refused apply's own login, as one does that has not loaded the policy.
+// unlessRefusal returns nil if a server has refused apply's own login, as one does that has not loaded the policy. Such a server
+// sends the unknown login to its auth callout if it has one, so a login without a verdict counts as refused too.
 func unlessRefusal(err error) error {
-	if errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrNkeysNotSupported) {
+	if errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrNkeysNotSupported) || natserr.SlowLogin(err) {
 		return nil
 	}
 	return err

@@ -30,7 +30,7 @@ func pushAndKill(t *testing.T) {
 
 	late := account(t, d, "late", nil) // this account is not in the configuration, so it must be pushed
 	// The server asks its cluster for an account that it does not know, for about two seconds.
-	if _, err := nats.Connect(s.URL(), user(t, d, "late"), nats.Timeout(patience)); !errors.Is(err, nats.ErrAuthorization) {
+	if _, err := natstest.Dial(s.URL(), user(t, d, "late")); !errors.Is(err, nats.ErrAuthorization) {
 		t.Errorf("before the push: got %v, want %v", err, nats.ErrAuthorization)
 	}
 	pusher := systemConn(t, d, s.URL())

@@ -92,8 +92,10 @@ func (c callout) respond(m *nats.Msg) (data []byte, err error) {
 	return c.curve.Seal([]byte(token), serverKey)
 }
 
-// patientAuth keeps a busy machine from timing a callout out, which would look like a refusal.
-func patientAuth(o *server.Options) { o.AuthTimeout = patience.Seconds() }
+// patientAuth keeps a busy machine from timing a callout out, which would look like a refusal, and from sending a PING before its verdict.
+func patientAuth(o *server.Options) {
+	o.AuthTimeout, o.DisableShortFirstPing = patience.Seconds(), true
+}
 
 func TestCalloutResponses(t *testing.T) {
 	t.Parallel()

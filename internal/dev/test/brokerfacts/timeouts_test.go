@@ -3,6 +3,7 @@
 package brokerfacts_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 )
 
 func TestCalloutLateResponseAdmitsNobody(t *testing.T) {
@@ -38,6 +40,21 @@ func TestCalloutWithoutAnswer(t *testing.T) {
 	began := time.Now()
 	equal(t, "with a callout", violation, loginError(t, s, user))
 	equal(t, "waited for the timeout", true, time.Since(began) >= timeout)
+}
+
+func TestSlowLoginEndsAtTheFirstPing(t *testing.T) {
+	t.Parallel()
+	s := natstest.Start(t, func(o *server.Options) { o.AuthTimeout = patience.Seconds() })
+	service, release := intoApp(s), make(chan struct{})
+	service.asked = func(*jwt.AuthorizationRequestClaims) { <-release }
+	sentinel := service.serve(t, s)
+	began := time.Now()
+	_, err := nats.Connect(s.URL(), sentinel.Option(), nats.Timeout(patience))
+	equal(t, "the login that waited", "nats: expected 'PONG', got 'PING'", fmt.Sprint(err))
+	equal(t, "waited for two seconds", true, time.Since(began) >= 2*time.Second)
+	equal(t, "recognized", true, natserr.SlowLogin(err))
+	close(release)
+	s.Connect(t, sentinel) // answered at once
 }
 
 func TestAccountExpiryDisconnects(t *testing.T) {

@@ -1,0 +1,103 @@
+//go:build integration
+
+package connect_test
+
+import (
+	"bytes"
+	"net"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/nats/natserr"
+)
+
+// slowJudge decides on a login only when it is released.
+type slowJudge struct {
+	released <-chan struct{}
+	admit    bool
+}
+
+func (j slowJudge) Check(server.ClientAuthentication) bool {
+	<-j.released
+	return j.admit
+}
+
+// pingSpy is a dialer that watches for the server's PING and the client's PONG.
+type pingSpy struct{ pinged, ponged func() }
+
+func (s pingSpy) Dial(network, address string) (net.Conn, error) {
+	conn, err := net.Dial(network, address)
+	return spiedConn{conn, s}, err
+}
+
+type spiedConn struct {
+	net.Conn
+	spy pingSpy
+}
+
+func (c spiedConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if bytes.HasPrefix(p[:n], []byte("PING")) {
+		c.spy.pinged()
+	}
+	return n, err
+}
+
+func (c spiedConn) Write(p []byte) (int, error) {
+	if bytes.HasPrefix(p, []byte("PONG")) {
+		c.spy.ponged()
+	}
+	return c.Conn.Write(p)
+}
+
+// A server sends its first PING after two seconds, even if it has not decided on the login.
+func TestPingBeforeTheVerdict(t *testing.T) {
+	t.Parallel()
+	type result struct {
+		Cause  string
+		Ponged bool
+	}
+	for _, tt := range []struct {
+		name           string
+		decides, admit bool
+		timeout        time.Duration
+		want           result
+	}{
+		{"admitted", true, true, patience, result{"", true}},
+		{"refused", true, false, patience, result{"the broker refuses the credential (authorization violation)", false}},
+		{"no verdict", false, false, 8 * time.Second, result{"the server did not decide on the login in time", false}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			released := make(chan struct{})
+			release := sync.OnceFunc(func() { close(released) })
+			defer release()
+			s := natstest.Start(t, func(o *server.Options) {
+				o.AuthTimeout, o.CustomClientAuthentication = patience.Seconds(), slowJudge{released, tt.admit}
+			})
+			var got result
+			spy := pingSpy{pinged: func() {}, ponged: func() { got.Ponged = true }}
+			if tt.decides {
+				spy.pinged = release
+			}
+			nc, err := connect.To(t.Context(), s.URL(), s.User(t, jwt.Permissions{}).Option(), nats.SetCustomDialer(spy), nats.Timeout(tt.timeout))
+			if err != nil {
+				got.Cause = natserr.Of(err).What
+			} else {
+				defer nc.Close()
+				natstest.OK(t, nc.FlushTimeout(patience))
+			}
+			if diff := cmp.Diff(tt.want, got); diff != "" {
+				t.Error(diff)
+			}
+		})
+	}
+}
