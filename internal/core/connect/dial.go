@@ -8,11 +8,15 @@ import (
 	"net"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 )
+
+// loginWait replaces nats.go's default timeout of two seconds, which is about as long as a server takes to refuse an unknown account.
+const loginWait = 5 * time.Second
 
 // To connects to one of the servers, and gives up early if ctx ends. It detects servers that want the TLS handshake before INFO.
 //
@@ -21,7 +25,7 @@ import (
 // gives nats.IgnoreDiscoveredServers.
 func To(ctx context.Context, servers string, options ...nats.Option) (*nats.Conn, error) {
 	return Through(ctx, func(dialer nats.Option) (*nats.Conn, error) {
-		return nats.Connect(servers, append(slices.Clip(options), dialer)...)
+		return nats.Connect(servers, slices.Concat([]nats.Option{nats.Timeout(loginWait)}, options, []nats.Option{dialer})...)
 	})
 }
 

@@ -72,7 +72,7 @@ func TestPingBeforeTheVerdict(t *testing.T) {
 		want           result
 	}{
 		{"admitted", true, true, patience, result{"", true}},
-		{"refused", true, false, patience, result{"the broker refuses the credential (authorization violation)", false}},
+		{"refused within the default timeout", true, false, 0, result{"the broker refuses the credential (authorization violation)", false}},
 		{"no verdict", false, false, 8 * time.Second, result{"the server did not decide on the login in time", false}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -88,7 +88,11 @@ func TestPingBeforeTheVerdict(t *testing.T) {
 			if tt.decides {
 				spy.pinged = release
 			}
-			nc, err := connect.To(t.Context(), s.URL(), s.User(t, jwt.Permissions{}).Option(), nats.SetCustomDialer(spy), nats.Timeout(tt.timeout))
+			options := []nats.Option{s.User(t, jwt.Permissions{}).Option(), nats.SetCustomDialer(spy)}
+			if tt.timeout != 0 {
+				options = append(options, nats.Timeout(tt.timeout))
+			}
+			nc, err := connect.To(t.Context(), s.URL(), options...)
 			if err != nil {
 				got.Cause = natserr.Of(err).What
 			} else {

@@ -69,8 +69,10 @@ func (s *Service) Run(ctx context.Context, servers string, options []nats.Option
 
 const provisionHint = "the server must run with the settings that cotalctl callout provision made for these keys"
 
+const rotatedHint = "if the keys were rotated, restart the service with the current keys.json"
+
 // keysHint is for a login that stays unanswered. With outdated keys, the server sends the service's own login to the callout.
-const keysHint = "if the keys were rotated, restart the service with the current keys.json; else check the server's address and load"
+const keysHint = rotatedHint + "; else check the server's address and load"
 
 func (s *Service) connectionError(_ *nats.Conn, _ *nats.Subscription, err error) {
 	attrs := []any{"error", err}
@@ -85,7 +87,7 @@ func explained(servers string, err error) error {
 		return exit.Failed(errors.New(connect.Redacted(servers)+" did not accept the service's keys in time"), keysHint)
 	}
 	if errors.Is(err, nats.ErrAuthorization) {
-		return exit.Failed(errors.New(connect.Redacted(servers)+" refuses the service's user"), provisionHint)
+		return exit.Failed(errors.New(connect.Redacted(servers)+" refuses the service's user"), rotatedHint+"; else "+provisionHint)
 	}
 	return connect.Explained(connect.Redacted(servers), err)
 }
