@@ -53,19 +53,20 @@ func (s *facts) checkService(ctx context.Context, r *Result) string {
 	}
 	began := s.Now()
 	err := s.login(ctx, cmp.Or(s.Token, invalidToken))
+	decided := err == nil || errors.Is(err, nats.ErrAuthorization)
 	switch took := s.Now().Sub(began); {
 	case err != nil && took >= s.connected.AuthTimeout:
 		r.fail(hintStuck, "a trial login got no answer within %s", s.connected.AuthTimeout)
-	case natserr.SlowLogin(err), err == nil && took >= firstPing:
+	case err == nil && s.Token == "" && !s.Certificate:
+		r.fail("check that the callout is on, and which service answers", "an invalid token was admitted")
+	case natserr.SlowLogin(err), decided && took >= firstPing:
 		r.fail(hintStuck, "a trial login got no answer within %s, after which Go clients give up", firstPing)
-	case err != nil && !errors.Is(err, nats.ErrAuthorization):
+	case !decided:
 		r.unknown("check --server, the TLS flags and the control line", "the trial login did not reach the service: %v", err)
 	case err != nil && s.Token != "":
 		r.fail(hintLog, "the token of --token-file was refused")
 	case err != nil:
 		return "an invalid token was refused in time; --token-file tries a valid one"
-	case s.Token == "" && !s.Certificate:
-		r.fail("check that the callout is on, and which service answers", "an invalid token was admitted")
 	}
 	return "a trial login was admitted"
 }

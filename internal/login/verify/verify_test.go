@@ -54,11 +54,13 @@ func logins(n int, rate float64, trial string) func(*rig) {
 	}
 }
 
-// slowLogin makes a valid login seem to take two seconds.
-func slowLogin(r *rig) {
-	var readings atomic.Int64
-	r.Rate, r.Token = 1, token
-	r.Now = func() time.Time { return time.Now().Add(time.Duration(readings.Add(1)) * 2 * time.Second) }
+// slowLogin makes the trial login seem to take two seconds.
+func slowLogin(trial string) func(*rig) {
+	return func(r *rig) {
+		var readings atomic.Int64
+		r.Rate, r.Token = 1, trial
+		r.Now = func() time.Time { return time.Now().Add(time.Duration(readings.Add(1)) * 2 * time.Second) }
+	}
 }
 
 var fixtures = []fixture{
@@ -130,7 +132,8 @@ var fixtures = []fixture{
 	{name: "no service", noService: true, want: "service", says: "no service is subscribed"},
 	{name: "stuck service", noService: true, slow: true, before: replace("timeout: 30", "timeout: 1"),
 		after: func(r *rig) { r.listen(requests, "q") }, want: "service", says: "no answer within 1s"},
-	{name: "slow service", mode: configured, after: slowLogin, want: "service", says: "no answer within 2s"},
+	{name: "slow service", mode: configured, after: slowLogin(token), want: "service", says: "no answer within 2s"},
+	{name: "slow refusal", mode: configured, after: slowLogin(""), want: "service", says: "no answer within 2s"},
 	{name: "bad token", after: logins(0, 0, "wrong"), want: "service herd?", says: "was refused"},
 
 	{name: "herd fits", after: logins(3, 0.1, ""), says: "3 connected; at 0.1 logins/s (stated), 3 can return within 30s"},
