@@ -115,6 +115,18 @@ func TestCBQSGroupReports(t *testing.T) {
 	})
 }
 
+// foreignProvider serves a script as another implementation of CBQS, and returns the flags of a consumer there.
+func foreignProvider(t *testing.T, script clienttest.Script) []string {
+	s := clienttest.Serve(t, script)
+	s.Grant.Verbs = cbqs.VerbConsume | cbqs.VerbAcknowledge
+	dir := t.TempDir()
+	key, grant, ca := filepath.Join(dir, "key"), filepath.Join(dir, "grant"), filepath.Join(dir, "ca")
+	natstest.OK(t, keyfile.WriteKey(key, s.Holder))
+	natstest.OK(t, keyfile.WriteGrant(grant, s.Grant))
+	natstest.OK(t, os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}), 0o600))
+	return []string{"--url", s.Endpoint, "--allow-loopback", "--tlsca", ca, "--key", key, "--grant", grant}
+}
+
 // Other brokers do not have GetBacklog.
 func TestCBQSProviderWithoutBacklog(t *testing.T) {
 	t.Parallel()
@@ -129,7 +141,7 @@ func TestCBQSProviderWithoutBacklog(t *testing.T) {
 		{"consume --group 1 --idle 10ms", cbqs.UnknownMethod, 0, "", ""},
 		{"consume --group 1 --idle 10ms", cbqs.Internal, 1, "", "GetBacklog: Internal"},
 	} {
-		s := clienttest.Serve(t, clienttest.Script(func(p *clienttest.Peer, r *cbqs.Request) {
+		provider := foreignProvider(t, func(p *clienttest.Peer, r *cbqs.Request) {
 			switch r.Body.(type) {
 			case *cbqs.GetGroup:
 				p.Reply(r, &cbqs.Group{Config: cbqs.GroupConfig{GroupID: 1}})
@@ -138,15 +150,9 @@ func TestCBQSProviderWithoutBacklog(t *testing.T) {
 			default:
 				p.Reply(r, &cbqs.OK{})
 			}
-		}))
-		s.Grant.Verbs = cbqs.VerbConsume | cbqs.VerbAcknowledge
-		dir := t.TempDir()
-		key, grant, ca := filepath.Join(dir, "key"), filepath.Join(dir, "grant"), filepath.Join(dir, "ca")
-		natstest.OK(t, keyfile.WriteKey(key, s.Holder))
-		natstest.OK(t, keyfile.WriteGrant(grant, s.Grant))
-		natstest.OK(t, os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}), 0o600))
+		})
 		var out, notes strings.Builder
-		args := append(strings.Fields("cbqs "+c.command), "--url", s.Endpoint, "--allow-loopback", "--tlsca", ca, "--key", key, "--grant", grant)
+		args := append(strings.Fields("cbqs "+c.command), provider...)
 		code := Run(args, nil, &out, &notes)
 		if code != c.code || !strings.Contains(out.String(), c.stdout) || strings.Contains(out.String(), "waiting") ||
 			!strings.Contains(notes.String(), c.note) {

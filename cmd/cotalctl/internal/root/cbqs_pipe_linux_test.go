@@ -15,7 +15,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/cotalctl/cotalctl/broker/cbqs/client/clienttest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
 // cbqsReader is the only reader of a command's output. It takes no byte beyond the lines that it returns.
@@ -179,6 +181,67 @@ func slowingReader(u *cbqsUser) {
 	u.outlastLease("5s")
 	u.hasOnce(got.String()+string(natstest.Must(io.ReadAll(reader))(u)), 1, 1100)
 	consumer.exits(0)
+}
+
+// A provider without GetBacklog cannot say whether closing a subscription has dropped a delivery. Here record 2 comes again only after the
+// consumer has found the group idle once.
+func TestCBQSConsumeAwaitsDroppedDeliveries(t *testing.T) {
+	t.Parallel()
+	var opened []*cbqs.Request
+	var credits, idle int
+	paused := make(chan struct{})
+	deliver := func(p *clienttest.Peer, sequence uint64) {
+		open := opened[len(opened)-1]
+		p.Send(&cbqs.Delivery{SessionID: open.SessionID, SubscriptionID: open.Body.(*cbqs.OpenSubscription).SubscriptionID,
+			Lease: &cbqs.ID{byte(sequence)}, Header: cbqs.RecordHeader{StreamID: cbqs.ID{1}}, Sequence: sequence, Payload: []byte("x")})
+	}
+	provider := foreignProvider(t, func(p *clienttest.Peer, r *cbqs.Request) {
+		switch body := r.Body.(type) {
+		case *cbqs.GetGroup:
+			p.Reply(r, &cbqs.Group{Config: cbqs.GroupConfig{GroupID: 1, VisibilityTimeoutMS: 8000, MaxAttempts: 3}})
+			return
+		case *cbqs.GetBacklog:
+			if credits > 1 { // the second subscription has credit
+				idle++
+			}
+			if idle == 2 {
+				deliver(p, 2)
+			}
+			p.Refuse(r, cbqs.UnknownMethod)
+			return
+		case *cbqs.OpenSubscription:
+			opened = append(opened, r)
+			p.Send(&cbqs.DeliveryState{SessionID: r.SessionID, SubscriptionID: body.SubscriptionID, NeededBytes: 4096})
+		case *cbqs.Credit:
+			credits++
+			if credits == 1 {
+				deliver(p, 1)
+			}
+		case *cbqs.CloseSubscription:
+			if len(opened) == 1 {
+				close(paused)
+			}
+		}
+		p.Reply(r, &cbqs.OK{})
+	})
+	r, w, err := os.Pipe()
+	natstest.OK(t, err)
+	defer r.Close()
+	var notes strings.Builder
+	code := make(chan int, 1)
+	go func() {
+		defer w.Close()
+		code <- Run(append(strings.Fields("cbqs consume --group 1 --count 2 --idle 100ms"), provider...), nil, w, &notes)
+	}()
+	select {
+	case <-paused:
+	case <-bounded(t).Done():
+		t.Fatal("the consumer has not closed its subscription")
+	}
+	out := string(natstest.Must(io.ReadAll(r))(t))
+	if got := <-code; got != 0 || strings.Count(out, "\n") != 2 {
+		t.Errorf("got exit code %d, %q and %q, want 0 and two records", got, out, &notes)
+	}
 }
 
 func satisfiedReader(u *cbqsUser) {

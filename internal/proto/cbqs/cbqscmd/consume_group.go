@@ -48,7 +48,7 @@ type cbqsWorker struct {
 	sent   []cbqsAnswer // the answers that the broker has yet to confirm, the oldest first
 
 	// Closing a subscription drops the deliveries that are in flight, and those records come again only when their leases expire.
-	// strayUntil is the latest time for that, and the worker does not end as idle before it while any record is leased.
+	// strayUntil is the latest time for that, and the worker does not end as idle before it while any record may be leased.
 	strayUntil time.Time
 }
 
@@ -205,12 +205,12 @@ func (w *cbqsWorker) next() (*cbqs.Delivery, error) {
 		}
 		switch stall := stalled(b); {
 		case w.sub.Buffered() > 0 || throttled != w.h.Conn().Throttled():
-		case b == nil:
-			return nil, nil
 		case stall != nil:
 			return nil, stall
-		case strays && b.Leased > 0:
+		case strays && (b == nil || b.Leased > 0):
 			began = time.Now()
+		case b == nil:
+			return nil, nil
 		case b.Waiting == 0:
 			if open := b.Leased + b.Resting; open > uint64(w.failed) {
 				w.h.note("no record waits, but the group has not finished; leased: %d, resting before another attempt: %d", b.Leased, b.Resting)
