@@ -153,6 +153,7 @@ func mcpAbandonedSubmission(r *mcpRoom) {
 	defer release()
 	h := startMCP(r.T, r.dir, "--timeout", patience.String(), "--creds", "creds", "--server", url).connected()
 	a.abandon(r, h)
+	h.wire.Await(r, "notifications/cancelled")       // the client sends it in the background
 	natstest.OK(r, h.session.Ping(r.Context(), nil)) // so it has read the cancellation
 	release()
 	a.wantCancelled(r)

@@ -23,6 +23,7 @@ import (
 type mcpHost struct {
 	*testing.T
 	session *mcp.ClientSession
+	wire    *natstest.Log // the messages in both directions
 }
 
 // startMCP starts a server in dir, which is also its home.
@@ -32,7 +33,9 @@ func startMCP(t *testing.T, dir string, flags ...string) *mcpHost {
 	var log strings.Builder
 	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "HOME="+dir), &log
 	client := mcp.NewClient(&mcp.Implementation{Name: "test"}, nil)
-	h := &mcpHost{t, natstest.Must(client.Connect(bounded(t), &mcp.CommandTransport{Command: cmd, TerminateDuration: patience}, nil))(t)}
+	wire := new(natstest.Log)
+	transport := &mcp.LoggingTransport{Transport: &mcp.CommandTransport{Command: cmd, TerminateDuration: patience}, Writer: wire}
+	h := &mcpHost{t, natstest.Must(client.Connect(bounded(t), transport, nil))(t), wire}
 	t.Cleanup(func() {
 		if err := h.session.Close(); err != nil || t.Failed() {
 			t.Errorf("mcp %s has ended with %v:\n%s", flags, err, &log)
