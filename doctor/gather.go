@@ -91,7 +91,7 @@ func Gather(ctx context.Context, nc *nats.Conn, o Options) (*Snapshot, error) {
 	if ctx.Err() != nil {
 		return nil, fmt.Errorf("gather: %w", context.Cause(ctx))
 	}
-	if err != nil && bounded.Err() == nil {
+	if err != nil && bounded.Err() == nil && !errors.Is(err, errIdle) { // a second silence has lasted the whole timeout
 		return nil, fmt.Errorf("gather: %w", err)
 	}
 	if h := g.snap.Health; h != nil && len(g.snap.Varz.Answers) == 0 && nc.IsConnected() && !nc.IsSystemAccount() {

@@ -3,6 +3,7 @@
 package doctor_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -81,6 +82,21 @@ func TestLateContradiction(t *testing.T) {
 	snap := gather(t, doctorUser(t, s), doctor.Options{Timeout: 5 * time.Second, Servers: 1, Now: now})
 	if got := find(t, doctor.Judge(snap, floors, doctor.Expect{Servers: 1}), "D001"); !strings.Contains(got.Got, "gave two different answers") {
 		t.Errorf("got %s %q, want two different answers", got.Status, got.Got)
+	}
+}
+
+// overdueContext is past its deadline, and has not noticed yet, as after a pause of the process.
+type overdueContext struct{ context.Context }
+
+func (overdueContext) Deadline() (time.Time, bool) { return time.Unix(1, 0), true }
+
+// A missing server is no error, whichever timer fires first.
+func TestSilenceBeforeTheDeadlineIsNoticed(t *testing.T) {
+	s := natstest.Start(t)
+	snap, err := doctor.Gather(overdueContext{t.Context()}, doctorUser(t, s), doctor.Options{Timeout: time.Second, Servers: 2})
+	natstest.OK(t, err)
+	if got := find(t, doctor.Judge(snap, floors, doctor.Expect{Servers: 2}), "D001"); got.Status != doctor.Fail {
+		t.Errorf("got %s %q, want a missing server", got.Status, got.Got)
 	}
 }
 
