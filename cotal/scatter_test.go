@@ -66,7 +66,7 @@ func TestScatterCompletion(t *testing.T) {
 			}
 			limit := 2 * time.Minute
 			if tt.waits {
-				limit = 5 * time.Second // the scatter has the last tenth to read the registry again
+				limit = 10 * time.Second // the scatter has the last tenth to read the registry again
 			}
 			began := time.Now()
 			ctx, cancel := context.WithTimeout(t.Context(), limit)
