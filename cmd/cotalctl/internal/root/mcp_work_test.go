@@ -177,8 +177,6 @@ func (a *slowAction) abandon(r *mcpRoom, h *mcpHost) {
 
 // holdAnswers relays connections to a server. Once a client has sent the text, nothing reaches the clients until release is called.
 func holdAnswers(t *testing.T, server, text string) (url string, release func()) {
-	listener := natstest.Must(net.Listen("tcp", "127.0.0.1:0"))(t)
-	t.Cleanup(func() { listener.Close() })
 	var held atomic.Bool
 	released := make(chan struct{})
 	pass := func(to, from net.Conn, before func([]byte)) {
@@ -189,20 +187,18 @@ func holdAnswers(t *testing.T, server, text string) (url string, release func())
 			_, _ = to.Write(buffer[:n])
 		}
 	}
-	go func() {
-		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
-			broker, err := net.Dial("tcp", strings.TrimPrefix(server, "nats://"))
-			if err != nil {
-				client.Close()
-				continue
-			}
-			go pass(broker, client, func(data []byte) { held.CompareAndSwap(false, bytes.Contains(data, []byte(text))) })
-			go pass(client, broker, func([]byte) {
-				if held.Load() {
-					<-released
-				}
-			})
+	address := serveEach(t, func(client net.Conn) {
+		broker, err := net.Dial("tcp", strings.TrimPrefix(server, "nats://"))
+		if err != nil {
+			client.Close()
+			return
 		}
-	}()
-	return "nats://" + listener.Addr().String(), sync.OnceFunc(func() { close(released) })
+		go pass(broker, client, func(data []byte) { held.CompareAndSwap(false, bytes.Contains(data, []byte(text))) })
+		pass(client, broker, func([]byte) {
+			if held.Load() {
+				<-released
+			}
+		})
+	})
+	return "nats://" + address, sync.OnceFunc(func() { close(released) })
 }

@@ -53,9 +53,7 @@ func (s *moveSite) startBroker(dir string) {
 
 // forward acts as a DNS name: it relays each new connection to the URL that the file then contains.
 func (s *moveSite) forward(file string) (address string) {
-	l := cotaltest.Must(net.Listen("tcp", "127.0.0.1:0"))(s.T)
-	s.Cleanup(func() { l.Close() })
-	relay := func(client net.Conn) {
+	return serveEach(s.T, func(client net.Conn) {
 		defer client.Close()
 		url, _ := os.ReadFile(filepath.Join(s.work, file))
 		_, address, _ := strings.Cut(string(url), "://")
@@ -63,13 +61,7 @@ func (s *moveSite) forward(file string) (address string) {
 			go func() { _, _ = io.Copy(server, client); server.Close() }()
 			_, _ = io.Copy(client, server)
 		}
-	}
-	go func() {
-		for client, err := l.Accept(); err == nil; client, err = l.Accept() {
-			go relay(client)
-		}
-	}()
-	return l.Addr().String()
+	})
 }
 
 // switchTo returns the shell command that points the proxies for broker and plane to a directory's.

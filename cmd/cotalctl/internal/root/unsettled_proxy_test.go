@@ -12,8 +12,6 @@ import (
 	"testing"
 
 	"github.com/nats-io/nats-server/v2/server"
-
-	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // symptom is what a cluster that is still settling does with a request: one of these, or else the JSON of its refusal.
@@ -32,18 +30,7 @@ func refusedWith(err *server.ApiError) symptom {
 
 // unsettle returns the URL of a proxy to a server. It asks choose what to do with each request to JetStream.
 func unsettle(t *testing.T, url string, choose func(subject string) symptom) string {
-	listener := natstest.Must(net.Listen("tcp", "127.0.0.1:0"))(t)
-	t.Cleanup(func() { listener.Close() })
-	go func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			go relayUnsettled(client, strings.TrimPrefix(url, "nats://"), choose)
-		}
-	}()
-	return "nats://" + listener.Addr().String()
+	return "nats://" + serveEach(t, func(client net.Conn) { relayUnsettled(client, strings.TrimPrefix(url, "nats://"), choose) })
 }
 
 func relayUnsettled(client net.Conn, address string, choose func(subject string) symptom) {

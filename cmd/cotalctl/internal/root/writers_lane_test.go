@@ -47,18 +47,8 @@ type writerLane struct {
 }
 
 func newWriterLane(t testing.TB, to string) *writerLane {
-	listener := natstest.Must(net.Listen("tcp", "127.0.0.1:0"))(t)
-	t.Cleanup(func() { listener.Close() })
-	l := &writerLane{url: "nats://" + listener.Addr().String(), to: to, arrivals: make(chan string), verdicts: make(chan gateVerdict)}
-	go func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			go l.relay(client)
-		}
-	}()
+	l := &writerLane{to: to, arrivals: make(chan string), verdicts: make(chan gateVerdict)}
+	l.url = "nats://" + serveEach(t, l.relay)
 	return l
 }
 
