@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -19,10 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-const (
-	pluginProfile = "plugin"
-	dialWait      = 5 * time.Second
-)
+const pluginProfile = "plugin"
 
 // Servers describes how an instance connects to the NATS servers of its space.
 type Servers struct {
@@ -108,7 +104,7 @@ func (f Files) dial(ctx context.Context, file string) (*nats.Conn, error) {
 		}
 	}
 	options := slices.Concat([]nats.Option{connect.Rereading(file), nats.CustomInboxPrefix(first.InboxPrefix), nats.Name("cotalctl cbqs"),
-		nats.Timeout(dialWait), connect.Quiet(), nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(retryWait),
+		connect.Quiet(), nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(retryWait),
 		nats.ReconnectHandler(closeIfRekeyed)}, f.Options)
 	conn, err := connect.To(ctx, f.Server, options...)
 	if err != nil {
