@@ -91,7 +91,9 @@ func Gather(ctx context.Context, nc *nats.Conn, o Options) (*Snapshot, error) {
 	if ctx.Err() != nil {
 		return nil, fmt.Errorf("gather: %w", context.Cause(ctx))
 	}
-	if err != nil && bounded.Err() == nil && !errors.Is(err, errIdle) { // a second silence has lasted the whole timeout
+	// The second attempt waits for the whole timeout before it returns errIdle, so that is a timeout too, even if bounded has not ended yet.
+	timedOut := bounded.Err() != nil || errors.Is(err, errIdle)
+	if err != nil && !timedOut {
 		return nil, fmt.Errorf("gather: %w", err)
 	}
 	if h := g.snap.Health; h != nil && len(g.snap.Varz.Answers) == 0 && nc.IsConnected() && !nc.IsSystemAccount() {
