@@ -43,7 +43,7 @@ func bindCapable(t testing.TB, c *contract.Contract, in compile.Input) problem.P
 	return probs
 }
 
-// TestWhole checks that "*" in the command position requires a list of all registered commands, including cancel (D2).
+// TestWhole checks that "*" in the command position requires a list of all registered commands, including cancel.
 func TestWhole(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)

@@ -132,7 +132,7 @@ func (l control) check(t *testing.T, c *contract.Contract, topology *contract.To
 		}
 		slices.Sort(sub)
 		denied := []string{}
-		for _, text := range sub { // D3: an entry that ends in "*" needs a closing deny
+		for _, text := range sub { // An entry that ends in "*" needs a closing deny
 			if strings.HasSuffix(text, ".*") {
 				denied = append(denied, text+".>")
 			}

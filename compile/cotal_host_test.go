@@ -112,7 +112,7 @@ var holders = []holder{
 	{profile: "claims-pusher", pub: []string{"$SYS.REQ.CLAIMS.UPDATE", "$SYS.REQ.ACCOUNT.*.CLAIMS.LOOKUP"}, only: true},
 }
 
-// controlStreams are the control streams whose metadata an inspector may read: all but the auth store (D6).
+// controlStreams are the control streams whose metadata an inspector may read: all but the auth store.
 const controlStreams = "<EPC_main|EPE_main|EPF_main|EPJ_main|EPR_main|EPT_main|EPT_REQ_main|EPW_main|WFJ_main|KV_cotal_records_main>"
 
 var accountKey = "A" + strings.Repeat("B", 55)

@@ -38,7 +38,7 @@ func CheckGrammar(g *contract.Grammar, text string) *GrammarError {
 		case seg == ">" && last && g.Tail:
 		case seg == "*" && g.Star == contract.StarInner && !last:
 		case seg == "*" && g.Star == contract.StarInner:
-			// D3: a final "*" also admits deeper subjects, and no deny can exclude them from a history filter.
+			// A final "*" also admits deeper subjects, and no deny can exclude them from a history filter.
 			return &GrammarError{Want: "no final *", Hint: "list the names one by one, or use > for the whole subtree"}
 		case !g.Token.MatchString(seg) || !literalToken(seg):
 			return &GrammarError{Want: "dot-separated segments of " + g.Source}

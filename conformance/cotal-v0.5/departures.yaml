@@ -13,7 +13,7 @@ departures:
       of the 21 targets stored a redirected acknowledgement. In `split`, nothing changed, even under an unrestricted user of the agents' account.
 
       EPE stays in the agents' account, because callers subscribe to it live and events trigger no effect (§13.4). The delivery lease stays too,
-      because Appendix B lets agents read it, and it authorizes nothing. That differs from the design decision that the contract cites as D15,
+      because Appendix B lets agents read it, and it authorizes nothing. That differs from the design decision that the contract cites as Choice 15,
       which is not part of the specification. `--topology single` follows the specification, and the audit then warns about redirected replies on
       every publish row.
   - title: "An instance pulls its fired timers"
@@ -264,7 +264,7 @@ departures:
     basis: measurement
     reason: |
       The specification allows `_` in both ids. Two runs can then share the name `wfj_<runId>_<takeoverId>` of a replay's durable. In
-      `TestUnderscoreJoinsReplayDurables`, the grant for the run `a` pulled a record of the run `a_b`. So cotalctl refuses the character (D12).
+      `TestUnderscoreJoinsReplayDurables`, the grant for the run `a` pulled a record of the run `a_b`. So cotalctl refuses the character (Choice 12).
   - title: "Most services share one principal"
     at: "§13.9"
     basis: judgment
@@ -300,7 +300,7 @@ departures:
       in place. In one trial on a cluster of three (nats-server 2.15.3), a second create with three replicas was refused (error 10058). When the
       server with the only replica stopped, reads and writes failed. After an update to three replicas, both worked without that server.
 
-      So the profile `replica-scaler` may update all protected stores, to [add replicas](../docs/design/keys.md#replicas) (D13). Its credential
+      So the profile `replica-scaler` may update all protected stores, to [add replicas](../docs/design/keys.md#replicas) (Choice 13). Its credential
       lasts 60 s. cotalctl changes only the number of replicas, but no permission can stop the holder from weakening a store.
   - title: "A move deletes the old streams"
     at: "§13.12"
@@ -518,7 +518,7 @@ choices:
   - title: "Agents read JetStream directly by default"
     at: "§9, Appendix B"
     reason: |
-      Appendix B grants agents raw reads of the messaging streams, and §9 forbids them (D4). [The default](../docs/design/compiler.md#agent-reads)
+      Appendix B grants agents raw reads of the messaging streams, and §9 forbids them (Choice 4). [The default](../docs/design/compiler.md#agent-reads)
       follows Appendix B, so that stock clients work. `reads: mediated` follows §9.
   - title: "A nonce is reused after its answer"
     at: "§13.2"

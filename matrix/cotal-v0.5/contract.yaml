@@ -25,7 +25,7 @@ topologies:
     accounts: [space]
     place:
       "*": space
-  split:                                 # D15, design/cotal#topologies: authoritative stores are in an account without untrusted credentials
+  split:                                 # Choice 15, design/cotal#topologies: authoritative stores are in an account without untrusted credentials
     default: true
     accounts: [space, authority, callout]
     closed: [authority, callout]           # design/compiler#overlays: an overlay's holder there could redirect an acknowledgement onto an authoritative row
@@ -119,7 +119,7 @@ grammars:
   digestId:                              # §14.5: unpadded base64url of a SHA-256
     token: "[A-Za-z0-9_-]{43}"
     hint: "43 of A-Z a-z 0-9 _ -"
-  runId:                                 # D12: the specification admits '_', which would make wfj_<runId>_<takeoverId> ambiguous
+  runId:                                 # Choice 12: the specification admits '_', which would make wfj_<runId>_<takeoverId> ambiguous
     token: "[A-Za-z0-9-]{1,64}"
     hint: "1 to 64 of A-Z a-z 0-9 - (no '_': it separates run and takeover in the replay durable's name)"
   takeoverId:
@@ -271,7 +271,7 @@ records:
         goalId: goalId
   capability:
     endpoint: endpoint
-    whole:                               # '*' in the command position (§13.9 Caller grants, D2)
+    whole:                               # '*' in the command position (§13.9 Caller grants, Choice 2)
       bool: false
       needs:                             # '*' also admits cancel, because a pattern cannot exclude a token
         registered:

@@ -36,7 +36,7 @@ credentials:
     role: rrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrr
   cite: "App. B Agent; §13.2 Token bounds"
 
-# The largest agent (D1). It has every baseline row, a read channel that fills a subject's 1,024 bytes, and a post channel that fills the
+# The largest agent (Choice 1). It has every baseline row, a read channel that fills a subject's 1,024 bytes, and a post channel that fills the
 # gate. It holds three whole endpoints of twelve commands each, in both target modes, on every rail and as submissions with goals.
 - name: agent-maximum
   like: agent-longest
@@ -309,7 +309,7 @@ payloads:
 
 # ---- sizes ----
 tables:
-- name: reads-direct                     # D1: how many channels fit for an agent that reads JetStream directly
+- name: reads-direct                     # Choice 1: how many channels fit for an agent that reads JetStream directly
   like: agent-longest
   params: {reads: direct}
   lists: [allowSubscribe, allowPublish]

@@ -644,7 +644,7 @@
   cite: "§13.12 auth"
 
 # ---- provisioner and inspector on the control surface ----
-- code: C787                             # create-or-verify: nothing is updated or deleted (D13)
+- code: C787                             # create-or-verify: nothing is updated or deleted (Choice 13)
   kind: confined
   title: a provisioner creates and verifies streams
   severity: error
@@ -656,7 +656,7 @@
     - {verbs: [stream.update], on: [CHAT, DM, TASK, INBOX, DLV, presence, channels, membership, members, acl, deliveryLease,
          managerLease]}
     - {verbs: [stream.msg-get], on: [acl, channels]}
-  cite: "App. B provisioner; §13.12; D13"
+  cite: "App. B provisioner; §13.12; Choice 13"
 
 - code: C788
   kind: confined

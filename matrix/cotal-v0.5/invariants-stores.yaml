@@ -324,7 +324,7 @@
   settings:
     update: false
     delete: false
-  cite: "§13.12 Retention floor; D13"
+  cite: "§13.12 Retention floor; Choice 13"
 
 - code: C527
   kind: setting
@@ -333,7 +333,7 @@
   on: [members, acl, deliveryLease, managerLease]
   settings:
     update: false
-  cite: "App. B provisioner: STREAM.UPDATE of messaging resources only; D13"
+  cite: "App. B provisioner: STREAM.UPDATE of messaging resources only; Choice 13"
 
 # ---- what each stream captures (§8, §13.12) ----
 - code: C530
@@ -471,7 +471,7 @@
     subjects: none
   cite: "§8 KV buckets; §13.12 records, auth"
 
-# ---- accounts (§9 Account = space, D15) ----
+# ---- accounts (§9 Account = space, Choice 15) ----
 - code: C550
   kind: placement
   title: all of a space stands in its account
@@ -489,7 +489,7 @@
   on: [EPF, EPW, EPT, EPC, WFJ, records, auth, members, acl, managerLease]
   account: authority
   topologies: [split]
-  cite: "D15; §9 Consumer-delivery confused deputy"
+  cite: "Choice 15; §9 Consumer-delivery confused deputy"
 
 - code: C552
   kind: placement
@@ -498,7 +498,7 @@
   on: [CHAT, DM, TASK, INBOX, DLV, EPJ, EPT_REQ, EPR, EPE, presence, channels, membership, deliveryLease]
   account: space
   topologies: [split]
-  cite: "D15; App. B DLVKV"
+  cite: "Choice 15; App. B DLVKV"
 
 - code: C553
   kind: placement
@@ -508,7 +508,7 @@
     - "{P}.ep.>"
     - "{P}.eps.>"
   account: space
-  cite: "§13.2; D15"
+  cite: "§13.2; Choice 15"
 
 - code: C559                            # an authority store's input is read through its consumers
   kind: placement
@@ -543,7 +543,7 @@
     - "$O.>"
   account: [space, authority]
   topologies: [split]
-  cite: "§9 Account = space; D15"
+  cite: "§9 Account = space; Choice 15"
 
 - code: C556
   kind: placement
@@ -596,7 +596,7 @@
              control-caller-admin, deployer, retirement-requester, channel-writer, purger, evictor]
   account: space
   topologies: [split]
-  cite: "D15; §9 Consumer-delivery confused deputy"
+  cite: "Choice 15; §9 Consumer-delivery confused deputy"
 
 - code: C562
   kind: placement
@@ -608,7 +608,7 @@
              space-operator, auth-reader]
   account: authority
   topologies: [split]
-  cite: "D15; §13.9 Writer table"
+  cite: "Choice 15; §13.9 Writer table"
 
 - code: C563
   kind: placement
@@ -627,7 +627,7 @@
              read-mediator, record-writer, replica-scaler, supervisor, teardown, timer-writer]
   account: [space, authority]
   topologies: [split]
-  cite: "D15"
+  cite: "Choice 15"
 
 - code: C565
   kind: placement
@@ -637,7 +637,7 @@
   profiles: [auth-listener]
   account: authority
   topologies: [split]
-  cite: "§13.9 Auth endpoint rail; D15"
+  cite: "§13.9 Auth endpoint rail; Choice 15"
 
 # ---- who may see consumers (§9 metadata bound, §13.9 Consumer-name grammar) ----
 - code: C566                            # provisioning verifies what it created; the inspector lists

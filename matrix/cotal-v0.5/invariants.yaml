@@ -1089,7 +1089,7 @@
   verb: stream.msg-get
   on: [auth]
   by: [auth, auth-listener, auth-reader]
-  cite: "§13.9 Credential ledger; D6"
+  cite: "§13.9 Credential ledger; Choice 6"
 
 - code: C281
   kind: verb-holders
@@ -1511,7 +1511,7 @@
     - "$JS.API.STREAM.DELETE.{EPC}"
     - "$JS.API.STREAM.DELETE.{records}"
     - "$JS.API.STREAM.DELETE.{auth}"
-  cite: "§13.12 Retention floor; D13"
+  cite: "§13.12 Retention floor; Choice 13"
 
 - code: C331                            # no subject can limit an update to the replica count
   kind: verb-holders
@@ -1519,7 +1519,7 @@
   verb: stream.update
   on: [EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, WFJ, EPC, records, auth, members, acl, deliveryLease, managerLease]
   by: [replica-scaler]
-  cite: "§13.12 Retention floor; D13"
+  cite: "§13.12 Retention floor; Choice 13"
 
 - code: C332
   kind: never
@@ -1613,7 +1613,7 @@
   severity: error
   class: none
   only: [auth-scanner, records-scanner]
-  cite: "§13.13; D11"
+  cite: "§13.13; Choice 11"
 
 # ---- target tokens on the instance rail and in submissions: pinned as they are on the class rail (C214 to C217) ----
 - code: C371
@@ -1665,7 +1665,7 @@
   token: 6
   cite: "§13.2 ledger, Event and journal subjects"
 
-# ---- no untrusted holder can make the broker write to an authoritative store (D15, design/cotal#topologies) ----
+# ---- no untrusted holder can make the broker write to an authoritative store (Choice 15, design/cotal#topologies) ----
 - code: C690
   title: no untrusted credential can have the broker place bytes in a store that decides
   kind: no-deputy
@@ -1673,7 +1673,7 @@
   topologies: [split]
   profiles: [admin, agent, observer, operator, probe, redeemed, sentinel, session-caller]
   on: [EPF, EPW, EPT, EPC, WFJ, records, auth, members, acl, managerLease]
-  cite: "§9 Consumer-delivery confused deputy; D15"
+  cite: "§9 Consumer-delivery confused deputy; Choice 15"
 
 - code: C691                             # the specification's single account has this known weakness, so split is the default
   title: no untrusted credential can have the broker place bytes in a store that decides
@@ -1682,4 +1682,4 @@
   topologies: [single]
   profiles: [admin, agent, observer, operator, probe, redeemed, sentinel, session-caller]
   on: [EPF, EPW, EPT, EPC, WFJ, records, auth, members, acl, managerLease]
-  cite: "§9 Consumer-delivery confused deputy; D15"
+  cite: "§9 Consumer-delivery confused deputy; Choice 15"

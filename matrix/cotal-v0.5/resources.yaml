@@ -4,7 +4,7 @@
 # delete (a put with a marker header) works, a KV purge (a roll-up) does not, and the writer of one key cannot affect another.
 # Only teardown deletes the messaging plane. The members and ACL records hold sequences of CHAT, so they must not outlive it. The stores
 # that authorize (members, acl, both leases) and the control surface are create-or-verify: their only update is more replicas (design/keys#replicas). The
-# control surface is never deleted; a space ends when its accounts are deleted (D13). As no other update can happen there, "protect" is the
+# control surface is never deleted; a space ends when its accounts are deleted (Choice 13). As no other update can happen there, "protect" is the
 # floor against which the live configuration is judged.
 
 defaults:
@@ -61,7 +61,7 @@ defaults:
     allow_batched: false
     allow_msg_schedules: false
 
-# closed: an overlay's rows may not reach the store (design/compiler#overlays). That applies to every store that decides or authorizes (D15), or carries one
+# closed: an overlay's rows may not reach the store (design/compiler#overlays). That applies to every store that decides or authorizes (Choice 15), or carries one
 # principal's messages or work to another. Chat, presence, the registry, the membership feed and the lease that agents read stay open.
 streams:
   CHAT:
@@ -366,7 +366,7 @@ buckets:
               subject_delete_marker_ttl, allow_msg_counter, allow_atomic, allow_batched, allow_msg_schedules]
     cite: "§7 Channel membership (fixed here)"
 
-  acl:                                   # lease and readiness of the delivery daemon; agents may read it, and it gates nothing
+  acl:                                   # each lifecycle's channels and capabilities; it authorizes durable copies and mediated reads
     name: "cotal_acl_{space}"
     closed: true
     account: space
@@ -630,7 +630,7 @@ consumers:
     ack: explicit
     ack_wait: 60s
     max_deliver: -1
-    unique: "neither id admits '_' (D12): the two '_' split the name"
+    unique: "neither id admits '_' (Choice 12): the two '_' split the name"
     cite: "§14.4; §14.6"
 
   # The two sealed scans (§13.9): pull, ephemeral, unacknowledged, in memory. With history 1, "last per subject" and "all" give the same

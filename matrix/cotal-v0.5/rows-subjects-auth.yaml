@@ -126,7 +126,7 @@
     why: fencing
   class: mediated
   residuals: [BODY-READ, REDIRECT-API]
-  cite: "§13.9 Auth endpoint rail; D6"
+  cite: "§13.9 Auth endpoint rail; Choice 6"
 
 - id: RETIRE-REQUEST
   profile: retirement-requester

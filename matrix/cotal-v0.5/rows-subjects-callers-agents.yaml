@@ -309,7 +309,7 @@
   residuals: [TARGET-ANY, EXHAUST, REQUEST-UNTRUSTED, INGRESS-JUNK, REDIRECT-ACK, HEADER-ORACLE, DEDUP-SQUAT, JUNK-TOKEN]
   cite: "§13.2 Event and journal subjects; §13.9 Journal submission append"
 
-# A whole capability lists every command that its endpoint registers, including cancel; its type enforces that (D2). It is granted as one
+# A whole capability lists every command that its endpoint registers, including cancel; its type enforces that (Choice 2). It is granted as one
 # '*' for each rail and target that one of its commands uses. Otherwise these rows are like those above.
 
 - id: EP-ONE-WHOLE

@@ -1,5 +1,5 @@
 # Rows of a workflow run (§14). A driver's credential covers one takeover: one subject and one replay durable. The standing profile
-# run-records writes its records (D14).
+# run-records writes its records (Choice 14).
 
 - id: RUN-APPEND
   profile: run-driver

@@ -1,5 +1,5 @@
 # Rows that create and inspect the stores of the control surface, and that prove that schedules fire there. The stores are create-or-verify:
-# no profile deletes one, and an update only raises the replica count (D13, design/keys#replicas).
+# no profile deletes one, and an update only raises the replica count (Choice 13, design/keys#replicas).
 
 # ---- provisioner ----
 - id: PROV-EPJ

@@ -141,7 +141,7 @@ registration:
   tags: [owner, actor, uid, principal, credential]
   cite: "§13.9 Governance head"
 
-run-records:                             # the standing half of a run driver (D14)
+run-records:                             # the standing half of a run driver (Choice 14)
   account: authority
   trust: single-purpose
   lifetime: 24h

@@ -1,5 +1,5 @@
 # The sealed scanners (§13.13). A process mints one for its own use, and minting refuses to write it to a file. They are the only
-# credentials without an expiry (D11): they end with the process.
+# credentials without an expiry (Choice 11): they end with the process.
 
 auth-scanner:
   account: authority

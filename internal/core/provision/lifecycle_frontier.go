@@ -80,7 +80,7 @@ func (l *lifecycle) lastSequence(ctx context.Context, resource string) (uint64, 
 }
 
 // recorded overwrites frontiers with the sequences in an existing KV entry. Any client that can publish to its subject may have written the
-// entry, so it is parsed strictly (D16): each value must be a sequence that the stream has reached.
+// entry, so it is parsed strictly: each value must be a sequence that the stream has reached.
 func (l *lifecycle) recorded(ctx context.Context, r *contract.LifecycleRecord, frontiers map[string]uint64) error {
 	bucket, key, conn, err := l.locate(ctx, r)
 	if err != nil {

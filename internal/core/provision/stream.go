@@ -88,7 +88,7 @@ type rules struct {
 const replicas = "num_replicas"
 
 // decide sets a's action from a stream's differences: none, an update, or a refusal. It refuses if the contract forbids updates of the
-// stream (D13), or if the update would weaken a protected setting.
+// stream, or if the update would weaken a protected setting.
 func decide(a *Action, changes []resources.Change, r rules) {
 	a.Action = None
 	for _, c := range changes {

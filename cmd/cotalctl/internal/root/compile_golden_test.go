@@ -121,7 +121,7 @@ var callerGrants = []grant{
 	{"space", "pub.allow", "P.ep.one.E.cancel.self.T.*", "", "§13.6 Action cancel; " + request},
 	{"space", "pub.allow", "P.ep.inst.E.I.cancel.self.T.*", "", "§13.6 Action cancel; " + request},
 
-	{"space", "sub.allow", "P.epe.E.*.*.goal.T.>", "", "§13.9 Live event progress: per action capability, the caller's own goals (D10)"},
+	{"space", "sub.allow", "P.epe.E.*.*.goal.T.>", "", "§13.9 Live event progress: per action capability, the caller's own goals"},
 	{"space", "sub.allow", "P.epe.E.*.*.ev.deploys.started", "", "§13.9 Live event progress: the granted subtree, exact; §13.2 ev.<cluster>.<event>"},
 
 	{"space", "pub.allow", "P.ep.one.S.*.self.T.*", "", d2},

@@ -166,7 +166,7 @@ func TestRecognizeFilter(t *testing.T) {
 		{"space", "CHAT_main", hist, "cotal.main.chat.*.*.team.x", true},
 		{"space", "CHAT_main", hist, "cotal.main.chat.*.*.team.>", true},
 		{"space", "CHAT_main", hist, "cotal.main.chat.*.*.*.x", true},
-		{"space", "CHAT_main", hist, "cotal.main.chat.*.*.team.*", false}, // D3
+		{"space", "CHAT_main", hist, "cotal.main.chat.*.*.team.*", false},
 		{"space", "CHAT_main", hist, "cotal.main.chat.>", false},
 		{"space", "CHAT_main", hist, "", false},
 		{"space", "CHAT_main", hist, "cotal.main.chat.*.*." + strings.Repeat("a", 1000), true},

@@ -159,13 +159,13 @@ func TestCitations(t *testing.T) {
 		"§2.2 Keys":        `citation "§2.2 Keys": the specification has no such section`,
 		"§3":               "no such section",
 		"§2.1; App. B":     `citation "App. B": the specification has no such section`,
-		"§2.1; D2":         "no decision D2",
+		"§2.1; Choice 2":         "no decision Choice 2",
 		"Keys":             `citation "Keys" names no section`,
 		"§2.1 Keys, §9":    "", // text after a comma is ignored
 		"§2.1x":            "names no section",
 		"App. Agent":       "names no section",
 		"App. A, sub; §1":  "",
-		"D1 (fixed here)":  "",
+		"Choice 1 (fixed here)":  "",
 		"§2.1 ; §1 item 4": "",
 	} {
 		var got string

@@ -34,7 +34,7 @@ sections:
   - {id: "2.1", title: Keys, accounted: true}
   - {id: "A", title: Grants, accounted: true}
 decisions:
-  D1: who reads
+  Choice 1: who reads
 `
 
 const sampleKeys = `section: "2.1"
@@ -128,7 +128,7 @@ duties unshown 1
 
 func sampleContract() *contract.Contract {
 	return &contract.Contract{
-		Rows:       []*contract.Row{{ID: "KEY-PUT", Cite: "§2.1 Keys; D1"}},
+		Rows:       []*contract.Row{{ID: "KEY-PUT", Cite: "§2.1 Keys; Choice 1"}},
 		Invariants: []*contract.Invariant{{Code: "C101", Cite: "App. A"}},
 		Resources:  map[string]*contract.Resource{"shelf": {ID: "shelf", Cite: "§1", Config: map[string]any{"deny_delete": true}}},
 		Consumers:  map[string]*contract.Consumer{"pullD": {ID: "pullD", Config: map[string]any{"max_deliver": int64(-1)}}},

@@ -33,7 +33,7 @@ type Heading struct {
 
 var (
 	sectionID = regexp.MustCompile(`^(?:\d{1,2}(?:\.\d{1,2})?|[A-Z])$`)
-	citation  = regexp.MustCompile(`^(?:§(\d+(?:\.\d+)?)|App\. ([A-Z])|(D\d+))(?:$|[ ,])`)
+	citation  = regexp.MustCompile(`^(?:§(\d+(?:\.\d+)?)|App\. ([A-Z])|(Choice \d+))(?:$|[ ,])`)
 )
 
 func parseOutline(r *source.Report, file string, data []byte) *Outline {
@@ -69,7 +69,7 @@ func (o *Outline) heading(id string) *Heading {
 }
 
 // Cited checks the citations of a declaration: parts separated by ';', each of which begins with a section ("§13.9 Events"), an
-// appendix ("App. B") or a decision ("D6") of the outline, or with a companion.
+// appendix ("App. B") or a decision ("Choice 6") of the outline, or with a companion.
 func (o *Outline) Cited(pos problem.Pos, id, cite string) problem.Problems {
 	var out problem.Problems
 	for part := range strings.SplitSeq(cite, ";") {
@@ -79,7 +79,7 @@ func (o *Outline) Cited(pos problem.Pos, id, cite string) problem.Problems {
 		case slices.Contains(o.Companions, document):
 		case m == nil:
 			out = append(out, &problem.Problem{Pos: pos, Row: id, What: fmt.Sprintf("citation %q names no section", part),
-				Want: `"§…", "App. …" or "D…"`, Hint: "separate several citations by ';'"})
+				Want: `"§…", "App. …" or "Choice …"`, Hint: "separate several citations by ';'"})
 		case m[3] != "" && o.Decisions[m[3]] == "":
 			out = append(out, &problem.Problem{Pos: pos, Row: id, What: fmt.Sprintf("citation %q: no decision %s", part, m[3])})
 		case m[3] == "" && o.heading(m[1]+m[2]) == nil:
