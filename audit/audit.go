@@ -23,7 +23,6 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
-	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -49,6 +48,8 @@ type Config struct {
 	Rules       Ruler // the user's own rules; may be nil
 	// NoDeputies leaves Report.Deputies empty. That table lists every store for every user; the findings do not need it.
 	NoDeputies bool
+	// AllTopologies makes [Contract] go on to the other topologies although Topology names one.
+	AllTopologies bool
 	// OnlyGrants makes [Contract] leave out the users that a policy has as found. The policy grants them nothing.
 	OnlyGrants bool
 	// Cache is for a caller in this module that reads the same files itself. It may be nil.
@@ -112,33 +113,4 @@ func Bytes(cfg Config, name string, data []byte) (*Report, error) {
 	}
 	r.OneFile = true
 	return r.estate(inventory.ReadBytes(name, data))
-}
-
-// Contract compiles every profile of cfg.Contract with several sample inputs for two made-up users, and audits each permission set. Compile
-// errors are returned as [problem.Problems], together with a report on the rest. If nothing was audited, the report is nil.
-func Contract(cfg Config) (*Report, error) {
-	r, err := newContractRun("audit", cfg)
-	if err != nil {
-		return nil, err
-	}
-	r.report.whole = true
-	r.addHits(noOwner, r.declared())
-	var samples []*grantee.Grantee
-	for _, profile := range sorted.Values(cfg.Contract.Profiles) {
-		if profile.Builtin && cfg.Contract.Policy { // the author of a policy cannot change a built-in profile
-			continue
-		}
-		for n := range 2 {
-			for u, h := range r.Contract.Samples(profile, n) {
-				o := r.ownerOf(u, h)
-				o.repeat, samples = n > 0, append(samples, h)
-				r.record(o, u, r.judge(h), grantee.Mask{})
-			}
-		}
-	}
-	r.addHits(noOwner, r.Run(samples))
-	if !cfg.OnlyGrants {
-		r.asFound()
-	}
-	return r.done()
 }

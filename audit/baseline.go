@@ -176,7 +176,38 @@ func (r *Report) markKnown(b *Baseline) (left []int) {
 	for _, f := range changed {
 		f.Baselined = f.Baselined || abridged[f.owner] && f.followsFromRawGrant()
 	}
+	r.markReplaced(b, left)
 	return left
+}
+
+// markReplaced marks the findings about owners that a baseline knows under the codes of the invariants which the owners replace. One such
+// invariant may have become the owners of several stores, so an entry is not used up.
+func (r *Report) markReplaced(b *Baseline, left []int) {
+	rules := r.rulesByCode()
+	byPermission := map[known][]int{}
+	for i, e := range b.entries {
+		e.Code = ""
+		byPermission[e.known] = append(byPermission[e.known], i)
+	}
+	for _, f := range r.filter(func(f *Finding) bool { return rules[f.Code].Was != "" }) {
+		rule := rules[f.Code]
+		key := f.known(b.dir)
+		key.Code = ""
+		for _, i := range byPermission[key] {
+			e := &b.entries[i]
+			if e.Code == f.Code || rank(e.Severity) > rank(f.Severity) || !f.within(e) {
+				continue
+			}
+			// Owners also forbid the actions that no profile has, which only these kinds used to report.
+			forbidden := rules[e.Code].Kind == KindConfined || rules[e.Code].Kind == KindNever
+			if rule.answersTo(e.Code) {
+				left[i] = 0
+			} else if rule.Kind != KindOwners || !forbidden {
+				continue
+			}
+			f.Baselined = f.Waived == nil
+		}
+	}
 }
 
 // limits returns the finding's denies, sorted, with keys and nonces removed.

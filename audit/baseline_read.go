@@ -126,12 +126,12 @@ func (b *Baseline) read(data []byte, rules []Rule) error {
 func (e *baselineEntry) validate(rules []Rule) string {
 	switch {
 	case !acceptable(e.Code):
-		return "an entry has the code " + e.Code + ", but A013 and A080 to A083 cannot be in a baseline"
+		return "an entry has the code " + e.Code + ", but A013, A080 to A083 and A114 to A116 cannot be in a baseline"
 	case e.Code == "" || e.Count < 1:
 		return fmt.Sprintf("an entry needs a code and a count of 1 or more, but has code %q and count %d", e.Code, e.Count)
 	case rank(e.Severity) < 0:
 		return fmt.Sprintf("the severity of an entry must be error, warning or note, not %q", e.Severity)
-	case len(rules) > 0 && !slices.ContainsFunc(rules, func(r Rule) bool { return r.Code == e.Code }):
+	case len(rules) > 0 && !slices.ContainsFunc(rules, func(r Rule) bool { return r.answersTo(e.Code) }):
 		return fmt.Sprintf("no check has the code %q; --list shows the codes", e.Code)
 	case e.Dir != "" && e.Dir != "pub" && e.Dir != "sub":
 		return fmt.Sprintf("the dir of an entry must be pub, sub or empty, not %q", e.Dir)

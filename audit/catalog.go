@@ -38,6 +38,7 @@ const (
 	KindLifetime       = "lifetime"
 	KindNever          = "never"
 	KindNoDeputy       = "no-deputy"
+	KindOwners         = contract.Owners
 	KindPinnedToken    = "pinned-token"
 	KindPlacement      = contract.Placement
 	KindQueueOnly      = "queue-only"
@@ -60,8 +61,14 @@ type Rule struct {
 	Kind     string `json:"kind"`   // the kind of an invariant; "" for a check
 	Title    string `json:"title"`
 	Cite     string `json:"cite"`
-	Help     string `json:"help"` // what to do about a finding
-	Page     string `json:"page"` // path relative to the repository root; "" if the rule has no page
+	Help     string `json:"help"`          // what to do about a finding
+	Page     string `json:"page"`          // path relative to the repository root; "" if the rule has no page
+	Was      string `json:"was,omitempty"` // the codes of the invariants that it replaces, separated by spaces
+}
+
+// answersTo reports whether a code is the rule's, or that of an invariant which it replaces.
+func (r Rule) answersTo(code string) bool {
+	return r.Code == code || slices.Contains(strings.Fields(r.Was), code)
 }
 
 // Rules lists the generic checks and the invariants of a contract, which may be nil, by code.
@@ -76,7 +83,7 @@ func Rules(c *contract.Contract) []Rule {
 	}
 	for _, inv := range c.Invariants {
 		out = append(out, Rule{Code: inv.Code, Severity: cmp.Or(inv.Severity, Error), Family: c.Name, Kind: inv.Kind, Title: InvariantTitle(inv),
-			Cite: inv.Cite,
+			Cite: inv.Cite, Was: strings.Join(inv.Was, " "),
 			Help: invariants.KindOf(inv).Fix, Page: invariantPage(c, inv)})
 	}
 	sortRules(out)
@@ -116,7 +123,7 @@ func invariantPage(c *contract.Contract, inv *contract.Invariant) string {
 	if c.Base != nil {
 		name = c.Base.Name
 	}
-	if inv.Overlay || !slices.Contains(matrix.EmbeddedNames(), name) {
+	if inv.Overlay || strings.Contains(inv.Code, "-") || !slices.Contains(matrix.EmbeddedNames(), name) {
 		return ""
 	}
 	return InvariantPage(name) + "#" + strings.ToLower(inv.Code)
@@ -146,4 +153,12 @@ func (r *Report) allRules() []Rule {
 	}
 	sortRules(out)
 	return slices.CompactFunc(out, func(a, b Rule) bool { return a.Code == b.Code })
+}
+
+func (r *Report) rulesByCode() map[string]Rule {
+	rules := map[string]Rule{}
+	for _, rule := range r.allRules() {
+		rules[rule.Code] = rule
+	}
+	return rules
 }

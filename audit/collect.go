@@ -52,6 +52,9 @@ func newFinding(h *grantee.Grantee, hit checks.Hit) Finding {
 		Rows: hit.Rows, Cite: hit.Cite, Message: hit.Says, Witness: hit.Witness, File: hit.At.File, Line: hit.At.Line, Hint: hit.Fix,
 		grant: hit.Grant, was: hit.Was, assumed: hit.Assumed, headline: hit.Headline, brief: hit.Brief,
 		residuals: hit.Residuals, declaredBy: hit.DeclaredBy, writes: hit.Writes}
+	if hit.Guard.File != "" && (h == nil || h.Source == grantee.Sample) {
+		f.Guard = fmt.Sprintf("%s:%d", hit.Guard.File, hit.Guard.Line)
+	}
 	if h != nil && f.Entry != "" && f.writes == nil {
 		if f.denies = limitingDenies(h, hit.Grant); f.Rows == nil {
 			f.Rows = h.Rows[hit.Grant]

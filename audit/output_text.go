@@ -35,10 +35,7 @@ type textWriter struct {
 }
 
 func (r *Report) writeText(w io.Writer, o Render) error {
-	t := &textWriter{bufio.NewWriter(w), o, map[string]Rule{}, r.policy}
-	for _, rule := range r.allRules() {
-		t.rules[rule.Code] = rule
-	}
+	t := &textWriter{bufio.NewWriter(w), o, r.rulesByCode(), r.policy}
 	groups := r.groups()
 	fmt.Fprintln(t, t.paint("title", clean(r.headline(groups))))
 	for _, g := range groups {
@@ -58,6 +55,9 @@ func (r *Report) writeText(w io.Writer, o Render) error {
 		t.line("", "  ", fmt.Sprintf("%d more consequences of A001 and A004 are not shown; audit a single file to see all of its findings", r.Omitted))
 	}
 	t.summary(r)
+	if r.Coverage != nil {
+		fmt.Fprintln(t, clean(r.Coverage.String()))
+	}
 	return t.Flush()
 }
 
@@ -97,9 +97,10 @@ func (t *textWriter) group(g *group) {
 	first := g.roots[0]
 	messages := distinct(g.roots, func(f *Finding) string { return f.Message })
 	says, alike := cmp.Or(g.everything(), first.Message), g.everything() != "" || len(messages) == 1
+	listed := first.isChange() && len(g.roots) > 1
 	if rule := t.rules[first.Code]; !alike && rule.Kind != "" {
 		says = `breaks "` + rule.Title + `"`
-	} else if !alike {
+	} else if !alike || listed {
 		says = rule.Title
 	}
 	t.heading(first.Severity, t.who(g.roots, maxNames)+": "+says+" ["+first.Code+"]")
@@ -108,6 +109,12 @@ func (t *textWriter) group(g *group) {
 		for _, f := range slices.Concat(g.roots, g.consequences) {
 			t.finding(f)
 		}
+	case listed:
+		for _, f := range g.roots {
+			t.field("-", strings.TrimSuffix(f.Subject+": "+f.Message+"; at "+t.where([]*Finding{f})+"; see "+f.Guard, "; see "))
+		}
+		t.field("do", first.Hint)
+		return
 	case alike:
 		t.field("at", t.where(g.roots))
 	default:
@@ -115,6 +122,7 @@ func (t *textWriter) group(g *group) {
 	}
 	if !t.Verbose {
 		t.field("also", t.consequences(g))
+		t.field("see", textfmt.Some(distinct(slices.Concat(g.roots, g.consequences), func(f *Finding) string { return f.Guard }), maxDetails))
 	}
 	if g.everything() != "" && first.who().ended {
 		t.field("do", "delete the credential")
@@ -183,6 +191,7 @@ func (t *textWriter) where(found []*Finding) string {
 	if rows != nil && !t.policy {
 		text += "row " + textfmt.Some(rows, maxDetails) + "; "
 	}
+	text += some("topology ", func(f *Finding) string { return f.Topology })
 	if first := found[0]; first.Code != checks.AllowAll {
 		text += some("", func(f *Finding) string { return strings.TrimSpace(f.Dir + " " + f.Entry) })
 		if first.Witness != "" && first.Witness != first.Entry {
@@ -216,7 +225,7 @@ func (t *textWriter) consequences(g *group) string {
 func (t *textWriter) finding(f *Finding) {
 	fmt.Fprintf(t, "  %s %s: %s\n", f.Code, clean(f.Subject), clean(f.Message))
 	fields := [][2]string{{"entry", f.Entry}, {"witness", f.Witness}, {"rows", strings.Join(f.Rows, ", ")}, {"at", f.at()}, {"cite", f.Cite},
-		{"also", strings.Join(f.Also, ", ")}}
+		{"guard", f.Guard}, {"topology", f.Topology}, {"also", strings.Join(f.Also, ", ")}}
 	if f.Waived != nil {
 		fields = [][2]string{{"entry", f.Entry}, {"at", f.at()}, {"waived", f.Waived.Reason + " (" + f.Waived.term() + ")"}}
 	}
@@ -245,7 +254,10 @@ func (t *textWriter) summary(r *Report) {
 	if r.whole && len(r.users.seen) > 0 {
 		what += " and " + textfmt.Count(len(r.users.seen), "user") + " as found"
 	}
-	fmt.Fprintf(t, "Checked %s. Use -v for every finding and note, and cotalctl explain CODE for details.\n", what)
+	if r.Coverage == nil {
+		fmt.Fprintf(t, "Checked %s. ", what)
+	}
+	fmt.Fprintln(t, "Use -v for every finding and note, and cotalctl explain CODE for details.")
 }
 
 // Verdict returns one line with the result of the audit and the number of causes of each severity.

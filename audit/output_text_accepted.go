@@ -72,7 +72,10 @@ func (t *textWriter) accepted(r *Report) {
 	if len(waived) > 0 {
 		fmt.Fprintf(t, "waived (%d)\n", len(waived))
 	}
-	for i, f := range waived[:min(len(waived), t.most(maxNames))] {
+	for i, f := range waived {
+		if i >= t.most(maxNames) && !f.isChange() {
+			continue
+		}
 		if i > 0 && !t.Verbose && *f.Waived == *waived[i-1].Waived && f.at() == waived[i-1].at() {
 			fmt.Fprintf(t, "  %s %s: %s (same waiver)\n", f.Code, clean(f.Subject), clean(f.Message))
 		} else {

@@ -44,6 +44,10 @@ type Finding struct {
 	Baselined bool `json:"baselined"`
 	// Cause is the code of the finding that causes this one and has the same Subject. If no finding causes this one, Cause equals Code.
 	Cause string `json:"cause"`
+	// Guard is the file and line of the invariant, owners or rule that a contract breaks. It is "" in the audit of other files.
+	Guard string `json:"guard,omitempty"`
+	// Topology is set if only another topology of the contract has the finding.
+	Topology string `json:"topology,omitempty"`
 
 	owner           *owner // nil for findings about waivers and baselines, and for those that callers add
 	grant           subject.Grant
@@ -71,6 +75,11 @@ func (f *Finding) Assumed() bool { return f.assumed }
 // declared reports whether the finding is a risk that the contract accepts.
 func (f *Finding) declared() bool { return len(f.residuals) > 0 || f.declaredBy != "" }
 
+// isChange reports whether the finding is about a change since a base. One line accepts all of those, so a report must hide none.
+func (f *Finding) isChange() bool {
+	return f.Code == checks.ChangedGuard || f.Code == checks.BreaksBase
+}
+
 var noOwner = &owner{}
 
 func (f *Finding) who() *owner { return cmp.Or(f.owner, noOwner) }
@@ -93,7 +102,7 @@ func (f *Finding) at() string {
 // Waiver accepts a finding until a date. A waived finding does not fail the audit.
 type Waiver struct {
 	Reason string `json:"reason"`
-	Until  string `json:"until"` // a date, 2006-01-02
+	Until  string `json:"until"` // a date, 2006-01-02; "" for an accepted change
 }
 
 // Checked counts what an audit covered.
@@ -116,6 +125,8 @@ type Report struct {
 	SkippedFiles []string `json:"skipped"`
 	// Omitted counts the consequences of A001 and A004 that a very large report leaves out. Their causes are always listed.
 	Omitted int `json:"omitted"`
+	// Coverage is set by the audit of a contract that is not a policy.
+	Coverage *Coverage `json:"coverage,omitempty"`
 
 	why               string
 	problems          problem.Problems
@@ -141,6 +152,12 @@ func (r *Report) Errors() int { return r.Failing(Error) }
 // Failing counts the findings of a severity or above that are neither waived nor in a baseline.
 func (r *Report) Failing(severity string) int {
 	return len(r.filter(func(f *Finding) bool { return f.Counts() && rank(f.Severity) <= rank(severity) }))
+}
+
+// Add adds findings of the caller, as they are.
+func (r *Report) Add(findings ...Finding) {
+	r.Findings = append(r.Findings, findings...)
+	r.sort()
 }
 
 // Failed returns the problems that kept some input from being audited. The audit returns the same problems as its error.

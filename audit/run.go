@@ -25,6 +25,10 @@ type run struct {
 	profiles map[string]bool // the profiles that were audited
 	deputies deputyTable
 	ruler    *ruleRun // nil without Config.Rules
+
+	// These are set in the audit of a contract itself.
+	accesses map[invariants.Access][]string
+	gaps     []invariants.Gap
 }
 
 func newRun(cfg Config) (r *run, err error) {
@@ -37,7 +41,8 @@ func newRun(cfg Config) (r *run, err error) {
 	}
 	r.findings = newFindings(r.Contract)
 	if cfg.Rules != nil {
-		r.ruler, err = &ruleRun{run: r}, checkCodes(cfg)
+		r.ruler = newRuleRun(r)
+		err = checkCodes(cfg)
 	}
 	return r, err
 }
@@ -209,11 +214,15 @@ func (r *run) rulesOf(space string) *invariants.Rules {
 	return r.rules[space]
 }
 
-// done returns the report and the problems. If nothing was audited it returns no report, because an empty report would look like a pass.
-func (r *run) done() (*Report, error) {
+func (r *run) flushRules() {
 	if r.ruler != nil {
 		r.ruler.flush()
 	}
+}
+
+// done returns the report and the problems. If nothing was audited it returns no report, because an empty report would look like a pass.
+func (r *run) done() (*Report, error) {
+	r.flushRules()
 	out := r.report
 	out.Schema, out.now, out.rules = Schema, r.Now, AllRules(r.cfg.Contract, r.cfg.Rules)
 	out.Checked.Profiles, out.Checked.Invariants = len(r.profiles), len(out.rules)

@@ -19,7 +19,7 @@ import (
 type Ruler interface {
 	// Rules lists the rules.
 	Rules() []PolicyRule
-	// Judge runs the rules on a batch of principals. If it returns an error, all findings of the batch are dropped.
+	// Judge runs the rules on a whole contract, or on a batch of other principals. If it returns an error, its findings are dropped.
 	Judge(*Input) ([]RuleFinding, error)
 }
 
@@ -29,6 +29,8 @@ type PolicyRule struct {
 	Twin bool   // the rule copies a built-in check, so its findings are ignored
 	Kind string // the kind of invariant that the rule copies, if Twin is set
 	Pos  problem.Pos
+
+	Compares bool // the rule may relate several principals, so they must all be in one batch
 }
 
 // PolicyRules lists the rules of a ruler, which may be nil.
@@ -48,7 +50,7 @@ func PolicyRules(r Ruler) []Rule {
 // PolicyFamily is the [Rule.Family] of the rules of a [Ruler].
 const PolicyFamily = "rules"
 
-// RuleFinding is a finding of a user's rule. It is about either a principal (a credential or compiled set) or a row of the contract.
+// RuleFinding is a finding of a user's rule. It is about a principal (a credential or compiled set), or one declaration of the contract.
 type RuleFinding struct {
 	Rule      PolicyRule
 	Code      string // the code of the invariant, if the rule copies a kind of invariant
@@ -58,10 +60,15 @@ type RuleFinding struct {
 	Entry     string // text of an entry of the principal, or ""
 	Witness   string
 	Row       string // row id; used if Principal is -1
+
+	Store, Consumer, Profile string // an id in the contract; used if there is neither a principal nor a row
 }
 
 // ruleBatch is the number of principals in one input document. It limits memory use.
 const ruleBatch = 128
+
+// mostCompared limits the permission entries in the one input document of rules that compare principals.
+const mostCompared = 1_000_000
 
 var (
 	rulesCode   = lazy.Regexp(`^[A-Z][A-Z0-9]*(-[A-Z0-9]+)*$`)
@@ -96,11 +103,25 @@ func checkCodes(cfg Config) error {
 // ruleRun passes users to the user's own rules, a batch at a time.
 type ruleRun struct {
 	*run
-	input *Input
-	batch []*owner
+	input     *Input
+	batch     []*owner
+	entries   int         // of all principals so far
+	comparing *PolicyRule // the first rule that compares principals, or nil
+}
+
+func newRuleRun(r *run) *ruleRun {
+	rules := r.cfg.Rules.Rules()
+	if at := slices.IndexFunc(rules, func(rule PolicyRule) bool { return rule.Compares }); at >= 0 {
+		return &ruleRun{run: r, comparing: &rules[at]}
+	}
+	return &ruleRun{run: r}
 }
 
 func (r *ruleRun) queue(o *owner, u *inventory.User) {
+	r.entries += o.holder.Len()
+	if r.refused() {
+		return
+	}
 	if r.input == nil {
 		r.input = r.newInput()
 	}
@@ -108,15 +129,30 @@ func (r *ruleRun) queue(o *owner, u *inventory.User) {
 	joined.holder = new(*o.holder)
 	joined.holder.Join()
 	r.describe(&joined, u)
-	if r.batch = append(r.batch, &joined); len(r.batch) == ruleBatch || len(r.input.Spaces) >= grantee.MaxCachedSpaces {
+	r.batch = append(r.batch, &joined)
+	full := len(r.batch) == ruleBatch || len(r.input.Spaces) >= grantee.MaxCachedSpaces
+	if full && !r.report.whole && r.comparing == nil {
 		r.flush()
 	}
 }
 
+// refused reports whether there are too many principals, or spaces, for a rule that must see them all.
+func (r *ruleRun) refused() bool {
+	return r.comparing != nil && (r.entries > mostCompared || r.input != nil && len(r.input.Spaces) > grantee.MaxCachedSpaces)
+}
+
 func (r *ruleRun) flush() {
+	if r.refused() {
+		r.report.problems = append(r.report.problems, &problem.Problem{Pos: r.comparing.Pos,
+			What: fmt.Sprintf("no rule was run: rule %s compares users, and cannot see more than %d permission entries or %d spaces at once",
+				r.comparing.Code, mostCompared, grantee.MaxCachedSpaces),
+			Hint: "audit fewer files, or let the rule look at one user at a time"})
+		return
+	}
 	if len(r.batch) == 0 {
 		return
 	}
+	r.input.Contract.Access = describeAccess(r.accesses)
 	found, err := r.cfg.Rules.Judge(r.input)
 	if err != nil {
 		found, r.report.problems = nil, append(r.report.problems, problem.From(err)...)
@@ -135,7 +171,8 @@ func (r *ruleRun) flush() {
 
 // addFinding adds the finding of a rule to the report. If the finding is invalid, it returns the reason instead.
 func (r *ruleRun) addFinding(f RuleFinding) (fault string) {
-	hit := checks.Hit{Code: f.Code, Severity: f.Severity, Cite: f.Rule.Cite, Fix: f.Rule.Hint, Witness: f.Witness, Says: f.Message}
+	hit := checks.Hit{Code: f.Code, Severity: f.Severity, Cite: f.Rule.Cite, Fix: f.Rule.Hint, Witness: f.Witness, Says: f.Message,
+		Guard: f.Rule.Pos}
 	switch {
 	case f.Rule.Twin:
 	case f.Principal >= len(r.batch):
@@ -146,13 +183,36 @@ func (r *ruleRun) addFinding(f RuleFinding) (fault string) {
 			return o.show(fault)
 		}
 		r.add(o, newFinding(o.holder, hit))
+	case f.Row == "":
+		hit.Subject = cmp.Or(f.Store, f.Consumer, f.Profile)
+		at, known := r.declaration(f)
+		if !known {
+			return fmt.Sprintf("the contract does not declare %q", hit.Subject)
+		}
+		hit.At = at
+		r.add(noOwner, newFinding(nil, hit))
 	case r.Contract == nil || r.Contract.Row[f.Row] == nil:
 		return fmt.Sprintf("the contract has no row %q", f.Row)
 	default:
-		hit.Subject, hit.Rows = strings.Join(r.Contract.Row[f.Row].Profiles, ", "), []string{f.Row}
+		hit.Subject = cmp.Or(strings.Join(r.Contract.Row[f.Row].Profiles, ", "), f.Row)
+		hit.Rows = []string{f.Row}
 		r.add(noOwner, newFinding(nil, hit))
 	}
 	return ""
+}
+
+// declaration returns the position of the store, consumer or profile that a finding names.
+func (r *ruleRun) declaration(f RuleFinding) (problem.Pos, bool) {
+	switch c := r.Contract; {
+	case c == nil:
+	case c.Resources[f.Store] != nil:
+		return c.Resources[f.Store].Pos, true
+	case c.Consumers[f.Consumer] != nil:
+		return c.Consumers[f.Consumer].Pos, true
+	case c.Profiles[f.Profile] != nil:
+		return c.Profiles[f.Profile].Pos, true
+	}
+	return problem.Pos{}, false
 }
 
 // locate finds the permission entry that f names, and stores it in hit.Grant. The entry must allow the example subject (witness) of f.

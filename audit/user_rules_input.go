@@ -22,6 +22,35 @@ type InputContract struct {
 	Profiles  []InputProfile  `json:"profiles"`
 	Rows      []InputRow      `json:"rows"`
 	Residuals []InputResidual `json:"residuals"`
+
+	Space     string            `json:"space"` // the name for which the fields below are resolved
+	Floor     string            `json:"floor"` // the oldest nats-server
+	Roles     map[string]string `json:"roles"`
+	Stores    []InputResource   `json:"stores"`
+	Consumers []InputConsumer   `json:"consumers"`
+	Access    []InputAccess     `json:"access"` // empty unless the contract itself is audited
+}
+
+// InputConsumer is a declared consumer. Its name and filters are templates.
+type InputConsumer struct {
+	ID        string         `json:"id"`
+	Store     string         `json:"store"`
+	Name      string         `json:"name"`
+	Filters   []string       `json:"filters"`
+	Start     string         `json:"start"`
+	Ephemeral bool           `json:"ephemeral"`
+	Standing  bool           `json:"standing"`
+	Config    map[string]any `json:"config"`
+}
+
+// InputAccess says that a row lets a profile do an action, after denies. Rules that use it need no builtin to compare subjects.
+type InputAccess struct {
+	Profile  string   `json:"profile"`
+	Account  string   `json:"account"`
+	Row      string   `json:"row"`
+	Store    string   `json:"store"`    // "" for subjects that no store holds
+	Action   string   `json:"action"`   // "write", "subscribe", or an API verb such as "stream.msg-get"
+	Subjects []string `json:"subjects"` // the entries of a sample user
 }
 
 // InputProfile is a declared profile.
@@ -33,6 +62,7 @@ type InputProfile struct {
 	Default  int64  `json:"default"`  // seconds
 	Max      int64  `json:"max"`      // seconds
 	Cite     string `json:"cite"`
+	Overlay  bool   `json:"overlay"`
 }
 
 // InputRow is a declared row of the topology.
@@ -48,6 +78,12 @@ type InputRow struct {
 	Residuals []string `json:"residuals"`
 	File      string   `json:"file"`
 	Line      int      `json:"line"`
+
+	Consumer     string   `json:"consumer"`
+	Why          string   `json:"why"`          // the purpose of a read
+	Placeholders []string `json:"placeholders"` // the names in its subject, key, filter and consumer name; derived ones are spelt out
+	From         string   `json:"from"`         // the account that a share exports from
+	Overlay      bool     `json:"overlay"`
 }
 
 // InputResidual is a risk that the contract declares and accepts.
@@ -74,6 +110,13 @@ type InputResource struct {
 	Subjects []string       `json:"subjects"`
 	Config   map[string]any `json:"config"`
 	Protect  []string       `json:"protect"`
+
+	Closed  bool                `json:"closed"`
+	Update  bool                `json:"update"`
+	Delete  bool                `json:"delete"`
+	Overlay bool                `json:"overlay"`
+	Origins []string            `json:"origins"` // the stores whose messages it copies
+	Owners  map[string][]string `json:"owners"`  // the declared profiles, by action; an action that is for no profile is missing
 }
 
 // InputInvariant is an invariant with its subject families resolved. For the kind verb-holders, the families are the API subjects of the

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/audit/invariants"
@@ -26,49 +27,105 @@ func (r *ruleRun) newInput() *Input {
 }
 
 func describeContract(c *grantee.Contract) *InputContract {
-	out := &InputContract{Accounts: []string{}, Profiles: []InputProfile{}, Rows: []InputRow{}, Residuals: []InputResidual{}}
+	out := &InputContract{Accounts: []string{}, Profiles: []InputProfile{}, Rows: []InputRow{}, Residuals: []InputResidual{},
+		Roles: map[string]string{}, Stores: []InputResource{}, Consumers: []InputConsumer{}}
 	if c == nil {
 		return out
 	}
 	out.Name, out.Topology, out.Accounts = c.Name, c.Placed.Name, nonNil(c.Placed.Accounts)
 	for _, p := range sorted.Values(c.Profiles) {
 		out.Profiles = append(out.Profiles, InputProfile{Name: p.Name, Account: c.Placed.Account(p.Name, p.Home), Trust: p.Trust,
-			Lifetime: p.Lifetime.Class, Default: int64(p.Lifetime.Default.Seconds()), Max: int64(p.Lifetime.Max.Seconds()), Cite: p.Cite})
+			Lifetime: p.Lifetime.Class, Default: int64(p.Lifetime.Default.Seconds()), Max: int64(p.Lifetime.Max.Seconds()), Cite: p.Cite,
+			Overlay: p.Overlay})
 	}
 	for _, r := range c.Rows {
 		if !r.In(c.Placed.Name) {
 			continue
 		}
-		row := InputRow{ID: r.ID, Profiles: []string{}, Op: string(r.Op.Kind), Verbs: nonNil(r.Op.Verbs), Resource: r.Op.Resource, Class: r.Class,
-			Deny: r.Deny, Cite: r.Cite, Residuals: nonNil(r.Residuals), File: r.Pos.File, Line: r.Pos.Line}
-		for _, name := range sorted.Keys(c.Profiles) {
-			if r.Holds(name) {
-				row.Profiles = append(row.Profiles, name)
-			}
-		}
-		out.Rows = append(out.Rows, row)
+		out.Rows = append(out.Rows, InputRow{ID: r.ID, Profiles: nonNil(c.HoldersOf(r)), Op: string(r.Op.Kind), Verbs: nonNil(r.Op.Verbs),
+			Resource: r.Op.Resource, Class: r.Class, Deny: r.Deny, Cite: r.Cite, Residuals: nonNil(r.Residuals), File: r.Pos.File, Line: r.Pos.Line,
+			Consumer: r.Op.Consumer, Why: r.Op.Why, Placeholders: placeholders(c, r), From: r.Op.From, Overlay: r.Overlay})
 	}
 	for _, r := range sorted.Values(c.Residuals) {
 		out.Residuals = append(out.Residuals, InputResidual{ID: r.ID, Who: r.Who, Can: r.Can, Bound: r.Bound})
 	}
+	out.Space = c.SampleSpace
+	out.Floor = c.Broker.Floor
+	maps.Copy(out.Roles, c.Roles)
+	out.Stores = describeStores(c, c.Space(c.SampleSpace))
+	out.Consumers = append(out.Consumers, slice.Map(sorted.Values(c.Consumers), describeConsumer)...)
+	return out
+}
+
+// placeholders lists the names in a row's templates that all of its profiles fill in.
+func placeholders(c *grantee.Contract, row *contract.Row) (names []string) {
+	templates := []*contract.Template{&row.Op.Subject, &row.Op.Name, row.Op.Key, row.Op.Filter}
+	if consumer := c.Consumers[row.Op.Consumer]; consumer != nil {
+		templates = append(templates, &consumer.Name)
+	}
+	for i, holder := range c.HoldersOf(row) {
+		own := namesIn(c.Profiles[holder], templates...)
+		names = slice.Filter(own, func(name string) bool { return i == 0 || slices.Contains(names, name) })
+	}
+	return nonNil(sorted.Set(names))
+}
+
+// namesIn lists the placeholders of templates, which may be nil. A derived name is replaced by those that it is made of.
+func namesIn(p *contract.Profile, templates ...*contract.Template) (names []string) {
+	for _, t := range slice.Filter(templates, func(t *contract.Template) bool { return t != nil }) {
+		for _, path := range t.Paths() {
+			if at := slices.IndexFunc(p.Derive, func(d contract.Derive) bool { return d.Name == path[0] }); at >= 0 {
+				names = append(names, namesIn(p, &p.Derive[at].Text)...)
+			} else {
+				names = append(names, strings.Join(path, "."))
+			}
+		}
+	}
+	return names
+}
+
+func describeConsumer(c *contract.Consumer) InputConsumer {
+	out := InputConsumer{ID: c.ID, Store: c.Resource, Name: c.Name.Source, Filters: nonNil(slice.Map(c.Filters, contract.Template.String)),
+		Start: string(cmp.Or(c.Start, contract.StartAll)), Ephemeral: c.Ephemeral, Standing: c.Standing, Config: map[string]any{}}
+	if c.Filter != nil {
+		out.Filters = append(out.Filters, c.Filter.Source)
+	}
+	maps.Copy(out.Config, c.Config)
+	return out
+}
+
+func describeAccess(accesses map[invariants.Access][]string) []InputAccess {
+	out := make([]InputAccess, 0, len(accesses))
+	for a, subjects := range accesses {
+		out = append(out, InputAccess{Profile: a.Profile, Account: a.Account, Row: a.Row, Store: a.Store, Action: a.Action, Subjects: subjects})
+	}
+	slices.SortFunc(out, func(a, b InputAccess) int {
+		return slices.Compare([]string{a.Profile, a.Account, a.Row, a.Store, a.Action}, []string{b.Profile, b.Account, b.Row, b.Store, b.Action})
+	})
 	return out
 }
 
 func describeSpace(c *grantee.Contract, rules *invariants.Rules) *InputSpace {
-	out := &InputSpace{Name: rules.Name, Resources: []InputResource{}, Invariants: []InputInvariant{}}
+	out := &InputSpace{Name: rules.Name, Resources: describeStores(c, rules.Space), Invariants: []InputInvariant{}}
 	for _, r := range rules.All {
 		out.Invariants = append(out.Invariants, describeRule(r))
 	}
-	for _, s := range rules.Stores.All {
-		res := InputResource{ID: s.ID, Stream: s.Stream, Bucket: s.Bucket, Account: s.Account, Subjects: []string{}, Config: map[string]any{},
-			Protect: nonNil(s.Protect)}
+	return out
+}
+
+func describeStores(c *grantee.Contract, space *grantee.Space) []InputResource {
+	out := []InputResource{}
+	for _, s := range space.Stores.All {
+		res := InputResource{ID: s.ID, Stream: s.Stream, Bucket: s.Bucket, Account: s.Account, Config: map[string]any{}, Protect: nonNil(s.Protect),
+			Closed: s.Closed, Update: s.Update, Delete: s.Delete, Overlay: s.Overlay, Owners: map[string][]string{}}
+		res.Subjects = nonNil(slice.Map(s.Captures, func(p subject.Pattern) string { return string(p) }))
+		res.Origins = nonNil(slice.Map(c.Origins(s.Resource)[1:], func(r *contract.Resource) string { return r.ID }))
 		maps.Copy(res.Config, s.Config)
-		subjects, err := rules.Patterns(s.Subjects)
-		c.Fail(err)
-		for _, p := range subjects {
-			res.Subjects = append(res.Subjects, string(p))
+		if declared := contract.OwnersOf(c.Contract, s.ID); declared != nil {
+			maps.Copy(res.Owners, declared.Owners)
+			maps.DeleteFunc(res.Owners, func(_ string, profiles []string) bool { return len(profiles) == 0 })
 		}
-		out.Resources = append(out.Resources, res)
+		out = append(out, res)
 	}
 	return out
 }
@@ -136,6 +193,8 @@ func restated(inv *contract.Invariant) bool {
 		return inv.Direction == "" || inv.Direction == contract.DirPublish
 	case KindNever:
 		return inv.Direction == "" || inv.Direction == contract.DirBoth
+	case KindOwners:
+		return false
 	case KindLifetime:
 		return inv.Max == 0
 	}

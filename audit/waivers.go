@@ -21,8 +21,11 @@ const never = "never"
 
 // term describes how long a waiver is valid.
 func (w *Waiver) term() string {
-	if w.Until == never {
+	switch w.Until {
+	case never:
 		return "permanently"
+	case "":
+		return "for this change"
 	}
 	return "until " + w.Until
 }
@@ -56,10 +59,11 @@ func (r *Report) Waive(cfg Config) {
 	if len(waivers) == 0 {
 		return
 	}
+	rules := r.rulesByCode()
 	for i := range r.Findings {
 		f := &r.Findings[i]
 		for _, w := range waivers {
-			if !w.covers(f) {
+			if !w.covers(f, rules[f.Code]) {
 				continue
 			}
 			w.used = true
@@ -80,9 +84,9 @@ func (r *Report) Waive(cfg Config) {
 
 // covers reports whether the waiver applies to a finding. A waiver on a profile or resource covers only findings that have no row. It
 // never covers a permission entry that is in a credential but that no row grants.
-func (w *waiver) covers(f *Finding) bool {
+func (w *waiver) covers(f *Finding, rule Rule) bool {
 	switch {
-	case f.Code != w.Code || !acceptable(f.Code):
+	case !rule.answersTo(w.Code) || !acceptable(f.Code):
 		return false
 	case w.row != nil:
 		return slices.Contains(f.Rows, w.row.ID)
@@ -105,7 +109,7 @@ func (r *Report) checkWaiver(cfg Config, w *waiver) {
 		r.aboutWaiver(checks.LongWaiver, w, fmt.Sprintf("%s reaches to %s", what, w.Until.Format(time.DateOnly)))
 	}
 	rules := r.allRules()
-	at := slices.IndexFunc(rules, func(rule Rule) bool { return rule.Code == w.Code })
+	at := slices.IndexFunc(rules, func(rule Rule) bool { return rule.answersTo(w.Code) })
 	switch {
 	case w.used || !inJudgedTopology(cfg, w) || at >= 0 && needsFiles(w.Code):
 	case !acceptable(w.Code):
@@ -117,15 +121,16 @@ func (r *Report) checkWaiver(cfg Config, w *waiver) {
 	}
 }
 
-// acceptable reports whether a waiver or baseline can cover a code. It cannot cover A013, or findings about waivers and baselines.
+// acceptable reports whether a waiver or baseline can cover a code. It cannot cover A013, or findings about waivers, baselines and a base.
 func acceptable(code string) bool {
-	return !slices.Contains([]string{checks.Unjudged, checks.ExpiredWaiver, checks.IdleWaiver, checks.StaleBaseline, checks.LongWaiver}, code)
+	return !slices.Contains([]string{checks.Unjudged, checks.ExpiredWaiver, checks.IdleWaiver, checks.StaleBaseline, checks.LongWaiver,
+		checks.ChangedGuard, checks.BreaksBase, checks.FailedSelfTest}, code)
 }
 
 // needsFiles reports whether a check applies only to input files. An audit of a contract must not report a waiver of such a check as unused.
 func needsFiles(code string) bool {
 	c := checks.Lookup(code)
-	return c.Code != "" && acceptable(code) && (c.Set == nil && c.Samples == nil || c.FilesOnly)
+	return c.Code != "" && acceptable(code) && !c.Whole && (c.Set == nil && c.Samples == nil || c.FilesOnly)
 }
 
 // inJudgedTopology reports whether the waiver's row or invariant belongs to the audited topology.

@@ -83,11 +83,11 @@ func (s *Scope) newGuard() (*guard, error) {
 	return g, nil
 }
 
-// families collects the subjects that the base's invariants protect. For an overlay's profile, it uses only exclusive-write invariants. For a
+// families collects the subjects that the base's invariants protect. For an overlay's profile, it uses only those that name writers. For a
 // base profile, it uses every kind except confined and placement, because those other kinds may name the profile.
 func (g *guard) families() error {
 	for _, inv := range g.s.c.Invariants {
-		if inv.Overlay || inv.Kind == contract.Confined || inv.Kind == contract.Placement || g.s.profile.Overlay && inv.Kind != contract.ExclusiveWrite {
+		if inv.Overlay || inv.Kind == contract.Confined || inv.Kind == contract.Placement || g.s.profile.Overlay && !contract.ReservesWrites(inv) {
 			continue
 		}
 		for _, t := range inv.Families {

@@ -15,27 +15,31 @@ import (
 type Sample struct {
 	Name  string // such as "full", "minimal", "full reads=mediated", "full kind=goal"
 	Input Input
+
+	// Pinned lists the parameters whose values were chosen to meet the conditions of a row. It is nil in the other samples.
+	Pinned []string
 }
 
 // Samples returns inputs that together reach the rows of a profile. "full" has every optional parameter, with a variant for each other
 // value of an enum, boolean or one-of parameter. "minimal" has only required parameters, "widest" uses ">" where a grammar admits it, and
 // "sparse" omits optional fields that rows turn into wildcards. A profile family gets all of these for each member. Lists of records contain
-// every combination of their enum and boolean fields. A row whose condition asks for one particular text may be missed. Different n give
-// different values, as far as each grammar allows.
+// every combination of their enum and boolean fields. More samples follow for the conditions that none of these meets, such as a
+// particular text. Different n give different values, as far as each grammar allows.
 func Samples(c *contract.Contract, p *contract.Profile, space string, n int) []Sample {
 	return SamplesOf(c, p, space, n, nil)
 }
 
 // SamplesOf is like Samples, for a caller that later sets the parameters in stated. Subtrees that must be the user's own use those values.
 func SamplesOf(c *contract.Contract, p *contract.Profile, space string, n int, stated map[string]string) []Sample {
-	return sampler{c: c, n: n, stated: stated}.samples(p, space)
+	s := sampler{c: c, n: n, stated: stated}
+	return s.meetConditions(p, space, s.samples(p, space))
 }
 
 // LongestSample returns the "full" sample with the longest texts that the grammars admit, once per member of a family. It shows how large
 // names can make a credential.
 func LongestSample(c *contract.Contract, p *contract.Profile, space string) []Sample {
 	s := sampler{c: c, longest: true}
-	out := []Sample{{"longest", s.input(p, space, true)}}
+	out := []Sample{{Name: "longest", Input: s.input(p, space, true)}}
 	if p.Family != nil {
 		return s.members(p.Family, out)
 	}
@@ -44,7 +48,7 @@ func LongestSample(c *contract.Contract, p *contract.Profile, space string) []Sa
 
 func (s sampler) samples(p *contract.Profile, space string) []Sample {
 	full := s.input(p, space, true)
-	out := []Sample{{"full", full}, {"minimal", s.input(p, space, false)}}
+	out := []Sample{{Name: "full", Input: full}, {Name: "minimal", Input: s.input(p, space, false)}}
 	for _, param := range p.Params {
 		if !hasChoices(param.Type) {
 			continue
@@ -56,14 +60,14 @@ func (s sampler) samples(p *contract.Profile, space string) []Sample {
 			}
 			in := s.input(p, space, true)
 			in.Values[param.Name] = v
-			out = append(out, Sample{fmt.Sprintf("full %s=%s", param.Name, choiceName(v)), in})
+			out = append(out, Sample{Name: fmt.Sprintf("full %s=%s", param.Name, choiceName(v)), Input: in})
 		}
 	}
 	if widest, ok := widen(p, full); ok {
-		out = append(out, Sample{"widest", widest})
+		out = append(out, Sample{Name: "widest", Input: widest})
 	}
 	if s.sparse = widensByAbsence(s.c, p); s.sparse {
-		out = append(out, Sample{"sparse", s.input(p, space, true)})
+		out = append(out, Sample{Name: "sparse", Input: s.input(p, space, true)})
 	}
 	if p.Family != nil {
 		return s.members(p.Family, out)
@@ -136,7 +140,7 @@ func (s sampler) members(f *contract.Family, samples []Sample) []Sample {
 		for _, sample := range samples {
 			values := maps.Clone(sample.Input.Values)
 			values[f.Param] = k.Name
-			out = append(out, Sample{fmt.Sprintf("%s %s=%s", sample.Name, f.Param, k.Name), Input{Values: values}})
+			out = append(out, Sample{Name: fmt.Sprintf("%s %s=%s", sample.Name, f.Param, k.Name), Input: Input{Values: values}})
 		}
 	}
 	return out

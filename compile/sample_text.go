@@ -4,6 +4,7 @@ import (
 	"regexp/syntax"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
@@ -11,14 +12,21 @@ import (
 // SampleText returns a short text that fits a grammar, or one segment for a dotted grammar. It is deterministic, and different n give
 // different texts as far as the grammar allows.
 func SampleText(g *contract.Grammar, n int) string {
-	re, err := syntax.Parse(g.Token.String(), syntax.Perl)
-	if err != nil {
-		return "" // unreachable: the expression has been compiled
+	re, known := simplified.Load(g.Token.String())
+	if !known {
+		parsed, err := syntax.Parse(g.Token.String(), syntax.Perl)
+		if err != nil {
+			return "" // unreachable: the expression has been compiled
+		}
+		re, _ = simplified.LoadOrStore(g.Token.String(), parsed.Simplify())
 	}
 	var b strings.Builder
-	sampleRegexp(&b, re.Simplify(), &n)
+	sampleRegexp(&b, re.(*syntax.Regexp), &n)
 	return b.String()
 }
+
+// simplified caches expressions by their text, because an audit asks for thousands of samples of a few grammars.
+var simplified sync.Map
 
 // LongestText is like SampleText, but returns the longest text that the grammar's expression or maximum allows. Without either limit it
 // returns SampleText.
@@ -140,6 +148,9 @@ func pickRune(class []rune, n *int) rune {
 		for i := 0; i+1 < len(class); i += 2 {
 			for r := max(class[i], '!'); r <= min(class[i+1], '~'); r++ {
 				if rank(r) == of && r != '.' && r != '*' && r != '>' {
+					if *n == 0 {
+						return r
+					}
 					runes = append(runes, r)
 				}
 			}

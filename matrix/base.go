@@ -82,7 +82,7 @@ var notInRowID = lazy.Regexp(`[^A-Z0-9]+`)
 
 // addRow adds a row of the base contract. The id is derived from name, with a number appended if that id is taken.
 func (l *loader) addRow(name string, at problem.Pos, holders []string, op contract.Op) *contract.Row {
-	stem := "BASE-" + strings.Trim(notInRowID().ReplaceAllString(strings.ToUpper(name), "-"), "-")
+	stem := "BASE-" + upperWords(strings.ToUpper(name))
 	row := &contract.Row{ID: stem, Pos: at, Builtin: true, Profiles: holders, Op: op, Class: contract.ClassDirect}
 	for n := 2; l.rowAt[row.ID] != (problem.Pos{}); n++ {
 		row.ID = fmt.Sprintf("%s-%d", stem, n)

@@ -26,8 +26,13 @@ var (
 func (l *loader) header(m source.Map) {
 	l.c.Name = matching(m.Need("contract"), contractName(), `a name such as "orders-v1"`)
 	l.types.Strict, l.defaultInbox = m.Get("strict").Bool(), m.Get("inbox")
+	l.c.Strict = l.types.Strict
+	for _, item := range m.Get("succeeds").Items() {
+		l.c.Succeeds = append(l.c.Succeeds, matching(item, contractName(), `a name such as "orders-v1"`))
+	}
 	l.baseParts(m.Get("base"))
-	doc := l.stated(m, "document").Map("title", "version", "date", "superseded-by")
+	doc := l.stated(m, "document").Map("title", "version", "date", "superseded-by", "table")
+	l.c.Table = doc.Get("table").Strings()
 	l.c.Document = contract.Document{Title: cmp.Or(doc.Need("title").Text(), l.c.Name), Version: doc.Need("version").Text(),
 		Date: matching(doc.Need("date"), dateText(), `a date such as "2026-01-31"`)}
 	l.c.Document.SupersededBy = matching(doc.Get("superseded-by"), contractName(), `a name such as "orders-v2"`)

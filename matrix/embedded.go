@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/profiles"
 )
 
-//go:embed */*.yaml
+//go:embed */*.yaml */rules
 var embedded embed.FS
 
 // EmbeddedNames returns the names of the contracts that ship with the tool, sorted.
@@ -132,19 +132,20 @@ func sourceOf(name string) (uint32, error) {
 func checksum(dirs ...fs.FS) (uint32, error) {
 	sum, block := crc32.New(crc32.MakeTable(crc32.Castagnoli)), make([]byte, 4<<10)
 	for _, dir := range dirs {
-		entries, err := fs.ReadDir(dir, ".")
+		err := fs.WalkDir(dir, ".", func(name string, e fs.DirEntry, err error) error {
+			if err != nil || e.IsDir() {
+				return err
+			}
+			f, err := dir.Open(name)
+			if err != nil {
+				return err
+			}
+			io.WriteString(sum, "\x00"+name+"\x00")
+			_, err = io.CopyBuffer(sum, f, block)
+			return err
+		})
 		if err != nil {
 			return 0, err
-		}
-		for _, e := range entries {
-			f, err := dir.Open(e.Name())
-			if err != nil {
-				return 0, err
-			}
-			io.WriteString(sum, "\x00"+e.Name()+"\x00")
-			if _, err := io.CopyBuffer(sum, f, block); err != nil {
-				return 0, err
-			}
 		}
 	}
 	return sum.Sum32(), nil

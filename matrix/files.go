@@ -29,7 +29,8 @@ func (b *bundle) reporting(r *source.Report) *bundle {
 		return out
 	}
 	return &bundle{r: r, label: b.label, contract: b.contract.Reporting(r), resources: b.resources.Reporting(r), rows: all(b.rows),
-		invariants: all(b.invariants), profiles: all(b.profiles), fixtures: b.fixtures.Reporting(r)}
+		invariants: all(b.invariants), profiles: all(b.profiles), fixtures: b.fixtures.Reporting(r), accepted: b.accepted.Reporting(r),
+		rules: b.rules}
 }
 
 // Load reads the contract in directory dir of fsys ("." for its root), with its profiles in dir/profiles. Positions carry the
@@ -51,6 +52,8 @@ func load(fsys fs.FS, dir, label string) (*contract.Contract, error) {
 	b.main(fsys, dir, label)
 	if shipped, name := b.shippedProfiles(fsys, dir); shipped != nil {
 		b.profileFiles(shipped, ".", path.Join(name, "profiles"))
+		b.warnings = append(b.warnings, &problem.Problem{What: label + " has no folder profiles, so it uses the built-in profiles of " + name,
+			Hint: "cotalctl matrix export writes a whole copy"})
 	} else {
 		b.profileFiles(fsys, path.Join(dir, "profiles"), path.Join(label, "profiles"))
 	}
@@ -131,6 +134,9 @@ type bundle struct {
 	invariants []source.Node
 	profiles   []source.Node
 	fixtures   source.Node
+	accepted   source.Node
+	rules      map[string]string // texts by label
+	warnings   []*problem.Problem
 	base       *bundle       // the contract that this one extends
 	expand     func(*loader) // adds a policy's rows once resources and profiles are loaded
 }
@@ -147,14 +153,17 @@ func (b *bundle) main(fsys fs.FS, dir, label string) {
 			b.resources = b.parse(fsys, dir, name, label)
 		case name == "fixtures.yaml":
 			b.fixtures = b.parse(fsys, dir, name, label)
+		case name == contract.AcceptedFile:
+			b.accepted = b.parse(fsys, dir, name, label)
 		case strings.HasPrefix(name, "invariants") && strings.HasSuffix(name, ".yaml"):
 			b.invariants = append(b.invariants, b.parse(fsys, dir, name, label))
 		case strings.HasPrefix(name, "rows") && strings.HasSuffix(name, ".yaml"):
 			b.rows = append(b.rows, b.parse(fsys, dir, name, label))
 		default:
-			b.fail(at, fmt.Sprintf("file %q is not part of a contract", name), "contract.yaml, resources.yaml, rows*.yaml, invariants*.yaml, fixtures.yaml")
+			b.fail(at, fmt.Sprintf("file %q is not part of a contract", name), "contract.yaml, resources.yaml, rows*.yaml, invariants*.yaml, fixtures.yaml, accepted.yaml")
 		}
 	}
+	b.ruleFiles(fsys, dir, label)
 	b.need(b.contract.Given(), fsys, dir, contractFile)
 	if b.overlay() {
 		return

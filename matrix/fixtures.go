@@ -48,7 +48,7 @@ func (l *loader) fixtures(n source.Node) {
 		f.Payloads = append(f.Payloads, payload(item, name))
 	}
 	for _, item := range m.Get("tables").Elements() {
-		if t := sizeTable(item, byName, name); t != nil {
+		if t := l.sizeTable(item, byName, name); t != nil {
 			f.Tables = append(f.Tables, t)
 		}
 	}
@@ -66,6 +66,7 @@ func (l *loader) fixture(n source.Node, byName map[string]*contract.Fixture, nam
 			f.Profile, f.Topology, f.Account = base.Profile, base.Topology, base.Account
 			maps.Copy(f.Params, base.Params)
 			maps.Copy(f.At, base.At)
+			f.Longest, f.Fill = base.Longest, base.Fill
 		}
 		if p := m.Get("profile"); p.Given() {
 			p.Reject("profile and like cannot be used together", "")
@@ -83,9 +84,7 @@ func (l *loader) fixture(n source.Node, byName map[string]*contract.Fixture, nam
 	if a := m.Get("account"); a.Given() {
 		f.Account = a.Text()
 	}
-	params, at := m.Get("params").Params()
-	maps.Copy(f.Params, params)
-	maps.Copy(f.At, at)
+	l.fixtureParams(f, m.Get("params"))
 	if e := m.Get("expect"); e.Given() {
 		f.Refused = e.OneOf("ok", "refused") == "refused"
 	}
@@ -134,7 +133,7 @@ func jsonValue(n source.Node) any {
 	return n.Text()
 }
 
-func sizeTable(n source.Node, byName map[string]*contract.Fixture, name func(source.Map) string) *contract.SizeTable {
+func (l *loader) sizeTable(n source.Node, byName map[string]*contract.Fixture, name func(source.Map) string) *contract.SizeTable {
 	m := n.Map("name", "like", "params", "lists", "text", "counts", "spaces", "cite")
 	t := &contract.SizeTable{Name: name(m), Pos: n.Pos(), Lists: m.Need("lists").Strings(), Text: m.Need("text").Text(), Cite: profiles.Cite(m.Get("cite"))}
 	base := byName[declared(m.Need("like"), byName, "fixture")]
@@ -143,9 +142,8 @@ func sizeTable(n source.Node, byName map[string]*contract.Fixture, name func(sou
 	}
 	like := *base
 	like.Params, like.At = maps.Clone(base.Params), maps.Clone(base.At)
-	params, at := m.Get("params").Params()
-	maps.Copy(like.Params, params)
-	maps.Copy(like.At, at)
+	l.fixtureParams(&like, m.Get("params"))
+	stopGrowing(&like, t.Lists)
 	t.Like = &like
 	t.Counts, t.Spaces = rising(m.Need("counts"), 0, 999), rising(m.Need("spaces"), 1, 255)
 	return t

@@ -59,7 +59,7 @@ var ruleKinds = map[string]ruleKind{
 
 // ruleKeys returns the keys that a kind allows. For an unknown kind it returns the keys of all kinds, so that the only error is the kind.
 func ruleKeys(kind string) []string {
-	keys := []string{"code", "kind", "title", "severity", "cite", "topologies"}
+	keys := []string{"code", "kind", "title", "severity", "cite", "topologies", "was"}
 	add := func(k ruleKind) {
 		for _, key := range slices.Concat(k.need, k.may) {
 			keys = slice.AppendNew(keys, key)
@@ -87,22 +87,40 @@ func (l *loader) invariants(files []source.Node) {
 			m := item.Map(ruleKeys(kind)...)
 			inv := &contract.Invariant{Pos: item.Pos(), Overlay: l.overlay, Kind: m.Need("kind").OneOf(sorted.Keys(ruleKinds)...),
 				Severity: m.Need("severity").OneOf("error", "warning", "note"), Cite: profiles.Cite(l.stated(m, "cite"))}
-			inv.Code = matching(m.Need("code"), ruleCode(), `a letter and three digits, such as "C101"`)
-			if checkCode().MatchString(inv.Code) {
-				m.Get("code").Reject("code "+inv.Code+" is reserved for the generic checks", "use another letter, as in C101")
-			}
-			if first, twice := l.ruleAt[inv.Code]; twice && inv.Code != "" {
-				again(m.Get("code"), fmt.Sprintf("invariant code %s is used twice", inv.Code), "another code", first)
-			}
-			l.ruleAt[inv.Code] = m.Get("code").Pos()
+			m.Need("code")
+			l.addInvariant(inv, m)
 			for _, key := range k.need {
 				m.Need(key)
 			}
 			someOf(m, k.oneOf)
 			l.invariant(inv, m, k)
-			l.c.Invariants = append(l.c.Invariants, inv)
 		}
 	}
+}
+
+// addInvariant reads the codes of an invariant, and adds it to the contract.
+func (l *loader) addInvariant(inv *contract.Invariant, m source.Map) {
+	at := m.Node
+	if n := m.Get("code"); n.Given() {
+		at = n
+		inv.Code = invariantCode(n)
+	}
+	if first, twice := l.ruleAt[inv.Code]; twice && inv.Code != "" {
+		again(at, fmt.Sprintf("invariant code %s is used twice", inv.Code), "another code", first)
+	}
+	l.ruleAt[inv.Code] = at.Pos()
+	for _, item := range m.Get("was").Items() {
+		inv.Was = append(inv.Was, invariantCode(item))
+	}
+	l.c.Invariants = append(l.c.Invariants, inv)
+}
+
+func invariantCode(n source.Node) string {
+	code := matching(n, ruleCode(), `a letter and three digits, such as "C101"`)
+	if checkCode().MatchString(code) {
+		n.Reject("code "+code+" is reserved for the generic checks", "use another letter, as in C101")
+	}
+	return code
 }
 
 // someOf reports an error if the map has none of the keys.
@@ -116,10 +134,10 @@ func (l *loader) invariant(inv *contract.Invariant, m source.Map, k ruleKind) {
 	inv.Title, inv.Topologies = m.Get("title").Text(), l.declaredTopologies(m.Get("topologies"))
 	inv.Families = l.families(m, k.family)
 	inv.By = slices.Concat(declaredList(m.Get("by"), l.c.Profiles, "profile"), declaredList(m.Get("only"), l.c.Profiles, "profile"))
-	inv.Profiles = declaredList(m.Get("profiles"), l.c.Profiles, "profile")
+	inv.Profiles = l.selectProfiles(inv, m.Get("profiles"))
 	inv.Direction = m.Get("direction").OneOf(contract.DirPublish, contract.DirSubscribe, contract.DirBoth)
 	inv.Verb, inv.Verbs = m.Get("verb").OneOf(contract.VerbNames()...), verbList(m.Get("verbs"))
-	inv.On = declaredList(m.Get("on"), l.c.Resources, "resource")
+	inv.On = l.selectStores(inv, m.Get("on"))
 	l.verbsOn(inv.AllVerbs(), m)
 	inv.Class = m.Get("class").OneOf(contract.LifetimeOneShot, contract.LifetimeStanding, contract.LifetimeNone)
 	inv.Classes = knownList(m.Get("classes"), contract.DeputyClasses(), "deputy class")

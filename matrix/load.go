@@ -30,6 +30,11 @@ type loader struct {
 	parts        []string        // the parts that "base:" asks for
 	defaultInbox source.Node
 	stored       *subject.Table[*contract.Resource] // see storing; nil until needed, and again after the contract is done
+	// These come from the current resources.yaml.
+	owned         []ownedStore
+	ownedFamilies source.Node
+	protected     []string // the settings that a store protects unless it lists its own
+
 	// deferred holds checks that need declarations which are read later.
 	deferred []func()
 }
@@ -94,7 +99,7 @@ const fewProfiles = 100
 func (l *loader) own(b *bundle) {
 	// 1. Declarations that name nothing else: grammars, kinds, symbols, accounts, residuals, settings.
 	root := b.contract.Map("contract", "document", "subjects", "broker", "topologies", "grammars", "records", "variants", "kinds",
-		"residuals", "settings", "roles", "lifecycles", "third-party", "waivers", "strict", "base", "inbox", "accounts", "cutover")
+		"residuals", "settings", "roles", "lifecycles", "third-party", "waivers", "strict", "base", "inbox", "accounts", "cutover", "succeeds")
 	l.r = b.r
 	l.header(root)
 	// 2. Resources and consumers, whose templates name symbols.
@@ -104,13 +109,16 @@ func (l *loader) own(b *bundle) {
 	l.profiles(b.profiles)
 	// 4. Rows, and everything else that refers to the above.
 	l.rows(b.rows)
+	l.profileRows()
 	if b.expand != nil {
 		b.expand(l)
 	}
 	l.roles(root.Get("roles"))
 	l.addBase()
 	l.lifecycles(root.Get("lifecycles"))
+	l.owners()
 	l.invariants(b.invariants)
+	l.guards(b)
 	l.c.Waivers = l.waivers(root.Get("waivers"), true)
 	l.fixtures(b.fixtures)
 	l.cutover(root.Get("cutover"))

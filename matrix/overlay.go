@@ -44,8 +44,11 @@ func (l *loader) extend(b *bundle) {
 	l.records(root.Get("records"), root.Get("variants"))
 	l.profiles(b.profiles)
 	l.rows(b.rows)
+	l.profileRows()
 	l.lifecycles(root.Get("lifecycles"))
+	l.owners()
 	l.invariants(b.invariants)
+	l.guards(b)
 	l.c.Waivers = append(l.c.Waivers, l.waivers(root.Get("waivers"), true)...)
 	l.overlayPlaces(root.Get("topologies"))
 	if b.fixtures.Given() {

@@ -216,7 +216,7 @@ func (p *policy) expand(l *loader) {
 	c.Warnings = p.warnings
 	slices.SortStableFunc(p.rows, func(a, b policyRow) int { return a.node.Pos().Compare(b.node.Pos()) })
 	for _, row := range p.rows {
-		l.row(row.node)
+		l.row(row.node, "")
 		c.Rows[len(c.Rows)-1].Short = row.short
 	}
 }

@@ -55,7 +55,7 @@ func (st *policyStore) imply(key string, value bool) bool {
 // policyStoreKeys returns the long form's store keys, minus those that a policy sets implicitly.
 func policyStoreKeys(kind *storeKind) []string {
 	decided := func(key string) bool {
-		return slices.Contains([]string{"update", "delete", "closed", "initial"}, key)
+		return slices.Contains([]string{"update", "delete", "closed", "initial", "owners"}, key)
 	}
 	return slices.DeleteFunc(slices.Concat(kind.own, writable(streamKeys), []string{"replicas"}), decided)
 }

@@ -14,17 +14,19 @@ import (
 
 var (
 	streamOwn = []string{"name", "subjects", "account", "protect", "update", "delete", "closed", "sync", "cite",
-		"manage", "domain", "mirror", "sources", "sources-under", "former-retention", "formerly", "when-full"}
+		"manage", "domain", "mirror", "sources", "sources-under", "former-retention", "formerly", "when-full", "owners"}
 	bucketOwn = []string{"name", "history", "ttl", "account", "protect", "update", "delete", "closed", "sync", "initial", "cite",
-		"manage", "domain"}
-	objectOwn   = []string{"name", "ttl", "account", "protect", "update", "delete", "closed", "sync", "cite", "manage", "domain"}
+		"manage", "domain", "owners"}
+	objectOwn   = []string{"name", "ttl", "account", "protect", "update", "delete", "closed", "sync", "cite", "manage", "domain", "owners"}
 	consumerOwn = []string{"name", "stream", "filter", "filters", "ephemeral", "standing", "start", "unique", "cite", "ack", "pull", "replicas"}
 )
 
 // resources reads resources.yaml. Ids are declared before templates are checked, so that one resource may name another.
 func (l *loader) resources(n source.Node) {
-	m := n.Map("defaults", "streams", "buckets", "objects", "consumers")
-	defaults := m.Get("defaults").Map("streams", "buckets")
+	m := n.Map("defaults", "streams", "buckets", "objects", "consumers", "families")
+	l.ownedFamilies = m.Get("families")
+	defaults := m.Get("defaults").Map("streams", "buckets", "protect")
+	l.protected = protect(defaults.Get("protect"))
 	streamBase := storeDefaults(defaults.Get("streams"), nil)
 	bucketBase := storeDefaults(defaults.Get("buckets"), bucketAliases)
 	for _, f := range m.Get("streams").Fields() {
@@ -62,7 +64,11 @@ func (l *loader) resource(f source.Field, base map[string]any, kind *storeKind) 
 		h.Int(1, 64) // the limit on a bucket's history
 	}
 	r.Sync = syncOf(m.Get("sync"), r.Config)
-	r.Protect = protect(m.Get("protect"))
+	r.Protect = slices.Clone(l.protected)
+	if n := m.Get("protect"); n.Given() {
+		r.Protect = protect(n)
+	}
+	l.noteOwners(r, m)
 	if r.Name, _ = profiles.Template(l.stated(m, "name")); !m.Get("name").Given() {
 		r.Name = contract.Lit(f.Name)
 	}

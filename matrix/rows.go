@@ -21,7 +21,19 @@ var (
 func (l *loader) rows(files []source.Node) {
 	for _, file := range files {
 		for _, n := range file.Items() {
-			l.row(n)
+			l.row(n, "")
+		}
+	}
+}
+
+// profileRows reads the rows that are written inside profiles.
+func (l *loader) profileRows() {
+	for _, d := range l.decls {
+		if d.Overlay != l.overlay {
+			continue
+		}
+		for _, n := range d.Rows.Items() {
+			l.row(n, d.Name)
 		}
 	}
 }
@@ -34,14 +46,23 @@ type rowReader struct {
 	envs []*env
 }
 
-func (l *loader) row(n source.Node) {
+// row reads a row. inside is the profile in which it is written, or "".
+func (l *loader) row(n source.Node, inside string) {
 	n = n.InRow(n.Peek("id"))
-	r := &rowReader{l: l, m: n.Map(rowKeys...), row: &contract.Row{Pos: n.Pos(), Overlay: l.overlay}}
+	keys := rowKeys
+	if n.Has("duty") {
+		keys = dutyKeys
+	}
+	r := &rowReader{l: l, m: n.Map(keys...), row: &contract.Row{Pos: n.Pos(), Overlay: l.overlay}}
 	if !n.IsMap() {
 		return
 	}
 	r.identity()
-	r.profiles()
+	r.profiles(inside)
+	if n.Has("duty") {
+		r.duty()
+		return
+	}
 	r.place()
 	r.eaches()
 	r.conditions()
@@ -78,12 +99,17 @@ func (r *rowReader) unbound(n source.Node) {
 }
 
 // profiles reads the row's profiles and opens a scope for each. A share row has no profile, because it belongs to accounts.
-func (r *rowReader) profiles() {
+func (r *rowReader) profiles(inside string) {
 	n := r.m.Get("profile")
 	if e := r.m.Get("except"); e.Given() && textOf(n) != "*" {
 		e.Reject(`except can be used only with profile: "*"; otherwise list the profiles that have the row`, "")
 	}
 	switch {
+	case inside != "":
+		if other := cmp.Or(n, r.m.Get("share")); other.Given() {
+			other.Reject("a row inside profile "+inside+" cannot have the key "+other.Name(), "move the row to a file rows*.yaml")
+		}
+		r.row.Profiles = []string{inside}
 	case r.m.Get("share").Given():
 		for _, key := range []string{"profile", "effect", "account"} {
 			if v := r.m.Get(key); v.Given() {

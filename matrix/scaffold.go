@@ -11,7 +11,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 //go:embed scaffold overlays schema/contract.schema.json
@@ -50,12 +52,33 @@ func OverlayNames() []string {
 // ScaffoldOverlay is Scaffold for a small overlay of an embedded contract.
 func ScaffoldOverlay(dir, base string) error { return scaffold(dir, path.Join("overlays", base)) }
 
-func scaffold(dir, from string) (err error) {
-	if err := emptyDir(dir); err != nil {
-		return err
-	}
+func scaffold(dir, from string) error {
 	name, err := nameOf(dir)
 	if err != nil {
+		return err
+	}
+	root, err := fs.Sub(scaffoldFiles, from)
+	if err != nil {
+		return err
+	}
+	texts := map[string][]byte{}
+	err = fs.WalkDir(root, ".", func(file string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		data, err := fs.ReadFile(root, file)
+		texts[strings.TrimSuffix(file, ".tmpl")] = []byte(strings.ReplaceAll(string(data), scaffoldName, name))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return writeContract(dir, texts)
+}
+
+// writeContract writes files and the schema into an empty or new directory. On error it removes what it wrote.
+func writeContract(dir string, texts map[string][]byte) (err error) {
+	if err := emptyDir(dir); err != nil {
 		return err
 	}
 	var written, made []string // files written; directories made, parents first
@@ -69,33 +92,16 @@ func scaffold(dir, from string) (err error) {
 			}
 		}
 	}()
-	put := func(file string, data []byte) error {
+	texts[contract.SchemaFile] = Schema()
+	for _, name := range sorted.Keys(texts) {
+		file := filepath.Join(dir, filepath.FromSlash(name))
 		made = append(made, missingDirs(filepath.Dir(file))...)
-		if err := writeFile(file, data); err != nil {
+		if err := writeFile(file, texts[name]); err != nil {
 			return err
 		}
 		written = append(written, file)
-		return nil
 	}
-	root, err := fs.Sub(scaffoldFiles, from)
-	if err != nil {
-		return err
-	}
-	err = fs.WalkDir(root, ".", func(file string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
-		}
-		data, err := fs.ReadFile(root, file)
-		if err != nil {
-			return err
-		}
-		text := strings.ReplaceAll(string(data), scaffoldName, name)
-		return put(filepath.Join(dir, filepath.FromSlash(strings.TrimSuffix(file, ".tmpl"))), []byte(text))
-	})
-	if err != nil {
-		return err
-	}
-	return put(filepath.Join(dir, "contract.schema.json"), Schema())
+	return nil
 }
 
 // missingDirs lists the directories of a path that do not exist, the outermost first.

@@ -22,6 +22,7 @@ type Decl struct {
 
 	InboxChoice source.Node
 	Payload     source.Node // the value of max_payload
+	Rows        source.Node // rows that are written in the profile
 }
 
 // Parse reads one profile file: a map of profile names to declarations. A broken declaration is reported and still returned, so
@@ -54,7 +55,8 @@ func (s *Scope) Stated(m source.Map, key string) source.Node {
 // settings reads the keys of a profile other than its parameters.
 func settings(f source.Field, m source.Map, scope *Scope) Decl {
 	p := &contract.Profile{Name: f.Name, Pos: f.Key.Pos(), Trust: contract.TrustUntrusted}
-	d := Decl{Profile: p, Account: scope.Stated(m, "account"), InboxChoice: m.Get("inbox"), Payload: m.Get("max_payload")}
+	d := Decl{Profile: p, Account: scope.Stated(m, "account"), InboxChoice: m.Get("inbox"), Payload: m.Get("max_payload"),
+		Rows: m.Get("rows")}
 	if p.Home = cmp.Or(d.Account.Text(), scope.Home); p.Home == contract.SystemAccount {
 		p.Trust = contract.TrustSystem
 	}
@@ -70,7 +72,7 @@ func settings(f source.Field, m source.Map, scope *Scope) Decl {
 
 func profile(f source.Field, scope *Scope) Decl {
 	m := f.Value.Map("account", "trust", "lifetime", "gate", "subs", "params", "derive", "tags", "family", "cite", "inbox",
-		"connection_types", "max_payload", "source_networks")
+		"connection_types", "max_payload", "source_networks", "rows")
 	d := settings(f, m, scope)
 	p := d.Profile
 	p.Family = family(m.Get("family"))

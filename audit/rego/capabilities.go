@@ -3,6 +3,7 @@ package rego
 import (
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/open-policy-agent/opa/v1/ast"
 )
@@ -15,7 +16,7 @@ var impure = []string{
 }
 
 // capabilities allows OPA's pure builtins and the subject builtins.
-func capabilities() *ast.Capabilities {
+var capabilities = sync.OnceValue(func() *ast.Capabilities {
 	c := ast.CapabilitiesForThisVersion()
 	c.AllowNet = []string{}
 	c.Builtins = slices.DeleteFunc(slices.Clone(c.Builtins), func(b *ast.Builtin) bool {
@@ -27,4 +28,4 @@ func capabilities() *ast.Capabilities {
 		c.Builtins = append(c.Builtins, b.decl())
 	}
 	return c
-}
+})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"reflect"
 
 	"github.com/open-policy-agent/opa/v1/ast"
 	oparego "github.com/open-policy-agent/opa/v1/rego"
@@ -13,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // Builtin is accepted by --rules in place of a directory, for compatibility. It adds no rules.
@@ -22,13 +24,14 @@ const Builtin = "builtin"
 type Config struct {
 	Shipped bool     // adds no rules; if set, an engine without rules is not an error
 	Dirs    []string // directories of rules
+
+	Contract *contract.Contract // adds the rules that it carries; may be nil
 }
 
 // Engine holds compiled rules. It is an [audit.Ruler] for one audit at a time.
 type Engine struct {
 	ctx   context.Context // the context given to New; it cancels long rules, since Judge takes no context
 	rules []*rule
-	seen  map[any]*ast.Term // converted parts of the input that are the same in every batch
 }
 
 // rule is a Rego package that defines findings.
@@ -39,7 +42,7 @@ type rule struct {
 
 // New reads and compiles rules. It returns their errors as [problem.Problems], each with its position.
 func New(ctx context.Context, cfg Config) (*Engine, error) {
-	s, err := load(cfg.Dirs, false)
+	s, err := load(cfg, false)
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +51,7 @@ func New(ctx context.Context, cfg Config) (*Engine, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &Engine{ctx: ctx, seen: map[any]*ast.Term{}}
+	e := &Engine{ctx: ctx}
 	described, probs := s.describe()
 	for _, d := range described {
 		query, err := prepare(ctx, compiler, store, d.path)
@@ -56,6 +59,7 @@ func New(ctx context.Context, cfg Config) (*Engine, error) {
 			probs = append(probs, problemsOf(err)...)
 			continue
 		}
+		d.Compares = compares(compiler, d.path)
 		e.rules = append(e.rules, &rule{d.PolicyRule, query})
 	}
 	if len(e.rules) == 0 && len(probs) == 0 && !cfg.Shipped {
@@ -132,10 +136,7 @@ func (e *Engine) Rules() []audit.PolicyRule {
 
 // Judge runs every rule on the input.
 func (e *Engine) Judge(in *audit.Input) ([]audit.RuleFinding, error) {
-	doc, err := e.document(in)
-	if err != nil {
-		return nil, err
-	}
+	doc := document(in)
 	var out []audit.RuleFinding
 	var probs problem.Problems
 	for _, r := range e.rules {
@@ -178,39 +179,20 @@ func (r *rule) problem(what string) *problem.Problem {
 	return &problem.Problem{Pos: r.Pos, What: "rule " + r.Code + ": " + what}
 }
 
-// document converts the input for OPA. The contract and the spaces are cached across batches.
-func (e *Engine) document(in *audit.Input) (ast.Value, error) {
-	var bad error
-	term := func(v any) *ast.Term {
-		value, err := ast.InterfaceToValue(v)
-		if err != nil {
-			bad = err
-			return ast.NullTerm()
-		}
-		return ast.NewTerm(value)
+// document returns the input for OPA. Converting it takes longer than most rules, so OPA converts each part when a rule first reads it.
+func document(in *audit.Input) ast.Value {
+	doc := jsonFields(*in)
+	if in.Contract != nil {
+		doc["contract"] = jsonFields(*in.Contract)
 	}
-	shared := func(key any) *ast.Term {
-		if e.seen[key] == nil {
-			if len(e.seen) >= maxShared {
-				clear(e.seen)
-			}
-			e.seen[key] = term(key)
-		}
-		return e.seen[key]
-	}
-	spaces := make([]*ast.Term, len(in.Spaces))
-	for i, s := range in.Spaces {
-		spaces[i] = shared(s)
-	}
-	doc := ast.NewObject(
-		ast.Item(ast.StringTerm("schema"), ast.StringTerm(in.Schema)),
-		ast.Item(ast.StringTerm("now"), term(in.Now)),
-		ast.Item(ast.StringTerm("api_verbs"), term(in.APIVerbs)),
-		ast.Item(ast.StringTerm("contract"), shared(in.Contract)),
-		ast.Item(ast.StringTerm("spaces"), ast.ArrayTerm(spaces...)),
-		ast.Item(ast.StringTerm("principals"), term(in.Principals)))
-	return doc, bad
+	return ast.LazyObject(doc)
 }
 
-// maxShared limits the size of Engine.seen. Hostile tags can name any number of spaces.
-const maxShared = 64
+// jsonFields returns the fields of a struct by their names in JSON.
+func jsonFields(of any) map[string]any {
+	fields := map[string]any{}
+	for field, value := range reflect.ValueOf(of).Fields() {
+		fields[field.Tag.Get("json")] = value.Interface()
+	}
+	return fields
+}

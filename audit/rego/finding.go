@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
@@ -17,13 +18,13 @@ func (r *rule) finding(v any) (audit.RuleFinding, error) {
 		return f, fmt.Errorf("it must be an object, not %v", v)
 	}
 	texts := map[string]*string{"code": &f.Code, "entry": &f.Entry, "message": &f.Message, "row": &f.Row,
-		"severity": &f.Severity, "witness": &f.Witness}
+		"severity": &f.Severity, "witness": &f.Witness, "store": &f.Store, "consumer": &f.Consumer, "profile": &f.Profile}
 	for _, key := range sorted.Keys(object) {
 		to, known := texts[key]
 		switch value := object[key].(type) {
 		case string:
 			if !known {
-				return f, fmt.Errorf("key %q is not known; use principal or row, message, entry, witness, severity", key)
+				return f, fmt.Errorf("key %q is not known; use principal, row, store, consumer or profile, and message, entry, witness, severity", key)
 			}
 			*to = value
 		case json.Number:
@@ -40,15 +41,16 @@ func (r *rule) finding(v any) (audit.RuleFinding, error) {
 }
 
 func (r *rule) complete(f audit.RuleFinding) error {
+	declarations := len(slice.Filter([]string{f.Row, f.Store, f.Consumer, f.Profile}, func(id string) bool { return id != "" }))
 	switch {
 	case f.Message == "":
 		return fmt.Errorf("message is missing; it must say what is wrong")
-	case f.Principal < 0 && f.Row == "":
-		return fmt.Errorf("it needs the id of a principal or of a row")
-	case f.Principal >= 0 && f.Row != "":
-		return fmt.Errorf("principal and row cannot be used together")
-	case f.Row != "" && f.Entry != "":
-		return fmt.Errorf("entry %q cannot be used with row", f.Entry)
+	case f.Principal < 0 && declarations == 0:
+		return fmt.Errorf("it needs the id of a principal, row, store, consumer or profile")
+	case f.Principal >= 0 && declarations > 0 || declarations > 1:
+		return fmt.Errorf("only one of principal, row, store, consumer and profile can be used")
+	case f.Principal < 0 && f.Entry != "":
+		return fmt.Errorf("entry %q can be used only with principal", f.Entry)
 	case !slices.Contains(severities, f.Severity):
 		return fmt.Errorf("severity must be one of %v, not %q", severities, f.Severity)
 	case f.Code != r.Code:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	files "github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // library is data.audit.lib, which every rule may import.
@@ -43,20 +45,50 @@ type source struct {
 	modules map[string]*ast.Module
 	data    map[string]any
 	probs   problem.Problems
+	tests   bool            // test files are read too
+	added   map[string]bool // by name and text
 }
 
-// load reads the library and the directories.
-func load(dirs []string, tests bool) (*source, error) {
-	s := &source{modules: map[string]*ast.Module{}, data: map[string]any{}}
+// load reads the library, the rules of the contract and the directories.
+func load(cfg Config, tests bool) (*source, error) {
+	s := &source{modules: map[string]*ast.Module{}, data: map[string]any{}, added: map[string]bool{}, tests: tests}
 	s.parse(libraryFile, library)
-	for _, dir := range dirs {
-		s.loadDir(dir, tests)
+	if c := cfg.Contract; c != nil {
+		for _, file := range sorted.Keys(c.Rules) {
+			s.add(file, []byte(c.Rules[file]), path.Base(path.Dir(file)) == contract.RulesDir)
+		}
+	}
+	for _, dir := range cfg.Dirs {
+		s.loadDir(dir)
 	}
 	return s, s.probs.Err()
 }
 
-// loadDir reads the .rego files in and below dir, and its data.json or data.yaml. It skips test files unless tests is set.
-func (s *source) loadDir(dir string, tests bool) {
+// add parses a file of rules or data. top is true if it is directly in the directory of the rules.
+func (s *source) add(file string, text []byte, top bool) {
+	key := filepath.Base(file) + "\x00" + string(text)
+	if s.added[key] || contract.IsRuleTest(file) && !s.tests { // a directory may be named twice, or be the contract's own
+		return
+	}
+	s.added[key] = true
+	text, err := files.Text(file, text)
+	switch {
+	case err != nil:
+		s.unreadable(file, err)
+	case isRego(file):
+		s.parse(file, text)
+	case top:
+		s.addData(file, text)
+	default:
+		s.fail(problem.Pos{File: file, Line: 1, Col: 1}, "data below the directory of the rules is not read",
+			"put it into one data.json or data.yaml beside the rules")
+	}
+}
+
+func isRego(file string) bool { return strings.EqualFold(filepath.Ext(file), ".rego") }
+
+// loadDir reads the .rego files in and below dir, and its data.json or data.yaml.
+func (s *source) loadDir(dir string) {
 	rules := 0
 	if real, err := filepath.EvalSymlinks(dir); err == nil {
 		dir = real // WalkDir does not follow a symlink at its root
@@ -71,20 +103,15 @@ func (s *source) loadDir(dir string, tests bool) {
 		case e.IsDir():
 		case linksDirectory(file, e):
 			s.fail(problem.Pos{File: file, Line: 1, Col: 1}, "a linked directory below the directory of the rules is not read", "name it with --rules too")
-		case strings.HasSuffix(strings.ToLower(e.Name()), testSuffix):
-			if tests {
-				s.read(file, s.parse)
+		case contract.IsRuleFile(e.Name()):
+			if isRego(file) && !contract.IsRuleTest(file) {
+				rules++
 			}
-		case strings.EqualFold(filepath.Ext(file), ".rego"):
-			rules++
-			s.read(file, s.parse)
-		case slices.Contains([]string{"data.json", "data.yaml", "data.yml"}, e.Name()):
-			if filepath.Dir(file) != filepath.Clean(dir) {
-				s.fail(problem.Pos{File: file, Line: 1, Col: 1}, "data below the directory of the rules is not read",
-					"put it into one data.json or data.yaml beside the rules")
-				return nil
+			if text, err := files.ReadFileUpTo(file, maxRuleFile); err != nil {
+				s.unreadable(file, err)
+			} else {
+				s.add(file, text, filepath.Dir(file) == filepath.Clean(dir))
 			}
-			s.read(file, s.addData)
 		}
 		return nil
 	})
@@ -101,18 +128,6 @@ func linksDirectory(file string, e fs.DirEntry) bool {
 	}
 	info, err := os.Stat(file)
 	return err == nil && info.IsDir()
-}
-
-func (s *source) read(file string, use func(file string, text []byte)) {
-	data, err := files.ReadFileUpTo(file, maxRuleFile)
-	if err == nil {
-		data, err = files.Text(file, data)
-	}
-	if err != nil {
-		s.unreadable(file, err)
-		return
-	}
-	use(file, data)
 }
 
 func (s *source) unreadable(file string, err error) {
@@ -143,9 +158,7 @@ func (s *source) parse(file string, text []byte) {
 		s.fail(posOf(m.Package.Location), "package "+root+": "+reservedRoot+" is reserved for cotalctl", "name another package")
 		return
 	}
-	if s.modules[file] == nil { // a directory named twice is read once
-		s.modules[file] = m
-	}
+	s.modules[file] = m
 }
 
 func (s *source) addData(file string, text []byte) {

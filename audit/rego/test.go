@@ -23,7 +23,17 @@ type TestResult struct {
 // Test runs the rules named test_… in the *_test.rego files of dirs, like "opa test" but with the subject builtins.
 // It returns an error if a rule cannot be compiled or run, or if there is no test.
 func Test(ctx context.Context, dirs []string) ([]TestResult, error) {
-	s, err := load(dirs, true)
+	results, err := TestAll(ctx, Config{Dirs: dirs})
+	if err == nil && len(results) == 0 {
+		err = problem.Problems{{What: "the rules in " + strings.Join(dirs, ", ") + " have no test",
+			Hint: fmt.Sprintf("write rules named test_… in a file that ends in %s", testSuffix)}}
+	}
+	return results, err
+}
+
+// TestAll is like [Test], also for the rules of a contract. Rules without tests are not an error.
+func TestAll(ctx context.Context, cfg Config) ([]TestResult, error) {
+	s, err := load(cfg, true)
 	if err != nil {
 		return nil, err
 	}
@@ -55,10 +65,6 @@ func Test(ctx context.Context, dirs []string) ([]TestResult, error) {
 			}
 			out = append(out, TestResult{packageName(m) + "." + name, posOf(r.Location), pass})
 		}
-	}
-	if len(out) == 0 && len(probs) == 0 {
-		probs = append(probs, &problem.Problem{What: "the rules in " + strings.Join(dirs, ", ") + " have no test",
-			Hint: fmt.Sprintf("write rules named test_… in a file that ends in %s", testSuffix)})
 	}
 	return out, probs.Err()
 }

@@ -11,14 +11,6 @@
   by: [relay]
   cite: "§8.2"
 
-- code: E002
-  kind: exclusive-write
-  title: only a relay publishes cut copies, asks for claims and records what came first
-  severity: error
-  families: ["{P}.ev.redacted-cut.>", "{P}.ev.full-cut.>", "{P}.who", "{P}.first.>"]
-  by: [relay]
-  cite: "§6.4"
-
 - code: E003
   kind: confined
   title: an emitter publishes only in its own sessions, up to its ceiling
@@ -199,45 +191,12 @@
   within: ["_INBOX_{connId}.>", "{P}.who", "{P}.claim.>"]
   cite: "§4.1"
 
-- code: E014
-  kind: exclusive-read
-  title: only the four profiles of the protocol subscribe in the space
-  severity: error
-  family: "{P}.>"
-  by: [emitter, consumer, controller, relay]
-  cite: "§8.1"
-
-- code: E015
-  kind: exclusive-write
-  title: only emitters, controllers and relays publish in the space
-  severity: error
-  family: "{P}.>"
-  by: [emitter, controller, relay]
-  cite: "§8.1"
-
-- code: E016
-  kind: verb-holders
-  title: only readers, relays and provisioning use the stream of events
-  severity: error
-  verb: any
-  on: [EVENTS]
-  by: [consumer, controller, relay, cotalctl-provisioner, cotalctl-inspector]
-  cite: "§7"
-
 - code: E017
   kind: confined
   title: outside its space a user subscribes only to its own inbox
   severity: error
   direction: subscribe
   within: ["{P}.>", "_INBOX_{connId}.>"]
-  cite: "§8.1"
-
-- code: E018
-  kind: exclusive-write
-  title: only the profiles that manage the broker send requests about it
-  severity: error
-  families: ["$SYS.>", "$JS.API.INFO", "$JS.API.STREAM.LIST", "$JS.API.STREAM.NAMES"]
-  by: [login-admin, cotalctl-pusher, cotalctl-doctor, cotalctl-provisioner]
   cite: "§8.1"
 
 # ---- the ledger ----
@@ -247,23 +206,6 @@
   severity: error
   on: [FIRSTS, logins]
   profiles: [emitter, consumer, controller]
-  cite: "§8.1"
-
-- code: E021
-  kind: verb-holders
-  title: only trusted services use the ledger
-  severity: error
-  verb: any
-  on: [FIRSTS, logins]
-  by: [relay, login-reader, login-writer, cotalctl-provisioner, cotalctl-inspector]
-  cite: "§8.1"
-
-- code: E022
-  kind: exclusive-write
-  title: only the login writer admits and revokes
-  severity: error
-  family: "$KV.{logins.bucket}.>"
-  by: [login-writer]
   cite: "§8.1"
 
 - code: E023

@@ -1,30 +1,6 @@
 # Rules for the stores and their users: codes Q001 to Q049. The rules for holders are in invariants-front.yaml.
 
 # ---- who writes and reads ----
-- code: Q001
-  kind: exclusive-write
-  title: only the plug-in writes the log, and asks or answers whether a writer lives
-  severity: error
-  families: ["{P}.log.>", "{P}.state.>", "{P}.writer", "{P}.ping", "_INBOX_plugin.>", "$KV.{meta.bucket}.snapshot.>"]
-  by: [plugin]
-  cite: "§10"
-
-- code: Q002
-  kind: exclusive-write
-  title: only provisioning writes the format of the store
-  severity: error
-  family: "$KV.{meta.bucket}.cbqs/store-format"
-  by: [cotalctl-provisioner]
-  cite: "§18"
-
-- code: Q003
-  kind: exclusive-read
-  title: only the plug-in hears its pings and its answers
-  severity: error
-  families: ["{P}.ping", "_INBOX_plugin.>"]
-  by: [plugin]
-  cite: "§10"
-
 - code: Q004
   kind: never
   title: no subscription overhears what is stored
@@ -48,14 +24,6 @@
   on: [LOG, meta]
   by: [plugin, cotalctl-provisioner, cotalctl-inspector]
   cite: "§10"
-
-- code: Q007
-  kind: exclusive-write
-  title: only the profiles that manage the broker send requests about it
-  severity: error
-  families: ["$SYS.>", "$JS.API.INFO", "$JS.API.STREAM.LIST", "$JS.API.STREAM.NAMES"]
-  by: [cotalctl-pusher, cotalctl-doctor, cotalctl-provisioner]
-  cite: "§17"
 
 # ---- the plug-in ----
 - code: Q010

@@ -1,7 +1,7 @@
 # Cotal Wire Specification v0.5: the messaging plane (chat, direct messages, anycast, presence, channel registry, durable backstop) and the
 # control surface (endpoint rails, submissions, facts, events, timers, record ingress, pools, contract artifacts, step journal, records and
 # auth stores). Citations refer to the specification. "(fixed here)" marks a name that it leaves to the implementation.
-# To add a subject, add a row to one of rows-subjects-*.yaml and widen the invariants that then refuse it.
+# To add a subject, name its owners in resources.yaml, and add a row to one of rows-subjects-*.yaml.
 
 contract: cotal-v0.5
 strict: true
@@ -11,6 +11,53 @@ document:
   title: Cotal Wire Specification
   version: "0.5"
   date: "2026-08-18"
+  table:                                 # the lines of the ownership matrix, as rows cite them; for matrix show --order document
+    - §13.9 Request publish
+    - §13.9 Reply subscribe
+    - §13.9 Serve subscribe
+    - §13.9 Reply publish
+    - §13.9 Journal submission append
+    - §13.9 Canonicalizer consume
+    - §13.9 Canonical decisions
+    - §13.9 Canonicalizer CAS-winner
+    - §13.9 Caller durable reads
+    - §13.9 Accepted-fact consume
+    - §13.9 Result facts
+    - §13.9 Live event progress
+    - §13.9 Claim / action / checkpoint commits
+    - §13.9 Contract-artifact publication
+    - §13.9 Contract-artifact read
+    - §13.9 Record write ingress
+    - §13.9 Record writer consume
+    - §13.9 Reader/pool/effects consumer provisioning
+    - §13.9 Events
+    - §13.9 Timer schedule request
+    - §13.9 Timer request consume
+    - §13.9 Timer fire consume
+    - §13.9 Session .in publish
+    - §13.9 Session .in subscribe
+    - §13.9 Session .out publish
+    - §13.9 Session .out subscribe
+    - §13.9 Session ledger
+    - §13.9 Credential ledger
+    - §13.9 Auth-ledger enumeration
+    - §13.9 Obligation enumeration
+    - §13.9 Work-pool enqueue
+    - §13.9 Work-pool reconciliation probe
+    - §13.9 Virtual-endpoint activation watch
+    - §13.9 Work-pool consume
+    - §13.9 Lease issue
+    - §13.9 Lifecycle mapping
+    - §13.9 Acceptance obligation
+    - §13.9 Terminal pool cleanup
+    - §13.9 Retirement settlement
+    - §13.9 Drain commit applier
+    - §13.9 Drain route reconciler
+    - §13.9 Drain effects canceller
+    - §13.9 Auth endpoint rail
+    - §13.9 Retirement requester
+    - §13.9 Governance head
+    - §13.9 Writer table
 
 subjects:
   P: "cotal.{space}"                     # §3: every wire subject is rooted here

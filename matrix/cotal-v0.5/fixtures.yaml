@@ -1,5 +1,6 @@
 # Credentials and messages whose bytes are fixed (§13.9, §13.12). Sizes are measured on them, and every machine rebuilds the same bytes. A
 # profile that is not named here gets one credential per account, with the longest values that its grammars admit.
+# {longest: START} repeats the last character as often as the grammar and the size of a subject allow; {fill: START} until the gate is full.
 
 epoch: "2026-01-01"                      # issue time of every credential
 
@@ -29,119 +30,85 @@ credentials:
 - name: agent-longest                    # the same with identities of maximum length
   profile: agent
   params:
-    owner: u_aaaaaaaaaaaaaaaaaaaaaaaaaa   # §2: 28 bytes are the longest
-    actor: AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA
-    uid: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa
-    connId: AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA
-    role: rrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrr
+    owner: {longest: u_a}
+    actor: {longest: A}
+    uid: {longest: a}
+    connId: {longest: A}
+    role: {longest: r}
   cite: "App. B Agent; §13.2 Token bounds"
 
-# The largest agent (Choice 1). It has every baseline row, a read channel that fills a subject's 1,024 bytes, and a post channel that fills the
-# gate. It holds three whole endpoints of twelve commands each, in both target modes, on every rail and as submissions with goals.
+# The largest agent (Choice 1). It holds three whole endpoints of twelve commands each, in both target modes, on every rail and as
+# submissions with goals. With names this long it fits the gate only without the raw reads of Appendix B: see docs/fixtures.md.
 - name: agent-maximum
   like: agent-longest
   params:
     reads: mediated
-    allowSubscribe:
-    - "cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc\
-      cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc\
-      cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc\
-      cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc\
-      cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc\
-      cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc\
-      cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc\
-      cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc\
-      cccccccccccccccc"
-    allowPublish:
-    - "cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc\
-      cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc\
-      cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc\
-      cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc\
-      cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc\
-      cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc\
-      cccccccccccccccccccccccccccccccccccccccccccccc"
+    allowSubscribe: [{longest: c}]
+    allowPublish: [{fill: c, spare: "78"}] # minting adds the tag of the contract
     capabilities:
-    - endpoint: com.aaaaaaaaaaaaaaaaaaaaaaaaaaaaa.bbbbbbbbbbbbbbbbbbbbbbbbbbbbbb
+    - endpoint: {longest: com.aaaaaaaaaaaaaaaaaaaaaaaaaaaaa.b}
       whole: true
       registered:
-        [command-00-xxxxxxxxxxxxxxxxxxxxx, command-01-xxxxxxxxxxxxxxxxxxxxx, command-02-xxxxxxxxxxxxxxxxxxxxx,
-         command-03-xxxxxxxxxxxxxxxxxxxxx, command-04-xxxxxxxxxxxxxxxxxxxxx, command-05-xxxxxxxxxxxxxxxxxxxxx,
-         command-06-xxxxxxxxxxxxxxxxxxxxx, command-07-xxxxxxxxxxxxxxxxxxxxx, command-08-xxxxxxxxxxxxxxxxxxxxx,
-         command-09-xxxxxxxxxxxxxxxxxxxxx, command-10-xxxxxxxxxxxxxxxxxxxxx, cancel]
+        [{longest: command-00-x}, {longest: command-01-x}, {longest: command-02-x},
+         {longest: command-03-x}, {longest: command-04-x}, {longest: command-05-x},
+         {longest: command-06-x}, {longest: command-07-x}, {longest: command-08-x},
+         {longest: command-09-x}, {longest: command-10-x}, cancel]
       targets: [{self: {}}, {owner: {}}]
       commands:
-      - {name: command-00-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst],
-         instance: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
-      - {name: command-01-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst],
-         instance: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
-      - {name: command-02-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst],
-         instance: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
-      - {name: command-03-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst],
-         instance: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
-      - {name: command-04-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst],
-         instance: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
-      - {name: command-05-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst],
-         instance: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
-      - {name: command-06-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
-      - {name: command-07-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
-      - {name: command-08-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
-      - {name: command-09-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
-      - {name: command-10-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
-      - {name: cancel, class: ephemeral, rails: [one, all, inst], instance: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
-    - endpoint: com.ccccccccccccccccccccccccccccc.dddddddddddddddddddddddddddddd
+      - {name: {longest: command-00-x}, class: ephemeral, rails: [one, all, inst], instance: {longest: a}}
+      - {name: {longest: command-01-x}, class: ephemeral, rails: [one, all, inst], instance: {longest: a}}
+      - {name: {longest: command-02-x}, class: ephemeral, rails: [one, all, inst], instance: {longest: a}}
+      - {name: {longest: command-03-x}, class: ephemeral, rails: [one, all, inst], instance: {longest: a}}
+      - {name: {longest: command-04-x}, class: ephemeral, rails: [one, all, inst], instance: {longest: a}}
+      - {name: {longest: command-05-x}, class: ephemeral, rails: [one, all, inst], instance: {longest: a}}
+      - {name: {longest: command-06-x}, class: journal, action: true}
+      - {name: {longest: command-07-x}, class: journal, action: true}
+      - {name: {longest: command-08-x}, class: journal, action: true}
+      - {name: {longest: command-09-x}, class: journal, action: true}
+      - {name: {longest: command-10-x}, class: journal, action: true}
+      - {name: cancel, class: ephemeral, rails: [one, all, inst], instance: {longest: a}}
+    - endpoint: {longest: com.ccccccccccccccccccccccccccccc.d}
       whole: true
       registered:
-        [command-00-xxxxxxxxxxxxxxxxxxxxx, command-01-xxxxxxxxxxxxxxxxxxxxx, command-02-xxxxxxxxxxxxxxxxxxxxx,
-         command-03-xxxxxxxxxxxxxxxxxxxxx, command-04-xxxxxxxxxxxxxxxxxxxxx, command-05-xxxxxxxxxxxxxxxxxxxxx,
-         command-06-xxxxxxxxxxxxxxxxxxxxx, command-07-xxxxxxxxxxxxxxxxxxxxx, command-08-xxxxxxxxxxxxxxxxxxxxx,
-         command-09-xxxxxxxxxxxxxxxxxxxxx, command-10-xxxxxxxxxxxxxxxxxxxxx, cancel]
+        [{longest: command-00-x}, {longest: command-01-x}, {longest: command-02-x},
+         {longest: command-03-x}, {longest: command-04-x}, {longest: command-05-x},
+         {longest: command-06-x}, {longest: command-07-x}, {longest: command-08-x},
+         {longest: command-09-x}, {longest: command-10-x}, cancel]
       targets: [{self: {}}, {owner: {}}]
       commands:
-      - {name: command-00-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst],
-         instance: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}
-      - {name: command-01-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst],
-         instance: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}
-      - {name: command-02-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst],
-         instance: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}
-      - {name: command-03-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst],
-         instance: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}
-      - {name: command-04-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst],
-         instance: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}
-      - {name: command-05-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst],
-         instance: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}
-      - {name: command-06-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
-      - {name: command-07-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
-      - {name: command-08-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
-      - {name: command-09-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
-      - {name: command-10-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
-      - {name: cancel, class: ephemeral, rails: [one, all, inst], instance: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}
-    - endpoint: com.eeeeeeeeeeeeeeeeeeeeeeeeeeeee.ffffffffffffffffffffffffffffff
+      - {name: {longest: command-00-x}, class: ephemeral, rails: [one, all, inst], instance: {longest: b}}
+      - {name: {longest: command-01-x}, class: ephemeral, rails: [one, all, inst], instance: {longest: b}}
+      - {name: {longest: command-02-x}, class: ephemeral, rails: [one, all, inst], instance: {longest: b}}
+      - {name: {longest: command-03-x}, class: ephemeral, rails: [one, all, inst], instance: {longest: b}}
+      - {name: {longest: command-04-x}, class: ephemeral, rails: [one, all, inst], instance: {longest: b}}
+      - {name: {longest: command-05-x}, class: ephemeral, rails: [one, all, inst], instance: {longest: b}}
+      - {name: {longest: command-06-x}, class: journal, action: true}
+      - {name: {longest: command-07-x}, class: journal, action: true}
+      - {name: {longest: command-08-x}, class: journal, action: true}
+      - {name: {longest: command-09-x}, class: journal, action: true}
+      - {name: {longest: command-10-x}, class: journal, action: true}
+      - {name: cancel, class: ephemeral, rails: [one, all, inst], instance: {longest: b}}
+    - endpoint: {longest: com.eeeeeeeeeeeeeeeeeeeeeeeeeeeee.f}
       whole: true
       registered:
-        [command-00-xxxxxxxxxxxxxxxxxxxxx, command-01-xxxxxxxxxxxxxxxxxxxxx, command-02-xxxxxxxxxxxxxxxxxxxxx,
-         command-03-xxxxxxxxxxxxxxxxxxxxx, command-04-xxxxxxxxxxxxxxxxxxxxx, command-05-xxxxxxxxxxxxxxxxxxxxx,
-         command-06-xxxxxxxxxxxxxxxxxxxxx, command-07-xxxxxxxxxxxxxxxxxxxxx, command-08-xxxxxxxxxxxxxxxxxxxxx,
-         command-09-xxxxxxxxxxxxxxxxxxxxx, command-10-xxxxxxxxxxxxxxxxxxxxx, cancel]
+        [{longest: command-00-x}, {longest: command-01-x}, {longest: command-02-x},
+         {longest: command-03-x}, {longest: command-04-x}, {longest: command-05-x},
+         {longest: command-06-x}, {longest: command-07-x}, {longest: command-08-x},
+         {longest: command-09-x}, {longest: command-10-x}, cancel]
       targets: [{self: {}}, {owner: {}}]
       commands:
-      - {name: command-00-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst],
-         instance: cccccccccccccccccccccccccccccccc}
-      - {name: command-01-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst],
-         instance: cccccccccccccccccccccccccccccccc}
-      - {name: command-02-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst],
-         instance: cccccccccccccccccccccccccccccccc}
-      - {name: command-03-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst],
-         instance: cccccccccccccccccccccccccccccccc}
-      - {name: command-04-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst],
-         instance: cccccccccccccccccccccccccccccccc}
-      - {name: command-05-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst],
-         instance: cccccccccccccccccccccccccccccccc}
-      - {name: command-06-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
-      - {name: command-07-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
-      - {name: command-08-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
-      - {name: command-09-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
-      - {name: command-10-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
-      - {name: cancel, class: ephemeral, rails: [one, all, inst], instance: cccccccccccccccccccccccccccccccc}
+      - {name: {longest: command-00-x}, class: ephemeral, rails: [one, all, inst], instance: {longest: c}}
+      - {name: {longest: command-01-x}, class: ephemeral, rails: [one, all, inst], instance: {longest: c}}
+      - {name: {longest: command-02-x}, class: ephemeral, rails: [one, all, inst], instance: {longest: c}}
+      - {name: {longest: command-03-x}, class: ephemeral, rails: [one, all, inst], instance: {longest: c}}
+      - {name: {longest: command-04-x}, class: ephemeral, rails: [one, all, inst], instance: {longest: c}}
+      - {name: {longest: command-05-x}, class: ephemeral, rails: [one, all, inst], instance: {longest: c}}
+      - {name: {longest: command-06-x}, class: journal, action: true}
+      - {name: {longest: command-07-x}, class: journal, action: true}
+      - {name: {longest: command-08-x}, class: journal, action: true}
+      - {name: {longest: command-09-x}, class: journal, action: true}
+      - {name: {longest: command-10-x}, class: journal, action: true}
+      - {name: cancel, class: ephemeral, rails: [one, all, inst], instance: {longest: c}}
   cite: "§13.9 Caller grants: the normative maximum-capability fixture"
 
 - name: agent-maximum-single
@@ -158,93 +125,75 @@ credentials:
     allowSubscribe: [general]
     allowPublish: [general]
     capabilities:
-    - endpoint: com.aaaaaaaaaaaaaaaaaaaaaaaaaaaaa.bbbbbbbbbbbbbbbbbbbbbbbbbbbbbb
+    - endpoint: {longest: com.aaaaaaaaaaaaaaaaaaaaaaaaaaaaa.b}
       commands:
-      - {name: command-00-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}],
-         instance: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
-      - {name: command-01-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}],
-         instance: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
-      - {name: command-02-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}],
-         instance: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
-      - {name: command-03-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}],
-         instance: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
-      - {name: command-04-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}],
-         instance: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
-      - {name: command-05-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}],
-         instance: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
-      - {name: command-06-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
-      - {name: command-07-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
-      - {name: command-08-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
-      - {name: command-09-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
-      - {name: command-10-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
-      - {name: cancel, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
-    - endpoint: com.ccccccccccccccccccccccccccccc.dddddddddddddddddddddddddddddd
+      - {name: {longest: command-00-x}, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: a}}
+      - {name: {longest: command-01-x}, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: a}}
+      - {name: {longest: command-02-x}, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: a}}
+      - {name: {longest: command-03-x}, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: a}}
+      - {name: {longest: command-04-x}, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: a}}
+      - {name: {longest: command-05-x}, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: a}}
+      - {name: {longest: command-06-x}, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
+      - {name: {longest: command-07-x}, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
+      - {name: {longest: command-08-x}, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
+      - {name: {longest: command-09-x}, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
+      - {name: {longest: command-10-x}, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
+      - {name: cancel, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: a}}
+    - endpoint: {longest: com.ccccccccccccccccccccccccccccc.d}
       commands:
-      - {name: command-00-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}],
-         instance: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}
-      - {name: command-01-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}],
-         instance: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}
-      - {name: command-02-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}],
-         instance: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}
-      - {name: command-03-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}],
-         instance: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}
-      - {name: command-04-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}],
-         instance: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}
-      - {name: command-05-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}],
-         instance: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}
-      - {name: command-06-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
-      - {name: command-07-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
-      - {name: command-08-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
-      - {name: command-09-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
-      - {name: command-10-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
-      - {name: cancel, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}
-    - endpoint: com.eeeeeeeeeeeeeeeeeeeeeeeeeeeee.ffffffffffffffffffffffffffffff
+      - {name: {longest: command-00-x}, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: b}}
+      - {name: {longest: command-01-x}, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: b}}
+      - {name: {longest: command-02-x}, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: b}}
+      - {name: {longest: command-03-x}, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: b}}
+      - {name: {longest: command-04-x}, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: b}}
+      - {name: {longest: command-05-x}, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: b}}
+      - {name: {longest: command-06-x}, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
+      - {name: {longest: command-07-x}, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
+      - {name: {longest: command-08-x}, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
+      - {name: {longest: command-09-x}, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
+      - {name: {longest: command-10-x}, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
+      - {name: cancel, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: b}}
+    - endpoint: {longest: com.eeeeeeeeeeeeeeeeeeeeeeeeeeeee.f}
       commands:
-      - {name: command-00-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}],
-         instance: cccccccccccccccccccccccccccccccc}
-      - {name: command-01-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}],
-         instance: cccccccccccccccccccccccccccccccc}
-      - {name: command-02-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}],
-         instance: cccccccccccccccccccccccccccccccc}
-      - {name: command-03-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}],
-         instance: cccccccccccccccccccccccccccccccc}
-      - {name: command-04-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}],
-         instance: cccccccccccccccccccccccccccccccc}
-      - {name: command-05-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}],
-         instance: cccccccccccccccccccccccccccccccc}
-      - {name: command-06-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
-      - {name: command-07-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
-      - {name: command-08-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
-      - {name: command-09-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
-      - {name: command-10-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
-      - {name: cancel, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: cccccccccccccccccccccccccccccccc}
+      - {name: {longest: command-00-x}, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: c}}
+      - {name: {longest: command-01-x}, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: c}}
+      - {name: {longest: command-02-x}, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: c}}
+      - {name: {longest: command-03-x}, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: c}}
+      - {name: {longest: command-04-x}, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: c}}
+      - {name: {longest: command-05-x}, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: c}}
+      - {name: {longest: command-06-x}, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
+      - {name: {longest: command-07-x}, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
+      - {name: {longest: command-08-x}, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
+      - {name: {longest: command-09-x}, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
+      - {name: {longest: command-10-x}, class: journal, action: true, targets: [{self: {}}, {owner: {}}]}
+      - {name: cancel, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: {longest: c}}
   cite: "§13.9 Caller grants, policy gate"
 
 # ---- endpoints ----
 - name: serve-maximum                    # twelve commands, each on every plane possible; its pool and actions add three
   profile: endpoint-serve
   params:
-    owner: u_aaaaaaaaaaaaaaaaaaaaaaaaaa
-    actor: AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA
-    endpoint: com.aaaaaaaaaaaaaaaaaaaaaaaaaaaaa.bbbbbbbbbbbbbbbbbbbbbbbbbbbbbb
-    instance: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa
-    epoch: "9007199254740991"
-    connId: AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA
+    owner: {longest: u_a}
+    actor: {longest: A}
+    endpoint: {longest: com.aaaaaaaaaaaaaaaaaaaaaaaaaaaaa.b}
+    instance: {longest: a}
+    epoch: {longest: "9007199254740991"}
+    connId: {longest: A}
     timers: true
-    pools: [pppppppppppppppppppppppppppppppp]
+    pools: [{longest: p}]
     commands:
-    - {name: command-00-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst]}
-    - {name: command-01-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst]}
-    - {name: command-02-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst]}
+    - {name: {longest: command-00-x}, class: ephemeral, rails: [one, all, inst]}
+    - {name: {longest: command-01-x}, class: ephemeral, rails: [one, all, inst]}
+    - {name: {longest: command-02-x}, class: ephemeral, rails: [one, all, inst]}
     - {name: lease, class: ephemeral, rails: [one, all, inst]}
     - {name: commit, class: ephemeral, rails: [one, all, inst]}
     - {name: resume, class: ephemeral, rails: [one, all, inst]}
-    - {name: command-06-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
-    - {name: command-07-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
-    - {name: command-08-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
-    - {name: command-09-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
-    - {name: command-10-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
-    - {name: command-11-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
+    - {name: {longest: command-06-x}, class: journal, action: true}
+    - {name: {longest: command-07-x}, class: journal, action: true}
+    - {name: {longest: command-08-x}, class: journal, action: true}
+    - {name: {longest: command-09-x}, class: journal, action: true}
+    - {name: {longest: command-10-x}, class: journal, action: true}
+    - {name: {longest: command-11-x}, class: journal, action: true}
   cite: "§13.9: the maximum-command serve credential"
 - name: serve-maximum-authority
   like: serve-maximum

@@ -470,22 +470,6 @@
   within: ["$SYS.REQ.CLAIMS.UPDATE", "$SYS.REQ.ACCOUNT.*.CLAIMS.LOOKUP"]
   cite: "§9 Account = space (fixed here)"
 
-- code: C784
-  kind: exclusive-write
-  title: the system account is asked by its own profiles
-  severity: error
-  family: "$SYS.REQ.>"
-  by: [membership-observer, connection-evictor, doctor, claims-pusher]
-  cite: "§9; App. B Scoped host profiles"
-
-- code: C785
-  kind: exclusive-write
-  title: servers are answered by a callout
-  severity: error
-  families: ["$SYS._INBOX.>", "$SYS.ACCOUNT.>", "$SYS.SERVER.>"]
-  by: [callout]
-  cite: "§10 Auth callout"
-
 # ---- one retirement operation ----
 - code: C750                             # it publishes only its reads and acknowledgements
   kind: confined
@@ -611,23 +595,7 @@
   token: 6
   cite: "§13.9 Serve subscribe: never a cross-command >"
 
-# ---- subscribers of the control surface's rails, and readers of its stores ----
-- code: C771
-  kind: exclusive-read
-  title: timers are heard by instances
-  severity: error
-  family: "{P}.ept.>"
-  by: [endpoint-serve, supervisor]
-  cite: "§13.9 Timer fire consume"
-
-- code: C772
-  kind: exclusive-read
-  title: a session is heard by its two parties
-  severity: error
-  family: "{P}.eps.>"
-  by: [session-caller, session-serve]
-  cite: "§13.9 Session .in, .out"
-
+# ---- what no profile hears or lists ----
 - code: C773                             # only the profiles in the specification's table read the authoritative stores
   kind: never
   title: nobody hears facts, submissions, records, pools, artifacts or journals live
@@ -642,53 +610,6 @@
   severity: error
   families: ["$JS.API.CONSUMER.LIST.{auth}", "$JS.API.CONSUMER.NAMES.{auth}"]
   cite: "§13.12 auth"
-
-# ---- provisioner and inspector on the control surface ----
-- code: C787                             # create-or-verify: nothing is updated or deleted (Choice 13)
-  kind: confined
-  title: a provisioner creates and verifies streams
-  severity: error
-  profiles: [provisioner]
-  family: "$JS.API.STREAM.>"
-  within:
-    - {verbs: [stream.create, stream.info], on: [CHAT, DM, TASK, INBOX, DLV, EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, WFJ, EPC, presence,
-         channels, membership, members, acl, deliveryLease, managerLease, records, auth]}
-    - {verbs: [stream.update], on: [CHAT, DM, TASK, INBOX, DLV, presence, channels, membership, members, acl, deliveryLease,
-         managerLease]}
-    - {verbs: [stream.msg-get], on: [acl, channels]}
-  cite: "App. B provisioner; §13.12; Choice 13"
-
-- code: C788
-  kind: confined
-  title: an inspector reads metadata, never the auth store's
-  severity: error
-  profiles: [inspector]
-  within:
-    - {verbs: [stream.info, consumer.list], on: [CHAT, DM, TASK, INBOX, DLV, EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, WFJ,
-         EPC, presence, channels, membership, members, acl, deliveryLease, managerLease, records]}
-    - "$JS.API.CONSUMER.INFO.{CHAT}.>"
-    - "$JS.API.CONSUMER.INFO.{DM}.>"
-    - "$JS.API.CONSUMER.INFO.{TASK}.>"
-    - "$JS.API.CONSUMER.INFO.{INBOX}.>"
-    - "$JS.API.CONSUMER.INFO.{DLV}.>"
-    - "$JS.API.CONSUMER.INFO.{EPJ}.>"
-    - "$JS.API.CONSUMER.INFO.{EPT_REQ}.>"
-    - "$JS.API.CONSUMER.INFO.{EPR}.>"
-    - "$JS.API.CONSUMER.INFO.{EPE}.>"
-    - "$JS.API.CONSUMER.INFO.{EPF}.>"
-    - "$JS.API.CONSUMER.INFO.{EPW}.>"
-    - "$JS.API.CONSUMER.INFO.{EPT}.>"
-    - "$JS.API.CONSUMER.INFO.{WFJ}.>"
-    - "$JS.API.CONSUMER.INFO.{EPC}.>"
-    - "$JS.API.CONSUMER.INFO.{presence}.>"
-    - "$JS.API.CONSUMER.INFO.{channels}.>"
-    - "$JS.API.CONSUMER.INFO.{membership}.>"
-    - "$JS.API.CONSUMER.INFO.{members}.>"
-    - "$JS.API.CONSUMER.INFO.{acl}.>"
-    - "$JS.API.CONSUMER.INFO.{deliveryLease}.>"
-    - "$JS.API.CONSUMER.INFO.{managerLease}.>"
-    - "$JS.API.CONSUMER.INFO.{records}.>"
-  cite: "§13.12 operator assertion (fixed here)"
 
 # ---- manager and delivery as endpoints: the permissions that every instance has (App. B; §13.9 Serve grants) ----
 - code: C764
@@ -736,15 +657,3 @@
   profiles: [contract-publisher, read-mediator]
   within: ["$JS.API.DIRECT.GET.{EPC}.{P}.epc.>"]
   cite: "§13.9 Contract-artifact read"
-
-- code: C767                             # the scan's consumer name belongs to its scanner
-  kind: exclusive-write
-  title: nobody but the scanner touches the scan's consumer
-  severity: error
-  families:
-    - "$JS.API.CONSUMER.INFO.{records}.cotal-records-scan"
-    - "$JS.API.CONSUMER.MSG.NEXT.{records}.cotal-records-scan"
-    - "$JS.API.CONSUMER.DELETE.{records}.cotal-records-scan"
-    - "$JS.API.CONSUMER.CREATE.{records}.cotal-records-scan.>"
-  by: [records-scanner, inspector]       # the inspector sees every consumer
-  cite: "§13.9 Obligation enumeration"

@@ -19,12 +19,6 @@
   severity: error
   profiles: [provisioner]
   within:
-    - family: "$JS.API.STREAM.{verb}.{s.name}"
-      each:
-        - "[CREATE, INFO] as verb"
-        - "[CHAT, DM, TASK, INBOX, DLV, presence, channels, membership, members, acl, deliveryLease, managerLease,
-          EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, EPC, WFJ, records, auth] as s"
-    - {family: "$JS.API.STREAM.UPDATE.{s.name}", each: ["[CHAT, DM, TASK, INBOX, DLV, presence, channels, membership] as s"]}
     - "$JS.API.INFO"
     - "$JS.API.CONSUMER.CREATE.{CHAT}.fanout.{P}.chat.>"
     - "$JS.API.CONSUMER.INFO.{CHAT}.fanout"
@@ -78,6 +72,7 @@
     - {family: "$JS.API.STREAM.MSG.GET.{s.name}", each: ["[acl, channels] as s"]}
     - "$KV.{acl.bucket}.>"
     - "$KV.{channels.bucket}.>"
+  was: [C787]
   cite: "App. B provisioner; §13.9 Reader/pool/effects consumer provisioning, Read service; §13.12"
 
 - code: C842
@@ -197,16 +192,6 @@
     - {family: "$JS.API.STREAM.PURGE.{s.name}", each: ["[CHAT, DM] as s"]}
   cite: "App. B Scoped host profiles; §9"
 
-- code: C849
-  kind: confined
-  title: a teardown deletes the messaging plane
-  severity: error
-  profiles: [teardown]
-  within:
-    - family: "$JS.API.STREAM.DELETE.{s.name}"
-      each: ["[CHAT, DM, TASK, INBOX, DLV, presence, channels, membership, members, acl, deliveryLease, managerLease] as s"]
-  cite: "App. B Scoped host profiles; §13.9 Deletes beyond these rows"
-
 - code: C850
   kind: confined
   title: a channel writer has the channel registry
@@ -215,23 +200,6 @@
   within: ["$KV.{channels.bucket}.>", "$JS.API.STREAM.MSG.GET.{channels}", "$JS.API.STREAM.INFO.{channels}"]
   cite: "App. B Scoped host profiles; §7"
 
-- code: C851                             # no host profile uses the auth store
-  kind: confined
-  title: an inspector sees metadata
-  severity: error
-  profiles: [inspector]
-  within:
-    - family: "$JS.API.{verb}.{s.name}"
-      each:
-        - "[STREAM.INFO, CONSUMER.LIST] as verb"
-        - "[CHAT, DM, TASK, INBOX, DLV, presence, channels, membership, members, acl, deliveryLease, managerLease,
-          EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, EPC, WFJ, records] as s"
-    - family: "$JS.API.CONSUMER.INFO.{s.name}.>"
-      each:
-        - "[CHAT, DM, TASK, INBOX, DLV, presence, channels, membership, members, acl, deliveryLease, managerLease,
-          EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, EPC, WFJ, records] as s"
-  cite: "§13.12 operator assertion (fixed here)"
-
 - code: C855                             # its scratch stream is not a declared resource, so it has no verb on any resource
   kind: confined
   title: a schedule probe makes, arms and deletes its scratch stream
@@ -239,24 +207,6 @@
   profiles: [schedule-probe]
   within: ["$JS.API.STREAM.CREATE.DOCTOR_{space}", "$JS.API.STREAM.DELETE.DOCTOR_{space}", "{P}.doctor.armed"]
   cite: "§13.12 timer scheduling (fixed here)"
-
-- code: C856
-  kind: exclusive-write
-  title: the scratch stream is a schedule probe's
-  severity: error
-  families: ["$JS.API.STREAM.CREATE.DOCTOR_{space}", "$JS.API.STREAM.DELETE.DOCTOR_{space}", "{P}.doctor.>"]
-  by: [schedule-probe]
-  cite: "§13.12 timer scheduling (fixed here)"
-
-- code: C857
-  kind: confined
-  title: a replica scaler updates what takes no other update
-  severity: error
-  profiles: [replica-scaler]
-  within:
-    - family: "$JS.API.STREAM.UPDATE.{s.name}"
-      each: ["[EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, WFJ, EPC, records, auth, members, acl, deliveryLease, managerLease] as s"]
-  cite: "§13.12 Retention floor (fixed here)"
 
 - code: C858
   kind: confined
@@ -327,132 +277,3 @@
     - {family: "$JS.API.STREAM.INFO.{s.name}", each: ["[CHAT, presence, channels] as s"]}
     - {family: "$JS.API.STREAM.MSG.GET.{s.name}", each: ["[presence, channels, acl, EPF] as s"]}
   cite: "§13.9 Mediated reads, Caller durable reads, Contract-artifact read, Reply publish"
-
-# ---- subscribers of the two host endpoints' rails ----
-- code: C853
-  kind: exclusive-read
-  title: who serves manager
-  severity: error
-  families: ["{P}.ep.one.manager.>", "{P}.ep.all.manager.>", "{P}.ep.inst.manager.>"]
-  by: [supervisor]
-  cite: "App. B supervisor; §13.9 Serve subscribe"
-
-- code: C854
-  kind: exclusive-read
-  title: who serves delivery
-  severity: error
-  families: ["{P}.ep.one.delivery.>", "{P}.ep.all.delivery.>", "{P}.ep.inst.delivery.>"]
-  by: [delivery, evictor]
-  cite: "App. B delivery; §13.9 Serve subscribe"
-
-# ---- profiles with any verb on a store of the messaging plane; the rules above say which verbs ----
-- code: C860
-  kind: verb-holders
-  title: who has a verb on CHAT
-  severity: error
-  verb: any
-  on: [CHAT]
-  by: [agent, observer, admin, provisioner, delivery, purger, teardown, inspector, read-mediator]
-  cite: "App. B"
-
-- code: C861
-  kind: verb-holders
-  title: who has a verb on DM
-  severity: error
-  verb: any
-  on: [DM]
-  by: [agent, admin, provisioner, deprovisioner, purger, teardown, inspector, read-mediator]
-  cite: "App. B"
-
-- code: C862
-  kind: verb-holders
-  title: who has a verb on TASK
-  severity: error
-  verb: any
-  on: [TASK]
-  by: [agent, provisioner, teardown, inspector, read-mediator]
-  cite: "App. B"
-
-- code: C863                             # no agent may read the mixed store, which precedes re-authorization
-  kind: verb-holders
-  title: who has a verb on INBOX
-  severity: error
-  verb: any
-  on: [INBOX]
-  by: [delivery, provisioner, teardown, inspector]
-  cite: "App. B; §8 Durable backstop"
-
-- code: C864
-  kind: verb-holders
-  title: who has a verb on DLV
-  severity: error
-  verb: any
-  on: [DLV]
-  by: [agent, delivery, provisioner, deprovisioner, teardown, inspector, read-mediator]
-  cite: "App. B; §8 Durable backstop"
-
-- code: C865
-  kind: verb-holders
-  title: who has a verb on presence
-  severity: error
-  verb: any
-  on: [presence]
-  by: [agent, observer, admin, delivery, provisioner, teardown, inspector, read-mediator]
-  cite: "App. B"
-
-- code: C866
-  kind: verb-holders
-  title: who has a verb on channels
-  severity: error
-  verb: any
-  on: [channels]
-  by: [agent, observer, admin, delivery, channel-writer, provisioner, teardown, inspector, read-mediator]
-  cite: "App. B"
-
-- code: C867
-  kind: verb-holders
-  title: who has a verb on the membership feed
-  severity: error
-  verb: any
-  on: [membership]
-  by: [observer, admin, membership-rw, provisioner, teardown, inspector]
-  cite: "§8 Derived channel-membership feed; App. B"
-
-- code: C868
-  kind: verb-holders
-  title: who has a verb on members
-  severity: error
-  verb: any
-  on: [members]
-  by: [delivery, membership-rw, provisioner, replica-scaler, teardown, inspector]
-  cite: "§7 Channel membership; App. B"
-
-- code: C869
-  kind: verb-holders
-  title: who has a verb on the ACL
-  severity: error
-  verb: any
-  on: [acl]
-  by: [delivery, provisioner, replica-scaler, teardown, inspector, read-mediator]
-  cite: "§9 item 5; App. B"
-
-- code: C870
-  kind: verb-holders
-  title: who has a verb on delivery's lease
-  severity: error
-  verb: any
-  on: [deliveryLease]
-  by: [agent, delivery, provisioner, replica-scaler, teardown, inspector]
-  cite: "App. B"
-
-- code: C871
-  kind: verb-holders
-  title: who has a verb on the manager's lease
-  severity: error
-  verb: any
-  on: [managerLease]
-  by: [supervisor, provisioner, replica-scaler, teardown, inspector]
-  cite: "App. B"
-
-# ---- who may see a consumer of the control surface ----
-# Its state reveals subjects. Allowed are the profiles that create, bind or count one, and the inspector.

@@ -1,12 +1,11 @@
-# The configuration and account of each store, and who may do what to it.
+# The configuration and account of each store, and the names of its consumers.
 
 # ---- configuration (§8, §13.12) ----
 - code: C500                            # a mirror, source or republish bypasses every row; a batch or counter is not a single create-only write
   kind: setting
   title: every store is primary and takes no power beyond a plain publish
   severity: error
-  on: [CHAT, DM, TASK, DLV, EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, WFJ, EPC, presence, channels, membership, members, acl,
-       deliveryLease, managerLease, records, auth]
+  on: {except: [INBOX]}
   settings:
     mirror: none
     sources: none
@@ -44,8 +43,7 @@
   kind: setting
   title: no publisher rolls up or schedules, but in the timer store
   severity: error
-  on: [CHAT, DM, TASK, INBOX, DLV, EPJ, EPT_REQ, EPR, EPE, EPF, EPW, WFJ, EPC, presence, channels, membership, members, acl,
-       deliveryLease, managerLease, records, auth]
+  on: {except: [EPT]}
   settings:
     allow_rollup_hdrs: false
     allow_msg_schedules: false
@@ -68,8 +66,7 @@
   kind: setting
   title: no message ends before its store says so
   severity: error
-  on: [CHAT, DM, TASK, INBOX, DLV, EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, WFJ, EPC, presence, channels, membership, members, acl,
-       deliveryLease, managerLease, records]
+  on: {except: [auth]}
   settings:
     allow_msg_ttl: false
   protect: [allow_msg_ttl]
@@ -88,8 +85,7 @@
   kind: setting
   title: purge is denied where no profile purges
   severity: error
-  on: [TASK, INBOX, DLV, EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPC, presence, channels, membership, members, acl, deliveryLease,
-       managerLease, records, auth]
+  on: [{account: authority, except: [EPT, WFJ]}, TASK, INBOX, DLV, EPJ, EPT_REQ, EPR, EPE, presence, channels, membership, deliveryLease]
   settings:
     deny_purge: true
   protect: [deny_purge]
@@ -108,8 +104,7 @@
   kind: setting
   title: a read is the leader's, where a follower's answer or a chosen reply would do harm
   severity: error
-  on: [DM, TASK, INBOX, DLV, EPJ, EPT_REQ, EPR, EPE, EPW, EPT, WFJ, presence, channels, membership, members, acl, deliveryLease,
-       managerLease, auth]
+  on: [{closed: true, except: [EPF, EPC, records]}, presence, channels, membership, deliveryLease]
   settings:
     allow_direct: false
     mirror_direct: false
@@ -156,7 +151,7 @@
   kind: setting
   title: what decides or waits for somebody survives a restart
   severity: error
-  on: [EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, WFJ, EPC, TASK, INBOX, DLV, members, acl, records, auth]
+  on: {closed: true, except: [DM, managerLease]}
   settings:
     storage: file
   protect: [storage]
@@ -218,7 +213,7 @@
   kind: setting
   title: no bucket-wide limit evicts
   severity: error
-  on: [EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, WFJ, EPC, records, auth, channels, members, acl]
+  on: [{account: authority, except: [managerLease]}, EPJ, EPT_REQ, EPR, EPE, channels]
   settings:
     max_msgs: -1
     max_bytes: -1
@@ -229,7 +224,7 @@
   kind: setting
   title: authority does not age
   severity: error
-  on: [EPF, EPW, EPT, WFJ, EPC, records, auth, channels, members, acl]
+  on: [{account: authority, except: [managerLease]}, channels]
   settings:
     max_age: 0s
   protect: [max_age]
@@ -330,10 +325,19 @@
   kind: setting
   title: what authorizes takes no update
   severity: error
-  on: [members, acl, deliveryLease, managerLease]
+  on: [{account: authority}, deliveryLease]
   settings:
     update: false
   cite: "App. B provisioner: STREAM.UPDATE of messaging resources only; Choice 13"
+
+- code: C528
+  kind: setting
+  title: what decides or authorizes is closed to overlays
+  severity: error
+  on: {account: authority}
+  settings:
+    closed: true
+  cite: "§13.9 Writer table; Choice 15"
 
 # ---- what each stream captures (§8, §13.12) ----
 - code: C530
@@ -592,8 +596,8 @@
   kind: placement
   title: no untrusted principal is where decisions are
   severity: error
-  profiles: [agent, observer, admin, operator, probe, redeemed, session-caller, session-serve, control-caller-privileged,
-             control-caller-admin, deployer, retirement-requester, channel-writer, purger, evictor]
+  profiles: [{trust: untrusted, except: [sentinel]}, session-serve, control-caller-privileged, control-caller-admin, deployer,
+             retirement-requester, channel-writer, purger, evictor]
   account: space
   topologies: [split]
   cite: "Choice 15; §9 Consumer-delivery confused deputy"
@@ -639,160 +643,7 @@
   topologies: [split]
   cite: "§13.9 Auth endpoint rail; Choice 15"
 
-# ---- who may see consumers (§9 metadata bound, §13.9 Consumer-name grammar) ----
-- code: C566                            # provisioning verifies what it created; the inspector lists
-  kind: verb-holders
-  title: who asks for consumers of chat
-  severity: error
-  verb: consumer.info
-  on: [CHAT]
-  by: [agent, observer, admin, delivery, provisioner, inspector, read-mediator]
-  cite: "App. B Agent, Observer; §8 Durable backstop"
-
-- code: C567
-  kind: verb-holders
-  title: who asks for an inbox durable
-  severity: error
-  verb: consumer.info
-  on: [DM]
-  by: [agent, admin, provisioner, inspector, read-mediator]
-  cite: "App. B Agent, Admin"
-
-- code: C568
-  kind: verb-holders
-  title: who asks for a role's or a handoff durable
-  severity: error
-  verb: consumer.info
-  on: [TASK, DLV]
-  by: [agent, provisioner, inspector, read-mediator]
-  cite: "App. B Agent"
-
-- code: C569
-  kind: verb-holders
-  title: who asks for the trusted reader
-  severity: error
-  verb: consumer.info
-  on: [INBOX]
-  by: [delivery, provisioner, inspector]
-  cite: "§8 Durable backstop"
-
-- code: C570
-  kind: verb-holders
-  title: who asks for a watch
-  severity: error
-  verb: consumer.info
-  on: [presence, channels]
-  by: [agent, observer, admin, inspector]
-  cite: "App. B Agent, Observer"
-
-- code: C571
-  kind: verb-holders
-  title: who asks for a watch of the feed
-  severity: error
-  verb: consumer.info
-  on: [membership]
-  by: [observer, admin, inspector]
-  cite: "§8 Derived channel-membership feed"
-
-- code: C572
-  kind: verb-holders
-  title: what has no consumer is asked by the inspector alone
-  severity: error
-  verb: consumer.info
-  on: [members, acl, deliveryLease, managerLease, EPC]
-  by: [inspector]
-  cite: "App. B Scoped host profiles (inspector)"
-
-- code: C573
-  kind: verb-holders
-  title: who asks for a durable of facts
-  severity: error
-  verb: consumer.info
-  on: [EPF]
-  by: [endpoint-serve, supervisor, read-mediator, provisioner, inspector]
-  cite: "§13.9 Accepted-fact consume, Caller durable reads"
-
-- code: C574
-  kind: verb-holders
-  title: who asks for a pool
-  severity: error
-  verb: consumer.info
-  on: [EPW]
-  by: [endpoint-serve, canonicalizer, activator, retirement-cleaner, provisioner, inspector]
-  cite: "§13.9 Work-pool consume, Canonicalizer consume, Virtual-endpoint activation watch, Terminal pool cleanup"
-
-- code: C575
-  kind: verb-holders
-  title: who asks for a durable of events
-  severity: error
-  verb: consumer.info
-  on: [EPE]
-  by: [read-mediator, provisioner, inspector]
-  cite: "§13.9 Caller durable reads"
-
-- code: C576
-  kind: verb-holders
-  title: who asks for a canonicalizer's durable
-  severity: error
-  verb: consumer.info
-  on: [EPJ]
-  by: [canonicalizer, inspector]
-  cite: "§13.9 Canonicalizer consume"
-
-- code: C577
-  kind: verb-holders
-  title: who asks for a record writer's durable
-  severity: error
-  verb: consumer.info
-  on: [EPR]
-  by: [record-writer, inspector]
-  cite: "§13.9 Record writer consume"
-
-- code: C578
-  kind: verb-holders
-  title: who asks for the timer writer's durable
-  severity: error
-  verb: consumer.info
-  on: [EPT_REQ]
-  by: [timer-writer, inspector]
-  cite: "§13.9 Timer request consume"
-
-- code: C579
-  kind: verb-holders
-  title: who asks for a durable of fires
-  severity: error
-  verb: consumer.info
-  on: [EPT]
-  by: [endpoint-serve, supervisor, provisioner, inspector]
-  cite: "§13.9 Timer fire consume (fixed here)"
-
-- code: C580
-  kind: verb-holders
-  title: who asks for a replay durable
-  severity: error
-  verb: consumer.info
-  on: [WFJ]
-  by: [run-driver, inspector]
-  cite: "§14.6"
-
-- code: C581
-  kind: verb-holders
-  title: who asks for a durable of records
-  severity: error
-  verb: consumer.info
-  on: [records]
-  by: [read-mediator, records-scanner, provisioner, inspector]
-  cite: "§13.9 Obligation enumeration, Caller durable reads"
-
-- code: C582
-  kind: verb-holders
-  title: nobody but its scanner knows of a consumer of the ledger
-  severity: error
-  verb: consumer.info
-  on: [auth]
-  by: [auth-scanner]
-  cite: "§13.12 auth: no host profile holds any grant; §13.9 Auth-ledger enumeration"
-
+# ---- consumers are named (§9 metadata bound, §13.9 Consumer-name grammar) ----
 - code: C583
   kind: pinned-token
   title: who asks for a consumer names it

@@ -77,70 +77,6 @@
   by: [redeemed]                        # its target owner is signed by the issuer: see C360
   cite: "§13.2 owner"
 
-# ---- one writer per store ----
-- code: C120
-  kind: exclusive-write
-  severity: error
-  family: "$KV.cotal_members_{space}.>"
-  by: [delivery]
-  cite: "§7 MUST NOT self-assert its own membership"
-
-- code: C121
-  kind: exclusive-write
-  severity: error
-  family: "$KV.cotal_acl_{space}.>"
-  by: [provisioner, deprovisioner]
-  cite: "§9 item 5; §13.1 ACL rows"
-
-- code: C122
-  kind: exclusive-write
-  severity: error
-  families: ["{P}.dinbox.>", "{P}.dlv.>"]
-  by: [delivery]
-  cite: "§8 Durable backstop; App. B INBOX, DLV"
-
-- code: C123
-  kind: exclusive-write
-  severity: error
-  family: "$KV.cotal_channels_{space}.>"
-  by: [channel-writer, provisioner]
-  cite: "§7; App. B Scoped host profiles"
-
-- code: C124
-  kind: exclusive-write
-  severity: error
-  family: "$KV.cotal_membership_{space}.>"
-  by: [membership-rw]
-  cite: "§8 Derived channel-membership feed"
-
-- code: C125
-  kind: exclusive-write
-  severity: error
-  family: "$KV.cotal_delivery_{space}.>"
-  by: [delivery]
-  cite: "App. B DLVKV"
-
-- code: C126
-  kind: exclusive-write
-  severity: error
-  family: "$KV.cotal_manager_{space}.>"
-  by: [supervisor]
-  cite: "App. B supervisor"
-
-- code: C127                             # observer, admin and every host profile: no application publish
-  kind: exclusive-write
-  severity: error
-  families: ["{P}.chat.>", "{P}.inst.>", "{P}.svc.>"]
-  by: [agent, operator]
-  cite: "§9 Profiles; App. B Observer, Admin"
-
-- code: C128
-  kind: exclusive-write
-  severity: error
-  family: "$KV.cotal_presence_{space}.>"
-  by: [agent, operator]
-  cite: "§6 own presence key"
-
 # ---- forbidden to all ----
 - code: C130
   kind: never
@@ -176,7 +112,7 @@
   profiles: [agent]
   cite: "§13.2 any; App. B Agent pub.allow"
 
-- code: C400                             # a live subscription would bypass the trusted reader; C122 covers the writers
+- code: C400                             # a live subscription would bypass the trusted reader
   kind: never
   severity: error
   families: ["{P}.dinbox.>", "{P}.dlv.>"]
@@ -207,20 +143,6 @@
     5: instance
     6: epoch
   cite: "§13.2 Replies; §13.9 Reply publish"
-
-- code: C143                             # a foreign credential cannot answer as the endpoint
-  kind: exclusive-write
-  severity: error
-  family: "{P}.ep.reply.manager.>"
-  by: [supervisor]
-  cite: "§13.9 Serve grants, Reply publish"
-
-- code: C144
-  kind: exclusive-write
-  severity: error
-  family: "{P}.ep.reply.delivery.>"
-  by: [delivery, evictor, read-mediator]
-  cite: "§13.9 Serve grants, Reply publish"
 
 # Only describe has a wildcard for the endpoint (§13.9), and only as an agent's untargeted request on the class rail.
 - code: C402
@@ -253,107 +175,7 @@
   token: 3
   cite: "§13.9 Caller grants, Journal submission append"
 
-- code: C405                             # agents are denied delivery's admin commands, whatever their capabilities
-  kind: exclusive-write
-  severity: error
-  families:
-    - "{P}.ep.one.delivery.reload-creds.>"
-    - "{P}.ep.all.delivery.reload-creds.>"
-    - "{P}.ep.inst.delivery.*.reload-creds.>"
-  by: [supervisor]
-  cite: "App. B supervisor, delivery"
-
-- code: C406
-  kind: exclusive-write
-  severity: error
-  families:
-    - "{P}.ep.one.delivery.evict-principal.>"
-    - "{P}.ep.all.delivery.evict-principal.>"
-    - "{P}.ep.inst.delivery.*.evict-principal.>"
-  by: [supervisor, auth]
-  cite: "App. B supervisor, delivery; §13.1"
-
-- code: C407
-  kind: exclusive-write
-  severity: error
-  families:
-    - "{P}.ep.one.delivery.principal-liveness.>"
-    - "{P}.ep.one.delivery.plane-liveness.>"
-    - "{P}.ep.all.delivery.principal-liveness.>"
-    - "{P}.ep.all.delivery.plane-liveness.>"
-    - "{P}.ep.inst.delivery.*.principal-liveness.>"
-    - "{P}.ep.inst.delivery.*.plane-liveness.>"
-  by: [auth]
-  cite: "App. B delivery; §13.13"
-
-- code: C408                             # only the membership feed may see what each connection subscribes to
-  kind: exclusive-write
-  severity: error
-  families:
-    - "{P}.ep.one.delivery.live-channels.>"
-    - "{P}.ep.all.delivery.live-channels.>"
-    - "{P}.ep.inst.delivery.*.live-channels.>"
-  by: [supervisor]
-  cite: "App. B delivery; §8 Derived channel-membership feed"
-
-# ---- who holds which verb ----
-- code: C150
-  kind: verb-holders
-  severity: error
-  verb: stream.delete
-  on: [CHAT, DM, TASK, INBOX, DLV, presence, channels, membership, members, acl, deliveryLease, managerLease]
-  by: [teardown]
-  cite: "App. B Scoped host profiles"
-
-- code: C151
-  kind: verb-holders
-  severity: error
-  verb: stream.purge
-  on: [CHAT, DM, TASK, INBOX, DLV, presence, channels, membership, members, acl, deliveryLease, managerLease]
-  by: [purger]
-  cite: "App. B Scoped host profiles"
-
-- code: C152
-  kind: verb-holders
-  severity: error
-  verb: stream.create
-  on: [CHAT, DM, TASK, INBOX, DLV, EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, WFJ, EPC, presence, channels, membership, members, acl,
-       deliveryLease, managerLease, records, auth]
-  by: [provisioner]
-  cite: "§8 STREAM.CREATE is denied to agents"
-
-- code: C153
-  kind: verb-holders
-  severity: error
-  verb: stream.update
-  on: [CHAT, DM, TASK, INBOX, DLV, presence, channels, membership]
-  by: [provisioner]
-  cite: "App. B provisioner"
-
-- code: C154
-  kind: verb-holders
-  severity: error
-  verb: consumer.create
-  on: [TASK, DLV, INBOX]
-  by: [provisioner]
-  cite: "§9 item 3"
-
-- code: C155
-  kind: verb-holders
-  severity: error
-  verb: consumer.create
-  on: [DM]
-  by: [provisioner, admin]
-  cite: "§9 item 3; App. B Admin"
-
-- code: C156
-  kind: verb-holders
-  severity: error
-  verb: consumer.create
-  on: [CHAT]
-  by: [agent, observer, admin, provisioner, read-mediator]
-  cite: "§9 item 4; App. B"
-
+# ---- an agent's consumers, and the membership feed ----
 - code: C388                             # the body of such a request chooses the filter
   kind: never
   severity: error
@@ -370,62 +192,6 @@
   token: 5
   profiles: [agent]
   cite: "§9 item 4"
-
-- code: C157                             # the agent holds no grant on the mixed pre-auth store
-  kind: verb-holders
-  severity: error
-  verb: consumer.next
-  on: [INBOX]
-  by: [delivery]
-  cite: "§9 item 5"
-
-- code: C158
-  kind: verb-holders
-  severity: error
-  verb: consumer.ack
-  on: [INBOX]
-  by: [delivery]
-  cite: "§9 item 5"
-
-- code: C159
-  kind: verb-holders
-  severity: error
-  verb: stream.msg-get
-  on: [acl]
-  by: [provisioner, delivery, read-mediator]
-  cite: "§13.9 Mediated reads"
-
-- code: C160
-  kind: verb-holders
-  severity: error
-  verb: stream.msg-get
-  on: [members]
-  by: [delivery, membership-rw]
-  cite: "§13.9 Mediated reads"
-
-- code: C161
-  kind: verb-holders
-  severity: error
-  verb: consumer.delete
-  on: [DLV]
-  by: [deprovisioner]
-  cite: "§13.9 Deletes beyond these rows"
-
-- code: C162
-  kind: verb-holders
-  severity: error
-  verb: consumer.delete
-  on: [DM]
-  by: [deprovisioner, admin]
-  cite: "§13.9 Deletes beyond these rows; App. B Admin"
-
-- code: C380                             # the derived feed is for observers; no authorization depends on it
-  kind: verb-holders
-  severity: error
-  verb: consumer.create
-  on: [membership]
-  by: [observer, admin]
-  cite: "§8 Derived channel-membership feed"
 
 - code: C381
   kind: never
@@ -629,25 +395,6 @@
   token: 8
   cite: "§13.2 ledger"
 
-- code: C219                            # the operators' rail; C132 covers agents
-  kind: exclusive-write
-  severity: error
-  families:
-    - "{P}.ep.one.*.*.any.>"
-    - "{P}.ep.all.*.*.any.>"
-    - "{P}.ep.inst.*.*.*.any.>"
-    - "{P}.epj.*.*.any.>"
-  by: [agent, control-caller-admin]
-  cite: "§13.2 any"
-
-- code: C220                            # one literal target per credential
-  kind: exclusive-write
-  severity: error
-  families:
-    - "{P}.ep.one.auth.retire-lifecycle.>"
-  by: [retirement-requester]
-  cite: "§13.9 Retirement requester"
-
 # ---- what a handle confers (§13.6) ----
 - code: C360                            # the caller's tokens follow the signed target owner
   kind: identity-token
@@ -802,13 +549,6 @@
   token: 4
   cite: "§13.9 Session .in, .out"
 
-- code: C226                            # no standing grant on a session
-  kind: exclusive-write
-  severity: error
-  family: "{P}.eps.>"
-  by: [session-caller, session-serve]
-  cite: "§13.9 Session .in, .out"
-
 - code: C227                            # nor a standing subscription
   kind: never
   severity: error
@@ -816,143 +556,13 @@
   profiles: [agent, operator, endpoint-serve, supervisor, delivery]
   cite: "§13.6 Session; §13.9 Serve grants"
 
-- code: C228
-  kind: exclusive-write
-  severity: error
-  family: "{P}.epe.>"
-  by: [endpoint-serve, supervisor, delivery]
-  cite: "§13.9 Events"
-
-- code: C229
-  kind: exclusive-write
-  severity: error
-  family: "{P}.epr.>"
-  by: [endpoint-serve, supervisor, delivery]
-  cite: "§13.9 Record write ingress"
-
-- code: C230
-  kind: exclusive-write
-  severity: error
-  family: "{P}.ep.reply.auth.>"
-  by: [auth-listener]
-  cite: "§13.9 Reply publish, Auth endpoint rail"
-
-- code: C231                            # only a serve credential may answer
-  kind: exclusive-write
-  severity: error
-  family: "{P}.ep.reply.>"
-  by: [endpoint-serve, supervisor, delivery, read-mediator, auth-listener, evictor]
-  cite: "§13.9 Reply publish"
-
-# ---- one writer per fact family (§13.9) ----
-- code: C240
-  kind: exclusive-write
-  severity: error
-  family: "{P}.epf.*.dec.>"
-  by: [canonicalizer, admission-mediator]
-  cite: "§13.9 Canonical decisions, Acceptance obligation"
-
-- code: C241
-  kind: exclusive-write
-  severity: error
-  family: "{P}.epf.*.quar.>"
-  by: [canonicalizer]
-  cite: "§13.9 Canonical decisions"
-
-- code: C242
-  kind: exclusive-write
-  severity: error
-  family: "{P}.epf.*.goal.*.*.*.*.bind"
-  by: [canonicalizer, goal-writer]
-  cite: "§13.4 goal-bind"
-
-- code: C243
-  kind: exclusive-write
-  severity: error
-  families:
-    - "{P}.epf.*.goal.*.*.*.*.result"
-    - "{P}.epf.*.eff.>"
-  by: [commit, goal-writer, drain-canceller]
-  cite: "§13.9 Result facts, Drain effects canceller"
-
-- code: C244
-  kind: exclusive-write
-  severity: error
-  family: "{P}.epf.*.wrk.>"
-  by: [commit, goal-writer, retirement-executor]
-  cite: "§13.9 Result facts, Retirement settlement"
-
-- code: C245
-  kind: exclusive-write
-  severity: error
-  families:
-    - "{P}.epf.*.receipt.>"
-    - "{P}.epf.*.cp.>"
-  by: [commit, goal-writer]
-  cite: "§13.9 Result facts"
-
-- code: C246                            # no fact family exists besides these
-  kind: exclusive-write
-  severity: error
-  family: "{P}.epf.>"
-  by: [canonicalizer, admission-mediator, commit, goal-writer, retirement-executor, drain-canceller]
-  cite: "§13.9 Canonical decisions, Result facts"
-
-- code: C248
-  kind: exclusive-write
-  severity: error
-  family: "{P}.epw.>"
-  by: [canonicalizer, drain-reconciler]
-  cite: "§13.9 Work-pool enqueue, Drain route reconciler"
-
+# ---- a writer names its endpoint or run (§13.9) ----
 - code: C249
   kind: pinned-token
   severity: error
   family: "{P}.epw.>"
   token: 3
   cite: "§13.9 Work-pool enqueue"
-
-- code: C250
-  kind: exclusive-write
-  severity: error
-  family: "{P}.epc.>"
-  by: [contract-publisher]
-  cite: "§13.9 Contract-artifact publication"
-
-- code: C251
-  kind: exclusive-write
-  severity: error
-  family: "{P}.epj.>"
-  by: [agent, redeemed]
-  cite: "§13.9 Journal submission append"
-
-- code: C252
-  kind: exclusive-write
-  severity: error
-  family: "{P}.ept.*.*.*.*.schedule"
-  by: [endpoint-serve, supervisor]
-  cite: "§13.9 Timer schedule request"
-
-- code: C253
-  kind: exclusive-write
-  severity: error
-  family: "{P}.ept.*.*.*.*.armed"
-  by: [timer-writer]
-  cite: "§13.9 Timer request consume; §13.12"
-
-- code: C254                            # a sentinel publishes nothing
-  kind: exclusive-write
-  severity: error
-  family: "{P}.ept.*.*.*.*.fire"
-  by: [sentinel]
-  cite: "§13.2; §13.12 fires are the scheduler's alone"
-
-- code: C255
-  kind: exclusive-write
-  severity: error
-  family: "{P}.wfj.>"
-  by: [run-driver]
-  cite: "§14.6"
 
 - code: C256                            # one run's driver, one run's journal
   kind: pinned-token
@@ -961,169 +571,7 @@
   token: 3
   cite: "§14.6 no wildcard form"
 
-# ---- one writer per record kind (§13.9 Writer table) ----
-- code: C260
-  kind: exclusive-write
-  severity: error
-  families:
-    - "$KV.cotal_records_{space}.lifecycle.>"
-    - "$KV.cotal_records_{space}.uid.>"
-    - "$KV.cotal_records_{space}.frontier.>"
-  by: [lifecycle-minter]
-  cite: "§13.9 Lifecycle mapping; §13.1"
-
-- code: C261
-  kind: exclusive-write
-  severity: error
-  families:
-    - "$KV.cotal_records_{space}.govern.>"
-    - "$KV.cotal_records_{space}.policy.>"
-  by: [registration]
-  cite: "§13.9 Governance head"
-
-- code: C262
-  kind: exclusive-write
-  severity: error
-  family: "$KV.cotal_records_{space}.oblig.>"
-  by: [admission-mediator]
-  cite: "§13.9 Acceptance obligation"
-
-- code: C263
-  kind: exclusive-write
-  severity: error
-  family: "$KV.cotal_records_{space}.signer.>"
-  by: [space-operator]
-  cite: "§13.9 Writer table signer"
-
-- code: C264
-  kind: exclusive-write
-  severity: error
-  family: "$KV.cotal_records_{space}.handle.>"
-  by: [handle-writer]
-  cite: "§13.9 Writer table handle"
-
-- code: C265
-  kind: exclusive-write
-  severity: error
-  family: "$KV.cotal_records_{space}.svc.>"
-  by: [record-writer, registration, drain-applier]
-  cite: "§13.9 Writer table svc, Record writer"
-
-- code: C266
-  kind: exclusive-write
-  severity: error
-  families:
-    - "$KV.cotal_records_{space}.goal.>"
-    - "$KV.cotal_records_{space}.cp.>"
-  by: [record-writer, commit, goal-writer, drain-applier]
-  cite: "§13.9 Writer table goal, cp"
-
-- code: C267
-  kind: exclusive-write
-  severity: error
-  family: "$KV.cotal_records_{space}.lease.>"
-  by: [commit, goal-writer, retirement-executor, drain-applier]
-  cite: "§13.9 Lease issue, Retirement settlement"
-
-- code: C268
-  kind: exclusive-write
-  severity: error
-  families:
-    - "$KV.cotal_records_{space}.goaleff.>"
-    - "$KV.cotal_records_{space}.epname.>"
-    - "$KV.cotal_records_{space}.epmig.>"
-  by: [commit, goal-writer]
-  cite: "§13.7 goaleff, epname, epmig"
-
-- code: C269
-  kind: exclusive-write
-  severity: error
-  family: "$KV.cotal_records_{space}.goalidx.>"
-  by: [goal-writer]
-  cite: "§13.7 goalidx"
-
-- code: C270
-  kind: exclusive-write
-  severity: error
-  family: "$KV.cotal_records_{space}.contracts.>"
-  by: [endpoint-serve, supervisor]
-  cite: "§13.9 Writer table contracts"
-
-- code: C271
-  kind: exclusive-write
-  severity: error
-  families:
-    - "$KV.cotal_records_{space}.run.>"
-    - "$KV.cotal_records_{space}.answer.>"
-    - "$KV.cotal_records_{space}.notice.>"
-    - "$KV.cotal_records_{space}.migration.>"
-  by: [run-records]
-  cite: "§14.6; §13.7 run, answer, notice, migration"
-
-- code: C272                            # no key exists besides these
-  kind: exclusive-write
-  severity: error
-  family: "$KV.cotal_records_{space}.>"
-  by: [lifecycle-minter, registration, admission-mediator, space-operator, handle-writer, record-writer, commit, goal-writer,
-       retirement-executor, drain-applier, endpoint-serve, supervisor, run-records]
-  cite: "§13.9 default-denied kinds"
-
-- code: C273
-  kind: exclusive-write
-  severity: error
-  family: "$KV.cotal_auth_{space}.>"
-  by: [auth, auth-barrier]
-  cite: "§13.12 auth; §13.13"
-
-- code: C274
-  kind: exclusive-write
-  severity: error
-  family: "$KV.cotal_auth_{space}.plane"
-  by: [auth-barrier]
-  cite: "§13.13 The claim row"
-
-# ---- who reads the control surface, and how (§13.9 Mediated reads) ----
-- code: C280                            # the sealed scanner reads too, through a consumer
-  kind: verb-holders
-  severity: error
-  verb: stream.msg-get
-  on: [auth]
-  by: [auth, auth-listener, auth-reader]
-  cite: "§13.9 Credential ledger; Choice 6"
-
-- code: C281
-  kind: verb-holders
-  severity: error
-  verb: stream.msg-get
-  on: [records]
-  by: [commit, goal-writer, record-writer, timer-writer, lifecycle-minter, mapping-reader, admission-mediator,
-       retirement-executor, registration, run-records, auth-reader]
-  cite: "§13.9 Mediated reads"
-
-- code: C282
-  kind: verb-holders
-  severity: error
-  verb: stream.msg-get
-  on: [EPF]
-  by: [canonicalizer, commit, goal-writer, admission-mediator, retirement-cleaner, retirement-executor, read-mediator]
-  cite: "§13.9 Mediated reads"
-
-- code: C283
-  kind: verb-holders
-  severity: error
-  verb: stream.msg-get
-  on: [EPW]
-  by: [canonicalizer]
-  cite: "§13.9 Work-pool reconciliation probe"
-
-- code: C284
-  kind: verb-holders
-  severity: error
-  verb: stream.msg-get
-  on: [EPT]
-  by: [timer-writer]
-  cite: "§13.9 Timer request consume"
-
+# ---- reads of the control surface that are for no profile (§13.9 Mediated reads) ----
 - code: C285                            # no read by request body on stores that do not need it
   kind: never
   severity: error
@@ -1135,14 +583,6 @@
     - "$JS.API.STREAM.MSG.GET.{EPC}"
     - "$JS.API.STREAM.MSG.GET.{WFJ}"
   cite: "§13.9 Mediated reads"
-
-- code: C286
-  kind: verb-holders
-  severity: error
-  verb: stream.direct-get
-  on: [EPC]
-  by: [contract-publisher, read-mediator]
-  cite: "§13.9 Contract-artifact read"
 
 - code: C287                            # a follower may answer a direct get, and the holder chooses the reply subject
   kind: never
@@ -1169,62 +609,6 @@
     - "$JS.API.DIRECT.GET.{auth}"
     - "$JS.API.DIRECT.GET.{auth}.>"
   cite: "§13.9 Mediated reads, Read service"
-
-- code: C288
-  kind: verb-holders
-  severity: error
-  verb: consumer.create
-  on: [auth]
-  by: [auth-scanner]
-  cite: "§13.9 Auth-ledger enumeration"
-
-- code: C289
-  kind: verb-holders
-  severity: error
-  verb: consumer.create
-  on: [records]
-  by: [records-scanner, provisioner]
-  cite: "§13.9 Obligation enumeration, Reader provisioning"
-
-- code: C290
-  kind: verb-holders
-  severity: error
-  verb: consumer.create
-  on: [EPF, EPW, EPE, EPT]
-  by: [provisioner]
-  cite: "§13.9 Reader/pool/effects consumer provisioning"
-
-- code: C291
-  kind: verb-holders
-  severity: error
-  verb: consumer.create
-  on: [EPJ]
-  by: [canonicalizer]
-  cite: "§13.9 Canonicalizer consume"
-
-- code: C292
-  kind: verb-holders
-  severity: error
-  verb: consumer.create
-  on: [EPR]
-  by: [record-writer]
-  cite: "§13.9 Record writer consume"
-
-- code: C293
-  kind: verb-holders
-  severity: error
-  verb: consumer.create
-  on: [EPT_REQ]
-  by: [timer-writer]
-  cite: "§13.9 Timer request consume"
-
-- code: C294
-  kind: verb-holders
-  severity: error
-  verb: consumer.create
-  on: [WFJ]
-  by: [run-driver]
-  cite: "§14.6"
 
 - code: C295                            # the contract store has no consumer
   kind: never
@@ -1329,171 +713,11 @@
   token: 3
   cite: "§13.9 Consumer-name grammar, Mediated reads"
 
-- code: C296
-  kind: verb-holders
-  severity: error
-  verb: consumer.next
-  on: [auth]
-  by: [auth-scanner]
-  cite: "§13.9 Auth-ledger enumeration"
-
-- code: C297
-  kind: verb-holders
-  severity: error
-  verb: consumer.next
-  on: [records]
-  by: [records-scanner, read-mediator]
-  cite: "§13.9 Obligation enumeration, Caller durable reads"
-
-- code: C298
-  kind: verb-holders
-  severity: error
-  verb: consumer.next
-  on: [EPF]
-  by: [endpoint-serve, supervisor, read-mediator]
-  cite: "§13.9 Accepted-fact consume, Caller durable reads"
-
-- code: C299
-  kind: verb-holders
-  severity: error
-  verb: consumer.ack
-  on: [EPF]
-  by: [endpoint-serve, supervisor, read-mediator]
-  cite: "§13.9 Accepted-fact consume, Caller durable reads"
-
-- code: C300                            # workers hold no pool grant
-  kind: verb-holders
-  severity: error
-  verb: consumer.next
-  on: [EPW]
-  by: [endpoint-serve, retirement-cleaner]
-  cite: "§13.9 Work-pool consume, Terminal pool cleanup"
-
-- code: C301
-  kind: verb-holders
-  severity: error
-  verb: consumer.ack
-  on: [EPW]
-  by: [endpoint-serve, retirement-cleaner]
-  cite: "§13.9 Work-pool consume, Terminal pool cleanup"
-
-- code: C302
-  kind: verb-holders
-  severity: error
-  verb: consumer.next
-  on: [EPE]
-  by: [read-mediator]
-  cite: "§13.9 Caller durable reads"
-
-- code: C303
-  kind: verb-holders
-  severity: error
-  verb: consumer.ack
-  on: [EPE]
-  by: [read-mediator]
-  cite: "§13.9 Caller durable reads"
-
-- code: C304
-  kind: verb-holders
-  severity: error
-  verb: consumer.next
-  on: [EPJ]
-  by: [canonicalizer]
-  cite: "§13.9 Canonicalizer consume"
-
-- code: C305
-  kind: verb-holders
-  severity: error
-  verb: consumer.ack
-  on: [EPJ]
-  by: [canonicalizer]
-  cite: "§13.9 Canonicalizer consume"
-
-- code: C306
-  kind: verb-holders
-  severity: error
-  verb: consumer.next
-  on: [EPR]
-  by: [record-writer]
-  cite: "§13.9 Record writer consume"
-
-- code: C307
-  kind: verb-holders
-  severity: error
-  verb: consumer.ack
-  on: [EPR]
-  by: [record-writer]
-  cite: "§13.9 Record writer consume"
-
-- code: C308
-  kind: verb-holders
-  severity: error
-  verb: consumer.next
-  on: [EPT_REQ]
-  by: [timer-writer]
-  cite: "§13.9 Timer request consume"
-
-- code: C309
-  kind: verb-holders
-  severity: error
-  verb: consumer.ack
-  on: [EPT_REQ]
-  by: [timer-writer]
-  cite: "§13.9 Timer request consume"
-
-- code: C310
-  kind: verb-holders
-  severity: error
-  verb: consumer.next
-  on: [WFJ]
-  by: [run-driver]
-  cite: "§14.6"
-
-- code: C311
-  kind: verb-holders
-  severity: error
-  verb: consumer.ack
-  on: [WFJ]
-  by: [run-driver]
-  cite: "§14.6"
-
-- code: C312
-  kind: verb-holders
-  severity: error
-  verb: consumer.next
-  on: [EPT]
-  by: [endpoint-serve, supervisor]
-  cite: "§13.9 Timer fire consume (fixed here)"
-
-- code: C313
-  kind: verb-holders
-  severity: error
-  verb: consumer.ack
-  on: [EPT]
-  by: [endpoint-serve, supervisor]
-  cite: "§13.9 Timer fire consume (fixed here)"
-
-- code: C314                            # a scan acknowledges nothing
-  kind: verb-holders
-  severity: error
-  verb: consumer.ack
-  on: [records]
-  by: [read-mediator]
-  cite: "§13.9 Caller durable reads"
-
 - code: C315
   kind: never
   severity: error
   family: "$JS.ACK.{auth}.>"
   cite: "§13.9 Auth-ledger enumeration"
-
-- code: C316                            # no host profile except the one that creates the store
-  kind: verb-holders
-  severity: error
-  verb: stream.info
-  on: [auth]
-  by: [auth, auth-scanner, provisioner, auth-reader]
-  cite: "§13.12 auth; §13.9 Auth-ledger enumeration"
 
 # ---- forbidden on a protected store (§13.9, §13.12 Retention floor) ----
 - code: C330
@@ -1513,14 +737,6 @@
     - "$JS.API.STREAM.DELETE.{auth}"
   cite: "§13.12 Retention floor; Choice 13"
 
-- code: C331                            # no subject can limit an update to the replica count
-  kind: verb-holders
-  severity: error
-  verb: stream.update
-  on: [EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, WFJ, EPC, records, auth, members, acl, deliveryLease, managerLease]
-  by: [replica-scaler]
-  cite: "§13.12 Retention floor; Choice 13"
-
 - code: C332
   kind: never
   severity: error
@@ -1536,14 +752,6 @@
     - "$JS.API.STREAM.PURGE.{records}"
     - "$JS.API.STREAM.PURGE.{auth}"
   cite: "§13.12 Retention floor"
-
-- code: C333
-  kind: verb-holders
-  severity: error
-  verb: stream.purge
-  on: [WFJ]
-  by: [run-purger]
-  cite: "§14.4 Retirement"
 
 - code: C334                            # no profile has a use for these, on any store
   kind: never
@@ -1567,46 +775,6 @@
     - "$JS.API.CONSUMER.DELETE.{EPC}.*"
   cite: "§13.9 Deletes beyond these rows"
 
-- code: C336
-  kind: verb-holders
-  severity: error
-  verb: consumer.delete
-  on: [EPF, EPE]
-  by: [provisioner, deprovisioner]
-  cite: "§13.9 Reader/pool/effects consumer provisioning"
-
-- code: C337
-  kind: verb-holders
-  severity: error
-  verb: consumer.delete
-  on: [EPW, EPT]
-  by: [provisioner]
-  cite: "§13.9 Reader/pool/effects consumer provisioning"
-
-- code: C338
-  kind: verb-holders
-  severity: error
-  verb: consumer.delete
-  on: [records]
-  by: [provisioner, deprovisioner, records-scanner]
-  cite: "§13.9 Reader provisioning, Obligation enumeration"
-
-- code: C339
-  kind: verb-holders
-  severity: error
-  verb: consumer.delete
-  on: [auth]
-  by: [auth-scanner]
-  cite: "§13.9 Auth-ledger enumeration"
-
-- code: C340
-  kind: verb-holders
-  severity: error
-  verb: consumer.delete
-  on: [WFJ]
-  by: [run-driver]
-  cite: "§14.6"
-
 # ---- lifetimes ----
 - code: C350
   kind: lifetime
@@ -1614,6 +782,22 @@
   class: none
   only: [auth-scanner, records-scanner]
   cite: "§13.13; Choice 11"
+
+- code: C351
+  kind: lifetime
+  title: a standing credential expires within 30 days
+  severity: error
+  class: standing
+  max: 720h
+  cite: "§13.1; Choice 11 (30 days fixed here)"
+
+- code: C352
+  kind: lifetime
+  title: a one-shot credential expires within an hour
+  severity: error
+  class: one-shot
+  max: 1h
+  cite: "§13.1; Choice 11 (an hour fixed here)"
 
 # ---- target tokens on the instance rail and in submissions: pinned as they are on the class rail (C214 to C217) ----
 - code: C371
@@ -1671,8 +855,8 @@
   kind: no-deputy
   severity: error
   topologies: [split]
-  profiles: [admin, agent, observer, operator, probe, redeemed, sentinel, session-caller]
-  on: [EPF, EPW, EPT, EPC, WFJ, records, auth, members, acl, managerLease]
+  profiles: {trust: untrusted}
+  on: {account: authority}
   cite: "§9 Consumer-delivery confused deputy; Choice 15"
 
 - code: C691                             # the specification's single account has this known weakness, so split is the default
@@ -1680,6 +864,6 @@
   kind: no-deputy
   severity: warning
   topologies: [single]
-  profiles: [admin, agent, observer, operator, probe, redeemed, sentinel, session-caller]
-  on: [EPF, EPW, EPT, EPC, WFJ, records, auth, members, acl, managerLease]
+  profiles: {trust: untrusted}
+  on: {account: authority}
   cite: "§9 Consumer-delivery confused deputy; Choice 15"

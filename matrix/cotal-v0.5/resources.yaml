@@ -6,8 +6,15 @@
 # that authorize (members, acl, both leases) and the control surface are create-or-verify: their only update is more replicas (design/keys#replicas). The
 # control surface is never deleted; a space ends when its accounts are deleted (Choice 13). As no other update can happen there, "protect" is the
 # floor against which the live configuration is judged.
+# "owners" lists who may write a store, and who may read it in which way; all else is for no profile. The audit checks the rows against it.
+# A new store needs only "write" and "read". "code" and "was" keep the codes of released findings.
 
 defaults:
+  # For a store without a list of its own.
+  protect: [subjects, mirror, sources, republish, subject_transform, retention, storage, discard, discard_new_per_subject, max_age,
+            max_msgs, max_bytes, max_msgs_per_subject, max_msg_size, no_ack, sealed, deny_delete, deny_purge, allow_direct,
+            mirror_direct, allow_rollup_hdrs, allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter, allow_atomic,
+            allow_batched, allow_msg_schedules, duplicate_window]
   streams:
     retention: limits
     storage: file
@@ -78,6 +85,19 @@ streams:
     protect: [subjects, mirror, sources, republish, subject_transform, storage, deny_delete, allow_rollup_hdrs, allow_msg_ttl,
               subject_delete_marker_ttl, allow_msg_counter, allow_atomic, allow_batched, allow_msg_schedules]
     cite: "§8 Backing streams"
+    owners:
+      write: [agent, operator]
+      subscribe: [admin, agent, observer]
+      stream.info: [admin, agent, delivery, observer, read-mediator]
+      stream.purge: [purger]
+      consumer.ack: [admin, delivery, observer]
+      consumer.create: [admin, agent, observer, provisioner, read-mediator]
+      consumer.delete: [admin, agent, observer, read-mediator]
+      consumer.info: [admin, agent, delivery, observer, provisioner, read-mediator]
+      consumer.next: [admin, agent, delivery, observer, read-mediator]
+      cite: "§9 Profiles, item 4; App. B Observer, Admin, Agent, Observer and Admin sub.allow; §8 Durable backstop, durable frontier"
+      code: C860
+      was: [C127, C150, C151, C152, C153, C156, C566, C624, C625, C639, C642, C643, C825]
 
   DM:
     name: "DM_{space}"
@@ -93,6 +113,18 @@ streams:
               allow_rollup_hdrs, allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter, allow_atomic, allow_batched,
               allow_msg_schedules]
     cite: "§8 Backing streams"
+    owners:
+      write: [agent, operator]
+      subscribe: [admin]
+      stream.info: [admin]
+      stream.purge: [purger]
+      consumer.create: [admin, provisioner]
+      consumer.delete: [admin, deprovisioner]
+      consumer.info: [admin, agent, provisioner, read-mediator]
+      consumer.use: [admin, agent, read-mediator]
+      cite: "§9 Profiles, item 3; App. B Observer, Admin, Agent, Agent pub.allow; §13.9 Deletes beyond these rows"
+      code: C861
+      was: [C127, C150, C151, C152, C153, C155, C162, C567, C624, C629, C640, C826]
 
   TASK:
     name: "TASK_{space}"
@@ -108,6 +140,15 @@ streams:
               deny_delete, deny_purge, allow_rollup_hdrs, allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter,
               allow_atomic, allow_batched, allow_msg_schedules]
     cite: "§8 Backing streams"
+    owners:
+      write: [agent, operator]
+      subscribe: [admin]
+      consumer.create: [provisioner]
+      consumer.info: [agent, provisioner, read-mediator]
+      consumer.use: [agent, read-mediator]
+      cite: "§9 Profiles, item 3; App. B Observer, Admin, Agent"
+      code: C862
+      was: [C127, C150, C151, C152, C153, C154, C568, C624, C630, C641, C826]
 
   # The mixed pre-auth store. As a work queue it keeps an entry until the reader acknowledges it, and it has only one reader, because the
   # broker refuses a second consumer with an overlapping filter. It copies each post, which CHAT may drop in a burst before the fan-out sees it.
@@ -130,6 +171,14 @@ streams:
               deny_delete, deny_purge, allow_rollup_hdrs, allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter,
               allow_atomic, allow_batched, allow_msg_schedules]
     cite: "§8 Durable backstop (fixed here)"
+    owners:
+      write: [delivery]
+      consumer.create: [provisioner]
+      consumer.info: [delivery, provisioner]
+      consumer.use: [delivery]
+      cite: "§8 Durable backstop; App. B INBOX, DLV; §9 item 3, item 5"
+      code: C863
+      was: [C122, C150, C151, C152, C153, C154, C157, C158, C569, C624, C630]
 
   # The per-member handoff. "The entry remains pending" in the member's durable until the member confirms it (§8). It goes with that
   # confirmation, or with the durable. The services make a copy only for a lifecycle with an ACL entry, and limit what waits for one member.
@@ -151,6 +200,17 @@ streams:
               deny_delete, deny_purge, allow_rollup_hdrs, allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter,
               allow_atomic, allow_batched, allow_msg_schedules]
     cite: "§8 Durable backstop (fixed here)"
+    owners:
+      write: [delivery]
+      stream.info: [delivery]
+      consumer.create: [provisioner]
+      consumer.delete: [deprovisioner]
+      consumer.info: [agent, provisioner, read-mediator]
+      consumer.use: [agent, read-mediator]
+      cite: "§8 Durable backstop, Durable backstop (fixed here); App. B INBOX, DLV, Agent; §9 item 3, metadata bound; §13.9 Deletes
+        beyond these rows"
+      code: C864
+      was: [C122, C150, C151, C152, C153, C154, C161, C568, C624, C641, C878]
 
   # ---- control surface: ingress. Any holder of a grant appends here, so readers do not trust it ----
   EPJ:
@@ -162,11 +222,15 @@ streams:
     max_age: 72h                         # §13.12: at least the recovery and redelivery lag, and shorter than any decision fact is kept
     duplicate_window: 100ms              # the server's minimum: no client sets Nats-Msg-Id, and a hostile id suppresses the least (§13.4)
     allow_direct: false
-    protect: [subjects, mirror, sources, republish, subject_transform, retention, storage, discard, discard_new_per_subject, max_age,
-              max_msgs, max_bytes, max_msgs_per_subject, max_msg_size, no_ack, sealed, deny_delete, deny_purge, allow_direct,
-              mirror_direct, allow_rollup_hdrs, allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter, allow_atomic,
-              allow_batched, allow_msg_schedules, duplicate_window]
     cite: "§13.12 EPJ; §13.4"
+    owners:
+      write: [agent, redeemed]
+      consumer.create: [canonicalizer]
+      consumer.info: [canonicalizer]
+      consumer.use: [canonicalizer]
+      cite: "§13.9 Journal submission append, Canonicalizer consume"
+      code: C251
+      was: [C152, C291, C304, C305, C331, C576, C624, C630]
 
   EPT_REQ:
     name: "EPT_REQ_{space}"
@@ -178,11 +242,15 @@ streams:
     duplicate_window: 100ms
     allow_direct: false
     allow_msg_schedules: false           # §13.12: a client's scheduling headers are inert here; the broker refuses them (10188)
-    protect: [subjects, mirror, sources, republish, subject_transform, retention, storage, discard, discard_new_per_subject, max_age,
-              max_msgs, max_bytes, max_msgs_per_subject, max_msg_size, no_ack, sealed, deny_delete, deny_purge, allow_direct,
-              mirror_direct, allow_rollup_hdrs, allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter, allow_atomic,
-              allow_batched, allow_msg_schedules, duplicate_window]
     cite: "§13.12 EPT_REQ"
+    owners:
+      write: [endpoint-serve, supervisor]
+      consumer.create: [timer-writer]
+      consumer.info: [timer-writer]
+      consumer.use: [timer-writer]
+      cite: "§13.9 Timer schedule request, Timer request consume, Timer fire consume"
+      code: C252
+      was: [C152, C293, C308, C309, C331, C578, C624, C630, C771]
 
   EPR:
     name: "EPR_{space}"
@@ -193,11 +261,15 @@ streams:
     max_age: 72h
     duplicate_window: 100ms
     allow_direct: false
-    protect: [subjects, mirror, sources, republish, subject_transform, retention, storage, discard, discard_new_per_subject, max_age,
-              max_msgs, max_bytes, max_msgs_per_subject, max_msg_size, no_ack, sealed, deny_delete, deny_purge, allow_direct,
-              mirror_direct, allow_rollup_hdrs, allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter, allow_atomic,
-              allow_batched, allow_msg_schedules, duplicate_window]
     cite: "§13.12 EPR"
+    owners:
+      write: [delivery, endpoint-serve, supervisor]
+      consumer.create: [record-writer]
+      consumer.info: [record-writer]
+      consumer.use: [record-writer]
+      cite: "§13.9 Record write ingress, Record writer consume"
+      code: C229
+      was: [C152, C292, C306, C307, C331, C577, C624, C630]
 
   EPE:                                   # events and progress: durable and replayable, never facts (§13.4)
     name: "EPE_{space}"
@@ -208,11 +280,17 @@ streams:
     max_age: 168h                        # space policy (§13.12): a week
     duplicate_window: 100ms
     allow_direct: false                  # catch-up uses the mediator's durable; no profile has a direct get
-    protect: [subjects, mirror, sources, republish, subject_transform, retention, storage, discard, discard_new_per_subject, max_age,
-              max_msgs, max_bytes, max_msgs_per_subject, max_msg_size, no_ack, sealed, deny_delete, deny_purge, allow_direct,
-              mirror_direct, allow_rollup_hdrs, allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter, allow_atomic,
-              allow_batched, allow_msg_schedules, duplicate_window]
     cite: "§13.12 EPE"
+    owners:
+      write: [delivery, endpoint-serve, supervisor]
+      subscribe: [agent, redeemed]
+      consumer.create: [provisioner]
+      consumer.delete: [deprovisioner, provisioner]
+      consumer.info: [provisioner, read-mediator]
+      consumer.use: [read-mediator]
+      cite: "§13.9 Events, Reader/pool/effects consumer provisioning, Caller durable reads, Live event progress"
+      code: C228
+      was: [C152, C290, C302, C303, C331, C336, C575, C624, C630, C827]
 
   # ---- control surface: authoritative stores ----
   # Each fact is the only message of its subject, so the broker enforces the writers' create-only fence. An acknowledgement redirected to an
@@ -230,11 +308,18 @@ streams:
     discard_new_per_subject: true
     duplicate_window: 100ms
     allow_direct: true                   # §13.12: for reads that fence nothing; the leader serves every read in this contract
-    protect: [subjects, mirror, sources, republish, subject_transform, retention, storage, discard, discard_new_per_subject, max_age,
-              max_msgs, max_bytes, max_msgs_per_subject, max_msg_size, no_ack, sealed, deny_delete, deny_purge, allow_direct,
-              mirror_direct, allow_rollup_hdrs, allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter, allow_atomic,
-              allow_batched, allow_msg_schedules, duplicate_window]
     cite: "§13.12 EPF, Retention floor; §13.4"
+    owners:
+      write: [admission-mediator, canonicalizer, commit, drain-canceller, goal-writer, retirement-executor]
+      stream.msg-get: [admission-mediator, canonicalizer, commit, goal-writer, read-mediator, retirement-cleaner, retirement-executor]
+      consumer.create: [provisioner]
+      consumer.delete: [deprovisioner, provisioner]
+      consumer.info: [endpoint-serve, provisioner, read-mediator, supervisor]
+      consumer.use: [endpoint-serve, read-mediator, supervisor]
+      cite: "§13.9 Canonical decisions, Result facts, Mediated reads, Reader/pool/effects consumer provisioning, Accepted-fact consume,
+        Caller durable reads"
+      code: C246
+      was: [C152, C282, C290, C298, C299, C331, C336, C573, C624, C630]
 
   EPW:                                   # one item per subject; it leaves when its owner acknowledges it
     name: "EPW_{space}"
@@ -248,11 +333,18 @@ streams:
     discard_new_per_subject: true
     duplicate_window: 100ms
     allow_direct: false                  # §13.12: no reader can reach a follower, even by mistake
-    protect: [subjects, mirror, sources, republish, subject_transform, retention, storage, discard, discard_new_per_subject, max_age,
-              max_msgs, max_bytes, max_msgs_per_subject, max_msg_size, no_ack, sealed, deny_delete, deny_purge, allow_direct,
-              mirror_direct, allow_rollup_hdrs, allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter, allow_atomic,
-              allow_batched, allow_msg_schedules, duplicate_window]
     cite: "§13.12 EPW; §13.8 Pool coupling"
+    owners:
+      write: [canonicalizer, drain-reconciler]
+      stream.msg-get: [canonicalizer]
+      consumer.create: [provisioner]
+      consumer.delete: [provisioner]
+      consumer.info: [activator, canonicalizer, endpoint-serve, provisioner, retirement-cleaner]
+      consumer.use: [endpoint-serve, retirement-cleaner]
+      cite: "§13.9 Work-pool enqueue, Drain route reconciler, Work-pool reconciliation probe, Reader/pool/effects consumer provisioning,
+        Work-pool consume, Terminal pool cleanup, Canonicalizer consume, Virtual-endpoint activation watch"
+      code: C248
+      was: [C152, C283, C290, C300, C301, C331, C337, C574, C624, C630]
 
   # With schedules on, the broker turns roll-up on and deny_purge off, and refuses discard: new. The values here are what a server stores.
   # No profile may PURGE it. allow_msg_ttl stays off, so a schedule cannot ask for a TTL.
@@ -273,6 +365,18 @@ streams:
               max_msgs_per_subject, no_ack, sealed, deny_delete, allow_direct, mirror_direct, allow_msg_ttl,
               subject_delete_marker_ttl, allow_msg_counter, allow_atomic, allow_batched, duplicate_window]
     cite: "§13.12 EPT, timer scheduling"
+    owners:
+      write: [timer-writer]
+      subscribe: [endpoint-serve, supervisor]
+      stream.msg-get: [timer-writer]
+      consumer.create: [provisioner]
+      consumer.delete: [provisioner]
+      consumer.info: [endpoint-serve, provisioner, supervisor]
+      consumer.use: [endpoint-serve, supervisor]
+      cite: "§13.9 Timer request consume, Reader/pool/effects consumer provisioning, Timer fire consume (fixed here), Timer fire
+        consume; §13.12"
+      code: C253
+      was: [C152, C284, C290, C312, C313, C331, C337, C579, C624, C630, C771]
 
   # Evicting the start of a journal would make the run repeat its effects. A journal ends only when its subject is purged.
   WFJ:
@@ -292,6 +396,16 @@ streams:
               allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter, allow_atomic, allow_batched, allow_msg_schedules,
               duplicate_window]
     cite: "§13.12 WFJ; §14.4"
+    owners:
+      write: [run-driver]
+      stream.purge: [run-purger]
+      consumer.create: [run-driver]
+      consumer.delete: [run-driver]
+      consumer.info: [run-driver]
+      consumer.use: [run-driver]
+      cite: "§14.6; §14.4 Retirement"
+      code: C255
+      was: [C152, C294, C310, C311, C331, C333, C340, C580, C624, C630]
 
   EPC:                                   # permanent: neither deleted, nor purged, nor replaced, nor aged out
     name: "EPC_{space}"
@@ -307,11 +421,13 @@ streams:
     allow_direct: true                   # §13.12: the last-by-subject read is the fetch path
     deny_delete: true
     deny_purge: true
-    protect: [subjects, mirror, sources, republish, subject_transform, retention, storage, discard, discard_new_per_subject, max_age,
-              max_msgs, max_bytes, max_msgs_per_subject, max_msg_size, no_ack, sealed, deny_delete, deny_purge, allow_direct,
-              mirror_direct, allow_rollup_hdrs, allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter, allow_atomic,
-              allow_batched, allow_msg_schedules, duplicate_window]
     cite: "§13.12 EPC, Retention floor; §13.7"
+    owners:
+      write: [contract-publisher]
+      stream.direct-get: [contract-publisher, read-mediator]
+      cite: "§13.9 Contract-artifact publication, Contract-artifact read"
+      code: C250
+      was: [C152, C286, C331, C572, C624, C630]
 
 buckets:
   presence:
@@ -325,6 +441,15 @@ buckets:
               allow_rollup_hdrs, allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter, allow_atomic, allow_batched,
               allow_msg_schedules]
     cite: "§6; §8 KV buckets"
+    owners:
+      write: [agent, operator]
+      stream.info: [admin, agent, delivery, observer, read-mediator]
+      stream.msg-get: [delivery, read-mediator]
+      consumer.create: [admin, agent, observer]
+      consumer.info: [admin, agent, observer]
+      cite: "§6 own presence key; App. B Agent, Observer, Admin; §8 durable frontier, Durable backstop (fixed here)"
+      code: C128
+      was: [C150, C151, C152, C153, C570, C624, C625, C636, C637, C865]
 
   channels:
     name: "cotal_channels_{space}"
@@ -340,6 +465,16 @@ buckets:
       "=defaults":                       # §7: MUST be written at space creation from the deployment profile
         deliveryClass: "{deliveryDefault}"
     cite: "§7; §8 KV buckets"
+    owners:
+      write: [channel-writer, provisioner]
+      stream.info: [admin, agent, channel-writer, observer, read-mediator]
+      stream.msg-get: [admin, agent, channel-writer, delivery, observer, provisioner, read-mediator]
+      consumer.create: [admin, agent, observer]
+      consumer.delete: [admin, observer]
+      consumer.info: [admin, agent, observer]
+      cite: "§7; App. B Scoped host profiles, Agent, Observer, Admin; §8 durable frontier"
+      code: C123
+      was: [C150, C151, C152, C153, C570, C624, C625, C632, C637, C646, C866]
 
   membership:                            # derived and display-only
     name: "cotal_membership_{space}"
@@ -352,6 +487,14 @@ buckets:
               allow_rollup_hdrs, allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter, allow_atomic, allow_batched,
               allow_msg_schedules]
     cite: "§8 Derived channel-membership feed"
+    owners:
+      write: [membership-rw]
+      stream.info: [admin, membership-rw, observer]
+      consumer.create: [admin, observer]
+      consumer.info: [admin, observer]
+      cite: "§8 Derived channel-membership feed; App. B"
+      code: C124
+      was: [C150, C151, C152, C153, C380, C571, C624, C627, C867]
 
   members:                               # who is a durable member of which channel, with join and leave cursors
     name: "cotal_members_{space}"
@@ -365,6 +508,13 @@ buckets:
               max_msgs_per_subject, deny_delete, deny_purge, allow_direct, mirror_direct, allow_rollup_hdrs, allow_msg_ttl,
               subject_delete_marker_ttl, allow_msg_counter, allow_atomic, allow_batched, allow_msg_schedules]
     cite: "§7 Channel membership (fixed here)"
+    owners:
+      write: [delivery]
+      stream.info: [delivery, membership-rw]
+      stream.msg-get: [delivery, membership-rw]
+      cite: "§7 MUST NOT self-assert its own membership, Channel membership; §13.9 Mediated reads; §8 Durable backstop; App. B"
+      code: C120
+      was: [C150, C151, C152, C160, C331, C572, C624, C628, C868]
 
   acl:                                   # each lifecycle's channels and capabilities; it authorizes durable copies and mediated reads
     name: "cotal_acl_{space}"
@@ -378,6 +528,12 @@ buckets:
               max_msgs_per_subject, deny_delete, deny_purge, allow_direct, mirror_direct, allow_rollup_hdrs, allow_msg_ttl,
               subject_delete_marker_ttl, allow_msg_counter, allow_atomic, allow_batched, allow_msg_schedules]
     cite: "§8 Durable backstop; §9 item 5 (fixed here)"
+    owners:
+      write: [deprovisioner, provisioner]
+      stream.msg-get: [delivery, provisioner, read-mediator]
+      cite: "§9 item 5; §13.1 ACL rows; §13.9 Mediated reads; App. B"
+      code: C121
+      was: [C150, C151, C152, C159, C331, C572, C624, C630, C869]
 
   deliveryLease:                         # lease and readiness of the delivery daemon; agents may look, it gates nothing
     name: "cotal_delivery_{space}"
@@ -390,6 +546,13 @@ buckets:
               allow_rollup_hdrs, allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter, allow_atomic, allow_batched,
               allow_msg_schedules]
     cite: "App. B DLVKV (fixed here)"
+    owners:
+      write: [delivery]
+      stream.info: [agent]
+      stream.msg-get: [agent, delivery]
+      cite: "App. B DLVKV, Agent"
+      code: C125
+      was: [C150, C151, C152, C331, C572, C624, C626, C633, C870]
 
   managerLease:
     name: "cotal_manager_{space}"
@@ -403,6 +566,12 @@ buckets:
               allow_rollup_hdrs, allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter, allow_atomic, allow_batched,
               allow_msg_schedules]
     cite: "App. B supervisor (fixed here)"
+    owners:
+      write: [supervisor]
+      stream.msg-get: [supervisor]
+      cite: "App. B supervisor, supervisor (fixed here)"
+      code: C126
+      was: [C150, C151, C152, C331, C572, C624, C630, C634, C871]
 
   # ---- control surface ----
   # A primary without bucket-wide eviction: a finite limit could evict an authority key's only row when another key is written.
@@ -417,6 +586,21 @@ buckets:
               max_msgs_per_subject, no_ack, sealed, deny_delete, deny_purge, allow_direct, mirror_direct, allow_rollup_hdrs,
               allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter, allow_atomic, allow_batched, allow_msg_schedules]
     cite: "§13.12 records, Retention floor"
+    owners:
+      write: [admission-mediator, commit, drain-applier, endpoint-serve, goal-writer, handle-writer, lifecycle-minter, record-writer,
+              registration, retirement-executor, run-records, space-operator, supervisor]
+      stream.info: [admission-mediator, auth-reader, lifecycle-minter, mapping-reader, records-scanner, retirement-executor]
+      stream.msg-get: [admission-mediator, auth-reader, commit, goal-writer, lifecycle-minter, mapping-reader, record-writer,
+                       registration, retirement-executor, run-records, timer-writer]
+      consumer.ack: [read-mediator]
+      consumer.create: [provisioner, records-scanner]
+      consumer.delete: [deprovisioner, provisioner, records-scanner]
+      consumer.info: [provisioner, read-mediator, records-scanner]
+      consumer.next: [read-mediator, records-scanner]
+      cite: "§13.9 default-denied kinds, Mediated reads, Obligation enumeration, Reader provisioning, Caller durable reads; §13.12 Shape
+        is proved at bind"
+      code: C272
+      was: [C152, C281, C289, C297, C314, C331, C338, C581, C624, C631]
 
   auth:                                  # the credential ledger, its gates, the session ledger, the plane claim
     name: "cotal_auth_{space}"
@@ -430,6 +614,275 @@ buckets:
               max_msgs_per_subject, no_ack, sealed, deny_delete, deny_purge, allow_direct, mirror_direct, allow_rollup_hdrs,
               subject_delete_marker_ttl, allow_msg_counter, allow_atomic, allow_batched, allow_msg_schedules]
     cite: "§13.12 auth, Retention floor; §13.1"
+    owners:
+      write: [auth, auth-barrier]
+      stream.info: [auth, auth-reader, auth-scanner]
+      stream.msg-get: [auth, auth-listener, auth-reader]
+      consumer.create: [auth-scanner]
+      consumer.delete: [auth-scanner]
+      consumer.info: [auth-scanner]
+      consumer.next: [auth-scanner]
+      inspect: false                     # §13.12: the process that binds it verifies its configuration
+      cite: "§13.12 auth, auth: no host profile holds any grant; §13.13; §13.9 Credential ledger, Auth-ledger enumeration; Choice 6"
+      code: C273
+      was: [C152, C280, C288, C296, C316, C331, C339, C582]
+
+# Who may publish (write) and subscribe (read) on subjects that no store holds, or on a part of a store. Where they nest, all apply.
+families:
+  manager-replies:                       # a foreign credential cannot answer as the endpoint
+    subjects: ["{P}.ep.reply.manager.>"]
+    write: [supervisor]
+    cite: "§13.9 Serve grants, Reply publish"
+    code: C143
+
+  delivery-replies:
+    subjects: ["{P}.ep.reply.delivery.>"]
+    write: [delivery, evictor, read-mediator]
+    cite: "§13.9 Serve grants, Reply publish"
+    code: C144
+
+  any-target:                            # the operators' rail; C132 covers agents
+    subjects: ["{P}.ep.one.*.*.any.>", "{P}.ep.all.*.*.any.>", "{P}.ep.inst.*.*.*.any.>", "{P}.epj.*.*.any.>"]
+    write: [agent, control-caller-admin]
+    cite: "§13.2 any"
+    code: C219
+
+  retire-lifecycle:                      # one literal target per credential
+    subjects: ["{P}.ep.one.auth.retire-lifecycle.>"]
+    write: [retirement-requester]
+    cite: "§13.9 Retirement requester"
+    code: C220
+
+  session-rails:                         # no standing grant on a session
+    subjects: ["{P}.eps.>"]
+    write: [session-caller, session-serve]
+    read: [session-caller, session-serve]
+    cite: "§13.9 Session .in, .out"
+    code: C226
+    was: [C772]
+
+  auth-replies:
+    subjects: ["{P}.ep.reply.auth.>"]
+    write: [auth-listener]
+    cite: "§13.9 Reply publish, Auth endpoint rail"
+    code: C230
+
+  replies:                               # only a serve credential may answer
+    subjects: ["{P}.ep.reply.>"]
+    write: [endpoint-serve, supervisor, delivery, read-mediator, auth-listener, evictor]
+    read: [agent, supervisor, control-caller-privileged, control-caller-admin, deployer, auth, retirement-requester, redeemed]
+    cite: "§13.9 Reply publish, Reply subscribe; §13.2 Replies"
+    code: C231
+    was: [C822]
+
+  decisions:
+    subjects: ["{P}.epf.*.dec.>"]
+    write: [canonicalizer, admission-mediator]
+    cite: "§13.9 Canonical decisions, Acceptance obligation"
+    code: C240
+
+  quarantine:
+    subjects: ["{P}.epf.*.quar.>"]
+    write: [canonicalizer]
+    cite: "§13.9 Canonical decisions"
+    code: C241
+
+  goal-binds:
+    subjects: ["{P}.epf.*.goal.*.*.*.*.bind"]
+    write: [canonicalizer, goal-writer]
+    cite: "§13.4 goal-bind"
+    code: C242
+
+  results:
+    subjects: ["{P}.epf.*.goal.*.*.*.*.result", "{P}.epf.*.eff.>"]
+    write: [commit, goal-writer, drain-canceller]
+    cite: "§13.9 Result facts, Drain effects canceller"
+    code: C243
+
+  work-terminals:
+    subjects: ["{P}.epf.*.wrk.>"]
+    write: [commit, goal-writer, retirement-executor]
+    cite: "§13.9 Result facts, Retirement settlement"
+    code: C244
+
+  receipts:
+    subjects: ["{P}.epf.*.receipt.>", "{P}.epf.*.cp.>"]
+    write: [commit, goal-writer]
+    cite: "§13.9 Result facts"
+    code: C245
+
+  fires:                                 # only the broker's scheduler stores a fire
+    subjects: ["{P}.ept.*.*.*.*.fire"]
+    write: []
+    cite: "§13.2; §13.12 fires are the scheduler's alone"
+    code: C254
+
+  lifecycle-records:
+    subjects: ["$KV.cotal_records_{space}.lifecycle.>", "$KV.cotal_records_{space}.uid.>", "$KV.cotal_records_{space}.frontier.>"]
+    write: [lifecycle-minter]
+    cite: "§13.9 Lifecycle mapping; §13.1"
+    code: C260
+
+  governance-records:
+    subjects: ["$KV.cotal_records_{space}.govern.>", "$KV.cotal_records_{space}.policy.>"]
+    write: [registration]
+    cite: "§13.9 Governance head"
+    code: C261
+
+  obligation-records:
+    subjects: ["$KV.cotal_records_{space}.oblig.>"]
+    write: [admission-mediator]
+    cite: "§13.9 Acceptance obligation"
+    code: C262
+
+  signer-records:
+    subjects: ["$KV.cotal_records_{space}.signer.>"]
+    write: [space-operator]
+    cite: "§13.9 Writer table signer"
+    code: C263
+
+  handle-records:
+    subjects: ["$KV.cotal_records_{space}.handle.>"]
+    write: [handle-writer]
+    cite: "§13.9 Writer table handle"
+    code: C264
+
+  service-records:
+    subjects: ["$KV.cotal_records_{space}.svc.>"]
+    write: [record-writer, registration, drain-applier]
+    cite: "§13.9 Writer table svc, Record writer"
+    code: C265
+
+  goal-records:
+    subjects: ["$KV.cotal_records_{space}.goal.>", "$KV.cotal_records_{space}.cp.>"]
+    write: [record-writer, commit, goal-writer, drain-applier]
+    cite: "§13.9 Writer table goal, cp"
+    code: C266
+
+  lease-records:
+    subjects: ["$KV.cotal_records_{space}.lease.>"]
+    write: [commit, goal-writer, retirement-executor, drain-applier]
+    cite: "§13.9 Lease issue, Retirement settlement"
+    code: C267
+
+  commit-records:
+    subjects: ["$KV.cotal_records_{space}.goaleff.>", "$KV.cotal_records_{space}.epname.>", "$KV.cotal_records_{space}.epmig.>"]
+    write: [commit, goal-writer]
+    cite: "§13.7 goaleff, epname, epmig"
+    code: C268
+
+  goal-index:
+    subjects: ["$KV.cotal_records_{space}.goalidx.>"]
+    write: [goal-writer]
+    cite: "§13.7 goalidx"
+    code: C269
+
+  contract-index:
+    subjects: ["$KV.cotal_records_{space}.contracts.>"]
+    write: [endpoint-serve, supervisor]
+    cite: "§13.9 Writer table contracts"
+    code: C270
+
+  run-keys:
+    subjects: ["$KV.cotal_records_{space}.run.>", "$KV.cotal_records_{space}.answer.>", "$KV.cotal_records_{space}.notice.>",
+               "$KV.cotal_records_{space}.migration.>"]
+    write: [run-records]
+    cite: "§14.6; §13.7 run, answer, notice, migration"
+    code: C271
+
+  plane-claim:
+    subjects: ["$KV.cotal_auth_{space}.plane"]
+    write: [auth-barrier]
+    cite: "§13.13 The claim row"
+    code: C274
+
+  reload-creds:                          # agents are denied delivery's admin commands, whatever their capabilities
+    subjects: ["{P}.ep.one.delivery.reload-creds.>", "{P}.ep.all.delivery.reload-creds.>", "{P}.ep.inst.delivery.*.reload-creds.>"]
+    write: [supervisor]
+    cite: "App. B supervisor, delivery"
+    code: C405
+
+  evict-principal:
+    subjects: ["{P}.ep.one.delivery.evict-principal.>", "{P}.ep.all.delivery.evict-principal.>",
+               "{P}.ep.inst.delivery.*.evict-principal.>"]
+    write: [supervisor, auth]
+    cite: "App. B supervisor, delivery; §13.1"
+    code: C406
+
+  liveness:
+    subjects: ["{P}.ep.one.delivery.principal-liveness.>", "{P}.ep.one.delivery.plane-liveness.>",
+               "{P}.ep.all.delivery.principal-liveness.>", "{P}.ep.all.delivery.plane-liveness.>",
+               "{P}.ep.inst.delivery.*.principal-liveness.>", "{P}.ep.inst.delivery.*.plane-liveness.>"]
+    write: [auth]
+    cite: "App. B delivery; §13.13"
+    code: C407
+
+  live-channels:                         # only the membership feed may see what each connection subscribes to
+    subjects: ["{P}.ep.one.delivery.live-channels.>", "{P}.ep.all.delivery.live-channels.>", "{P}.ep.inst.delivery.*.live-channels.>"]
+    write: [supervisor]
+    cite: "App. B delivery; §8 Derived channel-membership feed"
+    code: C408
+
+  system-subjects:
+    subjects: ["$SYS.>"]
+    write: [membership-observer, connection-evictor, doctor, claims-pusher, callout]
+    read: [membership-observer, callout]
+    cite: "§10 Auth callout; §13.12 operator assertion; App. B Scoped host profiles; §8 Derived channel-membership feed"
+    code: C604
+    was: [C605]
+
+  requests:
+    subjects: ["{P}.ep.one.>", "{P}.ep.all.>", "{P}.ep.inst.>"]
+    write: [agent, redeemed, supervisor, control-caller-privileged, control-caller-admin, deployer, auth, retirement-requester]
+    read: [endpoint-serve, supervisor, delivery, auth-listener, evictor]
+    cite: "§13.9 Request publish, Serve grants; App. B Admin: never a rail"
+    code: C823
+    was: [C649]
+
+  records-scan:                          # the scan's consumer name belongs to its scanner
+    subjects: ["$JS.API.CONSUMER.INFO.{records}.cotal-records-scan", "$JS.API.CONSUMER.MSG.NEXT.{records}.cotal-records-scan",
+               "$JS.API.CONSUMER.DELETE.{records}.cotal-records-scan", "$JS.API.CONSUMER.CREATE.{records}.cotal-records-scan.>"]
+    write: [records-scanner, inspector]
+    cite: "§13.9 Obligation enumeration"
+    code: C767
+
+  system-requests:
+    subjects: ["$SYS.REQ.>"]
+    write: [membership-observer, connection-evictor, doctor, claims-pusher]
+    cite: "§9; App. B Scoped host profiles"
+    code: C784
+
+  system-answers:
+    subjects: ["$SYS._INBOX.>", "$SYS.ACCOUNT.>", "$SYS.SERVER.>"]
+    write: [callout]
+    cite: "§10 Auth callout"
+    code: C785
+
+  manager-requests:
+    subjects: ["{P}.ep.one.manager.>", "{P}.ep.all.manager.>", "{P}.ep.inst.manager.>"]
+    write: [agent, redeemed, control-caller-privileged, control-caller-admin, deployer]
+    read: [supervisor]
+    cite: "App. B Scoped host profiles, supervisor; §13.9 Request publish, Serve subscribe"
+    code: C824
+    was: [C853]
+
+  flow-control:
+    subjects: ["$JS.FC.>"]
+    write: [agent, observer, admin]
+    cite: "App. B Agent, Observer and Admin pub.allow"
+    code: C828
+
+  delivery-requests:
+    subjects: ["{P}.ep.one.delivery.>", "{P}.ep.all.delivery.>", "{P}.ep.inst.delivery.>"]
+    read: [delivery, evictor]
+    cite: "App. B delivery; §13.9 Serve subscribe"
+    code: C854
+
+  scratch-stream:
+    subjects: ["$JS.API.STREAM.CREATE.DOCTOR_{space}", "$JS.API.STREAM.DELETE.DOCTOR_{space}", "{P}.doctor.>"]
+    write: [schedule-probe]
+    cite: "§13.12 timer scheduling (fixed here)"
+    code: C856
 
 # Every consumer pulls, because no grant confines a push consumer's delivery subject. max_deliver is -1, because a message that exhausts a
 # finite limit stays stored but is never delivered again.

@@ -1,137 +1,33 @@
-# Rows that create and inspect the stores of the control surface, and that prove that schedules fire there. The stores are create-or-verify:
-# no profile deletes one, and an update only raises the replica count (Choice 13, design/keys#replicas).
+# The duties that follow from the stores in resources.yaml, and the rows that prove that schedules fire.
 
-# ---- provisioner ----
-- id: PROV-EPJ
+# CREATE and INFO of every store, and UPDATE of those with "update: true". INFO is also the leader-served read of an activation frontier (§13.1).
+- id: PROV
   profile: provisioner
-  stream:
-    stream: EPJ
-    verbs: [create, info]
+  duty: provision
   class: mediated
   residuals: [STREAM-BODY, META, REDIRECT-API]
-  cite: "App. B provisioner; §13.12 EPJ"
+  cite: "App. B provisioner"
 
-- id: PROV-EPF
-  profile: provisioner
-  stream:
-    stream: EPF
-    verbs: [create, info]
+# The sole holder of STREAM.DELETE, for the stores with "delete: true".
+- id: TEARDOWN
+  profile: teardown
+  duty: teardown
   class: mediated
-  residuals: [STREAM-BODY, META, REDIRECT-API]
-  cite: "App. B provisioner; §13.12 EPF"
+  residuals: [DELETE-ALL, REDIRECT-API]
+  cite: "App. B Scoped host profiles; §13.9 Deletes beyond these rows"
 
-- id: PROV-EPE
-  profile: provisioner
-  stream:
-    stream: EPE
-    verbs: [create, info]
-  class: mediated
-  residuals: [STREAM-BODY, META, REDIRECT-API]
-  cite: "App. B provisioner; §13.12 EPE"
-
-- id: PROV-EPT-REQ
-  profile: provisioner
-  stream:
-    stream: EPT_REQ
-    verbs: [create, info]
-  class: mediated
-  residuals: [STREAM-BODY, META, REDIRECT-API]
-  cite: "App. B provisioner; §13.12 EPT_REQ"
-
-- id: PROV-EPR
-  profile: provisioner
-  stream:
-    stream: EPR
-    verbs: [create, info]
-  class: mediated
-  residuals: [STREAM-BODY, META, REDIRECT-API]
-  cite: "App. B provisioner; §13.12 EPR"
-
-- id: PROV-EPT
-  profile: provisioner
-  stream:
-    stream: EPT
-    verbs: [create, info]
-  class: mediated
-  residuals: [STREAM-BODY, META, REDIRECT-API]
-  cite: "App. B provisioner; §13.12 EPT"
-
-- id: PROV-EPW
-  profile: provisioner
-  stream:
-    stream: EPW
-    verbs: [create, info]
-  class: mediated
-  residuals: [STREAM-BODY, META, REDIRECT-API]
-  cite: "App. B provisioner; §13.12 EPW"
-
-- id: PROV-WFJ
-  profile: provisioner
-  stream:
-    stream: WFJ
-    verbs: [create, info]
-  class: mediated
-  residuals: [STREAM-BODY, META, REDIRECT-API]
-  cite: "App. B provisioner; §14.6; §13.12 WFJ"
-
-- id: PROV-EPC
-  profile: provisioner
-  stream:
-    stream: EPC
-    verbs: [create, info]
-  class: mediated
-  residuals: [STREAM-BODY, META, REDIRECT-API]
-  cite: "App. B provisioner; §13.12 EPC"
-
-- id: PROV-RECORDS
-  profile: provisioner
-  stream:
-    bucket: records
-    verbs: [create, info]
-  class: mediated
-  residuals: [STREAM-BODY, META, REDIRECT-API]
-  cite: "App. B provisioner; §13.12 records"
-
-- id: PROV-AUTH
-  profile: provisioner
-  stream:
-    bucket: auth
-    verbs: [create, info]
-  class: mediated
-  residuals: [STREAM-BODY, META, REDIRECT-API]
-  cite: "App. B provisioner; §13.12 auth"
-
-# ---- replica-scaler ----
-# No subject can limit an update to one setting, so no profile that works with the stores may update them. cotalctl uses this profile only
-# for the minute in which it raises the replica count (design/keys#replicas).
-- id: SCALE-STORE
+# No subject can limit an update to one setting, so no profile that works with a create-or-verify store may update it. cotalctl uses this
+# profile only for the minute in which it raises the replica count (Choice 13, design/keys#replicas).
+- id: SCALE
   profile: replica-scaler
-  each: ["[EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, WFJ, EPC, records, auth, members, acl, deliveryLease, managerLease] as s"]
-  api: "STREAM.UPDATE.{s.name}"
+  duty: scale-replicas
   class: mediated
   residuals: [SCALE-BODY, REDIRECT-API]
   cite: "§13.12 Retention floor (fixed here)"
 
-# ---- inspector ----
-# The auth store is excluded: no host profile has a grant there (§13.12), and the process that binds it verifies its configuration.
-- id: INSPECT-INGRESS
+- id: INSPECT
   profile: inspector
-  each:
-    - "[EPJ, EPT_REQ, EPR, EPE] as s"
-    - "['STREAM.INFO.{s.name}', 'CONSUMER.LIST.{s.name}', 'CONSUMER.INFO.{s.name}.>'] as tail"
-  account: space
-  api: "{tail}"
-  class: mediated
-  residuals: [META, REDIRECT-API]
-  cite: "§13.12 operator assertion (fixed here)"
-
-- id: INSPECT-AUTHORITY
-  profile: inspector
-  each:
-    - "[EPF, EPW, EPT, WFJ, EPC, records] as s"
-    - "['STREAM.INFO.{s.name}', 'CONSUMER.LIST.{s.name}', 'CONSUMER.INFO.{s.name}.>'] as tail"
-  account: authority
-  api: "{tail}"
+  duty: inspect
   class: mediated
   residuals: [META, REDIRECT-API]
   cite: "§13.12 operator assertion (fixed here)"

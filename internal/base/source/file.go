@@ -155,10 +155,19 @@ func ReadFileUpTo(path string, most int64) ([]byte, error) {
 
 // ParseFile reads a regular file from fsys and calls [Parse]. All errors show label as the file's name.
 func ParseFile(r *Report, fsys fs.FS, name, label string) Node {
-	fail := func(p *problem.Problem) Node {
+	data, ok := ReadFS(r, fsys, name, label)
+	if !ok {
+		return Node{}
+	}
+	return Parse(r, label, data)
+}
+
+// ReadFS reads a regular file from fsys, or reports why it cannot.
+func ReadFS(r *Report, fsys fs.FS, name, label string) ([]byte, bool) {
+	fail := func(p *problem.Problem) ([]byte, bool) {
 		p.Pos, p.What = At(label, nil, 0), "file "+p.What
 		r.Add(*p)
-		return Node{}
+		return nil, false
 	}
 	if !utf8.ValidString(name) { // an fs.FS cannot open such a name
 		return fail(&problem.Problem{What: "name is not UTF-8", Hint: "rename it"})
@@ -179,7 +188,7 @@ func ParseFile(r *Report, fsys fs.FS, name, label string) Node {
 	if fault != nil {
 		return fail(&fault.Problem)
 	}
-	return Parse(r, label, data)
+	return data, true
 }
 
 // unreadable turns a read error into a problem. It drops the path, which the position shows.

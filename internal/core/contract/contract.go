@@ -44,7 +44,13 @@ type Contract struct {
 	Users      []User             // nil if the policy has no "users" key
 	found      []Found            // see [AsFound]
 	Statements []Statement        // set only for a policy
-	Warnings   []*problem.Problem // policy lines that are valid but probably mistakes
+	Warnings   []*problem.Problem // what is valid but probably a mistake
+
+	Strict   bool              // the audit fails on whatever it cannot account for
+	Succeeds []string          // contracts whose spaces may go on with this one
+	Table    []string          // citations of the lines of the document's own table, in its order
+	Rules    map[string]string // the text of each file in rules/, by the name that positions give it
+	Accepted []*Waiver         // intended changes of guards; Code names the change
 
 	index *rowIndex // see IndexRows
 }
@@ -53,6 +59,11 @@ type Contract struct {
 type Base struct {
 	Name    string
 	Symbols []string // the symbols that the base declares, sorted
+}
+
+// Continues reports whether c has a name, or extends or succeeds the contract of that name.
+func Continues(c *Contract, name string) bool {
+	return name == c.Name || c.Base != nil && name == c.Base.Name || slices.Contains(c.Succeeds, name)
 }
 
 // ThirdParty says which record kinds an overlay may register.

@@ -1,9 +1,11 @@
 package contract
 
 import (
+	"strconv"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
 // Fixtures are the contract's example credentials and messages, whose bytes never vary, and the size tables computed from them.
@@ -28,6 +30,34 @@ type Fixture struct {
 	At       map[string]problem.Pos // position of each parameter, by dotted path
 	Refused  bool                   // minting must refuse the credential as too large
 	Cite     string
+
+	// These texts, by dotted path, grow by their last character. Params has them as long as their grammar allows, if it has a bound.
+	Longest []string       // as far as the grammar and the size of a subject allow
+	Fill    map[string]int // until this many bytes of the gate are left
+}
+
+// EditParams copies parameters, and calls edit for each value with its dotted path. It goes on into the maps and lists that edit returns.
+func EditParams(params map[string]any, edit func(path string, value any) any) map[string]any {
+	var below func(prefix string, value any) any
+	visit := func(path string, value any) any { return below(path+".", edit(path, value)) }
+	below = func(prefix string, value any) any {
+		switch v := value.(type) {
+		case []any:
+			out := make([]any, len(v))
+			for i := range v {
+				out[i] = visit(prefix+strconv.Itoa(i), v[i])
+			}
+			return out
+		case map[string]any:
+			out := make(map[string]any, len(v))
+			for _, key := range sorted.Keys(v) {
+				out[key] = visit(prefix+key, v[key])
+			}
+			return out
+		}
+		return value
+	}
+	return below("", params).(map[string]any)
 }
 
 // Payload is an example of the largest message of one kind: its headers, and one JSON value that is written in canonical form.

@@ -56,6 +56,12 @@ type Invariant struct {
 	Accounts   []string       // used by a placement that allows several accounts
 	Exception  string         // permissions that come from a row with this exception pass
 	Classes    []string       // the [DeputyClasses] that no-deputy checks; empty means all
+
+	Was       []string // codes of the earlier invariants that this one replaces
+	Selectors []string // the selections by attribute that filled On and Profiles, in a canonical form
+
+	Of     string              // the id of the store or family whose owners these are
+	Owners map[string][]string // the profiles that may do each action; an action that is missing is not restricted
 }
 
 // In reports whether the invariant applies to a topology.

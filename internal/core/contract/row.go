@@ -12,6 +12,7 @@ type Row struct {
 	Pos        problem.Pos
 	Overlay    bool
 	Builtin    bool     // supplied by the base contract
+	Duty       string   // the role for which the row follows from the stores, such as [RoleProvision]; or ""
 	Short      string   // the key of a policy that the row was expanded from, such as "kv"; "" for a row in the long form
 	Profiles   []string // names, or "*" for every profile
 	Except     []string // profiles that are excluded from a row for "*"

@@ -2,7 +2,10 @@ package contract
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
 // Template is text with placeholders: "{name}", "{path.to.field}", or the splice "{t...}" which stands for zero or more whole
@@ -103,3 +106,18 @@ func (t Template) Paths() [][]string {
 
 // String returns the template as written.
 func (t Template) String() string { return t.Source }
+
+// Match reports whether a template can give a text, and returns what each placeholder then stands for. It ignores their grammars.
+func Match(t Template, text string) ([]string, bool) {
+	expression := slice.Map(t.Parts, func(p Part) string {
+		if p.Path == nil {
+			return regexp.QuoteMeta(p.Lit)
+		}
+		return "(.+)"
+	})
+	found := regexp.MustCompile("^" + strings.Join(expression, "") + "$").FindStringSubmatch(text)
+	if found == nil {
+		return nil, false
+	}
+	return found[1:], true
+}

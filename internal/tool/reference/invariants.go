@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
@@ -40,7 +41,25 @@ func Invariants(c *contract.Contract) (string, error) {
 	for i := range studies {
 		d.invariant(&studies[i])
 	}
+	d.replaced(c)
 	return d.String(), nil
+}
+
+// replaced gives each code of an earlier release a section, so that links and cotalctl explain still find it.
+func (d *document) replaced(c *contract.Contract) {
+	successors := map[string][]string{}
+	for _, i := range c.Invariants {
+		for _, was := range i.Was {
+			successors[was] = append(successors[was], fmt.Sprintf("%s (%s)", i.Code, escape(audit.InvariantTitle(i))))
+		}
+	}
+	for _, i := range c.Invariants {
+		delete(successors, i.Code) // only a part of it has moved
+	}
+	for _, was := range sorted.Keys(successors) {
+		d.heading(2, was)
+		d.line("Now part of %s.", strings.Join(successors[was], ", "))
+	}
 }
 
 func (d *document) invariant(s *audit.Study) {

@@ -31,6 +31,9 @@ func about(i *contract.Invariant, names naming) []string {
 	out.add("%s", codes(templates(i.Families)))
 	out.add("verb %s", codes(i.AllVerbs()))
 	out.add("on %s", names("Resource", i.On))
+	for _, action := range sorted.Keys(i.Owners) {
+		out.add(code(action)+" by %s", names("Profile", i.Owners[action]))
+	}
 	for _, at := range slices.Sorted(maps.Keys(i.Tokens)) {
 		out.add("token %s", fmt.Sprintf("%d is %s", at, code(i.Tokens[at])))
 	}

@@ -41,6 +41,7 @@ type Check struct {
 	Shown     bool   // notes of this check are shown without --notes
 	Power     bool   // an error under a contract, unless a residual accepts it
 	FilesOnly bool   // a Set check that never fires on a compiled contract
+	Whole     bool   // a check without a function that runs only in the audit of a contract itself
 
 	// The function that runs the check. Most checks set exactly one.
 	Set      func(*Set) []Hit // runs once for all users with the same permissions
@@ -76,6 +77,7 @@ type Hit struct {
 	At                               problem.Pos
 	Rows                             []string
 
+	Guard      problem.Pos    // the invariant or rule that is broken
 	Residuals  []string       // ids of the residuals, for A100
 	DeclaredBy string         // the residual that lowers the hit to a note
 	Writes     *deputy.Writes // hits with this field are merged per user and code
@@ -95,7 +97,7 @@ type Context struct {
 var All = slices.SortedFunc(slices.Values(slices.Concat(
 	allowAllChecks, inboxChecks, wildcardChecks, jetStreamChecks, bucketChecks, systemChecks, uselessGrantChecks, deputyChecks, contractChecks,
 	userJWTChecks, scopedChecks, signerChecks, accountChecks, sharingChecks, unjudgedChecks, waiverChecks,
-	confLoginChecks, confSecretChecks, confServerChecks, confSettingChecks, agreementChecks, missingGrantChecks,
+	confLoginChecks, confSecretChecks, confServerChecks, confSettingChecks, agreementChecks, missingGrantChecks, coverageChecks,
 )), func(a, b *Check) int { return strings.Compare(a.Code, b.Code) })
 
 var noCheck = &Check{}

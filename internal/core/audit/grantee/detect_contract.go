@@ -149,10 +149,10 @@ func StatedContract(e *inventory.Estate) (name string) {
 	return name
 }
 
-// OtherContract returns the contract named in a user's tag. It returns "" if that is c or the contract that c extends. c may be nil.
+// OtherContract returns the contract named in a user's tag. It returns "" if that is c or one that c continues. c may be nil.
 func (c *Contract) OtherContract(u *inventory.User) string {
 	name := u.Tags[contract.Tag]
-	if c == nil || c.Policy || name == c.Name || c.Base != nil && name == c.Base.Name {
+	if c == nil || c.Policy || contract.Continues(c.Contract, name) {
 		return ""
 	}
 	if p := c.ProfileOf(u); p != nil && contract.OwnsTag(p) {

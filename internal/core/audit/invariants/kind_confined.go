@@ -16,13 +16,16 @@ var confined = &Kind{
 	title:   confinedTitle,
 	resolve: resolveConfined,
 	entry: func(j *run, r *Rule, g subject.Grant, f *Family) (string, string) {
-		var within []subject.Pattern
 		wide := g.Wide()
 		own := j.boundaries(r)
 		covers := func(b compile.Boundary) bool { // Overlaps comes first because it fails faster
 			return subject.Overlaps(b.Family, wide) && subject.Covers(b.Family, wide) && b.Admits(g.Queue)
 		}
 		if slices.ContainsFunc(own, covers) || slices.ContainsFunc(r.within, covers) {
+			return "", ""
+		}
+		within := subjectsOf(j.rules.unbounded(j.Contract, r, j.Profile), g)
+		if slices.ContainsFunc(within, func(p subject.Pattern) bool { return subject.Covers(p, wide) }) {
 			return "", ""
 		}
 		for _, b := range slices.Concat(r.within, own) {
@@ -57,6 +60,7 @@ func confinedTitle(inv *contract.Invariant) string {
 // resolveConfined resolves the boundaries that are the same for every grantee. Those that use a parameter are resolved per grantee, in
 // boundaries.
 func resolveConfined(space *grantee.Space, r *Rule) error {
+	r.unbounded = map[*contract.Profile][]holding{}
 	if len(r.Families) == 0 {
 		r.addStated(">")
 	}
@@ -121,14 +125,19 @@ func (j *run) known() compile.Known {
 	if !j.WasRead() {
 		return k
 	}
-	if j.Profile.Family != nil {
-		k.Open = append(k.Open, j.Profile.Family.Param)
+	k.Open = slices.DeleteFunc(scalarParams(j.Profile), func(name string) bool { return j.Source == grantee.JWT && slices.Contains(j.Profile.Tags, name) })
+	return k
+}
+
+// scalarParams lists the parameters of a profile that are one text.
+func scalarParams(p *contract.Profile) (names []string) {
+	if p.Family != nil {
+		names = append(names, p.Family.Param)
 	}
-	for _, p := range j.Profile.Params {
-		if p.Type.Kind != contract.TypeList && p.Type.Kind != contract.TypeRecord {
-			k.Open = append(k.Open, p.Name)
+	for _, param := range p.Params {
+		if param.Type.Kind != contract.TypeList && param.Type.Kind != contract.TypeRecord {
+			names = append(names, param.Name)
 		}
 	}
-	k.Open = slices.DeleteFunc(k.Open, func(name string) bool { return j.Source == grantee.JWT && slices.Contains(j.Profile.Tags, name) })
-	return k
+	return names
 }

@@ -20,7 +20,7 @@ import (
 // Kinds maps the name of each kind to its implementation.
 var Kinds = map[string]*Kind{
 	"confined": confined, "deny-present": denyPresent, "disjoint": disjoint, "exclusive-read": exclusiveRead,
-	"exclusive-write": exclusiveWrite, "identity-token": identityToken, "lifetime": lifetime, "never": never, "no-deputy": noDeputy,
+	"exclusive-write": exclusiveWrite, "identity-token": identityToken, "lifetime": lifetime, "never": never, "no-deputy": noDeputy, "owners": owners,
 	"pinned-token": pinnedToken, "placement": placement, "queue-only": queueOnly, "setting": setting, "size": size, "verb-holders": verbHolders,
 }
 

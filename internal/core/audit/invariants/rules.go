@@ -24,6 +24,8 @@ type Rule struct {
 	indexed  bool               // the rule's families are in Rules.indexed
 	within   []compile.Boundary // boundaries of a confined rule that name no parameter
 	ofHolder []contract.Bound   // boundaries that depend on the grantee's parameters
+
+	unbounded map[*contract.Profile][]holding // see [Rules.unbounded]
 }
 
 // Family is a set of subjects that a rule covers.
@@ -31,7 +33,7 @@ type Family struct {
 	Pattern subject.Pattern
 	Dir     subject.Dir
 
-	verb  string // the JetStream API verb that these subjects belong to
+	verb  string // the action or JetStream API verb that these subjects belong to
 	side  int    // 0 or 1, for a disjoint rule
 	rule  *Rule
 	order int // position among all families of the space
@@ -49,6 +51,7 @@ func (r *Rule) add(like Family, patterns ...subject.Pattern) {
 // hit fills in the rule's code, severity, citation and fix.
 func (r *Rule) hit(h checks.Hit) checks.Hit {
 	h.Code, h.Severity, h.Cite, h.Fix = r.Code, cmp.Or(r.Severity, checks.Error), r.Cite, r.kind.Fix
+	h.Guard = r.Pos
 	return h
 }
 
@@ -94,7 +97,9 @@ func resolve(space *grantee.Space, inv *contract.Invariant) (*Rule, error) {
 	if err == nil && r.kind.resolve != nil {
 		err = r.kind.resolve(space, r)
 	}
-	r.addStated(patterns...)
+	if inv.Kind != contract.Owners { // its subjects belong to actions
+		r.addStated(patterns...)
+	}
 	if err == nil && len(r.Subjects) == 0 && !r.kind.NoSubjects {
 		err = fmt.Errorf("%s names no subjects; give it a family or resources", inv.Kind)
 	}

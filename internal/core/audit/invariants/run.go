@@ -41,7 +41,7 @@ func (rules *Rules) Run(h *grantee.Grantee) (hits []checks.Hit) {
 			if r == done {
 				continue
 			}
-			if witness, says := r.kind.entry(j, r, g, f); says != "" && !j.excepted(r, g) {
+			if witness, says := r.kind.entry(j, r, g, f); says != "" && !j.excepted(r, g, f) {
 				done, hits = r, append(hits, r.hit(checks.Hit{Grant: g, Witness: witness, Says: says}))
 			}
 		}
@@ -102,13 +102,13 @@ func (r *Rule) heldBy(h *grantee.Grantee) bool {
 }
 
 // excepted reports whether the whole entry comes from rows that have the rule's exception. Overlay rows are also exempt from the base
-// contract's confined, exclusive-read and verb-holders rules, because the loader has already checked them.
-func (j *run) excepted(r *Rule, g subject.Grant) bool {
+// contract's confined rules and those about reading, because the loader has already checked them.
+func (j *run) excepted(r *Rule, g subject.Grant, f *Family) bool {
 	if j.Profile == nil {
 		return false
 	}
-	overlay := j.Contract.Base != nil && !r.Overlay &&
-		(r.Kind == contract.Confined || j.Profile.Overlay && (r.Kind == contract.ExclusiveRead || r.Kind == "verb-holders"))
+	reads := r.Kind == contract.ExclusiveRead || r.Kind == "verb-holders" || r.Kind == contract.Owners && f.verb != contract.ActWrite
+	overlay := j.Contract.Base != nil && !r.Overlay && (r.Kind == contract.Confined || j.Profile.Overlay && reads)
 	if r.Exception == "" && !overlay {
 		return false
 	}

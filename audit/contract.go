@@ -1,0 +1,133 @@
+package audit
+
+import (
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/audit/invariants"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+// Contract compiles every row of cfg.Contract under each of its conditions, for two made-up users of each profile, and audits each permission
+// set. Unless cfg.Topology names a topology, the report is that of the default one with the errors of the others. The contract's own Rego
+// rules run only if cfg.Rules has them; package rego loads them. Compile errors are returned as [problem.Problems], together with a report
+// on the rest. If nothing was audited, the report is nil.
+func Contract(cfg Config) (*Report, error) {
+	first, err := newContractRun("audit", cfg)
+	if err != nil {
+		return nil, err
+	}
+	others, err := first.otherTopologies()
+	if err != nil {
+		return nil, err
+	}
+	var running sync.WaitGroup
+	for _, r := range others {
+		running.Go(func() { r.samples(first.Contract.Placed) })
+	}
+	first.samples(first.Contract.Placed)
+	if !cfg.OnlyGrants {
+		first.asFound()
+	}
+	first.flushRules() // a Ruler need not be safe for concurrent use
+	running.Wait()
+	for _, r := range others {
+		r.flushRules()
+		first.merge(r)
+	}
+	if !cfg.Contract.Policy {
+		first.report.Coverage = coverageOf(cfg, append([]*run{first}, others...))
+	}
+	return first.done()
+}
+
+func (r *run) otherTopologies() (others []*run, err error) {
+	cfg := r.cfg
+	if _, collects := cfg.Rules.(*Collector); collects || cfg.Topology != "" && !cfg.AllTopologies {
+		return nil, nil
+	}
+	cfg.NoDeputies = true
+	for _, t := range cfg.Contract.Topologies {
+		if t == r.Contract.Placed {
+			continue
+		}
+		cfg.Topology = t.Name
+		other, err := newRun(cfg)
+		if err != nil {
+			return nil, err
+		}
+		others = append(others, other)
+	}
+	return others, nil
+}
+
+// samples audits the declarations and the sample users of the contract in the run's topology. first is the topology of the report.
+func (r *run) samples(first *contract.Topology) {
+	r.report.whole = true
+	r.addHits(noOwner, r.declared())
+	var all, ofFirstUser []*grantee.Grantee
+	for _, profile := range sorted.Values(r.Contract.Profiles) {
+		if profile.Builtin && r.Contract.Policy { // the author of a policy cannot change a built-in profile
+			continue
+		}
+		for n := range r.sampleUsers(profile, first) {
+			for u, h := range r.Contract.Samples(profile, n) {
+				o := r.ownerOf(u, h)
+				o.repeat = n > 0
+				all = append(all, h)
+				if !o.repeat {
+					ofFirstUser = append(ofFirstUser, h)
+				}
+				r.record(o, u, r.judge(h), grantee.Mask{})
+			}
+		}
+	}
+	r.addHits(noOwner, r.Run(all))
+	if r.ruler != nil || !r.Contract.Policy {
+		r.accesses = invariants.Accesses(r.Contract, ofFirstUser)
+	}
+	if !r.Contract.Policy { // a policy has neither conditions nor owners
+		r.gaps = r.rulesOf(r.Contract.SampleSpace).Gaps(r.Contract, ofFirstUser, r.accesses)
+		r.addHits(noOwner, slice.Map(r.gaps, func(g invariants.Gap) checks.Hit { return g.Hit }))
+	}
+}
+
+// sampleUsers returns how many users of a profile to audit. The second exposes a row that spells out the name of the first, and it is enough
+// to see that in one topology.
+func (r *run) sampleUsers(p *contract.Profile, first *contract.Topology) int {
+	for row := range r.Contract.RowsOf(p.Name) {
+		if !row.In(first.Name) {
+			return 2
+		}
+	}
+	return 1 + oneIf(r.Contract.Placed == first)
+}
+
+// merge adds what only the run of another topology has found: its errors, and all findings about rows that this topology lacks. Its other
+// warnings describe a deployment that was not chosen.
+func (r *run) merge(other *run) {
+	key := func(f *Finding) [5]string {
+		if len(f.Rows) == 0 && f.Entry == "" {
+			return [5]string{f.Code, f.Severity, f.Subject, f.Message}
+		}
+		return [5]string{f.Code, f.Severity, f.Subject, f.Dir, strings.Join(f.Rows, " ")}
+	}
+	known := map[[5]string]bool{}
+	for _, f := range r.list {
+		known[key(f)] = true
+	}
+	absent := func(id string) bool { return !r.Contract.Row[id].In(r.Contract.Placed.Name) }
+	for _, f := range other.list {
+		ownRows := !f.declared() && f.writes == nil && slices.ContainsFunc(f.Rows, absent)
+		if !known[key(f)] && (f.Severity == Error || ownRows) {
+			f.Topology = other.Contract.Placed.Name
+			r.list = append(r.list, f)
+		}
+	}
+	r.report.problems = slices.Concat(r.report.problems, other.report.problems, other.Contract.Problems)
+}

@@ -1,0 +1,193 @@
+package compile
+
+import (
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+// edit changes a copy of a sample's values to meet conditions. It does what it can, and its caller tries whether that was enough.
+type edit struct {
+	sampler
+	profile *contract.Profile
+	values  map[string]any
+	pick    int // which element of a list to change
+	choices int // the length of the longest list that was entered
+	pinned  []string
+	entered []fieldSet // outermost first
+}
+
+// fieldSet holds the parameters of a profile, or the fields of a record.
+type fieldSet struct {
+	params []*contract.Param
+	values map[string]any
+}
+
+// slot is the place of one value. A nil slot is one that cannot be changed.
+type slot struct {
+	typ   *contract.Type
+	value any
+	store func(any) // nil removes the value
+	in    fieldSet  // zero for an element of a list
+}
+
+func (p *slot) set(v any) {
+	p.value = v
+	p.store(v)
+}
+
+func (s sampler) edit(p *contract.Profile, values map[string]any, pick int) *edit {
+	return &edit{sampler: s, profile: p, values: contract.EditParams(values, func(_ string, v any) any { return v }), pick: pick}
+}
+
+// meet gives each loop an element for which the conditions hold.
+func (e *edit) meet(loops []contract.Each, when []contract.Cond) {
+	items := map[string]*slot{}
+	find := func(path []string) *slot {
+		root, isItem := items[path[0]]
+		if !isItem {
+			root = e.field(fieldSet{e.profile.Params, e.values}, path[0])
+			e.pinned = append(e.pinned, path[0])
+		}
+		return e.below(root, path[1:])
+	}
+	for _, loop := range loops {
+		var item *slot
+		if loop.Path != nil {
+			item = e.element(find(loop.Path))
+		}
+		items[loop.As] = item
+	}
+	for _, c := range when {
+		e.apply(c, find(c.Path))
+	}
+	for _, set := range slices.Backward(e.entered) {
+		set.cover()
+		agree(set.params, set.values)
+	}
+}
+
+// cover adds the elements of each list to the list that it must be within.
+func (f fieldSet) cover() {
+	for _, p := range f.params {
+		for _, element := range listOf(f.values[p.Name]) {
+			if outer, given := f.values[p.Within]; given && !slices.Contains(listOf(outer), element) {
+				f.values[p.Within] = append(listOf(outer), element)
+			}
+		}
+	}
+}
+
+func (e *edit) field(in fieldSet, name string) *slot {
+	param := slice.Find(in.params, func(p *contract.Param) bool { return p.Name == name })
+	if param == nil {
+		return nil
+	}
+	e.entered = append(e.entered, in)
+	return &slot{typ: param.Type, value: in.values[name], in: in, store: func(v any) {
+		in.values[name] = v
+		if v == nil {
+			delete(in.values, name)
+		}
+	}}
+}
+
+// fill gives a sample value to a slot that has none.
+func (e *edit) fill(p *slot) {
+	if p.value == nil || p.typ.Kind == contract.TypeList && len(listOf(p.value)) == 0 {
+		p.set(e.value(p.typ, 0, true))
+	}
+}
+
+// below follows the names of fields. A one-of record changes to a case that has the field.
+func (e *edit) below(p *slot, path []string) *slot {
+	if len(path) == 0 {
+		return p
+	}
+	if p == nil || p.typ.Kind != contract.TypeRecord {
+		return nil
+	}
+	e.fill(p)
+	record := p.typ.Record
+	if record.Cases == nil {
+		return e.below(e.field(fieldSet{record.Fields, p.value.(map[string]any)}, path[0]), path[1:])
+	}
+	for _, name := range append([]string{choiceName(p.value)}, sorted.Keys(record.Cases)...) {
+		if slices.ContainsFunc(record.Cases[name], func(f *contract.Param) bool { return f.Name == path[0] }) {
+			e.apply(equalTo(nil, name), p)
+			fields := p.value.(map[string]any)[name].(map[string]any)
+			return e.below(e.field(fieldSet{record.Cases[name], fields}, path[0]), path[1:])
+		}
+	}
+	return nil
+}
+
+func (e *edit) element(p *slot) *slot {
+	if p == nil {
+		return nil
+	}
+	e.fill(p)
+	list := listOf(p.value)
+	if len(list) == 0 {
+		return nil
+	}
+	e.choices = max(e.choices, len(list))
+	at := e.pick % len(list)
+	return &slot{typ: p.typ.Elem, value: list[at], store: func(v any) {
+		if v != nil {
+			list[at] = v
+		}
+	}}
+}
+
+func (e *edit) apply(c contract.Cond, p *slot) {
+	if p == nil {
+		return
+	}
+	switch c.Kind {
+	case contract.CondPresent:
+		e.fill(p)
+	case contract.CondAbsent:
+		p.set(nil)
+		if p.typ.Kind == contract.TypeList {
+			p.set([]any{})
+		}
+	case contract.CondEqual, contract.CondIn:
+		if choiceName(p.value) != c.Values[0] {
+			p.set(e.named(p.typ, c.Values[0]))
+		}
+	case contract.CondHas:
+		e.include(c, p)
+	case contract.CondAny:
+		element := e.element(p)
+		for _, sub := range c.Sub {
+			e.apply(sub, e.below(element, sub.Path))
+		}
+	}
+}
+
+// include adds the element that a condition "has" names to a list.
+func (e *edit) include(c contract.Cond, p *slot) {
+	list := listOf(p.value)
+	switch {
+	case slices.ContainsFunc(list, func(v any) bool { return choiceName(v) == c.Values[0] }):
+	case p.typ.Elem.Kind == contract.TypeScalar && p.in.values != nil: // another list may have to get it too
+		c.Path = c.Path[len(c.Path)-1:]
+		satisfy(p.in.params, p.in.values, c)
+	default:
+		p.set(append(list, e.named(p.typ.Elem, c.Values[0])))
+	}
+}
+
+// named returns the value of a type that a condition names by a text.
+func (e *edit) named(t *contract.Type, text string) any {
+	switch t.Kind {
+	case contract.TypeBool:
+		return text == "true"
+	case contract.TypeRecord:
+		return map[string]any{text: e.fields(t.Record.Cases[text], 0)}
+	}
+	return text
+}
