@@ -3,6 +3,7 @@ package credential
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 )
@@ -139,6 +141,49 @@ func Unscopable(profile *contract.Profile, account string) error {
 	if account == contract.SystemAccount {
 		return exit.Refused(fmt.Errorf("profile %s is in the system account, whose signing key is not kept", profile.Name),
 			"no key of that account can be added")
+	}
+	return nil
+}
+
+// CheckTemplate refuses the template of a scoped key if one of its rows violates an invariant, for sample users with and without the values
+// that it fixes. Whoever has the key can make users that never pass [Granted].
+func CheckTemplate(c *contract.Contract, topology *contract.Topology, t *compile.Template, fixed compile.Input) error {
+	if len(c.Invariants) == 0 {
+		return nil
+	}
+	judge, err := audit.NewJudge(audit.Config{Contract: c, Topology: topology.Name, Space: t.Set.Space})
+	if err != nil {
+		return err
+	}
+	var rows []string
+	for _, e := range slices.Concat(t.Set.Pub.Allow, t.Set.Sub.Allow) {
+		rows = append(rows, e.Rows...)
+	}
+	ofTemplate := func(f audit.Finding) bool {
+		return len(f.Rows) == 0 || slices.ContainsFunc(f.Rows, func(id string) bool { return slices.Contains(rows, id) })
+	}
+	profile := c.Profiles[t.Set.Profile]
+	for _, sample := range compile.Samples(c, profile, t.Set.Space, 0) {
+		own := maps.Clone(sample.Input.Values)
+		maps.Copy(own, fixed.Values)
+		maps.DeleteFunc(own, func(_ string, v any) bool { return v == problem.Null{} })
+		for _, values := range []map[string]any{own, sample.Input.Values} {
+			scope, err := compile.NewScope(c, topology, profile, compile.Input{Values: values})
+			if err != nil {
+				continue // these sample values do not go with the fixed ones
+			}
+			set, err := compile.Compile(scope, t.Set.Account)
+			if err != nil {
+				continue
+			}
+			err = gate(func(set *compile.PermissionSet) ([]audit.Finding, error) {
+				found, err := judge.Compiled(scope, profile, set)
+				return slice.Filter(found, ofTemplate), err
+			}, profile, set)
+			if err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }

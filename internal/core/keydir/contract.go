@@ -21,7 +21,7 @@ const (
 )
 
 // Contracts says which versions of its contract a space has. A version is named by a digest, which the name of a policy's file follows after
-// a slash.
+// a slash. That of a built-in contract has the contract's name.
 type Contracts struct {
 	Schema  string `json:"schema"`
 	Current string `json:"current"`

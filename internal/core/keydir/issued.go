@@ -32,7 +32,7 @@ type Issued struct {
 	Expires  int64    `json:"expires"`           // Unix seconds
 	Fetched  bool     `json:"fetched,omitempty"` // its user gets another when this one is refused: with a secret, or by minting it
 
-	// For a credential that carries the permissions of a stored contract: that contract's version, and the parameters.
+	// For a credential that carries the permissions of a contract: its stored version or its built-in name, and the parameters.
 	Contract string         `json:"contract,omitempty"`
 	Values   map[string]any `json:"values,omitempty"`
 

@@ -279,8 +279,9 @@ func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.
 	record := keydir.Issued{User: cred.PublicKey, Account: issuer.Account(), Issuer: issuer.PublicKey(),
 		Profile: m.profile.Name, Tags: claims.Tags, IssuedAt: cred.IssuedAt, Expires: cred.Expires, KeyReused: m.key != "" && !m.resumed,
 		Fetched: m.fetched}
-	if m.version != "" && scope == nil {
-		record.Contract, record.Values = m.version, storedValues(in)
+	if version := versionOr(m.version, m.record.Contract); version != "" && scope == nil {
+		record.Contract = version
+		record.Values = storedValues(in)
 	}
 	var consumers []Consumer
 	if m.contract.Policy {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
@@ -46,11 +47,18 @@ func OutdatedIn(d *keydir.Dir, space string, now time.Time) ([]Outdated, error) 
 	if err != nil {
 		return nil, err
 	}
-	version, err := rec.version()
-	if err != nil || version == "" {
+	stored, err := keydir.ContractsOf(rec.Dir, rec.Space)
+	if err != nil || stored.Current == "" || rec.applied() {
 		return nil, err
 	}
-	return outdated(d, rec, nil, version, now)
+	if !builtIn(rec.Contract) {
+		return outdated(d, rec, nil, stored.Current, now)
+	}
+	next, err := rec.contract()
+	if err != nil {
+		return nil, err
+	}
+	return outdated(d, rec, next, rec.Contract, now)
 }
 
 // outdated compiles each credential of another version again, with that version and with next. If next is nil, it is loaded when needed. A
@@ -61,6 +69,7 @@ func outdated(d *keydir.Dir, rec Record, next *contract.Contract, version string
 	if err != nil || len(kept) == 1 && stored.Current == version {
 		return nil, err
 	}
+	stored.First = versionOr(stored.First, rec.Contract)
 	issued, err := d.Issued(rec.Space, now)
 	if err != nil {
 		return nil, err
@@ -78,7 +87,7 @@ func outdated(d *keydir.Dir, rec Record, next *contract.Contract, version string
 	versions := &memo[string, *contract.Contract]{}
 	for _, i := range issued {
 		under := cmp.Or(i.Contract, stored.First)
-		was, err := versions.get(under, rec.at(under).contract)
+		was, err := versions.get(under, rec.earlier(under).contract)
 		o := Outdated{Issued: i, Name: i.Profile, Lost: "the permissions of a version of the contract that cannot be read"}
 		if err == nil {
 			o.Name, o.Lost = printedName(was, i), lostBy(was, next, rec, i)
@@ -90,7 +99,7 @@ func outdated(d *keydir.Dir, rec Record, next *contract.Contract, version string
 	return found, nil
 }
 
-// lostBy describes the first permission that a credential has under was and not under next, or returns "". A record of an earlier release
+// lostBy names each row that gives a credential more under was than it has under next, or returns "". A record of an earlier release
 // lacks the parameters, so samples stand in for them.
 func lostBy(was, next *contract.Contract, rec Record, i keydir.Issued) string {
 	p := was.Profiles[i.Profile]
@@ -104,26 +113,37 @@ func lostBy(was, next *contract.Contract, rec Record, i keydir.Issued) string {
 	if i.Contract == "" {
 		inputs = slice.Map(compile.Samples(was, p, rec.Space, 0), func(s compile.Sample) compile.Input { return s.Input })
 	}
+	var lost []string
+	named := map[*contract.Row]bool{}
+	note := func(format string, outer, inner []compile.Grant, deny bool) {
+		for at := range inner {
+			if g, differs := apply.Uncovered(outer, inner[at:at+1], deny); differs && !named[g.Row] {
+				named[g.Row] = true
+				lost = append(lost, fmt.Sprintf(format, g.Row.ID, g.Dir, g.Entry.Pattern))
+			}
+		}
+	}
+	compared := false
 	for _, in := range inputs {
 		in.UserKey = i.User
 		had, err := grantsUnder(was, rec.Topology, i.Profile, in)
 		if err != nil {
 			continue
 		}
+		compared = true
 		has, err := grantsUnder(next, rec.Topology, i.Profile, in)
 		if err != nil {
 			return "the permissions for parameters that profile " + i.Profile + " no longer takes"
 		}
 		for _, account := range sorted.Keys(had) {
-			if g, lost := apply.Uncovered(has[account], had[account], false); lost {
-				return fmt.Sprintf("row %s (%s %s)", g.Row.ID, g.Dir, g.Entry.Pattern)
-			}
-			if g, added := apply.Uncovered(had[account], has[account], true); added {
-				return fmt.Sprintf("what row %s now denies (%s %s)", g.Row.ID, g.Dir, g.Entry.Pattern)
-			}
+			note("row %s (%s %s)", has[account], had[account], false)
+			note("what row %s now denies (%s %s)", had[account], has[account], true)
 		}
 	}
-	return ""
+	if !compared {
+		return "permissions that cannot be compiled again from its record"
+	}
+	return strings.Join(lost, ", ")
 }
 
 // grantsUnder returns a user's grants by account. It leaves out the parameters that the profile does not have.
@@ -135,7 +155,8 @@ func grantsUnder(c *contract.Contract, topology, profile string, in compile.Inpu
 	p := c.Profiles[profile]
 	in.Values = maps.Clone(in.Values)
 	maps.DeleteFunc(in.Values, func(name string, _ any) bool {
-		return name != compile.SpaceParam && !slices.ContainsFunc(p.Params, func(has *contract.Param) bool { return has.Name == name })
+		implied := name == compile.SpaceParam || p.Family != nil && name == p.Family.Param
+		return !implied && !slices.ContainsFunc(p.Params, func(has *contract.Param) bool { return has.Name == name })
 	})
 	scope, err := compile.NewScope(c, t, p, in)
 	if err != nil {

@@ -18,6 +18,14 @@ func (s *Space) Provision() (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, k := range s.info.Scoped {
+		if len(s.contract.Invariants) == 0 {
+			break
+		}
+		if err := s.checkScoped(k, nil); err != nil { // its users get the new rows without being minted again
+			return nil, fmt.Errorf("scoped key %s: %w", k.Name, err)
+		}
+	}
 	head, err := s.cutRefusals()
 	if err != nil {
 		return nil, err

@@ -233,7 +233,7 @@ func (s *Space) writeRecord() error {
 }
 
 // sameContract refuses to switch a space to a contract of another name, which would strand its profiles and resources. A new edition, an
-// overlay or a new path of the same contract is allowed. The old path may be gone, so it is read only if the record has no name.
+// overlay, a declared successor or a new path is allowed. The old path may be gone, so it is read only if the record has no name.
 func (s *Space) sameContract(old Record) error {
 	if old.Contract == "" || s.req.Contract == "" {
 		return nil
@@ -247,12 +247,34 @@ func (s *Space) sameContract(old Record) error {
 		was = c.Name
 	}
 	extended := s.contract.Base != nil && s.contract.Base.Name == was // an overlay keeps everything of its base
+	if was != s.contract.Name && slices.Contains(s.contract.Succeeds, was) {
+		return s.keepsStores(old)
+	}
 	if was != s.contract.Name && !extended {
-		hint := "a space keeps its contract: provision another space"
+		hint := "a space keeps its contract: provision another space, or write succeeds: [" + was + "] in the contract.yaml of a compatible version"
 		if cut := s.contract.Cutover; cut != nil && cut.From == was {
 			hint = "cotalctl cutover plan lists the steps of this change"
 		}
 		return exit.Refused(fmt.Errorf("space %s cannot use contract %q: it was provisioned with %q", s.name, s.contract.Name, was), hint)
+	}
+	return nil
+}
+
+// keepsStores refuses a successor of the space's contract that would strand the messages of a store.
+func (s *Space) keepsStores(old Record) error {
+	was, placed, _, err := s.env.loadProvisioned(Choice{}, old)
+	if err != nil {
+		return err
+	}
+	for _, r := range sorted.Values(was.Resources) {
+		account := placed.Account(r.ID, r.Home)
+		same := func(is *contract.Resource) bool {
+			return is.Name.Source == r.Name.Source && is.Bucket == r.Bucket && s.topology.Account(is.ID, is.Home) == account
+		}
+		if !slices.ContainsFunc(sorted.Values(s.contract.Resources), same) {
+			return exit.Refused(fmt.Errorf("contract %s cannot succeed %s in space %s: it has no store %s in account %s", s.contract.Name, was.Name,
+				s.name, r.Name, account), "keep each store's name and account, or provision another space")
+		}
 	}
 	return nil
 }

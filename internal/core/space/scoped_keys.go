@@ -60,10 +60,19 @@ func (s *Space) ProvisionScoped(r ScopedRequest) (*Change, error) {
 		return nil, err
 	}
 	next := keydir.ScopedKey{Name: r.Name, Profile: profile.Name, Account: account, Params: storedValues(in)}
-	if _, err := s.template(next, in.Pos); err != nil {
-		return nil, NoTemplate(err)
+	if err := s.checkScoped(next, in.Pos); err != nil {
+		return nil, err
 	}
 	return s.provisionScoped(next)
+}
+
+// checkScoped refuses a key whose template does not compile, or violates an invariant.
+func (s *Space) checkScoped(k keydir.ScopedKey, pos map[string]problem.Pos) error {
+	t, err := s.template(k, pos)
+	if err != nil {
+		return NoTemplate(err)
+	}
+	return credential.CheckTemplate(s.contract, s.topology, t, jwtplan.Fixed(k, s.name, pos))
 }
 
 func (s *Space) provisionScoped(next keydir.ScopedKey) (*Change, error) {

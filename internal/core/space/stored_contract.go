@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
+	"slices"
 
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -17,30 +18,41 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// contractTexts reads a policy file, or the files of a contract's folder. It takes nothing else from a folder, because keys may be stored
-// next to them. It leaves out what cannot be read, because loading reports it.
+// contractTexts reads a policy file, or the files of a contract. It leaves out what cannot be read, because loading reports it.
 func contractTexts(at string) (texts map[string][]byte, policy bool) {
-	texts = map[string][]byte{}
-	read := func(name, file string) {
-		if text, err := source.ReadFile(file); err == nil { // it leaves a pipe unread
-			texts[name] = text
-		}
+	if info, err := os.Stat(at); err != nil || info.IsDir() || builtIn(at) {
+		texts, _ = matrix.Files(at)
+		return texts, false
 	}
-	if info, err := os.Stat(at); err == nil && !info.IsDir() {
-		read(filepath.Base(at), at)
-		return texts, len(texts) > 0
+	text, err := source.ReadFile(at) // it leaves a pipe unread
+	if err != nil {
+		return nil, false
 	}
-	for _, folder := range []string{".", "profiles"} {
-		entries, _ := source.ReadDir(filepath.Join(at, folder))
-		for _, e := range entries {
-			if path.Ext(e.Name()) == ".yaml" && !source.Junk(e.Name()) {
-				read(path.Join(folder, e.Name()), filepath.Join(at, folder, e.Name()))
-			}
-		}
+	return map[string][]byte{filepath.Base(at): text}, true
+}
+
+func builtIn(name string) bool { return slices.Contains(matrix.EmbeddedNames(), name) }
+
+// versionOr returns a stored version, or else the name of the contract if that is built in. Such a name stands for a version too.
+func versionOr(version, contract string) string {
+	if version == "" && builtIn(contract) {
+		return contract
 	}
-	return texts, false
+	return version
+}
+
+// earlier returns the record with a version that the space had before. It may have another name, and a built-in one is stored only once
+// the space leaves it.
+func (r Record) earlier(version string) Record {
+	r = r.at(version)
+	r.Name = ""
+	if builtIn(version) && statContract(r.Contract) != nil {
+		r.Contract = version
+	}
+	return r
 }
 
 // version returns the version of the contract that the space was last provisioned with. It is "" for an embedded contract or an applied
@@ -94,27 +106,32 @@ func (e *Env) warnChanged(rec Record, version string) {
 	}
 }
 
+// schemaLine is what matrix export puts before each file.
+var schemaLine = lazy.Regexp(`\A# yaml-language-server: .*\n`)
+
 // contractActions shows how the contract that is being provisioned differs from the stored one, and which credentials keep what it no longer
 // grants.
 func (s *Space) contractActions() ([]provision.Action, error) {
 	stored, err := s.recorded.version()
-	if err != nil || s.version == "" {
+	if err != nil || s.version == "" && stored == "" {
 		return nil, err
 	}
+	stored = versionOr(stored, s.recorded.Contract)
+	next, texts := s.nextVersion()
 	if stored == "" {
 		return nil, s.noteUnversioned()
 	}
 	var actions []provision.Action
-	if stored != s.version {
-		was, _ := contractTexts(s.recorded.at(stored).Contract)
+	if stored != next {
+		was, _ := contractTexts(s.recorded.earlier(stored).Contract)
 		changed := provision.Action{Kind: provision.KindContract, Name: s.contract.Name, Action: provision.Update, Diff: []string{}}
-		for _, name := range sorted.Set(sorted.Keys(was), sorted.Keys(s.texts)) {
-			switch before, after := was[name], s.texts[name]; {
+		for _, name := range sorted.Set(sorted.Keys(was), sorted.Keys(texts)) {
+			switch before, after := was[name], texts[name]; {
 			case before == nil:
 				changed.Diff = append(changed.Diff, name+": added")
 			case after == nil:
 				changed.Diff = append(changed.Diff, name+": removed")
-			case !bytes.Equal(before, after):
+			case !bytes.Equal(schemaLine().ReplaceAll(before, nil), schemaLine().ReplaceAll(after, nil)):
 				changed.Diff = append(changed.Diff, name+": changed")
 			}
 		}
@@ -123,15 +140,11 @@ func (s *Space) contractActions() ([]provision.Action, error) {
 		}
 		actions = append(actions, changed)
 	}
-	all, err := outdated(s.dir, s.recorded, s.contract, s.version, s.env.Now())
+	all, err := outdated(s.dir, s.recorded, s.contract, next, s.env.Now())
 	if len(all) == 0 {
 		return actions, err
 	}
-	const most = 20
-	lines := slice.Map(all[:min(most, len(all))], Outdated.String)
-	if len(all) > most {
-		lines = append(lines, fmt.Sprintf("and %d more", len(all)-most))
-	}
+	lines := slice.Map(all, Outdated.String)
 	return append(actions, provision.Action{Kind: provision.KindCredential, Name: "outdated", Action: provision.None,
 		Diff: append(lines, "to end them now: "+RevokeOutdated(s.name))}), err
 }
@@ -152,10 +165,27 @@ func (s *Space) noteUnversioned() error {
 	return err
 }
 
-// storeContract keeps the text that is being provisioned.
+// nextVersion returns the version that is being provisioned, and its files.
+func (s *Space) nextVersion() (string, map[string][]byte) {
+	if !builtIn(s.info.Contract) {
+		return s.version, s.texts
+	}
+	texts, _ := contractTexts(s.info.Contract)
+	return s.info.Contract, texts
+}
+
+// storeContract keeps the text that is being provisioned. That of a built-in contract is kept only when the space leaves it or returns to it.
 func (s *Space) storeContract() error {
-	if s.version == "" {
+	returns := builtIn(s.info.Contract) && filepath.IsAbs(s.was)
+	if s.version == "" && !returns {
 		return nil
 	}
-	return keydir.StoreContract(s.dir, s.name, s.version, s.texts, s.env.Now())
+	if builtIn(s.was) {
+		texts, _ := contractTexts(s.was)
+		if err := keydir.StoreContract(s.dir, s.name, s.was, texts, s.env.Now()); err != nil {
+			return err
+		}
+	}
+	version, texts := s.nextVersion()
+	return keydir.StoreContract(s.dir, s.name, version, texts, s.env.Now())
 }

@@ -44,7 +44,7 @@ func newMatcher(c *contract.Contract) (*matcher, error) {
 // profiles returns the profiles that grant every permission of the user. Tags can rule a profile out, but never make it fit.
 func (m *matcher) profiles(u *inventory.User, space string) (fit []*contract.Profile) {
 	c, tag, claimed := m.placed[0], u.Tags[contract.Tag], grantee.ClaimedProfile(u)
-	if tag != "" && tag != c.Name && (c.Base == nil || tag != c.Base.Name) {
+	if tag != "" && !contract.Continues(c.Contract, tag) {
 		return nil
 	}
 	for _, p := range sorted.Values(c.Profiles) {

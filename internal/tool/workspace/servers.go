@@ -21,7 +21,7 @@ type Sources int
 
 // The values of Sources. With each, the flags and --context come first.
 const (
-	Named      Sources = iota // the flags and --context
+	Named      Sources = iota // the flags and --context; if they name the remembered servers, the rest of that connection too
 	Remembered                // the broker that runs on the directory, or else the remembered connection as a whole
 	Awaited                   // the same, for a service that may be started together with that broker
 	All                       // the environment too; each setting comes from the first source that has it
@@ -52,6 +52,10 @@ func (w *Workspace) Servers(ctx context.Context, ask Ask) (connect.Servers, erro
 		use, err = w.fromAll(ctx, ask, use)
 	case ask.Sources != Named && use.URL == "" && w.Dir != "":
 		use, err = w.fromDirectory(ctx, ask, use)
+	case use.URL != "" && w.Dir != "":
+		if known, _ := readConnection(w.record()); known.URL == use.URL { // other servers must not need a readable record
+			use = use.or(known)
+		}
 	}
 	if err != nil {
 		return connect.Servers{}, err
