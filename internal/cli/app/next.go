@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
@@ -58,4 +59,11 @@ func MintCommand(p *contract.Profile) string {
 		}
 	}
 	return command + " -o " + p.Name + ".creds"
+}
+
+// Warn prints the warnings of a policy or contract.
+func (a *App) Warn(warnings []*problem.Problem) {
+	for _, w := range warnings {
+		PrintLines(a.Stderr, fmt.Sprintf("cotalctl: warning: %s", w), "cotalctl: hint: "+w.Hint)
+	}
 }

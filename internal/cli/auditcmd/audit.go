@@ -13,7 +13,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/guards"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -34,6 +36,7 @@ type AuditCmd struct {
 	flags.SurveyFlags
 	Output         string `short:"o" enum:"text,json,sarif,junit" default:"text" help:"Output format: text, json, sarif or junit."`
 	OmitSuppressed bool   `help:"Leave waived and baselined findings out of SARIF. GitHub would show them as open alerts."`
+	baseFlags
 	ruleFlags
 }
 
@@ -50,16 +53,13 @@ func (c *AuditCmd) run(a *app.App) error {
 	if c.ControlLine < 0 {
 		return exit.Usage(fmt.Errorf("--control-line must be a number of bytes, not %d", c.ControlLine), "")
 	}
-	if c.TestRules {
+	if c.TestRules && !a.Given["base"] { // --base runs the tests too
 		return c.test(a)
 	}
 	if i := slices.IndexFunc(c.Paths, space.IsPolicyFile); i >= 0 && c.Contract == "" {
 		c.Contract, c.Paths = c.Paths[i], slices.Concat(c.Paths[:i], c.Paths[i+1:])
 	}
-	ruler, err := c.ruler(a)
-	if err != nil {
-		return err
-	}
+	var err error
 	input := flags.InputFlags{Space: c.Space, DirFlag: c.DirFlag, ContractFlags: c.ContractFlags}
 	if input.Seen, err = c.SurveyUsers(a, c.Paths); err != nil {
 		return err
@@ -72,19 +72,34 @@ func (c *AuditCmd) run(a *app.App) error {
 	if cfg.Contract == nil && len(c.Paths) == 0 && cfg.Seen == nil && !c.List {
 		return flags.ErrNothingNamed
 	}
-	cfg.ControlLine, cfg.Rules = c.ControlLine, ruler
+	var itself *contract.Contract
+	if len(c.Paths) == 0 && cfg.Seen == nil {
+		itself = cfg.Contract
+	}
+	base, err := c.loadBase(a, itself)
+	if err != nil {
+		return err
+	}
+	if cfg.Rules, err = c.ruler(a, itself); err != nil {
+		return err
+	}
+	if itself != nil && !itself.Policy {
+		a.Warn(itself.Warnings)
+	}
+	cfg.ControlLine = c.ControlLine
+	cfg.AllTopologies = c.Topology == ""
 	cfg.NoDeputies = c.Output != "json" && !c.Deputies && !c.Verbose
 	if c.List {
-		return c.list(a, audit.AllRules(cfg.Contract, ruler))
+		return c.list(a, audit.AllRules(cfg.Contract, cfg.Rules))
 	}
-	return c.judge(a, cfg)
+	return c.judge(a, cfg, base)
 }
 
-func (c *AuditCmd) judge(a *app.App, cfg audit.Config) error {
+func (c *AuditCmd) judge(a *app.App, cfg audit.Config, base *guards.Base) error {
 	var known *audit.Baseline
 	var err error
 	if c.Known != "" {
-		if known, err = c.readBaseline(cfg); err != nil { // fail before the slow part
+		if known, err = c.readBaseline(a, cfg); err != nil { // fail before the slow part
 			return err
 		}
 	}
@@ -102,6 +117,11 @@ func (c *AuditCmd) judge(a *app.App, cfg audit.Config) error {
 	}
 	if collector, ok := cfg.Rules.(*audit.Collector); ok {
 		return errors.Join(collector.WriteJSON(a.Stdout), err)
+	}
+	if base != nil && err == nil {
+		if err := c.judgeByBase(a, base, cfg, report); err != nil {
+			return err
+		}
 	}
 	if report != nil {
 		if why := report.Why(); why != "" {
@@ -122,7 +142,7 @@ func (c *AuditCmd) judge(a *app.App, cfg audit.Config) error {
 }
 
 // readBaseline reads the baseline file. Its finding codes may come from any contract that the audit may choose.
-func (c *AuditCmd) readBaseline(cfg audit.Config) (*audit.Baseline, error) {
+func (c *AuditCmd) readBaseline(a *app.App, cfg audit.Config) (*audit.Baseline, error) {
 	rules := audit.AllRules(cfg.Contract, cfg.Rules)
 	for _, name := range matrix.EmbeddedNames() {
 		if cfg.Unnamed && name != cfg.Contract.Name {
@@ -133,7 +153,12 @@ func (c *AuditCmd) readBaseline(cfg audit.Config) (*audit.Baseline, error) {
 			rules = append(rules, audit.Rules(other)...)
 		}
 	}
-	return audit.ReadBaseline(c.Known, rules...)
+	known, err := audit.ReadBaseline(c.Known, rules...)
+	if err == nil {
+		return known, nil
+	}
+	own, _ := ruleFlags{}.ruler(a, cfg.Contract) // the file may also serve the audit of the contract, which reports broken rules
+	return audit.ReadBaseline(c.Known, append(rules, audit.PolicyRules(own)...)...)
 }
 
 // show prints the report. It marks the findings that are in the baseline as known. With --write-baseline it writes the baseline first.

@@ -9,6 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/audit/rego"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
 // ruleFlags select the user's own Rego rules.
@@ -26,31 +28,47 @@ func (f ruleFlags) dirs(a *app.App) []string {
 	return slices.DeleteFunc(slices.Clone(f.Rules), func(dir string) bool { return dir == rego.Builtin })
 }
 
-// ruler loads the rules of --rules, or returns nil if there are none.
-func (f ruleFlags) ruler(a *app.App) (audit.Ruler, error) {
+// ruler loads the rules of --rules and those of a contract, which may be nil. It returns nil if there are none.
+func (f ruleFlags) ruler(a *app.App, of *contract.Contract) (audit.Ruler, error) {
 	dirs := f.dirs(a)
 	switch {
 	case f.PrintInput && len(f.Rules) > 0:
 		return nil, exit.Usage(errors.New("--print-input runs no rules, so it cannot be used with --rules"), "leave one of them out")
 	case f.PrintInput:
 		return &audit.Collector{}, nil
-	case len(dirs) == 0:
+	case len(dirs) == 0 && (of == nil || len(of.Rules) == 0):
 		return nil, nil
 	}
-	engine, err := rego.New(a.Ctx, rego.Config{Shipped: slices.Contains(f.Rules, rego.Builtin), Dirs: dirs})
+	engine, err := rego.New(a.Ctx, rego.Config{Shipped: slices.Contains(f.Rules, rego.Builtin), Dirs: dirs, Contract: of})
 	if err != nil {
 		return nil, err
 	}
 	return engine, nil
 }
 
-// test runs the tests of a user's rules.
-func (f ruleFlags) test(a *app.App) error {
-	dirs := f.dirs(a)
-	if len(dirs) == 0 {
-		return exit.Usage(errors.New("--test-rules needs a directory of rules"), "name one with --rules DIR")
+// testResults runs the tests of --rules, or else those of the contract that --contract names.
+func (c *AuditCmd) testResults(a *app.App) ([]rego.TestResult, error) {
+	if dirs := c.dirs(a); len(dirs) > 0 {
+		return rego.Test(a.Ctx, dirs)
 	}
-	results, err := rego.Test(a.Ctx, dirs)
+	missing := exit.Usage(errors.New("--test-rules needs a directory of rules"), "name one with --rules DIR, or a contract that has tests with --contract")
+	if c.Contract == "" || c.Contract == "none" {
+		return nil, missing
+	}
+	ct, err := space.LoadContract(c.Contract)
+	if err != nil {
+		return nil, err
+	}
+	results, err := rego.TestAll(a.Ctx, rego.Config{Contract: ct})
+	if err == nil && len(results) == 0 {
+		return nil, missing
+	}
+	return results, err
+}
+
+// test runs the tests of rules, and prints those that fail.
+func (c *AuditCmd) test(a *app.App) error {
+	results, err := c.testResults(a)
 	if err != nil {
 		return err
 	}

@@ -50,5 +50,8 @@ func (c *WhoCanCmd) run(a *app.App) error {
 	if err != nil {
 		return exit.Usage(err, "check the name, and the files that follow it")
 	}
+	if c.Topology == "" && (s.AnySpace || c.Contract != "") {
+		holders.AddTopologies(s, q)
+	}
 	return cmp.Or(a.Print(c.JSON(), holders, func() { holders.Write(a.Screen(), c.Verbose) }), app.PartialAnswer(holders.Missing()))
 }

@@ -50,6 +50,9 @@ func (c *CompileCmd) templates(a *app.App, ct *contract.Contract, topology *cont
 		if err != nil {
 			return space.NoTemplate(err)
 		}
+		if err := credential.CheckTemplate(ct, topology, t, in); err != nil {
+			return err
+		}
 		text, err := json.Marshal(t.Scope(strings.Repeat("A", 56), profile.Name, "", profile))
 		if err != nil {
 			return err

@@ -29,8 +29,9 @@ import (
 )
 
 type MatrixCmd struct {
-	Check matrixCheckCmd `cmd:"" next:"apply,provision space,audit" help:"Report everything that is wrong with a policy or contract, and run a policy's tests."`
-	Show  matrixShowCmd  `cmd:"" next:"compile,who-can" help:"List the rows of a policy or contract."`
+	Check  matrixCheckCmd  `cmd:"" next:"apply,provision space,audit" help:"Report everything that is wrong with a policy or contract, and run a policy's tests."`
+	Show   matrixShowCmd   `cmd:"" next:"compile,who-can" help:"List the rows of a policy or contract."`
+	Export matrixExportCmd `cmd:"" next:"audit,provision space" help:"Write a copy of a built-in contract that you can edit."`
 }
 
 type matrixCheckCmd struct {
@@ -69,6 +70,7 @@ func (c *matrixCheckCmd) Run(a *app.App) error {
 		if n := len(ct.Invariants); n > 0 {
 			fmt.Fprintf(a.Stdout, "not run: %s; cotalctl audit --contract %s runs them\n", textfmt.Count(n, "invariant"), show.Arg(name))
 		}
+		a.Warn(ct.Warnings)
 		for _, name := range withoutInbox(ct) {
 			fmt.Fprintf(a.Stderr, "cotalctl: warning: %s: profile %s, which cotalctl uses, cannot receive replies; %s\n", ct.Name, name, connect.InboxHint)
 		}
@@ -131,6 +133,7 @@ type matrixShowCmd struct {
 	flags.ContractFlags
 	Invariants bool   `help:"With -o markdown: the page of the contract's invariants."`
 	Scoped     bool   `help:"With -o markdown: which profiles can be the scope of a signing key."`
+	Order      string `enum:"files,document" default:"files" help:"Order of the rows: files, or document for the lines of the specification's own table."`
 	Output     string `short:"o" enum:"text,json,markdown" default:"text" help:"Output format: text, json, or markdown for a page of the whole contract."`
 }
 
@@ -151,6 +154,7 @@ type matrixRow struct {
 	Class     string   `json:"class"`
 	Cite      string   `json:"cite"`
 	Residuals []string `json:"residuals"`
+	Line      string   `json:"line,omitempty"` // of the document's table, with --order document
 }
 
 type matrixProfile struct {
@@ -184,6 +188,10 @@ func (c *matrixShowCmd) run(a *app.App) error {
 	if c.Scoped && (c.Output != "markdown" || c.Profile != "") {
 		return exit.Usage(errors.New("--scoped needs -o markdown and the whole contract"), "cotalctl compile PROFILE --scoped prints one template")
 	}
+	if c.Order == "document" && (c.Output == "markdown" || len(ct.Table) == 0) {
+		return exit.Usage(errors.New("--order document needs text or JSON, and a contract that lists the lines of its document's table"),
+			"the key is document.table in contract.yaml")
+	}
 	if c.Output == "markdown" {
 		return c.markdown(a, ct)
 	}
@@ -200,6 +208,9 @@ func (c *matrixShowCmd) run(a *app.App) error {
 			doc.Profiles = append(doc.Profiles, matrixProfile{p.Name, p.Trust, lifetime(p), topology.Account(p.Name, p.Home), describe.Params(ct, p)})
 		}
 	}
+	if c.Order == "document" {
+		doc.Rows = inTableOrder(doc.Rows, ct.Table)
+	}
 	if c.Output == "json" {
 		return app.WriteJSON(a.Stdout, doc)
 	}
@@ -207,13 +218,22 @@ func (c *matrixShowCmd) run(a *app.App) error {
 		return printPolicyRows(a.Stdout, ct, c.Profile)
 	}
 	w := tabwriter.NewWriter(a.Stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "ROW\tPROFILE\tOPERATION\tTARGET\tCLASS\tCITATION\tRESIDUALS")
-	for _, r := range doc.Rows {
+	if c.Order != "document" {
+		fmt.Fprintln(w, "ROW\tPROFILE\tOPERATION\tTARGET\tCLASS\tCITATION\tRESIDUALS")
+	}
+	for i, r := range doc.Rows {
 		op := r.Operation
 		if r.Effect == "deny" {
 			op = "deny " + op
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", r.ID, r.Profile, op, r.Target, r.Class, r.Cite, strings.Join(r.Residuals, " "))
+		if r.Line == "" {
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", r.ID, r.Profile, op, r.Target, r.Class, r.Cite, strings.Join(r.Residuals, " "))
+			continue
+		}
+		if i == 0 || doc.Rows[i-1].Line != r.Line {
+			fmt.Fprintln(w, textfmt.Clean(r.Line))
+		}
+		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\t%s\n", r.Profile, r.Target, op, r.Class, r.ID)
 	}
 	if err := w.Flush(); err != nil || c.Profile == "" {
 		return err

@@ -27,9 +27,7 @@ func printPolicyCheck(a *app.App, c *contract.Contract) {
 	if len(c.Tests) > 0 {
 		fmt.Fprintf(a.Stdout, "%s: %s passed\n", c.Name, textfmt.Count(len(c.Tests), "test"))
 	}
-	for _, w := range c.Warnings {
-		app.PrintLines(a.Stderr, fmt.Sprintf("cotalctl: warning: %s", w), "cotalctl: hint: "+w.Hint)
-	}
+	a.Warn(c.Warnings)
 }
 
 // printPolicyRows lists the rows that the lines of a policy expand to. For one profile it adds the built-in rows and the parameters.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -34,6 +35,8 @@ func (s *Side) load(read func(string) (*contract.Contract, error), path string) 
 	whole := s.party(identity{file: file, kind: "contract"}, c.Name)
 	if c.Policy {
 		space = c.Name
+	} else {
+		s.versions[file] = NewVersion(c, path)
 	}
 	usual, _ := c.Topology("")
 	whole.setting("the name of the space", space)
@@ -66,7 +69,44 @@ func (c placed) party(kind, name, account string) *party {
 	if account != "" && (len(c.Placed.Accounts) > 1 || account == contract.SystemAccount) {
 		label += " (account " + account + ")"
 	}
-	return c.side.party(identity{c.file, kind, name, account}, label)
+	p := c.side.party(identity{c.file, kind, name, account}, label)
+	if !c.Policy {
+		file, other := strings.CutSuffix(c.file, "["+c.Placed.Name+"]")
+		c.side.placings[p.label] = placing{identity{file: file, kind: kind, name: name}, other}
+	}
+	return p
+}
+
+// placing relates a party in one account of one topology to its declaration.
+type placing struct {
+	declared identity
+	other    bool // the topology is not the default
+}
+
+// oncePerContract drops the changes that repeat one of the default topology, and those of a profile itself in its further accounts.
+func oncePerContract(changes []Change, old, next *Side) (out []Change) {
+	type key struct {
+		declared identity
+		change   string
+	}
+	seen := map[key]bool{}
+	for _, other := range []bool{false, true} {
+		for _, c := range changes {
+			at := cmp.Or(next.placings[c.User], old.placings[c.User])
+			if at.other != other {
+				continue
+			}
+			bare := c
+			bare.User = ""
+			k := key{at.declared, fingerprint(bare)}
+			ofAccount := c.Kind == kindSubject || c.Kind == at.declared.kind
+			if at == (placing{}) || !seen[k] || ofAccount && !other {
+				out = append(out, c)
+			}
+			seen[k] = true
+		}
+	}
+	return out
 }
 
 func (c placed) profiles() {

@@ -36,6 +36,7 @@ type Change struct {
 	WitnessQueue string            `json:"witness_queue,omitempty"`
 	Account      string            `json:"account,omitempty"`
 	What         string            `json:"what,omitempty"`
+	At           string            `json:"at,omitempty"` // the file and line of a changed guard
 }
 
 // Report is the result of a comparison.
@@ -104,6 +105,13 @@ func (r *Report) match(old, next *Side) {
 	}
 	for _, key := range keysOf(old.profiles, next.profiles) {
 		r.profiles(old.profiles[key], next.profiles[key])
+	}
+	r.Gained = oncePerContract(r.Gained, old, next)
+	r.Lost = oncePerContract(r.Lost, old, next)
+	for _, file := range sorted.Keys(next.versions) {
+		if was := old.versions[file]; was != nil {
+			r.guards(file, was, next.versions[file])
+		}
 	}
 	for _, b := range next.contracts {
 		for _, a := range old.contracts {

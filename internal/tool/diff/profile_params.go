@@ -16,10 +16,11 @@ func paramOf(params []*contract.Param, name string) *contract.Param {
 	return slice.Find(params, func(p *contract.Param) bool { return p.Name == name })
 }
 
-// widerParams lists the parameters that may take a value in b that they cannot take in a.
-func widerParams(a, b *profile) (out []Change) {
+// widerParams lists the parameters that may take a value in b that they cannot take in a. With asWritten, it leaves the grammars and records
+// that both name to [Guards].
+func widerParams(a, b *profile, asWritten bool) (out []Change) {
 	for _, is := range b.Params {
-		if was := paramOf(a.Params, is.Name); was != nil {
+		if was := paramOf(a.Params, is.Name); was != nil && (!asWritten || Canonical(was) != Canonical(is)) {
 			if example, wider := widerParam(was, is); wider {
 				out = append(out, Change{Kind: "parameter", What: "more values for {" + is.Name + "}", Witness: example})
 			}

@@ -74,6 +74,7 @@ func (p *profile) samples(values map[string]string) []compile.Sample {
 			was := s.Input.Values[param.Name]
 			list, _ := was.([]any)
 			switch {
+			case slices.Contains(s.Pinned, param.Name):
 			case value == "" || tied || was == ">" || was == nil && strings.HasPrefix(s.Name, "minimal"):
 			case param.Type.Kind == contract.TypeScalar:
 				s.Input.Values[param.Name] = value

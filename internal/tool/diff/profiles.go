@@ -44,7 +44,7 @@ func (p *profile) compile(values map[string]any) (out compiled, err error) {
 func (r *Report) profiles(a, b *profile) {
 	label, before, names := cmp.Or(b, a).label, len(r.Gained), newStandIns(a, b)
 	if a != nil && b != nil {
-		r.add(label, widerParams(a, b), widerParams(b, a))
+		r.add(label, widerParams(a, b, !a.in.Policy && !b.in.Policy), widerParams(b, a, false))
 	}
 	compared, all, failure := false, true, error(nil)
 	for _, values := range names.holders(a, b) {
@@ -78,7 +78,8 @@ func unprovenRows(p, other *profile, deny, allTried bool) (out []Change) {
 		known[key(row)] = true
 	}
 	for _, row := range p.rows() {
-		if row.Deny == deny && (!allTried || row.Short == "" && len(row.When)+len(row.Each) > 0) && !known[key(row)] {
+		varies := row.Short == "" && row.Duty == "" && len(row.When)+len(row.Each) > 0
+		if row.Deny == deny && (!allTried || varies) && !known[key(row)] {
 			out = append(out, Change{Kind: "row", What: "the row " + row.ID + " changed, which may give access for some parameters"})
 		}
 	}

@@ -32,7 +32,9 @@ type Side struct {
 	byID      map[identity]*party
 	profiles  map[string]*profile
 	contracts []*contract.Contract
-	files     *inventory.Estate // nil if the side is one policy or contract
+	versions  map[string]*Version // the contracts that are no policies, by relative name
+	placings  map[string]placing  // by the label of a party of those
+	files     *inventory.Estate   // nil if the side is one policy or contract
 	servers   []*inventory.Server
 	flows     *travel.Map
 	accounts  map[string]string      // names by id
@@ -41,7 +43,7 @@ type Side struct {
 
 func newSide(now time.Time) *Side {
 	return &Side{now: now, byID: map[identity]*party{}, profiles: map[string]*profile{}, flows: travel.New(),
-		accounts: map[string]string{}, skipped: map[string]skippedFile{}}
+		accounts: map[string]string{}, skipped: map[string]skippedFile{}, versions: map[string]*Version{}, placings: map[string]placing{}}
 }
 
 // Read reads a file, a directory or the name of an embedded contract. now decides which credentials have expired.
@@ -102,6 +104,7 @@ func (s *Side) otherFiles(skipped []inventory.Skipped) {
 	}
 	for _, f := range skipped {
 		inside := func(dir string) bool { return files.Inside(dir, f.File) }
+		ofContract := inventory.Ext(f.File) == ".yaml" || contract.IsRuleFile(filepath.Base(f.File)) || filepath.Base(f.File) == contract.SchemaFile
 		switch path := show.Locate(f.File); {
 		case isPolicy(path):
 			s.load(matrix.LoadFile, path)
@@ -109,7 +112,7 @@ func (s *Side) otherFiles(skipped []inventory.Skipped) {
 			s.load(matrix.LoadDir, filepath.Dir(path))
 		case inventory.Suggestive(f.File) && f.JWTType == "":
 			s.Unknown = append(s.Unknown, f.File+": cannot be read as a JWT or a server configuration")
-		case inventory.Ext(f.File) != ".yaml" || !slices.ContainsFunc(contracts, inside):
+		case !ofContract || !slices.ContainsFunc(contracts, inside):
 			s.skip(f.File)
 		}
 	}

@@ -30,6 +30,9 @@ func (c Change) String() string {
 	if witness != "" && witness != string(c.Pattern) {
 		text += " (such as " + witness + ")"
 	}
+	if c.At != "" {
+		text += " (" + c.At + ")"
+	}
 	return text
 }
 

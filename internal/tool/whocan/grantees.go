@@ -41,6 +41,7 @@ type Grantee struct {
 	Ways     []Way             `json:"ways"`
 	Files    []string          `json:"files"`
 	Refused  string            `json:"refused"`
+	Topology string            `json:"topology,omitempty"` // set if only another topology gives the grant
 }
 
 // Can answers a question. It fails only if the question names a store, subject or account that cannot exist in the input.

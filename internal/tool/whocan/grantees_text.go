@@ -22,6 +22,9 @@ func (h *Grantee) name() string {
 	for _, key := range sorted.Keys(h.Params) {
 		name, word = name+word+key+"="+h.Params[key], " "
 	}
+	if h.Topology != "" {
+		name += " in topology " + h.Topology
+	}
 	return name
 }
 

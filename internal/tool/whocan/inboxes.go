@@ -42,7 +42,7 @@ func (x *search) overheard(u *input.User, may *subject.Permissions, g subject.Gr
 func (x *search) sampleUsers() (users []*input.User) {
 	for _, p := range x.given.Profiles() {
 		if samples := x.samples(p); p.Inbox.Source != "" && len(samples) > 0 {
-			some, _ := x.given.Compile(p, samples[0]) // ofProfile reports the error
+			some, _ := x.given.Compile(p, samples[0].Input) // ofProfile reports the error
 			users = append(users, some...)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
@@ -36,7 +35,8 @@ func (x *search) ofProfile(p *contract.Profile) ([]*Grantee, error) {
 
 func (x *search) guessing(p *contract.Profile, more []subject.Pattern) ([]*Grantee, error) {
 	best := map[string]*Grantee{}
-	for _, in := range x.samples(p) {
+	for _, sample := range x.samples(p) {
+		in := sample.Input
 		users, err := x.given.Compile(p, in)
 		if err != nil {
 			return nil, err
@@ -47,7 +47,13 @@ func (x *search) guessing(p *contract.Profile, more []subject.Pattern) ([]*Grant
 			holders, params := x.try(g, nil)
 			for _, h := range holders {
 				if old := best[h.Account]; old == nil || compareWays(h.Ways[0], old.Ways[0]) < 0 {
-					h.Params, best[h.Account] = x.needed(g, h, params), m.explain(h)
+					h.Params = x.needed(g, h, params)
+					for _, name := range sample.Pinned {
+						if text, ok := in.Values[name].(string); ok && params[name] == "" {
+							h.Params[name] = text
+						}
+					}
+					best[h.Account] = m.explain(h)
 				}
 			}
 		}
@@ -65,7 +71,7 @@ type guess struct {
 // try compiles a guess, leaving the kept parameters unchanged. It returns the grantees with access, and the parameters that it changed.
 func (x *search) try(g guess, kept map[string]bool) (holders []*Grantee, params map[string]string) {
 	params = map[string]string{}
-	changed := rewrite(g.sample.Values, "", func(path, text string) string {
+	changed := rewrite(g.sample.Values, func(path, text string) string {
 		name := listIndex.ReplaceAllString(path, "")
 		if kept[name] {
 			return text
@@ -80,7 +86,7 @@ func (x *search) try(g guess, kept map[string]bool) (holders []*Grantee, params 
 		}
 		return strings.Join(tokens, ".")
 	})
-	users, _ := x.given.Compile(g.profile, compile.Input{Values: changed.(map[string]any)}) // an invalid value just gives no users
+	users, _ := x.given.Compile(g.profile, compile.Input{Values: changed}) // an invalid value just gives no users
 	for _, u := range users {
 		if h := x.holder(u); h != nil {
 			holders = append(holders, h)
@@ -144,7 +150,7 @@ func (q Question) inSpace(s *input.Input) bool {
 const firstMarker = 777_777
 
 // samples returns sample inputs in which each parameter has a unique value.
-func (x *search) samples(p *contract.Profile) (inputs []compile.Input) {
+func (x *search) samples(p *contract.Profile) (inputs []compile.Sample) {
 	stated := map[string]string{}
 	for i, param := range p.Params {
 		if param.Type.Kind == contract.TypeScalar && param.Name != compile.SpaceParam {
@@ -153,34 +159,24 @@ func (x *search) samples(p *contract.Profile) (inputs []compile.Input) {
 	}
 	for _, sample := range compile.SamplesOf(x.given.Contract.Contract, p, x.given.Contract.SampleSpace, firstMarker, stated) {
 		for name, text := range stated {
-			if _, given := sample.Input.Values[name]; given || sample.Name == "full" {
+			_, given := sample.Input.Values[name]
+			if (given || sample.Name == "full") && !slices.Contains(sample.Pinned, name) {
 				sample.Input.Values[name] = text
 			}
 		}
-		inputs = append(inputs, sample.Input)
+		inputs = append(inputs, sample)
 	}
 	return inputs
 }
 
-// rewrite copies a value and replaces each text in it.
-func rewrite(value any, path string, replace func(path, text string) string) any {
-	switch v := value.(type) {
-	case string:
-		return replace(strings.TrimPrefix(path, "."), v)
-	case []any:
-		out := make([]any, len(v))
-		for i := range v {
-			out[i] = rewrite(v[i], path+"."+strconv.Itoa(i), replace)
+// rewrite copies parameters and replaces each text in them.
+func rewrite(values map[string]any, replace func(path, text string) string) map[string]any {
+	return contract.EditParams(values, func(path string, value any) any {
+		if text, ok := value.(string); ok {
+			return replace(path, text)
 		}
-		return out
-	case map[string]any:
-		out := map[string]any{}
-		for _, key := range sorted.Keys(v) {
-			out[key] = rewrite(v[key], path+"."+key, replace)
-		}
-		return out
-	}
-	return value
+		return value
+	})
 }
 
 // marker is a unique sample value that identifies its parameter in compiled subjects.
@@ -196,7 +192,7 @@ type markers []marker
 var listIndex = regexp.MustCompile(`\.\d+`)
 
 func markersOf(p *contract.Profile, in compile.Input) (m markers) {
-	rewrite(in.Values, "", func(path, value string) string {
+	rewrite(in.Values, func(path, value string) string {
 		if t := p.TypeOf(path); t != nil && t.Kind == contract.TypeScalar && path != compile.SpaceParam && subject.Pattern(value).IsLiteral() {
 			for _, text := range []string{value, t.Grammar.OneToken(value)} {
 				if !slices.ContainsFunc(m, func(old marker) bool { return old.text == text }) {

@@ -77,7 +77,8 @@ func (v *Survey) AccountName(id string) string { return v.search.names[id] }
 // addProfile adds one person for each account of a profile. Its logins are the profile's samples.
 func (v *Survey) addProfile(p *contract.Profile) {
 	byAccount, samples := map[string]*Person{}, map[string]string{}
-	for _, in := range v.search.samples(p) {
+	for _, sample := range v.search.samples(p) {
+		in := sample.Input
 		users, err := v.search.given.Compile(p, in)
 		if err != nil {
 			v.partial = append(v.partial, fmt.Sprintf("profile %s does not compile: %v", p.Name, err))

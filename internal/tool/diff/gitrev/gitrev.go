@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/tool/diff"
+	"github.com/cotalctl/cotalctl/matrix"
 )
 
 func gitOutput(args ...string) (string, error) {
@@ -30,7 +31,30 @@ func gitOutput(args ...string) (string, error) {
 }
 
 // Read reads a path as it is in a revision. The whole tree is unpacked, because an include may name any file of it.
-func Read(ctx context.Context, revision, path string, now time.Time) (side *diff.Side, err error) {
+func Read(ctx context.Context, revision, path string, now time.Time) (*diff.Side, error) {
+	return within(ctx, revision, path, now, func(prefix, path string) (*diff.Side, error) { return readUnpacked(prefix, path, now), nil })
+}
+
+// Exists reports whether the repository has a revision.
+func Exists(revision string) bool {
+	_, err := gitOutput("rev-parse", "--verify", "--end-of-options", revision+"^{tree}")
+	return err == nil
+}
+
+// Contract loads the contract in a directory as it is in a revision.
+func Contract(ctx context.Context, revision, dir string, now time.Time) (*diff.Version, error) {
+	return within(ctx, revision, dir, now, func(_, dir string) (*diff.Version, error) {
+		c, err := matrix.LoadDir(dir)
+		if err != nil {
+			return nil, err
+		}
+		return diff.NewVersion(c, dir), nil
+	})
+}
+
+// within unpacks a revision, and calls read with the working directory's place in the repository and with path relative to that. It moves
+// into the unpacked tree meanwhile, because a configuration names its operator's file relative to the working directory.
+func within[T any](ctx context.Context, revision, path string, now time.Time, read func(prefix, path string) (*T, error)) (_ *T, err error) {
 	if revision == "" || strings.HasPrefix(revision, "-") {
 		return nil, exit.Usage(fmt.Errorf("the revision must be a branch, tag or commit, not %q", revision), "")
 	}
@@ -61,7 +85,11 @@ func Read(ctx context.Context, revision, path string, now time.Time) (side *diff
 	if err := unpackTree(ctx, tree, dir); err != nil {
 		return nil, fmt.Errorf("revision %q: %w", revision, err)
 	}
-	return readUnpacked(dir, prefix, path, now)
+	inside := filepath.Join(dir, prefix)
+	if err := cmp.Or(os.MkdirAll(inside, 0o700), os.Chdir(inside)); err != nil {
+		return nil, err
+	}
+	return read(prefix, path)
 }
 
 // revisionDir makes a private folder, and removes those that killed runs left more than an hour ago.
@@ -81,22 +109,17 @@ func inRepository(prefix, path string) bool {
 	return !filepath.IsAbs(path) && filepath.IsLocal(filepath.Join(prefix, path))
 }
 
-// readUnpacked moves into the unpacked tree, because a configuration names its operator's file relative to the working directory.
-func readUnpacked(dir, prefix, path string, now time.Time) (*diff.Side, error) {
-	wd := filepath.Join(dir, prefix)
-	if err := cmp.Or(os.MkdirAll(wd, 0o700), os.Chdir(wd)); err != nil {
-		return nil, err
-	}
+func readUnpacked(prefix, path string, now time.Time) *diff.Side {
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
-		return &diff.Side{}, nil
+		return &diff.Side{}
 	}
 	side := diff.Read(inventory.Options{}, path, now)
 	for _, file := range side.Files {
 		if !inRepository(prefix, file) {
-			return &diff.Side{Unknown: []string{file + " is outside the repository"}}, nil
+			return &diff.Side{Unknown: []string{file + " is outside the repository"}}
 		}
 	}
-	return side, nil
+	return side
 }
 
 // unpackTree writes the files of a tree as they are stored. Unlike a checkout or an archive it obeys no attributes and runs no filters.
