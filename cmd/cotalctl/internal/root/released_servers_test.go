@@ -3,8 +3,11 @@
 package root
 
 import (
+	"crypto/ed25519"
+	"encoding/base64"
 	"errors"
 	"io"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -15,9 +18,11 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/rogpeppe/go-internal/testscript"
+	"golang.org/x/crypto/ssh"
 
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/sshagent"
 )
 
 // scriptCommand returns the script's own cotalctl, which is that of RELEASE_BIN if it is set, with the script's folder and environment.
@@ -106,4 +111,37 @@ func requestAs(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 	_, err = ts.Stdout().Write(answer.Data)
 	ts.Check(err)
+}
+
+// sshagent FILE...: run an agent with these private keys until the script ends, and set SSH_AUTH_SOCK.
+func storedAgent(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) == 0 {
+		ts.Fatalf("usage: sshagent FILE...")
+	}
+	var keys sshagent.Keys
+	for _, file := range args {
+		key, err := ssh.ParseRawPrivateKey([]byte(ts.ReadFile(file)))
+		ts.Check(err)
+		keys = append(keys, *key.(*ed25519.PrivateKey))
+	}
+	ts.Setenv("SSH_AUTH_SOCK", sshagent.Serve(ts.Value("T").(testing.TB), keys.Keyring()))
+}
+
+// readdress OLD NEW FILE...: replace the plane's address in invitations, because the stored port may be taken. It does not use today's
+// parser, so that the rest stays as the release wrote it.
+func readdress(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) < 3 {
+		ts.Fatalf("usage: readdress OLD NEW FILE...")
+	}
+	for _, file := range args[2:] {
+		prefix, encoded, _ := strings.Cut(strings.TrimSpace(ts.ReadFile(file)), ":")
+		text, err := base64.RawURLEncoding.DecodeString(encoded)
+		ts.Check(err)
+		before, after, found := strings.Cut(string(text), args[0])
+		if !found {
+			ts.Fatalf("%s does not name %s", file, args[0])
+		}
+		encoded = base64.RawURLEncoding.EncodeToString([]byte(before + args[1] + after))
+		ts.Check(os.WriteFile(ts.MkAbs(file), []byte(prefix+":"+encoded+"\n"), 0o600))
+	}
 }

@@ -50,7 +50,8 @@ func TestReleased(t *testing.T) {
 				Cmds: map[string]func(*testscript.TestScript, bool, []string){
 					"broker": broker, "exits": exits, "fields": fields, "holds": holds, "messages": messages, "plans": plans,
 					"unpack": unpack, "edit": edit, "job": releasedJob, "starts": startService, "natsserver": natsServer, "reloads": reloads,
-					"request": requestAs, "visitor": visitor, "configured": configuredServer,
+					"request": requestAs, "visitor": visitor, "configured": configuredServer, "freeaddress": freeAddress,
+					"sshagent": storedAgent, "readdress": readdress,
 				},
 				Setup: func(env *testscript.Env) error {
 					env.Values["T"] = env.T()

@@ -1,0 +1,5 @@
+owner: local
+actor: alice
+uid: aaaaaaaaaaaaaaaaaaaaaaaaaa
+allowSubscribe: [team]
+allowPublish: [team]

@@ -1,0 +1,4 @@
+policy: portal
+profiles:
+  web:
+    publish: "chat.{user}"
