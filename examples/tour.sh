@@ -66,7 +66,7 @@ step matrix check cotal-v0.5
 say "2. Provision a space: the accounts, keys and streams of one deployment."
 step provision space main
 
-say "3. Audit the permissions of every profile. This needs no server, so it also runs in CI."
+say "3. Audit every row against the owners, the invariants and the OPA rules. This needs no server, so it also runs in CI."
 step audit --contract cotal-v0.5
 
 say "4. Start the built-in nats-server on a free port, and check that it can enforce the matrix."
