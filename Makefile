@@ -116,8 +116,9 @@ bench: $(PAGE)/node_modules openssh
 	$(GO) run ./internal/dev/tools/bench $(if $(QUICK),-n) docs/reference/performance.md < bin/bench.txt
 
 # Puts one fault at a time into what the contracts give and counts those that the audit finds; it fails where one survives.
+# It also adds stores, profiles and conditional rows to their text, and makes each Rego rule fire.
 mutants:
-	$(GOTEST) -tags mutants -v -timeout 30m -run TestShippedContracts ./internal/dev/tools/mutants
+	$(GOTEST) -tags mutants -v -timeout 30m -run TestShipped ./internal/dev/tools/mutants
 
 # An archive for each platform and SHA256SUMS, in dist. RELEASE takes flags, such as RELEASE='-platforms host'.
 release:
@@ -147,9 +148,10 @@ MCP     := $(ROOT)/testdata/mcp
 clients: client-calls client-programs browser-lint $(if $(SLOW),browser-tests)
 
 # Repeats the calls of docs/reference/client-calls.md with the nats command, nats.js and libnats, and learns the ten programs of docs/learn.md.
-# The official TypeScript SDK of MCP drives cotalctl mcp. A lost broker is brought back from SeaweedFS.
+# The official TypeScript SDK of MCP drives cotalctl mcp. A lost broker is brought back from SeaweedFS. Stock OPA runs the shipped rules.
 client-calls: $(JS)/node_modules $(MCP)/node_modules conda
 	$(GOTEST) $(CLIENTS) $(ROOT) ./internal/dev/test/clientcalls -node node
+	$(GOTEST) $(CLIENTS) ./internal/dev/tools/mutants
 
 # Programs that others wrote are moved to a policy, and run with the recipes of examples/programs.
 # The JavaScript of docs/callout.md#clients runs too, and its Python where nats-py is installed.
