@@ -51,10 +51,14 @@ func cpuOf(cmd *exec.Cmd) float64 {
 
 // running is a benchmark of the CPU time of a command.
 func (s shell) running(line string) func(*testing.B) {
+	return cpuTime(func() *exec.Cmd { return s.command(line) })
+}
+
+func cpuTime(command func() *exec.Cmd) func(*testing.B) {
 	return func(b *testing.B) {
 		var sum float64
 		for b.Loop() {
-			cmd := s.command(line)
+			cmd := command()
 			output(b, cmd)
 			sum += cpuOf(cmd)
 		}
@@ -84,6 +88,20 @@ func (s shell) broker(b *testing.B) (url string, stop func()) {
 func BenchmarkCommand(b *testing.B) {
 	s := newShell(b)
 	timing.Turns(b, 40, timing.Ways{"version": s.running("version"), "mint": s.running(mintLine)})
+}
+
+// BenchmarkLongContract compares the audit of the built-in contract, and a mint, with those of the last release without owners and rules.
+func BenchmarkLongContract(b *testing.B) {
+	ways := timing.Ways{}
+	for suffix, program := range map[string]string{"": program(), "-release": released(b, "11778fe8")} {
+		s := &site{program: program, home: b.TempDir()}
+		write(filepath.Join(s.home, "params.json"), string(must.Get(json.Marshal(agentParams(nil)))))
+		output(b, s.command("provision space main --dir spaces"))
+		for name, line := range map[string]string{"audit": "audit --contract " + measured().Name, "mint": mintLine} {
+			ways[name+suffix] = cpuTime(func() *exec.Cmd { return s.command(line) })
+		}
+	}
+	timing.Turns(b, 40, ways)
 }
 
 // BenchmarkReadme takes the README's policy from an empty folder to a running broker.

@@ -22,13 +22,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/timing"
 )
 
-// lastRelease builds 1dee6012 from the repository's history, unless the folder in RELEASE_BIN has it.
-func lastRelease(b *testing.B) string {
+// released builds the cotalctl of a commit from the repository's history, unless the folder in RELEASE_BIN has it.
+func released(b *testing.B, commit string) string {
 	if dir := os.Getenv("RELEASE_BIN"); dir != "" {
 		return filepath.Join(dir, "cotalctl")
 	}
 	dir := b.TempDir()
-	output(b, exec.Command("sh", "-c", `git -C ../../../.. archive 1dee6012 | tar -x -C "$0"`, dir))
+	output(b, exec.Command("sh", "-c", `git -C ../../../.. archive "$1" | tar -x -C "$0"`, dir, commit))
 	build := binaries.Go("build", "-o", "program", "./cmd/cotalctl")
 	build.Dir = dir
 	output(b, build)
@@ -78,9 +78,9 @@ func (s *site) revoking(b *testing.B) *exec.Cmd {
 	return s.command("revoke user.creds --space s0 --server " + s.urls)
 }
 
-// BenchmarkLongWriter compares revoke and an unchanged apply with those of the last release.
+// BenchmarkLongWriter compares revoke and an unchanged apply with those of release 1dee6012.
 func BenchmarkLongWriter(b *testing.B) {
-	release := lastRelease(b)
+	release := released(b, "1dee6012")
 	for name, spaces := range map[string]int{"one": 1, "many": timing.Size(100, 2)} {
 		b.Run(name, func(b *testing.B) {
 			ways := timing.Ways{}
