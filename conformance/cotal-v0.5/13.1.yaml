@@ -648,8 +648,7 @@ sentences:
       - {row: CLEANER-POOL}
       - {row: EXECUTOR-LEASE}
       - {row: EXECUTOR-TERMINAL}
-      - {invariant: C290}
-      - {invariant: C337}
+      - {invariant: C248}
       - {invariant: C330}
       - {residual: SETTLE-FORGE}
   - id: "13.1-076"

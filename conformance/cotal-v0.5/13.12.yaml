@@ -72,16 +72,14 @@ sentences:
     words: "facts may be read directly where nothing is fenced"
     answers:
       - {resource: EPF, setting: allow_direct}
-      - {invariant: C282}
+      - {invariant: C246}
       - {invariant: C287}
   - id: "13.12-008"
     digest: "d4a43d5c0c1b"
     must: only
     words: "the record writer alone consumes its ingress"
     answers:
-      - {invariant: C292}
-      - {invariant: C306}
-      - {invariant: C307}
+      - {invariant: C229}
       - {row: RECW-CONSUME}
   - id: "13.12-009"
     digest: "9212640c6f9d"
@@ -100,7 +98,7 @@ sentences:
     answers:
       - {resource: EPW, setting: allow_direct}
       - {resource: EPW, setting: protect}
-      - {invariant: C283}
+      - {invariant: C248}
       - {invariant: C287}
   - id: "13.12-011"
     digest: "b9dbd875cbe1"
@@ -117,7 +115,29 @@ sentences:
     answers:
       - {row: SESSION-IN}
       - {row: SESSION-OUT}
-      - {invariant: C152}
+      - {invariant: C120}
+      - {invariant: C121}
+      - {invariant: C123}
+      - {invariant: C124}
+      - {invariant: C125}
+      - {invariant: C126}
+      - {invariant: C128}
+      - {invariant: C228}
+      - {invariant: C229}
+      - {invariant: C246}
+      - {invariant: C248}
+      - {invariant: C250}
+      - {invariant: C251}
+      - {invariant: C252}
+      - {invariant: C253}
+      - {invariant: C255}
+      - {invariant: C272}
+      - {invariant: C273}
+      - {invariant: C860}
+      - {invariant: C861}
+      - {invariant: C862}
+      - {invariant: C863}
+      - {invariant: C864}
       - {invariant: C226}
       - {test: matrix.TestCoreRailsAreNotCaptured}
       - {residual: STREAM-BODY}
@@ -128,7 +148,29 @@ sentences:
     answers:
       - {row: SESSION-IN}
       - {row: SESSION-OUT}
-      - {invariant: C152}
+      - {invariant: C120}
+      - {invariant: C121}
+      - {invariant: C123}
+      - {invariant: C124}
+      - {invariant: C125}
+      - {invariant: C126}
+      - {invariant: C128}
+      - {invariant: C228}
+      - {invariant: C229}
+      - {invariant: C246}
+      - {invariant: C248}
+      - {invariant: C250}
+      - {invariant: C251}
+      - {invariant: C252}
+      - {invariant: C253}
+      - {invariant: C255}
+      - {invariant: C272}
+      - {invariant: C273}
+      - {invariant: C860}
+      - {invariant: C861}
+      - {invariant: C862}
+      - {invariant: C863}
+      - {invariant: C864}
       - {invariant: C226}
       - {test: matrix.TestCoreRailsAreNotCaptured}
       - {residual: STREAM-BODY}
@@ -187,10 +229,6 @@ sentences:
     words: "the auth store is the auth path's"
     answers:
       - {invariant: C273}
-      - {invariant: C280}
-      - {invariant: C288}
-      - {invariant: C296}
-      - {invariant: C316}
       - {row: LEDGER-PUT}
       - {row: LEDGER-GET}
       - {row: LEDGER-INFO}
@@ -242,7 +280,7 @@ sentences:
       - {resource: records, setting: max_age}
       - {resource: auth, setting: max_age}
       - {invariant: C330}
-      - {invariant: C331}
+      - {invariant: C246}
       - {invariant: C332}
       - {invariant: C334}
       - {script: provision_drift}
@@ -260,7 +298,7 @@ sentences:
       - {resource: EPF, setting: allow_rollup_hdrs}
       - {resource: EPF, setting: retention}
       - {resource: EPF, setting: protect}
-      - {invariant: C331}
+      - {invariant: C246}
       - {test: spacetest.TestSettings}
       - {test: matrix.TestStoresAreAsSpecified}
       - {test: matrix.TestRetentionIsProtected}
@@ -296,7 +334,7 @@ sentences:
     words: "nobody deletes, purges or weakens, operators included"
     answers:
       - {invariant: C330}
-      - {invariant: C331}
+      - {invariant: C246}
       - {invariant: C332}
       - {invariant: C334}
       - {test: compile.TestSoleHolders}
@@ -340,9 +378,11 @@ sentences:
     must: never
     words: "deleting a cursor is allowed"
     answers:
-      - {invariant: C336}
-      - {invariant: C337}
-      - {invariant: C338}
+      - {invariant: C228}
+      - {invariant: C246}
+      - {invariant: C248}
+      - {invariant: C253}
+      - {invariant: C272}
       - {residual: READER-DELETE}
   - id: "13.12-029"
     digest: "64cc576e69f9"
@@ -353,8 +393,7 @@ sentences:
       - {consumer: poolD, setting: ack_wait}
       - {consumer: poolD, setting: pull}
       - {row: POOL-BIND}
-      - {invariant: C300}
-      - {invariant: C301}
+      - {invariant: C248}
       - {test: store.TestSubstitutedDurable}
       - {test: matrix.TestDurablesAreAsSpecified}
       - {test: compile.TestControlProfiles}

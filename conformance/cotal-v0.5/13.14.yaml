@@ -72,8 +72,8 @@ sentences:
       - {row: EFFECTS-BIND}
       - {row: COMMIT-FACTS}
       - {consumer: effD, setting: filter}
-      - {invariant: C298}
-      - {invariant: C304}
+      - {invariant: C246}
+      - {invariant: C251}
       - {client: "endpoint: commits through its mediated writer", of: endpoint}
       - {test: broker/services/commit.TestSubmit}
       - {test: broker/services/commit.TestSettle}

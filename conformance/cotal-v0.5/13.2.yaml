@@ -346,9 +346,7 @@ sentences:
     must: ONLY
     words: "record writes: epoch from the subject"
     answers:
-      - {invariant: C292}
-      - {invariant: C306}
-      - {invariant: C307}
+      - {invariant: C229}
       - {row: RECW-CONSUME}
       - {client: "record writer: takes the epoch from the subject", of: service}
       - {test: broker/services/records.TestWriters}

@@ -34,7 +34,7 @@ sentences:
       - {consumer: effD, setting: filter}
       - {row: EFFECTS-BIND}
       - {invariant: C285}
-      - {invariant: C304}
+      - {invariant: C251}
   - id: "13.4-005"
     digest: "62f45d2bbf21"
     must: MUST NOT
@@ -211,7 +211,7 @@ sentences:
     answers:
       - {consumer: effD, setting: filter}
       - {invariant: C285}
-      - {invariant: C304}
+      - {invariant: C251}
       - {client: "effecting instance: reads no submission", of: endpoint}
       - {test: broker/services/commit.TestSubmit}
       - {test: matrix.TestDurablesAreAsSpecified}

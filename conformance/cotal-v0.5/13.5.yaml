@@ -16,8 +16,7 @@ sentences:
     words: "the ack token stays with the owner"
     answers:
       - {row: POOL-BIND}
-      - {invariant: C300}
-      - {invariant: C301}
+      - {invariant: C248}
       - {departure: any-instance-acknowledges-a-leased-item}
   - id: "13.5-003"
     digest: "6802d5ab419b"
@@ -53,8 +52,7 @@ sentences:
     must: never
     words: "no worker can delete an item"
     answers:
-      - {invariant: C300}
-      - {invariant: C301}
+      - {invariant: C248}
       - {departure: any-instance-acknowledges-a-leased-item}
   - id: "13.5-007"
     digest: "c487fc38afbb"

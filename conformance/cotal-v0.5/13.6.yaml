@@ -358,7 +358,7 @@ sentences:
     must: only
     words: "a canonicalizer reads policy through the mediator"
     answers:
-      - {invariant: C281}
+      - {invariant: C272}
       - {row: OBLIG-RECORDS-GET}
       - {client: "mediator: serves its own endpoint's policy", of: service}
       - {test: admission.TestMediator}

@@ -51,7 +51,7 @@ sentences:
       - {row: OBLIG-PUT}
       - {row: OBLIG-RECORDS-GET}
       - {invariant: C262}
-      - {invariant: C281}
+      - {invariant: C272}
       - {client: "admission mediator: refuses unless the target is active", of: service}
       - {test: admission.TestMediator}
       - {test: canonicalizer.TestDecisions}

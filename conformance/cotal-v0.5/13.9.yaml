@@ -155,6 +155,8 @@ sentences:
       - {decision: "docs/design/compiler.md#the-smallest-equal-set"}
       - {test: compile.TestMaxAgentFits}
       - {script: max_agent}
+      - {test: fixtures.TestMaximumAgentSizes}
+      - {departure: the-maximum-agent-fits-only-with-mediated-reads}
   - id: "13.9-012"
     digest: "1001bb48878b"
     must: MUST
@@ -222,10 +224,11 @@ sentences:
       - {row: READER-DEC-BIND}
       - {row: DEPROV-DEC}
       - {row: CANON-FACTS-GET}
-      - {invariant: C305}
-      - {invariant: C307}
-      - {invariant: C309}
-      - {invariant: C336}
+      - {invariant: C251}
+      - {invariant: C229}
+      - {invariant: C252}
+      - {invariant: C228}
+      - {invariant: C246}
       - {hygiene: A011}
   - id: "13.9-018"
     digest: "e2aa938ebfc4"
@@ -246,10 +249,9 @@ sentences:
       - {row: READER-EVE-BIND}
       - {row: READER-PROGRESS-BIND}
       - {row: READER-REC-BIND}
-      - {invariant: C289}
-      - {invariant: C290}
-      - {invariant: C336}
-      - {invariant: C338}
+      - {invariant: C272}
+      - {invariant: C228}
+      - {invariant: C246}
       - {consumer: decD, setting: name}
       - {consumer: goalD, setting: name}
       - {consumer: eveD, setting: name}
@@ -292,23 +294,16 @@ sentences:
     must: only
     words: "nobody untrusted reads a control-surface stream raw"
     answers:
-      - {invariant: C280}
-      - {invariant: C281}
-      - {invariant: C282}
-      - {invariant: C283}
-      - {invariant: C284}
+      - {invariant: C273}
+      - {invariant: C272}
+      - {invariant: C246}
+      - {invariant: C248}
+      - {invariant: C253}
       - {invariant: C285}
-      - {invariant: C286}
+      - {invariant: C250}
       - {invariant: C287}
-      - {invariant: C288}
-      - {invariant: C289}
-      - {invariant: C290}
+      - {invariant: C228}
       - {invariant: C295}
-      - {invariant: C296}
-      - {invariant: C297}
-      - {invariant: C298}
-      - {invariant: C300}
-      - {invariant: C302}
       - {test: audit.TestShippedContracts}
       - {test: compile.TestAppendixB}
       - {test: reads.TestNoRawReads}
@@ -336,9 +331,9 @@ sentences:
       - {row: READER-EVE-BIND}
       - {row: READER-REC-BIND}
       - {invariant: C231}
-      - {invariant: C297}
-      - {invariant: C298}
-      - {invariant: C302}
+      - {invariant: C272}
+      - {invariant: C246}
+      - {invariant: C228}
       - {client: "read mediator: re-authorizes each read", of: service}
       - {test: reads.TestReads}
       - {test: compile.TestControlProfiles}
@@ -362,13 +357,11 @@ sentences:
     must: never
     words: "raw reads stay with infrastructure"
     answers:
-      - {invariant: C281}
-      - {invariant: C282}
-      - {invariant: C286}
+      - {invariant: C272}
+      - {invariant: C246}
+      - {invariant: C250}
       - {invariant: C287}
-      - {invariant: C297}
-      - {invariant: C298}
-      - {invariant: C302}
+      - {invariant: C228}
       - {test: audit.TestShippedContracts}
       - {test: compile.TestAppendixB}
       - {test: reads.TestNoRawReads}
@@ -377,13 +370,16 @@ sentences:
     must: MUST
     words: "consumer creates are infrastructure's, with whole filters"
     answers:
-      - {invariant: C288}
-      - {invariant: C289}
-      - {invariant: C290}
-      - {invariant: C291}
-      - {invariant: C292}
-      - {invariant: C293}
-      - {invariant: C294}
+      - {invariant: C273}
+      - {invariant: C272}
+      - {invariant: C228}
+      - {invariant: C246}
+      - {invariant: C248}
+      - {invariant: C253}
+      - {invariant: C251}
+      - {invariant: C229}
+      - {invariant: C252}
+      - {invariant: C255}
       - {invariant: C295}
       - {test: compile.TestRefusedRows}
       - {test: audit.TestShippedContracts}
@@ -396,32 +392,20 @@ sentences:
     must: MUST
     words: "the untrusted profiles pass the audit, Appendix B included"
     answers:
-      - {invariant: C280}
-      - {invariant: C281}
-      - {invariant: C282}
-      - {invariant: C283}
-      - {invariant: C284}
+      - {invariant: C273}
+      - {invariant: C272}
+      - {invariant: C246}
+      - {invariant: C248}
+      - {invariant: C253}
       - {invariant: C285}
-      - {invariant: C286}
+      - {invariant: C250}
       - {invariant: C287}
-      - {invariant: C288}
-      - {invariant: C289}
-      - {invariant: C290}
-      - {invariant: C291}
-      - {invariant: C292}
-      - {invariant: C293}
-      - {invariant: C294}
+      - {invariant: C228}
+      - {invariant: C251}
+      - {invariant: C229}
+      - {invariant: C252}
+      - {invariant: C255}
       - {invariant: C295}
-      - {invariant: C296}
-      - {invariant: C297}
-      - {invariant: C298}
-      - {invariant: C300}
-      - {invariant: C302}
-      - {invariant: C304}
-      - {invariant: C306}
-      - {invariant: C308}
-      - {invariant: C310}
-      - {invariant: C312}
       - {test: audit.TestShippedContracts}
       - {test: invariants.TestShippedInvariantsFire}
       - {script: audit}
@@ -430,11 +414,11 @@ sentences:
     must: ONLY
     words: "message gets belong to named trusted readers"
     answers:
-      - {invariant: C280}
-      - {invariant: C281}
-      - {invariant: C282}
-      - {invariant: C283}
-      - {invariant: C284}
+      - {invariant: C273}
+      - {invariant: C272}
+      - {invariant: C246}
+      - {invariant: C248}
+      - {invariant: C253}
       - {invariant: C285}
       - {row: LEDGER-GET}
       - {row: MAPPING-GET}
@@ -444,8 +428,8 @@ sentences:
       - {row: COMMIT-FACTS-GET}
       - {row: COMMIT-RECORDS-GET}
       - {row: RECW-GET}
-      - {invariant: C159}
-      - {invariant: C160}
+      - {invariant: C121}
+      - {invariant: C120}
       - {row: READER-FACTS-GET}
       - {departure: a-read-by-name-is-a-message-get}
   - id: "13.9-030"
@@ -453,8 +437,8 @@ sentences:
     must: ONLY
     words: "an active mapping gives the epoch; the timer writer's two reads"
     answers:
-      - {invariant: C281}
-      - {invariant: C284}
+      - {invariant: C272}
+      - {invariant: C253}
       - {row: RECW-GET}
       - {row: TIMERW-RECORDS-GET}
       - {row: TIMERW-ARMED-GET}
@@ -468,7 +452,7 @@ sentences:
     words: "the fire handler settles without a records read"
     answers:
       - {departure: the-commit-service-writes-leases-and-settles-timers}
-      - {invariant: C281}
+      - {invariant: C272}
       - {row: TIMER-FIRE-BIND}
       - {row: MANAGER-TIMER-FIRE-BIND}
       - {client: "fire handler: settles by a revision-pinned write", of: service}
@@ -517,7 +501,7 @@ sentences:
     must: only
     words: "Direct Get serves what fences nothing"
     answers:
-      - {invariant: C286}
+      - {invariant: C250}
       - {invariant: C287}
       - {row: CONTRACT-READ}
       - {resource: EPC, setting: allow_direct}
@@ -570,9 +554,7 @@ sentences:
     answers:
       - {row: CANON-CONSUME}
       - {consumer: canonD, setting: filter}
-      - {invariant: C291}
-      - {invariant: C304}
-      - {invariant: C305}
+      - {invariant: C251}
       - {invariant: C335}
       - {client: "canonicalizer: acknowledges after decision and enqueue", of: service}
       - {test: canonicalizer.TestStoppedBeforeEachWrite}
@@ -598,7 +580,7 @@ sentences:
     answers:
       - {row: CANON-FACTS-GET}
       - {invariant: C244}
-      - {invariant: C282}
+      - {invariant: C246}
       - {invariant: C287}
       - {residual: BODY-READ}
       - {client: "canonicalizer: reads its own families", of: service}
@@ -611,9 +593,9 @@ sentences:
     words: "of durable reads the caller has the reply rail"
     answers:
       - {row: REPLY}
-      - {invariant: C297}
-      - {invariant: C298}
-      - {invariant: C302}
+      - {invariant: C272}
+      - {invariant: C246}
+      - {invariant: C228}
   - id: "13.9-044"
     digest: "3cefae92ddd2"
     must: only
@@ -633,12 +615,9 @@ sentences:
       - {row: READER-EVE-BIND}
       - {row: READER-PROGRESS-BIND}
       - {row: READER-REC-BIND}
-      - {invariant: C297}
-      - {invariant: C298}
-      - {invariant: C299}
-      - {invariant: C302}
-      - {invariant: C303}
-      - {invariant: C314}
+      - {invariant: C272}
+      - {invariant: C246}
+      - {invariant: C228}
       - {test: spacetest.TestConforming}
       - {test: compile.TestControlProfiles}
   - id: "13.9-046"
@@ -651,9 +630,7 @@ sentences:
       - {row: PROV-EFFECTS}
       - {consumer: effD, setting: filter}
       - {consumer: effD, setting: ack}
-      - {invariant: C290}
-      - {invariant: C298}
-      - {invariant: C299}
+      - {invariant: C246}
       - {test: spacetest.TestConforming}
       - {test: compile.TestControlProfiles}
       - {test: compile.TestGrantsOfParameters}
@@ -666,7 +643,7 @@ sentences:
     words: "effects read decisions, not submissions"
     answers:
       - {consumer: effD, setting: filter}
-      - {invariant: C304}
+      - {invariant: C251}
       - {row: EFFECTS-BIND}
   - id: "13.9-048"
     digest: "9c9425c84a93"
@@ -730,7 +707,7 @@ sentences:
     words: "commit reads its facts back from the leader"
     answers:
       - {row: COMMIT-FACTS-GET}
-      - {invariant: C282}
+      - {invariant: C246}
       - {invariant: C287}
       - {residual: BODY-READ}
   - id: "13.9-055"
@@ -766,7 +743,7 @@ sentences:
     words: "records by Direct Get fence nothing"
     answers:
       - {row: COMMIT-RECORDS-GET}
-      - {invariant: C281}
+      - {invariant: C272}
       - {invariant: C287}
   - id: "13.9-059"
     digest: "8625a7d15168"
@@ -808,9 +785,7 @@ sentences:
       - {row: RECW-PUT}
       - {consumer: recwD, setting: name}
       - {consumer: recwD, setting: filter}
-      - {invariant: C292}
-      - {invariant: C306}
-      - {invariant: C307}
+      - {invariant: C229}
       - {client: "services: one writer for each kind", of: service}
       - {test: broker/services/records.TestOneWriterForEachKind}
       - {test: spacetest.TestConforming}
@@ -822,7 +797,7 @@ sentences:
     words: "the record writer checks the mapping on the leader"
     answers:
       - {row: RECW-GET}
-      - {invariant: C281}
+      - {invariant: C272}
       - {invariant: C287}
       - {client: "record writer: refuses unless the mapping is active", of: service}
       - {test: broker/services/records.TestWriters}
@@ -846,8 +821,10 @@ sentences:
       - {kind: uid}
       - {kind: frontier}
       - {kind: lifecycle-head}
-      - {invariant: C289}
-      - {invariant: C290}
+      - {invariant: C272}
+      - {invariant: C228}
+      - {invariant: C246}
+      - {invariant: C248}
       - {script: reader_kinds}
       - {test: compile.TestGrantsOfParameters}
   - id: "13.9-065"
@@ -855,8 +832,10 @@ sentences:
     must: only
     words: "class: provisioning's, mediated"
     answers:
-      - {invariant: C289}
-      - {invariant: C290}
+      - {invariant: C272}
+      - {invariant: C228}
+      - {invariant: C246}
+      - {invariant: C248}
       - {row: PROV-POOL}
       - {row: PROV-EFFECTS}
       - {row: PROV-REC}
@@ -883,7 +862,7 @@ sentences:
       - {row: TIMERW-ARM}
       - {row: TIMERW-RECORDS-GET}
       - {invariant: C253}
-      - {invariant: C281}
+      - {invariant: C272}
       - {residual: TIMER-FORGE}
       - {client: "timer writer: refuses requests with scheduling headers", of: service}
       - {row: TIMERW-CONSUME}
@@ -936,16 +915,14 @@ sentences:
     answers:
       - {row: LEDGER-GET}
       - {row: LISTENER-GATE-GET}
-      - {invariant: C280}
+      - {invariant: C273}
       - {resource: auth, setting: allow_direct}
   - id: "13.9-073"
     digest: "fa4db2f53a9c"
     must: never
     words: "no running auth credential creates a consumer there"
     answers:
-      - {invariant: C288}
-      - {invariant: C296}
-      - {invariant: C339}
+      - {invariant: C273}
       - {row: SCAN-AUTH}
       - {test: subject.TestJ3}
       - {test: compile.TestControlProfiles}
@@ -956,7 +933,7 @@ sentences:
     must: only
     words: "a body cannot be confined, so nothing is granted"
     answers:
-      - {invariant: C288}
+      - {invariant: C273}
       - {test: subject.TestJ3}
       - {test: compile.TestControlProfiles}
       - {test: audit.TestShippedContracts}
@@ -967,7 +944,7 @@ sentences:
     answers:
       - {profile: auth-scanner}
       - {row: SCAN-AUTH}
-      - {invariant: C288}
+      - {invariant: C273}
       - {invariant: C350}
       - {test: mint.TestRefused}
       - {test: compile.TestControlProfiles}
@@ -1024,19 +1001,15 @@ sentences:
       - {row: SCAN-API-INFO}
       - {row: SCAN-AUTH-INFO}
       - {row: SCAN-AUTH}
-      - {invariant: C288}
-      - {invariant: C296}
+      - {invariant: C273}
       - {invariant: C315}
-      - {invariant: C339}
   - id: "13.9-080"
     digest: "60767afe0773"
     must: ONLY
     words: "two sealed enumerators, beside provisioned readers"
     answers:
-      - {invariant: C288}
-      - {invariant: C289}
-      - {invariant: C296}
-      - {invariant: C297}
+      - {invariant: C273}
+      - {invariant: C272}
       - {row: SCAN-AUTH}
       - {row: SCAN-RECORDS}
       - {row: PROV-REC}
@@ -1050,7 +1023,7 @@ sentences:
     words: "the records scanner stays with its process"
     answers:
       - {profile: records-scanner}
-      - {invariant: C289}
+      - {invariant: C272}
       - {invariant: C350}
       - {test: mint.TestRefused}
       - {test: compile.TestControlProfiles}
@@ -1088,7 +1061,7 @@ sentences:
     answers:
       - {row: CANON-POOL-PROBE}
       - {row: CANON-FACTS-GET}
-      - {invariant: C283}
+      - {invariant: C248}
       - {invariant: C287}
       - {resource: EPW, setting: allow_direct}
       - {client: "canonicalizer: settles expired items instead", of: service}
@@ -1128,19 +1101,13 @@ sentences:
     answers:
       - {row: ACTIVATION-WATCH}
       - {invariant: C248}
-      - {invariant: C283}
-      - {invariant: C290}
-      - {invariant: C300}
-      - {invariant: C301}
-      - {invariant: C337}
   - id: "13.9-089"
     digest: "bc06a4472a82"
     must: ONLY
     words: "the owning endpoint alone takes from its pool"
     answers:
       - {row: POOL-BIND}
-      - {invariant: C300}
-      - {invariant: C301}
+      - {invariant: C248}
       - {residual: POOL-DRAIN}
   - id: "13.9-090"
     digest: "3a7e247e6ed6"
@@ -1150,8 +1117,7 @@ sentences:
       - {row: POOL-BIND}
       - {row: PROV-POOL}
       - {consumer: poolD, setting: filter}
-      - {invariant: C283}
-      - {invariant: C290}
+      - {invariant: C248}
       - {test: spacetest.TestConforming}
       - {client: "owner: acknowledges after the terminal", of: endpoint}
       - {test: broker/services/commit.TestPools}
@@ -1243,7 +1209,7 @@ sentences:
     answers:
       - {profile: records-scanner}
       - {row: SCAN-RECORDS}
-      - {invariant: C289}
+      - {invariant: C272}
       - {invariant: C350}
       - {test: mint.TestRefused}
       - {test: compile.TestControlProfiles}
@@ -1260,7 +1226,7 @@ sentences:
       - {consumer: recordsScanD, setting: ephemeral}
       - {consumer: recordsScanD, setting: ack}
       - {consumer: recordsScanD, setting: mem_storage}
-      - {invariant: C338}
+      - {invariant: C272}
       - {test: spacetest.TestConforming}
       - {test: claim.TestForcedConsumer}
       - {test: claim.TestScannerIsBonded}
@@ -1298,8 +1264,7 @@ sentences:
     answers:
       - {profile: retirement-cleaner}
       - {row: CLEANER-POOL}
-      - {invariant: C300}
-      - {invariant: C301}
+      - {invariant: C248}
       - {test: drain.TestDrain}
       - {test: drain.TestWithThePlane}
       - {test: compile.TestControlProfiles}
@@ -1328,9 +1293,8 @@ sentences:
       - {row: CLEANER-POOL}
       - {row: CLEANER-FACTS-GET}
       - {row: OWN-INBOX}
-      - {invariant: C282}
-      - {invariant: C300}
-      - {invariant: C301}
+      - {invariant: C246}
+      - {invariant: C248}
       - {hygiene: A002}
       - {residual: BODY-READ}
       - {test: spacetest.TestConforming}
@@ -1543,7 +1507,7 @@ sentences:
     words: "the listener checks the caller's own serve registration"
     answers:
       - {row: LISTENER-GATE-GET}
-      - {invariant: C280}
+      - {invariant: C273}
       - {residual: ALIAS-GATE}
       - {client: "listener: compares principal and epoch per request", of: service}
       - {test: plane.TestRailAuthorizesEveryRequest}
@@ -1570,7 +1534,7 @@ sentences:
       - {invariant: C220}
       - {invariant: C230}
       - {invariant: C231}
-      - {invariant: C280}
+      - {invariant: C273}
   - id: "13.9-129"
     digest: "024e09baf896"
     must: only
@@ -1647,7 +1611,7 @@ sentences:
       - {row: REG-PUT}
       - {row: REG-GET}
       - {invariant: C261}
-      - {invariant: C281}
+      - {invariant: C272}
       - {invariant: C287}
   - id: "13.9-137"
     digest: "510c60944ec8"
@@ -1751,17 +1715,19 @@ sentences:
       - {row: DEPROV-GOAL}
       - {row: DEPROV-EVE}
       - {row: DEPROV-REC}
-      - {invariant: C161}
-      - {invariant: C162}
+      - {invariant: C864}
+      - {invariant: C861}
       - {invariant: C330}
       - {invariant: C332}
       - {invariant: C334}
       - {invariant: C335}
-      - {invariant: C336}
-      - {invariant: C337}
-      - {invariant: C338}
-      - {invariant: C339}
-      - {invariant: C340}
+      - {invariant: C228}
+      - {invariant: C246}
+      - {invariant: C248}
+      - {invariant: C253}
+      - {invariant: C272}
+      - {invariant: C273}
+      - {invariant: C255}
       - {test: compile.TestSoleHolders}
       - {test: compile.TestGrantsOfParameters}
       - {test: compile.TestHostProfiles}
@@ -1810,7 +1776,7 @@ sentences:
     answers:
       - {row: CONTRACT-READ}
       - {invariant: C285}
-      - {invariant: C286}
+      - {invariant: C250}
       - {invariant: C295}
       - {client: "readers: compare an artifact with its digest", of: caller}
       - {test: ep.TestClosureDigest}
@@ -1821,9 +1787,8 @@ sentences:
     must: only
     words: "nobody manages the artifact store after setup"
     answers:
-      - {invariant: C152}
+      - {invariant: C250}
       - {invariant: C330}
-      - {invariant: C331}
       - {invariant: C332}
       - {invariant: C334}
       - {row: PROV-EPC}
@@ -1945,7 +1910,7 @@ sentences:
     answers:
       - {row: CONTRACT-READ}
       - {row: READER-REPLY}
-      - {invariant: C286}
+      - {invariant: C250}
       - {test: reads.TestReads}
       - {test: compile.TestControlProfiles}
   - id: "13.9-163"

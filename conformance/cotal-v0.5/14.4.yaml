@@ -15,8 +15,7 @@ sentences:
       - {resource: WFJ, setting: max_bytes}
       - {row: PROV-WFJ}
       - {invariant: C330}
-      - {invariant: C331}
-      - {invariant: C333}
+      - {invariant: C255}
       - {residual: PURGE-JOURNALS}
       - {row: RUN-PURGE}
       - {test: spacetest.TestSettings}

@@ -77,5 +77,4 @@ sentences:
     words: "a migration leaves the journal alone"
     answers:
       - {invariant: C255}
-      - {invariant: C333}
       - {row: RUN-RECORDS}

@@ -22,15 +22,33 @@ sentences:
       - {row: RUN-REPLAY}
       - {invariant: C255}
       - {invariant: C256}
-      - {invariant: C294}
-      - {invariant: C310}
-      - {invariant: C311}
-      - {invariant: C340}
       - {test: compile.TestControlProfiles}
   - id: "14.6-003"
     digest: "62d0783cac11"
     must: never
     words: "agents create no stream"
     answers:
-      - {invariant: C152}
+      - {invariant: C120}
+      - {invariant: C121}
+      - {invariant: C123}
+      - {invariant: C124}
+      - {invariant: C125}
+      - {invariant: C126}
+      - {invariant: C128}
+      - {invariant: C228}
+      - {invariant: C229}
+      - {invariant: C246}
+      - {invariant: C248}
+      - {invariant: C250}
+      - {invariant: C251}
+      - {invariant: C252}
+      - {invariant: C253}
+      - {invariant: C255}
+      - {invariant: C272}
+      - {invariant: C273}
+      - {invariant: C860}
+      - {invariant: C861}
+      - {invariant: C862}
+      - {invariant: C863}
+      - {invariant: C864}
       - {test: compile.TestSoleHolders}

@@ -84,7 +84,7 @@ sentences:
     words: "the read ACL bounds history"
     answers:
       - {row: CHAT-HISTORY}
-      - {invariant: C156}
+      - {invariant: C860}
       - {test: cotal.TestChat}
       - {test: compile.TestAppendixB}
   - id: "7-011"

@@ -9,7 +9,7 @@ sentences:
       - {row: DM-BIND}
       - {row: PROV-DM-DURABLE}
       - {row: AGENT-DENY-CREATE}
-      - {invariant: C155}
+      - {invariant: C861}
       - {script: demo}
       - {test: compile.TestAppendixB}
   - id: "8-002"
@@ -32,7 +32,7 @@ sentences:
       - {row: TASK-BIND}
       - {row: PROV-SVC-DURABLE}
       - {row: AGENT-DENY-CREATE}
-      - {invariant: C154}
+      - {invariant: C862}
       - {script: principal}
       - {test: compile.TestAppendixB}
   - id: "8-004"
@@ -84,7 +84,7 @@ sentences:
     answers:
       - {row: READER-ACL-GET}
       - {row: MEMBERS-GET}
-      - {invariant: C157}
+      - {invariant: C863}
       - {client: "delivery: checks ACL and membership per copy", of: service}
       - {test: delivery.TestDelivery}
       - {test: cotal.TestChat}
@@ -98,9 +98,8 @@ sentences:
     words: "the checked read is not the agent's own"
     answers:
       - {row: READER-BIND}
-      - {invariant: C157}
-      - {invariant: C158}
-      - {invariant: C122}
+      - {invariant: C863}
+      - {invariant: C864}
       - {invariant: C400}
       - {test: compile.TestAppendixB}
       - {test: delivery.TestDelivery}
@@ -158,7 +157,6 @@ sentences:
       - {row: FEED-PUT}
       - {row: OBSERVE-MEMBERSHIP-WATCH}
       - {invariant: C124}
-      - {invariant: C380}
       - {invariant: C381}
       - {row: OBSERVE-MEMBERSHIP-INFO}
       - {row: OBSERVE-MEMBERSHIP-WATCH-INFO}
@@ -167,7 +165,7 @@ sentences:
     must: ONLY
     words: "the feed is for display and decides nothing"
     answers:
-      - {invariant: C380}
+      - {invariant: C124}
       - {invariant: C381}
       - {row: READER-ACL-GET}
       - {row: MEMBERS-GET}

@@ -30,8 +30,8 @@ sentences:
       - {row: DM-BIND}
       - {row: TASK-BIND}
       - {row: AGENT-DENY-CREATE}
-      - {invariant: C154}
-      - {invariant: C155}
+      - {invariant: C862}
+      - {invariant: C861}
       - {test: compile.TestAppendixB}
   - id: "9-005"
     digest: "f7782e6fb7de"
@@ -39,9 +39,8 @@ sentences:
     words: "backstop by the own dlv_, nothing on the fan-out store"
     answers:
       - {row: DLV-BIND}
-      - {invariant: C154}
-      - {invariant: C157}
-      - {invariant: C158}
+      - {invariant: C863}
+      - {invariant: C864}
       - {invariant: C400}
       - {test: compile.TestAppendixB}
   - id: "9-006"
@@ -53,8 +52,9 @@ sentences:
       - {row: TASK-BIND}
       - {row: DLV-BIND}
       - {row: AGENT-DENY-CREATE}
-      - {invariant: C154}
-      - {invariant: C155}
+      - {invariant: C862}
+      - {invariant: C864}
+      - {invariant: C861}
       - {script: demo}
       - {test: compile.TestAppendixB}
   - id: "9-007"
@@ -63,7 +63,7 @@ sentences:
     words: "on CHAT an agent creates the pinned history consumer alone"
     answers:
       - {row: CHAT-HISTORY}
-      - {invariant: C156}
+      - {invariant: C860}
       - {test: subject.TestJ2}
       - {script: demo}
       - {invariant: C388}
@@ -78,8 +78,8 @@ sentences:
       - {row: READER-ACL-GET}
       - {row: MEMBERS-GET}
       - {row: READER-HANDOFF}
-      - {invariant: C122}
-      - {invariant: C157}
+      - {invariant: C863}
+      - {invariant: C864}
       - {client: "delivery: re-authorizes before it hands off", of: service}
       - {test: delivery.TestDelivery}
       - {row: MEMBERS-PUT}
@@ -91,7 +91,8 @@ sentences:
     words: "a mention's copy goes to authorized targets"
     answers:
       - {row: READER-ACL-GET}
-      - {invariant: C122}
+      - {invariant: C863}
+      - {invariant: C864}
       - {client: "fan-out: checks the target's read ACL", of: service}
       - {test: delivery.TestDelivery}
       - {row: FANOUT-BIND}
@@ -158,7 +159,9 @@ sentences:
       - {row: OBSERVE-CHAT-CREATE}
       - {row: OBSERVE-PRESENCE-WATCH}
       - {row: OBSERVE-CHANNELS-WATCH}
-      - {invariant: C127}
+      - {invariant: C860}
+      - {invariant: C861}
+      - {invariant: C862}
   - id: "9-015"
     digest: "9521dbe43fce"
     must: row

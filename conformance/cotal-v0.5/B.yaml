@@ -10,7 +10,8 @@ sentences:
       - {row: READER-HANDOFF}
       - {row: DLV-BIND}
       - {consumer: dlvD, setting: filter}
-      - {invariant: C122}
+      - {invariant: C863}
+      - {invariant: C864}
       - {invariant: C400}
   - id: "B-002"
     digest: "d08751bb83f2"
@@ -53,20 +54,15 @@ sentences:
     must: only
     words: "no raw read of the control surface for an agent"
     answers:
-      - {invariant: C281}
-      - {invariant: C282}
+      - {invariant: C272}
+      - {invariant: C246}
       - {invariant: C285}
-      - {invariant: C286}
+      - {invariant: C250}
       - {invariant: C287}
-      - {invariant: C289}
-      - {invariant: C290}
+      - {invariant: C228}
+      - {invariant: C248}
+      - {invariant: C253}
       - {invariant: C295}
-      - {invariant: C297}
-      - {invariant: C298}
-      - {invariant: C299}
-      - {invariant: C302}
-      - {invariant: C303}
-      - {invariant: C314}
       - {test: compile.TestAppendixB}
       - {test: audit.TestShippedContracts}
       - {test: compile.TestGrantsOfParameters}
@@ -87,16 +83,28 @@ sentences:
       - {row: AGENT-PRESENCE-INFO}
       - {row: AGENT-CHANNELS-INFO}
       - {row: AGENT-DLVKV-INFO}
-      - {invariant: C629}
-      - {invariant: C630}
+      - {invariant: C861}
+      - {invariant: C121}
+      - {invariant: C126}
+      - {invariant: C228}
+      - {invariant: C229}
+      - {invariant: C246}
+      - {invariant: C248}
+      - {invariant: C250}
+      - {invariant: C251}
+      - {invariant: C252}
+      - {invariant: C253}
+      - {invariant: C255}
+      - {invariant: C862}
+      - {invariant: C863}
       - {test: compile.TestAppendixB}
   - id: "B-008"
     digest: "cda13f17e82a"
     must: never
     words: "none of DM or TASK"
     answers:
-      - {invariant: C629}
-      - {invariant: C630}
+      - {invariant: C861}
+      - {invariant: C862}
       - {test: compile.TestAppendixB}
   - id: "B-009"
     digest: "e8efa054e6f2"
@@ -104,7 +112,7 @@ sentences:
     words: "history creates, one filter each, pinned"
     answers:
       - {row: CHAT-HISTORY}
-      - {invariant: C156}
+      - {invariant: C860}
       - {test: subject.TestJ2}
       - {script: demo}
       - {test: compile.TestAppendixB}
@@ -118,7 +126,7 @@ sentences:
     answers:
       - {row: DM-BIND}
       - {row: AGENT-DENY-CREATE}
-      - {invariant: C155}
+      - {invariant: C861}
       - {script: demo}
       - {test: compile.TestAppendixB}
   - id: "B-011"
@@ -128,9 +136,8 @@ sentences:
     answers:
       - {row: DLV-BIND}
       - {row: AGENT-DENY-CREATE}
-      - {invariant: C154}
-      - {invariant: C157}
-      - {invariant: C158}
+      - {invariant: C864}
+      - {invariant: C863}
       - {test: compile.TestAppendixB}
   - id: "B-012"
     digest: "d38f0e78ef6c"
@@ -155,9 +162,11 @@ sentences:
     answers:
       - {row: CHAT-HISTORY}
       - {row: AGENT-DENY-CREATE}
-      - {invariant: C154}
-      - {invariant: C155}
-      - {invariant: C156}
+      - {invariant: C862}
+      - {invariant: C863}
+      - {invariant: C864}
+      - {invariant: C861}
+      - {invariant: C860}
       - {test: compile.TestAppendixB}
       - {invariant: C388}
   - id: "B-015"
@@ -166,7 +175,7 @@ sentences:
     words: "other creates on CHAT are absent, not denied"
     answers:
       - {row: CHAT-HISTORY}
-      - {invariant: C156}
+      - {invariant: C860}
       - {test: compile.TestAppendixB}
       - {invariant: C388}
       - {invariant: C389}
@@ -175,7 +184,9 @@ sentences:
     must: only
     words: "an observer publishes read verbs alone"
     answers:
-      - {invariant: C127}
+      - {invariant: C860}
+      - {invariant: C861}
+      - {invariant: C862}
       - {test: compile.TestAppendixB}
       - {row: OBSERVE-CHAT-CREATE}
       - {row: OBSERVE-CHAT-NEXT}
@@ -200,10 +211,29 @@ sentences:
     answers:
       - {test: compile.TestHostProfiles}
       - {test: compile.TestSoleHolders}
-      - {invariant: C150}
-      - {invariant: C151}
-      - {invariant: C152}
-      - {invariant: C153}
+      - {invariant: C120}
+      - {invariant: C121}
+      - {invariant: C123}
+      - {invariant: C124}
+      - {invariant: C125}
+      - {invariant: C126}
+      - {invariant: C128}
+      - {invariant: C860}
+      - {invariant: C861}
+      - {invariant: C862}
+      - {invariant: C863}
+      - {invariant: C864}
+      - {invariant: C228}
+      - {invariant: C229}
+      - {invariant: C246}
+      - {invariant: C248}
+      - {invariant: C250}
+      - {invariant: C251}
+      - {invariant: C252}
+      - {invariant: C253}
+      - {invariant: C255}
+      - {invariant: C272}
+      - {invariant: C273}
   - id: "B-019"
     digest: "298bfe49d54c"
     must: never
@@ -222,11 +252,10 @@ sentences:
       - {consumer: goalD, setting: pull}
       - {consumer: eveD, setting: pull}
       - {consumer: recD, setting: pull}
-      - {invariant: C289}
-      - {invariant: C290}
-      - {invariant: C297}
-      - {invariant: C298}
-      - {invariant: C302}
+      - {invariant: C272}
+      - {invariant: C228}
+      - {invariant: C246}
+      - {invariant: C248}
   - id: "B-020"
     digest: "a5b89ac735a2"
     must: only

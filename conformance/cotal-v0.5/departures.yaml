@@ -272,6 +272,16 @@ departures:
       §13.9 gives each writer and the read mediator a principal of its own. Here only the record writers have one each, `local.records_<kind>`.
       The other services share `local.manager`, though each login has only its profile's permissions. One process holds all these logins, and
       one takeover revokes them all. A flaw in one service can therefore expose the logins of the others.
+  - title: "The maximum agent fits only with mediated reads"
+    at: "§13.9, §13.12"
+    basis: measurement
+    reason: |
+      §13.9 validates the gate of 16,384 bytes with an agent that has every baseline grant, and twelve commands on each of three endpoints.
+      §13.12 gives it identities of maximum length. With Appendix B's baseline (`reads: direct`), the longest names and the one channel
+      `general`, its JWT has 19,277 bytes, and minting refuses it. So the fixture `agent-maximum` has `reads: mediated`, and 16,306 bytes.
+
+      With ordinary names, such as `alice` and `com.acme.shop0`, the agent fits with that baseline, at 7,781 bytes. These three figures are for
+      whole endpoints. Listed command by command, even the ordinary names take 25,965 bytes (`TestMaximumAgentSizes`).
   - title: "A read by name is a message get"
     at: "§13.9"
     basis: judgment

@@ -51,7 +51,7 @@ func TestTraits(t *testing.T) {
 		if c.Power {
 			power = append(power, c.Code)
 		}
-		if c.Set == nil && c.Samples == nil && !strings.HasPrefix(c.Code, "A08") || c.FilesOnly {
+		if c.Set == nil && c.Samples == nil && !c.Whole && !strings.HasPrefix(c.Code, "A08") || c.FilesOnly {
 			outside = append(outside, c.Code)
 		}
 	}

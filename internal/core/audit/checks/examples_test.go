@@ -20,17 +20,19 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	. "github.com/cotalctl/cotalctl/internal/dev/test/audittest"
+	"github.com/cotalctl/cotalctl/internal/tool/diff"
+	"github.com/cotalctl/cotalctl/internal/tool/guards"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
 var exampleClock = time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)
 
 // readExample reads testdata/examples/CODE.txtar. Its comment is Markdown for the notes of the page. Its files are below bad/ and good/,
-// or at the top if both sides have them:
+// or at the top if both sides have them. Those below base/ make the contract that audit --base compares with.
 //
 //	operator.yaml, account.yaml, user.yaml, activation.yaml   claims, which are signed
 //	rows.yaml, resources.yaml, contract.yaml                  completed by testdata/example-contract.txtar
-//	nats.conf, baseline.json                                  as they are
+//	nats.conf, baseline.json, fixtures.yaml                   as they are
 //	flags                                                     --control-line N
 //
 // <account> and the other names in signExample stand for public keys, and <account.jwt> for the signed account.yaml.
@@ -62,21 +64,41 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// auditExample audits the files of one side, or its contract if it has no others.
-func auditExample(t *testing.T, a *txtar.Archive, side string) *audit.Report {
+func sideFiles(a *txtar.Archive, side string) map[string]string {
 	files := map[string]string{}
 	for _, f := range a.Files {
 		if dir, name := path.Split(f.Name); dir == "" || dir == side {
 			files[name] = string(f.Data)
 		}
 	}
+	return files
+}
+
+// auditContract audits a contract with its fixtures, and by the base if the example has one.
+func auditContract(t *testing.T, a *txtar.Archive, cfg audit.Config) *audit.Report {
+	r := JudgedContract(t, cfg)
+	if slices.ContainsFunc(a.Files, func(f txtar.File) bool { return path.Dir(f.Name) == "base" }) {
+		base := &guards.Base{Version: diff.NewVersion(exampleContract(t, sideFiles(a, "base/")), "app")}
+		changes, err := guards.Compare(base, diff.NewVersion(cfg.Contract, "app"), cfg, r, nil)
+		Must(t, err)
+		r.Add(changes.Findings()...)
+	}
+	failed, _, err := guards.VerifyFixtures(cfg.Contract, "app", "")
+	Must(t, err)
+	r.Add(failed...)
+	return r
+}
+
+// auditExample audits the files of one side, or its contract if it has no others.
+func auditExample(t *testing.T, a *txtar.Archive, side string) *audit.Report {
+	files := sideFiles(a, side)
 	cfg := audit.Config{Now: exampleClock, Contract: exampleContract(t, files)}
 	if flags := takeFile(files, "flags"); flags != "" {
 		_, err := fmt.Sscanf(flags, "--control-line %d", &cfg.ControlLine)
 		Must(t, err)
 	}
 	if len(files) == 0 {
-		return JudgedContract(t, cfg)
+		return auditContract(t, a, cfg)
 	}
 	signExample(t, files)
 	dir, baseline := t.TempDir(), takeFile(files, "baseline.json")
@@ -112,6 +134,9 @@ func exampleContract(t *testing.T, files map[string]string) *contract.Contract {
 			own = string(f.Data) + own
 		}
 		fsys["app/"+f.Name] = &fstest.MapFile{Data: []byte(own)}
+	}
+	if text := takeFile(files, "fixtures.yaml"); text != "" {
+		fsys["app/fixtures.yaml"] = &fstest.MapFile{Data: []byte(text)}
 	}
 	c, err := matrix.Load(fsys, "app")
 	Must(t, err)

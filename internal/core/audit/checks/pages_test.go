@@ -14,6 +14,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/txtar"
 
+	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/invariants"
 	. "github.com/cotalctl/cotalctl/internal/dev/test/audittest"
@@ -66,7 +67,11 @@ func TestKindsAreDocumented(t *testing.T) {
 	text, err := os.ReadFile(docsDir + "reference/contract-keys.md")
 	Must(t, err)
 	for kind := range invariants.Kinds {
-		if !strings.Contains(string(text), "\n| `"+kind+"` |") {
+		entry := "\n| `" + kind + "` |"
+		if kind == audit.KindOwners { // it is not written as an invariant
+			entry = "\n## Owners\n"
+		}
+		if !strings.Contains(string(text), entry) {
 			t.Errorf("docs/reference/contract-keys.md has no row for the kind %s", kind)
 		}
 	}
@@ -121,6 +126,9 @@ func exampleText(t *testing.T, a *txtar.Archive) (text string) {
 	}
 	if sides["bad/"] == "" || sides["good/"] == "" {
 		t.Errorf("an example lacks bad/ or good/:\n%s", txtar.Format(a))
+	}
+	if sides["base/"] != "" {
+		sides[""] += "### Base\n\n" + sides["base/"]
 	}
 	return text + sides[""] + "### Bad\n\n" + sides["bad/"] + "### Good\n\n" + sides["good/"]
 }
