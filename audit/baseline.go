@@ -180,8 +180,9 @@ func (r *Report) markKnown(b *Baseline) (left []int) {
 	return left
 }
 
-// markReplaced marks the findings about owners that a baseline knows under the codes of the invariants which the owners replace. One such
-// invariant may have become the owners of several stores, so an entry is not used up.
+// markReplaced marks the findings of invariants that have replaced others, if the baseline knows the permission under an earlier code. One
+// invariant may have become the owners of several stores, so an entry is not used up. The built-in owners also forbid actions that only
+// general checks used to report, so for them any code counts.
 func (r *Report) markReplaced(b *Baseline, left []int) {
 	rules := r.rulesByCode()
 	byPermission := map[known][]int{}
@@ -189,8 +190,13 @@ func (r *Report) markReplaced(b *Baseline, left []int) {
 		e.Code = ""
 		byPermission[e.known] = append(byPermission[e.known], i)
 	}
-	for _, f := range r.filter(func(f *Finding) bool { return rules[f.Code].Was != "" }) {
+	for i := range r.Findings {
+		f := &r.Findings[i]
 		rule := rules[f.Code]
+		converted := rule.Page != "" && f.Entry != "" && (rule.Kind == KindOwners || rule.Was != "")
+		if rule.Was == "" && !converted {
+			continue
+		}
 		key := f.known(b.dir)
 		key.Code = ""
 		for _, i := range byPermission[key] {
@@ -198,11 +204,9 @@ func (r *Report) markReplaced(b *Baseline, left []int) {
 			if e.Code == f.Code || rank(e.Severity) > rank(f.Severity) || !f.within(e) {
 				continue
 			}
-			// Owners also forbid the actions that no profile has, which only these kinds used to report.
-			forbidden := rules[e.Code].Kind == KindConfined || rules[e.Code].Kind == KindNever
 			if rule.answersTo(e.Code) {
 				left[i] = 0
-			} else if rule.Kind != KindOwners || !forbidden {
+			} else if !converted {
 				continue
 			}
 			f.Baselined = f.Waived == nil

@@ -22,7 +22,7 @@ func Contract(cfg Config) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	others, err := first.otherTopologies()
+	others, err := first.others()
 	if err != nil {
 		return nil, err
 	}
@@ -46,22 +46,35 @@ func Contract(cfg Config) (*Report, error) {
 	return first.done()
 }
 
-func (r *run) otherTopologies() (others []*run, err error) {
+// others returns a run for each further topology, and for each space that a condition names.
+func (r *run) others() (others []*run, err error) {
 	cfg := r.cfg
-	if _, collects := cfg.Rules.(*Collector); collects || cfg.Topology != "" && !cfg.AllTopologies {
+	if _, collects := cfg.Rules.(*Collector); collects {
 		return nil, nil
 	}
+	topologies := []*contract.Topology{r.Contract.Placed}
+	if cfg.Topology == "" || cfg.AllTopologies {
+		topologies = append(topologies, slice.Filter(cfg.Contract.Topologies, func(t *contract.Topology) bool { return t != r.Contract.Placed })...)
+	}
+	spaces := []string{r.Contract.SampleSpace}
+	for _, row := range cfg.Contract.Rows {
+		if !cfg.Contract.Policy { // a policy has only the space of its own name
+			spaces = append(spaces, slice.Filter(contract.SpacesOf(cfg.Contract, row), r.Contract.IsSpace)...)
+		}
+	}
 	cfg.NoDeputies = true
-	for _, t := range cfg.Contract.Topologies {
-		if t == r.Contract.Placed {
-			continue
+	for _, cfg.Space = range sorted.Set(spaces) {
+		for _, t := range topologies {
+			if t == r.Contract.Placed && cfg.Space == r.Contract.SampleSpace {
+				continue
+			}
+			cfg.Topology = t.Name
+			other, err := newRun(cfg)
+			if err != nil {
+				return nil, err
+			}
+			others = append(others, other)
 		}
-		cfg.Topology = t.Name
-		other, err := newRun(cfg)
-		if err != nil {
-			return nil, err
-		}
-		others = append(others, other)
 	}
 	return others, nil
 }
@@ -108,8 +121,8 @@ func (r *run) sampleUsers(p *contract.Profile, first *contract.Topology) int {
 	return 1 + oneIf(r.Contract.Placed == first)
 }
 
-// merge adds what only the run of another topology has found: its errors, and all findings about rows that this topology lacks. Its other
-// warnings describe a deployment that was not chosen.
+// merge adds what only the run of another topology or space has found: its errors, and all findings about rows that this run lacks. Its
+// other warnings describe a deployment that was not chosen.
 func (r *run) merge(other *run) {
 	key := func(f *Finding) [5]string {
 		if len(f.Rows) == 0 && f.Entry == "" {
@@ -121,11 +134,13 @@ func (r *run) merge(other *run) {
 	for _, f := range r.list {
 		known[key(f)] = true
 	}
-	absent := func(id string) bool { return !r.Contract.Row[id].In(r.Contract.Placed.Name) }
+	absent := func(id string) bool { return r.Contract.AppliesElsewhere(r.Contract.Row[id]) }
 	for _, f := range other.list {
 		ownRows := !f.declared() && f.writes == nil && slices.ContainsFunc(f.Rows, absent)
 		if !known[key(f)] && (f.Severity == Error || ownRows) {
-			f.Topology = other.Contract.Placed.Name
+			if other.Contract.Placed != r.Contract.Placed {
+				f.Topology = other.Contract.Placed.Name
+			}
 			r.list = append(r.list, f)
 		}
 	}

@@ -37,7 +37,9 @@ func coverageOf(cfg Config, runs []*run) *Coverage {
 	out := &Coverage{IdleRows: []string{}, Also: []string{}, Rules: len(PolicyRules(cfg.Rules))}
 	gaps := map[string][]string{}
 	for _, r := range runs {
-		out.Topologies = append(out.Topologies, r.Contract.Placed.Name)
+		if name := r.Contract.Placed.Name; !slices.Contains(out.Topologies, name) {
+			out.Topologies = append(out.Topologies, name)
+		}
 		for _, g := range r.gaps {
 			gaps[g.Kind] = append(gaps[g.Kind], g.Name)
 		}

@@ -88,7 +88,7 @@ func junitRule(s *junit.Suite, rule *Rule, findings []*Finding, failOn string) {
 
 // line formats a finding as one line.
 func (f *Finding) line() string {
-	said := f.Message
+	said := f.Message + f.seeAlso()
 	if len(f.residuals) > 0 { // name the residuals only; the text report describes them
 		said = strings.Join(f.residuals, ", ") + " of row " + strings.Join(f.Rows, ", ")
 	}

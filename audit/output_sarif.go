@@ -270,6 +270,7 @@ func (f *sarifFinding) sarif(rule int, dir string) sarifResult {
 	if f.Witness != "" {
 		text += "; for example " + f.Witness
 	}
+	text += f.seeAlso()
 	out := sarifResult{RuleID: f.Code, RuleIndex: rule, Level: f.Severity, Message: sarifMessage(sentence(text)),
 		Fingerprints: map[string]string{fingerprintKey: f.id, lineHashKey: f.lineHash}, Suppressions: []sarifSuppression{},
 		Properties: sarifResultProps{clean(f.Subject), clean(f.Entry), f.Dir, f.Rows, f.Cite, clean(f.Witness), f.Cause}}

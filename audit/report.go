@@ -99,6 +99,17 @@ func (f *Finding) at() string {
 	return f.File
 }
 
+// seeAlso continues the message in formats that have no fields for the topology and the guard.
+func (f *Finding) seeAlso() (text string) {
+	if f.Topology != "" {
+		text += "; in topology " + f.Topology
+	}
+	if f.Guard != "" {
+		text += "; see " + f.Guard
+	}
+	return text
+}
+
 // Waiver accepts a finding until a date. A waived finding does not fail the audit.
 type Waiver struct {
 	Reason string `json:"reason"`

@@ -108,7 +108,7 @@ func describeAccess(accesses map[invariants.Access][]string) []InputAccess {
 func describeSpace(c *grantee.Contract, rules *invariants.Rules) *InputSpace {
 	out := &InputSpace{Name: rules.Name, Resources: describeStores(c, rules.Space), Invariants: []InputInvariant{}}
 	for _, r := range rules.All {
-		out.Invariants = append(out.Invariants, describeRule(r))
+		out.Invariants = append(out.Invariants, slice.Map(r.Exclusives(), describeRule)...) // released rules select by these kinds
 	}
 	return out
 }
@@ -193,8 +193,6 @@ func restated(inv *contract.Invariant) bool {
 		return inv.Direction == "" || inv.Direction == contract.DirPublish
 	case KindNever:
 		return inv.Direction == "" || inv.Direction == contract.DirBoth
-	case KindOwners:
-		return false
 	case KindLifetime:
 		return inv.Max == 0
 	}

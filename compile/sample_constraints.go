@@ -24,6 +24,10 @@ func agree(params []*contract.Param, m map[string]any) {
 		}
 		m[p.Name] = texts
 	}
+	meetNeeds(params, m)
+}
+
+func meetNeeds(params []*contract.Param, m map[string]any) {
 	for _, p := range params {
 		if m[p.Name] == true && slices.ContainsFunc(p.Needs, func(c contract.Cond) bool { return !satisfy(params, m, c) }) {
 			if m[p.Name] = false; p.Default == false {
@@ -57,16 +61,21 @@ func satisfy(params []*contract.Param, m map[string]any, c contract.Cond) bool {
 	}
 	m[name] = append(slices.Clone(listOf(v)), c.Values[0])
 	at := slices.IndexFunc(params, func(p *contract.Param) bool { return p.Name == name })
-	list, field, ok := strings.Cut(params[at].Within, ".")
-	if !ok {
+	return coverBy(params[at].Within, m, c.Values[0])
+}
+
+// coverBy adds a record with a text to the list that within names as "list.field", and reports whether it could. Other forms need none.
+func coverBy(within string, m map[string]any, text any) bool {
+	list, field, ok := strings.Cut(within, ".")
+	records := listOf(m[list])
+	if !ok || slices.ContainsFunc(records, func(r any) bool { return r.(map[string]any)[field] == text }) {
 		return true
 	}
-	records := listOf(m[list])
 	if len(records) == 0 {
 		return false
 	}
 	one := maps.Clone(records[0].(map[string]any))
-	one[field] = c.Values[0]
+	one[field] = text
 	m[list] = append(slices.Clone(records), one)
 	return true
 }

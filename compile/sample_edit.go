@@ -30,7 +30,6 @@ type slot struct {
 	typ   *contract.Type
 	value any
 	store func(any) // nil removes the value
-	in    fieldSet  // zero for an element of a list
 }
 
 func (p *slot) set(v any) {
@@ -65,15 +64,18 @@ func (e *edit) meet(loops []contract.Each, when []contract.Cond) {
 	}
 	for _, set := range slices.Backward(e.entered) {
 		set.cover()
-		agree(set.params, set.values)
+		meetNeeds(set.params, set.values)
 	}
 }
 
-// cover adds the elements of each list to the list that it must be within.
+// cover adds the elements of each list to the list that it must be within. If that one is empty, it empties the first.
 func (f fieldSet) cover() {
 	for _, p := range f.params {
 		for _, element := range listOf(f.values[p.Name]) {
-			if outer, given := f.values[p.Within]; given && !slices.Contains(listOf(outer), element) {
+			outer, given := f.values[p.Within]
+			if given && len(listOf(outer)) == 0 || !coverBy(p.Within, f.values, element) {
+				f.values[p.Name] = []any{}
+			} else if given && !slices.Contains(listOf(outer), element) {
 				f.values[p.Within] = append(listOf(outer), element)
 			}
 		}
@@ -86,7 +88,7 @@ func (e *edit) field(in fieldSet, name string) *slot {
 		return nil
 	}
 	e.entered = append(e.entered, in)
-	return &slot{typ: param.Type, value: in.values[name], in: in, store: func(v any) {
+	return &slot{typ: param.Type, value: in.values[name], store: func(v any) {
 		in.values[name] = v
 		if v == nil {
 			delete(in.values, name)
@@ -159,25 +161,14 @@ func (e *edit) apply(c contract.Cond, p *slot) {
 			p.set(e.named(p.typ, c.Values[0]))
 		}
 	case contract.CondHas:
-		e.include(c, p)
+		if !slices.ContainsFunc(listOf(p.value), func(v any) bool { return choiceName(v) == c.Values[0] }) {
+			p.set(append(listOf(p.value), e.named(p.typ.Elem, c.Values[0])))
+		}
 	case contract.CondAny:
 		element := e.element(p)
 		for _, sub := range c.Sub {
 			e.apply(sub, e.below(element, sub.Path))
 		}
-	}
-}
-
-// include adds the element that a condition "has" names to a list.
-func (e *edit) include(c contract.Cond, p *slot) {
-	list := listOf(p.value)
-	switch {
-	case slices.ContainsFunc(list, func(v any) bool { return choiceName(v) == c.Values[0] }):
-	case p.typ.Elem.Kind == contract.TypeScalar && p.in.values != nil: // another list may have to get it too
-		c.Path = c.Path[len(c.Path)-1:]
-		satisfy(p.in.params, p.in.values, c)
-	default:
-		p.set(append(list, e.named(p.typ.Elem, c.Values[0])))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"maps"
+	"math"
 	"reflect"
 	"slices"
 	"strings"
@@ -19,11 +20,10 @@ type goal struct {
 	when []contract.Cond
 }
 
-// goalsOf lists what the samples of a profile must reach: each row with each value that its conditions name. A conditional row must also
-// be seen where a conditional deny does not hold and, if an invariant compares two grants, beside each other conditional row.
+// goalsOf lists what the samples of a profile must reach: each row with each value that its conditions name. Each allow must also be seen
+// where conditional denies do not hold.
 func goalsOf(c *contract.Contract, p *contract.Profile) (goals []goal) {
-	compares := slices.ContainsFunc(c.Invariants, func(inv *contract.Invariant) bool { return len(inv.Between) > 0 })
-	var beside [][]contract.Cond
+	var denies []*contract.Row
 	for row := range c.RowsOf(p.Name) {
 		loops := slices.ContainsFunc(row.Each, func(e contract.Each) bool { return len(e.Path) > 1 })
 		if len(row.When) == 0 && !loops || Idle(c, p, row) {
@@ -32,21 +32,70 @@ func goalsOf(c *contract.Contract, p *contract.Profile) (goals []goal) {
 		for _, when := range spelledOut(row.When) {
 			goals = append(goals, goal{row, when})
 		}
-		ofParams := slice.Filter(row.When, func(c contract.Cond) bool { return p.TypeOf(c.Path[0]) != nil })
 		if row.Deny {
-			beside = append(beside, opposites(p, ofParams)...)
-		} else if compares && len(ofParams) > 0 {
-			beside = append(beside, ofParams)
+			denies = append(denies, row)
 		}
 	}
-	for _, g := range slices.Clone(goals) {
-		for _, more := range beside {
-			if !g.row.Deny && !contradicts(g.when, more) {
-				goals = append(goals, goal{g.row, slices.Concat(more, g.when)})
-			}
-		}
+	if denies == nil {
+		return goals
+	}
+	unconditional := goal{row: &contract.Row{ID: denies[0].ID}}
+	for _, g := range append(slice.Filter(goals, goal.allows), unconditional) {
+		goals = append(goals, g.without(p, denies)...)
 	}
 	return goals
+}
+
+func (g goal) allows() bool { return !g.row.Deny }
+
+// and returns the goal with more conditions, or false if they plainly cannot hold together with its own.
+func (g goal) and(more ...contract.Cond) (goal, bool) {
+	return goal{g.row, slices.Concat(more, g.when)}, !contradicts(g.when, more)
+}
+
+// beside returns the goal that two rows apply at once. It follows the loops of only one.
+func (g goal) beside(p *contract.Profile, other goal) (goal, bool) {
+	if len(other.row.Each) > len(g.row.Each) {
+		g, other = other, g
+	}
+	both, ok := g.and(onParams(p, other.when)...)
+	return both, ok && g.row != other.row
+}
+
+// without returns goals in which each of the denies fails, and goals in which as many as possible fail at once.
+func (g goal) without(p *contract.Profile, denies []*contract.Row) (goals []goal) {
+	const most = 32
+	jointly := []goal{g}
+	for _, deny := range denies {
+		ways := opposites(p, onParams(p, deny.When))
+		lift := func(from goal) (lifted []goal) {
+			for _, way := range ways {
+				if more, ok := from.and(way); ok {
+					lifted = append(lifted, more)
+				}
+			}
+			return lifted
+		}
+		var next []goal
+		for _, from := range jointly {
+			switch lifted := lift(from); {
+			case contradicts(from.when, deny.When): // it fails already
+				next = append(next, from)
+			case lifted == nil: // it cannot fail together with the earlier ones, but may with the later ones
+				next = append(append(next, from), lift(g)...)
+			default:
+				next = append(next, lifted...)
+			}
+		}
+		goals = append(goals, lift(g)...)
+		jointly = next[:min(len(next), most)]
+	}
+	return append(goals, jointly...)
+}
+
+// onParams returns the conditions that do not depend on a loop.
+func onParams(p *contract.Profile, conds []contract.Cond) []contract.Cond {
+	return slice.Filter(underived(p, conds), func(c contract.Cond) bool { return p.TypeOf(c.Path[0]) != nil })
 }
 
 // maxCombinations limits the combinations of the values in a row's conditions. With more, each value is only tried at least once.
@@ -82,23 +131,28 @@ func equalTo(path []string, value string) contract.Cond {
 }
 
 // opposites returns conditions, each of which makes one of conds fail.
-func opposites(p *contract.Profile, conds []contract.Cond) (out [][]contract.Cond) {
+func opposites(p *contract.Profile, conds []contract.Cond) (out []contract.Cond) {
 	for _, c := range conds {
 		var others []string
-		if t := p.TypeOf(strings.Join(c.Path, ".")); t != nil && t.Kind == contract.TypeBool {
+		switch t := p.TypeOf(strings.Join(c.Path, ".")); {
+		case t == nil || c.Kind == contract.CondPresent:
+		case t.Kind == contract.TypeBool:
 			others = []string{"false", "true"}
-		} else if t != nil {
+		case t.Kind == contract.TypeEnum:
 			others = t.Enum
+		case t.Kind == contract.TypeRecord:
+			others = sorted.Keys(t.Record.Cases)
+		case t.Kind == contract.TypeScalar:
+			others = []string{SampleText(t.Grammar, 0), SampleText(t.Grammar, len(c.Values))}
 		}
+		others = slice.Filter(others, func(v string) bool { return !slices.Contains(c.Values, v) })
 		switch {
 		case c.Kind == contract.CondAbsent:
-			out = append(out, []contract.Cond{{Path: c.Path, Kind: contract.CondPresent}})
-		case c.Kind == contract.CondPresent || others == nil:
-			out = append(out, []contract.Cond{{Path: c.Path, Kind: contract.CondAbsent}})
+			out = append(out, contract.Cond{Path: c.Path, Kind: contract.CondPresent})
+		case len(others) == 0:
+			out = append(out, contract.Cond{Path: c.Path, Kind: contract.CondAbsent})
 		default:
-			for _, v := range slice.Filter(others, func(v string) bool { return !slices.Contains(c.Values, v) }) {
-				out = append(out, []contract.Cond{equalTo(c.Path, v)})
-			}
+			out = append(out, slice.Map(others, func(v string) contract.Cond { return equalTo(c.Path, v) })...)
 		}
 	}
 	return out
@@ -141,16 +195,29 @@ func (s sampler) meetConditions(p *contract.Profile, space string, samples []Sam
 		}
 		return false
 	}
-	for _, g := range goalsOf(s.c, p) {
+	goals := goalsOf(s.c, p)
+	for _, g := range goals {
 		if !reached(g) {
-			samples = append(samples, s.reach(p, space, g)...)
+			samples = append(samples, s.reach(p, space, g, math.MaxInt)...)
 		}
 	}
-	return samples
+	if !slices.ContainsFunc(s.c.Invariants, func(inv *contract.Invariant) bool { return len(inv.Between) > 0 }) {
+		return samples
+	}
+	var ofPairs []Sample // an invariant compares two grants, so each two conditional rows must meet in one sample
+	goals = slice.Filter(goals, goal.allows)
+	for i, first := range goals {
+		for _, second := range goals[:i] {
+			if both, ok := first.beside(p, second); ok && !reached(both) {
+				ofPairs = append(ofPairs, s.reach(p, space, both, 1)...)
+			}
+		}
+	}
+	return append(samples, ofPairs...)
 }
 
-// reach changes each of the usual samples so that it reaches a goal, and returns those that then compile.
-func (s sampler) reach(p *contract.Profile, space string, g goal) (found []Sample) {
+// reach changes each of the usual samples so that it reaches a goal, and returns up to most of those that then compile.
+func (s sampler) reach(p *contract.Profile, space string, g goal, most int) (found []Sample) {
 	stated := map[string]string{} // a subtree must name the user that the conditions name
 	maps.Copy(stated, s.stated)
 	var named []string
@@ -163,7 +230,7 @@ func (s sampler) reach(p *contract.Profile, space string, g goal) (found []Sampl
 	}
 	s.stated = stated
 	for _, sample := range s.samples(p, space) {
-		for pick, choices := 0, 1; pick < choices; pick++ {
+		for pick, choices := 0, 1; pick < choices && len(found) < most; pick++ {
 			edit := s.edit(p, sample.Input.Values, pick)
 			edit.meet(g.row.Each, when)
 			choices = max(choices, edit.choices)

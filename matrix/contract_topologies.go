@@ -46,7 +46,7 @@ func (l *loader) topologies(n source.Node) {
 			def = f.Name
 		}
 		l.c.Topologies = append(l.c.Topologies, t)
-		l.later(func() { l.places(t, m) })
+		l.placings = append(l.placings, func() { l.places(t, m) })
 	}
 }
 

@@ -154,7 +154,7 @@ func (b *bundle) main(fsys fs.FS, dir, label string) {
 		case name == "fixtures.yaml":
 			b.fixtures = b.parse(fsys, dir, name, label)
 		case name == contract.AcceptedFile:
-			b.accepted = b.parse(fsys, dir, name, label)
+			b.acceptedFile(fsys, path.Join(dir, name), at)
 		case strings.HasPrefix(name, "invariants") && strings.HasSuffix(name, ".yaml"):
 			b.invariants = append(b.invariants, b.parse(fsys, dir, name, label))
 		case strings.HasPrefix(name, "rows") && strings.HasSuffix(name, ".yaml"):

@@ -52,6 +52,15 @@ func ruleNames(fsys fs.FS, dir, folder string) (names []string, err error) {
 	return names, err
 }
 
+var notComment = lazy.Regexp(`(?m)^\x{FEFF}?[ \t]*[^\s#\x{FEFF}]`)
+
+// acceptedFile parses accepted.yaml, unless all its entries have been deleted.
+func (b *bundle) acceptedFile(fsys fs.FS, name, label string) {
+	if text, ok := source.ReadFS(b.r, fsys, name, label); ok && notComment().Match(text) {
+		b.accepted = source.Parse(b.r, label, text)
+	}
+}
+
 var changeName = lazy.Regexp(`^[^@\s]+@[0-9a-f]{10}$`)
 
 // guards adds the rules of a bundle, and the changes that it accepts.

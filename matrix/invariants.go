@@ -18,8 +18,8 @@ import (
 const maxRuleToken = 2*maxSubjectTokens - 1
 
 var (
-	checkCode = lazy.Regexp(`^A[0-9]{3}$`) // reserved for the generic checks
-	ruleCode  = lazy.Regexp(`^[A-Z][0-9]{3}$`)
+	checkCode = lazy.Regexp(`^A[0-9]{3,4}$`)     // reserved for the generic checks
+	ruleCode  = lazy.Regexp(`^[A-Z][0-9]{3,4}$`) // new codes of built-in contracts have four digits, which no released overlay can have taken
 )
 
 // ruleKind lists the keys that one kind of invariant requires and allows, besides the common keys of ruleKeys.

@@ -37,6 +37,8 @@ type loader struct {
 
 	// deferred holds checks that need declarations which are read later.
 	deferred []func()
+	// placings read the places of the topologies, which name stores and profiles. Selectors need them.
+	placings []func()
 }
 
 func (l *loader) later(check func()) { l.deferred = append(l.deferred, check) }
@@ -116,6 +118,9 @@ func (l *loader) own(b *bundle) {
 	l.roles(root.Get("roles"))
 	l.addBase()
 	l.lifecycles(root.Get("lifecycles"))
+	for _, place := range l.placings {
+		place()
+	}
 	l.owners()
 	l.invariants(b.invariants)
 	l.guards(b)

@@ -46,11 +46,11 @@ func (l *loader) extend(b *bundle) {
 	l.rows(b.rows)
 	l.profileRows()
 	l.lifecycles(root.Get("lifecycles"))
+	l.overlayPlaces(root.Get("topologies"))
 	l.owners()
 	l.invariants(b.invariants)
 	l.guards(b)
 	l.c.Waivers = append(l.c.Waivers, l.waivers(root.Get("waivers"), true)...)
-	l.overlayPlaces(root.Get("topologies"))
 	if b.fixtures.Given() {
 		b.fixtures.Reject("an overlay cannot have fixtures", "fixtures belong to the contract that it extends")
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"github.com/open-policy-agent/opa/v1/ast"
 	oparego "github.com/open-policy-agent/opa/v1/rego"
@@ -62,7 +63,8 @@ func New(ctx context.Context, cfg Config) (*Engine, error) {
 		d.Compares = compares(compiler, d.path)
 		e.rules = append(e.rules, &rule{d.PolicyRule, query})
 	}
-	if len(e.rules) == 0 && len(probs) == 0 && !cfg.Shipped {
+	expected := !cfg.Shipped && (cfg.Contract == nil || len(cfg.Dirs) > 0)
+	if expected && len(probs) == 0 && !slices.ContainsFunc(e.rules, func(r *rule) bool { return s.named[r.Pos.File] }) {
 		probs = append(probs, &problem.Problem{What: "the rules have no package with findings"})
 	}
 	return e, probs.Err()

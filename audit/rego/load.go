@@ -45,13 +45,14 @@ type source struct {
 	modules map[string]*ast.Module
 	data    map[string]any
 	probs   problem.Problems
-	tests   bool            // test files are read too
-	added   map[string]bool // by name and text
+	tests   bool              // test files are read too
+	added   map[string]string // the first file with each name and text
+	named   map[string]bool   // the files that are in a directory of Config.Dirs
 }
 
 // load reads the library, the rules of the contract and the directories.
 func load(cfg Config, tests bool) (*source, error) {
-	s := &source{modules: map[string]*ast.Module{}, data: map[string]any{}, added: map[string]bool{}, tests: tests}
+	s := &source{modules: map[string]*ast.Module{}, data: map[string]any{}, added: map[string]string{}, named: map[string]bool{}, tests: tests}
 	s.parse(libraryFile, library)
 	if c := cfg.Contract; c != nil {
 		for _, file := range sorted.Keys(c.Rules) {
@@ -66,11 +67,11 @@ func load(cfg Config, tests bool) (*source, error) {
 
 // add parses a file of rules or data. top is true if it is directly in the directory of the rules.
 func (s *source) add(file string, text []byte, top bool) {
-	key := filepath.Base(file) + "\x00" + string(text)
-	if s.added[key] || contract.IsRuleTest(file) && !s.tests { // a directory may be named twice, or be the contract's own
+	key := contentKey(file, text)
+	if s.added[key] != "" || contract.IsRuleTest(file) && !s.tests { // a directory may be named twice, or be the contract's own
 		return
 	}
-	s.added[key] = true
+	s.added[key] = file
 	text, err := files.Text(file, text)
 	switch {
 	case err != nil:
@@ -84,6 +85,8 @@ func (s *source) add(file string, text []byte, top bool) {
 			"put it into one data.json or data.yaml beside the rules")
 	}
 }
+
+func contentKey(file string, text []byte) string { return filepath.Base(file) + "\x00" + string(text) }
 
 func isRego(file string) bool { return strings.EqualFold(filepath.Ext(file), ".rego") }
 
@@ -111,6 +114,7 @@ func (s *source) loadDir(dir string) {
 				s.unreadable(file, err)
 			} else {
 				s.add(file, text, filepath.Dir(file) == filepath.Clean(dir))
+				s.named[s.added[contentKey(file, text)]] = true
 			}
 		}
 		return nil

@@ -44,7 +44,7 @@ streams:
       write: [relay]
       stream.msg-get: [relay]
       cite: "§8.1"
-      code: E043
+      code: E1043
       was: [E021]
 
 buckets:

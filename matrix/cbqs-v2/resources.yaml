@@ -22,7 +22,7 @@ streams:
       stream.msg-get: [plugin]
       stream.purge: [plugin]
       cite: "§10"
-      code: Q043
+      code: Q1043
       was: [Q001]
 
 buckets:
@@ -42,7 +42,7 @@ buckets:
       stream.direct-get: [plugin]
       stream.info: [plugin]
       stream.msg-get: [plugin]
-      code: Q044
+      code: Q1044
 
 # Who may publish (write) and subscribe (read) on subjects that no store holds, or on a part of a store. Where they nest, all apply.
 families:

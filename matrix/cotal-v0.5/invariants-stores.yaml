@@ -192,7 +192,7 @@
   kind: setting
   title: writers are answered, and go on writing
   severity: error
-  on: [EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, WFJ, EPC, records, auth]
+  on: {closed: true, except: [DM, TASK, INBOX, DLV, members, acl, managerLease]}
   settings:
     no_ack: false
     sealed: false
@@ -330,7 +330,7 @@
     update: false
   cite: "App. B provisioner: STREAM.UPDATE of messaging resources only; Choice 13"
 
-- code: C528
+- code: C1528
   kind: setting
   title: what decides or authorizes is closed to overlays
   severity: error

@@ -783,7 +783,7 @@
   only: [auth-scanner, records-scanner]
   cite: "§13.13; Choice 11"
 
-- code: C351
+- code: C1351
   kind: lifetime
   title: a standing credential expires within 30 days
   severity: error
@@ -791,7 +791,7 @@
   max: 720h
   cite: "§13.1; Choice 11 (30 days fixed here)"
 
-- code: C352
+- code: C1352
   kind: lifetime
   title: a one-shot credential expires within an hour
   severity: error

@@ -118,3 +118,13 @@ type Cond struct {
 	Values []string
 	Sub    []Cond
 }
+
+// SpacesOf returns the only spaces in which a row applies, or nil if its conditions name none.
+func SpacesOf(c *Contract, r *Row) []string {
+	for _, cond := range r.When {
+		if cond.Path[0] == c.Space {
+			return cond.Values
+		}
+	}
+	return nil
+}

@@ -111,8 +111,8 @@ func gate(judge judgeFunc, profile *contract.Profile, set *compile.PermissionSet
 	}
 	var probs problem.Problems
 	for _, f := range findings {
-		probs = append(probs, &problem.Problem{What: fmt.Sprintf("%s violates invariant %s (%s): %s", strings.TrimSpace(profile.Name+" "+f.Entry), f.Code,
-			f.Cite, f.Message),
+		cited := strings.TrimSuffix(f.Code+" ("+f.Cite+")", " ()")
+		probs = append(probs, &problem.Problem{What: fmt.Sprintf("%s violates invariant %s: %s", strings.TrimSpace(profile.Name+" "+f.Entry), cited, f.Message),
 			Hint: "it comes from row " + strings.Join(f.Rows, ", ") + ": take it out of the parameters"})
 	}
 	return exit.Refused(probs.Err(), "")

@@ -69,7 +69,9 @@ func outdated(d *keydir.Dir, rec Record, next *contract.Contract, version string
 	if err != nil || len(kept) == 1 && stored.Current == version {
 		return nil, err
 	}
-	stored.First = versionOr(stored.First, rec.Contract)
+	if builtIn(rec.Contract) && stored.Current != rec.Contract { // earlier releases recorded no version for a built-in contract
+		stored.First = rec.Contract
+	}
 	issued, err := d.Issued(rec.Space, now)
 	if err != nil {
 		return nil, err
@@ -114,11 +116,13 @@ func lostBy(was, next *contract.Contract, rec Record, i keydir.Issued) string {
 		inputs = slice.Map(compile.Samples(was, p, rec.Space, 0), func(s compile.Sample) compile.Input { return s.Input })
 	}
 	var lost []string
+	conditional := false
 	named := map[*contract.Row]bool{}
 	note := func(format string, outer, inner []compile.Grant, deny bool) {
 		for at := range inner {
 			if g, differs := apply.Uncovered(outer, inner[at:at+1], deny); differs && !named[g.Row] {
 				named[g.Row] = true
+				conditional = conditional || len(g.Row.When)+len(g.Row.Each) > 0
 				lost = append(lost, fmt.Sprintf(format, g.Row.ID, g.Dir, g.Entry.Pattern))
 			}
 		}
@@ -142,6 +146,9 @@ func lostBy(was, next *contract.Contract, rec Record, i keydir.Issued) string {
 	}
 	if !compared {
 		return "permissions that cannot be compiled again from its record"
+	}
+	if conditional && i.Contract == "" {
+		lost = append(lost, "unless its parameters, which were not recorded, left that out")
 	}
 	return strings.Join(lost, ", ")
 }

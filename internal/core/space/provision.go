@@ -23,7 +23,7 @@ func (s *Space) Provision() (*Change, error) {
 			break
 		}
 		if err := s.checkScoped(k, nil); err != nil { // its users get the new rows without being minted again
-			return nil, fmt.Errorf("scoped key %s: %w", k.Name, err)
+			return nil, exit.Refused(fmt.Errorf("scoped key %s: %v", k.Name, err), "correct the row, or first run cotalctl deprovision scoped "+k.Name)
 		}
 	}
 	head, err := s.cutRefusals()

@@ -233,7 +233,7 @@ func (s *Space) writeRecord() error {
 }
 
 // sameContract refuses to switch a space to a contract of another name, which would strand its profiles and resources. A new edition, an
-// overlay, a declared successor or a new path is allowed. The old path may be gone, so it is read only if the record has no name.
+// overlay, a declared successor or predecessor, or a new path is allowed. The old path may be gone, so it is read only if the record has no name.
 func (s *Space) sameContract(old Record) error {
 	if old.Contract == "" || s.req.Contract == "" {
 		return nil
@@ -247,25 +247,26 @@ func (s *Space) sameContract(old Record) error {
 		was = c.Name
 	}
 	extended := s.contract.Base != nil && s.contract.Base.Name == was // an overlay keeps everything of its base
-	if was != s.contract.Name && slices.Contains(s.contract.Succeeds, was) {
-		return s.keepsStores(old)
+	if was == s.contract.Name || extended {
+		return nil
 	}
-	if was != s.contract.Name && !extended {
-		hint := "a space keeps its contract: provision another space, or write succeeds: [" + was + "] in the contract.yaml of a compatible version"
-		if cut := s.contract.Cutover; cut != nil && cut.From == was {
-			hint = "cotalctl cutover plan lists the steps of this change"
-		}
-		return exit.Refused(fmt.Errorf("space %s cannot use contract %q: it was provisioned with %q", s.name, s.contract.Name, was), hint)
+	before, placed, _, err := s.env.loadProvisioned(Choice{}, old)
+	succeeds := slices.Contains(s.contract.Succeeds, was)
+	switch {
+	case succeeds && err != nil:
+		return err
+	case succeeds, err == nil && slices.Contains(before.Succeeds, s.contract.Name):
+		return s.keepsStores(before, placed)
 	}
-	return nil
+	hint := "a space keeps its contract: provision another space, or write succeeds: [" + was + "] in the contract.yaml of a compatible version"
+	if cut := s.contract.Cutover; cut != nil && cut.From == was {
+		hint = "cotalctl cutover plan lists the steps of this change"
+	}
+	return exit.Refused(fmt.Errorf("space %s cannot use contract %q: it was provisioned with %q", s.name, s.contract.Name, was), hint)
 }
 
 // keepsStores refuses a successor of the space's contract that would strand the messages of a store.
-func (s *Space) keepsStores(old Record) error {
-	was, placed, _, err := s.env.loadProvisioned(Choice{}, old)
-	if err != nil {
-		return err
-	}
+func (s *Space) keepsStores(was *contract.Contract, placed *contract.Topology) error {
 	for _, r := range sorted.Values(was.Resources) {
 		account := placed.Account(r.ID, r.Home)
 		same := func(is *contract.Resource) bool {

@@ -53,6 +53,7 @@ func Guards(old, next *Version) []GuardChange {
 	g.fixtures(whole)
 	g.grammars()
 	g.unbounded()
+	g.vouching()
 	g.widerFamilies()
 	g.rows()
 	g.rules()

@@ -34,7 +34,7 @@ var rankings = map[string]ranking{
 	// These only describe or name.
 	"Contract.Name": nil, "Contract.Document": nil, "Contract.Table": nil, "Contract.Warnings": nil, "Contract.Accepted": nil,
 	"Invariant.Code": nil, "Residual.Who": nil, "Residual.Can": nil, "Residual.Bound": nil, "Consumer.Unique": nil, "Waiver.Reason": nil,
-	"Fixture.Longest": nil,
+	"Fixture.Longest": nil, "Row.ID": nil,
 	// These say what a row grants, which the guards judge.
 	"Row.Profiles": nil, "Row.Except": nil, "Row.Account": nil, "Row.Topologies": nil, "Row.Each": nil, "Row.Op": nil, "Row.Unbound": nil,
 	"Row.Duty": nil, "Row.Exception": nil,

@@ -5,8 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/base/lazy"
-	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
@@ -93,70 +92,22 @@ func (g *guards) widerFamilies() {
 	}
 }
 
-// rows reports what rows do besides granting: they deny, have conditions, claim exceptions, accept risks and export.
-func (g *guards) rows() {
-	old, next := byName(g.old.Rows, "ID"), byName(g.next.Rows, "ID")
-	for _, id := range keysOf(old, next) {
-		a, b := old[id], next[id]
-		d := declaration{"row", id, posOf(a), posOf(b)}
-		switch {
-		case cmp.Or(b, a).Builtin || Canonical(a) == Canonical(b):
-		case a != nil && a.Deny:
-			g.add(d, weakening{what: "no longer denies as it did", listed: true}, b)
-		case b == nil || b.Deny || a == nil && b.Duty != "":
-		case b.Op.Kind == contract.OpShare:
-			g.add(d, weakening{what: "exports " + b.Op.Subject.Source + " from account " + b.Op.From, listed: true}, b)
-		case b.Exception != "":
-			g.add(d, weakening{what: "is new or changed, and has the exception " + b.Exception}, b)
-		case len(b.Waivers) > 0 && a != nil && len(a.Waivers) > 0 && Canonical(a.Waivers) == Canonical(b.Waivers):
-			g.add(d, weakening{what: "is changed under a waiver"}, b)
-		case a != nil:
-			g.fields(d, *a, *b)
-		default:
-			for _, r := range b.Residuals {
-				if covers := g.next.Residuals[r].Covers; len(covers) > 0 {
-					g.add(d, weakening{what: "is new, and accepts " + shown(covers) + " by the residual " + r, word: r}, b)
-				}
-			}
+// vouching reports a confined invariant that takes charge of a profile which only the owners had confined. It then decides what else that
+// profile may have.
+func (g *guards) vouching() {
+	confines := func(inv *contract.Invariant) bool { return inv.Kind == contract.Confined && inv.Severity == "error" }
+	before := slice.Filter(g.old.Invariants, confines)
+	for _, b := range slice.Filter(g.next.Invariants, confines) {
+		newly := slice.Filter(b.Profiles, func(name string) bool {
+			return !slices.ContainsFunc(before, func(a *contract.Invariant) bool {
+				direction := a.Direction == contract.DirBoth || cmp.Or(a.Direction, contract.DirPublish) == cmp.Or(b.Direction, contract.DirPublish)
+				asWide := narrowed("")(b.Families, a.Families) == nil && narrowed("")(b.Topologies, a.Topologies) == nil
+				return slices.Contains(a.Profiles, name) && direction && asWide
+			})
+		})
+		if g.old.Strict && len(newly) > 0 && len(b.Within) > 0 {
+			what := "now says what " + strings.Join(newly, ", ") + " may have besides what the owners allow"
+			g.add(declaration{kind: "invariant", name: b.Code, at: b.Pos}, weakening{what: what}, *b)
 		}
 	}
-}
-
-var regoPackage = lazy.Regexp(`(?m)^\s*package\s+(\S+)`)
-
-// rules reports the files of rules that are changed or gone. A new file matters if it can change what an old one finds.
-func (g *guards) rules() {
-	old, next := g.old.ruleFiles(), g.next.ruleFiles()
-	var oldText strings.Builder
-	for _, file := range old {
-		oldText.WriteString(g.old.Rules[file])
-	}
-	for _, name := range keysOf(old, next) {
-		a, b := g.old.Rules[old[name]], g.next.Rules[next[name]]
-		d := declaration{"rule", name, problem.Pos{File: old[name]}, problem.Pos{File: next[name]}}
-		words := strings.Fields(b)
-		switch own := regoPackage().FindStringSubmatch(b); {
-		case slices.Equal(meaningOf(a), meaningOf(b)):
-		case next[name] == "":
-			g.add(d, weakening{what: "is removed"}, nil)
-		case old[name] != "":
-			g.add(d, weakening{what: "is changed, and may find less"}, words)
-		case len(old) > 0 && (own == nil || strings.Contains(own[1], "[") || strings.Contains(oldText.String(), own[1])):
-			g.add(d, weakening{what: "is new, and adds to a package or to data that other rules use"}, words)
-		}
-	}
-}
-
-// meaningOf returns the lines of a rule without those that are empty or only a comment. Metadata, which states the severity, is kept.
-func meaningOf(text string) (lines []string) {
-	metadata := false
-	for line := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
-		line = strings.TrimRight(line, " \t\r\n")
-		comment := strings.HasPrefix(strings.TrimSpace(line), "#")
-		metadata = comment && (metadata || strings.Contains(line, "METADATA"))
-		if line != "" && (!comment || metadata) {
-			lines = append(lines, line)
-		}
-	}
-	return lines
 }

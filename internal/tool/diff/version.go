@@ -30,7 +30,7 @@ func NewVersion(c *contract.Contract, from string) *Version {
 // header returns the position of the whole of contract.yaml.
 func (v *Version) header() problem.Pos { return problem.Pos{File: path.Join(v.dir, "contract.yaml")} }
 
-// ruleFiles returns the keys of Rules, without tests, by names that do not depend on the contract's directory.
+// ruleFiles returns the keys of Rules by names that do not depend on the contract's directory.
 func (v *Version) ruleFiles() map[string]string {
 	named := map[string]string{}
 	for file := range v.Rules {
@@ -40,9 +40,7 @@ func (v *Version) ruleFiles() map[string]string {
 		} else if !own && v.Base != nil {
 			name = strings.TrimPrefix(file, v.Base.Name+"/")
 		}
-		if !contract.IsRuleTest(file) {
-			named[name] = file
-		}
+		named[name] = file
 	}
 	return named
 }

@@ -82,6 +82,7 @@ func Compare(base *Base, next *diff.Version, cfg audit.Config, own *audit.Report
 		}
 		all.add(c.Name, f, c.Value)
 	}
+	all.addGaps(own, cfg)
 	cfg.Contract = guardedBy(next.Contract, base.Contract)
 	cfg.Rules = rules
 	cfg.NoDeputies = true
@@ -91,6 +92,37 @@ func Compare(base *Base, next *diff.Version, cfg audit.Config, own *audit.Report
 	}
 	all.addBroken(report, own)
 	return all, nil
+}
+
+// about names what a finding is about, whatever the sample values.
+func about(f audit.Finding) string { return strings.Join(append([]string{f.Subject}, f.Rows...), " ") }
+
+// addGaps adds the rows that nothing has checked, if the base did not have that gap. Only a strict contract fails on them by itself.
+func (all *Changes) addGaps(own *audit.Report, cfg audit.Config) {
+	gaps := slice.Filter(own.Findings, func(f audit.Finding) bool {
+		return f.Severity == audit.Note && (f.Code == checks.UncompiledRow || f.Code == checks.UnconfinedProfile)
+	})
+	if len(gaps) == 0 {
+		return
+	}
+	before := map[string]bool{}
+	if report, _ := audit.Contract(audit.Config{Contract: all.base.Contract, Space: cfg.Space, NoDeputies: true}); report != nil { // else all are new
+		for _, f := range report.Findings {
+			before[f.Code+about(f)] = true
+		}
+	}
+	for _, gap := range gaps {
+		rows := diff.Canonical(rowsOf(all.next.Contract, gap))
+		if before[gap.Code+about(gap)] && rows == diff.Canonical(rowsOf(all.base.Contract, gap)) {
+			continue
+		}
+		says := "is new or changed, and nothing guards it for " + gap.Subject + " (" + gap.Code + ")"
+		all.add(gap.Rows[0], Finding(checks.ChangedGuard, "row "+gap.Rows[0], says, problem.Pos{File: gap.File, Line: gap.Line}), rows)
+	}
+}
+
+func rowsOf(c *contract.Contract, f audit.Finding) []*contract.Row {
+	return slice.Filter(c.Rows, func(row *contract.Row) bool { return slices.Contains(f.Rows, row.ID) })
 }
 
 // guardedBy returns next with the invariants of base. It leaves out those that name a store or symbol which is gone; that is a change itself.
@@ -110,7 +142,6 @@ func guardedBy(next, base *contract.Contract) *contract.Contract {
 
 // addBroken adds what the guards of the base find and the contract's own do not: one finding for each row and profile, or declaration.
 func (all *Changes) addBroken(byBase, own *audit.Report) {
-	about := func(f audit.Finding) string { return strings.Join(append([]string{f.Subject}, f.Rows...), " ") }
 	reported := map[string]bool{}
 	for _, f := range own.Findings {
 		reported[f.Code+f.Severity+about(f)] = true
@@ -120,7 +151,7 @@ func (all *Changes) addBroken(byBase, own *audit.Report) {
 	})
 	for _, same := range sorted.Values(slice.Group(broken, about)) {
 		first := same[0]
-		rows := slice.Filter(all.next.Rows, func(row *contract.Row) bool { return slices.Contains(first.Rows, row.ID) })
+		rows := rowsOf(all.next.Contract, first)
 		if len(rows) > 0 && !slices.ContainsFunc(rows, func(row *contract.Row) bool { return row.Duty == "" && !row.Builtin }) {
 			continue // they follow from a store or role, whose change is listed
 		}

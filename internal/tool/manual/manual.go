@@ -22,8 +22,8 @@ type Page struct {
 
 var (
 	ruleFile    = regexp.MustCompile(`^(?:invariants|doctor)/([A-Z][0-9]{3})\.md$`)
-	ruleSection = regexp.MustCompile(`(?m)^## ([A-Z][0-9]{3})$`)
-	ruleCode    = regexp.MustCompile(`^[A-Z][0-9]{3}$`)
+	ruleSection = regexp.MustCompile(`(?m)^## ([A-Z][0-9]{3,4})$`)
+	ruleCode    = regexp.MustCompile(`^[A-Z][0-9]{3,4}$`)
 	heading     = regexp.MustCompile(`(?m)^# (.+)$`)
 	escape      = regexp.MustCompile(`\\([*_|])`)
 	decision    = regexp.MustCompile(`^(adr/[0-9]{4})-.*\.md$`)

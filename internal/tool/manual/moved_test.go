@@ -112,7 +112,7 @@ func TestContents(t *testing.T) {
 	pages := shipped(t)
 	var want, got []string
 	for _, page := range pages.Pages {
-		if !regexp.MustCompile(`^([A-Z]\d{3}|README|hooks/.*)$`).MatchString(page.Name) {
+		if !regexp.MustCompile(`^([A-Z]\d{3,4}|README|hooks/.*)$`).MatchString(page.Name) {
 			want = append(want, page.Name)
 		}
 	}

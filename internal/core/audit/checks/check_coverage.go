@@ -19,7 +19,7 @@ var coverageChecks = []*Check{{
 	Why: "The audit looks for parameters that meet the conditions of each row, for each of its profiles. It found none that give a " +
 		"credential, so no check has seen what the row grants." + onlyStrict,
 	Fix:    "correct the row's conditions or account, or remove it; cotalctl compile with such parameters says what is wrong",
-	Limits: "A condition on the name of the space is met only if you audit that space.",
+	Limits: "The search is not complete: for example, it does not meet a condition on a symbol.",
 }, {
 	Code: UnownedStore, Severity: Error, Title: "nothing says who may use a store", Cite: page("contract-format#owners"), Whole: true,
 	Why: "The store declares no owners, and no invariants reserve its subjects and its verbs. So a row may give it to any profile, " +

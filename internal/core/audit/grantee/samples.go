@@ -3,6 +3,7 @@ package grantee
 import (
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
@@ -57,4 +58,10 @@ func (c *Contract) Samples(profile *contract.Profile, n int) iter.Seq2[*inventor
 			}
 		}
 	}
+}
+
+// AppliesElsewhere reports whether a row is only for other topologies, or for other spaces than the samples'.
+func (c *Contract) AppliesElsewhere(row *contract.Row) bool {
+	spaces := contract.SpacesOf(c.Contract, row)
+	return !row.In(c.Placed.Name) || slices.ContainsFunc(spaces, c.IsSpace) && !slices.Contains(spaces, c.SampleSpace)
 }

@@ -82,7 +82,7 @@ func (n *census) rows(p *contract.Profile, samples []*grantee.Grantee) {
 			grants, _ := compile.Resolve(h.Scope, h.Account) // the sample has been compiled
 			return slices.ContainsFunc(grants, func(g compile.Grant) bool { return g.Row == row })
 		}
-		if !row.In(n.Placed.Name) || listed[row.ID] || compile.Idle(n.Contract.Contract, p, row) || slices.ContainsFunc(samples, resolves) {
+		if n.AppliesElsewhere(row) || listed[row.ID] || compile.Idle(n.Contract.Contract, p, row) || slices.ContainsFunc(samples, resolves) {
 			continue
 		}
 		n.add(checks.UncompiledRow, GapRow, row.ID, checks.Hit{Subject: p.Name, Rows: []string{row.ID},

@@ -1,6 +1,7 @@
 package invariants
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -60,11 +61,12 @@ func (f *Family) isFor(p *contract.Profile) bool {
 // holding is an action on a store or family that a profile is declared to own.
 type holding struct {
 	name     string // such as "write on ORDERS"
+	owners   []string
 	dir      subject.Dir
 	subjects []subject.Pattern
 }
 
-// holdings lists what a profile owns.
+// holdings lists what a profile owns, or for nil what any profile owns.
 func (rules *Rules) holdings(p *contract.Profile) (all []holding) {
 	for _, r := range rules.All {
 		if r.Kind != contract.Owners {
@@ -74,11 +76,12 @@ func (rules *Rules) holdings(p *contract.Profile) (all []holding) {
 			text := string(f.Pattern)
 			// These forms have wildcards where a row has a name, and so overlap the subjects of other stores.
 			ambiguous := strings.HasPrefix(text, subject.DomainAPI) || strings.HasPrefix(text, subject.LongAck)
-			if ambiguous || !f.isFor(p) {
+			owned := f.isFor(p) || p == nil && len(r.Owners[f.verb]) > 0
+			if ambiguous || !owned {
 				continue
 			}
 			if name := f.verb + " on " + r.Of; len(all) == 0 || all[len(all)-1].name != name {
-				all = append(all, holding{name: name, dir: f.Dir})
+				all = append(all, holding{name: name, owners: r.Owners[f.verb], dir: f.Dir})
 			}
 			pattern := f.Pattern
 			if strings.HasPrefix(f.verb, "consumer.") { // a row cannot end an API subject in "*"
@@ -93,17 +96,27 @@ func (rules *Rules) holdings(p *contract.Profile) (all []holding) {
 
 // unbounded lists the holdings of a profile that a confined rule does not mention. The rule allows these, so that an owner is named only
 // once. Where the rule mentions a holding, under whatever condition, it allows no more than it lists. An empty rule allows nothing.
+// A rule for all users allows the holdings of all, and leaves it to the owners to tell the users apart.
 func (rules *Rules) unbounded(c *grantee.Contract, r *Rule, p *contract.Profile) []holding {
-	if p == nil || len(r.Within) == 0 {
+	forAll := len(r.Profiles) == 0
+	if p == nil && !forAll || len(r.Within) == 0 {
 		return nil
+	}
+	holders := []*contract.Profile{p}
+	if forAll {
+		p = nil
 	}
 	if known, ok := r.unbounded[p]; ok {
 		return known
 	}
+	if forAll {
+		holders = sorted.Values(c.Profiles)
+	}
 	bounds := slices.Clone(r.within)
-	anybody := compile.Known{Profile: p, Space: rules.Name, Open: scalarParams(p)}
-	for _, b := range r.ofHolder {
-		bounds = append(bounds, c.Eval.Boundaries(b, anybody)...)
+	for _, holder := range holders {
+		for _, b := range r.ofHolder {
+			bounds = append(bounds, c.Eval.Boundaries(b, compile.Known{Profile: holder, Space: rules.Name, Open: scalarParams(holder)})...)
+		}
 	}
 	mentioned := slice.Map(bounds, func(b compile.Boundary) subject.Pattern { return b.Family })
 	r.unbounded[p] = slices.DeleteFunc(rules.holdings(p), func(h holding) bool { return subject.AnyOverlap(h.subjects, mentioned) })
@@ -135,10 +148,33 @@ func Unbounded(c *grantee.Contract, inv *contract.Invariant) (allowed []string) 
 			continue
 		}
 		for _, h := range rules.unbounded(c, r, p) {
-			if h.dir == r.Subjects[0].Dir || inv.Direction == contract.DirBoth {
+			if slices.Contains(h.owners, p.Name) && slices.Contains(directions(inv, ""), h.dir) {
 				allowed = append(allowed, p.Name+" to "+h.name)
 			}
 		}
 	}
 	return allowed
+}
+
+// Exclusives returns a declaration of owners as the rules of older kinds that say the same, one for each kind and list of profiles. It
+// returns any other rule as it is.
+func (r *Rule) Exclusives() (parts []*Rule) {
+	if r.Kind != contract.Owners {
+		return []*Rule{r}
+	}
+	ofSubjects := map[string]string{contract.ActWrite: contract.ExclusiveWrite, contract.ActSubscribe: contract.ExclusiveRead}
+	for _, f := range r.Subjects {
+		kind := cmp.Or(ofSubjects[f.verb], "verb-holders")
+		by := r.Owners[f.verb]
+		part := slice.Find(parts, func(p *Rule) bool { return p.Kind == kind && slices.Equal(p.By, by) })
+		if part == nil {
+			part = &Rule{Invariant: &contract.Invariant{Code: r.Code, Kind: kind, Severity: r.Severity, Cite: r.Cite, By: by}}
+			parts = append(parts, part)
+		}
+		part.Subjects = append(part.Subjects, f)
+		if ofSubjects[f.verb] == "" && !slices.Contains(part.Verbs, f.verb) {
+			part.Verbs = append(part.Verbs, f.verb)
+		}
+	}
+	return parts
 }

@@ -82,17 +82,22 @@ func Judged(t testing.TB, c *contract.Contract, uc *jwt.UserClaims) *audit.Repor
 	return r
 }
 
-// Codes lists the distinct codes of a report. It leaves out A100, A053, declared findings and deputy findings, which accompany most
-// others.
+// Codes lists the distinct codes of a report. It leaves out A100, A053, gaps, declared findings and deputy findings, which accompany
+// most others.
 func Codes(r *audit.Report) []string {
 	out := []string{}
 	for _, f := range r.Findings {
-		if f.Code != "A100" && f.Code != "A053" && !IsDeputy(f.Code) && !IsDeclared(f) && !slices.Contains(out, f.Code) {
+		if f.Code != "A100" && f.Code != "A053" && !IsDeputy(f.Code) && !IsDeclared(f) && !IsGap(f) && !slices.Contains(out, f.Code) {
 			out = append(out, f.Code)
 		}
 	}
 	slices.Sort(out)
 	return out
+}
+
+// IsGap reports whether a finding is a note that the contract lacks owners or creators, as [AppContract] does.
+func IsGap(f audit.Finding) bool {
+	return f.Severity == audit.Note && slices.Contains([]string{"A111", "A112", "A113"}, f.Code)
 }
 
 // IsDeclared reports whether a residual turned the finding into a note.

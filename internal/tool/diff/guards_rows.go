@@ -1,0 +1,69 @@
+package diff
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+// rows reports what rows do besides granting: they deny, have conditions, export, and are exempt from checks.
+func (g *guards) rows() {
+	old, next := byName(g.old.Rows, "ID"), byName(g.next.Rows, "ID")
+	withdrawn := slice.Filter(g.old.Rows, func(row *contract.Row) bool { return next[row.ID] == nil && !row.Deny })
+	for _, id := range keysOf(old, next) {
+		a, b := old[id], next[id]
+		if a == nil { // it may only have a new id
+			a = slice.Find(withdrawn, func(row *contract.Row) bool { return Canonical(row.Op) == Canonical(b.Op) })
+		}
+		d := declaration{"row", id, posOf(a), posOf(b)}
+		switch {
+		case cmp.Or(b, a).Builtin:
+		case a != nil && a.Deny:
+			if b == nil || exceeds(a, b) {
+				g.add(d, weakening{what: "no longer denies as it did", listed: true}, b)
+			}
+		case b == nil || b.Deny:
+		default:
+			g.allow(d, a, b)
+		}
+	}
+}
+
+// allow compares two versions of an allow row. a is nil if the row is new.
+func (g *guards) allow(d declaration, a, b *contract.Row) {
+	if a != nil {
+		g.fields(d, *a, *b)
+	}
+	if b.Duty != "" || a != nil && a.Exception == b.Exception && !exceeds(b, a) {
+		return
+	}
+	if b.Op.Kind == contract.OpShare {
+		g.add(d, weakening{what: "exports " + b.Op.Subject.Source + " from account " + b.Op.From, listed: true}, b)
+	}
+	if b.Exception != "" {
+		g.add(d, weakening{what: "is new or changed, and has the exception " + b.Exception}, b)
+	}
+	if len(b.Waivers) > 0 && a != nil {
+		g.add(d, weakening{what: "is changed under a waiver"}, b)
+	}
+	state := "is changed"
+	if a == nil {
+		state = "is new"
+	}
+	for _, r := range b.Residuals {
+		if covers := g.next.Residuals[r].Covers; len(covers) > 0 {
+			g.add(d, weakening{what: state + ", and accepts " + shown(covers) + " by the residual " + r, word: r}, b)
+		}
+	}
+}
+
+// exceeds reports whether a row may apply to a profile or subject to which the other does not.
+func exceeds(row, other *contract.Row) bool {
+	reach := func(r *contract.Row) string {
+		return Canonical([]any{r.Deny, r.Account, r.Topologies, r.Each, r.Op, r.Unbound})
+	}
+	more := slices.Concat(missing(row.Profiles, other.Profiles), missing(other.Except, row.Except), missing(renderEach(other.When), renderEach(row.When)))
+	return len(more) > 0 || reach(row) != reach(other)
+}
