@@ -17,30 +17,34 @@ import (
 
 // conditionalRows lets each profile publish in a family that is for nobody: in one topology, or under one condition. Only the family's
 // owners can kill such a mutant, so the audit must have compiled the row. Many profiles have the same parameters, and only with SLOW=1
-// is a condition repeated for each of them.
+// is a condition repeated for each of them, and is every kind tried in every loop.
 func (g *generator) conditionalRows() (batches [][]*addition) {
 	slow := os.Getenv("SLOW") == "1"
 	rowsPerProfile := 50 // in one audit; with more, each sample is slower to compile
 	if slow {
 		rowsPerProfile = 5 // the sample for one row less often reaches another by chance
 	}
+	var inSpace []*addition // apart, because another space repeats the whole audit
 	tried := map[string]bool{}
 	for _, p := range g.written() {
 		count := 0
 		add := func(class string, fields ...string) {
-			a, batch := g.begin(), count/rowsPerProfile
+			batch := count / rowsPerProfile
 			count++
 			if batch == len(batches) {
 				batches = append(batches, nil)
-				a.declare("families", "forbidden", `subjects: ["{P}.forbidden.>"]`, "write: []")
 			}
-			row := a.row(p.Name, append(fields, `publish: "{P}.forbidden.`+a.id+`"`)...)
-			batches[batch] = append(batches[batch], a.mutant(class, row, errorOf("OWN-FORBIDDEN")))
+			batches[batch] = g.appendForbidden(batches[batch], class, p, fields...)
 		}
+		inSpace = g.appendForbidden(inSpace, "row-when-space", p, "when: {"+g.Space+": prod}")
 		conditions := g.conditionsOf(p)
 		for _, c := range conditions {
-			if text := fmt.Sprint(c); !tried[text] || slow {
-				tried[text] = true
+			key := fmt.Sprint(c)
+			if len(c.each) > 0 && (c.kind == "in" || c.kind == "any") { // "equal" is tried on the same fields
+				key = fmt.Sprint(c.kind, len(c.each))
+			}
+			if !tried[key] || slow {
+				tried[key] = true
 				add("row-when-"+c.kind, c.fields()...)
 			}
 		}
@@ -49,7 +53,17 @@ func (g *generator) conditionalRows() (batches [][]*addition) {
 			add("row-in-topology", append(conditions[len(conditions)-1].fields(), "topologies: ["+t.Name+"]")...)
 		}
 	}
-	return batches
+	return append(batches, inSpace)
+}
+
+// appendForbidden adds a row to a batch, whose first mutant also declares the family.
+func (g *generator) appendForbidden(batch []*addition, class string, p *contract.Profile, fields ...string) []*addition {
+	a := g.begin()
+	if len(batch) == 0 {
+		a.declare("families", "forbidden", `subjects: ["{P}.forbidden.>"]`, "write: []")
+	}
+	row := a.row(p.Name, append(fields, `publish: "{P}.forbidden.`+a.id+`"`)...)
+	return append(batch, a.mutant(class, row, errorOf("OWN-FORBIDDEN")))
 }
 
 // unusual is the number of a sample text that the audit does not try by itself.
@@ -73,9 +87,8 @@ func (c condition) fields() []string {
 	return fields
 }
 
-// conditionsOf returns each kind of condition on the space, and on each parameter and record field of a profile.
-func (g *generator) conditionsOf(p *contract.Profile) []condition {
-	all := []condition{condition{}.and("space", g.Space, "prod")}
+// conditionsOf returns each kind of condition on each parameter, derived name and record field of a profile.
+func (g *generator) conditionsOf(p *contract.Profile) (all []condition) {
 	if p.Family != nil {
 		for _, s := range compile.Samples(g.Contract, p, "main", 0) {
 			all = append(all, condition{}.and("equal", p.Family.Param, fmt.Sprint(s.Input.Values[p.Family.Param])))
