@@ -35,10 +35,9 @@ var doctorRisks = map[string]rowsByRisk{
 		"A100 note CLAIMS-SPREAD": {"DOCTOR-CLAIMS"},
 		"A100 note REDIRECT-SYS":  {"DOCTOR-CLAIMS", "DOCTOR-PING", "DOCTOR-USER-INFO"},
 	},
-	"inspector space":     inspects("INSPECT-CONSUMER", "INSPECT-CONSUMER-LIST", "INSPECT-INGRESS", "INSPECT-STREAM"),
-	"inspector authority": inspects("INSPECT-AUTHORITY", "INSPECT-CONSUMER", "INSPECT-CONSUMER-LIST", "INSPECT-STREAM"),
-	"inspector space single": inspects("INSPECT-AUTHORITY", "INSPECT-CONSUMER", "INSPECT-CONSUMER-LIST", "INSPECT-INGRESS",
-		"INSPECT-STREAM"),
+	"inspector space":        inspects("INSPECT-CONSUMER", "INSPECT-CONSUMER-LIST", "INSPECT-STREAM"),
+	"inspector authority":    inspects("INSPECT-CONSUMER", "INSPECT-CONSUMER-LIST", "INSPECT-STREAM"),
+	"inspector space single": inspects("INSPECT-CONSUMER", "INSPECT-CONSUMER-LIST", "INSPECT-STREAM"),
 }
 
 func inspects(rows ...string) rowsByRisk {

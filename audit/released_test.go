@@ -13,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/audit/rego"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	. "github.com/cotalctl/cotalctl/internal/dev/test/audittest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -106,6 +107,9 @@ func (run releasedRun) compare(t *testing.T, recorded, today []releasedFinding) 
 			!slices.ContainsFunc(today, func(f releasedFinding) bool { return f.fingerprint == old.fingerprint && f.state != old.state }) {
 			continue
 		}
+		if run.succeeded(t, old, today) {
+			continue
+		}
 		key := run.name + " " + old.fingerprint[:12]
 		if _, corrected[key] = releasedCorrections[key]; corrected[key] {
 			continue
@@ -115,11 +119,34 @@ func (run releasedRun) compare(t *testing.T, recorded, today []releasedFinding) 
 		})
 		t.Errorf("%q is gone or no longer %s. Recorded:\n%s\nToday, of that code and file:\n%s", key, old.state, old, releasedLines(similar))
 	}
+	for _, f := range today {
+		if run.name == "cotal" && f.state == "open" && f.severity != audit.Note {
+			t.Errorf("the released baseline does not accept:\n%s", f)
+		}
+	}
 	for key := range releasedCorrections {
 		if strings.HasPrefix(key, run.name+" ") && !corrected[key] {
 			t.Errorf("correction %q is not needed: remove it", key)
 		}
 	}
+}
+
+// succeeded reports whether a recorded finding is still there, in the same state, with the code of an invariant that has replaced its own.
+func (run releasedRun) succeeded(t *testing.T, old releasedFinding, today []releasedFinding) bool {
+	if !slices.Contains(matrix.EmbeddedNames(), run.contract) {
+		return false
+	}
+	c, err := matrix.Embedded(run.contract)
+	Must(t, err)
+	var states []string
+	for _, f := range today {
+		replaces := func(inv *contract.Invariant) bool { return inv.Code == f.code && slices.Contains(inv.Was, old.code) }
+		same := f.file == old.file && f.subject == old.subject && f.entry == old.entry && f.severity == old.severity
+		if same && slices.ContainsFunc(c.Invariants, replaces) {
+			states = append(states, f.state)
+		}
+	}
+	return slices.Equal(slices.Compact(states), []string{old.state})
 }
 
 func (run releasedRun) config(t *testing.T, dir string) audit.Config {

@@ -49,7 +49,7 @@ func said(r *audit.Report) string {
 	var out []string
 	for i := range r.Findings {
 		f := &r.Findings[i]
-		if f.Code == "A100" || IsDeputy(f.Code) || IsDeclared(*f) {
+		if f.Code == "A100" || IsDeputy(f.Code) || IsDeclared(*f) || IsGap(*f) {
 			continue
 		}
 		text := f.Code

@@ -15,6 +15,8 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/core/mint/fixtures"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -287,6 +289,16 @@ func TestMaxAgentIsTheFixture(t *testing.T) {
 	want, got := maxAgent(t), maps.Clone(c.Fixtures.Credentials[at].Params)
 	delete(want, "space") // the names differ but have the same length
 	delete(got, "role")
+	orders := must.Get(fixtures.Orders(c)) // only here do the channels get their full length
+	for name, entries := range map[string][]compile.Entry{"allowPublish": orders[at].Request.Set.Pub.Allow, "allowSubscribe": orders[at].Request.Set.Sub.Allow} {
+		var channels []any
+		for _, e := range entries {
+			if tokens := strings.Split(string(e.Pattern), "."); len(tokens) > 2 && tokens[2] == "chat" {
+				channels = append(channels, tokens[len(tokens)-1])
+			}
+		}
+		got[name] = channels
+	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("parameters (-file +fixture):\n%s", diff)
 	}

@@ -117,7 +117,7 @@ func TestOverlayGrants(t *testing.T) {
 		{"builder", `subscribe: "{P}.eps.>"`, rail, ""},
 		{"builder", `publish: "{P}.mine"`, rail, "cotal.main.mine"},
 		{"builder", `subscribe: "cotal.*.chat.>"`, "", ""},
-		{"builder", `publish: "{P}.chat.a.b.team"`, "family of invariant C127", "cotal.main.chat.a.b.team"},
+		{"builder", `publish: "{P}.chat.a.b.team"`, "family of invariant C860", "cotal.main.chat.a.b.team"},
 		{"builder", `kv: {bucket: presence, put: "x"}`, "family of invariant C128", "$KV.cotal_presence_main.x"},
 		// subjects that reach more than one stream
 		{"builder", `stream: {stream: BUILDLOG, verbs: [create]}`, account, "$JS.API.STREAM.CREATE.com_example_buildlog_main"},
@@ -311,7 +311,7 @@ func TestOverlayParameter(t *testing.T) {
 	c := overlayWith(t, `- {id: MORE, profile: builder, publish: "{buildId}.x", class: direct, cite: "§9"}`+"\n")
 	c.Profiles["builder"].Params[0].Type = &contract.Type{Kind: contract.TypeScalar, Grammar: c.Grammars["channel"]} // dotted, with wildcards
 	top, _ := c.Topology("")
-	for tree, want := range map[string]string{"mine.a": "", "cotal.main.epf": "reaches EPF", "cotal.other.epf": "", "cotal.*.auth": "for its own profiles", "cotal.*.chat": "family of invariant C127", "cotal.*.wfj": "reaches WFJ"} {
+	for tree, want := range map[string]string{"mine.a": "", "cotal.main.epf": "reaches EPF", "cotal.other.epf": "", "cotal.*.auth": "for its own profiles", "cotal.*.chat": "family of invariant C860", "cotal.*.wfj": "reaches WFJ"} {
 		s, err := compile.NewScope(c, top, c.Profiles["builder"], compile.Input{Values: map[string]any{"space": "main", "buildId": tree, "connId": uid}})
 		if err != nil {
 			t.Fatal(err)

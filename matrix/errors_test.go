@@ -30,6 +30,7 @@ type errorCase struct {
 const (
 	errorsFile        = "testdata/errors.txtar"
 	overlayErrorsFile = "testdata/overlay_errors.txtar"
+	ownersErrorsFile  = "testdata/owners_errors.txtar"
 )
 
 // escapes lets a one-line case contain a line break or a tab.

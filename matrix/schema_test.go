@@ -158,7 +158,7 @@ func TestSchemaAccepts(t *testing.T) {
 // The schema refuses the same structural errors as the loader.
 func TestSchemaRefuses(t *testing.T) {
 	ran := 0
-	for file, base := range map[string]func(testing.TB) fstest.MapFS{errorsFile: base, overlayErrorsFile: overlayBase} {
+	for file, base := range map[string]func(testing.TB) fstest.MapFS{errorsFile: base, overlayErrorsFile: overlayBase, ownersErrorsFile: ownersBase} {
 		_, cases := errorCases(t, file)
 		for _, c := range cases {
 			if !c.schema {
@@ -203,14 +203,16 @@ func TestSchemaKeys(t *testing.T) {
 	sorted := func(lists ...[]string) []string {
 		out := slices.Concat(lists...)
 		slices.Sort(out)
-		return out
+		return slices.Compact(out)
 	}
 	def := func(of ...string) []string { return append([]string{"$defs"}, of...) }
 	for _, tt := range []struct {
 		path []string
 		want []string
 	}{
-		{def("rows", "items", "properties"), sorted(rowKeys)},
+		{def("rows", "items", "properties"), sorted(rowKeys, dutyKeys)},
+		{def("owners", "properties"), sorted(ownerKeys())},
+		{def("resources", "properties", "families", "additionalProperties", "properties"), sorted(familyKeys)},
 		{def("resources", "properties", "streams", "additionalProperties", "properties"), sorted(streamOwn, writable(streamKeys))},
 		{def("resources", "properties", "buckets", "additionalProperties", "properties"), sorted(bucketOwn, writable(streamKeys))},
 		{def("resources", "properties", "consumers", "additionalProperties", "properties"), sorted(consumerOwn, writable(consumerKeys))},

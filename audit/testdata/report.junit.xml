@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <testsuites>
-  <testsuite id="0" name="cotalctl audit: generic" package="generic" timestamp="2030-01-02T03:04:05" hostname="localhost" tests="90" failures="3" errors="0" skipped="1" time="0">
+  <testsuite id="0" name="cotalctl audit: generic" package="generic" timestamp="2030-01-02T03:04:05" hostname="localhost" tests="97" failures="3" errors="0" skipped="1" time="0">
     <properties></properties>
     <testcase classname="generic.A001" name="A001 may publish or subscribe to everything" time="0"></testcase>
     <testcase classname="generic.A002" name="A002 can read the answers that others get: worker" time="0">
@@ -100,6 +100,13 @@
     <testcase classname="generic.A098" name="A098 no listener serves the connection types of a user" time="0"></testcase>
     <testcase classname="generic.A099" name="A099 the server ignores a setting, or reads it at random" time="0"></testcase>
     <testcase classname="generic.A100" name="A100 a risk that the contract accepts" time="0"></testcase>
+    <testcase classname="generic.A110" name="A110 a row was never compiled" time="0"></testcase>
+    <testcase classname="generic.A111" name="A111 nothing says who may use a store" time="0"></testcase>
+    <testcase classname="generic.A112" name="A112 nothing confines a profile" time="0"></testcase>
+    <testcase classname="generic.A113" name="A113 no profile may create a store or consumer" time="0"></testcase>
+    <testcase classname="generic.A114" name="A114 a guard is weaker than in the base, or new" time="0"></testcase>
+    <testcase classname="generic.A115" name="A115 the contract breaks a guard of the base" time="0"></testcase>
+    <testcase classname="generic.A116" name="A116 a fixture or a test of a rule fails" time="0"></testcase>
     <system-out>error A001 worker: m; waived until 2031-01-01: until the move&#xA;error A004 UAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA: reaches every bucket; entry $KV.&gt;; at /elsewhere/carol.creds; in the baseline&#xA;warning A010 worker: m&#xA;note A100 server: ECHO, OTHER of row Q; entry y&#xA;note A100 worker: ECHO of row R; entry x&#xA;</system-out>
     <system-err></system-err>
   </testsuite>

@@ -156,7 +156,7 @@ func moreDenies(n int) func(*jwt.UserClaims) {
 
 func TestFixtures(t *testing.T) {
 	var required []string
-	tried := map[string]bool{}
+	tried := map[string]bool{audit.KindOwners: true} // see TestKindsAreExact and TestOwnersLoseNothing
 	for _, inv := range AppContract(t).Invariants {
 		if inv.Kind != audit.KindSetting && inv.Kind != audit.KindNoDeputy { // see TestContractViolations and TestDeputyFixtures
 			required = append(required, inv.Code)

@@ -93,7 +93,7 @@ func TestInvariantTitles(t *testing.T) {
 	t.Parallel()
 	c := AppContract(t)
 	kinds := map[string]bool{}
-	for _, inv := range c.Invariants {
+	for _, inv := range append(c.Invariants, &contract.Invariant{Kind: audit.KindOwners, Of: "LOG"}) {
 		kinds[inv.Kind] = true
 		if title := audit.InvariantTitle(inv); title == "" || strings.HasPrefix(title, inv.Kind+":") || len(title) > 200 {
 			t.Errorf("%s: title %q", inv.Kind, title)

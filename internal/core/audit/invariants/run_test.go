@@ -43,6 +43,8 @@ func TestKindsAreExact(t *testing.T) {
 		{Code: "T106", Kind: audit.KindIdentityToken, Families: []contract.Template{Tmpl(t, "t.>")},
 			Tokens: map[int]string{1: "owner", 2: "actor"}},
 		{Code: "T107", Kind: audit.KindExclusiveWrite, Families: []contract.Template{Tmpl(t, "t.*.a")}},
+		{Code: "T108", Kind: audit.KindOwners, Families: []contract.Template{Tmpl(t, "x.a.>")},
+			Owners: map[string][]string{contract.ActWrite: {"writer"}, contract.ActSubscribe: worker}},
 	}
 	publishes := map[string]func([]string) bool{
 		"T101": func(s []string) bool {
@@ -51,6 +53,7 @@ func TestKindsAreExact(t *testing.T) {
 		"T102": func(s []string) bool { return s[0] == "t" && len(s) > 1 && (len(s) != 3 || s[2] != "a") },
 		"T106": func(s []string) bool { return s[0] == "t" && len(s) > 1 && (len(s) < 3 || s[1] != "a" || s[2] != "x") },
 		"T107": func(s []string) bool { return len(s) == 3 && s[0] == "t" && s[2] == "a" },
+		"T108": func(s []string) bool { return len(s) > 2 && s[0] == "x" && s[1] == "a" },
 	}
 	placed := Placed(t, c, "")
 	r, fired, clean := rand.New(rand.NewPCG(7, 8)), map[string]int{}, map[string]int{}
@@ -82,7 +85,7 @@ func TestKindsAreExact(t *testing.T) {
 			}
 		}
 	}
-	for _, code := range []string{"T101", "T102", "T103", "T106", "T107"} {
+	for _, code := range []string{"T101", "T102", "T103", "T106", "T107", "T108"} {
 		if fired[code] < 50 || clean[code] < 50 {
 			t.Errorf("%s fired %d times, clean %d times, want both often", code, fired[code], clean[code])
 		}
