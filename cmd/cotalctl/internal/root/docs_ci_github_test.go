@@ -23,13 +23,18 @@ func TestCIWorkflow(t *testing.T) {
 	steps := workflowSteps(t, "ci.md", "# .github/workflows/audit.yml\n", "audit")
 	runner := newActionRunner(t)
 	t.Chdir(t.TempDir())
+	checkOutContract(t)
 	for _, tt := range []struct {
 		name, change string
 		passes       bool
 		alerts       map[string]bool
 	}{
-		{"known findings", `cotalctl init contract; mkdir creds; echo 'authorization {users: [{user: a, password: secret}]}' > creds/old.conf
+		{"known findings", `mkdir creds; echo 'authorization {users: [{user: a, password: secret}]}' > creds/old.conf
 			cotalctl audit creds --contract contract --fail-on warning --write-baseline baseline.json`,
+			true, map[string]bool{"contract.sarif": false, "creds.sarif": false}},
+		{"weaker guard", "sed -i.old s/24h/48h/ contract/profiles/profiles.yaml",
+			false, map[string]bool{"contract.sarif": true, "creds.sarif": false}},
+		{"accepted change", "cotalctl audit --contract contract --base origin/main --accept 'for the weekend'",
 			true, map[string]bool{"contract.sarif": false, "creds.sarif": false}},
 		{"new findings", "cp creds/old.conf creds/new.conf", false, map[string]bool{"contract.sarif": false, "creds.sarif": true}},
 		{"broken contract", "echo '[' > contract/rows.yaml", false, map[string]bool{}},
@@ -43,7 +48,7 @@ func TestCIWorkflow(t *testing.T) {
 		}
 	}
 	if runner.builds != 1 {
-		t.Errorf("three jobs built cotalctl %d times, want once", runner.builds)
+		t.Errorf("the jobs built cotalctl %d times, want once", runner.builds)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/nats-io/nkeys"
 	"gopkg.in/yaml.v3"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -63,6 +64,19 @@ func hookArgs(t *testing.T, block string) map[string][]string {
 
 var fenced = regexp.MustCompile("(?ms)^```(yaml|sh)\n(.*?)^```$")
 
+// checkOutContract makes the working directory a repository whose origin has a new contract on its branch main.
+func checkOutContract(t *testing.T) {
+	t.Helper()
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip(err)
+	}
+	command(t, 0, "init", "contract")
+	paste(t, ".", `git init -q -b main && git add contract && git -c user.name=a -c user.email=a@example.com commit -qm first &&
+		git remote add origin . && git fetch -q origin`)
+}
+
+var shellWord = regexp.MustCompile(`'[^']*'|\S+`)
+
 // TestCIPage runs every command of docs/ci.md, including those in workflows and hooks, on a new contract. It writes the baseline first.
 func TestCIPage(t *testing.T) {
 	page, err := os.ReadFile("../../../../docs/ci.md")
@@ -70,7 +84,7 @@ func TestCIPage(t *testing.T) {
 	hooks, err := os.ReadFile("../../../../.pre-commit-hooks.yaml")
 	natstest.OK(t, err)
 	t.Chdir(t.TempDir())
-	command(t, 0, "init", "contract")
+	checkOutContract(t)
 	natstest.OK(t, os.Mkdir("creds", 0o700))
 	set := `{"schema":"cotalctl/permissions/v1","contract":"contract","profile":"none","space":"main","pub":{"mode":"patterns","allow":[{"pattern":"$JS.API.>","rows":[]}],"deny":[]},"sub":{"mode":"none","allow":[],"deny":[]},"jwt_bytes":0,"connect_bytes":0}`
 	natstest.OK(t, os.WriteFile("creds/old.json", []byte(set), 0o600))
@@ -100,8 +114,10 @@ func TestCIPage(t *testing.T) {
 	ran := 0
 	for _, line := range lines {
 		if words, ok := strings.CutPrefix(strings.TrimSpace(line), "cotalctl "); ok {
-			ciCommand(t, strings.Fields(words))
+			ciCommand(t, slice.Map(shellWord.FindAllString(words, -1), func(word string) string { return strings.Trim(word, "'") }))
 			ran++
+		} else if strings.HasPrefix(line, "git fetch ") {
+			paste(t, ".", "git update-ref -d refs/remotes/origin/main && "+line)
 		}
 	}
 	if len(blocks) < 5 || len(args) != 3 || ran < 9 {

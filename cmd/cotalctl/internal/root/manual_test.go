@@ -3,7 +3,7 @@
 package root
 
 // The scripts in testdata/manual run the commands of README.md and docs/ as the pages show them. They have the commands of
-// TestLiveScripts, and these. WHICH is "all", a count of the next lines, a TEXT in the one line meant, or "to TEXT" for all up to it.
+// TestProgramScripts, and these. WHICH is "all", a count of the next lines, a TEXT in the one line meant, or "to TEXT" for all up to it.
 //
 //	page FILE [WHICH]    open a page, and run lines as shown does
 //	shown WHICH          run lines in bash: exit code 0 or the page's "# exit N", output that begins as shown (… is anything).
@@ -53,7 +53,7 @@ func TestManual(t *testing.T) {
 	if _, err := exec.LookPath("bash"); err != nil {
 		t.Skip(err)
 	}
-	root, params := commandTree(t), liveParams(t, manualScripts)
+	root, params := commandTree(t), stageParams(t, manualScripts)
 	setup := params.Setup
 	params.Setup = func(env *testscript.Env) error {
 		r := &pageRun{root: root, ports: map[string]string{}}

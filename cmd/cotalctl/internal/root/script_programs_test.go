@@ -33,7 +33,12 @@ import (
 // $PORT2.
 func TestProgramScripts(t *testing.T) {
 	t.Parallel()
-	params := liveParams(t, scriptsDir+"/programs")
+	testscript.Run(t, stageParams(t, scriptsDir+"/programs"))
+}
+
+// stageParams adds the commands of stage to liveParams.
+func stageParams(t *testing.T, dir string) testscript.Params {
+	params := liveParams(t, dir)
 	setup := params.Setup
 	params.Setup = func(env *testscript.Env) error {
 		s := &stage{TB: env.T().(testing.TB), clients: map[string]*stageClient{}}
@@ -48,7 +53,7 @@ func TestProgramScripts(t *testing.T) {
 		"client": onStage(2, (*stage).client), "does": onStage(2, (*stage).does), "mqtt": onStage(3, (*stage).mqtt),
 		"storeuser": onStage(2, (*stage).storeUser), "claims": onStage(1, (*stage).claims),
 	})
-	testscript.Run(t, params)
+	return params
 }
 
 // stage has the servers and the connections of one script.

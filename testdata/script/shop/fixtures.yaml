@@ -1,0 +1,3 @@
+epoch: "2026-01-01"
+credentials:
+  - {name: buyer, profile: buyer, params: {user: ann}}

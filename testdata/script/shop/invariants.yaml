@@ -1,0 +1,2 @@
+- {code: S001, kind: identity-token, family: "{P}.order.>", tokens: {3: user}, profiles: [buyer], severity: error}
+- {code: S002, kind: never, family: "{P}.vault.>", severity: error}

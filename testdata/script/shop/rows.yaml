@@ -1,0 +1,3 @@
+- {id: ORDER, profile: buyer, publish: "{P}.order.{user}"}
+- {id: PACK, profile: clerk, consume: {durable: packing, verbs: [info, next, ack]}}
+- {id: NEWS, profile: buyer, subscribe: "{P}.news"}
