@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
@@ -88,8 +89,8 @@ func (r *run) samples(first *contract.Topology) {
 		if profile.Builtin && r.Contract.Policy { // the author of a policy cannot change a built-in profile
 			continue
 		}
-		for n := range r.sampleUsers(profile, first) {
-			for u, h := range r.Contract.Samples(profile, n) {
+		for n, samples := range r.sampleUsers(profile, first) {
+			for u, h := range r.Contract.CompileAll(profile, samples) {
 				o := r.ownerOf(u, h)
 				o.repeat = n > 0
 				all = append(all, h)
@@ -110,15 +111,22 @@ func (r *run) samples(first *contract.Topology) {
 	}
 }
 
-// sampleUsers returns how many users of a profile to audit. The second exposes a row that spells out the name of the first, and it is enough
-// to see that in one topology.
-func (r *run) sampleUsers(p *contract.Profile, first *contract.Topology) int {
-	for row := range r.Contract.RowsOf(p.Name) {
-		if !row.In(first.Name) {
-			return 2
-		}
+// sampleUsers returns the samples of one or two users of a profile. The second exposes a row that spells out the name of the first, or uses
+// the wrong parameter. It is left out if the first topology has shown that for the same rows and invariants.
+func (r *run) sampleUsers(p *contract.Profile, first *contract.Topology) [][]compile.Sample {
+	c, space := r.cfg.Contract, r.Contract.SampleSpace
+	users := [][]compile.Sample{compile.Samples(c, p, space, 0)}
+	if c.Policy { // it has no invariants on parameters
+		return append(users, compile.Samples(c, p, space, 1))
 	}
-	return 1 + oneIf(r.Contract.Placed == first)
+	otherRows := slices.ContainsFunc(slices.Collect(c.RowsOf(p.Name)), func(row *contract.Row) bool { return len(row.Topologies) > 0 })
+	otherInvariants := slices.ContainsFunc(c.Invariants, func(inv *contract.Invariant) bool {
+		return !inv.In(first.Name) && (inv.Kind == KindConfined || inv.Kind == KindIdentityToken)
+	})
+	if r.Contract.Placed == first || otherRows || otherInvariants {
+		users = append(users, compile.DistinctSamples(c, p, space))
+	}
+	return users
 }
 
 // merge adds what only the run of another topology or space has found: its errors, and all findings about rows that this run lacks. Its

@@ -51,7 +51,7 @@ func coverageOf(cfg Config, runs []*run) *Coverage {
 		}
 	}
 	for _, row := range c.Rows {
-		grants := func(name string) bool { return !compile.Idle(c, c.Profiles[name], row) }
+		grants := func(name string) bool { return c.Profiles[name] != nil && !compile.Idle(c, c.Profiles[name], row) }
 		if !slices.ContainsFunc(c.HoldersOf(row), grants) {
 			out.IdleRows = append(out.IdleRows, row.ID)
 		} else if !slices.ContainsFunc(out.Topologies, row.In) {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -32,6 +33,13 @@ func Samples(c *contract.Contract, p *contract.Profile, space string, n int) []S
 // SamplesOf is like Samples, for a caller that later sets the parameters in stated. Subtrees that must be the user's own use those values.
 func SamplesOf(c *contract.Contract, p *contract.Profile, space string, n int, stated map[string]string) []Sample {
 	s := sampler{c: c, n: n, stated: stated}
+	return s.meetConditions(p, space, s.samples(p, space))
+}
+
+// DistinctSamples is like Samples, but gives each parameter and field a text of its own, as far as its grammar allows. They expose a row that
+// uses one parameter in place of another.
+func DistinctSamples(c *contract.Contract, p *contract.Profile, space string) []Sample {
+	s := sampler{c: c, n: 1, numbers: map[string]int{}}
 	return s.meetConditions(p, space, s.samples(p, space))
 }
 
@@ -116,6 +124,9 @@ type sampler struct {
 	longest bool                                        // use the longest texts
 	sparse  bool                                        // records leave out their optional texts
 	open    func(g *contract.Grammar, i, of int) string // if set, used instead of SampleText
+
+	path    string         // of the current parameter or field
+	numbers map[string]int // if set, each path gets its own texts
 }
 
 // text returns the i-th text of a grammar for this user. The argument of is the number of texts that each user gets.
@@ -123,11 +134,29 @@ func (s sampler) text(g *contract.Grammar, i, of int) string {
 	if s.open != nil {
 		return s.open(g, i, of)
 	}
+	if s.numbers != nil {
+		return s.ownText(g, i)
+	}
 	n := of*s.n + i
 	if s.longest {
 		return LongestText(g, n)
 	}
 	return SampleText(g, n)
+}
+
+// ownText returns the i-th text of the current path.
+func (s sampler) ownText(g *contract.Grammar, i int) string {
+	const unusual = 700_000 // such texts are no words of a contract
+	key := s.path + " " + strconv.Itoa(i)
+	if s.numbers[key] == 0 {
+		s.numbers[key] = len(s.numbers) + 1
+	}
+	for _, n := range []int{unusual + s.numbers[key], s.numbers[key]} {
+		if text := SampleText(g, n); g.Max == 0 || len(text) <= g.Max {
+			return text
+		}
+	}
+	return SampleText(g, i)
 }
 
 // members repeats the samples for each member of a family.
@@ -153,7 +182,7 @@ func (s sampler) input(p *contract.Profile, space string, full bool) Input {
 			values[param.Name] = v
 		}
 	}
-	agree(p.Params, values)
+	s.agree(p.Params, values)
 	return Input{Values: values}
 }
 
@@ -163,6 +192,7 @@ func (s sampler) param(p *contract.Param, pick int, full bool) any {
 	if defaulted && (pick == 0 || !hasChoices(p.Type)) || p.Optional && !full {
 		return nil
 	}
+	s.path += "." + p.Name
 	return s.value(p.Type, pick, full)
 }
 
@@ -283,7 +313,7 @@ func (s sampler) fields(fields []*contract.Param, pick int) map[string]any {
 			m[f.Name] = v
 		}
 	}
-	agree(fields, m)
+	s.agree(fields, m)
 	return m
 }
 
@@ -347,6 +377,7 @@ func (s sampler) ownSubtree(t *contract.Type, k *contract.Kind) (string, bool) {
 		if name := strings.Trim(token, "{}"); slices.Contains(t.Own, name) {
 			text, ok := s.stated[name]
 			if !ok {
+				s.path = "." + name
 				text = s.text(s.c.Grammars[name], 0, 1)
 			}
 			tokens[i], last = text, i

@@ -27,6 +27,14 @@ func agree(params []*contract.Param, m map[string]any) {
 	meetNeeds(params, m)
 }
 
+// agree is the function of that name for the sampler's own values. Its lists have the same texts, unless they are made distinct.
+func (s sampler) agree(params []*contract.Param, m map[string]any) {
+	agree(params, m)
+	if s.numbers != nil {
+		fieldSet{params, m}.cover()
+	}
+}
+
 func meetNeeds(params []*contract.Param, m map[string]any) {
 	for _, p := range params {
 		if m[p.Name] == true && slices.ContainsFunc(p.Needs, func(c contract.Cond) bool { return !satisfy(params, m, c) }) {

@@ -16,7 +16,8 @@ type edit struct {
 	pick    int // which element of a list to change
 	choices int // the length of the longest list that was entered
 	pinned  []string
-	entered []fieldSet // outermost first
+	chosen  []*contract.Type // the lists of which an element has been chosen
+	entered []fieldSet       // outermost first
 }
 
 // fieldSet holds the parameters of a profile, or the fields of a record.
@@ -59,8 +60,12 @@ func (e *edit) meet(loops []contract.Each, when []contract.Cond) {
 		}
 		items[loop.As] = item
 	}
-	for _, c := range when {
-		e.apply(c, find(c.Path))
+	for _, lengthens := range []bool{false, true} { // a longer list is another slice, which the items above are not in
+		for _, c := range when {
+			if lengthens == (c.Kind == contract.CondHas || c.Kind == contract.CondAny) {
+				e.apply(c, find(c.Path))
+			}
+		}
 	}
 	for _, set := range slices.Backward(e.entered) {
 		set.cover()
@@ -126,6 +131,7 @@ func (e *edit) below(p *slot, path []string) *slot {
 	return nil
 }
 
+// element returns the place of an element of a list. If another condition has chosen one, it takes a second.
 func (e *edit) element(p *slot) *slot {
 	if p == nil {
 		return nil
@@ -137,6 +143,14 @@ func (e *edit) element(p *slot) *slot {
 	}
 	e.choices = max(e.choices, len(list))
 	at := e.pick % len(list)
+	if slices.Contains(e.chosen, p.typ) && len(list) > 1 {
+		at = (at + 1) % len(list)
+	} else if slices.Contains(e.chosen, p.typ) && p.typ.Unique == "" && p.typ.Elem.Kind == contract.TypeRecord {
+		at = len(list)
+		list = append(list, e.value(p.typ.Elem, 0, true))
+		p.set(list)
+	}
+	e.chosen = append(e.chosen, p.typ)
 	return &slot{typ: p.typ.Elem, value: list[at], store: func(v any) {
 		if v != nil {
 			list[at] = v

@@ -1,11 +1,6 @@
 package compile
 
 import (
-	"cmp"
-	"errors"
-	"maps"
-	"math"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -170,103 +165,6 @@ func contradicts(a, b []contract.Cond) bool {
 		}
 	}
 	return false
-}
-
-var errReached = errors.New("the goal is reached")
-
-// reachedBy reports whether the values of a scope, which may be nil, reach the goal.
-func (g goal) reachedBy(s *Scope) bool {
-	return s != nil && errors.Is(s.Each(g.row.Each, g.when, func(*Scope) error { return errReached }), errReached)
-}
-
-// meetConditions appends samples for the goals that the given ones do not reach.
-func (s sampler) meetConditions(p *contract.Profile, space string, samples []Sample) []Sample {
-	topology, _ := s.c.Topology("")
-	var scopes []*Scope // of the first samples; most goals need no more
-	reached := func(g goal) bool {
-		for i, sample := range samples {
-			if i == len(scopes) {
-				scope, _ := NewScope(s.c, topology, p, sample.Input) // the caller reports a sample that is not valid
-				scopes = append(scopes, scope)
-			}
-			if g.reachedBy(scopes[i]) {
-				return true
-			}
-		}
-		return false
-	}
-	goals := goalsOf(s.c, p)
-	for _, g := range goals {
-		if !reached(g) {
-			samples = append(samples, s.reach(p, space, g, math.MaxInt)...)
-		}
-	}
-	if !slices.ContainsFunc(s.c.Invariants, func(inv *contract.Invariant) bool { return len(inv.Between) > 0 }) {
-		return samples
-	}
-	var ofPairs []Sample // an invariant compares two grants, so each two conditional rows must meet in one sample
-	goals = slice.Filter(goals, goal.allows)
-	for i, first := range goals {
-		for _, second := range goals[:i] {
-			if both, ok := first.beside(p, second); ok && !reached(both) {
-				ofPairs = append(ofPairs, s.reach(p, space, both, 1)...)
-			}
-		}
-	}
-	return append(samples, ofPairs...)
-}
-
-// reach changes each of the usual samples so that it reaches a goal, and returns up to most of those that then compile.
-func (s sampler) reach(p *contract.Profile, space string, g goal, most int) (found []Sample) {
-	stated := map[string]string{} // a subtree must name the user that the conditions name
-	maps.Copy(stated, s.stated)
-	var named []string
-	when := underived(p, g.when)
-	for _, c := range when {
-		named = append(named, strings.Join(c.Path, ".")+"="+cmp.Or(strings.Join(c.Values, ","), string(c.Kind)))
-		if c.Kind == contract.CondEqual && len(c.Path) == 1 {
-			stated[c.Path[0]] = c.Values[0]
-		}
-	}
-	s.stated = stated
-	for _, sample := range s.samples(p, space) {
-		for pick, choices := 0, 1; pick < choices && len(found) < most; pick++ {
-			edit := s.edit(p, sample.Input.Values, pick)
-			edit.meet(g.row.Each, when)
-			choices = max(choices, edit.choices)
-			if !s.compiles(p, g, edit.values) {
-				continue
-			}
-			if !slices.ContainsFunc(found, func(o Sample) bool { return reflect.DeepEqual(o.Input.Values, edit.values) }) {
-				name := sample.Name + " for " + strings.Join(append([]string{g.row.ID}, named...), " ")
-				found = append(found, Sample{Name: name, Input: Input{Values: edit.values}, Pinned: sorted.Set(edit.pinned)})
-			}
-			break
-		}
-	}
-	return found
-}
-
-// compiles reports whether values reach a goal, and give a credential in each topology of its row.
-func (s sampler) compiles(p *contract.Profile, g goal, values map[string]any) bool {
-	values = maps.Clone(values)
-	for name, text := range s.stated { // as the caller of SamplesOf will
-		if _, isText := values[name].(string); isText {
-			values[name] = text
-		}
-	}
-	for _, t := range slice.Filter(s.c.Topologies, func(t *contract.Topology) bool { return g.row.In(t.Name) }) {
-		scope, err := NewScope(s.c, t, p, Input{Values: values})
-		if err != nil || !g.reachedBy(scope) {
-			return false
-		}
-		for _, account := range Accounts(s.c, t, p) {
-			if _, err := Compile(scope, account); err != nil {
-				return false
-			}
-		}
-	}
-	return true
 }
 
 // underived replaces each condition on the text of a derived name by conditions on the parameters that it is made of.

@@ -117,7 +117,9 @@ func (l *loader) familyOwners(f source.Field) {
 	inv := l.newOwners(f.Name, f.Key.Pos(), m)
 	inv.Cite = profiles.Cite(l.stated(m, "cite"))
 	inv.Families = l.familyList(m.Need("subjects").Items())
-	someOf(m, []string{contract.ActWrite, readKey})
+	if m.IsMap() && !m.Has(contract.ActWrite) && !m.Has(readKey) {
+		m.Reject("a family needs the key write or read", "")
+	}
 	if n := m.Get(contract.ActWrite); n.Given() {
 		inv.Owners[contract.ActWrite] = l.ownerList(n)
 	}

@@ -163,7 +163,7 @@ func CheckTemplate(c *contract.Contract, topology *contract.Topology, t *compile
 		return len(f.Rows) == 0 || slices.ContainsFunc(f.Rows, func(id string) bool { return slices.Contains(rows, id) })
 	}
 	profile := c.Profiles[t.Set.Profile]
-	for _, sample := range compile.Samples(c, profile, t.Set.Space, 0) {
+	for _, sample := range compile.DistinctSamples(c, profile, t.Set.Space) {
 		own := maps.Clone(sample.Input.Values)
 		maps.Copy(own, fixed.Values)
 		maps.DeleteFunc(own, func(_ string, v any) bool { return v == problem.Null{} })

@@ -54,6 +54,9 @@ func (s *Space) Provision() (*Change, error) {
 		return nil, s.explainRoom(err)
 	}
 	s.refuseRisks(plan)
+	if err := s.refuseShortRetention(plan); err != nil {
+		return nil, err
+	}
 	moved, err := s.copyOf().actions()
 	if err != nil {
 		return nil, err

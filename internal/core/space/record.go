@@ -267,17 +267,12 @@ func (s *Space) sameContract(old Record) error {
 
 // keepsStores refuses a successor of the space's contract that would strand the messages of a store.
 func (s *Space) keepsStores(was *contract.Contract, placed *contract.Topology) error {
-	for _, r := range sorted.Values(was.Resources) {
-		account := placed.Account(r.ID, r.Home)
-		same := func(is *contract.Resource) bool {
-			return is.Name.Source == r.Name.Source && is.Bucket == r.Bucket && s.topology.Account(is.ID, is.Home) == account
-		}
-		if !slices.ContainsFunc(sorted.Values(s.contract.Resources), same) {
-			return exit.Refused(fmt.Errorf("contract %s cannot succeed %s in space %s: it has no store %s in account %s", s.contract.Name, was.Name,
-				s.name, r.Name, account), "keep each store's name and account, or provision another space")
-		}
+	stranded := s.strandedStores(was, placed)
+	if len(stranded) == 0 {
+		return nil
 	}
-	return nil
+	return exit.Refused(fmt.Errorf("contract %s cannot succeed %s in space %s: it has no %s", s.contract.Name, was.Name, s.name, stranded[0]),
+		"keep each store's name and account, or provision another space")
 }
 
 // lastingName returns an embedded contract's name or an absolute path, so that the record works from any working directory.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/show"
@@ -135,6 +136,7 @@ func (s *Space) contractActions() ([]provision.Action, error) {
 				changed.Diff = append(changed.Diff, name+": changed")
 			}
 		}
+		changed.Diff = append(changed.Diff, s.leftBehind(stored)...)
 		if s.info.Plane {
 			changed.Diff = append(changed.Diff, "restart the plane, which issues credentials under the version that it started with")
 		}
@@ -147,6 +149,33 @@ func (s *Space) contractActions() ([]provision.Action, error) {
 	lines := slice.Map(all, Outdated.String)
 	return append(actions, provision.Action{Kind: provision.KindCredential, Name: "outdated", Action: provision.None,
 		Diff: append(lines, "to end them now: "+RevokeOutdated(s.name))}), err
+}
+
+// leftBehind returns a line of the plan for each store that only an earlier version declares.
+func (s *Space) leftBehind(version string) []string {
+	was, placed, err := Choice{}.Load(s.recorded.earlier(version))
+	if err != nil {
+		return nil // the outdated credentials say that it cannot be read
+	}
+	return slice.Map(s.strandedStores(was, placed), func(store string) string { return "no longer uses the " + store + ", which keeps its messages" })
+}
+
+// strandedStores names the stores of an earlier contract that the space's contract does not have under the same name in the same account.
+func (s *Space) strandedStores(was *contract.Contract, placed *contract.Topology) (stores []string) {
+	describe := func(r *contract.Resource, t *contract.Topology) string {
+		kind := map[bool]string{false: "stream", true: "bucket"}[r.Bucket]
+		return fmt.Sprintf("%s %s in account %s", kind, strings.ReplaceAll(r.Name.Source, "{space}", s.name), t.Account(r.ID, r.Home))
+	}
+	kept := map[string]bool{}
+	for _, r := range s.contract.Resources {
+		kept[describe(r, s.topology)] = true
+	}
+	for _, r := range sorted.Values(was.Resources) {
+		if store := describe(r, placed); !kept[store] {
+			stores = append(stores, store)
+		}
+	}
+	return stores
 }
 
 // noteUnversioned says that the credentials of an earlier release cannot be compared with the contract that is stored first.

@@ -59,6 +59,15 @@ func (g *guards) allow(d declaration, a, b *contract.Row) {
 	}
 }
 
+// WiderRows returns the allow rows of next that may grant what they did not in old, by id. It leaves out those that follow from other declarations.
+func WiderRows(old, next *contract.Contract) map[string]*contract.Row {
+	before := byName(old.Rows, "ID")
+	return byName(slice.Filter(next.Rows, func(row *contract.Row) bool {
+		written := !row.Deny && !row.Builtin && row.Duty == ""
+		return written && (before[row.ID] == nil || exceeds(row, before[row.ID]))
+	}), "ID")
+}
+
 // exceeds reports whether a row may apply to a profile or subject to which the other does not.
 func exceeds(row, other *contract.Row) bool {
 	reach := func(r *contract.Row) string {

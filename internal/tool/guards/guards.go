@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -82,7 +83,7 @@ func Compare(base *Base, next *diff.Version, cfg audit.Config, own *audit.Report
 		}
 		all.add(c.Name, f, c.Value)
 	}
-	all.addGaps(own, cfg)
+	cfg.Space, cfg.Topology = "", "" // the digests must not depend on a space directory
 	cfg.Contract = guardedBy(next.Contract, base.Contract)
 	cfg.Rules = rules
 	cfg.NoDeputies = true
@@ -91,38 +92,48 @@ func Compare(base *Base, next *diff.Version, cfg audit.Config, own *audit.Report
 		return all, err
 	}
 	all.addBroken(report, own)
-	return all, nil
+	return all, all.addUnbounded(cfg)
 }
 
 // about names what a finding is about, whatever the sample values.
 func about(f audit.Finding) string { return strings.Join(append([]string{f.Subject}, f.Rows...), " ") }
 
-// addGaps adds the rows that nothing has checked, if the base did not have that gap. Only a strict contract fails on them by itself.
-func (all *Changes) addGaps(own *audit.Report, cfg audit.Config) {
-	gaps := slice.Filter(own.Findings, func(f audit.Finding) bool {
-		return f.Severity == audit.Note && (f.Code == checks.UncompiledRow || f.Code == checks.UnconfinedProfile)
+// addUnbounded adds the new and changed rows that no confined invariant of the base spells out for their profile. Owners say who uses a store,
+// but not how much of it. Without this, a row that was accepted as narrow could be widened unseen. cfg has the invariants of the base.
+func (all *Changes) addUnbounded(cfg audit.Config) error {
+	wider := diff.WiderRows(all.base.Contract, all.next.Contract)
+	maps.DeleteFunc(wider, func(id string, _ *contract.Row) bool { return all.breaks(id) })
+	if len(wider) == 0 {
+		return nil
+	}
+	cfg.Rules = nil
+	cfg.Contract.Invariants = slice.Filter(cfg.Contract.Invariants, func(inv *contract.Invariant) bool {
+		return inv.Kind == contract.Confined && len(inv.Profiles) > 0
 	})
-	if len(gaps) == 0 {
-		return
+	report, err := audit.Contract(cfg)
+	if err != nil {
+		return err
 	}
-	before := map[string]bool{}
-	if report, _ := audit.Contract(audit.Config{Contract: all.base.Contract, Space: cfg.Space, NoDeputies: true}); report != nil { // else all are new
-		for _, f := range report.Findings {
-			before[f.Code+about(f)] = true
-		}
-	}
-	for _, gap := range gaps {
-		rows := diff.Canonical(rowsOf(all.next.Contract, gap))
-		if before[gap.Code+about(gap)] && rows == diff.Canonical(rowsOf(all.base.Contract, gap)) {
+	for _, f := range report.Findings {
+		if f.Guard == "" && f.Code != checks.UncompiledRow && f.Code != checks.UnconfinedProfile {
 			continue
 		}
-		says := "is new or changed, and nothing guards it for " + gap.Subject + " (" + gap.Code + ")"
-		all.add(gap.Rows[0], Finding(checks.ChangedGuard, "row "+gap.Rows[0], says, problem.Pos{File: gap.File, Line: gap.Line}), rows)
+		for _, id := range f.Rows {
+			if row := wider[id]; row != nil {
+				delete(wider, id)
+				found := Finding(checks.ChangedGuard, "row "+id, "is new or changed, and no invariant of the base spells it out for "+f.Subject, row.Pos)
+				found.Dir, found.Entry = f.Dir, f.Entry
+				all.add(id, found, diff.Canonical(row))
+			}
+		}
 	}
+	return nil
 }
 
-func rowsOf(c *contract.Contract, f audit.Finding) []*contract.Row {
-	return slice.Filter(c.Rows, func(row *contract.Row) bool { return slices.Contains(f.Rows, row.ID) })
+// breaks reports whether a row is already listed as breaking a guard of the base.
+func (all *Changes) breaks(row string) bool {
+	c := all.byName[row]
+	return c != nil && slices.ContainsFunc(c.findings, func(f audit.Finding) bool { return f.Code == checks.BreaksBase })
 }
 
 // guardedBy returns next with the invariants of base. It leaves out those that name a store or symbol which is gone; that is a change itself.
@@ -151,7 +162,7 @@ func (all *Changes) addBroken(byBase, own *audit.Report) {
 	})
 	for _, same := range sorted.Values(slice.Group(broken, about)) {
 		first := same[0]
-		rows := rowsOf(all.next.Contract, first)
+		rows := slice.Filter(all.next.Rows, func(row *contract.Row) bool { return slices.Contains(first.Rows, row.ID) })
 		if len(rows) > 0 && !slices.ContainsFunc(rows, func(row *contract.Row) bool { return row.Duty == "" && !row.Builtin }) {
 			continue // they follow from a store or role, whose change is listed
 		}

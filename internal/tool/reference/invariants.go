@@ -45,7 +45,7 @@ func Invariants(c *contract.Contract) (string, error) {
 	return d.String(), nil
 }
 
-// replaced gives each code of an earlier release a section, so that links and cotalctl explain still find it.
+// replaced gives each code of an earlier release a section, so that links and the manual still find it.
 func (d *document) replaced(c *contract.Contract) {
 	successors := map[string][]string{}
 	for _, i := range c.Invariants {

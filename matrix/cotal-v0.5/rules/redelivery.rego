@@ -1,12 +1,12 @@
 # METADATA
 # title: COTAL-REDELIVERY
-# description: a durable consumer can lose a message
+# description: a durable consumer can lose a message, or never settle one
 # related_resources:
 #   - ref: https://github.com/cotalctl/cotalctl/blob/main/conformance/README.md
 #     description: §13.12 EPW; §8 Durable consumers
 # custom:
 #   severity: error
-#   hint: "set max_deliver: -1 and ack: explicit"
+#   hint: "set max_deliver: -1 and ack: explicit, and let whoever pulls acknowledge"
 package cotal.redelivery
 
 import data.cotal.lib
@@ -23,4 +23,14 @@ findings contains {"consumer": c.id, "message": sprintf("gives up on a message a
 findings contains {"consumer": c.id, "message": "does not acknowledge each message, so a crash can lose one"} if {
 	some c in durables
 	c.config.ack_policy != "explicit"
+}
+
+# §13.9: the holder of a durable receives "INFO/MSG.NEXT/ACK". Without the last, every message comes again for ever.
+findings contains lib.finding(a, "may pull from the durable %s, but may not acknowledge", [consumer]) if {
+	ids := {c.id | some c in durables}
+	acknowledged := {[ack.profile, ack.store] | some ack in lib.by_action["consumer.ack"]}
+	some a in lib.by_action["consumer.next"]
+	consumer := lib.rows[a.row].consumer
+	ids[consumer]
+	not acknowledged[[a.profile, a.store]]
 }

@@ -20,3 +20,9 @@ test_ephemeral if {
 }
 
 test_overlay if found([], {"cursor": {"config": {"max_deliver": 3}}, "facts": {"overlay": true}}) == 0
+
+pull := t.grant("worker", "consumer.next", "facts", {"consumer": "cursor"})
+
+test_pull_only if found([pull], {}) == 1
+
+test_pull_and_ack if found([pull, t.grant("worker", "consumer.ack", "facts", {})], {}) == 0

@@ -17,7 +17,7 @@ const onlyStrict = " It is an error in a strict contract, and a note in any othe
 var coverageChecks = []*Check{{
 	Code: UncompiledRow, Severity: Error, Title: "a row was never compiled", Cite: page("audit#contracts"), Whole: true,
 	Why: "The audit looks for parameters that meet the conditions of each row, for each of its profiles. It found none that give a " +
-		"credential, so no check has seen what the row grants." + onlyStrict,
+		"credential, or none without a conditional deny that hides the row. So no check has seen what the row grants." + onlyStrict,
 	Fix:    "correct the row's conditions or account, or remove it; cotalctl compile with such parameters says what is wrong",
 	Limits: "The search is not complete: for example, it does not meet a condition on a symbol.",
 }, {

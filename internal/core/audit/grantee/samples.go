@@ -40,8 +40,13 @@ func IdentityOf(scope *compile.Scope, profile *contract.Profile) map[string]stri
 
 // Samples compiles a profile for each sample of its parameters and each of its accounts. n selects the sample identity.
 func (c *Contract) Samples(profile *contract.Profile, n int) iter.Seq2[*inventory.User, *Grantee] {
+	return c.CompileAll(profile, compile.Samples(c.Contract, profile, c.SampleSpace, n))
+}
+
+// CompileAll compiles a profile for the given samples, in each of its accounts.
+func (c *Contract) CompileAll(profile *contract.Profile, samples []compile.Sample) iter.Seq2[*inventory.User, *Grantee] {
 	return func(yield func(*inventory.User, *Grantee) bool) {
-		for _, sample := range compile.Samples(c.Contract, profile, c.SampleSpace, n) {
+		for _, sample := range samples {
 			scope, err := compile.NewScope(c.Contract, c.Placed, profile, sample.Input)
 			if err != nil {
 				c.Fail(fmt.Errorf("profile %s: its sample parameters are not valid: %w", profile.Name, err))

@@ -3,6 +3,7 @@ package invariants
 import (
 	"cmp"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -69,25 +70,46 @@ func (n *census) add(code, kind, name string, h checks.Hit) {
 }
 
 func (n *census) rows(p *contract.Profile, samples []*grantee.Grantee) {
-	listed := map[string]bool{}
+	unseen := slice.Filter(slices.Collect(n.RowsOf(p.Name)), func(row *contract.Row) bool {
+		return !n.AppliesElsewhere(row) && !compile.Idle(n.Contract.Contract, p, row)
+	})
+	hiddenBy := map[*contract.Row]*contract.Row{}
 	for _, h := range samples {
-		for _, rows := range h.Rows {
-			for _, id := range rows {
-				listed[id] = true
+		if len(unseen) == 0 {
+			return
+		}
+		grants, _ := compile.Resolve(h.Scope, h.Account) // the sample has been compiled
+		byRow := slice.Group(grants, func(g compile.Grant) *contract.Row { return g.Row })
+		denies := slice.Filter(grants, func(g compile.Grant) bool { return g.Deny && len(g.Row.When) > 0 })
+		unseen = slices.DeleteFunc(unseen, func(row *contract.Row) bool {
+			deny := hiding(byRow[row], denies)
+			hiddenBy[row] = cmp.Or(deny, hiddenBy[row])
+			return len(byRow[row]) > 0 && deny == nil
+		})
+	}
+	for _, row := range unseen {
+		says := "no parameters were found with which row " + row.ID + " compiles, so nothing has checked it"
+		if deny := hiddenBy[row]; deny != nil {
+			says = "no parameters were found with which row " + row.ID + " applies and the conditional deny " + deny.ID + " does not"
+		}
+		n.add(checks.UncompiledRow, GapRow, row.ID, checks.Hit{Subject: p.Name, Rows: []string{row.ID}, Says: says})
+	}
+}
+
+// hiding returns the row of a deny that takes something from the allows, and that has a condition which their row does not have.
+func hiding(allows, denies []compile.Grant) *contract.Row {
+	for _, allow := range allows {
+		lacks := func(c contract.Cond) bool {
+			return !slices.ContainsFunc(allow.Row.When, func(own contract.Cond) bool { return reflect.DeepEqual(own, c) })
+		}
+		for _, deny := range denies {
+			overlaps := !allow.Deny && deny.Dir == allow.Dir && subject.Overlaps(deny.Entry.Pattern, allow.Entry.Pattern)
+			if overlaps && slices.ContainsFunc(deny.Row.When, lacks) {
+				return deny.Row
 			}
 		}
 	}
-	for row := range n.RowsOf(p.Name) {
-		resolves := func(h *grantee.Grantee) bool { // a set leaves out what changes nothing, such as a needless deny
-			grants, _ := compile.Resolve(h.Scope, h.Account) // the sample has been compiled
-			return slices.ContainsFunc(grants, func(g compile.Grant) bool { return g.Row == row })
-		}
-		if n.AppliesElsewhere(row) || listed[row.ID] || compile.Idle(n.Contract.Contract, p, row) || slices.ContainsFunc(samples, resolves) {
-			continue
-		}
-		n.add(checks.UncompiledRow, GapRow, row.ID, checks.Hit{Subject: p.Name, Rows: []string{row.ID},
-			Says: "no parameters were found with which row " + row.ID + " compiles, so nothing has checked it"})
-	}
+	return nil
 }
 
 func (n *census) profile(p *contract.Profile, samples []*grantee.Grantee) {

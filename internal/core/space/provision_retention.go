@@ -1,0 +1,59 @@
+package space
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+)
+
+// retentionKeys are the limits that make a stream drop what it has. Zero or less is no limit.
+var retentionKeys = []string{"max_age", "max_bytes", "max_msgs", "max_msgs_per_subject"}
+
+// refuseShortRetention refuses an update that would keep fewer messages than an invariant of the contract requires. The audit reports
+// that too, but cannot bring the messages back.
+func (s *Space) refuseShortRetention(plan *provision.Plan) error {
+	for _, inv := range s.contract.Invariants {
+		if inv.Severity != "error" || !inv.In(s.topology.Name) {
+			continue
+		}
+		for _, id := range inv.On {
+			waived := slices.ContainsFunc(s.contract.Waivers, func(w *contract.Waiver) bool {
+				return w.Code == inv.Code && w.About == id && !w.Expired(s.env.Now())
+			})
+			for _, key := range retentionKeys {
+				required, stated := inv.Settings[key].(int64)
+				limit, _ := s.contract.Resources[id].Config[key].(int64)
+				shorter := limit > 0 && (required <= 0 || limit < required)
+				if !stated || !shorter || waived {
+					continue
+				}
+				why := fmt.Sprintf("%s would drop messages that invariant %s (%s) keeps: change the invariant too, if that is intended", key, inv.Code, inv.Pos)
+				if err := s.refuseUpdate(plan, id, key, why); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// refuseUpdate refuses the action that changes a setting of a store, if the plan has one.
+func (s *Space) refuseUpdate(plan *provision.Plan, store, key, why string) error {
+	scope, err := compile.NewScope(s.contract, s.topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: s.name}})
+	if err != nil {
+		return err
+	}
+	stream, err := scope.StreamName(store)
+	for i, a := range plan.Actions {
+		changes := slices.ContainsFunc(a.Diff, func(line string) bool { return strings.HasPrefix(line, key+":") })
+		if a.Action == provision.Update && changes && (a.Name == stream || "KV_"+a.Name == stream) {
+			plan.Actions[i].Action = provision.Refuse
+			plan.Actions[i].Reason = why
+		}
+	}
+	return err
+}
