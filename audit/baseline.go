@@ -177,41 +177,9 @@ func (r *Report) markKnown(b *Baseline) (left []int) {
 		f.Baselined = f.Baselined || abridged[f.owner] && f.followsFromRawGrant()
 	}
 	r.markReplaced(b, left)
+	r.markDuties(b, left)
+	r.markLifetimes()
 	return left
-}
-
-// markReplaced marks the findings of invariants that have replaced others, if the baseline knows the permission under an earlier code. One
-// invariant may have become the owners of several stores, so an entry is not used up. The built-in owners also forbid actions that only
-// general checks used to report, so for them any code counts.
-func (r *Report) markReplaced(b *Baseline, left []int) {
-	rules := r.rulesByCode()
-	byPermission := map[known][]int{}
-	for i, e := range b.entries {
-		e.Code = ""
-		byPermission[e.known] = append(byPermission[e.known], i)
-	}
-	for i := range r.Findings {
-		f := &r.Findings[i]
-		rule := rules[f.Code]
-		converted := rule.Page != "" && f.Entry != "" && (rule.Kind == KindOwners || rule.Was != "")
-		if rule.Was == "" && !converted {
-			continue
-		}
-		key := f.known(b.dir)
-		key.Code = ""
-		for _, i := range byPermission[key] {
-			e := &b.entries[i]
-			if e.Code == f.Code || rank(e.Severity) > rank(f.Severity) || !f.within(e) {
-				continue
-			}
-			if rule.answersTo(e.Code) {
-				left[i] = 0
-			} else if !converted {
-				continue
-			}
-			f.Baselined = f.Waived == nil
-		}
-	}
 }
 
 // limits returns the finding's denies, sorted, with keys and nonces removed.

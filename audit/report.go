@@ -152,6 +152,7 @@ type Report struct {
 	sets              int // how many permission sets were audited
 	now               time.Time
 	residuals         map[string]*contract.Residual
+	rows              map[string]*contract.Row
 }
 
 // Why returns one line that says which contract was chosen and why. It is "" unless Config.Unnamed was set.

@@ -229,6 +229,7 @@ func (r *run) done() (*Report, error) {
 	if c := r.Contract; c != nil {
 		out.policy = c.Policy
 		out.Contract, out.residuals, out.problems = c.Name, c.Residuals, append(out.problems, c.Problems...)
+		out.rows = c.Row
 		out.Checked.Invariants -= len(slices.DeleteFunc(slices.Clone(c.Invariants), func(inv *contract.Invariant) bool { return inv.In(c.Placed.Name) }))
 	}
 	if out.Checked.Files == 0 && out.Checked.Profiles == 0 && !(out.whole && len(contract.AsFound(r.cfg.Contract)) > 0) {

@@ -45,25 +45,25 @@ func (s sampler) edit(p *contract.Profile, values map[string]any, pick int) *edi
 // meet gives each loop an element for which the conditions hold.
 func (e *edit) meet(loops []contract.Each, when []contract.Cond) {
 	items := map[string]*slot{}
-	find := func(path []string) *slot {
+	find := func(path []string, absent bool) *slot {
 		root, isItem := items[path[0]]
 		if !isItem {
 			root = e.field(fieldSet{e.profile.Params, e.values}, path[0])
 			e.pinned = append(e.pinned, path[0])
 		}
-		return e.below(root, path[1:])
+		return e.below(root, path[1:], absent)
 	}
 	for _, loop := range loops {
 		var item *slot
 		if loop.Path != nil {
-			item = e.element(find(loop.Path))
+			item = e.element(find(loop.Path, false))
 		}
 		items[loop.As] = item
 	}
 	for _, lengthens := range []bool{false, true} { // a longer list is another slice, which the items above are not in
 		for _, c := range when {
 			if lengthens == (c.Kind == contract.CondHas || c.Kind == contract.CondAny) {
-				e.apply(c, find(c.Path))
+				e.apply(c, find(c.Path, c.Kind == contract.CondAbsent))
 			}
 		}
 	}
@@ -108,24 +108,28 @@ func (e *edit) fill(p *slot) {
 	}
 }
 
-// below follows the names of fields. A one-of record changes to a case that has the field.
-func (e *edit) below(p *slot, path []string) *slot {
+// below follows the names of fields. A one-of record changes to a case that has the field, unless that is to be absent.
+func (e *edit) below(p *slot, path []string, absent bool) *slot {
 	if len(path) == 0 {
 		return p
 	}
-	if p == nil || p.typ.Kind != contract.TypeRecord {
+	if p == nil || p.typ.Kind != contract.TypeRecord || absent && p.value == nil {
 		return nil
 	}
 	e.fill(p)
 	record := p.typ.Record
 	if record.Cases == nil {
-		return e.below(e.field(fieldSet{record.Fields, p.value.(map[string]any)}, path[0]), path[1:])
+		return e.below(e.field(fieldSet{record.Fields, p.value.(map[string]any)}, path[0]), path[1:], absent)
 	}
 	for _, name := range append([]string{choiceName(p.value)}, sorted.Keys(record.Cases)...) {
-		if slices.ContainsFunc(record.Cases[name], func(f *contract.Param) bool { return f.Name == path[0] }) {
+		has := slices.ContainsFunc(record.Cases[name], func(f *contract.Param) bool { return f.Name == path[0] })
+		if absent && !has {
+			return nil
+		}
+		if has {
 			e.apply(equalTo(nil, name), p)
 			fields := p.value.(map[string]any)[name].(map[string]any)
-			return e.below(e.field(fieldSet{record.Cases[name], fields}, path[0]), path[1:])
+			return e.below(e.field(fieldSet{record.Cases[name], fields}, path[0]), path[1:], absent)
 		}
 	}
 	return nil
@@ -181,7 +185,7 @@ func (e *edit) apply(c contract.Cond, p *slot) {
 	case contract.CondAny:
 		element := e.element(p)
 		for _, sub := range c.Sub {
-			e.apply(sub, e.below(element, sub.Path))
+			e.apply(sub, e.below(element, sub.Path, sub.Kind == contract.CondAbsent))
 		}
 	}
 }

@@ -62,7 +62,11 @@ func (g goal) without(p *contract.Profile, denies []*contract.Row) (goals []goal
 	const most = 32
 	jointly := []goal{g}
 	for _, deny := range denies {
-		ways := opposites(p, onParams(p, deny.When))
+		needs := slices.Clone(deny.When)
+		for _, loop := range slice.Filter(deny.Each, func(e contract.Each) bool { return e.Path != nil }) {
+			needs = append(needs, contract.Cond{Path: loop.Path, Kind: contract.CondPresent})
+		}
+		ways := opposites(p, onParams(p, needs))
 		lift := func(from goal) (lifted []goal) {
 			for _, way := range ways {
 				if more, ok := from.and(way); ok {

@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -148,8 +149,9 @@ func grantingRows(c *contract.Contract, inputs []any) map[string]any {
 	return found
 }
 
-// missedRows compares the samples with all inputs over the domains. It also returns how many rows those inputs compile.
-func missedRows(t rapid.TB, shapes []paramShape, rows ...string) (missed []string, reachable int) {
+// missedRows compares the samples with all inputs over the domains. It also returns how many rows those inputs compile. With silently,
+// it leaves out the rows that the audit reports as not compiled.
+func missedRows(t rapid.TB, shapes []paramShape, silently bool, rows ...string) (missed []string, reachable int) {
 	var params []string
 	var derive, text string
 	domains := map[string][]any{"space": {"main"}}
@@ -181,14 +183,23 @@ func missedRows(t rapid.TB, shapes []paramShape, rows ...string) (missed []strin
 	}
 	want, got := grantingRows(c, everyRecord(domains)), grantingRows(c, samples)
 	for _, id := range sorted.Keys(want) {
-		if got[id] == nil {
+		if got[id] == nil && (!silently || !reportedUncompiled(t, c, id)) {
 			missed = append(missed, fmt.Sprintf("no sample compiles %s, but %v does:\n%s", id, want[id], text))
 		}
 	}
 	return missed, len(want)
 }
 
-// Every row that some valid input compiles is compiled by a sample, and not only beside a deny that withdraws it.
+func reportedUncompiled(t rapid.TB, c *contract.Contract, row string) bool {
+	r, err := audit.Contract(audit.Config{Contract: c})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return slices.ContainsFunc(r.Findings, func(f audit.Finding) bool { return f.Code == "A110" && slices.Contains(f.Rows, row) })
+}
+
+// Every row that some valid input compiles is compiled by a sample, and not only beside a deny that withdraws it. The search is not
+// complete, so the audit must report a row that it misses.
 func TestSamplesReachWhatInputsReach(t *testing.T) {
 	t.Parallel()
 	all := paramShapes()
@@ -205,7 +216,7 @@ func TestSamplesReachWhatInputsReach(t *testing.T) {
 			for range denies {
 				rows = append(rows, "effect: deny, "+drawConditions(t, shapes))
 			}
-			if missed, reachable := missedRows(t, shapes, rows...); missed != nil || reachable == 0 {
+			if missed, reachable := missedRows(t, shapes, true, rows...); missed != nil || reachable == 0 {
 				t.Fatalf("of %d rows: %s", reachable, missed)
 			}
 		}))
@@ -220,15 +231,16 @@ func TestSamplesOfHardConditions(t *testing.T) {
 		shape string
 		rows  []string
 	}{
-		"two denies by default": {"booleans", []string{always, deny + "when: {down: true}", deny + "when: {up: false}"}},
-		"a deny unless needed":  {"needs", []string{always, deny + "when: {whole: false}"}},
-		"a deny of the default": {"default", []string{always, deny + "when: {tier: root}"}},
-		"a deny of one case":    {"one-ofs", []string{"when: {aims: present}", deny + "when: {aims: {has: none}}"}},
-		"a deny in a loop":      {"records", []string{"when: {jobs: present}", deny + "each: [jobs as j], when: {j.class: slow}"}},
-		"two records of a list": {"records", []string{"each: [jobs as j], when: {j.note: root, jobs: {any: {note: absent}}}"}},
-		"two texts of a list":   {"nested", []string{"each: [routes as r, r.stops as stop], when: {stop: ops, r.stops: {has: root}}"}},
+		"two denies by default":  {"booleans", []string{always, deny + "when: {down: true}", deny + "when: {up: false}"}},
+		"a deny unless needed":   {"needs", []string{always, deny + "when: {whole: false}"}},
+		"a deny of the default":  {"default", []string{always, deny + "when: {tier: root}"}},
+		"a deny of one case":     {"one-ofs", []string{"when: {aims: present}", deny + "when: {aims: {has: none}}"}},
+		"a deny in a loop":       {"records", []string{"when: {jobs: present}", deny + "each: [jobs as j], when: {j.class: slow}"}},
+		"a deny of each element": {"list", []string{always, deny + "each: [rooms as room], when: {rooms: present}"}},
+		"two records of a list":  {"records", []string{"each: [jobs as j], when: {j.note: root, jobs: {any: {note: absent}}}"}},
+		"two texts of a list":    {"nested", []string{"each: [routes as r, r.stops as stop], when: {stop: ops, r.stops: {has: root}}"}},
 	} {
-		if missed, reachable := missedRows(t, []paramShape{paramShapes()[tt.shape]}, tt.rows...); missed != nil || reachable != len(tt.rows) {
+		if missed, reachable := missedRows(t, []paramShape{paramShapes()[tt.shape]}, false, tt.rows...); missed != nil || reachable != len(tt.rows) {
 			t.Errorf("%s, of %d rows: %s", name, reachable, missed)
 		}
 	}

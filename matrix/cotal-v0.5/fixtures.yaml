@@ -38,7 +38,7 @@ credentials:
   cite: "App. B Agent; §13.2 Token bounds"
 
 # The largest agent (Choice 1). It holds three whole endpoints of twelve commands each, in both target modes, on every rail and as
-# submissions with goals. With names this long it fits the gate only without the raw reads of Appendix B: see docs/fixtures.md.
+# submissions with goals. With names this long it fits the gate only without the raw reads of Appendix B: cotalctl explain fixtures.
 - name: agent-maximum
   like: agent-longest
   params:

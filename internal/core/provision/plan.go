@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/effect"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
 // PlanSchema names the JSON form of a plan.
@@ -42,6 +43,8 @@ type Action struct {
 	Store   *Store   `json:"-"`                // set for streams in the plan of a policy
 	Durable *Durable `json:"-"`                // set for consumers in the plan of a policy
 	Risks   []Risk   `json:"-"`                // set only in the plan of a policy
+
+	Changes []resources.Change `json:"-"` // set for streams that exist
 
 	apply  func(context.Context) error
 	growth *growth // set if replicas must catch up after apply

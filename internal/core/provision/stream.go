@@ -53,6 +53,7 @@ func (p *planner) streamAction(r *contract.Resource, declared resources.Config, 
 	write := func(ctx context.Context) error { return p.write(ctx, "CREATE", name, declared) }
 	if actual != nil {
 		changes := resources.Diff(actual.Config, declared)
+		a.Changes = changes
 		decide(&a, changes, rules{updatable: r.Update, protect: r.Protect, formerly: r.Formerly,
 			grows: p.space.Contract.Roles[contract.RoleReplicas] != ""})
 		write = func(ctx context.Context) error { return p.write(ctx, "UPDATE", name, declared) }

@@ -3,10 +3,10 @@ package space
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
 
@@ -27,8 +27,7 @@ func (s *Space) refuseShortRetention(plan *provision.Plan) error {
 			for _, key := range retentionKeys {
 				required, stated := inv.Settings[key].(int64)
 				limit, _ := s.contract.Resources[id].Config[key].(int64)
-				shorter := limit > 0 && (required <= 0 || limit < required)
-				if !stated || !shorter || waived {
+				if !stated || !keepsLess(limit, required) || waived {
 					continue
 				}
 				why := fmt.Sprintf("%s would drop messages that invariant %s (%s) keeps: change the invariant too, if that is intended", key, inv.Code, inv.Pos)
@@ -41,7 +40,9 @@ func (s *Space) refuseShortRetention(plan *provision.Plan) error {
 	return nil
 }
 
-// refuseUpdate refuses the action that changes a setting of a store, if the plan has one.
+func keepsLess(limit, than int64) bool { return limit > 0 && (than <= 0 || limit < than) }
+
+// refuseUpdate refuses the action that lowers a limit of a store, if the plan has one.
 func (s *Space) refuseUpdate(plan *provision.Plan, store, key, why string) error {
 	scope, err := compile.NewScope(s.contract, s.topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: s.name}})
 	if err != nil {
@@ -49,8 +50,10 @@ func (s *Space) refuseUpdate(plan *provision.Plan, store, key, why string) error
 	}
 	stream, err := scope.StreamName(store)
 	for i, a := range plan.Actions {
-		changes := slices.ContainsFunc(a.Diff, func(line string) bool { return strings.HasPrefix(line, key+":") })
-		if a.Action == provision.Update && changes && (a.Name == stream || "KV_"+a.Name == stream) {
+		lowers := slices.ContainsFunc(a.Changes, func(c resources.Change) bool {
+			return c.Field == key && keepsLess(resources.Number(c.New), resources.Number(c.Old))
+		})
+		if a.Action == provision.Update && lowers && a.Name == stream {
 			plan.Actions[i].Action = provision.Refuse
 			plan.Actions[i].Reason = why
 		}

@@ -123,7 +123,8 @@ func (s *Space) contractActions() ([]provision.Action, error) {
 		return nil, s.noteUnversioned()
 	}
 	var actions []provision.Action
-	if stored != next {
+	onlyExtends := builtIn(stored) && s.contract.Base != nil && s.contract.Base.Name == stored
+	if stored != next && !onlyExtends {
 		was, _ := contractTexts(s.recorded.earlier(stored).Contract)
 		changed := provision.Action{Kind: provision.KindContract, Name: s.contract.Name, Action: provision.Update, Diff: []string{}}
 		for _, name := range sorted.Set(sorted.Keys(was), sorted.Keys(texts)) {

@@ -19,6 +19,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
+// Codes of the checks of a lifetime.
+const (
+	NeverExpires = "A008"
+	LongLived    = "A032"
+)
+
 var userJWTChecks = []*Check{{
 	Code: "A003", Severity: Error, Title: "connection types are missing or too wide", Cite: fact("connection-types"),
 	Brief: "may connect as a leaf node", Under: AllowAll, User: ofJWT(connectionTypes),
@@ -27,7 +33,7 @@ var userJWTChecks = []*Check{{
 	Fix:    "set allowed_connection_types to STANDARD and WEBSOCKET (nsc --conn-type); give leaf nodes their own user",
 	Limits: "The check ignores which listeners the server has. The types of a scoped user are seen only with the account's JWT.",
 }, {
-	Code: "A008", Severity: Error, Title: "the credential never expires", Cite: "jwt/v2: exp 0 never expires", Brief: "never expires",
+	Code: NeverExpires, Severity: Error, Title: "the credential never expires", Cite: "jwt/v2: exp 0 never expires", Brief: "never expires",
 	Under: AllowAll, User: ofJWT(neverExpires),
 	Why: "A JWT without `exp`, and every leaked copy of it, is valid until the user is revoked or the signing key is removed.",
 	Fix: "issue it with an expiry; under a contract only a profile of lifetime none may lack one",
@@ -51,7 +57,7 @@ var userJWTChecks = []*Check{{
 	Fix:    "delete it, or issue it again if it is still needed",
 	Limits: "The clock is that of the auditing machine. A server whose clock is behind still admits the user.",
 }, {
-	Code: "A032", Severity: Warning, Title: "the credential is valid for too long", Cite: "jwt/v2: exp", Brief: "lives very long",
+	Code: LongLived, Severity: Warning, Title: "the credential is valid for too long", Cite: "jwt/v2: exp", Brief: "lives very long",
 	Under: AllowAll, User: ofJWT(longLived),
 	Why: "A leaked credential works until it expires or is revoked. An expiry more than a year away is a warning. A lifetime longer " +
 		"than the profile allows (`max`, else `default`) is an error, because minting never produces one.",

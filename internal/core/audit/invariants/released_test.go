@@ -155,3 +155,25 @@ func TestReleasedBaselineCoversOwners(t *testing.T) {
 		t.Error("the added permission is no error")
 	}
 }
+
+// A baseline of notes names rows, and duties have replaced some of them.
+func TestReleasedBaselineCoversDuties(t *testing.T) {
+	t.Parallel()
+	released, today := cotalVersions(t)
+	files := map[string]string{"inspector.jwt": string(must.Get(os.ReadFile("../../../../fixtures/jwt/inspector.jwt")))}
+	dir := t.TempDir()
+	judged := func(c *contract.Contract) *audit.Report {
+		return JudgedFiles(t, audit.Config{Contract: c, Topology: "single"}, dir, files)
+	}
+	baseline := must.Get(judged(released).NewBaseline(filepath.Join(dir, "baseline.json"), audit.Note))
+	r := judged(today)
+	if len(r.Findings) == 0 {
+		t.Fatal("the inspector has no notes")
+	}
+	r.Known(baseline)
+	for _, f := range r.Findings {
+		if f.Counts() {
+			t.Errorf("%s %s is not in the baseline: %s", f.Code, f.Entry, f.Message)
+		}
+	}
+}

@@ -156,17 +156,17 @@ func TestCitations(t *testing.T) {
 		t.Fatalf("got %d and %v, want 3 citations and no error", n, err)
 	}
 	for cite, want := range map[string]string{
-		"§2.2 Keys":        `citation "§2.2 Keys": the specification has no such section`,
-		"§3":               "no such section",
-		"§2.1; App. B":     `citation "App. B": the specification has no such section`,
-		"§2.1; Choice 2":         "no decision Choice 2",
-		"Keys":             `citation "Keys" names no section`,
-		"§2.1 Keys, §9":    "", // text after a comma is ignored
-		"§2.1x":            "names no section",
-		"App. Agent":       "names no section",
-		"App. A, sub; §1":  "",
-		"Choice 1 (fixed here)":  "",
-		"§2.1 ; §1 item 4": "",
+		"§2.2 Keys":             `citation "§2.2 Keys": the specification has no such section`,
+		"§3":                    "no such section",
+		"§2.1; App. B":          `citation "App. B": the specification has no such section`,
+		"§2.1; Choice 2":        "no decision Choice 2",
+		"Keys":                  `citation "Keys" names no section`,
+		"§2.1 Keys, §9":         "", // text after a comma is ignored
+		"§2.1x":                 "names no section",
+		"App. Agent":            "names no section",
+		"App. A, sub; §1":       "",
+		"Choice 1 (fixed here)": "",
+		"§2.1 ; §1 item 4":      "",
 	} {
 		var got string
 		if err := b.Outline.Cited(problem.Pos{}, "ROW", cite).Err(); err != nil {
