@@ -85,11 +85,18 @@ func (r *run) samples(first *contract.Topology) {
 	r.report.whole = true
 	r.addHits(noOwner, r.declared())
 	var all, ofFirstUser []*grantee.Grantee
-	for _, profile := range sorted.Values(r.Contract.Profiles) {
-		if profile.Builtin && r.Contract.Policy { // the author of a policy cannot change a built-in profile
-			continue
+	profiles := slices.DeleteFunc(sorted.Values(r.Contract.Profiles), func(p *contract.Profile) bool {
+		return p.Builtin && r.Contract.Policy // the author of a policy cannot change it
+	})
+	const ahead = 64
+	users := make(chan [][]compile.Sample, ahead)
+	go func() {
+		for _, profile := range profiles {
+			users <- r.sampleUsers(profile, first)
 		}
-		for n, samples := range r.sampleUsers(profile, first) {
+	}()
+	for _, profile := range profiles {
+		for n, samples := range <-users {
 			for u, h := range r.Contract.CompileAll(profile, samples) {
 				o := r.ownerOf(u, h)
 				o.repeat = n > 0

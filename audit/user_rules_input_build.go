@@ -64,7 +64,13 @@ func placeholders(c *grantee.Contract, row *contract.Row) (names []string) {
 		templates = append(templates, &consumer.Name)
 	}
 	for i, holder := range c.HoldersOf(row) {
-		own := namesIn(c.Profiles[holder], templates...)
+		p := c.Profiles[holder]
+		own := namesIn(p, templates...)
+		if row.Unbound != "" { // it has a wildcard in place of an absent parameter
+			own = slices.DeleteFunc(own, func(name string) bool {
+				return slices.ContainsFunc(p.Params, func(q *contract.Param) bool { return q.Name == name && q.Optional })
+			})
+		}
 		names = slice.Filter(own, func(name string) bool { return i == 0 || slices.Contains(names, name) })
 	}
 	return nonNil(sorted.Set(names))

@@ -37,7 +37,7 @@ func SamplesOf(c *contract.Contract, p *contract.Profile, space string, n int, s
 }
 
 // DistinctSamples is like Samples, but gives each parameter and field a text of its own, as far as its grammar allows. They expose a row that
-// uses one parameter in place of another.
+// uses one parameter in place of another. It also has the shortest lists with which each conditional row applies.
 func DistinctSamples(c *contract.Contract, p *contract.Profile, space string) []Sample {
 	s := sampler{c: c, n: 1, numbers: map[string]int{}}
 	return s.meetConditions(p, space, s.samples(p, space))

@@ -41,7 +41,12 @@ func (s sampler) meetConditions(p *contract.Profile, space string, samples []Sam
 			x.found = append(x.found, s.reach(p, space, g, math.MaxInt)...)
 		}
 	}
-	return slices.Concat(x.found, x.shortLists(), x.pairs(slice.Filter(goals, goal.allows)))
+	allows := slice.Filter(goals, goal.allows)
+	all := slices.Concat(x.found, x.shortLists(), x.pairs(allows))
+	if s.numbers != nil {
+		all = append(all, x.least(allows)...)
+	}
+	return all
 }
 
 // reaching returns the scope of the first sample that reaches a goal, or nil.

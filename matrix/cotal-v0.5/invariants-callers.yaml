@@ -21,22 +21,28 @@
     - "{P}.ep.one.manager.stop.self.{cT}.*"
     - family: "{P}.ep.one.{c.endpoint}.{k.name}.{t...}.{cT}.*"
       each: [capabilities as c, c.commands as k, k.targets as t]
-      when: {c.whole: false, k.rails: {has: one}}
+      when: {c.whole: false, k.class: ephemeral, k.rails: {has: one}}
     - family: "{P}.ep.all.{c.endpoint}.{k.name}.{t...}.{cT}.*"
       each: [capabilities as c, c.commands as k, k.targets as t]
-      when: {c.whole: false, k.rails: {has: all}}
+      when: {c.whole: false, k.class: ephemeral, k.rails: {has: all}}
     - family: "{P}.ep.inst.{c.endpoint}.{k.instance}.{k.name}.{t...}.{cT}.*"
       each: [capabilities as c, c.commands as k, k.targets as t]
-      when: {c.whole: false, k.rails: {has: inst}}
+      when: {c.whole: false, k.class: ephemeral, k.rails: {has: inst}}
     - family: "{P}.epj.{c.endpoint}.{k.name}.{t...}.{cT}"
       each: [capabilities as c, c.commands as k, k.targets as t]
       when: {c.whole: false, k.class: journal}
-    - {family: "{P}.ep.one.{c.endpoint}.*.{t...}.{cT}.*", each: [capabilities as c, c.targets as t], when: {c.whole: true}}
-    - {family: "{P}.ep.all.{c.endpoint}.*.{t...}.{cT}.*", each: [capabilities as c, c.targets as t], when: {c.whole: true}}
+    - family: "{P}.ep.one.{c.endpoint}.*.{t...}.{cT}.*"
+      each: [capabilities as c, c.commands as k, c.targets as t]
+      when: {c.whole: true, k.class: ephemeral, k.rails: {has: one}}
+    - family: "{P}.ep.all.{c.endpoint}.*.{t...}.{cT}.*"
+      each: [capabilities as c, c.commands as k, c.targets as t]
+      when: {c.whole: true, k.class: ephemeral, k.rails: {has: all}}
     - family: "{P}.ep.inst.{c.endpoint}.{k.instance}.*.{t...}.{cT}.*"
       each: [capabilities as c, c.commands as k, c.targets as t]
-      when: {c.whole: true, k.rails: {has: inst}}
-    - {family: "{P}.epj.{c.endpoint}.*.{t...}.{cT}", each: [capabilities as c, c.targets as t], when: {c.whole: true}}
+      when: {c.whole: true, k.class: ephemeral, k.rails: {has: inst}}
+    - family: "{P}.epj.{c.endpoint}.*.{t...}.{cT}"
+      each: [capabilities as c, c.commands as k, c.targets as t]
+      when: {c.whole: true, k.class: journal}
     # The rest applies only with direct reads: a mediated agent sends no JetStream request.
     - {family: "$JS.API.INFO", when: {reads: direct}}
     - {family: "$JS.API.STREAM.INFO.{s.name}", each: ["[CHAT, presence, channels, deliveryLease] as s"], when: {reads: direct}}
