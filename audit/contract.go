@@ -28,10 +28,11 @@ func Contract(cfg Config) (*Report, error) {
 		return nil, err
 	}
 	var running sync.WaitGroup
+	cache := &sampleCache{}
 	for _, r := range others {
-		running.Go(func() { r.samples(first.Contract.Placed) })
+		running.Go(func() { r.samples(first.Contract.Placed, cache) })
 	}
-	first.samples(first.Contract.Placed)
+	first.samples(first.Contract.Placed, cache)
 	if !cfg.OnlyGrants {
 		first.asFound()
 	}
@@ -81,7 +82,7 @@ func (r *run) others() (others []*run, err error) {
 }
 
 // samples audits the declarations and the sample users of the contract in the run's topology. first is the topology of the report.
-func (r *run) samples(first *contract.Topology) {
+func (r *run) samples(first *contract.Topology, cache *sampleCache) {
 	r.report.whole = true
 	r.addHits(noOwner, r.declared())
 	var all, ofFirstUser []*grantee.Grantee
@@ -92,7 +93,7 @@ func (r *run) samples(first *contract.Topology) {
 	users := make(chan [][]compile.Sample, ahead)
 	go func() {
 		for _, profile := range profiles {
-			users <- r.sampleUsers(profile, first)
+			users <- r.sampleUsers(profile, first, cache)
 		}
 	}()
 	for _, profile := range profiles {
@@ -120,7 +121,7 @@ func (r *run) samples(first *contract.Topology) {
 
 // sampleUsers returns the samples of one or two users of a profile. The second exposes a row that spells out the name of the first, or uses
 // the wrong parameter. It is left out if the first topology has shown that for the same rows and invariants.
-func (r *run) sampleUsers(p *contract.Profile, first *contract.Topology) [][]compile.Sample {
+func (r *run) sampleUsers(p *contract.Profile, first *contract.Topology, cache *sampleCache) [][]compile.Sample {
 	c, space := r.cfg.Contract, r.Contract.SampleSpace
 	users := [][]compile.Sample{compile.Samples(c, p, space, 0)}
 	if c.Policy { // it has no invariants on parameters
@@ -131,9 +132,18 @@ func (r *run) sampleUsers(p *contract.Profile, first *contract.Topology) [][]com
 		return !inv.In(first.Name) && (inv.Kind == KindConfined || inv.Kind == KindIdentityToken)
 	})
 	if r.Contract.Placed == first || otherRows || otherInvariants {
-		users = append(users, compile.DistinctSamples(c, p, space))
+		users = append(users, cache.distinct(c, p, space))
 	}
 	return users
+}
+
+// sampleCache lets the runs of all topologies share the search for samples.
+type sampleCache struct{ searches sync.Map }
+
+func (s *sampleCache) distinct(c *contract.Contract, p *contract.Profile, space string) []compile.Sample {
+	search := sync.OnceValue(func() []compile.Sample { return compile.DistinctSamples(c, p, space) })
+	first, _ := s.searches.LoadOrStore([2]string{p.Name, space}, search)
+	return first.(func() []compile.Sample)()
 }
 
 // merge adds what only the run of another topology or space has found: its errors, and all findings about rows that this run lacks. Its

@@ -10,10 +10,27 @@ import (
 	"runtime/debug"
 )
 
+// Percentages as in GOGC.
+const (
+	atStart = 400
+	relaxed = 300
+)
+
 func init() {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
-	usual := debug.SetGCPercent(400)
-	runtime.AddCleanup(new([64]byte), func(percent int) { debug.SetGCPercent(percent) }, usual)
+	usual := debug.SetGCPercent(atStart)
+	runtime.AddCleanup(new([64]byte), func(percent int) {
+		if debug.SetGCPercent(percent) == relaxed {
+			Relax()
+		}
+	}, usual)
+}
+
+// Relax collects less often from now on. It is for a short command that keeps little and makes much garbage.
+func Relax() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(relaxed)
+	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/lategc"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -111,6 +112,9 @@ func (c *AuditCmd) judge(a *app.App, cfg audit.Config, base *guards.Base) error 
 	var report *audit.Report
 	alone := len(c.Paths) == 0 && cfg.Seen == nil
 	if alone {
+		if cfg.Contract != nil && !cfg.Contract.Policy { // a policy may have thousands of profiles
+			lategc.Relax()
+		}
 		report, err = audit.Contract(cfg)
 	} else {
 		report, err = audit.Paths(cfg, c.Paths)
