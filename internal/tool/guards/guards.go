@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/audit/invariants"
@@ -92,42 +92,24 @@ func Compare(base *Base, next *diff.Version, cfg audit.Config, own *audit.Report
 		return all, err
 	}
 	all.addBroken(report, own)
-	return all, all.addUnbounded(cfg)
+	all.addWiderRows()
+	return all, nil
 }
 
 // about names what a finding is about, whatever the sample values.
 func about(f audit.Finding) string { return strings.Join(append([]string{f.Subject}, f.Rows...), " ") }
 
-// addUnbounded adds the new and changed rows that no confined invariant of the base spells out for their profile. Owners say who uses a store,
-// but not how much of it. Without this, a row that was accepted as narrow could be widened unseen. cfg has the invariants of the base.
-func (all *Changes) addUnbounded(cfg audit.Config) error {
-	wider := diff.WiderRows(all.base.Contract, all.next.Contract)
-	maps.DeleteFunc(wider, func(id string, _ *contract.Row) bool { return all.breaks(id) })
-	if len(wider) == 0 {
-		return nil
-	}
-	cfg.Rules = nil
-	cfg.Contract.Invariants = slice.Filter(cfg.Contract.Invariants, func(inv *contract.Invariant) bool {
-		return inv.Kind == contract.Confined && len(inv.Profiles) > 0
-	})
-	report, err := audit.Contract(cfg)
-	if err != nil {
-		return err
-	}
-	for _, f := range report.Findings {
-		if f.Guard == "" && f.Code != checks.UncompiledRow && f.Code != checks.UnconfinedProfile {
+// addWiderRows adds the rows that may grant something new. That the guards of the base admit such a row proves little: owners do not say how
+// much of a store is used, and an invariant may be looser than the rows that it was written for.
+func (all *Changes) addWiderRows() {
+	for _, row := range sorted.Values(diff.WiderRows(all.base.Contract, all.next.Contract)) {
+		if all.breaks(row.ID) {
 			continue
 		}
-		for _, id := range f.Rows {
-			if row := wider[id]; row != nil {
-				delete(wider, id)
-				found := Finding(checks.ChangedGuard, "row "+id, "is new or changed, and no invariant of the base spells it out for "+f.Subject, row.Pos)
-				found.Dir, found.Entry = f.Dir, f.Entry
-				all.add(id, found, diff.Canonical(row))
-			}
-		}
+		says := "is new or changed, and may grant more to " + textfmt.Some(all.next.HoldersOf(row), 3)
+		found := Finding(checks.ChangedGuard, "row "+row.ID, says, row.Pos)
+		all.add(row.ID, found, diff.Canonical(row))
 	}
-	return nil
 }
 
 // breaks reports whether a row is already listed as breaking a guard of the base.
