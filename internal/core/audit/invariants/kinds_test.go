@@ -31,7 +31,7 @@ func TestContractViolations(t *testing.T) {
 	}{
 		// The sample identities are "a" and "b": a literal that happens to be one of them is still foreign to the other.
 		{"T101", func(c *contract.Contract) { row(c, "STATUS").Op.Subject = Tmpl(t, "{P}.status.a.{actor}") }, "worker", []string{"STATUS"},
-			"app.main.status.a.b", 4},
+			"app.main.status.a.sd9n", 4},
 		{"T101", func(c *contract.Contract) { row(c, "POST").Op.Subject = Tmpl(t, "{P}.talk.{owner}.*.{room}") }, "worker", []string{"POST"},
 			"app.main.talk.a.*.a", 2},
 		{"T102", func(c *contract.Contract) { row(c, "LOG").Profiles = []string{"writer", "scanner"} }, "scanner", []string{"LOG"},
