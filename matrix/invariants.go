@@ -116,7 +116,7 @@ func (l *loader) addInvariant(inv *contract.Invariant, m source.Map) {
 }
 
 func invariantCode(n source.Node) string {
-	code := matching(n, ruleCode(), `a letter and three digits, such as "C101"`)
+	code := matching(n, ruleCode(), `a letter and three or four digits, such as "C101"`)
 	if checkCode().MatchString(code) {
 		n.Reject("code "+code+" is reserved for the generic checks", "use another letter, as in C101")
 	}

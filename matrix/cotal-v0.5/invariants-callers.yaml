@@ -79,7 +79,7 @@
     - "_INBOX_{connId}.>"
     - "{P}.ep.reply.*.*.*.{cT}.*"
     - {family: "{P}.chat.*.*.{channel}", each: [allowSubscribe as channel]}
-    - {family: "{P}.epe.{c.endpoint}.*.*.goal.{cT}.>", each: [capabilities as c]}
+    - {family: "{P}.epe.{c.endpoint}.*.*.goal.{cT}.>", each: [capabilities as c], when: {c.commands: {any: {action: true}}}}
     - {family: "{P}.epe.{c.endpoint}.*.*.ev.{topic}", each: [capabilities as c, c.events as topic]}
   cite: "App. B Agent sub.allow; §13.9 Live event progress"
 
@@ -104,13 +104,13 @@
   within:
     - family: "{P}.ep.one.{c.endpoint}.{k.name}.{t...}.{cT}.*"
       each: [capabilities as c, c.commands as k, k.targets as t]
-      when: {k.rails: {has: one}}
+      when: {k.class: ephemeral, k.rails: {has: one}}
     - family: "{P}.ep.all.{c.endpoint}.{k.name}.{t...}.{cT}.*"
       each: [capabilities as c, c.commands as k, k.targets as t]
-      when: {k.rails: {has: all}}
+      when: {k.class: ephemeral, k.rails: {has: all}}
     - family: "{P}.ep.inst.{c.endpoint}.{k.instance}.{k.name}.{t...}.{cT}.*"
       each: [capabilities as c, c.commands as k, k.targets as t]
-      when: {k.rails: {has: inst}}
+      when: {k.class: ephemeral, k.rails: {has: inst}}
     - family: "{P}.epj.{c.endpoint}.{k.name}.{t...}.{cT}"
       each: [capabilities as c, c.commands as k, k.targets as t]
       when: {k.class: journal}
@@ -125,7 +125,7 @@
   within:
     - "_INBOX_{connId}.>"
     - "{P}.ep.reply.*.*.*.{cT}.*"
-    - {family: "{P}.epe.{c.endpoint}.*.*.goal.{cT}.>", each: [capabilities as c]}
+    - {family: "{P}.epe.{c.endpoint}.*.*.goal.{cT}.>", each: [capabilities as c], when: {c.commands: {any: {action: true}}}}
     - {family: "{P}.epe.{c.endpoint}.*.*.ev.{topic}", each: [capabilities as c, c.events as topic]}
   cite: "§13.6 Conferral; §13.9 Live event progress"
 

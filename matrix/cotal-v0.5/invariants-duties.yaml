@@ -519,6 +519,14 @@
     - "$KV.cotal_records_{space}.lease.*.*.*.*.*.*.status"
   cite: "§13.9 Drain commit applier; §13.8"
 
+- code: C1360
+  kind: confined
+  title: an applier writes only the key that it was minted for
+  severity: error
+  profiles: [drain-applier]
+  within: ["$KV.cotal_records_{space}.{commit...}"]
+  cite: "§13.9 Drain commit applier; §13.8"
+
 - code: C754
   kind: confined
   title: a reconciler enqueues one item
