@@ -2,6 +2,7 @@ package audit
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 )
@@ -52,6 +53,9 @@ func (r *Report) markDuties(b *Baseline, left []int) {
 		}
 		key := f.known(b.dir)
 		for i, e := range b.entries {
+			if !r.mayBeReplaced(e.known, f) {
+				continue
+			}
 			e.Entry, e.About = key.Entry, key.About
 			if (left[i] > 0 || f.shared()) && e.known == key && e.Severity == f.Severity {
 				left[i] = 0
@@ -59,6 +63,22 @@ func (r *Report) markDuties(b *Baseline, left []int) {
 			}
 		}
 	}
+}
+
+// mayBeReplaced reports whether an entry of a baseline can be about a row whose grants the duty of a finding has taken over.
+func (r *Report) mayBeReplaced(e known, f *Finding) bool {
+	if f.shared() { // the entry names only its rows
+		return !slices.ContainsFunc(strings.Split(e.About, ", "), func(id string) bool { return r.rows[id] != nil && r.rows[id].Duty == "" })
+	}
+	if f.owner == nil || f.owner.holder == nil {
+		return false
+	}
+	for g := range f.owner.holder.Written() {
+		if f.stable(string(g.Pattern)) == e.Entry {
+			return true
+		}
+	}
+	return false
 }
 
 // markLifetimes marks what a built-in invariant says about a lifetime, if the baseline knows that lifetime from a general check.

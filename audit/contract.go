@@ -123,16 +123,16 @@ func (r *run) samples(first *contract.Topology, cache *sampleCache) {
 // the wrong parameter. It is left out if the first topology has shown that for the same rows and invariants.
 func (r *run) sampleUsers(p *contract.Profile, first *contract.Topology, cache *sampleCache) [][]compile.Sample {
 	c, space := r.cfg.Contract, r.Contract.SampleSpace
-	users := [][]compile.Sample{compile.Samples(c, p, space, 0)}
 	if c.Policy { // it has no invariants on parameters
-		return append(users, compile.Samples(c, p, space, 1))
+		return [][]compile.Sample{compile.Samples(c, p, space, 0), compile.Samples(c, p, space, 1)}
 	}
+	users := [][]compile.Sample{cache.get(p, space, 0, func() []compile.Sample { return compile.Samples(c, p, space, 0) })}
 	otherRows := slices.ContainsFunc(slices.Collect(c.RowsOf(p.Name)), func(row *contract.Row) bool { return len(row.Topologies) > 0 })
 	otherInvariants := slices.ContainsFunc(c.Invariants, func(inv *contract.Invariant) bool {
 		return !inv.In(first.Name) && (inv.Kind == KindConfined || inv.Kind == KindIdentityToken)
 	})
 	if r.Contract.Placed == first || otherRows || otherInvariants {
-		users = append(users, cache.distinct(c, p, space))
+		users = append(users, cache.get(p, space, 1, func() []compile.Sample { return compile.DistinctSamples(c, p, space) }))
 	}
 	return users
 }
@@ -140,9 +140,8 @@ func (r *run) sampleUsers(p *contract.Profile, first *contract.Topology, cache *
 // sampleCache lets the runs of all topologies share the search for samples.
 type sampleCache struct{ searches sync.Map }
 
-func (s *sampleCache) distinct(c *contract.Contract, p *contract.Profile, space string) []compile.Sample {
-	search := sync.OnceValue(func() []compile.Sample { return compile.DistinctSamples(c, p, space) })
-	first, _ := s.searches.LoadOrStore([2]string{p.Name, space}, search)
+func (s *sampleCache) get(p *contract.Profile, space string, user int, search func() []compile.Sample) []compile.Sample {
+	first, _ := s.searches.LoadOrStore([3]any{p.Name, space, user}, sync.OnceValue(search))
 	return first.(func() []compile.Sample)()
 }
 

@@ -2,14 +2,15 @@ package space
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
+	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
@@ -162,19 +163,24 @@ func (s *Space) leftBehind(version string) []string {
 }
 
 // strandedStores names the stores of an earlier contract that the space's contract does not have under the same name in the same account.
-func (s *Space) strandedStores(was *contract.Contract, placed *contract.Topology) (stores []string) {
-	describe := func(r *contract.Resource, t *contract.Topology) string {
-		kind := map[bool]string{false: "stream", true: "bucket"}[r.Bucket]
-		return fmt.Sprintf("%s %s in account %s", kind, strings.ReplaceAll(r.Name.Source, "{space}", s.name), t.Account(r.ID, r.Home))
-	}
-	kept := map[string]bool{}
-	for _, r := range s.contract.Resources {
-		kept[describe(r, s.topology)] = true
-	}
-	for _, r := range sorted.Values(was.Resources) {
-		if store := describe(r, placed); !kept[store] {
-			stores = append(stores, store)
+func (s *Space) strandedStores(was *contract.Contract, placed *contract.Topology) []string {
+	kept := storesOf(s.contract, s.topology, s.name)
+	return slices.DeleteFunc(storesOf(was, placed, s.name), func(store string) bool { return slices.Contains(kept, store) })
+}
+
+// storesOf describes the stores of a contract by the names that they have on the servers.
+func storesOf(c *contract.Contract, t *contract.Topology, space string) (stores []string) {
+	scope, unfit := compile.NewScope(c, t, nil, compile.Input{Values: map[string]any{compile.SpaceParam: space}})
+	for _, r := range sorted.Values(c.Resources) {
+		kind, nameOf := "stream", scope.StreamName
+		if r.Bucket {
+			kind, nameOf = "bucket", scope.BucketName
 		}
+		var name string
+		if unfit == nil {
+			name, _ = nameOf(r.ID) // the plan reports a name that cannot be compiled
+		}
+		stores = append(stores, fmt.Sprintf("%s %s in account %s", kind, cmp.Or(name, r.Name.Source), t.Account(r.ID, r.Home)))
 	}
 	return stores
 }

@@ -67,7 +67,8 @@ type declaration struct {
 }
 
 func (g *guards) add(d declaration, w weakening, value any) {
-	at, was := edited(g.next, d.at, g.old, d.was, w.word), edited(g.old, d.was, g.next, d.at, w.word)
+	at := edited(g.next, d.at, g.old, d.was, w.word)
+	was := edited(g.old, d.was, g.next, d.at, w.word)
 	g.changes = append(g.changes, GuardChange{Kind: d.kind, Name: d.name, What: w.what, At: at, Was: was, Value: Canonical(value), listed: w.listed})
 }
 
@@ -113,13 +114,15 @@ func summary(declared any) string {
 
 // fields compares two structs of one type.
 func (g *guards) fields(d declaration, old, next any) {
-	a, b := reflect.ValueOf(old), reflect.ValueOf(next)
+	a := reflect.ValueOf(old)
+	b := reflect.ValueOf(next)
 	for field := range a.Type().Fields() {
 		rank, ranked := rankings[a.Type().Name()+"."+field.Name]
 		if !matters(field) || ranked && rank == nil {
 			continue
 		}
-		was, is := a.FieldByIndex(field.Index).Interface(), b.FieldByIndex(field.Index).Interface()
+		was := a.FieldByIndex(field.Index).Interface()
+		is := b.FieldByIndex(field.Index).Interface()
 		if Canonical(was) == Canonical(is) {
 			continue
 		}

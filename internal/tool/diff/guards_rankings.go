@@ -195,7 +195,8 @@ func holders(was, is any) []weakening {
 // entries counts each entry of a map that is added, changed or removed.
 func entries(noun string) ranking {
 	return func(was, is any) (found []weakening) {
-		a, b := renderEntries(was), renderEntries(is)
+		a := renderEntries(was)
+		b := renderEntries(is)
 		for _, key := range keysOf(a, b) {
 			if a[key] != b[key] {
 				found = append(found, differs(noun+key)(a[key], b[key])...)
@@ -225,7 +226,8 @@ func storeSettings(was, is any) []weakening {
 }
 
 func moreOwners(was, is any) (found []weakening) {
-	a, b := was.(map[string][]string), is.(map[string][]string)
+	a := was.(map[string][]string)
+	b := is.(map[string][]string)
 	more := map[string][]string{}
 	for _, action := range keysOf(a, b) {
 		if _, restricted := b[action]; !restricted {
@@ -242,7 +244,8 @@ func moreOwners(was, is any) (found []weakening) {
 }
 
 func longerLifetime(was, is any) []weakening {
-	a, b := was.(contract.Lifetime), is.(contract.Lifetime)
+	a := was.(contract.Lifetime)
+	b := is.(contract.Lifetime)
 	switch {
 	case b.Class == contract.LifetimeNone:
 		return listed(differs("the lifetime's class"))(a.Class, b.Class)

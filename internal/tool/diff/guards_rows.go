@@ -10,7 +10,8 @@ import (
 
 // rows reports what rows do besides granting: they deny, have conditions, export, and are exempt from checks.
 func (g *guards) rows() {
-	old, next := byName(g.old.Rows, "ID"), byName(g.next.Rows, "ID")
+	old := byName(g.old.Rows, "ID")
+	next := byName(g.next.Rows, "ID")
 	withdrawn := slice.Filter(g.old.Rows, func(row *contract.Row) bool { return next[row.ID] == nil && !row.Deny })
 	for _, id := range keysOf(old, next) {
 		a, b := old[id], next[id]

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
@@ -13,10 +14,11 @@ var regoPackage = lazy.Regexp(`(?m)^\s*package\s+([\w.]+)\s*(#|$)`)
 
 // rules reports the files of rules that are changed or gone. A new file matters if it can change what an old one finds.
 func (g *guards) rules() {
-	old, next := g.old.ruleFiles(), g.next.ruleFiles()
+	old := g.old.ruleFiles()
+	next := g.next.ruleFiles()
 	var oldText strings.Builder
-	for _, file := range old {
-		oldText.WriteString(g.old.Rules[file])
+	for _, file := range sorted.Values(old) {
+		oldText.WriteString(strings.TrimPrefix(g.old.Rules[file], "\ufeff") + "\n")
 	}
 	for _, name := range keysOf(old, next) {
 		a, b := g.old.Rules[old[name]], g.next.Rules[next[name]]

@@ -77,6 +77,8 @@ func (all *Changes) Line(reason string) string {
 	return fmt.Sprintf("- {reason: %q, changes: [%s]}", reason, strings.Join(slice.Map(open, (*change).id), ", "))
 }
 
+var comment = lazy.Regexp(`#[^\r\n]*`)
+
 // Accept appends [Changes.Line] to the contract's file, and returns how many changes that accepts.
 func (all *Changes) Accept(file, reason string) (int, error) {
 	open := all.open()
@@ -90,7 +92,10 @@ func (all *Changes) Accept(file, reason string) (int, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return 0, err
 	}
-	if len(all.next.Accepted) == 0 { // no entry can follow an empty list
+	if len(all.next.Accepted) == 0 { // no entry can follow an empty list, so only the comments stay
+		text = bytes.Join(comment().FindAll(text, -1), []byte("\n"))
+	}
+	if len(text) == 0 {
 		text = []byte("# Changes of guards that were intended. cotalctl audit --base counts only the entries that the base lacks.")
 	}
 	text = fmt.Appendf(bytes.TrimRight(text, "\r\n"), "\n%s\n", all.Line(reason))

@@ -41,7 +41,8 @@ var coverageChecks = []*Check{{
 }, {
 	Code: ChangedGuard, Severity: Error, Title: "a guard is weaker than in the base, or new", Cite: page("ci#what-needs-acceptance"), Whole: true,
 	Why: "`audit --base` compares the declarations that limit the rows with those of the base. Otherwise a pull request could remove the " +
-		"invariant that would have stopped it. A new store, family or profile has no guard in the base, and so is listed too.",
+		"invariant that would have stopped it. A new store, family or profile has no guard in the base, and so is listed too. So is " +
+		"each row that is new or may grant more than before.",
 	Fix:    "undo it or, if it is intended, run this command again with --accept REASON",
 	Limits: "A change that cannot be ranked, such as an edit of a rule, counts as weaker.",
 }, {
