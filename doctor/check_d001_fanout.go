@@ -2,26 +2,21 @@ package doctor
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 // judgeFanOut (D001) checks that all servers answered. It returns a result for each cluster that answered or was named, the connected one first.
-// It compares sets of (server id, cluster), not counts: in a count, an answer from another cluster could hide a server that is down.
 func judgeFanOut(j *judging) []Result {
 	s, v, e := j.snap, j.view, j.expect
-	for name := range e.Clusters {
-		v.cluster(name)
-	}
-	v.adopt(e)
-	names := slices.DeleteFunc(slices.Sorted(maps.Keys(v.clusters)), func(n string) bool { return n == v.home })
+	clusters := v.census.Clusters()
 	out := []Result{}
-	for _, name := range append([]string{v.home}, names...) {
-		c := v.cluster(name)
-		r := c.judge(v.statedServers(e, name), v.faults(c))
+	for _, c := range clusters {
+		r := judgeCluster(c, v.faults(c.Name))
 		if s.Interrupted != "" || s.Varz.Endless != "" {
 			r.Status, r.Hint = Skip, "run it again: the answers were cut off, so they prove nothing"
 			r.Got = strings.Join(nonEmpty(s.Interrupted, s.Varz.Endless), "; ") + "; until then: " + r.Got
@@ -29,11 +24,11 @@ func judgeFanOut(j *judging) []Result {
 		if r.Status != Pass && s.Routez.Refused != "" && r.Hint == hintUnprovable {
 			r.Hint += " (ROUTEZ: " + s.Routez.Refused + ")"
 		}
-		if e.NoContract && r.Hint == hintUnprovable { // usual for a cluster without JetStream, whose routes name one seed
+		if e.NoContract && r.Hint == hintUnprovable { // routes may have two addresses of one server
 			r.Status = Pass
 		}
-		if len(names) > 0 {
-			r.Object = label(name)
+		if len(clusters) > 1 {
+			r.Object = label(c.Name)
 		}
 		out = append(out, r)
 	}
@@ -59,36 +54,41 @@ const (
 	hintFaults     = "find out who sent these answers: only a server or an unrestricted system user can"
 )
 
-// judge compares the servers that answered with the expected number (0 if unknown), and with those that routes and JetStream peers name.
-func (c *cluster) judge(stated int, faults []string) Result {
+// judgeCluster compares the servers that answered with the expected number (0 if unknown), and with those that routes and JetStream peers name.
+func judgeCluster(c *census.Cluster, faults []string) Result {
 	r := Result{Status: Fail}
-	missing, agreeing := c.missing(), c.agreeing()
+	stated := c.Stated
+	missing := slice.Map(c.Absent(), census.Absentee.String)
+	agreeing := c.Agreeing()
 	absent := hintMissing
 	r.Want = "a list of servers that two sources confirm, or the number in --servers"
 	if stated > 0 {
 		r.Want = textfmt.Count(stated, "server")
-		if unnamed := stated - len(c.members) - len(missing); unnamed > 0 {
+		if unnamed := stated - len(c.Members) - len(missing); unnamed > 0 {
 			missing, absent = append(missing, fmt.Sprintf("%d of unknown name", unnamed)), hintUnnamed
 		}
 	}
-	r.Got = textfmt.Count(len(c.members), "server")
-	if len(c.members) > 0 {
-		r.Got += " (" + memberNames(c.members) + ")"
+	r.Got = textfmt.Count(len(c.Members), "server")
+	if len(c.Members) > 0 {
+		r.Got += " (" + strings.Join(slice.Map(c.Members, func(s *census.Server) string { return s.Name }), ", ") + ")"
 	}
 	switch {
 	case len(faults) > 0:
 		r.Got, r.Hint = r.Got+"; "+strings.Join(faults, "; "), hintFaults
 	case len(missing) > 0:
 		r.Got, r.Hint = r.Got+"; missing: "+strings.Join(missing, ", "), absent
-		if len(c.named) == len(missing) {
+		greeted := slice.Filter(c.Absent(), func(a census.Absentee) bool { return strings.HasPrefix(a.Source, census.ByAddress) })
+		if len(greeted) == len(missing) {
 			r.Hint = hintNamed
 		}
-	case stated > 0 && len(c.members) > stated:
+	case stated > 0 && len(c.Members) > stated:
 		r.Hint = "state the number of servers that the cluster really has, or find out which one does not belong to it"
 	case stated > 0:
 		r.Status = Pass
-	case len(agreeing) < 2:
+	case !c.Proven():
 		r.Got, r.Hint = r.Got+fmt.Sprintf("; the list may be incomplete: %s", agreed(agreeing)), hintUnprovable
+	case len(agreeing) == 1:
+		r.Status, r.Got = Pass, r.Got+"; "+agreeing[0]+" agree, and no source counts more"
 	default:
 		r.Status, r.Got = Pass, r.Got+"; "+agreed(agreeing)
 	}
@@ -108,10 +108,10 @@ func agreed(sources []string) string {
 
 // faults lists the contradictions in one cluster's answers, in a fixed order. A reply that names no server is attributed to the connected
 // cluster.
-func (v *view) faults(c *cluster) []string {
+func (v *view) faults(cluster string) []string {
 	var out []string
 	named := map[string]string{}
-	for _, m := range c.members {
+	for _, m := range slice.Filter(v.members, func(m *member) bool { return m.Cluster == cluster }) {
 		if m.conflict {
 			out = append(out, fmt.Sprintf("%s (%s) gave two different answers", m.Name, m.ID))
 		}
@@ -125,13 +125,13 @@ func (v *view) faults(c *cluster) []string {
 	}
 	for _, a := range v.malformed {
 		switch {
-		case a.server.ID == "" && c.name == v.home:
+		case a.server.ID == "" && cluster == v.home:
 			out = append(out, fmt.Sprintf("a reply of %d bytes is malformed: %s", a.Bytes, a.Reason))
-		case a.server.ID != "" && a.server.Cluster == c.name:
+		case a.server.ID != "" && a.server.Cluster == cluster:
 			out = append(out, fmt.Sprintf("a reply of %s is malformed: %s", a.server.Name, a.Reason))
 		}
 	}
-	if c.name == v.home {
+	if cluster == v.home {
 		out = append(out, v.connectedFaults()...)
 	}
 	return repeated(out)

@@ -59,17 +59,6 @@ type Expect struct {
 	LeafDeclared []string // public keys of the accounts with a profile for leaf nodes, or a stream in another domain
 }
 
-// statedServers returns the number of servers that the operator stated for a cluster, or 0.
-func (v *view) statedServers(e Expect, cluster string) int {
-	if n := e.Clusters[cluster]; n > 0 {
-		return n
-	}
-	if cluster == v.home {
-		return e.Servers
-	}
-	return 0
-}
-
 // Credential summarizes a credential file. It contains neither the seed nor the JWT.
 type Credential struct {
 	File     string

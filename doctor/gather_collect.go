@@ -12,7 +12,9 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
+	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 	"github.com/cotalctl/cotalctl/internal/nats/whoami"
 )
 
@@ -36,6 +38,8 @@ type gathering struct {
 	rounds  []round
 	follow  map[round]func() // sends the requests that depend on a round's latest answer
 	asked   map[string]bool  // see once
+	held    []int            // rounds that wait for the census; see release
+	counted *view            // the servers, once they are known
 	begun   time.Time
 	count   int
 	bytes   int
@@ -127,7 +131,15 @@ func (g *gathering) broadcast(r round) error {
 		r.refuse(refusedPublish + r.subject())
 		return nil
 	}
-	return g.nc.PublishRequest(r.subject(), g.inbox+"."+strconv.Itoa(len(g.rounds)-1), r.body())
+	if census.Unbounded(r.subject(), r.body()) {
+		g.held = append(g.held, len(g.rounds)-1)
+		return nil
+	}
+	return g.publish(len(g.rounds)-1, r.body())
+}
+
+func (g *gathering) publish(round int, body []byte) error {
+	return sysapi.Send(g.nc, g.rounds[round].subject(), g.inbox+"."+strconv.Itoa(round), body)
 }
 
 const refusedPublish = "the broker refuses the publish to "
@@ -194,6 +206,7 @@ const interrupted = "the connection was lost while gathering"
 func (g *gathering) collect(ctx context.Context, sub *nats.Subscription, idle time.Duration) error {
 	silence := time.NewTimer(idle)
 	defer silence.Stop()
+	uncounted := time.After(g.o.Timeout / 8)
 	for ; !g.done(); silence.Reset(idle) {
 		// Check the deadline first. If answers keep arriving, select alone would choose between them and the deadline at random.
 		if ctx.Err() != nil {
@@ -211,6 +224,8 @@ func (g *gathering) collect(ctx context.Context, sub *nats.Subscription, idle ti
 		case <-g.down:
 			g.snap.Interrupted = interrupted
 			return nil
+		case <-uncounted:
+			g.counted = newView(g.snap)
 		case <-silence.C:
 			if g.tasks == 0 && !g.contradicted() {
 				return errIdle
@@ -219,6 +234,7 @@ func (g *gathering) collect(ctx context.Context, sub *nats.Subscription, idle ti
 			g.dropped(sub)
 			return ctx.Err()
 		}
+		g.release(ctx)
 	}
 	g.linger(ctx)
 	g.dropped(sub)
@@ -239,6 +255,7 @@ func (g *gathering) background(ctx context.Context, work func(context.Context) f
 
 // take stores one answer with the request (round) that it replies to.
 func (g *gathering) take(ctx context.Context, m *nats.Msg) {
+	m.Data = sysapi.Body(m)
 	g.count++
 	g.bytes += len(m.Data)
 	token, _ := strings.CutPrefix(m.Subject, g.inbox+".")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 // judging is the input of every check.
@@ -44,6 +45,7 @@ func Judge(s *Snapshot, f Floors, e Expect) *Report {
 	if why != "" && s.Schema == SnapshotSchema && s.Health != nil {
 		j.view = greetedView(s)
 	}
+	j.view.census.Expect(e.Servers, e.Clusters)
 	r := &Report{Schema: ReportSchema, Checks: []Result{}, Servers: []ReportServer{}, JudgedBy: e.Basis, NotChecked: j.unchecked(why)}
 	if !s.Taken.IsZero() {
 		r.Taken = s.Taken.Format(time.RFC3339)
@@ -91,7 +93,7 @@ func greetedView(s *Snapshot) *view {
 	if g.JetStream {
 		m.varz.JetStream = &JetStream{Domain: g.Domain}
 	}
-	return &view{home: m.Cluster, connected: m.Server, members: []*member{m}, clusters: map[string]*cluster{}}
+	return &view{home: m.Cluster, connected: m.Server, members: []*member{m}, census: census.Join(m.Server.counted(), nil)}
 }
 
 // unchecked lists the parts of a broker that no check looks at, for lack of a login or of anything to compare them with.
@@ -113,6 +115,12 @@ func (j *judging) unchecked(why string) []string {
 		out = append(out, "what needs a system login: the servers' own health, the other servers, their storage, other accounts and imports")
 	case why == "" && h.refusal() != "":
 		out = append(out, "the servers' own health")
+	}
+	if leaves := j.view.unaskedLeaves(); len(leaves) > 0 {
+		out = append(out, "the settings and health of the servers behind leaf node connections ("+textfmt.Some(leaves, 5)+")")
+	}
+	for _, name := range j.snap.Spared {
+		out = append(out, "the largest accounts or consumers on "+name+" (too large for its leaf node connection; run the doctor there)")
 	}
 	if h != nil && h.Unlisted > 0 {
 		out = append(out, "the imports of "+textfmt.Count(h.Unlisted, "further account"))
@@ -138,14 +146,14 @@ func (j *judging) conclude(r *Report) {
 	for _, what := range sorted.Keys(j.unreached) {
 		r.NotChecked = append(r.NotChecked, what+" "+strings.ReplaceAll(memberNames(j.unreached[what]), ", ", " and "))
 	}
-	v := j.view
 	r.Complete = true
 	for _, c := range r.Checks {
 		r.Complete = r.Complete && (c.ID != idFanOut || c.Status == Pass && c.Hint == "")
 	}
-	r.ExpectedServers = v.statedServers(j.expect, v.home)
-	if c := v.clusters[v.home]; r.ExpectedServers == 0 && r.Complete && c != nil {
-		r.ExpectedServers = len(c.members)
+	home := j.view.census.Home()
+	r.ExpectedServers = home.Stated
+	if r.ExpectedServers == 0 && r.Complete {
+		r.ExpectedServers = len(home.Members)
 	}
 }
 
@@ -172,7 +180,7 @@ const (
 
 // unseen returns c's skip result for a snapshot without answers. To learn whether c is enabled, it runs c against one placeholder server.
 func (j *judging) unseen(c check, why string) []Result {
-	nobody := &view{clusters: map[string]*cluster{}, members: []*member{{err: &APIError{}}}}
+	nobody := &view{census: census.Join(&census.Server{}, nil), members: []*member{{err: &APIError{}}}}
 	probe := &judging{snap: j.snap, view: nobody, floors: j.floors, expect: j.expect}
 	if len(c.judge(probe)) == 0 {
 		return nil

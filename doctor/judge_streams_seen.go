@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
@@ -79,13 +81,7 @@ func (j *judging) seenAccounts() []*seenAccount {
 
 // gone returns the names of the servers that are known to exist but did not answer.
 func (j *judging) gone() []string {
-	var out []string
-	for _, c := range j.view.clusters {
-		for _, a := range c.absent() {
-			out = append(out, a.name)
-		}
-	}
-	return sortedSet(out)
+	return sortedSet(slice.Map(j.view.census.Absent(), func(a census.Absentee) string { return a.Name }))
 }
 
 // addStreams fills h from the answers about one account.
@@ -283,10 +279,8 @@ func noAnswer[T any](j *judging, r *Round[T], key string, read func(*T) (disable
 // missing returns the servers that did not answer VARZ, by name where it is known.
 func (j *judging) missing() []string {
 	out := j.gone()
-	if n := j.view.statedServers(j.expect, j.view.home); n > 0 && len(out) == 0 {
-		if c := j.view.clusters[j.view.home]; c == nil || len(c.members) < n {
-			out = append(out, "an unidentified server")
-		}
+	if home := j.view.census.Home(); len(out) == 0 && len(home.Members) < home.Stated {
+		out = append(out, "an unidentified server")
 	}
 	return out
 }

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 // view is a snapshot indexed by server and cluster.
@@ -13,11 +15,10 @@ type view struct {
 	connected Server
 	members   []*member        // the servers that answered VARZ, sorted by name and id
 	malformed []malformedReply // collected over all rounds
-	clusters  map[string]*cluster
+	census    *census.Census
 	reached   map[string]bool // ids of the servers linked, directly or not, to the connected server
 	linked    bool            // some server answered ROUTEZ
 	inner     map[string]bool // cache for core
-	orphans   []string        // names of JetStream peers that no cluster knows, sorted; see adopt
 }
 
 // malformedReply is a reply that could not be read.
@@ -41,25 +42,10 @@ type member struct {
 }
 
 func newView(s *Snapshot) *view {
-	v := &view{home: s.Connected.Cluster, connected: s.Connected, clusters: map[string]*cluster{}}
+	v := &view{home: s.Connected.Cluster, connected: s.Connected}
 	v.collect(s)
-	for _, m := range v.members {
-		c := v.cluster(m.Cluster)
-		c.members = append(c.members, m)
-	}
 	v.reach()
-	for _, c := range v.clusters {
-		c.addRoutes()
-	}
-	for _, m := range v.members {
-		v.addGateways(m)
-		v.addLeafs(m)
-	}
-	for _, c := range v.clusters {
-		c.addConfigured()
-	}
-	v.addPeers()
-	v.addNamed(s)
+	v.count(s.Named)
 	return v
 }
 
@@ -183,47 +169,6 @@ func (m *member) serverPeers() []Peer {
 	return out
 }
 
-// settled reports whether all servers are known and each has answered every request that was not refused.
-func (v *view) settled(unanswered func(id string) string, e Expect) bool {
-	if v.clusters[v.home] == nil {
-		return false
-	}
-	v.adopt(e)
-	for _, m := range v.members {
-		if unanswered(m.ID) != "" {
-			return false
-		}
-	}
-	for name := range e.Clusters {
-		v.cluster(name)
-	}
-	for name, c := range v.clusters {
-		stated := v.statedServers(e, name)
-		switch {
-		case len(c.absent()) > 0 || len(c.members) < stated:
-			return false
-		case stated > 0 && len(c.agreeing()) < 1, stated == 0 && len(c.agreeing()) < 2:
-			return false
-		}
-	}
-	for _, m := range v.members {
-		if m.varz != nil && m.awaitsOthers(v) {
-			return false
-		}
-	}
-	return true
-}
-
-// awaitsOthers reports whether m has a gateway to a cluster that has not answered yet.
-func (m *member) awaitsOthers(v *view) bool {
-	for _, r := range m.varz.GatewayURLs {
-		if r.Name != m.Cluster && (v.clusters[r.Name] == nil || len(v.clusters[r.Name].members) == 0) {
-			return true
-		}
-	}
-	return false
-}
-
 // markAccountConflicts marks the servers that gave conflicting answers about accounts. It is not part of newView, which runs for every answer and must not
 // walk all connections.
 func (v *view) markAccountConflicts(accounts []AccountView) {
@@ -257,24 +202,6 @@ func (v *view) systemKey() string {
 		key = cmp.Or(key, m.varz.SystemAccount)
 	}
 	return key
-}
-
-// serverCount counts all known servers, including those that did not answer.
-func (v *view) serverCount() int {
-	n := 0
-	for _, c := range v.clusters {
-		n += len(c.members) + len(c.missing())
-	}
-	return n
-}
-
-// addNamed records the servers that were found at the operator's addresses but did not answer.
-func (v *view) addNamed(s *Snapshot) {
-	for _, id := range s.Named {
-		if id.Found.ID != "" && !slices.ContainsFunc(v.members, func(m *member) bool { return m.ID == id.Found.ID }) {
-			v.cluster(id.Found.Cluster).named[id.Found.ID] = id
-		}
-	}
 }
 
 // contradicted reports whether any answer is conflicting, malformed or from an unlinked server.

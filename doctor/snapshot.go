@@ -27,6 +27,7 @@ type Snapshot struct {
 	Proof       *Proof          `json:"proof"`            // nil without active probes
 	Accounts    []AccountView   `json:"accounts"`         // in the order of Options.Accounts
 	Health      *Health         `json:"health,omitempty"` // nil without Options.Health
+	Spared      []string        `json:"spared,omitempty"` // servers that were not asked for an answer that might have cut their leaf node connection
 }
 
 // Write writes the snapshot as indented JSON; the same snapshot gives the same bytes.

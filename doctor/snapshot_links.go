@@ -1,10 +1,10 @@
 package doctor
 
 import (
-	"cmp"
 	"encoding/json"
-	"maps"
-	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
 // Routez is a server's view of its routes.
@@ -41,94 +41,42 @@ type Leaf struct {
 	Account string `json:"account"` // local account of the connection
 }
 
-func comparePeers(a, b Peer) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) }
-
 func (z *Routez) decode(s Server, data []byte) string {
-	var d struct {
-		ID     string `json:"server_id"`
-		Routes []struct {
-			ID   string `json:"remote_id"`
-			Name string `json:"remote_name"`
-		} `json:"routes"`
-	}
-	if err := json.Unmarshal(data, &d); err != nil {
-		return "ROUTEZ data is not readable"
-	}
-	if why := misattributed("ROUTEZ", d.ID, s); why != "" {
-		return why
+	read := s.counted()
+	if err := read.ReadLinks("ROUTEZ", data); err != nil {
+		return err.Error()
 	}
 	z.Routes = []Peer{}
-	for _, r := range d.Routes {
-		if r.ID == "" {
-			return "ROUTEZ data has a route without a server id"
-		}
-		z.Routes = append(z.Routes, Peer{ID: r.ID, Name: cmp.Or(r.Name, r.ID)})
+	for _, p := range read.Routes {
+		z.Routes = append(z.Routes, Peer(p))
 	}
-	slices.SortFunc(z.Routes, comparePeers)
-	z.Routes = slices.Compact(z.Routes) // routes are pooled, so each remote server appears several times
 	return ""
 }
 
-// gatewayConn is one gateway connection. Its name is the id of the remote server.
-type gatewayConn struct {
-	Connection *struct {
-		Name string `json:"name"`
-	} `json:"connection"`
-}
-
 func (z *Gatewayz) decode(s Server, data []byte) string {
-	var d struct {
-		ID       string                   `json:"server_id"`
-		Name     string                   `json:"name"`
-		Outbound map[string]*gatewayConn  `json:"outbound_gateways"`
-		Inbound  map[string][]gatewayConn `json:"inbound_gateways"`
+	read := s.counted()
+	if err := read.ReadLinks("GATEWAYZ", data); err != nil {
+		return err.Error()
 	}
-	if err := json.Unmarshal(data, &d); err != nil {
+	var own struct{ Name string }
+	if json.Unmarshal(data, &own) != nil {
 		return "GATEWAYZ data is not readable"
 	}
-	if why := misattributed("GATEWAYZ", d.ID, s); why != "" {
-		return why
-	}
-	peers := map[string][]Peer{}
-	add := func(cluster string, c *gatewayConn) {
-		if c != nil && c.Connection != nil && c.Connection.Name != "" {
-			peers[cluster] = append(peers[cluster], Peer{ID: c.Connection.Name})
-		}
-	}
-	for cluster, c := range d.Outbound {
-		add(cluster, c)
-	}
-	for cluster, list := range d.Inbound {
-		for _, c := range list {
-			add(cluster, &c)
-		}
-	}
-	z.Name, z.Clusters = d.Name, []RemotePeers{}
-	for _, name := range slices.Sorted(maps.Keys(peers)) {
-		slices.SortFunc(peers[name], comparePeers)
-		z.Clusters = append(z.Clusters, RemotePeers{name, slices.Compact(peers[name])})
+	*z = Gatewayz{Name: own.Name, Clusters: []RemotePeers{}}
+	for _, name := range sorted.Keys(read.Gateways) {
+		z.Clusters = append(z.Clusters, RemotePeers{name, slice.Map(read.Gateways[name], func(id string) Peer { return Peer{ID: id} })})
 	}
 	return ""
 }
 
 func (z *Leafz) decode(s Server, data []byte) string {
-	var d struct {
-		ID    string `json:"server_id"`
-		Leafs []struct {
-			Name    string `json:"name"`
-			Account string `json:"account"`
-		} `json:"leafs"`
-	}
-	if err := json.Unmarshal(data, &d); err != nil {
-		return "LEAFZ data is not readable"
-	}
-	if why := misattributed("LEAFZ", d.ID, s); why != "" {
-		return why
+	read := s.counted()
+	if err := read.ReadLinks("LEAFZ", data); err != nil {
+		return err.Error()
 	}
 	z.Leafs = []Leaf{}
-	for _, l := range d.Leafs {
+	for _, l := range read.Leaves {
 		z.Leafs = append(z.Leafs, Leaf(l))
 	}
-	slices.SortFunc(z.Leafs, func(a, b Leaf) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Account, b.Account)) })
 	return ""
 }

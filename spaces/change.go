@@ -201,7 +201,7 @@ func (d *Dir) Revoke(ctx context.Context, name, user string) (*Result, error) {
 		if err != nil {
 			return err
 		}
-		err = c.changer(false, &result).Revoke(c.env, c.Workspace, space.On(servers, c.Dir, name), jobs.Revocation{User: user, Servers: servers.Expected})
+		err = c.changer(false, &result).Revoke(c.env, c.Workspace, space.On(servers, c.Dir, name), jobs.Revocation{User: user})
 		if missing, ok := errors.AsType[*fs.PathError](err); ok && missing.Path == user {
 			return exit.Usage(errors.New("the user is no public key, no name on record and no file"), "")
 		}

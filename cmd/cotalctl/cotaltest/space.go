@@ -77,7 +77,7 @@ func New(t testing.TB, o Options) *Space {
 func (s *Space) bound(maxBytes int64) {
 	request := s.request
 	request.Limits.MaxBytes = maxBytes
-	prepared := Must(space.Prepare(s.env, request))(s.t)
+	prepared := Must(space.Open(s.env, request, space.ToProvision))(s.t)
 	defer prepared.Close()
 	OK(s.t, Must(prepared.Provision())(s.t).Apply())
 }

@@ -215,7 +215,7 @@ func (d *demo) provision() error {
 		return err
 	}
 	req.Server = d.broker.ClientURL()
-	if d.work, err = space.Open(d.env, req); err != nil {
+	if d.work, err = space.Open(d.env, req, space.ToEdit); err != nil {
 		return err
 	}
 	for _, p := range cast() {

@@ -166,7 +166,7 @@ func (d *demo) summary() {
 }
 
 func (d *demo) provisionSpace(req space.Request) (*space.Change, error) {
-	s, err := space.Prepare(d.env, req)
+	s, err := space.Open(d.env, req, space.ToProvision)
 	if err != nil {
 		return nil, err
 	}

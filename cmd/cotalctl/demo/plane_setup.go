@@ -60,7 +60,7 @@ func (d *demo) joinEverywhere(c *participant, channel string) (*nats.Subscriptio
 func (d *planeDemo) startCluster() error {
 	d.step("1. Start three servers, the evictor and the plane, and activate the principals")
 	d.space = space.Request{Dir: d.dir, Name: "main", Choice: space.Choice{Contract: "cotal-v0.5"}, Timeout: clusterWait}
-	keys, err := space.Prepare(d.env, d.space) // makes the directory that the servers trust
+	keys, err := space.Open(d.env, d.space, space.ToProvision) // makes the directory that the servers trust
 	if err != nil {
 		return err
 	}

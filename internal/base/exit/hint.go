@@ -28,3 +28,11 @@ func HintOf(err error) string {
 	}
 	return ""
 }
+
+// Advice is [HintOf] for an error that may have its exit code already.
+func Advice(err error) string {
+	if e, ok := errors.AsType[*Error](err); ok && e.Hint != "" {
+		return e.Hint
+	}
+	return HintOf(err)
+}

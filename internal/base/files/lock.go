@@ -38,7 +38,7 @@ func Lock(ctx context.Context, path string) (unlock func(), err error) {
 	if end, limited := ctx.Deadline(); limited && errors.Is(err, ErrLocked) {
 		defer retry.Announce(ctx, Holder(path)+" to release its lock", time.Until(end).Round(time.Second))()
 	}
-	for pause := retry.NewBackoff(5*time.Millisecond, 100*time.Millisecond); errors.Is(err, ErrLocked); release, err = TryLock(path) {
+	for pause := retry.NewBackoff(2*time.Millisecond, 25*time.Millisecond); errors.Is(err, ErrLocked); release, err = TryLock(path) {
 		if pause.Sleep(ctx) != nil {
 			return nil, fmt.Errorf("%w: %w", ErrLocked, ctx.Err())
 		}

@@ -29,7 +29,8 @@ type ApplyCmd struct {
 	Creds    string   `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the target's own." placeholder:"FILE"`
 	Previous bool     `help:"Return to the policy that the last change replaced."`
 
-	DeleteConsumers bool `help:"Delete consumers that deliver more than the policy grants, if its users may have made them."`
+	DeleteConsumers bool     `help:"Delete consumers that deliver more than the policy grants, if its users may have made them."`
+	ForgetServer    []string `group:"Connection:" help:"No longer expect this server or cluster: it is gone, or a leaf node with logins of its own. Repeatable." placeholder:"NAME"`
 	flags.PlanFlags
 	flags.DirFlag
 	flags.NSCFlags

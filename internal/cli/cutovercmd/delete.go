@@ -35,7 +35,7 @@ func (c *cutoverDeleteCmd) run(a *app.App) error {
 	}
 	req := space.On(servers, c.Dir, rec.Space)
 	req.Contract, req.PlanOnly = cut.From, c.Plan
-	s, err := space.Open(a.Env(), req)
+	s, err := space.Open(a.Env(), req, space.ToEdit)
 	if err != nil {
 		return err
 	}

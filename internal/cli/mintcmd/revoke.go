@@ -35,10 +35,10 @@ func (c *RevokeCmd) Run(a *app.App) error {
 }
 
 func (c *RevokeCmd) run(a *app.App) error {
-	req, expected, err := c.request(a)
+	req, err := c.request(a)
 	if err != nil {
 		return err
 	}
-	err = c.Changer(a).Revoke(a.Env(), a.Work, req, jobs.Revocation{User: c.User, Account: c.Account, Outdated: c.Outdated, Servers: expected})
+	err = c.Changer(a).Revoke(a.Env(), a.Work, req, jobs.Revocation{User: c.User, Account: c.Account, Outdated: c.Outdated})
 	return elsewhere(a, err, "remove the user from users: in %s, and run %s; to replace its secret, add --renew NAME")
 }

@@ -22,7 +22,7 @@ type RotateCmd struct {
 // TrustFlags are for commands that change keys or revocations, which must reach every server.
 type TrustFlags struct {
 	Space   string `help:"Space. Default: the directory's only one." placeholder:"NAME"`
-	Servers int    `help:"Number of servers that must accept the change. Default: the number that two sources agree on." placeholder:"N"`
+	Servers int    `help:"Number of servers that must accept the change. Default: all that are known." placeholder:"N"`
 	Creds   string `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
 	flags.DirFlag
 	flags.ServerFlags `set:"server_help=Server URLs. Default: the broker that runs on the directory, else those that it remembers, else an embedded one."`
@@ -32,13 +32,12 @@ type TrustFlags struct {
 // open opens the space and checks the servers that must receive the change. restart means that an offline change reaches servers only when
 // they restart.
 func (f TrustFlags) open(a *app.App, restart bool) (*space.Space, error) {
-	req, expected, err := f.request(a)
+	req, err := f.request(a)
 	if err != nil {
 		return nil, err
 	}
 	req.Restart = restart
-	req.Patient = true
-	return space.OpenTrust(a.Env(), req, expected)
+	return space.Open(a.Env(), req, space.ToRotate)
 }
 
 // need asks to edit the directory. paths are the command's own files.
@@ -46,15 +45,15 @@ func (f *TrustFlags) need(paths ...*string) flags.Need {
 	return flags.Need{Access: state.Edits, Plan: f.Plan, Paths: append(paths, &f.Creds)}
 }
 
-// request returns the space and its servers, and how many of those must accept the change.
-func (f TrustFlags) request(a *app.App) (req space.Request, expected int, err error) {
+// request returns the space and its servers.
+func (f TrustFlags) request(a *app.App) (req space.Request, err error) {
 	if f.Servers < 0 {
-		return req, 0, exit.Usage(fmt.Errorf("--servers must be a number of servers, not %d", f.Servers), "")
+		return req, exit.Usage(fmt.Errorf("--servers must be a number of servers, not %d", f.Servers), "")
 	}
 	servers, err := f.Resolve(a, f.Servers, nil)
 	req = space.On(servers, f.Dir, f.Space)
 	req.Creds, req.PlanOnly = f.Creds, f.Plan
-	return req, servers.Expected, err
+	return req, err
 }
 
 type RotateSigningKeyCmd struct {

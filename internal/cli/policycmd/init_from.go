@@ -73,7 +73,8 @@ func checkKnown(estate *inventory.Estate, seen *inventory.Seen) error {
 			lacking = append(lacking, account.Label)
 		}
 	}
-	if lacking == nil {
+	mayBeUnused := seen.OnlyLoaded && len(lacking) < len(estate.Accounts) // the system account is always loaded
+	if lacking == nil || mayBeUnused {
 		return nil
 	}
 	return exit.Refused(fmt.Errorf("%s lacks accounts of the files: %s; nothing was written", seen.Name, textfmt.Some(lacking, 10)),

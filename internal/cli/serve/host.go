@@ -152,7 +152,7 @@ func WebAddress(listen *string, usual int) (host, address string, err error) {
 func ProvisionQuietly(a *app.App, request space.Request) error {
 	env := a.Env()
 	env.Applied = nil
-	prepared, err := space.Prepare(env, request)
+	prepared, err := space.Open(env, request, space.ToProvision)
 	if err != nil {
 		return err
 	}

@@ -78,5 +78,5 @@ func (c *HolderFlags) open(a *app.App, servers connect.Servers, fit *space.FitRe
 	req := space.On(servers, c.Dir, c.Space)
 	req.Fit, req.PlanOnly = fit, c.Plan
 	req.AskPlane = func(values map[string]any) error { return a.Plane.CheckNotOwned(a, c.Dir, c.Space, values) }
-	return space.Open(a.Env(), req)
+	return space.Open(a.Env(), req, space.ToEdit)
 }

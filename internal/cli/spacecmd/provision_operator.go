@@ -45,6 +45,7 @@ func (c *ProvisionSpaceCmd) operator(a *app.App) (*space.Operator, error) {
 			c.Server = strings.Join(stored.URLs(), ",")
 		}
 		o.JWT, o.Key, o.Keep = stored.JWT, stored.Key, stored.EditSystem
+		o.Store = workspace.Absolute(stored.Dir())
 	}
 	if c.OperatorKey != "" {
 		o.OneKey = true

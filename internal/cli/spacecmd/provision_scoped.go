@@ -28,7 +28,7 @@ func (f *scopedKeyFlags) need(paths ...*string) flags.Need {
 func (f *scopedKeyFlags) open(a *app.App, servers connect.Servers, fit *space.FitRequest) (*space.Space, error) {
 	req := space.On(servers, f.Dir, f.Space)
 	req.Creds, req.Fit, req.PlanOnly = f.Creds, fit, f.Plan
-	return space.Open(a.Env(), req)
+	return space.Open(a.Env(), req, space.ToEdit)
 }
 
 type provisionScopedCmd struct {

@@ -1,48 +1,58 @@
 package accounts
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
+	"github.com/cotalctl/cotalctl/internal/nats/whoami"
 )
 
-// broadcast is [sysapi.Broadcast] with errors that say what is missing.
-func broadcast(ctx context.Context, nc *nats.Conn, subject string, body []byte, take func(*nats.Msg) (enough bool, err error)) error {
-	err := sysapi.Broadcast(ctx, nc, subject, body, take)
+// ErrNobody means that no server listens for a request. Servers with a cache or memory resolver do not listen for lookups.
+var ErrNobody = errors.New("no server answers: this needs a server with a full resolver, and a connection in its system account")
+
+// SystemRequests returns the subjects that a [Link] publishes to.
+func SystemRequests() []string { return append(census.Requests(), claimsUpdate) }
+
+// lacking turns the error of a request into one that says what is missing.
+func lacking(subject string, err error) error {
 	switch {
 	case errors.Is(err, nats.ErrNoResponders):
 		return ErrNobody
-	case sysapi.Denied(err, subject):
+	case sysapi.Denied(err, subject), errors.Is(err, whoami.ErrRefused):
 		return &provision.DeniedError{Subject: subject, Cause: err}
 	}
 	return err
 }
 
-// ErrNobody means that no server listens for a request. Servers with a cache or memory resolver do not listen for lookups.
-var ErrNobody = errors.New("no server answers: this needs a server with a full resolver, and a connection in its system account")
+// gather sends a request to the resolvers.
+func (l *Link) gather(ctx context.Context, subject string, body []byte, wait time.Duration, take func([]byte) (bool, error)) error {
+	return lacking(subject, sysapi.Gather(ctx, cmp.Or(l.Pusher, l.Doctor), subject, body, wait, take))
+}
 
-// gather passes answers to take until it has enough, or wait has passed since the first answer.
-func gather(ctx context.Context, nc *nats.Conn, subject string, body []byte, wait time.Duration, take func([]byte) (bool, error)) error {
-	bounded, cancel := context.WithTimeout(ctx, nc.Opts.Timeout)
-	defer cancel()
-	var quiet *time.Timer
-	err := broadcast(bounded, nc, subject, body, func(msg *nats.Msg) (bool, error) {
-		if quiet == nil {
-			quiet = time.AfterFunc(wait, cancel)
-		}
-		return take(msg.Data)
-	})
-	if quiet == nil {
-		return err
+// audience returns the servers of a monitoring request.
+func (l *Link) audience(wait time.Duration) census.Audience {
+	return census.Audience{Conn: l.Doctor, Servers: l.Servers, Wait: wait, Census: l.Census}
+}
+
+// Count finds out which servers must answer. See [census.Take].
+func (l *Link) Count(ctx context.Context, wait time.Duration, now func() time.Time) error {
+	c, err := census.Take(ctx, l.Doctor, wait, now)
+	if err != nil {
+		return lacking(census.Requests()[0], err)
 	}
-	quiet.Stop()
-	if ctx.Err() == nil && errors.Is(err, bounded.Err()) {
-		return nil
+	servers := census.Names(c.Members())
+	if !maps.Equal(servers, l.Servers) {
+		l.full = 0
 	}
-	return err
+	l.Census = c
+	l.Servers = servers
+	return nil
 }

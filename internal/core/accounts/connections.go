@@ -2,15 +2,12 @@ package accounts
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 
 	"github.com/nats-io/jwt/v2"
-	"github.com/nats-io/nats.go"
-)
 
-const pageSize = 64 // connections in one answer: each carries its whole JWT
+	"github.com/cotalctl/cotalctl/internal/nats/census"
+)
 
 // LiveUser is a user that is connected to an account.
 type LiveUser struct {
@@ -21,39 +18,11 @@ type LiveUser struct {
 	IssuedAt, Expires int64 // Unix seconds; 0: not known, or none
 }
 
-// Connection is a client or leaf node as a server lists it.
-type Connection struct {
-	JWT           string   `json:"jwt"`     // "" for a bearer token, and after an auth callout
-	Account       string   `json:"account"` // "" for the global account
-	Issuer        string   `json:"issuer_key"`
-	User          string   `json:"authorized_user"`
-	Name          string   `json:"name_tag"`
-	Client        string   `json:"name"`
-	IP            string   `json:"ip"`
-	Tags          []string `json:"tags"`
-	Subscriptions []struct {
-		Subject string `json:"subject"`
-		Queue   string `json:"qgroup"`
-	} `json:"subscriptions_list_detail"`
-}
-
-// connections is one server's answer.
-type connections struct {
-	Data *struct {
-		Total       int          `json:"total"`
-		Connections []Connection `json:"connections"`
-	} `json:"data"`
-	Error *struct {
-		Description string `json:"description"`
-	} `json:"error"`
-}
-
-// LiveUsers returns an account's connected users on the given number of servers, once for each connection. nc must be a system-account
-// connection that may request CONNZ.
-func LiveUsers(ctx context.Context, nc *nats.Conn, account string, servers int) ([]LiveUser, error) {
-	ctx, cancel := context.WithTimeout(ctx, nc.Opts.Timeout)
+// LiveUsers returns an account's connected users, once for each connection.
+func (l *Link) LiveUsers(ctx context.Context, account string) ([]LiveUser, error) {
+	ctx, cancel := context.WithTimeout(ctx, l.Doctor.Opts.Timeout)
 	defer cancel()
-	all, err := Connections(ctx, nc, account, servers, false)
+	all, err := l.Connections(ctx, account, false)
 	var out []LiveUser
 	for _, c := range all {
 		user := LiveUser{User: c.User, Issuer: c.Issuer, Name: c.Name, Tags: c.Tags}
@@ -66,42 +35,12 @@ func LiveUsers(ctx context.Context, nc *nats.Conn, account string, servers int) 
 	return out, err
 }
 
-// Connections lists an account's connections on the given number of servers. The connection's timeout applies to each page.
-func Connections(ctx context.Context, nc *nats.Conn, account string, servers int, subscriptions bool) ([]Connection, error) {
-	var out []Connection
-	for offset, more := 0, true; more; offset += pageSize {
-		more = false
-		body, err := json.Marshal(map[string]any{"auth": true, "acc": account, "limit": pageSize, "offset": offset,
-			"subscriptions_detail": subscriptions})
-		if err != nil {
-			return nil, err
-		}
-		missing := max(1, servers)
-		bounded, cancel := context.WithTimeout(ctx, nc.Opts.Timeout)
-		err = broadcast(bounded, nc, pingConnections, body, func(msg *nats.Msg) (bool, error) {
-			page, total, err := readConnections(msg.Data)
-			out = append(out, page...)
-			more = more || len(page) > 0 && offset+len(page) < total
-			missing--
-			return missing == 0, err
-		})
-		cancel()
-		if err != nil {
-			return nil, fmt.Errorf("connections of account %s: %w", account, err)
-		}
+// Connections lists an account's connections on all servers. The connection's timeout applies to each page.
+func (l *Link) Connections(ctx context.Context, account string, subscriptions bool) ([]census.Connection, error) {
+	options := map[string]any{"auth": true, "acc": account, "subscriptions_detail": subscriptions}
+	all, err := l.audience(l.Doctor.Opts.Timeout).Connections(ctx, census.AllConnections, options)
+	if err != nil {
+		return nil, fmt.Errorf("connections of account %s: %w", account, lacking(census.AllConnections, err))
 	}
-	return out, nil
-}
-
-func readConnections(answer []byte) (listed []Connection, total int, err error) {
-	var page connections
-	switch err := json.Unmarshal(answer, &page); {
-	case err != nil:
-		return nil, 0, fmt.Errorf("answer: %w", err)
-	case page.Error != nil:
-		return nil, 0, fmt.Errorf("server refused: %s", page.Error.Description)
-	case page.Data == nil:
-		return nil, 0, errors.New("the answer has neither connections nor an error")
-	}
-	return page.Data.Connections, page.Data.Total, nil
+	return all, nil
 }

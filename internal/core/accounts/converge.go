@@ -11,6 +11,8 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -25,7 +27,7 @@ type Proof struct {
 	// the denials of both.
 	Outdated    error
 	SystemAhead bool  // the same for the system account
-	Lost        error // another broker has stopped answering, or server.conf lacks a revocation
+	Lost        error // another broker has stopped answering, another run may undo the push, or server.conf lacks a revocation
 }
 
 // Converge brings every account of the space, and the system account, into force on the servers of all links. An account that fails does
@@ -59,10 +61,7 @@ func (w *Writer) converge(ctx context.Context, whole bool) (Proof, error) {
 		return Proof{Lost: w.unwritten}, nil
 	}
 	c := &convergence{Writer: w, ctx: ctx, whole: whole, seen: map[string][]string{}, failed: map[string]error{}}
-	goals, err := c.compare()
-	if err == nil && len(goals) > 0 {
-		err = c.repair()
-	}
+	err := c.run()
 	if err := cmp.Or(err, cmp.Or(sorted.Values(c.failed)...)); err != nil {
 		return Proof{}, err
 	}
@@ -81,27 +80,48 @@ func (w *Writer) converge(ctx context.Context, whole bool) (Proof, error) {
 	return c.Proof, nil
 }
 
-// repair pushes until a reading finds nothing to push. Each round begins to listen before it reads, so no push of another program falls
-// between the two unnoticed.
-func (c *convergence) repair() error {
-	var end time.Time
-	for pause := readAgain(); ; {
-		stale := !end.IsZero()
-		for _, l := range c.Links {
-			stale = l.Listen(c.ctx) || l.listener == nil || stale
-		}
-		if stale {
-			c.Forget()
-		}
-		goals, err := c.compare()
-		if err != nil || len(goals) == 0 {
+// run repairs in its turn. It does not let a run that seems frozen hold up its pushes, but has proven nothing until that one has ended.
+func (c *convergence) run() error {
+	if !c.Urgent {
+		if goals, err := c.compare(); err != nil || len(goals) == 0 {
 			return err
 		}
-		if !end.IsZero() {
-			if g := goals[0]; time.Now().After(end) || pause.Sleep(c.ctx) != nil {
-				l := g.links[0]
-				return cmp.Or(c.ctx.Err(), explained(g.account, l.errLacking(c.known[l][g.account.Public], g.token)))
-			}
+	}
+	t := c.lineUp(c.ctx)
+	defer t.end(c.ctx)
+	other, err := c.repair(t, t.await(c.ctx, c.Wait))
+	for end := time.Now().Add(c.Timeout); other != nil && err == nil; {
+		done := retry.Announce(c.ctx, "a command at "+other.from+" to finish its push", time.Until(end).Round(time.Second))
+		other = t.await(c.ctx, time.Until(end))
+		done()
+		if other != nil {
+			c.Lost = exit.Refused(fmt.Errorf("the servers have the change, but a command at %s is stuck in a push that may undo it", other.from),
+				"resume or end that command, and run this one again")
+			return c.ctx.Err()
+		}
+		other, err = c.repair(t, nil)
+	}
+	return err
+}
+
+// repair pushes until a reading finds nothing to push, and returns a run that was pushing when that reading began. Each round begins to
+// listen before it reads, so no push of another program falls between the two unnoticed.
+func (c *convergence) repair(t *turn, other *rival) (*rival, error) {
+	var end time.Time
+	for pause := readAgain(); ; other = t.oldestRival(c.ctx) {
+		for _, l := range c.Links {
+			l.Listen(c.ctx)
+		}
+		c.Forget()
+		goals, err := c.compare()
+		if err != nil || len(goals) == 0 {
+			return other, err
+		}
+		g := goals[0]
+		repeated := slices.Contains(c.seen[g.account.Public], g.token) // otherwise another command has changed the record meanwhile
+		if !end.IsZero() && (time.Now().After(end) || repeated && pause.Sleep(c.ctx) != nil) {
+			l := g.links[0]
+			return nil, cmp.Or(c.ctx.Err(), explained(g.account, l.errLacking(c.known[l][g.account.Public], g.token)))
 		}
 		for _, g := range goals {
 			c.push(g)
@@ -126,7 +146,7 @@ func explained(a *keydir.Account, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, ErrNobody), errors.Is(err, ErrNotCached): // the command knows the remedy
+	case errors.Is(err, ErrNobody), errors.Is(err, ErrNotCached), errors.Is(err, ErrUntrusted): // the command knows the remedy
 		return fmt.Errorf("account %s: %w", a.Name, err)
 	}
 	return connect.Explained("account "+a.Name, err)

@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -8,23 +9,27 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 // Link leads to servers that are joined by routes or gateways, so that one request reaches them all. It is not safe for concurrent use.
 type Link struct {
+	URL    string     // that the connections were made to
 	Pusher *nats.Conn // may push and look up account JWTs
 	Doctor *nats.Conn // may ask for ACCOUNTZ and CONNZ; if nil, only resolvers are read
 	Rescue bool       // Pusher may have the permission for the system account only
 	Local  Resolver   // a broker in this process; it replaces the connections
 
 	Servers map[string]string // names of the servers that must answer, by id; if empty, any will do
+	Census  *census.Census    // set by [Link.Count]
 	// Listener connects a user who may subscribe to [keydir.PushSubjects]. Without one, the pushes of others are not heard.
 	Listener func() (*nats.Conn, error)
 
-	full     int             // servers that answer lookups; 0 if none or not known
-	noFull   bool            // no server listens for lookups
-	caches   map[string]bool // whether a server has a cache resolver, by id, as far as its answers have shown that
-	patience time.Duration   // see [Link.wait]
+	full     int                 // servers that answer lookups; 0 if none or not known
+	noFull   bool                // no server listens for lookups
+	caches   map[string]bool     // whether a server has a cache resolver, by id, as far as its answers have shown that
+	signers  map[string][]string // of the JWTs that were last read, by account
+	patience time.Duration       // see [Link.wait]
 	listener *nats.Conn
 	pushes   chan *nats.Msg
 }
@@ -47,13 +52,25 @@ func (l *Link) Close() {
 // TakesNoPush reports whether a push may be impossible, because no server has a full resolver.
 func (l *Link) TakesNoPush() bool { return l.noFull }
 
-// HasCache reports whether a server lacks a full resolver, and whether that is known.
-func (l *Link) HasCache(id string) (cache, known bool) {
-	if l.noFull || l.full >= len(l.Servers) {
-		return l.noFull, true
+// ResolverOf returns what the answers so far have shown of a server's resolver.
+func (l *Link) ResolverOf(id string) census.Resolver {
+	cache, known := l.caches[id]
+	switch {
+	case cache || l.noFull:
+		return census.CacheResolver
+	case known || l.full >= len(l.Servers):
+		return census.FullResolver
 	}
-	cache, known = l.caches[id]
-	return cache, known
+	return census.UnknownResolver
+}
+
+// MaxPayload returns the size of the largest JWT that reaches every server.
+func (l *Link) MaxPayload() int {
+	own := int(l.Pusher.MaxPayload())
+	if l.Census == nil {
+		return own
+	}
+	return cmp.Or(l.Census.MaxPayload(), own)
 }
 
 // wait is how long a request waits for other servers after the first answer. It is short, so that a server that has just frozen does not hold
@@ -91,14 +108,14 @@ func (l *Link) Listen(ctx context.Context) (began bool) {
 	for _, subject := range keydir.PushSubjects() {
 		_, _ = nc.ChanSubscribe(subject, l.pushes) // it fails only on a closed connection
 	}
-	l.flush(ctx)
+	flush(ctx, l.listener)
 	return true
 }
 
-func (l *Link) flush(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, l.listener.Opts.Timeout)
+func flush(ctx context.Context, nc *nats.Conn) {
+	ctx, cancel := context.WithTimeout(ctx, nc.Opts.Timeout)
 	defer cancel()
-	_ = l.listener.FlushWithContext(ctx) // a lost connection is made again by Listen
+	_ = nc.FlushWithContext(ctx) // the next request notices a lost connection
 }
 
 // heard returns what was pushed since the last call. It is not verified.
@@ -106,7 +123,7 @@ func (l *Link) heard(ctx context.Context) (tokens []string) {
 	if l.listener == nil {
 		return nil
 	}
-	l.flush(ctx)
+	flush(ctx, l.listener)
 	for len(l.pushes) > 0 {
 		tokens = append(tokens, string((<-l.pushes).Data))
 	}

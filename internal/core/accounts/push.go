@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/effect"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
@@ -92,6 +93,12 @@ func (l *Link) send(ctx context.Context, account, token string) error {
 	if l.Local != nil {
 		return l.store(ctx, account, token)
 	}
+	if err := l.CheckTrusts(account, issuerOf(token)); err != nil {
+		return err
+	}
+	if limit := l.MaxPayload(); len(token) > limit { // a leaf node with a lower limit would close its connection
+		return fmt.Errorf("push account %s: its JWT has %d bytes, and a server takes only %d: %w", account, len(token), limit, nats.ErrMaxPayload)
+	}
 	if err := effect.Before(ctx); err != nil {
 		return err
 	}
@@ -134,7 +141,7 @@ func (l *Link) publish(ctx context.Context, account, token string) (skipped int,
 		subjects = []string{fmt.Sprintf(oneUpdate, account), claimsUpdate}
 	}
 	for _, subject := range subjects {
-		err = gather(ctx, l.Pusher, subject, []byte(token), l.wait(), take)
+		err = l.gather(ctx, subject, []byte(token), l.wait(), take)
 		if _, denied := errors.AsType[*provision.DeniedError](err); !denied {
 			break
 		}

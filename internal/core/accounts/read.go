@@ -12,13 +12,11 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
+	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 )
 
-const (
-	claimsLookup    = "$SYS.REQ.ACCOUNT.%s.CLAIMS.LOOKUP"
-	pingConnections = "$SYS.REQ.SERVER.PING.CONNZ"
-	pingAccount     = "$SYS.REQ.SERVER.PING.ACCOUNTZ"
-)
+const pingAccount = sysapi.Ping + "ACCOUNTZ"
 
 // lookupQuiet is how long to wait for more answers after the first one. Not every server answers a lookup.
 const lookupQuiet = 250 * time.Millisecond
@@ -44,6 +42,7 @@ func (l *Link) Read(ctx context.Context, account string) (v Versions, err error)
 		token, err := l.Local.LookupAccount(ctx, account)
 		return Versions{Stored: []string{token}}, err
 	}
+	defer func() { l.noteSigners(account, v.All()) }()
 	v.Stored, err = l.lookUp(ctx, account)
 	if l.Doctor == nil || err != nil && !l.noFull {
 		return v, err
@@ -63,7 +62,7 @@ func (l *Link) Read(ctx context.Context, account string) (v Versions, err error)
 
 // lookUp returns one JWT for each server with a full resolver.
 func (l *Link) lookUp(ctx context.Context, account string) (held []string, err error) {
-	err = gather(ctx, l.Pusher, fmt.Sprintf(claimsLookup, account), nil, lookupQuiet, func(body []byte) (bool, error) {
+	err = l.gather(ctx, sysapi.Lookup(account), nil, lookupQuiet, func(body []byte) (bool, error) {
 		held = append(held, string(body))
 		return len(held) == cmp.Or(l.full, len(l.Servers)), nil
 	})
@@ -78,14 +77,6 @@ func (l *Link) lookUp(ctx context.Context, account string) (held []string, err e
 	return held, nil
 }
 
-// accountzAnswer is a server's answer to ACCOUNTZ.
-type accountzAnswer struct {
-	Server named
-	Data   struct {
-		Account struct{ JWT string } `json:"account_detail"`
-	}
-}
-
 // inForce returns the JWT that each server enforces, by server id: "" if it has not loaded the account.
 func (l *Link) inForce(ctx context.Context, account string, loads bool) (map[string]string, error) {
 	if loads {
@@ -93,7 +84,30 @@ func (l *Link) inForce(ctx context.Context, account string, loads bool) (map[str
 			return nil, err
 		}
 	}
-	return l.askAll(ctx, pingAccount, fmt.Appendf(nil, `{"account":%q}`, account), l.wait())
+	answers, err := l.ask(ctx, pingAccount, map[string]any{"account": account}, l.wait())
+	held := map[string]string{}
+	for id, answer := range answers {
+		var data struct {
+			Account struct{ JWT string } `json:"account_detail"`
+		}
+		if !answer.Spared {
+			_ = json.Unmarshal(answer.Data, &data) // the answer is an error if the account is not loaded
+			held[id] = data.Account.JWT
+		} else if token, agreed := l.storedByAll(ctx, account); agreed {
+			held[id] = token
+		}
+	}
+	return held, err
+}
+
+// storedByAll returns the JWT that every server has in a full resolver. It stands in for an answer that is too large: such a server applies
+// what it stores.
+func (l *Link) storedByAll(ctx context.Context, account string) (token string, agreed bool) {
+	stored, err := l.lookUp(ctx, account)
+	if err != nil || len(stored) < len(l.Servers) || len(sorted.Set(stored)) != 1 {
+		return "", false
+	}
+	return stored[0], true
 }
 
 // fetchTime is how long a server may search its peers for an account.
@@ -101,23 +115,16 @@ const fetchTime = 2 * time.Second
 
 // load makes every server load an account from its resolver, as the account's next client would.
 func (l *Link) load(ctx context.Context, account string) error {
-	_, err := l.askAll(ctx, pingConnections, fmt.Appendf(nil, `{"acc":%q,"limit":1}`, account), fetchTime+l.wait())
+	_, err := l.ask(ctx, census.AllConnections, map[string]any{"acc": account, "limit": 1}, fetchTime+l.wait())
 	return err
 }
 
-// askAll returns the account JWT in each server's answer, by server id.
-func (l *Link) askAll(ctx context.Context, subject string, request []byte, wait time.Duration) (map[string]string, error) {
-	held := map[string]string{}
-	err := gather(ctx, l.Doctor, subject, request, wait, func(body []byte) (bool, error) {
-		var a accountzAnswer
-		err := json.Unmarshal(body, &a)
-		held[a.Server.ID] = a.Data.Account.JWT
-		return l.allIn(held), err
-	})
+func (l *Link) ask(ctx context.Context, subject string, options map[string]any, wait time.Duration) (map[string]census.Answer, error) {
+	answers, err := l.audience(wait).Ask(ctx, subject, options)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", subject, err)
+		return nil, fmt.Errorf("%s: %w", subject, lacking(subject, err))
 	}
-	return held, nil
+	return answers, nil
 }
 
 func (l *Link) allIn(answered map[string]string) bool {
@@ -132,5 +139,7 @@ func (l *Link) allIn(answered map[string]string) bool {
 // Enforced returns the JWT that each server applies to the account's next client, by server id: "" if it does not know the account.
 func (l *Link) Enforced(ctx context.Context, account string) (map[string]string, error) {
 	l.patience = l.Doctor.Opts.Timeout
-	return l.inForce(ctx, account, true)
+	held, err := l.inForce(ctx, account, true)
+	l.noteSigners(account, sorted.Values(held))
+	return held, err
 }

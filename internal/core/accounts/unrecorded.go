@@ -17,6 +17,17 @@ import (
 // Renew replaces the system credentials that are due. The servers get the new key before the directory does, so that a failure changes
 // nothing here. The caller holds the lock of [keydir.Dir.Lock].
 func (w *Writer) Renew(ctx context.Context, rand io.Reader) error {
+	if err := w.pushRenewal(ctx, rand); err != nil {
+		return err
+	}
+	_, err := w.ConvergeSystem(ctx) // the push may have replaced another program's revocation
+	return err
+}
+
+func (w *Writer) pushRenewal(ctx context.Context, rand io.Reader) error {
+	t := w.lineUp(ctx)
+	defer t.end(ctx)
+	t.mark(ctx)
 	w.Links[0].Listen(ctx)
 	w.Forget()
 	held, err := w.Held(ctx, w.Dir.SystemAccount())
@@ -35,11 +46,7 @@ func (w *Writer) Renew(ctx context.Context, rand io.Reader) error {
 		return err
 	}
 	w.noteTaken(next.Taken)
-	if err := w.Update(ctx, func(Record) error { return w.Dir.CommitRenewal(next) }); err != nil {
-		return err
-	}
-	_, err = w.ConvergeSystem(ctx) // the push may have replaced a revocation
-	return err
+	return w.Update(ctx, func(Record) error { return w.Dir.CommitRenewal(next) })
 }
 
 // Push sends a JWT as it is to the servers of all links. See [Link.Push].

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
@@ -23,7 +24,7 @@ type Writer struct {
 	Dir   *keydir.Dir
 	Space string // "" for the system account alone
 	Now   func() time.Time
-	Wait  time.Duration // for the lock of the accounts
+	Wait  time.Duration // for one holder of a lock or of the turn
 	Notes io.Writer
 
 	Links   []*Link           // the broker that the command names, and then the directory's other brokers
@@ -46,9 +47,7 @@ type Record struct{ w *Writer }
 
 // Update locks the accounts, applies the denials that wait for the lock, and calls edit. edit must not wait for a server or a person.
 func (w *Writer) Update(ctx context.Context, edit func(Record) error) error {
-	ctx, cancel := context.WithTimeout(ctx, w.Wait)
-	defer cancel()
-	unlock, err := w.Dir.LockAccounts(ctx)
+	unlock, err := keydir.AwaitAccounts(ctx, w.Dir, w.Wait)
 	if err != nil {
 		return err
 	}
@@ -112,6 +111,11 @@ func (r Record) DropOldSystemKeys() error { return r.w.Dir.DropSystem(r.w.Now())
 // ReplaceOperator signs all accounts of the directory with a new key. It keeps the revocations in held.
 func (r Record) ReplaceOperator(held []string, rand io.Reader) error {
 	return r.w.Dir.RotateOperatorKeeping(r.w.Now(), rand, held)
+}
+
+// Resign signs all accounts of a guest with another key of its operator. See [keydir.ReplaceSigner].
+func (r Record) Resign(operator string, key nkeys.KeyPair) error {
+	return keydir.ReplaceSigner(r.w.Dir, operator, key, r.w.Now())
 }
 
 // Restore writes the accounts and files of a backup. See [keydir.Dir.Unpack].
@@ -210,7 +214,7 @@ func (w *Writer) lose(l *Link, err error) error {
 	}
 	names := strings.Join(sorted.Set(sorted.Values(l.Servers)), ", ")
 	hint := "run it again"
-	if errors.Is(err, errForeign) {
+	if errors.Is(err, errForeign) || errors.Is(err, ErrUntrusted) {
 		hint = "restart it on the output of cotalctl broker config; if it is gone for good, give its address to cotalctl broker forget"
 	}
 	w.lost[l] = exit.Refused(fmt.Errorf("the change is not confirmed on %s: %w", names, err), hint)

@@ -29,6 +29,7 @@ const (
 	ignoreFile   = ".gitignore"
 	lockFile     = "lock"
 	accountsLock = "accounts.lock"
+	pushLock     = "push.lock"
 	brokerLock   = "jetstream.lock"
 	brokerFile   = "broker.json"
 	pidFile      = "nats-server.pid"     // written by a stock server; a directory while jetstream.lock is held
@@ -226,7 +227,7 @@ func (d *Dir) decodeAccount(token string) (*jwt.AccountClaims, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !d.operator.DidSign(c) {
+	if !d.ofOperator(c) {
 		return nil, fmt.Errorf("the JWT is signed by %s, not by the operator %s", c.Issuer, d.operator.Subject)
 	}
 	return c, nil

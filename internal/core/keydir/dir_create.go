@@ -201,4 +201,6 @@ func noPermissions() jwt.Permissions {
 }
 
 // IsLock reports whether a file at the top of a directory is only a lock.
-func IsLock(name string) bool { return name == lockFile || name == accountsLock || name == brokerLock }
+func IsLock(name string) bool {
+	return slices.Contains([]string{lockFile, accountsLock, pushLock, brokerLock}, name)
+}

@@ -25,6 +25,8 @@ type guest struct {
 	Signer    string `json:"signer"`               // the operator's key that signs the accounts
 	SystemKey string `json:"system_key"`           // signs the files in creds/
 	FormerKey string `json:"former_key,omitempty"` // the one that SystemKey has replaced
+
+	OtherKeys []string `json:"other_keys,omitempty"` // keys of the operator that its stored JWT lacks
 }
 
 // Host is what a guest gets from the operator.
@@ -110,7 +112,8 @@ func (d *Dir) writeHost(h Host) error {
 	if err := d.keepKey(h.SystemKey, systemKey); err != nil {
 		return err
 	}
-	if err := d.writeNote(guestFile, guest{Schema: guestSchema, Signer: signer, SystemKey: systemKey, FormerKey: d.GuestKey()}); err != nil {
+	next := guest{Schema: guestSchema, Signer: signer, SystemKey: systemKey, FormerKey: d.GuestKey(), OtherKeys: d.guest.OtherKeys}
+	if err := d.writeNote(guestFile, next); err != nil {
 		return err
 	}
 	_, err := d.write(systemFile, []byte(h.System))

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"sync"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
@@ -63,6 +65,35 @@ func (d *Dir) LockAccounts(ctx context.Context) (unlock func(), err error) {
 	}
 	d.updating.Store(true)
 	return func() { d.updating.Store(false); release() }, nil
+}
+
+// AwaitAccounts is [Dir.LockAccounts]. It gives up only if one holder keeps the lock for longer than patience.
+func AwaitAccounts(ctx context.Context, d *Dir, patience time.Duration) (unlock func(), err error) {
+	return d.queue(ctx, accountsLock, patience, d.LockAccounts)
+}
+
+// AwaitPushes is [AwaitAccounts] for the lock at which the commands that push accounts stand in line. Take it before that of the accounts.
+func AwaitPushes(ctx context.Context, d *Dir, patience time.Duration) (unlock func(), err error) {
+	return d.queue(ctx, pushLock, patience, func(ctx context.Context) (func(), error) { return d.take(ctx, pushLock) })
+}
+
+// queue calls take for as long as a lock changes hands. Each holder writes its name into the file.
+func (d *Dir) queue(ctx context.Context, name string, patience time.Duration, take func(context.Context) (func(), error)) (func(), error) {
+	written := func() (at time.Time) {
+		if info, err := os.Stat(d.join(name)); err == nil {
+			at = info.ModTime()
+		}
+		return at
+	}
+	for {
+		before := written()
+		bounded, cancel := context.WithTimeout(ctx, patience)
+		unlock, err := take(bounded)
+		cancel()
+		if !errors.Is(err, ErrLocked) || ctx.Err() != nil || written().Equal(before) {
+			return unlock, err
+		}
+	}
 }
 
 func (d *Dir) take(ctx context.Context, name string) (release func(), err error) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 // serversFile lists the directory's external servers.
@@ -22,20 +23,12 @@ type Server struct {
 	Store   string `json:"store,omitempty"` // the --store of broker config
 }
 
-// Seen is a server that has answered. It is remembered if its absence could hide that it misses a change.
-type Seen struct {
-	Name    string `json:"name"`
-	Cluster string `json:"cluster,omitempty"`
-	Address string `json:"address,omitempty"` // through which its broker was reached
-	Cache   bool   `json:"cache,omitempty"`   // it has no full resolver
-}
-
 // Known is what a directory knows of its external servers.
 type Known struct {
 	Schema  string   `json:"schema"`
-	Servers []Server `json:"servers"`        // sorted by address
-	Seen    []Seen   `json:"seen,omitempty"` // sorted by name
-	Gone    []string `json:"gone,omitempty"` // clusters that are gone for good, although a gateway may still name them
+	Servers []Server `json:"servers"` // sorted by address
+	census.Memory
+	Stores []string `json:"nsc_stores,omitempty"` // folders of the operator in which nsc may keep copies of the accounts
 }
 
 // KnownTo reads servers.json.

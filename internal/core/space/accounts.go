@@ -148,7 +148,7 @@ func (u *accountUpdate) inspectAccounts() error {
 		return err
 	}
 	u.accounts, u.parts = nil, nil
-	most := u.maxPayload()
+	most := u.servers.maxPayload()
 	for _, name := range u.topology.Accounts {
 		acc := accountState{name: name, spec: u.accountSpec(name), change: keydir.Create, fresh: true}
 		acc.spec.MaxJWT = most
@@ -219,23 +219,13 @@ func (u *accountUpdate) inspect(acc *accountState) error {
 // lookUp fetches the JWTs that the servers have for an account.
 func (s *Space) lookUp(acc *accountState, held *keydir.Account) error {
 	var err error
-	if acc.spec.Held, err = s.heldByServers(held.Public); err != nil {
+	if acc.spec.Held, err = s.servers.held(held.Public); err != nil {
 		return err
 	}
 	acc.had, acc.stale = held, !slices.Equal(acc.spec.Held, []string{held.JWT})
 	acc.deleted = s.writer().Deleted(held)
 	acc.fresh, err = s.writer().Unknown(s.env.Context, held.Public)
 	return err
-}
-
-// maxPayload returns the largest message that the servers accept, or 0 if no server was reached.
-func (s *Space) maxPayload() int {
-	if s.system != nil {
-		return int(s.system.MaxPayload())
-	} else if s.broker != nil {
-		return s.dir.ConfigOptions().MaxPayload
-	}
-	return 0
 }
 
 // checkNeverCreated refuses to create an account for a space that is already provisioned. space.yaml is written after the accounts, so the

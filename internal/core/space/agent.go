@@ -137,7 +137,7 @@ func (s *Space) rehearse() error {
 	}
 	env, req := *s.env, s.req
 	env.Notes, req.PlanOnly = io.Discard, true
-	dry, err := Prepare(&env, req)
+	dry, err := Open(&env, req, ToProvision)
 	if err != nil {
 		return err
 	}

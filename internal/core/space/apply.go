@@ -21,6 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 // Target is a space directory as the target of apply. A policy is applied to the space that has the policy's name.
@@ -47,16 +48,24 @@ type Rollout struct {
 	revoked map[string]bool // the listed users who were revoked by hand before the plan
 }
 
+func (t Target) request(req target.Request) (*Env, Request) {
+	env := &Env{Context: req.Context, Now: req.Now, Rand: req.Rand, Notes: req.Notes, Wrote: req.Wrote}
+	return env, Request{Dir: t.Dir, Server: req.Server, Offline: req.Offline, Creds: req.Creds, Options: req.Options, Timeout: req.Timeout,
+		PlanOnly: req.PlanOnly, stated: census.Stated{Servers: req.Servers, Recalled: req.Recalled}, forget: req.Forget}
+}
+
 // Plan implements target.Target. Unless the request is PlanOnly, a missing directory is made.
 func (t Target) Plan(req target.Request) (target.Rollout, error) {
 	if found := contract.AsFound(req.Policy); len(found) > 0 {
 		return nil, exit.Refused(&problem.Problem{Pos: found[0].Pos, What: "user " + found[0].Name + " is as found, but a space directory has no such users",
 			Hint: "name the place where it was found, with --conf FILE or --nsc ACCOUNT"}, "")
 	}
-	s := &Space{name: req.Policy.Name, contract: req.Policy,
-		env: &Env{Context: req.Context, Now: req.Now, Rand: req.Rand, offer: t.Agent, Notes: req.Notes, Wrote: req.Wrote},
-		req: Request{Dir: t.Dir, Fit: t.Fit, Server: req.Server, Offline: req.Offline, Creds: req.Creds, Options: req.Options,
-			Timeout: req.Timeout, PlanOnly: req.PlanOnly, applying: true}}
+	env, asked := t.request(req)
+	env.offer = t.Agent
+	asked.Name = req.Policy.Name
+	asked.Fit = t.Fit
+	s := newSpace(env, asked, toApply)
+	s.contract = req.Policy
 	s.topology, _ = s.contract.Topology("")
 	where := show.Path(t.Dir)
 	if isVacant(t.Dir) {
@@ -164,7 +173,7 @@ func (r *Rollout) connect() error {
 		return exit.Refused(fmt.Errorf("the directory was moved or copied from %s, where its broker still runs", show.Path(from)),
 			"stop that broker and start it here, or name it with --server")
 	}
-	return target.InTurn(r.s.start, r.s.checkTrustReachesServers, r.s.checkFitness, r.s.checkAccess)
+	return target.InTurn(r.s.start, r.s.servers.checkTrustReachesServers, r.s.checkFitness, r.s.servers.checkAccess)
 }
 
 // checkHistory warns of a gap in the records. It refuses a stale directory before its old roster causes other errors.
@@ -188,9 +197,9 @@ func (r *Rollout) planStores() (err error) {
 		return err
 	}
 	s, sp := r.s, r.s.space()
-	s.env.keys = map[string]signingKey{}       // apply replaces no account's own key, and needs it for each batch of stores
-	offline := s.dir == nil || s.broker != nil // only the directory's own stores change
-	sp.Single, sp.Servers = offline, len(s.servers)
+	s.env.keys = map[string]signingKey{}               // apply replaces no account's own key, and needs it for each batch of stores
+	offline := s.dir == nil || s.servers.broker != nil // only the directory's own stores change
+	sp.Single, sp.Servers = offline, len(s.servers.examined())
 	if offline {
 		if r.stores.Fleeting, err = s.inMemory(); err != nil {
 			return err
@@ -225,8 +234,8 @@ func (r *Rollout) Apply() error {
 	begin := func() error { return r.state.Begin(r.req) }
 	policy := func() error { return r.state.Record(r.req) }
 	system := func() error { return s.writeSystem(r.system) }
-	err := target.InTurn(r.planner.PrepareOut, s.fitness.record, begin, r.writeRoster, r.writeAccounts, r.writeKeys, policy, s.writeRecord,
-		s.writeConfig, s.recordServers, system, s.converge, r.issueUsers, r.stores.Apply)
+	err := target.InTurn(r.planner.PrepareOut, s.servers.fitness.record, begin, r.writeRoster, r.writeAccounts, r.writeKeys, policy, s.writeRecord,
+		s.writeConfig, s.servers.record, system, s.servers.converge, r.issueUsers, r.stores.Apply)
 	r.plan.Applied = err == nil
 	return err
 }
@@ -238,7 +247,7 @@ func (r *Rollout) writeAccounts() error {
 		return err
 	}
 	// A copy of the directory must notice a change of the roster. But a renewal must not need a push where it can have none.
-	if s.provisioned() && len(r.planner.Orders)+len(users) > 0 && !s.req.Offline && !s.sites[0].TakesNoPush() {
+	if s.provisioned() && len(r.planner.Orders)+len(users) > 0 && !s.req.Offline && !s.servers.home.TakesNoPush() {
 		spec := s.accounts[0].spec
 		spec.Revise = true
 		if err := s.ensure(spec); err != nil {
@@ -267,15 +276,15 @@ func (r *Rollout) writeKeys() error {
 func (r *Rollout) Conclude() error {
 	s := r.s
 	if !s.req.PlanOnly {
-		if err := target.InTurn(s.converge, s.rememberSites); err != nil {
+		if err := target.InTurn(s.servers.converge, s.servers.record); err != nil {
 			return err
 		}
 	}
-	r.plan.Servers = append(r.plan.Servers, s.told()...)
-	if s.unproven != nil {
-		return s.unproven
+	r.plan.Servers = append(r.plan.Servers, s.servers.told()...)
+	if err := s.Unproven(); err != nil {
+		return err
 	}
-	r.plan.Counted = len(s.servers) > 0
+	r.plan.Counted = len(s.servers.examined()) > 0
 	if err := r.proveCallout(); err != nil {
 		return err
 	}
@@ -288,7 +297,7 @@ func (r *Rollout) Conclude() error {
 // proveCallout fails unless the callout's instances serve the policy. It names the open logins that the change does not reach.
 func (r *Rollout) proveCallout() error {
 	s := r.s
-	if !s.info.Callout || !s.external() {
+	if !s.info.Callout || !s.servers.external() {
 		return nil
 	}
 	callout, err := s.dir.Account(s.name, keydir.CalloutAccount)

@@ -18,7 +18,7 @@ func (r *Rollout) planAccounts() error {
 	if err := s.inspectAccounts(); err != nil {
 		return err
 	}
-	if err := s.catchUp(s.converge); err != nil { // only what is on record: the plan is not confirmed yet
+	if err := s.catchUp(s.servers.converge); err != nil { // only what is on record: the plan is not confirmed yet
 		return err
 	}
 	for i := range s.accounts {
@@ -115,7 +115,7 @@ func (r *Rollout) planScopes(acc *accountState, held []*jwt.AccountClaims) error
 			changed[k.Key] = k.Profile
 		}
 	}
-	if len(changed) == 0 || len(r.s.servers) == 0 {
+	if len(changed) == 0 || len(r.s.servers.examined()) == 0 {
 		return nil
 	}
 	live, err := r.s.live(acc.had)

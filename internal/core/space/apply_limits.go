@@ -105,15 +105,15 @@ func (r *Rollout) judgeStores(failure error) {
 
 // standaloneRooms returns the server's storage, by limit. It returns nil for a cluster.
 func (s *Space) standaloneRooms() (rooms map[string]embedded.Room, err error) {
-	if s.broker != nil {
-		disk, memory, err := s.broker.Rooms()
+	if s.servers.broker != nil {
+		disk, memory, err := s.servers.broker.Rooms()
 		return map[string]embedded.Room{contract.LimitDisk: disk, contract.LimitMemory: memory}, err
 	}
-	err = s.asDoctor(func(nc *nats.Conn) error {
+	err = s.servers.asDoctor(func(nc *nats.Conn) error {
 		if nc.ConnectedClusterName() != "" {
 			return nil
 		}
-		snapshot, err := gather(s.env.Context, nc, doctor.Options{Timeout: s.dialer.timeout, Now: s.env.Now})
+		snapshot, err := gather(s.env.Context, nc, doctor.Options{Timeout: s.servers.timeout, Now: s.env.Now})
 		if err != nil {
 			return connect.Explained("ask the server for its storage", err)
 		}

@@ -25,7 +25,7 @@ import (
 func (r *Rollout) planProfiles() error {
 	s, p := r.s, r.planner
 	p.AddKeys(s.info.Scoped...)
-	p.MaxJWT, p.Usable, p.OwnSystemKeys = s.maxPayload(), s.usable, true
+	p.MaxJWT, p.Usable, p.OwnSystemKeys = s.servers.maxPayload(), s.usable, true
 	p.NewKey = func(profile string) (string, error) {
 		key, public, err := s.drawScoped(profile)
 		if err == nil {
@@ -106,7 +106,7 @@ func (r *Rollout) readRoster() (err error) {
 		r.revoked[name] = m.Revoked
 	}
 	for _, acc := range sorted.Values(p.Accounts) {
-		held, err := s.heldByServers(acc.Claims.Subject)
+		held, err := s.servers.held(acc.Claims.Subject)
 		if err != nil {
 			return err
 		}

@@ -73,7 +73,7 @@ func (s *Space) copyLock() string { return filepath.Join(s.dir.Path(), "spaces",
 // whileUnlocked copies streams without the directory's lock, so that other commands need not wait for it. An embedded broker keeps the lock,
 // because no other command could reach that broker.
 func (s *Space) whileUnlocked(copyStreams func() error) error {
-	if s.broker != nil {
+	if s.servers.broker != nil {
 		return copyStreams()
 	}
 	release := func() {}

@@ -152,7 +152,7 @@ func backupRound(s snapshot.Stream) int {
 
 // Export writes the space into a backup and commits it. The caller aborts the backup after an error. It also works after [Space.Shut].
 func (s *Space) Export(w *backup.Writer) (backup.Manifest, error) {
-	if err := s.checkStreamsAreLocal(); err != nil {
+	if err := s.servers.checkStreamsAreLocal(); err != nil {
 		return backup.Manifest{}, err
 	}
 	if note, err := s.dir.Restoring(s.name); err != nil || note != nil && note.Stage < keydir.RestoreProven {

@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 )
 
 // Batch lets many commands on one directory share loaded contracts, doctor results and the embedded broker. Several spaces may be worked on
@@ -16,7 +17,7 @@ type Batch struct {
 	env     Env
 	fitness *memo[[3]any, *Fitness] // keyed by contract, topology and whether health was asked for
 
-	greeted *memo[string, string] // server ids, by recorded address
+	greeted *memo[string, greeting.Info] // by address
 
 	editing sync.Mutex // unlike the directory's lock, this one has no timeout
 
@@ -37,7 +38,7 @@ func NewBatch(env *Env) *Batch {
 // Forget drops the cached contracts and doctor results. No command of the batch may be running.
 func (b *Batch) Forget() {
 	b.env.cache, b.fitness = &cache{}, &memo[[3]any, *Fitness]{}
-	b.greeted = &memo[string, string]{}
+	b.greeted = &memo[string, greeting.Info]{}
 }
 
 // Rest stops the embedded broker and unlocks the directory. No command of the batch may be running. The batch stays usable.
@@ -57,7 +58,7 @@ func (b *Batch) holds() bool { return b != nil && b.broker != nil }
 // keep moves the embedded broker that s started, and the directory's lock, from s to the batch.
 func (b *Batch) keep(s *Space) {
 	if b != nil {
-		b.broker, b.dir, b.unlock, s.unlock = s.broker, s.dir, s.unlock, nil
+		b.broker, b.dir, b.unlock, s.unlock = s.servers.broker, s.dir, s.unlock, nil
 	}
 }
 
@@ -85,12 +86,12 @@ func (b *Batch) Edit(open func(*Env) (*Space, error), do func(*Space) error) err
 func (b *Batch) Holders(req Request) (*Space, error) {
 	b.editing.Lock()
 	defer b.editing.Unlock()
-	s, err := Open(b.forSpace(), req)
+	s, err := Open(b.forSpace(), req, ToEdit)
 	if err != nil {
 		return nil, err
 	}
 	if !req.PlanOnly {
-		if err := s.recordServers(); err != nil {
+		if err := s.servers.record(); err != nil {
 			s.Close()
 			return nil, err
 		}

@@ -31,15 +31,15 @@ func (t Target) PlanCallout(req calloutsetup.Request) (calloutsetup.Rollout, err
 		return nil, exit.Refused(fmt.Errorf("%s has no space %s", show.Path(t.Dir), req.Space),
 			"make it with cotalctl apply or cotalctl provision space, or name the target with --dir, --nsc or --conf")
 	}
-	env := &Env{Context: req.Context, Now: req.Now, Rand: req.Rand, Notes: req.Notes, Wrote: req.Wrote}
-	s, err := Open(env, Request{Dir: t.Dir, Name: req.Space, Server: req.Server, Offline: req.Offline, Creds: req.Creds,
-		Options: req.Options, Timeout: req.Timeout, PlanOnly: req.PlanOnly, recalled: req.Recalled, applying: true})
+	env, asked := t.request(req.Request)
+	asked.Name = req.Space
+	s, err := Open(env, asked, toSetUpCallout)
 	if err != nil {
 		return nil, err
 	}
 	r := &calloutRollout{accountUpdate: &accountUpdate{Space: s}, want: req, plan: calloutsetup.NewPlan(s.name, show.Path(t.Dir))}
-	servers := func() error { return s.findServers(req.Servers, true) }
-	if err := target.InTurn(r.check, s.checkTrustReachesServers, s.checkAccess, servers, r.planKeys, r.planAccounts, r.planAdmin, r.planConfig); err != nil {
+	v := &s.servers
+	if err := target.InTurn(r.check, v.checkTrustReachesServers, v.checkAccess, v.linkAll, r.planKeys, r.planAccounts, r.planAdmin, r.planConfig); err != nil {
 		s.Close()
 		return nil, err
 	}
@@ -135,7 +135,7 @@ func (r *calloutRollout) planConfig() error {
 	case owner != "" && owner != r.name:
 		return exit.Refused(fmt.Errorf("MQTT logins need default_sentinel, but a server has only one and space %s uses it", owner),
 			"take the MQTT profiles out of the rules of one space")
-	case r.broker == nil || r.want.Offline:
+	case r.servers.broker == nil || r.want.Offline:
 		r.plan.Note("MQTT logins work only on a server that has loaded default_sentinel: restart broker run, or use broker config again")
 	}
 	return err
@@ -155,16 +155,16 @@ func (r *calloutRollout) Apply() error {
 	}
 	defer key.Wipe()
 	record := func(c keydir.Callout) error { return r.dir.WriteCallout(r.name, c) }
-	return r.callout.Commit(account.Public, key, record, func() error { return target.InTurn(r.writeRecord, r.writeAdmin, r.syncAccounts, r.recordServers) })
+	return r.callout.Commit(account.Public, key, record, func() error { return target.InTurn(r.writeRecord, r.writeAdmin, r.syncAccounts, r.servers.record) })
 }
 
 // Conclude implements calloutsetup.Rollout.
 func (r *calloutRollout) Conclude() error {
 	if !r.req.PlanOnly {
-		if err := target.InTurn(r.converge, r.rememberSites); err != nil {
+		if err := target.InTurn(r.servers.converge, r.servers.record); err != nil {
 			return err
 		}
 	}
-	r.plan.Servers = append(r.plan.Servers, r.told()...)
-	return r.unproven
+	r.plan.Servers = append(r.plan.Servers, r.servers.told()...)
+	return r.Unproven()
 }

@@ -34,7 +34,7 @@ func (r *calloutRollout) planAdmin() error {
 	if !errors.Is(err, keydir.ErrNotFound) {
 		return err
 	}
-	held, err := r.heldByServers(r.dir.SystemAccount())
+	held, err := r.servers.held(r.dir.SystemAccount())
 	r.admin = err == nil && !r.dir.SystemAhead(held)
 	if r.admin {
 		r.plan.Change("+ key in the system account, with which cotalctl login lists and drops connections")
@@ -50,7 +50,7 @@ func (r *calloutRollout) writeAdmin() error {
 	if err != nil {
 		return err
 	}
-	held, err := r.heldByServers(r.dir.SystemAccount())
+	held, err := r.servers.held(r.dir.SystemAccount())
 	if err != nil {
 		return err
 	}

@@ -21,11 +21,11 @@ func newPlan(space string, actions ...provision.Action) *provision.Plan {
 
 // newChange returns a Change that also records the named servers after it is applied.
 func (s *Space) newChange(plan *provision.Plan, apply func() error) *Change {
-	return &Change{Plan: plan, Told: s.told, Apply: func() error {
-		if err := apply(); err != nil {
+	return &Change{Plan: plan, Told: s.servers.told, Apply: func() error {
+		if err := apply(); err != nil || s.unlocked {
 			return err
 		}
-		return s.recordServers()
+		return s.servers.record()
 	}}
 }
 

@@ -5,81 +5,58 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
-	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// connectSystem connects to an external broker with the credential that may push account JWTs.
-func (s *Space) connectSystem() (err error) {
-	if s.external() && s.system == nil {
-		s.system, err = s.dialer.pusher(s.req.Creds)
-	}
-	return err
-}
-
-// heldByServers returns the distinct JWTs that the servers have for an account. See [accounts.Writer.Held].
-func (s *Space) heldByServers(account string) ([]string, error) {
-	link := s.linkAll
-	if s.req.urgent { // the other brokers must not hold it up
-		link = s.link
+// held returns the distinct JWTs that the servers have for an account. See [accounts.Writer.Held].
+func (v *servers) held(account string) ([]string, error) {
+	link := v.linkAll
+	if v.urgent { // the other brokers must not hold it up
+		link = v.link
 	}
 	if err := link(); err != nil {
 		return nil, err
 	}
-	return s.writer().Held(s.env.Context, account)
-}
-
-// connectDoctor connects in the doctor role.
-func (s *Space) connectDoctor() error {
-	err := s.requireRole(contract.RoleDoctor)
-	if err == nil && s.doctor == nil {
-		s.doctor, err = s.dialer.system(contract.RoleDoctor)
-	}
-	return err
-}
-
-// asDoctor calls ask with a connection of the doctor role.
-func (s *Space) asDoctor(ask func(*nats.Conn) error) error {
-	if err := s.connectDoctor(); err != nil {
-		return err
-	}
-	return ask(s.doctor)
+	return v.writer.Held(v.env.Context, account)
 }
 
 // converge returns once every server that answers enforces all accounts of the space. It fails if the directory is out of date.
-func (s *Space) converge() error {
-	if err := s.linkAll(); err != nil {
+func (v *servers) converge() error {
+	if err := target.InTurn(v.linkAll, v.enforce); err != nil {
 		return err
 	}
-	if err := s.prove(s.writer().Converge(s.env.Context)); err != nil {
-		return err
+	return v.proof.Outdated
+}
+
+// enforce brings the accounts into force on the servers that are linked.
+func (v *servers) enforce() (err error) {
+	if v.proof, err = v.writer.Converge(v.env.Context); err != nil {
+		return v.withRemedy(err)
 	}
-	return s.proof.Outdated
+	v.proof.Lost = cmp.Or(v.proof.Lost, v.refreshCopies())
+	return nil
 }
 
 // convergeSystem is converge for the system account alone.
-func (s *Space) convergeSystem() error {
-	if err := s.linkAll(); err != nil {
-		return err
+func (v *servers) convergeSystem() (err error) {
+	if err = v.linkAll(); err == nil {
+		v.proof, err = v.writer.ConvergeSystem(v.env.Context)
 	}
-	return s.prove(s.writer().ConvergeSystem(s.env.Context))
-}
-
-// prove keeps the result of a convergence.
-func (s *Space) prove(proof accounts.Proof, err error) error {
-	s.proof, s.unproven = proof, cmp.Or(s.unproven, proof.Lost)
-	return s.withRemedy(err)
+	return v.withRemedy(err)
 }
 
 // withRemedy adds a hint to the error of servers that take no push.
-func (s *Space) withRemedy(err error) error {
-	preload := fmt.Sprintf("copy resolver_preload from cotalctl broker config --dir %s to each server", show.Arg(s.req.Dir))
+func (v *servers) withRemedy(err error) error {
+	preload := fmt.Sprintf("copy resolver_preload from cotalctl broker config --dir %s to each server", show.Arg(v.req.Dir))
 	switch {
+	case errors.Is(err, accounts.ErrUntrusted) && v.dir.Guest():
+		return exit.Refused(err, "nothing was pushed; give the directory a key that they trust, which also pushes its revocations: "+
+			"cotalctl provision space "+v.space+" --operator "+show.Arg(v.dir.OperatorName())+", or --operator-key FILE with --creds FILE")
+	case errors.Is(err, accounts.ErrUntrusted):
+		return exit.Refused(err, "nothing was pushed; restart it on the output of cotalctl broker config --dir "+show.Arg(v.req.Dir)+", and run this again")
 	case errors.Is(err, accounts.ErrNotCached):
 		return exit.Failed(err, "add a server with a resolver of type full, or "+preload+" and restart it; then run this again")
 	case errors.Is(err, accounts.ErrNobody):
@@ -91,7 +68,7 @@ func (s *Space) withRemedy(err error) error {
 
 // syncAccounts writes the space's accounts and server.conf, and brings the accounts into force.
 func (u *accountUpdate) syncAccounts() error {
-	return target.InTurn(u.ensureAccounts, u.writeConfig, u.converge)
+	return target.InTurn(u.ensureAccounts, u.writeConfig, u.servers.converge, func() error { return u.servers.checkPinned(u.servers.home.Doctor) })
 }
 
 // writeConfig updates server.conf. It only raises limits, so it need not load the other spaces' contracts. That would be slow with many

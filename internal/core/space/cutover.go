@@ -6,16 +6,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/core/accounts"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 // Is reports whether the space uses the named contract.
@@ -58,7 +58,7 @@ func (s *Space) cutRefusals() ([]provision.Action, error) {
 
 // DeleteOld deletes the durables that block the switch to a new contract. Open the space with the contract that it is leaving.
 func (s *Space) DeleteOld(cut *contract.Cutover) (*Change, error) {
-	if err := s.checkStreamsAreLocal(); err != nil {
+	if err := s.servers.checkStreamsAreLocal(); err != nil {
 		return nil, err
 	}
 	actions, err := s.oldDurables(cut)
@@ -101,53 +101,38 @@ func (s *Space) oldDurables(cut *contract.Cutover) ([]provision.Action, error) {
 
 // Enforced is the JWT that each server applies to an account.
 type Enforced struct {
-	accounts.Census                   // Census.Silent also lists the URLs that did not answer
-	JWTs            map[string]string // keyed by server id
-	Unasked         []string          // recorded servers that are running but were not reached
+	Names    map[string]string // of the servers that have answered, by id
+	JWTs     map[string]string // by server id
+	Expected int               // how many servers are known
+	Silent   []string          // names or URLs of the servers that have not answered
+	Unasked  []string          // names or addresses of running servers that were not reached
+	Missed   error             // why the list may be incomplete
 }
 
-// Enforced asks the named servers and their cluster peers for an account's JWT. The result is empty if no server runs.
+// Enforced asks all servers of the directory for an account's JWT. The result is empty if no server runs.
 func (s *Space) Enforced(account string) (*Enforced, error) {
-	e := &Enforced{Census: accounts.Census{Names: map[string]string{}}, JWTs: map[string]string{}}
-	if s.broker != nil {
-		return e, s.checkStreamsAreLocal()
+	v := &s.servers
+	if v.broker != nil {
+		return &Enforced{}, v.checkStreamsAreLocal()
 	}
-	err := s.connectSystem()
-	if err != nil {
+	if err := target.InTurn(v.connectDoctor, v.linkAll); err != nil {
 		return nil, err
 	}
-	for url := range strings.SplitSeq(s.dialer.url, ",") {
-		if err := s.askEnforced(e, url, account); err != nil {
-			fmt.Fprintf(s.env.Notes, "cotalctl: warning: %s\n", err)
-			e.Silent = append(e.Silent, connect.Redacted(url))
+	roll := v.set.Roll()
+	e := &Enforced{Names: v.set.Names(), JWTs: map[string]string{}, Missed: roll.Call().Err(), Unasked: sorted.Keys(roll.Failed)}
+	for _, l := range v.set.Links() {
+		held, err := l.Enforced(s.env.Context, account)
+		if err != nil {
+			return nil, connect.Explained("server "+connect.Redacted(l.URL), err)
+		}
+		maps.Copy(e.JWTs, held)
+		e.Silent = sorted.Set(e.Silent, slice.Map(l.Census.Absent(), func(a census.Absentee) string { return a.Name }))
+	}
+	e.Expected = len(e.Names) + len(e.Silent)
+	for url := range strings.SplitSeq(connect.Redacted(v.url), ",") {
+		if v.set != nil && !v.set.Greets(census.Address(url)) {
+			e.Silent = append(e.Silent, url)
 		}
 	}
-	for _, id := range sorted.Keys(e.Names) {
-		s.servers = append(s.servers, doctor.ReportServer{ID: id, Name: e.Names[id]})
-	}
-	running, err := s.greetRecorded()
-	e.Unasked = slice.Filter(sorted.Keys(running), func(at string) bool { return e.Names[running[at]] == "" })
-	return e, err
-}
-
-func (s *Space) askEnforced(e *Enforced, url, account string) error {
-	one := *s.dialer
-	one.url = url
-	nc, err := one.system(contract.RoleDoctor)
-	if err != nil {
-		return err
-	}
-	defer nc.Close()
-	if _, asked := e.JWTs[nc.ConnectedServerId()]; asked {
-		return nil
-	}
-	census, err := accounts.Count(s.env.Context, nc, one.timeout)
-	if err != nil {
-		return err
-	}
-	maps.Copy(e.Names, census.Names)
-	e.Silent, e.Expected = append(e.Silent, census.Silent...), e.Expected+census.Expected
-	held, err := (&accounts.Link{Doctor: nc, Servers: census.Names}).Enforced(s.env.Context, account)
-	maps.Copy(e.JWTs, held)
-	return err
+	return e, nil
 }

@@ -31,9 +31,18 @@ type dialer struct {
 	url      string
 	opts     []nats.Option
 	timeout  time.Duration
-	of       *Space            // the space that may have the directory's lock; nil if the caller never has it
+	renews   *renewal          // of a command that has opened a space, and may have the directory's lock; else nil
 	fitIDs   []string          // servers that passed the doctor; nil if the doctor did not run
 	reached  map[string]string // names of the servers connected to so far, by id
+}
+
+// at returns a dialer for another URL, which the doctor need not have examined.
+func (d *dialer) at(url string) *dialer {
+	other := *d
+	other.url = url
+	other.fitIDs = nil
+	other.reached = nil
+	return &other
 }
 
 // connect mints a one-time credential of a profile and connects with it.
@@ -108,7 +117,7 @@ func (d *dialer) preferAnswering() {
 	if urls := strings.Split(d.url, ","); len(urls) > 1 {
 		ctx, cancel := context.WithTimeout(d.env.Context, d.timeout/2)
 		defer cancel()
-		d.url, d.opts = strings.Join(connect.FirstToGreet(ctx, urls, d.opts), ","), append(slices.Clip(d.opts), nats.DontRandomize())
+		d.url = strings.Join(connect.FirstToGreet(ctx, urls, d.opts), ",")
 	}
 }
 
@@ -152,8 +161,9 @@ func (d *dialer) checkExamined(nc *nats.Conn) error {
 // clientName is the connection name that servers see.
 const clientName = "cotalctl"
 
+// options keep the order of the URLs, because the later ones may be leaf nodes.
 func (d *dialer) options() []nats.Option {
-	return append([]nats.Option{nats.Timeout(d.timeout), nats.NoReconnect(), nats.Name(clientName), connect.Quiet()}, d.opts...)
+	return append([]nats.Option{nats.Timeout(d.timeout), nats.NoReconnect(), nats.DontRandomize(), nats.Name(clientName), connect.Quiet()}, d.opts...)
 }
 
 func (d *dialer) unreachable(err error, line int) error {

@@ -114,15 +114,11 @@ func (d *dialer) askDoctor(r FitRequest) (*Fitness, error) {
 	if err != nil {
 		return nil, err
 	}
-	if d.of != nil {
-		d.of.doctor = nc
-	} else {
-		defer nc.Close()
-	}
+	defer nc.Close()
 	if err := connect.CheckVersion(nc.ConnectedServerVersion(), d.contract.Broker.Floor); err != nil {
 		return nil, err
 	}
-	if f.survey, err = consult(d.env, nc, doctor.Options{Timeout: r.Wait, Servers: r.Servers, Clusters: r.Cluster, Health: health}, true); err != nil {
+	if f.survey, err = consult(d.env, nc, doctor.Options{Timeout: r.Wait, Servers: r.Servers, Clusters: r.Cluster, Health: health}); err != nil {
 		return nil, err
 	}
 	report := f.survey.judge(f.floors)
@@ -134,6 +130,9 @@ func (d *dialer) askDoctor(r FitRequest) (*Fitness, error) {
 		return nil, err
 	}
 	f.servers, d.fitIDs = report.Servers, serverIDs(report.Servers)
+	if d.renews == nil { // a mint; the other commands check it after their push
+		return f, d.checkPinned(nc)
+	}
 	return f, nil
 }
 
@@ -152,7 +151,7 @@ func (r *Resident) Fit(ctx context.Context, req FitRequest) (unfit, unsure error
 		return nil, err
 	}
 	defer nc.Close()
-	answers, err := consult(r.within(ctx), nc, doctor.Options{Timeout: req.Wait, Servers: req.Servers, Clusters: req.Cluster}, true)
+	answers, err := consult(r.within(ctx), nc, doctor.Options{Timeout: req.Wait, Servers: req.Servers, Clusters: req.Cluster})
 	if err != nil {
 		return nil, err
 	}
@@ -176,20 +175,18 @@ func (s *Space) checkFitness() (err error) {
 	switch {
 	case r == nil:
 		return nil
-	case s.broker != nil && (r.Servers > 1 || len(r.Cluster) > 0):
+	case s.servers.broker != nil && (r.Servers > 1 || len(r.Cluster) > 0):
 		return exit.Usage(fmt.Errorf("--servers and --cluster need running servers, but no server runs on %s", show.Path(s.req.Dir)),
 			"name a server with --server URL")
-	case s.broker != nil && s.info.Replicas > 1 && !s.req.applying: // the broker would reject the first stream, or duplicate the cluster's space
+	case s.servers.broker != nil && s.info.Replicas > 1 && !s.servers.applying: // the broker would reject the first stream, or duplicate the cluster's space
 		return exit.Usage(fmt.Errorf("space %s needs %d replicas, but no server runs on %s and the embedded broker is a single server",
 			s.name, s.info.Replicas, show.Path(s.req.Dir)), "name the servers of the cluster with --server URL[,URL…]; cotalctl explain cluster shows how to make one")
-	case s.broker != nil:
+	case s.servers.broker != nil:
 		return nil
-	case s.req.Server == "" && r.SkipDoctor == "" && s.requireRole(contract.RoleDoctor) != nil:
+	case s.req.Server == "" && r.SkipDoctor == "" && requireRole(s.contract, contract.RoleDoctor) != nil:
 		return nil // the directory's own broker, and the contract has no doctor role
 	}
-	if s.fitness, err = s.dialer.fit(*r); err == nil {
-		s.servers, s.survey = s.fitness.servers, s.fitness.survey
-	}
+	s.servers.fitness, err = s.servers.fit(*r)
 	return err
 }
 
@@ -198,7 +195,7 @@ func (s *Space) begin(plan *provision.Plan) error {
 	if plan.Pending() == 0 || s.logged {
 		return nil
 	}
-	err := s.fitness.record()
+	err := s.servers.fitness.record()
 	s.logged = err == nil
 	return err
 }
@@ -208,14 +205,10 @@ type survey struct {
 	// The snapshot stays in functions, so that packages that import this one do not compile its generic types.
 	judge  func(doctor.Floors) *doctor.Report           // checks the answers against minimum requirements, without their health
 	faults func(keys map[string]string) []doctor.Result // the failed storeChecks of the accounts, which are given by name
-
-	clusters map[string]string // of each server that has answered, by id
-	home     string            // the cluster of the server that was connected to
-	gateways []string          // the clusters that the servers' configurations name
 }
 
 func newSurvey(snapshot *doctor.Snapshot, expect doctor.Expect) *survey {
-	s := &survey{clusters: map[string]string{}, home: snapshot.Connected.Cluster}
+	s := &survey{}
 	s.judge = func(f doctor.Floors) *doctor.Report {
 		settings := *snapshot
 		settings.Health = nil
@@ -230,20 +223,11 @@ func newSurvey(snapshot *doctor.Snapshot, expect doctor.Expect) *survey {
 		failed := func(c doctor.Result) bool { return c.Status == doctor.Fail && slices.Contains(storeChecks, c.ID) }
 		return slice.Filter(doctor.Judge(snapshot, doctor.Floors{}, e).Checks, failed)
 	}
-	for _, a := range snapshot.Varz.Answers {
-		if a.Data == nil {
-			continue
-		}
-		s.clusters[a.Server.ID] = a.Server.Cluster
-		for _, remote := range a.Data.GatewayURLs {
-			s.gateways = slice.AppendNew(s.gateways, remote.Name)
-		}
-	}
 	return s
 }
 
-// consult queries the servers. If patient is set, it waits while they cannot be counted because the cluster is settling.
-func consult(env *Env, nc *nats.Conn, o doctor.Options, patient bool) (*survey, error) {
+// consult queries the servers. It waits while they cannot be counted because the cluster is settling.
+func consult(env *Env, nc *nats.Conn, o doctor.Options) (*survey, error) {
 	o.Timeout, o.Now = cmp.Or(o.Timeout, doctor.DefaultTimeout), env.Now
 	expect := doctor.Expect{Servers: o.Servers, Clusters: o.Clusters}
 	round := func(o doctor.Options) (*doctor.Snapshot, error) {
@@ -255,13 +239,7 @@ func consult(env *Env, nc *nats.Conn, o doctor.Options, patient bool) (*survey, 
 		electing := len(cmp.Or(o.Health, &doctor.HealthOptions{}).Accounts) > 0 && s.Health.Settling() // other accounts are not waited for
 		return !electing && doctor.Judge(s, doctor.Floors{}, expect).Complete
 	}
-	var snapshot *doctor.Snapshot
-	var err error
-	if patient {
-		snapshot, err = GatherSettled(env.Context, nc, o, round, counted)
-	} else {
-		snapshot, err = round(o)
-	}
+	snapshot, err := GatherSettled(env.Context, nc, o, round, counted)
 	if err != nil {
 		return nil, connect.Explained("gather", err)
 	}
@@ -426,4 +404,12 @@ func gather(ctx context.Context, nc *nats.Conn, o doctor.Options) (*doctor.Snaps
 	}
 	o.TLS, o.Dial = way.TLS, way.Dial
 	return doctor.Gather(ctx, nc, o)
+}
+
+func serverIDs(servers []doctor.ReportServer) []string {
+	out := []string{}
+	for _, s := range servers {
+		out = append(out, s.ID)
+	}
+	return out
 }

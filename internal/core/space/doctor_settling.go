@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -13,11 +12,14 @@ import (
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 // settlePause is the time between two rounds of the doctor on a cluster that is settling.
 const settlePause = 500 * time.Millisecond
+
+const awaitedCluster = "the cluster to form and elect its leaders"
 
 // busyWait is the timeout of a second round, if the servers are large or busy and the user has set no limit.
 const busyWait = 10 * time.Second
@@ -32,7 +34,7 @@ func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather 
 	done := func() {}
 	defer func() { done() }()
 	announce := sync.OnceFunc(func() {
-		done = retry.Announce(ctx, "the cluster to form and elect its leaders", limit.Round(time.Second))
+		done = retry.Announce(ctx, awaitedCluster, limit.Round(time.Second))
 	})
 	repeat := func(o doctor.Options, trial bool) (*doctor.Snapshot, error) {
 		next := o
@@ -85,37 +87,26 @@ const (
 	clusterElecting                     // JetStream, a stream or a consumer has no leader that has heard from its peers
 )
 
-// joinTime is how long after a cluster's first server the others may still be starting.
-const joinTime = 30 * time.Second
-
-// unseenPeer begins the name that a server gives to a peer from which it has not heard since its own start.
-const unseenPeer = "Server name unknown"
-
 // stateOf reads the state from a snapshot. stated is the number of servers that the user expects, or 0.
 func stateOf(s *doctor.Snapshot, stated int) clusterState {
-	answered, size, leaderless := 0, 0, false
-	var uptime time.Duration
-	seen := map[string]bool{}
+	grouped, size, leaderless := 0, 0, false
+	var answered []*census.Server
 	for _, a := range s.Varz.Answers {
+		server := &census.Server{Name: a.Server.Name}
+		answered = append(answered, server)
 		if a.Data == nil || a.Data.JetStream == nil || a.Data.JetStream.Meta == nil {
 			continue
 		}
 		meta := a.Data.JetStream.Meta
-		answered++
+		server.Group = &census.Group{Size: meta.Size, Peers: meta.Peers}
+		server.Uptime = a.Data.Now.Sub(a.Data.Start)
+		grouped++
 		size = max(size, meta.Size)
-		uptime = max(uptime, a.Data.Now.Sub(a.Data.Start))
 		leaderless = leaderless || meta.Leader == ""
-		seen[a.Server.Name] = true
-		for _, peer := range meta.Peers {
-			if !strings.HasPrefix(peer, unseenPeer) {
-				seen[peer] = true
-			}
-		}
 	}
-	whole := answered >= size && len(s.Varz.Answers) >= stated
+	whole := grouped > 0 && grouped >= size && len(answered) >= stated
 	switch {
-	case answered == 0:
-	case !whole && uptime < joinTime && len(seen) == answered:
+	case census.Forming(answered, stated):
 		return clusterJoining
 	case whole && (leaderless || slices.ContainsFunc(s.Accounts, electingIn) || s.Health.Settling()):
 		return clusterElecting

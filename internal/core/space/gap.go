@@ -137,7 +137,7 @@ func (s *Space) withHeld(name string) (*keydir.Account, []string, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	held, err := s.heldByServers(a.Public)
+	held, err := s.servers.held(a.Public)
 	return a, held, err
 }
 
@@ -160,7 +160,7 @@ func (s *Space) Adopt() (*Change, error) {
 		own[name], heldOf[name], outdated = a, held, cmp.Or(outdated, s.dir.CheckCurrent(a, held))
 	}
 	if !errors.Is(outdated, keydir.ErrStale) {
-		return s.accountChange(newPlan(s.name), s.converge), outdated
+		return s.accountChange(newPlan(s.name), s.servers.converge), outdated
 	}
 	u, since := &accountUpdate{Space: s, edit: accountEdit{adopt: true}}, s.env.Now()
 	var actions []provision.Action

@@ -24,6 +24,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 )
 
 // Operator is an operator that exists, and under which a directory becomes a guest. See [keydir.Dir.Guest].
@@ -32,6 +33,7 @@ type Operator struct {
 	Key    func(op *jwt.OperatorClaims, keys []string) (nkeys.KeyPair, error)
 	OneKey bool          // the user has named the key
 	JWT    string        // the operator's own copy, or ""
+	Store  string        // the absolute path of its folder in an nsc store, or ""
 	Login  []nats.Option // of a system user; nil takes Request.Creds
 	// Keep, if not nil, passes the operator's own copy of the system account through edit, so that its next push undoes nothing.
 	Keep func(edit func(token string) (string, error)) error
@@ -71,7 +73,7 @@ func (s *Space) join() error {
 	}
 	j := &joining{Space: s, made: made, link: &accounts.Link{}}
 	defer j.close()
-	if err := target.InTurn(s.checkNoSystemProfile, j.connect, j.readOperator, j.readSystem); err != nil {
+	if err := target.InTurn(s.checkNoSystemProfile, j.connect, j.readOperator, j.readSystem, j.replaceSigner); err != nil {
 		return err
 	}
 	if made != nil && !slices.ContainsFunc(j.held, func(token string) bool { return !keydir.SignedBy(token, made.GuestKey()) }) {
@@ -83,7 +85,7 @@ func (s *Space) join() error {
 	if signer, _ := j.host.Signer.PublicKey(); made == nil && signer == j.operator.Subject {
 		fmt.Fprintf(s.env.Notes, "cotalctl: warning: the directory gets the root key of operator %s; a signing key could be replaced\n", j.operator.Name)
 	}
-	s.joined = []provision.Action{j.action()}
+	s.joined = append(s.joined, j.action())
 	if s.req.PlanOnly {
 		return nil
 	}
@@ -126,19 +128,17 @@ func (j *joining) connect() (err error) {
 		return err
 	}
 	j.link.Doctor = j.link.Pusher
-	census, err := accounts.Count(j.env.Context, j.link.Pusher, j.req.Timeout)
-	if err != nil {
+	if err := j.link.Count(j.env.Context, j.req.Timeout, j.env.Now); err != nil {
 		return exit.Failed(fmt.Errorf("the servers cannot be counted with this login: %w", err), "name a user of the system account with --creds FILE")
 	}
-	j.link.Servers = census.Names
 	return connect.CheckVersion(j.link.Pusher.ConnectedServerVersion(), j.contract.Broker.Floor)
 }
 
 // readOperator takes the operator from the server, because only that says which keys it trusts.
 func (j *joining) readOperator() error {
-	trust, err := accounts.ReadTrust(j.env.Context, j.link.Pusher)
-	if err != nil {
-		return connect.Explained("the server's operator", err)
+	trust := j.link.Census.Connected.Trust
+	if trust.System == "" {
+		return exit.Failed(errors.New("this login may not ask the server for its operator"), "name a system user that may publish to "+sysapi.Ping+"VARZ")
 	}
 	refusal := exit.Refused(errors.New("the server trusts no operator"), "for users in its configuration, see cotalctl explain adopt")
 	for _, op := range trust.Operators {
@@ -189,23 +189,38 @@ func (j *joining) signerOf(op *jwt.OperatorClaims) (nkeys.KeyPair, error) {
 	if j.made == nil {
 		return given.Key(op, keys)
 	}
-	const move = "a directory keeps its first key: provision a new one with --dir, and use cotalctl space move"
-	if j.made.OperatorKey() != op.Subject || !slices.Contains(keys, j.made.SignerKey()) {
+	trusted := slices.Contains(keys, j.made.SignerKey())
+	switch {
+	case j.made.OperatorKey() != op.Subject || !trusted && given.Key == nil:
 		return nil, exit.Refused(fmt.Errorf("the server does not trust %s, the key that signs the accounts of %s", j.made.SignerKey(), show.Path(j.req.Dir)),
-			"name the servers that do")
-	}
-	if !given.OneKey {
+			"name the servers that do; if their operator has retired the key, give the directory another with --operator or --operator-key")
+	case trusted && !given.OneKey:
 		return j.made.OperatorSigner()
 	}
-	key, err := given.Key(op, keys)
-	if err != nil {
-		return nil, err
+	return given.Key(op, keys)
+}
+
+// replaceSigner signs a guest's accounts again, if the user has named another key of the operator, or that has retired the guest's.
+func (j *joining) replaceSigner() error {
+	public, err := j.host.Signer.PublicKey()
+	if err != nil || j.made == nil || public == j.made.SignerKey() {
+		return err
 	}
-	if public, _ := key.PublicKey(); public != j.made.SignerKey() {
-		key.Wipe()
-		return nil, exit.Refused(fmt.Errorf("%s signs with %s, not with the key of --operator-key", show.Path(j.req.Dir), j.made.SignerKey()), move)
+	if err := j.link.CheckTrusts("", public); err != nil {
+		return exit.Refused(err, "restart every server with the operator's current JWT first; nothing was changed")
 	}
-	return key, nil
+	j.joined = append(j.joined, provision.Action{Kind: provision.KindKey, Name: "operator key", Action: provision.Update,
+		Diff: []string{j.made.SignerKey() + " → " + public + "; provision each other space of the directory too"}})
+	if j.req.PlanOnly {
+		j.servers.rekeys = true
+		return nil
+	}
+	return Edit(j.env, j.req.Dir, j.req.Timeout, func(d *keydir.Dir) error {
+		if err := allHere(d); err != nil {
+			return err
+		}
+		return j.env.writerOf(d, "", j.req.Timeout).Update(j.env.Context, func(r accounts.Record) error { return r.Resign(j.host.Operator, j.host.Signer) })
+	})
 }
 
 func (j *joining) readSystem() error {
@@ -241,7 +256,7 @@ func (j *joining) checkFit() error {
 	if err != nil {
 		return err
 	}
-	answers, err := consult(j.env, j.link.Doctor, doctor.Options{Timeout: r.Wait, Servers: r.Servers, Clusters: r.Cluster}, true)
+	answers, err := consult(j.env, j.link.Doctor, doctor.Options{Timeout: r.Wait, Servers: r.Servers, Clusters: r.Cluster})
 	if err != nil {
 		return err
 	}
@@ -349,10 +364,15 @@ func RefuseGuest(d *keydir.Dir, what, hint string) error {
 	return exit.Refused(fmt.Errorf("%s is under operator %s, and cannot %s", show.Path(d.Path()), d.OperatorName(), what), hint)
 }
 
-// LostKey explains why the servers refuse a guest's system credential. It returns other errors as they are.
+// LostKey explains why the servers refuse a directory's system credential. It returns other errors as they are.
 func LostKey(d *keydir.Dir, err error) error {
-	if d == nil || !d.Guest() || !errors.Is(connect.Cause(err), nats.ErrAuthorization) {
+	if d == nil || !errors.Is(connect.Cause(err), nats.ErrAuthorization) {
 		return err
+	}
+	if !d.Guest() {
+		return exit.Failed(cmp.Or(errors.Unwrap(err), err), "the server has another operator than "+show.Path(d.Path())+", or an earlier system account, "+
+			"as after a start with an empty disk and a configuration from before rotate system; then restart it on the output of "+
+			"cotalctl broker config --dir "+show.Arg(d.Path()))
 	}
 	spaces, _ := d.Spaces() // the hint can do without
 	return exit.Failed(fmt.Errorf("the server refuses the system credentials of %s; a push of the system account from elsewhere, as by nsc push, "+

@@ -20,7 +20,7 @@ func codeOf(t *testing.T, err error) int {
 
 func provisionSpace(t *testing.T, env *Env, req Request) {
 	t.Helper()
-	prepared, err := Prepare(env, req)
+	prepared, err := Open(env, req, ToProvision)
 	natstest.OK(t, err)
 	defer prepared.Close()
 	change, err := prepared.Provision()

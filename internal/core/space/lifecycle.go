@@ -64,7 +64,7 @@ func (s *Space) KeepsRecords(lifecycle string) bool {
 
 // holder reads and checks the parameters of the user that a lifecycle is provisioned for.
 func (s *Space) holder(lifecycle string, params Params) (compile.Input, error) {
-	if err := s.checkStreamsAreLocal(); err != nil {
+	if err := s.servers.checkStreamsAreLocal(); err != nil {
 		return compile.Input{}, err
 	}
 	decl, ok := s.contract.Lifecycles[lifecycle]

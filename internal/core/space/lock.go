@@ -65,7 +65,7 @@ func (s *Space) lock() error {
 		return target.InTurn(s.readRecord, s.acceptAgent)
 	}
 	s.dir.Observe(s.env.Wrote)
-	if s.req.urgent {
+	if s.servers.urgent {
 		return s.lockIfFree()
 	}
 	unlock, err := s.env.lock(s.dir, hold{wait: retry.Limit(s.env.Context, s.req.Timeout)}) // its holder may wait for an election
@@ -97,14 +97,14 @@ func (e *Env) writerOf(d *keydir.Dir, space string, timeout time.Duration) *acco
 	return &accounts.Writer{Dir: d, Space: space, Now: e.Now, Notes: e.Notes, Timeout: timeout, Wait: cmp.Or(retry.Limit(e.Context, timeout), time.Minute)}
 }
 
-// writer returns the writer of the space's accounts. It reaches servers after [Space.link].
+// writer returns the writer of the space's accounts. It reaches servers after [servers.link].
 func (s *Space) writer() *accounts.Writer {
 	if s.accountWriter == nil {
 		w := s.env.writerOf(s.dir, s.name, s.req.Timeout)
 		w.Pushed = func(name string) {
 			s.env.applied(provision.Action{Kind: provision.KindAccount, Name: name, Action: "push"})
 		}
-		w.Urgent, w.Detached = s.req.urgent, s.req.Detached
+		w.Urgent, w.Detached = s.servers.urgent, s.req.Detached
 		if w.Urgent {
 			w.Wait = shortWait
 		}

@@ -75,7 +75,7 @@ func (s *Space) inMemory() (func(provision.Action) bool, error) {
 // restoreMemory recreates the streams and durables that use memory storage, since the embedded broker starts without them. It skips the
 // accounts in fresh, which do not exist yet.
 func (s *Space) restoreMemory(fresh ...string) error {
-	if s.broker == nil || s.restored || !keepsMemory(s.contract) {
+	if s.servers.broker == nil || s.restored || !keepsMemory(s.contract) {
 		return nil
 	}
 	in, err := s.inMemory()
@@ -102,7 +102,7 @@ const (
 
 // noteMemory adds note to the actions that create something in memory, if the broker is embedded or does not exist yet.
 func (s *Space) noteMemory(plan *provision.Plan, note string) error {
-	if s.broker == nil && s.dir != nil || !keepsMemory(s.contract) {
+	if s.servers.broker == nil && s.dir != nil || !keepsMemory(s.contract) {
 		return nil
 	}
 	in, err := s.inMemory()
@@ -139,10 +139,12 @@ func (r hosted) restore(env *Env, h *Hosted, broker *embedded.Server) error {
 	if err != nil {
 		return err
 	}
-	s := &Space{env: env, name: r.Space, contract: r.contract, topology: topology, info: r.SpaceInfo, dir: h.dir, brokerLink: brokerLink{broker: broker}}
-	s.dialer = &dialer{env: env, dir: h.dir, contract: r.contract, topology: topology, space: r.Space, url: broker.ClientURL(), timeout: restoreTime}
+	s := newSpace(env, Request{Timeout: restoreTime}, ToEdit).borrow(r.Space, r.SpaceInfo, r.contract, topology)
+	s.dir = h.dir
+	s.attach()
+	s.servers.use(broker)
 	if pin, _ := broker.Pin(); pin != "" {
-		s.dialer.opts = []nats.Option{connect.Pinned(broker.Pin)}
+		s.servers.opts = []nats.Option{connect.Pinned(broker.Pin)}
 	}
 	s.session = s.space().Open()
 	defer s.session.Close()

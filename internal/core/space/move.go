@@ -10,24 +10,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// OpenRunning is like OpenTrust, but fails unless a broker is running and all its servers answer.
-func OpenRunning(env *Env, req Request, servers int) (*Space, error) {
-	if err := checkRunning(env, req); err != nil {
-		return nil, err
+// checkMovable keeps a stale directory from beginning a move, which it could not finish.
+func (s *Space) checkMovable() error {
+	if s.info.Away != "" {
+		return nil
 	}
-	req.Patient = true
-	s, err := OpenTrust(env, req, servers)
-	if err != nil {
-		return nil, err
-	}
-	if err = s.unproven; err == nil && s.info.Away == "" { // a stale directory must not begin a move, which it could not finish
-		err = s.checkCurrent()
-	}
-	if err != nil {
-		s.Close()
-		return nil, err
-	}
-	return s, nil
+	return s.checkCurrent()
 }
 
 func checkRunning(env *Env, req Request) error {
@@ -45,13 +33,7 @@ func checkRunning(env *Env, req Request) error {
 }
 
 // Servers returns the names of the broker's servers, by id.
-func (s *Space) Servers() map[string]string {
-	names := map[string]string{}
-	for _, server := range s.servers {
-		names[server.ID] = server.Name
-	}
-	return names
-}
+func (s *Space) Servers() map[string]string { return s.servers.home.Servers }
 
 // FitsOn runs Import's checks against a target broker before a backup exists, and returns the target's servers. It changes nothing, and
 // works after s is closed.
@@ -64,7 +46,7 @@ func (s *Space) FitsOn(to Request, streams Inventory) (map[string]string, error)
 		return nil, err
 	}
 	to.PlanOnly, to.Away = true, true
-	there := &Space{env: s.env, req: to, name: s.name, contract: s.contract, topology: s.topology, info: s.info}
+	there := newSpace(s.env, to, toRestore).borrow(s.name, s.info, s.contract, s.topology)
 	defer there.Close()
 	i := &importer{Space: there, contents: contents{bundle, streams}, note: new(keydir.Restoring)}
 	if rec, err := Recorded(to.Dir, s.name); err != nil {

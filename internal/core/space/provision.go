@@ -11,7 +11,7 @@ import (
 
 // Provision plans the changes that make the space's accounts and their resources match the contract.
 func (s *Space) Provision() (*Change, error) {
-	if err := s.checkStreamsAreLocal(); err != nil {
+	if err := s.servers.checkStreamsAreLocal(); err != nil {
 		return nil, err
 	}
 	u, err := s.planAccounts(accountEdit{})
@@ -117,7 +117,7 @@ func (u *accountUpdate) provision(plan *provision.Plan, system *systemEdit) erro
 	if err := u.writeSystem(system); err != nil {
 		return err
 	}
-	if err := u.converge(); err != nil {
+	if err := u.servers.converge(); err != nil {
 		return err
 	}
 	return u.applyPlan(plan)

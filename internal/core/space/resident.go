@@ -18,7 +18,6 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
-	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -26,6 +25,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 // Resident is a space opened by a long-running service. It locks the directory only for edits, rereads the signing key for each credential,
@@ -233,7 +233,7 @@ func firstTwice(sign func() (string, error)) func() (string, error) {
 
 // Holders returns the means to provision and remove the users of a lifecycle.
 func (r *Resident) Holders(lifecycle string) provision.Holders {
-	s := &Space{env: &r.env, name: r.Name, info: r.record.SpaceInfo, contract: r.Contract, topology: r.Topology}
+	s := newSpace(&r.env, Request{}, ToEdit).borrow(r.Name, r.record.SpaceInfo, r.Contract, r.Topology)
 	on := s.space()
 	on.Connect = func(ctx context.Context, account, profile string, in compile.Input) (*provision.Conn, error) {
 		return r.dialer(ctx).connect(ctx, account, profile, in)
@@ -243,12 +243,15 @@ func (r *Resident) Holders(lifecycle string) provision.Holders {
 
 // Revoke revokes users in their accounts, and fails unless every server has the revocation.
 func (r *Resident) Revoke(ctx context.Context, records []keydir.Issued) error {
-	s, err := OpenToRevoke(r.within(ctx), r.req, 0)
+	req := r.req
+	req.stated = census.Stated{} // what was said at the start of a service excuses no server later
+	req.Fit = nil
+	s, err := Open(r.within(ctx), req, ToRevoke)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	t := revokeTarget{users: sorted.Set(slice.Map(records, func(i keydir.Issued) string { return i.User })), given: records}
+	t := revokeTarget{users: usersOf(records), given: records}
 	denial := func() (keydir.Denial, error) { return s.denialOf(t, nil, s.topology.Accounts, false) }
 	planned, err := denial()
 	if err == nil {
@@ -257,10 +260,13 @@ func (r *Resident) Revoke(ctx context.Context, records []keydir.Issued) error {
 	if err != nil {
 		return err
 	}
-	if err := s.deny(denial); err != nil || s.unproven == nil {
+	if err := s.deny(denial); err != nil {
 		return err
 	}
-	return fmt.Errorf("only these servers refuse the credentials so far: %s; %w", strings.Join(s.told(), ", "), s.unproven)
+	if err := s.Unproven(); err != nil {
+		return fmt.Errorf("only these servers refuse the credentials so far: %s; %w", strings.Join(s.servers.told(), ", "), err)
+	}
+	return nil
 }
 
 // Edit calls change on the space's record with the directory locked, and stores the result.

@@ -44,7 +44,8 @@ type importer struct {
 // Import verifies an unlocked backup and plans to restore its space. Running it again resumes a killed restore. The returned function
 // unlocks the directory.
 func Import(env *Env, req ImportRequest, r *backup.Reader) (*Change, func(), error) {
-	s := &Space{env: env, req: req.Request, name: r.Manifest.Space}
+	s := newSpace(env, req.Request, toRestore)
+	s.name = r.Manifest.Space
 	s.req.Away = true // checkDirectory checks the mark
 	i := &importer{Space: s, want: req, backup: r}
 	if err := target.InTurn(i.read, i.loadContract, i.setReplicas, i.checkDirMade, s.openDir, i.checkDirectory, i.connect,
@@ -173,7 +174,7 @@ func (i *importer) checkDirMade() error {
 }
 
 func (i *importer) checkEmbedded() error {
-	if i.broker == nil || i.info.Replicas <= 1 {
+	if i.servers.broker == nil || i.info.Replicas <= 1 {
 		return nil
 	}
 	return exit.Usage(fmt.Errorf("space %s needs %d replicas, but no server runs on %s", i.name, i.info.Replicas, show.Path(i.req.Dir)),
@@ -185,13 +186,6 @@ func (i *importer) connect() error {
 	if i.dir == nil {
 		return nil
 	}
-	if err := target.InTurn(i.start, i.checkEmbedded, i.checkFitness, i.checkStreamsAreLocal, i.checkAccess); err != nil {
-		return err
-	}
-	if len(i.servers) == 0 {
-		if err := i.findServers(i.req.StatedServers(), true); err != nil {
-			return err
-		}
-	}
-	return target.InTurn(i.linkAll, i.Unproven)
+	v := &i.servers
+	return target.InTurn(i.start, i.checkEmbedded, i.checkFitness, v.checkStreamsAreLocal, v.checkAccess, v.linkAll, v.missed)
 }

@@ -74,7 +74,7 @@ func (i *importer) mark() error {
 func (i *importer) unpack() error {
 	if i.note.Before == nil {
 		for id, c := range i.claims() {
-			held, err := i.heldByServers(c.Subject)
+			held, err := i.servers.held(c.Subject)
 			if err == nil {
 				err = i.shut(i.Bundle.Accounts[id], held, passage, nil)
 			}
@@ -174,7 +174,7 @@ func (i *importer) noteLosses(s snapshot.Stream, rewound []string) {
 		fmt.Fprintf(i.env.Notes, "cotalctl: warning: %d durables of stream %s, such as %s, deliver from their start again: the snapshot of "+
 			"nats-server %s does not have them\n", len(rewound), s.Name, rewound[0], s.Server)
 	}
-	if i.broker != nil && s.Settings().Storage == "memory" && s.Kept().State.Messages > 0 {
+	if i.servers.broker != nil && s.Settings().Storage == "memory" && s.Kept().State.Messages > 0 {
 		fmt.Fprintf(i.env.Notes, "cotalctl: warning: the messages of stream %s are in memory, and are lost when this command exits: no broker is running\n", s.Name)
 	}
 }
@@ -208,9 +208,8 @@ func GiveUpImport(env *Env, req Request) error {
 	if rec, err := Recorded(req.Dir, req.Name); err != nil || rec.Away == "" {
 		return cmp.Or(err, none)
 	}
-	stated := req.StatedServers()
-	req.Away, req.Unread, req.Fit = true, true, nil
-	s, err := OpenTrust(env, req, stated)
+	req.Away, req.Unread = true, true
+	s, err := Open(env, req, ToRotate)
 	if err != nil {
 		return err
 	}

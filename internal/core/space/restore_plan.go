@@ -128,7 +128,7 @@ func (i *importer) checkAccounts() error {
 	}
 	known := false
 	for id, c := range i.claims() {
-		held, err := i.heldByServers(c.Subject)
+		held, err := i.servers.held(c.Subject)
 		if err == nil && i.note.Before != nil {
 			err = i.checkNewest(id, c, held)
 		}
@@ -209,8 +209,8 @@ func (i *importer) checkServers() error {
 		return nil
 	}
 	var found *doctor.Snapshot
-	err := i.asDoctor(func(nc *nats.Conn) (err error) {
-		found, err = gather(i.env.Context, nc, doctor.Options{Timeout: i.req.Timeout, Now: i.env.Now, Servers: max(1, len(i.servers))})
+	err := i.servers.asDoctor(func(nc *nats.Conn) (err error) {
+		found, err = gather(i.env.Context, nc, doctor.Options{Timeout: i.req.Timeout, Now: i.env.Now, Servers: max(1, len(i.Servers()))})
 		return err
 	})
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// Revoke plans to revoke a user. Open the space with [OpenToRevoke].
+// Revoke plans to revoke a user. Open the space [ToRevoke].
 // arg is a public key, a .creds or .jwt file, the name of a policy's user, or "*" for all users. An empty
 // account means every account that the user may be in.
 func (s *Space) Revoke(arg, account string) (*Change, error) {
@@ -53,14 +53,23 @@ func (s *Space) RevokeAll(all []*Revocation, account string, stop bool) (*Change
 	var t revokeTarget
 	var records []keydir.Issued
 	var roster *keydir.Roster
-	denial := func() (keydir.Denial, error) {
+	resolve := func() error {
 		now, err := s.dir.Roster(s.name)
-		if err == nil && !reflect.DeepEqual(now, roster) { // apply may have given a name another key since the plan
-			if records, err = s.dir.Issued(s.name, s.env.Now()); err == nil {
-				roster, t = now, s.findTargets(all, names, records, now, stop)
-			}
+		if err != nil || reflect.DeepEqual(now, roster) {
+			return err
 		}
-		if err != nil {
+		roster = now
+		if records, err = s.dir.Issued(s.name, s.env.Now()); err != nil {
+			return err
+		}
+		r, err := newResolver(s, names, records, roster)
+		if err == nil {
+			t = r.resolveAll(all, stop)
+		}
+		return err
+	}
+	denial := func() (keydir.Denial, error) {
+		if err := resolve(); err != nil { // apply may have given a name another key since the plan
 			return keydir.Denial{}, err
 		}
 		return s.denialOf(t, records, names, account == "")
@@ -106,11 +115,11 @@ func (s *Space) RevokeAll(all []*Revocation, account string, stop bool) (*Change
 func (s *Space) confirm(r *Revocation, everywhere bool) error {
 	done := "the recorded credentials of " + r.User + " are revoked"
 	switch {
-	case r.User == jwt.All && everywhere && s.proof.Outdated == nil && !s.writer().Detached:
+	case r.User == jwt.All && everywhere && s.servers.proof.Outdated == nil && !s.writer().Detached:
 		return s.endGap(false)
 	case !r.target.named:
 		return nil
-	case s.proof.Outdated != nil:
+	case s.servers.proof.Outdated != nil:
 		return exit.Refused(fmt.Errorf("%s, but %w, and the user may have newer ones", done, keydir.ErrStale),
 			"run it again from the copy that last changed the space, or revoke the user's file")
 	}
@@ -157,7 +166,7 @@ func (s *Space) noteOthers(t revokeTarget, records []keydir.Issued) error {
 	})
 	others, err := stillValid(s.dir, s.name, others)
 	if len(others) > 0 {
-		keys := sorted.Set(slice.Map(others, func(i keydir.Issued) string { return i.User }))
+		keys := usersOf(others)
 		fmt.Fprintf(s.env.Notes, "cotalctl: note: the user has other credentials, which stay valid: %s\n", strings.Join(keys, ", "))
 	}
 	return err

@@ -43,15 +43,15 @@ func printedName(c *contract.Contract, i keydir.Issued) string {
 
 // recordsCalled finds the credentials of a contract's user: by its printed name, its principal, its actor, its lifecycle or its endpoint. It
 // refuses a name that several principals share, and one that only the plane can revoke for good.
-func (s *Space) recordsCalled(name string, records []keydir.Issued) ([]keydir.Issued, error) {
-	found := slice.Filter(records, func(i keydir.Issued) bool {
-		printed := printedName(s.contract, i)
+func (r *resolver) recordsCalled(name string) ([]keydir.Issued, error) {
+	found := slice.Filter(r.records, func(i keydir.Issued) bool {
+		printed := printedName(r.contract, i)
 		_, values, _ := strings.Cut(printed, " ")
 		names := []string{printed, values, tagOf(i, "principal"), tagOf(i, "actor"), tagOf(i, "uid"), tagOf(i, "endpoint")}
 		return name != "" && slices.Contains(names, name)
 	})
 	names := holderNames(found)
-	ledgered := s.info.Plane && slices.ContainsFunc(found, func(i keydir.Issued) bool { return tagOf(i, "credential") == i.User })
+	ledgered := r.info.Plane && slices.ContainsFunc(found, func(i keydir.Issued) bool { return tagOf(i, "credential") == i.User })
 	switch {
 	case ledgered && !slices.ContainsFunc(found, func(i keydir.Issued) bool { return tagOf(i, "endpoint") == "" }):
 		arg := show.Arg(tagOf(found[0], "endpoint"))
@@ -60,33 +60,33 @@ func (s *Space) recordsCalled(name string, records []keydir.Issued) ([]keydir.Is
 	case len(names) > 1:
 		return nil, exit.Usage(fmt.Errorf("%q matches several users: %s", name, strings.Join(names, ", ")), "name one of them")
 	case ledgered:
-		return nil, exit.Usage(fmt.Errorf("%s gets its credentials from the plane", names[0]), s.whoRevokes(names[0]))
+		return nil, exit.Usage(fmt.Errorf("%s gets its credentials from the plane", names[0]), r.whoRevokes(names[0]))
 	}
 	return found, nil
 }
 
 // whoKnows returns the hint for a name that is not on record.
-func (s *Space) whoKnows(name string) string {
-	if g, err := s.dir.Gap(s.name); err == nil && g.Open(s.env.Now()) {
-		return describeGap(g) + `: revoke the user's file, or "*"; ` + s.whoRevokes(name)
-	} else if errors.Is(s.checkCurrent(), keydir.ErrStale) {
+func (r *resolver) whoKnows(name string) string {
+	if g, err := r.dir.Gap(r.name); err == nil && g.Open(r.env.Now()) {
+		return describeGap(g) + `: revoke the user's file, or "*"; ` + r.whoRevokes(name)
+	} else if errors.Is(r.checkCurrent(), keydir.ErrStale) {
 		return "this copy of the directory is outdated: use the current one, or revoke the user's file"
 	}
-	return s.whoRevokes(name)
+	return r.whoRevokes(name)
 }
 
 // whoRevokes returns a hint that names the command for a user that revoke cannot handle.
-func (s *Space) whoRevokes(name string) string {
+func (r *resolver) whoRevokes(name string) string {
 	arg := show.Arg(name)
-	system, _ := s.dir.ListCreds("") // without the list, the hint is only less exact
+	system, _ := r.dir.ListCreds("") // without the list, the hint is only less exact
 	switch {
-	case s.dir.Guest() && (slices.Contains(system, name) || name == "cotalctl-rescue"):
-		return "it is a system credential: " + replaceSystem(s.dir)
+	case r.dir.Guest() && (slices.Contains(system, name) || name == "cotalctl-rescue"):
+		return "it is a system credential: " + replaceSystem(r.dir)
 	case slices.Contains(system, name) || name == "cotalctl-rescue":
 		return "it is a system credential: cotalctl rotate system replaces them all"
-	case s.info.Plane:
+	case r.info.Plane:
 		return "to remove a principal for good: cotalctl principal retire " + arg + "; to replace its credentials: cotalctl principal takeover " + arg
-	case s.info.Callout:
+	case r.info.Callout:
 		return "for a login of the callout: cotalctl login revoke " + arg + "; cotalctl users lists the names of credential files"
 	}
 	return "cotalctl mint prints the key of each user that it mints, and cotalctl users the names"

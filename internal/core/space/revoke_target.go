@@ -1,7 +1,6 @@
 package space
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,127 +11,152 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// revokeTarget is the resolved argument of Revoke.
+// revokeTarget is whom the arguments of a revocation stand for.
 type revokeTarget struct {
-	users []string        // public keys, or "*"
-	file  string          // the credential file, if the argument is one
-	given []keydir.Issued // the credentials in file
-	named bool            // the argument is a name
+	users []string        // public keys, or "*"; sorted
+	given []keydir.Issued // the credentials in the files that were named
+	named bool            // the argument is a name, which covers only the keys on record
 }
 
-// targetFinder reads each account once, however many users are revoked.
-type targetFinder struct {
+// resolver finds the users that an argument stands for. It reads the accounts once, however many users are revoked.
+type resolver struct {
 	*Space
-	read    *memo[string, *keydir.Account]
+	chosen  []string // the names of the accounts to revoke in
 	records []keydir.Issued
+	roster  *keydir.Roster
+
+	named     []keydir.Issued   // the credentials that have a name, with a listed user's expired ones: apply would renew those
+	accountOf map[string]string // the names of the space's accounts, by public key
 }
 
-func (f *targetFinder) account(name string) (*keydir.Account, error) {
-	return f.read.get(name, func() (*keydir.Account, error) { return f.Space.account(name) })
-}
-
-// findTargets resolves each revocation, and returns the users and credentials of those that resolved.
-func (s *Space) findTargets(all []*Revocation, accounts []string, records []keydir.Issued, roster *keydir.Roster, stop bool) (t revokeTarget) {
-	f := &targetFinder{s, &memo[string, *keydir.Account]{}, records}
-	named := slices.DeleteFunc(slices.Clone(records), func(i keydir.Issued) bool { return i.Name == "" && i.Alias == "" })
-	failed := false
-	for _, r := range all {
-		if r.Err = ErrStopped; failed && stop {
-			continue
+func newResolver(s *Space, chosen []string, records []keydir.Issued, roster *keydir.Roster) (*resolver, error) {
+	r := &resolver{Space: s, chosen: chosen, records: records, roster: roster, accountOf: map[string]string{}}
+	r.named = slice.Filter(append(roster.Records(), records...), func(i keydir.Issued) bool { return i.Name != "" || i.Alias != "" })
+	for _, name := range s.topology.Accounts {
+		a, err := s.account(name)
+		if err != nil {
+			return nil, err
 		}
-		if r.target, r.Err = f.findTarget(r.User, accounts, recordsNamed(r.User, named, roster)); r.Err != nil {
-			failed = true
-			continue
-		}
-		t.users, t.given = append(t.users, r.target.users...), append(t.given, r.target.given...)
+		r.accountOf[a.Public] = name
 	}
-	t.users = sorted.Set(t.users)
-	return t
+	return r, nil
 }
 
-// findTarget resolves the argument of Revoke. A file wins over a user of the same name.
-func (f *targetFinder) findTarget(arg string, accounts []string, named []keydir.Issued) (revokeTarget, error) {
+// resolveAll sets the target or the error of each revocation, and returns the union of the targets. With stop, those after the first error
+// are left out.
+func (r *resolver) resolveAll(all []*Revocation, stop bool) (union revokeTarget) {
+	stopped := false
+	for _, one := range all {
+		if stopped {
+			one.Err = ErrStopped
+			continue
+		}
+		one.target, one.Err = r.targetOf(one.User)
+		stopped = stop && one.Err != nil
+		union.users = append(union.users, one.target.users...)
+		union.given = append(union.given, one.target.given...)
+	}
+	union.users = sorted.Set(union.users)
+	return union
+}
+
+// targetOf takes an argument for "*" or a public key, else for a file, else for a name. With an error the target is empty.
+func (r *resolver) targetOf(arg string) (revokeTarget, error) {
 	if arg == jwt.All || nkeys.IsValidPublicUserKey(arg) {
 		return revokeTarget{users: []string{arg}}, nil
 	}
-	unknown := func(hint string) error {
-		return exit.Usage(fmt.Errorf("%q is not a public user key, a .creds or .jwt file, \"*\", a public signing key, "+
-			"or the name of a user with an unexpired credential", arg), hint)
-	}
-	if strings.ContainsAny(arg, "./") {
-		creds, err := credential.Credentials(arg)
-		if err == nil {
-			t := revokeTarget{file: arg, given: creds}
-			for _, cred := range creds {
-				t.users, err = append(t.users, cred.User), cmp.Or(err, f.ownsCredential(cred, accounts))
-			}
+
+	var noFile error
+	if mayBeFile := strings.ContainsAny(arg, "./"); mayBeFile {
+		t, err := r.inFile(arg)
+		if !errors.Is(err, fs.ErrNotExist) {
 			return t, err
-		} else if !errors.Is(err, fs.ErrNotExist) {
+		}
+		noFile = err
+	}
+
+	t, err := r.byName(arg)
+	switch {
+	case err != nil || len(t.users) > 0:
+		return t, err
+	case noFile != nil:
+		return revokeTarget{}, exit.Failed(noFile, "no unexpired credential on record has that name either; "+r.whoKnows(arg))
+	}
+	return revokeTarget{}, exit.Usage(fmt.Errorf("%q is not a public user key, a .creds or .jwt file, \"*\", a public signing key, "+
+		"or the name of a user with an unexpired credential", arg), r.whoKnows(arg))
+}
+
+func (r *resolver) inFile(path string) (revokeTarget, error) {
+	creds, err := credential.Credentials(path)
+	if err != nil {
+		return revokeTarget{}, err
+	}
+	for _, cred := range creds {
+		if err := r.checkOurs(cred); err != nil {
 			return revokeTarget{}, err
 		}
-		unknown = func(hint string) error {
-			return exit.Failed(err, "no unexpired credential on record has that name either; "+hint)
-		}
 	}
-	t := revokeTarget{named: true}
-	if !f.contract.Policy {
-		var err error
-		if named, err = f.recordsCalled(arg, f.records); err != nil {
-			return t, err
-		}
-	}
-	for _, i := range named {
-		if err := f.ownsCredential(i, accounts); err != nil && i.Account != f.dir.SystemAccount() {
-			return t, err
-		}
-		t.users = append(t.users, i.User)
-	}
-	if t.users == nil {
-		return t, unknown(f.whoKnows(arg))
-	}
-	t.users = sorted.Set(t.users)
-	return t, nil
+	return revokeTarget{users: usersOf(creds), given: creds}, nil
 }
 
-// recordsNamed finds the credentials of a policy's user, whether apply or mint issued them. A listed user's expired credentials count too,
-// because apply would renew them. A key that now belongs to another listed user does not count.
-func recordsNamed(name string, records []keydir.Issued, roster *keydir.Roster) []keydir.Issued {
-	all, alias := append(roster.Records(), records...), name
-	for _, i := range all {
-		if i.Name == name {
-			alias = cmp.Or(i.Alias, alias)
+func (r *resolver) byName(name string) (revokeTarget, error) {
+	creds, err := r.recordsOf(name)
+	if err != nil {
+		return revokeTarget{}, err
+	}
+	for _, cred := range creds {
+		if cred.Account == r.dir.SystemAccount() { // its key may have been replaced since, which has ended it
+			continue
+		}
+		if err := r.checkOurs(cred); err != nil {
+			return revokeTarget{}, err
 		}
 	}
-	return slices.DeleteFunc(all, func(i keydir.Issued) bool {
-		return name == "" || i.Name != name && i.Name != alias && i.Alias != name || cmp.Or(roster.NameOf(i.User), i.Name) != i.Name
-	})
+	return revokeTarget{users: usersOf(creds), named: true}, nil
 }
 
-// ownsCredential fails unless a credential belongs to one of the named accounts or to the space's system keys.
-func (f *targetFinder) ownsCredential(cred keydir.Issued, names []string) error {
-	for _, name := range names {
-		acc, err := f.account(name)
-		if err != nil {
-			return err
-		}
-		if acc.Public == cred.Account {
-			return nil
+func usersOf(creds []keydir.Issued) []string {
+	return sorted.Set(slice.Map(creds, func(i keydir.Issued) string { return i.User }))
+}
+
+// recordsOf finds the credentials of a name, whether apply or mint has issued them.
+func (r *resolver) recordsOf(name string) ([]keydir.Issued, error) {
+	if !r.contract.Policy {
+		return r.recordsCalled(name)
+	}
+	alias := name
+	for _, i := range r.named {
+		if i.Name == name && i.Alias != "" {
+			alias = i.Alias
 		}
 	}
-	if f.signedBySystemKey(cred) {
+	return slice.Filter(r.named, func(i keydir.Issued) bool {
+		if hasName := i.Name == name || i.Name == alias || i.Alias == name; !hasName || name == "" {
+			return false
+		}
+		holder := r.roster.NameOf(i.User)
+		passedOn := holder != "" && holder != i.Name // the key now belongs to another listed user
+		return !passedOn
+	}), nil
+}
+
+// checkOurs fails unless a credential belongs to one of the chosen accounts or to the space's system keys.
+func (r *resolver) checkOurs(cred keydir.Issued) error {
+	account, inSpace := r.accountOf[cred.Account]
+	switch {
+	case inSpace && slices.Contains(r.chosen, account), r.signedBySystemKey(cred):
 		return nil
+	case inSpace:
+		return exit.Refused(fmt.Errorf("user %s is not in account %s", cred.User, r.chosen[0]), "leave --account out")
+	case cred.Account == r.dir.SystemAccount():
+		return exit.Refused(fmt.Errorf("user %s is in the system account, not in space %s", cred.User, r.name), replaceSystem(r.dir))
 	}
-	if len(names) < len(f.topology.Accounts) && f.ownsCredential(cred, f.topology.Accounts) == nil {
-		return exit.Refused(fmt.Errorf("user %s is not in account %s", cred.User, names[0]), "leave --account out")
-	}
-	if cred.Account == f.dir.SystemAccount() {
-		return exit.Refused(fmt.Errorf("user %s is in the system account, not in space %s", cred.User, f.name), replaceSystem(f.dir))
-	}
-	return exit.Refused(fmt.Errorf("user %s is in account %s, which does not belong to space %s", cred.User, cred.Account, f.name),
+	return exit.Refused(fmt.Errorf("user %s is in account %s, which does not belong to space %s", cred.User, cred.Account, r.name),
 		"name its space with --space, or its directory with --dir")
 }

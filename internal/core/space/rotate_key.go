@@ -62,8 +62,8 @@ func (o *rotation) refresh(dropOld bool) error {
 
 // rotation reads the progress of the key rotation in one account, or in all if account is "", and inspects those accounts.
 func (s *Space) rotation(account string, dropOld bool) (*rotation, error) {
-	if s.unproven != nil {
-		return nil, s.unproven
+	if err := s.Unproven(); err != nil {
+		return nil, err
 	}
 	names, err := s.chosen(account)
 	if err != nil {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -108,13 +107,13 @@ func (s *Space) issued(acc *keydir.Account, connected bool) ([]keydir.Issued, er
 
 // live returns the users that are connected to an account. An embedded broker has none.
 func (s *Space) live(acc *keydir.Account) ([]keydir.Issued, error) {
-	if s.broker != nil {
+	if s.servers.broker != nil {
 		return nil, nil
 	}
-	if err := s.connectDoctor(); err != nil {
+	if err := s.servers.linkAll(); err != nil {
 		return nil, err
 	}
-	users, err := accounts.LiveUsers(s.env.Context, s.doctor, acc.Public, len(s.servers))
+	users, err := s.servers.set.LiveUsers(s.env.Context, acc.Public)
 	if _, ok := errors.AsType[*provision.DeniedError](err); ok {
 		fmt.Fprintf(s.env.Notes, "cotalctl: note: profile %s may not ask who is connected to account %s: only recorded credentials are checked\n",
 			s.contract.Roles[contract.RoleDoctor], acc.Name)

@@ -53,7 +53,7 @@ func (s *Space) probe(k *keyRotation, public string) (*keyProbe, error) {
 		fmt.Fprintf(s.env.Notes, "cotalctl: note: the ssh-agent lacks the old key %s, so no login tests its removal\n", held.Fingerprint())
 		return p, nil
 	}
-	for _, url := range strings.Split(s.dialer.url, ",") {
+	for _, url := range s.servers.memberURLs() {
 		nc, closed, err := p.dial(url)
 		switch {
 		case errors.Is(err, nats.ErrAuthorization):
@@ -79,10 +79,10 @@ func (p *keyProbe) dial(url string) (*nats.Conn, chan struct{}, error) {
 		return nil, nil, err
 	}
 	closed := make(chan struct{})
-	opts = append(append(opts, w.dialer.options()...), nats.ClosedHandler(func(*nats.Conn) { close(closed) }))
+	opts = append(append(opts, w.servers.options()...), nats.ClosedHandler(func(*nats.Conn) { close(closed) }))
 	nc, err := connect.To(w.env.Context, url, opts...)
 	if err != nil && !errors.Is(err, nats.ErrAuthorization) {
-		err = w.dialer.unreachable(err, cred.ConnectBytes(clientName))
+		err = w.servers.unreachable(err, cred.ConnectBytes(clientName))
 	}
 	return nc, closed, err
 }
@@ -98,12 +98,16 @@ func (p *keyProbe) mint() (*mint.Credential, error) {
 	if err != nil {
 		return nil, err
 	}
-	now, err := w.env.Minter().IssueTime(p.key.account.Claims.Revocations[jwt.All])
+	return w.env.mintNone(issuer, p.key.account)
+}
+
+func (e *Env) mintNone(issuer *mint.Issuer, account *keydir.Account) (*mint.Credential, error) {
+	now, err := e.Minter().IssueTime(account.Claims.Revocations[jwt.All])
 	if err != nil {
 		return nil, err
 	}
 	seed := make([]byte, 32)
-	if _, err := io.ReadFull(w.env.Rand, seed); err != nil {
+	if _, err := io.ReadFull(e.Rand, seed); err != nil {
 		return nil, fmt.Errorf("user key: %w", err)
 	}
 	return MintNone(issuer, seed, now)
@@ -151,7 +155,7 @@ func (p *keyProbe) awaitDistrusted() error {
 
 // awaitClosed waits until the servers have closed the connections. On a timeout it fails with the message still.
 func (s *Space) awaitClosed(still string, connections ...chan struct{}) error {
-	end := time.NewTimer(s.dialer.timeout)
+	end := time.NewTimer(s.servers.timeout)
 	defer end.Stop()
 	for _, closed := range connections {
 		select {

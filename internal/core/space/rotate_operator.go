@@ -36,11 +36,14 @@ func RotateOperator(env *Env, req Request, rootFile string) (*Change, func(), er
 	if err := RefuseGuest(d, "replace its key", "that is up to the operator's owner, and needs a restart of every server"); err != nil {
 		return nil, nil, err
 	}
-	s := &Space{env: env, req: req, dir: d}
+	s := newSpace(env, req, toReplaceOperator)
+	s.name = ""
+	s.dir = d
 	if err := s.lock(); err != nil {
 		s.Close()
 		return nil, nil, err
 	}
+	s.attach()
 	change := &Change{Plan: newPlan(""), Told: func() []string { return nil }, Apply: func() error { return nil }}
 	switch {
 	case rootFile == "" && d.RootOffline():
@@ -93,7 +96,7 @@ func (s *Space) checkRestartable() error {
 			"stop it first: it would keep trusting the old operator, and refuse every account that the new one signs")
 	}
 	if err == nil && s.req.Server == "" {
-		err = s.checkNoRemoteServers("")
+		err = s.servers.checkNoRemoteServers("")
 	}
 	return errors.Join(err, allHere(s.dir))
 }

@@ -59,20 +59,14 @@ func (s *Space) askServers(keys []string) (tokens []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	s.dialer = &dialer{env: s.env, dir: s.dir, contract: s.contract, url: s.req.Server, opts: s.req.Options, timeout: s.req.Timeout, of: s}
-	s.renewSystem()
-	if err := s.connectSystem(); err != nil {
-		return nil, err
-	}
-	defer s.closeLinks()
-	if err := s.findServers(0, true); err != nil {
-		return nil, err
-	}
-	if err := target.InTurn(s.linkAll, s.Unproven); err != nil {
+	s.attach()
+	v := &s.servers
+	defer v.close()
+	if err := target.InTurn(v.start, v.linkAll, v.missed); err != nil {
 		return nil, err
 	}
 	for _, key := range keys {
-		held, err := s.heldByServers(key)
+		held, err := s.servers.held(key)
 		if err != nil {
 			return nil, err
 		}

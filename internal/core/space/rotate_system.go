@@ -24,15 +24,15 @@ func (s *Space) RotateSystem() (*Change, error) {
 	if err := RefuseGuest(s.dir, "replace the keys of its system account", replaceSystem(s.dir)); err != nil {
 		return nil, err
 	}
-	if s.unproven != nil {
-		return nil, s.unproven
+	if err := s.Unproven(); err != nil {
+		return nil, err
 	}
-	if err := s.requireRole(contract.RolePushClaims); err != nil {
+	if err := requireRole(s.contract, contract.RolePushClaims); err != nil {
 		return nil, err
 	}
 	all, _ := s.dir.Accounts() // a damaged account must not block the replacement of a leaked key
 	for _, a := range all {
-		held, err := s.heldByServers(a.Public)
+		held, err := s.servers.held(a.Public)
 		if err = cmp.Or(err, s.dir.CheckCurrent(a, held)); err != nil { // a stale copy would lock out the current one
 			return nil, err
 		}
@@ -126,7 +126,7 @@ func (s *Space) systemPlan(old []string, next map[string]credential.Order) (*pro
 // rotateSystem replaces the system key so that the credential for pushing accounts always works. The servers trust both keys before the
 // files are replaced, and the new credential is tested before the old key is removed.
 func (s *Space) rotateSystem(mintAll systemMinter) error {
-	held, err := s.heldByServers(s.dir.SystemAccount())
+	held, err := s.servers.held(s.dir.SystemAccount())
 	if err != nil {
 		return err
 	}
@@ -136,11 +136,11 @@ func (s *Space) rotateSystem(mintAll systemMinter) error {
 	if err != nil {
 		return err
 	}
-	old, closed, err := s.oldPusher()
+	old, closed, err := s.servers.oldPusher()
 	if err != nil {
 		return err
 	}
-	if err := s.newPusher(); err != nil {
+	if err := s.servers.newPusher(); err != nil {
 		return err
 	}
 	if err := s.dir.AdoptSystem(); err != nil {
@@ -158,66 +158,64 @@ func (s *Space) rotateSystem(mintAll systemMinter) error {
 	return s.dir.EndSystem()
 }
 
+// changeSystem returns once every server has a change of the system account.
+func (s *Space) changeSystem(edit func(accounts.Record) error) error {
+	if err := target.InTurn(func() error { return s.update(edit) }, s.writeConfig, s.servers.converge); err != nil {
+		return err
+	}
+	if s.servers.proof.SystemAhead {
+		return exit.Refused(errors.New("another copy of the directory has changed the system account meanwhile"), hintAgain)
+	}
+	return s.Unproven()
+}
+
 // oldPusher returns the connection made with the old credential for pushing accounts. The channel closes with it, which shows that the old
 // key is no longer trusted. It returns nil if there is no connection, or if a killed run already replaced the credential.
-func (s *Space) oldPusher() (*nats.Conn, chan struct{}, error) {
-	if s.system == nil {
+func (v *servers) oldPusher() (*nats.Conn, chan struct{}, error) {
+	if v.home.Pusher == nil {
 		return nil, nil, nil
 	}
-	path, err := SystemCreds(s.dir, s.contract, contract.RolePushClaims)
+	path, err := SystemCreds(v.dir, v.contract, contract.RolePushClaims)
 	if err != nil {
 		return nil, nil, err
 	}
-	used, err := credential.Credential(cmp.Or(s.req.Creds, path))
+	used, err := credential.Credential(cmp.Or(v.req.Creds, path))
 	if err != nil {
 		return nil, nil, err
 	}
-	next, err := s.dir.SystemNext()
+	next, err := v.dir.SystemNext()
 	if err != nil || used.Issuer == next {
 		return nil, nil, err
 	}
-	old, closed := s.system, make(chan struct{})
+	old, closed := v.home.Pusher, make(chan struct{})
 	old.SetClosedHandler(func(*nats.Conn) { close(closed) })
 	return old, closed, nil
 }
 
 // newPusher tests the new push credential on every named server, and then switches all links to the new credentials.
-func (s *Space) newPusher() error {
-	path, err := s.dir.StagedCreds(s.contract.Roles[contract.RolePushClaims])
+func (v *servers) newPusher() error {
+	path, err := v.dir.StagedCreds(v.contract.Roles[contract.RolePushClaims])
 	if err != nil {
 		return err
 	}
-	for _, url := range strings.Split(s.dialer.url, ",") {
-		d := *s.dialer
-		d.url = url
-		nc, err := d.systemFile(path)
+	for _, url := range v.memberURLs() {
+		nc, err := v.at(url).systemFile(path)
 		if err != nil {
 			return err
 		}
 		nc.Close()
 	}
-	if !s.external() {
+	if !v.external() {
 		return nil
 	}
-	monitor, err := s.dir.StagedCreds(s.contract.Roles[contract.RoleDoctor])
-	for _, at := range s.sites { // the servers close the old connections
+	monitor, err := v.dir.StagedCreds(v.contract.Roles[contract.RoleDoctor])
+	for _, l := range v.writer.Links { // the servers close the old connections
 		if err == nil {
-			at.Pusher, err = at.dialer.systemFile(path)
+			l.Pusher, err = v.at(l.URL).systemFile(path)
 		}
 		if err == nil {
-			at.Doctor, err = at.dialer.systemFile(monitor)
+			l.Doctor, err = v.at(l.URL).systemFile(monitor)
 		}
 	}
 	return err
-}
-
-// changeSystem returns once every server has a change of the system account.
-func (s *Space) changeSystem(edit func(accounts.Record) error) error {
-	if err := target.InTurn(func() error { return s.update(edit) }, s.writeConfig, s.converge); err != nil {
-		return err
-	}
-	if s.proof.SystemAhead {
-		return exit.Refused(errors.New("another copy of the directory has changed the system account meanwhile"), hintAgain)
-	}
-	return s.unproven
 }

@@ -24,7 +24,7 @@ func TestRotateSystemKeepsOtherSpacesCredentials(t *testing.T) {
 		provisionSpace(t, env, req)
 	}
 	natstest.OK(t, os.WriteFile(filepath.Join(req.Dir, "creds", "undeclared.creds"), nil, 0o600))
-	s, err := OpenTrust(env, req, 0)
+	s, err := Open(env, req, ToRotate)
 	natstest.OK(t, err)
 	defer s.Close()
 	change, err := s.RotateSystem()

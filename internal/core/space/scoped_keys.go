@@ -29,7 +29,7 @@ type ScopedRequest struct {
 
 // ProvisionScoped plans to create a scoped key, or to update its template from the contract and the parameters.
 func (s *Space) ProvisionScoped(r ScopedRequest) (*Change, error) {
-	if err := s.checkStreamsAreLocal(); err != nil {
+	if err := s.servers.checkStreamsAreLocal(); err != nil {
 		return nil, err
 	}
 	s.env.warnChanged(s.recorded, s.version)
@@ -115,7 +115,7 @@ func (s *Space) usable(k keydir.ScopedKey) (bool, error) {
 // editScoped plans to bring the key's account in line with u.info. made is the action on the key, and seed stores or deletes its seed.
 func (u *accountUpdate) editScoped(k keydir.ScopedKey, made string, seed func() error) (*Change, error) {
 	acc := accountState{name: k.Account, spec: u.accountSpec(k.Account)}
-	acc.spec.MaxJWT = u.maxPayload()
+	acc.spec.MaxJWT = u.servers.maxPayload()
 	had, err := u.dir.Account(u.name, acc.spec.Account)
 	if err != nil {
 		return nil, err
@@ -159,7 +159,7 @@ func (s *Space) DeprovisionScoped(name string) (*Change, error) {
 	if !ok {
 		return nil, noScoped(s.info, s.name, name)
 	}
-	if err := s.checkTrustReachesServers(); err != nil {
+	if err := s.servers.checkTrustReachesServers(); err != nil {
 		return nil, err
 	}
 	s.info = s.info.WithScoped(name, nil)

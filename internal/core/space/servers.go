@@ -2,261 +2,191 @@ package space
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/doctor"
-	"github.com/cotalctl/cotalctl/internal/base/exit"
-	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
+	"github.com/cotalctl/cotalctl/internal/core/brokers"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/nats/greeting"
+	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
-func serverIDs(servers []doctor.ReportServer) []string {
-	out := []string{}
-	for _, s := range servers {
-		out = append(out, s.ID)
-	}
-	return out
-}
+// servers is a command's way to the servers of its directory. Before [Space.attach] it leads nowhere.
+type servers struct {
+	*dialer
+	traits
+	req    Request
+	writer *accounts.Writer
+	began  time.Time
 
-// told returns the names of the external servers that enforce the accounts. For a command that changes no account, they are those that it
-// worked with.
-func (s *Space) told() []string {
-	switch {
-	case !s.external():
-		return nil
-	case len(s.proof.Servers) > 0:
-		return s.proof.Servers
-	case len(s.servers) > 0:
-		return sorted.Set(sorted.Values(s.Servers()))
-	}
-	return sorted.Set(sorted.Values(s.dialer.reached)) // without the doctor, only directly connected servers are known
-}
+	broker *embedded.Server // nil unless it runs in this process
+	alone  bool             // no broker runs, and another command has the directory's stores
+	home   accounts.Link    // to the named broker; its connections are made on demand
+	set    *brokers.Set     // nil until the named broker is counted, and if it cannot be
 
-// contacted is the value of keydir.Server.By for a server that was named with --server.
-const contacted = "--server"
-
-// recordServers stores the addresses given with --server, so that a later command notices when its change would not reach them. A broker
-// that runs on the directory itself needs no record.
-func (s *Space) recordServers() error {
-	if s.unlocked || s.writer().Detached {
-		return nil
-	}
-	if err := s.rememberSites(); err != nil || s.req.Server == "" {
-		return err
-	}
-	known, err := s.dir.Servers()
-	if err != nil {
-		return err
-	}
-	var fresh []keydir.Server
-	for _, url := range strings.Split(connect.Redacted(s.req.Server), ",") {
-		server := keydir.Server{Address: address(url), By: contacted}
-		if !slices.Contains(known, server) {
-			fresh = append(fresh, server)
-		}
-	}
-	if len(fresh) == 0 {
-		return nil
-	}
-	running, err := s.dir.RunningBroker(s.env.Context)
-	if running != nil && len(s.told()) < 2 && s.dialer.reached[running.ServerID] != "" {
-		return nil
-	}
-	if err != nil && !errors.Is(err, keydir.ErrLocked) {
-		return err
-	}
-	return s.update(func(accounts.Record) error { return s.dir.RecordServers(fresh...) })
-}
-
-// address strips the scheme from a URL, to match the listen addresses that broker config records.
-func address(url string) string {
-	return strings.TrimPrefix(strings.TrimPrefix(url, "nats://"), "tls://")
-}
-
-// greetTime is the timeout for reading a recorded server's INFO.
-const greetTime = time.Second
-
-// greetRecorded returns the id of the server at each recorded address that answers.
-func (s *Space) greetRecorded() (map[string]string, error) {
-	known, err := s.dir.Servers()
-	if err != nil {
-		return nil, err
-	}
-	way, err := connect.Way(s.system)
-	if err != nil {
-		return nil, err
-	}
-	var cache *memo[string, string]
-	if s.env.batch != nil {
-		cache = s.env.batch.greeted
-	}
-	ctx, cancel := context.WithTimeout(s.env.Context, greetTime)
-	defer cancel()
-	ids := map[string]string{}
-	var wait sync.WaitGroup
-	var lock sync.Mutex
-	for _, at := range sorted.Set(slice.Map(known, func(k keydir.Server) string { return k.Address })) {
-		host, _, err := net.SplitHostPort(greeting.Address(at))
-		if err != nil || net.ParseIP(host).IsUnspecified() { // a wildcard address names no machine
-			continue
-		}
-		wait.Go(func() {
-			id, err := cache.get(at, func() (string, error) {
-				found, err := way.Read(ctx, at)
-				return found.ID, err
-			})
-			lock.Lock()
-			defer lock.Unlock()
-			if err == nil {
-				ids[at] = id
-			}
-		})
-	}
-	wait.Wait()
-	return ids, nil
-}
-
-// checkTrustReachesServers refuses a change of keys or revocations that would miss the directory's recorded servers.
-func (s *Space) checkTrustReachesServers() error {
-	if s.external() {
-		if s.req.Offline {
-			return exit.Usage(fmt.Errorf("--offline cannot be used while a broker runs on %s: %s", show.Path(s.req.Dir), connect.Redacted(s.dialer.url)),
-				"omit --offline, so that this broker gets the change")
-		}
-		return nil
-	}
-	return s.checkNoRemoteServers("")
-}
-
-// checkStreamsAreLocal refuses to use the directory's own stores if earlier commands used --server, because the streams are on those
-// servers.
-func (s *Space) checkStreamsAreLocal() error {
-	if s.broker == nil {
-		return nil
-	}
-	return s.checkNoRemoteServers(contacted)
-}
-
-// checkNoRemoteServers fails if the directory has recorded servers and the request is not offline. by selects servers by how they were
-// recorded, and "" selects all.
-func (s *Space) checkNoRemoteServers(by string) error {
-	known, err := s.dir.Servers()
-	if err != nil || s.req.Offline {
-		return err
-	}
-	var at []string
-	for _, k := range known {
-		if (by == "" || k.By == by) && !slices.Contains(at, k.Address) {
-			at = append(at, k.Address)
-		}
-	}
-	if len(at) == 0 {
-		return nil
-	}
-	err = fmt.Errorf("no server runs on %s, and these servers would not get the change: %s", show.Path(s.req.Dir), strings.Join(at, ", "))
-	if s.req.Streams {
-		return exit.Refused(fmt.Errorf("no server runs on %s, and its streams are on %s", show.Path(s.req.Dir), strings.Join(at, ", ")),
-			"name them with --server URL[,URL…]")
-	}
-	if s.req.applying {
-		return exit.Refused(err, "name them with --server URL[,URL…], or change only the directory with --offline")
-	}
-	if s.req.PlanOnly {
-		fmt.Fprintf(s.env.Notes, "cotalctl: note: %s\n", err)
-		return nil
-	}
-	if s.req.Restart {
-		return exit.Refused(err, "name them with --server URL[,URL…]; or change only the directory with --offline, and then restart every server "+
-			"with the output of cotalctl broker config")
-	}
-	return exit.Refused(err, "name them with --server URL[,URL…]; or change only the directory with --offline, and update them later: "+
-		"cotalctl provision space "+s.name+" --server URL")
-}
-
-// RecordConfig records that a configuration was printed for a server with the given listen address and store.
-func RecordConfig(env *Env, dir, address, store string) error {
-	return Edit(env, dir, recordWait, func(d *keydir.Dir) error {
-		return env.writerOf(d, "", recordWait).Update(env.Context, func(accounts.Record) error {
-			return d.RecordServers(keydir.Server{Address: address, By: byConfig, Store: store})
-		})
-	})
-}
-
-const byConfig = "broker config"
-
-// recordWait is how long RecordConfig waits for the directory's lock.
-const recordWait = 2 * time.Second
-
-// Unproven returns why some servers may have been missed, or nil if all are known to have answered.
-func (s *Space) Unproven() error { return s.unproven }
-
-// findServers finds the external servers that must accept a push. If the set cannot be proven complete it sets s.unproven, because a missed
-// server would keep trusting revoked keys. If patient is set, it waits for servers that are joining and for elections.
-func (s *Space) findServers(stated int, patient bool) error {
-	return s.countServers(stated, patient, s.dialer.timeout)
-}
-
-// countServers is findServers with a time limit. A count that the user states in this run is accepted as complete, whether it is that of the
-// connected cluster or of all: servers that are down catch up from the others of their cluster. [Space.checkNoneAway] names those that do not.
-func (s *Space) countServers(stated int, patient bool, wait time.Duration) error {
-	if !s.external() {
-		return nil
-	}
-	var answers *survey
-	err := s.asDoctor(func(nc *nats.Conn) (err error) {
-		began := time.Now()
-		answers, err = consult(s.env, nc, doctor.Options{Timeout: wait, Servers: stated}, patient)
-		s.countTook = time.Since(began)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	report := answers.judge(doctor.Floors{})
-	if err := clocksAgree(report); err != nil {
-		return err
-	}
-	if len(report.Servers) == 0 {
-		return exit.Failed(fmt.Errorf("no server answers the directory's %s credential", s.contract.Roles[contract.RoleDoctor]), "see what cotalctl doctor says")
-	}
-	s.servers, s.survey, s.unproven = report.Servers, answers, nil
-	home := slice.Filter(sorted.Values(answers.clusters), func(cluster string) bool { return cluster == answers.home })
-	if report.Complete || !s.req.recalled && stated > 0 && (stated == len(s.servers) || stated == len(home)) {
-		return nil
-	}
-	for _, c := range report.Checks {
-		if c.Status != doctor.Pass {
-			s.unproven = exit.Refused(&incomplete{c.Got, c.Want}, cmp.Or(c.Hint, "see what cotalctl doctor says")+"; or state how many there are now with --servers N")
-			return nil
-		}
-	}
-	return exit.Failed(errors.New("cannot determine the broker's servers"), "see what cotalctl doctor says")
-}
-
-// incomplete is the error for a list of servers that may lack one.
-type incomplete struct{ got, want string }
-
-func (e *incomplete) Error() string {
-	return fmt.Sprintf("not every server would get the change: %s (expected: %s)", e.got, e.want)
+	searched bool           // the other brokers are linked too
+	said     []string       // see say
+	fitness  *Fitness       // nil if the doctor did not run
+	proof    accounts.Proof // of the last convergence
 }
 
 // On returns a request for a space of dir, on these servers.
 func On(servers connect.Servers, dir, name string) Request {
 	return Request{Dir: dir, Name: name, Server: servers.URLs, Offline: servers.Offline, Timeout: servers.Timeout, Options: servers.Options,
-		recalled: servers.Recalled}
+		stated: census.Stated{Servers: servers.Expected, Clusters: servers.Clusters, Recalled: servers.Recalled}}
+}
+
+// say prints a note or a warning once.
+func (v *servers) say(text string) {
+	if !slices.Contains(v.said, text) {
+		v.said = append(v.said, text)
+		fmt.Fprintf(v.env.Notes, "cotalctl: %s\n", textfmt.Printable(text))
+	}
+}
+
+// external reports whether the command reaches servers that run outside of it.
+func (v *servers) external() bool { return v.broker == nil && !v.alone }
+
+// start finds the broker: the named server, the one that runs on the directory, else an embedded one.
+func (v *servers) start() error {
+	switch b := v.env.batch; {
+	case b.holds():
+		v.use(b.broker)
+	case v.url != "":
+	case !v.dir.Locked(): // a revocation beside another command
+		running := v.dir.Serving(v.env.Context)
+		if v.alone = running == nil; v.alone {
+			return nil
+		}
+		v.url = running.URL
+	default:
+		if err := v.embed(); err != nil {
+			return err
+		}
+	}
+	if v.urgent {
+		v.preferAnswering()
+	}
+	// An embedded broker stands in for the directory's servers only if it has no others, which would refuse the new credentials.
+	if remote, err := v.dir.Servers(); v.broker == nil || err == nil && len(remote) == 0 {
+		v.renewal().ifDue()
+	}
+	return nil
+}
+
+func (v *servers) embed() error {
+	config := serverOptions(v.contract)
+	config.Port = -1
+	broker, err := embedded.Start(v.env.Context, embedded.Options{Dir: v.dir, Config: config, Stopping: v.env.Stopping})
+	if running, ok := errors.AsType[*embedded.RunningError](err); ok {
+		v.url = running.Running.URL
+		return nil
+	}
+	if err == nil {
+		v.use(broker)
+	}
+	return err
+}
+
+// use connects to an embedded broker over loopback. Credentials allow only STANDARD and WEBSOCKET connections, and an in-process connection
+// is neither.
+func (v *servers) use(broker *embedded.Server) {
+	v.broker = broker
+	v.renews.broker = broker
+	v.url = broker.ClientURL()
+}
+
+func (v *servers) close() {
+	v.home.Close()
+	v.set.Close()
+	if v.broker != nil && v.env.batch == nil {
+		if err := v.broker.Shutdown(); err != nil {
+			fmt.Fprintf(v.env.Notes, "cotalctl: warning: broker: %s\n", err)
+		}
+	}
+}
+
+// connectSystem connects to an external broker with the credential that may push account JWTs.
+func (v *servers) connectSystem() (err error) {
+	if v.external() && v.home.Pusher == nil {
+		v.home.Pusher, err = v.pusher(v.req.Creds)
+	}
+	return err
+}
+
+// connectDoctor connects in the doctor role.
+func (v *servers) connectDoctor() error {
+	err := requireRole(v.contract, contract.RoleDoctor)
+	if err == nil && v.home.Doctor == nil {
+		v.home.Doctor, err = v.system(contract.RoleDoctor)
+	}
+	return err
+}
+
+// asDoctor calls ask with a connection of the doctor role.
+func (v *servers) asDoctor(ask func(*nats.Conn) error) error {
+	if err := v.connectDoctor(); err != nil {
+		return err
+	}
+	return ask(v.home.Doctor)
+}
+
+// checkAccess verifies that an external broker answers, accepts the directory's system credential, and is recent enough.
+func (v *servers) checkAccess() error {
+	if !v.external() {
+		return nil
+	}
+	if err := requireRole(v.contract, contract.RolePushClaims); err != nil && v.req.Creds == "" {
+		return err
+	}
+	if err := v.connectSystem(); err != nil {
+		return err
+	}
+	return connect.CheckVersion(v.home.Pusher.ConnectedServerVersion(), v.contract.Broker.Floor)
+}
+
+// maxPayload returns the largest message that the servers accept, or 0 if no server was reached.
+func (v *servers) maxPayload() int {
+	switch {
+	case v.home.Pusher != nil:
+		return v.home.MaxPayload()
+	case v.broker != nil:
+		return v.dir.ConfigOptions().MaxPayload
+	}
+	return 0
+}
+
+// examined returns the names of the servers that have passed the doctor.
+func (v *servers) examined() []string {
+	return slice.Map(cmp.Or(v.fitness, &Fitness{}).servers, func(s doctor.ReportServer) string { return s.Name })
+}
+
+// told returns the names of the external servers that enforce the accounts. For a command that changes no account, they are those that it
+// worked with.
+func (v *servers) told() []string {
+	switch {
+	case !v.external() || v.dialer == nil:
+		return nil
+	case len(v.proof.Servers) > 0:
+		return v.proof.Servers
+	case v.set != nil:
+		return sorted.Set(sorted.Values(v.set.Names()))
+	}
+	return sorted.Set(v.examined(), sorted.Values(v.reached)) // without the doctor, only directly connected servers are known
+}
+
+// memberURLs returns the named URLs, without those of servers that have logins of their own.
+func (v *servers) memberURLs() []string {
+	return slices.DeleteFunc(strings.Split(v.url, ","), func(url string) bool { return v.set != nil && v.set.IsStranger(url) })
 }

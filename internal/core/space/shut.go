@@ -27,7 +27,7 @@ const passagePrefix = "shut."
 // takeOver merges in the changes that other programs made to an account on the servers. It returns the account and the servers' JWTs.
 func (s *Space) takeOver(a *keydir.Account) (*keydir.Account, []string, error) {
 	s.writer().Forget()
-	held, err := s.heldByServers(a.Public)
+	held, err := s.servers.held(a.Public)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -56,21 +56,23 @@ func (s *Space) Shut() error {
 			return err
 		}
 	}
-	if s.broker != nil {
-		return nil
+	for _, l := range s.servers.set.Links() {
+		if err := s.servers.awaitEmpty(l, own); err != nil {
+			return err
+		}
 	}
-	return s.asDoctor(func(nc *nats.Conn) error { return s.awaitEmpty(nc, own) })
+	return nil
 }
 
 func (s *Space) shut(accountJWT string, held []string, p keydir.Passage, visitor nkeys.KeyPair) error {
-	return s.withRemedy(s.writer().Close(s.env.Context, accountJWT, held, p, visitor))
+	return s.servers.withRemedy(s.writer().Close(s.env.Context, accountJWT, held, p, visitor))
 }
 
 // awaitEmpty waits until the accounts have no connections. Servers close them shortly after they accept the JWT.
-func (s *Space) awaitEmpty(nc *nats.Conn, own []*keydir.Account) error {
-	return retry.For(s.env.Context, s.req.Timeout, 20*time.Millisecond, func() (again bool, err error) {
+func (v *servers) awaitEmpty(l *accounts.Link, own []*keydir.Account) error {
+	return retry.For(v.env.Context, v.req.Timeout, 20*time.Millisecond, func() (again bool, err error) {
 		for ; len(own) > 0; own = own[1:] {
-			left, err := accounts.Connections(s.env.Context, nc, own[0].Public, max(1, len(s.servers)), false)
+			left, err := l.Connections(v.env.Context, own[0].Public, false)
 			if err != nil {
 				return false, connect.Explained("connections of account "+own[0].Name, err)
 			}
@@ -121,7 +123,7 @@ func (s *Space) reopenAccounts() error {
 			return err
 		})
 		if err == nil {
-			err = s.withRemedy(s.writer().Push(s.env.Context, token))
+			err = s.servers.withRemedy(s.writer().Push(s.env.Context, token))
 		}
 		if err != nil {
 			return err
@@ -145,7 +147,7 @@ func (s *Space) streamsOf(a *keydir.Account, subjects []string, streams []snapsh
 	for _, stream := range streams {
 		work += stream.Work()
 	}
-	held, err := s.heldByServers(a.Public)
+	held, err := s.servers.held(a.Public)
 	if err != nil {
 		return nil, err
 	}
@@ -181,7 +183,7 @@ func (s *Space) streamsOf(a *keydir.Account, subjects []string, streams []snapsh
 	if err != nil {
 		return nil, err
 	}
-	client.Conn, err = s.dialer.dial(len(token), nats.UserJWT(func() (string, error) { return token, nil }, user.Sign),
+	client.Conn, err = s.servers.dial(len(token), nats.UserJWT(func() (string, error) { return token, nil }, user.Sign),
 		nats.CustomInboxPrefix(connect.OwnInbox(public)))
 	return client, err
 }
@@ -191,7 +193,7 @@ func (s *Space) streamsOf(a *keydir.Account, subjects []string, streams []snapsh
 func (s *Space) visit(a *keydir.Account, held []string, streams []snapshot.Stream, writes bool, until time.Time) (nkeys.KeyPair, error) {
 	key, err := s.writer().Visit(s.env.Context, a, passage, passagePrefix, until, s.env.Rand)
 	if err != nil || !writes {
-		return key, s.withRemedy(err)
+		return key, s.servers.withRemedy(err)
 	}
 	p := passage
 	p.Disk, p.Memory = s.roomFor(a, streams, contract.LimitDisk), s.roomFor(a, streams, contract.LimitMemory)

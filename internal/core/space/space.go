@@ -14,7 +14,6 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/source"
@@ -24,7 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
-	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 // Request says which space to work on, and where.
@@ -46,7 +45,7 @@ type Request struct {
 	Fit      *FitRequest       // if set, the doctor runs first
 	CutFrom  string            // the old contract in a cutover
 	Unread   bool              // continue even if the contract fails to load
-	Patient  bool              // OpenTrust waits for a cluster that is settling
+	Patient  bool              // wait for a cluster that is forming, whatever the purpose
 	Shared   bool              // the directory is a shared state, so the path of its contract may be that of another machine
 	Detached bool              // another run may be changing the directory elsewhere, so a revocation is only added beside its records
 	Away     bool              // continue even if the space is away
@@ -54,10 +53,9 @@ type Request struct {
 	// AskPlane may refuse to provision or remove a principal, in a space that has a plane.
 	AskPlane func(values map[string]any) error
 
-	operator *Operator // see [Under]
-	recalled bool      // see [connect.Servers]
-	urgent   bool      // the command is a revocation, which waits for no other
-	applying bool      // the command is apply or callout provision
+	operator *Operator     // see [Under]
+	stated   census.Stated // see [On]; Fit takes precedence
+	forget   []string      // see [target.Request]
 }
 
 // Space is an open space: its directory, its contract and its broker. Each command keeps its own state in a separate type: see
@@ -77,47 +75,21 @@ type Space struct {
 
 	contract *contract.Contract
 	topology *contract.Topology
-	was      string            // the contract that the record named before this run; "" for a new space, and after Open
+	was      string            // the contract that the record named before this run; "" for a new space, and unless it is being provisioned
 	version  string            // of the contract, if the space stores it
-	texts    map[string][]byte // the files of that version; only after Prepare
+	texts    map[string][]byte // the files of that version; only while it is being provisioned
 	unread   bool              // the contract failed to load, see useWithoutContract
 
 	joined []provision.Action // what [Space.join] has changed in the system account, or would
 
 	spare map[string]int64 // how far a restore may raise each account's limits on storage; nil on a cluster, which takes any limit
 
-	brokerLink
-}
-
-// brokerLink has a space's connections to its servers, and what it has learned about them.
-type brokerLink struct {
-	broker  *embedded.Server // nil unless it runs in this process
-	alone   bool             // no broker runs, and another command has the directory's stores
-	dialer  *dialer
-	system  *nats.Conn // connection to an external broker's system account, opened on demand
-	doctor  *nats.Conn // the same, in the doctor role
-	session *provision.Session
-
-	servers  []doctor.ReportServer // the named broker's servers that have answered
-	survey   *survey               // their answers; nil if the doctor did not ask
-	unproven error                 // why a server may miss a change
-	fitness  *Fitness              // nil if the doctor did not run
-	logged   bool                  // the doctor's result is in the log
-	restored bool                  // restoreMemory has run
-
+	servers       servers
+	session       *provision.Session
 	accountWriter *accounts.Writer // see [Space.writer]
-	sites         []*site          // the named broker, and then the directory's others; see [Space.link]
-	linkedAll     bool
-	greeted       map[string]string // ids of the servers at the recorded addresses, as far as they answer
-	away          []keydir.Seen     // see [Space.checkNoneAway]
-	proof         accounts.Proof    // of the last convergence
-	began         time.Time         // when a revocation began
-	stated        int               // the number of servers that its user has stated, or 0
-	countTook     time.Duration     // of the last count of the servers
+	logged        bool             // the doctor's result is in the log
+	restored      bool             // restoreMemory has run
 }
-
-// external reports whether the command reaches servers that run outside of it.
-func (s *Space) external() bool { return s.broker == nil && !s.alone }
 
 // provisioned reports whether the space existed before this run.
 func (s *Space) provisioned() bool { return s.was != "" }
@@ -135,12 +107,7 @@ func (s *Space) Close() {
 	if s.session != nil {
 		s.session.Close()
 	}
-	s.closeLinks()
-	if s.broker != nil && s.env.batch == nil {
-		if err := s.broker.Shutdown(); err != nil {
-			fmt.Fprintf(s.env.Notes, "cotalctl: warning: broker: %s\n", err)
-		}
-	}
+	s.servers.close()
 	if s.dir != nil {
 		s.env.WarnCopied(s.dir, s.name)
 	}
@@ -150,24 +117,6 @@ func (s *Space) Close() {
 	for _, key := range s.drawn {
 		key.Wipe()
 	}
-}
-
-// Prepare opens a space for provisioning, creating the directory if needed. The caller closes it.
-func Prepare(env *Env, req Request) (*Space, error) {
-	s := &Space{env: env, req: req, name: req.Name}
-	recorded, err := Recorded(req.Dir, req.Name)
-	if err != nil {
-		return nil, err
-	}
-	digest := req.digest(recorded)
-	if err := s.resolve(recorded); err != nil { // a wrong request must not make a directory
-		return nil, err
-	}
-	if err := target.InTurn(s.rehearse, s.join, func() error { return s.prepare(recorded, digest) }); err != nil {
-		s.Close()
-		return nil, err
-	}
-	return s, nil
 }
 
 // resolve loads the contract, and merges the request into the space's record.
@@ -181,7 +130,7 @@ func (s *Space) resolve(recorded Record) (err error) {
 	if s.contract, s.topology, err = s.env.load(s.req.Choice, recorded); err != nil {
 		return err
 	}
-	if err := errors.Join(CheckName(s.contract, s.name), s.requireRole(contract.RoleProvision)); err != nil {
+	if err := errors.Join(CheckName(s.contract, s.name), requireRole(s.contract, contract.RoleProvision)); err != nil {
 		return err
 	}
 	s.was = recorded.Contract
@@ -195,40 +144,43 @@ func (s *Space) resolve(recorded Record) (err error) {
 	return nil
 }
 
-// prepare locks the directory and connects. Another command may have changed the record or the contract since they were read.
-func (s *Space) prepare(before Record, digest string) error {
-	if err := s.openDir(); err != nil {
+// prepare makes the directory if it is missing, locks it and connects.
+func (s *Space) prepare() error {
+	before, err := Recorded(s.req.Dir, s.name)
+	if err != nil {
+		return err
+	}
+	digest := s.req.digest(before)
+	if err := s.resolve(before); err != nil { // a wrong request must not make a directory
+		return err
+	}
+	if err := target.InTurn(s.rehearse, s.join, s.openDir); err != nil {
 		return err
 	}
 	if s.dir == nil {
 		s.session = s.space().Open() // a session can plan without a broker
 		return nil
 	}
-	if !reflect.DeepEqual(s.recorded, before) || s.req.digest(s.recorded) != digest {
+	if !reflect.DeepEqual(s.recorded, before) || s.req.digest(s.recorded) != digest { // another command had the lock first
 		if err := s.resolve(s.recorded); err != nil {
 			return err
 		}
 	}
-	return target.InTurn(s.start, s.checkFitness, s.checkAccess)
+	return target.InTurn(s.start, s.checkFitness, s.servers.checkAccess)
 }
 
-// Open opens a space that was provisioned before. The caller closes it.
-func Open(env *Env, req Request) (*Space, error) {
-	d, rec, err := OpenRecorded(req.Dir, req.Name)
-	if err != nil {
-		return nil, err
-	}
-	s := &Space{env: env, req: req, name: rec.Space, dir: d}
-	if err := target.InTurn(s.lock, s.loadRecorded, s.start, s.checkFitness); err != nil {
-		s.Close()
-		return nil, err
-	}
-	return s, nil
-}
-
-// loadRecorded loads the contract that the record names. It needs the lock: the accounts are rebuilt from both, so an earlier reading would
+// loadRecorded locks a space, and then reads its record and its contract. The accounts are rebuilt from both, so an earlier reading would
 // undo the changes of a command that had the lock meanwhile.
-func (s *Space) loadRecorded() (err error) {
+func (s *Space) loadRecorded() error {
+	d, rec, err := OpenRecorded(s.req.Dir, s.req.Name)
+	if err != nil {
+		return err
+	}
+	s.dir = d
+	s.name = rec.Space
+	if err := s.lock(); err != nil {
+		return err
+	}
 	if s.recorded.Contract == "" { // another command has dropped the space
 		return noSpace(s.req.Dir, s.name, nil)
 	}
@@ -272,46 +224,6 @@ func isVacant(dir string) bool {
 	return errors.Is(err, fs.ErrNotExist) || err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !keydir.IsLock(e.Name()) })
 }
 
-// start finds the broker: the named server, the one that runs on the directory, else an embedded one.
-func (s *Space) start() error {
-	s.dialer = &dialer{env: s.env, dir: s.dir, contract: s.contract, topology: s.topology, space: s.name, url: s.req.Server,
-		opts: s.req.Options, timeout: s.req.Timeout, of: s}
-	if b := s.env.batch; b.holds() {
-		s.broker, s.dialer.url = b.broker, b.broker.ClientURL()
-	} else if s.dialer.url == "" && !s.dir.Locked() { // a revocation beside another command
-		running := s.dir.Serving(s.env.Context)
-		s.alone = running == nil
-		if s.alone {
-			return nil
-		}
-		s.dialer.url = running.URL
-	} else if s.dialer.url == "" {
-		config := serverOptions(s.contract)
-		config.Port = -1
-		broker, err := embedded.Start(s.env.Context, embedded.Options{Dir: s.dir, Config: config, Stopping: s.env.Stopping})
-		var running *embedded.RunningError
-		switch {
-		case errors.As(err, &running):
-			s.dialer.url = running.Running.URL
-		case err != nil:
-			return err
-		default:
-			// Connect over loopback. Credentials allow only STANDARD and WEBSOCKET connections, and an in-process connection is neither.
-			s.broker, s.dialer.url = broker, broker.ClientURL()
-			s.env.batch.keep(s)
-		}
-	}
-	if s.req.urgent {
-		s.dialer.preferAnswering()
-	}
-	s.renewSystem()
-	if s.req.urgent && s.broker == nil && s.unlock != nil {
-		s.unlock()
-	}
-	s.session = s.space().Open()
-	return nil
-}
-
 // space describes s for package provision.
 func (s *Space) space() *provision.Space {
 	settings := map[string]string{}
@@ -325,23 +237,8 @@ func (s *Space) space() *provision.Space {
 	if !s.applied() { // apply has never run here, so provision made the policy's unmarked consumers
 		sp.MadeUnmarked = func(string, resources.Config) bool { return true }
 	}
-	if s.dialer != nil {
-		sp.Connect = s.dialer.connect
+	if s.servers.dialer != nil {
+		sp.Connect = s.servers.connect
 	}
 	return sp
-}
-
-// OpenTrust opens a space for a rotation or a move, which must reach every server. servers is their expected number, or 0 to accept a
-// number on which two independent sources agree.
-func OpenTrust(env *Env, req Request, servers int) (*Space, error) {
-	s, err := Open(env, req)
-	if err != nil {
-		return nil, err
-	}
-	find := func() error { return s.findServers(servers, req.Patient) }
-	if err := target.InTurn(s.checkTrustReachesServers, s.checkAccess, find, s.linkAll); err != nil {
-		s.Close()
-		return nil, err
-	}
-	return s, nil
 }

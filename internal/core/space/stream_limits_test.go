@@ -36,7 +36,7 @@ func TestNoRoomNamesTheSizeAndTheFlag(t *testing.T) {
 		size     string
 	}{{0, "8GiB"}, {500 << 20, "500MiB"}} {
 		req.Limits.MaxBytes = c.maxBytes
-		prepared := natstest.Must(Prepare(env, req))(t)
+		prepared := natstest.Must(Open(env, req, ToProvision))(t)
 		err := natstest.Must(prepared.Provision())(t).Apply()
 		prepared.Close()
 		coded, _ := errors.AsType[*exit.Error](err)

@@ -53,7 +53,7 @@ func (s *Space) editSystem() (e *systemEdit, err error) {
 		e.next = s.dir.SystemClaims()
 		return e, nil
 	}
-	if e.tokens, err = s.heldByServers(s.dir.SystemAccount()); err != nil {
+	if e.tokens, err = s.servers.held(s.dir.SystemAccount()); err != nil {
 		return nil, err
 	}
 	if e.next, err = s.dir.MergedSystem(e.tokens); err != nil {
@@ -113,7 +113,7 @@ func (s *Space) applySystem(e *systemEdit) error {
 	if err := s.writeSystem(e); err != nil {
 		return err
 	}
-	return s.convergeSystem()
+	return s.servers.convergeSystem()
 }
 
 // systemKeys plans one scoped key for each of a policy's profiles in the system account, and the removal of the space's other system keys.
@@ -227,7 +227,7 @@ func (s *Space) signedBySystemKey(i keydir.Issued) bool {
 		return false
 	}
 	versions := []*jwt.AccountClaims{s.dir.SystemClaims()}
-	if s.req.urgent {
+	if s.servers.urgent {
 		if e, err := s.editSystem(); err == nil { // the plan reports the error
 			versions = e.held
 		}

@@ -32,6 +32,7 @@ type renewal struct {
 	broker *embedded.Server // if set, it is used instead of req.Server
 	locked *keydir.Dir      // the directory, if the caller has its lock
 	doctor string           // the profile whose credential gains HEALTHZ, or ""
+	urgent bool             // for a revocation, which waits for no lock
 }
 
 // RenewSystem renews the system credentials if they are due. A failure is only a warning: the credentials may still be valid, and an error
@@ -122,12 +123,12 @@ func (r renewal) run(refused bool) (err error) {
 		err = r.underLock(d, refused)
 	} else {
 		wait := r.req.Timeout
-		if r.req.urgent { // the lock's holder has renewed them
+		if r.urgent { // the lock's holder has renewed them
 			wait = 0
 		}
 		err = Edit(r.env, d.Path(), wait, func(d *keydir.Dir) error { return r.underLock(d, refused) })
 	}
-	if !refused && (!creds || r.req.urgent && errors.Is(err, keydir.ErrLocked)) {
+	if !refused && (!creds || r.urgent && errors.Is(err, keydir.ErrLocked)) {
 		return nil // some resolvers take no pushes, and until creds/ is due the rescue credential is not missed
 	}
 	return err
@@ -182,21 +183,13 @@ func (r renewal) connect(to *dialer) (*nats.Conn, error) {
 	return nil, cmp.Or(first, errors.New("the directory has no credential that may push the system account"))
 }
 
-// renewSystem renews the system credentials at the start of a command. An embedded broker stands in for the directory's servers only if it
-// has no others, which would refuse the new credentials.
-func (s *Space) renewSystem() {
-	if remote, err := s.dir.Servers(); s.broker == nil || err == nil && len(remote) == 0 {
-		r := s.renewal()
-		r.broker = s.broker
-		r.ifDue()
-	}
-}
-
-func (s *Space) renewal() renewal {
-	r := renewal{env: s.env, req: s.req}
-	r.req.Server, r.req.Options = s.dialer.url, s.dialer.opts
-	if s.dir.Locked() {
-		r.locked = s.dir
+// renewal returns one through the dialer's servers.
+func (d *dialer) renewal() renewal {
+	r := *cmp.Or(d.renews, &renewal{env: d.env, req: Request{Dir: d.dir.Path(), Timeout: d.timeout}})
+	r.req.Server = d.url
+	r.req.Options = d.opts
+	if d.renews != nil && d.dir.Locked() {
+		r.locked = d.dir
 	}
 	return r
 }
@@ -204,11 +197,8 @@ func (s *Space) renewal() renewal {
 // systemCreds connects with a file of creds/. If a server refuses it, that server may have lost its store or missed a renewal, so the
 // system account is pushed again.
 func (d *dialer) systemCreds(path string) (*nats.Conn, error) {
-	r := renewal{env: d.env, req: Request{Dir: d.dir.Path(), Server: d.url, Options: d.opts, Timeout: d.timeout}}
-	if d.of != nil {
-		r = d.of.renewal()
-		r.req.Server = d.url
-	} else {
+	r := d.renewal()
+	if d.renews == nil {
 		r.ifDue()
 	}
 	nc, err := d.systemFile(path)
@@ -218,10 +208,10 @@ func (d *dialer) systemCreds(path string) (*nats.Conn, error) {
 		return d.systemFile(r.req.Creds)
 	case refused && d.dir.Guest() && r.req.operator != nil: // a plan, which has not added a new key
 		return d.dial(0, r.req.operator.Login...)
-	case refused && d.dir.Guest():
-		return nil, LostKey(d.dir, err)
-	case refused && !r.req.PlanOnly && (d.of == nil || d.of.broker == nil) && r.run(true) == nil:
+	case refused && !d.dir.Guest() && !r.req.PlanOnly && r.broker == nil && r.run(true) == nil:
 		return d.systemFile(path)
+	case refused && r.broker == nil:
+		return nil, LostKey(d.dir, err)
 	case errors.Is(err, connect.ErrExpired):
 		return nil, ExpiredSystem(err, d.dir.Path())
 	}

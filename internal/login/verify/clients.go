@@ -11,8 +11,8 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
@@ -20,7 +20,7 @@ const requestSubject jwt.Subject = "$SYS.REQ.USER.AUTH"
 
 // minted reports whether the callout admitted a connection. Only such a connection has an issuer but shows neither a JWT nor a user key.
 // Tags cannot be used to tell, because older servers drop them.
-func (s *facts) minted(c accounts.Connection) bool {
+func (s *facts) minted(c census.Connection) bool {
 	if c.Issuer == "" || c.JWT != "" || nkeys.IsValidPublicUserKey(c.User) {
 		return false
 	}
@@ -54,12 +54,12 @@ func (s *facts) checkBypass(_ context.Context, r *Result) string {
 }
 
 // isReader reports whether a connection has a JWT of the profile with which the service reads required rows.
-func (s *facts) isReader(c accounts.Connection) bool {
+func (s *facts) isReader(c census.Connection) bool {
 	return s.Rules != nil && s.Rules.Reader != nil && slices.Contains(c.Tags, "profile:"+s.Rules.Reader.Profile.Name)
 }
 
 // namesOf returns a connection's names. It prefers the signed JWT to the user name that the client sent.
-func namesOf(c accounts.Connection) []string {
+func namesOf(c census.Connection) []string {
 	if u, err := jwt.DecodeUserClaims(c.JWT); err == nil && u.Issuer == c.Issuer {
 		return []string{u.Name, u.Subject}
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
@@ -16,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
@@ -29,15 +31,16 @@ const (
 // facts holds the data gathered from the servers.
 type facts struct {
 	Request
+	link      *accounts.Link
 	url       string   // URL of the connected server, without the system user
 	servers   []server // sorted by name
 	connected server   // the server that trial logins go to
 	absent    []Problem
 	issuers   map[string]bool // public keys that the service signs users with
 
-	configs     seen[*natsconf.Config]               // the files that some server is running on
-	accounts    map[string]seen[*jwt.AccountClaims]  // operator mode: each server's copy of an account, by public key
-	connections map[string]seen[accounts.Connection] // keyed by Signer.Account
+	configs     seen[*natsconf.Config]              // the files that some server is running on
+	accounts    map[string]seen[*jwt.AccountClaims] // operator mode: each server's copy of an account, by public key
+	connections map[string]seen[census.Connection]  // keyed by Signer.Account
 }
 
 type server struct {
@@ -62,7 +65,7 @@ func (s *seen[T]) gap(status Status, hint, message string) {
 }
 
 func gather(ctx context.Context, nc *nats.Conn, req Request) (*facts, error) {
-	s := &facts{Request: req, accounts: map[string]seen[*jwt.AccountClaims]{}, connections: map[string]seen[accounts.Connection]{}}
+	s := &facts{Request: req, accounts: map[string]seen[*jwt.AccountClaims]{}, connections: map[string]seen[census.Connection]{}}
 	s.url, s.issuers = connect.Redacted(nc.ConnectedUrl()), map[string]bool{}
 	for _, signer := range s.Keys.Accounts {
 		s.issuers[calloutkeys.Public(signer.Seed)] = true
@@ -77,8 +80,8 @@ func gather(ctx context.Context, nc *nats.Conn, req Request) (*facts, error) {
 	}
 	examined := append(s.targets(), s.Keys.Callout.Account)
 	for _, account := range examined {
-		list, err := accounts.Connections(ctx, nc, account, len(s.servers), account == s.Keys.Callout.Account)
-		found := seen[accounts.Connection]{list, s.absent}
+		list, err := s.link.Connections(ctx, account, account == s.Keys.Callout.Account)
+		found := seen[census.Connection]{list, s.absent}
 		if err != nil {
 			found.gap(Unknown, hintSystem, err.Error())
 		}
@@ -86,26 +89,28 @@ func gather(ctx context.Context, nc *nats.Conn, req Request) (*facts, error) {
 	}
 	if operator {
 		for _, account := range append(examined, s.connected.SystemAccount) {
-			s.accounts[account] = s.findAccount(ctx, nc, account)
+			s.accounts[account] = s.findAccount(ctx, account)
 		}
 	}
 	return s, s.matchConfigs()
 }
 
 func (s *facts) findServers(ctx context.Context, nc *nats.Conn) error {
-	census, err := accounts.Count(ctx, nc, nc.Opts.Timeout)
+	s.link = &accounts.Link{Doctor: nc}
+	err := s.link.Count(ctx, nc.Opts.Timeout, time.Now)
 	if errors.Is(err, accounts.ErrNobody) {
 		return errors.New("the user is not in the system account")
 	} else if err != nil {
 		return err
 	}
-	// Pass the number of servers. Otherwise Gather waits for its whole timeout on a cluster without JetStream.
-	snapshot, err := doctor.Gather(ctx, nc, doctor.Options{Servers: len(census.Names), Timeout: nc.Opts.Timeout, Now: s.Now})
+	counted := s.link.Census
+	counted.Expect(0, nil)
+	snapshot, err := doctor.Gather(ctx, nc, doctor.Options{Servers: len(counted.Home().Members), Timeout: nc.Opts.Timeout, Now: s.Now})
 	if err != nil {
 		return err
 	}
 	for _, a := range snapshot.Varz.Answers {
-		if a.Data != nil {
+		if a.Data != nil && s.link.Servers[a.Server.ID] != "" {
 			s.servers = append(s.servers, server{a.Server.ID, a.Server.Name, a.Data})
 		}
 	}
@@ -115,20 +120,16 @@ func (s *facts) findServers(ctx context.Context, nc *nats.Conn) error {
 		return errors.New("the connected server did not answer VARZ")
 	}
 	s.connected = s.servers[i]
-	if len(s.servers) < census.Expected {
-		s.absent = []Problem{{Unknown, fmt.Sprintf("only %d of %d servers answered", len(s.servers), census.Expected),
+	if expected := len(s.link.Servers) + len(counted.Absent()); len(s.servers) < expected {
+		s.absent = []Problem{{Unknown, fmt.Sprintf("only %d of %d servers answered", len(s.servers), expected),
 			"cotalctl doctor says which are missing"}}
 	}
 	return nil
 }
 
-func (s *facts) findAccount(ctx context.Context, nc *nats.Conn, account string) seen[*jwt.AccountClaims] {
+func (s *facts) findAccount(ctx context.Context, account string) seen[*jwt.AccountClaims] {
 	found := seen[*jwt.AccountClaims]{gaps: s.absent}
-	link := accounts.Link{Doctor: nc, Servers: map[string]string{}}
-	for _, v := range s.servers {
-		link.Servers[v.id] = v.name
-	}
-	held, err := link.Enforced(ctx, account)
+	held, err := s.link.Enforced(ctx, account)
 	if err != nil {
 		found.gap(Unknown, hintSystem, fmt.Sprintf("account %s: %v", s.label(account), err))
 		return found

@@ -234,6 +234,7 @@ type Info struct {
 	JetStream  bool   `json:"jetstream"`
 	NeedsLogin bool   `json:"auth_required"`
 	Domain     string `json:"domain"`
+	Nonce      string `json:"nonce"` // a server that trusts an operator always sends one
 }
 
 // Read reads an INFO line.

@@ -1,15 +1,60 @@
-// Package sysapi sends a request that every server answers, such as those below $SYS.REQ, and recognizes a subject that a server denied.
+// Package sysapi is the only one that sends a request that every server answers, such as those below $SYS.REQ. It asks for compressed
+// answers, and recognizes a subject that a server denied.
 package sysapi
 
 import (
+	"bytes"
+	"compress/gzip"
 	"context"
 	"crypto/rand"
 	"errors"
+	"io"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/nats-io/nats.go"
 )
+
+// Ping begins the subjects of the monitoring requests to all servers.
+const Ping = "$SYS.REQ.SERVER.PING."
+
+// Lookup returns the subject on which each full resolver answers with its JWT of an account.
+func Lookup(account string) string { return "$SYS.REQ.ACCOUNT." + account + ".CLAIMS.LOOKUP" }
+
+// bulky are the requests whose answers grow with what a server holds.
+var bulky = []string{"ACCOUNTZ", "CONNZ", "HEALTHZ", "JSZ", "LEAFZ"}
+
+// Send publishes a request. Read its answers with [Body]. They are compressed if they can be large, because a server closes a leaf node
+// connection over which more than max_payload arrives.
+func Send(nc *nats.Conn, subject, reply string, body []byte) error {
+	msg := &nats.Msg{Subject: subject, Reply: reply, Data: body}
+	last := subject[strings.LastIndexByte(subject, '.')+1:]
+	if slices.Contains(bulky, last) && nc.HeadersSupported() {
+		msg.Header = nats.Header{"Accept-Encoding": {"gzip"}}
+	}
+	return nc.PublishMsg(msg)
+}
+
+// maxBody limits an answer after decompression.
+const maxBody = 64 << 20
+
+// Body returns the text of an answer. One that cannot be decompressed is returned as it is, and so fails to parse.
+func Body(msg *nats.Msg) []byte {
+	if msg.Header.Get("Content-Encoding") != "gzip" {
+		return msg.Data
+	}
+	r, err := gzip.NewReader(bytes.NewReader(msg.Data))
+	if err != nil {
+		return msg.Data
+	}
+	text, err := io.ReadAll(io.LimitReader(r, maxBody))
+	if err != nil {
+		return msg.Data
+	}
+	return text
+}
 
 // Denied reports whether err is a server's refusal to publish or subscribe to the subject. The call itself does not return such an error. It
 // arrives at the error handler, or as the connection's last error.
@@ -26,7 +71,7 @@ func Broadcast(ctx context.Context, nc *nats.Conn, subject string, body []byte, 
 	}
 	defer sub.Unsubscribe()
 	before := nc.LastError()
-	if err := errors.Join(sub.SetPendingLimits(-1, -1), nc.PublishRequest(subject, sub.Subject, body)); err != nil {
+	if err := errors.Join(sub.SetPendingLimits(-1, -1), Send(nc, subject, sub.Subject, body)); err != nil {
 		return err
 	}
 	if err := nc.FlushWithContext(ctx); err != nil {
@@ -42,8 +87,31 @@ func Broadcast(ctx context.Context, nc *nats.Conn, subject string, body []byte, 
 		} else if err != nil {
 			return err
 		}
+		msg.Data = Body(msg)
 		if enough, err := take(msg); enough || err != nil {
 			return err
 		}
 	}
+}
+
+// Gather is [Broadcast] for servers of which some may be silent. It waits for the first answer up to the connection's timeout, and after it
+// for so long. That the others are late is no error.
+func Gather(ctx context.Context, nc *nats.Conn, subject string, body []byte, wait time.Duration, take func([]byte) (bool, error)) error {
+	bounded, cancel := context.WithTimeout(ctx, nc.Opts.Timeout)
+	defer cancel()
+	var quiet *time.Timer
+	err := Broadcast(bounded, nc, subject, body, func(msg *nats.Msg) (bool, error) {
+		if quiet == nil {
+			quiet = time.AfterFunc(wait, cancel)
+		}
+		return take(msg.Data)
+	})
+	if quiet == nil {
+		return err
+	}
+	quiet.Stop()
+	if ctx.Err() == nil && errors.Is(err, bounded.Err()) {
+		return nil
+	}
+	return err
 }

@@ -57,7 +57,7 @@ func (l Login) Allows(subj string) bool {
 
 // Ask returns the connected server's view of the login. On an error it returns l.
 func (l Login) Ask(ctx context.Context, nc *nats.Conn) (Login, error) {
-	sub, err := l.Send(ctx, nc, Subject, nil)
+	sub, err := l.send(ctx, nc, Subject, nil)
 	if err != nil {
 		return l, err
 	}
@@ -103,7 +103,7 @@ func Read(answer []byte) (login Login, server string, err error) {
 
 // Request returns the first answer. Unlike the library's, it does not wait for its timeout after the server has refused the request.
 func (l Login) Request(ctx context.Context, nc *nats.Conn, subj string, body []byte) ([]byte, error) {
-	sub, err := l.Send(ctx, nc, subj, body)
+	sub, err := l.send(ctx, nc, subj, body)
 	if err != nil {
 		return nil, err
 	}
@@ -115,8 +115,8 @@ func (l Login) Request(ctx context.Context, nc *nats.Conn, subj string, body []b
 	return m.Data, nil
 }
 
-// Send sends a request, and returns the subscription of its answers.
-func (l Login) Send(ctx context.Context, nc *nats.Conn, subj string, body []byte) (*nats.Subscription, error) {
+// send sends a request, and returns the subscription of its answers.
+func (l Login) send(ctx context.Context, nc *nats.Conn, subj string, body []byte) (*nats.Subscription, error) {
 	refusal := fmt.Errorf("%w publish to %s", ErrRefused, subj)
 	if !l.Allows(subj) {
 		return nil, refusal

@@ -182,7 +182,7 @@ func (p *planner) planStores() error {
 	} else if p.next.Contract == "" && p.old.Replicas > 1 {
 		req.Replicas, replicas = p.old.Replicas, strconv.Itoa(p.old.Replicas)
 	}
-	s, err := space.Prepare(p.env, req)
+	s, err := space.Open(p.env, req, space.ToProvision)
 	if err != nil {
 		return err
 	}

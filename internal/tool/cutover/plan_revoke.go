@@ -7,6 +7,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -67,7 +68,7 @@ func (p *planner) isOld(i keydir.Issued) bool {
 func (p *planner) verify(accounts []*keydir.Account) error {
 	req := p.req.Request
 	req.Name, req.Choice, req.PlanOnly = p.old.Space, space.Choice{}, true
-	s, err := space.Open(p.env, req)
+	s, err := space.Open(p.env, req, space.ToEdit)
 	if err != nil {
 		return err
 	}
@@ -85,6 +86,9 @@ func (p *planner) verify(accounts []*keydir.Account) error {
 		} else if len(e.JWTs) < want {
 			p.check.State = Failed
 			p.check.say("%d of %d servers answered; start the others, or name them with --server", len(e.JWTs), want)
+		} else if e.Missed != nil && p.check.State != Failed {
+			p.check.State = Failed
+			p.check.say("%s; %s", e.Missed, exit.Advice(e.Missed))
 		}
 	}
 	p.judgeServers()

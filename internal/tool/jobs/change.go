@@ -71,7 +71,7 @@ func (c Changer) Repair(change *space.Change) error {
 // Provision creates or repairs a space. With adopt it only makes an outdated copy of the directory the current one.
 func (c Changer) Provision(env *space.Env, w *workspace.Workspace, req space.Request, adopt bool) (*space.Change, error) {
 	req.PlanOnly, req.Shared = c.PlanOnly, w.State != nil
-	s, err := space.Prepare(env, req)
+	s, err := space.Open(env, req, space.ToProvision)
 	if err != nil {
 		return nil, err
 	}
@@ -92,13 +92,12 @@ type Revocation struct {
 	User     string // as for [space.Space.Revoke], or another program's signing key
 	Account  string
 	Outdated bool // instead of a user, all credentials that have more than the contract gives
-	Servers  int  // how many must accept the change; 0 has them counted
 }
 
 // Revoke shuts users out, and removes their Secrets. It acts on the servers that answer, and then reports the missing ones.
 func (c Changer) Revoke(env *space.Env, w *workspace.Workspace, req space.Request, r Revocation) error {
 	req.PlanOnly, req.Detached = c.PlanOnly, w.State.Detached()
-	s, err := space.OpenToRevoke(env, req, r.Servers)
+	s, err := space.Open(env, req, space.ToRevoke)
 	if err != nil {
 		return err
 	}

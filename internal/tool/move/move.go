@@ -212,9 +212,7 @@ func (m *Move) await(wait time.Duration, try func() error) error {
 
 // on opens the space on the source or the target and calls work. Only one directory is locked at a time, so opposite moves cannot deadlock.
 func (m *Move) on(req space.Request, work func(*space.Space) error) error {
-	servers := req.StatedServers()
-	req.Fit = nil
-	s, err := space.OpenRunning(m.env, req, servers)
+	s, err := space.Open(m.env, req, space.ToMove)
 	if err != nil {
 		return err
 	}

@@ -9,13 +9,13 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/core/accounts"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
 // configuration writes the accounts and connected logins of a server without JWTs in the syntax of its configuration, so that they are
 // read as any other.
-func configuration(known map[string]*account, connected []accounts.Connection) string {
+func configuration(known map[string]*account, connected []census.Connection) string {
 	logins, system := map[string][]string{}, ""
 	for _, c := range connected {
 		if account := cmp.Or(c.Account, natsconf.GlobalAccount); c.User != "" {

@@ -6,34 +6,32 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
-	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
-	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
+	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 	"github.com/cotalctl/cotalctl/internal/nats/whoami"
 )
-
-const ping = "$SYS.REQ.SERVER.PING."
 
 // survey is one call of Read.
 type survey struct {
 	*inventory.Seen
-	ctx     context.Context
-	nc      *nats.Conn
-	me      whoami.Login
-	wait    time.Duration
-	servers int // how many have answered the doctor
+	ctx  context.Context
+	nc   *nats.Conn
+	me   whoami.Login
+	wait time.Duration
+	all  census.Audience
 }
 
 // Read asks the servers behind a connection. An ordinary login shows only the streams of its own account.
@@ -47,17 +45,17 @@ func Read(ctx context.Context, nc *nats.Conn, name string, wait time.Duration) (
 		s.ownStreams(own)
 		return s.Seen, nil
 	}
-	report := doctor.Judge(snapshot, doctor.Floors{}, doctor.Expect{NoContract: true})
-	s.servers = len(report.Servers)
-	if !report.Complete {
-		s.Unread = append(s.Unread, "some servers may not have answered; cotalctl doctor --contract none names them")
+	trust, err := s.count()
+	if err != nil {
+		s.note("the servers", err)
+		return s.Seen, ctx.Err()
 	}
 	s.allStreams(snapshot)
-	trust := s.trust()
 	known, connected := s.accounts(trust.Operators != nil), s.connections()
 	s.Accounts = sorted.Keys(known)
 	if trust.Operators == nil {
-		s.Conf, s.Unseen = configuration(known, connected), []string{"users who are not connected", "permissions"}
+		s.Conf = configuration(known, connected)
+		s.Unseen = append(s.Unseen, "users who are not connected", "permissions")
 	} else {
 		s.System = trust.System
 		s.addJWTs(trust.Tokens, known, connected)
@@ -85,9 +83,12 @@ func (s *survey) ownStreams(own *doctor.Login) {
 }
 
 func (s *survey) allStreams(snapshot *doctor.Snapshot) {
+	for _, name := range snapshot.Spared {
+		s.Unread = append(s.Unread, "server "+name+" holds more than its leaf node connection can carry; ask it with --server")
+	}
 	had := map[[2]string]bool{}
 	for _, page := range snapshot.Health.Stores {
-		if page.Refused != "" || len(page.Answers) < s.servers {
+		if page.Refused != "" || len(page.Answers) < len(s.all.Servers) {
 			s.Unread = sorted.Set(s.Unread, []string{"some streams may be missing: " + cmp.Or(page.Refused, "a server has not answered JSZ")})
 		}
 		for _, answer := range page.Answers {
@@ -106,29 +107,45 @@ func (s *survey) allStreams(snapshot *doctor.Snapshot) {
 	})
 }
 
-// ask passes the data of the answers to take, until that has enough or all servers have answered.
-func (s *survey) ask(subject, body string, take func(data []byte) (enough bool)) error {
-	ctx, cancel := context.WithTimeout(s.ctx, s.wait)
-	defer cancel()
-	sub, err := s.me.Send(ctx, s.nc, subject, []byte(body))
+// count finds the servers, and returns whom the connected one trusts. Its Operators are nil if it takes no JWTs.
+func (s *survey) count() (census.Trust, error) {
+	c, err := census.Take(s.ctx, s.nc, min(s.wait, doctor.DefaultTimeout), time.Now)
 	if err != nil {
-		return err
+		return census.Trust{}, err
 	}
-	defer sub.Unsubscribe() //nolint:errcheck // the connection is closed soon
-	for range s.servers {
-		m, err := sub.NextMsgWithContext(ctx)
-		if err != nil {
-			return fmt.Errorf("no answer to %s: %w", subject, err)
-		}
-		var answer struct{ Data json.RawMessage }
-		if json.Unmarshal(m.Data, &answer) != nil { // the answer to a lookup is a bare JWT
-			answer.Data = m.Data
-		}
-		if len(answer.Data) > 0 && take(answer.Data) {
-			break
-		}
+	s.all = c.Audience(s.nc)
+	s.all.Wait = s.wait
+	c.Expect(0, nil)
+	missing := append(slice.Map(c.Absent(), census.Absentee.String), c.Regions()...)
+	switch {
+	case len(missing) > 0:
+		s.Unread = append(s.Unread, "some servers have not answered: "+textfmt.Some(missing, 5))
+	case slices.ContainsFunc(c.Clusters(), func(cluster *census.Cluster) bool { return !cluster.Proven() }):
+		s.Unread = append(s.Unread, "some servers may not have answered; cotalctl doctor --contract none says why")
 	}
-	return nil
+	leaves := census.LeafNames(census.Roll{Brokers: []*census.Census{c}}.Unasked())
+	if leaves = sorted.Set(leaves, sorted.Values(census.Names(slice.Filter(c.Servers, c.OwnLogins)))); len(leaves) > 0 {
+		s.Unseen = append(s.Unseen, "the users behind the leaf node connections with "+textfmt.Some(leaves, 5))
+	}
+	if c.Connected.System == "" {
+		s.note("the operator", fmt.Errorf("%w publish to %sVARZ", whoami.ErrRefused, sysapi.Ping))
+	}
+	return c.Connected.Trust, nil
+}
+
+// ask returns the data of every server's answer to ACCOUNTZ.
+func (s *survey) ask(what string, options map[string]any) []json.RawMessage {
+	answers, err := s.all.Ask(s.ctx, sysapi.Ping+"ACCOUNTZ", options)
+	s.note(what, cmp.Or(err, s.all.Silent(answers)))
+	if len(answers) > 0 { // a server that has frozen is waited for once
+		maps.DeleteFunc(s.all.Servers, func(id, _ string) bool {
+			_, answered := answers[id]
+			return !answered
+		})
+	}
+	byName := sorted.Values(answers)
+	slices.SortStableFunc(byName, func(a, b census.Answer) int { return cmp.Compare(a.Server.Name, b.Server.Name) })
+	return slice.Map(byName, func(a census.Answer) json.RawMessage { return a.Data })
 }
 
 func (s *survey) note(what string, err error) {
@@ -137,86 +154,13 @@ func (s *survey) note(what string, err error) {
 	}
 }
 
-// trust returns whom the servers trust. Its Operators are nil if they take no JWTs.
-func (s *survey) trust() (trust accounts.Trust) {
-	s.note("the operator", s.ask(ping+"VARZ", "", func(data []byte) bool { return json.Unmarshal(data, &trust) == nil }))
-	return trust
-}
-
-// account is what ACCOUNTZ says of one account.
-type account struct {
-	System    bool `json:"is_system"`
-	JetStream bool `json:"jetstream_enabled"`
-	JWT       string
-	Exports   []struct {
-		jwt.Export
-		Approved []string `json:"approved_accounts"`
-	}
-	Imports  []jwt.Import
-	Mappings map[string][]struct {
-		Subject, Cluster string
-		Weight           int
-	}
-}
-
-// accounts returns the accounts that a server has loaded, by name or key. With stored, it adds those that only a resolver has.
-func (s *survey) accounts(stored bool) map[string]*account {
-	var names []string
-	s.note("the accounts", s.ask(ping+"ACCOUNTZ", "", func(data []byte) bool {
-		var z struct{ Accounts []string }
-		_ = json.Unmarshal(data, &z) // then this server has none
-		names = append(names, z.Accounts...)
-		return false
-	}))
-	all := map[string]*account{}
-	for _, name := range sorted.Set(names) {
-		request, _ := json.Marshal(map[string]string{"account": name}) // strings always encode
-		s.note("some accounts", s.ask(ping+"ACCOUNTZ", string(request), func(data []byte) bool {
-			var z struct {
-				Detail *account `json:"account_detail"`
-			}
-			if json.Unmarshal(data, &z) == nil && z.Detail != nil {
-				all[name] = z.Detail
-			}
-			return all[name] != nil
-		}))
-	}
-	if stored {
-		s.addStored(all)
-	}
-	return all
-}
-
-func (s *survey) addStored(all map[string]*account) {
-	var keys []string
-	err := s.ask("$SYS.REQ.CLAIMS.LIST", "", func(data []byte) bool { return json.Unmarshal(data, &keys) == nil })
-	if errors.Is(err, whoami.ErrRefused) || errors.Is(err, nats.ErrNoResponders) {
-		s.Unseen = append(s.Unseen, "accounts that no client has used since the servers started")
-		return
-	}
-	s.note("the accounts", err)
-	for _, key := range keys {
-		if all[key] != nil || !nkeys.IsValidPublicAccountKey(key) {
-			continue
-		}
-		s.note("some accounts", s.ask("$SYS.REQ.ACCOUNT."+key+".CLAIMS.LOOKUP", "", func(token []byte) bool {
-			all[key] = &account{JWT: string(token)}
-			return true
-		}))
-	}
-}
-
-func (s *survey) connections() []accounts.Connection {
-	if !s.me.Allows(ping + "CONNZ") {
-		s.note("the connected users", fmt.Errorf("%w publish to %sCONNZ", whoami.ErrRefused, ping))
-		return nil
-	}
-	all, err := accounts.Connections(s.ctx, s.nc, "", s.servers, false)
+func (s *survey) connections() []census.Connection {
+	all, err := s.all.Connections(s.ctx, census.AllConnections, map[string]any{"auth": true})
 	s.note("the connected users", err)
 	return all
 }
 
-func (s *survey) addJWTs(operators []string, known map[string]*account, connected []accounts.Connection) {
+func (s *survey) addJWTs(operators []string, known map[string]*account, connected []census.Connection) {
 	s.JWTs, s.Unseen = operators, append(s.Unseen, "users who are not connected")
 	for _, a := range sorted.Values(known) {
 		if a.JWT != "" {

@@ -47,7 +47,7 @@ func (r *batchRun) provisionSpace(l *batchLine, c *spacecmd.ProvisionSpaceCmd) {
 	req, err := c.Fill(r.request(l.result.Space))
 	req.Creds, req.Fit = r.Creds, r.fit()
 	if err == nil {
-		err = r.shared.Edit(func(env *space.Env) (*space.Space, error) { return space.Prepare(env, req) }, func(s *space.Space) error {
+		err = r.shared.Edit(func(env *space.Env) (*space.Space, error) { return space.Open(env, req, space.ToProvision) }, func(s *space.Space) error {
 			change, err := s.Provision()
 			changed, err = r.carryOut(l, change, err)
 			return err
@@ -209,7 +209,7 @@ func (r *batchRun) revoke(lines []*batchLine, account string) {
 	var servers []string
 	behind := false // the directory was up to date, but a server was not
 	err := r.shared.Edit(func(env *space.Env) (*space.Space, error) {
-		return space.OpenToRevoke(env, req, r.servers.Expected)
+		return space.Open(env, req, space.ToRevoke)
 	}, func(s *space.Space) error {
 		change, err := s.RevokeAll(all, account, r.StopOnError)
 		if err := (flags.PlanFlags{Plan: r.Plan}).CarryOut(r.app, change, err); err != nil {

@@ -42,7 +42,9 @@ func overtakenBy(t *testing.T, other func()) *space.Env {
 // A command that waits for the lock while apply narrows the policy must not bring the old permissions back.
 func TestWaitingCommandKeepsTheNewPolicy(t *testing.T) {
 	t.Parallel()
-	trust := func(env *space.Env, req space.Request) (*space.Space, error) { return space.OpenTrust(env, req, 0) }
+	trust := func(env *space.Env, req space.Request) (*space.Space, error) {
+		return space.Open(env, req, space.ToRotate)
+	}
 	for name, c := range map[string]struct {
 		open func(*space.Env, space.Request) (*space.Space, error)
 		plan func(*space.Space) (*space.Change, error)
@@ -79,7 +81,7 @@ func TestWaitingCommandKeepsTheNewRecord(t *testing.T) {
 		command(t, 0, "provision", "space", "main", "--dir", dir, "--contract", "aep-0.1", "--max-bytes", size, "--timeout", patience.String())
 	}
 	resize("32MiB")
-	s := must.Get(space.Prepare(overtakenBy(t, func() { resize("64MiB") }), space.Request{Dir: dir, Name: "main", Timeout: patience}))
+	s := must.Get(space.Open(overtakenBy(t, func() { resize("64MiB") }), space.Request{Dir: dir, Name: "main", Timeout: patience}, space.ToProvision))
 	defer s.Close()
 	must.OK(must.Get(s.Provision()).Apply())
 	if diff := cmp.Diff(keydir.Limits{MaxBytes: 64 << 20}, must.Get(space.Recorded(dir, "main")).Limits); diff != "" {

@@ -148,7 +148,7 @@ func TestHostServicesOutlastAShutAccount(t *testing.T) {
 			ready(true)
 			s.setAway("main", "a test")
 			env := &space.Env{Context: t.Context(), Now: time.Now, Rand: rand.Reader, Notes: io.Discard}
-			moving := cotaltest.Must(space.OpenTrust(env, space.Request{Dir: filepath.Join(s.work, ".cotal"), Away: true, Timeout: patience}, 0))(t)
+			moving := cotaltest.Must(space.Open(env, space.Request{Dir: filepath.Join(s.work, ".cotal"), Away: true, Timeout: patience}, space.ToRotate))(t)
 			defer moving.Close()
 			s.ok(moving.Shut())
 			ready(false)

@@ -109,13 +109,13 @@ func TestRevokeDuringAShutdown(t *testing.T) {
 	url := natstest.StartServers(t, spaceservers.Plan(t, must.Get(keydir.Open(dir)), 3)).Embedded[0].ClientURL()
 	env := testApp(context.Background()).Env()
 	req := space.Request{Dir: dir, Name: "shop", Server: url, Timeout: patience}
-	revoking := must.Get(space.OpenToRevoke(env, req, 0))
+	revoking := must.Get(space.Open(env, req, space.ToRevoke))
 	defer revoking.Close()
 	change := must.Get(revoking.Revoke(ann, ""))
 
 	req.Away = true
 	must.OK(space.Mark(env, req, "", "it is being moved"))
-	moving := must.Get(space.OpenTrust(env, req, 0))
+	moving := must.Get(space.Open(env, req, space.ToRotate))
 	defer moving.Close()
 	must.OK(moving.Shut())
 	command(t, 3, "revoke", bob, "--dir", dir, "--server", url)

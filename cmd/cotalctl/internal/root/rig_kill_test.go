@@ -91,7 +91,7 @@ func (k *killer) run(a *app.App, op, dir string) error {
 	if change == nil {
 		return fmt.Errorf("unknown operation %q", op)
 	}
-	s, err := space.OpenTrust(env, req, 0)
+	s, err := space.Open(env, req, space.ToRotate)
 	if err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (k *killer) run(a *app.App, op, dir string) error {
 
 // space runs "provision space main", including the creation of the directory.
 func (k *killer) space(env *space.Env, req space.Request) error {
-	s, err := space.Prepare(env, req)
+	s, err := space.Open(env, req, space.ToProvision)
 	if err != nil {
 		return err
 	}

@@ -53,7 +53,7 @@ func (s transferSite) request() space.Request {
 
 func (s transferSite) with(do func(*space.Space)) {
 	s.t.Helper()
-	opened := cotaltest.Must(space.Open(s.env(), s.request()))(s.t)
+	opened := cotaltest.Must(space.Open(s.env(), s.request(), space.ToEdit))(s.t)
 	defer opened.Close()
 	do(opened)
 }
@@ -99,7 +99,7 @@ func (s transferSite) settled() {
 	s.t.Helper()
 	req := s.request()
 	req.PlanOnly = true
-	prepared := cotaltest.Must(space.Prepare(s.env(), req))(s.t)
+	prepared := cotaltest.Must(space.Open(s.env(), req, space.ToProvision))(s.t)
 	defer prepared.Close()
 	for _, a := range cotaltest.Must(prepared.Provision())(s.t).Plan.Actions {
 		if a.Action != "none" {

@@ -22,6 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 // An instance of the service may only answer logins, so it cannot be asked anything. It keeps a second connection instead, its beacon, whose
@@ -111,12 +112,12 @@ func InstancesOn(ctx context.Context, links []*accounts.Link, account string) (*
 	return in, err
 }
 
-func connections(ctx context.Context, links []*accounts.Link, account string) (all []accounts.Connection, err error) {
+func connections(ctx context.Context, links []*accounts.Link, account string) (all []census.Connection, err error) {
 	for _, l := range links {
 		if l.Doctor == nil { // a broker in this process has no clients
 			continue
 		}
-		found, err := accounts.Connections(ctx, l.Doctor, account, len(l.Servers), false)
+		found, err := l.Connections(ctx, account, false)
 		if err != nil {
 			return nil, connect.Explained("ask which policy the callout serves", err)
 		}
@@ -179,13 +180,13 @@ func narrowedIn(plan *apply.Plan, old, next *contract.Contract) (profiles []stri
 
 // nameLogins adds to the plan the open logins of some profiles. A server applies a login's permissions for as long as its connection lasts.
 func nameLogins(ctx context.Context, plan *apply.Plan, links []*accounts.Link, in, profiles []string) error {
-	var logins []accounts.Connection
+	var logins []census.Connection
 	for _, account := range in {
 		all, err := connections(ctx, links, account)
 		if err != nil {
 			return err
 		}
-		logins = append(logins, slice.Filter(all, func(c accounts.Connection) bool { return c.JWT == "" && !nkeys.IsValidPublicUserKey(c.User) })...)
+		logins = append(logins, slice.Filter(all, func(c census.Connection) bool { return c.JWT == "" && !nkeys.IsValidPublicUserKey(c.User) })...)
 	}
 	for _, profile := range profiles {
 		var names []string

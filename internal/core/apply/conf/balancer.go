@@ -34,7 +34,10 @@ func (r *rollout) behindBalancer(first server) []server {
 				if r.granted(nc, account, r.proofSubject(r.rec.Digest)) {
 					loaded[id]++
 				}
-				found[id] = server{url: first.url, id: id, name: nc.ConnectedServerName(), admits: true, holds: loaded[id] == len(accounts), shared: true}
+				s := server{url: first.url, admits: true, holds: loaded[id] == len(accounts), shared: true, leaves: found[id].leaves,
+					unlisted: found[id].unlisted}
+				r.describe(&s, nc, account)
+				found[id] = s
 			}
 			conn.Close()
 		}

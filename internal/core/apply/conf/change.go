@@ -35,6 +35,7 @@ func (r *rollout) planChange() error {
 		return err
 	}
 	r.rec.Deletes = r.DeleteConsumers
+	r.rec.Lists = r.conf.joinsOthers() || len(r.servers) > 1
 	var c change
 	var err error
 	for again := true; again; again = r.keep(kept, unused(r.conf, c.after, c.draft)) {

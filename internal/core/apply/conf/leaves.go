@@ -8,8 +8,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
-	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
@@ -63,12 +63,16 @@ func (r *rollout) settleLeaves() {
 		stale.Before = r.Now()
 		r.rec.Stale[id] = stale
 	}
+	if len(r.rec.Stale) > 0 && len(r.lacking()) == 0 { // a leaf node may have left while a later server was awaited
+		r.servers = nil
+		r.survey()
+	}
 	r.lingering = r.checkLeaves()
 }
 
 // checkLeaves names the leaf nodes that still have old grants, once every server has the new ones.
 func (r *rollout) checkLeaves() (found []string) {
-	if !r.everywhere() {
+	if len(r.servers) == 0 || len(r.lacking()) > 0 {
 		return nil
 	}
 	visible := r.conf.takesLeaves() && !r.conf.Root.Get("no_system_account").True()
@@ -78,40 +82,18 @@ func (r *rollout) checkLeaves() (found []string) {
 			if !visible || !slices.Contains(sorted.Values(r.rec.Accounts), stale.Account) {
 				break
 			}
-			if connected, err := r.hasLeaf(s, id, stale); err != nil {
-				found = append(found, fmt.Sprintf("%s on %s (cannot be queried: %v)", stale.User, s, err))
-			} else if connected {
+			isOld := func(c census.Connection) bool {
+				return c.User == id && c.Account == stale.Account && !c.Start.After(stale.Before)
+			}
+			if s.unlisted != nil {
+				found = append(found, fmt.Sprintf("%s on %s (cannot be queried: %v)", stale.User, s, s.unlisted))
+			} else if slices.ContainsFunc(s.leaves, isOld) {
 				found = append(found, fmt.Sprintf("%s on %s", stale.User, s))
 			}
 		}
-		if len(found) == before {
+		if len(found) == before && r.everywhere() {
 			delete(r.rec.Stale, id)
 		}
 	}
 	return found
-}
-
-// hasLeaf reports whether a leaf node with the old grants is connected. It compares ages instead of times, because the server's clock may
-// differ.
-func (r *rollout) hasLeaf(s server, id string, stale staleLeaf) (bool, error) {
-	conn, err := r.dial(s.url, stale.Account)
-	if err != nil {
-		return false, err
-	}
-	defer conn.Close()
-	var answer struct {
-		Now         time.Time
-		Connections []struct {
-			Kind  string
-			Start time.Time
-		}
-	}
-	age := r.Now().Sub(stale.Before)
-	err = r.request(conn.NATS(), inventory.OwnConnections, map[string]any{"server_name": s.name, "exact_match": true, "auth": true, "user": id}, &answer)
-	for _, c := range answer.Connections {
-		if c.Kind == "Leafnode" && answer.Now.Sub(c.Start) >= age {
-			return true, nil
-		}
-	}
-	return false, err
 }

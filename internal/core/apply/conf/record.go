@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
@@ -52,6 +53,9 @@ type record struct {
 	Leaving []login `json:"leaving,omitempty"` // logins that this revision revokes; kept only until the sections are written
 	Reached bool    `json:"reached,omitempty"` // a server has answered in some run
 	Deletes bool    `json:"deletes,omitempty"` // apply's own login may delete consumers, until the sections change again
+	Lists   bool    `json:"lists,omitempty"`   // it may list connections, to find leaf nodes; an upgrade alone does not change the sections for that
+
+	Servers census.Memory `json:"servers,omitzero"`
 
 	OwnHashes map[string]string `json:"own_hashes,omitempty"` // of the passwords of apply's own logins, by account; nil if those are nkeys
 }

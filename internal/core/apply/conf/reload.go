@@ -14,10 +14,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
-	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 )
 
 const reloadCommand = "nats-server --signal reload"
@@ -82,14 +82,47 @@ func (r *rollout) serverThat(fits func(server) bool) string {
 	return ""
 }
 
-// Conclude implements target.Rollout.
-func (r *rollout) Conclude() error {
-	if r.firstReach && !r.PlanOnly {
-		if err := r.writeRecord(); err != nil {
-			return err
+// planImporters finds the accounts that need a second reload. A server does not serve the service imports of an account that a reload has
+// added, and does not show that either. On the first run, an account with other users is taken to be loaded.
+func (r *rollout) planImporters() error {
+	if r.change == nil {
+		return nil
+	}
+	for _, account := range sorted.Set(sorted.Values(r.accounts)) {
+		isService := func(e entry) bool { return e.Get("service") != nil }
+		loaded := slices.Contains(sorted.Values(r.rec.Accounts), account) || r.old == nil && len(r.conf.entries(place{account, usersKey})) > 0
+		if !loaded && slices.ContainsFunc(r.change.after.entries(place{account, importsKey}), isService) {
+			r.importers = append(r.importers, account)
 		}
 	}
-	return target.InTurn(r.checkServers, r.stores.Conclude)
+	if mayRun := len(r.servers) > 0 || r.old != nil; mayRun && len(r.importers) > 0 {
+		r.warn(apply.Note, "a server that gets account "+apply.Names(r.importers)+" by a reload serves its imports only after a second reload")
+	}
+	return nil
+}
+
+// reloadTime is what a server gets for loading a file that it has just accepted. Nothing shows the end of that.
+const reloadTime = 300 * time.Millisecond
+
+// reloadAgain gives the local server the second reload of [rollout.planImporters].
+func (r *rollout) reloadAgain() error {
+	if len(r.importers) == 0 || len(r.servers) == 0 {
+		return nil
+	}
+	signaled := r.signal(syscall.SIGHUP)
+	r.reloadsDue = r.old != nil && (!signaled || len(r.servers) > 1)
+	if !signaled {
+		return nil
+	}
+	return retry.Sleep(r.Context, reloadTime)
+}
+
+// Conclude implements target.Rollout.
+func (r *rollout) Conclude() error {
+	if err := cmp.Or(r.checkServers(), r.rememberServers()); err != nil {
+		return err
+	}
+	return r.stores.Conclude()
 }
 
 // checkServers adds the servers that have loaded the policy to the plan, and fails if any has not.
@@ -99,8 +132,7 @@ func (r *rollout) checkServers() error {
 			r.plan.Servers = append(r.plan.Servers, s.String())
 		}
 	}
-	const confirm = "list each server in --server; if the address is a load balancer, state their number with --servers"
-	unreached := "the advertised " + textfmt.Some(r.unreachable, 5) + " cannot be reached from here"
+	missed := r.Report(r.roll().Call())
 	var what, hint string
 	switch lacking := r.lacking(); {
 	case r.unproven:
@@ -113,19 +145,34 @@ func (r *rollout) checkServers() error {
 		what = fmt.Sprintf("applied on %d of %s, not on %s", len(r.plan.Servers),
 			textfmt.Count(max(len(r.servers), r.Servers), "server"), strings.Join(lacking, ", "))
 		hint = "give it the new files, run " + reloadCommand + " there, then apply again; if it refuses a file, only its log says why"
+		if i := slices.IndexFunc(r.servers, func(s server) bool { return !s.admits && s.id != r.home && s.id != "" }); i >= 0 {
+			hint += "; if it is a leaf node with logins of its own, run " + r.roll().Forgets(r.servers[i].name)
+		}
 	case len(r.lingering) > 0:
 		what = "leaf nodes are still connected with their old grants: " + apply.Names(r.lingering)
 		hint = "a reload does not reach them: restart the leaf node, or the server that it is connected to"
-	case r.unconfirmed() && !r.PlanOnly && len(r.undelivered()) > 0:
-		what = "renewed credentials are not written, because " + unreached
-		hint = confirm
+	case missed != nil:
+		return r.explainMissed(missed)
+	case r.reloadsDue:
+		what = "the imports of the new account " + apply.Names(r.importers) + " work only after a second reload"
+		hint = "run " + reloadCommand + " once more on each server"
 	default:
-		r.plan.Counted = len(r.servers) > 0 && r.counted()
-		if r.unconfirmed() {
-			fmt.Fprintf(r.Notes, "cotalctl: warning: it is not confirmed that every server has the policy, because %s; %s\n", unreached, confirm)
-		}
+		r.plan.Counted = len(r.servers) > 0
 		return nil
 	}
 	r.plan.Warn(apply.Unmet, apply.KindPolicy, r.Policy.Name, what)
 	return exit.Refused(errors.New(what), hint)
+}
+
+// explainMissed adds what only this target knows to the refusal for servers that were not found.
+func (r *rollout) explainMissed(missed error) error {
+	what := missed.Error()
+	if len(r.unreachable) > 0 {
+		what += "; the advertised " + textfmt.Some(r.unreachable, 5) + " cannot be reached from here"
+	}
+	if !r.PlanOnly && len(r.undelivered()) > 0 {
+		what += "; so renewed credentials are not written"
+	}
+	r.plan.Warn(apply.Unmet, apply.KindPolicy, r.Policy.Name, what)
+	return exit.Refused(errors.New(what), exit.Advice(missed))
 }

@@ -19,8 +19,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-const userInfo = "$SYS.REQ.USER.INFO"
-
 func quoted(texts []string) string {
 	out := make([]string, len(texts))
 	for i, text := range texts {
@@ -191,7 +189,7 @@ func (r *rollout) withOwnLogins(revision int, kept map[place][]string) (d draft,
 		if r.rec.Deletes {
 			perms.Pub.Allow.Add(inventory.OwnDeletes)
 		}
-		if r.conf.takesLeaves() {
+		if r.conf.takesLeaves() || r.rec.Lists {
 			perms.Pub.Allow.Add(inventory.OwnConnections)
 		}
 		perms.Sub.Allow.Add(r.proofSubject(digest))

@@ -60,12 +60,15 @@ type rollout struct {
 
 	addresses   []string
 	servers     []server
+	home        string   // the id of the server at the first address
 	unreached   bool     // no server answers, although one is expected to run
 	firstReach  bool     // this is the first run that reached a server
 	unproven    bool     // a server was signaled, but cannot be asked whether it reloaded
 	behind      int      // the most servers that were found at one address
 	unreachable []string // advertised addresses that cannot be reached from here
 	lingering   []string // leaf nodes that have old grants
+	importers   []string // accounts that may be new to the servers, and import a service; see reloadAgain
+	reloadsDue  bool     // some server needs another reload for those
 }
 
 // Plan implements target.Target.
@@ -79,7 +82,7 @@ func (t Target) newRollout(req target.Request) (target.Rollout, error) {
 	r.topology, _ = req.Policy.Topology("")
 	if err := target.InTurn(r.checkLimits, r.open, r.readRecord, r.catchUp, r.chooseAccounts, r.planMoves, r.checkAccounts, r.review, r.findServers,
 		r.planUsers, r.chooseOwnLogin, r.reportStrays, r.draftLogins, r.draftExports, r.planFiles, r.planChange, r.planLeaves,
-		r.planStores, r.listOutsiders, r.finishPlan); err != nil {
+		r.planImporters, r.planStores, r.listOutsiders, r.finishPlan); err != nil {
 		r.Close()
 		return nil, err
 	}
@@ -163,7 +166,7 @@ func (r *rollout) Apply() error {
 		}
 	}
 	policy := func() error { return r.state.Record(r.Request) }
-	err := target.InTurn(r.writeChange, policy, r.reload, r.deliver, r.applyStores)
+	err := target.InTurn(r.writeChange, policy, r.reload, r.deliver, r.applyStores, r.reloadAgain)
 	r.plan.Applied = err == nil
 	return err
 }

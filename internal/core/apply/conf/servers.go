@@ -3,7 +3,6 @@ package conf
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -12,6 +11,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
@@ -20,9 +20,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/nats/whoami"
 )
 
 // maxAddresses bounds how many addresses are asked, whatever the servers advertise.
@@ -31,11 +33,14 @@ const maxAddresses = 256
 // server is the result of querying one address.
 type server struct {
 	url, id, name string
+	cluster       string
 	admits        bool  // the server accepts apply's own logins
 	holds         bool  // the server has loaded the record's digest
 	shared        bool  // other servers have the same URL
 	err           error // why the server could not be asked
 	peers         []string
+	leaves        []census.Connection // its leaf node connections in the policy's accounts
+	unlisted      error               // why those are not known
 }
 
 // String names the server for the user.
@@ -137,6 +142,8 @@ func (r *rollout) survey() {
 		}
 		r.unreachable = slice.Map(silent, func(s server) string { return s.url })
 	}
+	r.home = found[0].id
+	found = r.withRemembered(found)
 	slices.SortStableFunc(found, func(a, b server) int { return cmp.Compare(a.String(), b.String()) })
 	r.servers = found
 }
@@ -175,7 +182,7 @@ func (r *rollout) surveyServer(address string) server {
 		}
 		nc := conn.NATS()
 		holds = holds && r.granted(nc, account, r.proofSubject(r.rec.Digest))
-		s.id, s.name = nc.ConnectedServerId(), nc.ConnectedServerName()
+		r.describe(&s, nc, account)
 		conn.Close()
 	}
 	s.peers, s.err = r.advertised(address, accounts[0])
@@ -188,7 +195,7 @@ func (r *rollout) readName(s server) server {
 	ctx, cancel := context.WithTimeout(r.Context, r.Timeout)
 	defer cancel()
 	info, _ := greeting.Way{}.Read(ctx, s.url)
-	s.id, s.name = info.ID, info.Name
+	s.id, s.name, s.cluster = info.ID, info.Name, info.Cluster
 	return s
 }
 
@@ -232,36 +239,22 @@ func (r *rollout) hostName(address string) nats.Option {
 
 // granted reports whether this login's subscribe permissions list the subject proof itself, and not only a wildcard that covers it.
 func (r *rollout) granted(nc *nats.Conn, account, proof string) bool {
-	if r.conf.Root.Get("no_system_account").True() || account == r.conf.SystemAccount() { // userInfo gets no answer
+	if !r.conf.answersIn(account) {
 		allowed := func(name string) bool {
 			_, err := nc.SubscribeSync(name)
 			return cmp.Or(err, nc.FlushTimeout(r.Timeout), nc.LastError()) == nil
 		}
 		return allowed(proof) && !allowed(r.proofSubject("other"))
 	}
-	var answer struct {
-		Permissions struct{ Subscribe struct{ Allow []string } }
-	}
-	return r.request(nc, userInfo, nil, &answer) == nil && slices.Contains(answer.Permissions.Subscribe.Allow, proof)
+	return slices.Contains(r.permissions(nc).Sub.Allow, proof)
 }
 
-// request sends a system request and decodes the "data" field of the answer.
-func (r *rollout) request(nc *nats.Conn, name string, options map[string]any, data any) error {
+// permissions returns those of a connection's login, as its server has them, or none.
+func (r *rollout) permissions(nc *nats.Conn) *jwt.Permissions {
 	ctx, cancel := context.WithTimeout(r.Context, r.Timeout)
 	defer cancel()
-	body, _ := json.Marshal(options) // cannot fail: options holds only strings and booleans
-	msg, err := nc.RequestWithContext(ctx, name, body)
-	if err != nil {
-		return err
-	}
-	answer := struct {
-		Data  any
-		Error *struct{ Description string }
-	}{Data: data}
-	if err := json.Unmarshal(msg.Data, &answer); err != nil || answer.Error == nil {
-		return err
-	}
-	return errors.New(answer.Error.Description)
+	me, _ := whoami.Login{}.Ask(ctx, nc) // the server then counts as one without the policy
+	return cmp.Or(me.May, &jwt.Permissions{})
 }
 
 // lacking returns the names of the servers that have not loaded the current version of the sections.
@@ -274,23 +267,12 @@ func (r *rollout) lacking() (names []string) {
 		}
 	}
 	if missing := r.Servers - len(r.servers); missing > 0 && !r.Offline {
-		names = append(names, textfmt.Count(missing, "server")+" of --servers that cannot be found")
+		names = append(names, textfmt.Count(missing, "server")+" of those expected that cannot be found")
 	}
 	return names
 }
 
-// counted reports whether the list of servers that were found is known to be complete.
-func (r *rollout) counted() bool {
-	cluster := r.conf.Root.Get("cluster")
-	return r.Servers > 0 ||
-		r.conf.Root.Get("gateway") == nil && !cluster.Get("no_advertise").True() && len(cluster.Get("routes").Items()) <= len(r.servers) &&
-			len(r.unreachable) <= len(r.servers) && (len(r.unreachable) == 0 || len(r.servers) > 1)
-}
-
-// unconfirmed reports whether the servers advertise others that were not found.
-func (r *rollout) unconfirmed() bool { return len(r.unreachable) > 0 && !r.counted() }
-
 // everywhere reports whether every server has loaded the record's digest, which steps that cannot be undone wait for.
 func (r *rollout) everywhere() bool {
-	return len(r.servers) > 0 && len(r.lacking()) == 0 && !r.unconfirmed()
+	return len(r.servers) > 0 && len(r.lacking()) == 0 && len(r.roll().Call().Gaps) == 0
 }

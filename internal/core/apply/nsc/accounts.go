@@ -204,7 +204,7 @@ func (r *rollout) noteSetBack(a *account, changes []string) {
 func (r *rollout) compareServers(a *account) error {
 	var unknown, behind []string
 	for _, id := range sorted.Keys(a.held) {
-		held, server := a.held[id], r.servers.names[id]
+		held, server := a.held[id], r.servers.Names()[id]
 		if held.token == "" {
 			unknown = sorted.Set(unknown, []string{server})
 			continue

@@ -150,7 +150,7 @@ func (r *rollout) stillNeeded(a *account, key string, u contract.User) string {
 	switch live, complete := a.connected(); {
 	case slices.ContainsFunc(live, func(i keydir.Issued) bool { return i.User == key && !slices.ContainsFunc(i.Tags, isMark) }):
 		return "it is connected"
-	case !complete || len(r.servers.links) == 0 || len(r.servers.silent) > 0:
+	case !complete || !r.reachesAll():
 		return "not every server has said who is connected"
 	}
 	return ""

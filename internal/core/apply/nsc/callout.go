@@ -11,7 +11,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
-	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
@@ -43,6 +42,9 @@ func (t Target) PlanCallout(req calloutsetup.Request) (_ calloutsetup.Rollout, e
 	if r.unlock, err = target.Lock(req.Request, filepath.Dir(t.Home())); err != nil {
 		return nil, err
 	}
+	if applied, err := readRecord(r.state); err == nil { // apply reports a damaged record
+		r.rec.Servers = applied.Servers
+	}
 	if err := target.InTurn(r.readTopology, r.readOwn, r.readFormer, r.connect, r.planSecrets, r.planParts); err != nil {
 		r.Close()
 		return nil, err
@@ -64,8 +66,7 @@ func (r *rollout) proveCallout() error {
 	if err != nil {
 		return err
 	}
-	links := slice.Map(r.servers.links, func(l link) *accounts.Link { return l.Link })
-	return calloutsetup.Prove(r.Req, r.Plan(), r.Old, links, callout.Subject, sorted.Keys(r.Accounts))
+	return calloutsetup.Prove(r.Req, r.Plan(), r.Old, r.servers.Links(), callout.Subject, sorted.Keys(r.Accounts))
 }
 
 // mark returns the account description that identifies the callout's own account.

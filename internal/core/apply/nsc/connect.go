@@ -2,40 +2,24 @@ package nsc
 
 import (
 	"cmp"
-	"maps"
+	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/brokers"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 const clientName = "cotalctl"
-
-// servers holds a run's connections and what it knows about the servers.
-type servers struct {
-	links    []link            // one link per group of servers that are connected to each other
-	names    map[string]string // server names, by id
-	silent   []string          // names or URLs of the servers that did not answer
-	expected int
-	pushErr  error
-}
-
-type link struct {
-	*accounts.Link
-	url string
-}
-
-func (s *servers) close() {
-	for _, l := range s.links {
-		l.Close()
-	}
-}
 
 // urls returns the URLs of --server, or else the URLs in the operator's JWT.
 func (r *rollout) urls() []string {
@@ -74,13 +58,7 @@ func (r *rollout) connect() error {
 	case login == nil:
 		return r.store.noSeed("a key of the operator's system account", "name a system user with --creds, or skip the servers with --offline")
 	}
-	r.servers.names = map[string]string{}
-	for _, url := range urls {
-		if failed := r.join(url, login); failed != nil {
-			err, r.servers.silent = cmp.Or(err, failed), append(r.servers.silent, connect.Redacted(url))
-		}
-	}
-	if len(r.servers.links) == 0 {
+	if err := r.findServers(urls, login); err != nil {
 		return err
 	}
 	for _, a := range r.accounts {
@@ -95,27 +73,81 @@ func (r *rollout) connect() error {
 	return nil
 }
 
-// join connects to url and adds the servers that it finds there, unless an earlier URL already led to them.
-func (r *rollout) join(url string, login []nats.Option) error {
-	s, what := &r.servers, "server "+connect.Redacted(url)
+// findServers takes the first URL that answers for the named broker, and then links the others.
+func (r *rollout) findServers(urls []string, login []nats.Option) error {
+	failed := map[string]error{}
+	dial := func(url string) (l *accounts.Link, err error) {
+		if failed[url] == nil {
+			l, failed[url] = r.link(url, login)
+		}
+		return l, failed[url]
+	}
+	roll := r.Req.Roll(r.rec.Servers)
+	roll.Lag = census.ResolverLag
+	roll.Matters = func(key string) bool {
+		return key == r.operator.SystemAccount || slices.ContainsFunc(r.accounts, func(a *account) bool { return a.stored.Subject == key })
+	}
+	config := brokers.Config{Roll: roll, URLs: urls, EveryURL: true, Dial: dial, Timeout: r.Req.Timeout, Now: r.Req.Now}
+	for _, url := range urls {
+		home, err := dial(url)
+		if err != nil {
+			continue
+		}
+		if r.servers, failed[url] = brokers.Open(r.Req.Context, config, home); r.servers != nil {
+			return r.servers.Complete(r.Req.Context, brokers.Search{Until: time.Now().Add(r.Req.Timeout)})
+		}
+		home.Close()
+	}
+	return failed[urls[0]]
+}
+
+func (r *rollout) link(url string, login []nats.Option) (*accounts.Link, error) {
 	nc, err := connect.To(r.Req.Context, url, r.options(login)...)
 	if err != nil {
-		return connect.Explained(what, err)
+		return nil, connect.Explained("server "+connect.Redacted(url), err)
 	}
-	err = connect.CheckVersion(nc.ConnectedServerVersion(), r.Req.Policy.Broker.Floor)
-	if err != nil || s.names[nc.ConnectedServerId()] != "" {
+	if err := connect.CheckVersion(nc.ConnectedServerVersion(), r.Req.Policy.Broker.Floor); err != nil {
 		nc.Close()
+		return nil, err
+	}
+	return &accounts.Link{URL: url, Pusher: nc, Doctor: nc}, nil
+}
+
+// reachesAll reports whether there are servers, and every one of them has answered.
+func (r *rollout) reachesAll() bool {
+	return r.servers != nil && len(r.servers.Roll().Call().Gaps) == 0
+}
+
+// rememberServers stores what the next run must know of the servers. It leaves the rest of the record as it is on disk.
+func (r *rollout) rememberServers() error {
+	next := r.Req.Roll(r.rec.Servers).Memory
+	if r.servers != nil {
+		next = r.servers.Remembered()
+	}
+	if r.Req.PlanOnly || next.Equal(r.rec.Servers) {
+		return nil
+	}
+	stored, err := readRecord(r.state)
+	if err != nil {
 		return err
 	}
-	census, err := accounts.Count(r.Req.Context, nc, r.Req.Timeout)
-	if err != nil {
-		nc.Close()
-		return connect.Explained(what, err)
+	stored.Servers = next
+	return r.state.WriteJSON(r.Req, recordFile, stored)
+}
+
+// checkTrusted refuses, before anything is written, to give the servers an account under a key that they do not trust.
+func (r *rollout) checkTrusted() error {
+	for _, a := range r.accounts {
+		if err := r.trusts(a, a.next.Issuer); err != nil && len(r.lacking(a)) > 0 {
+			return exit.Refused(fmt.Errorf("account %s: %w; nothing was changed", a.name, err),
+				"restart the servers with the operator's current JWT, or put the seed of a key that they trust into the key store")
+		}
 	}
-	maps.Copy(s.names, census.Names)
-	s.links = append(s.links, link{&accounts.Link{Pusher: nc, Doctor: nc, Servers: census.Names}, url})
-	s.silent, s.expected = sorted.Set(s.silent, census.Silent), s.expected+census.Expected
 	return nil
+}
+
+func (r *rollout) trusts(a *account, key string) error {
+	return cmp.Or(slice.Map(r.servers.Links(), func(l *accounts.Link) error { return l.CheckTrusts(a.stored.Subject, key) })...)
 }
 
 func (r *rollout) options(login []nats.Option) []nats.Option {

@@ -23,8 +23,8 @@ func (r *rollout) planKeys() error {
 	for _, a := range r.accounts {
 		r.readKeys(a)
 	}
-	for _, l := range r.servers.links {
-		r.MaxJWT = min(int(l.Doctor.MaxPayload()), cmp.Or(r.MaxJWT, jwt.MaxTokenSize))
+	for _, l := range r.servers.Links() {
+		r.MaxJWT = min(l.MaxPayload(), cmp.Or(r.MaxJWT, jwt.MaxTokenSize))
 	}
 	r.NewKey = r.newKey
 	r.Usable = func(k keydir.ScopedKey) (bool, error) { // a seed that is missing here may be in a colleague's key store

@@ -24,9 +24,9 @@ func (r *rollout) checkLimits(a *account) {
 	if err := a.next.invalid(); err != nil {
 		refuse(true, "with the policy it would be invalid: "+err.Error(), "")
 	}
-	for _, l := range r.servers.links {
-		refuse(a.changes && int64(len(a.next.token)) > l.Doctor.MaxPayload(),
-			fmt.Sprintf("its JWT would have %d bytes, but the servers' max_payload is %d; raise that", len(a.next.token), l.Doctor.MaxPayload()), "")
+	for _, l := range r.servers.Links() {
+		refuse(a.changes && len(a.next.token) > l.MaxPayload(),
+			fmt.Sprintf("its JWT would have %d bytes, but the servers' max_payload is %d; raise that", len(a.next.token), l.MaxPayload()), "")
 	}
 	r.compareLimits(a)
 	const jetStream = "--js-disk-storage -1 --js-mem-storage -1"

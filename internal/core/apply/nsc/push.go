@@ -21,7 +21,7 @@ import (
 // serverVersions asks each server which version of an account it enforces.
 func (r *rollout) serverVersions(a *account) (map[string]version, error) {
 	held := map[string]version{}
-	for _, l := range r.servers.links {
+	for _, l := range r.servers.Links() {
 		tokens, err := l.Enforced(r.Req.Context, a.stored.Subject)
 		if err != nil {
 			return nil, connect.Explained("account "+a.name, err)
@@ -29,7 +29,7 @@ func (r *rollout) serverVersions(a *account) (map[string]version, error) {
 		for _, id := range sorted.Keys(l.Servers) {
 			if token, answered := tokens[id]; token != "" {
 				if held[id], err = decodeAccount(token); err != nil {
-					return nil, fmt.Errorf("account %s on server %s: %w", a.name, r.servers.names[id], err)
+					return nil, fmt.Errorf("account %s on server %s: %w", a.name, r.servers.Names()[id], err)
 				}
 			} else if answered {
 				held[id] = version{}
@@ -43,7 +43,7 @@ func (r *rollout) checkServerVersions(a *account) error {
 	now, err := r.serverVersions(a)
 	for _, id := range sorted.Keys(now) {
 		if !a.part.same(now[id], a.held[id]) && !a.part.same(now[id], a.next) {
-			return moved(a, "on server "+r.servers.names[id])
+			return moved(a, "on server "+r.servers.Names()[id])
 		}
 	}
 	return err
@@ -51,7 +51,7 @@ func (r *rollout) checkServerVersions(a *account) error {
 
 // lacking names the servers that were last seen without the next version of an account.
 func (r *rollout) lacking(a *account) (names []string) {
-	for id, name := range r.servers.names {
+	for id, name := range r.servers.Names() {
 		if !a.part.same(a.held[id], a.next) {
 			names = sorted.Set(names, []string{name})
 		}
@@ -69,12 +69,12 @@ func (r *rollout) push() error {
 		if err := r.checkServerVersions(a); err != nil {
 			return err
 		}
-		for _, l := range r.servers.links {
-			r.servers.pushErr = cmp.Or(r.servers.pushErr, l.Push(r.Req.Context, a.next.token))
+		for _, l := range r.servers.Links() {
+			r.pushErr = cmp.Or(r.pushErr, l.Push(r.Req.Context, a.next.token))
 		}
 		var err error
 		a.held, err = r.serverVersions(a)
-		r.servers.pushErr = cmp.Or(r.servers.pushErr, err)
+		r.pushErr = cmp.Or(r.pushErr, err)
 		if err := r.Req.Step("push " + a.name); err != nil {
 			return err
 		}
@@ -84,12 +84,12 @@ func (r *rollout) push() error {
 
 // proveInForce adds to the plan the servers that enforce the new version of every account, and fails if any server does not.
 func (r *rollout) proveInForce(what, command string) error {
-	s, plan := r.servers, r.Plan()
+	plan := r.Plan()
 	var lacking []string
 	for _, a := range r.accounts {
 		lacking = sorted.Set(lacking, r.lacking(a))
 	}
-	for _, name := range slices.Sorted(maps.Values(s.names)) {
+	for _, name := range slices.Sorted(maps.Values(r.servers.Names())) {
 		if !slices.Contains(lacking, name) {
 			plan.Servers = append(plan.Servers, name)
 		} else {
@@ -98,22 +98,20 @@ func (r *rollout) proveInForce(what, command string) error {
 	}
 	again := "run " + command + " again"
 	reload := "put the output of " + r.store.nsc("generate config --mem-resolver") + " into its configuration, reload it, and " + again
-	later := again + " when all servers are back"
 	notInForce := fmt.Errorf("the store has the %s, but it is not applied on %s", what, strings.Join(lacking, ", "))
-	switch want := max(r.Req.Servers, s.expected); {
-	case len(lacking) > 0 && errors.Is(s.pushErr, accounts.ErrNobody):
+	switch {
+	case len(lacking) > 0 && errors.Is(r.pushErr, accounts.ErrNobody):
 		return exit.Refused(notInForce, "only a resolver of type full or cache takes a push; with resolver: MEMORY, "+reload)
-	case len(lacking) > 0 && s.pushErr != nil:
-		return exit.Refused(fmt.Errorf("%w: %s", notInForce, s.pushErr.Error()), "see the server's log; if it has resolver: MEMORY, "+reload)
+	case len(lacking) > 0 && r.pushErr != nil:
+		return exit.Refused(fmt.Errorf("%w: %s", notInForce, r.pushErr.Error()), "see the server's log; if it has resolver: MEMORY, "+reload)
 	case len(lacking) > 0:
 		return exit.Refused(notInForce, again)
-	case len(s.silent) > 0:
-		return exit.Refused(fmt.Errorf("the change is not confirmed on %s, which could not be queried", strings.Join(s.silent, ", ")), later)
-	case len(s.names) < want:
-		return exit.Refused(fmt.Errorf("only %d of %s answered", len(s.names), textfmt.Count(want, "server")), later)
+	case r.servers == nil && r.Req.Servers > 0:
+		return exit.Refused(fmt.Errorf("only 0 of %s answered", textfmt.Count(r.Req.Servers, "server")), again+" with --server")
 	}
-	plan.Counted = len(s.names) > 0
-	return nil
+	err := r.Req.Report(r.servers.Roll().Call())
+	plan.Counted = err == nil && r.servers != nil
+	return err
 }
 
 // countReconnects counts the connected users of keys whose scope changes. changed maps those keys to their profiles.
@@ -121,17 +119,15 @@ func (r *rollout) countReconnects(a *account, changed map[string]string) error {
 	if len(changed) == 0 {
 		return nil
 	}
+	live, err := r.servers.LiveUsers(r.Req.Context, a.stored.Subject)
+	if err != nil {
+		return connect.Explained("list the connected users", err)
+	}
 	seen := map[string]bool{}
-	for _, l := range r.servers.links {
-		live, err := accounts.LiveUsers(r.Req.Context, l.Doctor, a.stored.Subject, len(l.Servers))
-		if err != nil {
-			return connect.Explained("list the connected users", err)
-		}
-		for _, u := range live {
-			if profile := changed[u.Issuer]; profile != "" && !seen[u.User] {
-				seen[u.User] = true
-				r.Plan().Reconnect[profile]++
-			}
+	for _, u := range live {
+		if profile := changed[u.Issuer]; profile != "" && !seen[u.User] {
+			seen[u.User] = true
+			r.Plan().Reconnect[profile]++
 		}
 	}
 	return nil
@@ -197,7 +193,7 @@ func (r *rollout) pushRevocations(a *account) error {
 	}
 	defer key.Wipe()
 	token, err := accounts.Sign(doc, key, r.Req.Now(), a.lastIssued())
-	for _, l := range r.servers.links {
+	for _, l := range r.servers.Links() {
 		if err == nil {
 			err = l.Push(r.Req.Context, token)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 const (
@@ -25,6 +26,7 @@ type record struct {
 	Seeds      []string          `json:"seeds"`    // keys whose seed apply put into the key store
 	Filed      map[string]string `json:"filed"`    // digest of each user's JWT, once it is known to be in the store
 	Unfinished bool              `json:"unfinished"`
+	Servers    census.Memory     `json:"servers,omitzero"`
 	keydir.Roster
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/found"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/brokers"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
@@ -29,8 +30,9 @@ type rollout struct {
 	state    target.State
 	rec      *record
 	operator *jwt.OperatorClaims
-	accounts []*account // the policy's accounts, followed by those that it no longer uses
-	servers  servers
+	accounts []*account   // the policy's accounts, followed by those that it no longer uses
+	servers  *brokers.Set // nil if no server is asked
+	pushErr  error
 	stores   *target.Stores
 	unlock   func()
 
@@ -84,7 +86,7 @@ func (r *rollout) Close() {
 		clear(seed)
 	}
 	r.stores.Close()
-	r.servers.close()
+	r.servers.Close()
 	r.unlock()
 }
 
@@ -121,8 +123,8 @@ func (r *rollout) Apply() error {
 	if r.missing != nil {
 		return r.missing
 	}
-	err := target.InTurn(r.checkSeeds, r.checkUnmoved, r.signAccounts, r.checkRoom, r.PrepareOut, r.begin, r.writeAccounts, r.recordPolicy,
-		r.push, r.issueUsers, r.finish, r.applyStores)
+	err := target.InTurn(r.checkSeeds, r.checkUnmoved, r.signAccounts, r.checkTrusted, r.checkRoom, r.PrepareOut, r.begin, r.writeAccounts,
+		r.recordPolicy, r.push, r.issueUsers, r.finish, r.applyStores)
 	r.Plan().Applied = err == nil
 	return err
 }
@@ -202,7 +204,7 @@ func (r *rollout) finish() error {
 		return err
 	}
 	for _, a := range r.accounts {
-		if a.role == "" && len(r.servers.links) > 0 && len(r.lacking(a))+len(r.servers.silent) == 0 {
+		if a.role == "" && r.reachesAll() && len(r.lacking(a)) == 0 {
 			r.rec.Accounts = slices.DeleteFunc(r.rec.Accounts, func(name string) bool { return name == a.name })
 		}
 	}
@@ -231,7 +233,7 @@ func (r *rollout) removeSeeds() error {
 
 // Conclude implements target.Rollout.
 func (r *rollout) Conclude() error {
-	if err := cmp.Or(r.proveInForce("policy", "apply"), r.proveCallout(), r.storesErr, r.concludeAdoptions()); err != nil {
+	if err := cmp.Or(r.proveInForce("policy", "apply"), r.rememberServers(), r.proveCallout(), r.storesErr, r.concludeAdoptions()); err != nil {
 		return err
 	}
 	return r.stores.Conclude()

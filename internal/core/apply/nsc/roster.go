@@ -8,7 +8,6 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
@@ -67,11 +66,11 @@ func (r *rollout) forgetDamaged(a *account, name string) {
 // connected lists the clients of an account. A failure is only noted, so that it blocks no revocation.
 func (r *rollout) connected(a *account) (users []keydir.Issued, complete bool) {
 	complete = true
-	for _, l := range r.servers.links {
+	for _, l := range r.servers.Links() {
 		if !slices.ContainsFunc(sorted.Keys(l.Servers), func(id string) bool { return a.held[id].token != "" }) {
 			continue
 		}
-		live, err := accounts.LiveUsers(r.Req.Context, l.Doctor, a.stored.Subject, len(l.Servers))
+		live, err := l.LiveUsers(r.Req.Context, a.stored.Subject)
 		if err != nil {
 			complete = false
 			r.Plan().Warn(apply.Note, apply.KindAccount, a.name, "connected users are not compared with the record: "+err.Error())

@@ -15,6 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/signer"
 )
@@ -59,7 +60,8 @@ func (r *rollout) operatorKey(a *account) string {
 	if slices.Contains(signers, a.stored.Issuer) {
 		signers = append([]string{a.stored.Issuer}, signers...)
 	}
-	return r.store.firstWithSeed(signers...)
+	trusted := slice.Filter(signers, func(key string) bool { return r.trusts(a, key) == nil })
+	return r.store.firstWithSeed(append(trusted, signers...)...)
 }
 
 // signAccounts signs the changed accounts. It also signs an unchanged account if a server has a different version that is not older,

@@ -35,7 +35,7 @@ func (r *rollout) planStores() (err error) {
 		needed, key := target.HasStores(r.Req.Policy, role), r.plainKey(a.stored)
 		known := slices.ContainsFunc(sorted.Values(a.held), func(v version) bool { return v.token != "" })
 		switch {
-		case needed && len(r.servers.links) == 0:
+		case needed && r.servers == nil:
 			r.skipStores("a server")
 			return nil
 		case needed && key == "":
@@ -48,7 +48,7 @@ func (r *rollout) planStores() (err error) {
 			unasked = append(unasked, role)
 		}
 	}
-	if len(r.servers.links) == 0 {
+	if r.servers == nil {
 		return nil
 	}
 	return r.compareStores(unasked)
@@ -57,7 +57,7 @@ func (r *rollout) planStores() (err error) {
 // compareStores compares streams and buckets. It defers a failure to Conclude, so that an unavailable stream cannot block a revocation.
 func (r *rollout) compareStores(unasked []string) error {
 	err := r.stores.Compare(&provision.Space{Contract: r.Req.Policy, Topology: r.Topology, Name: r.state.Policy, Replicas: 1,
-		Servers: len(r.servers.links[0].Servers), Connect: r.dialAccount}, unasked)
+		Servers: len(r.servers.Links()[0].Servers), Connect: r.dialAccount}, unasked)
 	if err == nil || r.Old == nil || r.Req.Context.Err() != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (r *rollout) dialAccount(ctx context.Context, role, profile string, in comp
 	if err != nil {
 		return nil, err
 	}
-	url := r.servers.links[0].url
+	url := r.servers.Links()[0].URL
 	conn, err := provision.Dial(ctx, url, r.options(login)...)
 	if err != nil {
 		return nil, connect.NotConnected("server "+connect.Redacted(url), err, cred.ConnectBytes(clientName), r.Req.Policy.Broker.Margin)

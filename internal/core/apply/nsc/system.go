@@ -96,6 +96,9 @@ type Operator struct {
 	claims *jwt.OperatorClaims
 }
 
+// Dir returns the operator's folder.
+func (o *Operator) Dir() string { return o.store.Dir }
+
 // URLs returns the servers that the operator's JWT names.
 func (o *Operator) URLs() []string { return serverURLs(o.claims) }
 

@@ -14,9 +14,12 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 // Target is a place that a policy can be applied to.
@@ -57,6 +60,7 @@ type Request struct {
 	Server   string        // comma-separated URLs; "" uses the target's default
 	Servers  int           // expected number of servers; 0 if not given
 	Recalled bool          // Servers was remembered, not stated in this run
+	Forget   []string      // servers that are gone, or have logins of their own; see [census.Memory.Forget]
 	Offline  bool          // contact no server
 	Creds    string        // path of a system credential; "" uses the target's default
 	Options  []nats.Option // added to every connection
@@ -100,4 +104,19 @@ func CheckRenew(names []string, c *contract.Contract) error {
 		}
 	}
 	return nil
+}
+
+// Roll returns what a run expects of the servers of a target that keeps its memory in apply's records.
+func (r Request) Roll(m census.Memory) census.Roll {
+	m, _, _ = m.Forget(r.Forget...)
+	return census.Roll{Memory: m, Stated: census.Stated{Servers: r.Servers, Recalled: r.Recalled, AtLeast: true},
+		Forgets: func(name string) string { return "apply with --forget-server " + show.Arg(name) }}
+}
+
+// Report prints the notes of a coverage, and returns its error.
+func (r Request) Report(c census.Coverage) error {
+	for _, note := range c.Notes {
+		fmt.Fprintf(r.Notes, "cotalctl: note: %s\n", textfmt.Printable(note))
+	}
+	return c.Err()
 }

@@ -12,14 +12,15 @@ import (
 
 // Seen is what running servers have shown of themselves.
 type Seen struct {
-	Name     string   // stands in place of a file's name
-	JWTs     []string // of operators, accounts and connected users
-	Conf     string   // for servers without JWTs: their accounts and connected logins, as a configuration would have them
-	System   string   // the public key of the system account, for servers with JWTs
-	Accounts []string // by public key if they have one; nil if the servers have not listed them
-	Streams  []SeenStream
-	Unseen   []string // what they never show
-	Unread   []string // what they have not shown to this login, or not in time
+	Name       string   // stands in place of a file's name
+	JWTs       []string // of operators, accounts and connected users
+	Conf       string   // for servers without JWTs: their accounts and connected logins, as a configuration would have them
+	System     string   // the public key of the system account, for servers with JWTs
+	Accounts   []string // by public key if they have one; nil if the servers have not listed them
+	OnlyLoaded bool     // Accounts may lack those that no client has used
+	Streams    []SeenStream
+	Unseen     []string // what they never show
+	Unread     []string // what they have not shown to this login, or not in time
 }
 
 // SeenIn returns the Seen in a field of a public package, which cannot name the type, or nil.

@@ -31,7 +31,7 @@ func provision(t *testing.T, topology string) *provisioned {
 	t.Helper()
 	p := &provisioned{env: &space.Env{Context: t.Context(), Now: time.Now, Rand: rand.Reader, Notes: t.Output()}}
 	req := space.Request{Dir: filepath.Join(t.TempDir(), "D"), Name: "main", Choice: space.Choice{Topology: topology, Default: "cotal-v0.5"}, Timeout: patience}
-	s, err := space.Prepare(p.env, req)
+	s, err := space.Open(p.env, req, space.ToProvision)
 	if err != nil {
 		t.Fatal(err)
 	}

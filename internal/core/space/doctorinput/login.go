@@ -84,7 +84,7 @@ func (l Login) Running(ctx context.Context) (connect.Servers, error) {
 // Dial connects as the doctor. ct is needed only for the directory's credential.
 func (l Login) Dial(ctx context.Context, ct *contract.Contract) (*nats.Conn, error) {
 	if l.Creds == "" && !l.OfDirectory() {
-		nc, err := connect.To(ctx, l.Servers.URLs, l.Servers.Within(nats.Name(ClientName), connect.Quiet(), connect.AllowedInbox)...)
+		nc, err := connect.To(ctx, l.Servers.URLs, l.Servers.Within(nats.Name(ClientName), nats.DontRandomize(), connect.Quiet(), connect.AllowedInbox)...)
 		if err != nil && l.Anonymous && natserr.Is(err, nats.ErrAuthorization) {
 			return nil, exit.Failed(fmt.Errorf("no system credential: %w", ErrNeedsLogin), hintLogin)
 		}
@@ -107,7 +107,7 @@ func (l Login) Dial(ctx context.Context, ct *contract.Contract) (*nats.Conn, err
 	if err != nil {
 		return nil, err
 	}
-	nc, err := connect.To(ctx, servers.URLs, servers.Within(append(user, nats.Name(ClientName), connect.Quiet())...)...)
+	nc, err := connect.To(ctx, servers.URLs, servers.Within(append(user, nats.Name(ClientName), nats.DontRandomize(), connect.Quiet())...)...)
 	if err == nil {
 		return nc, nil
 	}

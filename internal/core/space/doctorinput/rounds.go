@@ -3,13 +3,16 @@ package doctorinput
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
@@ -106,6 +109,12 @@ func (r *Rounds) Round(ctx context.Context, servers connect.Servers, ofFile func
 	}
 	servers.URLs = connect.Redacted(cmp.Or(servers.URLs, r.Conn.ConnectedUrl()))
 	servers.Options = []nats.Option{connect.Like(r.Conn)}
+	if servers.Expected == 0 { // a plan may find fewer servers than the doctor, with its own login
+		servers.Expected = len(slice.Filter(snapshot.Varz.Answers, func(a doctor.Answer[doctor.Varz]) bool {
+			return a.Server.Cluster != "" && a.Server.Cluster == snapshot.Connected.Cluster
+		}))
+		servers.Recalled = true
+	}
 	var e *doctor.Enforcement
 	if ofFile != nil {
 		e = ofFile(servers)
@@ -114,7 +123,7 @@ func (r *Rounds) Round(ctx context.Context, servers connect.Servers, ofFile func
 		e = r.calloutBehind(snapshot)
 	}
 	if e == nil {
-		e = r.othersBehind(servers)
+		e = r.othersBehind(servers, snapshot)
 	}
 	r.Enforce(e)
 	report, err := r.Judge(snapshot)
@@ -160,20 +169,25 @@ func (r *Rounds) calloutBehind(s *doctor.Snapshot) *doctor.Enforcement {
 }
 
 // othersBehind returns how the directory's other brokers differ from it, or nil if they do not.
-func (r *Rounds) othersBehind(servers connect.Servers) *doctor.Enforcement {
+func (r *Rounds) othersBehind(servers connect.Servers, s *doctor.Snapshot) *doctor.Enforcement {
 	if !r.InDirectory() || r.space == nil {
 		return nil
 	}
 	e := &doctor.Enforcement{Policy: r.Request.Contract.Name,
 		Hint: "bring them up to date: cotalctl provision space " + r.Request.Space + ", with the same --dir and --server"}
-	behind, err := space.OthersBehind(r.Env, space.On(servers, r.Request.Dir, r.Request.Space))
+	leaves := slices.ContainsFunc(s.Leafz.Answers, func(a doctor.Answer[doctor.Leafz]) bool { return a.Data != nil && len(a.Data.Leafs) > 0 })
+	behind, err := space.OthersBehind(r.Env, space.On(servers, r.Request.Dir, r.Request.Space), leaves)
 	for _, text := range behind {
 		e.Differences = append(e.Differences, doctor.Difference{Object: "another broker", Text: text})
 	}
 	switch {
 	case e.Differences != nil:
-	case err != nil: // the named broker may be fit all the same
-		e.Unknown, e.Hint, e.Optional = problem.Redact(err.Error()), "", true
+	case errors.Is(err, space.ErrPinned):
+		e.Differences = []doctor.Difference{{Object: "accounts", Text: err.Error()}}
+		e.Hint = exit.Advice(err)
+	case err != nil:
+		e.Unknown = problem.Redact(err.Error())
+		e.Hint = exit.Advice(err)
 	default:
 		return nil
 	}

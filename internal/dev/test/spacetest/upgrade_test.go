@@ -192,7 +192,7 @@ func (s *messaging) provision(limits keydir.Limits) (changes []string) {
 	s.t.Helper()
 	request := s.Request
 	request.Limits = limits
-	prepared := natstest.Must(space.Prepare(s.Env, request))(s.t)
+	prepared := natstest.Must(space.Open(s.Env, request, space.ToProvision))(s.t)
 	defer prepared.Close()
 	change := natstest.Must(prepared.Provision())(s.t)
 	for _, a := range change.Plan.Actions {

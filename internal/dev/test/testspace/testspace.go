@@ -103,7 +103,7 @@ func (s *Space) Another(name string) *space.Resident {
 }
 
 func (s *Space) provision(request space.Request) error {
-	prepared, err := space.Prepare(s.Env, request)
+	prepared, err := space.Open(s.Env, request, space.ToProvision)
 	if err != nil {
 		return err
 	}

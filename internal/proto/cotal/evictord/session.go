@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 )
 
 const (
@@ -102,7 +103,7 @@ func (p *Process) findLedger(ctx context.Context, nc *nats.Conn, c credentials) 
 	}
 	defer sub.Unsubscribe()
 	for _, account := range c.accounts {
-		if err := nc.PublishRequest(pingJSZ, sub.Subject, fmt.Appendf(nil, `{"account":%q,"streams":true}`, account)); err != nil {
+		if err := sysapi.Send(nc, pingJSZ, sub.Subject, fmt.Appendf(nil, `{"account":%q,"streams":true}`, account)); err != nil {
 			return err
 		}
 	}
@@ -112,7 +113,7 @@ func (p *Process) findLedger(ctx context.Context, nc *nats.Conn, c credentials) 
 			return exit.Failed(fmt.Errorf("no server shows the bucket %s in the accounts to scan", bucket),
 				"give the public key of the space's account authority with --account")
 		}
-		if listsStream(msg.Data, c.accounts, "KV_"+bucket) {
+		if listsStream(sysapi.Body(msg), c.accounts, "KV_"+bucket) {
 			return nil
 		}
 	}

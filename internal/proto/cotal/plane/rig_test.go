@@ -52,7 +52,7 @@ func newRigOn(t *testing.T, topology string, limits keydir.Limits, startBroker f
 	env := &space.Env{Context: t.Context(), Now: time.Now, Rand: rand.Reader, Notes: io.Discard}
 	req := space.Request{Dir: filepath.Join(t.TempDir(), "D"), Name: "main", Timeout: time.Minute, Limits: limits,
 		Choice: space.Choice{Contract: "cotal-v0.5", Topology: topology}}
-	s := natstest.Must(space.Prepare(env, req))(t)
+	s := natstest.Must(space.Open(env, req, space.ToProvision))(t)
 	natstest.OK(t, natstest.Must(s.Provision())(t).Apply())
 	s.Close()
 	r := &rig{t: t, sso: natstest.Must(local.Start())(t), admin: api.Operator(req.Dir, req.Name)}

@@ -15,10 +15,13 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
+	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 	"github.com/cotalctl/cotalctl/internal/nats/whoami"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
@@ -246,53 +249,50 @@ func (s *Server) askAPI(subject string, body map[string]string) (answer apiAnswe
 
 // client is a connection, as CONNZ describes it.
 type client struct {
-	Kind, Account string
-	Subjects      []string `json:"subscriptions_list"`
-
+	census.Connection
 	far bool // its server is outside the cluster of this connection
 }
 
-// moreAnswers is how long the servers of a cluster get to answer after the last one that did.
+// moreAnswers is how long the servers of a cluster get to answer after the first.
 const moreAnswers = 200 * time.Millisecond
 
 // listClients returns the connections of the login's account, or of all accounts for a system user. ok is false if some may be missing.
 func (s *Server) listClients() (all []client, ok bool) {
-	const most = 4096
-	request := "$SYS.REQ.ACCOUNT.PING.CONNZ"
-	if s.System() {
-		request = "$SYS.REQ.SERVER.PING.CONNZ"
-	}
 	ctx, cancel := context.WithTimeout(s.ctx, s.wait)
 	defer cancel()
-	sub, err := s.Me.Send(ctx, s.nc, request, fmt.Appendf(nil, `{"subscriptions":true,"auth":true,"limit":%d}`, most))
-	if err != nil {
+	request := census.OwnConnections
+	if s.System() {
+		request = census.AllConnections
+	}
+	if !s.Me.Allows(request) {
 		return nil, false
 	}
-	defer sub.Unsubscribe() //nolint:errcheck // the connection is closed soon
-	for wait := min(s.wait, doctor.DefaultTimeout); ctx.Err() == nil; wait = moreAnswers {
-		m, err := sub.NextMsg(wait)
-		if err != nil {
-			return all, ok
-		}
-		var answer struct {
-			Server struct{ ID, Cluster string }
-			Data   *struct {
-				Total       int
-				Connections []client
-			}
-		}
-		if json.Unmarshal(m.Data, &answer) != nil || answer.Data == nil || answer.Data.Total > most {
-			return all, false
-		}
-		ok = true
-		if answer.Server.Cluster == s.nc.ConnectedClusterName() {
-			s.peers++
-		}
-		for _, c := range answer.Data.Connections {
-			at := answer.Server
-			c.far = at.ID != s.nc.ConnectedServerId() && (at.Cluster == "" || at.Cluster != s.nc.ConnectedClusterName())
-			all = append(all, c)
+	servers, whole := s.answering(ctx, request)
+	if len(servers) == 0 {
+		return nil, false
+	}
+	own := s.nc.ConnectedClusterName()
+	s.peers = len(slice.Filter(servers, func(at *census.Server) bool { return at.Cluster == own }))
+	asked := census.Audience{Conn: s.nc, Servers: census.Names(servers), Wait: s.wait}
+	listed, err := asked.Connections(ctx, request, map[string]any{"subscriptions": true, "auth": true})
+	for _, c := range listed {
+		all = append(all, client{c, c.Server != s.nc.ConnectedServerId() && (own == "" || c.Cluster != own)})
+	}
+	return all, whole && err == nil
+}
+
+// answering returns the servers that answer this login. Only a system user can tell that one is silent.
+func (s *Server) answering(ctx context.Context, request string) (servers []*census.Server, whole bool) {
+	ctx, cancel := context.WithTimeout(ctx, doctor.DefaultTimeout)
+	defer cancel()
+	if s.System() && s.Me.Allows(sysapi.Ping+"ROUTEZ") {
+		if c, err := census.Take(ctx, s.nc, min(s.wait, doctor.DefaultTimeout)/2, time.Now); err == nil {
+			return c.Servers, !c.TimedOut
 		}
 	}
-	return all, false
+	answers, err := census.Audience{Conn: s.nc, Wait: moreAnswers}.Ask(ctx, request, map[string]any{"limit": 1})
+	for id, a := range answers {
+		servers = append(servers, &census.Server{ID: id, Name: a.Server.Name, Cluster: a.Server.Cluster})
+	}
+	return servers, err == nil
 }

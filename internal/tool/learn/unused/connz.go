@@ -13,6 +13,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
 
@@ -108,7 +109,7 @@ func (w *Watcher) broadcast(body []byte) {
 	c := &w.census
 	c.request, c.total = c.request+1, 0
 	reply := w.inbox + "." + strconv.Itoa(c.request)
-	if w.nc.PublishRequest(connz, reply, body) != nil {
+	if sysapi.Send(w.nc, connz, reply, body) != nil {
 		w.gap(connectionLost)
 		return
 	}
@@ -116,7 +117,7 @@ func (w *Watcher) broadcast(body []byte) {
 		for _, nc := range c.direct {
 			name, _ := json.Marshal(nc.ConnectedServerName())
 			named := fmt.Appendf(nil, `{"server_name":%s,"exact_match":true,%s`, name, body[1:])
-			_ = nc.PublishRequest(connz, reply, named) // its server then counts as silent
+			_ = sysapi.Send(nc, connz, reply, named) // its server then counts as silent
 		}
 	}
 	askDirect()
@@ -174,7 +175,7 @@ func (c *census) awaited() (names []string) {
 func (w *Watcher) answered(m *nats.Msg) {
 	var a connzAnswer
 	request, err := strconv.Atoi(strings.TrimPrefix(m.Subject, w.inbox+"."))
-	if err != nil || json.Unmarshal(m.Data, &a) != nil || a.Data == nil {
+	if err != nil || json.Unmarshal(sysapi.Body(m), &a) != nil || a.Data == nil {
 		return // the server then counts as silent
 	}
 	c := &w.census

@@ -1,0 +1,54 @@
+package doctor
+
+import (
+	"context"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+)
+
+// release sends the requests whose answers can be of any size, once it is known which servers answer over a leaf node connection.
+func (g *gathering) release(ctx context.Context) {
+	if len(g.held) == 0 || !g.knowsServers() {
+		return
+	}
+	for _, i := range g.held {
+		r := g.rounds[i]
+		bodies, spared := g.counted.census.Split(ctx, g.nc, r.subject(), r.body())
+		for _, body := range bodies {
+			if err := g.publish(i, body); err != nil {
+				r.refuse(Explain(err))
+			}
+		}
+		for _, s := range spared {
+			g.spare(r, slice.Find(g.counted.members, func(m *member) bool { return m.ID == s.ID }))
+		}
+	}
+	g.held = nil
+}
+
+func (g *gathering) knowsServers() bool {
+	if g.counted != nil || len(g.in) > 0 {
+		return g.counted != nil
+	}
+	v := newView(g.snap)
+	for _, r := range []round{&g.snap.Routez, &g.snap.Gatewayz, &g.snap.Leafz} {
+		if r.refusal() == "" && slices.ContainsFunc(v.members, func(m *member) bool { return !r.answered(m.ID) }) {
+			return false
+		}
+	}
+	if !v.census.Awaits() {
+		g.counted = v
+	}
+	return g.counted != nil
+}
+
+// spare answers with an error for a server that was not asked, so that the checks skip it.
+func (g *gathering) spare(r round, m *member) {
+	const tooLarge = 413
+	server := map[string]string{"id": m.ID, "name": m.Name, "ver": m.Version, "cluster": m.Cluster}
+	why := APIError{tooLarge, "not asked, because the answer might exceed max_payload and close its leaf node connection"}
+	r.take([]byte(requestBody(map[string]any{"server": server, "error": why})), 0)
+	g.snap.Spared = sorted.Set(g.snap.Spared, []string{m.Name})
+}

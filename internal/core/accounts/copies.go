@@ -1,0 +1,58 @@
+package accounts
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// RefreshCopies updates the copies that nsc pull has made of the space's accounts in an operator's folder, so that the next nsc push undoes
+// nothing. It returns the names of those that somebody has edited: they get only the denials, and keep their edits.
+func (w *Writer) RefreshCopies(ctx context.Context, store string) (edited []string, err error) {
+	unlock, err := keydir.AwaitPushes(ctx, w.Dir, w.Wait)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	all, err := w.InOrder()
+	if err != nil {
+		return nil, err
+	}
+	for _, a := range all {
+		path := filepath.Join(store, "accounts", a.Name, a.Name+".jwt")
+		text, err := source.ReadFile(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		} else if err != nil {
+			return edited, err
+		}
+		copied := strings.TrimSpace(string(text))
+		if claims, err := jwt.DecodeAccountClaims(copied); err != nil || claims.Subject != a.Public {
+			continue
+		}
+		base := a.JWT
+		if len(w.Dir.Signed(a.Public, []string{copied})) > 0 && a.HasNews([]string{copied}) {
+			base = copied
+			if !slices.Contains(w.lastRead(a.Public), copied) {
+				edited = append(edited, a.Name)
+			}
+		}
+		next, err := w.Dir.DenyOnly(a, []string{base}, w.denial.Users[a.Public], w.denial.Signers[a.Public], w.Now())
+		if err == nil && next != copied {
+			err = files.Replace(path, []byte(next))
+		}
+		if err != nil {
+			return edited, err
+		}
+	}
+	return edited, nil
+}

@@ -1,0 +1,98 @@
+package space
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
+)
+
+// stores returns the folders of a guest's operator that are on this machine.
+func (v *servers) stores() []string {
+	known, _ := keydir.KnownTo(v.dir) // the link has reported an error
+	if o := v.req.operator; o != nil && o.Store != "" {
+		known.Stores = slice.AppendNew(known.Stores, o.Store)
+	}
+	return slice.Filter(known.Stores, func(store string) bool {
+		_, err := os.Stat(store)
+		return !errors.Is(err, fs.ErrNotExist)
+	})
+}
+
+// refreshCopies keeps the copies of a guest's accounts current that nsc pull has made.
+func (v *servers) refreshCopies() error {
+	if !v.dir.Guest() {
+		return nil
+	}
+	for _, store := range v.stores() {
+		edited, err := v.writer.RefreshCopies(v.env.Context, store)
+		if err != nil {
+			return exit.Refused(fmt.Errorf("the servers have the change, but a push from the nsc store %s may undo it: %w", show.Path(store), err),
+				"run nsc pull --all there before the next nsc push")
+		}
+		for _, name := range edited {
+			v.say("warning: the copy of account " + name + " in the nsc store has edits that were never pushed, so it gets only the revocations; " +
+				"nsc push would undo any other change, until you run nsc pull --account " + show.Arg(name) + " --overwrite-newer")
+		}
+	}
+	if v.strict && len(v.stores()) == 0 {
+		v.say("note: if nsc pull has copied the space's accounts into a store, pull again: a push of an older copy undoes this change; " +
+			"provision space with --operator names a store that is kept current")
+	}
+	return nil
+}
+
+// ErrPinned is the cause of a refusal for accounts that a server takes, and admits no user of.
+var ErrPinned = errors.New("its resolver_pinned_accounts lacks")
+
+// checkPinned fails if the operator's servers will admit no user of one of a guest's accounts. They take its JWT all the same, and show
+// resolver_pinned_accounts only by counting the logins that it has refused. nc is a connection of the doctor role, or nil.
+func (d *dialer) checkPinned(nc *nats.Conn) error {
+	if nc == nil || !d.dir.Guest() {
+		return nil
+	}
+	var refused []string
+	for _, name := range d.topology.Accounts {
+		key, err := d.env.signingKey(d.dir, d.space, keydir.AccountID(d.topology.Accounts, name))
+		if err == nil && d.refuses(key) { // whoever needs the key reports an error
+			refused = append(refused, key.account.Public)
+		}
+	}
+	if refused == nil {
+		return nil
+	}
+	c, err := census.Take(d.env.Context, nc, time.Second, d.env.Now)
+	if err != nil || !slices.ContainsFunc(c.Servers, func(s *census.Server) bool { return s.Unpinned > 0 }) {
+		return err
+	}
+	return exit.Refused(fmt.Errorf("a server refuses the users of space %s, because %w %s", d.space, ErrPinned,
+		strings.Join(refused, ", ")), "add those keys on every server, reload it, and run this again")
+}
+
+// refuses reports whether a named server refuses a new user of an account.
+func (d *dialer) refuses(key signingKey) bool {
+	cred, err := d.env.mintNone(key.issuer, key.account)
+	if err != nil {
+		return false
+	}
+	login, err := connect.User(cred)
+	return err == nil && slices.ContainsFunc(strings.Split(d.url, ","), func(url string) bool {
+		nc, err := d.at(url).dial(0, login...)
+		if err == nil {
+			nc.Close()
+		}
+		return errors.Is(connect.Cause(err), nats.ErrAuthorization)
+	})
+}

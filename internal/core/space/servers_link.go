@@ -1,0 +1,230 @@
+package space
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
+	"github.com/cotalctl/cotalctl/internal/core/brokers"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
+)
+
+// link connects the writer to the servers of the named broker that answer at once.
+func (v *servers) link() error {
+	switch {
+	case v.writer.Links != nil || v.alone:
+		return nil
+	case v.broker != nil:
+		v.writer.Links = []*accounts.Link{{Local: v.broker}}
+		return nil
+	}
+	config, err := v.config()
+	if err := cmp.Or(err, v.connectSystem()); err != nil {
+		return err
+	}
+	v.home.URL = v.url
+	v.home.Listener = v.listener
+	if err = v.connectDoctor(); err == nil {
+		v.set, err = brokers.Open(v.env.Context, config, &v.home)
+	}
+	excused := config.Roll.Stated.Skip || requireRole(v.contract, contract.RoleDoctor) != nil
+	switch {
+	case err == nil:
+		if err := v.checkCounted(v.home.Census); err != nil {
+			return err
+		}
+		v.writer.Links = v.set.Links()
+	case v.strict || !excused:
+		return err
+	default: // only the resolvers' answers are the proof
+		if v.home.Doctor != nil {
+			v.home.Doctor.Close()
+			v.home.Doctor = nil
+		}
+		v.writer.Links = []*accounts.Link{&v.home}
+	}
+	return nil
+}
+
+func (v *servers) config() (brokers.Config, error) {
+	known, err := keydir.KnownTo(v.dir)
+	forget(&known, v.req.forget...)
+	roll := census.Roll{Memory: known.Memory, Stated: v.req.stated, Forgets: v.forgetCommand, Lag: census.ResolverLag}
+	if fit := v.req.Fit; fit != nil {
+		roll.Stated.Servers = fit.Servers
+		roll.Stated.Clusters = fit.Cluster
+		roll.Stated.Skip = fit.SkipDoctor != "" && !v.strict
+	}
+	if v.dir.Guest() { // the operator's other accounts may have any number of leaf nodes
+		own, _ := v.writer.InOrder() // a new space has none
+		keys := append(slice.Map(own, func(a *keydir.Account) string { return a.Public }), v.dir.SystemAccount())
+		roll.Matters = func(account string) bool { return slices.Contains(keys, account) }
+	}
+	c := brokers.Config{Roll: roll, URLs: strings.Split(v.url, ","), Dial: v.linkTo, Timeout: v.timeout, Now: v.env.Now,
+		Recorded: slice.Map(known.Servers, func(s keydir.Server) string { return s.Address })}
+	if b := v.env.batch; b != nil {
+		c.Cached = b.greeted.get
+	}
+	return c, err
+}
+
+func (v *servers) forgetCommand(name string) string {
+	return "cotalctl broker forget " + show.Arg(name) + " --dir " + show.Arg(v.req.Dir)
+}
+
+// linkTo connects to another broker of the directory.
+func (v *servers) linkTo(url string) (l *accounts.Link, err error) {
+	d := v.at(url)
+	l = &accounts.Link{URL: url, Listener: d.listener}
+	if l.Pusher, err = d.pusher(v.req.Creds); err == nil {
+		l.Doctor, err = d.system(contract.RoleDoctor)
+	}
+	if err != nil {
+		l.Close()
+	}
+	return l, err
+}
+
+// checkCounted refuses servers on which a change would go wrong. A revocation is recorded even if it cannot be pushed.
+func (v *servers) checkCounted(c *census.Census) error {
+	for _, s := range c.Members() {
+		if err := checkClock(s.Name, s.Ahead); err != nil && v.strict {
+			return err
+		}
+	}
+	if err := v.learnKeys(c.Connected.Operators); err != nil || v.urgent || v.rekeys {
+		return err
+	}
+	return v.withRemedy(v.home.CheckTrusts("", v.dir.SignerKey()))
+}
+
+func (v *servers) learnKeys(operators []*jwt.OperatorClaims) error {
+	learn := func() bool {
+		return slices.ContainsFunc(operators, func(op *jwt.OperatorClaims) bool { return keydir.LearnKeys(v.dir, op) })
+	}
+	if !learn() || v.req.PlanOnly || v.writer.Detached {
+		return nil
+	}
+	err := v.writer.Update(v.env.Context, func(accounts.Record) error {
+		learn() // the lock may have read the directory again
+		return keydir.KeepKeys(v.dir)
+	})
+	if v.urgent && errors.Is(err, keydir.ErrLocked) {
+		v.writer.Detached = true
+		return nil
+	}
+	return err
+}
+
+// linkAll is link for every broker of the directory that runs. It waits for servers that may still answer.
+func (v *servers) linkAll() error { return v.search(nil, nil) }
+
+// search is linkAll with the callbacks of a [brokers.Search].
+func (v *servers) search(found func() error, waiting func(error)) error {
+	if err := v.link(); err != nil || v.searched || v.set == nil {
+		return err
+	}
+	v.searched = true
+	o := brokers.Search{Until: time.Now().Add(v.timeout), Waiting: waiting, Found: func() error {
+		v.writer.Links = v.set.Links()
+		v.writer.Forget()
+		if found == nil {
+			return nil
+		}
+		return found()
+	}}
+	switch limit := retry.Limit(v.env.Context, v.timeout); {
+	case v.urgent && v.req.PlanOnly:
+		o.Until = time.Now()
+	case v.urgent:
+		o.Until = v.began.Add(v.timeout)
+	case v.strict || v.req.Patient:
+		o.Forming = time.Now().Add(limit)
+		if census.Forming(v.home.Census.Servers, v.set.Roll().Stated.Servers) {
+			defer retry.Announce(v.env.Context, awaitedCluster, limit.Round(time.Second))()
+		}
+	}
+	return v.set.Complete(v.env.Context, o)
+}
+
+// missed returns why some server may lack the accounts, or nil if each is accounted for.
+func (v *servers) missed() error {
+	if v.set == nil {
+		return v.proof.Lost
+	}
+	if err := v.linkAll(); err != nil {
+		return err
+	}
+	coverage := v.set.Roll().Call()
+	for _, note := range coverage.Notes {
+		v.say("note: " + note)
+	}
+	return cmp.Or(coverage.Err(), v.proof.Lost)
+}
+
+// Unproven returns why some servers may have been missed, or nil if all are known to have answered.
+func (s *Space) Unproven() error { return s.servers.missed() }
+
+// OthersBehind describes what the doctor's snapshot does not show: the accounts that the directory's other brokers do not have as it does.
+// err says which servers could not be asked, or is [ErrPinned]. leaves says whether the named broker has leaf node connections.
+func OthersBehind(env *Env, req Request, leaves bool) (lines []string, err error) {
+	d, err := keydir.OpenRecords(req.Dir)
+	if err != nil {
+		return nil, err
+	}
+	known, err := keydir.KnownTo(d)
+	if err != nil || !leaves && !d.Guest() && known.Equal(census.Memory{}) {
+		return nil, err
+	}
+	req.PlanOnly = true
+	s, err := Open(env, req, toInspect)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	if err := s.servers.linkAll(); err != nil || s.servers.set == nil {
+		return nil, err
+	}
+	lines, err = s.servers.behind()
+	coverage := s.servers.set.Roll().Call()
+	coverage.Gaps = slice.Filter(coverage.Gaps, func(g census.Gap) bool { return g.Kind != census.Silent }) // those are D001's
+	return lines, cmp.Or(err, coverage.Err())
+}
+
+func (v *servers) behind() (lines []string, err error) {
+	own, err := v.writer.InOrder()
+	if err != nil {
+		return nil, err
+	}
+	if !v.dir.Guest() {
+		own = append(own, v.dir.System())
+	}
+	if err := v.checkPinned(v.home.Doctor); err != nil {
+		return nil, err
+	}
+	for _, l := range v.set.Links()[1:] {
+		names := strings.Join(sorted.Set(sorted.Values(l.Servers)), ", ")
+		for _, a := range own {
+			held, err := l.Read(v.env.Context, a.Public)
+			if err != nil {
+				return lines, err
+			}
+			if !held.Only(a.JWT) {
+				lines = append(lines, fmt.Sprintf("%s does not have the directory's JWT of account %s", names, a.Name))
+			}
+		}
+	}
+	return lines, nil
+}

@@ -1,0 +1,68 @@
+package space
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+)
+
+// checkTrustReachesServers refuses a change of keys or revocations that would miss the directory's recorded servers.
+func (v *servers) checkTrustReachesServers() error {
+	if v.external() {
+		if v.req.Offline {
+			return exit.Usage(fmt.Errorf("--offline cannot be used while a broker runs on %s: %s", show.Path(v.req.Dir), connect.Redacted(v.url)),
+				"omit --offline, so that this broker gets the change")
+		}
+		return nil
+	}
+	return v.checkNoRemoteServers("")
+}
+
+// checkStreamsAreLocal refuses to use the directory's own stores if earlier commands used --server, because the streams are on those
+// servers.
+func (v *servers) checkStreamsAreLocal() error {
+	if v.broker == nil {
+		return nil
+	}
+	return v.checkNoRemoteServers(contacted)
+}
+
+// checkNoRemoteServers fails if the directory has recorded servers and the request is not offline. by selects servers by how they were
+// recorded, and "" selects all.
+func (v *servers) checkNoRemoteServers(by string) error {
+	known, err := v.dir.Servers()
+	if err != nil || v.req.Offline {
+		return err
+	}
+	var at []string
+	for _, k := range known {
+		if (by == "" || k.By == by) && !slices.Contains(at, k.Address) {
+			at = append(at, k.Address)
+		}
+	}
+	if len(at) == 0 {
+		return nil
+	}
+	err = fmt.Errorf("no server runs on %s, and these servers would not get the change: %s", show.Path(v.req.Dir), strings.Join(at, ", "))
+	if v.req.Streams {
+		return exit.Refused(fmt.Errorf("no server runs on %s, and its streams are on %s", show.Path(v.req.Dir), strings.Join(at, ", ")),
+			"name them with --server URL[,URL…]")
+	}
+	if v.applying {
+		return exit.Refused(err, "name them with --server URL[,URL…], or change only the directory with --offline")
+	}
+	if v.req.PlanOnly {
+		fmt.Fprintf(v.env.Notes, "cotalctl: note: %s\n", err)
+		return nil
+	}
+	if v.req.Restart {
+		return exit.Refused(err, "name them with --server URL[,URL…]; or change only the directory with --offline, and then restart every server "+
+			"with the output of cotalctl broker config")
+	}
+	return exit.Refused(err, "name them with --server URL[,URL…]; or change only the directory with --offline, and update them later: "+
+		"cotalctl provision space "+v.space+" --server URL")
+}

@@ -1,0 +1,142 @@
+package space
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
+)
+
+// The values of keydir.Server.By.
+const (
+	contacted = "--server"
+	byConfig  = "broker config"
+)
+
+// record stores what a later command must know, so that it notices when its change would miss a server.
+func (v *servers) record() error {
+	if v.writer.Detached {
+		return nil
+	}
+	known, err := keydir.KnownTo(v.dir)
+	if err != nil {
+		return err
+	}
+	fresh, err := v.unrecorded(known)
+	if err != nil {
+		return err
+	}
+	edit := func(k *keydir.Known) {
+		forget(k, v.req.forget...)
+		k.Servers = slice.AppendNew(k.Servers, fresh...)
+		if o := v.req.operator; o != nil && o.Store != "" {
+			k.Stores = slice.AppendNew(k.Stores, o.Store)
+		}
+		if roll := v.set.Roll(); v.searched {
+			roll.Memory = k.Memory
+			k.Memory = roll.Remembered()
+		}
+	}
+	defer func() { v.req.forget = nil }() // a second time, a forgotten server would count as one with logins of its own
+	before := fmt.Sprint(known)
+	if edit(&known); fmt.Sprint(known) == before {
+		return nil
+	}
+	return v.writer.Update(v.env.Context, func(accounts.Record) error { return keydir.EditKnown(v.dir, edit) })
+}
+
+// unrecorded returns the new addresses of --server. A broker that runs on the directory itself needs no record.
+func (v *servers) unrecorded(known keydir.Known) (fresh []keydir.Server, err error) {
+	urls := strings.Split(connect.Redacted(v.req.Server), ",")
+	for _, url := range urls {
+		server := keydir.Server{Address: census.Address(url), By: contacted}
+		if url != "" && !slices.Contains(known.Servers, server) {
+			fresh = append(fresh, server)
+		}
+	}
+	if len(fresh) == 0 {
+		return nil, nil
+	}
+	running, err := v.dir.RunningBroker(v.env.Context)
+	onlyOne := len(v.told()) < 2 && len(v.set.Roll().Strangers) == 0
+	if running != nil && onlyOne && v.reached[running.ServerID] != "" {
+		return nil, nil
+	}
+	if errors.Is(err, keydir.ErrLocked) {
+		err = nil
+	}
+	return fresh, err
+}
+
+// noteSilent names the servers that broker config was run for or that --server lists, and that have never answered. They may not exist, so
+// they are no reason to fail.
+func (v *servers) noteSilent() error {
+	known, err := keydir.KnownTo(v.dir)
+	if err != nil || v.set == nil || v.req.stated.Servers > 0 || len(v.set.Roll().Call().Gaps) > 0 {
+		return err
+	}
+	configured := slice.Filter(known.Servers, func(at keydir.Server) bool { return at.By == byConfig })
+	var silent []string
+	for _, addresses := range [][]string{
+		slice.Map(configured, func(at keydir.Server) string { return at.Address }),
+		slice.Map(strings.Split(v.url, ","), census.Address),
+	} {
+		if len(addresses) > len(v.proof.Servers) {
+			silent = sorted.Set(silent, slices.DeleteFunc(addresses, v.set.Greets))
+		}
+	}
+	for _, at := range silent {
+		if !slices.ContainsFunc(known.Seen, func(k census.Seen) bool { return k.Address == at }) {
+			fmt.Fprintf(v.env.Notes, "cotalctl: note: no server answers at %s; if one starts there, run this again, and otherwise %s\n",
+				at, v.forgetCommand(at))
+		}
+	}
+	return nil
+}
+
+// recordWait is how long RecordConfig waits for the directory's lock.
+const recordWait = 2 * time.Second
+
+// RecordConfig records that a configuration was printed for a server with the given listen address and store.
+func RecordConfig(env *Env, dir, address, store string) error {
+	return Edit(env, dir, recordWait, func(d *keydir.Dir) error {
+		return env.writerOf(d, "", recordWait).Update(env.Context, func(accounts.Record) error {
+			return d.RecordServers(keydir.Server{Address: address, By: byConfig, Store: store})
+		})
+	})
+}
+
+// Forget removes a name from what a directory knows, and returns what it has removed. See [census.Memory.Forget].
+func Forget(env *Env, dir, name string) (removed []string, err error) {
+	d, err := keydir.OpenRecords(dir)
+	if errors.Is(err, keydir.ErrNotMade) {
+		return nil, NoDir(dir, keydir.ErrNotMade)
+	} else if err != nil {
+		return nil, err
+	}
+	err = env.writerOf(d, "", 0).Update(env.Context, func(accounts.Record) error {
+		return keydir.EditKnown(d, func(k *keydir.Known) { removed = forget(k, name) })
+	})
+	return removed, err
+}
+
+func forget(k *keydir.Known, names ...string) (removed []string) {
+	var addresses []string
+	k.Memory, removed, addresses = k.Forget(names...)
+	k.Servers = slices.DeleteFunc(k.Servers, func(s keydir.Server) bool {
+		gone := slices.Contains(addresses, s.Address)
+		if gone {
+			removed = append(removed, "address "+s.Address)
+		}
+		return gone
+	})
+	return sorted.Set(removed)
+}

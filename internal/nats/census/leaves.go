@@ -1,0 +1,94 @@
+package census
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+)
+
+// Unasked returns the leaf node connections of the brokers' members that lead to none of their servers. Such a server checks logins
+// itself, with accounts that no push to its hub reaches.
+func (r Roll) Unasked() (unasked []Leaf) {
+	byID := map[string]*Server{}
+	for _, c := range r.Brokers {
+		for _, s := range c.Servers {
+			byID[s.ID] = s
+		}
+	}
+	byName := slice.Group(sorted.Values(byID), func(s *Server) string { return s.Name })
+	strangers := slice.Group(r.Strangers, func(name string) string { return name })
+	for _, hub := range r.members() {
+		for leaf, links := range slice.Group(hub.Leaves, func(l Leaf) Leaf { return l }) {
+			if len(links) > hub.linksFrom(byName[leaf.Name])+len(strangers[leaf.Name]) && !r.Declares(leaf.Name) {
+				unasked = append(unasked, leaf)
+			}
+		}
+	}
+	slices.SortFunc(unasked, compareLeaves)
+	return slices.Compact(unasked)
+}
+
+func compareLeaves(a, b Leaf) int {
+	return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Account, b.Account))
+}
+
+// linksFrom returns how many of a server's connections in one account some other servers explain. LEAFZ has only names, and two leaf nodes
+// may share one.
+func (s *Server) linksFrom(others []*Server) (links int) {
+	for _, other := range others {
+		switch {
+		case other.ID == s.ID:
+		case other.Leaves == nil:
+			links++
+		default:
+			back := slice.Filter(other.Leaves, func(l Leaf) bool { return l.Name == s.Name })
+			links += len(back)
+		}
+	}
+	return links
+}
+
+// LeafNames returns the sorted names of the servers that connections lead to.
+func LeafNames(leaves []Leaf) []string {
+	return sorted.Set(slice.Map(leaves, func(l Leaf) string { return l.Name }))
+}
+
+func (r Roll) matters(l Leaf) bool { return r.Matters == nil || r.Matters(l.Account) }
+
+// unaskedLeaves names the leaf nodes that count and have not been asked: those that are connected, and those that were.
+func (r Roll) unaskedLeaves() []string {
+	settled := slices.Clone(r.Strangers)
+	for _, c := range r.Brokers {
+		settled = append(settled, sorted.Values(Names(c.Servers))...)
+	}
+	earlier := slice.Filter(r.Leaves, func(name string) bool { return !slices.Contains(settled, name) && !r.Declares(name) })
+	names := sorted.Set(earlier, LeafNames(slice.Filter(r.Unasked(), r.matters)))
+	away := slice.Map(r.away(), func(s Seen) string { return s.Name })
+	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(away, name) })
+}
+
+func (r Roll) callLeaves(c *Coverage) {
+	names := r.unaskedLeaves()
+	if len(names) > 0 {
+		kind := Unasked
+		if slices.ContainsFunc(r.Brokers, func(b *Census) bool { return b.TimedOut }) { // one in the system account may still answer
+			kind = Away
+		}
+		c.add(kind, "these servers behind leaf node connections were not asked, and may admit users whom the others refuse: "+textfmt.Some(names, mostNamed),
+			"add the client URL of each to the end of --server, once; if one has logins of its own or is gone, run "+r.Forgets(names[0]))
+	}
+	for _, s := range r.members() {
+		if s.Leaves == nil && s.LeafCount > 0 && !slices.Contains(r.OwnLogins, "*") {
+			c.add(Unasked, "server "+s.Name+" has leaf node connections that cannot be listed",
+				"use a login that may ask for them; if all have logins of their own, run "+r.Forgets("*"))
+		}
+	}
+	others := slices.DeleteFunc(r.Unasked(), func(l Leaf) bool { return r.matters(l) || slices.Contains(names, l.Name) })
+	if len(others) > 0 {
+		c.Notes = append(c.Notes, "leaf nodes of other accounts were not asked; if they have these accounts too, add them to --server: "+
+			textfmt.Some(LeafNames(others), mostNamed))
+	}
+}
