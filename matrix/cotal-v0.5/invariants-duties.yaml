@@ -524,7 +524,8 @@
   title: an applier writes only the key that it was minted for
   severity: error
   profiles: [drain-applier]
-  within: ["$KV.cotal_records_{space}.{commit...}"]
+  within:                                # without a condition, a variant stands for any of its values
+    - {family: "$KV.cotal_records_{space}.{commit...}", when: {commit: present}}
   cite: "§13.9 Drain commit applier; §13.8"
 
 - code: C754
