@@ -1,6 +1,7 @@
 package diff
 
 import (
+	"maps"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -149,5 +150,26 @@ func TestFirstConfinement(t *testing.T) {
 		old, next := versionOf(t, strings.Replace(guarded, "- {code: S001, kind", "#", 1)), versionOf(t, guarded)
 		old.Strict, next.Strict = strict, strict
 		wantWeaker(t, old, next, want, "is removed")
+	}
+}
+
+// The package of an old rule is found however its file begins or ends.
+func TestRuleFileBoundaries(t *testing.T) {
+	const adds = "is new, and adds to a package or to data that other rules use"
+	for name, tt := range map[string]struct{ first, second string }{
+		"plain":            {"package shop.a\n", "package shop.b\n"},
+		"no final newline": {"package shop.a", "package shop.b"},
+		"byte order mark":  {"\ufeffpackage shop.a\n", "\ufeffpackage shop.b\n"},
+	} {
+		for added, want := range map[string]string{"shop.a.findings": adds, "shop.b.findings": adds, "shop.c": ""} {
+			t.Run(name+"/"+added, func(t *testing.T) {
+				old := versionOf(t, guarded)
+				old.Rules = map[string]string{"shop/rules/a.rego": tt.first, "shop/rules/b.rego": tt.second}
+				next := versionOf(t, guarded)
+				next.Rules = maps.Clone(old.Rules)
+				next.Rules["shop/rules/c.rego"] = "package " + added + "\n"
+				wantWeaker(t, old, next, want, "is removed")
+			})
+		}
 	}
 }
