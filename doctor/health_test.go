@@ -2,6 +2,8 @@ package doctor_test
 
 import (
 	"encoding/json"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -73,6 +75,25 @@ func TestHealthFaults(t *testing.T) {
 		tt.edit(s)
 		if diff := cmp.Diff(tt.want, brief(doctor.Judge(s, doctor.Floors{}, doctor.Expect{Servers: 3, Keys: tt.keys, NoContract: true}))); diff != "" {
 			t.Errorf("%s: %s", tt.name, diff)
+		}
+	}
+}
+
+// Exactly half of the servers are no quorum, so waiting for an election would not help.
+func TestQuorumIsMoreThanHalf(t *testing.T) {
+	for size, want := range map[int]bool{5: false, 6: true, 7: true} {
+		s := recorded(t)
+		s.Health = &doctor.Health{Survey: true, Healthz: []*doctor.Round[doctor.Healthz]{healthOf(s)}}
+		for _, a := range s.Varz.Answers {
+			a.Data.JetStream.Meta.Leader = ""
+			a.Data.JetStream.Meta.Size = size
+		}
+		report := doctor.Judge(s, doctor.Floors{}, doctor.Expect{Servers: 3, NoContract: true})
+		got := slices.ContainsFunc(report.Checks, func(r doctor.Result) bool {
+			return r.ID == "D061" && r.Status == doctor.Fail && strings.Contains(r.Got, "no leader can be elected")
+		})
+		if got != want {
+			t.Errorf("D061 reports a lost quorum with 3 of %d servers: got %t, want %t", size, got, want)
 		}
 	}
 }
