@@ -18,6 +18,7 @@ import (
 
 var (
 	writerWorlds    = flag.Int("worlds", 1, "TestWriters: worlds of each shape")
+	writerDrawn     = flag.Int("drawn", 7, "TestWriters: worlds with a drawn target and servers")
 	writerHistories = flag.Int("histories", 6, "TestWriters: histories in each world")
 	writerSeed      = flag.Uint64("first-world", 0, "TestWriters: seed of the first world")
 )
@@ -35,6 +36,10 @@ var (
 //
 //	go test -tags integration ./cmd/cotalctl/internal/root -run 'TestWriters$' -v -worlds 40 -histories 25 -parallel 10 -timeout 2h
 //	go test -tags integration ./cmd/cotalctl/internal/root -run 'TestWriters$/leaf' -first-world 17 -histories 25
+//
+// The subtests named drawn also draw the target and its servers; see [drawnWorld]. This runs 1,000 of their histories:
+//
+//	go test -tags integration ./cmd/cotalctl/internal/root -run 'TestWriters$/drawn' -first-world 1000 -drawn 200 -histories 5 -parallel 8 -timeout 1h
 func TestWriters(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex
@@ -54,6 +59,19 @@ func TestWriters(t *testing.T) {
 				}
 			})
 		}
+	}
+	for n := range uint64(*writerDrawn) {
+		seed := cmp.Or(*writerSeed, tier.Seed()) + n
+		t.Run(fmt.Sprint("drawn/", seed), func(t *testing.T) {
+			t.Parallel()
+			w := newDrawnWorld(t, seed)
+			for i := range *writerHistories {
+				w.play(i == *writerHistories-1)
+				mu.Lock()
+				passed["drawn "+w.target]++
+				mu.Unlock()
+			}
+		})
 	}
 }
 
