@@ -9,14 +9,26 @@ import (
 	"os"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 )
 
-// CheckCredsFile checks that a credential may be written to path. It rejects the name of an output format, a special file, and a file with
-// other content.
+// CheckCredsFile is [CheckReplaceable], and also refuses a new path that differs only by case from an existing one.
 func CheckCredsFile(path string) error {
+	if err := CheckReplaceable(path); err != nil {
+		return err
+	}
+	if twins := new(files.Paths).Claim(path); twins != nil {
+		return exit.Refused(errors.New(twins.String()), files.TwinHint)
+	}
+	return nil
+}
+
+// CheckReplaceable checks that a credential may be written to path. It rejects the name of an output format, a special file, and a file with
+// other content.
+func CheckReplaceable(path string) error {
 	switch path {
 	case "", "-", "text", "json":
 		return exit.Usage(fmt.Errorf("-o must be a file name, not %q", path), "a credential is written to a file of its own, for example -o alice.creds")

@@ -42,6 +42,9 @@ func (d *Dir) EnsureAccount(s AccountSpec) (*Account, Change, error) {
 
 // makeAccount makes an account that the directory does not have.
 func (d *Dir) makeAccount(s AccountSpec) (*Account, Change, error) {
+	if err := CheckTwins(d.path, s.Space, s.Account); err != nil { // the plan was checked without the lock
+		return nil, "", err
+	}
 	keys, fresh, err := d.drawAccountKeys(s)
 	defer func() {
 		for _, key := range fresh {

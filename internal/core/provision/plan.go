@@ -47,6 +47,7 @@ type Action struct {
 	Changes []resources.Change `json:"-"` // set for streams that exist
 
 	apply  func(context.Context) error
+	onDisk bool    // it is about a stream that has, or will have, a folder in the store of a server
 	growth *growth // set if replicas must catch up after apply
 }
 

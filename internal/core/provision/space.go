@@ -183,6 +183,7 @@ func (s *Session) Plan(ctx context.Context, fresh []string) (*Plan, error) {
 		}
 		plan.Actions = append(plan.Actions, p.actions...)
 	}
+	RefuseTwins(plan)
 	return plan, nil
 }
 

@@ -47,6 +47,7 @@ func (p *planner) resource(ctx context.Context, r *contract.Resource) error {
 func (p *planner) streamAction(r *contract.Resource, declared resources.Config, actual *streamInfo) Action {
 	name := declared["name"].(string)
 	a := Action{Kind: KindStream, Name: name, Account: p.account, Action: Create, Diff: []string{}}
+	a.onDisk = declared["storage"] != "memory"
 	if r.Bucket {
 		a.Kind = KindKV
 	}

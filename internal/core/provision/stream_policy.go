@@ -217,7 +217,7 @@ func (p *planner) leave(name string, why Ownership, info *streamInfo) *Store {
 		store.Messages, store.Consumers, store.Actual = info.State.Messages, info.State.Consumers, info.Config
 	}
 	p.actions = append(p.actions, Action{Kind: KindStream, Name: name, Account: p.account, Action: None, Diff: []string{"left alone"},
-		Store: store})
+		Store: store, onDisk: store.Actual["storage"] == "file"})
 	return store
 }
 

@@ -67,6 +67,9 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 	s := newSpace(env, asked, toApply)
 	s.contract = req.Policy
 	s.topology, _ = s.contract.Topology("")
+	if err := keydir.CheckTwins(t.Dir, s.name, s.topology.Accounts[1:]...); err != nil {
+		return nil, err
+	}
 	where := show.Path(t.Dir)
 	if isVacant(t.Dir) {
 		if _, err := jwtplan.CheckSize(req.Policy, 0); err != nil { // before the directory is made

@@ -37,6 +37,9 @@ func (i *importer) checkDirectory() error {
 	if i.dir == nil {
 		return nil
 	}
+	if err := keydir.CheckRestoredTwins(i.dir, i.name, sorted.Keys(i.Bundle.Accounts)); err != nil {
+		return err
+	}
 	newer, err := i.compareAccounts()
 	if err != nil {
 		return err

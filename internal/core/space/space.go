@@ -133,6 +133,9 @@ func (s *Space) resolve(recorded Record) (err error) {
 	if err := errors.Join(CheckName(s.contract, s.name), requireRole(s.contract, contract.RoleProvision)); err != nil {
 		return err
 	}
+	if err := keydir.CheckTwins(s.req.Dir, s.name, s.topology.Accounts[1:]...); err != nil {
+		return err
+	}
 	s.was = recorded.Contract
 	if s.info, err = s.record(recorded); err != nil || !filepath.IsAbs(s.info.Contract) {
 		return err

@@ -60,6 +60,9 @@ func (m *Move) checkDirs() error {
 	} else if d == nil {
 		return space.NoDir(m.To.Dir, keydir.ErrNotMade)
 	}
+	if err := keydir.CheckTwins(m.To.Dir, m.name); err != nil {
+		return err
+	}
 	names, err := space.SpacesIn(m.To.Dir)
 	if err != nil || !slices.Contains(names, m.name) {
 		return err

@@ -73,11 +73,15 @@ func mirror(ctx context.Context, folder, list string, want map[string][]byte) er
 		return err
 	}
 	ours, changed := sorted.Set(strings.Fields(string(listed))), map[string][]byte{}
+	var paths files.Paths
 	for _, name := range sorted.Keys(want) {
 		path := filepath.Join(folder, name)
 		had, err := target.ReadFile(path)
 		if want[name] == nil || bytes.Equal(had, want[name]) {
 			continue
+		}
+		if twins := paths.Claim(path); twins != nil && !slices.Contains(ours, filepath.Base(twins.Old)) {
+			return exit.Refused(fmt.Errorf("the policy is applied, but %s", twins), "move "+show.Path(twins.Old)+" away, and run it again")
 		}
 		if _, own := slices.BinarySearch(ours, name); !own && !errors.Is(err, fs.ErrNotExist) {
 			return exit.Refused(fmt.Errorf("the policy is applied, but %s is in the way of its files", show.Path(path)), "move it away, and run it again")

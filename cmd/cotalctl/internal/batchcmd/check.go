@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -48,7 +49,7 @@ func (r *batchRun) checkFile(all iter.Seq[batch.Line]) (n int, err error) {
 	for line := range all {
 		l, err := parseBatchLine(line)
 		if err == nil {
-			err = cmp.Or(l.check(), check.files(l), check.command(l))
+			err = cmp.Or(l.check(), check.files(l), r.checkTwins(l), check.command(l))
 		}
 		if n++; err != nil {
 			problems = append(problems, l.problems(err)...)
@@ -124,6 +125,20 @@ func (f *fileCheck) files(l *batchLine) error {
 		f.written[id] = l.pos.Line
 		if err := f.notEnded(l, key, "file", id); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// checkTwins rejects a new space or file whose path differs only by case from that of an earlier line, or from one on the disk.
+func (r *batchRun) checkTwins(l *batchLine) error {
+	paths := l.outputs()
+	if _, makes := l.cmd.(*spacecmd.ProvisionSpaceCmd); makes {
+		paths["space"] = filepath.Join(r.Dir, "spaces", l.result.Space)
+	}
+	for _, key := range sorted.Keys(paths) {
+		if twins := r.paths.Claim(fileID(paths[key])); twins != nil {
+			return l.problem(key, files.TwinHint, "%s", twins)
 		}
 	}
 	return nil

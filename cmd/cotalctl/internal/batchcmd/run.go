@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
@@ -38,6 +39,7 @@ type batchRun struct {
 	ends    map[ending]int // the number of the line that revokes or retires the key; nil for standard input
 
 	files   map[string]writtenBy
+	paths   files.Paths
 	earlier map[string]earlierLines // keyed by space
 }
 
@@ -101,6 +103,9 @@ func (r *batchRun) round(round []batch.Line, n int) {
 // relate links a line to earlier ones. It returns the index of the last line that writes one of its files, or -1.
 func (r *batchRun) relate(l *batchLine, text []byte) (after int, err error) {
 	if err := l.check(); err != nil {
+		return -1, err
+	}
+	if err := r.checkTwins(l); err != nil {
 		return -1, err
 	}
 	after, earlier := -1, r.earlier[l.result.Space]

@@ -142,7 +142,7 @@ func (r *batchRun) isThere(l *batchLine) bool {
 
 func (f *batchFiles) sign(l *batchLine, c *mintcmd.MintCmd) (*space.Minted, error) {
 	mints, err := f.mints()
-	if err = cmp.Or(err, flags.CheckCredsFile(c.Out), f.makeFolders(l)); err != nil {
+	if err = cmp.Or(err, flags.CheckReplaceable(c.Out), f.makeFolders(l)); err != nil {
 		return nil, err
 	}
 	req := c.Request(f.servers, f.Dir, l.result.Space, l.params, c.Gate != 0)

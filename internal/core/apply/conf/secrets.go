@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nkeys"
 	"golang.org/x/crypto/bcrypt"
 
+	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
@@ -96,7 +97,16 @@ func (r *rollout) planFiles() error {
 		return nil
 	}
 	due := r.undelivered()
+	var paths files.Paths
 	for _, l := range due {
+		if twins := paths.Claim(r.Out.Path(l.file())); twins != nil {
+			old, err := target.ReadFile(twins.Old)
+			renamed := err == nil && slices.ContainsFunc(r.rec.Ended, func(e *login) bool { return e.matchesSecret(old) })
+			if !renamed { // otherwise this run removes the old file
+				r.items = append(r.items, r.Out.Twin(l.User, twins))
+				continue
+			}
+		}
 		text, err := target.ReadFile(r.Out.Path(l.file()))
 		if !errors.Is(err, fs.ErrNotExist) && !l.matchesSecret(text) &&
 			!slices.ContainsFunc(r.rec.Ended, func(e *login) bool { return e.User == l.User && e.matchesSecret(text) }) {

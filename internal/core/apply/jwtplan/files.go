@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -45,7 +46,16 @@ func (r *Planner) checkFiles() error {
 		ours[[2]string{i.Account, i.User}] = true
 	}
 	var refused []apply.Item
+	var paths files.Paths
 	for _, u := range r.due {
+		if twins := paths.Claim(r.fileOf(u)); twins != nil {
+			old, err := credentialIn(twins.Old)
+			renamed := err == nil && ours[[2]string{old.Account, old.User}] // this run removes the old file
+			if !renamed {
+				refused = append(refused, r.Req.Out.Twin(u.Name, twins))
+				continue
+			}
+		}
 		i, err := credentialIn(r.fileOf(u))
 		if errors.Is(err, fs.ErrNotExist) || err == nil && (ours[[2]string{i.Account, i.User}] || i.Expires < r.Req.Now().Unix()) {
 			continue

@@ -216,6 +216,15 @@ func (s *Stores) checkWorkQueues() {
 	s.steps.Actions = steps
 }
 
+// checkTwins refuses to create a consumer whose name differs only by case from one that its stream has.
+func (s *Stores) checkTwins() {
+	var existing []provision.Action
+	for _, c := range s.consumers {
+		existing = append(existing, provision.Action{Kind: provision.KindConsumer, Account: c.Account, Name: c.stream + "/" + c.name})
+	}
+	provision.RefuseTwins(s.steps, existing...)
+}
+
 // checkLimits refuses to create a consumer that its stream has no room for.
 func (s *Stores) checkLimits() {
 	room := map[[2]string]int64{}

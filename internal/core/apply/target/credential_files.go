@@ -42,6 +42,13 @@ func (o Out) Occupied(user string) apply.Item {
 		Text: "refused: the file in " + show.Name(string(o)) + " was not written for this policy; move it away, or use --out"}
 }
 
+// Twin returns the plan item that refuses to write a user's file beside one whose name differs only by case.
+func (o Out) Twin(user string, twins *files.Twins) apply.Item {
+	item := o.Occupied(user)
+	item.Text = "refused: " + twins.String() + "; move " + show.Name(twins.Old) + " away, or use --out"
+	return item
+}
+
 // Prepare makes the directory, and checks that a file can be written there before any old credential is revoked.
 func (o Out) Prepare() error {
 	const ignored = "*.creds\n*.nk\n*.password\n.*.tmp\n"

@@ -133,6 +133,7 @@ func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 	} else {
 		s.awaitConsumers(ctx, planned)
 	}
+	s.checkTwins()
 	s.checkWorkQueues()
 	s.checkLimits()
 	s.report(s.req.DeleteConsumers)
