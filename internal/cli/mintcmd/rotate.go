@@ -132,7 +132,7 @@ func (c *RotateSystemCmd) run(a *app.App) error {
 }
 
 type rotateOperatorCmd struct {
-	TakeRoot string `type:"path" help:"Keep the root key offline: write a new one to this file only. The first time, nothing else changes and no server needs a restart." placeholder:"FILE"`
+	TakeRoot string `type:"path" help:"Keep the root key offline: write a new one to this file only. The first time, no account changes and servers keep running, but they need a restart before their next reload." placeholder:"FILE"`
 	flags.AgentFlags
 	flags.DirFlag
 	//lint:ignore SA5008 kong reads each set
@@ -171,7 +171,9 @@ func (c *rotateOperatorCmd) run(a *app.App) error {
 		return err
 	}
 	if c.TakeRoot != "" && len(change.Plan.Actions) == 1 { // no account was signed again
-		a.Next("move %s to an offline place; the servers need no restart", show.Arg(c.TakeRoot))
+		app.PrintLines(a.Stderr, "cotalctl: warning: a running server that reads operator.jwt, or gets a new broker config, refuses every reload "+
+			"until it is restarted; restart it before you next change its configuration or certificates")
+		a.Next("move %s to an offline place; the servers need no restart to keep serving", show.Arg(c.TakeRoot))
 	} else {
 		nextRestart(a)
 	}

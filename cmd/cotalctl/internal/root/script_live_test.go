@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -32,9 +33,22 @@ func liveParams(t *testing.T, dir string) testscript.Params {
 		"broker": broker, "oldserver": oldServer, "stockserver": stockServerOn, "killstock": killStock, "configured": configuredServer,
 		"daemon": runDaemon, "job": job, "plane": servePlane, "refchain": serveRefchain, "visitor": visitor, "putrow": putRow,
 		"holdlock": holdLock, "snapshot": snapshot, "remap": remap, "unpack": unpack, "publicdir": publicDir, "freeaddress": freeAddress,
-		"request": requestAs,
+		"request": requestAs, "natsserver": natsServer, "reload": reloadServer,
 	})
 	return params
+}
+
+// [!] reload: the server of the last natsserver reloads its configuration. Its refusal goes to stderr.
+func reloadServer(ts *testscript.TestScript, neg bool, args []string) {
+	s, running := natsServers.Load(ts)
+	if len(args) > 0 || !running {
+		ts.Fatalf("usage: [!] reload, after natsserver")
+	}
+	err := s.(*server.Server).Reload()
+	if refused := err != nil; refused != neg {
+		ts.Fatalf("reload: got %v, want a refusal: %t", err, neg)
+	}
+	fmt.Fprintln(ts.Stderr(), err)
 }
 
 // freeaddress VAR…: put a free HOST:PORT on loopback into each variable.
