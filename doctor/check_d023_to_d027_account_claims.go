@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jwtsize"
 )
 
 // judgeAccountClaims (D023) fails if an account allows more than is declared.
@@ -94,6 +95,9 @@ func judgeRevocations(j *judging) []Result {
 				return c.verdict(idRevocations, a, faults, hintPush+", and close any connections that remain")
 			case why != "":
 				return why, Skip, hint
+			}
+			if warning := jwtsize.RevocationsWarning(inForce, a.JWTBytes, m.varz.MaxPayload); warning != "" {
+				return "the account " + warning, Pass, jwtsize.RevocationsRemedy
 			}
 			return fmt.Sprintf("%d active", len(inForce)), Pass, ""
 		})

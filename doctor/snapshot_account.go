@@ -78,6 +78,8 @@ type Accountz struct {
 
 	Key  string   `json:"key,omitempty"`  // the public key, or the name in a configuration
 	Idle []string `json:"idle,omitempty"` // imports that the account declares and the server does not carry out; sorted
+
+	JWTBytes int `json:"jwt_bytes,omitempty"` // size of the JWT; 0 if unknown
 }
 
 // accountzData is an ACCOUNTZ answer as the server encodes it.
@@ -127,6 +129,7 @@ func (z *Accountz) decode(s Server, data []byte) string {
 			return "ACCOUNTZ data holds no JWT of the account that it names"
 		}
 		z.Claims, declared = new(claimsIn(token, c)), c.Imports
+		z.JWTBytes = len(token)
 	}
 	z.Idle = d.idle(declared)
 	for key, at := range a.Revoked {

@@ -73,6 +73,7 @@ type Account struct {
 
 	state   mergeState
 	callout Callout
+	covered jwt.RevocationList // see [coveredRel]
 }
 
 // AccountID returns the id under which this package stores an account: "" for the first in the list, otherwise its name.
@@ -129,6 +130,9 @@ func (d *Dir) Account(space, account string) (*Account, error) {
 	}
 	a := &Account{Space: space, Account: account, Name: c.Name, Public: c.Subject, JWT: token, Claims: c}
 	if err := d.readMerged(a); err != nil { // read after the JWT, because it is written before the JWT
+		return nil, err
+	}
+	if _, err := d.readNote(coveredRel(space, account), &a.covered); err != nil {
 		return nil, err
 	}
 	if a.callout, err = d.Callout(space); err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/nats/jwtsize"
 )
 
 // ErrTooLarge is returned for an account JWT that exceeds a server's max_payload, or what jwt/v2 decodes.
@@ -30,6 +31,9 @@ type accountDraft struct {
 	AccountPlan
 	text  string // the JWT without its signature; the whole JWT if Adopt is set; "" if nothing changes
 	state mergeState
+
+	covered jwt.RevocationList // the revocations that "*" replaces
+	expired []string           // the users whose revocations are no longer needed
 }
 
 // draft merges the spec into the newest JWT of an account.
@@ -49,20 +53,21 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 	}
 	out := m.merge()
 	revise := s.Revise || stale != nil || len(out.diff) > 0 && m.changesOwn()
-	if revise || len(out.diff) > 0 { // drop expired revocations only along with another change
-		over, err := d.expiredUsers(s.Space, s.Now, revise)
-		if err != nil {
+	next := &accountDraft{state: old.follow(news)}
+	if revise || len(out.diff) > 0 { // drop needless revocations only along with another change
+		if next.expired, err = d.expiredUsers(s.Space, s.Now, revise); err != nil {
 			return nil, err
 		}
-		if m.drop(over) {
+		if m.drop(next.expired) {
 			out = m.merge()
 		}
+		next.covered = out.dropCovered(m.inForce, len(base.JWT), s.Now)
 	}
 	out.conflicts = slices.DeleteFunc(out.conflicts, func(c Conflict) bool { return s.Reclaim && strings.HasPrefix(c.Path, signingKeys+".") })
 	if len(out.conflicts) > 0 {
 		return nil, &ConflictError{Account: old.Name, Conflicts: out.conflicts}
 	}
-	next := &accountDraft{AccountPlan{Change: Update, Diff: out.diff, Kept: kept(out.others)}, "", old.follow(news)}
+	next.AccountPlan = AccountPlan{Change: Update, Diff: out.diff, Kept: kept(out.others)}
 	next.state.Others, next.state.Removed = out.others, m.takenOut()
 	revision := revisionOf(old.JWT)
 	if revise {
@@ -80,7 +85,7 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 	if err != nil {
 		return nil, withOthers(err, next.Kept)
 	}
-	return next, s.fits(next.text)
+	return next, s.fits(next.text, len(base.Claims.Revocations))
 }
 
 // threeWay collects the inputs of the merge.
@@ -129,8 +134,8 @@ func (s AccountSpec) threeWay(old *Account, news []*Account, base *Account) (thr
 	return m, nil
 }
 
-// fits refuses a JWT that is too large for the servers.
-func (s AccountSpec) fits(text string) error {
+// fits refuses a JWT that is too large for the servers. revoked is how many revocations the account has so far.
+func (s AccountSpec) fits(text string, revoked int) error {
 	size, most := len(text)+1+signatureSize, min(jwt.MaxTokenSize, cmp.Or(s.MaxJWT, jwt.MaxTokenSize))
 	if size <= most {
 		return nil
@@ -138,6 +143,9 @@ func (s AccountSpec) fits(text string) error {
 	hint := "move some profiles to another account; revocations are dropped once their credentials have expired"
 	if size <= jwt.MaxTokenSize {
 		hint = "raise max_payload on every server; revocations are dropped once their credentials have expired"
+	}
+	if revoked >= manyRevocations {
+		hint += "; " + jwtsize.RevocationsRemedy
 	}
 	return exit.WithHint(fmt.Errorf("account %s: %w: it would have %d bytes, but the limit is %d", accountName(s.Space, s.Account), ErrTooLarge, size, most),
 		hint)

@@ -30,6 +30,9 @@ func (d *Dir) EnsureAccount(s AccountSpec) (*Account, Change, error) {
 	if next.text == "" {
 		return old, None, errors.Join(d.noteUntrusted(s, old), d.removeLocked(pendingRel(s)))
 	}
+	if err := d.writeCovered(old, next.covered, next.expired); err != nil {
+		return nil, "", err
+	}
 	if err := d.writeMerged(old, next.state); err != nil {
 		return nil, "", err
 	}
@@ -85,7 +88,7 @@ func (s AccountSpec) first(keys accountKeys, operator string) (*accountDraft, er
 	if err != nil {
 		return nil, err
 	}
-	return &accountDraft{text: text}, s.fits(text)
+	return &accountDraft{text: text}, s.fits(text, 0)
 }
 
 // writeAccount signs a draft and writes the account's file.

@@ -170,6 +170,13 @@ func (d *Dir) unpackAccount(space, id, token string, keep bool) error {
 	if err != nil {
 		return err
 	}
+	if had != nil {
+		current, err := jwt.DecodeAccountClaims(token)
+		if err != nil {
+			return err
+		}
+		c.Revocations = had.withoutCovered(c.Revocations, current.Revocations)
+	}
 	if token, err = d.signAgain(token, c.Revocations, time.Unix(newest(token, other), 0)); err != nil {
 		return err
 	}

@@ -131,6 +131,9 @@ func (d *Dir) DenyOnly(a *Account, held []string, more jwt.RevocationList, untru
 	}
 	next.revoke(revoked)
 	next.revoke(more)
+	if !reflect.DeepEqual(was, next) {
+		next.dropCovered(len(base), now)
+	}
 	if reflect.DeepEqual(was, next) && newest(base) == newest(held...) {
 		return base, nil
 	}

@@ -136,6 +136,9 @@ func (d *Dir) revokedUsers(space string) (map[string]bool, error) {
 		for user := range a.Claims.Revocations {
 			out[user] = true
 		}
+		for user := range a.covered {
+			out[user] = true
+		}
 	}
 	return out, nil
 }

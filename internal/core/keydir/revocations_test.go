@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
 func userKey(t *testing.T) string {
@@ -121,5 +122,59 @@ func TestRevocationsGo(t *testing.T) {
 	user("next") // the file drops users that are no longer revoked
 	if text := tree(t, d.Path())["spaces/main/revoked.json"]; text != "{}" {
 		t.Errorf("record, got %s, want no user", text)
+	}
+}
+
+// The revocations that "*" has replaced do not come back from a server's older JWT. A later one stays.
+func TestCoveredRevocationsStayOut(t *testing.T) {
+	t.Parallel()
+	d := ensure(t, fresh(t))
+	lock(t, d)
+	now := start().Add(time.Hour)
+	revoke := func(users jwt.RevocationList, held ...string) *keydir.Account {
+		s := spec("main", "")
+		s.Now, s.Held = now, held
+		s.Claims = func(c *jwt.AccountClaims) { keydir.KeepRevocations(c, map[string]jwt.RevocationList{c.Subject: users}) }
+		a, _, err := d.EnsureAccount(s)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return a
+	}
+	want := jwt.RevocationList{userKey(t): now.Unix() + 1}
+	many := maps.Clone(want)
+	for range 40 {
+		many[userKey(t)] = start().Unix()
+	}
+	want[jwt.All] = now.Unix()
+	check := func(step, token string) {
+		if diff := cmp.Diff(want, must.Get(jwt.DecodeAccountClaims(token)).Revocations); diff != "" {
+			t.Errorf("%s: %s", step, diff)
+		}
+	}
+	full := revoke(many)
+	unseen := must.Get(d.RevokeOnly(full, []string{full.JWT}, jwt.RevocationList{userKey(t): start().Unix()}, now))
+	ahead := must.Get(d.RevokeOnly(full, []string{full.JWT}, jwt.RevocationList{jwt.All: now.Add(time.Hour).Unix()}, now))
+	if got := len(must.Get(jwt.DecodeAccountClaims(ahead)).Revocations); got != len(many)+1 {
+		t.Errorf("with a * that can be lifted: got %d revocations, want %d", got, len(many)+1)
+	}
+	check("without the lock", must.Get(d.RevokeOnly(full, []string{full.JWT}, want, now)))
+	small := revoke(want, full.JWT)
+	check("revoked", small.JWT)
+	check("from an outdated copy", must.Get(d.RevokeOnly(full, []string{small.JWT}, nil, now)))
+	check("merged", revoke(nil, small.JWT, unseen).JWT)
+	if err := d.Unpack("main", &keydir.Bundle{Accounts: map[string]string{"": full.JWT}}, true); err != nil {
+		t.Fatal(err)
+	}
+	check("restored", must.Get(d.Account("main", "")).JWT)
+	if err := d.RotateOperatorKeeping(now, seeded(9), []string{unseen}); err != nil {
+		t.Fatal(err)
+	}
+	last := must.Get(d.Account("main", ""))
+	check("with a new operator", last.JWT)
+	for user := range many {
+		if _, revoked := last.RevokedByKey(user); !revoked {
+			t.Errorf("user %s is forgotten", user)
+		}
 	}
 }

@@ -243,6 +243,7 @@ func (d *Dir) signAll(key nkeys.KeyPair, now time.Time, held []string) (writes [
 	writes = append(writes, write)
 	for _, a := range accounts {
 		merged := a.follow(nil) // servers still hold the JWT that is replaced
+		onServers[a.Public] = a.withoutCovered(onServers[a.Public], a.Claims.Revocations)
 		KeepRevocations(a.Claims, onServers)
 		write, err := d.signed(accountRel(a.Space, a.Account), a.Claims, key, later(now, a.Claims.IssuedAt))
 		if err != nil {

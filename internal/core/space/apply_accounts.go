@@ -31,6 +31,9 @@ func (r *Rollout) planAccounts() error {
 			return err
 		}
 		label := s.accountLabel(acc.name)
+		if warning := keydir.RevocationsWarning(s.dir, acc.had, acc.spec.MaxJWT); warning != "" {
+			r.plan.Warn(apply.Note, apply.KindAccount, label, warning)
+		}
 		rest := slices.DeleteFunc(slices.Clone(acc.diff), func(line string) bool {
 			return strings.HasPrefix(line, "signing_keys") || strings.HasPrefix(line, "revocations")
 		})

@@ -99,7 +99,7 @@ func (g *Mints) Mint(r MintRequest) (*Minted, error) {
 func (g *Mints) unrevoked(user string) bool {
 	accounts, err := g.opened.accounts()
 	for _, acc := range accounts {
-		if _, revoked := acc.Claims.Revocations[user]; revoked {
+		if _, revoked := acc.RevokedByKey(user); revoked {
 			return false
 		}
 	}
@@ -113,7 +113,7 @@ func (g *Mints) keep(r MintRequest, held *jwt.UserClaims) (*Minted, error) {
 		return nil, err
 	}
 	if acc := accounts[held.IssuerAccount]; acc != nil {
-		if at, revoked := acc.Claims.Revocations[held.Subject]; revoked && at >= held.IssuedAt {
+		if at, revoked := acc.RevokedByKey(held.Subject); revoked && at >= held.IssuedAt {
 			return nil, Revoked(r.Out, held.Subject)
 		} else if acc.Claims.IsClaimRevoked(held) { // revoked by "*", after which every user needs a new credential
 			return nil, nil

@@ -50,7 +50,7 @@ func (m *minting) earlierName() string {
 }
 
 func (m *minting) notRevoked(acc *keydir.Account) error {
-	if _, revoked := acc.Claims.Revocations[m.key]; revoked {
+	if _, revoked := acc.RevokedByKey(m.key); revoked {
 		return exit.Refused(fmt.Errorf("user %s is revoked", m.key), "leave out --key to mint a new user")
 	}
 	return nil

@@ -102,6 +102,7 @@ func (s *Space) RevokeAll(all []*Revocation, account string, stop bool) (*Change
 		if err := s.deny(denial); err != nil {
 			return err
 		}
+		keydir.WarnOfRevocations(s.env.Notes, s.dir, s.name, s.maxPayload())
 		for _, r := range all {
 			if r.Err == nil {
 				r.Err = cmp.Or(s.confirm(r, account == ""), elsewhere(r.User))
@@ -260,7 +261,7 @@ func (s *Space) denialOf(t revokeTarget, records []keydir.Issued, names []string
 // in the future would otherwise stay valid.
 func (s *Space) revocationIn(acc *keydir.Account, user string, known []keydir.Issued, doubt bool) (at int64, needed bool) {
 	needed = user == jwt.All || !slices.ContainsFunc(known, func(i keydir.Issued) bool { return i.User == user })
-	if _, revoked := acc.Claims.Revocations[user]; revoked && s.env.batch != nil && !doubt { // a batch that runs again changes nothing
+	if _, revoked := acc.RevokedByKey(user); revoked && s.env.batch != nil && !doubt { // a batch that runs again changes nothing
 		needed = false
 	}
 	at = s.env.Now().Unix()

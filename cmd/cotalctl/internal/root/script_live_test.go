@@ -33,7 +33,7 @@ func liveParams(t *testing.T, dir string) testscript.Params {
 		"broker": broker, "oldserver": oldServer, "stockserver": stockServerOn, "killstock": killStock, "configured": configuredServer,
 		"daemon": runDaemon, "job": job, "plane": servePlane, "refchain": serveRefchain, "visitor": visitor, "putrow": putRow,
 		"holdlock": holdLock, "snapshot": snapshot, "remap": remap, "unpack": unpack, "publicdir": publicDir, "freeaddress": freeAddress,
-		"request": requestAs, "natsserver": natsServer, "reload": reloadServer,
+		"request": requestAs, "natsserver": natsServer, "reload": reloadServer, "fillaccount": fillAccount,
 	})
 	return params
 }
