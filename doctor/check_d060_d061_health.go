@@ -3,6 +3,7 @@ package doctor
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
@@ -33,6 +34,7 @@ func judgeHealth(j *judging) []Result {
 			why, hint := h.Healthz[0].noAnswer("HEALTHZ", m.ID)
 			return why, Skip, hint
 		}
+		faults = append(faults, h.offlineOn(m)...)
 		got, status, hint, behind := "healthy", Pass, "", 0
 		for _, f := range faults {
 			switch {
@@ -54,6 +56,50 @@ func judgeHealth(j *judging) []Result {
 		return got, status, hint
 	})
 	return append(rows, particular...)
+}
+
+const needsNewerServer = "it is offline, because it needs a newer server"
+
+// offlineOn returns a fault for each stream that needs a higher API level than its server has, as after a downgrade. HEALTHZ skips such
+// streams, and only a server without a cluster lists them in JSZ.
+func (h *Health) offlineOn(m *member) (faults []Fault) {
+	if m.varz.JetStream == nil {
+		return nil
+	}
+	has := m.varz.JetStream.APILevel
+	for _, a := range h.accountsOn(m.ID) {
+		for _, s := range a.Streams {
+			level, _ := s.Config.Metadata()["_nats.req.level"].(string)
+			if needs, _ := strconv.Atoi(level); needs > has {
+				text := fmt.Sprintf("%s: API level %d, not %d", needsNewerServer, needs, has)
+				faults = append(faults, Fault{Kind: "STREAM", Account: a.Key, Stream: s.Name, Text: text})
+			}
+		}
+	}
+	return faults
+}
+
+// reportsWriteErrors is the first version whose HEALTHZ reports a failed write.
+const reportsWriteErrors = "2.14.0"
+
+// unreported lists the faults that the servers would not tell a system login.
+func (j *judging) unreported() (out []string) {
+	var old, clustered bool
+	for _, m := range j.view.members {
+		if m.varz == nil || m.varz.JetStream == nil {
+			continue
+		}
+		reports, known := atLeastVersion(m.Version, reportsWriteErrors)
+		old = old || known && !reports
+		clustered = clustered || m.varz.meta() != nil
+	}
+	if old {
+		out = append(out, "failed writes (servers before "+reportsWriteErrors+" do not report them)")
+	}
+	if clustered && j.snap.Health.Survey {
+		out = append(out, "streams that are offline after a downgrade (a cluster tells only a login of their account)")
+	}
+	return out
 }
 
 // ofServer judges a fault that concerns the whole server.
@@ -95,6 +141,8 @@ func (j *judging) ofAccount(f Fault) Result {
 	switch {
 	case strings.Contains(f.Text, "write error"):
 		r.Hint = hintWriteError
+	case strings.HasPrefix(f.Text, needsNewerServer):
+		r.Hint = "it stores and delivers nothing until you upgrade this server to the version that last wrote it"
 	case f.Text == folderGone:
 		r.Hint = "the server stores only as long as it needs no new file, and a restart loses the stream: back it up now if it still answers"
 	case strings.HasSuffix(f.Text, "could not be recovered"):

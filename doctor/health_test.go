@@ -97,3 +97,23 @@ func TestQuorumIsMoreThanHalf(t *testing.T) {
 		}
 	}
 }
+
+func TestUnreportedFaults(t *testing.T) {
+	for _, tt := range []struct {
+		version string
+		survey  bool
+		want    []bool // failed writes, offline streams
+	}{
+		{"2.12.15", false, []bool{true, false}},
+		{"2.14.0", false, []bool{false, false}},
+		{"2.15.3", true, []bool{false, true}},
+	} {
+		s := recorded(t)
+		onEach(s, "n2", func(s *doctor.Server) { s.Version = tt.version })
+		s.Health = &doctor.Health{Survey: tt.survey, Healthz: []*doctor.Round[doctor.Healthz]{healthOf(s)}}
+		got := strings.Join(doctor.Judge(s, doctor.Floors{}, doctor.Expect{Servers: 3, NoContract: true}).NotChecked, ", ")
+		if diff := cmp.Diff(tt.want, []bool{strings.Contains(got, "failed writes"), strings.Contains(got, "offline")}); diff != "" {
+			t.Errorf("%s: %s", tt.version, diff)
+		}
+	}
+}

@@ -115,6 +115,8 @@ func (j *judging) unchecked(why string) []string {
 		out = append(out, "what needs a system login: the servers' own health, the other servers, their storage, other accounts and imports")
 	case why == "" && h.refusal() != "":
 		out = append(out, "the servers' own health")
+	case why == "":
+		out = append(out, j.unreported()...)
 	}
 	if leaves := j.view.unaskedLeaves(); len(leaves) > 0 {
 		out = append(out, "the settings and health of the servers behind leaf node connections ("+textfmt.Some(leaves, 5)+")")

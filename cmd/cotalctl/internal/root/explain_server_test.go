@@ -217,7 +217,7 @@ func TestDoctorWithoutContract(t *testing.T) {
 	}
 	shop := startShop(t)
 	const full = "^FAIL D062 .*stream JOBS.*1 of its max_msgs of 1"
-	wantText(t, 3, doctor(shop.as("sys")), full, "in account SHOP", "^note D037 .*stuck", "!not checked")
+	wantText(t, 3, doctor(shop.as("sys")), full, "in account SHOP", "^note D037 .*stuck", "!what needs a system login")
 	wantText(t, 3, doctor(shop.as("shop")), full, "not checked: what needs a system login")
 	wantText(t, 0, doctor(shop.as("idle")), "^FIT", "JetStream is off for the account")
 	if log := shop.log.String(); strings.Contains(log, "Violation") || strings.Contains(log, "authentication") {
