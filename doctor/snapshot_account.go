@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/nats/accounthash"
 )
 
 // Account names an account for [Gather] to examine.
@@ -166,9 +168,12 @@ func (d *accountzData) idle(declared jwt.Imports) (out []string) {
 		active[imported(i.Type, i.Local, i.Account)] = true
 	}
 	for _, i := range declared {
-		line := imported(i.Type, string(i.Subject), i.Account)
-		if !active[line] && (i.LocalSubject == "" || !active[imported(i.Type, string(i.LocalSubject.ToSubject()), i.Account)]) {
-			out = append(out, line)
+		isActive := func(written jwt.Subject) bool { // an older server takes the functions literally
+			resolved := accounthash.Resolve(string(written), d.Detail.Name, i.Account)
+			return active[imported(i.Type, resolved, i.Account)] || active[imported(i.Type, string(written), i.Account)]
+		}
+		if !isActive(i.Subject) && (i.LocalSubject == "" || !isActive(i.LocalSubject.ToSubject())) {
+			out = append(out, imported(i.Type, string(i.Subject), i.Account))
 		}
 	}
 	slices.Sort(out)

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/nats/accounthash"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -52,19 +53,20 @@ func (r *reader) knowAccount(o Origin, c *jwt.AccountClaims) *Account {
 		OwnTraffic: c.ClusterTraffic == jwt.ClusterTrafficOwner}
 	for _, x := range c.Exports {
 		if x != nil {
-			a.Exports = append(a.Exports, Export{Subject: Pattern(x.Subject), Kind: x.Type, Public: !x.TokenReq,
+			a.Exports = append(a.Exports, Export{Subject: Pattern(a.resolved(string(x.Subject))), Kind: x.Type, Public: !x.TokenReq,
 				PerAccount: x.AccountTokenPosition > 0, JWT: x, ManyReplies: x.IsStreamResponse() || x.IsChunkedResponse()})
 		}
 	}
 	for _, in := range c.Imports {
 		if in != nil {
+			in = resolvedImport(*in, c.Subject)
 			a.Imports = append(a.Imports, Import{From: in.Account, Subject: Pattern(in.Subject), Local: localSubject(in),
 				To: string(in.LocalSubject), Kind: in.Type, JWT: in})
 		}
 	}
 	for _, from := range slices.Sorted(maps.Keys(c.Mappings)) {
 		for _, to := range c.Mappings[from] {
-			m := Mapping{From: Pattern(from), To: string(to.Subject)}
+			m := Mapping{From: Pattern(a.resolved(string(from))), To: a.resolved(string(to.Subject))}
 			if to.Cluster == "" {
 				m.Share = int(to.GetWeight())
 			}
@@ -78,6 +80,24 @@ func (r *reader) knowAccount(o Origin, c *jwt.AccountClaims) *Account {
 		old.SameSecond = append(old.SameSecond, a)
 	}
 	return a
+}
+
+// resolved returns the subject of one of the account's exports or mappings as a server loads it.
+func (a *Account) resolved(text string) string {
+	name := a.Label
+	if a.JWT != nil {
+		name = a.JWT.Subject
+	}
+	return accounthash.Resolve(text, name, "")
+}
+
+// resolvedImport returns an import as a server loads it.
+func resolvedImport(in jwt.Import, importer string) *jwt.Import {
+	in.Subject = accounthash.Resolve(in.Subject, importer, in.Account)
+	in.LocalSubject = accounthash.Resolve(in.LocalSubject, importer, in.Account)
+	//lint:ignore SA1019 old tools write it, and the server reads it
+	in.To = accounthash.Resolve(in.To, importer, in.Account)
+	return &in
 }
 
 // localSubject returns the subject of an import in the importing account.

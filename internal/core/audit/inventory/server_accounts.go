@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/nats/accounthash"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -31,7 +32,8 @@ func (s *Server) readAccounts() {
 		for _, m := range n.Get("mappings").Fields() {
 			for _, e := range m.Items() {
 				if to := cmp.Or(e.Get("destination"), e); to.Text() != "" {
-					a.Mappings = append(a.Mappings, Mapping{Node: e, At: to.At, From: Pattern(m.Key), To: to.Text(), Share: shareOf(e)})
+					a.Mappings = append(a.Mappings, Mapping{Node: e, At: to.At, From: Pattern(a.resolved(m.Key)), To: a.resolved(to.Text()),
+						Share: shareOf(e)})
 				}
 			}
 		}
@@ -91,20 +93,22 @@ func (a *Account) readShares(n *natsconf.Node) {
 			perAccount := position.Int() > 0 || position.Unknown()
 			accounts := slice.Map(e.Get("accounts").Items(), (*natsconf.Node).Text)
 			many := slices.Contains([]string{"stream", "chunk", "chunked"}, strings.ToLower(e.Get("response").Text()))
-			a.Exports = append(a.Exports, Export{Node: e, At: what.At, Subject: Pattern(what.Text()), Kind: kinds[what.Name],
+			a.Exports = append(a.Exports, Export{Node: e, At: what.At, Subject: Pattern(a.resolved(what.Text())), Kind: kinds[what.Name],
 				Public: len(accounts) == 0 && !perAccount, PerAccount: perAccount, Accounts: accounts, ManyReplies: many})
 		}
 	}
 	for _, e := range n.Get("imports").Items() {
 		what := cmp.Or(e.Get("stream"), e.Get("service"))
-		from, there := what.Get("account"), what.Get("subject").Text()
+		from := what.Get("account")
+		resolved := func(n *natsconf.Node) string { return accounthash.Resolve(n.Text(), a.Label, from.Text()) }
+		there := resolved(what.Get("subject"))
 		if from == nil || there == "" {
 			continue
 		}
 		in := Import{Node: e, At: from.At, From: from.Text(), Subject: Pattern(there), Local: Pattern(there), Kind: kinds[what.Name]}
-		if prefix := e.Get("prefix").Text(); prefix != "" && in.Kind == jwt.Stream {
+		if prefix := resolved(e.Get("prefix")); prefix != "" && in.Kind == jwt.Stream {
 			in.Local = Mapping{To: strings.TrimSuffix(prefix, ".") + "." + there}.Lands()
-		} else if to := e.Get("to").Text(); to != "" {
+		} else if to := resolved(e.Get("to")); to != "" {
 			in.Local, in.To = Mapping{To: to}.Lands(), to
 		}
 		a.Imports = append(a.Imports, in)
