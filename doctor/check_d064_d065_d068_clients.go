@@ -99,7 +99,7 @@ func judgeConnections(j *judging) []Result {
 		case near:
 			f.note(fmt.Sprintf("%d of its max_connections of %d in use", v.Connections, v.MaxConnections), "raise the limit before it is reached")
 		}
-		if remotes := m.leafsDown(); len(remotes) > 0 {
+		if remotes := m.leafsDown(); len(remotes) > 0 && !j.snap.Health.enabledRemotesUp(m) {
 			down("its leaf node remote in account "+strings.Join(remotes, ", ")+" is not connected",
 				"the log of this server says why: check the remote's URL, login and TLS, and that the hub has a leafnodes listener")
 		}
@@ -111,6 +111,20 @@ func judgeConnections(j *judging) []Result {
 		}
 		return f.row("none is refused or down")
 	})
+}
+
+// enabledRemotesUp reports whether a server says that each of its leaf node remotes is connected or disabled. VARZ lists a disabled one
+// like any other. An older server ignores the question, and so always says yes.
+func (h *Health) enabledRemotesUp(m *member) bool {
+	since := "2.15.3"
+	if strings.HasPrefix(m.Version, "2.14.") {
+		since = "2.14.11"
+	}
+	if understands, _ := atLeastVersion(m.Version, since); !understands || len(h.Remotes) == 0 {
+		return false
+	}
+	z, _ := h.Remotes[0].good(m.ID)
+	return z != nil && len(z.Faults) == 0
 }
 
 // leafsDown returns the accounts with a configured leaf node remote and no leaf node connection.

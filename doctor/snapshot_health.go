@@ -25,6 +25,9 @@ type Health struct {
 	Unlisted int                `json:"unlisted"` // loaded accounts that were too many to ask about
 
 	Folders []Folder `json:"folders,omitempty"`
+	// Remotes asks whether the leaf node remotes are connected. It is apart from Healthz, because a server that finds one down checks
+	// nothing else.
+	Remotes []*Round[Healthz] `json:"remotes,omitempty"`
 
 	Login *Login `json:"login"` // set if no server has answered as to a system user
 }
@@ -237,7 +240,7 @@ func (z *accountNames) decode(_ Server, data []byte) string {
 }
 
 func (h *Health) rounds() (out []round) {
-	for _, r := range h.Healthz {
+	for _, r := range slices.Concat(h.Healthz, h.Remotes) {
 		out = append(out, r)
 	}
 	for _, r := range h.Stores {
