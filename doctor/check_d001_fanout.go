@@ -61,7 +61,7 @@ func judgeCluster(c *census.Cluster, faults []string) Result {
 	missing := slice.Map(c.Absent(), census.Absentee.String)
 	agreeing := c.Agreeing()
 	absent := hintMissing
-	r.Want = "a list of servers that two sources confirm, or the number in --servers"
+	r.Want = "all servers that routes and JetStream know, or the number in --servers"
 	if stated > 0 {
 		r.Want = textfmt.Count(stated, "server")
 		if unnamed := stated - len(c.Members) - len(missing); unnamed > 0 {

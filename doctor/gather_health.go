@@ -55,6 +55,7 @@ func (g *gathering) askHealth(ctx context.Context) {
 	if o.Survey {
 		g.askStores(0)
 		g.askLoaded()
+		ask(g, &g.snap.Health.Remotes, "HEALTHZ", `{"leaf-remotes-connected":true,"js-server-only":true}`, nil)
 	}
 }
 

@@ -37,7 +37,7 @@ type Config struct {
 	// Server has the URLs of the servers, separated by commas. By default they are the broker that runs on the directory, or else the
 	// servers that it remembers. If there are none, a change goes only into the directory and its own stores.
 	Server string
-	// Servers is the number of servers that must answer. By default it is the number on which two sources agree.
+	// Servers is the number of servers that must answer. By default all must that are known.
 	Servers int
 	// TLSCA, TLSCert and TLSKey are PEM files: the authorities that the servers are checked against, and a client certificate with its key.
 	TLSCA, TLSCert, TLSKey string

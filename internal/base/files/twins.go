@@ -53,19 +53,25 @@ func TwinReason(name, twin string) string {
 // TwinHint is the remedy for [TwinReason].
 const TwinHint = "choose a name that differs by more than case"
 
-// Claim is [Names.Claim] for a path and its folders. It returns nil if no twin is in the way.
+// Claim is [Names.Claim] for a path, its folder, and the folders above that do not exist yet. It returns nil if no twin is in the way.
 func (p *Paths) Claim(path string) *Twins {
 	if p.folders == nil {
 		p.folders = map[string]Names{}
 		p.workDir, _ = os.Getwd() // without it, its folders are checked too
 	}
 	path, _ = filepath.Abs(path)
+	return p.claim(path, true)
+}
+
+func (p *Paths) claim(path string, last bool) *Twins {
 	folder := filepath.Dir(path)
 	if folder == path || Inside(path, p.workDir) { // a shell may spell the working directory in another case than the disk
 		return nil
 	}
-	if twins := p.Claim(folder); twins != nil {
-		return twins
+	if _, missing := os.Stat(folder); last || missing != nil {
+		if twins := p.claim(folder, false); twins != nil {
+			return twins
+		}
 	}
 	if twin := p.namesIn(folder).Claim(filepath.Base(path)); twin != "" {
 		return &Twins{New: path, Old: filepath.Join(folder, twin)}

@@ -24,7 +24,7 @@ import (
 
 type DoctorCmd struct {
 	Creds        string            `group:"Connection:" type:"path" help:"System-account credential. Default: the directory's doctor credential." placeholder:"FILE"`
-	Servers      int               `help:"Number of servers that must answer. Default: the number that two sources agree on." placeholder:"N"`
+	Servers      int               `help:"Number of servers that must answer. Default: all that are known." placeholder:"N"`
 	Cluster      map[string]int    `help:"Number of servers that must answer in another cluster." placeholder:"NAME=N"`
 	Space        string            `help:"Space whose contract sets the requirements. Default: the directory's only one." placeholder:"NAME"`
 	Conf         string            `group:"Where the policy was applied:" type:"path" help:"This nats-server configuration. Default: found by apply's records." placeholder:"FILE"`

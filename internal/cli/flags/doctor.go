@@ -20,7 +20,7 @@ import (
 
 // FitFlags configure, or skip, the doctor's checks that run before a command writes to servers.
 type FitFlags struct {
-	Servers    int            `group:"Check of the servers:" help:"Number of servers that must answer. Default: the number that two sources agree on." placeholder:"N"`
+	Servers    int            `group:"Check of the servers:" help:"Number of servers that must answer. Default: all that are known." placeholder:"N"`
 	Cluster    map[string]int `group:"Check of the servers:" help:"Number of servers that must answer in another cluster." placeholder:"NAME=N"`
 	SkipDoctor string         `group:"Check of the servers:" help:"Skip the doctor's checks. The reason, 10 to 200 characters, goes into the log of the space." placeholder:"REASON"`
 }

@@ -28,7 +28,7 @@ import (
 // FitRequest makes a command run the doctor before it writes anything.
 type FitRequest struct {
 	Command    string         // the command's name in the log
-	Servers    int            // servers that must answer; 0: two independent sources must agree on the number
+	Servers    int            // servers that must answer; 0: their answers must show that none is missing
 	Cluster    map[string]int // servers of further clusters, by name
 	SkipDoctor string         // the user's reason for skipping the doctor
 	Wait       time.Duration  // timeout of the doctor; 0 means its default

@@ -102,7 +102,7 @@ func (s *Space) RevokeAll(all []*Revocation, account string, stop bool) (*Change
 		if err := s.deny(denial); err != nil {
 			return err
 		}
-		keydir.WarnOfRevocations(s.env.Notes, s.dir, s.name, s.maxPayload())
+		keydir.WarnOfRevocations(s.env.Notes, s.dir, s.name, s.servers.maxPayload())
 		for _, r := range all {
 			if r.Err == nil {
 				r.Err = cmp.Or(s.confirm(r, account == ""), elsewhere(r.User))

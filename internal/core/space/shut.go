@@ -41,7 +41,7 @@ func (s *Space) takeOver(a *keydir.Account) (*keydir.Account, []string, error) {
 }
 
 // Shut closes every connection of the space's accounts and admits no new ones, so clients keep retrying. It is idempotent. Open the space
-// with OpenTrust, and set the Away mark first.
+// ToMove, and set the Away mark first.
 func (s *Space) Shut() error {
 	own, err := s.writer().InOrder()
 	if err != nil {

@@ -42,16 +42,13 @@ func overtakenBy(t *testing.T, other func()) *space.Env {
 // A command that waits for the lock while apply narrows the policy must not bring the old permissions back.
 func TestWaitingCommandKeepsTheNewPolicy(t *testing.T) {
 	t.Parallel()
-	trust := func(env *space.Env, req space.Request) (*space.Space, error) {
-		return space.Open(env, req, space.ToRotate)
-	}
 	for name, c := range map[string]struct {
-		open func(*space.Env, space.Request) (*space.Space, error)
-		plan func(*space.Space) (*space.Change, error)
+		purpose space.Purpose
+		plan    func(*space.Space) (*space.Change, error)
 	}{
-		"provision": {space.Prepare, (*space.Space).Provision},
-		"revoke":    {trust, func(s *space.Space) (*space.Change, error) { return s.Revoke("web.bob", "") }},
-		"rotate":    {trust, func(s *space.Space) (*space.Change, error) { return s.AddKey("") }},
+		"provision": {space.ToProvision, (*space.Space).Provision},
+		"revoke":    {space.ToRotate, func(s *space.Space) (*space.Change, error) { return s.Revoke("web.bob", "") }},
+		"rotate":    {space.ToRotate, func(s *space.Space) (*space.Change, error) { return s.AddKey("") }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -65,7 +62,7 @@ func TestWaitingCommandKeepsTheNewPolicy(t *testing.T) {
 				_, _, err := batch.Load(space.Choice{}, must.Get(space.Recorded(p.dir, "shop"))) // as an earlier line of a batch does
 				p.check(err)
 				p.check(batch.Edit(func(env *space.Env) (*space.Space, error) {
-					return c.open(env, space.Request{Dir: p.dir, Name: "shop", Timeout: patience})
+					return space.Open(env, space.Request{Dir: p.dir, Name: "shop", Timeout: patience}, c.purpose)
 				}, func(s *space.Space) error { return must.Get(c.plan(s)).Apply() }))
 				p.publishes(connectWith(t, url, p.handOut("web.alice.creds")), "kept", "dropped")
 				p.publishes(connectWith(t, url, p.mint("added")), "new", "kept")

@@ -153,7 +153,7 @@ func (w *drawnWorld) cureLeaf(r drawnRemoval) []string {
 	case !declared:
 		return w.serverFlags(w.cluster[0], w.leaf)
 	case r.args[0] == "apply":
-		return append(w.serverFlags(), "--own-logins", w.leaf.name)
+		return append(w.serverFlags(), "--forget-server", w.leaf.name)
 	}
 	w.succeed("broker", "forget", w.leaf.name, "--dir", w.path("dir"))
 	return w.serverFlags()

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,6 +23,7 @@ const (
 	gateLookUp  = "look-up"
 	gateAnswer  = "answer" // the servers have answered a look-up
 	gatePush    = "push"   // it has committed
+	gateTurn    = "turn"   // it may be waiting for another command that pushes
 )
 
 type gateVerdict string
@@ -40,6 +42,7 @@ type writerLane struct {
 	gating   atomic.Bool // a command uses the lane
 	cut      atomic.Bool
 	greeted  atomic.Bool
+	marked   atomic.Bool // its command has asked for the turn to push
 
 	turn  sync.Mutex // one connection at a time stands at a gate
 	mu    sync.Mutex
@@ -74,6 +77,9 @@ func (l *writerLane) relay(client net.Conn) {
 		_, _ = io.Copy(io.Discard, upstream) // until the server has read all, and closes
 	}()
 	l.copy(upstream, client, func(data []byte) string {
+		if bytes.Contains(data, []byte("-cotalctl-pushes-")) {
+			l.marked.Store(true)
+		}
 		switch {
 		case bytes.HasPrefix(data, []byte("CONNECT ")) && !l.greeted.Swap(true):
 			return gateConnect
@@ -167,7 +173,23 @@ func (w *writerWorld) start(s writerStep, lane *writerLane) *writerRun {
 
 var wrongKey = regexp.MustCompile("still accepts users of the old key|rejects users of the new key")
 
+// await returns when a command stands at a gate or has ended. Beside one that has the turn to push, it may do neither.
 func (w *writerWorld) await(r *writerRun) {
+	inLine := func() bool {
+		return slices.ContainsFunc(w.lanes, func(l *writerLane) bool { return l != r.lane && l.marked.Load() })
+	}
+	for end := time.Now().Add(2 * patience); !w.arrives(r, inLine); {
+		if inLine() {
+			r.gate = gateTurn
+			return
+		}
+		if time.Now().After(end) {
+			w.fail("%s hangs:\n%s", r.step.name, r.said.String())
+		}
+	}
+}
+
+func (w *writerWorld) arrives(r *writerRun, inLine func() bool) bool {
 	select {
 	case r.gate = <-r.lane.arrivals:
 	case code := <-r.exit:
@@ -181,11 +203,16 @@ func (w *writerWorld) await(r *writerRun) {
 		w.faults = w.faults || code != 0
 		r.lane.gating.Store(false)
 		r.lane.end()
+		r.lane.marked.Store(false)
 		r.lane.cut.Store(false)
 		r.done(code)
 	case <-r.said.waits:
-		w.fail("4: %s waits for a command that stands still", r.step.name)
-	case <-time.After(2 * patience):
-		w.fail("%s hangs:\n%s", r.step.name, r.said.String())
+		if r.gate != gateTurn && !inLine() {
+			w.fail("4: %s waits for a command that stands still", r.step.name)
+		}
+		return false
+	case <-time.After(20 * time.Millisecond):
+		return false
 	}
+	return true
 }

@@ -29,7 +29,7 @@ var (
 //  1. When all commands have ended, a revocation that exited with 0 holds. After a fault, a recorded one holds after one apply.
 //  2. Grants are those of the last policy that was applied.
 //  3. A credential that was handed out is on record, and works unless it was revoked.
-//  4. revoke takes effect while any other command stands still.
+//  4. revoke ends while any other command stands still, unless that has the turn to push (see TestRevokeBesideAStuckPush).
 //  5. After one apply every server has the directory's accounts, and a second changes nothing.
 //
 // A world is a directory with its servers, and has several histories in a row. To run many, or one again:
@@ -135,7 +135,7 @@ func (w *writerWorld) interleave() {
 		} else {
 			r = standing[at]
 			standing = slices.Delete(standing, at, at+1)
-			for w.proceed(r, faulty); !r.ended && r.gate != gatePush && w.dice.IntN(4) > 0; {
+			for w.proceed(r, faulty); !r.ended && r.gate != gatePush && r.gate != gateTurn && w.dice.IntN(4) > 0; {
 				w.proceed(r, faulty)
 			}
 		}
@@ -158,6 +158,10 @@ func (w *writerWorld) draw(standing []*writerRun, faulty bool) writerStep {
 
 // proceed lets a command pass its gate, or ends it there.
 func (w *writerWorld) proceed(r *writerRun, faulty bool) {
+	if r.gate == gateTurn {
+		w.await(r)
+		return
+	}
 	verdict := passes
 	if faulty && (r.gate == gatePush && w.dice.IntN(3) == 0 || w.dice.IntN(30) == 0) {
 		verdict = []gateVerdict{isCut, losesAnswer}[w.dice.IntN(2)]

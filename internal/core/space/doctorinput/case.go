@@ -35,7 +35,7 @@ type Request struct {
 	Ours  bool   // Dir is known to belong to this broker
 	Creds string // file of the system credential, if one was given
 
-	Servers      int            // servers in the cluster; 0: two independent sources must agree on the number
+	Servers      int            // servers in the cluster; 0: their answers must show that none is missing
 	Clusters     map[string]int // servers of further clusters, by name
 	Addresses    map[string]string
 	EqualConfig  bool
