@@ -51,7 +51,7 @@ tour: build
 	@bash examples/tour.sh "$(call absolute,$(BIN))"
 
 test:
-	$(GOTEST) ./...
+	$(GOTEST) -timeout 30m ./...
 
 # Most of these tests wait, so more of them run at a time than two cores would allow. The longest package starts first.
 INTEGRATION = $(call packages,$(shell grep -rE '^//go:build .*integration' --include='*_test.go' --exclude-dir=interop . | \

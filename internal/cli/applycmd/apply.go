@@ -30,7 +30,8 @@ type ApplyCmd struct {
 	Previous bool     `help:"Return to the policy that the last change replaced."`
 
 	DeleteConsumers bool     `help:"Delete consumers that deliver more than the policy grants, if its users may have made them."`
-	ForgetServer    []string `group:"Connection:" help:"No longer expect this server or cluster: it is gone, or a leaf node with logins of its own. Repeatable." placeholder:"NAME"`
+	ForgetServer    []string `group:"Connection:" help:"No longer expect this server or cluster, which is gone for good; repeatable." placeholder:"NAME"`
+	OwnLogins       []string `group:"Connection:" help:"From now on, do not expect this leaf node to get the users: it has its own. Repeatable, and may have a *." placeholder:"LEAF"`
 	flags.PlanFlags
 	flags.DirFlag
 	flags.NSCFlags

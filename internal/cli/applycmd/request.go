@@ -50,6 +50,7 @@ func (c *ApplyCmd) load(a *app.App, into target.Target, servers connect.Servers)
 		}
 		req.Kept = file
 	}
+	req.OwnLogins = c.OwnLogins
 	req.Forget = c.ForgetServer
 	req.DeleteConsumers = c.DeleteConsumers
 	req.Policy, req.Text, err = readPolicy(a, file)

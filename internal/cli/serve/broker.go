@@ -32,7 +32,7 @@ type BrokerCmd struct {
 type BrokerFlags struct {
 	flags.DirFlag
 	Listen string `default:"127.0.0.1:4222" help:"Address to listen on; port -1 is any free one." placeholder:"HOST:PORT"`
-	Name   string `help:"Server name. Default: the server's id." placeholder:"NAME"`
+	Name   string `help:"Server name, which must differ among joined servers. Default: one for the whole directory." placeholder:"NAME"`
 
 	WebSocket string `name:"websocket" help:"Also listen for WebSocket clients." placeholder:"HOST:PORT"`
 	MQTT      string `name:"mqtt" help:"Also listen for MQTT clients." placeholder:"HOST:PORT"`

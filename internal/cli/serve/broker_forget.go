@@ -12,15 +12,15 @@ import (
 )
 
 type brokerForgetCmd struct {
-	Name string `arg:"" help:"Name or address of a server, name of a cluster, or a pattern such as edge-* for leaf nodes."`
+	Name      string `arg:"" help:"Name or address of a server, or name of a cluster."`
+	OwnLogins bool   `help:"It is a leaf node with logins of its own, and stays. The name may have a *."`
 	flags.DirFlag
 }
 
 func (brokerForgetCmd) Help() string {
 	return app.ExamplesInSpace("cotalctl broker forget west") + "\n\n" +
 		"Commands that change accounts exit with 3 while a server is away that would not catch up, such as another region or a leaf node. " +
-		"Afterwards they no longer miss it. If it returns, it has the accounts as they were: name it with --server once. " +
-		"For a leaf node that was never asked, this says that it has logins of its own."
+		"Afterwards they no longer miss it. If it returns, it has the accounts as they were: name it with --server once."
 }
 
 func (c *brokerForgetCmd) Run(a *app.App) error {
@@ -28,12 +28,16 @@ func (c *brokerForgetCmd) Run(a *app.App) error {
 }
 
 func (c *brokerForgetCmd) run(a *app.App) error {
-	removed, err := space.Forget(a.Env(), c.Dir, c.Name)
+	removed, err := space.Forget(a.Env(), c.Dir, c.Name, c.OwnLogins)
 	if err != nil {
 		return err
 	}
+	if c.OwnLogins {
+		app.PrintLines(a.Stdout, fmt.Sprintf("leaf nodes called %q count as having logins of their own; broker forget without the flag ends that", c.Name))
+		return nil
+	}
 	if len(removed) == 0 {
-		app.PrintLines(a.Stdout, fmt.Sprintf("no server on record is called %q; a cluster or leaf node of that name is no longer missed", connect.Redacted(c.Name)),
+		app.PrintLines(a.Stdout, fmt.Sprintf("no server on record is called %q; a cluster of that name is no longer missed", connect.Redacted(c.Name)),
 			"a server that catches up by itself is not on record: state how many are left with --servers")
 		return nil
 	}

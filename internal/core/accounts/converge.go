@@ -11,8 +11,6 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/base/exit"
-	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -87,35 +85,56 @@ func (c *convergence) run() error {
 			return err
 		}
 	}
-	t := c.lineUp(c.ctx)
+	t := c.newTurn()
 	defer t.end(c.ctx)
-	other, err := c.repair(t, t.await(c.ctx, c.Wait))
-	for end := time.Now().Add(c.Timeout); other != nil && err == nil; {
-		done := retry.Announce(c.ctx, "a command at "+other.from+" to finish its push", time.Until(end).Round(time.Second))
-		other = t.await(c.ctx, time.Until(end))
-		done()
+	other := t.await(c.ctx, c.Wait)
+	if other != nil {
+		if err := t.overtake(c.ctx, c.pushOnce); err != nil {
+			return err
+		}
+	}
+	for end := time.Now().Add(c.Timeout); ; {
 		if other != nil {
-			c.Lost = exit.Refused(fmt.Errorf("the servers have the change, but a command at %s is stuck in a push that may undo it", other.from),
-				"resume or end that command, and run this one again")
+			other = t.await(c.ctx, max(time.Until(end), c.Timeout/4))
+		}
+		if other != nil {
+			c.Lost = other.refusal()
+			if !c.Urgent { // its next steps rely on the accounts; a revocation goes on to the other brokers
+				return cmp.Or(c.ctx.Err(), c.Lost)
+			}
 			return c.ctx.Err()
 		}
-		other, err = c.repair(t, nil)
+		var err error
+		if other, err = c.repair(t); other == nil {
+			return err
+		}
+	}
+}
+
+// compareAnew begins to listen before it reads, so no push of another program falls between the two unnoticed.
+func (c *convergence) compareAnew() ([]goal, error) {
+	for _, l := range c.Links {
+		l.Listen(c.ctx)
+	}
+	c.Forget()
+	return c.compare()
+}
+
+func (c *convergence) pushOnce() error {
+	goals, err := c.compareAnew()
+	for _, g := range goals {
+		c.push(g)
 	}
 	return err
 }
 
-// repair pushes until a reading finds nothing to push, and returns a run that was pushing when that reading began. Each round begins to
-// listen before it reads, so no push of another program falls between the two unnoticed.
-func (c *convergence) repair(t *turn, other *rival) (*rival, error) {
+// repair pushes until a reading finds nothing to push. It stops if it meets another run, and returns that one.
+func (c *convergence) repair(t *turn) (*rival, error) {
 	var end time.Time
-	for pause := readAgain(); ; other = t.oldestRival(c.ctx) {
-		for _, l := range c.Links {
-			l.Listen(c.ctx)
-		}
-		c.Forget()
-		goals, err := c.compare()
+	for pause := readAgain(); ; {
+		goals, err := c.compareAnew()
 		if err != nil || len(goals) == 0 {
-			return other, err
+			return nil, err
 		}
 		g := goals[0]
 		repeated := slices.Contains(c.seen[g.account.Public], g.token) // otherwise another command has changed the record meanwhile
@@ -125,6 +144,9 @@ func (c *convergence) repair(t *turn, other *rival) (*rival, error) {
 		}
 		for _, g := range goals {
 			c.push(g)
+		}
+		if other := t.oldestRival(c.ctx); other != nil {
+			return other, nil
 		}
 		if end.IsZero() {
 			end = time.Now().Add(c.Timeout)
@@ -146,7 +168,8 @@ func explained(a *keydir.Account, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, ErrNobody), errors.Is(err, ErrNotCached), errors.Is(err, ErrUntrusted): // the command knows the remedy
+	case errors.Is(err, ErrNobody), errors.Is(err, ErrNotCached), errors.Is(err, ErrUntrusted), errors.Is(err, ErrNotEnforced):
+		// The command knows the remedy.
 		return fmt.Errorf("account %s: %w", a.Name, err)
 	}
 	return connect.Explained("account "+a.Name, err)

@@ -3,6 +3,7 @@ package accounts
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -40,7 +41,10 @@ func (w *Writer) RefreshCopies(ctx context.Context, store string) (edited []stri
 			continue
 		}
 		base := a.JWT
-		if len(w.Dir.Signed(a.Public, []string{copied})) > 0 && a.HasNews([]string{copied}) {
+		if a.HasNews([]string{copied}) {
+			if len(w.Dir.Signed(a.Public, []string{copied})) == 0 {
+				return edited, fmt.Errorf("its copy of account %s is signed with a key that the directory does not know", a.Name)
+			}
 			base = copied
 			if !slices.Contains(w.lastRead(a.Public), copied) {
 				edited = append(edited, a.Name)

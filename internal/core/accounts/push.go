@@ -28,6 +28,9 @@ const (
 // ErrNotCached means that every server skipped a push, even after it was asked to load the account. No user of the account can connect.
 var ErrNotCached = errors.New("every server has a resolver of type cache, which does not accept new accounts")
 
+// ErrNotEnforced means that a server has answered, and keeps another JWT.
+var ErrNotEnforced = errors.New("does not enforce the pushed JWT")
+
 // readAgain returns the pauses between readings. Servers acknowledge a JWT before they apply it.
 func readAgain() *retry.Backoff { return retry.NewBackoff(2*time.Millisecond, 100*time.Millisecond) }
 
@@ -79,7 +82,7 @@ func (l *Link) errLacking(v Versions, token string) error {
 		}
 	}
 	if len(names) > 0 {
-		return fmt.Errorf("server %s does not enforce the pushed JWT", strings.Join(sorted.Set(names), ", "))
+		return fmt.Errorf("server %s %w", strings.Join(sorted.Set(names), ", "), ErrNotEnforced)
 	}
 	same := len(slice.Filter(v.Stored, func(held string) bool { return held == token }))
 	return fmt.Errorf("%d of %d servers hold the pushed JWT", same, len(v.Stored))

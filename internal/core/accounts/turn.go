@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
@@ -21,7 +22,7 @@ import (
 //
 // A run marks its connection with a subscription before it reads, and until its last push is answered. If it then lists the connections and
 // finds no other mark, every later push builds on a later reading. The servers drop the mark of a run that is killed, and show it to runs on
-// other machines. The directory's lock only spares the runs of one machine from asking again and again.
+// other machines. Of the runs in one directory, only the holder of a lock asks.
 type turn struct {
 	*Writer
 	ticket string // sorts by age
@@ -32,58 +33,72 @@ type turn struct {
 // markWord precedes the ticket in the subject of a mark.
 const markWord = "-cotalctl-pushes-"
 
-// lineUp waits for the runs of the same directory. The caller ends the turn.
-func (w *Writer) lineUp(ctx context.Context) *turn {
-	t := &turn{Writer: w}
-	t.queue(ctx, w.Wait)
-	t.ticket = fmt.Sprintf("%019d%s", time.Now().UnixNano(), rand.Text())
-	return t
+// newTurn returns a turn that has not begun. The caller ends it.
+func (w *Writer) newTurn() *turn {
+	return &turn{Writer: w, ticket: fmt.Sprintf("%019d%s", time.Now().UnixNano(), rand.Text())}
 }
 
 // rival is another run that pushes.
-type rival struct{ ticket, from string }
+type rival struct {
+	ticket, from string
+	unseen       error // a server has not listed its connections, so there may be one
+}
 
-// await returns nil once no other run pushes. It gives up, and returns the oldest one, if that takes longer than patience. Either way this
-// run is then marked.
+func (r *rival) refusal() error {
+	if r.unseen != nil {
+		return exit.Refused(fmt.Errorf("the change is pushed, but not confirmed: %w", r.unseen), "run it again when all servers answer")
+	}
+	return exit.Refused(fmt.Errorf("the change is pushed, but a command on %s is stuck in a push that may undo it", r.from),
+		"resume or end that command, and run this one again")
+}
+
+// await returns nil once no other run pushes. It gives up, and returns the oldest one, if that takes longer than patience.
 func (t *turn) await(ctx context.Context, patience time.Duration) *rival {
 	if len(t.remote()) == 0 {
 		return nil
 	}
+	if t.unlock == nil {
+		var err error
+		if t.unlock, err = keydir.AwaitPushes(ctx, t.Dir, patience); errors.Is(err, keydir.ErrLocked) { // after another error, the marks must do
+			return &rival{from: "this machine"}
+		}
+	}
 	t.mark(ctx)
-	var first rival
+	met := map[string]bool{}
 	var end time.Time
 	for pause := readAgain(); ; {
 		oldest := t.oldestRival(ctx)
 		if oldest == nil && t.marks != nil {
 			return nil
 		}
-		if oldest != nil && oldest.ticket > first.ticket { // the line has moved
-			first = *oldest
+		if oldest == nil {
+			t.mark(ctx)
+			continue
+		}
+		if !met[oldest.ticket] { // the line has moved
+			met[oldest.ticket] = true
 			end = time.Now().Add(patience)
 		}
-		givesUp := oldest != nil && time.Now().After(end) || ctx.Err() != nil
-		if oldest != nil && oldest.ticket < t.ticket && !givesUp {
+		if oldest.ticket < t.ticket {
 			t.unmark(ctx)
 		} else {
 			t.mark(ctx)
 		}
-		if givesUp {
-			return cmp.Or(oldest, &first)
-		}
-		if oldest != nil {
-			_ = pause.Sleep(ctx)
+		if time.Now().After(end) || pause.Sleep(ctx) != nil {
+			return oldest
 		}
 	}
 }
 
-// queue takes the directory's lock, and reports whether another run has kept it.
-func (t *turn) queue(ctx context.Context, patience time.Duration) (locked bool) {
-	if t.unlock != nil || len(t.remote()) == 0 {
-		return false
+// overtake calls push beside a run that keeps its turn. The runs of a directory do that one at a time: that run may only be slow, and a
+// crowd would slow it further.
+func (t *turn) overtake(ctx context.Context, push func() error) error {
+	if unlock, err := keydir.AwaitOvertaking(ctx, t.Dir, t.Timeout); err == nil {
+		defer unlock()
 	}
-	var err error
-	t.unlock, err = keydir.AwaitPushes(ctx, t.Dir, patience)
-	return errors.Is(err, keydir.ErrLocked)
+	t.mark(ctx)
+	defer t.unmark(ctx)
+	return push()
 }
 
 // remote returns the links to servers outside this process.
@@ -106,6 +121,9 @@ func (t *turn) mark(ctx context.Context) {
 }
 
 func (t *turn) unmark(ctx context.Context) {
+	if t.marks == nil {
+		return
+	}
 	for _, sub := range t.marks {
 		_ = sub.Unsubscribe() // it fails only on a closed connection
 	}
@@ -119,18 +137,20 @@ func (t *turn) unmark(ctx context.Context) {
 func (t *turn) oldestRival(ctx context.Context) (oldest *rival) {
 	for _, l := range t.remote() {
 		var listed []census.Connection
-		if l.Doctor != nil { // a silent server is no reason to stop here, since it will not confirm anything
+		var partial error
+		if l.Doctor != nil {
 			options := map[string]any{"acc": t.Dir.SystemAccount(), "subscriptions": true}
-			listed, _ = l.audience(l.wait()).Connections(ctx, census.AllConnections, options)
+			listed, partial = l.audience(l.wait()).Connections(ctx, census.AllConnections, options)
 		}
-		if len(listed) == 0 && t.queue(ctx, 0) {
-			return &rival{"0", "this machine"}
+		if len(listed) > 0 && partial != nil {
+			l.patience = 2 * l.wait()
+			oldest = cmp.Or(oldest, &rival{ticket: "~", unseen: partial}) // it sorts after every ticket
 		}
 		for _, c := range listed {
 			for _, subject := range c.Subjects {
 				_, ticket, isMark := strings.Cut(subject, markWord)
 				if isMark && ticket != t.ticket && (oldest == nil || ticket < oldest.ticket) {
-					oldest = &rival{ticket, c.IP}
+					oldest = &rival{ticket: ticket, from: c.IP}
 				}
 			}
 		}

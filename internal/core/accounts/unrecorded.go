@@ -25,9 +25,10 @@ func (w *Writer) Renew(ctx context.Context, rand io.Reader) error {
 }
 
 func (w *Writer) pushRenewal(ctx context.Context, rand io.Reader) error {
-	t := w.lineUp(ctx)
+	t := w.newTurn()
 	defer t.end(ctx)
-	t.mark(ctx)
+	t.await(ctx, w.Wait)
+	t.mark(ctx) // also beside a frozen run, or the credentials would expire
 	w.Links[0].Listen(ctx)
 	w.Forget()
 	held, err := w.Held(ctx, w.Dir.SystemAccount())

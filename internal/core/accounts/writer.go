@@ -114,8 +114,8 @@ func (r Record) ReplaceOperator(held []string, rand io.Reader) error {
 }
 
 // Resign signs all accounts of a guest with another key of its operator. See [keydir.ReplaceSigner].
-func (r Record) Resign(operator string, key nkeys.KeyPair) error {
-	return keydir.ReplaceSigner(r.w.Dir, operator, key, r.w.Now())
+func (r Record) Resign(operator string, key nkeys.KeyPair, held []string) error {
+	return keydir.ReplaceSigner(r.w.Dir, operator, key, held, r.w.Now())
 }
 
 // Restore writes the accounts and files of a backup. See [keydir.Dir.Unpack].

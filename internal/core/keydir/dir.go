@@ -30,6 +30,7 @@ const (
 	lockFile     = "lock"
 	accountsLock = "accounts.lock"
 	pushLock     = "push.lock"
+	overtakeLock = "overtake.lock"
 	brokerLock   = "jetstream.lock"
 	brokerFile   = "broker.json"
 	pidFile      = "nats-server.pid"     // written by a stock server; a directory while jetstream.lock is held
@@ -227,7 +228,7 @@ func (d *Dir) decodeAccount(token string) (*jwt.AccountClaims, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !d.ofOperator(c) {
+	if !d.ofOperator(token, c) {
 		return nil, fmt.Errorf("the JWT is signed by %s, not by the operator %s", c.Issuer, d.operator.Subject)
 	}
 	return c, nil

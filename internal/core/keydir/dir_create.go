@@ -202,5 +202,5 @@ func noPermissions() jwt.Permissions {
 
 // IsLock reports whether a file at the top of a directory is only a lock.
 func IsLock(name string) bool {
-	return slices.Contains([]string{lockFile, accountsLock, pushLock, brokerLock}, name)
+	return slices.Contains([]string{lockFile, accountsLock, pushLock, overtakeLock, brokerLock}, name)
 }

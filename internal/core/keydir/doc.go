@@ -25,7 +25,7 @@
 //	  jetstream/, resolver/               stores of the broker
 //	  lock                                held by a command that edits the directory, except a revocation
 //	  accounts.lock                       held for a moment while accounts are written
-//	  push.lock                           held while accounts are pushed and read back
+//	  push.lock, overtake.lock            held while accounts are pushed and read back
 //	  plane.lock                          held by the process that serves all spaces
 //	  jetstream.lock, broker.json         lock and address of the broker that runs on the directory
 //	  nats-server.pid                     written by a stock nats-server, which never removes it; an empty directory while

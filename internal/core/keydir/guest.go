@@ -27,6 +27,7 @@ type guest struct {
 	FormerKey string `json:"former_key,omitempty"` // the one that SystemKey has replaced
 
 	OtherKeys []string `json:"other_keys,omitempty"` // keys of the operator that its stored JWT lacks
+	Retired   []string `json:"retired,omitempty"`    // digests of the JWTs that servers may still have from before [ReplaceSigner]
 }
 
 // Host is what a guest gets from the operator.
@@ -112,7 +113,8 @@ func (d *Dir) writeHost(h Host) error {
 	if err := d.keepKey(h.SystemKey, systemKey); err != nil {
 		return err
 	}
-	next := guest{Schema: guestSchema, Signer: signer, SystemKey: systemKey, FormerKey: d.GuestKey(), OtherKeys: d.guest.OtherKeys}
+	next := guest{Schema: guestSchema, Signer: signer, SystemKey: systemKey, FormerKey: d.GuestKey(), OtherKeys: d.guest.OtherKeys,
+		Retired: d.guest.Retired}
 	if err := d.writeNote(guestFile, next); err != nil {
 		return err
 	}

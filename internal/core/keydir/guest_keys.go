@@ -9,12 +9,13 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
 // ofOperator reports whether a key of the operator has signed an account.
-func (d *Dir) ofOperator(c *jwt.AccountClaims) bool {
-	return d.operator.DidSign(c) || slices.Contains(d.guest.OtherKeys, c.Issuer)
+func (d *Dir) ofOperator(token string, c *jwt.AccountClaims) bool {
+	return d.operator.DidSign(c) || slices.Contains(d.guest.OtherKeys, c.Issuer) || slices.Contains(d.guest.Retired, digest(token))
 }
 
 // LearnKeys lets a guest accept the signing keys that its operator has added, and reports whether any is new. Otherwise a push would drop
@@ -32,13 +33,27 @@ func LearnKeys(d *Dir, op *jwt.OperatorClaims) bool {
 func KeepKeys(d *Dir) error { return d.writeNote(guestFile, d.guest) }
 
 // ReplaceSigner signs a guest's accounts with another key of its operator, whose current JWT is given. Until its last write the directory
-// accepts the old keys too, and names the old one as its signer, so that the next run finishes a killed one.
-func ReplaceSigner(d *Dir, operator string, key nkeys.KeyPair, now time.Time) error {
+// accepts the old keys too, and names the old one as its signer, so that the next run finishes a killed one. Afterwards it accepts from
+// an old key only its own JWTs and those in held, which the servers have now.
+func ReplaceSigner(d *Dir, operator string, key nkeys.KeyPair, held []string, now time.Time) error {
 	public, err := key.PublicKey()
 	if err != nil {
 		return err
 	}
-	writes, err := d.signAll(key, now, nil)
+	held = slice.Filter(held, func(token string) bool {
+		_, err := d.decodeAccount(token)
+		return err == nil
+	})
+	accounts, err := d.Accounts()
+	if err != nil {
+		return err
+	}
+	retired := append(slice.Map(held, digest), digest(d.System().JWT))
+	for _, a := range accounts {
+		retired = append(retired, slice.Map(a.follow(nil).Seen, func(s seenJWT) string { return s.SHA256 })...)
+	}
+	d.guest.Retired = sorted.Set(retired)
+	writes, err := d.signAll(key, time.Unix(max(now.Unix(), newest(held...)+1), 0), nil)
 	if err != nil {
 		return err
 	}

@@ -77,6 +77,11 @@ func AwaitPushes(ctx context.Context, d *Dir, patience time.Duration) (unlock fu
 	return d.queue(ctx, pushLock, patience, func(ctx context.Context) (func(), error) { return d.take(ctx, pushLock) })
 }
 
+// AwaitOvertaking is [AwaitPushes] for the commands that have given up on that lock, and push beside its holder.
+func AwaitOvertaking(ctx context.Context, d *Dir, patience time.Duration) (unlock func(), err error) {
+	return d.queue(ctx, overtakeLock, patience, func(ctx context.Context) (func(), error) { return d.take(ctx, overtakeLock) })
+}
+
 // queue calls take for as long as a lock changes hands. Each holder writes its name into the file.
 func (d *Dir) queue(ctx context.Context, name string, patience time.Duration, take func(context.Context) (func(), error)) (func(), error) {
 	written := func() (at time.Time) {

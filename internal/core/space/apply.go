@@ -51,7 +51,8 @@ type Rollout struct {
 func (t Target) request(req target.Request) (*Env, Request) {
 	env := &Env{Context: req.Context, Now: req.Now, Rand: req.Rand, Notes: req.Notes, Wrote: req.Wrote}
 	return env, Request{Dir: t.Dir, Server: req.Server, Offline: req.Offline, Creds: req.Creds, Options: req.Options, Timeout: req.Timeout,
-		PlanOnly: req.PlanOnly, stated: census.Stated{Servers: req.Servers, Recalled: req.Recalled}, forget: req.Forget}
+		PlanOnly: req.PlanOnly, stated: census.Stated{Servers: req.Servers, Recalled: req.Recalled}, forget: req.Forget,
+		ownLogins: req.OwnLogins}
 }
 
 // Plan implements target.Target. Unless the request is PlanOnly, a missing directory is made.

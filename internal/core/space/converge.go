@@ -57,6 +57,8 @@ func (v *servers) withRemedy(err error) error {
 			"cotalctl provision space "+v.space+" --operator "+show.Arg(v.dir.OperatorName())+", or --operator-key FILE with --creds FILE")
 	case errors.Is(err, accounts.ErrUntrusted):
 		return exit.Refused(err, "nothing was pushed; restart it on the output of cotalctl broker config --dir "+show.Arg(v.req.Dir)+", and run this again")
+	case errors.Is(err, accounts.ErrNotEnforced):
+		return exit.Failed(err, "its log says why; with resolver: MEMORY, "+preload+" of that kind and reload it; then run this again")
 	case errors.Is(err, accounts.ErrNotCached):
 		return exit.Failed(err, "add a server with a resolver of type full, or "+preload+" and restart it; then run this again")
 	case errors.Is(err, accounts.ErrNobody):

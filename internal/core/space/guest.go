@@ -128,7 +128,7 @@ func (j *joining) connect() (err error) {
 		return err
 	}
 	j.link.Doctor = j.link.Pusher
-	if err := j.link.Count(j.env.Context, j.req.Timeout, j.env.Now); err != nil {
+	if err := j.link.Count(j.env.Context, min(j.req.Timeout, doctor.DefaultTimeout), j.env.Now); err != nil {
 		return exit.Failed(fmt.Errorf("the servers cannot be counted with this login: %w", err), "name a user of the system account with --creds FILE")
 	}
 	return connect.CheckVersion(j.link.Pusher.ConnectedServerVersion(), j.contract.Broker.Floor)
@@ -216,10 +216,20 @@ func (j *joining) replaceSigner() error {
 		return nil
 	}
 	return Edit(j.env, j.req.Dir, j.req.Timeout, func(d *keydir.Dir) error {
-		if err := allHere(d); err != nil {
+		all, err := d.Accounts()
+		if err := cmp.Or(err, allHere(d)); err != nil {
 			return err
 		}
-		return j.env.writerOf(d, "", j.req.Timeout).Update(j.env.Context, func(r accounts.Record) error { return r.Resign(j.host.Operator, j.host.Signer) })
+		held := slices.Clone(j.held)
+		for _, a := range all {
+			v, err := j.link.Read(j.env.Context, a.Public)
+			if err != nil {
+				return connect.Explained("account "+a.Name, err)
+			}
+			held = append(held, v.All()...)
+		}
+		resign := func(r accounts.Record) error { return r.Resign(j.host.Operator, j.host.Signer, held) }
+		return j.env.writerOf(d, "", j.req.Timeout).Update(j.env.Context, resign)
 	})
 }
 

@@ -42,7 +42,7 @@ func (v *servers) link() error {
 	excused := config.Roll.Stated.Skip || requireRole(v.contract, contract.RoleDoctor) != nil
 	switch {
 	case err == nil:
-		if err := v.checkCounted(v.home.Census); err != nil {
+		if err := v.checkCounted(&v.home); err != nil {
 			return err
 		}
 		v.writer.Links = v.set.Links()
@@ -61,7 +61,8 @@ func (v *servers) link() error {
 func (v *servers) config() (brokers.Config, error) {
 	known, err := keydir.KnownTo(v.dir)
 	forget(&known, v.req.forget...)
-	roll := census.Roll{Memory: known.Memory, Stated: v.req.stated, Forgets: v.forgetCommand, Lag: census.ResolverLag}
+	roll := census.Roll{Memory: known.Declare(v.req.ownLogins...), Stated: v.req.stated, Lag: census.ResolverLag, Forgets: v.forgetCommand,
+		Exempts: func(leaf string) string { return v.forgetCommand(leaf) + " --own-logins" }}
 	if fit := v.req.Fit; fit != nil {
 		roll.Stated.Servers = fit.Servers
 		roll.Stated.Clusters = fit.Cluster
@@ -97,8 +98,9 @@ func (v *servers) linkTo(url string) (l *accounts.Link, err error) {
 	return l, err
 }
 
-// checkCounted refuses servers on which a change would go wrong. A revocation is recorded even if it cannot be pushed.
-func (v *servers) checkCounted(c *census.Census) error {
+// checkCounted refuses servers on which a change would go wrong. An untrusted key stops a revocation only after it is recorded.
+func (v *servers) checkCounted(l *accounts.Link) error {
+	c := l.Census
 	for _, s := range c.Members() {
 		if err := checkClock(s.Name, s.Ahead); err != nil && v.strict {
 			return err
@@ -107,7 +109,7 @@ func (v *servers) checkCounted(c *census.Census) error {
 	if err := v.learnKeys(c.Connected.Operators); err != nil || v.urgent || v.rekeys {
 		return err
 	}
-	return v.withRemedy(v.home.CheckTrusts("", v.dir.SignerKey()))
+	return v.withRemedy(l.CheckTrusts("", v.dir.SignerKey()))
 }
 
 func (v *servers) learnKeys(operators []*jwt.OperatorClaims) error {
@@ -140,10 +142,13 @@ func (v *servers) search(found func() error, waiting func(error)) error {
 	o := brokers.Search{Until: time.Now().Add(v.timeout), Waiting: waiting, Found: func() error {
 		v.writer.Links = v.set.Links()
 		v.writer.Forget()
-		if found == nil {
-			return nil
+		switch {
+		case found != nil:
+			return found()
+		case v.strict && !v.urgent:
+			return cmp.Or(slice.Map(v.set.Links(), v.checkCounted)...)
 		}
-		return found()
+		return nil
 	}}
 	switch limit := retry.Limit(v.env.Context, v.timeout); {
 	case v.urgent && v.req.PlanOnly:
@@ -170,6 +175,9 @@ func (v *servers) missed() error {
 	coverage := v.set.Roll().Call()
 	for _, note := range coverage.Notes {
 		v.say("note: " + note)
+	}
+	if len(coverage.Gaps) > 0 && !v.req.PlanOnly { // the next run must miss a leaf node even if that has left by then
+		_ = v.remember("") // this run fails anyway
 	}
 	return cmp.Or(coverage.Err(), v.proof.Lost)
 }

@@ -22,7 +22,10 @@ const (
 )
 
 // record stores what a later command must know, so that it notices when its change would miss a server.
-func (v *servers) record() error {
+func (v *servers) record() error { return v.remember(v.req.Server) }
+
+// remember is record with these URLs in place of those of --server.
+func (v *servers) remember(urls string) error {
 	if v.writer.Detached {
 		return nil
 	}
@@ -30,12 +33,13 @@ func (v *servers) record() error {
 	if err != nil {
 		return err
 	}
-	fresh, err := v.unrecorded(known)
+	fresh, err := v.unrecorded(known, urls)
 	if err != nil {
 		return err
 	}
 	edit := func(k *keydir.Known) {
 		forget(k, v.req.forget...)
+		k.Memory = k.Declare(v.req.ownLogins...)
 		k.Servers = slice.AppendNew(k.Servers, fresh...)
 		if o := v.req.operator; o != nil && o.Store != "" {
 			k.Stores = slice.AppendNew(k.Stores, o.Store)
@@ -45,7 +49,6 @@ func (v *servers) record() error {
 			k.Memory = roll.Remembered()
 		}
 	}
-	defer func() { v.req.forget = nil }() // a second time, a forgotten server would count as one with logins of its own
 	before := fmt.Sprint(known)
 	if edit(&known); fmt.Sprint(known) == before {
 		return nil
@@ -53,10 +56,9 @@ func (v *servers) record() error {
 	return v.writer.Update(v.env.Context, func(accounts.Record) error { return keydir.EditKnown(v.dir, edit) })
 }
 
-// unrecorded returns the new addresses of --server. A broker that runs on the directory itself needs no record.
-func (v *servers) unrecorded(known keydir.Known) (fresh []keydir.Server, err error) {
-	urls := strings.Split(connect.Redacted(v.req.Server), ",")
-	for _, url := range urls {
+// unrecorded returns the new ones among some addresses. A broker that runs on the directory itself needs no record.
+func (v *servers) unrecorded(known keydir.Known, urls string) (fresh []keydir.Server, err error) {
+	for url := range strings.SplitSeq(connect.Redacted(urls), ",") {
 		server := keydir.Server{Address: census.Address(url), By: contacted}
 		if url != "" && !slices.Contains(known.Servers, server) {
 			fresh = append(fresh, server)
@@ -114,17 +116,23 @@ func RecordConfig(env *Env, dir, address, store string) error {
 	})
 }
 
-// Forget removes a name from what a directory knows, and returns what it has removed. See [census.Memory.Forget].
-func Forget(env *Env, dir, name string) (removed []string, err error) {
+// Forget removes a name from what a directory knows, and returns what it has removed. See [census.Memory.Forget]. With ownLogins it then
+// declares that the leaf nodes of that name have logins of their own.
+func Forget(env *Env, dir, name string, ownLogins bool) (removed []string, err error) {
 	d, err := keydir.OpenRecords(dir)
 	if errors.Is(err, keydir.ErrNotMade) {
 		return nil, NoDir(dir, keydir.ErrNotMade)
 	} else if err != nil {
 		return nil, err
 	}
-	err = env.writerOf(d, "", 0).Update(env.Context, func(accounts.Record) error {
-		return keydir.EditKnown(d, func(k *keydir.Known) { removed = forget(k, name) })
-	})
+	edit := func(k *keydir.Known) {
+		gone := k.Gone
+		if removed = forget(k, name); ownLogins {
+			k.Memory = k.Declare(name)
+			k.Gone = gone
+		}
+	}
+	err = env.writerOf(d, "", 0).Update(env.Context, func(accounts.Record) error { return keydir.EditKnown(d, edit) })
 	return removed, err
 }
 

@@ -53,9 +53,9 @@ type Request struct {
 	// AskPlane may refuse to provision or remove a principal, in a space that has a plane.
 	AskPlane func(values map[string]any) error
 
-	operator *Operator     // see [Under]
-	stated   census.Stated // see [On]; Fit takes precedence
-	forget   []string      // see [target.Request]
+	operator          *Operator     // see [Under]
+	stated            census.Stated // see [On]; Fit takes precedence
+	forget, ownLogins []string      // see [target.Request]
 }
 
 // Space is an open space: its directory, its contract and its broker. Each command keeps its own state in a separate type: see

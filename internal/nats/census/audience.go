@@ -112,6 +112,9 @@ type Connection struct {
 	} `json:"subscriptions_list_detail"`
 }
 
+// LeafNode is the [Connection.Kind] of either end of a leaf node connection.
+const LeafNode = "Leafnode"
+
 // The subjects of [Audience.Connections].
 const (
 	AllConnections = sysapi.Ping + connz           // for a system user

@@ -27,6 +27,7 @@ type Server struct {
 	Leaves   []Leaf
 
 	Alone     bool     // it has no cluster listener
+	Hides     bool     // Routes may lack some, because it was not asked as by a system user
 	RouteURLs []string // as configured
 	Remotes   []string // the clusters that its gateways are configured for
 	Group     *Group
@@ -100,10 +101,11 @@ type Census struct {
 func Join(connected *Server, answered []*Server) *Census {
 	c := &Census{Connected: connected, Servers: slices.Clone(answered), clusters: map[string]*Cluster{}}
 	slices.SortFunc(c.Servers, func(a, b *Server) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
+	byName := slice.Group(c.Servers, func(s *Server) string { return s.Name })
 	for _, s := range c.Servers {
 		c.Cluster(s.Cluster).add(s)
 		c.addGateways(s)
-		c.addLeaves(s)
+		c.addLeaves(s, byName)
 	}
 	c.addPeers()
 	return c

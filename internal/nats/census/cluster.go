@@ -80,9 +80,9 @@ func (c *Census) addGateways(s *Server) {
 
 // addLeaves records a server's leaf node connections under the cluster of the other end. A leaf node in the system account answers like any
 // other server. Until it does, its name stands for its cluster.
-func (c *Census) addLeaves(s *Server) {
+func (c *Census) addLeaves(s *Server, byName map[string][]*Server) {
 	for _, l := range s.Leaves {
-		if other := slice.Find(c.Servers, func(o *Server) bool { return o.Name == l.Name && o.Cluster != s.Cluster }); other != nil {
+		if other := slice.Find(byName[l.Name], func(o *Server) bool { return o.Cluster != s.Cluster }); other != nil {
 			c.Cluster(other.Cluster).leaves[l.Name] = true
 		} else if l.Account == s.System {
 			c.Cluster(l.Name).leaves[l.Name] = true
@@ -209,7 +209,8 @@ func (c *Cluster) Proven() bool {
 	sources := c.Agreeing()
 	n := len(c.Members)
 	configuresMore := len(c.urls) > n && len(c.peers) != n
-	if configuresMore || c.unnamed && len(c.urls) != n {
+	hidden := slices.ContainsFunc(c.Members, func(s *Server) bool { return s.Hides })
+	if hidden || configuresMore || c.unnamed && len(c.urls) != n {
 		return false
 	}
 	return len(sources) >= 2 || slices.Contains(sources, routes)

@@ -60,14 +60,21 @@ func (r Roll) matters(l Leaf) bool { return r.Matters == nil || r.Matters(l.Acco
 
 // unaskedLeaves names the leaf nodes that count and have not been asked: those that are connected, and those that were.
 func (r Roll) unaskedLeaves() []string {
-	settled := slices.Clone(r.Strangers)
-	for _, c := range r.Brokers {
-		settled = append(settled, sorted.Values(Names(c.Servers))...)
+	settled := slice.Map(r.Strangers, lastingName)
+	for i, c := range r.Brokers {
+		for _, s := range c.Servers {
+			name := lastingName(s.Name)
+			mayBeHub := i == 0 && !c.Far(s) && (name == Unnamed || len(r.Brokers) == 1) // a hub may have its leaf node's name
+			if !mayBeHub {
+				settled = append(settled, name)
+			}
+		}
 	}
 	earlier := slice.Filter(r.Leaves, func(name string) bool { return !slices.Contains(settled, name) && !r.Declares(name) })
 	names := sorted.Set(earlier, LeafNames(slice.Filter(r.Unasked(), r.matters)))
 	away := slice.Map(r.away(), func(s Seen) string { return s.Name })
-	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(away, name) })
+	names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(away, name) })
+	return sorted.Set(slice.Map(names, lastingName))
 }
 
 func (r Roll) callLeaves(c *Coverage) {
@@ -78,12 +85,13 @@ func (r Roll) callLeaves(c *Coverage) {
 			kind = Away
 		}
 		c.add(kind, "these servers behind leaf node connections were not asked, and may admit users whom the others refuse: "+textfmt.Some(names, mostNamed),
-			"add the client URL of each to the end of --server, once; if one has logins of its own or is gone, run "+r.Forgets(names[0]))
+			"add the client URL of each to the end of --server, once; if one has logins of its own, run "+r.Exempts(names[0])+
+				"; if it is gone for good, run "+r.Forgets(names[0]))
 	}
 	for _, s := range r.members() {
 		if s.Leaves == nil && s.LeafCount > 0 && !slices.Contains(r.OwnLogins, "*") {
 			c.add(Unasked, "server "+s.Name+" has leaf node connections that cannot be listed",
-				"use a login that may ask for them; if all have logins of their own, run "+r.Forgets("*"))
+				"use a login that may ask for them; if all have logins of their own, run "+r.Exempts("*"))
 		}
 	}
 	others := slices.DeleteFunc(r.Unasked(), func(l Leaf) bool { return r.matters(l) || slices.Contains(names, l.Name) })

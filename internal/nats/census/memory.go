@@ -17,7 +17,7 @@ import (
 type Memory struct {
 	Seen      []Seen              `json:"seen,omitempty"`       // sorted by name
 	Gone      []string            `json:"gone,omitempty"`       // clusters that are gone for good, although a gateway may still name them
-	Members   map[string][]string `json:"members,omitempty"`    // of each cluster whose servers JetStream does not list; "" for one without a name
+	Members   map[string][]string `json:"members,omitempty"`    // of each cluster whose servers JetStream does not list
 	Leaves    []string            `json:"leaves,omitempty"`     // leaf nodes that were connected, and have never been asked
 	OwnLogins []string            `json:"own_logins,omitempty"` // names or patterns of leaf nodes that admit none of the target's users
 	Addresses []string            `json:"addresses,omitempty"`  // of servers that nothing else leads to
@@ -49,7 +49,7 @@ func (m Memory) Equal(other Memory) bool { return fmt.Sprintf("%v", m) == fmt.Sp
 
 // Declares reports whether the user has said that a leaf node has logins of its own.
 func (m Memory) Declares(leaf string) bool {
-	return slices.ContainsFunc(m.OwnLogins, func(pattern string) bool { return matches(pattern, leaf) })
+	return slices.ContainsFunc(m.OwnLogins, func(pattern string) bool { return matches(pattern, leaf) || pattern == lastingName(leaf) })
 }
 
 func matches(pattern, name string) bool {
@@ -57,16 +57,25 @@ func matches(pattern, name string) bool {
 	return matched || pattern == name
 }
 
-// lastingName returns "" for a server without a configured name, which gets another one at each start.
+// Unnamed stands for the servers without a configured name, which get another one at each start.
+const Unnamed = "unnamed"
+
 func lastingName(name string) string {
 	if nkeys.IsValidPublicServerKey(name) {
-		return ""
+		return Unnamed
 	}
 	return name
 }
 
-// Forget returns the memory without a server, an address or a cluster. removed describes what it has lost, and addresses are those that lead
-// only there. Any other name is taken for a cluster that a gateway names, or for leaf nodes with logins of their own.
+// Declare returns the memory with more names or patterns of leaf nodes that have logins of their own.
+func (m Memory) Declare(patterns ...string) Memory {
+	m.OwnLogins = sorted.Set(m.OwnLogins, patterns)
+	m.Leaves = slices.DeleteFunc(slices.Clone(m.Leaves), m.Declares)
+	return m
+}
+
+// Forget returns the memory without a server, an address, a cluster or a declaration. removed describes what it has lost, and addresses
+// are those that lead only there. Any other name is taken for a cluster that a gateway names.
 func (m Memory) Forget(names ...string) (next Memory, removed, addresses []string) {
 	for _, name := range names {
 		var lost, leading []string
@@ -95,7 +104,7 @@ func (m Memory) forget(name string) (next Memory, removed, addresses []string) {
 	for cluster, members := range m.Members {
 		switch {
 		case cluster == name:
-			removed = append(removed, "the size of cluster "+name)
+			removed = append(removed, "the members of cluster "+name)
 			delete(m.Members, cluster)
 		case slices.Contains(members, name):
 			removed = append(removed, "server "+name)
@@ -103,14 +112,16 @@ func (m Memory) forget(name string) (next Memory, removed, addresses []string) {
 		}
 	}
 	m.Addresses = slice.Filter(m.Addresses, func(at string) bool { return !slices.Contains(addresses, at) })
-	unknown := len(removed) == 0 && !strings.Contains(name, ":")
-	if isCluster || unknown {
-		m.Gone = sorted.Set(m.Gone, []string{name})
+	without := func(list []string, kind string) []string {
+		if slices.Contains(list, name) {
+			removed = append(removed, kind+name)
+		}
+		return slice.Filter(list, func(other string) bool { return other != name })
 	}
-	if unknown {
-		m.OwnLogins = sorted.Set(m.OwnLogins, []string{name})
-		removed = slice.Map(slice.Filter(m.Leaves, m.Declares), func(leaf string) string { return "leaf node " + leaf })
-		m.Leaves = slices.DeleteFunc(slices.Clone(m.Leaves), m.Declares)
+	m.Leaves = without(m.Leaves, "leaf node ")
+	m.OwnLogins = without(m.OwnLogins, "the own logins of ")
+	if unknown := len(removed) == 0 && !strings.Contains(name, ":"); unknown || isCluster {
+		m.Gone = sorted.Set(m.Gone, []string{name})
 	}
 	return m, removed, addresses
 }
@@ -132,7 +143,7 @@ func (r Roll) answering() (all []Seen) {
 			}
 			wasCache := slices.ContainsFunc(r.Seen, func(k Seen) bool { return k.Name == s.Name && k.Cache })
 			isCache := s.Resolver == CacheResolver || s.Resolver == UnknownResolver && wasCache
-			seen.Cache = isCache && lastingName(s.Name) != ""
+			seen.Cache = isCache && lastingName(s.Name) != Unnamed
 			all = append(all, seen)
 		}
 	}
@@ -175,6 +186,28 @@ func (r Roll) unlisted() map[string][]string {
 	return lists
 }
 
+// missingMembers returns the remembered members that have not answered, by cluster. A new server does not stand in for one, since that
+// may run on elsewhere. A cluster of which no server answers is away, or has been replaced.
+func (r Roll) missingMembers() map[string][]string {
+	members := r.members()
+	byCluster := slice.Group(members, func(s *Server) string { return s.Cluster })
+	missing := map[string][]string{}
+	for cluster, known := range r.Members {
+		left := slices.Clone(known)
+		for _, s := range members {
+			name := lastingName(s.Name)
+			hasMoved := name != Unnamed && !slices.Contains(r.Members[s.Cluster], name)
+			if i := slices.Index(left, name); i >= 0 && (s.Cluster == cluster || hasMoved) {
+				left = slices.Delete(left, i, i+1)
+			}
+		}
+		if answers := byCluster[cluster] != nil || len(left) < len(known); answers && len(left) > 0 {
+			missing[cluster] = left
+		}
+	}
+	return missing
+}
+
 // Remembered returns the roll's memory with what this run has found. A single JetStream cluster of full resolvers needs none, so it can be
 // replaced by another without a word.
 func (r Roll) Remembered() Memory {
@@ -198,14 +231,22 @@ func (r Roll) Remembered() Memory {
 		return !slices.ContainsFunc(answering, func(a Seen) bool { return a.Name == name || a.Cluster == name })
 	}
 	m.Gone = slice.Filter(m.Gone, isSilent)
-	m.OwnLogins = slice.Filter(m.OwnLogins, isSilent)
-	m.Leaves = slice.Filter(r.unaskedLeaves(), func(name string) bool { return lastingName(name) != "" })
+	if several {
+		m.OwnLogins = slice.Filter(m.OwnLogins, isSilent)
+	}
+	m.Leaves = r.unaskedLeaves()
 
 	m.Members = r.unlisted()
-	for cluster, known := range r.Members {
-		isAway := slices.ContainsFunc(away, func(s Seen) bool { return s.Cluster == cluster })
-		if now := len(m.Members[cluster]); now < len(known) && (now > 0 || isAway) {
-			m.Members[cluster] = known
+	for cluster, missing := range r.missingMembers() {
+		m.Members[cluster] = append(m.Members[cluster], missing...)
+		if len(m.Members[cluster]) == len(missing) {
+			m.Members[cluster] = slices.Clone(r.Members[cluster])
+		}
+		slices.Sort(m.Members[cluster])
+	}
+	for _, s := range away {
+		if m.Members[s.Cluster] == nil {
+			m.Members[s.Cluster] = r.Members[s.Cluster]
 		}
 	}
 	maps.DeleteFunc(m.Members, func(_ string, members []string) bool { return len(members) < 2 })

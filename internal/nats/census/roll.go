@@ -25,6 +25,7 @@ type Roll struct {
 
 	Matters func(account string) bool // whether a leaf node in an account counts; nil means in all
 	Forgets func(name string) string  // the command that forgets a name
+	Exempts func(leaf string) string  // the command that declares own logins
 	Lag     string                    // what a server of the cluster does when it returns
 }
 
@@ -152,6 +153,8 @@ func (r Roll) callBroker(c *Coverage, broker *Census, isNamed bool) {
 		stated := cmp.Or(cluster.Stated, r.Stated.Clusters[cluster.Name])
 		switch {
 		case slices.ContainsFunc(cluster.Members, broker.OwnLogins):
+		case len(all) == 0 && len(cluster.Members) < r.Stated.Clusters[cluster.Name] && !r.Stated.Skip:
+			c.add(kind, fmt.Sprintf("%s%s of cluster %s answered, and %d are expected", incomplete, got, cluster.Name, stated), hint)
 		case isNamed && r.accepted():
 			if len(absent) > 0 {
 				c.Notes = append(c.Notes, "the change has not reached "+textfmt.Some(slice.Map(absent, Absentee.String), mostNamed)+"; "+r.Lag)
@@ -160,10 +163,8 @@ func (r Roll) callBroker(c *Coverage, broker *Census, isNamed bool) {
 			}
 		case len(absent) > 0:
 			c.add(kind, incomplete+got+"; missing: "+textfmt.Some(slice.Map(absent, Absentee.String), mostNamed), hint+"; "+r.Lag)
-		case len(all) == 0 && stated == 0 && !cluster.Proven():
-			c.add(kind, incomplete+got+" answered, but "+cluster.doubt(), "list every server in --server, or "+hint+"; "+r.Lag)
-		case len(all) == 0 && len(cluster.Members) < r.Stated.Clusters[cluster.Name]:
-			c.add(kind, fmt.Sprintf("%s%s of cluster %s answered, and %d are expected", incomplete, got, cluster.Name, stated), hint)
+		case len(all) == 0 && stated == 0 && !cluster.Proven() && r.missingMembers()[cluster.Name] == nil:
+			c.add(kind, incomplete+got+" answered, but "+cluster.doubt(), "start the missing servers, or list them in --server"+orState+"; "+r.Lag)
 		}
 	}
 }
@@ -207,25 +208,15 @@ func (r Roll) callNumber(c *Coverage) {
 	}
 }
 
-// callMembers compares each cluster that JetStream does not list with its size in earlier runs. A server may have been replaced, so the
-// names serve only the message.
 func (r Roll) callMembers(c *Coverage) {
-	now := r.unlisted()
-	for _, cluster := range sorted.Keys(now) {
-		known := r.Members[cluster]
-		if len(now[cluster]) >= len(known) {
-			continue
-		}
-		missing := slice.Filter(known, func(name string) bool { return name != "" && !slices.Contains(now[cluster], name) })
-		what := fmt.Sprintf("only %d of the %d servers that cluster %s had before have answered", len(now[cluster]), len(known), cluster)
-		if len(missing) > 0 {
-			what += ", and not " + textfmt.Some(missing, mostNamed)
-		}
+	missing := r.missingMembers()
+	for _, cluster := range sorted.Keys(missing) {
+		what := "these servers were in cluster " + cluster + " before, and have not answered: " + textfmt.Some(missing[cluster], mostNamed)
 		if r.accepted() && r.Brokers[0].clusters[cluster] != nil {
 			c.Notes = append(c.Notes, what+"; "+r.Lag)
 			continue
 		}
-		c.add(Away, what, "run it again when they are back; if one is gone for good, run "+r.Forgets(append(missing, cluster)[0]))
+		c.add(Away, what, "run it again when they are back, or add them to --server; if one is gone for good, run "+r.Forgets(missing[cluster][0]))
 	}
 }
 

@@ -45,6 +45,7 @@ type taking struct {
 	inbox   string
 	asked   []string
 	refusal error
+	whole   int                        // servers that have answered everything
 	servers map[string]*Server         // by id
 	heard   map[string]map[string]bool // by id and question
 }
@@ -102,6 +103,7 @@ func (t *taking) ask(ctx context.Context, kind string) error {
 func (t *taking) collect(ctx context.Context, answers <-chan *nats.Msg, wait time.Duration) (*Census, error) {
 	own := t.nc.ConnectedServerId()
 	var late <-chan time.Time
+	joined := 0 // how many servers had answered everything at the last join
 	for over := false; !over && len(t.servers) < maxServers; {
 		select {
 		case msg := <-answers:
@@ -113,9 +115,10 @@ func (t *taking) collect(ctx context.Context, answers <-chan *nats.Msg, wait tim
 		case <-ctx.Done():
 			over = true
 		}
-		if len(answers) > 0 || !t.complete(t.servers[own]) {
+		if len(answers) > 0 || !t.complete(t.servers[own]) || t.whole == joined {
 			continue
 		}
+		joined = t.whole
 		if c := t.census(own); !c.TimedOut {
 			return c, nil
 		}
@@ -169,6 +172,9 @@ func (t *taking) read(msg *nats.Msg) error {
 	}
 	if err == nil {
 		t.heard[s.ID][kind] = true
+	}
+	if t.complete(s) {
+		t.whole++
 	}
 	return nil
 }

@@ -171,7 +171,7 @@ func (s *survey) addJWTs(operators []string, known map[string]*account, connecte
 	for _, c := range connected {
 		if c.JWT != "" {
 			tokens = append(tokens, c.JWT)
-		} else {
+		} else if dialedOut := c.Kind == census.LeafNode && c.User == ""; !dialedOut {
 			hidden = append(hidden, cmp.Or(c.User, c.Name, "one without a name"))
 		}
 	}

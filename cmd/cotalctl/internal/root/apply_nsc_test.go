@@ -282,7 +282,7 @@ func TestNscNamesTheServerThatLacksIt(t *testing.T) {
 	s.apply(0, nscWeb, "--yes", "applied on 3 of 3 servers")
 	s.apply(3, nscWeb, "--plan --servers 4", "only 3 of 4 servers answered")
 	last.Shutdown()
-	s.apply(3, nscWeb, "--plan --timeout 2s", "not confirmed on "+last.Name()+"|only 2 of 3 servers")
+	s.apply(3, nscWeb, "--plan --timeout 2s", "missing: "+last.Name())
 }
 
 func TestNscExports(t *testing.T) {

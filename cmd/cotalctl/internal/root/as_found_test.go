@@ -171,7 +171,8 @@ func TestProvisionAgainWithOperatorKey(t *testing.T) {
 			code int
 			want string
 		}{
-			{s.operatorSeed, 3, "signs with " + public + ", not with the key of --operator-key"},
+			{s.operatorSeed, 0, public + " → "},
+			{first, 0, " → " + public},
 			{stranger, 3, "may not sign accounts of test"},
 			{first, 0, "nothing to change"},
 		} {

@@ -197,7 +197,7 @@ func (s *oldSite) verified(code int, flags string) map[string]string {
 }
 
 // Two servers that are not joined know nothing of each other; only the directory knows both.
-func TestCutoverNotAsked(t *testing.T) {
+func TestCutoverAsksEveryBroker(t *testing.T) {
 	t.Parallel()
 	s := newOldSite(t)
 	s.start()
@@ -209,9 +209,9 @@ func TestCutoverNotAsked(t *testing.T) {
 	opts.Host = "127.0.0.1"
 	second := startNode(t, opts)
 	s.run(0, "provision space main --server "+second.ClientURL())
-	s.same(map[string]string{"n1": "revoked", second.Addr().String(): "not asked"}, s.verified(3, ""))
-	s.url += "," + second.ClientURL()
 	s.same(map[string]string{"n1": "revoked", "n2": "revoked"}, s.verified(0, ""))
+	second.Shutdown()
+	s.same(map[string]string{"n1": "revoked"}, s.verified(3, ""))
 }
 
 func TestMintRefusesTheKeyOfTwoUsers(t *testing.T) {

@@ -210,12 +210,14 @@ func TestConfigurationBehindABalancer(t *testing.T) {
 	policy := s.policy("policy: shop\nprofiles:\n  web: {publish: 'chat.{user}'}\nusers:\n  web: [alice]\n")
 	balancer := roundRobin(t, slice.Map(places, natstest.Place.Address))
 	var later time.Duration
+	var forgotten []string
 	apply := func(want int, url, pattern string) {
 		t.Helper()
 		a, c := testApp(bounded(t)), &applycmd.ApplyCmd{File: policy, Out: file("creds"), Yes: true, ServerFlags: serverFlags(url)}
 		var out bytes.Buffer
 		a.Stdout, a.Stderr, a.Now, c.Conf = &out, &out, func() time.Time { return time.Now().Add(later) }, file("n1.conf")
 		a.Files = &source.Files{}
+		c.ForgetServer = forgotten
 		if got := a.Report(c.Run(a)); got != want || !strings.Contains(out.String(), pattern) {
 			t.Fatalf("exit %d, want %d and %q:\n%s", got, want, pattern, &out)
 		}
@@ -230,7 +232,9 @@ func TestConfigurationBehindABalancer(t *testing.T) {
 
 	// Through a port forward the others cannot be confirmed, so a working key is not replaced.
 	first, forward := key(), places[0].Address()
-	apply(0, forward, "warning: it is not confirmed")
+	apply(0, forward, "applied on 3 of 3") // the balancer is remembered
+	forgotten = []string{balancer}
+	apply(3, forward, "have not answered: n2, n3")
 	later = 25 * 24 * time.Hour // of the key's 30
 	apply(3, forward, "not on n1")
 	s.ok(servers[0].Reload())

@@ -162,7 +162,7 @@ func TestDoctorSeesAnotherBroker(t *testing.T) {
 	url, u := w.nodes[0].ClientURL(), w.pick("web")
 	w.nodes[1].Stop()
 	command(t, 3, w.on(url, "revoke", u.file)...)
-	command(t, 0, w.on(url, "doctor")...)
+	command(t, 1, w.on(url, "doctor")...)
 	w.nodes[1].start(w)
 	if out, _ := command(t, 3, w.on(url, "doctor")...); !strings.Contains(out, "n2 does not have the directory's JWT of account shop") {
 		t.Errorf("got %s, want it to name n2", out)

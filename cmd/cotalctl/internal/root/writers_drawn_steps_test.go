@@ -153,9 +153,9 @@ func (w *drawnWorld) cureLeaf(r drawnRemoval) []string {
 	case !declared:
 		return w.serverFlags(w.cluster[0], w.leaf)
 	case r.args[0] == "apply":
-		return append(w.serverFlags(), "--forget-server", w.leaf.name)
+		return append(w.serverFlags(), "--own-logins", w.leaf.name)
 	}
-	w.succeed("broker", "forget", w.leaf.name, "--dir", w.path("dir"))
+	w.succeed("broker", "forget", w.leaf.name, "--own-logins", "--dir", w.path("dir"))
 	return w.serverFlags()
 }
 

@@ -35,7 +35,7 @@ func (r *rollout) behindBalancer(first server) []server {
 					loaded[id]++
 				}
 				s := server{url: first.url, admits: true, holds: loaded[id] == len(accounts), shared: true, leaves: found[id].leaves,
-					unlisted: found[id].unlisted}
+					unlisted: found[id].unlisted, joined: found[id].joined}
 				r.describe(&s, nc, account)
 				found[id] = s
 			}

@@ -146,7 +146,7 @@ func (r *rollout) checkServers() error {
 			textfmt.Count(max(len(r.servers), r.Servers), "server"), strings.Join(lacking, ", "))
 		hint = "give it the new files, run " + reloadCommand + " there, then apply again; if it refuses a file, only its log says why"
 		if i := slices.IndexFunc(r.servers, func(s server) bool { return !s.admits && s.id != r.home && s.id != "" }); i >= 0 {
-			hint += "; if it is a leaf node with logins of its own, run " + r.roll().Forgets(r.servers[i].name)
+			hint += "; if it is a leaf node with logins of its own, run " + r.roll().Exempts(r.servers[i].name)
 		}
 	case len(r.lingering) > 0:
 		what = "leaf nodes are still connected with their old grants: " + apply.Names(r.lingering)

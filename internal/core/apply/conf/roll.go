@@ -2,14 +2,18 @@ package conf
 
 import (
 	"cmp"
+	"net"
 	"slices"
 	"strconv"
+	"strings"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
+	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 )
 
 // A configuration gives apply no login of the system account. So the census has what a login at each server shows, and what the file says.
@@ -35,17 +39,32 @@ func (r *rollout) describe(s *server, nc *nats.Conn, account string) {
 	if !mayList {
 		return
 	}
-	// After a reload, such a request gets only the first of its answers. So it names the server.
+	if s.joined == nil && s.cluster != "" && r.conf.Root.Get("cluster", "no_advertise").True() {
+		s.joined = r.askCluster(nc)
+	}
+	// After a reload, such a request may get only the first of its answers. So it names the server.
 	one := census.Audience{Conn: nc, Servers: map[string]string{s.id: s.name}, Wait: r.Timeout}
 	all, err := one.Connections(r.Context, census.OwnConnections, map[string]any{"server_name": s.name, "exact_match": true, "auth": true})
 	s.unlisted = cmp.Or(s.unlisted, err)
 	for _, c := range all {
-		if c.Kind == "Leafnode" && c.Server == s.id {
+		if c.Kind == census.LeafNode && c.Server == s.id {
 			c.Account = account
 			c.Start = r.Now().Add(-c.Age) // the server's clock may differ
 			s.leaves = append(s.leaves, c)
 		}
 	}
+}
+
+// askCluster returns the servers of a connection's cluster that answer a request. It can reveal a server, and prove nothing.
+func (r *rollout) askCluster(nc *nats.Conn) (peers []census.Peer) {
+	const wait = 100 * time.Millisecond
+	answers, _ := census.Audience{Conn: nc, Wait: wait}.Ask(r.Context, census.OwnConnections, map[string]any{"limit": 1})
+	for _, a := range sorted.Values(answers) {
+		if a.Server.Cluster == nc.ConnectedClusterName() {
+			peers = append(peers, census.Peer{ID: a.Server.ID, Name: a.Server.Name})
+		}
+	}
+	return peers
 }
 
 // withRemembered adds the servers at the addresses of earlier runs. Another program may have such an address by now.
@@ -54,7 +73,11 @@ func (r *rollout) withRemembered(found []server) []server {
 	known := slices.Concat(sorted.Values(memory.Members)...)
 	known = append(known, slice.Map(memory.Seen, func(s census.Seen) string { return s.Name })...)
 	asked := slice.Map(r.addresses, census.Address)
-	for _, s := range r.askAll(slice.Filter(memory.Addresses, func(at string) bool { return !slices.Contains(asked, at) })) {
+	more := r.askAll(slice.Filter(memory.Addresses, func(at string) bool { return !slices.Contains(asked, at) }))
+	if len(more) == 1 && more[0].admits && len(memory.Members[more[0].cluster]) > len(found) {
+		more = r.behindBalancer(more[0])
+	}
+	for _, s := range more {
 		ours := s.admits || s.name != "" && slices.Contains(known, s.name)
 		if ours && !slices.ContainsFunc(found, func(other server) bool { return other.id == s.id }) {
 			found = append(found, s)
@@ -88,7 +111,7 @@ func (r *rollout) roll() census.Roll {
 }
 
 func (r *rollout) counted(s server, all []server) *census.Server {
-	c := &census.Server{ID: s.id, Name: s.name, Cluster: s.cluster, Routes: []census.Peer{}}
+	c := &census.Server{ID: s.id, Name: s.name, Cluster: s.cluster, Routes: append([]census.Peer{}, s.joined...)}
 	if s.unlisted != nil {
 		c.LeafCount = 1
 		return c
@@ -109,24 +132,57 @@ func hubOf(leaf server, all []server) string {
 	return "hub"
 }
 
-// addConfigured adds what the file says of the named cluster. If the servers may hide others, their routes count as unknown.
+// addConfigured adds what the file says of the named cluster.
 func (r *rollout) addConfigured(members []*census.Server, clusters int) {
 	cluster, gateway := r.conf.Root.Get("cluster"), r.conf.Root.Get("gateway")
 	first := members[0]
-	for i, route := range cluster.Get("routes").Items() {
-		first.RouteURLs = append(first.RouteURLs, cmp.Or(census.Address(route.Text()), strconv.Itoa(i)))
-	}
 	for _, remote := range gateway.Get("gateways").Items() {
 		if name := remote.Get("name").Text(); name != "" && name != gateway.Get("name").Text() {
 			first.Remotes = append(first.Remotes, name)
 		}
 	}
-	alone := len(members) == 1
-	hidesMembers := alone && (cluster.Get("no_advertise").True() || len(r.unreachable) > 0) || len(r.unreachable) > len(members)
-	hidesRegions := gateway != nil && len(first.Remotes) == 0 && clusters == 1
-	if hidesMembers || hidesRegions {
-		first.Routes = nil
+	var routes []string
+	for i, route := range cluster.Get("routes").Items() {
+		routes = slice.AppendNew(routes, cmp.Or(census.Address(route.Text()), strconv.Itoa(i)))
 	}
+	first.RouteURLs = routes
+	own, decided := r.routesItself(routes)
+	if decided && !own && len(routes) > 0 {
+		first.RouteURLs = append(routes, "itself")
+	}
+
+	n := len(members)
+	balanced := slices.ContainsFunc(r.servers, func(s server) bool { return s.shared })
+	advertisesMore := len(r.unreachable) > 0 && (n == 1 || len(r.unreachable) != n)
+	mayHide := advertisesMore || cluster.Get("no_advertise").True() && !balanced
+	allRouted := decided && len(routes) > 1 && len(first.RouteURLs) == n // a single route is a seed
+	hidesRegions := gateway != nil && len(first.Remotes) == 0 && clusters == 1
+	first.Hides = mayHide && !allRouted && r.rec.Stated != n || hidesRegions
+}
+
+// routesItself reports whether one of the routes leads to the file's own server, and whether the file shows that.
+func (r *rollout) routesItself(routes []string) (own, decided bool) {
+	cluster := r.conf.Root.Get("cluster")
+	host, port, err := net.SplitHostPort(cluster.Get("listen").Text())
+	if err != nil {
+		host = cluster.Get("host").Text()
+		port = strconv.FormatInt(cmp.Or(cluster.Get("port").Int(), cluster.Get("listen").Int()), 10)
+	}
+	named, _, _ := net.SplitHostPort(greeting.Address(r.addresses[0]))
+	name := r.conf.Root.Get("server_name").Text()
+	decided = port != "0" && port != "-1"
+	for _, route := range routes {
+		to, at, err := net.SplitHostPort(greeting.Address(route))
+		if err == nil && at != port && strings.Contains(route, ":") {
+			continue
+		}
+		label, _, _ := strings.Cut(to, ".")
+		if to != "" && (to == host || to == named || label == name || to == "localhost" || to == "127.0.0.1") {
+			return true, true
+		}
+		decided = decided && net.ParseIP(to) != nil && net.ParseIP(host) != nil && !net.ParseIP(host).IsUnspecified()
+	}
+	return false, decided
 }
 
 // rememberServers stores what the next run must know of the servers.
@@ -140,9 +196,14 @@ func (r *rollout) rememberServers() error {
 	if len(r.servers) > 1 || len(roll.Call().Gaps) > 0 {
 		next.Addresses = sorted.Set(next.Addresses, given)
 	}
-	if r.PlanOnly || !r.firstReach && next.Equal(r.rec.Servers) {
+	stated := r.rec.Stated
+	if len(roll.Brokers) > 0 && roll.Brokers[0].Connected.Hides && r.Servers > 1 && len(roll.Call().Gaps) == 0 {
+		stated = len(roll.Brokers[0].Servers)
+	}
+	if r.PlanOnly || !r.firstReach && next.Equal(r.rec.Servers) && stated == r.rec.Stated {
 		return nil
 	}
+	r.rec.Stated = stated
 	r.rec.Servers = next
 	return r.writeRecord()
 }

@@ -40,6 +40,7 @@ type server struct {
 	err           error // why the server could not be asked
 	peers         []string
 	leaves        []census.Connection // its leaf node connections in the policy's accounts
+	joined        []census.Peer       // see askCluster
 	unlisted      error               // why those are not known
 }
 
@@ -131,16 +132,16 @@ func (r *rollout) survey() {
 			done++
 		}
 	}
-	r.unreachable = nil
+	r.unreachable = slice.Map(silent, func(s server) string { return s.url })
 	switch {
-	case given > 1: // the URLs of --server are the complete list
+	case given > 1: // a server may advertise more addresses than the one that the user has named
 	case inside:
 		found = append(found, silent...)
+		r.unreachable = nil
 	default:
 		if r.conf.Root.Get("cluster") != nil && (found[0].admits || len(silent) > 0 || r.behind > 1) {
 			found = r.atLeastAsMany(r.behindBalancer(found[0]))
 		}
-		r.unreachable = slice.Map(silent, func(s server) string { return s.url })
 	}
 	r.home = found[0].id
 	found = r.withRemembered(found)

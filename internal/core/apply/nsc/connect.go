@@ -124,7 +124,7 @@ func (r *rollout) rememberServers() error {
 	if r.servers != nil {
 		next = r.servers.Remembered()
 	}
-	if r.Req.PlanOnly || next.Equal(r.rec.Servers) {
+	if r.Req.PlanOnly || next.Equal(r.rec.Servers) || !exists(r.state.Path(recordFile)) {
 		return nil
 	}
 	stored, err := readRecord(r.state)

@@ -84,6 +84,9 @@ func (r *rollout) push() error {
 
 // proveInForce adds to the plan the servers that enforce the new version of every account, and fails if any server does not.
 func (r *rollout) proveInForce(what, command string) error {
+	if err := r.rememberServers(); err != nil {
+		return err
+	}
 	plan := r.Plan()
 	var lacking []string
 	for _, a := range r.accounts {

@@ -233,7 +233,7 @@ func (r *rollout) removeSeeds() error {
 
 // Conclude implements target.Rollout.
 func (r *rollout) Conclude() error {
-	if err := cmp.Or(r.proveInForce("policy", "apply"), r.rememberServers(), r.proveCallout(), r.storesErr, r.concludeAdoptions()); err != nil {
+	if err := cmp.Or(r.proveInForce("policy", "apply"), r.proveCallout(), r.storesErr, r.concludeAdoptions()); err != nil {
 		return err
 	}
 	return r.stores.Conclude()

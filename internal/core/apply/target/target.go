@@ -57,14 +57,15 @@ type Request struct {
 
 	DeleteConsumers bool // delete the consumers that violate the policy, unless they may be another program's
 
-	Server   string        // comma-separated URLs; "" uses the target's default
-	Servers  int           // expected number of servers; 0 if not given
-	Recalled bool          // Servers was remembered, not stated in this run
-	Forget   []string      // servers that are gone, or have logins of their own; see [census.Memory.Forget]
-	Offline  bool          // contact no server
-	Creds    string        // path of a system credential; "" uses the target's default
-	Options  []nats.Option // added to every connection
-	Timeout  time.Duration // longest wait for a server or a lock
+	Server    string        // comma-separated URLs; "" uses the target's default
+	Servers   int           // expected number of servers; 0 if not given
+	Recalled  bool          // Servers was remembered, not stated in this run
+	Forget    []string      // see [census.Memory.Forget]
+	OwnLogins []string      // see [census.Memory.Declare]
+	Offline   bool          // contact no server
+	Creds     string        // path of a system credential; "" uses the target's default
+	Options   []nats.Option // added to every connection
+	Timeout   time.Duration // longest wait for a server or a lock
 
 	Context context.Context
 	Now     func() time.Time
@@ -109,8 +110,9 @@ func CheckRenew(names []string, c *contract.Contract) error {
 // Roll returns what a run expects of the servers of a target that keeps its memory in apply's records.
 func (r Request) Roll(m census.Memory) census.Roll {
 	m, _, _ = m.Forget(r.Forget...)
-	return census.Roll{Memory: m, Stated: census.Stated{Servers: r.Servers, Recalled: r.Recalled, AtLeast: true},
-		Forgets: func(name string) string { return "apply with --forget-server " + show.Arg(name) }}
+	return census.Roll{Memory: m.Declare(r.OwnLogins...), Stated: census.Stated{Servers: r.Servers, Recalled: r.Recalled, AtLeast: true},
+		Forgets: func(name string) string { return "apply with --forget-server " + show.Arg(name) },
+		Exempts: func(leaf string) string { return "apply with --own-logins " + show.Arg(leaf) }}
 }
 
 // Report prints the notes of a coverage, and returns its error.
