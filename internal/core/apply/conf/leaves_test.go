@@ -13,7 +13,10 @@ import (
 func TestLeafNodeWithOldGrantsIsNamed(t *testing.T) {
 	t.Parallel()
 	f := running(t, twoUsers+"server_name: hub\nleafnodes {"+listen+"}")
-	clock := func(_ *Target, r *target.Request) { r.Now = time.Now }
+	clock := func(_ *Target, r *target.Request) {
+		r.Now = time.Now
+		r.OwnLogins = []string{"unnamed"}
+	}
 	f.apply(leaves, clock)
 	hub := f.servers[0]
 	varz, err := hub.Varz(nil)
