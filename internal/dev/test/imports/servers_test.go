@@ -1,0 +1,101 @@
+package imports_test
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+)
+
+// TestOneSpaceConstructor also limits the type's methods. Other packages cannot fill a Space, so only its own is read.
+func TestOneSpaceConstructor(t *testing.T) {
+	t.Parallel()
+	const mostMethods = 170
+	isSpace := func(e ast.Expr) bool { return e != nil && strings.TrimLeft(types.ExprString(e), "[]*") == "Space" }
+	var built []string
+	methods := 0
+	for _, file := range must.Get(filepath.Glob(filepath.Join(root(t), "internal/core/space/*.go"))) {
+		if strings.HasSuffix(file, "_test.go") {
+			continue
+		}
+		for n := range ast.Preorder(must.Get(parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution))) {
+			switch n := n.(type) {
+			case *ast.FuncDecl:
+				if n.Recv != nil && isSpace(n.Recv.List[0].Type) {
+					methods++
+				}
+			case *ast.CompositeLit:
+				if isSpace(n.Type) {
+					built = append(built, filepath.Base(file))
+				}
+			case *ast.CallExpr:
+				if types.ExprString(n.Fun) == "new" && isSpace(n.Args[0]) {
+					built = append(built, filepath.Base(file))
+				}
+			}
+		}
+	}
+	if diff := cmp.Diff([]string{"open.go"}, built); diff != "" {
+		t.Errorf("places that build a Space; use Open (-want +got):\n%s", diff)
+	}
+	if methods == 0 || methods > mostMethods {
+		t.Errorf("methods of Space: got %d, want 1 to %d", methods, mostMethods)
+	}
+}
+
+var (
+	pingText     = regexp.MustCompile(`\$SYS\.REQ\..*PING`)
+	pingConstant = regexp.MustCompile(`^(Ping|(All|Own)Connections|SubjectHealth)$`)
+	publishCall  = regexp.MustCompile(`^(Publish|Request)(Msg|Request)?(WithContext)?$`)
+)
+
+func (f function) namesPing() bool {
+	isConstant := func(name string) bool { return pingConstant.MatchString(name) && !slices.Contains(f.calls, name) }
+	return slices.ContainsFunc(f.texts, pingText.MatchString) || slices.ContainsFunc(f.uses, isConstant)
+}
+
+// mayPublish says what a function publishes itself, although its package names a request to all servers.
+var mayPublish = map[string]string{
+	"internal/nats/sysapi.Send":             "every request to all servers",
+	"broker/evict.kick":                     "KICK, to one server",
+	"doctor.arm":                            "a scheduled message",
+	"doctor.askAccount":                     "a JetStream request",
+	"doctor.request":                        "a JetStream request",
+	"doctor.streamNames":                    "a JetStream request",
+	"internal/tool/explain/evidence.askAPI": "a JetStream request",
+}
+
+// TestOneFanOut holds that only sysapi sends a request to all servers. Without its compression, an answer can close a leaf node connection.
+func TestOneFanOut(t *testing.T) {
+	t.Parallel()
+	var got []string
+	for dir, functions := range slice.Group(productFunctions(t), func(f function) string { return path.Dir(f.file) }) {
+		if !slices.ContainsFunc(functions, function.namesPing) {
+			continue
+		}
+		for _, f := range functions {
+			if !slices.ContainsFunc(f.calls, publishCall.MatchString) {
+				continue
+			}
+			got = append(got, dir+"."+f.name)
+			if f.namesPing() {
+				t.Errorf("%s: %s names a request to all servers, and publishes: use sysapi", f.file, f.name)
+			}
+		}
+	}
+	if diff := cmp.Diff(sorted.Keys(mayPublish), sorted.Set(got)); diff != "" {
+		t.Errorf("functions that publish; use sysapi, or say in mayPublish what else they send (-want +got):\n%s", diff)
+	}
+}
