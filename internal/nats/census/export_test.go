@@ -1,0 +1,9 @@
+//go:build integration
+
+package census
+
+// The bounds, for the tests that import packages above this one.
+const (
+	PercentOfJWT  = percentOfJWT
+	BytesPerAsset = bytesPerAsset
+)
