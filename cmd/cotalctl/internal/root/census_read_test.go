@@ -1,0 +1,84 @@
+//go:build integration
+
+package root
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+)
+
+// asSystemUser adds a server and a login of its system account to a command line.
+func asSystemUser(t *testing.T, s *natstest.Server, args ...string) []string {
+	user := s.System.User(t, jwt.Permissions{})
+	return append(args, "--server", s.URL(), "--creds", user.File(t), "--timeout", patience.String())
+}
+
+// startWithoutJetStream returns when each server passes system requests on to the others.
+func startWithoutJetStream(t *testing.T, n int, edits ...func(*server.Options)) []*natstest.Server {
+	servers := natstest.StartCluster(t, n, append(edits, func(o *server.Options) { o.JetStream = false })...)
+	for _, s := range servers {
+		natstest.Until(t, "the subscriptions of all servers", func() bool { return s.SystemAccount().Interest("$SYS.REQ.SERVER.PING.VARZ") >= n })
+	}
+	return servers
+}
+
+// A cache lists only the accounts that it has, and its answer was taken for the whole list.
+func TestAuditThroughACache(t *testing.T) {
+	t.Parallel()
+	servers := startWithoutJetStream(t, 2, natstest.FullResolver(t), natstest.CacheResolver(t, "n2"))
+	idle := servers[0].NewAccount(t, "IDLE", func(c *jwt.AccountClaims) { c.Exports.Add(&jwt.Export{Subject: ">", Type: jwt.Service}) })
+	natstest.OK(t, servers[0].AccountResolver().Store(idle.PublicKey(), idle.JWT(t)))
+	wantText(t, 3, asSystemUser(t, servers[1], "audit", "--contract", "none"), "A041", "IDLE", "!incomplete")
+}
+
+func TestAuditWithSeedRoutes(t *testing.T) {
+	t.Parallel()
+	servers := startWithoutJetStream(t, 3, natstest.FullResolver(t), func(o *server.Options) { o.Routes = o.Routes[:2] })
+	audit := asSystemUser(t, servers[2], "audit", "--contract", "none")
+	wantText(t, 3, audit, "A001", "!incomplete", "!answered") // the finding is about its own login
+	servers[0].Stop()
+	servers[1].Stop()
+	natstest.Until(t, "the routes to close", func() bool { return servers[2].NumRoutes() == 0 })
+	audit[len(audit)-1] = "3s" // the timeout, which it spends waiting for the seeds
+	wantText(t, 1, audit, "incomplete", "may not have answered")
+}
+
+// A memory resolver does not list the accounts that no client has used, and they were called missing.
+func TestInitFromUnusedAccounts(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		resolver func(*server.Options)
+		foreign  bool // the store is of another operator
+		code     int
+		says     string
+	}{
+		"memory":           {resolver: func(*server.Options) {}, says: "as found"},
+		"another operator": {resolver: func(*server.Options) {}, foreign: true, code: 3, says: "lacks accounts of the files"},
+		"never pushed":     {resolver: natstest.FullResolver(t), code: 3, says: "lacks accounts of the files: .*APP"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			home := t.TempDir()
+			s := natstest.Start(t, c.resolver)
+			s.WriteNscStore(t, home)
+			store := filepath.Join(home, "stores", "test")
+			users := filepath.Join(store, "accounts", "APP", "users")
+			user := s.User(t, jwt.Permissions{}, func(u *jwt.UserClaims) { u.Name = "web" })
+			natstest.OK(t, os.Mkdir(users, 0o700))
+			natstest.OK(t, os.WriteFile(filepath.Join(users, "web.jwt"), []byte(user.JWT), 0o600))
+			if c.foreign {
+				s = natstest.Start(t)
+			}
+			policy := filepath.Join(home, "shop.yaml")
+			wantText(t, c.code, asSystemUser(t, s, "init", policy, "--from", store), c.says)
+			if _, err := os.Stat(policy); (err == nil) != (c.code == 0) {
+				t.Errorf("the policy after exit %d: got %v", c.code, err)
+			}
+		})
+	}
+}
