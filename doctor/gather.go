@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -84,7 +85,9 @@ func Gather(ctx context.Context, nc *nats.Conn, o Options) (*Snapshot, error) {
 	err := g.run(bounded, o.Timeout/4)
 	if errors.Is(err, errIdle) {
 		again := newGathering(nc, asker, o)
-		if err = again.run(bounded, o.Timeout); len(again.snap.Varz.Answers) >= len(g.snap.Varz.Answers) {
+		err = again.run(bounded, o.Timeout)
+		more := cmp.Compare(len(again.snap.Varz.Answers), len(g.snap.Varz.Answers))
+		if more > 0 || more == 0 && (err == nil || again.count >= g.count) { // the timeout may have cut the second attempt short
 			g = again
 		}
 	}

@@ -280,7 +280,7 @@ func (r *Rollout) writeKeys() error {
 func (r *Rollout) Conclude() error {
 	s := r.s
 	if !s.req.PlanOnly {
-		if err := target.InTurn(s.servers.converge, s.servers.record); err != nil {
+		if err := target.InTurn(s.servers.converge, s.servers.record, s.servers.checkAdmitted); err != nil {
 			return err
 		}
 	}

@@ -56,7 +56,8 @@ func (v *servers) withRemedy(err error) error {
 		return exit.Refused(err, "nothing was pushed; give the directory a key that they trust, which also pushes its revocations: "+
 			"cotalctl provision space "+v.space+" --operator "+show.Arg(v.dir.OperatorName())+", or --operator-key FILE with --creds FILE")
 	case errors.Is(err, accounts.ErrUntrusted):
-		return exit.Refused(err, "nothing was pushed; restart it on the output of cotalctl broker config --dir "+show.Arg(v.req.Dir)+", and run this again")
+		return exit.Failed(err, "nothing was pushed; after rotate operator, restart the servers on the output of cotalctl broker config --dir "+
+			show.Arg(v.req.Dir)+", and run this again")
 	case errors.Is(err, accounts.ErrNotEnforced):
 		return exit.Failed(err, "its log says why; with resolver: MEMORY, "+preload+" of that kind and reload it; then run this again")
 	case errors.Is(err, accounts.ErrNotCached):
@@ -70,7 +71,7 @@ func (v *servers) withRemedy(err error) error {
 
 // syncAccounts writes the space's accounts and server.conf, and brings the accounts into force.
 func (u *accountUpdate) syncAccounts() error {
-	return target.InTurn(u.ensureAccounts, u.writeConfig, u.servers.converge, func() error { return u.servers.checkPinned(u.servers.home.Doctor) })
+	return target.InTurn(u.ensureAccounts, u.writeConfig, u.servers.converge, u.servers.checkAdmitted)
 }
 
 // writeConfig updates server.conf. It only raises limits, so it need not load the other spaces' contracts. That would be slow with many

@@ -380,7 +380,7 @@ func LostKey(d *keydir.Dir, err error) error {
 		return err
 	}
 	if !d.Guest() {
-		return exit.Failed(cmp.Or(errors.Unwrap(err), err), "the server has another operator than "+show.Path(d.Path())+", or an earlier system account, "+
+		return exit.Failed(cmp.Or(errors.Unwrap(err), err), "the server may be one of another operator, or have an earlier system account, "+
 			"as after a start with an empty disk and a configuration from before rotate system; then restart it on the output of "+
 			"cotalctl broker config --dir "+show.Arg(d.Path()))
 	}

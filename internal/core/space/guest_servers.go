@@ -1,6 +1,7 @@
 package space
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,11 +12,13 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
@@ -79,6 +82,19 @@ func (d *dialer) checkPinned(nc *nats.Conn) error {
 	}
 	return exit.Refused(fmt.Errorf("a server refuses the users of space %s, because %w %s", d.space, ErrPinned,
 		strings.Join(refused, ", ")), "add those keys on every server, reload it, and run this again")
+}
+
+func (v *servers) checkAdmitted() error { return v.checkPinned(v.home.Doctor) }
+
+// connectAccount is [dialer.connect], and explains a login that resolver_pinned_accounts has refused.
+func (v *servers) connectAccount(ctx context.Context, account, profile string, in compile.Input) (*provision.Conn, error) {
+	conn, err := v.connect(ctx, account, profile, in)
+	if err != nil && errors.Is(connect.Cause(err), nats.ErrAuthorization) {
+		if pinned := v.checkAdmitted(); errors.Is(pinned, ErrPinned) {
+			return nil, pinned
+		}
+	}
+	return conn, err
 }
 
 // refuses reports whether a named server refuses a new user of an account.

@@ -117,7 +117,7 @@ func (u *accountUpdate) provision(plan *provision.Plan, system *systemEdit) erro
 	if err := u.writeSystem(system); err != nil {
 		return err
 	}
-	if err := u.servers.converge(); err != nil {
+	if err := target.InTurn(u.servers.converge, u.servers.checkAdmitted); err != nil {
 		return err
 	}
 	return u.applyPlan(plan)

@@ -219,7 +219,7 @@ func (v *servers) behind() (lines []string, err error) {
 	if !v.dir.Guest() {
 		own = append(own, v.dir.System())
 	}
-	if err := v.checkPinned(v.home.Doctor); err != nil {
+	if err := v.checkAdmitted(); err != nil {
 		return nil, err
 	}
 	for _, l := range v.set.Links()[1:] {

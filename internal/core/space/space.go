@@ -241,7 +241,7 @@ func (s *Space) space() *provision.Space {
 		sp.MadeUnmarked = func(string, resources.Config) bool { return true }
 	}
 	if s.servers.dialer != nil {
-		sp.Connect = s.servers.connect
+		sp.Connect = s.servers.connectAccount
 	}
 	return sp
 }

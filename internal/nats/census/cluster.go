@@ -210,7 +210,7 @@ func (c *Cluster) Proven() bool {
 	n := len(c.Members)
 	configuresMore := len(c.urls) > n && len(c.peers) != n
 	hidden := slices.ContainsFunc(c.Members, func(s *Server) bool { return s.Hides })
-	if hidden || configuresMore || c.unnamed && len(c.urls) != n {
+	if hidden || configuresMore || c.unnamed {
 		return false
 	}
 	return len(sources) >= 2 || slices.Contains(sources, routes)

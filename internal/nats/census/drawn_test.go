@@ -129,5 +129,10 @@ func TestNoServerIsMissed(t *testing.T) {
 			run(drawSome(t, "away", servers[1:], 1)...)
 		}
 		run()
+		if home := &d.clusters[0]; len(home.servers) > 1 { // a new server does not stand in for one that is away
+			home.servers = append(home.servers, "new")
+			run(home.servers[1])
+			run()
+		}
 	})
 }

@@ -177,8 +177,10 @@ func (r Roll) away() []Seen {
 // unlisted returns the members of the clusters that JetStream does not list in full, by cluster.
 func (r Roll) unlisted() map[string][]string {
 	lists := map[string][]string{}
+	missing := r.missingMembers()
 	for cluster, members := range slice.Group(r.members(), func(s *Server) string { return s.Cluster }) {
-		if cluster != "" && slices.ContainsFunc(members, func(s *Server) bool { return s.Group == nil }) {
+		shrunk := missing[cluster] != nil // those without JetStream may be the ones that are away
+		if cluster != "" && (shrunk || slices.ContainsFunc(members, func(s *Server) bool { return s.Group == nil })) {
 			lists[cluster] = slice.Map(members, func(s *Server) string { return lastingName(s.Name) })
 			slices.Sort(lists[cluster])
 		}

@@ -11,6 +11,7 @@ import (
 
 func called(r Roll) Coverage {
 	r.Forgets = func(name string) string { return "forget " + name }
+	r.Exempts = func(name string) string { return "exempt " + name }
 	r.Lag = "it lags"
 	return r.Call()
 }
@@ -41,9 +42,15 @@ func TestCall(t *testing.T) {
 		"more than the least":        {roll: Roll{Brokers: pair(), Stated: Stated{Servers: 1, AtLeast: true}}},
 
 		"fewer than before":              {Roll{Brokers: pair(), Memory: three}, away, "forget d"},
-		"fewer and accepted":             {Roll{Brokers: pair(), Memory: three, Stated: Stated{Servers: 2}}, nil, "and not d; it lags"},
+		"fewer and accepted":             {Roll{Brokers: pair(), Memory: three, Stated: Stated{Servers: 2}}, nil, "answered: d; it lags"},
 		"the only one without JetStream": {Roll{Brokers: pair(withPeers(2, "a b")), Memory: three}, away, "forget d"},
-		"replaced":                       {roll: Roll{Brokers: oneBroker(mesh("c", "a b e")), Memory: three}},
+		"replaced":                       {Roll{Brokers: oneBroker(mesh("c", "a b e")), Memory: three}, away, "forget d"},
+		"left, and asked":                {roll: Roll{Brokers: append(pair(), joined(mesh("", "d"))), Memory: three}},
+		"only the one that has left":     {Roll{Brokers: oneBroker(mesh("", "d")), Memory: three}, away, "answered: a, b"},
+		"another cluster is short": {Roll{Brokers: oneBroker(mesh("c", "a"), mesh("west", "w")),
+			Stated: Stated{Servers: 1, Clusters: map[string]int{"west": 2}}}, silent, "2 are expected"},
+		"unnamed leaf of an earlier run": {Roll{Brokers: pair(), Memory: Memory{Leaves: []string{Unnamed}}}, unasked, "exempt unnamed"},
+		"forgotten leaf is back":         {Roll{Brokers: pair(hub), Memory: Memory{Gone: []string{"edge"}}}, unasked, "exempt edge"},
 		"a number does not excuse a cache": {Roll{Brokers: pair(), Stated: Stated{Servers: 2},
 			Memory: Memory{Seen: []Seen{{Name: "d", Cluster: "c", Cache: true}}}}, away, "forget d"},
 		"region away":   {Roll{Brokers: pair(withGateway("west", ""))}, away, "forget west"},
@@ -57,7 +64,7 @@ func TestCall(t *testing.T) {
 		"leaf that takes no JWT":  {roll: Roll{Brokers: pair(hub), Strangers: []string{"edge"}}},
 		"leaf of another account": {Roll{Brokers: pair(hub), Matters: func(string) bool { return false }}, nil, "--server: edge"},
 		"leaf of an earlier run":  {Roll{Brokers: pair(), Memory: Memory{Leaves: []string{"edge"}}}, unasked, "forget edge"},
-		"leaves not listed":       {Roll{Brokers: pair(only("a", func(s *Server) { s.Leaves, s.LeafCount = nil, 1 }))}, unasked, "forget *"},
+		"leaves not listed":       {Roll{Brokers: pair(only("a", func(s *Server) { s.Leaves, s.LeafCount = nil, 1 }))}, unasked, "exempt *"},
 		"incomplete leaf cluster with own logins": {roll: Roll{Brokers: oneBroker(mesh("", "a", withLeaf("e", "SYS")),
 			mesh("edge", "e", withLeaf("a", "$SYS"), withOwnLogins, withPeers(2, "e f")))}},
 	} {
@@ -84,7 +91,7 @@ func TestRemembered(t *testing.T) {
 		"JetStream lists all":      {brokers: oneBroker(mesh("c", "a b", listed))},
 		"no JetStream":             {oneBroker(mesh("c", "a b")), Memory{}, pair},
 		"member away":              {oneBroker(mesh("c", "a")), pair, pair},
-		"member replaced":          {oneBroker(mesh("c", "a b")), Memory{Members: map[string][]string{"c": {"a", "old"}}}, pair},
+		"member replaced":          {oneBroker(mesh("c", "a d")), pair, Memory{Members: map[string][]string{"c": {"a", "b", "d"}}}},
 		"cache":                    {oneBroker(mesh("c", "a b", listed, only("b", withCache))), Memory{}, cache},
 		"cache away":               {oneBroker(mesh("c", "a", listed)), cache, cache},
 		"resolvers not known":      {oneBroker(mesh("c", "a b", listed, func(s *Server) { s.Resolver = UnknownResolver })), cache, cache},
@@ -114,14 +121,10 @@ func TestForget(t *testing.T) {
 		"nats://user:pw@s:1": {"server solo", withoutSolo},
 		"unknown:1":          {"", func(*Memory) {}},
 		"x":                  {"server x", func(m *Memory) { m.Seen, m.Members["west"] = m.Seen[:2], []string{"w"} }},
-		"west": {"server w, server x, the size of cluster west", func(m *Memory) {
+		"west": {"server w, server x, the members of cluster west", func(m *Memory) {
 			*m = Memory{Seen: m.Seen[:1], Gone: []string{"west"}, Leaves: m.Leaves, Addresses: m.Addresses[:1]}
 		}},
-		"edge-*": {"leaf node edge-1", func(m *Memory) {
-			m.Leaves = m.Leaves[1:]
-			m.OwnLogins = []string{"edge-*"}
-			m.Gone = m.OwnLogins
-		}},
+		"edge-1": {"leaf node edge-1", func(m *Memory) { m.Leaves = m.Leaves[1:] }},
 	} {
 		before, want := known(), known()
 		c.change(&want)

@@ -80,8 +80,11 @@ type assets struct{ Streams, Consumers int }
 // estimate returns the most bytes of each server's answer. What cannot be measured counts as small.
 func (c *Census) estimate(ctx context.Context, nc *nats.Conn, q question) func(*Server) int {
 	if !q.Streams {
-		size := lengthOfJWT(ctx, nc, q.Account, len(c.Servers)) * percentOfJWT / 100
-		return func(*Server) int { return size }
+		length := lengthOfJWT(ctx, nc, q.Account, len(c.Servers))
+		if length == 0 && nkeys.IsValidPublicAccountKey(q.Account) {
+			length = c.lengthInForce(ctx, nc, q.Account)
+		}
+		return func(*Server) int { return length * percentOfJWT / 100 }
 	}
 	if c.assets == nil {
 		c.assets = map[string]assets{}
@@ -99,6 +102,17 @@ func (c *Census) estimate(ctx context.Context, nc *nats.Conn, q question) func(*
 		}
 		return (held.Streams + held.Consumers) * bytesPerAsset
 	}
+}
+
+// lengthInForce asks only the connected server, whose answer crosses no leaf node connection.
+func (c *Census) lengthInForce(ctx context.Context, nc *nats.Conn, account string) int {
+	own := Audience{Conn: nc, Servers: Names([]*Server{c.Connected}), Wait: sizeWait}
+	answers, _ := own.Ask(ctx, sysapi.Ping+accountz, map[string]any{"account": account, "server_name": c.Connected.Name, "exact_match": true})
+	var d struct {
+		Account struct{ JWT string } `json:"account_detail"`
+	}
+	_ = json.Unmarshal(answers[c.Connected.ID].Data, &d) // it may not have loaded the account
+	return len(d.Account.JWT)
 }
 
 func lengthOfJWT(ctx context.Context, nc *nats.Conn, account string, servers int) (length int) {

@@ -111,6 +111,22 @@ func TestGuestReplacesARetiredKey(t *testing.T) {
 	w.wantRevoked("after nsc push and a restart", ann)
 }
 
+// The servers have a JWT of the retired key that the directory has never seen, and nobody signs it again.
+func TestGuestKeepsWhatARetiredKeyHasSigned(t *testing.T) {
+	t.Parallel()
+	w := newPlainWorld(t, "guest")
+	ann := w.mint("web", "ann")
+	w.owner.pullAll()
+	account := w.pulled()
+	account.Revoke(must.Get(must.Get(nkeys.ParseDecoratedNKey([]byte(w.read("creds/web.ann.creds")))).PublicKey()))
+	token := must.Get(account.Encode(w.owner.signer))
+	w.replaceOperatorKey()
+	w.fillResolvers(w.cluster, []string{token})
+	w.restart()
+	wantText(t, 0, append(w.line("provision", "space", "shop", "--operator", "acme"), w.storeFlags()...))
+	w.wantRevoked("with the new key", ann)
+}
+
 func TestRevocationUnderAnAddedKeyStays(t *testing.T) {
 	t.Parallel()
 	w := newPlainWorld(t, "guest")

@@ -71,7 +71,11 @@ func (w *drawnWorld) clusterConfig(n *drawnNode) string {
 	if len(w.cluster) == 1 {
 		return text
 	}
-	routes := slice.Map(w.cluster, func(o *drawnNode) string { return fmt.Sprintf("'nats://127.0.0.1:%d'", o.route) })
+	routed := slice.Filter(w.cluster, func(o *drawnNode) bool { return o != n || w.routes == "all" })
+	if w.routes == "seed" {
+		routed = routed[:1]
+	}
+	routes := slice.Map(routed, func(o *drawnNode) string { return fmt.Sprintf("'nats://127.0.0.1:%d'", o.route) })
 	return text + fmt.Sprintf("cluster {name: c, listen: '127.0.0.1:%d', no_advertise: %t, routes: [%s]}\n", n.route, w.noAdvertise,
 		strings.Join(routes, ", "))
 }

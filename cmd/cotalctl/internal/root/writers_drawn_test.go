@@ -42,7 +42,8 @@ type drawnWorld struct {
 	owner                    *nscOwner // nil without an nsc store
 
 	stays, listed drawnUser
-	serial        int // of the last user's name
+	routes        string // whom each server's routes name: all, the others, or a seed
+	serial        int    // of the last user's name
 
 	mu      sync.Mutex
 	removed []drawnUser // in the order in which their commands exited with 0
@@ -60,7 +61,8 @@ func newDrawnWorld(t *testing.T, seed uint64) *drawnWorld {
 	}
 	w.noAdvertise = w.dice.IntN(2) == 0
 	w.takesLeaves = w.dice.IntN(3) > 0
-	w.note("target %s, servers: %d, no_advertise: %t, leaf listener: %t", w.target, len(w.cluster), w.noAdvertise, w.takesLeaves)
+	w.routes = []string{"all", "others", "seed"}[seed/uint64(len(drawnTargets))%3]
+	w.note("target %s, servers: %d, routes: %s, no_advertise: %t, leaf listener: %t", w.target, len(w.cluster), w.routes, w.noAdvertise, w.takesLeaves)
 	w.writePolicy()
 	w.prepareTarget()
 	w.startServers()
@@ -86,8 +88,15 @@ func (w *drawnWorld) prepareTarget() {
 // firstRun brings the policy to the servers. Only a configuration with no_advertise is given all addresses, and only this once.
 func (w *drawnWorld) firstRun() {
 	named := w.cluster[:1]
-	if w.target == "conf" && w.noAdvertise {
+	var stated []string
+	if w.target == "conf" && w.noAdvertise && len(w.cluster) > 1 {
 		named = w.cluster
+		if code, _ := w.run(w.cluster, w.applyArgs(w.serverFlags(named[:2]...)...)...); code != 3 {
+			w.Fatalf("with two of three addresses: got exit %d, want 3", code)
+		}
+		if w.routes == "seed" {
+			stated = []string{"--servers", "3"}
+		}
 	}
 	if w.target == "guest" {
 		w.succeed(slices.Concat([]string{"provision", "space", "shop", "--contract", w.path("shop.yaml"), "--operator", "acme"},
@@ -96,7 +105,7 @@ func (w *drawnWorld) firstRun() {
 		w.mint("uplink", "one")
 		return
 	}
-	w.succeed(w.applyArgs(w.serverFlags(named...)...)...)
+	w.succeed(w.applyArgs(append(stated, w.serverFlags(named...)...)...)...)
 	w.stays = w.user("web.stays")
 	w.listed = w.user("web.u0")
 }

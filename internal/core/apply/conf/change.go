@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
@@ -115,6 +116,7 @@ func (r *rollout) recordChange() error {
 		}
 		rec.Sections[p.String()], rec.Files = checksum(section.text), append(rec.Files, filepath.ToSlash(file))
 	}
+	rec.Loaded = sorted.Set(slice.Map(c.after.places(), func(p place) string { return p.account }))
 	slices.Sort(rec.Files)
 	rec.Files = slices.Compact(rec.Files)
 	return r.writeRecord()

@@ -56,6 +56,7 @@ type record struct {
 	Lists   bool    `json:"lists,omitempty"`   // it may list connections, to find leaf nodes; an upgrade alone does not change the sections for that
 
 	Servers census.Memory `json:"servers,omitzero"`
+	Loaded  []string      `json:"loaded,omitempty"` // all accounts that the configuration had at the last change
 	Stated  int           `json:"stated,omitempty"` // the size of a cluster that does not show it, as --servers has once given it
 
 	OwnHashes map[string]string `json:"own_hashes,omitempty"` // of the passwords of apply's own logins, by account; nil if those are nkeys

@@ -83,18 +83,19 @@ func (r *rollout) serverThat(fits func(server) bool) string {
 }
 
 // planImporters finds the accounts that need a second reload. A server does not serve the service imports of an account that a reload has
-// added, and does not show that either. On the first run, an account with other users is taken to be loaded.
+// added, and does not show that either. Without a record of the accounts, one with other users is taken to be loaded.
 func (r *rollout) planImporters() error {
 	if r.change == nil {
 		return nil
 	}
 	for _, account := range sorted.Set(sorted.Values(r.accounts)) {
 		isService := func(e entry) bool { return e.Get("service") != nil }
-		loaded := slices.Contains(sorted.Values(r.rec.Accounts), account) || r.old == nil && len(r.conf.entries(place{account, usersKey})) > 0
+		loaded := slices.Contains(r.rec.Loaded, account) || r.rec.Loaded == nil && len(r.conf.entries(place{account, usersKey})) > 0
 		if !loaded && slices.ContainsFunc(r.change.after.entries(place{account, importsKey}), isService) {
 			r.importers = append(r.importers, account)
 		}
 	}
+	r.reloadsDue = len(r.importers) > 0 && r.rec.Loaded != nil && len(r.servers) > 0 && !r.PlanOnly
 	if mayRun := len(r.servers) > 0 || r.old != nil; mayRun && len(r.importers) > 0 {
 		r.warn(apply.Note, "a server that gets account "+apply.Names(r.importers)+" by a reload serves its imports only after a second reload")
 	}
@@ -110,7 +111,7 @@ func (r *rollout) reloadAgain() error {
 		return nil
 	}
 	signaled := r.signal(syscall.SIGHUP)
-	r.reloadsDue = r.old != nil && (!signaled || len(r.servers) > 1)
+	r.reloadsDue = r.reloadsDue && (!signaled || len(r.servers) > 1)
 	if !signaled {
 		return nil
 	}
