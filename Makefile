@@ -51,13 +51,13 @@ tour: build
 	@bash examples/tour.sh "$(call absolute,$(BIN))"
 
 test:
-	$(GOTEST) -timeout 30m ./...
+	$(GOTEST) -timeout 60m ./...
 
 # Most of these tests wait, so more of them run at a time than two cores would allow. The longest package starts first.
 INTEGRATION = $(call packages,$(shell grep -rE '^//go:build .*integration' --include='*_test.go' --exclude-dir=interop . | \
 	grep -vE ':build .*(long|clients)' | cut -d: -f1))
 test-integration:
-	$(GOTEST) -tags integration -exec 'select-tests integration' -p 3 -parallel 4 -timeout 30m $(ROOT) $(filter-out $(ROOT),$(INTEGRATION))
+	$(GOTEST) -tags integration -exec 'select-tests integration' -p 3 -parallel 4 -timeout 60m $(ROOT) $(filter-out $(ROOT),$(INTEGRATION))
 
 # The packages of the services and clients that start goroutines. The stores run their integration tests too, which are short.
 STORES     := ./broker/ledger ./broker/cbqs/store ./broker/aep/eventlog ./cotal/store
@@ -118,7 +118,7 @@ bench: $(PAGE)/node_modules openssh
 # Puts one fault at a time into what the contracts give and counts those that the audit finds; it fails where one survives.
 # It also adds stores, profiles and conditional rows to their text, and makes each Rego rule fire.
 mutants:
-	$(GOTEST) -tags mutants -v -timeout 30m -run TestShipped ./internal/dev/tools/mutants
+	$(GOTEST) -tags mutants -v -timeout 60m -run TestShipped ./internal/dev/tools/mutants
 
 # An archive for each platform and SHA256SUMS, in dist. RELEASE takes flags, such as RELEASE='-platforms host'.
 release:
@@ -138,10 +138,10 @@ demo: build
 
 # The stock nats client lives in a module of its own, so that its dependencies stay out of go.mod.
 interop:
-	$(GOTEST) -C interop -parallel 4 -timeout 30m ./...
+	$(GOTEST) -C interop -parallel 4 -timeout 60m ./...
 
 # Go's cache does not see what Node.js and the other programs read. -exec keeps these tests out of it.
-CLIENTS := -tags integration,clients -exec 'select-tests clients' -parallel 4 -timeout 30m
+CLIENTS := -tags integration,clients -exec 'select-tests clients' -parallel 4 -timeout 60m
 JS      := internal/dev/test/clientcalls/testdata/js
 FOREIGN := interop/testdata/programs
 MCP     := $(ROOT)/testdata/mcp

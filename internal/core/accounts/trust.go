@@ -39,6 +39,11 @@ func (l *Link) CheckTrusts(account, key string) error {
 	return nil
 }
 
+// Distrusts reports whether a server is known not to trust the key that has signed a JWT.
+func (l *Link) Distrusts(token string) bool {
+	return token != "" && l.CheckTrusts("", issuerOf(token)) != nil
+}
+
 func (l *Link) noteSigners(account string, tokens []string) {
 	if l.signers == nil {
 		l.signers = map[string][]string{}

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
+	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 )
 
@@ -136,7 +137,7 @@ func (s *Set) addresses() []string {
 	for _, url := range slices.Concat(s.config.Roll.Addresses, s.config.Recorded, s.config.URLs) {
 		host, _, err := net.SplitHostPort(greeting.Address(url))
 		if err == nil && !net.ParseIP(host).IsUnspecified() { // a wildcard address names no machine
-			all[census.Address(url)] = url
+			all[servermemory.Address(url)] = url
 		}
 	}
 	return sorted.Values(all)
@@ -237,11 +238,11 @@ func (s *Set) Roll() census.Roll {
 	for _, url := range s.addresses() {
 		switch info := s.greeted[url]; {
 		case s.has(info.ID):
-			r.Running[census.Address(url)] = true
+			r.Running[servermemory.Address(url)] = true
 		case s.IsStranger(url):
 			strangers[info.ID] = info.Name
 		case s.failed[url] != nil:
-			r.Failed[census.Address(url)] = s.failed[url]
+			r.Failed[servermemory.Address(url)] = s.failed[url]
 		}
 	}
 	r.Strangers = sorted.Values(strangers)
@@ -250,7 +251,7 @@ func (s *Set) Roll() census.Roll {
 
 // Greets reports whether a server runs at an address.
 func (s *Set) Greets(address string) bool {
-	return slices.ContainsFunc(sorted.Keys(s.greeted), func(url string) bool { return census.Address(url) == address })
+	return slices.ContainsFunc(sorted.Keys(s.greeted), func(url string) bool { return servermemory.Address(url) == address })
 }
 
 // LiveUsers returns the users that are connected to an account on any broker.
@@ -270,7 +271,7 @@ func (s *Set) Remembered() census.Memory {
 	roll := s.Roll()
 	m := roll.Remembered()
 	for _, url := range s.addresses() {
-		if at := census.Address(url); s.IsStranger(url) || len(m.Seen) > 0 && roll.Running[at] {
+		if at := servermemory.Address(url); s.IsStranger(url) || len(m.Seen) > 0 && roll.Running[at] {
 			m.Addresses = sorted.Set(m.Addresses, []string{at})
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
-	"github.com/cotalctl/cotalctl/internal/nats/census"
+	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 )
 
 // serversFile lists the directory's external servers.
@@ -27,7 +27,7 @@ type Server struct {
 type Known struct {
 	Schema  string   `json:"schema"`
 	Servers []Server `json:"servers"` // sorted by address
-	census.Memory
+	servermemory.Memory
 	Stores []string `json:"nsc_stores,omitempty"` // folders of the operator in which nsc may keep copies of the accounts
 }
 

@@ -129,10 +129,13 @@ func (acc *accountState) outdated() bool {
 	return acc.had != nil && slices.ContainsFunc(acc.spec.Held, func(token string) bool { return token != "" && !keydir.SignedBy(token, acc.had.Signing) })
 }
 
-// catchUp pushes a signing key that was rotated while the servers were not reached, and an account that was deleted from them. Until then
-// they reject the credentials that provisioning needs to inspect the streams.
+// catchUp pushes a signing key that was rotated while the servers were not reached, and an account that was deleted from them or that they
+// have under a retired key. Until then they reject the credentials that provisioning needs to inspect the streams.
 func (u *accountUpdate) catchUp(push func() error) error {
-	if !slices.ContainsFunc(u.accounts, func(acc accountState) bool { return acc.outdated() || acc.deleted && !u.req.PlanOnly }) {
+	refused := func(acc accountState) bool {
+		return acc.outdated() || slices.ContainsFunc(acc.spec.Held, u.servers.home.Distrusts) || acc.deleted && !u.req.PlanOnly
+	}
+	if !slices.ContainsFunc(u.accounts, refused) {
 		return nil
 	}
 	if u.req.PlanOnly {

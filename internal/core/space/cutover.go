@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
+	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 )
 
 // Is reports whether the space uses the named contract.
@@ -130,7 +131,7 @@ func (s *Space) Enforced(account string) (*Enforced, error) {
 	}
 	e.Expected = len(e.Names) + len(e.Silent)
 	for url := range strings.SplitSeq(connect.Redacted(v.url), ",") {
-		if v.set != nil && !v.set.Greets(census.Address(url)) {
+		if v.set != nil && !v.set.Greets(servermemory.Address(url)) {
 			e.Silent = append(e.Silent, url)
 		}
 	}

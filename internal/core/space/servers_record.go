@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
+	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 )
 
 // The values of keydir.Server.By.
@@ -59,7 +60,7 @@ func (v *servers) remember(urls string) error {
 // unrecorded returns the new ones among some addresses. A broker that runs on the directory itself needs no record.
 func (v *servers) unrecorded(known keydir.Known, urls string) (fresh []keydir.Server, err error) {
 	for url := range strings.SplitSeq(connect.Redacted(urls), ",") {
-		server := keydir.Server{Address: census.Address(url), By: contacted}
+		server := keydir.Server{Address: servermemory.Address(url), By: contacted}
 		if url != "" && !slices.Contains(known.Servers, server) {
 			fresh = append(fresh, server)
 		}
@@ -89,7 +90,7 @@ func (v *servers) noteSilent() error {
 	var silent []string
 	for _, addresses := range [][]string{
 		slice.Map(configured, func(at keydir.Server) string { return at.Address }),
-		slice.Map(strings.Split(v.url, ","), census.Address),
+		slice.Map(strings.Split(v.url, ","), servermemory.Address),
 	} {
 		if len(addresses) > len(v.proof.Servers) {
 			silent = sorted.Set(silent, slices.DeleteFunc(addresses, v.set.Greets))

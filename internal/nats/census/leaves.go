@@ -7,6 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 )
 
 // Unasked returns the leaf node connections of the brokers' members that lead to none of their servers. Such a server checks logins
@@ -60,11 +61,11 @@ func (r Roll) matters(l Leaf) bool { return r.Matters == nil || r.Matters(l.Acco
 
 // unaskedLeaves names the leaf nodes that count and have not been asked: those that are connected, and those that were.
 func (r Roll) unaskedLeaves() []string {
-	settled := slice.Map(r.Strangers, lastingName)
+	settled := slice.Map(r.Strangers, servermemory.LastingName)
 	for i, c := range r.Brokers {
 		for _, s := range c.Servers {
-			name := lastingName(s.Name)
-			mayBeHub := i == 0 && !c.Far(s) && (name == Unnamed || len(r.Brokers) == 1) // a hub may have its leaf node's name
+			name := servermemory.LastingName(s.Name)
+			mayBeHub := i == 0 && !c.Far(s) && (name == servermemory.Unnamed || len(r.Brokers) == 1) // a hub may have its leaf node's name
 			if !mayBeHub {
 				settled = append(settled, name)
 			}
@@ -74,7 +75,7 @@ func (r Roll) unaskedLeaves() []string {
 	names := sorted.Set(earlier, LeafNames(slice.Filter(r.Unasked(), r.matters)))
 	away := slice.Map(r.away(), func(s Seen) string { return s.Name })
 	names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(away, name) })
-	return sorted.Set(slice.Map(names, lastingName))
+	return sorted.Set(slice.Map(names, servermemory.LastingName))
 }
 
 func (r Roll) callLeaves(c *Coverage) {

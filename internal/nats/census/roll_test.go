@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 )
 
 func called(r Roll) Coverage {
@@ -49,7 +50,7 @@ func TestCall(t *testing.T) {
 		"only the one that has left":     {Roll{Brokers: oneBroker(mesh("", "d")), Memory: three}, away, "answered: a, b"},
 		"another cluster is short": {Roll{Brokers: oneBroker(mesh("c", "a"), mesh("west", "w")),
 			Stated: Stated{Servers: 1, Clusters: map[string]int{"west": 2}}}, silent, "2 are expected"},
-		"unnamed leaf of an earlier run": {Roll{Brokers: pair(), Memory: Memory{Leaves: []string{Unnamed}}}, unasked, "exempt unnamed"},
+		"unnamed leaf of an earlier run": {Roll{Brokers: pair(), Memory: Memory{Leaves: []string{servermemory.Unnamed}}}, unasked, "exempt unnamed"},
 		"forgotten leaf is back":         {Roll{Brokers: pair(hub), Memory: Memory{Gone: []string{"edge"}}}, unasked, "exempt edge"},
 		"a number does not excuse a cache": {Roll{Brokers: pair(), Stated: Stated{Servers: 2},
 			Memory: Memory{Seen: []Seen{{Name: "d", Cluster: "c", Cache: true}}}}, away, "forget d"},

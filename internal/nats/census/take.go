@@ -14,6 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 	"github.com/cotalctl/cotalctl/internal/nats/whoami"
 )
@@ -136,7 +137,7 @@ func (t *taking) complete(s *Server) bool { return s != nil && len(t.heard[s.ID]
 
 func (t *taking) census(own string) *Census {
 	c := Join(t.servers[own], slice.Filter(sorted.Values(t.servers), t.complete))
-	c.Address = Address(t.nc.ConnectedUrl())
+	c.Address = servermemory.Address(t.nc.ConnectedUrl())
 	unlisted := !slices.Contains(t.asked, gatewayz) && len(c.Regions()) > 0
 	c.TimedOut = c.Awaits() || len(c.Servers) < len(t.servers) || unlisted
 	return c

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
+	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 )
 
@@ -72,7 +73,7 @@ func (r *rollout) withRemembered(found []server) []server {
 	memory := r.Roll(r.rec.Servers).Memory
 	known := slices.Concat(sorted.Values(memory.Members)...)
 	known = append(known, slice.Map(memory.Seen, func(s census.Seen) string { return s.Name })...)
-	asked := slice.Map(r.addresses, census.Address)
+	asked := slice.Map(r.addresses, servermemory.Address)
 	more := r.askAll(slice.Filter(memory.Addresses, func(at string) bool { return !slices.Contains(asked, at) }))
 	if len(more) == 1 && more[0].admits && len(memory.Members[more[0].cluster]) > len(found) {
 		more = r.behindBalancer(more[0])
@@ -101,11 +102,11 @@ func (r *rollout) roll() census.Roll {
 			r.addConfigured(members, len(groups))
 		}
 		broker := census.Join(members[0], members)
-		broker.Address = census.Address(group[0].url)
+		broker.Address = servermemory.Address(group[0].url)
 		roll.Brokers = slices.Insert(roll.Brokers, at, broker)
 	}
 	for _, s := range found {
-		roll.Running[census.Address(s.url)] = true
+		roll.Running[servermemory.Address(s.url)] = true
 	}
 	return roll
 }
@@ -143,7 +144,7 @@ func (r *rollout) addConfigured(members []*census.Server, clusters int) {
 	}
 	var routes []string
 	for i, route := range cluster.Get("routes").Items() {
-		routes = slice.AppendNew(routes, cmp.Or(census.Address(route.Text()), strconv.Itoa(i)))
+		routes = slice.AppendNew(routes, cmp.Or(servermemory.Address(route.Text()), strconv.Itoa(i)))
 	}
 	first.RouteURLs = routes
 	own, decided := r.routesItself(routes)
@@ -192,7 +193,7 @@ func (r *rollout) rememberServers() error {
 	if len(roll.Brokers) > 0 {
 		next = roll.Remembered()
 	}
-	given := slice.Filter(slice.Map(r.urls(), census.Address), func(at string) bool { return roll.Running[at] })
+	given := slice.Filter(slice.Map(r.urls(), servermemory.Address), func(at string) bool { return roll.Running[at] })
 	if len(r.servers) > 1 || len(roll.Call().Gaps) > 0 {
 		next.Addresses = sorted.Set(next.Addresses, given)
 	}
