@@ -82,6 +82,8 @@ func judgeJetStream(j *judging) []Result {
 		switch {
 		case m.varz.JetStream != nil:
 			return "enabled", Pass, ""
+		case j.floors.CoreOnly:
+			return "disabled", Pass, ""
 		case !j.expect.NoContract:
 			return "disabled", Fail, hint
 		case some:

@@ -16,6 +16,7 @@ type Floors struct {
 	ControlLine int    // bytes needed for the largest CONNECT line, plus a margin
 	Payload     int    // bytes
 	Sync        bool   // every message reaches the disk before it is acknowledged
+	CoreOnly    bool   // nothing needs JetStream
 }
 
 // Expect is what the operator knows about the broker. A zero field disables its checks.

@@ -1,7 +1,10 @@
 package doctor
 
 import (
+	"slices"
+
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/core/mint/fixtures"
@@ -22,7 +25,12 @@ func FloorsOf(c *contract.Contract, t *contract.Topology) (Floors, error) {
 		return Floors{}, err
 	}
 	return Floors{Version: c.Broker.Floor, Hardened: c.Broker.Hardened, ControlLine: largest + c.Broker.Margin, Payload: c.Broker.MaxPayload,
-		Sync: contract.Syncs(c)}, nil
+		Sync: contract.Syncs(c), CoreOnly: coreOnly(c)}, nil
+}
+
+// coreOnly reports whether a policy has no store, and no profile for MQTT, whose sessions a server keeps in streams.
+func coreOnly(c *contract.Contract) bool {
+	return c.Policy && len(c.Resources) == 0 && !slices.ContainsFunc(sorted.Values(c.Profiles), (*contract.Profile).Bearer)
 }
 
 // largestSample estimates the largest CONNECT line of a contract that has no fixtures. It compiles every profile with sample parameters, in

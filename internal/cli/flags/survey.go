@@ -43,17 +43,24 @@ func (f SurveyFlags) Survey(a *app.App) (*inventory.Seen, error) {
 		servers.URLs, servers.Options = context.URLs, append(context.Options, servers.Options...)
 	}
 	name := "server " + connect.Redacted(servers.URLs)
-	options, err := servers.As(f.Creds, a.Now(), nats.Name("cotalctl"), nats.NoReconnect(), connect.Quiet())
+	options, err := servers.As(f.Creds, a.Now(), nats.Name("cotalctl"), nats.NoReconnect(), nats.DontRandomize(), connect.Quiet())
 	if err != nil {
 		return nil, err
 	}
-	nc, err := connect.To(a.Ctx, servers.URLs, options...)
+	dial := func(urls string) (*nats.Conn, error) {
+		nc, err := connect.To(a.Ctx, urls, options...)
+		if err != nil {
+			return nil, connect.Explained("server "+connect.Redacted(urls), err)
+		}
+		connect.ChooseInbox(a.Ctx, nc)
+		return nc, nil
+	}
+	nc, err := dial(servers.URLs)
 	if err != nil {
-		return nil, connect.Explained(name, err)
+		return nil, err
 	}
 	defer nc.Close()
-	connect.ChooseInbox(a.Ctx, nc)
-	seen, err := survey.Read(a.Ctx, nc, name, servers.Timeout)
+	seen, err := survey.Read(a.Ctx, nc, dial, name, servers.Timeout)
 	if err != nil {
 		return nil, cmp.Or(a.Ctx.Err(), err)
 	}

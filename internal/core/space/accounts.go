@@ -22,6 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 // accountUpdate brings the accounts of a space, in the directory and on the servers, in line with the contract and with one command's edit.
@@ -127,6 +128,15 @@ func (acc *accountState) behind() []string {
 // outdated reports whether a server lacks the account's current signing key, and so rejects all new credentials.
 func (acc *accountState) outdated() bool {
 	return acc.had != nil && slices.ContainsFunc(acc.spec.Held, func(token string) bool { return token != "" && !keydir.SignedBy(token, acc.had.Signing) })
+}
+
+// storelessAccounts returns the accounts that need not be asked for their stores: new ones, or all if nothing has or needs JetStream.
+func (u *accountUpdate) storelessAccounts() []string {
+	c := u.servers.home.Census
+	if c == nil || len(u.contract.Resources) > 0 || slices.ContainsFunc(c.Servers, func(s *census.Server) bool { return s.JetStream }) {
+		return u.freshAccounts()
+	}
+	return u.topology.Accounts
 }
 
 // catchUp pushes a signing key that was rotated while the servers were not reached, and an account that was deleted from them or that they

@@ -209,7 +209,7 @@ func (r *Rollout) planStores() (err error) {
 			return err
 		}
 	}
-	if err = r.stores.Compare(sp, s.freshAccounts()); err == nil && !r.stores.Exist() {
+	if err = r.stores.Compare(sp, s.storelessAccounts()); err == nil && !r.stores.Exist() {
 		s.info.Replicas = sp.Replicas
 	}
 	r.judgeStores(err)

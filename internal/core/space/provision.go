@@ -40,7 +40,7 @@ func (s *Space) Provision() (*Change, error) {
 	if err := u.catchUp(u.syncAccounts); err != nil {
 		return nil, err
 	}
-	fresh := u.freshAccounts()
+	fresh := u.storelessAccounts()
 	if s.provisioned() {
 		if err := s.restoreMemory(fresh...); err != nil {
 			return nil, err

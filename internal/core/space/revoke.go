@@ -161,9 +161,15 @@ func (s *Space) noteOthers(t revokeTarget, records []keydir.Issued) error {
 	for _, cred := range t.given {
 		holders[holderOf(cred)] = len(tagsWithout(cred, generations...)) > 0 // without tags the holder is unknown
 	}
+	names := map[string]bool{} // listed users of one profile may have the same tags
+	for _, i := range records {
+		if _, revoked := slices.BinarySearch(t.users, i.User); revoked {
+			names[i.Name] = true
+		}
+	}
 	others := slice.Filter(records, func(i keydir.Issued) bool {
 		_, revoked := slices.BinarySearch(t.users, i.User)
-		return !revoked && holders[holderOf(i)]
+		return !revoked && holders[holderOf(i)] && (len(names) == 0 || names[i.Name] || i.Alias != "" && names[i.Alias])
 	})
 	others, err := stillValid(s.dir, s.name, others)
 	if len(others) > 0 {

@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
 // checkTrustReachesServers refuses a change of keys or revocations that would miss the directory's recorded servers.
@@ -35,6 +36,10 @@ func (v *servers) checkStreamsAreLocal() error {
 // recorded, and "" selects all.
 func (v *servers) checkNoRemoteServers(by string) error {
 	known, err := v.dir.Servers()
+	if v.req.Offline && !v.req.PlanOnly && slices.ContainsFunc(known, func(k keydir.Server) bool { return k.By == contacted }) {
+		v.say("warning: if another copy of the directory or nsc has revoked users, only the servers may know; " +
+			"a server that starts on a new broker config then admits them again")
+	}
 	if err != nil || v.req.Offline {
 		return err
 	}

@@ -114,6 +114,7 @@ func (s *Server) readVarz(data []byte, sent, received time.Time) error {
 	s.Alone = d.Cluster.Port == 0
 	s.RouteURLs = d.Cluster.URLs
 	s.Remotes = sorted.Set(s.Remotes, namesIn(d.Gateway.Gateways))
+	s.JetStream = d.JetStream.Config != nil
 	s.Group = d.JetStream.group(s.Alone)
 	s.Uptime = d.Now.Sub(d.Start)
 	s.Ahead = max(0, d.Now.Sub(received)) + min(0, d.Now.Sub(sent))
@@ -134,6 +135,7 @@ func (s *Server) readStatsz(data []byte) error {
 		s.Routes = append(s.Routes, Peer{Name: name})
 	}
 	s.Remotes = sorted.Set(s.Remotes, namesIn(d.Gateways))
+	s.JetStream = d.JetStream.Config != nil
 	s.Group = cmp.Or(s.Group, d.JetStream.group(false))
 	return nil
 }

@@ -30,6 +30,7 @@ type Server struct {
 	Hides     bool     // Routes may lack some, because it was not asked as by a system user
 	RouteURLs []string // as configured
 	Remotes   []string // the clusters that its gateways are configured for
+	JetStream bool
 	Group     *Group
 	LeafCount int // known even if Leaves is not
 

@@ -33,41 +33,36 @@ type account struct {
 	}
 }
 
-// accounts returns the accounts that a server has loaded, by name or key. With stored, it adds those that only a resolver has.
-func (s *survey) accounts(stored bool) map[string]*account {
+// addLoaded adds the accounts that a server has loaded.
+func (s *survey) addLoaded() {
 	var names []string
 	for _, data := range s.ask("the accounts", nil) {
 		var z struct{ Accounts []string }
 		_ = json.Unmarshal(data, &z) // then this server has none
 		names = append(names, z.Accounts...)
 	}
-	all := map[string]*account{}
 	for _, name := range sorted.Set(names) {
 		for _, data := range s.ask("some accounts", map[string]any{"account": name}) {
 			var z struct {
 				Detail *account `json:"account_detail"`
 			}
 			if json.Unmarshal(data, &z) == nil && z.Detail != nil {
-				s.add(all, name, z.Detail)
+				s.add(name, z.Detail)
 			}
 		}
 	}
-	if stored {
-		s.addStored(all)
-	}
-	return all
 }
 
 // add joins one server's version of an account with those of the others. Of two JWTs only one can be read, so it says that they differ.
-func (s *survey) add(all map[string]*account, name string, next *account) {
-	had := all[name]
+func (s *survey) add(name string, next *account) {
+	had := s.known[name]
 	switch {
 	case had == nil:
-		all[name] = next
+		s.known[name] = next
 	case had.JWT != next.JWT:
 		s.Unread = sorted.Set(s.Unread, []string{"the servers have different versions of account " + name + ", and only the newest was read"})
 		if cmp.Or(cmp.Compare(issuedAt(next.JWT), issuedAt(had.JWT)), cmp.Compare(next.JWT, had.JWT)) > 0 {
-			all[name] = next
+			s.known[name] = next
 		}
 	case next.JWT == "":
 		had.JetStream = had.JetStream || next.JetStream
@@ -92,7 +87,7 @@ func issuedAt(token string) int64 {
 const resolverWait = time.Second
 
 // addStored adds the accounts that no server has loaded. A cache lists only what it has, and only a full resolver answers a lookup.
-func (s *survey) addStored(all map[string]*account) {
+func (s *survey) addStored() {
 	resolvers := s.all
 	resolvers.Wait = min(s.wait, resolverWait)
 	lists, err := resolvers.Ask(s.ctx, "$SYS.REQ.CLAIMS.LIST", nil)
@@ -100,7 +95,7 @@ func (s *survey) addStored(all map[string]*account) {
 	err = cmp.Or(err, noLookup)
 	if err != nil || resolvers.Silent(lists) != nil {
 		s.OnlyLoaded = true
-		s.Unseen = append(s.Unseen, "accounts that no client has used since the servers started")
+		s.Unseen = slice.AppendNew(s.Unseen, "accounts that no client has used since the servers started")
 	}
 	if err != nil {
 		if errors.Is(err, context.DeadlineExceeded) {
@@ -115,15 +110,15 @@ func (s *survey) addStored(all map[string]*account) {
 		keys = append(keys, own...)
 	}
 	for _, key := range sorted.Set(keys) {
-		if all[key] != nil || !nkeys.IsValidPublicAccountKey(key) {
+		if s.known[key] != nil || !nkeys.IsValidPublicAccountKey(key) {
 			continue
 		}
 		tokens, err := s.lookUp(key, len(full))
 		s.note("some accounts", err)
 		for _, token := range slice.Filter(tokens, func(token string) bool { return token != "" }) {
-			s.add(all, key, &account{JWT: token})
+			s.add(key, &account{JWT: token})
 		}
-		if all[key] == nil && err == nil {
+		if s.known[key] == nil && err == nil {
 			s.note("account "+key, errors.New("only a cache has it"))
 		}
 	}

@@ -19,12 +19,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
+	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 	"github.com/cotalctl/cotalctl/internal/nats/whoami"
 )
 
-// survey is one call of Read.
+// survey is one call of Read. nc, me and all are those of the broker that is being asked.
 type survey struct {
 	*inventory.Seen
 	ctx  context.Context
@@ -32,35 +34,93 @@ type survey struct {
 	me   whoami.Login
 	wait time.Duration
 	all  census.Audience
+
+	brokers   []*census.Census
+	known     map[string]*account // by name or key
+	connected []census.Connection
+	streams   map[[2]string]bool // by account and name
 }
 
-// Read asks the servers behind a connection. An ordinary login shows only the streams of its own account.
-func Read(ctx context.Context, nc *nats.Conn, name string, wait time.Duration) (*inventory.Seen, error) {
-	snapshot, err := doctor.Gather(ctx, nc, doctor.Options{Timeout: wait, Health: &doctor.HealthOptions{Survey: true}})
+// Read asks the servers behind a connection, and those at its other URLs, to which dial connects. An ordinary login shows only the streams
+// of its own account.
+func Read(ctx context.Context, nc *nats.Conn, dial func(url string) (*nats.Conn, error), name string, wait time.Duration) (*inventory.Seen, error) {
+	s := &survey{Seen: &inventory.Seen{Name: name}, ctx: ctx, wait: wait, known: map[string]*account{}, streams: map[[2]string]bool{}}
+	snapshot, err := s.gather(nc)
 	if err != nil {
 		return nil, exit.Failed(fmt.Errorf("%s: %w", name, err), "")
 	}
-	s := &survey{Seen: &inventory.Seen{Name: name}, ctx: ctx, nc: nc, me: whoami.Claimed(nc), wait: wait}
 	if own := snapshot.Health.Login; own != nil {
 		s.ownStreams(own)
 		return s.Seen, nil
 	}
-	trust, err := s.count()
-	if err != nil {
+	if err := s.readBroker(snapshot); err != nil {
 		s.note("the servers", err)
 		return s.Seen, ctx.Err()
 	}
-	s.allStreams(snapshot)
-	known, connected := s.accounts(trust.Operators != nil), s.connections()
-	s.Accounts = sorted.Keys(known)
-	if trust.Operators == nil {
-		s.Conf = configuration(known, connected)
+	for _, at := range snapshot.Named {
+		i := slices.IndexFunc(nc.Opts.Servers, func(url string) bool { return greeting.Address(url) == at.Address })
+		asked := slices.ContainsFunc(s.brokers, func(c *census.Census) bool { return c.Has(at.Found.ID) })
+		if at.Found.ID != "" && i >= 0 && !asked {
+			s.note("the server at "+at.Address, s.readOther(dial, nc.Opts.Servers[i]))
+		}
+	}
+	s.noteLeaves()
+	s.Accounts = sorted.Keys(s.known)
+	if trust := s.brokers[0].Connected.Trust; trust.Operators == nil {
+		s.Conf = configuration(s.known, s.connected)
 		s.Unseen = append(s.Unseen, "users who are not connected", "permissions")
 	} else {
 		s.System = trust.System
-		s.addJWTs(trust.Tokens, known, connected)
+		s.addJWTs(trust.Tokens)
 	}
 	return s.Seen, ctx.Err()
+}
+
+func (s *survey) gather(nc *nats.Conn) (*doctor.Snapshot, error) {
+	s.nc = nc
+	s.me = whoami.Claimed(nc)
+	way, err := connect.Way(nc)
+	if err != nil {
+		return nil, err
+	}
+	return doctor.Gather(s.ctx, nc, doctor.Options{Timeout: s.wait, TLS: way.TLS, Dial: way.Dial, Health: &doctor.HealthOptions{Survey: true}})
+}
+
+func (s *survey) readBroker(snapshot *doctor.Snapshot) error {
+	trust, err := s.count()
+	if err != nil {
+		return err
+	}
+	s.allStreams(snapshot)
+	s.addLoaded()
+	if trust.Operators != nil {
+		s.addStored()
+	}
+	s.connected = append(s.connected, s.connections()...)
+	return nil
+}
+
+func (s *survey) readOther(dial func(string) (*nats.Conn, error), url string) error {
+	nc, err := dial(url)
+	if err != nil {
+		return err
+	}
+	defer nc.Close()
+	snapshot, err := s.gather(nc)
+	if err != nil {
+		return err
+	}
+	return s.readBroker(snapshot)
+}
+
+func (s *survey) noteLeaves() {
+	leaves := census.LeafNames(census.Roll{Brokers: s.brokers}.Unasked())
+	for _, c := range s.brokers {
+		leaves = sorted.Set(leaves, sorted.Values(census.Names(slice.Filter(c.Servers, c.OwnLogins))))
+	}
+	if len(leaves) > 0 {
+		s.Unseen = append(s.Unseen, "the users behind the leaf node connections with "+textfmt.Some(leaves, 5))
+	}
 }
 
 func (s *survey) addStream(account string, stream doctor.Stream) {
@@ -86,7 +146,6 @@ func (s *survey) allStreams(snapshot *doctor.Snapshot) {
 	for _, name := range snapshot.Spared {
 		s.Unread = append(s.Unread, "server "+name+" holds more than its leaf node connection can carry; ask it with --server")
 	}
-	had := map[[2]string]bool{}
 	for _, page := range snapshot.Health.Stores {
 		if page.Refused != "" || len(page.Answers) < len(s.all.Servers) {
 			s.Unread = sorted.Set(s.Unread, []string{"some streams may be missing: " + cmp.Or(page.Refused, "a server has not answered JSZ")})
@@ -94,8 +153,8 @@ func (s *survey) allStreams(snapshot *doctor.Snapshot) {
 		for _, answer := range page.Answers {
 			for _, a := range cmp.Or(answer.Data, &doctor.Storez{}).Accounts {
 				for _, stream := range a.Streams {
-					if at := [2]string{a.Key, stream.Name}; !had[at] {
-						had[at] = true
+					if at := [2]string{a.Key, stream.Name}; !s.streams[at] {
+						s.streams[at] = true
 						s.addStream(a.Key, stream)
 					}
 				}
@@ -113,6 +172,7 @@ func (s *survey) count() (census.Trust, error) {
 	if err != nil {
 		return census.Trust{}, err
 	}
+	s.brokers = append(s.brokers, c)
 	s.all = c.Audience(s.nc)
 	s.all.Wait = s.wait
 	c.Expect(0, nil)
@@ -122,10 +182,6 @@ func (s *survey) count() (census.Trust, error) {
 		s.Unread = append(s.Unread, "some servers have not answered: "+textfmt.Some(missing, 5))
 	case slices.ContainsFunc(c.Clusters(), func(cluster *census.Cluster) bool { return !cluster.Proven() }):
 		s.Unread = append(s.Unread, "some servers may not have answered; cotalctl doctor --contract none says why")
-	}
-	leaves := census.LeafNames(census.Roll{Brokers: []*census.Census{c}}.Unasked())
-	if leaves = sorted.Set(leaves, sorted.Values(census.Names(slice.Filter(c.Servers, c.OwnLogins)))); len(leaves) > 0 {
-		s.Unseen = append(s.Unseen, "the users behind the leaf node connections with "+textfmt.Some(leaves, 5))
 	}
 	if c.Connected.System == "" {
 		s.note("the operator", fmt.Errorf("%w publish to %sVARZ", whoami.ErrRefused, sysapi.Ping))
@@ -160,15 +216,15 @@ func (s *survey) connections() []census.Connection {
 	return all
 }
 
-func (s *survey) addJWTs(operators []string, known map[string]*account, connected []census.Connection) {
+func (s *survey) addJWTs(operators []string) {
 	s.JWTs, s.Unseen = operators, append(s.Unseen, "users who are not connected")
-	for _, a := range sorted.Values(known) {
+	for _, a := range sorted.Values(s.known) {
 		if a.JWT != "" {
 			s.JWTs = append(s.JWTs, a.JWT)
 		}
 	}
 	var tokens, hidden []string
-	for _, c := range connected {
+	for _, c := range s.connected {
 		if c.JWT != "" {
 			tokens = append(tokens, c.JWT)
 		} else if dialedOut := c.Kind == census.LeafNode && c.User == ""; !dialedOut {

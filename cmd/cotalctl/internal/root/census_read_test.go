@@ -82,3 +82,21 @@ func TestInitFromUnusedAccounts(t *testing.T) {
 		})
 	}
 }
+
+func TestUsersOfEveryNamedBroker(t *testing.T) {
+	t.Parallel()
+	var urls []string
+	for _, user := range []string{"ann", "bob"} {
+		file := filepath.Join(t.TempDir(), "nats.conf")
+		text := "listen: '127.0.0.1:-1'\nsystem_account: SYS\naccounts {SYS {users: [{user: sys, password: pw}]}, APP {users: [{user: " +
+			user + ", password: pw}]}}"
+		natstest.OK(t, os.WriteFile(file, []byte(text), 0o600))
+		address := natstest.StartConfigured(t, file).Addr().String()
+		t.Cleanup(natstest.Must(natstest.Dial("nats://" + user + ":pw@" + address))(t).Close)
+		urls = append(urls, "nats://sys:pw@"+address)
+	}
+	users := []string{"users", "--timeout", patience.String(), "--server"}
+	wantText(t, 1, append(users, urls[0]), `\bann\b`, `!\bbob\b`) // such servers do not show permissions
+	users[2] = "4s"
+	wantText(t, 1, append(users, urls[0]+","+urls[1]), `\bann\b`, `\bbob\b`)
+}

@@ -65,18 +65,25 @@ func (w *drawnWorld) loginConfig(n *drawnNode) string {
 
 func (w *drawnWorld) clusterConfig(n *drawnNode) string {
 	text := fmt.Sprintf("jetstream {store_dir: %q}\n", w.path(n.name))
+	if w.coreOnly {
+		text = ""
+	}
 	if w.takesLeaves {
 		text += fmt.Sprintf("leafnodes {listen: '127.0.0.1:%d', no_advertise: true}\n", n.leafPort)
 	}
 	if len(w.cluster) == 1 {
 		return text
 	}
+	shared := w.noAdvertise && w.target == "conf" && w.takesLeaves // one address for all hides the servers just as well
+	if shared {
+		text += fmt.Sprintf("client_advertise: '127.0.0.1:%d'\n", w.cluster[0].port)
+	}
 	routed := slice.Filter(w.cluster, func(o *drawnNode) bool { return o != n || w.routes == "all" })
 	if w.routes == "seed" {
 		routed = routed[:1]
 	}
 	routes := slice.Map(routed, func(o *drawnNode) string { return fmt.Sprintf("'nats://127.0.0.1:%d'", o.route) })
-	return text + fmt.Sprintf("cluster {name: c, listen: '127.0.0.1:%d', no_advertise: %t, routes: [%s]}\n", n.route, w.noAdvertise,
+	return text + fmt.Sprintf("cluster {name: c, listen: '127.0.0.1:%d', no_advertise: %t, routes: [%s]}\n", n.route, w.noAdvertise && !shared,
 		strings.Join(routes, ", "))
 }
 

@@ -43,6 +43,7 @@ type drawnWorld struct {
 
 	stays, listed drawnUser
 	routes        string // whom each server's routes name: all, the others, or a seed
+	coreOnly      bool   // the servers have no JetStream
 	serial        int    // of the last user's name
 
 	mu      sync.Mutex
@@ -61,6 +62,7 @@ func newDrawnWorld(t *testing.T, seed uint64) *drawnWorld {
 	}
 	w.noAdvertise = w.dice.IntN(2) == 0
 	w.takesLeaves = w.dice.IntN(3) > 0
+	w.coreOnly = seed%5 == 4
 	w.routes = []string{"all", "others", "seed"}[seed/uint64(len(drawnTargets))%3]
 	w.note("target %s, servers: %d, routes: %s, no_advertise: %t, leaf listener: %t", w.target, len(w.cluster), w.routes, w.noAdvertise, w.takesLeaves)
 	w.writePolicy()

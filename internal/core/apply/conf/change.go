@@ -117,6 +117,7 @@ func (r *rollout) recordChange() error {
 		rec.Sections[p.String()], rec.Files = checksum(section.text), append(rec.Files, filepath.ToSlash(file))
 	}
 	rec.Loaded = sorted.Set(slice.Map(c.after.places(), func(p place) string { return p.account }))
+	rec.Main = filepath.Base(r.Path)
 	slices.Sort(rec.Files)
 	rec.Files = slices.Compact(rec.Files)
 	return r.writeRecord()

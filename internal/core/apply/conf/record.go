@@ -57,6 +57,7 @@ type record struct {
 
 	Servers census.Memory `json:"servers,omitzero"`
 	Loaded  []string      `json:"loaded,omitempty"` // all accounts that the configuration had at the last change
+	Main    string        `json:"main,omitempty"`   // the name of the file that the last change was given
 	Stated  int           `json:"stated,omitempty"` // the size of a cluster that does not show it, as --servers has once given it
 
 	OwnHashes map[string]string `json:"own_hashes,omitempty"` // of the passwords of apply's own logins, by account; nil if those are nkeys
@@ -131,27 +132,36 @@ func (r *rollout) readRecord() (err error) {
 	return r.checkSameSite()
 }
 
-// AppliedTo returns the file in a folder that holds a policy's users, or "" if there is none or several.
+// AppliedTo returns the configuration in a folder that a policy was applied to. If that is not on record, it is the file that holds the
+// policy's users, or "" if there is none or several.
 func AppliedTo(dir, policy string) string {
-	if files := (Target{Path: filepath.Join(dir, "any")}).filesOf(policy); len(files) == 1 {
+	main, files := Target{Path: filepath.Join(dir, "any")}.filesOf(policy)
+	if _, err := os.Stat(filepath.Join(dir, main)); main != "" && err == nil {
+		return filepath.Join(dir, main)
+	}
+	if len(files) == 1 {
 		return filepath.Join(dir, files[0])
 	}
 	return ""
 }
 
 // filesOf returns none if the policy has no readable record.
-func (t Target) filesOf(policy string) []string {
-	var rec struct{ Files []string }
+func (t Target) filesOf(policy string) (main string, files []string) {
+	var rec struct {
+		Main  string
+		Files []string
+	}
 	data, _ := target.State{Home: t.Home(), Policy: policy}.Read(recordFile)
 	_ = json.Unmarshal(data, &rec)
-	return rec.Files
+	return rec.Main, rec.Files
 }
 
 // Files returns the files into which any policy has written, relative to the configuration's folder.
 func (t Target) Files() (all []string) {
 	policies, _ := os.ReadDir(t.Home()) // there are none before the first run
 	for _, policy := range policies {
-		all = sorted.Set(all, t.filesOf(policy.Name()))
+		_, files := t.filesOf(policy.Name())
+		all = sorted.Set(all, files)
 	}
 	return all
 }

@@ -133,7 +133,7 @@ func (r *rollout) checkServers() error {
 			r.plan.Servers = append(r.plan.Servers, s.String())
 		}
 	}
-	missed := r.Report(r.roll().Call())
+	missed := r.Report(r.coverage())
 	var what, hint string
 	switch lacking := r.lacking(); {
 	case r.unproven:

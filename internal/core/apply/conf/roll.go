@@ -12,9 +12,11 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 	"github.com/cotalctl/cotalctl/internal/nats/greeting"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
 // A configuration gives apply no login of the system account. So the census has what a login at each server shows, and what the file says.
@@ -40,7 +42,8 @@ func (r *rollout) describe(s *server, nc *nats.Conn, account string) {
 	if !mayList {
 		return
 	}
-	if s.joined == nil && s.cluster != "" && r.conf.Root.Get("cluster", "no_advertise").True() {
+	hides := r.conf.Root.Get("cluster", "no_advertise").True() || r.conf.Root.Get("client_advertise") != nil
+	if s.joined == nil && s.cluster != "" && hides {
 		s.joined = r.askCluster(nc)
 	}
 	// After a reload, such a request may get only the first of its answers. So it names the server.
@@ -155,7 +158,10 @@ func (r *rollout) addConfigured(members []*census.Server, clusters int) {
 	n := len(members)
 	balanced := slices.ContainsFunc(r.servers, func(s server) bool { return s.shared })
 	advertisesMore := len(r.unreachable) > 0 && (n == 1 || len(r.unreachable) != n)
-	mayHide := advertisesMore || cluster.Get("no_advertise").True() && !balanced
+	advertised := sorted.Set(slice.Map(r.servers, func(s server) []string { return s.peers })...)
+	advertisesEach := n > 1 && len(advertised) >= n // not so with no_advertise, or with one client_advertise for all
+	listens := cmp.Or(cluster.Get("listen"), cluster.Get("port")) != nil
+	mayHide := advertisesMore || listens && !advertisesEach && !balanced
 	allRouted := decided && len(routes) > 1 && len(first.RouteURLs) == n // a single route is a seed
 	hidesRegions := gateway != nil && len(first.Remotes) == 0 && clusters == 1
 	first.Hides = mayHide && !allRouted && r.rec.Stated != n || hidesRegions
@@ -184,6 +190,20 @@ func (r *rollout) routesItself(routes []string) (own, decided bool) {
 		decided = decided && net.ParseIP(to) != nil && net.ParseIP(host) != nil && !net.ParseIP(host).IsUnspecified()
 	}
 	return false, decided
+}
+
+// coverage accounts for the servers, and says which leaf nodes a change may miss unseen.
+func (r *rollout) coverage() census.Coverage {
+	roll := r.roll()
+	c := roll.Call()
+	unseen := slice.Filter(slice.Map(r.conf.Accounts(), natsconf.AccountName), func(account string) bool {
+		return !r.conf.answersIn(account) || !slices.Contains(r.loginAccounts(), account)
+	})
+	if r.conf.takesLeaves() && len(unseen) > 0 && r.change != nil && len(r.servers) > 0 && !slices.Contains(roll.OwnLogins, "*") {
+		c.Notes = append(c.Notes, "apply cannot see leaf nodes that connect in account "+textfmt.Some(sorted.Set(unseen), 5)+
+			"; if one shares these users, add it to --server")
+	}
+	return c
 }
 
 // rememberServers stores what the next run must know of the servers.
