@@ -46,6 +46,11 @@ func (m *member) counted() *census.Server {
 	s.System = z.SystemAccount
 	s.MaxPayload = z.MaxPayload
 	s.Alone = z.ClusterPort == 0
+	for _, l := range z.Between {
+		if l.Kind == "cluster" {
+			s.Listener = census.Listener{Host: l.Host, Port: z.ClusterPort}
+		}
+	}
 	s.RouteURLs = z.RouteURLs
 	s.Remotes = slice.Map(z.GatewayURLs, func(r Remote) string { return r.Name })
 	if meta := z.meta(); meta != nil {

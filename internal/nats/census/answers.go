@@ -99,6 +99,12 @@ func (s *Server) readVarz(data []byte, sent, received time.Time) error {
 		Cluster    struct {
 			Port int `json:"cluster_port"`
 			URLs []string
+			Addr string
+		}
+		Leaf struct {
+			Remotes []struct {
+				Account string `json:"local_account"`
+			}
 		}
 		Gateway   struct{ Gateways []named }
 		JetStream jetStream
@@ -112,6 +118,10 @@ func (s *Server) readVarz(data []byte, sent, received time.Time) error {
 	s.Unpinned = d.Unpinned
 	s.LeafCount = d.Leafnodes
 	s.Alone = d.Cluster.Port == 0
+	s.Listener = Listener{d.Cluster.Addr, d.Cluster.Port}
+	for _, remote := range d.Leaf.Remotes {
+		s.Dials = append(s.Dials, remote.Account)
+	}
 	s.RouteURLs = d.Cluster.URLs
 	s.Remotes = sorted.Set(s.Remotes, namesIn(d.Gateway.Gateways))
 	s.JetStream = d.JetStream.Config != nil

@@ -7,7 +7,9 @@ package census
 
 import (
 	"cmp"
+	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -16,6 +18,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 )
 
 // Server is what one server says of itself and its connections. What it has not said is nil or zero.
@@ -28,6 +31,8 @@ type Server struct {
 
 	Alone     bool     // it has no cluster listener
 	Hides     bool     // Routes may lack some, because it was not asked as by a system user
+	Listener  Listener // for routes
+	Dials     []string // the account of each configured leaf node remote
 	RouteURLs []string // as configured
 	Remotes   []string // the clusters that its gateways are configured for
 	JetStream bool
@@ -40,6 +45,30 @@ type Server struct {
 	Ahead      time.Duration // how far its clock is certainly ahead of the local one; negative if behind
 	Uptime     time.Duration
 	Resolver   Resolver
+}
+
+// Listener is where a server takes routes. Port is 0 if that is not known.
+type Listener struct {
+	Host string
+	Port int
+}
+
+// Routed reports whether one of some configured routes leads to the server, and whether their addresses show that.
+func (s *Server) Routed(routes []string) (routed, decided bool) {
+	own := net.ParseIP(s.Listener.Host)
+	decided = s.Listener.Port > 0
+	for _, route := range routes {
+		host, port, err := net.SplitHostPort(greeting.Address(route))
+		if err == nil && strings.Contains(route, ":") && port != strconv.Itoa(s.Listener.Port) {
+			continue
+		}
+		label, _, _ := strings.Cut(host, ".")
+		if host != "" && (host == s.Listener.Host || label == s.Name || host == "localhost" || host == "127.0.0.1") {
+			return true, true
+		}
+		decided = decided && net.ParseIP(host) != nil && own != nil && !own.IsUnspecified()
+	}
+	return false, decided
 }
 
 // Peer is the server at the other end of a route. ID is "" if only its name is known.

@@ -82,7 +82,8 @@ func (c *Census) addGateways(s *Server) {
 // other server. Until it does, its name stands for its cluster.
 func (c *Census) addLeaves(s *Server, byName map[string][]*Server) {
 	for _, l := range s.Leaves {
-		if other := slice.Find(byName[l.Name], func(o *Server) bool { return o.Cluster != s.Cluster }); other != nil {
+		apart := func(o *Server) bool { return o != s && (o.Cluster != s.Cluster || o.Cluster == "") } // a leaf node without a name has no cluster
+		if other := slice.Find(byName[l.Name], apart); other != nil {
 			c.Cluster(other.Cluster).leaves[l.Name] = true
 		} else if l.Account == s.System {
 			c.Cluster(l.Name).leaves[l.Name] = true
@@ -208,10 +209,28 @@ func (c *Cluster) Agreeing() (sources []string) {
 func (c *Cluster) Proven() bool {
 	sources := c.Agreeing()
 	n := len(c.Members)
-	configuresMore := len(c.urls) > n && len(c.peers) != n
+	configuresMore := (len(c.urls) > n || c.deadRoute() != "") && len(c.peers) != n
 	hidden := slices.ContainsFunc(c.Members, func(s *Server) bool { return s.Hides })
 	if hidden || configuresMore || c.unnamed {
 		return false
 	}
 	return len(sources) >= 2 || slices.Contains(sources, routes)
+}
+
+// deadRoute returns a configured route that leads to none of the members, or "". The route of a lone server must be shown to be its own.
+func (c *Cluster) deadRoute() string {
+	var routes []string
+	for _, s := range c.Members {
+		routes = sorted.Set(routes, s.RouteURLs)
+	}
+	for _, route := range routes {
+		mayLead := func(s *Server) bool {
+			routed, decided := s.Routed([]string{route})
+			return routed || s.Listener.Port <= 0 || !decided && len(c.Members) > 1
+		}
+		if !slices.ContainsFunc(c.Members, mayLead) {
+			return route
+		}
+	}
+	return ""
 }

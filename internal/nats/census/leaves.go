@@ -95,9 +95,29 @@ func (r Roll) callLeaves(c *Coverage) {
 				"use a login that may ask for them; if all have logins of their own, run "+r.Exempts("*"))
 		}
 	}
+	r.callHub(c)
 	others := slices.DeleteFunc(r.Unasked(), func(l Leaf) bool { return r.matters(l) || slices.Contains(names, l.Name) })
 	if len(others) > 0 {
 		c.Notes = append(c.Notes, "leaf nodes of other accounts were not asked; if they have these accounts too, add them to --server: "+
 			textfmt.Some(LeafNames(others), mostNamed))
+	}
+}
+
+// Hub stands for the server that a leaf node connects to, where its name is not known.
+const Hub = "hub"
+
+// callHub misses the hub of a leaf node whose connection is down. If any other server is known, that may be the hub.
+func (r Roll) callHub(c *Coverage) {
+	if len(r.distinct()) > 1 || len(r.Seen)+len(r.Leaves)+len(r.OwnLogins)+len(r.Strangers) > 0 || slices.Contains(r.Gone, Hub) {
+		return
+	}
+	for _, s := range r.Brokers[0].Home().Members {
+		isDown := func(account string) bool {
+			return r.matters(Leaf{Account: account}) && !slices.ContainsFunc(s.Leaves, func(l Leaf) bool { return l.Account == account })
+		}
+		if s.LeafCount <= len(s.Leaves) && slices.ContainsFunc(s.Dials, isDown) {
+			c.add(Away, "server "+s.Name+" is a leaf node whose hub is not connected, and was not asked",
+				"add the hub's client URL to --server; if it has other logins or is gone, run "+r.Forgets(Hub))
+		}
 	}
 }

@@ -21,19 +21,19 @@ func (r Roll) answering() (all []Seen) {
 	taken := map[string]bool{} // a server that was slow to answer is also reached at its own address
 	for _, c := range r.Brokers {
 		members := c.Members()
-		oneCluster := len(members) == len(c.Home().Members)
+		oneCluster := len(members) == len(c.Home().Members) && !slices.ContainsFunc(members, c.Far)
 		for _, s := range members {
 			if taken[s.ID] {
 				continue
 			}
 			taken[s.ID] = true
-			seen := Seen{Name: s.Name, Cluster: s.Cluster}
+			seen := Seen{Name: servermemory.LastingName(s.Name), Cluster: s.Cluster}
 			if oneCluster {
 				seen.Address = c.Address
 			}
 			wasCache := slices.ContainsFunc(r.Seen, func(k Seen) bool { return k.Name == s.Name && k.Cache })
 			isCache := s.Resolver == CacheResolver || s.Resolver == UnknownResolver && wasCache
-			seen.Cache = isCache && servermemory.LastingName(s.Name) != servermemory.Unnamed
+			seen.Cache = isCache && seen.Name != servermemory.Unnamed
 			all = append(all, seen)
 		}
 	}
@@ -49,7 +49,7 @@ func (r Roll) away() []Seen {
 	reached := map[string]bool{"": true} // by address, because two brokers may use the same names
 	var silent []Seen
 	for _, k := range slices.Concat(slice.Filter(r.Seen, there), slices.DeleteFunc(slices.Clone(r.Seen), there)) {
-		same := slices.IndexFunc(unmatched, func(a Seen) bool { return a.Name == k.Name && a.Cluster == k.Cluster })
+		same := slices.IndexFunc(unmatched, func(a Seen) bool { return a.Name == servermemory.LastingName(k.Name) && a.Cluster == k.Cluster })
 		if same < 0 {
 			silent = append(silent, k)
 			continue
@@ -107,7 +107,7 @@ func (r Roll) Remembered() Memory {
 	answering := r.answering()
 	away := r.away()
 	seen := slices.Concat(answering, away)
-	several := len(r.distinct()) > 1 || slices.ContainsFunc(seen, func(s Seen) bool { return s.Cluster != seen[0].Cluster })
+	several := len(r.distinct()) > 1 || slices.ContainsFunc(seen, func(s Seen) bool { return s.Cluster != seen[0].Cluster || s.Cluster == "" && len(seen) > 1 })
 	if !several && !slices.ContainsFunc(away, func(s Seen) bool { return !s.Cache }) {
 		seen = slice.Filter(seen, func(s Seen) bool { return s.Cache && s.Cluster != "" })
 		for i := range seen {
@@ -120,7 +120,7 @@ func (r Roll) Remembered() Memory {
 	}
 
 	isSilent := func(name string) bool {
-		return !slices.ContainsFunc(answering, func(a Seen) bool { return a.Name == name || a.Cluster == name })
+		return name == servermemory.Unnamed || !slices.ContainsFunc(answering, func(a Seen) bool { return a.Name == name || a.Cluster == name })
 	}
 	m.Gone = slice.Filter(m.Gone, isSilent)
 	if several {

@@ -185,6 +185,8 @@ func (c *Cluster) doubt() string {
 	switch {
 	case len(c.urls) > len(c.Members):
 		return fmt.Sprintf("the routes name %d", len(c.urls))
+	case c.deadRoute() != "":
+		return "a route names " + c.deadRoute()
 	case c.unnamed:
 		return "JetStream counts more"
 	}

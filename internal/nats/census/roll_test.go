@@ -6,7 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/nats-io/nkeys"
+
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 )
 
@@ -24,6 +27,8 @@ func TestCall(t *testing.T) {
 	stopped := withPeers(3, "a b d")
 	hub := only("a", withLeaf("edge", "APP"))
 	edge := joined(mesh("edge", "edge", withLeaf("a", "APP")))
+	listening := func(s *Server) { s.Listener = Listener{"0.0.0.0", 6222} }
+	dialing := only("a", func(s *Server) { s.Dials = []string{"APP"} })
 	three := Memory{Members: map[string][]string{"c": {"a", "b", "d"}}}
 	silent, away, unasked := []GapKind{Silent}, []GapKind{Away}, []GapKind{Unasked}
 	for name, c := range map[string]struct {
@@ -38,6 +43,12 @@ func TestCall(t *testing.T) {
 		"stopped and accepted":       {Roll{Brokers: pair(stopped), Stated: Stated{Servers: 2}}, nil, "d (by JetStream's peers); it lags"},
 		"accepted in an earlier run": {Roll{Brokers: pair(stopped), Stated: Stated{Servers: 2, Recalled: true}}, silent, "missing: d"},
 		"more routes":                {Roll{Brokers: pair(withURLs("a:1 b:1 d:1"))}, silent, "the routes name 3"},
+		"seed down":                  {Roll{Brokers: oneBroker(mesh("c", "a", listening, withURLs("seed:6222")))}, silent, "a route names seed:6222"},
+		"its own seed":               {roll: Roll{Brokers: oneBroker(mesh("c", "a", listening, withURLs("a.example.com:6222")))}},
+		"seed at another port":       {Roll{Brokers: pair(listening, withURLs("seed:7222"))}, silent, "a route names seed:7222"},
+		"seed that may be either":    {roll: Roll{Brokers: pair(listening, withURLs("seed:6222"))}},
+		"hub down":                   {Roll{Brokers: pair(dialing)}, away, "forget hub"},
+		"hub gone":                   {roll: Roll{Brokers: pair(dialing), Memory: Memory{Gone: []string{Hub}}}},
 		"fewer than stated":          {Roll{Brokers: pair(), Stated: Stated{Servers: 3}}, silent, "only 2 of 3"},
 		"more than stated":           {Roll{Brokers: pair(), Stated: Stated{Servers: 1}}, unasked, "2 servers answered, not 1"},
 		"more than the least":        {roll: Roll{Brokers: pair(), Stated: Stated{Servers: 1, AtLeast: true}}},
@@ -134,4 +145,16 @@ func TestForget(t *testing.T) {
 		wantEqual(t, name+": removed", c.removed, strings.Join(removed, ", "))
 		wantEqual(t, name+": the receiver", known(), before)
 	}
+}
+
+// Such a server has its id for a name, and no cluster.
+func TestUnnamedLeafInTheSystemAccount(t *testing.T) {
+	started := func() []*Census {
+		id := must.Get(must.Get(nkeys.CreateServer()).PublicKey())
+		return oneBroker(mesh("", "hub", withLeaf(id, "SYS")), mesh("", id, withLeaf("hub", "SYS")))
+	}
+	first := Roll{Brokers: started()}
+	wantEqual(t, "absent", 0, len(first.Brokers[0].Absent()))
+	wantEqual(t, "gaps after a restart", 0, len(called(Roll{Brokers: started(), Memory: first.Remembered()}).Gaps))
+	wantEqual(t, "gaps while it is away", 1, len(called(Roll{Brokers: oneBroker(mesh("", "hub")), Memory: first.Remembered()}).Gaps))
 }

@@ -102,6 +102,8 @@ func (r *rollout) roll() census.Roll {
 		at := len(roll.Brokers)
 		if slices.ContainsFunc(group, func(s server) bool { return s.id == r.home }) {
 			at = 0
+			i := slices.IndexFunc(members, func(s *census.Server) bool { return s.ID == r.home })
+			members[0], members[i] = members[i], members[0]
 			r.addConfigured(members, len(groups))
 		}
 		broker := census.Join(members[0], members)
@@ -133,7 +135,7 @@ func hubOf(leaf server, all []server) string {
 			return s.name
 		}
 	}
-	return "hub"
+	return census.Hub
 }
 
 // addConfigured adds what the file says of the named cluster.
@@ -143,6 +145,13 @@ func (r *rollout) addConfigured(members []*census.Server, clusters int) {
 	for _, remote := range gateway.Get("gateways").Items() {
 		if name := remote.Get("name").Text(); name != "" && name != gateway.Get("name").Text() {
 			first.Remotes = append(first.Remotes, name)
+		}
+	}
+	for _, remote := range r.conf.Root.Get("leafnodes", "remotes").Items() {
+		account := cmp.Or(remote.Get("account").Text(), natsconf.GlobalAccount)
+		listed := r.rec.Lists && r.conf.answersIn(account) && slices.Contains(r.loginAccounts(), account)
+		if listed && !remote.Get("disabled").True() {
+			first.Dials = append(first.Dials, account)
 		}
 	}
 	var routes []string
@@ -175,21 +184,15 @@ func (r *rollout) routesItself(routes []string) (own, decided bool) {
 		host = cluster.Get("host").Text()
 		port = strconv.FormatInt(cmp.Or(cluster.Get("port").Int(), cluster.Get("listen").Int()), 10)
 	}
-	named, _, _ := net.SplitHostPort(greeting.Address(r.addresses[0]))
-	name := r.conf.Root.Get("server_name").Text()
-	decided = port != "0" && port != "-1"
-	for _, route := range routes {
-		to, at, err := net.SplitHostPort(greeting.Address(route))
-		if err == nil && at != port && strings.Contains(route, ":") {
-			continue
+	if named, _, _ := net.SplitHostPort(greeting.Address(r.addresses[0])); host == "" || net.ParseIP(host).IsUnspecified() {
+		host = ""
+		if slices.ContainsFunc(routes, func(route string) bool { return strings.HasPrefix(greeting.Address(route), named+":") }) {
+			host = named
 		}
-		label, _, _ := strings.Cut(to, ".")
-		if to != "" && (to == host || to == named || label == name || to == "localhost" || to == "127.0.0.1") {
-			return true, true
-		}
-		decided = decided && net.ParseIP(to) != nil && net.ParseIP(host) != nil && !net.ParseIP(host).IsUnspecified()
 	}
-	return false, decided
+	number, _ := strconv.Atoi(port) // a variable of the environment leaves it unknown
+	s := census.Server{Name: r.conf.Root.Get("server_name").Text(), Listener: census.Listener{Host: host, Port: number}}
+	return s.Routed(routes)
 }
 
 // coverage accounts for the servers, and says which leaf nodes a change may miss unseen.

@@ -176,6 +176,7 @@ func (r *Rounds) othersBehind(servers connect.Servers, s *doctor.Snapshot) *doct
 	e := &doctor.Enforcement{Policy: r.Request.Contract.Name,
 		Hint: "bring them up to date: cotalctl provision space " + r.Request.Space + ", with the same --dir and --server"}
 	leaves := slices.ContainsFunc(s.Leafz.Answers, func(a doctor.Answer[doctor.Leafz]) bool { return a.Data != nil && len(a.Data.Leafs) > 0 })
+	leaves = leaves || slices.ContainsFunc(s.Varz.Answers, func(a doctor.Answer[doctor.Varz]) bool { return a.Data != nil && len(a.Data.LeafAccounts) > 0 })
 	behind, err := space.OthersBehind(r.Env, space.On(servers, r.Request.Dir, r.Request.Space), leaves)
 	for _, text := range behind {
 		e.Differences = append(e.Differences, doctor.Difference{Object: "another broker", Text: text})
