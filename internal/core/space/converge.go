@@ -56,8 +56,8 @@ func (v *servers) withRemedy(err error) error {
 		return exit.Refused(err, "nothing was pushed; give the directory a key that they trust, which also pushes its revocations: "+
 			"cotalctl provision space "+v.space+" --operator "+show.Arg(v.dir.OperatorName())+", or --operator-key FILE with --creds FILE")
 	case errors.Is(err, accounts.ErrUntrusted):
-		return exit.Failed(err, "nothing was pushed; after rotate operator, restart the servers on the output of cotalctl broker config --dir "+
-			show.Arg(v.req.Dir)+", and run this again")
+		return exit.Failed(err, "nothing was pushed; after rotate operator, use the directory that ran it, "+
+			"restart the servers on the output of its cotalctl broker config, and run this again")
 	case errors.Is(err, accounts.ErrNotEnforced):
 		return exit.Failed(err, "its log says why; with resolver: MEMORY, "+preload+" of that kind and reload it; then run this again")
 	case errors.Is(err, accounts.ErrNotCached):

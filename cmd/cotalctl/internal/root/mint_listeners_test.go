@@ -36,7 +36,7 @@ func TestLoginsOfProfiles(t *testing.T) {
 			s.apply(clientProfiles + edgeProfiles)
 			s.serve("--websocket", "--mqtt", "--leafnodes")
 			want := map[string][]string{"near": {"nats", "ws"}, "far": nil, "browser": {"ws"}, "device": {"mqtt"}, "gateway": {"nats-leaf"}}
-			for profile := range want {
+			for _, profile := range []string{"near", "far", "browser", "device", "gateway"} {
 				if form == "full" {
 					s.cli(0, "deprovision", "scoped", profile)
 				}
@@ -82,6 +82,10 @@ func (s *loginSite) checkEdge() {
 			s.Errorf("subscribe %s: got %#x, want %#x", topic, got, want)
 		}
 	}
+	if out := s.cli(1, "doctor"); !strings.Contains(out, "--own-logins") {
+		s.Errorf("the doctor does not ask about the leaf node's logins:\n%s", out)
+	}
+	s.cli(0, "broker", "forget", "unnamed", "--own-logins")
 	s.cli(0, "doctor")
 	if out := s.cli(0, "mint", "near", "-o", s.creds("near"), "--server", s.urls["nats"]); strings.Contains(out, "warning") {
 		s.Errorf("the gate warns:\n%s", out)
