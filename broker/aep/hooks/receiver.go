@@ -19,7 +19,7 @@ import (
 // MaxBody is the size of the largest hook, in bytes.
 const MaxBody = 4 << 20
 
-// storeTimeout limits the time to store one hook, and so how long a broker outage delays an agent.
+// storeTimeout limits the time to store a hook or its permission request, and so how long a broker outage delays an agent.
 const storeTimeout = 4 * time.Second
 
 // Config is what a Receiver needs.

@@ -87,7 +87,7 @@ func (r *Receiver) receive(w http.ResponseWriter, req *http.Request, a adapter, 
 	if !h.asks() {
 		return nil, nil
 	}
-	waiter, done, err := a.raiseRequest(ctx, s, h, o, arrived.Add(o.Limit-o.margin()))
+	waiter, done, err := a.raiseRequest(s, h, o, arrived.Add(o.Limit-o.margin()))
 	if waiter == nil {
 		return a.agent.Ask(), err
 	}
@@ -155,8 +155,11 @@ func (a adapter) recordHook(ctx context.Context, h *hook) (*session, error) {
 }
 
 // raiseRequest stores a permission request. If it returns a waiter, the caller must call done after the wait.
-func (a adapter) raiseRequest(ctx context.Context, s *session, h *hook, o Options, expires time.Time) (_ *waiter, done func(), err error) {
+func (a adapter) raiseRequest(s *session, h *hook, o Options, expires time.Time) (_ *waiter, done func(), err error) {
 	shown := a.capture(s.name, "attention.requested").show(h, a.config.Rules.List())
+	// The broker's time starts here: on a busy machine, redacting a large file can take seconds.
+	ctx, cancel := context.WithTimeout(a.login.Context(), storeTimeout)
+	defer cancel()
 	// These tools of Claude Code ask for more than yes or no, in a dialog of their own.
 	if a.login.Anonymous || h.Tool == "AskUserQuestion" || h.Tool == "ExitPlanMode" {
 		return nil, nil, a.update(ctx, s, func(w *writer) { w.prompt(h, shown, nil, o) })
