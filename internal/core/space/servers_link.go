@@ -68,11 +68,6 @@ func (v *servers) config() (brokers.Config, error) {
 		roll.Stated.Clusters = fit.Cluster
 		roll.Stated.Skip = fit.SkipDoctor != "" && !v.strict
 	}
-	if v.dir.Guest() { // the operator's other accounts may have any number of leaf nodes
-		own, _ := v.writer.InOrder() // a new space has none
-		keys := append(slice.Map(own, func(a *keydir.Account) string { return a.Public }), v.dir.SystemAccount())
-		roll.Matters = func(account string) bool { return slices.Contains(keys, account) }
-	}
 	c := brokers.Config{Roll: roll, URLs: strings.Split(v.url, ","), Dial: v.linkTo, Timeout: v.timeout, Now: v.env.Now,
 		Recorded: slice.Map(known.Servers, func(s keydir.Server) string { return s.Address })}
 	if b := v.env.batch; b != nil {
@@ -186,14 +181,14 @@ func (v *servers) missed() error {
 func (s *Space) Unproven() error { return s.servers.missed() }
 
 // OthersBehind describes what the doctor's snapshot does not show: the accounts that the directory's other brokers do not have as it does.
-// err says which servers could not be asked, or is [ErrPinned]. leaves says whether the named broker has leaf node connections.
-func OthersBehind(env *Env, req Request, leaves bool) (lines []string, err error) {
+// err says which servers could not be asked, or is [ErrPinned]. linked says whether the named broker has leaf nodes, a hub or gateways.
+func OthersBehind(env *Env, req Request, linked bool) (lines []string, err error) {
 	d, err := keydir.OpenRecords(req.Dir)
 	if err != nil {
 		return nil, err
 	}
 	known, err := keydir.KnownTo(d)
-	if err != nil || !leaves && !d.Guest() && known.Equal(census.Memory{}) {
+	if err != nil || !linked && !d.Guest() && known.Equal(census.Memory{}) {
 		return nil, err
 	}
 	req.PlanOnly = true

@@ -57,9 +57,8 @@ func LeafNames(leaves []Leaf) []string {
 	return sorted.Set(slice.Map(leaves, func(l Leaf) string { return l.Name }))
 }
 
-func (r Roll) matters(l Leaf) bool { return r.Matters == nil || r.Matters(l.Account) }
-
-// unaskedLeaves names the leaf nodes that count and have not been asked: those that are connected, and those that were.
+// unaskedLeaves names the leaf nodes that have not been asked: those that are connected, and those that were. The account of the
+// connection says nothing about the accounts that a leaf node has.
 func (r Roll) unaskedLeaves() []string {
 	settled := slice.Map(r.Strangers, servermemory.LastingName)
 	for i, c := range r.Brokers {
@@ -72,7 +71,7 @@ func (r Roll) unaskedLeaves() []string {
 		}
 	}
 	earlier := slice.Filter(r.Leaves, func(name string) bool { return !slices.Contains(settled, name) && !r.Declares(name) })
-	names := sorted.Set(earlier, LeafNames(slice.Filter(r.Unasked(), r.matters)))
+	names := sorted.Set(earlier, LeafNames(r.Unasked()))
 	away := slice.Map(r.away(), func(s Seen) string { return s.Name })
 	names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(away, name) })
 	return sorted.Set(slice.Map(names, servermemory.LastingName))
@@ -96,11 +95,6 @@ func (r Roll) callLeaves(c *Coverage) {
 		}
 	}
 	r.callHub(c)
-	others := slices.DeleteFunc(r.Unasked(), func(l Leaf) bool { return r.matters(l) || slices.Contains(names, l.Name) })
-	if len(others) > 0 {
-		c.Notes = append(c.Notes, "leaf nodes of other accounts were not asked; if they have these accounts too, add them to --server: "+
-			textfmt.Some(LeafNames(others), mostNamed))
-	}
 }
 
 // Hub stands for the server that a leaf node connects to, where its name is not known.
@@ -113,7 +107,7 @@ func (r Roll) callHub(c *Coverage) {
 	}
 	for _, s := range r.Brokers[0].Home().Members {
 		isDown := func(account string) bool {
-			return r.matters(Leaf{Account: account}) && !slices.ContainsFunc(s.Leaves, func(l Leaf) bool { return l.Account == account })
+			return !slices.ContainsFunc(s.Leaves, func(l Leaf) bool { return l.Account == account })
 		}
 		if s.LeafCount <= len(s.Leaves) && slices.ContainsFunc(s.Dials, isDown) {
 			c.add(Away, "server "+s.Name+" is a leaf node whose hub is not connected, and was not asked",

@@ -23,10 +23,9 @@ type Roll struct {
 	Strangers []string         // names of the servers whose greeting shows that they admit none of the target's users
 	Failed    map[string]error // why the server at an address could not be asked
 
-	Matters func(account string) bool // whether a leaf node in an account counts; nil means in all
-	Forgets func(name string) string  // the command that forgets a name
-	Exempts func(leaf string) string  // the command that declares own logins
-	Lag     string                    // what a server of the cluster does when it returns
+	Forgets func(name string) string // the command that forgets a name
+	Exempts func(leaf string) string // the command that declares own logins
+	Lag     string                   // what a server of the cluster does when it returns
 }
 
 // Stated is what the user has said about the servers.

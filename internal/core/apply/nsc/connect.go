@@ -84,9 +84,6 @@ func (r *rollout) findServers(urls []string, login []nats.Option) error {
 	}
 	roll := r.Req.Roll(r.rec.Servers)
 	roll.Lag = census.ResolverLag
-	roll.Matters = func(key string) bool {
-		return key == r.operator.SystemAccount || slices.ContainsFunc(r.accounts, func(a *account) bool { return a.stored.Subject == key })
-	}
 	config := brokers.Config{Roll: roll, URLs: urls, EveryURL: true, Dial: dial, Timeout: r.Req.Timeout, Now: r.Req.Now}
 	for _, url := range urls {
 		home, err := dial(url)

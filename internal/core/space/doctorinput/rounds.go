@@ -168,6 +168,15 @@ func (r *Rounds) calloutBehind(s *doctor.Snapshot) *doctor.Enforcement {
 	return e
 }
 
+// leadsBeyond reports whether some server has a leaf node connection, or is configured to connect to a hub or another cluster.
+func leadsBeyond(s *doctor.Snapshot) bool {
+	hasLeaves := func(a doctor.Answer[doctor.Leafz]) bool { return a.Data != nil && len(a.Data.Leafs) > 0 }
+	dials := func(a doctor.Answer[doctor.Varz]) bool {
+		return a.Data != nil && len(a.Data.LeafAccounts)+len(a.Data.GatewayURLs) > 0
+	}
+	return slices.ContainsFunc(s.Leafz.Answers, hasLeaves) || slices.ContainsFunc(s.Varz.Answers, dials)
+}
+
 // othersBehind returns how the directory's other brokers differ from it, or nil if they do not.
 func (r *Rounds) othersBehind(servers connect.Servers, s *doctor.Snapshot) *doctor.Enforcement {
 	if !r.InDirectory() || r.space == nil {
@@ -175,9 +184,7 @@ func (r *Rounds) othersBehind(servers connect.Servers, s *doctor.Snapshot) *doct
 	}
 	e := &doctor.Enforcement{Policy: r.Request.Contract.Name,
 		Hint: "bring them up to date: cotalctl provision space " + r.Request.Space + ", with the same --dir and --server"}
-	leaves := slices.ContainsFunc(s.Leafz.Answers, func(a doctor.Answer[doctor.Leafz]) bool { return a.Data != nil && len(a.Data.Leafs) > 0 })
-	leaves = leaves || slices.ContainsFunc(s.Varz.Answers, func(a doctor.Answer[doctor.Varz]) bool { return a.Data != nil && len(a.Data.LeafAccounts) > 0 })
-	behind, err := space.OthersBehind(r.Env, space.On(servers, r.Request.Dir, r.Request.Space), leaves)
+	behind, err := space.OthersBehind(r.Env, space.On(servers, r.Request.Dir, r.Request.Space), leadsBeyond(s))
 	for _, text := range behind {
 		e.Differences = append(e.Differences, doctor.Difference{Object: "another broker", Text: text})
 	}
