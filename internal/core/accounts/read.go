@@ -3,7 +3,6 @@ package accounts
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -87,12 +86,8 @@ func (l *Link) inForce(ctx context.Context, account string, loads bool) (map[str
 	answers, err := l.ask(ctx, pingAccount, map[string]any{"account": account}, l.wait())
 	held := map[string]string{}
 	for id, answer := range answers {
-		var data struct {
-			Account struct{ JWT string } `json:"account_detail"`
-		}
 		if !answer.Spared {
-			_ = json.Unmarshal(answer.Data, &data) // the answer is an error if the account is not loaded
-			held[id] = data.Account.JWT
+			held[id] = answer.AccountJWT()
 		} else if token, agreed := l.storedByAll(ctx, account); agreed {
 			held[id] = token
 		}
@@ -100,8 +95,8 @@ func (l *Link) inForce(ctx context.Context, account string, loads bool) (map[str
 	return held, err
 }
 
-// storedByAll returns the JWT that every server has in a full resolver. It stands in for an answer that is too large: such a server applies
-// what it stores.
+// storedByAll returns an account's JWT if all servers have the same one in a full resolver. Such a server enforces what it stores, so this
+// replaces an answer to ACCOUNTZ that would be too large for a leaf node connection.
 func (l *Link) storedByAll(ctx context.Context, account string) (token string, agreed bool) {
 	stored, err := l.lookUp(ctx, account)
 	if err != nil || len(stored) < len(l.Servers) || len(sorted.Set(stored)) != 1 {

@@ -90,8 +90,8 @@ func (t *turn) await(ctx context.Context, patience time.Duration) *rival {
 	}
 }
 
-// overtake calls push beside a run that keeps its turn. The runs of a directory do that one at a time: that run may only be slow, and a
-// crowd would slow it further.
+// overtake calls push although another command has the turn and seems frozen. The commands of one directory overtake one at a time, because
+// the other command may only be slow, and many pushes at once would slow it further.
 func (t *turn) overtake(ctx context.Context, push func() error) error {
 	if unlock, err := keydir.AwaitOvertaking(ctx, t.Dir, t.Timeout); err == nil {
 		defer unlock()

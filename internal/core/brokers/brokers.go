@@ -89,7 +89,8 @@ type Search struct {
 
 // Complete links the other brokers, and asks again while a missing server may still answer.
 func (s *Set) Complete(ctx context.Context, o Search) error {
-	began, had := time.Now(), s.Names()
+	began := time.Now()
+	had := s.Names()
 	for wait := firstWait; ; {
 		if err := s.widen(ctx); err != nil {
 			return err

@@ -25,7 +25,9 @@ import (
 func (r *Rollout) planProfiles() error {
 	s, p := r.s, r.planner
 	p.AddKeys(s.info.Scoped...)
-	p.MaxJWT, p.Usable, p.OwnSystemKeys = s.servers.maxPayload(), s.usable, true
+	p.MaxJWT = s.servers.maxPayload()
+	p.Usable = s.usable
+	p.OwnSystemKeys = true
 	p.NewKey = func(profile string) (string, error) {
 		key, public, err := s.drawScoped(profile)
 		if err == nil {

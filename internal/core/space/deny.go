@@ -97,7 +97,8 @@ func (v *servers) awaitOwnBroker() error {
 	defer retry.Announce(ctx, "the broker of "+show.Path(v.req.Dir)+" to answer", limit.Round(time.Second))()
 	return retry.For(ctx, limit, 50*time.Millisecond, func() (again bool, err error) {
 		if running := v.dir.Serving(ctx); running != nil {
-			v.alone, v.url = false, running.URL
+			v.alone = false
+			v.url = running.URL
 			return false, target.InTurn(v.checkAccess, v.link)
 		}
 		if !keydir.Awaited(ctx, v.dir) {

@@ -39,7 +39,8 @@ func (v *servers) refreshCopies() error {
 	if !v.dir.Guest() {
 		return nil
 	}
-	for _, store := range v.stores() {
+	stores := v.stores()
+	for _, store := range stores {
 		edited, err := v.writer.RefreshCopies(v.env.Context, store)
 		if err != nil {
 			return exit.Refused(fmt.Errorf("the servers have the change, but a push from the nsc store %s may undo it: %w", show.Path(store), err),
@@ -50,7 +51,7 @@ func (v *servers) refreshCopies() error {
 				"nsc push would undo any other change, until you run nsc pull --account " + show.Arg(name) + " --overwrite-newer")
 		}
 	}
-	if v.strict && len(v.stores()) == 0 {
+	if v.strict && len(stores) == 0 {
 		v.say("note: if nsc pull has copied the space's accounts into a store, pull again: a push of an older copy undoes this change; " +
 			"provision space with --operator names a store that is kept current")
 	}

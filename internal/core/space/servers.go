@@ -66,7 +66,8 @@ func (v *servers) start() error {
 	case v.url != "":
 	case !v.dir.Locked(): // a revocation beside another command
 		running := v.dir.Serving(v.env.Context)
-		if v.alone = running == nil; v.alone {
+		v.alone = running == nil
+		if v.alone {
 			return nil
 		}
 		v.url = running.URL

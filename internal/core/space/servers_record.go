@@ -45,13 +45,15 @@ func (v *servers) remember(urls string) error {
 		if o := v.req.operator; o != nil && o.Store != "" {
 			k.Stores = slice.AppendNew(k.Stores, o.Store)
 		}
-		if roll := v.set.Roll(); v.searched {
+		if v.searched {
+			roll := v.set.Roll()
 			roll.Memory = k.Memory
 			k.Memory = roll.Remembered()
 		}
 	}
 	before := fmt.Sprint(known)
-	if edit(&known); fmt.Sprint(known) == before {
+	edit(&known)
+	if fmt.Sprint(known) == before {
 		return nil
 	}
 	return v.writer.Update(v.env.Context, func(accounts.Record) error { return keydir.EditKnown(v.dir, edit) })
@@ -83,7 +85,7 @@ func (v *servers) unrecorded(known keydir.Known, urls string) (fresh []keydir.Se
 // they are no reason to fail.
 func (v *servers) noteSilent() error {
 	known, err := keydir.KnownTo(v.dir)
-	if err != nil || v.set == nil || v.req.stated.Servers > 0 || len(v.set.Roll().Call().Gaps) > 0 {
+	if err != nil || v.set == nil || v.req.stated.Servers > 0 || v.set.Roll().HasGaps() {
 		return err
 	}
 	configured := slice.Filter(known.Servers, func(at keydir.Server) bool { return at.By == byConfig })
@@ -128,7 +130,8 @@ func Forget(env *Env, dir, name string, ownLogins bool) (removed []string, err e
 	}
 	edit := func(k *keydir.Known) {
 		gone := k.Gone
-		if removed = forget(k, name); ownLogins {
+		removed = forget(k, name)
+		if ownLogins {
 			k.Memory = k.Declare(name)
 			k.Gone = gone
 		}

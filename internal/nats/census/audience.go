@@ -38,6 +38,15 @@ type Answer struct {
 	Spared bool `json:"-"` // it was not asked; see [Census.Split]
 }
 
+// AccountJWT returns the JWT in an answer to ACCOUNTZ, or "" if the server has not loaded the account.
+func (a Answer) AccountJWT() string {
+	var data struct {
+		Account struct{ JWT string } `json:"account_detail"`
+	}
+	_ = json.Unmarshal(a.Data, &data) // an answer with an error has no data
+	return data.Account.JWT
+}
+
 // Ask returns the answers by server id. Servers with logins of their own are left out. That some are silent is no error: see
 // [Audience.Silent].
 func (a Audience) Ask(ctx context.Context, subject string, options map[string]any) (map[string]Answer, error) {

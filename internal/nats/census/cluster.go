@@ -125,8 +125,8 @@ func (c *Census) addPeers() {
 	}
 }
 
-// Expect records how many servers the user has stated for the connected cluster and for others; 0 states nothing. A JetStream peer that
-// no cluster knows then goes to one with fewer servers than stated, or else to the connected one.
+// Expect records how many servers the user has stated for the connected cluster and for others; 0 states nothing. It then assigns each
+// JetStream peer whose cluster is unknown: to a cluster that has fewer servers than stated, or else to the connected cluster.
 func (c *Census) Expect(servers int, clusters map[string]int) {
 	c.Home().Stated = servers
 	for name, n := range clusters {

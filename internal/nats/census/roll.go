@@ -99,6 +99,9 @@ func (r Roll) Call() (c Coverage) {
 	return c
 }
 
+// HasGaps reports whether some server is not accounted for.
+func (r Roll) HasGaps() bool { return len(r.Call().Gaps) > 0 }
+
 // distinct returns the brokers without those that are only another way to an earlier one.
 func (r Roll) distinct() (brokers []*Census) {
 	for _, c := range r.Brokers {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"time"
 
@@ -68,8 +67,7 @@ func (c *Census) Split(ctx context.Context, nc *nats.Conn, subject string, body 
 			spared = append(spared, s)
 			continue
 		}
-		name, _ := json.Marshal(s.Name) // a string always encodes
-		bodies = append(bodies, fmt.Appendf(nil, `{"server_name":%s,"exact_match":true,%s`, name, body[1:]))
+		bodies = append(bodies, sysapi.ToServer(s.Name, body))
 	}
 	return bodies, spared
 }
@@ -108,11 +106,7 @@ func (c *Census) estimate(ctx context.Context, nc *nats.Conn, q question) func(*
 func (c *Census) lengthInForce(ctx context.Context, nc *nats.Conn, account string) int {
 	own := Audience{Conn: nc, Servers: Names([]*Server{c.Connected}), Wait: sizeWait}
 	answers, _ := own.Ask(ctx, sysapi.Ping+accountz, map[string]any{"account": account, "server_name": c.Connected.Name, "exact_match": true})
-	var d struct {
-		Account struct{ JWT string } `json:"account_detail"`
-	}
-	_ = json.Unmarshal(answers[c.Connected.ID].Data, &d) // it may not have loaded the account
-	return len(d.Account.JWT)
+	return len(answers[c.Connected.ID].AccountJWT())
 }
 
 func lengthOfJWT(ctx context.Context, nc *nats.Conn, account string, servers int) (length int) {

@@ -52,7 +52,7 @@ type taking struct {
 }
 
 // Take asks the servers behind a connection of the system account. It ends when every server to which a live connection leads has answered,
-// or so long after the connected one. now is the clock that theirs are compared with.
+// or at the latest wait after the connected server has. now is the clock that theirs are compared with.
 func Take(ctx context.Context, nc *nats.Conn, wait time.Duration, now func() time.Time) (*Census, error) {
 	t := &taking{nc: nc, me: whoami.Claimed(nc), now: now, began: now(), inbox: nc.NewInbox() + rand.Text(),
 		servers: map[string]*Server{}, heard: map[string]map[string]bool{}}

@@ -7,7 +7,9 @@ import (
 	"compress/gzip"
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strconv"
@@ -22,6 +24,12 @@ const Ping = "$SYS.REQ.SERVER.PING."
 
 // Lookup returns the subject on which each full resolver answers with its JWT of an account.
 func Lookup(account string) string { return "$SYS.REQ.ACCOUNT." + account + ".CLAIMS.LOOKUP" }
+
+// ToServer returns a monitoring request that only the server with a name answers. body is a JSON object with at least one field.
+func ToServer(name string, body []byte) []byte {
+	quoted, _ := json.Marshal(name) // a string always encodes
+	return fmt.Appendf(nil, `{"server_name":%s,"exact_match":true,%s`, quoted, body[1:])
+}
 
 // bulky are the requests whose answers grow with what a server holds.
 var bulky = []string{"ACCOUNTZ", "CONNZ", "HEALTHZ", "JSZ", "LEAFZ"}
@@ -94,8 +102,8 @@ func Broadcast(ctx context.Context, nc *nats.Conn, subject string, body []byte, 
 	}
 }
 
-// Gather is [Broadcast] for servers of which some may be silent. It waits for the first answer up to the connection's timeout, and after it
-// for so long. That the others are late is no error.
+// Gather is [Broadcast] for servers of which some may be silent. It waits for the first answer up to the connection's timeout, and then
+// up to wait for the others. That the others are late is no error.
 func Gather(ctx context.Context, nc *nats.Conn, subject string, body []byte, wait time.Duration, take func([]byte) (bool, error)) error {
 	bounded, cancel := context.WithTimeout(ctx, nc.Opts.Timeout)
 	defer cancel()

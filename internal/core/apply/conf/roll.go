@@ -140,7 +140,8 @@ func hubOf(leaf server, all []server) string {
 
 // addConfigured adds what the file says of the named cluster.
 func (r *rollout) addConfigured(members []*census.Server, clusters int) {
-	cluster, gateway := r.conf.Root.Get("cluster"), r.conf.Root.Get("gateway")
+	cluster := r.conf.Root.Get("cluster")
+	gateway := r.conf.Root.Get("gateway")
 	first := members[0]
 	for _, remote := range gateway.Get("gateways").Items() {
 		if name := remote.Get("name").Text(); name != "" && name != gateway.Get("name").Text() {
@@ -184,7 +185,8 @@ func (r *rollout) routesItself(routes []string) (own, decided bool) {
 		host = cluster.Get("host").Text()
 		port = strconv.FormatInt(cmp.Or(cluster.Get("port").Int(), cluster.Get("listen").Int()), 10)
 	}
-	if named, _, _ := net.SplitHostPort(greeting.Address(r.addresses[0])); host == "" || net.ParseIP(host).IsUnspecified() {
+	if host == "" || net.ParseIP(host).IsUnspecified() {
+		named, _, _ := net.SplitHostPort(greeting.Address(r.addresses[0]))
 		host = ""
 		if slices.ContainsFunc(routes, func(route string) bool { return strings.HasPrefix(greeting.Address(route), named+":") }) {
 			host = named
@@ -217,11 +219,12 @@ func (r *rollout) rememberServers() error {
 		next = roll.Remembered()
 	}
 	given := slice.Filter(slice.Map(r.urls(), servermemory.Address), func(at string) bool { return roll.Running[at] })
-	if len(r.servers) > 1 || len(roll.Call().Gaps) > 0 {
+	hasGaps := roll.HasGaps()
+	if len(r.servers) > 1 || hasGaps {
 		next.Addresses = sorted.Set(next.Addresses, given)
 	}
 	stated := r.rec.Stated
-	if len(roll.Brokers) > 0 && roll.Brokers[0].Connected.Hides && r.Servers > 1 && len(roll.Call().Gaps) == 0 {
+	if len(roll.Brokers) > 0 && roll.Brokers[0].Connected.Hides && r.Servers > 1 && !hasGaps {
 		stated = len(roll.Brokers[0].Servers)
 	}
 	if r.PlanOnly || !r.firstReach && next.Equal(r.rec.Servers) && stated == r.rec.Stated {

@@ -41,7 +41,7 @@ type server struct {
 	peers         []string
 	leaves        []census.Connection // its leaf node connections in the policy's accounts
 	joined        []census.Peer       // see askCluster
-	unlisted      error               // why those are not known
+	unlisted      error               // why leaves is not known
 }
 
 // String names the server for the user.
@@ -275,5 +275,5 @@ func (r *rollout) lacking() (names []string) {
 
 // everywhere reports whether every server has loaded the record's digest, which steps that cannot be undone wait for.
 func (r *rollout) everywhere() bool {
-	return len(r.servers) > 0 && len(r.lacking()) == 0 && len(r.roll().Call().Gaps) == 0
+	return len(r.servers) > 0 && len(r.lacking()) == 0 && !r.roll().HasGaps()
 }

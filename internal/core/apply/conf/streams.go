@@ -26,7 +26,7 @@ func (r *rollout) compareStores(url string) error {
 		Connect: func(_ context.Context, account, _ string, _ compile.Input) (*provision.Conn, error) {
 			return r.dial(url, r.accounts[account])
 		}}
-	if len(r.unreachable) > 0 && len(r.roll().Call().Gaps) > 0 { // the server will refuse too many replicas
+	if len(r.unreachable) > 0 && r.roll().HasGaps() { // the server will refuse too many replicas
 		space.Servers = 0
 	}
 	unasked := slices.DeleteFunc(slices.Clone(r.topology.Accounts), func(name string) bool {

@@ -203,8 +203,10 @@ func (r *rollout) noteSetBack(a *account, changes []string) {
 // compareServers refuses to push an account if a server's copy differs from the store's in claims that the policy does not manage.
 func (r *rollout) compareServers(a *account) error {
 	var unknown, behind []string
+	names := r.servers.Names()
 	for _, id := range sorted.Keys(a.held) {
-		held, server := a.held[id], r.servers.Names()[id]
+		held := a.held[id]
+		server := names[id]
 		if held.token == "" {
 			unknown = sorted.Set(unknown, []string{server})
 			continue

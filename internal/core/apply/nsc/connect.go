@@ -112,7 +112,7 @@ func (r *rollout) link(url string, login []nats.Option) (*accounts.Link, error) 
 
 // reachesAll reports whether there are servers, and every one of them has answered.
 func (r *rollout) reachesAll() bool {
-	return r.servers != nil && len(r.servers.Roll().Call().Gaps) == 0
+	return r.servers != nil && !r.servers.Roll().HasGaps()
 }
 
 // rememberServers stores what the next run must know of the servers. It leaves the rest of the record as it is on disk.

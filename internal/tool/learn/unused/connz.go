@@ -115,8 +115,7 @@ func (w *Watcher) broadcast(body []byte) {
 	}
 	askDirect := func() {
 		for _, nc := range c.direct {
-			name, _ := json.Marshal(nc.ConnectedServerName())
-			named := fmt.Appendf(nil, `{"server_name":%s,"exact_match":true,%s`, name, body[1:])
+			named := sysapi.ToServer(nc.ConnectedServerName(), body)
 			_ = sysapi.Send(nc, connz, reply, named) // its server then counts as silent
 		}
 	}
