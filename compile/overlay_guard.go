@@ -6,7 +6,9 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -212,19 +214,15 @@ func (g *guard) crossStream() []subject.Pattern {
 	return append(accountReach(), verbs(configVerbs)...)
 }
 
-// verbs returns the API subjects of the named verbs on any stream.
-func verbs(names []string) []subject.Pattern {
-	out := make([]subject.Pattern, len(names))
-	for i, name := range names {
-		out[i] = subject.Pattern(apiPrefix + name + ".>")
-	}
-	return out
+// verbs returns the subjects of some requests on any stream.
+func verbs(requests []*jsmodel.Request) []subject.Pattern {
+	return slice.Map(requests, func(r *jsmodel.Request) subject.Pattern { return r.On(">") })
 }
 
 // overlapping returns the intersection of p with the first of the patterns that it overlaps.
 func overlapping(p subject.Pattern, patterns []subject.Pattern) (subject.Pattern, bool) {
 	for _, q := range patterns {
-		if hit, ok := subject.Intersect(p, q); ok {
+		if hit, ok := subject.Intersect(p, q); ok && !onlyShort(p, q) {
 			return hit, true
 		}
 	}

@@ -59,6 +59,7 @@ other_shape(pattern, family) if {
 	startswith(pattern, "$JS.ACK.")
 	tokens := split(pattern, ".")
 	count(tokens) in {4, 5}
+	tokens[2] != "_" # the long format of a server without a domain
 	tokens[count(tokens) - 1] == ">"
 	every t in array.slice(tokens, 2, count(tokens) - 1) {
 		literal(t)

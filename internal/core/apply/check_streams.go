@@ -5,9 +5,11 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -93,12 +95,16 @@ type way struct {
 // ways lists the ways in which the user can read a store through the JetStream API.
 func (u *user) ways(s *store) []way {
 	var out []way
-	reader := deputy.NewReader(string(s.api("")), s.stream)
+	query := jsmodel.Query{Effects: jsmodel.Reads | jsmodel.Pulls, Stream: s.stream}
 	for _, g := range u.allows(subject.Pub) {
-		for _, r := range reader.Reads(&u.perms, subject.Allow(subject.Pub, g.Entry.Pattern)) {
+		inAPI, ok := subject.Intersect(g.Entry.Pattern, s.api(">"))
+		if !ok {
+			continue
+		}
+		for _, r := range jsmodel.Uses(&u.perms, subject.Allow(subject.Pub, inAPI), query) {
 			switch {
-			case r.Consumer == "":
-				out = append(out, way{r.Filter, g.Row, r.Usual})
+			case r.Does(jsmodel.Reads):
+				out = append(out, way{r.Filter, g.Row, true}, way{subject.Widen(r.Filter), g.Row, false})
 			case g.Row.Short == "consume" || g.Row.Short == "":
 				// An existing consumer delivers whatever its filter selects. Policy keys other than consume only pull from the user's own
 				// consumers.
@@ -142,7 +148,8 @@ func (u *user) readsStored(p subject.Pattern) *proof {
 				}
 			}
 		}
-		if found := u.some(subject.Pub, deputy.Configuring(string(s.api("")))...); found != nil {
+		configuring := slice.Map(jsmodel.With(jsmodel.Configures), func(r *jsmodel.Request) subject.Pattern { return s.api(r.Fill()) })
+		if found := u.some(subject.Pub, configuring...); found != nil {
 			return &proof{"configure a stream to capture " + p.Witness() + " and pass it on", found.row}
 		}
 	}

@@ -1,10 +1,12 @@
 package contract
 
 import (
+	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 )
 
 // Verb groups. An invariant can name a group in place of all its verbs.
@@ -26,58 +28,39 @@ type Verb struct {
 	Group   string
 }
 
-// verbs lists every API verb of nats-server 2.15 (jetstream_api.go), sorted by name.
-var verbs = []Verb{
-	{"account.info", "INFO", true, VerbMetadata},
-	{"account.purge", "ACCOUNT.PURGE", true, VerbAccountManage},
-	{"account.stream-cancel-move", "ACCOUNT.STREAM.CANCEL_MOVE", true, VerbAccountManage},
-	{"account.stream-move", "ACCOUNT.STREAM.MOVE", true, VerbAccountManage},
-	{"consumer.ack", "", false, VerbConsumerUse},
-	{"consumer.create", "CONSUMER.CREATE", false, VerbConsumerManage},
-	{"consumer.delete", "CONSUMER.DELETE", false, VerbConsumerManage},
-	{"consumer.info", "CONSUMER.INFO", false, VerbMetadata},
-	{"consumer.leader-stepdown", "CONSUMER.LEADER.STEPDOWN", false, VerbConsumerManage},
-	{"consumer.list", "CONSUMER.LIST", false, VerbMetadata},
-	{"consumer.names", "CONSUMER.NAMES", false, VerbMetadata},
-	{"consumer.next", "CONSUMER.MSG.NEXT", false, VerbConsumerUse},
-	{"consumer.pause", "CONSUMER.PAUSE", false, VerbConsumerManage},
-	{"consumer.peer-evacuate", "CONSUMER.PEER.EVACUATE", false, VerbConsumerManage},
-	{"consumer.peer-remove", "CONSUMER.PEER.REMOVE", false, VerbConsumerManage},
-	{"consumer.reset", "CONSUMER.RESET", false, VerbConsumerManage},
-	{"consumer.unpin", "CONSUMER.UNPIN", false, VerbConsumerManage},
-	{"meta.leader-stepdown", "META.LEADER.STEPDOWN", true, VerbAccountManage},
-	{"meta.rescue", "META.RESCUE", true, VerbAccountManage},
-	{"server.evacuate", "SERVER.EVACUATE", true, VerbAccountManage},
-	{"server.remove", "SERVER.REMOVE", true, VerbAccountManage},
-	{"stream.cancel-move", "STREAM.CANCEL_MOVE", false, VerbStreamManage},
-	{"stream.create", "STREAM.CREATE", false, VerbStreamManage},
-	{"stream.delete", "STREAM.DELETE", false, VerbStreamManage},
-	{"stream.direct-get", "DIRECT.GET", false, VerbStreamRead},
-	{"stream.info", "STREAM.INFO", false, VerbMetadata},
-	{"stream.leader-stepdown", "STREAM.LEADER.STEPDOWN", false, VerbStreamManage},
-	{"stream.list", "STREAM.LIST", true, VerbMetadata},
-	{"stream.msg-delete", "STREAM.MSG.DELETE", false, VerbStreamManage},
-	{"stream.msg-get", "STREAM.MSG.GET", false, VerbStreamRead},
-	{"stream.names", "STREAM.NAMES", true, VerbMetadata},
-	{"stream.peer-evacuate", "STREAM.PEER.EVACUATE", false, VerbStreamManage},
-	{"stream.peer-remove", "STREAM.PEER.REMOVE", false, VerbStreamManage},
-	{"stream.purge", "STREAM.PURGE", false, VerbStreamManage},
-	{"stream.restore", "STREAM.RESTORE", false, VerbStreamManage},
-	{"stream.snapshot", "STREAM.SNAPSHOT", false, VerbStreamRead},
-	{"stream.update", "STREAM.UPDATE", false, VerbStreamManage},
-}
+// verbs has each verb once, sorted by name.
+var verbs = func() []Verb {
+	byName := map[string]Verb{}
+	for _, r := range jsmodel.Requests {
+		if r.Verb != "" {
+			byName[r.Verb] = cmp.Or(byName[r.Verb], verbOf(r))
+		}
+	}
+	return sorted.Values(byName)
+}()
 
-// durableCreate is the legacy API subject of consumer.create.
-var durableCreate = Verb{"consumer.create", "CONSUMER.DURABLE.CREATE", false, VerbConsumerManage}
+func verbOf(r *jsmodel.Request) Verb {
+	v := Verb{Name: r.Verb, API: r.API, Account: !r.NamesStream()}
+	switch {
+	case r.Does(jsmodel.Inspects):
+		v.Group = VerbMetadata
+	case v.Account:
+		v.Group = VerbAccountManage
+	case r.Does(jsmodel.Pulls):
+		v.Group = VerbConsumerUse
+	case r.Does(jsmodel.Steers) || r.NamesConsumer():
+		v.Group = VerbConsumerManage
+	case r.Does(jsmodel.Reads):
+		v.Group = VerbStreamRead
+	default:
+		v.Group = VerbStreamManage
+	}
+	return v
+}
 
 // APIVerbs returns the verbs sorted by API subject. It includes the legacy durable create and omits acknowledgements. In a request, the
 // stream's name follows the subject of a verb that acts on a stream.
-func APIVerbs() []Verb {
-	out := append(slices.Clone(verbs), durableCreate)
-	out = slices.DeleteFunc(out, func(v Verb) bool { return v.API == "" })
-	slices.SortFunc(out, func(a, b Verb) int { return strings.Compare(a.API, b.API) })
-	return out
-}
+func APIVerbs() []Verb { return slice.Map(jsmodel.APIs, verbOf) }
 
 // Verbs returns the named verb, or the verbs of the named group. It returns nil for an unknown name.
 func Verbs(name string) []Verb {

@@ -31,7 +31,12 @@ func OfDomain(p Pattern) bool {
 		return false
 	}
 	t := p.Tokens()
-	return len(t) < 3 || t[2] == "API" || !slices.Contains([]string{"API", "ACK", "FC", "EVENT", "SNAPSHOT"}, t[1])
+	return len(t) < 3 || t[2] == "API" || !IsSubtree(t[1])
+}
+
+// IsSubtree reports whether the token after $JS has a meaning of its own, and so is not taken for a domain.
+func IsSubtree(token string) bool {
+	return slices.Contains([]string{"API", "ACK", "FC", "EVENT", "SNAPSHOT"}, token)
 }
 
 // otherTree reports whether p overlaps family only in theory: a JetStream domain would need the name of a stream or of a $JS subtree.

@@ -7,6 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/probe"
 )
@@ -85,7 +86,8 @@ func (s *surface) addPlane(name string, families []subject.Pattern) {
 }
 
 func (s *surface) addStore(st *deputy.Store) {
-	writes, requests := st.Captures, deputy.NewReader(subject.API, st.Stream).Requests
+	writes := st.Captures
+	requests := slice.Map(jsmodel.With(jsmodel.Reads|jsmodel.Pulls), func(r *jsmodel.Request) subject.Pattern { return r.On(st.Stream) })
 	hears := slices.DeleteFunc(slices.Clone(writes), func(p subject.Pattern) bool { return subject.CoveredBy(p, s.planes) })
 	for _, verb := range contract.APIVerbs() {
 		for _, api := range []string{subject.API, subject.DomainAPI} {

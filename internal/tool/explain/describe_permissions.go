@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -18,45 +19,46 @@ const (
 	answers = "acknowledges messages of"
 )
 
-// storeActions maps each subject prefix that is followed by a store's name to a verb.
-var storeActions = []struct {
-	prefix, kind, verb string
-	filter             int // position of the filter after the store's name, or 0
-}{
-	{"$KV.", "KV_", "writes", 1},
-	{"$O.", "OBJ_", "writes", 1},
-	{subject.API + "DIRECT.GET.", "", "reads", 1},
-	{subject.API + "STREAM.MSG.GET.", "", "reads", 0},
-	{subject.API + "CONSUMER.CREATE.", "", "reads", 2},
-	{subject.API + "CONSUMER.DURABLE.CREATE.", "", "reads", 0},
-	{subject.API + "CONSUMER.MSG.NEXT.", "", "pulls from CONSUMER of", 0},
-	{subject.API + "CONSUMER.DELETE.", "", "deletes CONSUMER of", 0},
-	{subject.API + "STREAM.CREATE.", "", "creates", 0},
-	{subject.API + "STREAM.UPDATE.", "", "reconfigures", 0},
-	{subject.API + "STREAM.DELETE.", "", "deletes", 0},
-	{subject.API + "STREAM.PURGE.", "", "purges", 0},
-	{subject.API + "STREAM.MSG.DELETE.", "", "deletes messages of", 0},
-	{subject.API + "STREAM.SNAPSHOT.", "", "backs up", 0},
-	{subject.API + "STREAM.RESTORE.", "", "restores", 0},
-	{subject.API + "STREAM.INFO.", "", looksAt, 0},
-	{subject.API + "CONSUMER.INFO.", "", looksAt, 0},
-	{subject.API + "CONSUMER.LIST.", "", looksAt, 0},
-	{subject.API + "CONSUMER.NAMES.", "", looksAt, 0},
-	{subject.LongAck, "", answers, 0},
-	{subject.Ack, "", answers, 0},
-	{"$JS.FC.*.*.", "", paces, 0},
-	{"$JS.FC.", "", paces, 0},
+// requestWords has the words for the requests that their effect does not describe well.
+var requestWords = map[string]string{
+	"consumer.next":     "pulls from CONSUMER of",
+	"consumer.delete":   "deletes CONSUMER of",
+	"stream.create":     "creates",
+	"stream.update":     "reconfigures",
+	"stream.delete":     "deletes",
+	"stream.purge":      "purges",
+	"stream.msg-delete": "deletes messages of",
+	"stream.snapshot":   "backs up",
+	"stream.restore":    "restores",
+}
+
+func wordsFor(r *jsmodel.Request) string {
+	switch {
+	case requestWords[r.Verb] != "":
+		return requestWords[r.Verb]
+	case r.Does(jsmodel.Acknowledges):
+		return answers
+	case r.Does(jsmodel.Reads | jsmodel.Pulls):
+		return "reads"
+	case r.Does(jsmodel.Inspects):
+		return looksAt
+	case r.Does(jsmodel.Paces):
+		return paces
+	case r.NamesConsumer():
+		return "manages CONSUMER of"
+	}
+	return "manages"
 }
 
 // globalActions describes the subjects that name no store.
 var globalActions = map[subject.Pattern]action{
-	">":                          {verb: "publishes to", object: "every subject, the JetStream API included"},
-	"$JS.>":                      {verb: "reads, changes and deletes", object: "any stream or bucket"},
-	subject.API + ">":            {verb: "reads, changes and deletes", object: "any stream or bucket"},
-	subject.API + "STREAM.LIST":  {verb: "asks for", object: "the list of streams"},
-	subject.API + "STREAM.NAMES": {verb: "asks for", object: "the list of streams"},
-	subject.API + "INFO":         {verb: "asks for", object: "JetStream usage"},
-	doctor.SubjectUserInfo:       {verb: "asks for", object: "its own permissions"},
+	">":                      {verb: "publishes to", object: "every subject, the JetStream API included"},
+	"$JS.>":                  {verb: "reads, changes and deletes", object: "any stream or bucket"},
+	subject.API + ">":        {verb: "reads, changes and deletes", object: "any stream or bucket"},
+	jsmodel.StreamList.On():  {verb: "asks for", object: "the list of streams"},
+	jsmodel.StreamNames.On(): {verb: "asks for", object: "the list of streams"},
+	jsmodel.AccountInfo.On(): {verb: "asks for", object: "JetStream usage"},
+	doctor.SubjectUserInfo:   {verb: "asks for", object: "its own permissions"},
 }
 
 // action is a permission in words: "reads", "bucket sessions", " (keys alice.>)".
@@ -64,22 +66,32 @@ type action struct{ verb, object, part string }
 
 func wild(token string) bool { return token == "*" || token == ">" }
 
-func publishing(p subject.Pattern) action {
-	for _, row := range storeActions {
-		rest, ok := strings.CutPrefix(string(p), row.prefix)
-		if !ok {
-			continue
-		}
-		tokens, consumer, filter := strings.Split(rest, "."), "any consumer", ">"
-		if len(tokens) > 1 && !wild(tokens[1]) {
-			consumer = "consumer " + tokens[1]
-		}
-		if row.filter > 0 && len(tokens) > row.filter {
-			filter = strings.Join(tokens[row.filter:], ".")
-		}
-		return onStore(strings.Replace(row.verb, "CONSUMER", consumer, 1), row.kind+tokens[0], filter)
+// publishing describes what a publish grant does.
+func publishing(may *inventory.Powers, g subject.Grant) (actions []action) {
+	if global, ok := globalActions[g.Pattern]; ok {
+		return []action{global}
 	}
-	return cmp.Or(globalActions[p], action{verb: "publishes to", object: string(p)})
+	for root, kind := range map[string]string{"$KV.": "KV_", "$O.": "OBJ_"} {
+		if rest, ok := strings.CutPrefix(string(g.Pattern), root); ok {
+			name, keys, _ := strings.Cut(rest, ".")
+			return []action{onStore("writes", kind+name, cmp.Or(keys, ">"))}
+		}
+	}
+	for _, u := range jsmodel.Uses(&may.Permissions, g, jsmodel.Query{Effects: jsmodel.AnyEffect, Stream: "*", Domains: []string{may.Domain}}) {
+		consumer := "consumer " + u.Consumer
+		if wild(u.Consumer) {
+			consumer = "any consumer"
+		}
+		d := onStore(strings.Replace(wordsFor(u.Request), "CONSUMER", consumer, 1), u.Stream, string(u.Filter))
+		if u.API != "" && u.Domain != "" {
+			d.object += " in domain " + u.Domain
+		}
+		actions = append(actions, d)
+	}
+	if actions == nil || !strings.HasPrefix(string(g.Pattern), "$JS.") {
+		actions = append(actions, action{verb: "publishes to", object: string(g.Pattern)})
+	}
+	return actions
 }
 
 func onStore(verb, stream, filter string) action {
@@ -113,7 +125,7 @@ func allActions(may *inventory.Powers, inbox string) (all []action) {
 		switch _, live := may.Reaches(g, ">"); {
 		case !live:
 		case g.Dir == subject.Pub:
-			all = slice.AppendNew(all, publishing(g.Pattern))
+			all = slice.AppendNew(all, publishing(may, g)...)
 		case g.String() != inbox+".>":
 			all = slice.AppendNew(all, action{verb: "subscribes to", object: entryWords(may.Admits(g), g.Queue)})
 			if e, ok := subject.Closing(g.Entry); ok {

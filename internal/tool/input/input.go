@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
@@ -31,7 +32,8 @@ type Input struct {
 
 	NscThrough string // precedes nsc in suggested commands
 
-	hits map[any][]checks.Hit // see [Input.HitsOf]
+	domains []string             // see [User.Domains]
+	hits    map[any][]checks.Hit // see [Input.HitsOf]
 }
 
 // HitsOf returns what the audit's checks find in a server. They run once, however many lines of a log ask.
@@ -111,6 +113,7 @@ func (s *Input) read(cfg audit.Config, paths []string) (err error) {
 		}
 	}
 	for _, server := range s.Estate.Servers {
+		s.domains = slice.AppendNew(s.domains, server.Domain)
 		for _, u := range server.Users { // includes users whose permissions are an unset variable
 			s.Users = append(s.Users, s.configured(u))
 		}

@@ -59,6 +59,9 @@ func (s *Input) configured(of *inventory.User) *User {
 // Known reports whether the files contain the user's permissions.
 func (u *User) Known() bool { return u.May != nil && !u.May.Unknown }
 
+// Domains returns the JetStream domains of the servers in the user's input.
+func (u *User) Domains() []string { return u.given.domains }
+
 // Space returns the space that the user claims, or "".
 func (u *User) Space() string {
 	if u.Set != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -26,7 +27,7 @@ type Call struct {
 
 // OnConsumer reports whether the subject of the verb names a consumer.
 func (c Call) OnConsumer() bool {
-	return c.Verb == Ack || strings.HasPrefix(c.Verb, "CONSUMER.") && c.Verb != "CONSUMER.LIST" && c.Verb != "CONSUMER.NAMES"
+	return c.Verb == Ack || slices.ContainsFunc(jsmodel.Forms(c.Verb), (*jsmodel.Request).NamesConsumer)
 }
 
 // Subject is where the request is published.
@@ -38,7 +39,8 @@ func (c Call) Subject() string {
 	if c.OnConsumer() {
 		tokens = append(tokens, c.Consumer)
 	}
-	if c.Verb == "CONSUMER.CREATE" && c.Consumer != "" || c.Verb == "DIRECT.GET" {
+	unnamed := c.OnConsumer() && c.Consumer == ""
+	if slices.ContainsFunc(jsmodel.Forms(c.Verb), (*jsmodel.Request).NamesFilter) && !unnamed {
 		tokens = append(tokens, c.Filter)
 	}
 	return strings.Join(slices.DeleteFunc(tokens, func(t string) bool { return t == "" }), ".")

@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
@@ -41,13 +42,14 @@ func (x *search) unchecked() (lines []string) {
 // target's name in an account that is not known to have the target.
 // A grant for any stream counts only if no stream is declared at all.
 func (x *search) undeclared(near func(account string) bool) []string {
-	names, anyStream := map[string]bool{}, &target{stream: "*"}
+	names := map[string]bool{}
 	for _, u := range x.given.Users {
 		if !u.Known() || u.May.NoJetStream || x.plain[u.AccountID] {
 			continue
 		}
 		for g := range u.May.Allows(subject.Pub) {
-			for _, name := range anyStream.reader(apiOf(g)).Streams(&u.May.Permissions, g) {
+			for _, use := range jsmodel.Uses(&u.May.Permissions, g, jsmodel.Query{Effects: jsmodel.Reads | jsmodel.Pulls}) {
+				name := use.Stream
 				s := x.flows.Streams[travel.Place{Account: u.AccountID, Stream: name}]
 				other := name != x.target.stream && near(u.AccountID) && (s == nil || s.Unsure) && (name != "*" || len(x.declared) == 0)
 				if other || name == x.target.stream && x.asked(u.AccountID) && !x.holds(x.target, u.AccountID) {

@@ -8,9 +8,11 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
@@ -223,7 +225,7 @@ func (m markers) explain(h *Grantee) *Grantee {
 func (x *search) guesses(users []*input.User, m markers, more []subject.Pattern) (all []map[string]string) {
 	for _, u := range users {
 		for _, g := range u.Granted() {
-			for _, asked := range append(x.shapes(apiOf(g)), more...) {
+			for _, asked := range append(x.shapes(jsmodel.Root(g.Pattern)), more...) {
 				values := map[string]string{}
 				if m.fit(string(g.Pattern), string(asked), values) && len(values) > 0 &&
 					!slices.ContainsFunc(all, func(old map[string]string) bool { return maps.Equal(old, values) }) {
@@ -239,7 +241,8 @@ func (x *search) guesses(users []*input.User, m markers, more []subject.Pattern)
 func (x *search) shapes(api string) []subject.Pattern {
 	shapes := slices.Concat(x.target.parts, x.target.names)
 	for _, t := range append([]*target{x.target}, x.target.copies...) {
-		for _, request := range append([]subject.Pattern{subject.Pattern(api + ">")}, t.reader(api).Requests...) {
+		reads := slice.Map(jsmodel.With(jsmodel.Reads), func(r *jsmodel.Request) subject.Pattern { return r.Below(api, t.stream) })
+		for _, request := range append([]subject.Pattern{subject.Pattern(api + ">")}, reads...) {
 			if prefix, ok := strings.CutSuffix(string(request), ">"); ok && t.stream != "" {
 				for _, part := range t.parts {
 					shapes = append(shapes, subject.Pattern(prefix)+part)

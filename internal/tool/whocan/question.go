@@ -79,7 +79,6 @@ type target struct {
 	parts    []subject.Pattern // the subjects that are asked about
 	whole    bool              // the question is about the whole store
 	captures bool              // the store's subjects are known
-	readers  map[string]deputy.Reader
 
 	// The remaining fields are set by [search.surround].
 	copies   []*target                         // other declared streams that hold some of its messages
@@ -179,18 +178,6 @@ func (x *search) storedIn(stream string, chosen func(account string) bool) (stor
 		}
 	}
 	return stored
-}
-
-func (t *target) reader(api string) deputy.Reader {
-	r, ok := t.readers[api]
-	if !ok {
-		if t.readers == nil {
-			t.readers = map[string]deputy.Reader{}
-		}
-		r = deputy.NewReader(api, t.stream)
-		t.readers[api] = r
-	}
-	return r
 }
 
 // within returns the parts of the patterns that p matches.

@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
@@ -161,7 +162,7 @@ func (x *search) hasStreams(u *input.User, v travel.View) bool {
 	}
 	// An account without JetStream may still reach a domain behind a leaf node.
 	return !x.plain[v.Account] || slices.ContainsFunc(v.May.Pub.Allow, func(e subject.Entry) bool {
-		return subject.Covers(subject.DomainAPI+">", e.Pattern)
+		return jsmodel.Root(e.Pattern) != subject.API
 	})
 }
 
@@ -187,7 +188,7 @@ func (x *search) waysOf(u *input.User, views []travel.View) (ways []Way) {
 			x.reading(p, streams)
 		}
 		for _, w := range p.ways {
-			if x.target.stream != "" && x.remote[v.Account] && apiOf(w.grant) == subject.API && x.holds(x.target, v.Account) {
+			if x.target.stream != "" && x.remote[v.Account] && jsmodel.Root(w.grant.Pattern) == subject.API && x.holds(x.target, v.Account) {
 				w.Kind, w.How = viaServer, "reach it only if a server outside these files has JetStream"
 			}
 			w.Account = cmp.Or(x.names[v.Account], v.Account)
@@ -234,7 +235,11 @@ func (x *search) reading(p *wayFinder, streams bool) {
 		}
 	}
 	if t.near[p.Account] || x.holds(t, p.Account) {
-		p.requests(viaConfig, "configure a stream that copies it", deputy.Configuring)
+		p.requests(viaConfig, "configure a stream that copies it", jsmodel.Configures, "*")
+		if p.ways == nil && t.stream != "" {
+			p.inOtherDomains(jsmodel.Reads|jsmodel.Pulls, t.stream)
+			p.inOtherDomains(jsmodel.Configures, "*")
+		}
 	}
 }
 
@@ -243,7 +248,8 @@ func (x *search) writing(p *wayFinder, streams bool) {
 	if x.isAt(p.View) && (t.stream == "" || streams || x.subjects != nil) && (t.captures || unlimited(p.May, subject.Pub)) {
 		p.subjects(viaGrant, "publish", subject.Pub, t.parts)
 	}
-	if t.stream != "" && streams && p.Stream == "" && !p.Entrance && x.holds(t, p.Account) {
+	asksStore := t.stream != "" && streams && p.Stream == "" && !p.Entrance && x.holds(t, p.Account)
+	if asksStore {
 		p.changes(t)
 	}
 	switch stream := x.flows.Streams[p.Place]; {
@@ -256,6 +262,9 @@ func (x *search) writing(p *wayFinder, streams bool) {
 			// A server with JetStream also answers an account without it, with an error.
 			return streams || class == contract.DeputySystem || class == contract.DeputyAPI && x.jetStream
 		})
+	}
+	if asksStore && p.ways == nil {
+		p.inOtherDomains(jsmodel.Deletes, t.stream)
 	}
 }
 

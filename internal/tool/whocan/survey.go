@@ -21,8 +21,6 @@ type Survey struct {
 	partial []string
 	search  *search
 	areas   map[string]*area // keyed by account id
-	forms   []subject.Pattern
-	verbs   subject.Index // indexes forms
 }
 
 // Person is a user with all its credentials, or a profile for which no user is listed.
@@ -40,7 +38,6 @@ func NewSurvey(s *input.Input) *Survey {
 	for _, gap := range v.search.flows.Gaps {
 		v.OtherLogins = append(v.OtherLogins, gap.Why)
 	}
-	v.indexVerbs()
 	seen, listed := map[string]*Person{}, map[string]bool{}
 	for _, u := range s.Users {
 		listed[u.Profile] = true

@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
@@ -56,7 +57,7 @@ func (v *Survey) divide(in *presence) {
 	for g := range in.view.May.Allows(subject.Dirs[:]...) {
 		alone := presence{user: in.user, view: withGrants(in.view, g)}
 		p := &wayFinder{View: alone.view, user: in.user}
-		p.requests(viaConfig, "", deputy.Configuring)
+		p.requests(viaConfig, "", jsmodel.Configures, "*")
 		if p.ways != nil && !configures || v.isGeneral(a, alone, g) { // one grant to configure streams gives what all of them give
 			in.general, configures = append(in.general, g), configures || p.ways != nil
 			continue
@@ -72,7 +73,8 @@ func (v *Survey) isGeneral(a *area, alone presence, g subject.Grant) bool {
 	t, p := v.Things[a.streams].target, &wayFinder{View: alone.view, user: alone.user}
 	p.overhears(t)
 	p.changes(t)
-	return p.ways != nil || len(v.search.overheard(alone.user, p.May, g)) > 0 || p.May.Admits(g) == ">" || g.Dir == subject.Pub && t.reader(apiOf(g)).Reads(p.May, g) != nil
+	p.inOtherDomains(jsmodel.AnyEffect, "*")
+	return p.ways != nil || len(v.search.overheard(alone.user, p.May, g)) > 0 || p.May.Admits(g) == ">" || len(apiReads(p.May, g, t.stream)) > 0
 }
 
 // withGrants returns a view that has the same denies, but only these allow entries.
@@ -160,13 +162,14 @@ func (v *Survey) named(a *area, may *subject.Permissions) (found []int) {
 		}
 	}
 	for g := range may.Allows(subject.Pub) {
-		api := apiOf(g)
+		api := jsmodel.Root(g.Pattern)
 		if keys, ok := subject.Intersect(g.Pattern, subject.Pattern(api+"$KV.>")); ok && api != subject.API {
 			found = append(found, a.bySubject.Overlapping(keys[len(api):])...)
 		}
-		for _, read := range v.Things[a.streams].target.reader(api).Reads(may, g) {
-			if found = append(found, a.near...); read.Filter != ">" {
-				found = slices.Concat(found, a.bySubject.Overlapping(read.Filter), a.withoutSubjects)
+		for _, read := range apiReads(may, g, unnamedStream) {
+			found = append(found, a.near...)
+			if read.Filter != ">" {
+				found = slices.Concat(found, a.bySubject.Overlapping(subject.Widen(read.Filter)), a.withoutSubjects)
 			}
 		}
 	}
@@ -227,15 +230,17 @@ func meansOf(w Way, soFar Means) Means {
 	return Copies
 }
 
-func (in presence) manages(t *target) Means {
-	by := func(means Means, verbs ...string) Means {
-		p := &wayFinder{View: in.view, user: in.user}
-		if p.requests(viaGrant, howChanges, t.managing(verbs...)); len(p.ways) == 0 {
-			return 0
+func (in presence) manages(t *target) (means Means) {
+	for g := range in.view.May.Allows(subject.Pub) {
+		for _, u := range jsmodel.Uses(in.view.May, g, jsmodel.Query{Effects: jsmodel.Deletes, Stream: t.stream}) {
+			if u.Does(jsmodel.Configures) {
+				means |= Changes
+			} else {
+				means |= Deletes
+			}
 		}
-		return means
 	}
-	return by(Deletes, "PURGE", "MSG.DELETE", "DELETE") | by(Changes, "UPDATE")
+	return means
 }
 
 // copiesAnywhere reports whether the user can have stored messages sent to a subject of its choice.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
-	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -61,7 +61,7 @@ func (v *Survey) FindThings(general func(*Person, subject.Pattern) subject.Patte
 					continue
 				}
 				for g := range in.May.Written() {
-					if name := v.streamOf(g); name != "" && streams && x.declared[name] == nil {
+					if name := streamOf(g); name != "" && streams && x.declared[name] == nil {
 						v.addStream(a, name)
 					}
 					if _, ok := in.May.Reaches(g, g.Pattern); ok && !g.Deny && isApplication(g.Pattern) {
@@ -166,32 +166,21 @@ func isApplication(p subject.Pattern) bool {
 		!strings.HasPrefix(string(p), inventory.ProofPrefix)
 }
 
-// indexVerbs indexes the API requests that name a stream, without the API prefix. The final ">" marks the position of the name.
-func (v *Survey) indexVerbs() {
-	for _, verb := range contract.APIVerbs() {
-		if !verb.Account {
-			form := subject.Pattern(verb.API + ".>")
-			v.verbs.Add(form, len(v.forms))
-			v.forms = append(v.forms, form)
-		}
-	}
-}
-
 // streamOf returns the stream that an entry names, or "".
-func (v *Survey) streamOf(g subject.Grant) string {
-	rest, request := strings.CutPrefix(string(g.Pattern), apiOf(g))
+func streamOf(g subject.Grant) string {
+	rest := strings.TrimPrefix(string(g.Pattern), jsmodel.Root(g.Pattern))
 	tokens := strings.Split(rest, ".")
 	for _, kind := range []string{"kv", "object"} {
 		if strings.HasPrefix(rest, kinds[kind].subjects) && len(tokens) > 2 && subject.IsToken(tokens[1]) {
 			return kinds[kind].stream + tokens[1]
 		}
 	}
-	if !request || g.Dir != subject.Pub {
+	if !strings.HasPrefix(string(g.Pattern), "$JS.") {
 		return ""
 	}
-	for _, i := range v.verbs.Overlapping(subject.Pattern(rest)) {
-		if at := v.forms[i].NumTokens() - 1; at < len(tokens) && subject.IsToken(tokens[at]) {
-			return tokens[at]
+	for _, u := range jsmodel.Uses(&subject.Permissions{}, g, jsmodel.Query{Effects: jsmodel.AnyEffect, Stream: "*"}) {
+		if u.API != "" && u.Stream != "*" {
+			return u.Stream
 		}
 	}
 	return ""
@@ -203,7 +192,7 @@ func (v *Survey) Named(p *Person, entry subject.Pattern) []int {
 	if a == nil || entry == ">" {
 		return nil
 	}
-	if i, ok := a.byStream[v.streamOf(subject.Allow(subject.Pub, entry))]; ok {
+	if i, ok := a.byStream[streamOf(subject.Allow(subject.Pub, entry))]; ok {
 		return []int{i}
 	}
 	return slices.DeleteFunc(a.bySubject.Overlapping(entry), func(i int) bool { return v.Things[i].Kind == Subject })

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
-	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
@@ -57,7 +57,8 @@ type Finding struct {
 func List(s *input.Input, findings []audit.Finding) *Users {
 	l := &Users{Schema: "cotalctl/users/v1", Users: []*Row{}, Partial: partial(s), now: s.Now, total: len(s.Users)}
 	l.Notes = append([]string{}, slices.Concat(otherLogins(s), duplicateJWTs(s))...)
-	names, gravest, anyStream := accountNames(s), gravestFindings(s, findings), &target{stream: "*"}
+	names := accountNames(s)
+	gravest := gravestFindings(s, findings)
 	remote, unsure := remoteStreams(s), []string{}
 	for _, u := range s.Users {
 		r := &Row{User: u.Called, Account: names[u.AccountID], Profile: problem.Redact(u.Profile), Refused: u.Refused(), Login: login(u),
@@ -69,7 +70,7 @@ func List(s *input.Input, findings []audit.Finding) *Users {
 		}
 		if r.Known {
 			r.readWrites(u)
-			if r.readReads(u, anyStream, remote[u.AccountID]) {
+			if r.readReads(u, remote[u.AccountID]) {
 				unsure = deputy.Union(unsure, r.Account)
 			}
 		}
@@ -183,17 +184,17 @@ func (r *Row) readWrites(u *input.User) {
 }
 
 // readReads fills r.Reads. It reports whether it omitted streams that only another server could have.
-func (r *Row) readReads(u *input.User, anyStream *target, remote bool) (unsure bool) {
+func (r *Row) readReads(u *input.User, remote bool) (unsure bool) {
 	if _, hears := u.May.MaySome(subject.Sub, ">"); !hears || u.May.NoJetStream || u.May.System {
 		return false
 	}
 	for g := range u.May.Allows(subject.Pub) {
-		for _, stream := range anyStream.reader(apiOf(g)).Streams(&u.May.Permissions, g) {
-			if apiOf(g) == subject.API && (remote || u.Account != nil && u.Account.NoJetStream) {
+		for _, use := range apiReads(&u.May.Permissions, g, "*") {
+			if use.Domain == "" && (remote || u.Account != nil && u.Account.NoJetStream) {
 				unsure = remote
 				continue
 			}
-			kind, name := kindOf(stream)
+			kind, name := kindOf(use.Stream)
 			r.Reads = append(r.Reads, hide(u, strings.TrimPrefix(kind+":"+name, "stream:")))
 		}
 	}
@@ -204,16 +205,12 @@ func (r *Row) readReads(u *input.User, anyStream *target, remote bool) (unsure b
 
 // writes reports whether a publish grant does more than read, acknowledge or ask the server about its user.
 func writes(may *subject.Permissions, g subject.Grant) bool {
-	families := []subject.Pattern{">"}
-	if strings.HasPrefix(string(g.Pattern), "$JS.") {
-		api := apiOf(g)
-		families = []subject.Pattern{subject.Pattern(api + "$KV.>")}
-		for _, verb := range contract.Verbs(contract.VerbStreamManage) {
-			families = append(families, subject.Pattern(api+verb.API+".>"))
-		}
+	if !strings.HasPrefix(string(g.Pattern), "$JS.") {
+		return may.CanReach(g, ">") && g.Pattern != "$SYS.REQ.USER.INFO"
 	}
-	_, ok := may.ReachesAny(g, families...)
-	return ok && g.Pattern != "$SYS.REQ.USER.INFO"
+	uses := jsmodel.Uses(may, g, jsmodel.Query{Effects: jsmodel.Configures | jsmodel.Deletes | jsmodel.Moves, Stream: "*"})
+	manages := slices.ContainsFunc(uses, func(u jsmodel.Use) bool { return u.Consumer == "" })
+	return manages || may.CanReach(g, subject.Pattern(jsmodel.Root(g.Pattern)+"$KV.>"))
 }
 
 // Expiring keeps the users that expire within d or have expired. A JWT is left out if the same user has one that works for longer.

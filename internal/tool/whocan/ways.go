@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
@@ -68,6 +69,11 @@ type wayFinder struct {
 	streams map[travel.Place]*travel.Stream // may be nil
 }
 
+// uses returns the requests on a stream, or on any for "*", that a grant admits and that have one of the effects.
+func (p *wayFinder) uses(g subject.Grant, effects jsmodel.Effect, stream string) []jsmodel.Use {
+	return jsmodel.Uses(p.May, g, jsmodel.Query{Effects: effects, Stream: stream, Domains: p.user.Domains()})
+}
+
 func (p *wayFinder) add(kind, how string, g subject.Grant, only string) {
 	via, through := describe(p.View)
 	if kind == viaGrant {
@@ -103,28 +109,40 @@ func (p *wayFinder) subjects(kind, how string, dir subject.Dir, parts []subject.
 	}
 }
 
-// requests adds the grants that reach any of the given families of API subjects.
-func (p *wayFinder) requests(kind, how string, families func(api string) []subject.Pattern) {
-	local := families(subject.API)
+// requests adds the grants that admit a request with an effect on a stream.
+func (p *wayFinder) requests(kind, how string, effect jsmodel.Effect, stream string) {
 	for g := range p.May.Allows(subject.Pub) {
-		list := local
-		if api := apiOf(g); api != subject.API {
-			list = families(api)
-		}
-		if _, ok := p.May.ReachesAny(g, list...); ok {
+		if p.uses(g, effect, stream) != nil {
 			p.add(kind, how, g, "")
 		}
 	}
 }
 
-// apiOf returns the JetStream API prefix of the domain that a grant names, or else the local prefix.
-func apiOf(g subject.Grant) string {
-	rest, ok := strings.CutPrefix(string(g.Pattern), "$JS.")
-	if domain, _, _ := strings.Cut(rest, "."); ok && domain != "API" && subject.OfDomain(g.Pattern) &&
-		(subject.IsToken(domain) || strings.HasPrefix(rest, "*.API.")) {
-		return "$JS." + domain + ".API."
+// inOtherDomains adds the grants that reach a stream only through a wildcard in the place of a domain.
+func (p *wayFinder) inOtherDomains(effects jsmodel.Effect, stream string) {
+	for g := range p.May.Allows(subject.Pub) {
+		if jsmodel.InAnyDomain(p.May, g, jsmodel.Query{Effects: effects, Stream: stream}) {
+			p.add(viaServer, "reach it only from a server in another JetStream domain", g, "")
+		}
 	}
-	return subject.API
+}
+
+// apiReads returns the API requests with which a grant gets messages of a stream, or of any for "*".
+func apiReads(may *subject.Permissions, g subject.Grant, stream string) []jsmodel.Use {
+	uses := jsmodel.Uses(may, g, jsmodel.Query{Effects: jsmodel.Reads | jsmodel.Pulls, Stream: stream})
+	return slices.DeleteFunc(uses, func(u jsmodel.Use) bool { return u.Does(jsmodel.Acknowledges) })
+}
+
+func howReads(r *jsmodel.Request) string {
+	switch {
+	case r.Does(jsmodel.Pulls):
+		return "pull from a consumer"
+	case r.Does(jsmodel.Steers):
+		return "create a consumer"
+	case r == jsmodel.Snapshot:
+		return "take a snapshot"
+	}
+	return "get messages"
 }
 
 func join(patterns []subject.Pattern) string {
@@ -141,27 +159,39 @@ func limit(asked, reached []subject.Pattern) string {
 // reads adds the ways to get a target's messages from the JetStream API.
 func (p *wayFinder) reads(kind string, t *target) {
 	for g := range p.May.Allows(subject.Pub) {
-		for _, r := range t.reader(apiOf(g)).Reads(p.May, g) {
-			reached := within(t.parts, r.Filter)
-			selected, declared := p.selected(t, r.Consumer)
-			switch {
-			case reached == nil || declared && selected == nil:
-			case t.stream == unnamedStream && r.Filter != ">": // a grant with a filter cannot apply to every stream
-			case r.Consumer != "" && p.pinned(t, g, r.Consumer):
-			case !p.hears():
-				p.add(viaReply, "have its messages sent to another subject; they may subscribe to nothing themselves", g, "")
-			case declared:
-				p.add(kind, "pull from consumer "+r.Consumer+" of "+t.stream, g, limit(t.parts, selected))
-			case r.Consumer != "" && !t.whole:
-				p.add(viaConsumer, "pull from a consumer of "+t.stream+", if one selects it", g, "")
-			case r.Consumer != "":
-				p.add(kind, r.How, g, onlySelected)
-			case kind == viaStream:
-				p.add(kind, "read it from stream "+t.stream, g, limit(t.parts, reached))
-			default:
-				p.add(kind, r.How, g, limit(t.parts, reached))
+		for _, u := range apiReads(p.May, g, t.stream) {
+			p.read(kind, t, g, u)
+			if wide := subject.Widen(u.Filter); wide != u.Filter {
+				u.Filter = wide
+				p.read(kind, t, g, u)
 			}
 		}
+	}
+}
+
+func (p *wayFinder) read(kind string, t *target, g subject.Grant, u jsmodel.Use) {
+	pulled := ""
+	if u.Does(jsmodel.Pulls) {
+		pulled = u.Consumer
+	}
+	reached := within(t.parts, u.Filter)
+	selected, declared := p.selected(t, pulled)
+	switch {
+	case reached == nil || declared && selected == nil:
+	case t.stream == unnamedStream && u.Filter != ">": // a grant with a filter cannot apply to every stream
+	case pulled != "" && p.pinned(t, g, pulled):
+	case !p.hears():
+		p.add(viaReply, "have its messages sent to another subject; they may subscribe to nothing themselves", g, "")
+	case declared:
+		p.add(kind, "pull from consumer "+pulled+" of "+t.stream, g, limit(t.parts, selected))
+	case pulled != "" && !t.whole:
+		p.add(viaConsumer, "pull from a consumer of "+t.stream+", if one selects it", g, "")
+	case pulled != "":
+		p.add(kind, howReads(u.Request), g, onlySelected)
+	case kind == viaStream:
+		p.add(kind, "read it from stream "+t.stream, g, limit(t.parts, reached))
+	default:
+		p.add(kind, howReads(u.Request), g, limit(t.parts, reached))
 	}
 }
 
@@ -182,7 +212,7 @@ func (p *wayFinder) pinned(t *target, g subject.Grant, consumer string) bool {
 	if p.user.Profile == "" || !subject.IsToken(consumer) {
 		return false
 	}
-	_, ok := p.May.MaySome(subject.Pub, subject.Pattern(apiOf(g)+"CONSUMER.CREATE."+t.stream+"."+consumer+".>"))
+	_, ok := p.May.MaySome(subject.Pub, jsmodel.CreateFiltered.Below(jsmodel.Root(g.Pattern), t.stream, consumer))
 	return ok
 }
 
@@ -193,15 +223,11 @@ func (p *wayFinder) hears() bool {
 
 // overhears adds the ways to see what other clients read from a stream.
 func (p *wayFinder) overhears(t *target) {
-	ack, long := subject.Pattern(subject.Ack+t.stream+".*.*.*.*.*.*"), subject.Pattern(subject.LongAck+t.stream+".>")
 	for g := range p.May.Allows(subject.Pub) {
-		if !p.May.CanReach(g, ack) && !subject.Covers(long, g.Pattern) {
-			continue
-		}
-		_, rest, _ := strings.Cut(string(g.Pattern), "."+t.stream+".")
-		consumer, _, _ := strings.Cut(rest, ".")
-		if t.whole || !p.pinned(t, g, consumer) {
-			p.add(viaConsumer, "ask a consumer for its next message with an acknowledgement", g, "")
+		for _, u := range p.uses(g, jsmodel.Acknowledges, t.stream) {
+			if t.whole || !p.pinned(t, g, u.Consumer) {
+				p.add(viaConsumer, "ask a consumer for its next message with an acknowledgement", g, "")
+			}
 		}
 	}
 	for g := range p.May.Allows(subject.Sub) {
@@ -211,26 +237,16 @@ func (p *wayFinder) overhears(t *target) {
 	}
 }
 
-// managing returns the requests with these verbs for the target's stream.
-func (t *target) managing(verbs ...string) func(api string) []subject.Pattern {
-	return func(api string) (list []subject.Pattern) {
-		for _, verb := range verbs {
-			list = append(list, subject.Pattern(api+"STREAM."+verb+"."+t.stream))
-		}
-		return list
-	}
-}
-
 // changes adds the ways to write a store other than publishing on its subjects.
 func (p *wayFinder) changes(t *target) {
-	p.requests(viaGrant, howChanges, t.managing("PURGE", "MSG.DELETE", "UPDATE", "DELETE"))
-	if kind, _ := kindOf(t.stream); kind == "kv" {
-		p.requests(viaGrant, "publish through a domain", func(api string) []subject.Pattern {
-			if api == subject.API {
-				return nil
-			}
-			return []subject.Pattern{subject.Pattern(api) + t.parts[0]}
-		})
+	p.requests(viaGrant, howChanges, jsmodel.Deletes, t.stream)
+	if kind, _ := kindOf(t.stream); kind != "kv" {
+		return
+	}
+	for g := range p.May.Allows(subject.Pub) {
+		if root := jsmodel.Root(g.Pattern); root != subject.API && p.May.CanReach(g, subject.Pattern(root)+t.parts[0]) {
+			p.add(viaGrant, "publish through a domain", g, "")
+		}
 	}
 }
 
@@ -286,15 +302,21 @@ func (p *wayFinder) has(kind string) bool {
 
 // repeats is a fast path for the most common grants. It reports whether g can be skipped, because all kinds of Way that it could add were found.
 func (p *wayFinder) repeats(g subject.Grant) bool {
-	return p.has(viaReply) && (strings.HasPrefix(string(g.Pattern), subject.Ack) && !subject.OfDomain(g.Pattern) ||
-		p.has(viaDeliver) && strings.HasPrefix(string(g.Pattern), subject.API+"CONSUMER."))
+	if !p.has(viaReply) {
+		return false
+	}
+	if strings.HasPrefix(string(g.Pattern), subject.Ack) {
+		return !subject.OfDomain(g.Pattern)
+	}
+	r, _ := jsmodel.Named(g.Pattern)
+	return r != nil && p.has(viaDeliver) && !r.Does(jsmodel.Configures)
 }
 
 func deputyWay(power deputy.Power) (kind, how string) {
 	switch class := power.Class; {
 	case class == contract.DeputyConfig:
 		return viaConfig, "configure a stream that republishes there"
-	case class == contract.DeputySnapshot, class == contract.DeputyStored && strings.Contains(power.Request, ".CREATE"):
+	case class == contract.DeputySnapshot, class == contract.DeputyStored && power.Delivers():
 		return viaDeliver, "have stored messages delivered there"
 	}
 	return viaReply, howReply

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -71,7 +72,7 @@ func rawGrants(s *Set) (hits []Hit) {
 			h.Brief = "reaches all of $SYS"
 		} else if h.Grant.Dir == subject.Sub {
 			h.Brief = "receives all JetStream requests and bucket writes"
-		} else if deletes := subject.Allow(subject.Pub, subject.API+"STREAM.DELETE.*"); subject.CoveredBy(deletes.Pattern, s.Denied(deletes)) {
+		} else if deletes := subject.Allow(subject.Pub, jsmodel.DeleteStream.On()); subject.CoveredBy(deletes.Pattern, s.Denied(deletes)) {
 			h.Brief = "reaches all of JetStream that is not denied"
 		}
 		h.Says = h.Grant.Dir.Verb() + " reaches " + h.Says

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -103,11 +104,11 @@ func bucketStream(p subject.Pattern) string {
 	if t := p.Tokens(); len(t) > 2 && subject.IsToken(t[1]) && (t[0] == "$KV" || t[0] == "$O") {
 		return map[string]string{"$KV": "KV_", "$O": "OBJ_"}[t[0]] + t[1]
 	}
-	for _, verb := range []string{"DIRECT.GET.", "STREAM.MSG.GET.", "CONSUMER.CREATE."} {
-		rest, ok := strings.CutPrefix(string(p), subject.API+verb)
-		if stream, _, _ := strings.Cut(rest, "."); ok && keysOf(stream) != ">" {
-			return stream
-		}
+	r, names := jsmodel.Named(p)
+	stream, _, _ := strings.Cut(names, ".")
+	ofClients := r == jsmodel.DirectGet || r == jsmodel.Get || r == jsmodel.CreateUnnamed
+	if ofClients && strings.HasPrefix(string(p), subject.API) && keysOf(stream) != ">" {
+		return stream
 	}
 	return ""
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -72,7 +73,7 @@ func undeclaredWrites(s *Set) (hits []Hit) {
 // forgery returns the first direct get with which the user can send bytes of its own, and a subject on which it can store them.
 func (s *Set) forgery() (none deputy.Power, stored string) {
 	for g := range s.Allows(subject.Pub) {
-		if !strings.Contains(string(g.Pattern), "DIRECT.GET.") {
+		if !strings.Contains(string(g.Pattern), jsmodel.DirectGet.API) {
 			continue
 		}
 		for _, p := range new(deputy.Stores).Requests(&s.Permissions, g, "") {
@@ -196,7 +197,7 @@ func redirects(s *Set) []Hit {
 	}
 	powers = slices.DeleteFunc(powers, func(p deputy.Power) bool {
 		return p.Class == contract.DeputyAPI || p.Class == contract.DeputyStatus || p.Class == contract.DeputySystem ||
-			p.Class == contract.DeputyStored && !strings.Contains(p.Request, ".CREATE")
+			p.Class == contract.DeputyStored && !p.Delivers()
 	})
 	if len(powers) == 0 {
 		return nil

@@ -283,7 +283,7 @@ func renamedPower(in inventory.Import) (severity, says string) {
 		return Warning, "receives " + serverFamily(in.Subject)
 	}
 	for _, v := range managingVerbs {
-		tail := subject.Pattern(v.API + apiArgs[v.API])
+		tail := subject.Pattern(v.Fill())
 		if subject.Overlaps(in.Subject, subject.API+tail) || subject.Overlaps(in.Subject, subject.DomainAPI+tail) {
 			return Error, "is " + v.API
 		}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
-	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -78,45 +78,45 @@ var jetStreamChecks = []*Check{{
 		"advisories with it.",
 }}
 
+var anyFilterCalls = []apiCall{
+	{jsmodel.CreateUnnamed.Fill(), "can create a consumer with any name and any filter"},
+	{jsmodel.CreateNamed.Fill(), "can create a consumer with any filter, or with several"},
+	{jsmodel.CreateFiltered.Fill("*", "*", "{>}"), "can create a consumer with the filter >"},
+	{jsmodel.CreateFiltered.Fill("*", "*", "{}.{>}"), "can create a consumer with the filter *.>"},
+}
+
 func anyFilter(s *Set) []Hit {
-	return append(s.calling(
-		apiCall{"CONSUMER.CREATE.*", "can create a consumer with any name and any filter"},
-		apiCall{"CONSUMER.CREATE.*.*", "can create a consumer with any filter, or with several"},
-		apiCall{"CONSUMER.CREATE.*.*.{>}", "can create a consumer with the filter >"},
-		apiCall{"CONSUMER.CREATE.*.*.{}.{>}", "can create a consumer with the filter *.>"},
-	), s.bypassedDenies("CONSUMER.CREATE", 2)...)
+	return append(s.calling(anyFilterCalls...), s.bypassedDenies(jsmodel.CreateFiltered)...)
 }
 
 func oldDurables(s *Set) []Hit {
-	return s.calling(apiCall{"CONSUMER.DURABLE.CREATE.*.*", "can create a durable with any filter"})
+	return s.calling(apiCall{jsmodel.CreateDurable.Fill(), "can create a durable with any filter"})
 }
 
 var foreignCalls = func() (calls []apiCall) {
-	add := func(verb, filter string) {
-		calls = append(calls,
-			apiCall{"CONSUMER." + verb + ".*.{}" + filter, "can send " + verb + " for the consumers of others: the name is a wildcard"},
-			apiCall{"CONSUMER." + verb + ".{}.*" + filter, "can send " + verb + " for consumers of every stream: the stream is a wildcard"})
+	for _, r := range jsmodel.With(jsmodel.Steers | jsmodel.Pulls | jsmodel.Moves) {
+		if _, verb, inAPI := strings.Cut(r.API, "."); inAPI && r.NamesConsumer() {
+			calls = append(calls,
+				apiCall{r.Fill("*", "{}"), "can send " + verb + " for the consumers of others: the name is a wildcard"},
+				apiCall{r.Fill("{}", "*"), "can send " + verb + " for consumers of every stream: the stream is a wildcard"})
+		}
 	}
-	for verb := range strings.FieldsSeq("CREATE DURABLE.CREATE MSG.NEXT DELETE PAUSE RESET UNPIN LEADER.STEPDOWN PEER.REMOVE PEER.EVACUATE") {
-		add(verb, "")
-	}
-	add("CREATE", ".>")
 	return calls
 }()
 
 func foreignConsumers(s *Set) []Hit {
 	hits := s.calling(foreignCalls...)
 	for i, h := range hits {
-		if bucketStream(h.Grant.Pattern) != "" && begins(h.Grant, subject.API+"CONSUMER.") {
+		if bucketStream(h.Grant.Pattern) != "" {
 			hits[i].Fix = "a client names the consumer of a watch at random, so the name cannot be narrowed: give the user a bucket of its own, " +
 				"or accept it with --write-baseline"
 		}
 	}
 	for _, a := range s.acks() {
 		a.Says = "can acknowledge for the consumers of others: the name is a wildcard"
-		if a.stream == "*" || a.consumer == "*" {
+		if a.Stream == "*" || a.Consumer == "*" {
 			hits = append(hits, a.Hit)
-		} else if witness, ok := s.Reaches(a.Grant, s.family(subject.Ack+"{}.{}.*.*.*.*.*")); ok {
+		} else if witness, ok := s.Reaches(a.Grant, s.family(jsmodel.ShortAck.Fill("{}", "{}"))); ok {
 			hits = append(hits, Hit{Grant: a.Grant, Witness: witness, Says: "also matches the short acknowledgements of every other consumer",
 				Fix: "write $JS.ACK.*.*.<stream>.<consumer>.*.*.*.*.>, which only the long form matches"})
 		}
@@ -124,23 +124,25 @@ func foreignConsumers(s *Set) []Hit {
 	return hits
 }
 
+var wholeStreamCalls = []apiCall{
+	{jsmodel.DirectGet.Fill(), "can read every message of the stream: the body of the request selects it"},
+	{jsmodel.DirectGetKey.Fill("*", "{>}"), "can read every message of the stream, by the key >"},
+	{jsmodel.DirectGetKey.Fill("*", "{}.{>}"), "can read every message of the stream, by the key *.>"},
+	{jsmodel.DirectGetKey.Fill("*", "$KV.*.{>}"), "can read every key of the bucket"},
+	{jsmodel.DirectGetKey.Fill("*", "$KV.*.{}.{>}"), "can read every key of the bucket that has a dot"},
+	{jsmodel.DirectGetKey.Fill("*", "$O.*.{>}"), "can read every object of the store"},
+	{jsmodel.Get.Fill(), "can read every message of the stream: the body of the request selects it"},
+	{jsmodel.Snapshot.Fill(), "can have every message of the stream delivered to a subject of its choice"},
+}
+
 func wholeStreams(s *Set) []Hit {
-	return slices.Concat(bucketConsumers(s), s.calling(
-		apiCall{"DIRECT.GET.*", "can read every message of the stream: the body of the request selects it"},
-		apiCall{"DIRECT.GET.*.{>}", "can read every message of the stream, by the key >"},
-		apiCall{"DIRECT.GET.*.{}.{>}", "can read every message of the stream, by the key *.>"},
-		apiCall{"DIRECT.GET.*.$KV.*.{>}", "can read every key of the bucket"},
-		apiCall{"DIRECT.GET.*.$KV.*.{}.{>}", "can read every key of the bucket that has a dot"},
-		apiCall{"DIRECT.GET.*.$O.*.{>}", "can read every object of the store"},
-		apiCall{"STREAM.MSG.GET.*", "can read every message of the stream: the body of the request selects it"},
-		apiCall{"STREAM.SNAPSHOT.*", "can have every message of the stream delivered to a subject of its choice"},
-	), s.bypassedDenies("DIRECT.GET", 1))
+	return slices.Concat(bucketConsumers(s), s.calling(wholeStreamCalls...), s.bypassedDenies(jsmodel.DirectGetKey))
 }
 
 // bucketConsumers finds consumers whose filter is a whole bucket. It skips entries that a row of the contract grants on purpose.
 func bucketConsumers(s *Set) (hits []Hit) {
 	for _, r := range s.requests {
-		if r.verb != "CONSUMER.CREATE" || len(s.Rows[r.Grant]) > 0 {
+		if r.verb != jsmodel.CreateFiltered.API || len(s.Rows[r.Grant]) > 0 {
 			continue
 		}
 		args := strings.SplitN(string(r.Pattern[len(r.root+r.verb)+1:]), ".", 3) // stream, consumer, filter
@@ -154,14 +156,15 @@ func bucketConsumers(s *Set) (hits []Hit) {
 }
 
 // bypassedDenies finds denies that a wider request gets around. Permissions treat a wildcard in a request as plain text, but the API
-// expands it. So …GET.S.o.> returns the messages that a deny of …GET.S.o.secret should hide. names is the number of tokens between the verb
-// and the key or filter.
-func (s *Set) bypassedDenies(verb string, names int) (hits []Hit) {
+// expands it. So …GET.S.o.> returns the messages that a deny of …GET.S.o.secret should hide.
+func (s *Set) bypassedDenies(filtered *jsmodel.Request) (hits []Hit) {
 	for _, r := range s.requests {
-		if r.verb != verb {
+		if r.verb != filtered.API {
 			continue
 		}
-		tokens, head, denies := r.Pattern.Tokens(), r.below(verb).NumTokens()+names, s.Denied(r.Grant)
+		tokens := r.Pattern.Tokens()
+		head := r.below(filtered.Form).NumTokens() - 1
+		denies := s.Denied(r.Grant)
 		if head >= len(tokens) || !subject.Pattern(strings.Join(tokens[:head], ".")).IsLiteral() {
 			continue // another check reports a wildcard in a name
 		}
@@ -190,20 +193,22 @@ func widestRequests(p subject.Pattern, denies []subject.Pattern) []string {
 	return texts
 }
 
+var metadataCalls = []apiCall{
+	{jsmodel.AccountInfo.Fill(), "can read the account's limits and usage"},
+	{jsmodel.StreamInfo.Fill(), "can read every subject name of the stream"},
+	{jsmodel.StreamNames.Fill(), "can read the names of all streams"},
+	{jsmodel.StreamList.Fill(), "can read the configurations of all streams"},
+	{jsmodel.ConsumerNames.Fill(), "can read the names of all consumers"},
+	{jsmodel.ConsumerList.Fill(), "can read the configurations of all consumers, with their filters"},
+	{jsmodel.ConsumerInfo.Fill("*", "{}"), "can read the configuration of every consumer of the stream"},
+	{jsmodel.ConsumerInfo.Fill("{}", "*"), "can read the configurations of consumers of every stream"},
+}
+
 func metadata(s *Set) []Hit {
-	hits := s.calling(
-		apiCall{"INFO", "can read the account's limits and usage"},
-		apiCall{"STREAM.INFO.*", "can read every subject name of the stream"},
-		apiCall{"STREAM.NAMES", "can read the names of all streams"},
-		apiCall{"STREAM.LIST", "can read the configurations of all streams"},
-		apiCall{"CONSUMER.NAMES.*", "can read the names of all consumers"},
-		apiCall{"CONSUMER.LIST.*", "can read the configurations of all consumers, with their filters"},
-		apiCall{"CONSUMER.INFO.*.{}", "can read the configuration of every consumer of the stream"},
-		apiCall{"CONSUMER.INFO.{}.*", "can read the configurations of consumers of every stream"},
-	)
+	hits := s.calling(metadataCalls...)
 	for _, g := range s.listening() {
 		r, _ := parseRequest(g)
-		witness, ok := s.ReachesAny(g, subject.API+">", s.family("$JS.{}.API.>"), "$JS"+r.below(">")[strings.IndexByte(r.root, '.'):])
+		witness, ok := s.ReachesAny(g, subject.API+">", s.family("$JS.{}.API.>"), r.below(">"))
 		hits = append(hits, when(ok, Hit{Severity: Error, Grant: g, Witness: witness,
 			Says: "receives the JetStream API requests of others, with the inbox of each, and can answer before the server does"})...)
 	}
@@ -217,9 +222,9 @@ func (s *Set) listening() []subject.Grant {
 
 func pullingAcks(s *Set) (hits []Hit) {
 	for _, a := range s.acks() {
-		next := "CONSUMER.MSG.NEXT." + a.stream + "." + a.consumer
+		next := jsmodel.Next.Fill(a.Stream, a.Consumer)
 		a.Says = "acknowledging with +NXT pulls messages, and no entry grants " + next
-		granted := s.publishesAll(subject.API+next) || a.domain != "" && s.publishesAll("$JS."+a.domain+".API."+next)
+		granted := s.publishesAll(subject.API+next) || a.Domain != "" && s.publishesAll("$JS."+a.Domain+".API."+next)
 		hits = append(hits, when(!granted, a.Hit)...)
 	}
 	return hits
@@ -237,8 +242,8 @@ func unknownVerbs(s *Set) (hits []Hit) {
 			continue
 		}
 		var known []subject.Pattern
-		for _, verb := range apiVerbs {
-			known = append(known, r.below(verb), r.below(verb+".>"))
+		for _, verb := range jsmodel.APIs {
+			known = append(known, r.below(verb.API), r.below(verb.API+".>"))
 		}
 		witness, ok := s.Reaches(r.Grant, r.below(">"), known...)
 		hits = append(hits, when(ok, Hit{Grant: r.Grant, Witness: witness,
@@ -249,13 +254,14 @@ func unknownVerbs(s *Set) (hits []Hit) {
 
 // managingVerbs lists the API verbs that change or destroy streams, consumers or accounts. It omits creating and deleting consumers, which
 // every client does.
-var managingVerbs = slices.DeleteFunc(contract.APIVerbs(), func(v contract.Verb) bool {
-	return !strings.HasSuffix(v.Group, ".manage") || v.Name == "consumer.create" || v.Name == "consumer.delete"
+var managingVerbs = slice.Filter(jsmodel.APIs, func(r *jsmodel.Request) bool {
+	everyClient := r.Does(jsmodel.Reads) || r == jsmodel.DeleteConsumer
+	return r.Does(jsmodel.Configures|jsmodel.Deletes|jsmodel.Steers|jsmodel.Moves) && !everyClient
 })
 
 var managingCalls = func() (calls []apiCall) {
 	for _, v := range managingVerbs {
-		calls = append(calls, apiCall{v.API + apiArgs[v.API], "can send " + v.API})
+		calls = append(calls, apiCall{v.Fill(), "can send " + v.API})
 	}
 	return calls
 }()

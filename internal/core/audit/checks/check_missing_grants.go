@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -32,9 +33,10 @@ func missingCompanionGrants(s *Set) (hits []Hit) {
 	for _, g := range slice.Filter(grants, func(g subject.Grant) bool { return g.Dir == subject.Pub && g.Pattern != ">" }) {
 		lacks := append(s.pullLacks(g), s.pushLacks(g))
 		stream := bucketStream(g.Pattern)
-		pulls := begins(g, subject.API+"CONSUMER.CREATE.") && s.publishes(subject.API+"CONSUMER.MSG.NEXT."+stream+".*") // it does not open the bucket
-		if info := subject.API + "STREAM.INFO." + stream; !seen[stream] && !pulls {
-			if seen[stream] = true; !s.publishes(info) {
+		pulls := begins(g, subject.API+jsmodel.CreateNamed.API) && s.sends(jsmodel.Next, stream) // it does not open the bucket
+		if !seen[stream] && !pulls {
+			seen[stream] = true
+			if info := string(jsmodel.StreamInfo.On(stream)); !s.publishes(info) {
 				lacks = append(lacks, "opening the bucket needs "+info+": the client times out")
 			}
 		}
@@ -44,31 +46,35 @@ func missingCompanionGrants(s *Set) (hits []Hit) {
 	return hits
 }
 
-// reached returns the stream and the consumer of the requests with a verb that a grant admits, each "*" if it admits any.
-func (s *Set) reached(g subject.Grant, verb, tail string) (stream, consumer string, ok bool) {
-	head := subject.Pattern(subject.API + verb)
-	both, _ := subject.Intersect(g.Pattern, head+".*.*"+subject.Pattern(tail))
-	if _, ok = s.Reaches(g, head+".*.*"+subject.Pattern(tail)); !ok {
-		return "", "", false
+// sends reports whether the permissions allow a request for some of the names.
+func (s *Set) sends(r *jsmodel.Request, names ...string) bool {
+	return s.publishes(string(r.On(names...)))
+}
+
+// reached returns the stream and the consumer for which a grant admits a request to the account's own API, each "*" if it admits any.
+func (s *Set) reached(g subject.Grant, r *jsmodel.Request) (stream, consumer string, ok bool) {
+	for _, u := range jsmodel.Uses(&s.Permissions, g, jsmodel.Query{Effects: r.Effects}) {
+		if u.Request == r && u.Domain == "" {
+			return u.Stream, u.Consumer, true
+		}
 	}
-	names := both.Tokens()[head.NumTokens():]
-	return names[0], names[1], true
+	return "", "", false
 }
 
 // pullLacks describes the grants that a client lacks to pull with g.
 func (s *Set) pullLacks(g subject.Grant) (lacks []string) {
-	const create = subject.API + "CONSUMER.CREATE."
-	stream, name, ok := s.reached(g, "CONSUMER.MSG.NEXT", "")
+	stream, name, ok := s.reached(g, jsmodel.Next)
 	if !ok {
 		return nil
 	}
 	id := stream + "." + name
 	acks := subject.Ack + strings.Replace(id+".>", "*.*.>", ">", 1)
-	durable := s.publishes(subject.API + "CONSUMER.DURABLE.CREATE." + id)
-	if !durable && s.publishes(create+stream, create+id, create+id+".>") { // ordered consumers need no acknowledgements
+	durable := s.sends(jsmodel.CreateDurable, stream, name)
+	creates := slices.ContainsFunc(jsmodel.Forms(jsmodel.CreateNamed.API), func(r *jsmodel.Request) bool { return s.sends(r, stream, name) })
+	if !durable && creates { // ordered consumers need no acknowledgements
 		return nil
 	}
-	if info := subject.API + "CONSUMER.INFO." + id; !durable && subject.IsToken(stream) && subject.IsToken(name) && !s.publishes(info) {
+	if info := string(jsmodel.ConsumerInfo.On(stream, name)); !durable && subject.IsToken(stream) && subject.IsToken(name) && !s.publishes(info) {
 		lacks = append(lacks, "looking the consumer up needs "+info+": the client times out")
 	}
 	if !s.Responses && !s.publishes(acks, subject.LongAck+id+".>") {
@@ -79,13 +85,13 @@ func (s *Set) pullLacks(g subject.Grant) (lacks []string) {
 
 // pushLacks describes the grant that a client lacks to read a bucket or object store with g, or returns "".
 func (s *Set) pushLacks(g subject.Grant) string {
-	stream, _, ok := s.reached(g, "CONSUMER.CREATE", ".>")
+	stream, _, ok := s.reached(g, jsmodel.CreateFiltered)
 	stalls := map[string]string{"OBJ": "large objects stall", "KV": "a watch of a large bucket stalls", "*": "large objects and buckets stall"}
 	kind, _, _ := strings.Cut(stream, "_")
 	switch {
 	case !ok || stalls[kind] == "" || s.Responses || s.publishes(subject.FlowControl+stream+".>", subject.FlowControl+"*.*."+stream+".>"):
 		return ""
-	case stream == "*" && !s.publishes(subject.API+"STREAM.INFO.{}"), stream != "*" && s.publishes(subject.API+"CONSUMER.MSG.NEXT."+stream+".*"):
+	case stream == "*" && !s.sends(jsmodel.StreamInfo, "{}"), stream != "*" && s.sends(jsmodel.Next, stream):
 		return "" // it opens no bucket, or it pulls
 	}
 	return stalls[kind] + ": grant " + subject.FlowControl + strings.TrimPrefix(stream+".>", "*.") + " for flow control"
@@ -103,7 +109,8 @@ func missingImports(_ *Context, a *inventory.Account) (hits []Hit) {
 		return &a.Imports[i]
 	}
 	for _, from := range slice.AppendNew(nil, slice.Map(a.Imports, func(in inventory.Import) string { return in.From })...) {
-		pull, create := first(from, jwt.Service, subject.API+"CONSUMER.MSG.NEXT.>"), first(from, jwt.Service, subject.API+"CONSUMER.CREATE.>")
+		pull := first(from, jwt.Service, jsmodel.Next.On())
+		create := first(from, jwt.Service, jsmodel.CreateUnnamed.On(">"))
 		lacks := func(in *inventory.Import, needed subject.Pattern, says string) {
 			if in != nil && first(from, jwt.Service, needed) == nil {
 				hits = append(hits, Hit{At: in.At, Says: says, Fix: "export the service " + string(needed) + " there, and import it here under the same subject"})

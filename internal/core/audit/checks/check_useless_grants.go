@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -99,8 +100,8 @@ func (s *Set) misspelling(g subject.Grant) (says, fix string) {
 	case s.inOwnDomain(g) && s.publishes(subject.API+strings.TrimPrefix(string(g.Pattern), r.root)) == g.Deny:
 		return "the server maps requests to its own domain before it checks them, so none matches", "write $JS.API… without the domain"
 	case r.misshapen():
-		return "no request has this number of tokens: the server listens on " + string(r.below(r.verb+apiArgs[r.verb])), ""
-	case g.Dir == subject.Pub && begins(g, subject.Ack) && ackTooShort(g):
+		return "no request has this number of tokens: the server listens on " + string(r.below(jsmodel.AllForms(r.verb))), ""
+	case g.Dir == subject.Pub && begins(g, subject.Ack) && !subject.Overlaps(g.Pattern, subject.Widen(jsmodel.ShortAck.On())):
 		return "an acknowledgement has nine tokens or more, so none matches", "write $JS.ACK.<stream>.<consumer>.>"
 	case g.Deny || g.Queue != "":
 	case (first == "$KV" || first == "$O") && subject.IsToken(rest):

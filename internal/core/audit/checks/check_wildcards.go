@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -90,7 +91,7 @@ func filterStars(s *Set) (hits []Hit) {
 			continue
 		}
 		r, _ := parseRequest(g)
-		if witness, ok := s.ReachesAny(g, r.below("DIRECT.GET.*.>"), r.below("CONSUMER.CREATE.*.*.>")); ok {
+		if witness, ok := s.ReachesAny(g, jsmodel.DirectGetKey.Below(r.root), jsmodel.CreateFiltered.Below(r.root)); ok {
 			hits = append(hits, Hit{Grant: g, Witness: endInFullWildcard(witness), Says: "the final * also admits the token >, and so every deeper key or subject"})
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -24,10 +25,16 @@ type Power struct {
 	*Reach
 }
 
+// Delivers reports whether the body of the request, and not only its reply subject, says where the server publishes.
+func (p Power) Delivers() bool {
+	r, _ := jsmodel.Named(subject.Pattern(p.Request))
+	return r != nil && r.Does(jsmodel.Delivers)
+}
+
 // Forges returns a subject on which the user can store bytes that the direct get of p then sends anywhere. With no_hdr they arrive without
 // any header, so no receiver can tell them from a publish. Only buckets are considered, because their name gives their subjects.
 func (p Power) Forges(may *subject.Permissions) (stored string, ok bool) {
-	_, rest, isGet := strings.Cut(string(p.Grant.Pattern), "DIRECT.GET.KV_")
+	_, rest, isGet := strings.Cut(string(p.Grant.Pattern), jsmodel.DirectGet.Fill("KV_"))
 	if !isGet || p.Class != contract.DeputyPayload {
 		return "", false
 	}
@@ -41,31 +48,35 @@ func (p Power) Forges(may *subject.Permissions) (stored string, ok bool) {
 // verb is a request of the JetStream API with the classes of messages that it makes the server publish.
 type verb struct {
 	prefix  string
-	forms   []subject.Pattern // patterns in the account's API and in a domain's; in the first, ">" starts at the stream name
+	forms   []subject.Pattern // patterns in the account's API and in a domain's
 	classes []string
 }
 
+// verbs accepts any number of tokens after each verb, so that a row needs its residual even if it has the wrong number.
 var verbs = func() (list []verb) {
-	special := map[string][]string{
-		"CONSUMER.MSG.NEXT":       {contract.DeputyStatus, contract.DeputyStored},
-		"DIRECT.GET":              {contract.DeputyPayload},
-		"CONSUMER.CREATE":         {contract.DeputyAPI, contract.DeputyStored}, // the body chooses a delivery subject
-		"CONSUMER.DURABLE.CREATE": {contract.DeputyAPI, contract.DeputyStored},
-		"STREAM.SNAPSHOT":         {contract.DeputyAPI, contract.DeputySnapshot},
-		"STREAM.CREATE":           {contract.DeputyAPI, contract.DeputyConfig}, // the body chooses sources and a republish
-		"STREAM.UPDATE":           {contract.DeputyAPI, contract.DeputyConfig},
-		"STREAM.RESTORE":          {contract.DeputyAPI, contract.DeputyConfig},
+	for _, r := range jsmodel.APIs {
+		own := subject.Pattern(subject.API + r.API)
+		domain := subject.Pattern(subject.DomainAPI + r.API)
+		list = append(list, verb{string(own), []subject.Pattern{own + ".>", own, domain + ".>", domain}, classesOf(r)})
 	}
-	for _, api := range contract.APIVerbs() {
-		own, domain := subject.Pattern(subject.API+api.API), subject.Pattern(subject.DomainAPI+api.API)
-		v := verb{string(own), []subject.Pattern{own + ".>", own, domain + ".>", domain}, special[api.API]}
-		if v.classes == nil {
-			v.classes = []string{contract.DeputyAPI}
-		}
-		list = append(list, v)
-	}
-	return append(list, verb{subject.Ack, []subject.Pattern{subject.Ack + ">"}, special["CONSUMER.MSG.NEXT"]})
+	return append(list, verb{subject.Ack, []subject.Pattern{subject.Ack + ">"}, classesOf(jsmodel.ShortAck)})
 }()
+
+func classesOf(r *jsmodel.Request) []string {
+	switch {
+	case r == jsmodel.DirectGet:
+		return []string{contract.DeputyPayload}
+	case r == jsmodel.Snapshot:
+		return []string{contract.DeputyAPI, contract.DeputySnapshot}
+	case r.Does(jsmodel.Pulls):
+		return []string{contract.DeputyStatus, contract.DeputyStored}
+	case r.Does(jsmodel.Delivers):
+		return []string{contract.DeputyAPI, contract.DeputyStored}
+	case r.Does(jsmodel.Configures):
+		return []string{contract.DeputyAPI, contract.DeputyConfig}
+	}
+	return []string{contract.DeputyAPI}
+}
 
 // userRequests are the system requests that the server answers in any account.
 var userRequests = []subject.Pattern{"$SYS.REQ.USER.INFO", "$SYS.REQ.ACCOUNT.PING.CONNZ", "$SYS.REQ.ACCOUNT.PING.STATZ", "$SYS.REQ.SERVER.PING.CONNZ"}
@@ -114,7 +125,12 @@ func (all *Stores) requests(may *subject.Permissions, g subject.Grant, account s
 		if !ok {
 			continue
 		}
-		store := all.named(account, streamToken(g.Pattern, v.forms[0]))
+		_, names := jsmodel.Named(g.Pattern)
+		stream, _, _ := strings.Cut(names, ".")
+		var store *Store // a stream of another domain is none of these
+		if !domain {
+			store = all.named(account, stream)
+		}
 		for _, class := range v.classes {
 			switch {
 			case class == contract.DeputyPayload && store != nil && !store.On("allow_direct"):
@@ -141,23 +157,6 @@ func (all *Stores) publishes(may *subject.Permissions, g subject.Grant, account 
 			add(contract.DeputyAck, request, reachKey{account: acked})
 		}
 	}
-}
-
-// streamToken returns the stream name in an API request, which is the token at the position where form has ">".
-func streamToken(request, form subject.Pattern) string {
-	if tokens, at := request.Tokens(), form.NumTokens()-1; at < len(tokens) {
-		return tokens[at]
-	}
-	return ">"
-}
-
-// streamOpen reports whether a request has a wildcard as its stream name.
-func streamOpen(request subject.Pattern) bool {
-	return slices.ContainsFunc(verbs, func(v verb) bool {
-		return slices.ContainsFunc(v.forms, func(form subject.Pattern) bool {
-			return strings.HasSuffix(string(form), ">") && subject.Overlaps(request, form) && strings.Trim(streamToken(request, form), "*>") == ""
-		})
-	})
 }
 
 // Writes lists the classes of messages that a user can make the server write, and the stores that receive them.

@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -158,10 +159,14 @@ func (all *Stores) Touched(may *subject.Permissions, g subject.Grant) (touched [
 	for _, token := range g.Pattern.Tokens() {
 		touched = append(touched, all.byStream[token]...)
 	}
-	if touched == nil && streamOpen(g.Pattern) {
+	if touched != nil {
+		return touched
+	}
+	uses := jsmodel.Uses(&subject.Permissions{}, subject.Allow(subject.Pub, g.Pattern), jsmodel.Query{Effects: jsmodel.AnyEffect &^ jsmodel.Paces})
+	if slices.ContainsFunc(uses, func(u jsmodel.Use) bool { return u.Stream == "*" }) {
 		return all.All
 	}
-	return touched
+	return nil
 }
 
 // Reach has the subjects on which the server can be made to publish, and the stores that capture them.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -63,25 +64,24 @@ func (r *Rule) addVerbs(space *grantee.Space, side int, names, resources []strin
 	return nil
 }
 
-// VerbSubjects returns the API subjects of a verb for the given streams.
+// VerbSubjects returns the subjects of a verb for the given streams. It is generous about the tokens after the stream.
 func VerbSubjects(v contract.Verb, streams ...string) (patterns []subject.Pattern) {
-	api := subject.Pattern(subject.API + v.API)
 	if v.Account {
+		api := subject.Pattern(subject.API + v.API)
 		return []subject.Pattern{api, api + ".>"}
 	}
-	for _, name := range streams {
-		stream := subject.Pattern(name)
-		switch on := api + "." + stream; {
-		case v.Name == "consumer.ack":
-			patterns = append(patterns, subject.Ack+stream+".>", subject.LongAck+stream+".>")
-		case v.Name == "consumer.create":
-			patterns = append(patterns, on, on+".>", subject.API+"CONSUMER.DURABLE.CREATE."+stream+".*")
-		case v.Name == "stream.direct-get":
-			patterns = append(patterns, on, on+".>")
-		case v.Name == "consumer.list" || v.Name == "consumer.names" || strings.HasPrefix(v.API, "STREAM."):
-			patterns = append(patterns, on)
-		default:
-			patterns = append(patterns, on+".*")
+	for _, stream := range streams {
+		if v.Name == jsmodel.ShortAck.Verb {
+			patterns = append(patterns, subject.Pattern(subject.Ack+stream+".>"), subject.Pattern(subject.LongAck+stream+".>"))
+		}
+		for _, r := range jsmodel.APIs {
+			if r.Verb != v.Name {
+				continue
+			}
+			patterns = append(patterns, r.On(stream))
+			if len(jsmodel.Forms(r.API)) > 1 {
+				patterns = append(patterns, r.On(stream)+".>")
+			}
 		}
 	}
 	return patterns
