@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/rogpeppe/go-internal/txtar"
@@ -396,3 +397,5 @@ func base(t testing.TB) fstest.MapFS {
 	}
 	return out
 }
+
+const secs = int64(time.Second)

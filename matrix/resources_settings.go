@@ -6,10 +6,11 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 )
 
 // KeyKind says how a configuration key is written in a contract and stored in a Config map.
@@ -37,101 +38,52 @@ type ConfigKey struct {
 	Why     string // why a KeyFixed key is refused, or what to write instead
 }
 
-const (
-	secs    = int64(time.Second)
-	minutes = int64(time.Minute)
-)
+// streamKeys are the keys of a stream, with the reason for each that a contract cannot set.
+var streamKeys = configKeys(jsmodel.Stream, map[string]string{
+	"consumer_limits":   "consumers carry their own limits",
+	"metadata":          "metadata belongs to the tool that provisions",
+	"mirror":            "a mirror copies another stream, bypassing all rows",
+	"name":              "name: is the template of the resource",
+	"placement":         "placement belongs to the cluster, not to the contract",
+	"republish":         "republishing bypasses the rows of the target subject",
+	"sources":           "a source copies another stream, bypassing all rows",
+	"subject_transform": "a transform changes what a row's subject means",
+	"subjects":          "subjects: are the templates of the stream; a bucket captures its keys",
+})
 
-// streamKeys are the JSON keys of server.StreamConfig with the values that nats-server's checkStreamCfg stores for a key that a
-// request leaves out. duplicate_window is lowered to max_age where that is shorter (see [complete]).
-var streamKeys = []ConfigKey{
-	{Name: "allow_atomic", Kind: KeyBool, Default: false},
-	{Name: "allow_batched", Kind: KeyBool, Default: false},
-	{Name: "allow_direct", Kind: KeyBool, Default: false},
-	{Name: "allow_msg_counter", Kind: KeyBool, Default: false},
-	{Name: "allow_msg_schedules", Kind: KeyBool, Default: false},
-	{Name: "allow_msg_ttl", Kind: KeyBool, Default: false},
-	{Name: "allow_rollup_hdrs", Kind: KeyBool, Default: false},
-	{Name: "compression", Kind: KeyEnum, Enum: []string{"none", "s2"}, Default: "none"},
-	{Name: "consumer_limits", Kind: KeyFixed, Why: "consumers carry their own limits"},
-	{Name: "deny_delete", Kind: KeyBool, Default: false},
-	{Name: "deny_purge", Kind: KeyBool, Default: false},
-	{Name: "description", Kind: KeyText, Default: ""},
-	{Name: "discard", Kind: KeyEnum, Enum: []string{"old", "new"}, Default: "old"},
-	{Name: "discard_new_per_subject", Kind: KeyBool, Default: false},
-	{Name: "duplicate_window", Kind: KeyDuration, Default: 2 * minutes},
-	{Name: "first_seq", Kind: KeyInt, Default: int64(0)},
-	{Name: "max_age", Kind: KeyDuration, Default: int64(0)},
-	{Name: "max_bytes", Kind: KeySize, Default: int64(-1)},
-	{Name: "max_consumers", Kind: KeyInt, Default: int64(-1)},
-	{Name: "max_msg_size", Kind: KeySize, Default: int64(-1)},
-	{Name: "max_msgs", Kind: KeyInt, Default: int64(-1)},
-	{Name: "max_msgs_per_subject", Kind: KeyInt, Default: int64(-1)},
-	{Name: "metadata", Kind: KeyFixed, Why: "metadata belongs to the tool that provisions"},
-	{Name: "mirror", Kind: KeyFixed, Why: "a mirror copies another stream, bypassing all rows"},
-	{Name: "mirror_direct", Kind: KeyBool, Default: false},
-	{Name: "name", Kind: KeyFixed, Why: "name: is the template of the resource"},
-	{Name: "no_ack", Kind: KeyBool, Default: false},
-	{Name: "num_replicas", Kind: KeyInt, Default: int64(1)},
-	{Name: "persist_mode", Kind: KeyEnum, Enum: []string{"default", "async"}, Default: "default"},
-	{Name: "placement", Kind: KeyFixed, Why: "placement belongs to the cluster, not to the contract"},
-	{Name: "republish", Kind: KeyFixed, Why: "republishing bypasses the rows of the target subject"},
-	{Name: "retention", Kind: KeyEnum, Enum: []string{"limits", "interest", "workqueue"}, Default: "limits"},
-	{Name: "sealed", Kind: KeyBool, Default: false},
-	{Name: "sources", Kind: KeyFixed, Why: "a source copies another stream, bypassing all rows"},
-	{Name: "storage", Kind: KeyEnum, Enum: []string{"file", "memory"}, Default: "file"},
-	{Name: "subject_delete_marker_ttl", Kind: KeyDuration, Default: int64(0)},
-	{Name: "subject_transform", Kind: KeyFixed, Why: "a transform changes what a row's subject means"},
-	{Name: "subjects", Kind: KeyFixed, Why: "subjects: are the templates of the stream; a bucket captures its keys"},
-}
+// consumerKeys is the same for a consumer.
+var consumerKeys = configKeys(jsmodel.Consumer, map[string]string{
+	"ack_policy":       "write ack: none, explicit or all",
+	"backoff":          "ack_wait is the one redelivery delay",
+	"deliver_group":    "push consumers are refused",
+	"deliver_policy":   "write start: all, new or after-frontier",
+	"deliver_subject":  "push consumers are refused: permissions cannot limit the deliver subject",
+	"direct":           "internal to the broker",
+	"durable_name":     "name: is the template of the consumer",
+	"filter_subject":   "write filter:",
+	"filter_subjects":  "the create subject pins one filter",
+	"flow_control":     "push consumers are refused",
+	"idle_heartbeat":   "push consumers are refused",
+	"metadata":         "metadata belongs to the tool that provisions",
+	"name":             "name: is the template of the consumer",
+	"opt_start_seq":    "write start: after-frontier",
+	"opt_start_time":   "a contract cannot name a point in time",
+	"pause_until":      "a contract cannot name a point in time",
+	"priority_groups":  "priority groups are not part of a row",
+	"priority_policy":  "priority groups are not part of a row",
+	"priority_timeout": "priority groups are not part of a row",
+	"rate_limit_bps":   "push consumers are refused",
+	"sample_freq":      "sampling publishes to an advisory subject",
+	"sourcing":         "internal to the broker",
+})
 
-// bucketDefaults are the values that differ for a bucket: nats.go's CreateKeyValue writes them into every bucket.
-var bucketDefaults = map[string]any{
-	"allow_direct":         true,
-	"allow_rollup_hdrs":    true,
-	"deny_delete":          true,
-	"discard":              "new",
-	"max_msgs_per_subject": int64(1),
-}
-
-// consumerKeys are the JSON keys of server.ConsumerConfig with the values that nats-server's setConsumerConfigDefaults stores
-// for a pull consumer. ack_wait and max_ack_pending are 0 where ack_policy is none (see [completeConsumer]).
-var consumerKeys = []ConfigKey{
-	{Name: "ack_policy", Kind: KeyFixed, Why: "write ack: none, explicit or all"},
-	{Name: "ack_wait", Kind: KeyDuration, Default: 30 * secs},
-	{Name: "backoff", Kind: KeyFixed, Why: "ack_wait is the one redelivery delay"},
-	{Name: "deliver_group", Kind: KeyFixed, Why: "push consumers are refused"},
-	{Name: "deliver_policy", Kind: KeyFixed, Why: "write start: all, new or after-frontier"},
-	{Name: "deliver_subject", Kind: KeyFixed, Why: "push consumers are refused: permissions cannot limit the deliver subject"},
-	{Name: "description", Kind: KeyText, Default: ""},
-	{Name: "direct", Kind: KeyFixed, Why: "internal to the broker"},
-	{Name: "durable_name", Kind: KeyFixed, Why: "name: is the template of the consumer"},
-	{Name: "filter_subject", Kind: KeyFixed, Why: "write filter:"},
-	{Name: "filter_subjects", Kind: KeyFixed, Why: "the create subject pins one filter"},
-	{Name: "flow_control", Kind: KeyFixed, Why: "push consumers are refused"},
-	{Name: "headers_only", Kind: KeyBool, Default: false},
-	{Name: "idle_heartbeat", Kind: KeyFixed, Why: "push consumers are refused"},
-	{Name: "inactive_threshold", Kind: KeyDuration, Default: int64(0)},
-	{Name: "max_ack_pending", Kind: KeyInt, Default: int64(1000)},
-	{Name: "max_batch", Kind: KeyInt, Default: int64(0)},
-	{Name: "max_bytes", Kind: KeySize, Default: int64(0)},
-	{Name: "max_deliver", Kind: KeyInt, Default: int64(-1)},
-	{Name: "max_expires", Kind: KeyDuration, Default: int64(0)},
-	{Name: "max_waiting", Kind: KeyInt, Default: int64(512)},
-	{Name: "mem_storage", Kind: KeyBool, Default: false},
-	{Name: "metadata", Kind: KeyFixed, Why: "metadata belongs to the tool that provisions"},
-	{Name: "name", Kind: KeyFixed, Why: "name: is the template of the consumer"},
-	{Name: "num_replicas", Kind: KeyInt, Default: int64(0)},
-	{Name: "opt_start_seq", Kind: KeyFixed, Why: "write start: after-frontier"},
-	{Name: "opt_start_time", Kind: KeyFixed, Why: "a contract cannot name a point in time"},
-	{Name: "pause_until", Kind: KeyFixed, Why: "a contract cannot name a point in time"},
-	{Name: "priority_groups", Kind: KeyFixed, Why: "priority groups are not part of a row"},
-	{Name: "priority_policy", Kind: KeyFixed, Why: "priority groups are not part of a row"},
-	{Name: "priority_timeout", Kind: KeyFixed, Why: "priority groups are not part of a row"},
-	{Name: "rate_limit_bps", Kind: KeyFixed, Why: "push consumers are refused"},
-	{Name: "replay_policy", Kind: KeyEnum, Enum: []string{"instant", "original"}, Default: "instant"},
-	{Name: "sample_freq", Kind: KeyFixed, Why: "sampling publishes to an advisory subject"},
-	{Name: "sourcing", Kind: KeyFixed, Why: "internal to the broker"},
+func configKeys(table jsmodel.Settings, fixed map[string]string) []ConfigKey {
+	return slice.Map(table, func(s jsmodel.Setting) ConfigKey {
+		if why := fixed[s.Key]; why != "" || s.Kind == jsmodel.Nested {
+			return ConfigKey{Name: s.Key, Kind: KeyFixed, Why: why}
+		}
+		return ConfigKey{Name: s.Key, Kind: KeyKind(s.Kind), Enum: s.Enum, Default: s.Default}
+	})
 }
 
 // StreamKeys returns the JSON keys of a stream configuration in name order.
@@ -156,33 +108,17 @@ func writable(table []ConfigKey) []string {
 	return out
 }
 
-// complete fills in the broker's defaults of a stream (or bucket) for the keys that cfg does not hold.
+// complete fills in the broker's defaults of a stream (or bucket) for the keys that cfg does not hold. It keeps a stated value that the
+// broker would override, so that the conflict is reported.
 func complete(cfg map[string]any, bucket bool) {
-	markers, _ := cfg["subject_delete_marker_ttl"].(int64)
-	if _, given := cfg["allow_rollup_hdrs"]; !given && (cfg["allow_msg_schedules"] == true || markers > 0) {
-		cfg["allow_rollup_hdrs"] = true // the server turns it on for schedules and markers
+	stated := map[string]any{}
+	if bucket {
+		stated = jsmodel.BucketDefaults()
 	}
-	if _, given := cfg["allow_msg_ttl"]; !given && markers > 0 {
-		cfg["allow_msg_ttl"] = true
-	}
-	if _, given := cfg["duplicate_window"]; !given {
-		cfg["duplicate_window"] = 2 * minutes
-		if age, _ := cfg["max_age"].(int64); age > 0 {
-			cfg["duplicate_window"] = min(2*minutes, age)
-		}
-	}
-	for _, k := range streamKeys {
-		if _, given := cfg[k.Name]; given || k.Kind == KeyFixed {
-			continue
-		}
-		cfg[k.Name] = k.Default
-		if v, ok := bucketDefaults[k.Name]; ok && bucket {
-			cfg[k.Name] = v
-		}
-	}
-	if cfg["sealed"] == true { // the server sets these when it seals a stream
-		maps.Copy(cfg, map[string]any{"deny_delete": true, "deny_purge": true, "allow_rollup_hdrs": false, "discard": "new", "max_age": int64(0)})
-	}
+	maps.Copy(stated, cfg)
+	maps.Copy(cfg, jsmodel.Effective(stated))
+	maps.Copy(cfg, stated)
+	jsmodel.Seal(cfg)
 }
 
 // completeConsumer fills in the broker's defaults of a pull consumer for the keys that cfg does not hold.

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -57,7 +58,7 @@ func (s *Store) Next() resources.Config {
 func (s *Store) unstated() string {
 	var lost []string
 	for _, c := range s.Changes {
-		if s.Ownership == Adopted && s.Declared[c.Field] == nil && slices.Contains([]string{"republish", "subject_transform", "mirror", "sources"}, c.Field) {
+		if s.Ownership == Adopted && s.Declared[c.Field] == nil && jsmodel.Stream.Of(c.Field).Access == jsmodel.Routes {
 			lost = append(lost, c.Field)
 		}
 	}
@@ -66,12 +67,11 @@ func (s *Store) unstated() string {
 
 // risks lists the changes of an existing stream that can lose messages or cannot be undone.
 func (s *Store) risks() (out []Risk) {
-	limits := []string{"max_age", "max_bytes", "max_msgs", "max_msgs_per_subject"}
 	for _, c := range s.Changes {
 		switch {
 		case c.Field == "sealed" && c.New != nil:
 			out = append(out, Risk{Text: "sealing cannot be undone: the stream will never store or remove a message again", Messages: &s.Messages})
-		case s.Messages > 0 && (slices.Contains(limits, c.Field) && resources.Weakens(c) || c.Field == "retention" && c.New != "limits"):
+		case s.Messages > 0 && (jsmodel.Stream.Of(c.Field).Drops && resources.Weakens(c) || c.Field == "retention" && c.New != "limits"):
 			out = append(out, Risk{Text: "the new " + c.Field + " can delete messages", Messages: &s.Messages})
 		}
 	}
@@ -155,7 +155,7 @@ func (p *planner) policyResource(r *contract.Resource, declared resources.Config
 		store := p.complete(r, declared, actual)
 		a := p.streamAction(r, declared, actual)
 		a.Store, a.Risks = store, store.risks()
-		if conflict := resources.Conflict(declared); conflict != "" && a.Action != None {
+		if conflict := jsmodel.Conflict(declared); conflict != "" && a.Action != None {
 			a.Action, a.Reason = Refuse, "the server does not accept a stream with "+conflict
 		} else if actual == nil && declared["sealed"] == true {
 			a.Action, a.Reason = Refuse, "the server seals only a stream that exists: apply it without sealed first"

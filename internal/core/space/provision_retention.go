@@ -5,13 +5,12 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 )
-
-// retentionKeys are the limits that make a stream drop what it has. Zero or less is no limit.
-var retentionKeys = []string{"max_age", "max_bytes", "max_msgs", "max_msgs_per_subject"}
 
 // refuseShortRetention refuses an update that would keep fewer messages than an invariant of the contract requires. The audit reports
 // that too, but cannot bring the messages back.
@@ -24,10 +23,10 @@ func (s *Space) refuseShortRetention(plan *provision.Plan) error {
 			waived := slices.ContainsFunc(s.contract.Waivers, func(w *contract.Waiver) bool {
 				return w.Code == inv.Code && w.About == id && !w.Expired(s.env.Now())
 			})
-			for _, key := range retentionKeys {
+			for _, key := range sorted.Keys(inv.Settings) {
 				required, stated := inv.Settings[key].(int64)
 				limit, _ := s.contract.Resources[id].Config[key].(int64)
-				if !stated || !keepsLess(limit, required) || waived {
+				if !stated || !jsmodel.Stream.Of(key).Drops || !keepsLess(limit, required) || waived {
 					continue
 				}
 				why := fmt.Sprintf("%s would drop messages that invariant %s (%s) keeps: change the invariant too, if that is intended", key, inv.Code, inv.Pos)

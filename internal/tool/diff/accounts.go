@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -16,6 +17,7 @@ import (
 func (s *Side) operator(op *inventory.Operator) {
 	p := s.party(identity{kind: "operator", name: op.JWT.Subject}, op.Name)
 	p.validity(&op.JWT.ClaimsData, s.now)
+	p.unknownClaims(op.Origin)
 	for _, key := range op.JWT.SigningKeys {
 		p.grant("key", "signs accounts with "+key)
 	}
@@ -25,6 +27,12 @@ func (s *Side) operator(op *inventory.Operator) {
 	p.setting("the system account", op.JWT.SystemAccount)
 }
 
+func (p *party) unknownClaims(o inventory.Origin) {
+	if o.UnknownSum != "" {
+		p.setting("an unknown claim ("+textfmt.Some(o.UnknownFields, 3)+")", o.UnknownSum)
+	}
+}
+
 // signedAccount adds one JWT of an account. If several JWTs were issued in the same second, a server may use any of them, so a revocation
 // counts only if all have it.
 func (s *Side) signedAccount(a, newest *inventory.Account, known map[string]*inventory.Account) {
@@ -32,6 +40,7 @@ func (s *Side) signedAccount(a, newest *inventory.Account, known map[string]*inv
 	p := s.party(identity{kind: "account", name: c.Subject}, a.Name)
 	p.account(a, known)
 	p.validity(&c.ClaimsData, s.now)
+	p.unknownClaims(a.Origin)
 	revoked := jwt.RevocationList{}
 	for key, at := range newest.JWT.Revocations {
 		for _, other := range newest.SameSecond {

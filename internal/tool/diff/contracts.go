@@ -3,6 +3,7 @@ package diff
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 )
 
 // placed is the working state while one topology of a contract is added to a [Side].
@@ -190,6 +192,9 @@ func (c placed) consumer(of *contract.Consumer, store *deputy.Store, space *gran
 	if cmp.Or(of.Start, contract.StartAll) == contract.StartAll {
 		p.note(fact{kind: "consumer", text: "delivers messages from before its creation", key: "start", usual: true})
 	}
+	stated := maps.Clone(of.Config)
+	delete(stated, "deliver_policy") // Start says the same
+	p.settings("consumer", jsmodel.Consumer, jsmodel.Consumer.Complete(stated))
 	for _, l := range sorted.Values(c.Lifecycles) {
 		for _, d := range l.Durables {
 			if d.Consumer == of.ID {

@@ -1,14 +1,12 @@
 package diff
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
@@ -98,44 +96,4 @@ func orNoLimit(n *natsconf.Node) int64 {
 		return -1
 	}
 	return n.Int()
-}
-
-// streamSwitches maps each boolean stream setting to the value that lets users do more with the same permissions.
-var streamSwitches = map[string]bool{"allow_direct": true, "mirror_direct": true, "allow_rollup_hdrs": true, "allow_msg_schedules": true,
-	"allow_msg_ttl": true, "allow_msg_counter": true, "deny_delete": false, "deny_purge": false, "sealed": false, "no_ack": false,
-	"discard_new_per_subject": false}
-
-// streamRefusals says what a stream refuses while a switch is on. No update turns these switches off, so they also restrict a user who may
-// update the stream. With a source, that user could read every other stream of the account.
-var streamRefusals = map[string]string{"allow_msg_schedules": "sources", "allow_msg_counter": "messages other than increments"}
-
-// harmlessStreamKeys say how much a stream keeps and where. subjects, sources and mirror are compared by the messages that they bring, and
-// subject_delete_marker_ttl by the switches that it turns on.
-var harmlessStreamKeys = strings.Fields(`name description metadata subjects subject_delete_marker_ttl storage compression persist_mode
-	num_replicas placement first_seq duplicate_window consumer_limits max_consumers max_msgs max_bytes max_age max_msgs_per_subject
-	max_msg_size allow_atomic allow_batched`)
-
-// streamSettings adds the facts for a stream's configuration, which has the server's JSON keys.
-func (p *party) streamSettings(config map[string]any) {
-	for _, key := range sorted.Keys(streamSwitches) {
-		if on := config[key] == true; on == streamSwitches[key] {
-			p.note(fact{kind: "stream", text: fmt.Sprint(key, ": ", on), key: key, usual: true})
-		}
-		if refused := streamRefusals[key]; refused != "" && config[key] == true {
-			p.note(fact{kind: "stream", text: "refuses " + refused + " (" + key + ")", key: refused, effect: closes, usual: true})
-		}
-	}
-	// Under these two, an acknowledgement or a new message removes stored messages.
-	if retention := cmp.Or(config["retention"], "limits"); retention != "limits" {
-		p.note(fact{kind: "stream", text: fmt.Sprint("retention: ", retention), key: fmt.Sprint(retention), usual: true})
-	}
-	if config["discard"] != "new" {
-		p.note(fact{kind: "stream", text: "discard: old", key: "discard", usual: true})
-	}
-	for _, key := range sorted.Keys(config) {
-		_, isSwitch := streamSwitches[key]
-		if !isSwitch && key != "retention" && key != "discard" && !slices.Contains(harmlessStreamKeys, key) && config[key] != nil {
-			p.setting(key, config[key])
-		}
-	}
 }

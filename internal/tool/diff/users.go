@@ -27,6 +27,9 @@ func (s *Side) estate(e *inventory.Estate) {
 	for _, stream := range e.Streams {
 		s.stream(stream)
 	}
+	for _, c := range e.Consumers {
+		s.consumer(c)
+	}
 	for _, server := range e.Servers {
 		s.server(server)
 	}
@@ -108,6 +111,7 @@ func (s *Side) user(u *inventory.User) {
 		}
 		p.limits(u.Limits)
 		p.validity(&u.JWT.ClaimsData, s.now)
+		p.unknownClaims(u.Origin)
 	case u.Set == nil:
 		p.connects(u.Types, nil)
 		if u.Login.ID.Parent.Get("proxy_required").True() {

@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -34,6 +35,38 @@ func (x *search) unchecked() (lines []string) {
 	if names := x.undeclared(near); len(names) > 0 {
 		lines = append(lines, "Users can read streams whose subjects are in no file: "+problem.Redact(textfmt.Some(names, folded))+
 			". What these store, copy or republish was not checked.")
+	}
+	return append(lines, unknownKeys(x.given, near)...)
+}
+
+// unknownKeys names the claims and settings in the near accounts that this release does not know.
+func unknownKeys(s *input.Input, near func(account string) bool) (lines []string) {
+	if s.Estate == nil {
+		return nil
+	}
+	add := func(name string, keys []string) {
+		if len(keys) > 0 {
+			lines = append(lines, problem.Redact("What these keys of "+name+" do is not known: "+textfmt.Some(keys, folded)+"."))
+		}
+	}
+	for _, stream := range s.Estate.Streams {
+		if slices.ContainsFunc(stream.Accounts, func(a *inventory.Account) bool { return near(a.ID()) }) {
+			add(stream.Name, stream.UnknownFields)
+		}
+	}
+	for _, c := range s.Estate.Consumers {
+		add("consumer "+c.Name, c.UnknownFields)
+	}
+	for _, op := range s.Estate.Operators {
+		add(op.Name, op.UnknownFields)
+	}
+	for _, a := range accounts(s) { // an unknown claim of any account may be an import
+		add(a.Name, a.UnknownFields)
+	}
+	for _, u := range s.Users {
+		if u.UnknownFields != nil && near(u.AccountID) {
+			add(u.Called, u.UnknownFields)
+		}
 	}
 	return lines
 }

@@ -35,6 +35,7 @@ type Person struct {
 func NewSurvey(s *input.Input) *Survey {
 	v := &Survey{partial: partial(s), OtherLogins: otherLogins(s), search: searchOf(s, Question{}), areas: map[string]*area{}}
 	v.search.noDeputies = true
+	v.OtherLogins = append(v.OtherLogins, unknownKeys(s, func(string) bool { return true })...)
 	for _, gap := range v.search.flows.Gaps {
 		v.OtherLogins = append(v.OtherLogins, gap.Why)
 	}

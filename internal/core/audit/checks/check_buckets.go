@@ -3,6 +3,7 @@ package checks
 import (
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -26,15 +27,8 @@ var bucketChecks = []*Check{{
 	Limits: "An entry for some of the keys passes, although it receives their values.",
 }}
 
-// headerKeys lists the stream settings that let a publisher's headers affect other messages.
-var headerKeys = []struct{ key, power string }{
-	{"allow_rollup_hdrs", "Nats-Rollup purges the messages of other subjects"},
-	{"allow_msg_schedules", "schedules publish on other subjects, and turn roll-up on"},
-	{"allow_atomic", "another client's atomic batch can be joined or aborted"},
-	{"allow_batched", "another client's batch can be joined or aborted"},
-	{"allow_msg_counter", "counters of a subject can be moved by any amount"},
-	{"subject_delete_marker_ttl", "marker TTLs turn roll-up on and deny_purge off"},
-}
+// headerSettings are the stream settings that let a publisher's headers affect other messages.
+var headerSettings = slice.Filter(jsmodel.Stream, func(s jsmodel.Setting) bool { return s.Headers != "" })
 
 // headers finds publishes whose headers can affect other messages. For an undeclared bucket it assumes roll-up, which clients turn on.
 func headers(s *Set) (hits []Hit) {
@@ -60,9 +54,9 @@ func headers(s *Set) (hits []Hit) {
 
 func (s *Set) headersOf(store *deputy.Store) (hits []Hit) {
 	var powers []string
-	for _, k := range headerKeys {
-		if store.On(k.key) {
-			powers = append(powers, k.power)
+	for _, setting := range headerSettings {
+		if store.On(setting.Key) {
+			powers = append(powers, setting.Headers)
 		}
 	}
 	if powers == nil {

@@ -28,9 +28,7 @@ func (s *Store) On(key string) bool {
 }
 
 // Keeps reports whether the store protects existing messages, by refusing a second message on the same subject.
-func (s *Store) Keeps() bool {
-	return s.Config["max_msgs_per_subject"] == int64(1) && s.Config["discard"] == "new" && s.On("discard_new_per_subject")
-}
+func (s *Store) Keeps() bool { return jsmodel.WriteOnce(s.Config) }
 
 // Route is a way for messages from an account to reach a store: on the store's own subjects, or through an export and import.
 type Route struct {

@@ -23,17 +23,18 @@ type textID struct {
 
 // decoded is a JWT with a valid signature.
 type decoded struct {
-	claims  jwt.Claims
-	sum     [sha256.Size]byte // of the token
-	size    int
-	unknown []string // see [Origin.UnknownFields]
+	claims     jwt.Claims
+	sum        [sha256.Size]byte // of the token
+	size       int
+	unknown    []string // see [Origin.UnknownFields]
+	unknownSum string
 }
 
 // decodedOf describes a JWT. usual is true if it is known to have no unknown field.
 func decodedOf(token string, claims jwt.Claims, usual bool) *decoded {
 	d := &decoded{claims: claims, sum: sha256.Sum256([]byte(token)), size: len(token)}
 	if !usual && checkVersion(claims) == nil {
-		d.unknown = unknownFields(token, claims)
+		d.unknown, d.unknownSum = unknownFields(token, claims)
 	}
 	return d
 }

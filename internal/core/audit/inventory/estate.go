@@ -25,6 +25,7 @@ type Estate struct {
 	Users     []*User
 	Servers   []*Server
 	Streams   []*Stream
+	Consumers []Consumer // also those whose stream is in no file
 
 	Files     map[string]bool  // the files that were read, with their includes
 	Documents int              // number of JWT files, configurations and compiled sets
@@ -66,10 +67,12 @@ type Origin struct {
 	At     problem.Pos // Line is 0 for a whole file
 	Server *Server     // the server whose configuration defines it, or nil
 
+	UnknownFields []string // claims that jwt/v2 drops, or settings of a stream that nats-server lacks
+
 	// The remaining fields are set only for JWTs.
-	Copies        []string          // other files with the same JWT
-	Misfiled      map[string]string // maps a file in an nsc store to the owner of its folder, if the owner is not the signer
-	UnknownFields []string          // claims that jwt/v2 drops
+	UnknownSum string            // a digest of the unknown claims with their values
+	Copies     []string          // other files with the same JWT
+	Misfiled   map[string]string // maps a file in an nsc store to the owner of its folder, if the owner is not the signer
 }
 
 // Operator is an operator JWT.

@@ -125,6 +125,7 @@ func (r *reader) addClaims(o Origin, d *decoded) error {
 		return nil
 	}
 	o.UnknownFields = d.unknown
+	o.UnknownSum = d.unknownSum
 	switch c := d.claims.(type) {
 	case *jwt.UserClaims:
 		u := newUser(o, new(*c), d.size) // a copy, because linking changes it

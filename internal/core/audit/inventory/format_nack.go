@@ -3,96 +3,216 @@ package inventory
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
+	"gopkg.in/yaml.v3"
+
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 )
-
-// nackSwitches maps the switches of a NACK stream to the server's names.
-var nackSwitches = map[string]string{"noAck": "no_ack", "sealed": "sealed", "denyDelete": "deny_delete", "denyPurge": "deny_purge",
-	"allowRollup": "allow_rollup_hdrs", "allowDirect": "allow_direct", "mirrorDirect": "mirror_direct", "allowMsgTtl": "allow_msg_ttl",
-	"allowMsgCounter": "allow_msg_counter", "allowAtomicPublish": "allow_atomic", "allowMsgSchedules": "allow_msg_schedules",
-	"allowBatched": "allow_batched"}
 
 type object = map[string]any
 
-// finishNACK adds the streams, buckets and object stores of NACK resources, with the settings that decide about access, and their consumers.
+// nackConnection are the keys that say how NACK reaches a server and what it may change there.
+var nackConnection = strings.Fields("servers creds nkey tls tlsFirst preventDelete preventUpdate")
+
+// nackPlace are the keys that choose an account and a domain.
+var nackPlace = []string{"account", "jsDomain"}
+
+// nackAliases has, for each kind of resource, the keys that the table of its settings lacks. Those without a setting name the stream.
+var nackAliases = map[string]map[string]string{
+	"Consumer":    {"streamName": ""},
+	"ObjectStore": {"bucket": "", "ttl": "max_age"},
+	"KeyValue": {"bucket": "", "ttl": "max_age", "history": "max_msgs_per_subject", "maxValueSize": "max_msg_size",
+		"limitMarkerTtl": "subject_delete_marker_ttl"},
+}
+
+// nackOfStream has the keys of a stream that the other kinds of store have too.
+var nackOfStream = map[string][]string{
+	"ObjectStore": strings.Fields("description maxBytes storage replicas placement compression metadata"),
+	"KeyValue":    strings.Fields("description maxBytes storage replicas placement compression metadata republish mirror sources"),
+}
+
+// nackFields has the keys inside sources and transforms.
+var nackFields = jsmodel.Settings{
+	{NACK: "name", Key: "name", Kind: jsmodel.Text},
+	{NACK: "optStartSeq", Key: "opt_start_seq", Kind: jsmodel.Int},
+	{NACK: "optStartTime", Key: "opt_start_time", Kind: jsmodel.Text},
+	{NACK: "filterSubject", Key: "filter_subject", Kind: jsmodel.Text},
+	{NACK: "externalApiPrefix", Key: "api", Kind: jsmodel.Text},
+	{NACK: "externalDeliverPrefix", Key: "deliver", Kind: jsmodel.Text},
+	{NACK: "subjectTransforms", Key: "subject_transforms", Kind: jsmodel.Nested},
+	{NACK: "source", Key: "src", Kind: jsmodel.Text},
+	{NACK: "dest", Key: "dest", Kind: jsmodel.Text},
+	{NACK: "destination", Key: "dest", Kind: jsmodel.Text},
+}
+
+// finishNACK adds the streams, buckets, object stores and consumers of NACK resources.
 func finishNACK(r *reader) {
-	streams := map[string][]*Stream{}
 	for _, resource := range r.nack {
-		if settings := nackStream(resource); settings != nil {
-			text, _ := json.Marshal(settings) // cannot fail for texts, lists and maps
-			if s, err := r.addStream(resource.at, text); err != nil {
-				r.fail(resource.at.File, err)
-			} else {
-				streams[s.Config.Name] = append(streams[s.Config.Name], s)
-			}
+		settings := nackStream(resource)
+		if settings == nil {
+			continue
 		}
+		text, _ := json.Marshal(settings) // cannot fail for what nackValue returns
+		s, err := r.addStream(resource.at, text)
+		if err != nil {
+			r.fail(resource.at.File, err)
+			continue
+		}
+		s.Place = nackPlaceOf(resource)
 	}
+	streams := slice.Group(r.Streams, func(s *Stream) string { return s.Config.Name })
 	for _, resource := range slice.Filter(r.nack, func(v *value) bool { return v.get("kind").text() == "Consumer" }) {
-		spec := resource.get("spec")
-		name, deliver := spec.get("streamName").text(), spec.get("deliverSubject").text()
-		filters := texts(spec.get("filterSubjects"))
-		if len(filters) == 0 {
-			filters = []string{cmp.Or(spec.get("filterSubject").text(), ">")}
-		}
-		if streams[name] == nil && deliver != "" && r.streams {
+		c := nackConsumer(resource)
+		if streams[c.Stream] == nil && c.Deliver != "" && r.streams {
 			r.fail(resource.at.File, &problem.Problem{Pos: resource.at, What: "no file describes the stream of this push consumer, so who gets " +
-				"what it delivers is not checked", Hint: "add the file of the stream " + problem.Redact(name)})
+				"what it delivers is not checked", Hint: "add the file of the stream " + problem.Redact(c.Stream)})
 		}
-		for _, s := range streams[name] {
-			s.Consumers = append(s.Consumers, Consumer{Name: spec.get("durableName").text(), Filters: filters, Deliver: deliver})
+		r.Consumers = append(r.Consumers, c)
+		for _, s := range streams[c.Stream] {
+			s.Consumers = append(s.Consumers, c)
 		}
 	}
 }
 
 func texts(list *value) []string { return slice.Map(list.list(), (*value).text) }
 
+func nackPlaceOf(resource *value) string {
+	return strings.TrimSpace(strings.Join(slice.Map(nackPlace, func(key string) string { return resource.get("spec", key).text() }), " "))
+}
+
+func nackConsumer(resource *value) Consumer {
+	spec := resource.get("spec")
+	c := Consumer{Stream: spec.get("streamName").text(), Name: spec.get("durableName").text(), Filters: texts(spec.get("filterSubjects")),
+		Deliver: spec.get("deliverSubject").text(), Settings: nackSettings(resource, jsmodel.Consumer), Place: nackPlaceOf(resource)}
+	if len(c.Filters) == 0 {
+		c.Filters = []string{cmp.Or(spec.get("filterSubject").text(), ">")}
+	}
+	c.UnknownFields, _ = unknownIn(jsmodel.Pruned(c.Settings), reflect.TypeFor[server.ConsumerConfig]())
+	return c
+}
+
 // nackStream returns a resource's stream as the server's API has it, or nil if it has none.
-func nackStream(resource *value) object {
-	spec, prefix := resource.get("spec"), ""
-	s := object{"name": cmp.Or(spec.get("name"), resource.get("metadata", "name")).text(), "subjects": texts(spec.get("subjects")),
-		"retention": cmp.Or(spec.get("retention").text(), "limits")}
-	switch bucket := spec.get("bucket").text(); resource.get("kind").text() {
+func nackStream(resource *value) (s object) {
+	stated := nackSettings(resource, jsmodel.Stream)
+	switch bucket := resource.get("spec", "bucket").text(); resource.get("kind").text() {
 	case "Stream":
+		s = object{"name": resource.get("metadata", "name").text(), "storage": "memory"}
 	case "KeyValue":
-		prefix, s["name"], s["allow_rollup_hdrs"], s["allow_direct"], s["deny_delete"] = "KV_", "KV_"+bucket, true, true, true
-		if spec.get("mirror") == nil {
+		s = jsmodel.BucketDefaults()
+		s["name"] = "KV_" + bucket
+		if stated["mirror"] == nil {
 			s["subjects"] = []string{"$KV." + bucket + ".>"}
 		}
+		sources, _ := stated["sources"].([]any)
+		for _, source := range append(sources, stated["mirror"]) {
+			if source, ok := source.(object); ok {
+				source["name"] = "KV_" + strings.TrimPrefix(fmt.Sprint(source["name"]), "KV_")
+			}
+		}
 	case "ObjectStore":
-		s["name"], s["subjects"], s["allow_rollup_hdrs"], s["allow_direct"] = "OBJ_"+bucket, []string{"$O." + bucket + ".C.>", "$O." + bucket + ".M.>"}, true, true
+		s = jsmodel.ObjectDefaults()
+		s["name"] = "OBJ_" + bucket
+		s["subjects"] = []string{"$O." + bucket + ".C.>", "$O." + bucket + ".M.>"}
 	default:
 		return nil
 	}
-	for key, name := range nackSwitches {
-		if spec.get(key).on() {
-			s[name] = true
-		}
-	}
-	if ttl, err := time.ParseDuration(spec.get("subjectDeleteMarkerTtl").text()); err == nil {
-		s["subject_delete_marker_ttl"] = ttl
-	}
-	transform := func(v *value) object {
-		return object{"src": v.get("source").text(), "dest": cmp.Or(v.get("dest"), v.get("destination")).text()}
-	}
-	source := func(v *value) object {
-		o := object{"name": prefix + strings.TrimPrefix(v.get("name").text(), prefix), "filter_subject": v.get("filterSubject").text(),
-			"subject_transforms": slice.Map(v.get("subjectTransforms").list(), transform)}
-		if api := v.get("externalApiPrefix").text(); api != "" {
-			o["external"] = object{"api": api, "deliver": v.get("externalDeliverPrefix").text()}
-		}
-		return o
-	}
-	s["sources"] = slice.Map(spec.get("sources").list(), source)
-	for key, name := range map[string]string{"republish": "republish", "subjectTransform": "subject_transform", "mirror": "mirror"} {
-		if v := spec.get(key); len(v.entries()) > 0 && key == "mirror" {
-			s[name] = source(v)
-		} else if len(v.entries()) > 0 {
-			s[name] = transform(v)
-		}
-	}
+	s["retention"] = "limits"
+	maps.Copy(s, stated)
 	return s
+}
+
+// nackSettings returns the settings that a resource states, by the server's keys.
+func nackSettings(resource *value, table jsmodel.Settings) object {
+	kind := resource.get("kind").text()
+	settings := object{}
+	for key, v := range resource.get("spec").entries() {
+		s := nackSetting(table, key)
+		alias, aliased := nackAliases[kind][key]
+		switch shared := nackOfStream[kind]; {
+		case slices.Contains(nackConnection, key), slices.Contains(nackPlace, key), aliased && alias == "":
+			continue
+		case aliased:
+			s = table.Of(alias)
+		case shared != nil && !slices.Contains(shared, key):
+			s = nackSetting(nil, key)
+		}
+		putNACK(settings, s, v)
+	}
+	return settings
+}
+
+// nackSetting finds a key of NACK. An unknown one gets a prefix, so that it is not taken for the server's key of that name.
+func nackSetting(table jsmodel.Settings, key string) jsmodel.Setting {
+	if i := slices.IndexFunc(table, func(s jsmodel.Setting) bool { return s.NACK == key }); i >= 0 {
+		return table[i]
+	}
+	return jsmodel.Setting{Key: "spec." + key}
+}
+
+// putNACK adds one setting. A value that cannot be read, such as a variable of Flux, counts as an unknown key if it can affect access.
+func putNACK(settings object, s jsmodel.Setting, v *value) {
+	if v.get() == nil {
+		return
+	}
+	matters := s.Access != jsmodel.Harmless && s.Access != jsmodel.Amount || s.Headers != ""
+	if s.Kind == jsmodel.Nested && !matters {
+		return
+	}
+	switch converted, ok := nackValue(s, v); {
+	case !ok && matters:
+		settings["spec."+s.NACK], _ = nackValue(jsmodel.Setting{}, v)
+	case ok && (s.Kind == "" || jsmodel.Pruned(converted) != nil):
+		settings[s.Key] = converted
+	}
+}
+
+// nackValue converts a value to what the server's JSON has, and reports whether it is of the setting's kind.
+func nackValue(s jsmodel.Setting, v *value) (converted any, ok bool) {
+	text := v.text()
+	isBool := yaml11[strings.ToLower(text)] != ""
+	switch {
+	case v.node.Kind != yaml.ScalarNode:
+		return nackNested(v), s.Kind == jsmodel.Nested || s.Kind == ""
+	case s.Kind == jsmodel.Bool, s.Kind == "" && isBool:
+		return v.on(), isBool
+	case s.Kind == jsmodel.Text, s.Kind == "", text == "":
+		return text, true
+	case s.Kind == jsmodel.Enum:
+		return text, slices.Contains(s.Enum, text)
+	}
+	if d, err := time.ParseDuration(text); err == nil && s.Kind == jsmodel.Duration {
+		return int64(d), true
+	}
+	n, err := strconv.ParseInt(text, 10, 64)
+	return n, err == nil && s.Kind != jsmodel.Nested
+}
+
+func nackNested(v *value) any {
+	switch v.node.Kind {
+	case yaml.ScalarNode:
+		return v.text()
+	case yaml.SequenceNode:
+		return slice.Map(v.list(), nackNested)
+	}
+	fields := object{}
+	for _, key := range sorted.Keys(v.entries()) {
+		putNACK(fields, nackSetting(nackFields, key), v.entries()[key])
+	}
+	if fields["api"] != nil {
+		fields["external"] = object{"api": fields["api"], "deliver": fields["deliver"]}
+	}
+	delete(fields, "api")
+	delete(fields, "deliver")
+	return fields
 }

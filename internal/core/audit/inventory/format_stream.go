@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"reflect"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -13,13 +14,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 )
 
 // Stream is the configuration of a stream, as "nats stream info --json" prints it or "nats stream add --config" reads it.
 type Stream struct {
 	Origin
 	Config   *StreamConfig
-	Settings map[string]any // as written, those of a later server included
+	Settings map[string]any // as the server would store them, with any unknown keys
+	Place    string         // the account and domain that a NACK resource names
 	// Accounts are those that may have the stream. The file does not say, so it is the account that its folder is named after,
 	// else every account that may have JetStream.
 	Accounts  []*Account
@@ -34,9 +37,12 @@ type StreamConfig server.StreamConfig
 
 // Consumer is a durable consumer that a NACK resource declares.
 type Consumer struct {
-	Name    string
-	Filters []string
-	Deliver string // "" for a pull consumer
+	Stream, Name  string
+	Filters       []string
+	Deliver       string // "" for a pull consumer
+	Settings      map[string]any
+	UnknownFields []string
+	Place         string // see [Stream.Place]
 }
 
 var streamKey = lazy.Regexp(`"(?:subjects|mirror|sources|retention|deliver_subject)"\s*:`)
@@ -87,11 +93,11 @@ func (r *reader) addStream(at problem.Pos, text []byte) (*Stream, error) {
 		}
 		return nil, fmt.Errorf("is not a stream's configuration that this release can read: %s", source.JSONReason(err))
 	}
-	if c := s.Config; len(c.Subjects)+len(c.Sources) == 0 && c.Mirror == nil {
-		c.Subjects = []string{c.Name} // the server's default
-	}
-	if s.Config.AllowMsgSchedules || s.Config.SubjectDeleteMarkerTTL > 0 { // the server then turns these on
-		s.Config.AllowRollup, s.Settings["allow_rollup_hdrs"], s.Settings["deny_purge"] = true, true, false
+	s.Settings = jsmodel.Effective(s.Settings)
+	s.UnknownFields, _ = unknownIn(jsmodel.Pruned(s.Settings), reflect.TypeFor[StreamConfig]())
+	s.Config.AllowRollup = s.Config.AllowRollup || s.Settings["allow_rollup_hdrs"] == true
+	if len(s.Config.Subjects) == 0 && s.Settings["subjects"] != nil {
+		s.Config.Subjects = []string{s.Config.Name}
 	}
 	s.Name = "stream " + problem.Redact(s.Config.Name)
 	r.Streams, r.Files[at.File] = append(r.Streams, s), true

@@ -1,34 +1,45 @@
 package inventory
 
 import (
+	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"reflect"
-	"slices"
 	"strings"
 	"sync"
 
 	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
 // maxUnknown bounds how many unknown fields are named.
 const maxUnknown = 16
 
 // unknownFields lists the fields of a JWT that jwt/v2 drops. A newer tool may have put permissions in them.
-func unknownFields(token string, claims jwt.Claims) []string {
+func unknownFields(token string, claims jwt.Claims) (names []string, sum string) {
 	// Neither call can fail, because the JWT was already decoded once.
 	payload, _ := base64.RawURLEncoding.DecodeString(strings.Split(token, ".")[1])
 	var tree any
 	_ = json.Unmarshal(payload, &tree)
-	unknown := appendUnknown(nil, tree, reflect.TypeOf(claims), "")
-	slices.Sort(unknown)
-	unknown = slices.Compact(unknown)
-	return unknown[:min(len(unknown), maxUnknown)]
+	return unknownIn(tree, reflect.TypeOf(claims))
 }
 
-// appendUnknown appends the paths of the keys in a JSON value that the Go type t has no field for.
-func appendUnknown(unknown []string, value any, t reflect.Type, path string) []string {
+// unknownIn returns the first keys of a JSON value that a type has no field for, and a digest of all of them with their values.
+func unknownIn(value any, t reflect.Type) (names []string, sum string) {
+	unknown := map[string][]string{}
+	addUnknown(unknown, value, t, "")
+	if len(unknown) == 0 {
+		return nil, ""
+	}
+	names = sorted.Keys(unknown)
+	return names[:min(len(names), maxUnknown)], fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", unknown)))
+}
+
+// addUnknown adds, by their paths, the values of the keys that the Go type t has no field for.
+func addUnknown(unknown map[string][]string, value any, t reflect.Type, path string) {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
 		t = t.Elem()
 	}
@@ -38,18 +49,17 @@ func appendUnknown(unknown []string, value any, t reflect.Type, path string) []s
 	switch value := value.(type) {
 	case []any:
 		for _, element := range value {
-			unknown = appendUnknown(unknown, element, t, path)
+			addUnknown(unknown, element, t, path)
 		}
 	case map[string]any:
 		for key, element := range value {
 			if field := fieldType(t, key); field != nil {
-				unknown = appendUnknown(unknown, element, field, path+key+".")
+				addUnknown(unknown, element, field, path+key+".")
 			} else {
-				unknown = append(unknown, path+key)
+				unknown[path+key] = append(unknown[path+key], fmt.Sprintf("%#v", element))
 			}
 		}
 	}
-	return unknown
 }
 
 var structFields sync.Map // caches the field types of each struct type, by lower-case JSON name

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -40,8 +41,8 @@ func TestConflictsAreTheServers(t *testing.T) {
 			reply := natstest.Must(nc.Request("$JS.API.STREAM.CREATE.S", natstest.Must(json.Marshal(body))(t), time.Minute))(t)
 			natstest.OK(t, resources.Unmarshal(reply.Data, &answer))
 			stored := answer.Config != nil && len(resources.Diff(answer.Config, declared)) == 0
-			if verdicts[stored]++; stored != (resources.Conflict(declared) == "") {
-				t.Errorf("%s, %s: got the conflict %q, and the server answers %.300s", a, b, resources.Conflict(declared), reply.Data)
+			if verdicts[stored]++; stored != (jsmodel.Conflict(declared) == "") {
+				t.Errorf("%s, %s: got the conflict %q, and the server answers %.300s", a, b, jsmodel.Conflict(declared), reply.Data)
 			}
 			natstest.Must(nc.Request("$JS.API.STREAM.DELETE.S", nil, time.Minute))(t)
 		}

@@ -1,6 +1,7 @@
 package resources
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -9,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 )
 
 // PolicyMark is the metadata key under which a stream or consumer names the policy that manages it.
@@ -25,9 +28,6 @@ func (c Change) String() string {
 	return fmt.Sprintf("%s: %s → %s", c.Field, c.render(c.Old, c.New), c.render(c.New, c.Old))
 }
 
-// durations are the settings that count nanoseconds.
-var durations = []string{"max_age", "duplicate_window", "subject_delete_marker_ttl", "ack_wait", "inactive_threshold"}
-
 // render formats one side of a change. Durations get units, and an unset value becomes the zero value of the other side's type.
 func (c Change) render(v, other any) string {
 	if v == nil {
@@ -40,7 +40,8 @@ func (c Change) render(v, other any) string {
 			return "unset"
 		}
 	}
-	if n, ok := v.(json.Number); ok && slices.Contains(durations, c.Field) {
+	kind := cmp.Or(jsmodel.Stream.Of(c.Field).Kind, jsmodel.Consumer.Of(c.Field).Kind)
+	if n, ok := v.(json.Number); ok && kind == jsmodel.Duration {
 		if ns, err := n.Int64(); err == nil {
 			return time.Duration(ns).String()
 		}
@@ -122,12 +123,16 @@ func significant(field string, v any) any {
 
 // Weakens reports whether a change removes protection. To fail closed, any change to a setting without a known safe direction counts.
 func Weakens(c Change) bool {
+	s := jsmodel.Stream.Of(c.Field)
 	switch {
-	case strings.HasPrefix(c.Field, "deny_") || c.Field == "sealed" || c.Field == "discard_new_per_subject":
-		return c.New == nil // the protection was on and is now unset
-	case strings.HasPrefix(c.Field, "allow_") || slices.Contains(opening, c.Field):
+	case s.Kind == jsmodel.Enum:
+	case s.Access == jsmodel.Opens, s.Access == jsmodel.Routes, s.Headers != "":
 		return c.New != nil // these are safest when unset, so removing one is a repair
-	case strings.HasPrefix(c.Field, "max_") || c.Field == "num_replicas" || c.Field == "duplicate_window":
+	case c.Field == "no_ack":
+		return c.New != nil // a publisher no longer learns whether its message was stored
+	case s.Access == jsmodel.Closes:
+		return c.New == nil // the protection was on and is now unset
+	case s.Access == jsmodel.Amount:
 		return limit(c.New) < limit(c.Old)
 	}
 	return true
@@ -135,22 +140,7 @@ func Weakens(c Change) bool {
 
 // Irreversible reports whether the server refuses this change to an existing stream (nats-server's configUpdateCheck). The stream would
 // have to be recreated, losing its messages.
-func Irreversible(c Change) bool {
-	switch c.Field {
-	case "storage", "persist_mode", "allow_msg_counter":
-		return true
-	case "mirror":
-		return c.New != nil
-	case "retention":
-		return c.Old == "workqueue" || c.New == "workqueue"
-	case "sealed", "deny_delete", "deny_purge", "allow_msg_ttl", "allow_msg_schedules":
-		return c.New == nil
-	}
-	return false
-}
-
-// opening lists the settings that give messages another way into a stream, out of it, or onto its other subjects.
-var opening = []string{"no_ack", "mirror", "mirror_direct", "sources", "republish", "subject_transform", "subject_delete_marker_ttl"}
+func Irreversible(c Change) bool { return !jsmodel.Stream.Of(c.Field).Updates(c.Old, c.New) }
 
 // limit converts a retention limit for comparison. No limit counts as infinite, because it keeps the most messages.
 func limit(v any) float64 {

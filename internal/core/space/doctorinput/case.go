@@ -22,6 +22,7 @@ import (
 	shapes "github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 )
 
 // Request holds the options of one doctor run.
@@ -296,25 +297,10 @@ func (c *Case) addAccountNeeds(accounts []*keydir.Account) {
 // (docs/broker-facts.md#auth-callout).
 const calloutTime = 2 * time.Second
 
-// JetStream API levels that settings of a stream need (nats-server jetstream_versioning.go).
-var apiLevels = map[string]int{"allow_msg_ttl": 1, "subject_delete_marker_ttl": 1, "allow_atomic": 2, "allow_msg_counter": 2,
-	"allow_msg_schedules": 2, "persist_mode": 2, "allow_batched": 4}
-
-// apiLevel is the level of JetStream's API that a stream needs.
-func apiLevel(config shapes.Config) int {
-	most := 0
-	for field, level := range apiLevels {
-		if v := config[field]; v == true || v == "async" || shapes.Number(v) > 0 {
-			most = max(most, level)
-		}
-	}
-	return most
-}
-
 // addStreamNeeds sums up what the declared streams and durables ask of every server.
 func addStreamNeeds(e *doctor.Expect) {
 	for _, s := range e.Shape.Streams {
-		e.APILevel = max(e.APILevel, apiLevel(s.Config))
+		e.APILevel = max(e.APILevel, jsmodel.APILevel(s.Config))
 		e.Duplicates = max(e.Duplicates, time.Duration(shapes.Number(s.Config["duplicate_window"])))
 		bytes := max(0, shapes.Number(s.Config["max_bytes"]))
 		if s.Config["storage"] == "memory" {

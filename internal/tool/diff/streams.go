@@ -1,0 +1,113 @@
+package diff
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// holds adds the subjects that a stream stores.
+func (p *party) holds(subjects []subject.Pattern) {
+	for _, pattern := range subjects {
+		p.note(fact{kind: "stream", text: "holds " + string(pattern), extent: pattern, subjects: true})
+	}
+}
+
+// stream adds the configuration of a stream that was read from a file.
+func (s *Side) stream(of *inventory.Stream) {
+	for _, a := range of.Accounts {
+		s.party(identity{kind: "stream", name: of.Config.Name, account: a.ID()}, of.Name+" (account "+a.Label+")").fromFile(of)
+	}
+	if len(of.Accounts) == 0 {
+		s.party(identity{file: s.relative(of.At.File), kind: "stream", name: of.Config.Name}, of.Name).fromFile(of)
+	}
+}
+
+func (p *party) fromFile(of *inventory.Stream) {
+	p.holds(slice.Map(of.Config.Subjects, inventory.Pattern))
+	p.setting("its account or domain", of.Place)
+	p.streamSettings(of.Settings)
+}
+
+// consumer adds a consumer that was read from a file.
+func (s *Side) consumer(c inventory.Consumer) {
+	name := c.Stream + "/" + c.Name
+	p := s.party(identity{kind: "consumer", name: name, account: c.Place}, "consumer "+name)
+	for _, filter := range c.Filters {
+		p.note(fact{kind: "consumer", text: strings.TrimSuffix("delivers "+filter+" to "+c.Deliver, " to "), key: "to " + c.Deliver,
+			extent: inventory.Pattern(filter), subjects: true})
+	}
+	p.settings("consumer", jsmodel.Consumer, jsmodel.Consumer.Complete(c.Settings))
+}
+
+// streamSettings adds the facts for a stream's configuration, which has the server's JSON keys.
+func (p *party) streamSettings(config map[string]any) {
+	config = jsmodel.Effective(config)
+	p.settings("stream", jsmodel.Stream, config)
+	if config["discard_new_per_subject"] == true && !jsmodel.WriteOnce(config) {
+		p.note(fact{kind: "stream", text: "takes a second message on a subject", key: "discard_new_per_subject", level: -1, usual: true})
+	}
+	p.setting("subject_transform", config["subject_transform"]) // without it, messages have other names, which other users can read
+	p.route("republish", config["republish"], "src")
+	p.route("mirror", config["mirror"], "filter_subject")
+	sources, _ := config["sources"].([]any)
+	for _, source := range sources {
+		p.route("sources", source, "filter_subject")
+	}
+}
+
+// settings adds the facts for a complete configuration, apart from the subjects and routes.
+func (p *party) settings(kind string, table jsmodel.Settings, config map[string]any) {
+	for _, s := range table {
+		value := config[s.Key]
+		f := fact{kind: kind, text: fmt.Sprint(s.Key, ": ", cmp.Or(value, "unset")), key: s.Key, usual: true}
+		if s.On(value) {
+			f.extent = token(f.text)
+		}
+		twoValues := s.Kind == jsmodel.Bool || len(s.Enum) == 2
+		switch {
+		case s.Access == jsmodel.Decides:
+			p.setting(s.Key, value)
+		case s.Access == jsmodel.Opens && s.On(value):
+			p.note(f)
+		case s.Access == jsmodel.Closes && !(twoValues && s.On(value)): // off covers every value, and no value covers another
+			p.note(f)
+		}
+		if s.Refuses != "" && s.On(value) {
+			p.note(fact{kind: kind, text: "refuses " + s.Refuses + " (" + s.Key + ")", key: s.Refuses, effect: closes, usual: true})
+		}
+	}
+	for _, key := range sorted.Keys(config) {
+		if table.Of(key).Kind == "" && config[key] != nil {
+			p.setting(key, config[key])
+		}
+	}
+}
+
+// route adds a way into or out of a stream. Removing it is no gain. Nor is a narrower filter, unless its wildcards fill a destination.
+func (p *party) route(name string, value any, filter string) {
+	way, ok := value.(map[string]any)
+	if !ok {
+		return
+	}
+	f := fact{kind: "stream", text: name + otherSettings(nil, way, "")}
+	rest := maps.Clone(way)
+	destination, _ := way["dest"].(string)
+	if subjects, ok := way[filter].(string); ok && !strings.ContainsAny(destination, "*>{$") {
+		f.extent = inventory.Pattern(subjects)
+		delete(rest, filter)
+	}
+	if way["headers_only"] == true {
+		f.level = -1
+		delete(rest, "headers_only")
+	}
+	f.key = name + fingerprint(rest)
+	p.note(f)
+}
