@@ -77,7 +77,11 @@ func causeUnderEverything(f *Finding) string {
 
 // followsFromRawGrant reports whether a finding is a consequence of A001 or A004 and has no contract row on which to waive it.
 func (f *Finding) followsFromRawGrant() bool {
-	return f.Cause != f.Code && len(f.Rows) == 0 && (f.Cause == checks.AllowAll || f.Cause == checks.RawAuthority)
+	return f.Cause != f.Code && len(f.Rows) == 0 && f.fromRawGrant()
+}
+
+func (f *Finding) fromRawGrant() bool {
+	return f.Cause == checks.AllowAll || f.Cause == checks.RawAuthority
 }
 
 // group is one cause with all users that have it. The text report prints one block per group.
@@ -170,6 +174,7 @@ func (g *group) consequenceCodes() (codes []string) {
 type userCount struct {
 	seen                map[userPlace]reach
 	everything, unknown int
+	openRoles           int // the roles without users that may do everything
 }
 
 type userPlace struct {

@@ -78,6 +78,8 @@ func (r *Report) headline(groups []*group) string {
 		says = fmt.Sprintf("1 of %s has unrestricted access.", textfmt.Count(len(r.users.seen), "user"))
 	case r.users.everything > 1:
 		says = fmt.Sprintf("%d of %d users have unrestricted access.", r.users.everything, len(r.users.seen))
+	case r.users.openRoles > 0:
+		says = "Any user of " + textfmt.Count(r.users.openRoles, "role") + " would have unrestricted access."
 	case len(r.users.seen) == 0 && r.serversIncomplete:
 		says = "No user could be checked."
 	case len(r.users.seen) == 0:

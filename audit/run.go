@@ -70,6 +70,9 @@ func (r *run) estate(e *inventory.Estate) (*Report, error) {
 		r.addHits(&owner{Origin: s.Origin}, r.Run(s))
 	}
 	r.addHits(noOwner, r.Run(e))
+	for _, u := range e.Roles(r.Now) {
+		r.role(u)
+	}
 	for _, u := range e.Users {
 		r.user(u)
 	}
@@ -77,16 +80,6 @@ func (r *run) estate(e *inventory.Estate) (*Report, error) {
 	r.report.asked, r.report.serversIncomplete = e.Seen != nil, e.ServersIncomplete
 	r.report.Checked.Files, r.report.Skipped, r.report.SkippedFiles = e.Documents, len(e.Skipped), inventory.SkippedFiles(e.Skipped)
 	return r.done()
-}
-
-// defaults audits the default permissions of an account as if they were the permissions of a user.
-func (r *run) defaults(a *inventory.Account) {
-	u := &inventory.User{Origin: a.Origin, May: a.Defaults}
-	u.Name += " default permissions"
-	h := grantee.New(r.Contract, u)
-	h.Source = grantee.Defaults
-	r.report.Checked.Entries += h.Len()
-	r.addVerdict(r.ownerOf(u, h), r.judge(h), grantee.Mask{})
 }
 
 // asFound audits the users that a policy has as found, like those of the configuration that it describes.

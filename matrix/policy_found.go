@@ -2,8 +2,10 @@ package matrix
 
 import (
 	"fmt"
+	"math"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -29,16 +31,37 @@ func (p *policy) readFound(f source.Field) {
 	if !wantMap(m.Get(asFound), asFound, "write as_found: {} for a user without restrictions") {
 		return
 	}
-	access := m.Get(asFound).Map("publish", "subscribe", "allow_responses", "connection_types", "source_networks", "named_in")
+	terms := slice.Map(contract.Terms{}.List(), func(t contract.Term) string { return t.Key })
+	access := m.Get(asFound).Map(append([]string{"publish", "subscribe", "allow_responses", "named_in"}, terms...)...)
 	found := contract.Found{Account: p.account(m.Get("account")), Access: contract.Access{
-		Publish:         foundSubjects(access.Get("publish")),
-		Subscribe:       foundSubjects(access.Get("subscribe")),
-		Responses:       access.Get("allow_responses").Bool(),
-		ConnectionTypes: foundTexts(access.Get("connection_types"), strings.ToUpper),
-		SourceNetworks:  foundTexts(access.Get("source_networks"), strings.ToLower),
-		Roles:           foundTexts(access.Get("named_in"), strings.ToLower),
+		Publish:   foundSubjects(access.Get("publish")),
+		Subscribe: foundSubjects(access.Get("subscribe")),
+		Responses: access.Get("allow_responses").Bool(),
+		Terms:     foundTerms(access),
+		Roles:     foundTexts(access.Get("named_in"), strings.ToLower),
 	}}
 	p.found[f.Name] = &foundProfile{key: f.Key, found: found}
+}
+
+func foundTerms(m source.Map) contract.Terms {
+	limit := func(key string) *int64 {
+		if !m.Get(key).Given() {
+			return nil
+		}
+		return new(m.Get(key).Int(0, math.MaxInt64))
+	}
+	return contract.Terms{
+		NoPassword:       m.Get("no_password").Bool(),
+		Bearer:           m.Get("bearer").Bool(),
+		ConnectionTypes:  foundTexts(m.Get("connection_types"), strings.ToUpper),
+		SourceNetworks:   foundTexts(m.Get("source_networks"), strings.ToLower),
+		ProxyRequired:    m.Get("proxy_required").Bool(),
+		Times:            foundTexts(m.Get("times"), strings.TrimSpace),
+		NotBefore:        m.Get("not_before").Int(0, math.MaxInt64),
+		Lifetime:         m.Get("lifetime").Duration(),
+		MaxPayload:       limit("max_payload"),
+		MaxSubscriptions: limit("max_subscriptions"),
+	}
 }
 
 func foundSubjects(n source.Node) contract.Subjects {

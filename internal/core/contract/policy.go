@@ -37,9 +37,8 @@ type Found struct {
 type Access struct {
 	Publish, Subscribe Subjects
 	Responses          bool
-	ConnectionTypes    []string // in upper case
-	SourceNetworks     []string
 	Roles              []string // the settings of the server that name the user: no_auth_user and auth_users
+	Terms
 }
 
 // Subjects are the permissions in one direction. An entry for subscribing may end in a space and a queue group.

@@ -173,8 +173,13 @@ func (w *writer) addUser(u *found.User) {
 	if u.Access.Responses {
 		field("allow_responses", "true")
 	}
-	field("connection_types", list(slice.Map(u.Access.ConnectionTypes, strings.ToLower)))
-	field("source_networks", list(u.Access.SourceNetworks))
+	for _, term := range u.Access.Terms.List() {
+		if term.IsList {
+			field(term.Key, list(term.Values))
+		} else {
+			field(term.Key, strings.Join(term.Values, ""))
+		}
+	}
 	field("named_in", list(u.Access.Roles))
 	w.add("profiles", "    as_found:%s", cmp.Or(strings.Join(lines, ""), " {} # may do everything"))
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 
@@ -116,14 +115,8 @@ func (c placed) profiles() {
 	for _, of := range apply.Profiles(c.Contract.Contract) {
 		for _, account := range c.AccountsOf(of) {
 			p := c.party("profile", of.Name, account)
-			p.connects(of.ConnectionTypes(), of.SourceNetworks)
 			p.setting("trust", of.Trust)
-			p.payload(cmp.Or(int64(of.MaxPayload), -1))
-			life := fact{kind: "lifetime", text: "never expires", level: math.MaxInt64, usual: true}
-			if most := max(of.Lifetime.Default, of.Lifetime.Max); of.Lifetime.Class != contract.LifetimeNone {
-				life.text, life.level = "credentials last up to "+most.String(), int64(most)
-			}
-			p.note(life)
+			p.facts = append(p.facts, statedTerms(termsOf(of), c.side.now)...)
 			made := &profile{of, c.Contract, account, p.label}
 			c.side.profiles[fmt.Sprintf("%q", p.identity)] = made
 			c.listedUsers(made, users[of.Name])
@@ -132,10 +125,12 @@ func (c placed) profiles() {
 }
 
 func (c placed) listedUsers(of *profile, users []contract.User) {
+	login := statedTerms(termsOf(of.Profile), c.side.now)
 	for _, u := range users {
 		p := c.party("user", u.Name, of.account)
 		p.setting("its key", u.Key)
 		p.loginIs(u.Login)
+		p.login = login
 		in, err := apply.Input(c.Contract.Contract, of.Profile, u.Values)
 		if p.unknown = c.Fail(err); p.unknown {
 			continue

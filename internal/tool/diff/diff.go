@@ -61,6 +61,10 @@ type party struct {
 	reach   []subject.Pattern                 // what the allows of a template can become; see [anyExpansion]
 	facts   []fact
 	unknown bool // true if the permissions are not known
+
+	// login has the terms of a policy's user. They are compared only if it is or was as found; otherwise its profile shows each change.
+	login   []fact
+	asFound bool
 }
 
 // Compare lists what changes from old to next.
@@ -142,6 +146,10 @@ func (r *Report) parties(a, b *party) {
 		gained[0].What, lost = "is a different user from "+a.label, lost[1:]
 	}
 	r.add(label, gained, lost)
+	if a.asFound || b.asFound {
+		gained, lost = compareFacts(a.login, b.login)
+		r.add(label, gained, lost)
+	}
 	if !a.unknown && !b.unknown {
 		gained, lost = r.subjects(label, a.sets, b.sets)
 		r.add(label, gained, lost)

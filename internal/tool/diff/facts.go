@@ -7,8 +7,10 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -30,13 +32,10 @@ type fact struct {
 	extent     subject.Pattern // "" means everything
 	level      int64
 	guards     subject.Pattern // if set, the fact matters only where it overlaps [party.reach]
-	span       int64           // seconds from issue to expiry, if the fact is an expiry
+	span       time.Duration   // from issue to expiry, if the fact is an expiry
 	subjects   bool            // the extent is a real subject pattern, so an example subject can be shown
 	usual      bool            // not reported when the whole party is added or removed
 }
-
-// renews reports whether f is an expiry with about the lifetime of o. The margin allows for months of different lengths.
-func (f fact) renews(o fact) bool { return f.span > 0 && f.span-o.span <= o.span/8 }
 
 func (p *party) note(f fact) { p.facts = append(p.facts, f) }
 
@@ -95,7 +94,7 @@ func uncovered(these, others []fact) (out []changedFact) {
 		}
 		var cover []subject.Pattern
 		for _, o := range byKey[[2]string{f.kind, f.key}] {
-			if o.level >= f.level || f.renews(o) {
+			if o.level >= f.level || contract.Renews(f.span, o.span) {
 				cover = append(cover, cmp.Or(o.extent, ">"))
 			}
 		}

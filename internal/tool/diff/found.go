@@ -1,11 +1,10 @@
 package diff
 
 import (
+	"math"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/found"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
@@ -47,14 +46,14 @@ func (s *Side) usersOf(c *contract.Contract) *Side {
 	out := newSide(s.now)
 	out.Unknown = s.Unknown
 	for _, f := range contract.AsFound(c) {
-		out.login(f.Name, f.Account, inventory.FoundPowers(f.Access), f.ConnectionTypes, f.SourceNetworks).namedIn(f.Roles)
+		out.login(f.Name, f.Account, inventory.FoundPowers(f.Access), f.Terms).namedIn(f.Roles)
 	}
 	for _, u := range c.Users {
 		p := c.Profiles[u.Profile]
 		account := c.Topologies[0].Account(p.Name, p.Home)
 		may, _, err := apply.Grants(c, p, account, u.Values, "")
 		if !out.fail(err) {
-			out.login(u.Name, account, inventory.NewPowers(may), p.ConnectionTypes(), p.SourceNetworks)
+			out.login(u.Name, account, inventory.NewPowers(may), contract.Terms{ConnectionTypes: p.ConnectionTypes(), SourceNetworks: p.SourceNetworks})
 		}
 	}
 	return out
@@ -66,9 +65,12 @@ func (s *Side) usersFor(c *contract.Contract) *Side {
 	out.servers = s.servers
 	users, _, err := found.Read(s.files, s.now)
 	out.fail(err)
-	logins, homes := contract.LoginsOf(c), map[string]string{}
+	logins := contract.LoginsOf(c)
+	homes := map[string]string{}
+	recorded := map[string]contract.Terms{}
 	for _, f := range contract.AsFound(c) {
 		homes[f.Profile] = f.Account
+		recorded[f.Name] = f.Terms
 	}
 	for _, p := range apply.Profiles(c) {
 		homes[p.Name] = c.Topologies[0].Account(p.Name, p.Home)
@@ -81,18 +83,53 @@ func (s *Side) usersFor(c *contract.Contract) *Side {
 				account = homes[listed.Profile]
 			}
 		}
+		terms := contract.Terms{ConnectionTypes: u.Access.ConnectionTypes, SourceNetworks: u.Access.SourceNetworks} // apply compares the rest
+		if was, asFound := recorded[name]; asFound {
+			terms = u.Access.Against(was, s.now)
+		}
 		if u.Applied == nil || !u.Applied.Own {
-			out.login(name, account, u.May, u.Access.ConnectionTypes, u.Access.SourceNetworks).namedIn(u.Access.Roles)
+			out.login(name, account, u.May, terms).namedIn(u.Access.Roles)
 		}
 	}
 	return out
 }
 
-func (s *Side) login(name, account string, may *inventory.Powers, types, networks []string) *party {
+func (s *Side) login(name, account string, may *inventory.Powers, terms contract.Terms) *party {
 	p := s.party(identity{kind: "login", name: name, account: account}, name)
 	p.may(may)
-	p.connects(types, slice.Map(networks, strings.ToLower))
+	p.facts = append(p.facts, statedTerms(terms, s.now)...)
 	return p
+}
+
+// statedTerms returns the facts for terms as a policy has them, with a lifetime in place of an expiry.
+func statedTerms(t contract.Terms, now time.Time) []fact {
+	var p party
+	p.terms(t)
+	p.start(t.NotBefore, now)
+	p.lifetime(t.Lifetime)
+	return p.facts
+}
+
+// termsOf returns the terms that a profile gives to its users.
+func termsOf(p *contract.Profile) contract.Terms {
+	t := contract.Terms{ConnectionTypes: p.ConnectionTypes(), SourceNetworks: p.SourceNetworks, Bearer: p.Bearer()}
+	if p.MaxPayload > 0 {
+		t.MaxPayload = &p.MaxPayload
+	}
+	if p.Lifetime.Class != contract.LifetimeNone {
+		t.Lifetime = max(p.Lifetime.Default, p.Lifetime.Max)
+	}
+	return t
+}
+
+// lifetime adds how long credentials last; 0 is for ever.
+func (p *party) lifetime(most time.Duration) {
+	f := fact{kind: "lifetime", text: "credentials last up to " + most.String(), level: int64(most), usual: true}
+	if most == 0 {
+		f.text = "never expires"
+		f.level = math.MaxInt64
+	}
+	p.note(f)
 }
 
 func (p *party) namedIn(settings []string) {
@@ -109,11 +146,8 @@ func (c placed) foundUsers() {
 		p.loginIs(f.Login)
 		p.namedIn(f.Roles)
 		p.may(inventory.FoundPowers(f.Access))
-		for _, limit := range [][]string{f.ConnectionTypes, f.SourceNetworks} {
-			if len(limit) > 0 {
-				p.note(fact{kind: "connection", text: "connects only by or from " + strings.Join(limit, ", "), key: fingerprint(limit), effect: closes})
-			}
-		}
+		p.asFound = true
+		p.login = statedTerms(f.Terms, c.side.now)
 	}
 }
 

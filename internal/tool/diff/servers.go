@@ -64,6 +64,9 @@ func (s *Side) server(server *inventory.Server) {
 		account := s.party(identity{file: file, kind: "account", name: a.Label}, a.Name)
 		account.account(a, nil)
 		account.otherKeys(blocks[a.Label], "")
+		if top.Get("authorization", "auth_callout") != nil {
+			s.party(identity{file: file, kind: "defaults", account: a.Label}, "defaults of "+a.Name).may(cmp.Or(a.Defaults, &inventory.Powers{}))
+		}
 		for _, n := range blocks[a.Label].Get("limits").Fields() {
 			account.limit(n.Name, n.Value == int64(0) && n.Name != "max_payload")
 		}

@@ -1,6 +1,7 @@
 package diff
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -8,7 +9,6 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
@@ -109,30 +109,66 @@ func (s *Side) user(u *inventory.User) {
 		if u.SignedByAccount() {
 			p.note(fact{kind: "key", text: "is signed by a key of its account", key: "signed", usual: true})
 		}
-		p.limits(u.Limits)
+		p.terms(u.Terms(s.now))
 		p.validity(&u.JWT.ClaimsData, s.now)
 		p.unknownClaims(u.Origin)
 	case u.Set == nil:
-		p.connects(u.Types, nil)
-		if u.Login.ID.Parent.Get("proxy_required").True() {
-			p.note(fact{kind: "connection", text: "needs a trusted proxy", effect: closes})
-		}
+		p.terms(u.Terms(s.now))
 	case u.Reads > 0:
 		s.Unknown = append(s.Unknown, p.label+": the reads of a compiled handle are not compared")
 	}
 }
 
-func (p *party) limits(l *jwt.UserPermissionLimits) {
-	p.connects(l.AllowedConnectionTypes, l.Src)
-	p.messageLimits(l.NatsLimits)
-	times := slice.Map(l.Times, func(t jwt.TimeRange) string { return strings.TrimSpace(t.Start + "-" + t.End + " " + l.Locale) })
-	p.limitedTo("connects at", "any time", times, token)
-	if l.BearerToken {
+// terms adds the terms of a login, apart from its validity.
+func (p *party) terms(t contract.Terms) {
+	p.connects(t.ConnectionTypes, t.SourceNetworks)
+	none := new(int64(jwt.NoLimit))
+	p.messageLimits(jwt.NatsLimits{Subs: *cmp.Or(t.MaxSubscriptions, none), Payload: *cmp.Or(t.MaxPayload, none)})
+	p.hours(t.Times)
+	if t.Bearer {
 		p.grant("connection", "logs in with the JWT alone (bearer)")
 	}
-	if !l.ProxyRequired {
+	if t.NoPassword {
+		p.note(fact{kind: "connection", text: "logs in without a password", key: "password", usual: true})
+	}
+	if !t.ProxyRequired {
 		p.note(fact{kind: "connection", text: "connects without a trusted proxy", usual: true})
 	}
+}
+
+// hours adds the times of login. A range covers those inside it.
+func (p *party) hours(times []string) {
+	if len(times) == 0 {
+		p.note(fact{kind: "connection", text: "connects at any time", key: "times", usual: true})
+	}
+	for _, text := range times {
+		for _, extent := range timeExtents(text) {
+			p.note(fact{kind: "connection", text: "connects at " + text, key: "times", extent: extent, usual: true})
+		}
+	}
+}
+
+// timeExtents divides a range of the day into blocks of seconds, with one token for each bit as in [networkExtent].
+func timeExtents(text string) (extents []subject.Pattern) {
+	span, zone, _ := strings.Cut(text, " ")
+	first, last, _ := strings.Cut(span, "-")
+	start, errStart := time.Parse(time.TimeOnly, first)
+	end, errEnd := time.Parse(time.TimeOnly, last)
+	if errStart != nil || errEnd != nil || !start.Before(end) {
+		return []subject.Pattern{token(text)}
+	}
+	var divide func(block subject.Pattern, from time.Time, length time.Duration)
+	divide = func(block subject.Pattern, from time.Time, length time.Duration) {
+		switch to := from.Add(length); {
+		case !from.Before(start) && !to.After(end):
+			extents = append(extents, block+".>")
+		case from.Before(end) && to.After(start) && length > time.Second:
+			divide(block+".0", from, length/2)
+			divide(block+".1", from.Add(length/2), length/2)
+		}
+	}
+	divide(token(zone), start.Truncate(24*time.Hour), time.Second<<17)
+	return extents
 }
 
 // withoutOwnKey writes {key} for the public key of a JWT's user, so that the private inbox of a renewed credential is not a change.
@@ -152,18 +188,25 @@ func withoutOwnKey(u *inventory.User) *inventory.Powers {
 
 // validity adds the facts for a JWT's validity period. An expired JWT has none, so renewing it is a gain.
 func (p *party) validity(c *jwt.ClaimsData, now time.Time) {
-	start := fact{kind: "lifetime", key: "start", text: "is valid now", usual: true}
 	end := fact{kind: "lifetime", text: "never expires", level: math.MaxInt64, usual: true}
-	if c.NotBefore > now.Unix() {
-		start.text, start.level = "is valid from "+timeText(c.NotBefore), -c.NotBefore
-	}
 	if c.Expires > 0 {
-		end.text, end.level, end.span = "is valid until "+timeText(c.Expires), c.Expires, max(c.Expires-c.IssuedAt, 1)
+		end.text = "is valid until " + timeText(c.Expires)
+		end.level = c.Expires
+		end.span = inventory.Lifetime(c)
 	}
 	if end.level >= now.Unix() {
-		p.note(start)
+		p.start(c.NotBefore, now)
 		p.note(end)
 	}
+}
+
+func (p *party) start(notBefore int64, now time.Time) {
+	f := fact{kind: "lifetime", key: "start", text: "is valid now", usual: true}
+	if notBefore > now.Unix() {
+		f.text = "is valid from " + timeText(notBefore)
+		f.level = -notBefore
+	}
+	p.note(f)
 }
 
 func timeText(unix int64) string { return time.Unix(unix, 0).UTC().Format(time.RFC3339) }

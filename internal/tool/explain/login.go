@@ -48,7 +48,7 @@ func (u *User) waysIn(ordinary bool) (limits []decision.Other) {
 		limits = append(limits, decision.Other{Cause: "can log in only by " + strings.Join(u.Types, ", ") + ": an ordinary client is refused",
 			Mend: "Connect that way, or add STANDARD to its allowed_connection_types."})
 	}
-	if u.needsProxy() {
+	if u.Terms(u.Input.Now).ProxyRequired {
 		limits = append(limits, decision.Other{Cause: "can log in only through a trusted proxy", Mend: "Connect through it, or remove proxy_required."})
 	}
 	return limits
@@ -175,14 +175,6 @@ func (u *User) Incomplete() bool {
 	return u.Unread() || u.live != nil && u.live.unreported != ""
 }
 
-func (u *User) needsProxy() bool {
-	if u.JWT != nil {
-		return u.Limits.ProxyRequired || u.JWT.ProxyRequired
-	}
-	return u.Login.ID != nil && u.Login.ID.Parent.Get("proxy_required").True() ||
-		u.Server != nil && u.Server.Conf.Root.Get("authorization", "proxy_required").True()
-}
-
 // closedAccount returns a refusal if the user's account in a server configuration has max_connections: 0.
 func (u *User) closedAccount() []decision.Other {
 	for n := u.Login.ID; n != nil; n = n.Parent {
@@ -196,7 +188,7 @@ func (u *User) closedAccount() []decision.Other {
 // nothingToMend returns the advice for an allowed call. That is "Nothing." only if no condition or doubt remains.
 func (u *User) nothingToMend(d decision.Decision) string {
 	switch {
-	case u.needsProxy():
+	case u.Terms(u.Input.Now).ProxyRequired:
 		return "Connect through a trusted proxy: a direct login is refused."
 	case !u.Admits(jwt.ConnectionTypeStandard):
 		return "Connect by " + strings.Join(u.Types, " or ") + "."

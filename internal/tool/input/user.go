@@ -44,6 +44,21 @@ func (s *Input) newUser(of *inventory.User) *User {
 	return u
 }
 
+// Roles returns a stand-in for each role without users that allows anything; see [inventory.Estate.Roles].
+func (s *Input) Roles() (roles []*User) {
+	if s.Estate == nil {
+		return nil
+	}
+	for _, role := range s.Estate.Roles(s.Now) {
+		_, publishes := role.May.MaySome(subject.Pub, ">")
+		_, subscribes := role.May.MaySome(subject.Sub, ">")
+		if publishes || subscribes {
+			roles = append(roles, s.configured(role))
+		}
+	}
+	return roles
+}
+
 func (s *Input) configured(of *inventory.User) *User {
 	u := s.newUser(of)
 	u.Called = of.Label
@@ -123,7 +138,7 @@ func (u *User) Refused() string {
 func (u *User) Revoked() bool { return u.refusal().Revoked }
 
 func (u *User) refusal() (why checks.Hit) {
-	if u.JWT == nil {
+	if u.JWT == nil || u.Role {
 		return why
 	}
 	// Skip the per-server checks: one server may refuse a long CONNECT line that the others accept.

@@ -158,6 +158,11 @@ func otherLogins(s *input.Input) (notes []string) {
 			notes = append(notes, server.At.File+": the users that its auth callout admits are not known.")
 		}
 	}
+	for _, u := range s.Estate.Unfiled {
+		if u.JWT == nil { // a server shows the JWT of any other
+			notes = append(notes, problem.Redact(u.Name)+" is connected, but not in the configuration, so its permissions are not known.")
+		}
+	}
 	for _, a := range accounts(s) {
 		if a.JWT != nil && a.JWT.HasExternalAuthorization() {
 			notes = append(notes, "The users that the auth callout of account "+a.Label+" admits are not known.")

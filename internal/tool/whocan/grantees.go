@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
@@ -41,6 +42,7 @@ type Grantee struct {
 	Ways     []Way             `json:"ways"`
 	Files    []string          `json:"files"`
 	Refused  string            `json:"refused"`
+	Role     bool              `json:"role,omitempty"`     // User names a role without users, which could have one with access
 	Topology string            `json:"topology,omitempty"` // set if only another topology gives the grant
 }
 
@@ -52,7 +54,8 @@ func Can(s *input.Input, q Question) (*Holders, error) {
 	}
 	a := &Holders{Schema: "cotalctl/holders/v1", Op: q.op, Subject: problem.Redact(q.thing), Stream: problem.Redact(x.target.stream),
 		Holders: []*Grantee{}, Refused: []*Grantee{}, Partial: partial(s), words: x.target.words}
-	a.among = tally{a.addUsers(x), len(s.Profiles())}
+	a.among = tally{users: a.addUsers(x), profiles: len(s.Profiles())}
+	a.addRoles(x)
 	for _, p := range s.Profiles() {
 		found, err := x.ofProfile(p)
 		if err != nil {
@@ -119,6 +122,25 @@ func (a *Holders) addUsers(x *search) int {
 	return len(seen)
 }
 
+// addRoles adds the roles without users of which some user would have access.
+func (a *Holders) addRoles(x *search) {
+	t := x.target
+	words := []string{t.stream}
+	for _, other := range t.copies {
+		words = append(words, other.stream)
+	}
+	for _, p := range slices.Concat(t.parts, t.names) {
+		words = append(words, p.Tokens()...)
+	}
+	words = sorted.Set(words)
+	for _, role := range x.given.Roles() {
+		role.May = role.May.Widest(words)
+		if h := x.holder(role); h != nil {
+			a.Holders = append(a.Holders, h)
+		}
+	}
+}
+
 func identity(u *input.User) string {
 	switch {
 	case u.JWT != nil:
@@ -141,7 +163,7 @@ func (x *search) holder(u *input.User) *Grantee {
 		return nil
 	}
 	h := &Grantee{Profile: problem.Redact(u.Profile), User: u.Called, Account: x.names[u.AccountID], Rows: []string{},
-		Indirect: ways[0].Kind != viaGrant, Params: map[string]string{}, Ways: ways, Files: filesOf(u), Refused: u.Refused()}
+		Indirect: ways[0].Kind != viaGrant, Params: map[string]string{}, Ways: ways, Files: filesOf(u), Refused: u.Refused(), Role: u.Role}
 	for i, w := range ways {
 		ways[i].Grant, ways[i].Only = hide(u, w.Grant), hide(u, w.Only)
 		if !x.NoRows && (h.Indirect || w.Kind == viaGrant) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
@@ -73,7 +74,7 @@ func distinct(holders []*Grantee) tally {
 	for _, h := range holders {
 		if h.User == "" {
 			profiles[h.Profile] = true
-		} else {
+		} else if !h.Role {
 			users++
 		}
 	}
@@ -91,6 +92,9 @@ func (a *Holders) headline(direct tally) string {
 	}
 	if all := distinct(a.Holders); all != direct {
 		line += "; " + tally{all.users - direct.users, all.profiles - direct.profiles}.phrase("", "") + " indirectly"
+	}
+	if roles := slice.Filter(a.Holders, func(h *Grantee) bool { return h.Role }); roles != nil {
+		line += "; " + textfmt.Count(len(roles), "role") + " without users could"
 	}
 	if len(a.Partial) > 0 {
 		line += " (partial)"

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -36,6 +38,9 @@ func NewSurvey(s *input.Input) *Survey {
 	v := &Survey{partial: partial(s), OtherLogins: otherLogins(s), search: searchOf(s, Question{}), areas: map[string]*area{}}
 	v.search.noDeputies = true
 	v.OtherLogins = append(v.OtherLogins, unknownKeys(s, func(string) bool { return true })...)
+	if roles := slice.Map(s.Roles(), func(u *input.User) string { return u.Name }); len(roles) > 0 {
+		v.OtherLogins = append(v.OtherLogins, "Users that are in no file may have these roles: "+textfmt.Some(roles, folded)+".")
+	}
 	for _, gap := range v.search.flows.Gaps {
 		v.OtherLogins = append(v.OtherLogins, gap.Why)
 	}

@@ -8,9 +8,11 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
@@ -20,6 +22,7 @@ import (
 type Users struct {
 	Schema  string   `json:"schema"`
 	Users   []*Row   `json:"users"`
+	Roles   []*Row   `json:"roles,omitempty"` // the roles that no user has
 	Notes   []string `json:"notes"`
 	Partial []string `json:"partial"`
 
@@ -41,6 +44,8 @@ type Row struct {
 	Reads   []string   `json:"reads"`  // stores in its own account: STREAM, kv:BUCKET, object:STORE, or "*" for any
 	Finding *Finding   `json:"finding"`
 	Files   []string   `json:"files"`
+	// Terms has the terms of the login that are set, by their keys in as_found.
+	Terms map[string][]string `json:"terms,omitempty"`
 
 	identity string
 	revoked  bool
@@ -60,9 +65,10 @@ func List(s *input.Input, findings []audit.Finding) *Users {
 	names := accountNames(s)
 	gravest := gravestFindings(s, findings)
 	remote, unsure := remoteStreams(s), []string{}
-	for _, u := range s.Users {
+	for _, u := range slices.Concat(s.Users, s.Roles()) {
 		r := &Row{User: u.Called, Account: names[u.AccountID], Profile: problem.Redact(u.Profile), Refused: u.Refused(), Login: login(u),
 			Known: u.Known(), Writes: []string{}, Denies: []string{}, Reads: []string{}, Files: filesOf(u), identity: identity(u)}
+		r.readTerms(u.Terms(s.Now))
 		r.revoked = r.Refused != "" && u.Revoked()
 		if u.JWT != nil && u.JWT.Expires != 0 {
 			const lastSecond = 253402300799 // end of the year 9999, the latest time that JSON can encode
@@ -77,7 +83,11 @@ func List(s *input.Input, findings []audit.Finding) *Users {
 		if f := gravest.of(s, u); f != nil {
 			r.Finding = &Finding{f.Code, f.Severity, cmp.Or(checks.Lookup(f.Code).Title, "breaks a rule of the contract")}
 		}
-		l.Users = append(l.Users, r)
+		if u.Role {
+			l.Roles = append(l.Roles, r)
+		} else {
+			l.Users = append(l.Users, r)
+		}
 	}
 	for _, name := range unsure {
 		l.Notes = append(l.Notes, "Account "+name+" has no JetStream in these files. What its users read on another server is not known.")
@@ -142,10 +152,12 @@ func (index findingIndex) of(s *input.Input, u *input.User) *audit.Finding {
 }
 
 func login(u *input.User) string {
-	switch {
+	switch terms := u.Terms(time.Time{}); {
+	case u.Role:
+		return "role"
 	case u.JWT == nil && (u.Server == nil || u.Server.Seen): // of a policy, or only seen on a server
 		return ""
-	case u.JWT != nil && u.Limits.BearerToken:
+	case terms.Bearer:
 		return "bearer"
 	case u.Scope != nil:
 		return "scoped"
@@ -155,6 +167,8 @@ func login(u *input.User) string {
 		return "open"
 	case u.Login.ID.Name == "nkey" || u.Login.ID.Name == "token":
 		return u.Login.ID.Name
+	case terms.NoPassword:
+		return "name"
 	case u.Login.Secret != nil:
 		return "password"
 	}
@@ -164,6 +178,15 @@ func login(u *input.User) string {
 		}
 	}
 	return "name"
+}
+
+func (r *Row) readTerms(terms contract.Terms) {
+	r.Terms = map[string][]string{}
+	for _, term := range terms.List() {
+		if len(term.Values) > 0 {
+			r.Terms[term.Key] = slice.Map(term.Values, problem.Redact)
+		}
+	}
 }
 
 // readWrites lists the application's subjects first, then the server's, then inboxes.
@@ -216,6 +239,7 @@ func writes(may *subject.Permissions, g subject.Grant) bool {
 // Expiring keeps the users that expire within d or have expired. A JWT is left out if the same user has one that works for longer.
 func (l *Users) Expiring(d time.Duration) {
 	l.until = l.now.Add(d)
+	l.Roles = nil
 	lasts := func(r *Row) bool { return r.Expires == nil || r.Expires.After(l.until) }
 	renewed := map[string]bool{}
 	for _, r := range l.Users {

@@ -63,12 +63,13 @@ func (l *Users) Write(s textfmt.Screen) {
 	for _, c := range columns {
 		table[0] = append(table[0], newCell(textfmt.Bold, c.title))
 	}
-	for _, r := range l.Users {
-		if table = append(table, r.cells(l.now)); r.Finding != nil {
+	for _, r := range slices.Concat(l.Users, l.Roles) {
+		table = append(table, r.cells(l.now))
+		if r.Finding != nil {
 			titles[r.Finding.Code] = r.Finding.Title
 		}
 	}
-	if len(l.Users) > 0 {
+	if len(table) > 1 {
 		fmt.Fprintln(s)
 		writeTable(s, table)
 	}
@@ -91,6 +92,9 @@ func (l *Users) headline() string {
 		line = fmt.Sprintf("%d of %s will have expired by %s", len(l.Users), line, l.until.UTC().Format("2006-01-02 15:04 UTC"))
 	} else if l.total > 1 {
 		line += ", the riskiest first"
+	}
+	if len(l.Roles) > 0 {
+		line += ", and " + textfmt.Count(len(l.Roles), "role") + " without users"
 	}
 	if len(l.Partial) > 0 {
 		line += " (partial)"
@@ -166,7 +170,7 @@ func (r *Row) expiry(now time.Time) cell {
 		return newCell(textfmt.Plain, "expired")
 	case r.Refused != "":
 		return newCell(textfmt.Plain, "refused")
-	case r.Login == "":
+	case r.Login == "" || r.Login == "role":
 		return cell{}
 	case r.Expires == nil:
 		return newCell(textfmt.Plain, "never")
@@ -186,7 +190,7 @@ func (r *Row) expiry(now time.Time) cell {
 func (l *Users) WriteCSV(w io.Writer) error {
 	records := [][]string{{"user", "account", "profile", "expires", "refused", "login", "writes", "denies", "reads",
 		"finding", "severity", "files"}}
-	for _, r := range l.Users {
+	for _, r := range slices.Concat(l.Users, l.Roles) {
 		f, expires, writes, reads := cmp.Or(r.Finding, &Finding{}), "", strings.Join(r.Writes, " "), strings.Join(r.Reads, " ")
 		if r.Expires != nil {
 			expires = r.Expires.Format(time.RFC3339)

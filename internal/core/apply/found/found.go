@@ -62,7 +62,7 @@ func Read(e *inventory.Estate, now time.Time) (users []*User, lockedOut []string
 		refused[a] = a.JWT != nil && invalid(a.JWT, now)
 	}
 	for _, of := range all {
-		if of.May == nil || refused[of.Account] || of.JWT != nil && ended(of, now) {
+		if of.May == nil || refused[of.Account] || of.Ended(now) {
 			lockedOut = append(lockedOut, of.Name)
 			continue
 		}
@@ -71,16 +71,30 @@ func Read(e *inventory.Estate, now time.Time) (users []*User, lockedOut []string
 				Hint: "name the whole store, or a folder that has the account's JWT too"})
 			continue
 		}
-		u := &User{User: of, Names: Names(of), Home: homeOf(of), Access: accessOf(of), Managed: of.Applied != nil || of.Tags[contract.Tag] != ""}
+		u := &User{User: of, Names: Names(of), Home: homeOf(of), Access: accessOf(of, now), Managed: of.Applied != nil || of.Tags[contract.Tag] != ""}
 		first := byLogin[u.Login()]
 		if first == nil {
-			byLogin[u.Login()], users = u, append(users, u)
-		} else if first.Home != u.Home || len(Changes(first.Access, u.Access)) > 0 {
+			byLogin[u.Login()] = u
+			users = append(users, u)
+			continue
+		}
+		shareValidity(&first.Access.Terms, &u.Access.Terms)
+		if first.Home != u.Home || len(Changes(first.Access, u.Access)) > 0 {
 			faults = append(faults, &problem.Problem{Pos: of.At, What: fmt.Sprintf("the login %s has other permissions at %s", of.Server.Hide(u.Label), first.At),
 				Hint: "a policy describes one deployment: name only its files"})
 		}
 	}
 	return users, sorted.Set(lockedOut), faults.Err()
+}
+
+// shareValidity gives two JWTs of one user the longer validity, since a server accepts each.
+func shareValidity(a, b *contract.Terms) {
+	a.NotBefore = min(a.NotBefore, b.NotBefore)
+	if b.Lifetime == 0 || a.Lifetime != 0 && b.Lifetime > a.Lifetime {
+		a.Lifetime = b.Lifetime
+	}
+	b.NotBefore = a.NotBefore
+	b.Lifetime = a.Lifetime
 }
 
 // invalid reports whether a server refuses an account, and so all its users.
@@ -90,13 +104,9 @@ func invalid(account *jwt.AccountClaims, now time.Time) bool {
 	return results.IsBlocking(false) || account.Expires != 0 && account.Expires < now.Unix()
 }
 
-func ended(u *inventory.User, now time.Time) bool {
-	return u.JWT.Expires != 0 && u.JWT.Expires < now.Unix() || u.Account != nil && u.Account.JWT.IsClaimRevoked(u.JWT)
-}
-
 // decisive are the settings that say who may do what. Names and secrets may stay in variables.
 var decisive = strings.Fields("accounts authorization users permissions default_permissions publish subscribe allow deny allow_responses " +
-	"allowed_connection_types")
+	"allowed_connection_types proxy_required")
 
 func unreadable(s *inventory.Server) (faults problem.Problems) {
 	for n := range s.Conf.Root.All() {
@@ -139,9 +149,8 @@ func (u *User) In(account string) bool {
 	return strings.EqualFold(u.Home, account) || u.Home == Global && account == "main"
 }
 
-func accessOf(u *inventory.User) contract.Access {
-	a := contract.Access{Publish: subjectsOf(u.May.Pub), Subscribe: subjectsOf(u.May.Sub), Responses: u.May.Responses,
-		ConnectionTypes: sorted.Set(slice.Map(u.Types, strings.ToUpper))}
+func accessOf(u *inventory.User, now time.Time) contract.Access {
+	a := contract.Access{Publish: subjectsOf(u.May.Pub), Subscribe: subjectsOf(u.May.Sub), Responses: u.May.Responses, Terms: u.Terms(now)}
 	if u.May.Pub.AllowNone && !a.Responses { // with responses, an empty list allows nothing else
 		a.Publish.Deny = []string{">"}
 	}
@@ -153,9 +162,6 @@ func accessOf(u *inventory.User) contract.Access {
 	}
 	if inventory.IsNoAuthUser(u) {
 		a.Roles = append(a.Roles, "no_auth_user")
-	}
-	if u.Limits != nil {
-		a.SourceNetworks = sorted.Set(slice.Map(u.Limits.Src, strings.ToLower))
 	}
 	return a
 }
@@ -182,10 +188,14 @@ func Changes(was, is contract.Access) (changes []string) {
 
 func entries(a contract.Access) (all []string) {
 	for kind, texts := range map[string][]string{"publish allow": a.Publish.Allow, "publish deny": a.Publish.Deny, "subscribe allow": a.Subscribe.Allow,
-		"subscribe deny": a.Subscribe.Deny, "connection type": a.ConnectionTypes, "source network": a.SourceNetworks,
-		"it as": a.Roles} {
+		"subscribe deny": a.Subscribe.Deny, "it as": a.Roles} {
 		for _, text := range texts {
 			all = append(all, kind+" "+text)
+		}
+	}
+	for _, term := range a.Terms.List() {
+		for _, value := range term.Values {
+			all = append(all, term.Key+": "+value)
 		}
 	}
 	if a.Responses {
@@ -202,7 +212,7 @@ type Drift struct {
 }
 
 // Verify compares the users of a target with a policy. It leaves the users that apply manages to apply.
-func Verify(c *contract.Contract, users []*User) (drift []Drift) {
+func Verify(c *contract.Contract, users []*User, now time.Time) (drift []Drift) {
 	logins, present := contract.LoginsOf(c), map[string][]*User{}
 	for _, u := range users {
 		if listed := logins.User(u.Names...); listed != nil {
@@ -219,7 +229,9 @@ func Verify(c *contract.Contract, users []*User) (drift []Drift) {
 			if !u.In(f.Account) {
 				drift = append(drift, Drift{f.Name, "is in account " + u.Home + ", not in " + f.Account, true})
 			}
-			for _, change := range Changes(f.Access, u.Access) {
+			is := u.Access
+			is.Terms = is.Against(f.Terms, now)
+			for _, change := range Changes(f.Access, is) {
 				drift = append(drift, Drift{f.Name, "is no longer as found: somebody " + u.Server.Hide(change), true})
 			}
 		}

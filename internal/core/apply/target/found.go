@@ -48,7 +48,7 @@ func WithFound(req Request, home, path string, plan func(Request) (Rollout, erro
 		return r, nil
 	}
 	changed := map[string]bool{}
-	for _, d := range found.Verify(policy, users) {
+	for _, d := range found.Verify(policy, users, req.Now()) {
 		p.Warn(apply.Drift, apply.KindUser, d.Name, d.Text)
 		changed[d.Name] = d.Listed
 	}

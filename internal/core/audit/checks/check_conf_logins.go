@@ -181,9 +181,7 @@ func listenersOf(u *inventory.User) []*inventory.Listener {
 	})
 }
 
-func lacksPassword(l inventory.Login) bool {
-	return l.ID.Name == "user" && (l.Secret == nil || l.Secret.Value == "") && !l.ID.Parent.Get("proxy_required").True()
-}
+func lacksPassword(l inventory.Login) bool { return l.LacksPassword() && !l.NeedsProxy() }
 
 func noPasswords(_ *Context, s *inventory.Server) (hits []Hit) {
 	report := func(name, says string, login inventory.Login, ports ...*inventory.Listener) {

@@ -37,6 +37,12 @@ var signerChecks = []*Check{{
 	Fix:    "set strict signing key usage and a system account, and keep the operator's own key offline",
 	Limits: "Which keys a server trusts is set in its configuration, and is not checked here.",
 }, {
+	Code: "A076", Severity: Warning, Title: "a connected user is in no file", Cite: page("audit#what-is-read"), Shown: true, Estate: unfiledUsers,
+	Why: "Deleting a user from an nsc store does not revoke its credential, and a server keeps the users of its configuration until it " +
+		"reloads. The finding is only a note if the files need not have every user.",
+	Fix:    "revoke it, unless a service signs such users at run time: nsc revocations add-user -a ACCOUNT -u KEY, then nsc push",
+	Limits: "It needs files and a system login. A user that is not connected during the audit is not seen.",
+}, {
 	Code: "A059", Severity: Error, Title: "anyone can sign with the key", Cite: page("fixtures#why-fixtures-are-reproducible"), Door: true,
 	User: ofJWT(func(_ *Context, u *inventory.User) []Hit {
 		return append(fixtureKeys("is signed by", u.JWT.Issuer), fixtureKeys("is of account", u.AccountKey())...)
@@ -145,6 +151,28 @@ func fixtureKeys(how string, keys ...string) (hits []Hit) {
 		if contract.IsFixtureKey(key) {
 			hits = append(hits, Hit{Says: how + " " + key + ", a key of the fixtures, which anybody can derive"})
 		}
+	}
+	return hits
+}
+
+func unfiledUsers(ctx *Context) (hits []Hit) {
+	for _, u := range ctx.Estate.Unfiled {
+		hit := Hit{Subject: u.Name, At: u.At}
+		switch {
+		case !u.Expected:
+			hit.Severity = Note
+			hit.Says = "is connected, but not in the files"
+			hit.Fix = "check that you know who has admitted it"
+		case u.JWT == nil:
+			hit.Says = "is connected, but not in the configuration"
+			hit.Fix = "reload the servers, or audit the configuration that they run"
+		case u.Account != nil && u.Account.JWT.IsClaimRevoked(u.JWT):
+			hit.Says = "is connected, although the store has revoked it"
+			hit.Fix = "give the servers the account's new JWT: nsc push"
+		default:
+			hit.Says = "is connected with the key " + u.JWT.Subject + ", but is not in the store and not revoked"
+		}
+		hits = append(hits, hit)
 	}
 	return hits
 }

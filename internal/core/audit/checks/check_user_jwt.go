@@ -25,6 +25,9 @@ const (
 	LongLived    = "A032"
 )
 
+// Bearer is the code for a JWT that logs in without its seed.
+const Bearer = "A058"
+
 var userJWTChecks = []*Check{{
 	Code: "A003", Severity: Error, Title: "connection types are missing or too wide", Cite: fact("connection-types"),
 	Brief: "may connect as a leaf node", Under: AllowAll, User: ofJWT(connectionTypes),
@@ -81,7 +84,7 @@ var userJWTChecks = []*Check{{
 	Fix:    "revoke it with a time that is not before its iat, and not before now",
 	Limits: "The clock is that of the auditing machine. A server may hold an older account JWT without the revocation.",
 }, {
-	Code: "A058", Severity: Error, Title: "the JWT alone connects", Cite: "nats-server does not verify the nonce of a bearer token",
+	Code: Bearer, Severity: Error, Title: "the JWT alone connects", Cite: "nats-server does not verify the nonce of a bearer token",
 	User: ofJWT(bearer),
 	Why: "With `bearer_token` in the user or its scope, the server asks for no signature, so a JWT copied from a log or the network " +
 		"logs in. The finding is a warning if the account disallows bearer tokens. Otherwise it is a note for an MQTT-only user, " +

@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"iter"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
@@ -193,3 +196,15 @@ func (c *Contract) Declaring(row, class string) (ids []string) {
 
 // IsPolicy reports whether the contract was loaded from a policy file. The contract may be nil.
 func (c *Contract) IsPolicy() bool { return c != nil && c.Policy }
+
+// Compiles reports whether a profile, in a space, compiles to this template of a scoped key. c may be nil.
+func (c *Contract) Compiles(space, profile string, template jwt.Permissions) bool {
+	if c == nil || c.Profiles[profile] == nil {
+		return false
+	}
+	p := c.Profiles[profile]
+	return slices.ContainsFunc(c.AccountsOf(p), func(account string) bool {
+		t, err := compile.NewTemplate(c.Contract, c.Placed, p, compile.Input{Values: map[string]any{compile.SpaceParam: space}}, account)
+		return err == nil && reflect.DeepEqual(inventory.NewPowers(t.Set.JWT()), inventory.NewPowers(template))
+	})
+}

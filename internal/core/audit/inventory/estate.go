@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -32,8 +33,9 @@ type Estate struct {
 	Skipped   []Skipped        // files of a directory in no known format
 	Unread    problem.Problems // files that could not be read
 
-	Seen              *Seen // what running servers have shown, or nil
-	ServersIncomplete bool  // some of Unread is about Seen, and so about no file
+	Seen              *Seen     // what running servers have shown, or nil
+	Unfiled           []Unfiled // the connected users that the files lack
+	ServersIncomplete bool      // some of Unread is about Seen, and so about no file
 
 	// The newest JWT of each public key. These maps also contain entries that the lists above omit, such as [Options.Provisioned].
 	OperatorByKey map[string]*Operator
@@ -99,10 +101,11 @@ type Account struct {
 	NoJetStream bool
 	// NoLocalJetStream is set if this configuration gives the account no JetStream. A connected server may still provide it.
 	NoLocalJetStream bool
+	// Defaults are the default permissions, or nil. In a configuration they count only if an auth callout can admit more users.
+	Defaults *Powers
 
 	JWT         *jwt.AccountClaims // nil for an account of a configuration, like the fields below
 	Operator    *Operator          // the operator that signed the account, if known
-	Defaults    *Powers            // default permissions; nil if the account has none
 	SameSecond  []*Account         // other JWTs of the account with the same iat; a server may use any of them
 	Provisioned bool
 }
@@ -168,6 +171,10 @@ type User struct {
 
 	Set   *compile.PermissionSet
 	Reads int // number of reads in a compiled handle; they are not permission entries
+
+	Role     bool            // it stands for the users that a role could have; see [Estate.Roles]
+	inherits bool            // its JWT has no permissions, so it has the defaults of its account
+	found    *contract.Terms // set only for a user that a policy has as found
 }
 
 // Maker is another implementation of a contract.

@@ -19,7 +19,7 @@ func FoundPowers(a contract.Access) *Powers {
 func AsFound(c *contract.Contract) (users []*User) {
 	for _, f := range contract.AsFound(c) {
 		users = append(users, &User{Origin: Origin{Name: f.Name, At: f.Pos}, Label: f.Name, May: FoundPowers(f.Access),
-			Types: f.ConnectionTypes, Login: Login{Account: f.Account}})
+			Types: f.ConnectionTypes, found: &f.Terms, Login: Login{Account: f.Account}})
 	}
 	return users
 }

@@ -19,13 +19,17 @@ func (e *Estate) link() {
 	system := e.systemKeys()
 	e.KeyOwner = e.keyOwners()
 	for _, a := range slices.Concat(e.Accounts, sorted.Values(e.AccountByKey)) {
-		if a.JWT == nil {
-			continue
+		if a.JWT != nil {
+			a.Operator = e.signer(a.JWT)
+			a.System = system[a.JWT.Subject]
 		}
-		a.Operator, a.System = e.signer(a.JWT), system[a.JWT.Subject]
-		if !unset(a.JWT.DefaultPermissions) {
+		if a.JWT != nil && !unset(a.JWT.DefaultPermissions) {
 			a.Defaults = NewPowers(a.JWT.DefaultPermissions)
-			a.Defaults.System, a.Defaults.SystemKnown, a.Defaults.NoJetStream = a.System, len(system) > 0, a.withoutJetStream(a.Defaults)
+		}
+		if a.Defaults != nil {
+			a.Defaults.System = a.System
+			a.Defaults.SystemKnown = len(system) > 0 || a.JWT == nil
+			a.Defaults.NoJetStream = a.withoutJetStream(a.Defaults)
 		}
 	}
 	shared := map[[sha256.Size]byte]*Powers{}
@@ -160,7 +164,8 @@ func (u *User) inherit(account *jwt.AccountClaims) jwt.Permissions {
 		u.Limits = &u.Scope.Template
 		perms, u.Expansion = Expand(u.Scope.Template.Permissions, u.JWT, account)
 	}
-	if unset(perms) {
+	u.inherits = unset(perms)
+	if u.inherits {
 		return account.DefaultPermissions
 	}
 	return perms

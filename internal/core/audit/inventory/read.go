@@ -53,6 +53,8 @@ type reader struct {
 	confs   confState
 	nack    []*value // the resources of NACK
 
+	connected []*User // the users that servers have shown, if there are files to compare them with
+
 	others Recognizer
 	cache  *Cache    // nil unless another Read uses it too
 	ahead  *userFile // the file whose turn it is, if it was decoded ahead
@@ -116,6 +118,7 @@ func (r *reader) finish() *Estate {
 	}
 	r.link()
 	r.placeStreams()
+	r.findUnfiled()
 	if r.others != nil {
 		for _, u := range r.Users {
 			r.others.Adopt(u)

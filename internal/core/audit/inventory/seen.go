@@ -3,9 +3,11 @@ package inventory
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
@@ -43,10 +45,15 @@ func (r *reader) addSeen(seen *Seen) {
 	for _, why := range seen.Unread {
 		r.Unread = append(r.Unread, &problem.Problem{What: seen.Name + ": " + why})
 	}
+	filed := len(r.Users)
+	hasFiles := r.Documents+len(r.confs.loaded) > 0
 	for _, token := range seen.JWTs {
 		if _, err := r.addJWT(Origin{At: at}, []byte(token)); err != nil {
 			r.fail(seen.Name, err)
 		}
+	}
+	if hasFiles {
+		r.connected = slices.Clone(r.Users[filed:])
 	}
 	for _, stream := range seen.Streams {
 		if !r.streams {
@@ -59,7 +66,7 @@ func (r *reader) addSeen(seen *Seen) {
 		}
 		s.account = stream.Account
 	}
-	if seen.Conf == "" || len(r.confs.loaded) > 0 {
+	if seen.Conf == "" {
 		return
 	}
 	c, err := natsconf.Load(natsconf.Options{}, seen.Name, []byte(seen.Conf))
@@ -71,6 +78,10 @@ func (r *reader) addSeen(seen *Seen) {
 		n.At = at
 	}
 	s := newServer("server", c)
+	if len(r.confs.loaded) > 0 {
+		r.connected = append(r.connected, s.Users...)
+		return
+	}
 	s.Seen, s.Refusals, s.Unknowns, s.NoJetStream = true, nil, nil, false
 	for _, u := range s.Users {
 		u.May = nil
@@ -80,4 +91,40 @@ func (r *reader) addSeen(seen *Seen) {
 		What: seen.Name + ": a server without JWTs shows nobody's permissions; connected: " + cmp.Or(textfmt.Some(names, 10), "nobody")})
 	r.Documents++
 	r.Servers, r.Accounts = append(r.Servers, s), append(r.Accounts, s.Accounts...)
+}
+
+// Unfiled is a connected user that the files lack.
+type Unfiled struct {
+	*User
+	Expected bool // the files should have it: they are the nsc store of its account, or a configuration that lists all users
+}
+
+// findUnfiled compares the connected users with those of the files.
+func (r *reader) findUnfiled() {
+	if len(r.connected) == 0 {
+		return
+	}
+	filed := map[string]bool{}
+	for _, u := range r.Users {
+		if u.JWT != nil && u.At.File != r.Seen.Name {
+			filed[u.JWT.Subject] = true
+		}
+	}
+	listsAll := true
+	for _, s := range r.Servers {
+		listsAll = listsAll && s.Conf.Root.Get("authorization", "auth_callout") == nil
+		for _, u := range s.Users {
+			filed[u.Login.Account+" "+u.Label] = true
+			listsAll = listsAll && !u.Login.ID.Unknown() && u.Login.ID.Name != "token"
+		}
+	}
+	stored := sorted.Values(r.owners)
+	for _, u := range r.connected {
+		switch {
+		case u.JWT != nil && !filed[u.JWT.Subject]:
+			r.Unfiled = append(r.Unfiled, Unfiled{u, slices.Contains(stored, u.AccountKey())})
+		case u.JWT == nil && !filed[u.Login.Account+" "+u.Label]:
+			r.Unfiled = append(r.Unfiled, Unfiled{u, listsAll})
+		}
+	}
 }

@@ -28,6 +28,9 @@ func (s *Server) readAccounts() {
 		if limit := n.Get("limits", "max_connections"); limit != nil {
 			a.NoClients = limit.Value == int64(0)
 		}
+		if defaults := n.Get("default_permissions"); defaults != nil && n != top && top.Get("authorization", "auth_callout") != nil {
+			a.Defaults, _ = confPowers(natsconf.User{Permissions: defaults})
+		}
 		a.readShares(n)
 		for _, m := range n.Get("mappings").Fields() {
 			for _, e := range m.Items() {

@@ -1,0 +1,80 @@
+package inventory
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+// Terms returns the terms on which a server lets the user log in, with those of its scoped key resolved.
+func (u *User) Terms(now time.Time) contract.Terms {
+	switch {
+	case u.found != nil:
+		return *u.found
+	case u.JWT != nil:
+		t := TermsOf(u.Limits)
+		t.Lifetime = Lifetime(&u.JWT.ClaimsData)
+		if u.JWT.NotBefore > now.Unix() {
+			t.NotBefore = u.JWT.NotBefore
+		}
+		return t
+	}
+	t := contract.Terms{ConnectionTypes: sorted.Set(slice.Map(u.Types, strings.ToUpper))}
+	if u.Login.ID != nil {
+		t.ProxyRequired = u.Login.NeedsProxy()
+		byName := slices.ContainsFunc(u.Server.Listeners, func(l *Listener) bool { return l.Clients() && !l.MapsUsers })
+		t.NoPassword = u.Login.LacksPassword() && byName && !IsNoAuthUser(u) && !u.CalloutDecides()
+	}
+	return t
+}
+
+// TermsOf returns the terms in the claims of a user, or in the template of a scoped key.
+func TermsOf(l *jwt.UserPermissionLimits) contract.Terms {
+	t := contract.Terms{
+		Bearer:          l.BearerToken,
+		ConnectionTypes: sorted.Set(slice.Map(l.AllowedConnectionTypes, strings.ToUpper)),
+		SourceNetworks:  sorted.Set(slice.Map(l.Src, strings.ToLower)),
+		ProxyRequired:   l.ProxyRequired,
+		Times:           sorted.Set(slice.Map(l.Times, func(t jwt.TimeRange) string { return strings.TrimSpace(t.Start + "-" + t.End + " " + l.Locale) })),
+	}
+	if l.Payload >= 0 {
+		t.MaxPayload = new(l.Payload)
+	}
+	if l.Subs >= 0 {
+		t.MaxSubscriptions = new(l.Subs)
+	}
+	return t
+}
+
+// Lifetime returns the time from the issue of a JWT to its expiry, or 0 if it never expires.
+func Lifetime(c *jwt.ClaimsData) time.Duration {
+	if c.Expires <= 0 {
+		return 0
+	}
+	const longest = int64(math.MaxInt64 / time.Second)
+	return time.Duration(min(max(c.Expires-c.IssuedAt, 1), longest)) * time.Second
+}
+
+// Ended reports whether the user has a JWT that has expired or is revoked.
+func (u *User) Ended(now time.Time) bool {
+	if u.JWT == nil {
+		return false
+	}
+	return u.JWT.Expires != 0 && u.JWT.Expires < now.Unix() || u.Account != nil && u.Account.JWT.IsClaimRevoked(u.JWT)
+}
+
+// NeedsProxy reports whether only a trusted proxy may present the login. The setting of an authorization block does not apply to its list
+// of users.
+func (l Login) NeedsProxy() bool { return l.ID.Parent.Get("proxy_required").True() }
+
+// LacksPassword reports whether the login is a user's name without a password.
+func (l Login) LacksPassword() bool {
+	return l.ID.Name == "user" && (l.Secret == nil || l.Secret.Value == "")
+}

@@ -1,0 +1,83 @@
+package contract
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+)
+
+// Terms are the terms of a login: how, from where and when a user gets in, and its limits. The zero value is a login with a secret and
+// without restrictions. The lists are sorted.
+type Terms struct {
+	NoPassword bool // the name alone logs in
+	Bearer     bool // the JWT alone logs in
+
+	ConnectionTypes  []string // in upper case
+	SourceNetworks   []string // in lower case
+	ProxyRequired    bool
+	Times            []string      // such as "08:00:00-17:00:00 Europe/Berlin"
+	NotBefore        int64         // Unix time
+	Lifetime         time.Duration // from issue to expiry
+	MaxPayload       *int64
+	MaxSubscriptions *int64
+}
+
+// Term is one field of [Terms] as a policy writes it.
+type Term struct {
+	Key    string
+	Values []string // empty if the field is not set
+	IsList bool
+}
+
+// List returns every term, set or not.
+func (t Terms) List() []Term {
+	one := func(key string, set bool, value any) Term {
+		if !set {
+			return Term{Key: key}
+		}
+		return Term{Key: key, Values: []string{fmt.Sprint(value)}}
+	}
+	limit := func(key string, most *int64) Term { return one(key, most != nil, *cmp.Or(most, new(int64))) }
+	return []Term{
+		one("no_password", t.NoPassword, true),
+		one("bearer", t.Bearer, true),
+		{"connection_types", slice.Map(t.ConnectionTypes, strings.ToLower), true},
+		{"source_networks", t.SourceNetworks, true},
+		one("proxy_required", t.ProxyRequired, true),
+		{"times", t.Times, true},
+		one("not_before", t.NotBefore != 0, t.NotBefore),
+		one("lifetime", t.Lifetime != 0, t.Lifetime),
+		limit("max_payload", t.MaxPayload),
+		limit("max_subscriptions", t.MaxSubscriptions),
+	}
+}
+
+// Renews reports whether a lifetime is at most about as long as an earlier one. The margin allows for months of different lengths.
+func Renews(lifetime, earlier time.Duration) bool {
+	return lifetime > 0 && lifetime-earlier <= earlier/8
+}
+
+// Against returns the terms of a user as they compare with those that a policy has as found. A renewal is no difference. Nor is a
+// restriction that the policy leaves out, if earlier releases could not state it.
+func (t Terms) Against(found Terms, now time.Time) Terms {
+	t.ProxyRequired = t.ProxyRequired && found.ProxyRequired
+	if len(found.Times) == 0 {
+		t.Times = nil
+	}
+	if found.NotBefore <= now.Unix() {
+		t.NotBefore = found.NotBefore
+	}
+	if found.Lifetime == 0 || Renews(t.Lifetime, found.Lifetime) {
+		t.Lifetime = found.Lifetime
+	}
+	if found.MaxPayload == nil {
+		t.MaxPayload = nil
+	}
+	if found.MaxSubscriptions == nil {
+		t.MaxSubscriptions = nil
+	}
+	return t
+}
