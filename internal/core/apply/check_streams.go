@@ -18,6 +18,7 @@ type store struct {
 	*contract.Resource
 	stream, account string
 	subjects        []subject.Pattern
+	captures        []subject.Pattern // subjects, without those that it copies
 }
 
 // stores has the streams and buckets of a policy.
@@ -42,7 +43,7 @@ func storesOf(c *contract.Contract) (*stores, error) {
 	}
 	out, domains := &stores{byID: map[string]*store{}, flows: travel.OfContract(all)}, map[[2]string]bool{}
 	for _, declared := range all.All {
-		s := &store{Resource: declared.Resource, stream: declared.Stream, account: declared.Account}
+		s := &store{Resource: declared.Resource, stream: declared.Stream, account: declared.Account, captures: declared.Captures}
 		at := travel.Place{Account: s.account, Stream: s.stream}
 		if s.subjects = out.flows.Holds(at); out.flows.Streams[at].Unsure {
 			s.subjects = append(slices.Clip(s.subjects), ">")

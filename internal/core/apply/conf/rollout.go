@@ -80,8 +80,8 @@ func (t Target) newRollout(req target.Request) (target.Rollout, error) {
 	r := &rollout{Target: t, Request: req, state: target.State{Home: t.Home(), Policy: req.Policy.Name}, now: req.Now().Unix(),
 		unlock: func() {}, plan: apply.NewPlan(req.Policy.Name, t.Path), draft: draft{lines: map[place][]string{}}}
 	r.topology, _ = req.Policy.Topology("")
-	if err := target.InTurn(r.checkLimits, r.open, r.readRecord, r.catchUp, r.chooseAccounts, r.planMoves, r.checkAccounts, r.review, r.findServers,
-		r.planUsers, r.chooseOwnLogin, r.reportStrays, r.draftLogins, r.draftExports, r.planFiles, r.planChange, r.planLeaves,
+	if err := target.InTurn(r.checkLimits, r.open, r.readRecord, r.catchUp, r.chooseAccounts, r.planMoves, r.checkAccounts, r.review,
+		r.planNeighbors, r.findServers, r.planUsers, r.chooseOwnLogin, r.reportStrays, r.draftLogins, r.draftExports, r.planFiles, r.planChange, r.planLeaves,
 		r.planImporters, r.planStores, r.listOutsiders, r.finishPlan); err != nil {
 		r.Close()
 		return nil, err

@@ -73,13 +73,10 @@ func (r *rollout) accountOf(i keydir.Issued) *account {
 func (r *rollout) readTopology() error {
 	all := r.store.accounts()
 	for n, role := range r.Topology.Accounts {
-		alike := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !strings.EqualFold(name, role) && found.AccountName(name) != role })
-		name := role
+		name := accountFor(role, all)
 		switch {
 		case n == 0:
 			name = r.store.Account
-		case len(alike) == 1:
-			name = alike[0]
 		case !slices.Contains(all, name):
 			return exit.Refused(fmt.Errorf("the store lacks the policy's account %s", role), "make it: "+r.store.nsc("add account ")+show.Word(role))
 		}
@@ -281,4 +278,13 @@ func (r *rollout) writeAccounts() error {
 		}
 	}
 	return nil
+}
+
+// accountFor returns the name, among those of a store, that a further account of a policy stands for.
+func accountFor(role string, all []string) string {
+	alike := slice.Filter(all, func(name string) bool { return strings.EqualFold(name, role) || found.AccountName(name) == role })
+	if len(alike) == 1 {
+		return alike[0]
+	}
+	return role
 }

@@ -67,7 +67,7 @@ func (t Target) newRollout(req target.Request) (_ target.Rollout, err error) {
 		return err
 	}
 	if err := target.InTurn(read, r.checkRecord, r.readAccounts, r.connect, r.planKeys, r.repairRoster, r.planAdoptions, r.planUsers,
-		r.planAccounts, r.planStores, r.planRecord, r.listOutsiders, r.nameTarget); err != nil {
+		r.planAccounts, r.planNeighbors, r.planStores, r.planRecord, r.listOutsiders, r.nameTarget); err != nil {
 		r.Close()
 		return nil, err
 	}

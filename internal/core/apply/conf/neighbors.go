@@ -1,0 +1,65 @@
+package conf
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// planNeighbors compares the policy with the others in the configuration.
+func (r *rollout) planNeighbors() error {
+	var logins []string
+	others, err := r.state.Neighbors(r.plan, []string{r.Home()}, func(s target.State, _ *contract.Contract) (map[string]string, error) {
+		mark := fmt.Sprintf(endMark, s.Policy)
+		if !slices.ContainsFunc(sorted.Values(r.conf.texts), func(text string) bool { return strings.Contains(text, mark) }) {
+			return nil, nil // it is in another configuration of the folder
+		}
+		var rec record
+		data, err := s.Read(recordFile)
+		if err != nil || json.Unmarshal(data, &rec) != nil || !rec.valid() {
+			return nil, fmt.Errorf("%s cannot be read", show.Path(s.Path(recordFile)))
+		}
+		logins = append(logins, slice.Map(sorted.Values(rec.Logins), func(l *login) string { return l.ID })...)
+		return rec.Accounts, nil
+	})
+	if err != nil {
+		return err
+	}
+	r.noteOverhearers(sorted.Set(logins))
+	clashes, err := apply.Clashes(apply.Placed{Policy: r.old, Accounts: r.rec.Accounts}, apply.Placed{Policy: r.Policy, Accounts: r.accounts}, others)
+	r.items = append(r.items, clashes...)
+	return err
+}
+
+// noteOverhearers names the logins that have the inbox of a profile, and of which there is no record here. compared has the ids of the
+// others, sorted.
+func (r *rollout) noteOverhearers(compared []string) {
+	profiles := map[[2]string]string{} // by account and inbox
+	for _, p := range apply.Profiles(r.Policy) {
+		if family := p.InboxFamily(); family != subject.Inbox+".>" {
+			profiles[[2]string{r.accounts[r.topology.Account(p.Name, p.Home)], family}] = p.Name
+		}
+	}
+	for _, id := range sorted.Keys(r.outside) {
+		if _, known := slices.BinarySearch(compared, id); known {
+			continue
+		}
+		e := r.outside[id]
+		allowed, _ := natsconf.User{Permissions: e.Get("permissions")}.Subjects(subject.Sub.Verb())
+		for _, n := range allowed {
+			if profile := profiles[[2]string{e.place.account, n.Text()}]; profile != "" {
+				r.warn(apply.Note, fmt.Sprintf("%s: another login subscribes to %s, the inbox of profile %s", n.At, n.Text(), profile))
+			}
+		}
+	}
+}
