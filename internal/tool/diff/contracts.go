@@ -23,6 +23,7 @@ type placed struct {
 	*grantee.Contract
 	side *Side
 	file string // followed by "[topology]" unless that is the default
+	byID map[string]*deputy.Store
 }
 
 // load adds a policy or contract in each of its topologies.
@@ -53,7 +54,10 @@ func (s *Side) load(read func(string) (*contract.Contract, error), path string) 
 		if s.fail(err) {
 			continue
 		}
-		at := placed{in, s, file}
+		at := placed{in, s, file, map[string]*deputy.Store{}}
+		for _, store := range cmp.Or(in.Space(in.SampleSpace).Stores, &deputy.Stores{}).All {
+			at.byID[store.ID] = store
+		}
 		if t != usual {
 			at.file += "[" + t.Name + "]"
 		}
@@ -111,13 +115,14 @@ func oncePerContract(changes []Change, old, next *Side) (out []Change) {
 }
 
 func (c placed) profiles() {
+	consumers := consumersOf(c.Contract.Contract)
 	users := slice.Group(c.Users, func(u contract.User) string { return u.Profile })
 	for _, of := range apply.Profiles(c.Contract.Contract) {
 		for _, account := range c.AccountsOf(of) {
 			p := c.party("profile", of.Name, account)
 			p.setting("trust", of.Trust)
 			p.facts = append(p.facts, statedTerms(termsOf(of), c.side.now)...)
-			made := &profile{of, c.Contract, account, p.label}
+			made := &profile{of, c.Contract, account, p.label, consumers, c.byID}
 			c.side.profiles[fmt.Sprintf("%q", p.identity)] = made
 			c.listedUsers(made, users[of.Name])
 		}
@@ -138,18 +143,15 @@ func (c placed) listedUsers(of *profile, users []contract.User) {
 		if name := grantee.InboxParam(of.Profile); name != "" && in.Values[name] == nil {
 			in.Values[name] = of.samples(nil)[0].Input.Values[name]
 		}
-		set, err := of.compile(in.Values)
-		p.sets, p.unknown = set.sets, c.Fail(err)
+		p.compiled, err = of.compile(in.Values)
+		p.unknown = c.Fail(err)
 	}
 }
 
 func (c placed) stores() {
-	space, byID := c.Space(c.SampleSpace), map[string]*deputy.Store{}
+	space := c.Space(c.SampleSpace)
 	if space.Scope == nil || space.Stores == nil {
 		return
-	}
-	for _, store := range space.Stores.All {
-		byID[store.ID] = store
 	}
 	flows := travel.OfContract(space.Stores)
 	for _, store := range space.Stores.All {
@@ -157,13 +159,13 @@ func (c placed) stores() {
 		p.setting("its domain", store.Domain)
 		p.setting("whether it is managed", store.Unmanaged)
 		for _, origin := range c.Origins(store.Resource)[1:] {
-			p.grant("stream", "copies the stream "+byID[origin.ID].Stream)
+			p.grant("stream", "copies the stream "+c.byID[origin.ID].Stream)
 		}
 		p.holds(flows.Holds(travel.Place{Account: store.Account, Stream: store.Stream}))
 		p.streamSettings(store.Config)
 	}
 	for _, consumer := range sorted.Values(c.Consumers) {
-		c.consumer(consumer, byID[consumer.Resource], space)
+		c.consumer(consumer, c.byID[consumer.Resource], space)
 	}
 }
 

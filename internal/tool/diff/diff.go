@@ -55,12 +55,12 @@ type identity struct{ file, kind, name, account string }
 // party is a user, or an account, server or store.
 type party struct {
 	identity
-	label   string
-	sets    []*subject.Permissions            // one set per credential
-	beyond  map[string][]*subject.Permissions // what the sets reach in other accounts, by account id
-	reach   []subject.Pattern                 // what the allows of a template can become; see [anyExpansion]
-	facts   []fact
-	unknown bool // true if the permissions are not known
+	label    string
+	compiled                                   // one set per credential; the other fields are set only for a user of a policy
+	beyond   map[string][]*subject.Permissions // what the sets reach in other accounts, by account id
+	reach    []subject.Pattern                 // what the allows of a template can become; see [anyExpansion]
+	facts    []fact
+	unknown  bool // true if the permissions are not known
 
 	// login has the terms of a policy's user. They are compared only if it is or was as found; otherwise its profile shows each change.
 	login   []fact
@@ -152,7 +152,7 @@ func (r *Report) parties(a, b *party) {
 	}
 	if !a.unknown && !b.unknown {
 		gained, lost = r.subjects(label, a.sets, b.sets)
-		r.add(label, gained, lost)
+		r.add(label, withoutFreed(gained, a.compiled, b.compiled), lost)
 	}
 }
 

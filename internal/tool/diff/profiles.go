@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -16,9 +17,12 @@ type profile struct {
 	*contract.Profile
 	in             *grantee.Contract
 	account, label string
+	consumers      consumerIndex
+	stores         map[string]*deputy.Store // by id
 }
 
 type compiled struct {
+	of     *profile
 	sets   []*subject.Permissions
 	grants []compile.Grant
 }
@@ -35,6 +39,7 @@ func (p *profile) compile(values map[string]any) (out compiled, err error) {
 	if err != nil {
 		return out, err
 	}
+	out.of = p
 	out.sets = []*subject.Permissions{&inventory.Compiled(set).May.Permissions}
 	out.grants, err = compile.Resolve(scope, p.account)
 	return out, err
@@ -56,6 +61,7 @@ func (r *Report) profiles(a, b *profile) {
 		}
 		compared = true
 		gained, lost := r.subjects(label, was.sets, is.sets)
+		gained = withoutFreed(gained, was, is)
 		r.add(label, names.restore(append(gained, names.liftedDenies(was, is)...)), names.restore(lost))
 	}
 	if !compared && failure != nil {
