@@ -23,6 +23,7 @@ import (
 type confState struct {
 	loaded   []loadedConf
 	includes []string
+	supplied []string // the includes of Helm values, which are parts of a server even if they were named
 }
 
 type loadedConf struct {
@@ -131,6 +132,7 @@ func finishConfs(r *reader) {
 			started[realPath(c.starts)], r.confs.includes = true, append(r.confs.includes, c.Includes...)
 		}
 	}
+	r.dropSupplied()
 	for _, path := range r.confs.includes {
 		r.Files[path], included[realPath(path)] = true, true
 	}
@@ -157,6 +159,16 @@ func finishConfs(r *reader) {
 		if s.Sentinel != nil {
 			r.join(s.Sentinel)
 		}
+	}
+}
+
+// dropSupplied forgets what was made of the includes of Helm values when they were read on their own.
+func (r *reader) dropSupplied() {
+	for _, path := range r.confs.supplied {
+		real := realPath(path)
+		r.confs.includes = append(r.confs.includes, path)
+		r.confs.loaded = slices.DeleteFunc(r.confs.loaded, func(c loadedConf) bool { return realPath(c.Root.At.File) == real })
+		r.Unread = slices.DeleteFunc(r.Unread, func(p *problem.Problem) bool { return realPath(r.failed[p]) == real })
 	}
 }
 

@@ -171,13 +171,14 @@ func (d *deployment) readValues(values *value, partial bool) error {
 			env[name] = v.text()
 		}
 	}
+	includes := d.includesOf(values)
 	place := func(at problem.Pos) problem.Pos {
-		if included := data.get(path.Base(at.File)); included != nil {
-			return d.place(included, at)
+		if real, included := includes.position(at); included {
+			return real
 		}
 		return c.lines[min(max(at.Line, 1), len(c.lines))-1]
 	}
-	conf, err := natsconf.Load(natsconf.Options{Flags: flags, Env: knownIn(env), Place: place, Read: readKeyOf(data)}, "values", []byte(c.text.String()))
+	conf, err := natsconf.Load(natsconf.Options{Flags: flags, Env: knownIn(env), Place: place, Read: includes.read}, "values", []byte(c.text.String()))
 	if err == nil {
 		d.servers = append(d.servers, loadedConf{Config: conf, name: "server", named: true, partial: partial})
 	}

@@ -45,6 +45,8 @@ type Recognizer interface {
 // reader is the state of one Read.
 type reader struct {
 	*Estate
+	paths   []string                      // as they were named
+	failed  map[*problem.Problem]string   // the file of each problem in Unread
 	visited map[string]bool               // records whether each real path contained any input
 	tokens  map[[sha256.Size]byte]*Origin // the JWTs already added, by hash
 	owners  map[string]string             // maps a folder of an nsc store to the key of its operator or account
@@ -69,6 +71,7 @@ func Read(o Options, paths ...string) (*Estate, error) {
 	r := newReader(o.Provisioned)
 	r.streams, r.others = o.Streams, o.Others
 	r.cache = o.Cache
+	r.paths = paths
 	stream := o.Stream
 	if stream == nil {
 		stream = (&source.Files{Stdin: o.Stdin}).Read
@@ -104,7 +107,7 @@ func newReader(provisioned []string) *reader {
 		Estate: &Estate{Files: map[string]bool{}, OperatorByKey: map[string]*Operator{}, AccountByKey: map[string]*Account{},
 			signers: map[string][]*Operator{}},
 		visited: map[string]bool{}, tokens: map[[sha256.Size]byte]*Origin{}, owners: map[string]string{}, made: map[[sha256.Size]byte]bool{},
-		applied: map[lineOf]*Applied{},
+		applied: map[lineOf]*Applied{}, failed: map[*problem.Problem]string{},
 	}
 	r.provision(provisioned)
 	return r
@@ -277,5 +280,6 @@ func (r *reader) fail(path string, err error) bool {
 		p.What = path + ": " + strings.TrimPrefix(p.What, path+" ")
 	}
 	r.Unread = append(r.Unread, &p)
+	r.failed[&p] = path
 	return true
 }
