@@ -86,8 +86,9 @@ func (f *Finding) fromRawGrant() bool {
 
 // group is one cause with all users that have it. The text report prints one block per group.
 type group struct {
-	roots        []*Finding // all have the same code and severity
+	roots        []*Finding // all have the same code and severity, except among admins
 	consequences []*Finding
+	admins       bool // it has the presumed administrators
 }
 
 // groups groups by cause the findings that are neither waived nor in a baseline, and sorts the groups by risk.
@@ -101,21 +102,29 @@ func (r *Report) groups() (groups []*group) {
 				k.follows = f.who().follows
 				k.hint = strings.Join(slices.DeleteFunc(own.consequenceCodes(), func(code string) bool { return checks.Lookup(code).Under == "" }), " ")
 			}
+			admin := f.who().admin && f.ofPower()
+			if admin {
+				k = key{}
+			}
 			if byKey[k] == nil {
-				byKey[k] = &group{}
+				byKey[k] = &group{admins: admin}
 				groups = append(groups, byKey[k])
 			}
-			if byKey[k].roots = append(byKey[k].roots, f); i == 0 {
+			byKey[k].roots = append(byKey[k].roots, f)
+			if i == 0 {
 				byKey[k].consequences = append(byKey[k].consequences, own.consequences...)
 			}
 		}
 	}
+	order := map[*group][]int{}
 	for _, g := range groups {
-		slices.SortStableFunc(g.roots, func(a, b *Finding) int { return strings.Compare(a.who().account, b.who().account) })
+		slices.SortStableFunc(g.roots, func(a, b *Finding) int {
+			return cmp.Or(rank(a.Severity)-rank(b.Severity), oneIf(b.exposes)-oneIf(a.exposes), strings.Compare(a.who().account, b.who().account))
+		})
+		order[g] = g.order()
 	}
 	slices.SortStableFunc(groups, func(a, b *group) int {
-		x, y := a.roots[0], b.roots[0]
-		return cmp.Or(rank(x.Severity)-rank(y.Severity), a.risk()-b.risk(), strings.Compare(x.who().account, y.who().account))
+		return cmp.Or(slices.Compare(order[a], order[b]), strings.Compare(a.roots[0].who().account, b.roots[0].who().account))
 	})
 	return groups
 }
@@ -152,15 +161,6 @@ func (g *group) everything() string {
 	}
 	denies := slices.ContainsFunc(g.roots, func(f *Finding) bool { return len(f.denies) > 0 })
 	return checks.EverythingHeading(denies, f.who().system, f.who().ended)
-}
-
-// risk ranks a group, lowest first: a server that does not start, logins without a secret, unrestricted system users, other unrestricted
-// users, then the rest.
-func (g *group) risk() int {
-	f := g.roots[0]
-	all := f.Code == checks.AllowAll && !f.who().ended
-	return slices.Index([]bool{f.Code == checks.DoesNotStart, checks.Lookup(f.Code).Door,
-		all && f.who().everything && f.who().system, all && f.who().everything, all, true}, true)
 }
 
 func (g *group) consequenceCodes() (codes []string) {

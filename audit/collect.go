@@ -29,6 +29,10 @@ type owner struct {
 	sample, repeat     bool   // sample: compiled from sample parameters; repeat: for the second sample user
 	follows            string // copied from verdict.follows
 	abridged           bool   // the report omits consequences of the owner's findings
+
+	home                 string // identifies a user's account
+	role, callout        bool   // it stands for a role's users; it answers an auth callout
+	mayAdminister, admin bool   // see [mayAdminister] and [peers.presumeAdmins]
 }
 
 func (r *run) ownerOf(u *inventory.User, h *grantee.Grantee) *owner {
@@ -39,6 +43,12 @@ func (r *run) ownerOf(u *inventory.User, h *grantee.Grantee) *owner {
 	}
 	if o.At.File != "" {
 		o.identity, o.nonce = stableIdentity(u, h.Profile), h.Nonce()
+	}
+	if h.Source == grantee.Configured || h.Source == grantee.JWT {
+		o.role = u.Role
+		o.callout = h.Callout
+		o.mayAdminister = mayAdminister(u, h, r.Now)
+		r.peers.add(o, u)
 	}
 	return o
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
@@ -39,7 +40,9 @@ func (r *Report) writeText(w io.Writer, o Render) error {
 	groups := r.groups()
 	fmt.Fprintln(t, t.paint("title", clean(r.headline(groups))))
 	for _, g := range groups {
-		if o.shows(g.roots[0]) {
+		if g.admins {
+			t.admins(g)
+		} else if o.shows(g.roots[0]) {
 			t.group(g)
 		}
 	}
@@ -70,7 +73,7 @@ func (r *Report) headline(groups []*group) string {
 	switch open := r.filter(func(f *Finding) bool { return f.headline != "" }); {
 	case len(open) > 0:
 		says = open[max(0, slices.IndexFunc(open, func(f *Finding) bool { return f.Code == checks.DoesNotStart }))].headline
-	case r.whole && len(groups) > 0 && groups[0].roots[0].Severity == Error:
+	case r.whole && slices.ContainsFunc(groups, func(g *group) bool { return g.roots[0].Severity == Error }):
 		says = kind + r.Contract + " has errors."
 	case r.whole:
 		says = kind + r.Contract + " has no errors."
@@ -122,6 +125,9 @@ func (t *textWriter) group(g *group) {
 	default:
 		t.details(g.roots, messages)
 	}
+	if exposed := g.exposed(); len(exposed) > 0 && g.everything() == "" {
+		t.field("data", "of "+textfmt.Some(exposed, t.most(2*maxDetails)))
+	}
 	if !t.Verbose {
 		t.field("also", t.consequences(g))
 		t.field("see", textfmt.Some(distinct(slices.Concat(g.roots, g.consequences), func(f *Finding) string { return f.Guard }), maxDetails))
@@ -158,16 +164,18 @@ func (t *textWriter) who(found []*Finding, most int) string {
 	return strings.TrimSuffix(b.String(), "; ")
 }
 
-// details prints the first few messages of a group whose messages differ.
+// details prints the first few messages of a group whose messages differ, and more of those that reach another user's data.
 func (t *textWriter) details(roots []*Finding, messages []string) {
-	for _, message := range messages[:min(len(messages), maxDetails)] {
+	exposing := distinct(slice.Filter(roots, func(f *Finding) bool { return f.exposed != nil }), func(f *Finding) string { return f.Message })
+	most := min(max(maxDetails, len(exposing)), maxNames)
+	for _, message := range messages[:min(len(messages), most)] {
 		same := slices.DeleteFunc(slices.Clone(roots), func(f *Finding) bool { return f.Message != message })
 		if who := t.who(same, maxDetails); who != t.who(roots, maxDetails) {
 			message = who + ": " + message
 		}
 		t.field("-", strings.TrimSuffix(message+"; at "+t.where(same), "; at "))
 	}
-	if more := len(messages) - maxDetails; more > 0 {
+	if more := len(messages) - most; more > 0 {
 		t.field("-", fmt.Sprintf("and %d more", more))
 	}
 }

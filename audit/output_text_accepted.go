@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
@@ -68,7 +69,13 @@ func (r *Report) baselined() []*Finding {
 
 // accepted lists waived and baselined findings. It lists baselined ones only with -v, because a baseline is meant to show only new ones.
 func (t *textWriter) accepted(r *Report) {
-	waived, known := r.waived(), r.baselined()
+	waived := r.waived()
+	known := r.baselined()
+	ofAdmin := func(f *Finding) bool { return f.Waived.Reason == adminReason && !t.Verbose }
+	if admins := slice.Filter(waived, ofAdmin); admins != nil {
+		t.line("", "  ", "accepted as administrators: "+t.who(admins, maxNames))
+		waived = slices.DeleteFunc(waived, ofAdmin)
+	}
 	if len(waived) > 0 {
 		fmt.Fprintf(t, "waived (%d)\n", len(waived))
 	}

@@ -24,6 +24,7 @@ type run struct {
 	verdicts map[grantee.Class]*verdict
 	profiles map[string]bool // the profiles that were audited
 	deputies deputyTable
+	peers    peers
 	ruler    *ruleRun // nil without Config.Rules
 
 	// These are set in the audit of a contract itself.
@@ -236,6 +237,8 @@ func (r *run) done() (*Report, error) {
 	}
 	out.Findings, out.Omitted, out.Deputies = r.finish(out.files), r.omitted, r.deputies.sorted()
 	out.SkippedFiles = nonNil(out.SkippedFiles)
+	r.peers.presumeAdmins(out.Findings)
+	r.peers.expose(out.Findings)
 	out.Waive(r.cfg)
 	out.sort()
 	return &out, out.problems.Err()

@@ -27,11 +27,12 @@ type AuditCmd struct {
 	Verbose  bool     `short:"v" help:"Print every finding in full, with its permission, an example subject and its location, and the notes."`
 	Space    string   `help:"Space whose contract to use. Default: the directory's only one." placeholder:"NAME"`
 	// ControlLine has no default from the contract, because the audited credentials may be for servers with other limits.
-	ControlLine int    `help:"Check that each JWT's CONNECT fits this max_control_line, in bytes. Default: that of the configurations among the paths." placeholder:"N"`
-	FailOn      string `enum:"error,warning,note" default:"error" help:"Exit 3 on findings of this severity and above: error, warning or note." placeholder:"SEVERITY"`
-	Known       string `name:"baseline" xor:"baseline" help:"File of known findings. They are listed separately and do not fail the audit." placeholder:"FILE"`
-	Write       string `name:"write-baseline" xor:"baseline" help:"Write the failing findings to FILE as a baseline, and treat them as known." placeholder:"FILE"`
-	List        bool   `help:"Only list the checks."`
+	ControlLine int      `help:"Check that each JWT's CONNECT fits this max_control_line, in bytes. Default: that of the configurations among the paths." placeholder:"N"`
+	FailOn      string   `enum:"error,warning,note" default:"error" help:"Exit 3 on findings of this severity and above: error, warning or note." placeholder:"SEVERITY"`
+	Known       string   `name:"baseline" xor:"baseline" help:"File of known findings. They are listed separately and do not fail the audit." placeholder:"FILE"`
+	Write       string   `name:"write-baseline" xor:"baseline" help:"Write the failing findings to FILE as a baseline, and treat them as known." placeholder:"FILE"`
+	Admins      []string `name:"admin" sep:"none" help:"Accept whatever this user may do, because it is an administrator. Repeat it for each." placeholder:"[ACCOUNT/]USER"`
+	List        bool     `help:"Only list the checks."`
 	flags.DirFlag
 	flags.ContractFlags
 	flags.SurveyFlags
@@ -134,6 +135,8 @@ func (c *AuditCmd) judge(a *app.App, cfg audit.Config, base *guards.Base) error 
 		namedPolicy := c.Contract != "" && cfg.Contract != nil && cfg.Contract.Policy
 		if alone && c.Output == "text" && !c.Deputies && !namedPolicy {
 			fmt.Fprintf(app.Escaped{To: a.Stdout}, "%s\n\n", c.subject(cfg))
+		} else if alone && c.Unapplied(cfg.Contract) != "" {
+			app.PrintLines(a.Stderr, "cotalctl: "+c.subject(cfg))
 		}
 		if perr := c.show(a, report, known); perr != nil {
 			return perr
@@ -167,6 +170,9 @@ func (c *AuditCmd) readBaseline(a *app.App, cfg audit.Config) (*audit.Baseline, 
 
 // show prints the report. It marks the findings that are in the baseline as known. With --write-baseline it writes the baseline first.
 func (c *AuditCmd) show(a *app.App, report *audit.Report, known *audit.Baseline) error {
+	for _, name := range report.AcceptAdmins(c.Admins...) {
+		app.PrintLines(a.Stderr, fmt.Sprintf("cotalctl: note: --admin %q accepts no finding; a user of an account is named ACCOUNT/USER", name))
+	}
 	if c.Write != "" {
 		var err error
 		if known, err = c.writeBaseline(a, report); err != nil {

@@ -29,6 +29,9 @@ func (c *AuditCmd) subject(cfg audit.Config) string {
 	if cfg.Contract.Policy {
 		said = fmt.Sprintf("Auditing policy %s as recorded in %s.", cfg.Contract.Name, show.Path(c.Dir))
 	}
+	if file := c.Unapplied(cfg.Contract); file != "" {
+		said += fmt.Sprintf("\nNot checked: %s, which is not applied here. To check it, run: cotalctl audit %s", file, show.Word(file))
+	}
 	own := kong.ExpandPath(c.Dir) + string(filepath.Separator)
 	here := slices.DeleteFunc(unjudged("."), func(path string) bool { return strings.HasPrefix(kong.ExpandPath(path), own) })
 	if len(here) > 0 {

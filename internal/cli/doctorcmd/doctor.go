@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/cli/mesh"
@@ -107,6 +108,9 @@ func (c *DoctorCmd) addContract(a *app.App, r *doctorinput.Request) (err error) 
 	r.Basis = r.BasisOf(c.Contract)
 	if !a.Given["contract"] && !r.Contract.Policy && r.Space == "" && !r.Ours {
 		r.Basis += ", the default (for any other NATS, give --contract none)"
+	}
+	if file := c.Unapplied(r.Contract); file != "" {
+		app.PrintLines(a.Stderr, fmt.Sprintf("cotalctl: note: judging by %s, not by %s; for that, add --contract %s", r.BasisOf(""), file, show.Word(file)))
 	}
 	return nil
 }

@@ -5,11 +5,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/mesh"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
@@ -186,6 +188,25 @@ func (c InputFlags) provisioned(a *app.App, cfg *audit.Config, paths []string) e
 
 // LocalPolicy is the file that learn writes by default.
 const LocalPolicy = "policy.yaml"
+
+// Unapplied returns a policy file of the working directory that a command leaves out, because no contract was named and it took another
+// one, or another version. It returns "" if there is none, or if one of the files is what it took.
+func (f *ContractFlags) Unapplied(taken *contract.Contract) string {
+	if f.Contract != "" {
+		return ""
+	}
+	names := []string{LocalPolicy}
+	if !space.IsPolicyFile(LocalPolicy) {
+		all, _ := filepath.Glob("*.y*ml") // the pattern is valid
+		names = slice.Filter(all, space.IsPolicyFile)
+	}
+	for _, name := range names {
+		if p, err := matrix.LoadFile(name); err == nil && taken.Policy && SameStatements(p, taken) {
+			return ""
+		}
+	}
+	return cmp.Or(names...)
+}
 
 // ImplyContract chooses and prints the contract for probe and report if none was named: that of the space directory, else the local policy,
 // else the built-in contract.

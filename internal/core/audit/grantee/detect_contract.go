@@ -54,7 +54,7 @@ func (c *Contract) Evidence(e *inventory.Estate) string {
 		if u.Set != nil && u.Set.Contract == c.Name {
 			return u.At.File + " is compiled from it"
 		}
-		if u.JWT != nil {
+		if u.JWT != nil && c.mayHaveMinted(u) {
 			for _, tag := range u.JWT.Tags { // use the raw tags, so that a second profile tag cannot hide the first
 				if name, ok := strings.CutPrefix(tag, ProfileTag+":"); ok && c.Profiles[name] != nil {
 					return u.At.File + " states its profile " + name
@@ -72,6 +72,14 @@ func (c *Contract) Evidence(e *inventory.Estate) string {
 		}
 	}
 	return ""
+}
+
+// mayHaveMinted reports whether more than the name of a profile, which anybody may use, ties a credential to the contract.
+func (c *Contract) mayHaveMinted(u *inventory.User) bool {
+	if u.Tags[contract.Tag] != "" {
+		return c.OtherContract(u) == ""
+	}
+	return u.Tags[compile.SpaceParam] != "" || slices.Contains(u.DoubledTags, compile.SpaceParam)
 }
 
 // subjectsOf lists the subjects of an account that may belong to the contract, sorted.
