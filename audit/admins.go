@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/show"
@@ -22,8 +21,8 @@ var adminName = lazy.Regexp(`(?i)(^|[^a-z])((sys|super|nats|js)?admin(istrator)?
 
 // mayAdminister reports whether wide grants of a user can be intended. They cannot if anybody can log in as that user, or if a contract
 // says what each user gets.
-func mayAdminister(u *inventory.User, h *grantee.Grantee, now time.Time) bool {
-	anybody := u.Login.ID != nil && (inventory.IsNoAuthUser(u) || u.Terms(now).NoPassword)
+func mayAdminister(u *inventory.User, h *grantee.Grantee) bool {
+	anybody := u.Login.ID != nil && (u.Anonymous() || u.NameSuffices() && !u.Login.NeedsProxy())
 	return !anybody && h.Profile == nil && (h.Contract == nil || h.Contract.Policy || h.System)
 }
 
@@ -50,7 +49,8 @@ func (all *peers) presumeAdmins(found []Finding) {
 
 // ofPower reports whether a finding is about what its user may do, or follows from that.
 func (f *Finding) ofPower() bool {
-	return (f.fromRawGrant() || checks.Lookup(f.Code).Set != nil) && f.Severity != Note && acceptable(f.Code)
+	grants := checks.Lookup(f.Code).Set != nil && !checks.AboutIdleEntry(f.Code)
+	return (f.fromRawGrant() || grants) && f.Severity != Note && acceptable(f.Code)
 }
 
 func (o *owner) bareName() string { return cmp.Or(o.label, o.show(o.Name)) }

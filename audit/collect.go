@@ -47,7 +47,7 @@ func (r *run) ownerOf(u *inventory.User, h *grantee.Grantee) *owner {
 	if h.Source == grantee.Configured || h.Source == grantee.JWT {
 		o.role = u.Role
 		o.callout = h.Callout
-		o.mayAdminister = mayAdminister(u, h, r.Now)
+		o.mayAdminister = mayAdminister(u, h)
 		r.peers.add(o, u)
 	}
 	return o

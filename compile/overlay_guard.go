@@ -222,7 +222,7 @@ func verbs(requests []*jsmodel.Request) []subject.Pattern {
 // overlapping returns the intersection of p with the first of the patterns that it overlaps.
 func overlapping(p subject.Pattern, patterns []subject.Pattern) (subject.Pattern, bool) {
 	for _, q := range patterns {
-		if hit, ok := subject.Intersect(p, q); ok && !onlyShort(p, q) {
+		if hit, ok := subject.Intersect(p, q); ok {
 			return hit, true
 		}
 	}

@@ -2,7 +2,6 @@ package compile
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
@@ -31,7 +30,7 @@ func apiReach(stream string, reads bool) []subject.Pattern {
 		at := apiPrefix + v.API + "." + stream
 		out = append(out, subject.Pattern(at), subject.Pattern(at+".>"))
 	}
-	return append(out, subject.Pattern(ackPrefix+stream+".>"), jsmodel.LongAck.On(stream), subject.Pattern(subject.FlowControl+stream+".>"))
+	return append(out, subject.Pattern(ackPrefix+stream+".>"), subject.Pattern(subject.FlowControl+stream+".>"))
 }
 
 // accountReach returns the subjects that reach every stream of an account, or beyond the account.
@@ -43,13 +42,4 @@ func accountReach() []subject.Pattern {
 		}
 	}
 	return out
-}
-
-// onlyShort reports whether p overlaps a family of long acknowledgements only because it grants short ones.
-func onlyShort(p, family subject.Pattern) bool {
-	if !strings.HasPrefix(string(family), subject.LongAck) {
-		return false
-	}
-	uses := jsmodel.Uses(&subject.Permissions{}, subject.Allow(subject.Pub, p), jsmodel.Query{Effects: jsmodel.Acknowledges})
-	return !slices.ContainsFunc(uses, func(u jsmodel.Use) bool { return u.Request == jsmodel.LongAck })
 }

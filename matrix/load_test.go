@@ -398,4 +398,7 @@ func base(t testing.TB) fstest.MapFS {
 	return out
 }
 
-const secs = int64(time.Second)
+const (
+	secs    = int64(time.Second)
+	minutes = int64(time.Minute)
+)

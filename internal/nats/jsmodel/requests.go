@@ -115,6 +115,12 @@ var Requests = []*Request{
 	row("server.evacuate", "SERVER.EVACUATE", Moves),
 }
 
+// The subjects on which a stream receives what it copies. They are in the stream's account, where users can subscribe to them.
+const (
+	MirrorDeliveries = "$JS.M.>"
+	SourceDeliveries = "$JS.S.>"
+)
+
 func row(verb, form string, effects Effect) *Request {
 	r := &Request{Verb: verb, Form: form, Effects: effects, tokens: strings.Split(form, "."), start: form}
 	if at := strings.IndexAny(form, "{*"); at >= 0 {

@@ -35,7 +35,10 @@ func InAnyDomain(may *subject.Permissions, g subject.Grant, q Query) bool {
 	if !subject.OfDomain(g.Pattern) || Root(g.Pattern) != subject.API {
 		return false
 	}
-	return slices.ContainsFunc(q.uses(may, g, subject.DomainAPI), func(u Use) bool { return u.API != "" })
+	rest, _ := after(string(g.Pattern), "$JS.")
+	domain, _ := first(rest)
+	exists := domain == "*" || slices.Contains(q.Domains, domain) // *.events.> is not meant for a domain
+	return exists && slices.ContainsFunc(q.uses(may, g, subject.DomainAPI), func(u Use) bool { return u.API != "" })
 }
 
 func (q Query) uses(may *subject.Permissions, g subject.Grant, root string) (uses []Use) {
@@ -145,7 +148,7 @@ func Root(p subject.Pattern) string {
 	}
 	domain, rest := first(rest)
 	_, inAPI := after(rest, "API.")
-	named := domain != "*" || strings.HasPrefix(rest, "API.")
+	named := strings.HasPrefix(rest, "API.") || domain != "*" && p[0] == '$'
 	if !inAPI || !named || subject.IsSubtree(domain) {
 		return subject.API
 	}

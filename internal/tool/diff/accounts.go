@@ -17,7 +17,7 @@ import (
 func (s *Side) operator(op *inventory.Operator) {
 	p := s.party(identity{kind: "operator", name: op.JWT.Subject}, op.Name)
 	p.validity(&op.JWT.ClaimsData, s.now)
-	p.unknownClaims(op.Origin)
+	p.unknownKeys(op.Origin)
 	for _, key := range op.JWT.SigningKeys {
 		p.grant("key", "signs accounts with "+key)
 	}
@@ -27,9 +27,9 @@ func (s *Side) operator(op *inventory.Operator) {
 	p.setting("the system account", op.JWT.SystemAccount)
 }
 
-func (p *party) unknownClaims(o inventory.Origin) {
+func (p *party) unknownKeys(o inventory.Origin) {
 	if o.UnknownSum != "" {
-		p.setting("an unknown claim ("+textfmt.Some(o.UnknownFields, 3)+")", o.UnknownSum)
+		p.setting("an unknown key ("+textfmt.Some(o.UnknownFields, 3)+")", o.UnknownSum)
 	}
 }
 
@@ -40,7 +40,7 @@ func (s *Side) signedAccount(a, newest *inventory.Account, known map[string]*inv
 	p := s.party(identity{kind: "account", name: c.Subject}, a.Name)
 	p.account(a, known)
 	p.validity(&c.ClaimsData, s.now)
-	p.unknownClaims(a.Origin)
+	p.unknownKeys(a.Origin)
 	revoked := jwt.RevocationList{}
 	for key, at := range newest.JWT.Revocations {
 		for _, other := range newest.SameSecond {

@@ -153,6 +153,7 @@ func (c placed) stores() {
 	if space.Scope == nil || space.Stores == nil {
 		return
 	}
+	implied := implicationsOf(c.Contract.Contract)
 	flows := travel.OfContract(space.Stores)
 	for _, store := range space.Stores.All {
 		p := c.party("stream", store.Stream, store.Account)
@@ -163,6 +164,7 @@ func (c placed) stores() {
 		}
 		p.holds(flows.Holds(travel.Place{Account: store.Account, Stream: store.Stream}))
 		p.streamSettings(store.Config)
+		implied.excuse(p, store)
 	}
 	for _, consumer := range sorted.Values(c.Consumers) {
 		c.consumer(consumer, c.byID[consumer.Resource], space)

@@ -60,7 +60,8 @@ type party struct {
 	beyond   map[string][]*subject.Permissions // what the sets reach in other accounts, by account id
 	reach    []subject.Pattern                 // what the allows of a template can become; see [anyExpansion]
 	facts    []fact
-	unknown  bool // true if the permissions are not known
+	states   []string // see [fact.while]
+	unknown  bool     // true if the permissions are not known
 
 	// login has the terms of a policy's user. They are compared only if it is or was as found; otherwise its profile shows each change.
 	login   []fact
@@ -139,6 +140,9 @@ func (r *Report) moves(old, next *contract.Contract) {
 func (r *Report) parties(a, b *party) {
 	label := cmp.Or(b.label, a.label)
 	matters := func(f fact) bool {
+		if f.while != "" {
+			return slices.Contains(b.states, f.while)
+		}
 		return f.guards == "" || b.label == "" || subject.AnyOverlap(b.reach, []subject.Pattern{f.guards})
 	}
 	gained, lost := compareFacts(slice.Filter(a.facts, matters), slice.Filter(b.facts, matters))

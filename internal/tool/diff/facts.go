@@ -35,6 +35,8 @@ type fact struct {
 	span       time.Duration   // from issue to expiry, if the fact is an expiry
 	subjects   bool            // the extent is a real subject pattern, so an example subject can be shown
 	usual      bool            // not reported when the whole party is added or removed
+	quiet      bool            // never reported; it only covers others
+	while      string          // if set, the fact matters only if the later version has this among [party.states]
 }
 
 func (p *party) note(f fact) { p.facts = append(p.facts, f) }
@@ -66,6 +68,9 @@ func compareFacts(a, b []fact) (gained, lost []Change) {
 	}
 	for _, f := range uncovered(a, b) {
 		if f.effect == opens {
+			if f.Kind == "setting" {
+				f.What = "an entry of " + f.text
+			}
 			lost = append(lost, f.Change)
 		} else if len(b) > 0 {
 			if f.effect == closes || f.Kind != "setting" {
@@ -80,6 +85,7 @@ func compareFacts(a, b []fact) (gained, lost []Change) {
 type changedFact struct {
 	Change
 	effect effect
+	text   string
 }
 
 func uncovered(these, others []fact) (out []changedFact) {
@@ -89,7 +95,7 @@ func uncovered(these, others []fact) (out []changedFact) {
 		byKey[key], same[o] = append(byKey[key], o), true
 	}
 	for _, f := range these {
-		if same[f] || f.usual && len(others) == 0 {
+		if same[f] || f.quiet || f.usual && len(others) == 0 {
 			continue
 		}
 		var cover []subject.Pattern
@@ -105,7 +111,7 @@ func uncovered(these, others []fact) (out []changedFact) {
 			} else if f.kind == "setting" {
 				c.What += " changed, which may give access"
 			}
-			out = append(out, changedFact{c, f.effect})
+			out = append(out, changedFact{c, f.effect, f.text})
 		}
 	}
 	return out

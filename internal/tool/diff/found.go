@@ -23,13 +23,16 @@ func (s *Side) describes() *contract.Contract {
 	return c
 }
 
+// isTarget reports whether a side is something other than policies.
+func (s *Side) isTarget() bool { return s.files != nil && (len(s.Files) > 0 || len(s.contracts) == 0) }
+
 // byLogin returns the two sides reduced to their users' access, if one is a policy that describes the other. Exports, limits and the
 // like stay in the target, so the policy says nothing about them.
 func byLogin(old, next *Side) (*Side, *Side) {
-	if c := next.describes(); c != nil && old.files != nil {
+	if c := next.describes(); c != nil && old.isTarget() {
 		return old.usersFor(c), next.usersOf(c)
 	}
-	if c := old.describes(); c != nil && next.files != nil {
+	if c := old.describes(); c != nil && next.isTarget() {
 		return old.usersOf(c), next.usersFor(c)
 	}
 	return old, next
@@ -105,6 +108,9 @@ func (s *Side) login(name, account string, may *inventory.Powers, terms contract
 func statedTerms(t contract.Terms, now time.Time) []fact {
 	var p party
 	p.terms(t)
+	if t.NoPassword {
+		p.note(fact{kind: "connection", text: "logs in without a password", key: "password", usual: true})
+	}
 	p.start(t.NotBefore, now)
 	p.lifetime(t.Lifetime)
 	return p.facts

@@ -105,8 +105,14 @@ func (p *party) doors(server *inventory.Server) {
 	for _, check := range checks.All {
 		if slices.Contains([]string{"A060", "A064", "A090"}, check.Code) {
 			for _, hit := range check.Server(&checks.Context{}, server) {
-				p.grant("server", strings.TrimPrefix(hit.Subject+": ", ": ")+hit.Says+" ("+check.Code+")")
+				text := strings.TrimPrefix(hit.Subject+": ", ": ") + hit.Says + " (" + check.Code + ")"
+				p.note(fact{kind: "server", text: text, key: check.Code + hit.Subject, extent: token(hit.Says)})
 			}
+		}
+	}
+	for _, u := range server.Users {
+		if u.NameSuffices() && u.Anonymous() { // A090 would appear once no_auth_user is removed
+			p.note(fact{kind: "server", key: "A090" + u.Name, quiet: true})
 		}
 	}
 }

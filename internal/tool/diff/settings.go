@@ -37,10 +37,12 @@ var (
 		consumer_auto_cleanup reject_qos2_publish downgrade_qos2_subscribe`)
 
 	// innerKeys are settings inside a block that stay settings even if they are also used as a variable.
-	innerKeys = strings.Fields(`auth_callout proxy_required domain remotes routes gateways permissions name nkey msg_trace`)
+	innerKeys = strings.Fields(`proxy_required domain permissions name nkey msg_trace`)
 
 	// blockKeys are the blocks whose keys are classified one by one.
 	blockKeys = strings.Fields(`authorization tls jetstream websocket mqtt leafnodes cluster gateway`)
+	// serviceKeys are the blocks without which a server does not offer what they configure.
+	serviceKeys = strings.Fields(`websocket mqtt leafnodes cluster gateway`)
 )
 
 // otherKeys adds a setting for each key of a block that is neither compared in detail nor harmless.
@@ -49,12 +51,51 @@ func (p *party) otherKeys(block *natsconf.Node, path string) {
 		peerLogin := n.Name == "authorization" && slices.Contains([]string{"leafnodes", "cluster", "gateway"}, block.Name)
 		switch {
 		case slices.Contains(detailedKeys, n.Name), slices.Contains(harmlessKeys, n.Name):
-		case slices.Contains(blockKeys, n.Name) && !peerLogin:
+		case path == "" && slices.Contains(serviceKeys, n.Name):
+			p.service(n)
+		case peerLogin:
+			p.logins(n, path+n.Name, "users")
+		case n.Name == "auth_callout":
+			p.logins(n, path+n.Name, "auth_users")
+		case n.Name == "remotes" || n.Name == "routes" || n.Name == "gateways":
+			p.entries(n, path+n.Name)
+		case slices.Contains(blockKeys, n.Name):
 			p.otherKeys(n, path+n.Name+".")
 		case n.Used && !slices.Contains(innerKeys, n.Name) && !natsconf.KnownKey(n.Key): // a variable counts where it is used
 		default:
 			p.setting(path+n.Name, plain(n))
 		}
+	}
+}
+
+// service adds the settings of a block, which stop counting when the whole block is removed.
+func (p *party) service(block *natsconf.Node) {
+	first := len(p.facts)
+	p.otherKeys(block, block.Name+".")
+	for i := first; i < len(p.facts); i++ {
+		if p.facts[i].effect != opens {
+			p.facts[i].while = block.Name
+		}
+	}
+	p.states = append(p.states, block.Name)
+}
+
+// logins adds a block with a list of logins. Removing one is no gain, unless it is the last.
+func (p *party) logins(block *natsconf.Node, name, list string) {
+	others := map[string]string{}
+	for _, n := range block.Fields() {
+		if n.Name != list && !slices.Contains(harmlessKeys, n.Name) {
+			others[n.Name] = plain(n)
+		}
+	}
+	p.setting(name, []any{others, block.Value, len(block.Get(list).Items()) > 0})
+	p.entries(block.Get(list), name)
+}
+
+// entries adds a list in which each entry lets somebody in or connects somewhere. The entries are never printed.
+func (p *party) entries(list *natsconf.Node, name string) {
+	for _, n := range list.Items() {
+		p.note(fact{kind: "setting", text: name, key: name + plain(n), usual: true})
 	}
 }
 

@@ -35,9 +35,7 @@ func TestStreamFilesAreComparedOrHarmless(t *testing.T) {
 			"Config.ConsumerLimits.InactiveThreshold": amount, "Config.ConsumerLimits.MaxAckPending": amount,
 			"Config.Storage": place, "Config.Replicas": place, "Config.Compression": place, "Config.PersistMode": place,
 			"Config.Placement.Cluster": place, "Config.Placement.Tags": place, "Config.Placement.Preferred": place,
-			"Config.FirstSeq":           "only numbers the messages",
-			"Config.AllowAtomicPublish": "groups messages that the user may publish one by one",
-			"Config.AllowBatchPublish":  "groups messages that the user may publish one by one",
+			"Config.FirstSeq": "only numbers the messages",
 		},
 		values: map[string]any{"Config.Storage": server.MemoryStorage, "Config.Metadata": map[string]string{"a": "b"},
 			".OptStartTime": new(time.Time)},
@@ -49,11 +47,11 @@ func TestStreamFilesAreComparedOrHarmless(t *testing.T) {
 // TestStreamKeysOfPolicies tries each JSON key of a stream's configuration in a policy. The policy must refuse a key that has no line here.
 func TestStreamKeysOfPolicies(t *testing.T) {
 	compared := map[string]string{"allow_direct": "true", "allow_msg_counter": "true", "allow_msg_schedules": "true",
-		"allow_msg_ttl":     "true",
+		"allow_msg_ttl": "true", "allow_atomic": "true", "allow_batched": "true",
 		"allow_rollup_hdrs": "true", "deny_delete": "true", "deny_purge": "true", "discard": "new", "discard_new_per_subject": "true",
 		"mirror_direct": "true", "sealed": "true",
 		"no_ack": "true", "retention": "interest", "sources": "T", "subject_delete_marker_ttl": "1m", "subjects": "other.>"}
-	harmless := map[string]string{"allow_atomic": "true", "allow_batched": "true", "compression": "s2", "description": "text",
+	harmless := map[string]string{"compression": "s2", "description": "text",
 		"duplicate_window": "1m", "first_seq": "5", "max_age": "1h", "max_bytes": "1MiB", "max_consumers": "5", "max_msg_size": "1KiB",
 		"max_msgs": "5", "max_msgs_per_subject": "5", "num_replicas": "3", "persist_mode": "async", "storage": "memory"}
 	needs := map[string]string{"discard_new_per_subject": "discard: new, max_msgs_per_subject: 5, "}

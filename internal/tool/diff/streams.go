@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -34,6 +36,9 @@ func (p *party) fromFile(of *inventory.Stream) {
 	p.holds(slice.Map(of.Config.Subjects, inventory.Pattern))
 	p.setting("its account or domain", of.Place)
 	p.streamSettings(of.Settings)
+	if slices.ContainsFunc(of.UnknownFields, func(path string) bool { return of.Settings[path] == nil }) { // one is inside a known setting
+		p.unknownKeys(of.Origin)
+	}
 }
 
 // consumer adds a consumer that was read from a file.
@@ -41,8 +46,8 @@ func (s *Side) consumer(c inventory.Consumer) {
 	name := c.Stream + "/" + c.Name
 	p := s.party(identity{kind: "consumer", name: name, account: c.Place}, "consumer "+name)
 	for _, filter := range c.Filters {
-		p.note(fact{kind: "consumer", text: strings.TrimSuffix("delivers "+filter+" to "+c.Deliver, " to "), key: "to " + c.Deliver,
-			extent: inventory.Pattern(filter), subjects: true})
+		p.note(fact{kind: "consumer", text: strings.TrimSuffix("consumer "+c.Name+" of "+filter+" to "+c.Deliver, " to "), key: "to " + c.Deliver,
+			extent: inventory.Pattern(filter)})
 	}
 	p.settings("consumer", jsmodel.Consumer, jsmodel.Consumer.Complete(c.Settings))
 }
@@ -68,7 +73,9 @@ func (p *party) settings(kind string, table jsmodel.Settings, config map[string]
 	for _, s := range table {
 		value := config[s.Key]
 		f := fact{kind: kind, text: fmt.Sprint(s.Key, ": ", cmp.Or(value, "unset")), key: s.Key, usual: true}
-		if s.On(value) {
+		if start, ok := startOf(value); ok && s.Access == jsmodel.Closes {
+			f.level = -start
+		} else if s.On(value) {
 			f.extent = token(f.text)
 		}
 		twoValues := s.Kind == jsmodel.Bool || len(s.Enum) == 2
@@ -89,6 +96,15 @@ func (p *party) settings(kind string, table jsmodel.Settings, config map[string]
 			p.setting(key, config[key])
 		}
 	}
+}
+
+// startOf ranks a sequence number or a time at which delivery starts.
+func startOf(value any) (start int64, ok bool) {
+	if at, err := time.Parse(time.RFC3339, fmt.Sprint(value)); err == nil {
+		return max(0, at.Unix()), true
+	}
+	start, ok = value.(int64)
+	return start, ok
 }
 
 // route adds a way into or out of a stream. Removing it is no gain. Nor is a narrower filter, unless its wildcards fill a destination.

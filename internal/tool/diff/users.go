@@ -111,15 +111,18 @@ func (s *Side) user(u *inventory.User) {
 		}
 		p.terms(u.Terms(s.now))
 		p.validity(&u.JWT.ClaimsData, s.now)
-		p.unknownClaims(u.Origin)
+		p.unknownKeys(u.Origin)
 	case u.Set == nil:
+		if u.CalloutDecides() {
+			p.setting("whether the auth callout decides its login", true)
+		}
 		p.terms(u.Terms(s.now))
 	case u.Reads > 0:
 		s.Unknown = append(s.Unknown, p.label+": the reads of a compiled handle are not compared")
 	}
 }
 
-// terms adds the terms of a login, apart from its validity.
+// terms adds the terms of a login, apart from its validity and its password; see [party.doors] for that.
 func (p *party) terms(t contract.Terms) {
 	p.connects(t.ConnectionTypes, t.SourceNetworks)
 	none := new(int64(jwt.NoLimit))
@@ -127,9 +130,6 @@ func (p *party) terms(t contract.Terms) {
 	p.hours(t.Times)
 	if t.Bearer {
 		p.grant("connection", "logs in with the JWT alone (bearer)")
-	}
-	if t.NoPassword {
-		p.note(fact{kind: "connection", text: "logs in without a password", key: "password", usual: true})
 	}
 	if !t.ProxyRequired {
 		p.note(fact{kind: "connection", text: "connects without a trusted proxy", usual: true})

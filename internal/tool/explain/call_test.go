@@ -111,7 +111,10 @@ func TestWords(t *testing.T) {
 		"$JS.API.STREAM.INFO.*":                                      "looks at any stream or bucket",
 		"$JS.FC.>":                                                   "answers flow control of any stream or bucket",
 		"$KV.> $O.o.>":                                               "writes any bucket, object store o",
-		"$JS.API.STREAM.*.S a":                                       "publishes to $JS.API.STREAM.*.S, a",
+		"$JS.API.STREAM.NEW.S a":                                     "publishes to $JS.API.STREAM.NEW.S, a",
+		"$JS.API.*.MSG.GET.S":                                        "reads stream S",
+		"$JS.hub.API.DIRECT.GET.S":                                   "reads stream S in domain hub",
+		"$JS.ACK._.*.S.>":                                            "acknowledges messages of stream S",
 	} {
 		p := jwt.Permissions{Pub: jwt.Permission{Allow: strings.Fields(allow)}, Sub: jwt.Permission{Allow: []string{"in.>"}}}
 		if diff := cmp.Diff([]string{want}, inWords(inventory.NewPowers(p), "in")); diff != "" {

@@ -104,7 +104,7 @@ func (s *Input) read(cfg audit.Config, paths []string) (err error) {
 			return err
 		}
 	}
-	for _, p := range s.Estate.Unread {
+	for _, p := range slices.Concat(s.Estate.Unread, s.Estate.Unfollowed) {
 		s.Partial = append(s.Partial, problem.Redact(p.Error()))
 	}
 	for _, u := range s.Estate.Users {

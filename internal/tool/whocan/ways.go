@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/nats-io/nats-server/v2/server"
+
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
@@ -121,7 +123,7 @@ func (p *wayFinder) requests(kind, how string, effect jsmodel.Effect, stream str
 // inOtherDomains adds the grants that reach a stream only through a wildcard in the place of a domain.
 func (p *wayFinder) inOtherDomains(effects jsmodel.Effect, stream string) {
 	for g := range p.May.Allows(subject.Pub) {
-		if jsmodel.InAnyDomain(p.May, g, jsmodel.Query{Effects: effects, Stream: stream}) {
+		if jsmodel.InAnyDomain(p.May, g, jsmodel.Query{Effects: effects, Stream: stream, Domains: p.user.Domains()}) {
 			p.add(viaServer, "reach it only from a server in another JetStream domain", g, "")
 		}
 	}
@@ -233,8 +235,28 @@ func (p *wayFinder) overhears(t *target) {
 	for g := range p.May.Allows(subject.Sub) {
 		if p.May.CanReach(g, subject.Inbox+".*.*") && subject.Covers(p.May.Admits(g), subject.Inbox+".*.*") {
 			p.add(viaInbox, "overhear what readers receive on _INBOX.>", g, "")
+		} else if p.overhearsCopies(t, g) {
+			p.add(viaInbox, "overhear what a mirror or source fetches", g, "")
 		}
 	}
+}
+
+// overhearsCopies reports whether a subscribe grant receives what a stream copies from the target, or the target from another stream.
+func (p *wayFinder) overhearsCopies(t *target, g subject.Grant) bool {
+	mirrors := p.May.CanReach(g, jsmodel.MirrorDeliveries)
+	sources := p.May.CanReach(g, jsmodel.SourceDeliveries)
+	if !mirrors && !sources {
+		return false
+	}
+	for _, s := range p.streams {
+		ofTarget := func(from *server.StreamSource) bool {
+			return from != nil && s.Account == p.Account && (from.Name == t.stream || s.Stream == t.stream)
+		}
+		if mirrors && ofTarget(s.Config.Mirror) || sources && slices.ContainsFunc(s.Config.Sources, ofTarget) {
+			return true
+		}
+	}
+	return false
 }
 
 // changes adds the ways to write a store other than publishing on its subjects.

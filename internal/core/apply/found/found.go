@@ -160,7 +160,7 @@ func accessOf(u *inventory.User, now time.Time) contract.Access {
 	if u.AnswersCallout() {
 		a.Roles = append(a.Roles, "auth_users")
 	}
-	if inventory.IsNoAuthUser(u) {
+	if inventory.IsNoAuthUser(u) || u.Login.ID != nil && u.Anonymous() {
 		a.Roles = append(a.Roles, "no_auth_user")
 	}
 	return a

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nats-io/jwt/v2"
-
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -167,23 +165,9 @@ func openPeers(_ *Context, s *inventory.Server) (hits []Hit) {
 	return hits
 }
 
-// listenersOf returns the listeners at which a user of a configuration can log in.
-func listenersOf(u *inventory.User) []*inventory.Listener {
-	ws := u.Server.Listener("websocket") != nil
-	admits := map[string]bool{
-		"client":    u.Admits(jwt.ConnectionTypeStandard),
-		"websocket": u.Admits(jwt.ConnectionTypeWebsocket),
-		"mqtt":      u.Admits(jwt.ConnectionTypeMqtt) || ws && u.Admits(jwt.ConnectionTypeMqttWS),
-		"leafnodes": u.Admits(jwt.ConnectionTypeLeafnode) || ws && u.Admits(jwt.ConnectionTypeLeafnodeWS),
-	}
-	return slices.DeleteFunc(slices.Clone(u.Server.Listeners), func(l *inventory.Listener) bool {
-		return !admits[l.Kind] || l.Kind == "leafnodes" && len(l.Logins) > 0
-	})
-}
-
 func lacksPassword(l inventory.Login) bool { return l.LacksPassword() && !l.NeedsProxy() }
 
-func noPasswords(_ *Context, s *inventory.Server) (hits []Hit) {
+func noPasswords(ctx *Context, s *inventory.Server) (hits []Hit) {
 	report := func(name, says string, login inventory.Login, ports ...*inventory.Listener) {
 		h := Hit{Subject: name, At: login.ID.At, Says: says + ": the name alone logs in",
 			Was:      says + ": whoever gives the name is in",
@@ -195,14 +179,8 @@ func noPasswords(_ *Context, s *inventory.Server) (hits []Hit) {
 		hits = append(hits, when(len(ports) > 0, h)...)
 	}
 	for _, u := range s.Users {
-		if !lacksPassword(u.Login) || u.CalloutDecides() {
-			continue
-		}
-		// Skip a user with a listener that maps certificates: the other listeners refuse its empty password. Skip a no_auth_user too (see A061).
-		if ports := listenersOf(u); u.Login.Shared || !slices.ContainsFunc(ports, func(l *inventory.Listener) bool {
-			return l.MapsUsers || l.Block.Get("no_auth_user").Text() == u.Label
-		}) {
-			report(u.Name, "has no password", u.Login, ports...)
+		if terms := u.Terms(ctx.Now); terms.NoPassword && !terms.ProxyRequired { // for a no_auth_user, see A061
+			report(u.Name, "has no password", u.Login, u.Listeners()...)
 		}
 	}
 	for _, l := range s.Listeners {

@@ -83,7 +83,7 @@ func leafOrMQTTLogins(_ *Context, u *inventory.User) (hits []Hit) {
 		return nil
 	}
 	client := u.Admits(jwt.ConnectionTypeStandard, jwt.ConnectionTypeWebsocket)
-	for _, l := range listenersOf(u) {
+	for _, l := range u.Listeners() {
 		h := Hit{Severity: Warning, Fix: "set its allowed_connection_types to the one kind of connection that it uses"}
 		switch {
 		case l.Kind == "leafnodes" && (client || u.Admits(jwt.ConnectionTypeMqtt, jwt.ConnectionTypeMqttWS)):
@@ -207,7 +207,7 @@ func unserved(_ *Context, u *inventory.User) []Hit {
 	if u.Login.ID != nil && u.Login.ID.Name == "nkey" && u.May.MQTTOnly {
 		return []Hit{{Why: "it may connect only by MQTT, and an MQTT client cannot sign with an nkey", Fix: "give it a name and a password"}}
 	}
-	if u.Login.ID == nil || u.Admits(jwt.ConnectionTypeInProcess) || len(u.Server.Refusals) > 0 || len(listenersOf(u)) > 0 {
+	if u.Login.ID == nil || u.Admits(jwt.ConnectionTypeInProcess) || len(u.Server.Refusals) > 0 || len(u.Listeners()) > 0 {
 		return nil
 	}
 	return []Hit{{Why: "it may connect only by " + strings.Join(u.Types, ", ") + ", and no such listener admits it"}}

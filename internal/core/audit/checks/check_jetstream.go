@@ -208,7 +208,7 @@ func metadata(s *Set) []Hit {
 	hits := s.calling(metadataCalls...)
 	for _, g := range s.listening() {
 		r, _ := parseRequest(g)
-		witness, ok := s.ReachesAny(g, subject.API+">", s.family("$JS.{}.API.>"), r.below(">"))
+		witness, ok := s.ReachesAny(g, subject.API+">", s.family("$JS.{}.API.>"), "$JS"+r.below(">")[strings.IndexByte(r.root, '.'):])
 		hits = append(hits, when(ok, Hit{Severity: Error, Grant: g, Witness: witness,
 			Says: "receives the JetStream API requests of others, with the inbox of each, and can answer before the server does"})...)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -125,8 +126,8 @@ var serverTrees = []struct {
 	{target{subject.Sub, "$JSC.>", "receives the traffic between the servers of a JetStream cluster, and what a lagging replica fetches"},
 		"$JSC.R.>", false, true},
 	{target{subject.Pub, "$JSC.>", "can imitate the servers of a JetStream cluster"}, "$JSC.R.>", true, true},
-	{target{subject.Sub, "$JS.M.>", "receives what mirrors of this account fetch from their streams"}, "", false, true},
-	{target{subject.Sub, "$JS.S.>", "receives what streams of this account fetch from their sources"}, "", false, true},
+	{target{subject.Sub, jsmodel.MirrorDeliveries, "receives what mirrors of this account fetch from their streams"}, "", false, true},
+	{target{subject.Sub, jsmodel.SourceDeliveries, "receives what streams of this account fetch from their sources"}, "", false, true},
 	{target{subject.Sub, "$JS.SNAPSHOT.RESTORE.>", "receives the contents of each stream that is restored"}, "", false, true},
 	{target{subject.Sub, "$JS.FC.>", "receives the flow control of other consumers"}, "", false, true},
 	{target{subject.Sub, "$SYS._INBOX.>", "receives the replies between servers"}, "", true, false},

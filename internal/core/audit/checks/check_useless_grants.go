@@ -147,3 +147,6 @@ func withoutJetStream(s *Set) []Hit {
 	}
 	return nil
 }
+
+// AboutIdleEntry reports whether a check finds entries that do less than they seem to.
+func AboutIdleEntry(code string) bool { return slices.Contains(uselessGrantChecks, Lookup(code)) }

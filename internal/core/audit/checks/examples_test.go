@@ -18,6 +18,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	. "github.com/cotalctl/cotalctl/internal/dev/test/audittest"
 	"github.com/cotalctl/cotalctl/internal/tool/diff"
@@ -33,6 +34,7 @@ var exampleClock = time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)
 //	operator.yaml, account.yaml, user.yaml, activation.yaml   claims, which are signed
 //	rows.yaml, resources.yaml, contract.yaml                  completed by testdata/example-contract.txtar
 //	nats.conf, baseline.json, fixtures.yaml                   as they are
+//	running.conf                                              the users that are connected
 //	flags                                                     --control-line N
 //
 // <account> and the other names in signExample stand for public keys, and <account.jwt> for the signed account.yaml.
@@ -101,6 +103,9 @@ func auditExample(t *testing.T, a *txtar.Archive, side string) *audit.Report {
 		return auditContract(t, a, cfg)
 	}
 	signExample(t, files)
+	if running := takeFile(files, "running.conf"); running != "" {
+		cfg.Seen = &inventory.Seen{Name: "the servers", Conf: running}
+	}
 	dir, baseline := t.TempDir(), takeFile(files, "baseline.json")
 	r := JudgedFiles(t, cfg, dir, files)
 	if side == "good/" && r.Checked.Files < len(files) {

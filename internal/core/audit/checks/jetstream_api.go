@@ -16,10 +16,15 @@ type request struct {
 	verb string // "" if the verb is a wildcard or unknown
 }
 
+// parseRequest takes a grant for that of a domain only if it spells out API: $JS.M.> and the like have other meanings.
 func parseRequest(g subject.Grant) (request, bool) {
-	r := request{Grant: g, root: jsmodel.Root(g.Pattern)}
-	if !begins(g, r.root) {
-		return r, subject.Overlaps(g.Pattern, r.below(">"))
+	r := request{Grant: g, root: subject.API}
+	if !begins(g, subject.API) {
+		if root := jsmodel.Root(g.Pattern); root != subject.API && g.Pattern.Tokens()[2] == "API" {
+			r.root = strings.Replace(root, "$JS", g.Pattern.Tokens()[0], 1)
+		} else {
+			return r, subject.Overlaps(g.Pattern, subject.API+">")
+		}
 	}
 	if named, _ := jsmodel.Named(g.Pattern); named != nil {
 		r.verb = named.API

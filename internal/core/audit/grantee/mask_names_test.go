@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	. "github.com/cotalctl/cotalctl/internal/dev/test/audittest"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 )
 
 // confOf is a configuration with one user for each name. NAME in its permissions stands for the name.
@@ -76,6 +77,9 @@ func sourceSubjects(t *testing.T) (subjects []string) {
 				subjects = deputy.Union(subjects, strings.ReplaceAll(strings.Trim(m[1]+m[2], "."), "{}", "*"))
 			}
 		}
+	}
+	for _, r := range jsmodel.Requests {
+		subjects = deputy.Union(subjects, r.Fill())
 	}
 	return subjects
 }

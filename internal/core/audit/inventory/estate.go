@@ -28,10 +28,11 @@ type Estate struct {
 	Streams   []*Stream
 	Consumers []Consumer // also those whose stream is in no file
 
-	Files     map[string]bool  // the files that were read, with their includes
-	Documents int              // number of JWT files, configurations and compiled sets
-	Skipped   []Skipped        // files of a directory in no known format
-	Unread    problem.Problems // files that could not be read
+	Files      map[string]bool  // the files that were read, with their includes
+	Documents  int              // number of JWT files, configurations and compiled sets
+	Skipped    []Skipped        // files of a directory in no known format
+	Unread     problem.Problems // files that could not be read
+	Unfollowed problem.Problems // what was read, but leads to something that is in no file
 
 	Seen              *Seen     // what running servers have shown, or nil
 	Unfiled           []Unfiled // the connected users that the files lack
@@ -70,11 +71,11 @@ type Origin struct {
 	Server *Server     // the server whose configuration defines it, or nil
 
 	UnknownFields []string // claims that jwt/v2 drops, or settings of a stream that nats-server lacks
+	UnknownSum    string   // a digest of those, with their values
 
 	// The remaining fields are set only for JWTs.
-	UnknownSum string            // a digest of the unknown claims with their values
-	Copies     []string          // other files with the same JWT
-	Misfiled   map[string]string // maps a file in an nsc store to the owner of its folder, if the owner is not the signer
+	Copies   []string          // other files with the same JWT
+	Misfiled map[string]string // maps a file in an nsc store to the owner of its folder, if the owner is not the signer
 }
 
 // Operator is an operator JWT.

@@ -42,7 +42,7 @@ var nackOfStream = map[string][]string{
 	"KeyValue":    strings.Fields("description maxBytes storage replicas placement compression metadata republish mirror sources"),
 }
 
-// nackFields has the keys inside sources and transforms.
+// nackFields has the keys inside sources, transforms, the placement and the limits of consumers.
 var nackFields = jsmodel.Settings{
 	{NACK: "name", Key: "name", Kind: jsmodel.Text},
 	{NACK: "optStartSeq", Key: "opt_start_seq", Kind: jsmodel.Int},
@@ -54,6 +54,10 @@ var nackFields = jsmodel.Settings{
 	{NACK: "source", Key: "src", Kind: jsmodel.Text},
 	{NACK: "dest", Key: "dest", Kind: jsmodel.Text},
 	{NACK: "destination", Key: "dest", Kind: jsmodel.Text},
+	{NACK: "cluster", Key: "cluster", Kind: jsmodel.Text, Access: jsmodel.Harmless},
+	{NACK: "tags", Key: "tags", Kind: jsmodel.Nested, Access: jsmodel.Harmless},
+	jsmodel.Consumer.Of("inactive_threshold"),
+	jsmodel.Consumer.Of("max_ack_pending"),
 }
 
 // finishNACK adds the streams, buckets, object stores and consumers of NACK resources.
@@ -74,9 +78,9 @@ func finishNACK(r *reader) {
 	streams := slice.Group(r.Streams, func(s *Stream) string { return s.Config.Name })
 	for _, resource := range slice.Filter(r.nack, func(v *value) bool { return v.get("kind").text() == "Consumer" }) {
 		c := nackConsumer(resource)
-		if streams[c.Stream] == nil && c.Deliver != "" && r.streams {
-			r.fail(resource.at.File, &problem.Problem{Pos: resource.at, What: "no file describes the stream of this push consumer, so who gets " +
-				"what it delivers is not checked", Hint: "add the file of the stream " + problem.Redact(c.Stream)})
+		if streams[c.Stream] == nil && c.Deliver != "" {
+			r.Unfollowed = append(r.Unfollowed, &problem.Problem{Pos: resource.at, Hint: "add the file of the stream " + problem.Redact(c.Stream),
+				What: "no file describes the stream of this push consumer, so who gets what it delivers is not checked"})
 		}
 		r.Consumers = append(r.Consumers, c)
 		for _, s := range streams[c.Stream] {
@@ -88,7 +92,7 @@ func finishNACK(r *reader) {
 func texts(list *value) []string { return slice.Map(list.list(), (*value).text) }
 
 func nackPlaceOf(resource *value) string {
-	return strings.TrimSpace(strings.Join(slice.Map(nackPlace, func(key string) string { return resource.get("spec", key).text() }), " "))
+	return strings.TrimRight(strings.Join(slice.Map(nackPlace, func(key string) string { return resource.get("spec", key).text() }), " "), " ")
 }
 
 func nackConsumer(resource *value) Consumer {
@@ -115,8 +119,10 @@ func nackStream(resource *value) (s object) {
 			s["subjects"] = []string{"$KV." + bucket + ".>"}
 		}
 		sources, _ := stated["sources"].([]any)
-		for _, source := range append(sources, stated["mirror"]) {
-			if source, ok := source.(object); ok {
+		for i, source := range append(sources, stated["mirror"]) {
+			source, ok := source.(object)
+			anyStream := i < len(sources) && source["subject_transforms"] != nil // nats.go then keeps the name
+			if ok && !anyStream {
 				source["name"] = "KV_" + strings.TrimPrefix(fmt.Sprint(source["name"]), "KV_")
 			}
 		}
@@ -162,13 +168,10 @@ func nackSetting(table jsmodel.Settings, key string) jsmodel.Setting {
 
 // putNACK adds one setting. A value that cannot be read, such as a variable of Flux, counts as an unknown key if it can affect access.
 func putNACK(settings object, s jsmodel.Setting, v *value) {
-	if v.get() == nil {
+	if v.get() == nil || s.Key == "metadata" { // which may have any keys
 		return
 	}
 	matters := s.Access != jsmodel.Harmless && s.Access != jsmodel.Amount || s.Headers != ""
-	if s.Kind == jsmodel.Nested && !matters {
-		return
-	}
 	switch converted, ok := nackValue(s, v); {
 	case !ok && matters:
 		settings["spec."+s.NACK], _ = nackValue(jsmodel.Setting{}, v)

@@ -9,7 +9,6 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -134,7 +133,7 @@ func (a *Account) withoutJetStream(may *Powers) bool {
 	return a.NoJetStream && !a.System &&
 		!slices.ContainsFunc(a.SameSecond, func(other *Account) bool { return !other.withoutJetStream(may) }) &&
 		!slices.ContainsFunc(a.Imports, func(in Import) bool { return ofJetStream(in.Subject) }) &&
-		!slices.ContainsFunc(may.Pub.Allow, func(e subject.Entry) bool { return jsmodel.Root(e.Pattern) != subject.API })
+		!slices.ContainsFunc(may.Pub.Allow, func(e subject.Entry) bool { return subject.Covers(subject.DomainAPI+">", e.Pattern) })
 }
 
 // serversLackJetStream reports whether none of the user's servers configures JetStream. If a grant names JetStream subjects, it assumes

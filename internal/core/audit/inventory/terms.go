@@ -29,8 +29,7 @@ func (u *User) Terms(now time.Time) contract.Terms {
 	t := contract.Terms{ConnectionTypes: sorted.Set(slice.Map(u.Types, strings.ToUpper))}
 	if u.Login.ID != nil {
 		t.ProxyRequired = u.Login.NeedsProxy()
-		byName := slices.ContainsFunc(u.Server.Listeners, func(l *Listener) bool { return l.Clients() && !l.MapsUsers })
-		t.NoPassword = u.Login.LacksPassword() && byName && !IsNoAuthUser(u) && !u.CalloutDecides()
+		t.NoPassword = u.NameSuffices() && !u.Anonymous()
 	}
 	return t
 }
@@ -77,4 +76,34 @@ func (l Login) NeedsProxy() bool { return l.ID.Parent.Get("proxy_required").True
 // LacksPassword reports whether the login is a user's name without a password.
 func (l Login) LacksPassword() bool {
 	return l.ID.Name == "user" && (l.Secret == nil || l.Secret.Value == "")
+}
+
+// Listeners returns the listeners at which a user of a configuration can log in.
+func (u *User) Listeners() []*Listener {
+	ws := u.Server.Listener("websocket") != nil
+	admits := map[string]bool{
+		"client":    u.Admits(jwt.ConnectionTypeStandard),
+		"websocket": u.Admits(jwt.ConnectionTypeWebsocket),
+		"mqtt":      u.Admits(jwt.ConnectionTypeMqtt) || ws && u.Admits(jwt.ConnectionTypeMqttWS),
+		"leafnodes": u.Admits(jwt.ConnectionTypeLeafnode) || ws && u.Admits(jwt.ConnectionTypeLeafnodeWS),
+	}
+	return slices.DeleteFunc(slices.Clone(u.Server.Listeners), func(l *Listener) bool {
+		return !admits[l.Kind] || l.Kind == "leafnodes" && len(l.Logins) > 0
+	})
+}
+
+// NameSuffices reports whether a user of a configuration needs no secret. If one listener maps certificates to it, the others refuse its
+// empty password.
+func (u *User) NameSuffices() bool {
+	if !u.Login.LacksPassword() || u.CalloutDecides() {
+		return false
+	}
+	ports := u.Listeners()
+	mapped := !u.Login.Shared && slices.ContainsFunc(ports, func(l *Listener) bool { return l.MapsUsers })
+	return len(ports) > 0 && !mapped
+}
+
+// Anonymous reports whether some listener admits clients without a login as this user of a configuration.
+func (u *User) Anonymous() bool {
+	return !u.Login.Shared && slices.ContainsFunc(u.Listeners(), func(l *Listener) bool { return l.Block.Get("no_auth_user").Text() == u.Label })
 }

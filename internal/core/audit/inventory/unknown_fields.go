@@ -56,7 +56,8 @@ func addUnknown(unknown map[string][]string, value any, t reflect.Type, path str
 			if field := fieldType(t, key); field != nil {
 				addUnknown(unknown, element, field, path+key+".")
 			} else {
-				unknown[path+key] = append(unknown[path+key], fmt.Sprintf("%#v", element))
+				owner := []any{value["subject"], value["account"], value["key"]} // tells exports, imports and scopes apart
+				unknown[path+key] = append(unknown[path+key], fmt.Sprintf("%#v %v", element, owner))
 			}
 		}
 	}

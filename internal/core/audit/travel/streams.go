@@ -42,13 +42,14 @@ func StoresOf(stores *deputy.Stores, homes func(*deputy.Store) []string) (stream
 	for _, s := range stores.All {
 		c := &inventory.StreamConfig{Name: s.Stream, Subjects: deputy.Union(nil, s.Captures...), NoAck: s.On("no_ack"),
 			AllowRollup: s.On("allow_rollup_hdrs"), AllowMsgSchedules: s.On("allow_msg_schedules")}
-		for _, id := range append([]string{s.Mirror}, s.Sources...) {
-			if id != "" {
-				c.Sources = append(c.Sources, &server.StreamSource{Name: names[id]})
-			}
+		if s.Mirror != "" {
+			c.Mirror = &server.StreamSource{Name: names[s.Mirror]}
+		}
+		for _, id := range s.Sources {
+			c.Sources = append(c.Sources, &server.StreamSource{Name: names[id]})
 		}
 		for _, account := range homes(s) {
-			unsure := len(c.Subjects) == 0 && (s.Unmanaged || c.Sources == nil)
+			unsure := len(c.Subjects) == 0 && (s.Unmanaged || c.Sources == nil && c.Mirror == nil)
 			streams = append(streams, &Stream{Place{Account: account, Stream: s.Stream}, c, unsure, nil})
 		}
 	}
