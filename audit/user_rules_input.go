@@ -163,6 +163,8 @@ type InputPrincipal struct {
 	Token   *InputClaims   `json:"token"`   // null for a compiled set
 	Pub     InputDirection `json:"pub"`
 	Sub     InputDirection `json:"sub"`
+
+	Domain string `json:"domain,omitempty"` // the JetStream domain of the server whose configuration has the user
 }
 
 // InputMember is a space in which a principal is audited, and its parameters there.

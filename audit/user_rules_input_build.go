@@ -156,7 +156,8 @@ func describeRule(r *invariants.Rule) InputInvariant {
 func (r *ruleRun) describe(o *owner, u *inventory.User) {
 	h := o.holder
 	p := InputPrincipal{shown: o.Server.Hide, ID: len(r.batch), Name: o.Name, File: o.At.File, Profile: o.profile, Trust: h.Trust(),
-		Spaces: []InputMember{}, Unnamed: h.Fresh(), Pub: describeDirection(h, subject.Pub), Sub: describeDirection(h, subject.Sub)}
+		Spaces: []InputMember{}, Unnamed: h.Fresh(), Pub: describeDirection(h, subject.Pub), Sub: describeDirection(h, subject.Sub),
+		Domain: h.Domain}
 	if nonce := h.Nonce(); nonce != "" {
 		p.Inbox = grantee.OwnInbox + nonce
 	}

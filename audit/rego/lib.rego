@@ -14,7 +14,7 @@ allows(d) := [{"pattern": ">", "queue": "", "text": ">", "rows": []}] if d.open
 # publishes returns a subject in family, outside except, that allow entry e lets p publish after denies.
 publishes(p, e, family, except) := w if {
 	subject.overlaps(e.pattern, family)
-	not other_shape(e.pattern, family)
+	same_shape(p, e.pattern, family)
 	denied := [d.pattern | some d in p.pub.deny]
 	w := subject.witness(subject.intersect(e.pattern, family), array.concat(denied, except))
 }
@@ -51,6 +51,14 @@ refused(pattern, denied) if {
 }
 
 long_ack := "$JS.ACK.*.*."
+
+same_shape(_, pattern, family) if not other_shape(pattern, family)
+
+# A grant that begins with the domain of the principal's server is for the long format.
+same_shape(p, pattern, family) if {
+	startswith(family, long_ack)
+	startswith(pattern, concat("", ["$JS.ACK.", p.domain, "."]))
+}
 
 # other_shape is true if the patterns overlap only by accident: an ack grant for one stream in the short format (without domain and
 # account) does not grant acks in the long format.

@@ -1,10 +1,12 @@
 package jsmodel
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"math"
+	"reflect"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
@@ -50,9 +52,7 @@ func Effective(config map[string]any) map[string]any {
 	if c["subjects"] == nil && c["name"] != nil && !copies {
 		c["subjects"] = []any{c["name"]}
 	}
-	if republish, ok := c["republish"].(map[string]any); ok && republish["src"] == nil {
-		republish["src"] = ">"
-	}
+	completeRepublish(c)
 	age, _ := number(c["max_age"])
 	window, _ := number(c["duplicate_window"])
 	switch {
@@ -72,6 +72,21 @@ func Effective(config map[string]any) map[string]any {
 	}
 	Seal(c)
 	return c
+}
+
+// completeRepublish fills in the source. If a transform renames all that the stream captures, "everything" means the new names.
+func completeRepublish(c map[string]any) {
+	republish, ok := c["republish"].(map[string]any)
+	if !ok {
+		return
+	}
+	republish["src"] = cmp.Or(republish["src"], ">")
+	transform, _ := c["subject_transform"].(map[string]any)
+	renamesAll := transform != nil && reflect.DeepEqual(c["subjects"], []any{transform["src"]})
+	if republish["src"] == ">" && republish["dest"] == ">" && renamesAll {
+		republish["src"] = transform["dest"]
+		republish["dest"] = transform["dest"]
+	}
 }
 
 // Seal sets what the server sets when it seals a stream, if the configuration is that of a sealed one.

@@ -91,7 +91,7 @@ var Requests = []*Request{
 	row("stream.purge", "STREAM.PURGE.{stream}", Deletes),
 	row("stream.msg-delete", "STREAM.MSG.DELETE.{stream}", Deletes),
 	row("stream.leader-stepdown", "STREAM.LEADER.STEPDOWN.{stream}", Moves),
-	row("stream.peer-remove", "STREAM.PEER.REMOVE.{stream}", Moves),
+	row("stream.peer-remove", "STREAM.PEER.REMOVE.{stream}", Moves|Deletes), // it may be the only replica
 	row("stream.peer-evacuate", "STREAM.PEER.EVACUATE.{stream}", Moves),
 	row("stream.cancel-move", "STREAM.CANCEL_MOVE.{stream}", Moves),
 
@@ -100,18 +100,18 @@ var Requests = []*Request{
 	row("consumer.reset", "CONSUMER.RESET.{stream}.{consumer}", Steers),
 	row("consumer.unpin", "CONSUMER.UNPIN.{stream}.{consumer}", Steers),
 	row("consumer.leader-stepdown", "CONSUMER.LEADER.STEPDOWN.{stream}.{consumer}", Moves),
-	row("consumer.peer-remove", "CONSUMER.PEER.REMOVE.{stream}.{consumer}", Moves),
+	row("consumer.peer-remove", "CONSUMER.PEER.REMOVE.{stream}.{consumer}", Moves|Steers),
 	row("consumer.peer-evacuate", "CONSUMER.PEER.EVACUATE.{stream}.{consumer}", Moves),
 
 	AccountInfo, StreamInfo, StreamNames, StreamList, ConsumerInfo, ConsumerNames, ConsumerList,
 
-	// Only the system account gets an answer to these. The names in them are those of another account.
+	// These are meant for the system account, and name the account that they act on, if any.
 	row("account.purge", "ACCOUNT.PURGE.*", Deletes),
 	row("account.stream-move", "ACCOUNT.STREAM.MOVE.*.*", Moves),
 	row("account.stream-cancel-move", "ACCOUNT.STREAM.CANCEL_MOVE.*.*", Moves),
 	row("meta.leader-stepdown", "META.LEADER.STEPDOWN", Moves),
 	row("meta.rescue", "META.RESCUE", Moves),
-	row("server.remove", "SERVER.REMOVE", Moves),
+	row("server.remove", "SERVER.REMOVE", Moves|Deletes),
 	row("server.evacuate", "SERVER.EVACUATE", Moves),
 }
 

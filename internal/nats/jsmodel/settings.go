@@ -102,7 +102,7 @@ var Stream = Settings{
 	{Key: "metadata", NACK: "metadata", Kind: Nested, Access: Harmless},
 	{Key: "mirror", NACK: "mirror", Kind: Nested, Access: Routes, Update: OnlyOff},
 	{Key: "mirror_direct", NACK: "mirrorDirect", Kind: Bool, Default: false, Access: Opens},
-	{Key: "name", NACK: "name", Kind: Text, Access: Harmless},
+	{Key: "name", NACK: "name", Kind: Text, Access: Harmless, Update: Never},
 	{Key: "no_ack", NACK: "noAck", Kind: Bool, Default: false, Access: Closes}, // an acknowledgement goes to any reply subject
 	{Key: "num_replicas", NACK: "replicas", Kind: Int, Default: int64(1), Access: Amount},
 	{Key: "persist_mode", NACK: "persistMode", Kind: Enum, Enum: []string{"default", "async"}, Default: "default", Access: Harmless,

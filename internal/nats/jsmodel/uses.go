@@ -35,10 +35,7 @@ func InAnyDomain(may *subject.Permissions, g subject.Grant, q Query) bool {
 	if !subject.OfDomain(g.Pattern) || Root(g.Pattern) != subject.API {
 		return false
 	}
-	rest, _ := after(string(g.Pattern), "$JS.")
-	domain, _ := first(rest)
-	exists := domain == "*" || slices.Contains(q.Domains, domain) // *.events.> is not meant for a domain
-	return exists && slices.ContainsFunc(q.uses(may, g, subject.DomainAPI), func(u Use) bool { return u.API != "" })
+	return slices.ContainsFunc(q.uses(may, g, subject.DomainAPI), func(u Use) bool { return u.API != "" })
 }
 
 func (q Query) uses(may *subject.Permissions, g subject.Grant, root string) (uses []Use) {
@@ -131,13 +128,15 @@ func (q Query) plausible(u Use, p subject.Pattern) bool {
 	fourth, _ := first(rest)
 	// Where the long form has the names of the stream and the consumer, the short one has numbers.
 	writtenLong := domain == subject.NoDomain || fourth != "" && strings.Trim(third+fourth, "0123456789*") != ""
+	meant := strings.HasPrefix(string(p), u.start)
 	switch {
 	case u.Domain == "":
 		return !writtenLong || domain == "*" || domain == q.Stream
-	case writtenLong || p.NumTokens() > len(u.tokens)-2: // it is too long for the short form
+	case meant && (writtenLong || p.NumTokens() > len(u.tokens)-2): // or it is too long for the short form
 		return true
 	}
-	return (domain == "*" || slices.Contains(q.Domains, domain)) && (hash == "*" || len(hash) == hashLength)
+	exists := domain == "*" || domain == subject.NoDomain || slices.Contains(q.Domains, domain)
+	return exists && (hash == "*" || len(hash) == hashLength)
 }
 
 // Root returns the prefix of the API of the domain that a pattern names, or else that of the account's own API.

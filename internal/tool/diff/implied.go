@@ -101,12 +101,13 @@ func (c compiled) reads(store *deputy.Store, filters []string) bool {
 	var read []subject.Pattern
 	may := c.sets[0]
 	for g := range may.Allows(subject.Pub) {
-		for _, u := range jsmodel.Uses(may, g, jsmodel.Query{Effects: jsmodel.Reads | jsmodel.Pulls, Stream: store.Stream}) {
-			if pulled, known := c.of.consumers[[2]string{store.ID, u.Consumer}]; known && u.Request == jsmodel.Next {
-				read = append(read, selected(store, pulled.Filters)...)
-			} else if u.Does(jsmodel.Reads) {
-				read = append(read, u.Filter)
-			}
+		for _, u := range jsmodel.Uses(may, g, jsmodel.Query{Effects: jsmodel.Reads, Stream: store.Stream}) {
+			read = append(read, u.Filter)
+		}
+	}
+	for _, d := range c.of.consumers {
+		if d.Resource == store.ID && d.Name != "" && may.CanPublish(string(jsmodel.Next.On(store.Stream, d.Name))).Allowed {
+			read = append(read, selected(store, d.Filters)...)
 		}
 	}
 	return !slices.ContainsFunc(selected(store, filters), func(p subject.Pattern) bool { return !subject.CoveredBy(p, read) })

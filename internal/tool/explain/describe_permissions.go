@@ -68,7 +68,7 @@ func wild(token string) bool { return token == "*" || token == ">" }
 
 // publishing describes what a publish grant does.
 func publishing(may *inventory.Powers, g subject.Grant) (actions []action) {
-	if global, ok := globalActions[g.Pattern]; ok {
+	if global, ok := globalActions[g.Pattern]; ok && (g.Pattern.IsLiteral() || readsAnyStream(may, g)) {
 		return []action{global}
 	}
 	for root, kind := range map[string]string{"$KV.": "KV_", "$O.": "OBJ_"} {
@@ -89,9 +89,13 @@ func publishing(may *inventory.Powers, g subject.Grant) (actions []action) {
 		actions = append(actions, d)
 	}
 	if actions == nil || !strings.HasPrefix(string(g.Pattern), "$JS.") {
-		actions = append(actions, action{verb: "publishes to", object: string(g.Pattern)})
+		actions = append(actions, action{verb: "publishes to", object: entryWords(g.Pattern, "")})
 	}
 	return actions
+}
+
+func readsAnyStream(may *inventory.Powers, g subject.Grant) bool {
+	return jsmodel.Uses(&may.Permissions, g, jsmodel.Query{Effects: jsmodel.Reads}) != nil
 }
 
 func onStore(verb, stream, filter string) action {

@@ -82,6 +82,9 @@ func (x *search) undeclared(near func(account string) bool) []string {
 		}
 		for g := range u.May.Allows(subject.Pub) {
 			for _, use := range jsmodel.Uses(&u.May.Permissions, g, jsmodel.Query{Effects: jsmodel.Reads | jsmodel.Pulls}) {
+				if use.API == "" && !strings.HasPrefix(string(g.Pattern), subject.Ack) { // it hints at no stream
+					continue
+				}
 				name := use.Stream
 				s := x.flows.Streams[travel.Place{Account: u.AccountID, Stream: name}]
 				other := name != x.target.stream && near(u.AccountID) && (s == nil || s.Unsure) && (name != "*" || len(x.declared) == 0)

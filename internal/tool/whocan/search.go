@@ -237,7 +237,9 @@ func (x *search) reading(p *wayFinder, streams bool) {
 	if t.near[p.Account] || x.holds(t, p.Account) {
 		p.requests(viaConfig, "configure a stream that copies it", jsmodel.Configures, "*")
 		if p.ways == nil && t.stream != "" {
-			p.inOtherDomains(jsmodel.Reads|jsmodel.Pulls, t.stream)
+			for _, stored := range append([]*target{t}, t.copies...) {
+				p.inOtherDomains(jsmodel.Reads|jsmodel.Pulls, stored.stream)
+			}
 			p.inOtherDomains(jsmodel.Configures, "*")
 		}
 	}

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nats-io/nats-server/v2/server"
-
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
@@ -123,7 +121,7 @@ func (p *wayFinder) requests(kind, how string, effect jsmodel.Effect, stream str
 // inOtherDomains adds the grants that reach a stream only through a wildcard in the place of a domain.
 func (p *wayFinder) inOtherDomains(effects jsmodel.Effect, stream string) {
 	for g := range p.May.Allows(subject.Pub) {
-		if jsmodel.InAnyDomain(p.May, g, jsmodel.Query{Effects: effects, Stream: stream, Domains: p.user.Domains()}) {
+		if jsmodel.InAnyDomain(p.May, g, jsmodel.Query{Effects: effects, Stream: stream}) {
 			p.add(viaServer, "reach it only from a server in another JetStream domain", g, "")
 		}
 	}
@@ -221,42 +219,6 @@ func (p *wayFinder) pinned(t *target, g subject.Grant, consumer string) bool {
 func (p *wayFinder) hears() bool {
 	_, ok := usable(p.user).MaySome(subject.Sub, ">")
 	return ok
-}
-
-// overhears adds the ways to see what other clients read from a stream.
-func (p *wayFinder) overhears(t *target) {
-	for g := range p.May.Allows(subject.Pub) {
-		for _, u := range p.uses(g, jsmodel.Acknowledges, t.stream) {
-			if t.whole || !p.pinned(t, g, u.Consumer) {
-				p.add(viaConsumer, "ask a consumer for its next message with an acknowledgement", g, "")
-			}
-		}
-	}
-	for g := range p.May.Allows(subject.Sub) {
-		if p.May.CanReach(g, subject.Inbox+".*.*") && subject.Covers(p.May.Admits(g), subject.Inbox+".*.*") {
-			p.add(viaInbox, "overhear what readers receive on _INBOX.>", g, "")
-		} else if p.overhearsCopies(t, g) {
-			p.add(viaInbox, "overhear what a mirror or source fetches", g, "")
-		}
-	}
-}
-
-// overhearsCopies reports whether a subscribe grant receives what a stream copies from the target, or the target from another stream.
-func (p *wayFinder) overhearsCopies(t *target, g subject.Grant) bool {
-	mirrors := p.May.CanReach(g, jsmodel.MirrorDeliveries)
-	sources := p.May.CanReach(g, jsmodel.SourceDeliveries)
-	if !mirrors && !sources {
-		return false
-	}
-	for _, s := range p.streams {
-		ofTarget := func(from *server.StreamSource) bool {
-			return from != nil && s.Account == p.Account && (from.Name == t.stream || s.Stream == t.stream)
-		}
-		if mirrors && ofTarget(s.Config.Mirror) || sources && slices.ContainsFunc(s.Config.Sources, ofTarget) {
-			return true
-		}
-	}
-	return false
 }
 
 // changes adds the ways to write a store other than publishing on its subjects.

@@ -145,7 +145,8 @@ func bucketConsumers(s *Set) (hits []Hit) {
 		if r.verb != jsmodel.CreateFiltered.API || len(s.Rows[r.Grant]) > 0 {
 			continue
 		}
-		args := strings.SplitN(string(r.Pattern[len(r.root+r.verb)+1:]), ".", 3) // stream, consumer, filter
+		_, names := jsmodel.Named(r.Pattern)
+		args := strings.SplitN(names, ".", 3) // stream, consumer, filter
 		if len(args) == 3 && subject.Covers(subject.Pattern(args[2]), keysOf(args[0])) && bucketStream(subject.Pattern(args[2])) == args[0] {
 			if witness, ok := s.Reaches(r.Grant, r.Pattern); ok {
 				hits = append(hits, Hit{Grant: r.Grant, Witness: endInFullWildcard(witness), Says: "can create a consumer that reads the whole bucket"})
@@ -208,7 +209,7 @@ func metadata(s *Set) []Hit {
 	hits := s.calling(metadataCalls...)
 	for _, g := range s.listening() {
 		r, _ := parseRequest(g)
-		witness, ok := s.ReachesAny(g, subject.API+">", s.family("$JS.{}.API.>"), "$JS"+r.below(">")[strings.IndexByte(r.root, '.'):])
+		witness, ok := s.ReachesAny(g, subject.API+">", s.family("$JS.{}.API.>"), r.below(">"))
 		hits = append(hits, when(ok, Hit{Severity: Error, Grant: g, Witness: witness,
 			Says: "receives the JetStream API requests of others, with the inbox of each, and can answer before the server does"})...)
 	}

@@ -16,20 +16,21 @@ type request struct {
 	verb string // "" if the verb is a wildcard or unknown
 }
 
-// parseRequest takes a grant for that of a domain only if it spells out API: $JS.M.> and the like have other meanings.
 func parseRequest(g subject.Grant) (request, bool) {
 	r := request{Grant: g, root: subject.API}
-	if !begins(g, subject.API) {
-		if root := jsmodel.Root(g.Pattern); root != subject.API && g.Pattern.Tokens()[2] == "API" {
-			r.root = strings.Replace(root, "$JS", g.Pattern.Tokens()[0], 1)
-		} else {
-			return r, subject.Overlaps(g.Pattern, subject.API+">")
-		}
+	if root := jsmodel.Root(g.Pattern); root != subject.API && meansDomain(g) {
+		r.root = root
 	}
-	if named, _ := jsmodel.Named(g.Pattern); named != nil {
+	if named, _ := jsmodel.Named(g.Pattern); named != nil && (r.root != subject.API || begins(g, subject.API)) {
 		r.verb = named.API
 	}
-	return r, true
+	return r, r.verb != "" || subject.Overlaps(g.Pattern, r.below(">"))
+}
+
+// meansDomain reports whether a grant that could be for a domain is written for one. $JS.M.> and $JS.KV.> are not.
+func meansDomain(g subject.Grant) bool {
+	t := g.Pattern.Tokens()
+	return t[2] == "API" || t[1] != strings.ToUpper(t[1])
 }
 
 func (r request) below(tail string) subject.Pattern { return subject.Pattern(r.root + tail) }
@@ -101,7 +102,7 @@ func (s *Set) acks() (acks []ack) {
 			continue
 		}
 		use := uses[len(uses)-1]
-		if use.Domain == "*" && use.Stream == "*" {
+		if use.Domain == "*" && strings.Trim(use.Stream, "0123456789*") == "" {
 			use = uses[0]
 		}
 		acks = append(acks, ack{h, use})

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -39,11 +40,12 @@ const ProofPrefix = "_cotalctl."
 // Requests that apply's own login may make beyond the profile that provisions. They expose no messages.
 var (
 	// OwnLookups ask for the account's name, and inspect a stream or consumer that is new in the policy.
-	OwnLookups = []string{"$SYS.REQ.USER.INFO", "$JS.API.STREAM.INFO.*", "$JS.API.CONSUMER.INFO.*.*", "$JS.API.CONSUMER.LIST.*"}
+	OwnLookups = []string{"$SYS.REQ.USER.INFO", string(jsmodel.StreamInfo.On()), string(jsmodel.ConsumerInfo.On()),
+		string(jsmodel.ConsumerList.On())}
 	// OwnConnections finds leaf nodes that still have old permissions.
 	OwnConnections = "$SYS.REQ.ACCOUNT.PING.CONNZ"
 	// OwnDeletes is for --delete-consumers.
-	OwnDeletes = "$JS.API.CONSUMER.DELETE.*.*"
+	OwnDeletes = string(jsmodel.DeleteConsumer.On())
 )
 
 var (

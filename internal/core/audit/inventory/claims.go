@@ -73,6 +73,7 @@ func (r *reader) knowAccount(o Origin, c *jwt.AccountClaims) *Account {
 			a.Mappings = append(a.Mappings, m)
 		}
 	}
+	a.dropUnresolved()
 	switch old := r.AccountByKey[c.Subject]; {
 	case old == nil || c.IssuedAt > old.JWT.IssuedAt:
 		r.AccountByKey[c.Subject] = a
@@ -80,6 +81,16 @@ func (r *reader) knowAccount(o Origin, c *jwt.AccountClaims) *Account {
 		old.SameSecond = append(old.SameSecond, a)
 	}
 	return a
+}
+
+// dropUnresolved removes the imports and mappings that a server does not load, because it cannot resolve them.
+func (a *Account) dropUnresolved() {
+	a.Imports = slices.DeleteFunc(a.Imports, func(in Import) bool { return accounthash.Unresolved(in.Subject, in.Local) })
+	dropped := map[subject.Pattern]bool{}
+	for _, m := range a.Mappings {
+		dropped[m.From] = dropped[m.From] || accounthash.Unresolved(string(m.From), m.To)
+	}
+	a.Mappings = slices.DeleteFunc(a.Mappings, func(m Mapping) bool { return dropped[m.From] })
 }
 
 // resolved returns the subject of one of the account's exports or mappings as a server loads it.

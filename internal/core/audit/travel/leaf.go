@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/nats/accounthash"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -117,7 +118,9 @@ func (m *Map) join(leafServer, hubServer *inventory.Server, remote *natsconf.Nod
 		never = nil
 	}
 	add := func(from, to Place, dir subject.Dir, denies, domain string) {
-		except := slice.Map(remote.Get(denies).Items(), func(n *natsconf.Node) subject.Pattern { return inventory.Pattern(n.Text()) })
+		except := slice.Map(remote.Get(denies).Items(), func(n *natsconf.Node) subject.Pattern {
+			return inventory.Pattern(accounthash.ResolveLeaf(n.Text(), leaf.Account, hub.Account))
+		})
 		for g := range login.May.Allows(dir) {
 			hops = append(hops, hop{Rename: unchanged(login.May.Admits(g)), kind: Leaf, from: from, to: m.entrance(to),
 				except: slices.Concat(never, except, login.May.Denied(g))})
