@@ -91,5 +91,5 @@ func (t *textWriter) admins(g *group) {
 		t.field("also", t.consequences(g))
 	}
 	t.field("do", "list the subjects that each needs or, if this is intended, add to the command:")
-	fmt.Fprintln(t, indent+"     "+clean(strings.Join(names[:min(len(names), t.most(maxNames))], " ")))
+	fmt.Fprintln(t, indent+"     "+clean(strings.Join(names, " ")))
 }

@@ -16,7 +16,9 @@ func (r *run) defaults(a *inventory.Account) {
 	h := grantee.New(r.Contract, u)
 	h.Source = grantee.Defaults
 	r.report.Checked.Entries += h.Len()
-	r.addVerdict(r.ownerOf(u, h), r.judge(h), grantee.Mask{})
+	v := r.judge(h)
+	r.addVerdict(r.ownerOf(u, h), v, grantee.Mask{})
+	r.report.users.openRoles += oneIf(v.everything)
 }
 
 // role audits the stand-in of a scoped key that has no user in the input. It leaves out a key that a contract has made, as long as that

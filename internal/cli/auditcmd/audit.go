@@ -136,7 +136,7 @@ func (c *AuditCmd) judge(a *app.App, cfg audit.Config, base *guards.Base) error 
 		if alone && c.Output == "text" && !c.Deputies && !namedPolicy {
 			fmt.Fprintf(app.Escaped{To: a.Stdout}, "%s\n\n", c.subject(cfg))
 		} else if alone && c.Unapplied(cfg.Contract) != "" {
-			app.PrintLines(a.Stderr, "cotalctl: "+c.subject(cfg))
+			fmt.Fprintf(app.Escaped{To: a.Stderr}, "cotalctl: %s\n", c.subject(cfg))
 		}
 		if perr := c.show(a, report, known); perr != nil {
 			return perr
@@ -171,7 +171,8 @@ func (c *AuditCmd) readBaseline(a *app.App, cfg audit.Config) (*audit.Baseline, 
 // show prints the report. It marks the findings that are in the baseline as known. With --write-baseline it writes the baseline first.
 func (c *AuditCmd) show(a *app.App, report *audit.Report, known *audit.Baseline) error {
 	for _, name := range report.AcceptAdmins(c.Admins...) {
-		app.PrintLines(a.Stderr, fmt.Sprintf("cotalctl: note: --admin %q accepts no finding; a user of an account is named ACCOUNT/USER", name))
+		app.PrintLines(a.Stderr, fmt.Sprintf("cotalctl: note: --admin %q accepts no finding; a user of an account is named ACCOUNT/USER, "+
+			"and must log in with a secret", name))
 	}
 	if c.Write != "" {
 		var err error

@@ -169,10 +169,11 @@ func (c placed) stores() {
 	for _, consumer := range sorted.Values(c.Consumers) {
 		c.consumer(consumer, c.byID[consumer.Resource], space)
 	}
+	c.clientConsumers(space)
 }
 
 // consumer adds a declared consumer. Its readers' permissions name only the consumer, so its filters decide what they get.
-func (c placed) consumer(of *contract.Consumer, store *deputy.Store, space *grantee.Space) {
+func (c placed) consumer(of *contract.Consumer, store *deputy.Store, space *grantee.Space) *party {
 	p := c.party("consumer", store.Stream+"/"+of.Name.Source, store.Account)
 	filters := slices.Clone(of.Filters)
 	if of.Filter != nil {
@@ -201,6 +202,7 @@ func (c placed) consumer(of *contract.Consumer, store *deputy.Store, space *gran
 			}
 		}
 	}
+	return p
 }
 
 func (c placed) shares() {

@@ -7,6 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
@@ -60,6 +61,21 @@ func (in *implications) excuse(p *party, store *deputy.Store) {
 	}
 }
 
+// clientConsumers adds the consumers that clients create, so that it is no gain if apply takes that over. Their grants show each change.
+func (c placed) clientConsumers(space *grantee.Space) {
+	for _, row := range c.Rows {
+		op := row.Op
+		creates := slices.Contains(op.Verbs, "create") || slices.Contains(op.Verbs, "create-any")
+		if row.Short != "consume" || op.Kind != contract.OpConsume || op.Consumer != "" || !creates {
+			continue
+		}
+		p := c.consumer(&contract.Consumer{Name: op.Name, Filter: op.Filter}, c.byID[op.Resource], space)
+		for i := range p.facts {
+			p.facts[i].quiet = true
+		}
+	}
+}
+
 // consumerIndex has the named consumers of a policy, by store and name.
 type consumerIndex map[[2]string]apply.Consumer
 
@@ -106,21 +122,30 @@ func (c compiled) reads(store *deputy.Store, filters []string) bool {
 		}
 	}
 	for _, d := range c.of.consumers {
-		if d.Resource == store.ID && d.Name != "" && may.CanPublish(string(jsmodel.Next.On(store.Stream, d.Name))).Allowed {
-			read = append(read, selected(store, d.Filters)...)
+		pulls := d.Resource == store.ID && d.Name != "" && may.CanPublish(string(jsmodel.Next.On(store.Stream, d.Name))).Allowed
+		if pulls {
+			read = append(read, selected(d.Filters)...)
 		}
 	}
-	return !slices.ContainsFunc(selected(store, filters), func(p subject.Pattern) bool { return !subject.CoveredBy(p, read) })
+	held := store.Captures
+	if len(held) == 0 || len(store.Sources) > 0 {
+		held = selected(nil)
+	}
+	for _, filter := range selected(filters) {
+		for _, p := range held {
+			if part, ok := subject.Intersect(filter, p); ok && !subject.CoveredBy(part, read) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
-func selected(store *deputy.Store, filters []string) []subject.Pattern {
-	switch {
-	case len(filters) > 0:
-		return slice.Map(filters, inventory.Pattern)
-	case len(store.Captures) > 0 && len(store.Sources) == 0:
-		return store.Captures
+func selected(filters []string) []subject.Pattern {
+	if len(filters) == 0 {
+		return []subject.Pattern{">"}
 	}
-	return []subject.Pattern{">"}
+	return slice.Map(filters, inventory.Pattern)
 }
 
 // unnamedCreates returns the create requests without a consumer's name that the policy adds for a reader of a store.

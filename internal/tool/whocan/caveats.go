@@ -1,6 +1,7 @@
 package whocan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -35,6 +36,11 @@ func (x *search) unchecked() (lines []string) {
 	if names := x.undeclared(near); len(names) > 0 {
 		lines = append(lines, "Users can read streams whose subjects are in no file: "+problem.Redact(textfmt.Some(names, folded))+
 			". What these store, copy or republish was not checked.")
+	}
+	for _, server := range cmp.Or(x.given.Estate, &inventory.Estate{}).Servers {
+		if len(server.Refusals) > 0 {
+			lines = append(lines, "The server refuses "+server.At.File+", so it may mean something else; cotalctl audit says why.")
+		}
 	}
 	return append(lines, unknownKeys(x.given, near)...)
 }

@@ -2,9 +2,12 @@ package whocan
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
@@ -17,25 +20,64 @@ type listener struct {
 
 // overheard returns the other users of u's account whose own inbox a grant reaches.
 func (x *search) overheard(u *input.User, may *subject.Permissions, g subject.Grant) []listener {
+	if g.Dir != subject.Sub || subject.Covers(g.Pattern, subject.Inbox+".*.*") { // see overhears
+		return nil
+	}
+	return slice.Filter(x.listeners(u.AccountID, g.Wide()), func(l listener) bool {
+		sample := l.user.Called == "" // a profile is compared with profiles, and a user with users
+		return l.user != u && sample == (u.Called == "") && (!sample || l.user.Profile != u.Profile) && may.CanReach(g, l.inbox)
+	})
+}
+
+// listeners returns the users of an account whose own inbox overlaps a pattern.
+func (x *search) listeners(account string, p subject.Pattern) []listener {
 	if x.inboxes == nil {
 		x.inboxes = map[string]*subject.Table[listener]{}
-		for _, other := range append(x.sampleUsers(), x.given.Users...) {
-			if inbox := ownInbox(other); inbox != "" {
-				if x.inboxes[other.AccountID] == nil {
-					x.inboxes[other.AccountID] = &subject.Table[listener]{}
+		for _, u := range append(x.sampleUsers(), x.given.Users...) {
+			for _, inbox := range ownInboxes(u) {
+				if x.inboxes[u.AccountID] == nil {
+					x.inboxes[u.AccountID] = &subject.Table[listener]{}
 				}
-				x.inboxes[other.AccountID].Add(listener{other, inbox}, inbox)
+				x.inboxes[u.AccountID].Add(listener{u, inbox}, inbox)
 			}
 		}
 	}
-	if g.Dir != subject.Sub || x.inboxes[u.AccountID] == nil || subject.Covers(g.Pattern, subject.Inbox+".*.*") { // see overhears
+	if x.inboxes[account] == nil {
 		return nil
 	}
-	return slice.Filter(x.inboxes[u.AccountID].Overlapping(g.Pattern), func(l listener) bool {
-		_, reaches := may.Reaches(g, l.inbox)
-		sample := l.user.Called == "" // a profile is compared with profiles, and a user with users
-		return reaches && l.user != u && sample == (u.Called == "") && (!sample || l.user.Profile != u.Profile)
-	})
+	return x.inboxes[account].Overlapping(p)
+}
+
+// addInboxStores adds to the copies of the target the streams that capture the inbox of one of its readers.
+func (x *search) addInboxStores() {
+	t := x.target
+	if x.writes() {
+		return
+	}
+	stores := slice.Filter(append([]*target{t}, t.copies...), func(store *target) bool { return store.stream != "" })
+	reads := func(l listener) bool {
+		view := travel.View{Place: travel.Place{Account: l.user.AccountID}}
+		return slices.ContainsFunc(stores, func(store *target) bool { return x.readsOf(l, view, store) != nil })
+	}
+	for _, at := range x.flows.Places() {
+		captures := func(text string) bool {
+			p := inventory.Pattern(text)
+			return subject.Overlaps(p, subject.Inbox+".*.*") || slices.ContainsFunc(x.listeners(at.Account, p), reads)
+		}
+		known := slices.ContainsFunc(stores, func(store *target) bool { return store.stream == at.Stream })
+		near := t.near[at.Account] || x.holds(t, at.Account)
+		if len(stores) > 0 && near && !known && slices.ContainsFunc(x.flows.Streams[at].Config.Subjects, captures) {
+			t.copies = append(t.copies, &target{account: at.Account, stream: at.Stream, parts: everything})
+		}
+	}
+}
+
+// readsOf returns the ways in which a listener reads a target from the API.
+func (x *search) readsOf(l listener, view travel.View, t *target) []Way {
+	view.May = usable(l.user)
+	reader := &wayFinder{View: view, user: l.user, streams: x.flows.Streams}
+	reader.reads(viaGrant, t)
+	return reader.ways
 }
 
 // sampleUsers returns a user of each profile that names its own inbox.
@@ -49,27 +91,38 @@ func (x *search) sampleUsers() (users []*input.User) {
 	return users
 }
 
-// ownInbox returns the subjects on which a user gets its answers, or "" if those are the shared inbox or unknown.
-func ownInbox(u *input.User) subject.Pattern {
+// ownInboxes returns the subjects on which a user may get its answers, apart from the shared inbox. If none of its entries is named like an
+// inbox, it can be any subtree among them.
+func ownInboxes(u *input.User) []subject.Pattern {
+	const shared = subject.Inbox + ".>"
 	if !u.Known() {
-		return ""
+		return nil
 	}
-	prefix := ""
 	if u.Profile != "" {
-		prefix = strings.TrimSuffix(string(u.Inbox()), ".>")
-	}
-	if prefix == "" && !u.May.CanSubscribe(subject.Inbox+".>", "").Allowed {
-		for _, e := range u.May.Sub.Allow {
-			named, below := strings.CutSuffix(string(e.Pattern), ".>")
-			if below && subject.Pattern(named).IsLiteral() && strings.Contains("."+named, "."+subject.Inbox) {
-				prefix = cmp.Or(prefix, named)
-			}
+		if declared := u.Inbox(); declared == shared {
+			return nil
+		} else if declared != "" {
+			return []subject.Pattern{declared}
 		}
 	}
-	if prefix == "" || prefix == subject.Inbox {
-		return ""
+	var named, others []subject.Pattern
+	for _, e := range u.May.Sub.Allow {
+		prefix, below := strings.CutSuffix(string(subject.Widen(e.Pattern)), ".>")
+		switch {
+		case !below || prefix == subject.Inbox || !subject.Pattern(prefix).IsLiteral():
+		case strings.HasPrefix(prefix, subject.Inbox) || strings.Contains(prefix, "."+subject.Inbox):
+			named = append(named, subject.Widen(e.Pattern))
+		default:
+			others = append(others, subject.Widen(e.Pattern))
+		}
 	}
-	return subject.Pattern(prefix + ".>")
+	if named != nil || u.May.CanSubscribe(subject.Inbox+".any.*", "").Allowed {
+		return named
+	}
+	if _, asks := u.May.MaySome(subject.Pub, "$JS.>"); !asks {
+		return nil
+	}
+	return others
 }
 
 // overhearsOwnInboxes adds the ways to see what a reader of the target receives on an inbox prefix of its own.
@@ -79,11 +132,8 @@ func (x *search) overhearsOwnInboxes(p *wayFinder, t *target) {
 	}
 	for g := range p.May.Allows(subject.Sub) {
 		for _, l := range x.overheard(p.user, p.May, g) {
-			reader := &wayFinder{View: p.View, user: l.user, streams: p.streams}
-			reader.May = usable(l.user)
-			reader.reads(viaGrant, t)
-			if reader.ways != nil {
-				p.add(viaInbox, "overhear what "+cmp.Or(l.user.Called, "a user of profile "+l.user.Profile)+" receives on its inbox", g, reader.ways[0].Only)
+			if ways := x.readsOf(l, p.View, t); ways != nil {
+				p.add(viaInbox, "overhear what "+cmp.Or(l.user.Called, "a user of profile "+l.user.Profile)+" receives on its inbox", g, ways[0].Only)
 				break
 			}
 		}

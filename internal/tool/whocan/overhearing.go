@@ -1,6 +1,7 @@
 package whocan
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -8,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -73,4 +75,30 @@ func (p *wayFinder) overhearsCopies(t *target, g subject.Grant) bool {
 		}
 	}
 	return false
+}
+
+// overhearsServers adds the ways to see stored messages in the traffic of the servers themselves. The answers of the API pass the system
+// account, and the account that exports it. Replication passes the system account, or with cluster_traffic the stream's own.
+func (x *search) overhearsServers(p *wayFinder) {
+	t := x.target
+	stored := t.stream != "" || len(t.copies) > 0
+	if !stored || x.noDeputies || !x.jetStream || p.Path() != nil {
+		return
+	}
+	a := cmp.Or(p.user.Account, &inventory.Account{})
+	system := a.System || p.Account == contract.SystemAccount && p.user.Account == nil
+	near := t.near[p.Account] || x.holds(t, p.Account)
+	exportsAPI := slices.ContainsFunc(a.Exports, func(e inventory.Export) bool { return subject.Overlaps(e.Subject, subject.API+">") })
+	var carriers []subject.Pattern
+	if system || near && exportsAPI {
+		carriers = append(carriers, "_R_.*.*")
+	}
+	if system || near && a.OwnTraffic {
+		carriers = append(carriers, "$NRG.AE.*", "$JSC.R.>")
+	}
+	for g := range p.May.Allows(subject.Sub) {
+		if _, ok := p.May.ReachesAny(g, carriers...); ok {
+			p.add(viaInbox, "overhear the servers' answers to readers, or their replication", g, "")
+		}
+	}
 }

@@ -46,6 +46,7 @@ func newSearch(s *input.Input, q Question) (x *search, err error) {
 	}
 	if x.target, err = x.findTarget(); err == nil {
 		x.surround(x.target, sorted.Keys(x.names))
+		x.addInboxStores()
 	}
 	return x, err
 }
@@ -224,6 +225,8 @@ func (x *search) reading(p *wayFinder, streams bool) {
 	case (streams || x.subjects != nil) && (t.captures || unlimited(p.May, subject.Sub)):
 		p.subjects(viaSubscription, "see new messages as they are published", subject.Sub, t.parts)
 	}
+	x.schedules(p)
+	x.overhearsServers(p)
 	if !api {
 		return
 	}
@@ -242,6 +245,27 @@ func (x *search) reading(p *wayFinder, streams bool) {
 			}
 			p.inOtherDomains(jsmodel.Configures, "*")
 		}
+	}
+}
+
+// schedules adds the way to read by publishing into a stream: a schedule can take its body from any subject of that stream. For the whole
+// stream, that adds something only for a user who reads a part.
+func (x *search) schedules(p *wayFinder) {
+	t := x.target
+	s := x.flows.Streams[p.Place]
+	if s == nil || !s.Config.AllowMsgSchedules {
+		return
+	}
+	isCopy := slices.ContainsFunc(t.copies, func(other *target) bool { return other.account == s.Account && other.stream == s.Stream })
+	readsPart := slices.ContainsFunc(slices.Collect(p.user.May.Allows(subject.Pub)), func(g subject.Grant) bool {
+		return len(apiReads(&p.user.May.Permissions, g, s.Stream)) > 0
+	})
+	if !isCopy && !x.isAt(p.View) || t.whole && !readsPart {
+		return
+	}
+	for g := range p.May.Allows(subject.Pub) {
+		p.add(viaSchedule, "have a schedule copy it to another subject of "+s.Stream, g, "")
+		return // one grant is enough as an example
 	}
 }
 

@@ -160,8 +160,12 @@ func accessOf(u *inventory.User, now time.Time) contract.Access {
 	if u.AnswersCallout() {
 		a.Roles = append(a.Roles, "auth_users")
 	}
-	if inventory.IsNoAuthUser(u) || u.Login.ID != nil && u.Anonymous() {
-		a.Roles = append(a.Roles, "no_auth_user")
+	if u.JWT == nil {
+		for _, l := range u.Server.Listeners {
+			if l.Block.Get("no_auth_user").Text() == u.Label {
+				a.Roles = sorted.Set(a.Roles, []string{strings.TrimPrefix(l.Kind+".no_auth_user", "client.")})
+			}
+		}
 	}
 	return a
 }

@@ -158,6 +158,9 @@ func fixtureKeys(how string, keys ...string) (hits []Hit) {
 func unfiledUsers(ctx *Context) (hits []Hit) {
 	for _, u := range ctx.Estate.Unfiled {
 		hit := Hit{Subject: u.Name, At: u.At}
+		if u.JWT != nil && u.Account != nil {
+			hit.Subject += " (" + u.Account.Name + ")"
+		}
 		switch {
 		case !u.Expected:
 			hit.Severity = Note

@@ -137,7 +137,9 @@ func areValues(v *value, likely bool) bool {
 	}
 	telling := config.get("jetstream", "enabled") != nil || config.get("nats", "tls") != nil || config.get("cluster", "routeURLs") != nil ||
 		config.get("leafnodes") != nil || config.get("resolver", "enabled") != nil ||
-		slices.ContainsFunc(sorted.Keys(config.get("merge").entries()), natsKey().MatchString)
+		slices.ContainsFunc(sorted.Keys(config.get("merge").entries()), func(key string) bool {
+			return natsKey().MatchString(key) || strings.HasSuffix(key, "$include")
+		})
 	return v.get("natsBox") != nil && v.get("nats") == nil || known > 0 && likely || telling && 2*known >= len(config.fields)
 }
 

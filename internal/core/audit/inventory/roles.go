@@ -26,6 +26,7 @@ func (e *Estate) Roles(now time.Time) (roles []*User) {
 		}
 		if a.Defaults != nil && !slices.ContainsFunc(a.Users, func(u *User) bool { return u.inherits && !u.Ended(now) }) {
 			u := standIn(a, "default permissions")
+			u.Name = a.Name + " " + u.Label // as the audit names them
 			u.May = a.Defaults
 			roles = append(roles, u)
 		}

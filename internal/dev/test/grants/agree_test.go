@@ -126,7 +126,7 @@ func TestWideningRemovesNobody(t *testing.T) {
 }
 
 var (
-	readingLine = regexp.MustCompile(`^(reads|pulls from|backs up|publishes to every subject)`)
+	readingLine = regexp.MustCompile(`^(reads|pulls from|backs up|publishes to every subject, the JetStream API)`)
 	storeWords  = regexp.MustCompile(`any stream or bucket|every subject|stream ([^ ,]+)`)
 )
 

@@ -1,0 +1,138 @@
+package apply
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// claim is a subject or a name that a policy uses in an account.
+type claim struct {
+	by      string // the profile or the stream
+	account string
+	text    string // a pattern with placeholders; STREAM.NAME for a consumer
+}
+
+// footprint has what a policy uses of its accounts.
+type footprint struct {
+	policy                 string
+	inboxes, subscriptions []claim
+	consumers, readers     []claim // a reader may use any consumer of its stream
+	listers                []claim // the readers with a filter that may also list those consumers
+	streams, captures      []claim // of the stores that the policy manages
+}
+
+func footprintOf(p Placed) (f footprint, err error) {
+	c := p.Policy
+	if c == nil {
+		return f, nil
+	}
+	all, err := storesOf(c)
+	if err != nil {
+		return f, err
+	}
+	f.policy = c.Name
+	add := func(list *[]claim, by, account, text string) {
+		if p.Accounts[account] != "" {
+			*list = append(*list, claim{by, p.Accounts[account], strings.ReplaceAll(text, "{"+compile.SpaceParam+"}", c.Name)})
+		}
+	}
+	for _, profile := range slice.Filter(Profiles(c), func(p *contract.Profile) bool { return c.AdminRow(p.Name) == nil }) {
+		account := c.Topologies[0].Account(profile.Name, profile.Home)
+		inbox := profile.Inbox.Source + ".>"
+		if !profile.Inbox.IsZero() {
+			add(&f.inboxes, profile.Name, account, inbox)
+		}
+		for row := range c.RowsOf(profile.Name) {
+			listens := row.Op.Kind == contract.OpSubscribe || row.Op.Kind == contract.OpServe
+			if listens && !row.Deny && row.Op.Subject.Source != inbox {
+				add(&f.subscriptions, profile.Name, account, row.Op.Subject.Source)
+			}
+		}
+	}
+	for _, d := range Consumers(c) {
+		switch s := all.byID[d.Resource]; {
+		case s == nil:
+		case d.Name == "":
+			add(&f.readers, d.Profile, s.account, s.stream+".*")
+			if len(d.Filters) > 0 && d.Filters[0] != ">" && listsConsumers(c, d) {
+				add(&f.listers, d.Profile, s.account, s.stream+".*")
+			}
+		default:
+			add(&f.consumers, d.Profile, s.account, s.stream+"."+d.Name)
+		}
+	}
+	for _, s := range sorted.Values(all.byID) {
+		if s.Unmanaged || s.Domain != "" {
+			continue
+		}
+		add(&f.streams, s.stream, s.account, s.stream)
+		for _, captured := range s.captures {
+			add(&f.captures, s.stream, s.account, string(captured))
+		}
+	}
+	return f, nil
+}
+
+// listsConsumers reports whether the profile of a consumer can ask for the names of the others on its stream.
+func listsConsumers(c *contract.Contract, d Consumer) bool {
+	for row := range c.RowsOf(d.Profile) {
+		ofStream := row.Op.Resource == d.Resource && slices.Contains(row.Op.Verbs, "consumers")
+		if !row.Deny && (ofStream || row.Op.Subject.Source == jsmodel.ConsumerNames.Fill()) {
+			return true
+		}
+	}
+	return false
+}
+
+// meeting yields the pairs of claims in one account that can be the same for some parameters.
+func meeting(ours, theirs []claim) iter.Seq2[claim, claim] {
+	return func(yield func(claim, claim) bool) {
+		var index subject.Table[claim]
+		for _, b := range theirs {
+			index.Add(b, b.outline())
+		}
+		for _, a := range ours {
+			for _, b := range index.Overlapping(a.outline()) {
+				if a.account == b.account && a.mayEqual(b) && !yield(a, b) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// outline has a wildcard for each token with a placeholder.
+func (c claim) outline() subject.Pattern {
+	tokens := strings.Split(c.text, ".")
+	for i, token := range tokens {
+		if strings.Contains(token, "{") {
+			tokens[i] = "*"
+		}
+	}
+	return subject.Pattern(strings.Join(tokens, "."))
+}
+
+// mayEqual refines the overlap of two outlines. The text before a placeholder must agree.
+func (c claim) mayEqual(other claim) bool {
+	theirs := strings.Split(other.text, ".")
+	for i, a := range strings.Split(c.text, ".") {
+		b := theirs[min(i, len(theirs)-1)]
+		startA, _, openA := strings.Cut(a, "{")
+		startB, _, openB := strings.Cut(b, "{")
+		startsAlike := openA && strings.HasPrefix(startB, startA) || openB && strings.HasPrefix(startA, startB)
+		switch {
+		case !subject.IsToken(a) || !subject.IsToken(b):
+		case a != b && !startsAlike:
+			return false
+		}
+	}
+	return true
+}
