@@ -85,7 +85,7 @@ func footprintOf(p Placed) (f footprint, err error) {
 func listsConsumers(c *contract.Contract, d Consumer) bool {
 	for row := range c.RowsOf(d.Profile) {
 		ofStream := row.Op.Resource == d.Resource && slices.Contains(row.Op.Verbs, "consumers")
-		if !row.Deny && (ofStream || row.Op.Subject.Source == jsmodel.ConsumerNames.Fill()) {
+		if !row.Deny && (ofStream || strings.HasPrefix(row.Op.Subject.Source, jsmodel.ConsumerNames.API)) {
 			return true
 		}
 	}

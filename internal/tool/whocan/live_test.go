@@ -148,8 +148,12 @@ func ask(s *input.Input, account string) *whocan.Holders {
 	return must.Get(whocan.Can(s, q))
 }
 
+// names leaves out those who can only overhear the others, since all users here have one inbox.
 func names(list []*whocan.Grantee) (out []string) {
 	for _, h := range list {
+		if h.Ways[0].Kind == "shared inbox" {
+			continue
+		}
 		out = append(out, h.Account+"/"+h.User)
 	}
 	return slices.Sorted(slices.Values(out))
