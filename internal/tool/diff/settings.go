@@ -84,7 +84,7 @@ func (p *party) service(block *natsconf.Node) {
 func (p *party) logins(block *natsconf.Node, name, list string) {
 	others := map[string]string{}
 	for _, n := range block.Fields() {
-		if n.Name != list && !slices.Contains(harmlessKeys, n.Name) {
+		if n.Name != list {
 			others[n.Name] = plain(n)
 		}
 	}

@@ -48,26 +48,46 @@ func (x *search) listeners(account string, p subject.Pattern) []listener {
 	return x.inboxes[account].Overlapping(p)
 }
 
-// addInboxStores adds to the copies of the target the streams that capture the inbox of one of its readers.
-func (x *search) addInboxStores() {
-	t := x.target
-	if x.writes() {
-		return
+// tap is a stream that captures an inbox.
+type tap struct {
+	travel.Place
+	shared    bool // it captures the inbox that clients have by default
+	listeners []listener
+}
+
+func (x *search) inboxStores() []tap {
+	if x.taps != nil {
+		return x.taps
 	}
-	stores := slice.Filter(append([]*target{t}, t.copies...), func(store *target) bool { return store.stream != "" })
-	reads := func(l listener) bool {
-		view := travel.View{Place: travel.Place{Account: l.user.AccountID}}
-		return slices.ContainsFunc(stores, func(store *target) bool { return x.readsOf(l, view, store) != nil })
-	}
+	x.taps = []tap{}
 	for _, at := range x.flows.Places() {
-		captures := func(text string) bool {
-			p := inventory.Pattern(text)
-			return subject.Overlaps(p, subject.Inbox+".*.*") || slices.ContainsFunc(x.listeners(at.Account, p), reads)
+		found := tap{Place: at}
+		for _, p := range slice.Map(x.flows.Streams[at].Config.Subjects, inventory.Pattern) {
+			found.shared = found.shared || subject.Overlaps(p, subject.Inbox+".*.*")
+			found.listeners = append(found.listeners, x.listeners(at.Account, p)...)
 		}
-		known := slices.ContainsFunc(stores, func(store *target) bool { return store.stream == at.Stream })
-		near := t.near[at.Account] || x.holds(t, at.Account)
-		if len(stores) > 0 && near && !known && slices.ContainsFunc(x.flows.Streams[at].Config.Subjects, captures) {
-			t.copies = append(t.copies, &target{account: at.Account, stream: at.Stream, parts: everything})
+		if found.shared || len(found.listeners) > 0 {
+			x.taps = append(x.taps, found)
+		}
+	}
+	return x.taps
+}
+
+// addInboxStores adds to the copies of a target the streams that capture the inbox of one of its readers.
+func (x *search) addInboxStores(t *target, accounts []string) {
+	copies := t.copies
+	for _, tap := range x.inboxStores() {
+		stores := slice.Filter(copies, func(store *target) bool { return store.account == tap.Account })
+		if t.stream != "" && slices.Contains(accounts, tap.Account) && x.holds(t, tap.Account) {
+			stores = append(stores, t)
+		}
+		view := travel.View{Place: travel.Place{Account: tap.Account}}
+		isRead := func(store *target) bool {
+			return tap.shared || slices.ContainsFunc(tap.listeners, func(l listener) bool { return x.readsOf(l, view, store) != nil })
+		}
+		known := slices.ContainsFunc(stores, func(store *target) bool { return store.stream == tap.Stream })
+		if !known && slices.ContainsFunc(stores, isRead) {
+			t.copies = append(t.copies, &target{account: tap.Account, stream: tap.Stream, parts: everything})
 		}
 	}
 }

@@ -82,7 +82,7 @@ func (p *wayFinder) overhearsCopies(t *target, g subject.Grant) bool {
 func (x *search) overhearsServers(p *wayFinder) {
 	t := x.target
 	stored := t.stream != "" || len(t.copies) > 0
-	if !stored || x.noDeputies || !x.jetStream || p.Path() != nil {
+	if !stored || !x.jetStream || p.Path() != nil {
 		return
 	}
 	a := cmp.Or(p.user.Account, &inventory.Account{})

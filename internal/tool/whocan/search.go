@@ -32,6 +32,7 @@ type search struct {
 
 	stored     []subject.Pattern                   // the subjects on which a message reaches some stream; filled on first use
 	inboxes    map[string]*subject.Table[listener] // see overheard; filled on first use
+	taps       []tap                               // see inboxStores; filled on first use
 	jetStream  bool                                // some server may run JetStream
 	noDeputies bool                                // ignore messages that a user can make the server publish
 }
@@ -46,7 +47,6 @@ func newSearch(s *input.Input, q Question) (x *search, err error) {
 	}
 	if x.target, err = x.findTarget(); err == nil {
 		x.surround(x.target, sorted.Keys(x.names))
-		x.addInboxStores()
 	}
 	return x, err
 }

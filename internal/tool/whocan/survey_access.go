@@ -70,6 +70,9 @@ func (v *Survey) divide(in *presence) {
 
 // isGeneral reports whether g, the only grant of alone, reaches streams that it does not name, or all subjects.
 func (v *Survey) isGeneral(a *area, alone presence, g subject.Grant) bool {
+	if v.search.plain[a.id] && jsmodel.Root(g.Pattern) != subject.API { // see hasStreams
+		return true
+	}
 	t, p := v.Things[a.streams].target, &wayFinder{View: alone.view, user: alone.user}
 	p.overhears(t)
 	p.changes(t)
@@ -141,6 +144,15 @@ func (v *Survey) candidates(in presence) (found []int) {
 	v.search.op = "read"
 	if len(a.near) > 0 && v.accessTo(a.streams, presences{"": {in}}).Means != 0 {
 		found = slices.Clone(a.near)
+	}
+	for g := range may.Allows(subject.Sub) {
+		overheard := v.search.overheard(in.user, may, g)
+		for _, l := range overheard {
+			found = append(found, v.named(a, &l.user.May.Permissions)...)
+		}
+		if _, copies := may.ReachesAny(g, jsmodel.MirrorDeliveries, jsmodel.SourceDeliveries); copies || overheard != nil {
+			found = append(found, a.near...)
+		}
 	}
 	return append(found, v.named(a, may)...)
 }

@@ -64,6 +64,9 @@ func (x *search) surround(t *target, accounts []string) {
 			}
 		}
 	}
+	if !x.writes() {
+		x.addInboxStores(t, accounts)
+	}
 }
 
 // subjectsOf returns the subjects of a view from [travel.Map.Around].
