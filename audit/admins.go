@@ -58,15 +58,14 @@ func (o *owner) bareName() string { return cmp.Or(o.label, o.show(o.Name)) }
 // qualifiedName returns ACCOUNT/USER, or USER outside any account.
 func (o *owner) qualifiedName() string { return strings.TrimPrefix(o.account+"/"+o.bareName(), "/") }
 
-const adminReason = "an administrator"
-
 // AcceptAdmins waives the findings about what some users may do. A user of an account is named ACCOUNT/USER. It returns the names that
 // have no such finding. Call it after [Report.Waive].
 func (r *Report) AcceptAdmins(names ...string) (unused []string) {
 	used := map[string]bool{}
 	for _, f := range r.filter(func(f *Finding) bool { return len(names) > 0 && f.who().mayAdminister && f.ofPower() }) {
 		if name := f.who().qualifiedName(); slices.Contains(names, name) {
-			f.Waived = &Waiver{Reason: adminReason, Until: never}
+			f.Waived = &Waiver{Reason: "an administrator", Until: never}
+			f.ofAdmin = true
 			used[name] = true
 		}
 	}

@@ -71,7 +71,7 @@ func (r *Report) baselined() []*Finding {
 func (t *textWriter) accepted(r *Report) {
 	waived := r.waived()
 	known := r.baselined()
-	ofAdmin := func(f *Finding) bool { return f.Waived.Reason == adminReason && !t.Verbose }
+	ofAdmin := func(f *Finding) bool { return f.ofAdmin && !t.Verbose }
 	if admins := slice.Filter(waived, ofAdmin); admins != nil {
 		t.line("", "  ", "accepted as administrators: "+t.who(admins, maxNames))
 		waived = slices.DeleteFunc(waived, ofAdmin)

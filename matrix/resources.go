@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/profiles"
 )
 
@@ -36,7 +37,7 @@ func (l *loader) resources(n source.Node) {
 		l.resource(f, bucketBase, kindBucket)
 	}
 	for _, f := range m.Get("objects").Fields() {
-		l.resource(f, objectDefaults, kindObject)
+		l.resource(f, jsmodel.ObjectDefaults(), kindObject)
 	}
 	for _, f := range m.Get("consumers").Fields() {
 		l.consumer(f)

@@ -23,9 +23,6 @@ var (
 	kindBucket = &storeKind{"bucket", "buckets", bucketOwn, bucketAliases}
 	kindObject = &storeKind{"object store", "objects", objectOwn, map[string]string{"ttl": "max_age"}}
 
-	// objectDefaults are the settings that nats.go's CreateObjectStore writes into every store.
-	objectDefaults = map[string]any{"allow_direct": true, "allow_rollup_hdrs": true, "discard": "new"}
-
 	plainToken = lazy.Regexp(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
 )
 

@@ -37,7 +37,7 @@ type Found struct {
 type Access struct {
 	Publish, Subscribe Subjects
 	Responses          bool
-	Roles              []string // the settings of the server that name the user: no_auth_user and auth_users
+	Roles              []string // the settings of the server that name the user, such as auth_users or mqtt.no_auth_user
 	Terms
 }
 

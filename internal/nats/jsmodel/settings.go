@@ -167,6 +167,11 @@ func (table Settings) Of(key string) Setting {
 	return Setting{Key: key}
 }
 
+// IsDuration reports whether a key of a stream or consumer counts nanoseconds.
+func IsDuration(key string) bool {
+	return Stream.Of(key).Kind == Duration || Consumer.Of(key).Kind == Duration
+}
+
 // On reports whether a value is set, and differs from the default.
 func (s Setting) On(value any) bool {
 	if n, ok := number(value); ok {

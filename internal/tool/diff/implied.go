@@ -3,6 +3,7 @@ package diff
 import (
 	"slices"
 
+	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
@@ -94,27 +95,28 @@ func freed(was, is compiled) (requests []subject.Pattern) {
 	if was.of == nil || is.of == nil {
 		return nil
 	}
-	for _, g := range was.grants {
-		if !g.Deny || g.Row == nil || g.Row.Short == "" || g.Row.Op.Kind != contract.OpConsume {
-			continue
+	denies := slice.Filter(was.grants, func(g compile.Grant) bool {
+		return g.Deny && g.Row != nil && g.Row.Short != "" && g.Row.Op.Kind == contract.OpConsume
+	})
+	for resource, denies := range slice.Group(denies, func(g compile.Grant) string { return g.Row.Op.Resource }) {
+		store := was.of.stores[resource]
+		read := was.readable(store)
+		for _, g := range denies {
+			id := [2]string{resource, g.Row.Op.Name.Source}
+			_, kept := is.of.consumers[id]
+			if !kept && selectsOnly(store, was.of.consumers[id].Filters, read) { // the consumer may stay on the server
+				requests = append(requests, g.Entry.Pattern)
+			}
 		}
-		op := g.Row.Op
-		id := [2]string{op.Resource, op.Name.Source}
-		_, kept := is.of.consumers[id]
-		store := was.of.stores[op.Resource]
-		if !kept && was.reads(store, was.of.consumers[id].Filters) { // the consumer may stay on the server
-			requests = append(requests, g.Entry.Pattern)
-		}
-		if was.reads(store, nil) { // it is granted only once no consumer of the stream needs protection
-			requests = append(requests, is.unnamedCreates(op.Resource)...)
+		if selectsOnly(store, nil, read) { // it is granted only once no consumer of the stream needs protection
+			requests = append(requests, is.unnamedCreates(resource)...)
 		}
 	}
 	return requests
 }
 
-// reads reports whether the user can get all messages of some filters from a store. No filter stands for the whole store.
-func (c compiled) reads(store *deputy.Store, filters []string) bool {
-	var read []subject.Pattern
+// readable returns the subjects that the user can get from a store.
+func (c compiled) readable(store *deputy.Store) (read []subject.Pattern) {
 	may := c.sets[0]
 	for g := range may.Allows(subject.Pub) {
 		for _, u := range jsmodel.Uses(may, g, jsmodel.Query{Effects: jsmodel.Reads, Stream: store.Stream}) {
@@ -127,6 +129,11 @@ func (c compiled) reads(store *deputy.Store, filters []string) bool {
 			read = append(read, selected(d.Filters)...)
 		}
 	}
+	return read
+}
+
+// selectsOnly reports whether all that some filters select from a store is among the readable subjects. No filter selects everything.
+func selectsOnly(store *deputy.Store, filters []string, read []subject.Pattern) bool {
 	held := store.Captures
 	if len(held) == 0 || len(store.Sources) > 0 {
 		held = selected(nil)

@@ -111,8 +111,8 @@ func (p *party) doors(server *inventory.Server) {
 		}
 	}
 	for _, u := range server.Users {
-		if u.NameSuffices() && u.Anonymous() { // A090 would appear once no_auth_user is removed
-			p.note(fact{kind: "server", key: "A090" + u.Name, quiet: true})
+		if u.NameSuffices() && u.Anonymous() { // A090 leaves it out, although its name also logs in at the other ports
+			p.note(fact{kind: "server", text: u.Name + ": has no password", key: "A090" + u.Name, quiet: inventory.IsNoAuthUser(u)})
 		}
 	}
 }

@@ -113,7 +113,8 @@ func (p *party) route(name string, value any, filter string) {
 	if !ok {
 		return
 	}
-	f := fact{kind: "stream", text: name + otherSettings(nil, way, "")}
+	unknown := slice.Filter(sorted.Keys(way), func(key string) bool { return strings.HasPrefix(key, "spec.") }) // of NACK; it may be a secret
+	f := fact{kind: "stream", text: name + otherSettings(nil, way, strings.Join(unknown, " "))}
 	rest := maps.Clone(way)
 	destination, _ := way["dest"].(string)
 	if subjects, ok := way[filter].(string); ok && !strings.ContainsAny(destination, "*>{$") {

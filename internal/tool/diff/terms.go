@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// terms adds the terms of a login, apart from its validity and its password; see [party.doors] for that.
+// terms adds the terms of a login, apart from its validity and its password. See [party.doors] and [statedTerms] for those.
 func (p *party) terms(t contract.Terms) {
 	p.connects(t.ConnectionTypes, t.SourceNetworks)
 	none := new(int64(jwt.NoLimit))

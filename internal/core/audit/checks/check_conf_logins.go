@@ -167,7 +167,7 @@ func openPeers(_ *Context, s *inventory.Server) (hits []Hit) {
 
 func lacksPassword(l inventory.Login) bool { return l.LacksPassword() && !l.NeedsProxy() }
 
-func noPasswords(ctx *Context, s *inventory.Server) (hits []Hit) {
+func noPasswords(_ *Context, s *inventory.Server) (hits []Hit) {
 	report := func(name, says string, login inventory.Login, ports ...*inventory.Listener) {
 		h := Hit{Subject: name, At: login.ID.At, Says: says + ": the name alone logs in",
 			Was:      says + ": whoever gives the name is in",
@@ -179,7 +179,7 @@ func noPasswords(ctx *Context, s *inventory.Server) (hits []Hit) {
 		hits = append(hits, when(len(ports) > 0, h)...)
 	}
 	for _, u := range s.Users {
-		if terms := u.Terms(ctx.Now); terms.NoPassword && !terms.ProxyRequired { // for a no_auth_user, see A061
+		if u.NameSuffices() && !u.Login.NeedsProxy() && !u.Anonymous() { // for a no_auth_user, see A061
 			report(u.Name, "has no password", u.Login, u.Listeners()...)
 		}
 	}

@@ -1,45 +1,63 @@
 package inventory
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
-	"maps"
 	"path/filepath"
-	"slices"
 
 	"gopkg.in/yaml.v3"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
-	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
 // chartIncludes finds the files that Helm values include. Only the base name counts, because a volume decides the folder.
 type chartIncludes struct {
 	*deployment
-	inline map[string]*value // the files that stand in the values
-	onDisk map[string]string // the paths of the others, once they are read
+	inline   map[string][]*value // the files that stand in the values, by name
+	included map[string]string   // the path under which each of those, or a file on disk, was included
+	onDisk   map[string]string   // the paths of the others, once they are read
 }
 
 func (d *deployment) includesOf(values *value) *chartIncludes {
-	in := &chartIncludes{d, map[string]*value{}, map[string]string{}}
-	for _, resource := range values.get("extraResources").list() {
-		maps.Copy(in.inline, resource.get("stringData").entries())
-		if resource.get("kind").text() == "ConfigMap" {
-			maps.Copy(in.inline, resource.get("data").entries())
+	in := &chartIncludes{d, map[string][]*value{}, map[string]string{}, map[string]string{}}
+	add := func(data *value) {
+		for name, v := range data.entries() {
+			in.inline[name] = append(in.inline[name], v)
 		}
 	}
-	maps.Copy(in.inline, values.get("configMap", "merge", "data").entries())
+	for _, resource := range values.get("extraResources").list() {
+		add(resource.get("stringData"))
+		if resource.get("kind").text() == "ConfigMap" {
+			add(resource.get("data"))
+		}
+	}
+	add(values.get("configMap", "merge", "data"))
 	return in
+}
+
+var errSameName = errors.New("several files have its name, so it is not known which one is meant")
+
+// claim records that a source stands for an included path. It fails if it already stands for another.
+func (in *chartIncludes) claim(source, file string) error {
+	if cmp.Or(in.included[source], file) != file {
+		return errSameName
+	}
+	in.included[source] = file
+	return nil
 }
 
 // read is [natsconf.Options.Read]. It looks in the values, among the paths that were named, and beside the values.
 func (in *chartIncludes) read(file string) ([]byte, error) {
 	name := filepath.Base(file)
-	if v := in.inline[name]; v != nil && v.node.Kind == yaml.ScalarNode {
-		return []byte(v.text()), nil
+	switch found := in.inline[name]; {
+	case len(found) > 1:
+		return nil, errSameName
+	case len(found) == 1 && found[0].node.Kind == yaml.ScalarNode:
+		return []byte(found[0].text()), in.claim(name, file)
 	}
 	candidates := slice.Filter(in.paths, func(path string) bool { return filepath.Base(path) == name })
 	if len(candidates) > 1 {
@@ -54,21 +72,18 @@ func (in *chartIncludes) read(file string) ([]byte, error) {
 			continue
 		}
 		path = show.Name(path)
-		if slices.Contains(sorted.Values(in.onDisk), path) && in.onDisk[file] == "" {
-			return nil, errors.New("another included file has the same name: put each where the values say, relative to them")
-		}
 		in.onDisk[file] = path
 		in.confs.supplied = append(in.confs.supplied, path)
 		in.noteApplied(path, text)
-		return text, err
+		return text, cmp.Or(err, in.claim(path, file))
 	}
 	return nil, errors.New("it is not in the values: name the file too, or put it beside them")
 }
 
 // position returns where a position in an included file really is, and whether it is in one.
 func (in *chartIncludes) position(at problem.Pos) (problem.Pos, bool) {
-	if v := in.inline[filepath.Base(at.File)]; v != nil {
-		return in.place(v, at), true
+	if found := in.inline[filepath.Base(at.File)]; found != nil {
+		return in.place(found[0], at), true
 	}
 	at.File = in.onDisk[at.File]
 	return at, at.File != ""

@@ -102,7 +102,7 @@ func nackConsumer(resource *value) Consumer {
 	if len(c.Filters) == 0 {
 		c.Filters = []string{cmp.Or(spec.get("filterSubject").text(), ">")}
 	}
-	c.UnknownFields, _ = unknownIn(jsmodel.Pruned(c.Settings), reflect.TypeFor[server.ConsumerConfig]())
+	c.UnknownFields, _ = unknownIn(c.Settings, reflect.TypeFor[server.ConsumerConfig]())
 	return c
 }
 
@@ -189,6 +189,9 @@ func nackValue(s jsmodel.Setting, v *value) (converted any, ok bool) {
 		return nackNested(v), s.Kind == jsmodel.Nested || s.Kind == ""
 	case s.Kind == jsmodel.Bool, s.Kind == "" && isBool:
 		return v.on(), isBool
+	case s.Key == "opt_start_time" && text != "":
+		_, err := time.Parse(time.RFC3339, text)
+		return text, err == nil
 	case s.Kind == jsmodel.Text, s.Kind == "", text == "":
 		return text, true
 	case s.Kind == jsmodel.Enum:

@@ -93,8 +93,11 @@ func (r *reader) addStream(at problem.Pos, text []byte) (*Stream, error) {
 		}
 		return nil, fmt.Errorf("is not a stream's configuration that this release can read: %s", source.JSONReason(err))
 	}
+	if s.Settings["template_owner"] == "" { // earlier servers had templates
+		delete(s.Settings, "template_owner")
+	}
+	s.UnknownFields, s.UnknownSum = unknownIn(s.Settings, reflect.TypeFor[StreamConfig]())
 	s.Settings = jsmodel.Effective(s.Settings)
-	s.UnknownFields, s.UnknownSum = unknownIn(jsmodel.Pruned(s.Settings), reflect.TypeFor[StreamConfig]())
 	s.Config.AllowRollup = s.Config.AllowRollup || s.Settings["allow_rollup_hdrs"] == true
 	if len(s.Config.Subjects) == 0 && s.Settings["subjects"] != nil {
 		s.Config.Subjects = []string{s.Config.Name}

@@ -29,7 +29,7 @@ func (u *User) Terms(now time.Time) contract.Terms {
 	t := contract.Terms{ConnectionTypes: sorted.Set(slice.Map(u.Types, strings.ToUpper))}
 	if u.Login.ID != nil {
 		t.ProxyRequired = u.Login.NeedsProxy()
-		t.NoPassword = u.NameSuffices() && !u.Anonymous()
+		t.NoPassword = u.NameSuffices() && !IsNoAuthUser(u)
 	}
 	return t
 }

@@ -1,7 +1,6 @@
 package resources
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -40,8 +39,7 @@ func (c Change) render(v, other any) string {
 			return "unset"
 		}
 	}
-	kind := cmp.Or(jsmodel.Stream.Of(c.Field).Kind, jsmodel.Consumer.Of(c.Field).Kind)
-	if n, ok := v.(json.Number); ok && kind == jsmodel.Duration {
+	if n, ok := v.(json.Number); ok && jsmodel.IsDuration(c.Field) {
 		if ns, err := n.Int64(); err == nil {
 			return time.Duration(ns).String()
 		}

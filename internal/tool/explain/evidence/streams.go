@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/calls"
 	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
@@ -368,7 +369,7 @@ func settings(config resources.Config, names string) string {
 	var out []string
 	for name := range strings.SplitSeq(names, ",") {
 		value := config[name]
-		if slices.Contains([]string{"max_age", "ack_wait", "max_expires", "inactive_threshold", "duplicate_window"}, name) && value != nil {
+		if jsmodel.IsDuration(name) && value != nil {
 			value = time.Duration(resources.Number(value))
 		}
 		if value != nil {
