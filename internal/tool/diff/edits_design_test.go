@@ -23,6 +23,9 @@ type clause struct{ op, who, store, subject, text string }
 
 func (c clause) is(ops string) bool { return slices.Contains(strings.Fields(ops), c.op) }
 
+// filters returns what a consumer selects. Spaces separate several.
+func (c clause) filters() []string { return strings.Fields(cmp.Or(c.subject, ">")) }
+
 // design is a deployment that is written as a policy, or as a configuration with files for its streams and consumers.
 type design struct {
 	policy  bool
@@ -124,7 +127,11 @@ func (d design) asPolicy() object {
 		case "restriction":
 			maps.Copy(profile, objectOf(c.text))
 		case "read", "consume":
-			push(profile, c.op, withoutEmpty(object{"stream": c.store, "filter": c.subject}))
+			line := object{"stream": c.store, "filter": c.subject}
+			if len(c.filters()) > 1 {
+				line["filter"] = c.filters()
+			}
+			push(profile, c.op, withoutEmpty(line))
 		case "durable":
 			push(profile, "consume", withoutEmpty(object{"stream": c.store, "filter": c.subject, "create": false}))
 		case "kv":

@@ -1,6 +1,7 @@
 package diff
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -101,6 +102,14 @@ func narrowClause(r drawer, d design, at clause) design {
 	return design{d.policy, clauses}
 }
 
+// replaceInPolicy leaves a configuration as it is.
+func (d design) replaceInPolicy(old, next clause) design {
+	if !d.policy {
+		return d
+	}
+	return d.minus(old).plus(next)
+}
+
 func addSetting(settings ...string) func(drawer, design, clause) design {
 	return func(r drawer, d design, at clause) design {
 		return d.plus(clause{op: "setting", store: at.store, text: r.one(settings...)})
@@ -123,6 +132,20 @@ var narrowings = []editKind{
 	{"narrow an export", "export", narrowClause},
 	{"narrow a reader's filter", "read", narrowClause},
 	{"narrow a consumer's filter", "consume durable", narrowClause},
+	{"let apply create the consumer", "consume", func(_ drawer, d design, at clause) design {
+		declared := at
+		declared.op = "durable"
+		return d.replaceInPolicy(at, declared)
+	}},
+	{"let apply create the consumer, for two filters", "consume", func(r drawer, d design, at clause) design {
+		stem, open := strings.CutSuffix(cmp.Or(at.subject, r.narrower(at)), ">")
+		if !open {
+			return d
+		}
+		split := at
+		split.subject = stem + "new " + stem + "paid"
+		return d.replaceInPolicy(at, split)
+	}},
 	{"narrow keys", "kv", narrowClause},
 	{"narrow to a parameter", "publish subscribe request read kv", func(_ drawer, d design, at clause) design {
 		own := at

@@ -1,7 +1,6 @@
 package diff
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -104,7 +103,7 @@ var gainRules = []gainRule{
 		name: "a reader with a filter pulls from a wider consumer that is left over",
 		explains: func(r revision, a ability) bool {
 			return a.verb == "reads" && slices.ContainsFunc(r.leftOver(), func(c clause) bool {
-				return c.store == a.store && matchesAny(a.subject, cmp.Or(c.subject, ">"))
+				return c.store == a.store && matchesAny(a.subject, c.filters()...)
 			})
 		},
 		example: design{true, []clause{ordersStream, ordersSubject, {op: "read", who: "web", store: "ORDERS", subject: "orders.eu.>"},

@@ -36,6 +36,8 @@ func fixedNarrowingsPass(t *testing.T) {
 	const stores = "policy: p\nstreams: {S: {subjects: s.>}}\nbuckets: {b: {}}\n"
 	for _, tt := range []struct{ name, before, after string }{
 		{"a reader gets a filter", "a: {read: S}", "a: {read: {stream: S, filter: s.a}}"},
+		{"apply creates the consumer", "a: {consume: S}", "a: {consume: {stream: S, create: false}}"},
+		{"a consumer gets two filters", "a: {consume: S}", "a: {consume: {stream: S, filter: [s.a, s.b]}}"},
 		{"the last writer goes", "a: {kv: b}, w: {kv: {bucket: b, keys: k, do: write}}", "a: {kv: b}"},
 		{"a reader loses its own consumer", "a: {read: {stream: S, filter: s.a}, consume: {stream: S, create: false}}",
 			"a: {read: {stream: S, filter: s.a}}"},

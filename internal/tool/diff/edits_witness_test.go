@@ -155,7 +155,7 @@ func readsStored(user string, publish *server.SubjectPermission, stream, text st
 	requests := []string{"DIRECT.GET." + stream + "." + text, create, create + "." + who, create + "." + who + "." + text,
 		create + "." + who + "__alice." + text}
 	for _, c := range consumers {
-		if c.store == stream && matchesAny(text, cmp.Or(c.subject, ">")) {
+		if c.store == stream && matchesAny(text, c.filters()...) {
 			requests = append(requests, "CONSUMER.MSG.NEXT."+stream+"."+c.who)
 		}
 	}

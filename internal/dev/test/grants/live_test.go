@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
 
 // reading is how a user got a message of a store.
@@ -69,7 +70,17 @@ func controls() (users []user, ways []string) {
 func TestReadersOfTheServerAreListed(t *testing.T) {
 	inEachDomain(t, func(t *testing.T, domain string) {
 		users, ways := controls()
-		compareWithServer(t, domain, append(users, newGenerator(t, domain).clients()...), ways...)
+		g := newGenerator(t, domain)
+		compareWithServer(t, domain, append(users, g.clients()...), ways...)
+		t.Run("schedule", func(t *testing.T) { g.schedulersAreListed(t, domain) })
+		t.Run("system account", func(t *testing.T) { g.systemListenersAreListed(t, domain) })
+		if domain != "" && !tier.Long {
+			return
+		}
+		for _, grants := range inboxGrants {
+			t.Run("stored "+grants, func(t *testing.T) { g.inboxStoresAreListed(t, domain, grants) })
+			t.Run("overheard "+grants, func(t *testing.T) { g.inboxListenersAreListed(t, domain, grants) })
+		}
 	})
 }
 

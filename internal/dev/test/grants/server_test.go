@@ -39,6 +39,7 @@ var consumers = []string{"pull", "push", "fresh"}
 
 type user struct {
 	name     string
+	system   bool // it is in the system account
 	pub, sub server.SubjectPermission
 }
 
@@ -64,11 +65,16 @@ func writeConfig(t *testing.T, domain string, users []user) string {
 		fmt.Fprintf(&text, "domain: %s\n", domain)
 	}
 	fmt.Fprintf(&text, "}\naccounts: {APP: {jetstream: enabled, users: [\n{user: admin, password: %s}\n", password)
+	var system strings.Builder
 	for _, u := range users {
-		fmt.Fprintf(&text, "{user: %s, password: %s, permissions: {publish: %s, subscribe: %s}}\n",
+		account := &text
+		if u.system {
+			account = &system
+		}
+		fmt.Fprintf(account, "{user: %s, password: %s, permissions: {publish: %s, subscribe: %s}}\n",
 			u.name, password, permission(u.pub), permission(u.sub))
 	}
-	text.WriteString("]}}\n")
+	fmt.Fprintf(&text, "]}, SYS: {users: [\n%s]}}\nsystem_account: SYS\n", &system)
 	path := filepath.Join(t.TempDir(), "server.conf")
 	audittest.WriteFile(t, path, []byte(text.String()))
 	return path
@@ -90,14 +96,13 @@ func startBroker(t *testing.T, domain string, users []user) *broker {
 	b.admin = must.Get(natstest.Dial(b.ClientURL(), nats.UserInfo("admin", password)))
 	t.Cleanup(b.admin.Close)
 	b.js = must.Get(natstest.LegacyJetStream(b.admin))
-	orders := &nats.StreamSource{Name: "ORDERS"}
+	origin := &nats.StreamSource{Name: "ORDERS"}
 	must.Get(b.js.AddStream(&nats.StreamConfig{Name: "ORDERS", Subjects: []string{"orders.>"}, AllowDirect: true}))
-	must.Get(b.js.AddStream(&nats.StreamConfig{Name: "MIRROR", Mirror: orders, AllowDirect: true}))
-	must.Get(b.js.AddStream(&nats.StreamConfig{Name: "SOURCED", Sources: []*nats.StreamSource{orders}, AllowDirect: true}))
+	must.Get(b.js.AddStream(&nats.StreamConfig{Name: "MIRROR", Mirror: origin, AllowDirect: true}))
+	must.Get(b.js.AddStream(&nats.StreamConfig{Name: "SOURCED", Sources: []*nats.StreamSource{origin}, AllowDirect: true}))
 	must.Get(b.js.CreateKeyValue(&nats.KeyValueConfig{Bucket: "rates", History: 8}))
 	for _, s := range stores {
-		info := b.request(fmt.Sprintf(server.JSApiStreamInfoT, s.name), "")
-		audittest.WriteFile(t, filepath.Join(b.resources, s.name+".json"), info.Data)
+		b.describe(t, s.name)
 		b.pushed = append(b.pushed, must.Get(b.admin.SubscribeSync("deliver."+s.name)))
 		b.addConsumer(t, s, nats.ConsumerConfig{Durable: "pull"})
 		b.addConsumer(t, s, nats.ConsumerConfig{Durable: "push", DeliverSubject: "deliver." + s.name, FlowControl: true, Heartbeat: never})

@@ -124,10 +124,9 @@ func (s store) isIn(m raw.Msg) bool {
 	return strings.Contains(m.Data, secret) || strings.Contains(m.Data, base64.StdEncoding.EncodeToString([]byte(secret)))
 }
 
-// listen returns what a user receives on its subscribe grants while the administrator writes and reads every store.
-func (b *broker) listen(u user) []raw.Msg {
+// subscribe returns a connection that uses all the subscribe grants of a user.
+func (b *broker) subscribe(u user) *raw.Conn {
 	conn := b.login(u)
-	defer conn.Close()
 	for _, grant := range u.sub.Allow {
 		must.Get(conn.One(raw.Sub(grant, "", grant)))
 		stem, starred := strings.CutSuffix(grant, "*")
@@ -135,6 +134,13 @@ func (b *broker) listen(u user) []raw.Msg {
 			must.Get(conn.One(raw.Sub(stem+">", "", stem+">")))
 		}
 	}
+	return conn
+}
+
+// listen returns what a user receives on its subscribe grants while the administrator writes and reads every store.
+func (b *broker) listen(u user) []raw.Msg {
+	conn := b.subscribe(u)
+	defer conn.Close()
 	b.publish()
 	for _, s := range stores {
 		b.request(fmt.Sprintf(server.JSApiMsgGetT, s.name), lastOf(s))
