@@ -29,7 +29,7 @@ func (table Settings) Complete(config map[string]any) map[string]any {
 	maps.Copy(out, config)
 	for _, s := range table {
 		value := Pruned(config[s.Key])
-		if n, ok := number(value); ok {
+		if n, ok := Number(value); ok {
 			value = max(n, unlimited)
 		}
 		switch {
@@ -53,8 +53,8 @@ func Effective(config map[string]any) map[string]any {
 		c["subjects"] = []any{c["name"]}
 	}
 	completeRepublish(c)
-	age, _ := number(c["max_age"])
-	window, _ := number(c["duplicate_window"])
+	age, _ := Number(c["max_age"])
+	window, _ := Number(c["duplicate_window"])
 	switch {
 	case !isZero(config["duplicate_window"]):
 	case copies:
@@ -98,7 +98,7 @@ func Seal(config map[string]any) {
 
 // WriteOnce reports whether a stream refuses a second message on a subject.
 func WriteOnce(config map[string]any) bool {
-	most, _ := number(config["max_msgs_per_subject"])
+	most, _ := Number(config["max_msgs_per_subject"])
 	return most == 1 && config["discard"] == "new" && config["discard_new_per_subject"] == true
 }
 
@@ -161,7 +161,7 @@ func Pruned(value any) any {
 			return kept
 		}
 	default:
-		n, isNumber := number(v)
+		n, isNumber := Number(v)
 		if v != false && v != "" && (!isNumber || n != 0) {
 			return v
 		}
@@ -171,7 +171,8 @@ func Pruned(value any) any {
 
 func isZero(value any) bool { return Pruned(value) == nil }
 
-func number(value any) (n int64, ok bool) {
+// Number returns a JSON value as an integer, and whether it is one.
+func Number(value any) (n int64, ok bool) {
 	switch v := value.(type) {
 	case int:
 		return int64(v), true

@@ -174,7 +174,7 @@ func IsDuration(key string) bool {
 
 // On reports whether a value is set, and differs from the default.
 func (s Setting) On(value any) bool {
-	if n, ok := number(value); ok {
+	if n, ok := Number(value); ok {
 		return n > 0 && s.Default != n
 	}
 	return !isZero(value) && value != s.Default

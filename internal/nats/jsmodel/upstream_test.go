@@ -111,7 +111,7 @@ func TestUpstreamSubjects(t *testing.T) {
 // nestedFields says how each field below a setting is treated.
 var nestedFields = map[string]string{
 	"ExternalStream.api":                      "travel takes any stream of that name for the origin",
-	"ExternalStream.deliver":                  "not followed: it is the prefix of a random subject",
+	"ExternalStream.deliver":                  "who-can lists those who subscribe below it",
 	"Placement.cluster":                       "harmless: it selects servers",
 	"Placement.preferred":                     "harmless: the server refuses it in a configuration",
 	"Placement.tags":                          "harmless: it selects servers",
@@ -120,7 +120,7 @@ var nestedFields = map[string]string{
 	"RePublish.src":                           "travel follows it",
 	"StreamConsumerLimits.inactive_threshold": "harmless: an amount",
 	"StreamConsumerLimits.max_ack_pending":    "harmless: an amount",
-	"StreamConsumerSource.deliver_subject":    "travel follows it only where a file describes that consumer",
+	"StreamConsumerSource.deliver_subject":    "who-can lists those who subscribe to it",
 	"StreamConsumerSource.name":               "it only narrows: travel assumes all messages of the origin",
 	"StreamSource.consumer":                   "see StreamConsumerSource",
 	"StreamSource.external":                   "see ExternalStream",

@@ -1,12 +1,15 @@
 package diff
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
@@ -74,7 +77,7 @@ func (p *party) service(block *natsconf.Node) {
 	p.otherKeys(block, block.Name+".")
 	for i := first; i < len(p.facts); i++ {
 		if p.facts[i].effect != opens {
-			p.facts[i].while = block.Name
+			p.facts[i].while = cmp.Or(p.facts[i].while, block.Name)
 		}
 	}
 	p.states = append(p.states, block.Name)
@@ -92,10 +95,24 @@ func (p *party) logins(block *natsconf.Node, name, list string) {
 	p.entries(block.Get(list), name)
 }
 
-// entries adds a list in which each entry lets somebody in or connects somewhere. The entries are never printed.
+// entries adds a list in which each entry lets somebody in or connects somewhere. Only the denies of a leaf node's remote are printed.
 func (p *party) entries(list *natsconf.Node, name string) {
 	for _, n := range list.Items() {
-		p.note(fact{kind: "setting", text: name, key: name + plain(n), usual: true})
+		isDeny := func(field *natsconf.Node) bool { return field.Name == "deny_exports" || field.Name == "deny_imports" }
+		entry := *n
+		entry.Children = slices.DeleteFunc(slices.Clone(n.Children), isDeny)
+		key := name + plain(&entry)
+		if slices.Contains(p.states, key) { // the denies of two such entries do not add up
+			p.setting(name, plain(list))
+		}
+		p.states = append(p.states, key)
+		p.note(fact{kind: "setting", text: name, key: key, usual: true})
+		for _, denies := range slice.Filter(n.Children, isDeny) {
+			for _, deny := range denies.Items() {
+				p.note(fact{kind: "deny", text: "has " + deny.Text() + " in " + name + "." + denies.Name, effect: closes, key: key + denies.Name,
+					extent: inventory.Pattern(deny.Text()), while: key})
+			}
+		}
 	}
 }
 

@@ -103,11 +103,11 @@ func startOf(value any) (start int64, ok bool) {
 	if at, err := time.Parse(time.RFC3339, fmt.Sprint(value)); err == nil {
 		return max(0, at.Unix()), true
 	}
-	start, ok = value.(int64)
-	return start, ok
+	return jsmodel.Number(value)
 }
 
-// route adds a way into or out of a stream. Removing it is no gain. Nor is a narrower filter, unless its wildcards fill a destination.
+// route adds a way into or out of a stream. Removing it is no gain. Nor is a later start, or a narrower filter whose wildcards fill no
+// destination.
 func (p *party) route(name string, value any, filter string) {
 	way, ok := value.(map[string]any)
 	if !ok {
@@ -121,6 +121,15 @@ func (p *party) route(name string, value any, filter string) {
 		f.extent = inventory.Pattern(subjects)
 		delete(rest, filter)
 	}
+	begins := subject.Pattern("*") // with the first message, which covers a start of either kind
+	for _, key := range []string{"opt_start_seq", "opt_start_time"} {
+		if start, ok := startOf(way[key]); ok && begins == "*" {
+			begins = subject.Pattern(key)
+			f.level = -start
+			delete(rest, key)
+		}
+	}
+	f.extent = begins + "." + cmp.Or(f.extent, ">")
 	if way["headers_only"] == true {
 		f.level = -1
 		delete(rest, "headers_only")

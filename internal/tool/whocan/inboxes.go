@@ -18,14 +18,14 @@ type listener struct {
 	inbox subject.Pattern
 }
 
-// overheard returns the other users of u's account whose own inbox a grant reaches.
-func (x *search) overheard(u *input.User, may *subject.Permissions, g subject.Grant) []listener {
+// overheard returns the other users in the account of a view whose own inbox a grant reaches.
+func (x *search) overheard(u *input.User, in travel.View, g subject.Grant) []listener {
 	if g.Dir != subject.Sub || subject.Covers(g.Pattern, subject.Inbox+".*.*") { // see overhears
 		return nil
 	}
-	return slice.Filter(x.listeners(u.AccountID, g.Wide()), func(l listener) bool {
+	return slice.Filter(x.listeners(in.Account, g.Wide()), func(l listener) bool {
 		sample := l.user.Called == "" // a profile is compared with profiles, and a user with users
-		return l.user != u && sample == (u.Called == "") && (!sample || l.user.Profile != u.Profile) && may.CanReach(g, l.inbox)
+		return l.user != u && sample == (u.Called == "") && (!sample || l.user.Profile != u.Profile) && in.May.CanReach(g, l.inbox)
 	})
 }
 
@@ -74,30 +74,32 @@ func (x *search) inboxStores() []tap {
 }
 
 // addInboxStores adds to the copies of a target the streams that capture the inbox of one of its readers.
-func (x *search) addInboxStores(t *target, accounts []string) {
-	copies := t.copies
+func (x *search) addInboxStores(t *target) {
+	var taps []*target
 	for _, tap := range x.inboxStores() {
-		stores := slice.Filter(copies, func(store *target) bool { return store.account == tap.Account })
-		if t.stream != "" && slices.Contains(accounts, tap.Account) && x.holds(t, tap.Account) {
-			stores = append(stores, t)
-		}
-		view := travel.View{Place: travel.Place{Account: tap.Account}}
-		isRead := func(store *target) bool {
-			return tap.shared || slices.ContainsFunc(tap.listeners, func(l listener) bool { return x.readsOf(l, view, store) != nil })
-		}
+		stores := t.storesIn(tap.Account)
 		known := slices.ContainsFunc(stores, func(store *target) bool { return store.stream == tap.Stream })
-		if !known && slices.ContainsFunc(stores, isRead) {
-			t.copies = append(t.copies, &target{account: tap.Account, stream: tap.Stream, parts: everything})
+		ofReader := slices.ContainsFunc(tap.listeners, func(l listener) bool { return x.readsOf(l.user, t) != nil })
+		if !known && (ofReader || tap.shared && len(stores) > 0) {
+			taps = append(taps, &target{account: tap.Account, stream: tap.Stream, parts: everything})
 		}
 	}
+	t.copies = append(t.copies, taps...)
 }
 
-// readsOf returns the ways in which a listener reads a target from the API.
-func (x *search) readsOf(l listener, view travel.View, t *target) []Way {
-	view.May = usable(l.user)
-	reader := &wayFinder{View: view, user: l.user, streams: x.flows.Streams}
-	reader.reads(viaGrant, t)
-	return reader.ways
+// readsOf returns the ways in which a user gets a target or its copies from the API, of its own account or through an import.
+func (x *search) readsOf(u *input.User, t *target) (ways []Way) {
+	for _, v := range x.views(u) {
+		if v.Stream != "" || v.Entrance || !x.hasStreams(u, v) {
+			continue
+		}
+		reader := &wayFinder{View: v, user: u, streams: x.flows.Streams}
+		for _, store := range t.storesIn(v.Account) {
+			reader.reads(viaGrant, store)
+		}
+		ways = append(ways, reader.ways...)
+	}
+	return ways
 }
 
 // sampleUsers returns a user of each profile that names its own inbox.
@@ -129,7 +131,7 @@ func ownInboxes(u *input.User) []subject.Pattern {
 	for _, e := range u.May.Sub.Allow {
 		prefix, below := strings.CutSuffix(string(subject.Widen(e.Pattern)), ".>")
 		switch {
-		case !below || prefix == subject.Inbox || !subject.Pattern(prefix).IsLiteral():
+		case !below || prefix[0] == '*' || subject.Covers(subject.Widen(e.Pattern), subject.Inbox+".*.*"):
 		case strings.HasPrefix(prefix, subject.Inbox) || strings.Contains(prefix, "."+subject.Inbox):
 			named = append(named, subject.Widen(e.Pattern))
 		default:
@@ -139,20 +141,21 @@ func ownInboxes(u *input.User) []subject.Pattern {
 	if named != nil || u.May.CanSubscribe(subject.Inbox+".any.*", "").Allowed {
 		return named
 	}
-	if _, asks := u.May.MaySome(subject.Pub, "$JS.>"); !asks {
+	if _, asks := u.May.MaySome(subject.Pub, "$JS.>"); !asks && !u.May.Aliases {
 		return nil
 	}
 	return others
 }
 
 // overhearsOwnInboxes adds the ways to see what a reader of the target receives on an inbox prefix of its own.
-func (x *search) overhearsOwnInboxes(p *wayFinder, t *target) {
-	if p.Account != p.user.AccountID {
+func (x *search) overhearsOwnInboxes(p *wayFinder) {
+	t := x.target
+	if t.stream == "" && len(t.copies) == 0 || p.Stream != "" || p.Entrance {
 		return
 	}
 	for g := range p.May.Allows(subject.Sub) {
-		for _, l := range x.overheard(p.user, p.May, g) {
-			if ways := x.readsOf(l, p.View, t); ways != nil {
+		for _, l := range x.overheard(p.user, p.View, g) {
+			if ways := x.readsOf(l.user, t); ways != nil {
 				p.add(viaInbox, "overhear what "+cmp.Or(l.user.Called, "a user of profile "+l.user.Profile)+" receives on its inbox", g, ways[0].Only)
 				break
 			}

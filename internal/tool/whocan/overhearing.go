@@ -3,6 +3,7 @@ package whocan
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -28,8 +29,6 @@ func (p *wayFinder) overhears(t *target) {
 		switch {
 		case p.receives(t, g, inboxes) && subject.Covers(p.May.Admits(g), inboxes):
 			p.add(viaInbox, "overhear what readers receive on _INBOX.>", g, "")
-		case p.overhearsCopies(t, g):
-			p.add(viaInbox, "overhear what a mirror or source fetches", g, "")
 		case p.overhearsPush(t, g):
 			p.add(viaInbox, "receive what a push consumer delivers, although its deliver subject is denied", g, "")
 		}
@@ -59,22 +58,45 @@ func (p *wayFinder) overhearsPush(t *target, g subject.Grant) bool {
 	})
 }
 
-// overhearsCopies reports whether a subscribe grant receives what a stream copies from the target, or the target from another stream.
-func (p *wayFinder) overhearsCopies(t *target, g subject.Grant) bool {
-	mirrors := p.receives(t, g, jsmodel.MirrorDeliveries)
-	sources := p.receives(t, g, jsmodel.SourceDeliveries)
-	if !mirrors && !sources {
-		return false
-	}
-	for _, s := range p.streams {
-		ofTarget := func(from *server.StreamSource) bool {
-			return from != nil && s.Account == p.Account && (from.Name == t.stream || s.Stream == t.stream)
-		}
-		if mirrors && ofTarget(s.Config.Mirror) || sources && slices.ContainsFunc(s.Config.Sources, ofTarget) {
-			return true
+// overhearsCopies adds the ways to receive what a stream copies from a store, or that store from another stream.
+func (x *search) overhearsCopies(p *wayFinder, store *target) {
+	for _, delivered := range x.deliveries[travel.Place{Account: p.Account, Stream: store.stream}] {
+		for g := range p.May.Allows(subject.Sub) {
+			if p.receives(store, g, delivered) {
+				p.add(viaInbox, "overhear what a mirror or source fetches", g, "")
+			}
 		}
 	}
-	return false
+}
+
+// findDeliveries notes, at both ends of each mirror and source, the subjects on which it receives.
+func (x *search) findDeliveries() {
+	x.deliveries = map[travel.Place][]subject.Pattern{}
+	add := func(at travel.Place, from *server.StreamSource, delivered string) {
+		ends := []travel.Place{at, {Account: at.Account, Stream: from.Name}}
+		if from.External != nil {
+			ends = append(ends[:1], x.declared[from.Name]...)
+			prefix := cmp.Or(strings.TrimSuffix(from.External.DeliverPrefix, "."), "$JS")
+			delivered = strings.Replace(delivered, "$JS", prefix, 1)
+		}
+		if from.Consumer != nil {
+			delivered = cmp.Or(from.Consumer.DeliverSubject, delivered)
+		}
+		for _, end := range ends {
+			x.deliveries[end] = slice.AppendNew(x.deliveries[end], inventory.Pattern(delivered))
+		}
+	}
+	for _, at := range x.flows.Places() {
+		config := x.flows.Streams[at].Config
+		if config.Mirror != nil {
+			add(at, config.Mirror, jsmodel.MirrorDeliveries)
+		}
+		for _, source := range config.Sources {
+			if source != nil {
+				add(at, source, jsmodel.SourceDeliveries)
+			}
+		}
+	}
 }
 
 // overhearsServers adds the ways to see stored messages in the traffic of the servers themselves. The answers of the API pass the system

@@ -81,6 +81,7 @@ type target struct {
 	captures bool              // the store's subjects are known
 
 	// The remaining fields are set by [search.surround].
+	homes    []string                          // the accounts that may have the store
 	copies   []*target                         // other declared streams that hold some of its messages
 	names    []subject.Pattern                 // the subjects that its messages have anywhere
 	near     map[string]bool                   // the accounts that its messages pass

@@ -32,6 +32,7 @@ type search struct {
 
 	stored     []subject.Pattern                   // the subjects on which a message reaches some stream; filled on first use
 	inboxes    map[string]*subject.Table[listener] // see overheard; filled on first use
+	deliveries map[travel.Place][]subject.Pattern  // see findDeliveries
 	taps       []tap                               // see inboxStores; filled on first use
 	jetStream  bool                                // some server may run JetStream
 	noDeputies bool                                // ignore messages that a user can make the server publish
@@ -65,6 +66,7 @@ func searchOf(s *input.Input, q Question) *search {
 	for _, at := range x.flows.Places() {
 		x.declared[at.Stream] = append(x.declared[at.Stream], at)
 	}
+	x.findDeliveries()
 	return x
 }
 
@@ -214,7 +216,7 @@ func (x *search) reading(p *wayFinder, streams bool) {
 	if api && t.stream != "" && x.holds(t, p.Account) {
 		p.reads(viaGrant, t)
 		p.overhears(t)
-		x.overhearsOwnInboxes(p, t)
+		x.overhearsCopies(p, t)
 	}
 	switch {
 	case !x.isAt(p.View):
@@ -226,6 +228,7 @@ func (x *search) reading(p *wayFinder, streams bool) {
 		p.subjects(viaSubscription, "see new messages as they are published", subject.Sub, t.parts)
 	}
 	x.schedules(p)
+	x.overhearsOwnInboxes(p)
 	x.overhearsServers(p)
 	if !api {
 		return
@@ -234,7 +237,7 @@ func (x *search) reading(p *wayFinder, streams bool) {
 		if other.account == p.Account {
 			p.reads(viaStream, other)
 			p.overhears(other)
-			x.overhearsOwnInboxes(p, other)
+			x.overhearsCopies(p, other)
 		}
 	}
 	if t.near[p.Account] || x.holds(t, p.Account) {

@@ -77,7 +77,7 @@ func (v *Survey) isGeneral(a *area, alone presence, g subject.Grant) bool {
 	p.overhears(t)
 	p.changes(t)
 	p.inOtherDomains(jsmodel.AnyEffect, "*")
-	return p.ways != nil || len(v.search.overheard(alone.user, p.May, g)) > 0 || p.May.Admits(g) == ">" || len(apiReads(p.May, g, t.stream)) > 0
+	return p.ways != nil || len(v.search.overheard(alone.user, p.View, g)) > 0 || p.May.Admits(g) == ">" || len(apiReads(p.May, g, t.stream)) > 0
 }
 
 // withGrants returns a view that has the same denies, but only these allow entries.
@@ -146,15 +146,27 @@ func (v *Survey) candidates(in presence) (found []int) {
 		found = slices.Clone(a.near)
 	}
 	for g := range may.Allows(subject.Sub) {
-		overheard := v.search.overheard(in.user, may, g)
-		for _, l := range overheard {
-			found = append(found, v.named(a, &l.user.May.Permissions)...)
+		for _, l := range v.search.overheard(in.user, in.view, g) {
+			found = append(found, v.readBy(l.user)...)
 		}
-		if _, copies := may.ReachesAny(g, jsmodel.MirrorDeliveries, jsmodel.SourceDeliveries); copies || overheard != nil {
-			found = append(found, a.near...)
+		for at, delivered := range v.search.deliveries {
+			if at.Account == a.id && subject.AnyOverlap(delivered, []subject.Pattern{g.Wide()}) {
+				found = append(found, a.near...)
+				break
+			}
 		}
 	}
 	return append(found, v.named(a, may)...)
+}
+
+// readBy returns the things that may arrive in the inbox of a user.
+func (v *Survey) readBy(u *input.User) (found []int) {
+	for _, in := range v.search.views(u) {
+		if a := v.areas[in.Account]; a != nil && in.Stream == "" {
+			found = slices.Concat(found, v.named(a, in.May), a.near, sorted.Values(a.byStream))
+		}
+	}
+	return sorted.Set(found)
 }
 
 // named returns the things that some entry names.

@@ -81,7 +81,7 @@ func (v *Survey) area(id string) *area {
 	if v.areas[id] == nil {
 		a, all := &area{id: id, byStream: map[string]int{}, patterns: map[string]bool{}}, []subject.Pattern{">"}
 		a.copyTarget = v.add(a, &Resource{Kind: CopyTarget})
-		a.streams = v.add(a, &Resource{Kind: EveryStream, target: &target{stream: unnamedStream, parts: all, whole: true}})
+		a.streams = v.add(a, &Resource{Kind: EveryStream, target: &target{stream: unnamedStream, parts: all, whole: true, homes: []string{id}}})
 		a.subjects = v.add(a, &Resource{Kind: EverySubject, target: &target{parts: all, captures: true}})
 		v.areas[id] = a
 	}

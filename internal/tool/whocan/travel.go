@@ -46,6 +46,7 @@ func (x *search) places(t *target, accounts []string) (places []travel.Place) {
 // surround finds the other places that the target's messages pass, and the streams that store them.
 func (x *search) surround(t *target, accounts []string) {
 	t.near, t.upstream = map[string]bool{}, map[origin][]*subject.Permissions{}
+	t.homes = slice.Filter(accounts, func(id string) bool { return t.stream != "" && x.holds(t, id) })
 	for _, at := range x.places(t, accounts) {
 		for _, v := range x.flows.Around(at, t.parts) {
 			t.near[v.Account] = true
@@ -65,8 +66,16 @@ func (x *search) surround(t *target, accounts []string) {
 		}
 	}
 	if !x.writes() {
-		x.addInboxStores(t, accounts)
+		x.addInboxStores(t)
 	}
+}
+
+// storesIn returns those of a target and its copies that are streams in an account.
+func (t *target) storesIn(account string) (stores []*target) {
+	if slices.Contains(t.homes, account) {
+		stores = append(stores, t)
+	}
+	return append(stores, slice.Filter(t.copies, func(other *target) bool { return other.account == account })...)
 }
 
 // subjectsOf returns the subjects of a view from [travel.Map.Around].

@@ -177,6 +177,8 @@ func (p *wayFinder) read(kind string, t *target, g subject.Grant, u jsmodel.Use)
 	reached := within(t.parts, u.Filter)
 	selected, declared := p.selected(t, pulled)
 	switch {
+	case reached == nil && t.whole && strings.Contains(string(g.Pattern), "."+t.stream+"."):
+		p.add(viaStream, "read what "+t.stream+" may still hold of subjects that it no longer captures", g, string(u.Filter))
 	case reached == nil || declared && selected == nil:
 	case t.stream == unnamedStream && u.Filter != ">": // a grant with a filter cannot apply to every stream
 	case pulled != "" && p.pinned(t, g, pulled):

@@ -135,7 +135,6 @@ var inboxGrants = []string{
 	"app.replies.clerk.> news.>",
 	"_INBOX_clerk.*.*",
 	"replies.clerk.*.*",
-	"replies.clerk.> _INBOX.>",
 }
 
 // newClerk returns a reader of the order, and the prefix of its inboxes.
