@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -59,7 +60,7 @@ func TestAPILevel(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		level := apiLevel(held)
+		level := jsmodel.APILevel(held)
 		if diff := cmp.Diff(made.Config.Metadata["_nats.req.level"], fmt.Sprint(level)); diff != "" {
 			t.Errorf("%s: the broker's level, and ours: %s", key.Name, diff)
 		}
