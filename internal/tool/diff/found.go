@@ -30,12 +30,22 @@ func (s *Side) isTarget() bool { return s.files != nil && (len(s.Files) > 0 || l
 // like stay in the target, so the policy says nothing about them.
 func byLogin(old, next *Side) (*Side, *Side) {
 	if c := next.describes(); c != nil && old.isTarget() {
-		return old.usersFor(c), next.usersOf(c)
+		return old.usersFor(c).withOpenServers(), next.usersOf(c)
 	}
 	if c := old.describes(); c != nil && next.isTarget() {
-		return old.usersOf(c), next.usersFor(c)
+		return old.usersOf(c), next.usersFor(c).withOpenServers()
 	}
 	return old, next
+}
+
+// withOpenServers adds the servers that have no login at all. Removing the last user opens a server to everybody.
+func (s *Side) withOpenServers() *Side {
+	for _, server := range s.servers {
+		if len(server.Users) == 0 && !server.OperatorMode {
+			s.party(identity{kind: "server", name: server.At.File}, "a server without users").doors(server)
+		}
+	}
+	return s
 }
 
 // Described compares the users of a target with a policy that describes them, as [Compare] does for their files.

@@ -106,8 +106,7 @@ func startOf(value any) (start int64, ok bool) {
 	return jsmodel.Number(value)
 }
 
-// route adds a way into or out of a stream. Removing it is no gain. Nor is a later start, or a narrower filter whose wildcards fill no
-// destination.
+// route adds a way into or out of a stream. Removing it is no gain. Nor is a later start, or a narrower filter that renames alike.
 func (p *party) route(name string, value any, filter string) {
 	way, ok := value.(map[string]any)
 	if !ok {
@@ -120,6 +119,10 @@ func (p *party) route(name string, value any, filter string) {
 	if subjects, ok := way[filter].(string); ok && !strings.ContainsAny(destination, "*>{$") {
 		f.extent = inventory.Pattern(subjects)
 		delete(rest, filter)
+	} else if from, to, ok := swapsPrefix(subjects, destination); ok {
+		f.extent = inventory.Pattern(subjects)
+		rest[filter] = from
+		rest["dest"] = to
 	}
 	begins := subject.Pattern("*") // with the first message, which covers a start of either kind
 	for _, key := range []string{"opt_start_seq", "opt_start_time"} {
@@ -136,4 +139,15 @@ func (p *party) route(name string, value any, filter string) {
 	}
 	f.key = name + fingerprint(rest)
 	p.note(f)
+}
+
+// swapsPrefix returns the tokens that a transform replaces and those that it puts there, if that is all that it does.
+func swapsPrefix(source, destination string) (from, to []string, ok bool) {
+	from = strings.Split(source, ".")
+	to = strings.Split(destination, ".")
+	for len(from) > 0 && len(to) > 0 && from[len(from)-1] == to[len(to)-1] {
+		from = from[:len(from)-1]
+		to = to[:len(to)-1]
+	}
+	return from, to, strings.HasSuffix(source, ">") && !strings.ContainsAny(source+destination, "*{")
 }

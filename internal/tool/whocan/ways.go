@@ -167,6 +167,27 @@ func (p *wayFinder) reads(kind string, t *target) {
 			}
 		}
 	}
+	p.readsAsOrigin(t)
+}
+
+// readsAsOrigin adds the direct gets that a mirror answers in place of its origin. That gives more than the origin would only if the
+// mirror renames subjects, or is in another account.
+func (p *wayFinder) readsAsOrigin(t *target) {
+	s := p.streams[travel.Place{Account: p.Account, Stream: t.stream}]
+	if s == nil || s.Config.Mirror == nil {
+		return
+	}
+	origin := s.Config.Mirror
+	if len(origin.SubjectTransforms) == 0 && origin.External == nil {
+		return
+	}
+	for g := range p.May.Allows(subject.Pub) {
+		for _, u := range p.uses(g, jsmodel.Reads, origin.Name) {
+			if reached := within(t.parts, subject.Widen(u.Filter)); reached != nil && u.API == jsmodel.DirectGet.API {
+				p.add(viaStream, "get it from "+t.stream+", which answers in place of "+origin.Name, g, limit(t.parts, reached))
+			}
+		}
+	}
 }
 
 func (p *wayFinder) read(kind string, t *target, g subject.Grant, u jsmodel.Use) {
