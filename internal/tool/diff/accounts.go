@@ -81,7 +81,7 @@ func (s *Side) signedAccount(a, newest *inventory.Account, known map[string]*inv
 func (p *party) template(t *jwt.UserPermissionLimits, account *jwt.AccountClaims) {
 	may := inventory.NewPowers(t.Permissions)
 	p.may(may)
-	p.terms(inventory.TermsOf(t))
+	p.terms(inventory.TermsIn(t))
 	p.setting("an entry of the template", may.Ignored)
 	for i, list := range []jwt.Permission{t.Pub, t.Sub} {
 		dir, entries := subject.Dirs[i], slices.Concat(list.Allow, list.Deny)

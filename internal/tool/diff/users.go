@@ -108,14 +108,14 @@ func (s *Side) user(u *inventory.User) {
 		if u.SignedByAccount() {
 			p.note(fact{kind: "key", text: "is signed by a key of its account", key: "signed", usual: true})
 		}
-		p.terms(u.Terms(s.now))
+		p.terms(inventory.TermsOf(u, s.now))
 		p.validity(&u.JWT.ClaimsData, s.now)
 		p.unknownKeys(u.Origin)
 	case u.Set == nil:
 		if u.CalloutDecides() {
 			p.setting("whether the auth callout decides its login", true)
 		}
-		p.terms(u.Terms(s.now))
+		p.terms(inventory.TermsOf(u, s.now))
 	case u.Reads > 0:
 		s.Unknown = append(s.Unknown, p.label+": the reads of a compiled handle are not compared")
 	}

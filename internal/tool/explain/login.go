@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
@@ -48,7 +49,7 @@ func (u *User) waysIn(ordinary bool) (limits []decision.Other) {
 		limits = append(limits, decision.Other{Cause: "can log in only by " + strings.Join(u.Types, ", ") + ": an ordinary client is refused",
 			Mend: "Connect that way, or add STANDARD to its allowed_connection_types."})
 	}
-	if u.Terms(u.Input.Now).ProxyRequired {
+	if u.needsProxy() {
 		limits = append(limits, decision.Other{Cause: "can log in only through a trusted proxy", Mend: "Connect through it, or remove proxy_required."})
 	}
 	return limits
@@ -175,6 +176,8 @@ func (u *User) Incomplete() bool {
 	return u.Unread() || u.live != nil && u.live.unreported != ""
 }
 
+func (u *User) needsProxy() bool { return inventory.TermsOf(u.User.User, u.Input.Now).ProxyRequired }
+
 // closedAccount returns a refusal if the user's account in a server configuration has max_connections: 0.
 func (u *User) closedAccount() []decision.Other {
 	for n := u.Login.ID; n != nil; n = n.Parent {
@@ -188,7 +191,7 @@ func (u *User) closedAccount() []decision.Other {
 // nothingToMend returns the advice for an allowed call. That is "Nothing." only if no condition or doubt remains.
 func (u *User) nothingToMend(d decision.Decision) string {
 	switch {
-	case u.Terms(u.Input.Now).ProxyRequired:
+	case u.needsProxy():
 		return "Connect through a trusted proxy: a direct login is refused."
 	case !u.Admits(jwt.ConnectionTypeStandard):
 		return "Connect by " + strings.Join(u.Types, " or ") + "."

@@ -68,7 +68,7 @@ func List(s *input.Input, findings []audit.Finding) *Users {
 	for _, u := range slices.Concat(s.Users, s.Roles()) {
 		r := &Row{User: u.Called, Account: names[u.AccountID], Profile: problem.Redact(u.Profile), Refused: u.Refused(), Login: login(u),
 			Known: u.Known(), Writes: []string{}, Denies: []string{}, Reads: []string{}, Files: filesOf(u), identity: identity(u)}
-		r.readTerms(u.Terms(s.Now))
+		r.readTerms(inventory.TermsOf(u.User, s.Now))
 		r.revoked = r.Refused != "" && u.Revoked()
 		if u.JWT != nil && u.JWT.Expires != 0 {
 			const lastSecond = 253402300799 // end of the year 9999, the latest time that JSON can encode
@@ -152,7 +152,7 @@ func (index findingIndex) of(s *input.Input, u *input.User) *audit.Finding {
 }
 
 func login(u *input.User) string {
-	switch terms := u.Terms(time.Time{}); {
+	switch terms := inventory.TermsOf(u.User, time.Time{}); {
 	case u.Role:
 		return "role"
 	case u.JWT == nil && (u.Server == nil || u.Server.Seen): // of a policy, or only seen on a server

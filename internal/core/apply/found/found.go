@@ -150,7 +150,7 @@ func (u *User) In(account string) bool {
 }
 
 func accessOf(u *inventory.User, now time.Time) contract.Access {
-	a := contract.Access{Publish: subjectsOf(u.May.Pub), Subscribe: subjectsOf(u.May.Sub), Responses: u.May.Responses, Terms: u.Terms(now)}
+	a := contract.Access{Publish: subjectsOf(u.May.Pub), Subscribe: subjectsOf(u.May.Sub), Responses: u.May.Responses, Terms: inventory.TermsOf(u, now)}
 	if u.May.Pub.AllowNone && !a.Responses { // with responses, an empty list allows nothing else
 		a.Publish.Deny = []string{">"}
 	}

@@ -13,13 +13,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// Terms returns the terms on which a server lets the user log in, with those of its scoped key resolved.
-func (u *User) Terms(now time.Time) contract.Terms {
+// TermsOf returns the terms on which a server lets a user log in, with those of its scoped key resolved.
+func TermsOf(u *User, now time.Time) contract.Terms {
 	switch {
 	case u.found != nil:
 		return *u.found
 	case u.JWT != nil:
-		t := TermsOf(u.Limits)
+		t := TermsIn(u.Limits)
 		t.Lifetime = Lifetime(&u.JWT.ClaimsData)
 		if u.JWT.NotBefore > now.Unix() {
 			t.NotBefore = u.JWT.NotBefore
@@ -34,8 +34,8 @@ func (u *User) Terms(now time.Time) contract.Terms {
 	return t
 }
 
-// TermsOf returns the terms in the claims of a user, or in the template of a scoped key.
-func TermsOf(l *jwt.UserPermissionLimits) contract.Terms {
+// TermsIn returns the terms in the claims of a user, or in the template of a scoped key.
+func TermsIn(l *jwt.UserPermissionLimits) contract.Terms {
 	t := contract.Terms{
 		Bearer:          l.BearerToken,
 		ConnectionTypes: sorted.Set(slice.Map(l.AllowedConnectionTypes, strings.ToUpper)),
