@@ -89,6 +89,6 @@ func (t *textWriter) admins(g *group) {
 		t.field("at", t.where(g.roots))
 		t.field("also", t.consequences(g))
 	}
-	t.field("do", "list the subjects that each needs or, if this is intended, add to the command:")
-	fmt.Fprintln(t, indent+"     "+clean(strings.Join(names, " ")))
+	flags := clean(strings.Join(names, " "))
+	fmt.Fprintln(t, indent+"do   list the subjects that are needed or, if this is intended, add "+flags) // unwrapped, so that it can be copied
 }
