@@ -27,6 +27,7 @@ type footprint struct {
 	consumers, readers     []claim // a reader may use any consumer of its stream
 	listers                []claim // the readers with a filter that may also list those consumers
 	streams, captures      []claim // of the stores that the policy manages
+	stored                 []claim // the subjects of all its stores
 }
 
 func footprintOf(p Placed) (f footprint, err error) {
@@ -70,6 +71,9 @@ func footprintOf(p Placed) (f footprint, err error) {
 		}
 	}
 	for _, s := range sorted.Values(all.byID) {
+		for _, captured := range s.captures {
+			add(&f.stored, s.stream, s.account, string(captured))
+		}
 		if s.Unmanaged || s.Domain != "" {
 			continue
 		}

@@ -85,7 +85,7 @@ func (f footprint) reaches(other footprint, ours, theirs string) (texts []string
 	for a, b := range meeting(f.subscriptions, other.inboxes) {
 		add("profile %s subscribes to %s, which reaches the inbox of profile %s: narrow it", a.by+ours, a.text, b.by+theirs)
 	}
-	for a, b := range meeting(f.captures, other.inboxes) {
+	for a, b := range meeting(f.stored, other.inboxes) {
 		add("stream %s stores %s, which reaches the inbox of profile %s: narrow it", a.by+ours, a.text, b.by+theirs)
 	}
 	for a, b := range meeting(f.readers, other.consumers) {
