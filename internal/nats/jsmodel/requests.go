@@ -144,6 +144,10 @@ func (r *Request) NamesConsumer() bool { return strings.Contains(r.Form, consume
 // NamesFilter reports whether the subject limits the request to some stored subjects.
 func (r *Request) NamesFilter() bool { return strings.HasSuffix(r.Form, filterName) }
 
+// InAccount reports whether the stream or consumer itself answers, in its own account. The servers answer every other request in the
+// system account.
+func (r *Request) InAccount() bool { return r.API == "" || r.API == DirectGet.API || r == Next }
+
 // Fill puts names into the form, in their order: stream, consumer, filter. Those that are left out become wildcards.
 func (r *Request) Fill(names ...string) string {
 	tokens := append(make([]string, 0, 16), r.tokens...)

@@ -10,7 +10,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
-	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -108,7 +107,7 @@ func (x *search) overhearsServers(p *wayFinder) {
 		return
 	}
 	a := cmp.Or(p.user.Account, &inventory.Account{})
-	system := a.System || p.Account == contract.SystemAccount && p.user.Account == nil
+	system := p.ofSystem()
 	near := t.near[p.Account] || x.holds(t, p.Account)
 	exportsAPI := slices.ContainsFunc(a.Exports, func(e inventory.Export) bool { return subject.Overlaps(e.Subject, subject.API+">") })
 	var carriers []subject.Pattern

@@ -190,6 +190,7 @@ func (x *search) waysOf(u *input.User, views []travel.View) (ways []Way) {
 		} else {
 			x.reading(p, streams)
 		}
+		x.actsForAccounts(p)
 		for _, w := range p.ways {
 			if x.target.stream != "" && x.remote[v.Account] && jsmodel.Root(w.grant.Pattern) == subject.API && x.holds(x.target, v.Account) {
 				w.Kind, w.How = viaServer, "reach it only if a server outside these files has JetStream"

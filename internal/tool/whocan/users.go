@@ -192,7 +192,7 @@ func (r *Row) readTerms(terms contract.Terms) {
 // readWrites lists the application's subjects first, then the server's, then inboxes.
 func (r *Row) readWrites(u *input.User) {
 	for g := range u.May.Allows(subject.Pub) {
-		if writes(&u.May.Permissions, g) {
+		if writes(u.May, g) {
 			r.Writes = append(r.Writes, hide(u, string(g.Pattern)))
 		}
 	}
@@ -227,12 +227,12 @@ func (r *Row) readReads(u *input.User, remote bool) (unsure bool) {
 }
 
 // writes reports whether a publish grant does more than read, acknowledge or ask the server about its user.
-func writes(may *subject.Permissions, g subject.Grant) bool {
+func writes(may *inventory.Powers, g subject.Grant) bool {
 	if !strings.HasPrefix(string(g.Pattern), "$JS.") {
 		return may.CanReach(g, ">") && g.Pattern != "$SYS.REQ.USER.INFO"
 	}
-	uses := jsmodel.Uses(may, g, jsmodel.Query{Effects: jsmodel.Configures | jsmodel.Deletes | jsmodel.Moves, Stream: "*"})
-	manages := slices.ContainsFunc(uses, func(u jsmodel.Use) bool { return u.Consumer == "" })
+	uses := jsmodel.Uses(&may.Permissions, g, jsmodel.Query{Effects: jsmodel.Configures | jsmodel.Deletes | jsmodel.Moves})
+	manages := slices.ContainsFunc(uses, func(u jsmodel.Use) bool { return u.Consumer == "" && (u.NamesStream() || may.System) })
 	return manages || may.CanReach(g, subject.Pattern(jsmodel.Root(g.Pattern)+"$KV.>"))
 }
 

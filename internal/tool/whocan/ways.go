@@ -33,11 +33,12 @@ const (
 	viaDeliver      = "deliver subject"
 	viaReply        = "redirected reply"
 	viaInbox        = "shared inbox"
+	viaSystem       = "system account"
 )
 
 // strongest lists the kinds of [Way], from the most direct to the least.
 var strongest = []string{viaGrant, viaImport, viaMapping, viaLeaf, viaStream, viaSubscription, viaPassing, viaConfig, viaRollup, viaSchedule,
-	viaConsumer, viaResponse, viaDeliver, viaReply, viaInbox, viaServer}
+	viaConsumer, viaResponse, viaDeliver, viaReply, viaSystem, viaInbox, viaServer}
 
 // Values of Way.How and Way.Only that a [Survey] matches on.
 const (
