@@ -74,7 +74,7 @@ func (c placed) party(kind, name, account string) *party {
 	if account != "" && (len(c.Placed.Accounts) > 1 || account == contract.SystemAccount) {
 		label += " (account " + account + ")"
 	}
-	p := c.side.party(identity{c.file, kind, name, account}, label)
+	p := c.side.party(identity{file: c.file, kind: kind, name: name, account: account}, label)
 	if !c.Policy {
 		file, other := strings.CutSuffix(c.file, "["+c.Placed.Name+"]")
 		c.side.placings[p.label] = placing{identity{file: file, kind: kind, name: name}, other}

@@ -50,7 +50,10 @@ type Report struct {
 }
 
 // identity is the key that matches a party across the two versions.
-type identity struct{ file, kind, name, account string }
+type identity struct {
+	file, kind, name, account string
+	namesake
+}
 
 // party is a user, or an account, server or store.
 type party struct {
@@ -98,13 +101,13 @@ func (r *Report) match(old, next *Side) {
 	maps.Copy(names, old.accounts)
 	maps.Copy(names, next.accounts)
 	for _, b := range next.parties {
-		a := cmp.Or(old.byID[b.identity], &party{})
+		a := cmp.Or(next.counterpart(b, old), &party{})
 		if r.parties(a, b); !a.unknown && !b.unknown {
 			r.beyond(a, b, names)
 		}
 	}
 	for _, a := range old.parties {
-		if next.byID[a.identity] == nil {
+		if old.counterpart(a, next) == nil {
 			r.parties(a, &party{})
 		}
 	}

@@ -36,6 +36,8 @@ type Side struct {
 	placings  map[string]placing  // by the label of a party of those
 	files     *inventory.Estate   // nil if the side is one policy or contract
 	servers   []*inventory.Server
+	places    map[*inventory.Server]place
+	namesakes map[string][]string // the members of each group
 	flows     *travel.Map
 	accounts  map[string]string      // names by id
 	skipped   map[string]skippedFile // by relative name
@@ -43,7 +45,8 @@ type Side struct {
 
 func newSide(now time.Time) *Side {
 	return &Side{now: now, byID: map[identity]*party{}, profiles: map[string]*profile{}, flows: travel.New(),
-		accounts: map[string]string{}, skipped: map[string]skippedFile{}, versions: map[string]*Version{}, placings: map[string]placing{}}
+		accounts: map[string]string{}, skipped: map[string]skippedFile{}, versions: map[string]*Version{}, placings: map[string]placing{},
+		places: map[*inventory.Server]place{}, namesakes: map[string][]string{}}
 }
 
 // Read reads a file, a directory or the name of an embedded contract. now decides which credentials have expired.
@@ -153,9 +156,12 @@ func (s *Side) relative(file string) string {
 	return filepath.ToSlash(rel)
 }
 
-func (s *Side) party(id identity, label string) *party {
+func (s *Side) party(id identity, label string) *party { return s.partyIn(id.file, id, label) }
+
+// partyIn returns the party with an identity. A new one gets a label that begins with where it is.
+func (s *Side) partyIn(where string, id identity, label string) *party {
 	if s.byID[id] == nil {
-		p := &party{identity: id, label: strings.TrimPrefix(id.file+": ", ": ") + label, beyond: map[string][]*subject.Permissions{}}
+		p := &party{identity: id, label: strings.TrimPrefix(where+": ", ": ") + label, beyond: map[string][]*subject.Permissions{}}
 		p.note(fact{kind: id.kind, text: "exists", key: "name " + id.name})
 		s.byID[id], s.parties = p, append(s.parties, p)
 	}

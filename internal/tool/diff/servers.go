@@ -15,27 +15,10 @@ import (
 var comparedKeys = strings.Fields(`allowed_connection_types stream service subject response tls verify verify_and_map
 	account_token_position`)
 
-// placeOf identifies a server by its file. If the file has several, as a compose file may, it adds the name, and for equal names the
-// workload.
-func (s *Side) placeOf(server *inventory.Server) string {
-	place, others := s.relative(server.At.File), []string(nil)
-	for _, other := range s.servers {
-		if other != server && other.At.File == server.At.File {
-			others = append(others, other.Name)
-		}
-	}
-	if others != nil {
-		place += " " + server.Name
-	}
-	if slices.Contains(others, server.Name) {
-		place += " " + server.Workload
-	}
-	return strings.TrimSpace(place)
-}
-
 func (s *Side) server(server *inventory.Server) {
-	file, top := s.placeOf(server), server.Conf.Root
-	p := s.party(identity{file: file, kind: "server"}, "server")
+	at := s.places[server]
+	top := server.Conf.Root
+	p := s.partyIn(at.shown, at.identity("server", "", ""), "server")
 	s.serverUnknowns(server)
 	p.doors(server)
 	for _, l := range server.Listeners {
@@ -48,11 +31,7 @@ func (s *Side) server(server *inventory.Server) {
 	p.payload(cmp.Or(top.Get("max_payload").Int(), -1))
 	p.limit("connections", top.Get("max_connections").Int() < 0)
 	p.setting("system_account", server.SystemKey)
-	for _, key := range []string{"http", "https", "http_port", "https_port", "prof_port"} {
-		if n := top.Get(key); n != nil {
-			p.grant("server", fmt.Sprint("opens ", key, " ", n.Value))
-		}
-	}
+	p.monitoring(top)
 	if top.Get("jetstream").Enabled() {
 		p.grant("jetstream", "runs JetStream")
 	}
@@ -61,11 +40,11 @@ func (s *Side) server(server *inventory.Server) {
 		blocks[natsconf.AccountName(n)] = n
 	}
 	for _, a := range server.Accounts {
-		account := s.party(identity{file: file, kind: "account", name: a.Label}, a.Name)
+		account := s.partyIn(at.shown, at.identity("account", a.Label, ""), a.Name)
 		account.account(a, nil)
 		account.otherKeys(blocks[a.Label], "")
 		if top.Get("authorization", "auth_callout") != nil {
-			s.party(identity{file: file, kind: "defaults", account: a.Label}, "defaults of "+a.Name).may(cmp.Or(a.Defaults, &inventory.Powers{}))
+			s.partyIn(at.shown, at.identity("defaults", "", a.Label), "defaults of "+a.Name).may(cmp.Or(a.Defaults, &inventory.Powers{}))
 		}
 		for _, n := range blocks[a.Label].Get("limits").Fields() {
 			account.limit(n.Name, n.Value == int64(0) && n.Name != "max_payload")
@@ -117,16 +96,61 @@ func (p *party) doors(server *inventory.Server) {
 	}
 }
 
-func (p *party) listener(l *inventory.Listener) {
-	port := "the " + l.Kind + " port"
-	host := l.Block.Get("host").Text()
-	if listen := l.Block.Get("listen"); listen != nil {
-		host = listen.Text()
-		if i := strings.LastIndex(host, ":"); i >= 0 {
-			host = host[:i]
+// hostOf returns the address on which a block listens, or "" for every address.
+func hostOf(block *natsconf.Node) string {
+	host := block.Get("host").Text()
+	if listen := block.Get("listen"); listen != nil {
+		host, _ = cutPort(listen.Text())
+	}
+	return oneAddress(host)
+}
+
+func cutPort(address string) (host, port string) {
+	if i := strings.LastIndex(address, ":"); i >= 0 {
+		return address[:i], address[i+1:]
+	}
+	return address, ""
+}
+
+func oneAddress(host string) string {
+	if slices.Contains([]string{"0.0.0.0", "::", "[::]"}, host) {
+		return ""
+	}
+	return host
+}
+
+// monitoring adds the ports of HTTP. The monitoring ports share one address, which is that of the client port unless they state one.
+func (p *party) monitoring(top *natsconf.Node) {
+	var stated []string
+	for _, key := range []string{"http", "https"} {
+		if host, port := cutPort(top.Get(key).Text()); port != "" {
+			stated = append(stated, oneAddress(cmp.Or(host, hostOf(top))))
 		}
 	}
-	if slices.Contains([]string{"", "0.0.0.0", "::", "[::]"}, host) {
+	for _, key := range []string{"http", "https", "http_port", "https_port", "prof_port"} {
+		n := top.Get(key)
+		if n == nil {
+			continue
+		}
+		hosts := stated
+		if hosts == nil || key == "prof_port" {
+			hosts = []string{hostOf(top)}
+		}
+		value := fmt.Sprint(n.Value)
+		_, port := cutPort(value)
+		for _, host := range hosts {
+			f := fact{kind: "server", text: "opens " + key + " " + value, key: strings.TrimSuffix(key, "_port") + " " + cmp.Or(port, value)}
+			if host != "" {
+				f.extent = token(host)
+			}
+			p.note(f)
+		}
+	}
+}
+
+func (p *party) listener(l *inventory.Listener) {
+	port := "the " + l.Kind + " port"
+	if host := hostOf(l.Block); host == "" {
 		p.note(fact{kind: "server", text: "opens " + port + " on every address", key: port})
 	} else {
 		p.note(fact{kind: "server", text: "opens " + port + " on " + host, key: port, extent: token(host)})

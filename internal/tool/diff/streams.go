@@ -24,12 +24,21 @@ func (p *party) holds(subjects []subject.Pattern) {
 
 // stream adds the configuration of a stream that was read from a file.
 func (s *Side) stream(of *inventory.Stream) {
-	for _, a := range of.Accounts {
-		s.party(identity{kind: "stream", name: of.Config.Name, account: a.ID()}, of.Name+" (account "+a.Label+")").fromFile(of)
+	file := s.relative(of.At.File)
+	byID := slice.Group(of.Accounts, (*inventory.Account).ID)
+	for _, account := range sorted.Keys(byID) {
+		id := identity{kind: "stream", name: of.Config.Name, account: account}
+		s.described(id, of.Name+" (account "+byID[account][0].Label+")", file, of.Resource, of.Place).fromFile(of)
 	}
 	if len(of.Accounts) == 0 {
-		s.party(identity{file: s.relative(of.At.File), kind: "stream", name: of.Config.Name}, of.Name).fromFile(of)
+		s.described(identity{file: file, kind: "stream", name: of.Config.Name}, of.Name, of.Resource, of.Place).fromFile(of)
 	}
+}
+
+// described returns a new party for one description of a stream or consumer.
+func (s *Side) described(id identity, label string, where ...string) *party {
+	id.namesake = s.addNamesake(fmt.Sprintf("%q", id), where...)
+	return s.party(id, label)
 }
 
 func (p *party) fromFile(of *inventory.Stream) {
@@ -44,7 +53,7 @@ func (p *party) fromFile(of *inventory.Stream) {
 // consumer adds a consumer that was read from a file.
 func (s *Side) consumer(c inventory.Consumer) {
 	name := c.Stream + "/" + c.Name
-	p := s.party(identity{kind: "consumer", name: name, account: c.Place}, "consumer "+name)
+	p := s.described(identity{kind: "consumer", name: name, account: c.Place}, "consumer "+name, s.relative(c.File), c.Resource)
 	for _, filter := range c.Filters {
 		p.note(fact{kind: "consumer", text: strings.TrimSuffix("consumer "+c.Name+" of "+filter+" to "+c.Deliver, " to "), key: "to " + c.Deliver,
 			extent: inventory.Pattern(filter)})

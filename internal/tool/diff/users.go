@@ -29,6 +29,8 @@ func (s *Side) estate(e *inventory.Estate) {
 	for _, c := range e.Consumers {
 		s.consumer(c)
 	}
+	s.labelNamesakes()
+	s.placeServers(e.Servers)
 	for _, server := range e.Servers {
 		s.server(server)
 	}
@@ -45,6 +47,7 @@ func (s *Side) estate(e *inventory.Estate) {
 		switch {
 		case u.JWT == nil && u.Server != nil: // this user is added together with its server's configuration
 		case u.JWT != nil && u.Account != nil && u.Account.JWT.IsClaimRevoked(u.JWT):
+		case e.AccountByKey != nil && u.May != nil && u.May.Unknown && inventory.SignerRemoved(u):
 		case u.JWT != nil && u.JWT.Expires != 0 && u.JWT.Expires < s.now.Unix():
 			expired = append(expired, u)
 		default:
@@ -63,9 +66,9 @@ func (s *Side) estate(e *inventory.Estate) {
 func (s *Side) identify(u *inventory.User) identity {
 	switch {
 	case u.Set != nil:
-		return identity{s.relative(u.At.File), "user", u.Name, u.Set.Space + "/" + u.Set.Account}
+		return identity{file: s.relative(u.At.File), kind: "user", name: u.Name, account: u.Set.Space + "/" + u.Set.Account}
 	case u.JWT == nil:
-		return identity{s.placeOf(u.Server), "user", u.Label, u.Login.Account}
+		return s.places[u.Server].identity("user", u.Label, u.Login.Account)
 	}
 	name := u.Label
 	if name == u.Tags[grantee.ProfileTag] { // all users of the profile have this name
@@ -76,7 +79,7 @@ func (s *Side) identify(u *inventory.User) identity {
 			}
 		}
 	}
-	return identity{"", "user", name, u.AccountKey()}
+	return identity{kind: "user", name: name, account: u.AccountKey()}
 }
 
 func (s *Side) user(u *inventory.User) {
@@ -88,7 +91,11 @@ func (s *Side) user(u *inventory.User) {
 	if u.Account != nil && account != natsconf.GlobalAccount {
 		label, account = label+" (account "+u.Account.Label+")", u.Account.Label
 	}
-	p := s.party(id, label)
+	where := id.file
+	if u.JWT == nil && u.Set == nil {
+		where = s.places[u.Server].shown
+	}
+	p := s.partyIn(where, id, label)
 	p.note(fact{kind: "account", text: "is in account " + account, key: id.account, usual: u.Account != nil})
 	switch {
 	case u.May == nil && u.JWT != nil: // the server refuses this user

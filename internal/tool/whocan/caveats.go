@@ -163,6 +163,10 @@ func otherLogins(s *input.Input) (notes []string) {
 				notes = append(notes, problem.Redact(server.Hide(server.At.File+": "+hit.Headline)))
 			}
 		}
+		if leaves := slice.Map(inventory.LeafUsers(server), func(u *inventory.User) string { return server.Hide(u.Name) }); len(leaves) > 0 {
+			notes = append(notes, problem.Redact(server.At.File+": leaf nodes may do everything in the account of their login: "+
+				textfmt.Some(leaves, folded)+"."))
+		}
 		if server.Conf.Root.Get("authorization", "auth_callout") != nil {
 			notes = append(notes, server.At.File+": the users that its auth callout admits are not known.")
 		}

@@ -37,7 +37,7 @@ func Names(u *inventory.User) []string {
 		return []string{u.JWT.Subject, u.Label}
 	}
 	names := []string{u.Label}
-	if id := u.Login.ID; id.Variable != "" && id.Name != "token" {
+	if id := u.Login.ID; id.Variable != "" && id.Text() == u.Label { // the label of a token or a leaf node's login is made up
 		names = []string{id.Variable, u.Label}
 	}
 	if u.Applied != nil {
@@ -52,7 +52,8 @@ func Read(e *inventory.Estate, now time.Time) (users []*User, lockedOut []string
 	faults := slices.Clone(e.Unread)
 	all := slice.Filter(e.Users, func(u *inventory.User) bool { return u.JWT != nil })
 	for _, s := range e.Servers {
-		faults, all = append(faults, unreadable(s)...), append(all, s.Users...)
+		faults = append(faults, unreadable(s)...)
+		all = slices.Concat(all, s.Users, inventory.LeafUsers(s))
 	}
 	if len(faults) > 0 {
 		return nil, nil, faults.Err()
@@ -62,7 +63,7 @@ func Read(e *inventory.Estate, now time.Time) (users []*User, lockedOut []string
 		refused[a] = a.JWT != nil && invalid(a.JWT, now)
 	}
 	for _, of := range all {
-		if of.May == nil || refused[of.Account] || of.Ended(now) {
+		if of.May == nil || refused[of.Account] || of.Ended(now) || inventory.SignerRemoved(of) {
 			lockedOut = append(lockedOut, of.Name)
 			continue
 		}

@@ -175,7 +175,7 @@ type User struct {
 
 	Role     bool            // it stands for the users that a role could have; see [Estate.Roles]
 	inherits bool            // its JWT has no permissions, so it has the defaults of its account
-	found    *contract.Terms // set only for a user that a policy has as found
+	found    *contract.Terms // set only for a user that a policy has as found, and by [LeafUsers]
 }
 
 // Maker is another implementation of a contract.

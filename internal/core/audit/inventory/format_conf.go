@@ -30,6 +30,7 @@ type loadedConf struct {
 	*natsconf.Config
 	name     string // the server's name in findings
 	workload string // see [Server.Workload]
+	resource string // see [Server.Resource]
 	named    bool
 
 	starts   string // the file that a compose file starts this server with
@@ -143,6 +144,7 @@ func finishConfs(r *reader) {
 		}
 		s := newServer(c.name, c.Config)
 		s.Workload = c.workload
+		s.Resource = c.resource
 		s.Unloaded = c.unloaded
 		for _, l := range s.Listeners {
 			l.Unknown = l.Unknown || c.partial

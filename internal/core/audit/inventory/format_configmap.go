@@ -31,7 +31,7 @@ func (d *deployment) readConfigMap(m *value) error {
 		if !isConf(f) {
 			continue
 		}
-		for _, p := range d.podsUsing(name, key) {
+		for _, p := range d.podsUsing(m, key) {
 			o := p.Options
 			o.Place = func(at problem.Pos) problem.Pos { return d.place(data.get(path.Base(at.File)), at) }
 			o.Read = readKeyOf(data)

@@ -74,6 +74,7 @@ func finishNACK(r *reader) {
 			continue
 		}
 		s.Place = nackPlaceOf(resource)
+		s.Resource = resourceName(resource)
 	}
 	streams := slice.Group(r.Streams, func(s *Stream) string { return s.Config.Name })
 	for _, resource := range slice.Filter(r.nack, func(v *value) bool { return v.get("kind").text() == "Consumer" }) {
@@ -98,7 +99,8 @@ func nackPlaceOf(resource *value) string {
 func nackConsumer(resource *value) Consumer {
 	spec := resource.get("spec")
 	c := Consumer{Stream: spec.get("streamName").text(), Name: spec.get("durableName").text(), Filters: texts(spec.get("filterSubjects")),
-		Deliver: spec.get("deliverSubject").text(), Settings: nackSettings(resource, jsmodel.Consumer), Place: nackPlaceOf(resource)}
+		Deliver: spec.get("deliverSubject").text(), Settings: nackSettings(resource, jsmodel.Consumer), Place: nackPlaceOf(resource),
+		File: resource.at.File, Resource: resourceName(resource)}
 	if len(c.Filters) == 0 {
 		c.Filters = []string{cmp.Or(spec.get("filterSubject").text(), ">")}
 	}

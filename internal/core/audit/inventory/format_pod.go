@@ -39,9 +39,13 @@ func podsOf(workload *value) (pods []*pod) {
 }
 
 // podsUsing returns the pods that are started with a key of a ConfigMap. If there are none, it returns one of which nothing is known.
-func (d *deployment) podsUsing(configMap, key string) []*pod {
+func (d *deployment) podsUsing(configMap *value, key string) []*pod {
+	name := configMap.get("metadata", "name").text()
+	namespace := namespaceOf(configMap)
 	pods := slice.Filter(d.pods, func(p *pod) bool {
-		return path.Base(p.Flags.Config) == key && slices.ContainsFunc(p.volumes, func(v *value) bool { return v.get("configMap", "name").text() == configMap })
+		elsewhere := namespace != "" && cmp.Or(namespaceOf(p.workload), namespace) != namespace
+		mounts := slices.ContainsFunc(p.volumes, func(v *value) bool { return v.get("configMap", "name").text() == name })
+		return path.Base(p.Flags.Config) == key && mounts && !elsewhere
 	})
 	if len(pods) == 0 {
 		return []*pod{{}}

@@ -23,6 +23,7 @@ type Stream struct {
 	Config   *StreamConfig
 	Settings map[string]any // as the server would store them, with any unknown keys
 	Place    string         // the account and domain that a NACK resource names
+	Resource string         // that resource, as NAMESPACE/NAME
 	// Accounts are those that may have the stream. The file does not say, so it is the account that its folder is named after,
 	// else every account that may have JetStream.
 	Accounts  []*Account
@@ -37,12 +38,13 @@ type StreamConfig server.StreamConfig
 
 // Consumer is a durable consumer that a NACK resource declares.
 type Consumer struct {
-	Stream, Name  string
-	Filters       []string
-	Deliver       string // "" for a pull consumer
-	Settings      map[string]any
-	UnknownFields []string
-	Place         string // see [Stream.Place]
+	Stream, Name   string
+	Filters        []string
+	Deliver        string // "" for a pull consumer
+	Settings       map[string]any
+	UnknownFields  []string
+	Place          string // see [Stream.Place]
+	File, Resource string
 }
 
 var streamKey = lazy.Regexp(`"(?:subjects|mirror|sources|retention|deliver_subject)"\s*:`)

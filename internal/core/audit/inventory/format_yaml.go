@@ -86,7 +86,11 @@ func readYAML(r *reader, f *file) error {
 		}
 	}
 	for _, object := range objects {
+		before := len(d.servers)
 		err = cmp.Or(err, d.read(object))
+		for i := before; i < len(d.servers); i++ {
+			d.servers[i].resource = resourceName(object)
+		}
 	}
 	for _, p := range slice.Filter(d.pods, func(p *pod) bool { return !p.read }) {
 		err = cmp.Or(err, d.readPod(p))
@@ -109,6 +113,12 @@ func readYAML(r *reader, f *file) error {
 	r.noteApplied(f.name, f.text)
 	r.confs.loaded, r.nack, r.Files[f.name] = append(r.confs.loaded, d.servers...), append(r.nack, d.nack...), true
 	return nil
+}
+
+func namespaceOf(object *value) string { return object.get("metadata", "namespace").text() }
+
+func resourceName(object *value) string {
+	return strings.Trim(namespaceOf(object)+"/"+object.get("metadata", "name").text(), "/")
 }
 
 // read reads one document or object.

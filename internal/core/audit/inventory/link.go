@@ -109,6 +109,14 @@ func (u *User) SignedByAccount() bool {
 	return u.Account != nil && (u.JWT.Issuer == u.Account.JWT.Subject || u.Account.JWT.SigningKeys.Contains(u.JWT.Issuer))
 }
 
+// SignerRemoved reports whether the account of a user JWT is known, and none of its current JWTs has the key that signed the user.
+func SignerRemoved(u *User) bool {
+	if u.JWT == nil || u.Account == nil || u.SignedByAccount() {
+		return false
+	}
+	return !slices.ContainsFunc(u.Account.SameSecond, func(a *Account) bool { return a.JWT.SigningKeys.Contains(u.JWT.Issuer) })
+}
+
 func unset(p jwt.Permissions) bool { return p.Pub.Empty() && p.Sub.Empty() && p.Resp == nil }
 
 // effectivePowers returns the user's powers, with the flags that depend on its account, servers and connection types.

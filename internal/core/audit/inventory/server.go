@@ -15,6 +15,7 @@ import (
 type Server struct {
 	Origin                // Name is "server", and Origin.Server is the server itself
 	Workload  string      // the workload that mounts its ConfigMap, or ""; several can run different servers from one text
+	Resource  string      // the Kubernetes resource that has its configuration, as NAMESPACE/NAME, or ""
 	Accounts  []*Account  // the accounts that the configuration defines; also in Estate.Accounts
 	Users     []*User     // also in Estate.Users, unless an unset variable hides their permissions (May is nil)
 	Listeners []*Listener // the open ports; the client port comes first

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/accounthash"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -147,6 +148,27 @@ func (s *Server) readUsers() {
 		}
 		add(name, l.Logins[0]).May = NewPowers(jwt.Permissions{})
 	}
+}
+
+// LeafUsers returns the logins of the leaf node port. They are not among the users of the server, since they cannot have permissions. Each
+// has a name such as leafnodes/NAME, because a client's login may have the same.
+func LeafUsers(s *Server) (users []*User) {
+	port := s.Listener("leafnodes")
+	if port == nil || s.OperatorMode {
+		return nil
+	}
+	for _, login := range slice.Filter(port.Logins, func(l Login) bool { return l.ID.Name != "token" }) { // the server refuses a token
+		name := "leafnodes/" + cmp.Or(login.ID.Variable, login.ID.Text())
+		terms := &contract.Terms{ConnectionTypes: []string{jwt.ConnectionTypeLeafnode}, ProxyRequired: login.NeedsProxy(),
+			NoPassword: login.LacksPassword() && (login.Shared || !port.MapsUsers)}
+		u := &User{Origin: Origin{Name: name, At: login.ID.At, Server: s}, Label: name, Login: login, Types: terms.ConnectionTypes,
+			May: NewPowers(jwt.Permissions{}), found: terms}
+		u.Account = slice.Find(s.Accounts, func(a *Account) bool { return a.Label == login.Account })
+		if u.Account != nil {
+			users = append(users, u)
+		}
+	}
+	return users
 }
 
 // confPowers returns the permissions of a configured user and the position of each entry. It returns nil if an unset variable could

@@ -102,6 +102,23 @@ func (m *Map) AddStreams(streams []*Stream) {
 			m.doubt(s.Place)
 		}
 	}
+	for _, s := range streams {
+		if first := m.Streams[s.Place]; first != s {
+			first.widen(s)
+		}
+	}
+}
+
+// widen adds what another description of the stream allows.
+func (s *Stream) widen(other *Stream) {
+	c := *s.Config
+	c.Subjects = slice.AppendNew(slices.Clip(c.Subjects), other.Config.Subjects...)
+	c.Sources = slices.Concat(c.Sources, other.Config.Sources)
+	c.Mirror = cmp.Or(other.Config.Mirror, c.Mirror)
+	c.NoAck = c.NoAck && other.Config.NoAck
+	c.AllowRollup = c.AllowRollup || other.Config.AllowRollup
+	c.AllowMsgSchedules = c.AllowMsgSchedules || other.Config.AllowMsgSchedules
+	s.Config = &c
 }
 
 // transform reads a subject transform, in which an empty source means every subject and an empty destination renames nothing.
