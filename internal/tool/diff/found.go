@@ -3,8 +3,10 @@ package diff
 import (
 	"math"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/found"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
@@ -30,19 +32,33 @@ func (s *Side) isTarget() bool { return s.files != nil && (len(s.Files) > 0 || l
 // like stay in the target, so the policy says nothing about them.
 func byLogin(old, next *Side) (*Side, *Side) {
 	if c := next.describes(); c != nil && old.isTarget() {
-		return old.usersFor(c).withOpenServers(), next.usersOf(c)
+		return old.usersFor(c), next.usersOf(c)
 	}
 	if c := old.describes(); c != nil && next.isTarget() {
-		return old.usersOf(c), next.usersFor(c).withOpenServers()
+		listed := old.usersOf(c)
+		return listed, next.usersFor(c).withOpenedPorts(c, listed)
 	}
 	return old, next
 }
 
-// withOpenServers adds the servers that have no login at all. Removing the last user opens a server to everybody.
-func (s *Side) withOpenServers() *Side {
+// withOpenedPorts adds the ports that may have opened because a login of the policy is gone. Without its last login, a port admits
+// everybody, or the logins of the client port. A policy does not say which ports were open before.
+func (s *Side) withOpenedPorts(c *contract.Contract, listed *Side) *Side {
+	gone := slice.Filter(listed.parties, func(p *party) bool { return s.byID[p.identity] == nil })
+	leafGone := slices.ContainsFunc(contract.AsFound(c), func(f contract.Found) bool {
+		return strings.HasPrefix(f.Login, inventory.LeafPrefix) && slices.ContainsFunc(gone, func(p *party) bool { return p.name == f.Name })
+	})
 	for _, server := range s.servers {
-		if len(server.Users) == 0 && !server.OperatorMode {
-			s.party(identity{kind: "server", name: server.At.File}, "a server without users").doors(server)
+		var opened party
+		if len(gone) > 0 {
+			opened.findings(server, "A060")
+		}
+		if port := server.Listener("leafnodes"); leafGone && port != nil && len(port.Logins) == 0 {
+			opened.grant("server", "the leafnodes port accepts the logins of the client port")
+		}
+		if opened.facts != nil {
+			p := s.party(identity{kind: "server", name: server.At.File}, "a port without logins")
+			p.facts = append(p.facts, opened.facts...)
 		}
 	}
 	return s

@@ -2,10 +2,10 @@ package diff
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 )
 
@@ -20,21 +20,34 @@ type namesake struct {
 func (s *Side) addNamesake(group string, parts ...string) namesake {
 	described := strings.Join(slice.Filter(parts, func(part string) bool { return part != "" }), " ")
 	which := described
-	for n := 2; slices.Contains(s.namesakes[group], which); n++ {
+	for n := 2; s.namesakes[group][which]; n++ {
 		which = fmt.Sprintf("%s #%d", described, n)
 	}
-	s.namesakes[group] = append(s.namesakes[group], which)
+	if s.namesakes[group] == nil {
+		s.namesakes[group] = map[string]bool{}
+	}
+	s.namesakes[group][which] = true
 	return namesake{group, which}
 }
 
-// counterpart returns the party of another side that stands for the same thing, or nil. A thing without namesakes may move or be renamed.
+// counterpart returns the party of another side that stands for the same thing, or nil. One member of a group may have moved or been
+// renamed.
 func (s *Side) counterpart(p *party, other *Side) *party {
 	id := p.identity
-	theirs := other.namesakes[id.group]
-	if len(s.namesakes[id.group]) == 1 && len(theirs) == 1 {
-		id.which = theirs[0]
+	if id.group == "" || other.namesakes[id.group][id.which] {
+		return other.byID[id]
 	}
+	gone := other.onlyHere(id.group, s)
+	if len(gone) != 1 || len(s.onlyHere(id.group, other)) != 1 {
+		return nil
+	}
+	id.which = gone[0]
 	return other.byID[id]
+}
+
+// onlyHere returns the members of a group that another side lacks.
+func (s *Side) onlyHere(group string, other *Side) []string {
+	return slice.Filter(sorted.Keys(s.namesakes[group]), func(which string) bool { return !other.namesakes[group][which] })
 }
 
 // place is where a server stands in a side.

@@ -37,7 +37,7 @@ type Side struct {
 	files     *inventory.Estate   // nil if the side is one policy or contract
 	servers   []*inventory.Server
 	places    map[*inventory.Server]place
-	namesakes map[string][]string // the members of each group
+	namesakes map[string]map[string]bool // the members of each group
 	flows     *travel.Map
 	accounts  map[string]string      // names by id
 	skipped   map[string]skippedFile // by relative name
@@ -46,7 +46,7 @@ type Side struct {
 func newSide(now time.Time) *Side {
 	return &Side{now: now, byID: map[identity]*party{}, profiles: map[string]*profile{}, flows: travel.New(),
 		accounts: map[string]string{}, skipped: map[string]skippedFile{}, versions: map[string]*Version{}, placings: map[string]placing{},
-		places: map[*inventory.Server]place{}, namesakes: map[string][]string{}}
+		places: map[*inventory.Server]place{}, namesakes: map[string]map[string]bool{}}
 }
 
 // Read reads a file, a directory or the name of an embedded contract. now decides which credentials have expired.

@@ -81,17 +81,19 @@ func (s *Side) serverUnknowns(server *inventory.Server) {
 
 // doors adds the audit's findings about access without credentials: an open server, an open peer port, a user without a password.
 func (p *party) doors(server *inventory.Server) {
-	for _, check := range checks.All {
-		if slices.Contains([]string{"A060", "A064", "A090"}, check.Code) {
-			for _, hit := range check.Server(&checks.Context{}, server) {
-				text := strings.TrimPrefix(hit.Subject+": ", ": ") + hit.Says + " (" + check.Code + ")"
-				p.note(fact{kind: "server", text: text, key: check.Code + hit.Subject, extent: token(hit.Says)})
-			}
-		}
-	}
+	p.findings(server, "A060", "A064", "A090")
 	for _, u := range server.Users {
 		if u.NameSuffices() && u.Anonymous() { // A090 leaves it out, although its name also logs in at the other ports
 			p.note(fact{kind: "server", text: u.Name + ": has no password", key: "A090" + u.Name, quiet: inventory.IsNoAuthUser(u)})
+		}
+	}
+}
+
+func (p *party) findings(server *inventory.Server, codes ...string) {
+	for _, code := range codes {
+		for _, hit := range checks.Lookup(code).Server(&checks.Context{}, server) {
+			text := strings.TrimPrefix(hit.Subject+": ", ": ") + hit.Says + " (" + code + ")"
+			p.note(fact{kind: "server", text: text, key: code + hit.Subject, extent: token(hit.Says)})
 		}
 	}
 }

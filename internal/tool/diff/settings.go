@@ -97,12 +97,13 @@ func (p *party) logins(block *natsconf.Node, name, list string) {
 
 // entries adds a list in which each entry lets somebody in or connects somewhere. Only the denies of a leaf node's remote are printed.
 func (p *party) entries(list *natsconf.Node, name string) {
+	isDeny := func(field *natsconf.Node) bool { return field.Name == "deny_exports" || field.Name == "deny_imports" }
+	hasDenies := slices.ContainsFunc(list.Items(), func(n *natsconf.Node) bool { return slices.ContainsFunc(n.Children, isDeny) })
 	for _, n := range list.Items() {
-		isDeny := func(field *natsconf.Node) bool { return field.Name == "deny_exports" || field.Name == "deny_imports" }
 		entry := *n
 		entry.Children = slices.DeleteFunc(slices.Clone(n.Children), isDeny)
 		key := name + plain(&entry)
-		if slices.Contains(p.states, key) { // the denies of two such entries do not add up
+		if hasDenies && slices.Contains(p.states, key) { // the denies of two such entries do not add up
 			p.setting(name, plain(list))
 		}
 		p.states = append(p.states, key)

@@ -110,7 +110,7 @@ func (p *party) settings(kind string, table jsmodel.Settings, config map[string]
 // startOf ranks a sequence number or a time at which delivery starts.
 func startOf(value any) (start int64, ok bool) {
 	if at, err := time.Parse(time.RFC3339, fmt.Sprint(value)); err == nil {
-		return max(0, at.Unix()), true
+		return int64(max(0, at.Sub(time.Unix(0, 0)))), true
 	}
 	return jsmodel.Number(value)
 }

@@ -24,9 +24,8 @@ func (p *wayFinder) overhears(t *target) {
 		}
 	}
 	for g := range p.May.Allows(subject.Sub) {
-		const inboxes = subject.Inbox + ".*.*"
 		switch {
-		case p.receives(t, g, inboxes) && subject.Covers(p.May.Admits(g), inboxes):
+		case p.receives(t, g, sharedReplies) && subject.Covers(p.May.Admits(g), sharedReplies):
 			p.add(viaInbox, "overhear what readers receive on _INBOX.>", g, "")
 		case p.overhearsPush(t, g):
 			p.add(viaInbox, "receive what a push consumer delivers, although its deliver subject is denied", g, "")
@@ -86,11 +85,11 @@ func (x *search) findDeliveries() {
 		}
 	}
 	for _, at := range x.flows.Places() {
-		config := x.flows.Streams[at].Config
-		if config.Mirror != nil {
-			add(at, config.Mirror, jsmodel.MirrorDeliveries)
+		stream := x.flows.Streams[at]
+		for _, mirror := range stream.Mirrors {
+			add(at, mirror, jsmodel.MirrorDeliveries)
 		}
-		for _, source := range config.Sources {
+		for _, source := range stream.Config.Sources {
 			if source != nil {
 				add(at, source, jsmodel.SourceDeliveries)
 			}

@@ -84,6 +84,7 @@ type target struct {
 	homes    []string                          // the accounts that may have the store
 	copies   []*target                         // other declared streams that hold some of its messages
 	names    []subject.Pattern                 // the subjects that its messages have anywhere
+	readers  map[*inbox][]reader               // see readersAt; filled on use
 	near     map[string]bool                   // the accounts that its messages pass
 	upstream map[origin][]*subject.Permissions // where they come from; the subscribe lists have their subjects there
 }

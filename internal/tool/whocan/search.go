@@ -30,12 +30,12 @@ type search struct {
 	plain    map[string]bool   // accounts that cannot have streams
 	remote   map[string]bool   // see [remoteStreams]
 
-	stored     []subject.Pattern                   // the subjects on which a message reaches some stream; filled on first use
-	inboxes    map[string]*subject.Table[listener] // see overheard; filled on first use
-	deliveries map[travel.Place][]subject.Pattern  // see findDeliveries
-	taps       []tap                               // see inboxStores; filled on first use
-	jetStream  bool                                // some server may run JetStream
-	noDeputies bool                                // ignore messages that a user can make the server publish
+	stored     []subject.Pattern                  // the subjects on which a message reaches some stream; filled on first use
+	inboxes    map[string]*subject.Table[*inbox]  // see inboxesAt; filled on first use
+	deliveries map[travel.Place][]subject.Pattern // see findDeliveries
+	taps       []tap                              // see inboxStores; filled on first use
+	jetStream  bool                               // some server may run JetStream
+	noDeputies bool                               // ignore messages that a user can make the server publish
 }
 
 func newSearch(s *input.Input, q Question) (x *search, err error) {
@@ -190,7 +190,7 @@ func (x *search) waysOf(u *input.User, views []travel.View) (ways []Way) {
 		} else {
 			x.reading(p, streams)
 		}
-		x.actsForAccounts(p)
+		x.actsForAccounts(p, x.target)
 		for _, w := range p.ways {
 			if x.target.stream != "" && x.remote[v.Account] && jsmodel.Root(w.grant.Pattern) == subject.API && x.holds(x.target, v.Account) {
 				w.Kind, w.How = viaServer, "reach it only if a server outside these files has JetStream"
@@ -229,19 +229,16 @@ func (x *search) reading(p *wayFinder, streams bool) {
 		p.subjects(viaSubscription, "see new messages as they are published", subject.Sub, t.parts)
 	}
 	x.schedules(p)
-	x.overhearsOwnInboxes(p)
-	x.overhearsServers(p)
-	if !api {
-		return
-	}
 	for _, other := range t.copies {
-		if other.account == p.Account {
+		if api && other.account == p.Account {
 			p.reads(viaStream, other)
 			p.overhears(other)
 			x.overhearsCopies(p, other)
 		}
 	}
-	if t.near[p.Account] || x.holds(t, p.Account) {
+	x.overhearsReaders(p)
+	x.overhearsServers(p)
+	if api && (t.near[p.Account] || x.holds(t, p.Account)) {
 		p.requests(viaConfig, "configure a stream that copies it", jsmodel.Configures, "*")
 		if p.ways == nil && t.stream != "" {
 			for _, stored := range append([]*target{t}, t.copies...) {

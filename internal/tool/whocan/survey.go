@@ -23,6 +23,8 @@ type Survey struct {
 	partial []string
 	search  *search
 	areas   map[string]*area // keyed by account id
+
+	arriving map[*inbox][]int // see arrivingAt
 }
 
 // Person is a user with all its credentials, or a profile for which no user is listed.
@@ -35,7 +37,8 @@ type Person struct {
 
 // NewSurvey lists each [Person] in the input.
 func NewSurvey(s *input.Input) *Survey {
-	v := &Survey{partial: partial(s), OtherLogins: otherLogins(s), search: searchOf(s, Question{}), areas: map[string]*area{}}
+	v := &Survey{partial: partial(s), OtherLogins: otherLogins(s), search: searchOf(s, Question{}), areas: map[string]*area{},
+		arriving: map[*inbox][]int{}}
 	v.search.noDeputies = true
 	v.OtherLogins = append(v.OtherLogins, unknownKeys(s, func(string) bool { return true })...)
 	if roles := slice.Map(s.Roles(), func(u *input.User) string { return u.Name }); len(roles) > 0 {

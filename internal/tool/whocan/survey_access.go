@@ -146,8 +146,8 @@ func (v *Survey) candidates(in presence) (found []int) {
 		found = slices.Clone(a.near)
 	}
 	for g := range may.Allows(subject.Sub) {
-		for _, l := range v.search.overheard(in.user, in.view, g) {
-			found = append(found, v.readBy(l.user)...)
+		for _, box := range v.search.overheard(in.user, in.view, g) {
+			found = append(found, v.arrivingAt(box)...)
 		}
 		for at, delivered := range v.search.deliveries {
 			if at.Account == a.id && subject.AnyOverlap(delivered, []subject.Pattern{g.Wide()}) {
@@ -159,14 +159,28 @@ func (v *Survey) candidates(in presence) (found []int) {
 	return append(found, v.named(a, may)...)
 }
 
-// readBy returns the things that may arrive in the inbox of a user.
-func (v *Survey) readBy(u *input.User) (found []int) {
-	for _, in := range v.search.views(u) {
-		if a := v.areas[in.Account]; a != nil && in.Stream == "" {
-			found = slices.Concat(found, v.named(a, in.May), a.near, sorted.Values(a.byStream))
+// arrivingAt returns the things that may arrive in an inbox.
+func (v *Survey) arrivingAt(box *inbox) []int {
+	if found, known := v.arriving[box]; known {
+		return found
+	}
+	var found []int
+	seen := map[*area]bool{}
+	for _, u := range box.users {
+		for _, in := range v.search.views(u) {
+			a := v.areas[in.Account]
+			if a == nil || in.Stream != "" {
+				continue
+			}
+			found = append(found, v.named(a, in.May)...)
+			if !seen[a] {
+				seen[a] = true
+				found = slices.Concat(found, a.near, sorted.Values(a.byStream))
+			}
 		}
 	}
-	return sorted.Set(found)
+	v.arriving[box] = sorted.Set(found)
+	return v.arriving[box]
 }
 
 // named returns the things that some entry names.

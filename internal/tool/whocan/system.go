@@ -23,11 +23,10 @@ func (p *wayFinder) ofSystem() bool {
 
 // actsForAccounts adds the ways of a system user, whose requests to the API act on any account that they name
 // (docs/broker-facts.md#a-system-user-can-use-the-api-of-every-account).
-func (x *search) actsForAccounts(p *wayFinder) {
+func (x *search) actsForAccounts(p *wayFinder, t *target) {
 	if !x.jetStream || !p.ofSystem() {
 		return
 	}
-	t := x.target
 	hasStreams := func(id string) bool { return !x.plain[id] }
 	if !slices.ContainsFunc(sorted.Keys(t.near), hasStreams) && !slices.ContainsFunc(t.homes, hasStreams) {
 		return

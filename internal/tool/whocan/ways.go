@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/nats-io/nats-server/v2/server"
+
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
@@ -168,17 +170,16 @@ func (p *wayFinder) reads(kind string, t *target) {
 			}
 		}
 	}
-	p.readsAsOrigin(t)
+	if s := p.streams[travel.Place{Account: p.Account, Stream: t.stream}]; s != nil {
+		for _, origin := range s.Mirrors {
+			p.readsAsOrigin(t, origin)
+		}
+	}
 }
 
 // readsAsOrigin adds the direct gets that a mirror answers in place of its origin. That gives more than the origin would only if the
 // mirror renames subjects, or is in another account.
-func (p *wayFinder) readsAsOrigin(t *target) {
-	s := p.streams[travel.Place{Account: p.Account, Stream: t.stream}]
-	if s == nil || s.Config.Mirror == nil {
-		return
-	}
-	origin := s.Config.Mirror
+func (p *wayFinder) readsAsOrigin(t *target, origin *server.StreamSource) {
 	if len(origin.SubjectTransforms) == 0 && origin.External == nil {
 		return
 	}

@@ -150,15 +150,17 @@ func (s *Server) readUsers() {
 	}
 }
 
-// LeafUsers returns the logins of the leaf node port. They are not among the users of the server, since they cannot have permissions. Each
-// has a name such as leafnodes/NAME, because a client's login may have the same.
+// LeafPrefix precedes the name of a leaf node's login, because a client's login may have the same name.
+const LeafPrefix = "leafnodes/"
+
+// LeafUsers returns the logins of the leaf node port. They are not among the users of the server, since they cannot have permissions.
 func LeafUsers(s *Server) (users []*User) {
 	port := s.Listener("leafnodes")
 	if port == nil || s.OperatorMode {
 		return nil
 	}
 	for _, login := range slice.Filter(port.Logins, func(l Login) bool { return l.ID.Name != "token" }) { // the server refuses a token
-		name := "leafnodes/" + cmp.Or(login.ID.Variable, login.ID.Text())
+		name := LeafPrefix + cmp.Or(login.ID.Variable, login.ID.Text())
 		terms := &contract.Terms{ConnectionTypes: []string{jwt.ConnectionTypeLeafnode}, ProxyRequired: login.NeedsProxy(),
 			NoPassword: login.LacksPassword() && (login.Shared || !port.MapsUsers)}
 		u := &User{Origin: Origin{Name: name, At: login.ID.At, Server: s}, Label: name, Login: login, Types: terms.ConnectionTypes,

@@ -21,6 +21,7 @@ type Stream struct {
 	// Unsure is set if the stream may hold subjects that no file names: it is not managed, or it copies a stream that is in no file.
 	Unsure    bool
 	Consumers []inventory.Consumer
+	Mirrors   []*server.StreamSource // the mirror of each description; set by [Map.AddStreams]
 }
 
 // OfContract returns the Map of a contract alone: its exports, and each store in the account that the contract names.
@@ -50,7 +51,7 @@ func StoresOf(stores *deputy.Stores, homes func(*deputy.Store) []string) (stream
 		}
 		for _, account := range homes(s) {
 			unsure := len(c.Subjects) == 0 && (s.Unmanaged || c.Sources == nil && c.Mirror == nil)
-			streams = append(streams, &Stream{Place{Account: account, Stream: s.Stream}, c, unsure, nil})
+			streams = append(streams, &Stream{Place: Place{Account: account, Stream: s.Stream}, Config: c, Unsure: unsure})
 		}
 	}
 	return streams
@@ -103,8 +104,12 @@ func (m *Map) AddStreams(streams []*Stream) {
 		}
 	}
 	for _, s := range streams {
-		if first := m.Streams[s.Place]; first != s {
+		first := m.Streams[s.Place]
+		if first != s {
 			first.widen(s)
+		}
+		if s.Config.Mirror != nil {
+			first.Mirrors = append(first.Mirrors, s.Config.Mirror)
 		}
 	}
 }
@@ -114,7 +119,6 @@ func (s *Stream) widen(other *Stream) {
 	c := *s.Config
 	c.Subjects = slice.AppendNew(slices.Clip(c.Subjects), other.Config.Subjects...)
 	c.Sources = slices.Concat(c.Sources, other.Config.Sources)
-	c.Mirror = cmp.Or(other.Config.Mirror, c.Mirror)
 	c.NoAck = c.NoAck && other.Config.NoAck
 	c.AllowRollup = c.AllowRollup || other.Config.AllowRollup
 	c.AllowMsgSchedules = c.AllowMsgSchedules || other.Config.AllowMsgSchedules

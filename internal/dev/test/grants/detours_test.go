@@ -173,6 +173,13 @@ func (g *generator) systemListenersAreListed(t *testing.T, domain string) {
 	g.listenersAreListed(t, domain, "_INBOX_clerk.>", exact)
 }
 
+// wideListenersAreListed has users listen to everything but the stored subjects and the shared inbox.
+func (g *generator) wideListenersAreListed(t *testing.T, domain string) {
+	exact := newUser("exact", ">")
+	exact.sub.Deny = []string{"orders.>", "deliver.>", "$JS.>", "_INBOX.>"}
+	g.listenersAreListed(t, domain, "_INBOX_clerk.>", exact)
+}
+
 func (g *generator) listenersAreListed(t *testing.T, domain, grants string, exact user) {
 	clerk, prefix := newClerk(grants)
 	users := g.variants(exact)

@@ -74,6 +74,7 @@ func TestReadersOfTheServerAreListed(t *testing.T) {
 		compareWithServer(t, domain, append(users, g.clients()...), ways...)
 		t.Run("schedule", func(t *testing.T) { g.schedulersAreListed(t, domain) })
 		t.Run("system account", func(t *testing.T) { g.systemListenersAreListed(t, domain) })
+		t.Run("wide listener", func(t *testing.T) { g.wideListenersAreListed(t, domain) })
 		if domain != "" && !tier.Long {
 			return
 		}
