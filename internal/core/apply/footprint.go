@@ -28,6 +28,7 @@ type footprint struct {
 	listers                []claim // the readers with a filter that may also list those consumers
 	streams, captures      []claim // of the stores that the policy manages
 	stored                 []claim // the subjects of all its stores
+	rollups, keyWriters    []claim // the managed stores that allow rollups; the profiles that may write only some keys of a bucket
 }
 
 func footprintOf(p Placed) (f footprint, err error) {
@@ -56,6 +57,9 @@ func footprintOf(p Placed) (f footprint, err error) {
 			if listens && !row.Deny && row.Op.Subject.Source != inbox {
 				add(&f.subscriptions, profile.Name, account, row.Op.Subject.Source)
 			}
+			if s := all.byID[row.Op.Resource]; s != nil && writesSomeKeys(row) {
+				add(&f.keyWriters, profile.Name, s.account, s.stream)
+			}
 		}
 	}
 	for _, d := range Consumers(c) {
@@ -78,11 +82,19 @@ func footprintOf(p Placed) (f footprint, err error) {
 			continue
 		}
 		add(&f.streams, s.stream, s.account, s.stream)
+		if s.Config["allow_rollup_hdrs"] == true {
+			add(&f.rollups, s.stream, s.account, s.stream)
+		}
 		for _, captured := range s.captures {
 			add(&f.captures, s.stream, s.account, string(captured))
 		}
 	}
 	return f, nil
+}
+
+func writesSomeKeys(row *contract.Row) bool {
+	puts := row.Op.Kind == contract.OpKV && slices.Contains(row.Op.Verbs, "put") && !row.Deny
+	return puts && row.Op.Key != nil && row.Op.Key.Source != ">"
 }
 
 // listsConsumers reports whether the profile of a consumer can ask for the names of the others on its stream.

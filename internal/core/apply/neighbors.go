@@ -79,7 +79,7 @@ func (f footprint) clashes(other footprint) map[Item]bool {
 	return found
 }
 
-// reaches describes how one policy gets the messages of another. ours and theirs follow the names in each.
+// reaches describes how one policy gets or removes the messages of another. ours and theirs follow the names in each.
 func (f footprint) reaches(other footprint, ours, theirs string) (texts []string) {
 	add := func(format string, args ...any) { texts = append(texts, fmt.Sprintf(format, args...)) }
 	for a, b := range meeting(f.subscriptions, other.inboxes) {
@@ -93,6 +93,9 @@ func (f footprint) reaches(other footprint, ours, theirs string) (texts []string
 	}
 	for a, b := range meeting(f.listers, other.readers) {
 		add("profile %s can get around its filter by listing the consumers of profile %s: move inspect to another profile", a.by+ours, b.by+theirs)
+	}
+	for a, b := range meeting(f.keyWriters, other.rollups) {
+		add("profile %s may write only some keys, but can empty %s with a rollup header: state allow_rollup_hdrs: false in that bucket", a.by+ours, b.by+theirs)
 	}
 	return texts
 }
