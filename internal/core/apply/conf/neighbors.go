@@ -3,6 +3,7 @@ package conf
 import (
 	"encoding/json"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -19,11 +20,16 @@ import (
 // planNeighbors compares the policy with the others in the configuration.
 func (r *rollout) planNeighbors() error {
 	var logins []string
-	others, err := r.state.Neighbors(r.plan, []string{r.Home()}, func(s target.State, _ *contract.Contract) (map[string]string, error) {
-		mark := fmt.Sprintf(endMark, s.Policy)
-		if !slices.ContainsFunc(sorted.Values(r.conf.texts), func(text string) bool { return strings.Contains(text, mark) }) {
+	marked := r.markedPolicies()
+	homes := []string{r.Home()}
+	if real, err := filepath.EvalSymlinks(r.Path); err == nil { // another team may name the file without the link
+		homes = slice.AppendNew(homes, Target{Path: real}.Home())
+	}
+	others, err := r.state.Neighbors(r.plan, homes, func(s target.State, _ *contract.Contract) (map[string]string, error) {
+		if !marked[s.Policy] {
 			return nil, nil // it is in another configuration of the folder
 		}
+		delete(marked, s.Policy)
 		var rec record
 		data, err := s.Read(recordFile)
 		if err != nil || json.Unmarshal(data, &rec) != nil || !rec.valid() {
@@ -35,10 +41,26 @@ func (r *rollout) planNeighbors() error {
 	if err != nil {
 		return err
 	}
+	for _, name := range sorted.Keys(marked) {
+		r.plan.Warn(apply.Note, apply.KindPolicy, r.Policy.Name, "it was not checked against policy "+name+", whose records are not in "+show.Path(r.Home()))
+	}
 	r.noteOverhearers(sorted.Set(logins))
 	clashes, err := apply.Clashes(apply.Placed{Policy: r.old, Accounts: r.rec.Accounts}, apply.Placed{Policy: r.Policy, Accounts: r.accounts}, others)
 	r.items = append(r.items, clashes...)
 	return err
+}
+
+// markedPolicies returns the other policies that have a section in the configuration.
+func (r *rollout) markedPolicies() map[string]bool {
+	names := map[string]bool{}
+	for _, text := range r.conf.texts {
+		for line := range strings.Lines(text) {
+			if m := markLine.FindStringSubmatch(line); m != nil && m[3] != r.Policy.Name {
+				names[m[3]] = true
+			}
+		}
+	}
+	return names
 }
 
 // noteOverhearers names the logins that have the inbox of a profile, and of which there is no record here. compared has the ids of the
