@@ -199,10 +199,28 @@ func (x *search) waysOf(u *input.User, views []travel.View) (ways []Way) {
 			ways = append(ways, w)
 		}
 	}
+	if len(ways) == 0 && x.writes() && !x.noDeputies {
+		ways = x.pastMappings(u)
+	}
 	slices.SortStableFunc(ways, compareWays)
 	if len(ways) > 0 && ways[0].Kind == viaGrant { // keep only the indirect ways that add to the grants
 		best := ways[0]
 		ways = slices.DeleteFunc(ways, func(w Way) bool { return w.Kind != viaGrant && best.Only == "" && w.Account == best.Account })
+	}
+	return ways
+}
+
+// pastMappings returns the ways to write on a subject that the user's account maps to another.
+func (x *search) pastMappings(u *input.User) (ways []Way) {
+	for _, v := range x.flows.PastMappings(u.AccountID, usable(u)) {
+		p := &wayFinder{View: v, user: u, streams: x.flows.Streams}
+		x.writing(p, x.hasStreams(u, v))
+		for _, w := range p.ways {
+			w.Kind = viaUnmapped
+			w.How = "get past the mapping with the first messages of a connection"
+			w.Account = cmp.Or(x.names[v.Account], v.Account)
+			ways = append(ways, w)
+		}
 	}
 	return ways
 }

@@ -36,11 +36,12 @@ const (
 	viaReply        = "redirected reply"
 	viaInbox        = "shared inbox"
 	viaSystem       = "system account"
+	viaUnmapped     = "skipped mapping"
 )
 
 // strongest lists the kinds of [Way], from the most direct to the least.
 var strongest = []string{viaGrant, viaImport, viaMapping, viaLeaf, viaStream, viaSubscription, viaPassing, viaConfig, viaRollup, viaSchedule,
-	viaConsumer, viaResponse, viaDeliver, viaReply, viaSystem, viaInbox, viaServer}
+	viaConsumer, viaResponse, viaDeliver, viaReply, viaUnmapped, viaSystem, viaInbox, viaServer}
 
 // Values of Way.How and Way.Only that a [Survey] matches on.
 const (

@@ -69,9 +69,16 @@ func (u *User) Ended(now time.Time) bool {
 	return u.JWT.Expires != 0 && u.JWT.Expires < now.Unix() || u.Account != nil && u.Account.JWT.IsClaimRevoked(u.JWT)
 }
 
-// NeedsProxy reports whether only a trusted proxy may present the login. The setting of an authorization block does not apply to its list
-// of users.
-func (l Login) NeedsProxy() bool { return l.ID.Parent.Get("proxy_required").True() }
+// NeedsProxy reports whether only a trusted proxy may present the login. The setting of an authorization block applies to its list of
+// users only at the leaf node port.
+func (l Login) NeedsProxy() bool {
+	for n := l.ID.Parent; n != nil; n = n.Parent {
+		if n.Name == "leafnodes" && n.Get("authorization", "proxy_required").True() {
+			return true
+		}
+	}
+	return l.ID.Parent.Get("proxy_required").True()
+}
 
 // LacksPassword reports whether the login is a user's name without a password.
 func (l Login) LacksPassword() bool {

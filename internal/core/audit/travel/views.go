@@ -106,6 +106,23 @@ func (m *Map) Views(account string, may *subject.Permissions) []View {
 	return append(views, m.hearing(own)...)
 }
 
+// PastMappings returns where the messages go that a user publishes on subjects that are mapped away, if the mapping is not applied
+// (docs/broker-facts.md#a-mapping-misses-the-first-messages-of-a-connection).
+func (m *Map) PastMappings(account string, may *subject.Permissions) []View {
+	own := View{Place: Place{Account: account}, May: &subject.Permissions{Pub: subject.List{Deny: may.Pub.Deny}, Sub: subject.List{AllowNone: true}}}
+	for _, source := range m.mappedAway[account] {
+		for g := range may.Allows(subject.Pub) {
+			if may.CanReach(g, source) {
+				own.May.Pub.Allow = slice.AppendNew(own.May.Pub.Allow, g.Entry)
+			}
+		}
+	}
+	if own.May.Pub.Allow == nil {
+		return nil
+	}
+	return append([]View{own}, m.walk([]View{own}, subject.Pub, true)...)
+}
+
 // Around returns the places that the messages on some subjects of a place come from, and, marked as Passing, all others that they reach.
 // The subscribe list of each view has their subjects there. The first view is the place itself.
 func (m *Map) Around(at Place, subjects []subject.Pattern) []View {
