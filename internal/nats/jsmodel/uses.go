@@ -26,38 +26,51 @@ type Query struct {
 // Uses returns the requests that a publish grant admits and no deny blocks, in the order of [Requests]. It looks below the [Root] of
 // the grant; see [InAnyDomain] for what a wildcard reaches beyond that.
 func Uses(may *subject.Permissions, g subject.Grant, q Query) []Use {
+	if !inJetStream(g) {
+		return nil
+	}
 	return q.uses(may, g, Root(g.Pattern))
 }
 
 // InAnyDomain reports whether a grant that names no domain admits a request to the API of one. A deny below $JS.API does not stop that,
 // but only a server in another domain would answer.
 func InAnyDomain(may *subject.Permissions, g subject.Grant, q Query) bool {
-	if !subject.OfDomain(g.Pattern) || Root(g.Pattern) != subject.API {
+	if !inJetStream(g) || !subject.OfDomain(g.Pattern) || Root(g.Pattern) != subject.API {
 		return false
 	}
 	return slices.ContainsFunc(q.uses(may, g, subject.DomainAPI), func(u Use) bool { return u.API != "" })
 }
 
+// inJetStream reports whether a grant may publish below $JS.
+func inJetStream(g subject.Grant) bool {
+	p := string(g.Pattern)
+	return g.Dir == subject.Pub && (strings.HasPrefix(p, "$JS.") || strings.HasPrefix(p, "*.") || p == ">")
+}
+
 func (q Query) uses(may *subject.Permissions, g subject.Grant, root string) (uses []Use) {
 	whole := string(g.Pattern)
-	if _, ok := after(whole, "$JS."); !ok || g.Dir != subject.Pub {
-		return nil
-	}
 	tail, inAPI := after(whole, root)
 	wholeStart := literalStart(whole)
 	tailStart := literalStart(tail)
 	for _, r := range Requests {
-		var u Use
-		switch {
-		case !r.Does(q.Effects):
-		case r.API != "" && inAPI && agree(tailStart, r.start):
-			u = r.match(tail)
-			u.Domain = domainOf(root)
-		case r.API == "" && agree(wholeStart, r.start):
-			u = r.match(whole)
+		if !r.Does(q.Effects) || r.API != "" && !inAPI {
+			continue
 		}
+		pattern := whole
+		start := wholeStart
+		if r.API != "" {
+			pattern = tail
+			start = tailStart
+		}
+		if !agree(start, r.start) {
+			continue
+		}
+		u := r.match(pattern)
 		if u.Request == nil || !q.selects(u) || r.API == "" && !q.plausible(u, g.Pattern) {
 			continue
+		}
+		if r.API != "" {
+			u.Domain = domainOf(root)
 		}
 		if u.Stream == "*" {
 			u.Stream = cmp.Or(q.Stream, "*")
