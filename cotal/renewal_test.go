@@ -214,10 +214,12 @@ func inEpoch(epoch string) func(*expiring) ([]byte, error) {
 	}
 }
 
-// failingWith returns a source that fails until the broker has refused the expired credential many times.
+// failingWith returns a source that fails until the broker has refused the expired credential many times, and it was asked as often
+// since. Refusals alone can pile up on a busy machine before the connection has looked at the first.
 func failingWith(err error) func(*expiring) ([]byte, error) {
+	var asked atomic.Int64
 	return func(e *expiring) ([]byte, error) {
-		if e.refusals.Load() < manyRefusals {
+		if e.refusals.Load() < manyRefusals || asked.Add(1) < manyRefusals {
 			return nil, err
 		}
 		return e.later.Text(), nil
