@@ -163,10 +163,6 @@ func otherLogins(s *input.Input) (notes []string) {
 				notes = append(notes, problem.Redact(server.Hide(server.At.File+": "+hit.Headline)))
 			}
 		}
-		if leaves := slice.Map(inventory.LeafUsers(server), func(u *inventory.User) string { return server.Hide(u.Name) }); len(leaves) > 0 {
-			notes = append(notes, problem.Redact(server.At.File+": leaf nodes may do everything in the account of their login: "+
-				textfmt.Some(leaves, folded)+"."))
-		}
 		if server.Conf.Root.Get("authorization", "auth_callout") != nil {
 			notes = append(notes, server.At.File+": the users that its auth callout admits are not known.")
 		}
@@ -179,6 +175,18 @@ func otherLogins(s *input.Input) (notes []string) {
 	for _, a := range accounts(s) {
 		if a.JWT != nil && a.JWT.HasExternalAuthorization() {
 			notes = append(notes, "The users that the auth callout of account "+a.Label+" admits are not known.")
+		}
+	}
+	return notes
+}
+
+// leafLogins names the logins of leaf nodes, which are not in the list of users.
+func leafLogins(s *input.Input) (notes []string) {
+	for _, server := range cmp.Or(s.Estate, &inventory.Estate{}).Servers {
+		names := slice.Map(inventory.LeafUsers(server), func(u *inventory.User) string { return server.Hide(u.Name) })
+		if len(names) > 0 {
+			notes = append(notes, problem.Redact(server.At.File+": leaf nodes may do everything in the account of their login: "+
+				textfmt.Some(names, folded)+"."))
 		}
 	}
 	return notes

@@ -61,7 +61,7 @@ type Finding struct {
 // List returns the inventory of users. findings must come from an audit of the same input.
 func List(s *input.Input, findings []audit.Finding) *Users {
 	l := &Users{Schema: "cotalctl/users/v1", Users: []*Row{}, Partial: partial(s), now: s.Now, total: len(s.Users)}
-	l.Notes = append([]string{}, slices.Concat(otherLogins(s), duplicateJWTs(s))...)
+	l.Notes = append([]string{}, slices.Concat(otherLogins(s), leafLogins(s), duplicateJWTs(s))...)
 	names := accountNames(s)
 	gravest := gravestFindings(s, findings)
 	remote, unsure := remoteStreams(s), []string{}
