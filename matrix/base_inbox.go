@@ -1,6 +1,7 @@
 package matrix
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -33,7 +34,7 @@ func (l *loader) setInbox(d profiles.Decl) {
 			n.Reject("an overlay cannot set inbox", "its profiles have the inbox of "+l.c.Base.Name)
 		}
 	case textOf(n) == inboxPrivate, !n.Given() && l.asks(partInbox):
-		d.Inbox = privateInbox(d.Profile)
+		d.Inbox = privateInbox(cmp.Or(l.firstNames[d.Name], d.Name), d.Profile)
 	case textOf(n) == inboxShared:
 		d.Inbox = contract.Lit(subject.Inbox)
 	case n.Given():
@@ -41,8 +42,8 @@ func (l *loader) setInbox(d profiles.Decl) {
 	}
 }
 
-// privateInbox returns _INBOX_<profile>, followed by each parameter that is always one literal token, in alphabetical order.
-func privateInbox(p *contract.Profile) contract.Template {
+// privateInbox returns _INBOX_<name>, followed by each parameter that is always one literal token, in alphabetical order.
+func privateInbox(name string, p *contract.Profile) contract.Template {
 	var names []string
 	if p.Family != nil {
 		names = append(names, p.Family.Param)
@@ -52,7 +53,7 @@ func privateInbox(p *contract.Profile) contract.Template {
 			names = append(names, param.Name)
 		}
 	}
-	text := subject.Inbox + "_" + p.Name
+	text := subject.Inbox + "_" + name
 	for _, name := range slices.Sorted(slices.Values(names)) {
 		text += ".{" + name + "}"
 	}

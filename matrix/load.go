@@ -29,6 +29,7 @@ type loader struct {
 	r            *source.Report  // collects the errors of the current files
 	parts        []string        // the parts that "base:" asks for
 	defaultInbox source.Node
+	firstNames   map[string]string                  // a renamed profile keeps its inbox
 	stored       *subject.Table[*contract.Resource] // see storing; nil until needed, and again after the contract is done
 	// These come from the current resources.yaml.
 	owned         []ownedStore
@@ -103,6 +104,7 @@ func (l *loader) own(b *bundle) {
 	root := b.contract.Map("contract", "document", "subjects", "broker", "topologies", "grammars", "records", "variants", "kinds",
 		"residuals", "settings", "roles", "lifecycles", "third-party", "waivers", "strict", "base", "inbox", "accounts", "cutover", "succeeds")
 	l.r = b.r
+	l.firstNames = b.firstNames
 	l.header(root)
 	// 2. Resources and consumers, whose templates name symbols.
 	l.resources(b.resources)

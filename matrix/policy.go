@@ -41,7 +41,7 @@ func ParsePolicy(file string, data []byte) (*contract.Contract, error) {
 		return nil, explainSyntax(file, data, err)
 	}
 	p := &policy{stores: map[string]*policyStore{}, placed: map[storePlace]*policyStore{}, rowCount: map[string]int{}, rowOwner: map[string]string{},
-		found: map[string]*foundProfile{}}
+		found: map[string]*foundProfile{}, firstNames: map[string]string{}}
 	p.read(root)
 	if err := r.Err(); err != nil {
 		return nil, p.reword(err)
@@ -79,6 +79,8 @@ type policy struct {
 	warnings []*problem.Problem
 	rowCount map[string]int    // the number of rows so far, by id prefix, such as WEB-KV
 	rowOwner map[string]string // how messages name the owner of each row id, such as "profile web"
+
+	firstNames map[string]string // what "was" states, by profile
 
 	// These tables are keyed by account and subject, see [subject.Pattern.In].
 	captured subject.Table[storedPhrase]
@@ -191,7 +193,7 @@ func (p *policy) longForm(r *source.Report) *bundle {
 		}
 	}
 	return &bundle{r: r, label: p.m.Pos().File, contract: p.m.Build(header), resources: p.resources(),
-		profiles: []source.Node{p.m.Build(declared)}, expand: expand}
+		profiles: []source.Node{p.m.Build(declared)}, firstNames: p.firstNames, expand: expand}
 }
 
 // expand runs when the loader knows the resources and the inboxes. It adds the rows that depend on other profiles, and loads all rows.

@@ -78,7 +78,7 @@ func (c *policyConsumer) longForm() source.Object {
 // readName works out the consumer's name. It includes the filters' placeholders, so that users with different filters never share it.
 func (c *policyConsumer) readName(n source.Node) bool {
 	written := phraseText(n)
-	c.name = cmp.Or(written, c.owner.name)
+	c.name = cmp.Or(written, c.owner.policy.firstNames[c.owner.name], c.owner.name)
 	if !consumerName().MatchString(c.name) || c.mixesWords() || len(written) > 2*maxWordBytes {
 		return phrase{at: n, text: written}.fail("is not a valid name", "use "+wordRule+`; placeholders follow as in "worker__{id}"`)
 	}

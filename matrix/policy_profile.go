@@ -34,7 +34,7 @@ type policyProfile struct {
 }
 
 var policySettings = []string{"admin", "expires", "inbox", "params", "account", "connection_types", "max_payload", "max_subscriptions",
-	"source_networks"}
+	"source_networks", contract.KeyWas}
 
 // serverWords has hints for keys that authors know from nats-server's configuration.
 var serverWords = map[string]string{
@@ -58,7 +58,7 @@ const (
 )
 
 func (p *policy) readProfile(f source.Field) {
-	if !contract.IsName(f.Name) || !policyWord().MatchString(f.Name) || len(f.Name) > maxWordBytes {
+	if !isProfileName(f.Name) {
 		f.Key.Reject(fmt.Sprintf("profile name %q is not valid", f.Name), "begin with a letter, and use at most 64 "+wordRule)
 		return
 	}
@@ -74,6 +74,7 @@ func (p *policy) readProfile(f source.Field) {
 	pr := &policyProfile{policy: p, key: f.Key, m: m, name: f.Name, account: p.account(m.Get("account")), admin: m.Get("admin").Bool(),
 		params: map[string]*policyParam{}}
 	p.profiles = append(p.profiles, pr)
+	pr.readWas(m.Get(contract.KeyWas))
 	pr.readParams()
 	pr.phrase(pr.inbox())
 	if pr.admin {
@@ -97,6 +98,26 @@ func (p *policy) readProfile(f source.Field) {
 	}
 	for _, r := range pr.reads {
 		pr.needOwnInbox(r.filter)
+	}
+}
+
+func isProfileName(name string) bool {
+	return contract.IsName(name) && policyWord().MatchString(name) && len(name) <= maxWordBytes
+}
+
+// readWas reads the first name of a renamed profile. Its inbox and its consumers keep that name, so no other profile may use it.
+func (pr *policyProfile) readWas(n source.Node) {
+	name, p := n.Text(), pr.policy
+	switch {
+	case !n.IsText():
+	case !isProfileName(name):
+		n.Reject(fmt.Sprintf("was: %q is not the name of a profile", name), "write the name that the profile had first")
+	case p.m.Get("profiles").Has(name):
+		n.Reject("profile "+name+" is still in the policy, so both would have its inbox and its consumers", "remove that profile, or this line")
+	case slices.Contains(sorted.Values(p.firstNames), name):
+		n.Reject("another profile was "+name+" too, so both would have its inbox and its consumers", "keep this line in one of them")
+	default:
+		p.firstNames[pr.name] = name
 	}
 }
 
