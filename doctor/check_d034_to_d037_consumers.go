@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
@@ -105,6 +106,10 @@ func judgeUndeclaredConsumers(j *judging) []Result {
 				f.rows = append(f.rows, *excess)
 			case c.push() != "" || len(j.expect.Shape.Recognize(h.account, c.stream, c.Name)) > 0:
 			case j.expect.Shape.Unmanaged(h.account, c.stream):
+			case slices.Contains(j.expect.Leftovers, c.stream+"/"+c.Name):
+				f.rows = append(f.rows, Result{Object: c.object(), Status: Pass, Server: at(c.server), Got: "its line was removed from the policy",
+					Hint: "it keeps its position for a revert; to delete it, run " + j.provisioner() + " --delete " +
+						show.Arg(j.expect.Shape.Label(h.account, c.stream+"/"+c.Name))})
 			case j.open[[2]string{h.account, c.stream}] && !c.durable():
 				n++
 			default:

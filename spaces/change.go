@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
@@ -131,22 +132,26 @@ func resultOfApply(plan *apply.Plan) *Result {
 		return nil
 	}
 	r := &Result{Space: plan.Policy, Servers: plan.Servers}
+	parts := slice.Group(slice.Filter(plan.Items, func(i apply.Item) bool { return i.Part }), func(i apply.Item) string { return i.Kind + i.Name })
 	for _, item := range plan.Items {
 		action := provision.Update
 		switch {
+		case item.Part:
+			continue
 		case item.Effect == apply.Refused:
 			action = provision.Refuse
 		case item.Effect == apply.Note, item.Effect == apply.Unmet:
 			action = "note"
 		case item.Mark == apply.Add && item.Text == "":
 			action = provision.Create
+			item.Text = strings.Join(slice.Map(parts[item.Kind+item.Name], func(i apply.Item) string { return i.Text }), "; ")
 		case item.Mark == apply.Remove && (item.Text == "" || item.Ends || item.Kind == apply.KindUser):
 			action = provision.Delete
 		case item.Mark != apply.Look:
 			item.Text = item.Mark + " " + item.Text
 		}
-		r.Changes = append(r.Changes, Change{Action: action, Kind: item.Kind, Name: item.Name, Detail: item.Text,
-			NeedsForce: slices.Contains([]apply.Effect{apply.Deletes, apply.Widens, apply.Revokes}, item.Effect)})
+		r.Changes = append(r.Changes, Change{Action: action, Kind: item.Kind, Name: item.Name, Detail: cmp.Or(item.Measured, item.Text),
+			NeedsForce: item.NeedsForce()})
 	}
 	return r
 }

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
@@ -15,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/diff"
 	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
@@ -22,11 +25,13 @@ import (
 type ApplyCmd struct {
 	File     string   `arg:"" optional:"" help:"Policy file. With --previous or --stored it only names the policy, as its name does too." placeholder:"FILE"`
 	Yes      bool     `short:"y" help:"Apply without asking."`
-	Force    bool     `help:"With --yes: also make changes that can lose messages, widen access in ways that the plan cannot show, delete an adopted password or revoke most users."`
+	Force    bool     `help:"With --yes: also make changes that lose or repeat messages, cannot be undone, widen access in ways that the plan cannot show, delete an adopted password or revoke most users."`
 	Out      string   `default:"creds" help:"Directory for the credentials of the listed users. A shared state keeps them itself, and copies them here only if you give this flag." placeholder:"DIR"`
 	Renew    []string `help:"Replace the credential of a listed user, or of all of a profile (with --force also the revoked ones); repeatable." placeholder:"NAME"`
 	Adopt    []string `help:"Take over a declared stream, bucket or STREAM/CONSUMER that this policy did not make; repeatable." placeholder:"NAME"`
 	Creds    string   `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the target's own." placeholder:"FILE"`
+	Delete   []string `help:"Delete a stream, bucket or STREAM/CONSUMER that was removed from the policy; repeatable." placeholder:"NAME"`
+	Verbose  bool     `short:"v" help:"Also list the subjects behind the lines of the plan."`
 	Previous bool     `help:"Return to the policy that the last change replaced."`
 
 	DeleteConsumers bool     `help:"Delete consumers that deliver more than the policy grants, if its users may have made them."`
@@ -54,7 +59,7 @@ type teamFlags struct {
 func (ApplyCmd) Help() string {
 	return app.Examples("cotalctl init shop.yaml", "cotalctl apply shop.yaml --plan") + "\n\n" +
 		"A changed permission reaches connected users without a new credential, but users of a callout only at their next login. " +
-		"No stream or bucket is ever deleted. See cotalctl explain apply."
+		"Only --delete deletes a stream or bucket. See cotalctl explain apply."
 }
 
 func (c *ApplyCmd) Run(a *app.App) error {
@@ -77,21 +82,61 @@ func (c *ApplyCmd) run(a *app.App) error {
 	if err != nil {
 		return err
 	}
+	if err := c.checkMeantDirectory(a, into, req.Policy.Name); err != nil {
+		return err
+	}
 	job := &jobs.Apply{Policy: rollout.Policy{Options: c.Rollout(a, c.Yes, "apply?"), Target: into, NoServer: c.noServer(a)},
 		Work: a.Work, Servers: servers, File: c.File, InFile: !c.Previous && !c.Stored, Adopt: c.Adopt, Copies: a.Given["out"],
 		Secrets: c.Secrets, PublicURL: c.PublicURL, Manifests: c.Manifests, Remember: c.Remember, Replace: c.Replace}
 	job.Wrote = func(plan *apply.Plan) {
 		_ = a.Work.State.Then(func() error { c.showPasswords(a.Stdout, plan); return nil }) // the step cannot fail
 	}
+	if c.Verbose && !c.JSON() {
+		job.Detail = func() {
+			old, _ := target.State{Home: into.Home(), Policy: req.Policy.Name}.Applied() // the plan has read it
+			diff.Policies(old, req.Policy, a.Now()).WriteChanges(a.Screen(), true)
+			fmt.Fprintln(a.Stdout)
+		}
+	}
 	plan, err := job.Run(&req)
+	if plan != nil && !c.Plan {
+		a.Work.Trace(plan.Policy, filepath.Dir(c.File))
+	}
 	err = c.stillAdmitted(a, job.Revokes, err)
 	if plan != nil && c.JSON() {
 		return errors.Join(err, app.WriteJSON(a.Stdout, plan))
+	}
+	if plan != nil && len(plan.Leftovers) > 0 && (err == nil || plan.Applied) {
+		c.offerDeletion(a, plan)
 	}
 	if err == nil && plan.Pending() && !c.Plan {
 		c.suggest(a, req)
 	}
 	return err
+}
+
+// offerDeletion prints the command that finishes the removal of stores and consumers.
+func (c *ApplyCmd) offerDeletion(a *app.App, plan *apply.Plan) {
+	command := "cotalctl apply " + show.Arg(c.File)
+	if c.Previous && c.Plan {
+		command = "cotalctl apply " + plan.Policy + " --previous"
+	} else if c.Previous || c.Stored || c.File == source.StdinPath {
+		command = "cotalctl apply " + plan.Policy + " --stored"
+	}
+	command += a.Repeat("conf", "nsc", "nsc-store", "nsc-keys", "creds", "out", "manifests", "skip-doctor") + a.Reach()
+	for _, key := range c.Without {
+		command += " --without " + show.Arg(key)
+	}
+	for _, name := range plan.Leftovers {
+		command += " --delete " + show.Word(name)
+	}
+	if c.Yes {
+		command += " --yes"
+	}
+	if c.Yes && plan.LeftInUse {
+		command += " --force"
+	}
+	apply.Write(a.Screen(), "What was removed stays, so that you can go back. To delete it for good:", "  "+command)
 }
 
 // suggest prints the next step after a change. It suggests mint only for a space directory.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
@@ -17,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/jobs"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -53,8 +55,23 @@ func (c *ApplyCmd) load(a *app.App, into target.Target, servers connect.Servers)
 	req.OwnLogins = c.OwnLogins
 	req.Forget = c.ForgetServer
 	req.DeleteConsumers = c.DeleteConsumers
+	req.Delete = c.Delete
 	req.Policy, req.Text, err = readPolicy(a, file)
 	return req, err
+}
+
+// checkMeantDirectory refuses to start a second deployment of a policy, unless --dir asks for it.
+func (c *ApplyCmd) checkMeantDirectory(a *app.App, into target.Target, policy string) error {
+	named := a.Given["dir"] || a.Work.State != nil || a.Work.Flags() != ""
+	if here, _ := target.Policies(into.Home()); named || slices.Contains(here, policy) {
+		return nil
+	}
+	found := workspace.Deployment(policy, filepath.Dir(c.File), ".").Flags()
+	if found == "" {
+		return nil
+	}
+	return exit.Refused(fmt.Errorf("policy %s was applied with%s, and this run would start a second deployment; nothing was changed", policy, found),
+		"run cotalctl apply "+show.Arg(c.File)+found+"; if you want a second one, add --dir "+show.Arg(c.Dir))
 }
 
 func readPolicy(a *app.App, file string) (*contract.Contract, []byte, error) {

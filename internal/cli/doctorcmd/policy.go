@@ -121,7 +121,7 @@ func differences(plan *apply.Plan) (found []doctor.Difference) {
 		if item.Kind == apply.KindUser && item.Mark == apply.Remove {
 			text = "can still log in with a credential that apply would revoke"
 		}
-		if item.Effect != apply.Note || item.Absent {
+		if item.Effect != apply.Note && !item.Part || item.Absent {
 			found = append(found, doctor.Difference{Object: item.Kind + " " + item.Name, Text: text})
 		}
 	}

@@ -22,6 +22,7 @@ type DiffCmd struct {
 	Path        string `arg:"" optional:"" help:"With --git: the file or directory to compare."`
 	Git         bool   `help:"Take the first two arguments as git revisions."`
 	NoNewAccess bool   `help:"Exit 3 if any access is gained."`
+	Verbose     bool   `short:"v" help:"For policies, also list the subjects behind their lines."`
 	View        string `enum:"auto,access,outline" default:"auto" help:"What to compare: access, or outline for the subjects and stores of two contracts. Default: chosen by the input."`
 	flags.DirFlag
 	Output string `short:"o" enum:"text,json,markdown" default:"text" help:"Output format: text, json, or markdown for an outline."`
@@ -69,7 +70,7 @@ func (c *DiffCmd) run(a *app.App) error {
 	if err := a.Ctx.Err(); err != nil {
 		return err
 	}
-	if err := a.Print(c.Output == "json", report, func() { report.Write(a.Screen()) }); err != nil {
+	if err := a.Print(c.Output == "json", report, func() { report.Write(a.Screen(), c.Verbose) }); err != nil {
 		return err
 	}
 	if report.Partial {

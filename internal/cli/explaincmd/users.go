@@ -15,12 +15,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/changelog"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 	"github.com/cotalctl/cotalctl/internal/tool/whocan"
 )
 
 type UsersCmd struct {
-	Paths         []string           `arg:"" optional:"" help:"A policy file, credentials, nsc stores, server configurations. Default: the users of the space's policy." placeholder:"PATH"`
+	Paths         []string           `arg:"" optional:"" help:"A policy file, credentials, nsc stores, server configurations. Default: the listed users and minted credentials of the space." placeholder:"PATH"`
 	ExpiresWithin flags.LifetimeFlag `help:"List only users that expire within this time, such as 14d, or have expired. Exit 3 if there are any." placeholder:"DURATION"`
 	Output        string             `short:"o" enum:"text,json,csv" default:"text" help:"Output format: text, json or csv."`
 	flags.InputFlags
@@ -68,13 +70,18 @@ func (c *UsersCmd) list(a *app.App) (_ *whocan.Users, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.Estate == nil && len(c.Paths) == 0 && c.Contract == "" && cfg.Space != "" {
+		if err := addRecorded(s, c.Dir, cfg.Space); err != nil {
+			return nil, err
+		}
+	}
 	const hint = "name credentials, an nsc store or a server configuration: cotalctl users PATH"
 	switch {
 	case s.Estate != nil:
 	case len(s.Users) == 0:
 		return nil, exit.Usage(fmt.Errorf("%s lists no users", s.Contract.Name),
-			"for minted credentials, name their files or directory: cotalctl users .; for a Cotal space: cotalctl principal show")
-	case c.ExpiresWithin > 0:
+			"for credentials that are not on record here, name their files or directory: cotalctl users .; for a Cotal space: cotalctl principal show")
+	case c.ExpiresWithin > 0 && (len(c.Paths) > 0 || c.Contract != ""):
 		return nil, exit.Usage(errors.New("--expires-within: a policy does not say when its credentials expire"), hint)
 	}
 	findings, err := findingsOf(s, cfg, paths)
@@ -82,6 +89,27 @@ func (c *UsersCmd) list(a *app.App) (_ *whocan.Users, err error) {
 		return nil, err
 	}
 	return whocan.List(s, findings), nil
+}
+
+// addRecorded adds what a space directory knows: the minted credentials, and the state of the listed users.
+func addRecorded(s *input.Input, dir, name string) error {
+	d, _, err := space.OpenRecorded(dir, name)
+	if err != nil {
+		return err
+	}
+	roster, err := d.Roster(name)
+	if err != nil {
+		return err
+	}
+	for _, u := range s.Users {
+		if m := roster.Users[u.Called]; m != nil {
+			u.Record = new(changelog.LoginOf(m.Newest()))
+			u.Barred = m.Revoked
+		}
+	}
+	minted, _, err := space.MintedIn(dir, name, s.Contract.Contract, s.Now)
+	s.AddMinted(minted)
+	return err
 }
 
 // onlyStreams reports whether a file or folder holds streams and nothing that the audit reads.

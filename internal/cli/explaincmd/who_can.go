@@ -2,11 +2,14 @@ package explaincmd
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/input"
 	"github.com/cotalctl/cotalctl/internal/tool/whocan"
 )
 
@@ -17,6 +20,8 @@ type WhoCanCmd struct {
 	Account  string   `help:"Account that has the subject, stream or bucket. Default: each one." placeholder:"NAME"`
 	Subjects []string `help:"Subjects of the stream, where no policy declares them." placeholder:"SUBJECT"`
 	Verbose  bool     `short:"v" help:"Print every permission, and shorten no list of names."`
+	At       string   `help:"Answer from the log for a past time, such as 2026-03-01T14:30Z, or 36h for that long ago." placeholder:"TIME"`
+	logFlags
 	flags.InputFlags
 	flags.SurveyFlags
 	flags.OutputFlag
@@ -27,6 +32,12 @@ func (WhoCanCmd) Help() string {
 }
 
 func (c *WhoCanCmd) Run(a *app.App) error {
+	if a.Given["at"] {
+		return c.Use(a, c.need(), c.run)
+	}
+	if flag := a.FirstGiven("conf", "nsc", "nsc-store", "nsc-keys"); flag != "" {
+		return exit.Usage(fmt.Errorf("--%s is only for --at", flag), "for the present, name the configuration or the store as a path")
+	}
 	return c.Use(a, flags.Reading(&c.Contract, flags.Each(c.Paths, &c.Creds)...), c.run)
 }
 
@@ -36,10 +47,7 @@ func (c *WhoCanCmd) run(a *app.App) error {
 		return exit.Usage(err, "name a subject such as orders.created, a stream such as ORDERS, or a key such as sessions/alice.cart")
 	}
 	q.Account, q.NoRows = c.Account, !c.JSON()
-	if c.Seen, err = c.SurveyUsers(a, c.Paths); err != nil {
-		return err
-	}
-	s, err := c.Open(a, c.OrMesh(a, c.Paths)...)
+	s, notes, err := c.open(a)
 	if err != nil {
 		return err
 	}
@@ -50,8 +58,19 @@ func (c *WhoCanCmd) run(a *app.App) error {
 	if err != nil {
 		return exit.Usage(err, "check the name, and the files that follow it")
 	}
+	holders.Notes = slices.Insert(holders.Notes, 0, notes...)
 	if c.Topology == "" && (s.AnySpace || c.Contract != "") {
 		holders.AddTopologies(s, q)
 	}
 	return cmp.Or(a.Print(c.JSON(), holders, func() { holders.Write(a.Screen(), c.Verbose) }), app.PartialAnswer(holders.Missing()))
+}
+
+func (c *WhoCanCmd) open(a *app.App) (s *input.Input, notes []string, err error) {
+	if a.Given["at"] {
+		return c.openPast(a)
+	}
+	if c.Seen, err = c.SurveyUsers(a, c.Paths); err == nil {
+		s, err = c.Open(a, c.OrMesh(a, c.Paths)...)
+	}
+	return s, nil, err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -124,7 +125,7 @@ func (f PlanFlags) Rollout(a *app.App, yes bool, question string) rollout.Option
 		Confirm: func(plan []string) error { return app.AskYes(a, question, plan, !f.JSON()) },
 		Print: func(lines ...string) {
 			if !f.JSON() {
-				app.PrintLines(a.Stdout, lines...)
+				apply.Write(a.Screen(), lines...)
 			}
 		}}
 }

@@ -2,9 +2,13 @@ package apply
 
 import (
 	"cmp"
+	"slices"
+	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // Consumer is a consumer that a profile of a policy uses.
@@ -13,6 +17,33 @@ type Consumer struct {
 	Resource string
 	Name     string   // "" if the client chooses it; it may have placeholders
 	Filters  []string // empty for the whole stream
+	Standing bool     // apply creates it
+}
+
+// Reach returns the subjects that the filters can select for some user.
+func (c Consumer) Reach() []subject.Pattern {
+	if len(c.Filters) == 0 {
+		return []subject.Pattern{">"}
+	}
+	return slice.Map(c.Filters, func(filter string) subject.Pattern {
+		return subject.Pattern(placeholder().ReplaceAllString(filter, "*"))
+	})
+}
+
+var placeholder = lazy.Regexp(`\{[^}]*\}`)
+
+// Names reports whether some user's consumer has the name.
+func (c Consumer) Names(name string) bool { return c.NamesFor(nil, name) }
+
+// NamesFor is Names for a user with these parameters.
+func (c Consumer) NamesFor(values map[string]string, name string) bool {
+	if !strings.Contains(c.Name, "{") {
+		return c.Name == name
+	}
+	return slices.EqualFunc(strings.Split(c.Name, "__"), strings.Split(name, "__"), func(written, word string) bool {
+		value, known := values[strings.Trim(written, "{}")]
+		return written == word || strings.HasPrefix(written, "{") && (!known || value == word)
+	})
 }
 
 // Consumers lists the consumers of a policy, once for each line that uses one.
@@ -29,7 +60,7 @@ func Consumers(c *contract.Contract) (all []Consumer) {
 				filters = []contract.Template{*one}
 			}
 			all = append(all, Consumer{p.Name, declared.Resource, declared.Name.Source,
-				slice.Map(filters, func(t contract.Template) string { return t.Source })})
+				slice.Map(filters, func(t contract.Template) string { return t.Source }), declared.Standing})
 		}
 	}
 	return all

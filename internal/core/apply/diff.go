@@ -2,6 +2,7 @@ package apply
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
@@ -12,13 +13,62 @@ import (
 var kindOfSection = map[string]string{"": KindPolicy, "profiles": KindProfile, "streams": KindStream, "buckets": KindBucket,
 	"objects": KindObjects, "accounts": KindAccount}
 
+// keyRenamed is the key of the item that renames a profile.
+const keyRenamed = "name"
+
 // Diff lists the statements that next adds to old or removes from it. old is nil if no policy was applied before.
 func Diff(old, next *contract.Contract) []Item {
-	was, is := statements(old), statements(next)
+	was, is := statements(contract.Renamed(old, next)), statements(next)
 	if old == nil {
 		was = described(next)
 	}
-	return append(onlyIn(was, is, Remove, next.Name), onlyIn(is, was, Add, next.Name)...)
+	items := append(onlyIn(was, is, Remove, next.Name), onlyIn(is, was, Add, next.Name)...)
+	renames := contract.RenamesOf(old, next)
+	for _, from := range sorted.Keys(renames) {
+		to := renames[from]
+		items = slices.DeleteFunc(items, func(i Item) bool { return i.Kind == KindProfile && i.Name == to && i.Key == contract.KeyWas })
+		items = append(items, Item{Mark: Look, Kind: KindProfile, Name: to, Key: keyRenamed, Text: "renamed " + from + " → " + to, Effect: Change})
+	}
+	return items
+}
+
+// UserDiff lists the users that next adds or removes, and their settings. old may be nil.
+func UserDiff(old, next *contract.Contract) (items []Item) {
+	gone := map[string]contract.User{}
+	for _, u := range cmp.Or(contract.Renamed(old, next), &contract.Contract{}).Users {
+		gone[u.Name] = u
+	}
+	for _, u := range next.Users {
+		item := Item{Mark: Add, Kind: KindUser, Name: u.Name, Effect: Change}
+		earlier, known := gone[u.Name]
+		delete(gone, u.Name)
+		if !known {
+			items = append(items, item)
+		}
+		was, is := userSettings(earlier), userSettings(u)
+		for _, item.Key = range sorted.Set(sorted.Keys(was), sorted.Keys(is)) {
+			switch from, to := was[item.Key], is[item.Key]; {
+			case from == to, from == "" && u.Name == u.Profile+"."+to: // the name shows it
+				continue
+			case known:
+				item.Mark = Look
+				item.Text = item.Key + " " + cmp.Or(from, "none") + " → " + cmp.Or(to, "none")
+			default:
+				item.Text = item.Key + " " + to
+			}
+			items = append(items, item)
+		}
+	}
+	for _, name := range sorted.Keys(gone) {
+		items = append(items, Item{Mark: Remove, Kind: KindUser, Name: name, Effect: Change})
+	}
+	return items
+}
+
+func userSettings(u contract.User) map[string]string {
+	settings := map[string]string{"key": u.Key, "login": u.Login}
+	maps.Copy(settings, u.Values)
+	return settings
 }
 
 // described returns the statements of a policy with users as found that say what exists: its accounts, and the stores that apply leaves
@@ -35,7 +85,7 @@ func described(c *contract.Contract) []contract.Statement {
 	})
 }
 
-// onlyIn lists the statements that are in a but not in b. If b lacks a whole profile or store, that gives one item.
+// onlyIn lists the statements that are in a but not in b. A removed store gives one item, because its settings stay.
 func onlyIn(a, b []contract.Statement, mark, policy string) []Item {
 	has := map[contract.Statement]bool{{}: true}
 	for _, s := range b {
@@ -44,12 +94,12 @@ func onlyIn(a, b []contract.Statement, mark, policy string) []Item {
 	var out []Item
 	for _, s := range a {
 		item := Item{Mark: mark, Kind: kindOfSection[s.Section], Name: cmp.Or(s.Name, policy), Effect: Change}
-		switch {
-		case has[s]:
-		case s.Key == "":
-			out = append(out, item)
-		case has[contract.Statement{Section: s.Section, Name: s.Name}] || item.Kind == KindAccount:
+		if s.Key != "" {
+			item.Key = s.Key
 			item.Text = s.Key + " " + s.Value
+			item.Part = item.Kind != KindAccount && !has[contract.Statement{Section: s.Section, Name: s.Name}]
+		}
+		if ofRemovedStore := item.Part && mark == Remove && item.AboutStore(); !has[s] && !ofRemovedStore {
 			out = append(out, item)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -26,9 +27,14 @@ func (p *Plan) NoteCallout() {
 	}
 }
 
-// Notes returns the loader's warnings, a warning about shared inboxes, and the follow-up steps that a policy change needs.
+// Notes returns the loader's warnings, a warning about shared inboxes, the users' new settings, and the steps that a change needs.
 func Notes(old, next *contract.Contract) []Item {
-	var out []Item
+	out := slice.Filter(UserDiff(old, next), func(i Item) bool { return i.Key != "" })
+	for i := range out {
+		out[i].Effect = Note // the target knows what the new settings take
+	}
+	renamed := sorted.Values(contract.RenamesOf(old, next))
+	old = contract.Renamed(old, next)
 	note := func(kind, name, text string) {
 		out = append(out, Item{Mark: Look, Kind: kind, Name: name, Text: text, Effect: Note})
 	}
@@ -51,6 +57,8 @@ func Notes(old, next *contract.Contract) []Item {
 		was := old.Profiles[p.Name]
 		if was.Inbox.Source != p.Inbox.Source && !admin {
 			note(KindProfile, p.Name, "its clients must set the inbox prefix "+p.Inbox.Source+" in place of "+was.Inbox.Source)
+		} else if slices.Contains(renamed, p.Name) {
+			note(KindProfile, p.Name, "its clients keep the inbox prefix "+p.Inbox.Source+" and the names of their consumers")
 		}
 		if p.Lifetime.Default < was.Lifetime.Default {
 			note(KindProfile, p.Name, "existing credentials keep their expiry date")
@@ -109,6 +117,7 @@ func Moves(old, next *contract.Contract, was, is func(account string) string) (i
 	if old == nil {
 		return nil
 	}
+	old = contract.Renamed(old, next)
 	before := old.Topologies[0]
 	for _, p := range Profiles(next) {
 		to := next.Topologies[0].Account(p.Name, p.Home)
@@ -135,7 +144,8 @@ func MovesByPlace(old, next *contract.Contract) []Item {
 // NoteRemoved adds an item that the user must confirm, if the run removes more than half of the users.
 func (p *Plan) NoteRemoved(removed, before int) {
 	if 2*removed > before {
-		p.Warn(Revokes, KindPolicy, p.Policy, fmt.Sprintf("removes %d of %s", removed, textfmt.Count(before, "user")))
+		text := fmt.Sprintf("removes %d of %s", removed, textfmt.Count(before, "user"))
+		p.Add(Item{Mark: Look, Kind: KindPolicy, Name: p.Policy, Text: text, Effect: Revokes, Most: true})
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sort"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // Schema names the JSON form of a plan.
@@ -42,7 +44,7 @@ const (
 	Note    Effect = "note"    // information only
 	Change  Effect = "change"  // the policy file has changed
 	Repair  Effect = "repair"  // the target differs from the policy as it was last applied
-	Deletes Effect = "deletes" // a change that can lose stored messages, or that cannot be undone
+	Deletes Effect = "deletes" // a change that loses, strands or repeats messages, or that cannot be undone
 	Widens  Effect = "widens"  // a change that gives access which no line of the policy shows
 	Revokes Effect = "revokes" // more than half of the users are removed, or a user permanently loses a password
 	Unmet   Effect = "unmet"   // apply cannot change it, and the policy is not fully enforced until it is fixed
@@ -58,8 +60,22 @@ type Item struct {
 	Text     string  `json:"text"` // "" if the whole profile, stream or user is added or removed
 	Effect   Effect  `json:"effect"`
 	Messages *uint64 `json:"messages,omitempty"` // number of messages in the stream or bucket, or that wait for the consumer
+	Measured string  `json:"measured,omitempty"` // Text with the server's figures, which change by themselves
+	Key      string  `json:"key,omitempty"`      // set if Text is a line of the policy
+	Part     bool    `json:"part,omitempty"`     // the line belongs to a profile or store that is added or removed as a whole
+	Stranger bool    `json:"stranger,omitempty"` // the user belongs to no profile
 	Ends     bool    `json:"-"`                  // true if the item removes a profile
 	Absent   bool    `json:"-"`                  // true if the item is a store with manage: false that does not exist
+	OfGrants bool    `json:"-"`                  // new grants do this to a consumer, so it happens even if the stores are left as they are
+	Most     bool    `json:"-"`                  // the item says that most users are removed
+}
+
+// Revoked is the text of an item that removes a user.
+const Revoked = "revoked"
+
+// NeedsForce reports whether the item does harm that --yes alone does not agree to.
+func (i Item) NeedsForce() bool {
+	return i.Effect == Deletes || i.Effect == Widens || i.Effect == Revokes
 }
 
 // AboutStore reports whether an item concerns a stream, bucket, object store or consumer.
@@ -85,6 +101,8 @@ type Credential struct {
 
 	// Password is a new password, which is shown once on a terminal.
 	Password string `json:"-"`
+	// Login is the user name for a password. It stays when the profile is renamed.
+	Login string `json:"-"`
 }
 
 // Plan lists what applying a policy changes and, after the run, the results.
@@ -100,6 +118,16 @@ type Plan struct {
 	Applied   bool           `json:"applied"`
 	Servers   []string       `json:"servers"` // the servers that enforce the policy
 	Counted   bool           `json:"counted"` // true if Servers is known to be complete
+
+	// Disconnect names the connected users whose credential stops working.
+	Disconnect []string `json:"disconnect,omitempty"`
+	// Leftovers are the stores and consumers that were removed from the policy and still exist, as --delete takes them.
+	Leftovers []string `json:"leftovers,omitempty"`
+	// LeftInUse is true if deleting them loses messages or positions.
+	LeftInUse bool `json:"-"`
+
+	// Logins is what the log keeps beyond the items.
+	Logins Logins `json:"-"`
 
 	// Outside are the other users of the accounts in which the policy has profiles. It is nil for a space directory, which has none.
 	Outside []Outsider `json:"outside,omitzero"`
@@ -120,6 +148,26 @@ type Plan struct {
 	Listed []Listed `json:"-"`
 	// AtLimit is true if the stores cannot be reached, and a limit of their account may be the cause.
 	AtLimit bool `json:"-"`
+}
+
+// Logins says who can log in after a run.
+type Logins struct {
+	Renamed contract.Renames
+	Barred  []string // listed users who were revoked by hand
+	Ended   []Login  // credentials that stop working
+	Lasting bool     // the servers know no expiry
+}
+
+// Login is a credential in the log. Its times are Unix seconds.
+type Login struct {
+	Name     string         `json:"name,omitempty"`
+	Profile  string         `json:"profile,omitempty"`
+	Key      string         `json:"key,omitempty"`
+	IssuedAt int64          `json:"issued_at,omitempty"`
+	Expires  int64          `json:"expires,omitempty"`
+	Account  string         `json:"account,omitempty"` // of a minted one, unless that is its profile's own
+	Listed   bool           `json:"listed,omitempty"`
+	Values   map[string]any `json:"values,omitempty"` // the parameters of a minted one
 }
 
 // Listed is a listed user with the times of its newest credential, in Unix seconds.
@@ -150,17 +198,25 @@ func NewPlan(policy, target string) *Plan {
 
 // Add adds items, keeping the list sorted and free of duplicates.
 func (p *Plan) Add(items ...Item) {
-	const marks = Look + Remove + Add
-	for _, a := range items {
-		at := sort.Search(len(p.Items), func(i int) bool {
-			b := &p.Items[i]
-			return cmp.Or(strings.Index(marks, a.Mark)-strings.Index(marks, b.Mark), slices.Index(kinds, a.Kind)-slices.Index(kinds, b.Kind),
-				cmp.Compare(a.Name, b.Name), cmp.Compare(a.Text, b.Text)) < 0
-		})
-		if at == 0 || !p.Items[at-1].Same(a) {
-			p.Items = slices.Insert(p.Items, at, a)
+	const few = 32 // more are sorted faster than inserted
+	if len(items) > few {
+		p.Items = append(p.Items, items...)
+		slices.SortStableFunc(p.Items, compareItems)
+		p.Items = slices.CompactFunc(p.Items, Item.Same)
+		return
+	}
+	for _, item := range items {
+		at := sort.Search(len(p.Items), func(i int) bool { return compareItems(item, p.Items[i]) < 0 })
+		if at == 0 || !p.Items[at-1].Same(item) {
+			p.Items = slices.Insert(p.Items, at, item)
 		}
 	}
+}
+
+func compareItems(a, b Item) int {
+	const marks = Look + Remove + Add
+	return cmp.Or(strings.Index(marks, a.Mark)-strings.Index(marks, b.Mark), rankOf(a.Kind)-rankOf(b.Kind),
+		cmp.Compare(a.Name, b.Name), cmp.Compare(a.Text, b.Text))
 }
 
 // Warn adds an item marked "!".
@@ -180,9 +236,10 @@ func (p *Plan) With(effects ...Effect) []string {
 	return names
 }
 
-// Same reports whether two items differ at most in their number of messages.
+// Same reports whether two items differ at most in what was measured.
 func (i Item) Same(other Item) bool {
 	i.Messages, other.Messages = nil, nil
+	i.Measured, other.Measured = "", ""
 	return i == other
 }
 
@@ -213,22 +270,29 @@ func (p *Plan) Urgent() bool {
 // can then be applied. It removes all of these changes, because they depend on each other.
 func (p *Plan) LeaveStores(blocking ...Effect) {
 	blocks := func(i Item) bool { return slices.Contains(blocking, i.Effect) }
-	if !p.Urgent() || !slices.ContainsFunc(p.Items, blocks) || slices.ContainsFunc(p.Items, func(i Item) bool { return blocks(i) && !i.AboutStore() }) {
+	blocksRest := func(i Item) bool { return blocks(i) && (!i.AboutStore() || i.OfGrants) }
+	if !p.Urgent() || !slices.ContainsFunc(p.Items, blocks) || slices.ContainsFunc(p.Items, blocksRest) {
 		return
 	}
 	for _, item := range p.Items {
-		if item.Work() && item.AboutStore() && !slices.Contains(p.Undone, item.Name) {
+		if item.Work() && item.AboutStore() && !item.OfGrants && !slices.Contains(p.Undone, item.Name) {
 			p.Undone = append(p.Undone, item.Name)
 		}
 	}
 }
 
-// Same reports whether two plans make the same changes. It ignores counts of messages and connected users, and consumers made by clients.
-func (p *Plan) Same(q *Plan) bool {
+// Same reports whether a plan makes the changes that were confirmed. It ignores counts of messages and connected users, consumers made by
+// clients, and risks that have passed.
+func (p *Plan) Same(confirmed *Plan) bool {
 	steps := func(items []Item) []Item {
 		return slices.DeleteFunc(slices.Clone(items), func(i Item) bool {
-			return i.Effect == Unmet || i.Kind == KindConsumer && i.Mark == Remove && i.Effect == Change
+			measuredNote := i.Effect == Note && i.Measured != ""
+			return i.Effect == Unmet || measuredNote || i.Kind == KindConsumer && i.Mark == Remove && i.Effect == Change
 		})
 	}
-	return slices.Equal(p.Reissue, q.Reissue) && slices.EqualFunc(steps(p.Items), steps(q.Items), Item.Same)
+	passed := func(i Item) bool {
+		return i.Effect == Deletes && i.Mark == Look && !slices.ContainsFunc(p.Items, i.Same)
+	}
+	return slices.Equal(p.Reissue, confirmed.Reissue) &&
+		slices.EqualFunc(steps(p.Items), slices.DeleteFunc(steps(confirmed.Items), passed), Item.Same)
 }

@@ -20,28 +20,10 @@ func (p *Plan) Lines() []string {
 	if p.Pending() {
 		out = append(out, "Plan for policy "+p.Policy+" in "+p.Target+":")
 	}
-	items, width := p.folded(), 0
-	for _, item := range items {
-		if item.Text != "" {
-			width = max(width, len(item.Name))
-		}
-	}
-	for _, mark := range []string{Look, Remove, Add} {
-		if whole := p.whole(mark); whole != "" {
-			out = append(out, mark+" "+whole)
-		}
-		for _, item := range items {
-			if item.Mark != mark || item.Text == "" {
-				continue
-			}
-			line := fmt.Sprintf("%s %-*s  %s", mark, width, item.Name, item.Text)
-			if item.Messages != nil && item.Kind == KindConsumer {
-				line += " (at risk: up to " + textfmt.Count(*item.Messages, "message") + ")"
-			} else if item.Messages != nil {
-				line += " (it holds " + textfmt.Count(*item.Messages, "message") + ")"
-			}
-			out = append(out, line)
-		}
+	described := Describe(p.Items)
+	out = append(out, described.Lines()...)
+	if p.Pending() {
+		out = append(out, described.Totals()...)
 	}
 	if len(p.Undone) > 0 {
 		out = append(out, "skipped, so that the rest can be applied: "+strings.Join(p.Undone, ", "))
@@ -53,36 +35,15 @@ func (p *Plan) Lines() []string {
 	return out
 }
 
-// LinesSince returns the lines about consumers and the callout that were added after the plan was shown with the items earlier.
+// LinesSince returns the lines about consumers and logins that were added after the plan was shown with the items earlier.
 func (p *Plan) LinesSince(earlier []Item) (out []string) {
 	shown := map[[2]string]bool{}
 	for _, item := range earlier {
 		shown[[2]string{item.Name, item.Text}] = true
 	}
 	for _, item := range p.Items {
-		if slices.Contains([]string{KindConsumer, KindPolicy, KindProfile}, item.Kind) && !shown[[2]string{item.Name, item.Text}] {
-			out = append(out, item.Mark+" "+item.Name+"  "+item.Text)
-		}
-	}
-	return out
-}
-
-// folded merges user items that differ only in the name into one item.
-func (p *Plan) folded() []Item {
-	var out []Item
-	names := map[Item][]string{}
-	for _, item := range p.Items {
-		if name := item.Name; item.Kind == KindUser {
-			item.Name = ""
-			names[item] = append(names[item], name)
-		}
-		if len(names[item]) <= 1 {
-			out = append(out, item)
-		}
-	}
-	for i, item := range out {
-		if item.Kind == KindUser {
-			out[i].Name = Names(names[item])
+		if slices.Contains([]string{KindConsumer, KindPolicy, KindProfile, KindUser, KindAccount}, item.Kind) && !shown[[2]string{item.Name, item.Text}] {
+			out = append(out, item.String())
 		}
 	}
 	return out
@@ -110,27 +71,7 @@ func (p *Plan) Files(dir string) []string {
 	return []string{line, fmt.Sprintf("each client must set its inbox prefix, such as %s for %s", first.Inbox, first.User)}
 }
 
-// whole lists the items that are added or removed entirely: "profiles billing, web; bucket sessions".
-func (p *Plan) whole(mark string) string {
-	var groups []string
-	for _, kind := range kinds {
-		var names []string
-		for _, item := range p.Items {
-			if item.Mark == mark && item.Kind == kind && item.Text == "" {
-				names = append(names, item.Name)
-			}
-		}
-		if len(names) > 1 {
-			kind += "s"
-		}
-		if len(names) > 0 {
-			groups = append(groups, kind+" "+Names(names))
-		}
-	}
-	return strings.Join(groups, "; ")
-}
-
-// users says who needs a new credential and who reconnects.
+// users says who needs a new credential, who is disconnected and who reconnects.
 func (p *Plan) users() []string {
 	var out []string
 	for _, r := range p.Reissue {
@@ -139,6 +80,9 @@ func (p *Plan) users() []string {
 			verb = "will be refused and " + verb
 		}
 		out = append(out, fmt.Sprintf("%s of %s %s: %s", textfmt.Count(r.Credentials, "credential"), r.Profile, verb, r.Reason))
+	}
+	if len(p.Disconnect) > 0 {
+		out = append(out, "disconnects "+textfmt.Some(p.Disconnect, mostName))
 	}
 	users := 0
 	for _, n := range p.Reconnect {

@@ -45,7 +45,7 @@ func (d *Dir) Bundle(space string) (*Bundle, error) {
 		return nil, err
 	}
 	b.Info.Away = ""
-	maps.DeleteFunc(b.Files, func(name string, _ []byte) bool { return name == spaceFile || name == restoringFile || name == logFile })
+	maps.DeleteFunc(b.Files, func(name string, _ []byte) bool { return name == spaceFile || name == restoringFile || name == LogFile })
 	for _, id := range ids {
 		if err := d.bundleAccount(b, space, id); err != nil {
 			return nil, err

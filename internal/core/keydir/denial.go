@@ -24,6 +24,7 @@ type Denial struct {
 	Keys    []string                      `json:"keys,omitempty"`    // all users that were named, even those that are revoked already
 	Given   []Issued                      `json:"given,omitempty"`   // their credentials, which may not be on record
 	Exact   bool                          `json:"exact,omitempty"`   // later credentials of the users stay valid
+	Log     string                        `json:"log,omitempty"`     // its line of the log, if its run could not write that
 }
 
 func denialsRel(space string) string { return filepath.Join("spaces", space, DenialsFolder) }
@@ -60,9 +61,25 @@ func TakeDeferred(d *Dir, space string, apply func(Denial) error) error {
 		if err := apply(denial); err != nil {
 			return err
 		}
+		if denial.Log != "" {
+			_ = AppendLines(d.join(filepath.Dir(logRel(space))), []byte(denial.Log)) // the log must not stop a revocation
+		}
 		if err := d.removeFile(rel); err != nil {
 			return err
 		}
 	}
 	return err
+}
+
+// DeferredLines returns the lines of the log that wait with the denials in the folder of a space.
+func DeferredLines(folder string) (lines [][]byte) {
+	entries, _ := source.ReadDir(filepath.Join(folder, DenialsFolder)) // as a rule there is none
+	for _, e := range entries {
+		var denial Denial
+		text, _ := readRegular(filepath.Join(folder, DenialsFolder, e.Name()))
+		if isDenial(e.Name()) && json.Unmarshal(text, &denial) == nil {
+			lines = append(lines, []byte(denial.Log))
+		}
+	}
+	return lines
 }

@@ -32,9 +32,10 @@ type Issued struct {
 	Expires  int64    `json:"expires"`           // Unix seconds
 	Fetched  bool     `json:"fetched,omitempty"` // its user gets another when this one is refused: with a secret, or by minting it
 
-	// For a credential that carries the permissions of a contract: its stored version or its built-in name, and the parameters.
+	// For a credential that carries the permissions of a contract: its stored version or its built-in name.
 	Contract string         `json:"contract,omitempty"`
-	Values   map[string]any `json:"values,omitempty"`
+	Values   map[string]any `json:"values,omitempty"` // the parameters of a minted one
+	Placed   string         `json:"placed,omitempty"` // the account that mint was asked for
 
 	KeyReused bool `json:"-"` // the user key existed before; only RecordIssued reads this
 }
@@ -88,6 +89,26 @@ func (d *Dir) RecordIssued(space string, now time.Time, all ...Issued) error {
 		return nil
 	}
 	return d.dropIssued(space, func(_ string, expires int64) bool { return expires < now.Unix() })
+}
+
+// RewriteIssued replaces each record of a minted credential to which edit gives another profile.
+func RewriteIssued(d *Dir, space string, edit func(Issued) Issued) error {
+	names, err := d.list(issuedRel(space))
+	for _, name := range names {
+		if _, isRecord := issuedName(name); !isRecord {
+			continue
+		}
+		var i Issued
+		rel := filepath.Join(issuedRel(space), name)
+		there, err := d.readNote(rel, &i)
+		if next := edit(i); there && err == nil && next.Profile != i.Profile {
+			err = d.writeNote(rel, next)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return err
 }
 
 // DropEarlier deletes each user's records that expire before the one in kept. They belong to credentials that a killed run never handed

@@ -17,7 +17,7 @@ import (
 // LogSchema identifies the format of a log line.
 const LogSchema = "cotalctl/log/v1"
 
-// Events of a space's log.
+// Events of a space's log. Package changelog has the others.
 const (
 	LogSkipDoctor   = "skip-doctor"   // the command ran without the doctor
 	LogDoctorPassed = "doctor-passed" // the servers met every minimum requirement
@@ -25,10 +25,11 @@ const (
 	LogRepair       = "repair"        // a credential for repairs was issued
 )
 
-const (
-	logFile    = "log.jsonl"
-	maxLogLine = 4096 // bytes, including the newline; real lines are much shorter
-)
+// LogFile is the name of the log in the folder of a space or policy.
+const LogFile = "log.jsonl"
+
+// maxLogLine limits the bytes of a LogEntry, including the newline.
+const maxLogLine = 4096
 
 // LogEntry is a line of a space's log. It contains no seed, JWT or URL user information.
 type LogEntry struct {
@@ -52,7 +53,7 @@ type LogFloors struct {
 	Payload     int    `json:"max_payload"`      // bytes
 }
 
-func logRel(space string) string { return filepath.Join("spaces", space, logFile) }
+func logRel(space string) string { return filepath.Join("spaces", space, LogFile) }
 
 // LogSize returns the size of a space's log, which only grows. It is 0 without one.
 func LogSize(d *Dir, space string) int64 {
@@ -86,11 +87,24 @@ func (d *Dir) AppendLog(space string, now time.Time, entries ...LogEntry) error 
 	if err := d.mkdir(filepath.Dir(rel)); err != nil {
 		return err
 	}
-	if err := appendSynced(d.join(rel), lines.Bytes()); err != nil {
-		return exit.WithHint(fmt.Errorf("log %s: %w", d.join(rel), files.WithoutPath(err)),
-			"check free space and permissions, then run it again: no change is made without a log entry")
+	if err := AppendLines(d.join(filepath.Dir(rel)), lines.Bytes()); err != nil {
+		return err
 	}
 	return d.wrote(rel)
+}
+
+// AppendLines adds encoded entries to the log in a folder.
+func AppendLines(folder string, lines []byte) error {
+	path := filepath.Join(folder, LogFile)
+	err := os.MkdirAll(folder, files.DirMode)
+	if err == nil {
+		err = appendSynced(path, lines)
+	}
+	if err != nil {
+		return exit.WithHint(fmt.Errorf("log %s: %w", path, files.WithoutPath(err)),
+			"check free space and permissions, then run it again: no change is made without a log entry")
+	}
+	return nil
 }
 
 // appendSynced appends and syncs line. If the file ends in a partial line, it adds a newline first.

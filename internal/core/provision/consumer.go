@@ -165,13 +165,15 @@ func (s *Session) consumerConn(ctx context.Context, account, usual string) (*Con
 func ConsumerRequests(deletes bool) []string {
 	requests := []string{"CONSUMER.LIST.>", "STREAM.INFO.>"}
 	if deletes {
-		requests = append(requests, "CONSUMER.DELETE.>")
+		requests = append(requests, deleteAny)
 	}
 	return requests
 }
 
-func (sp *Space) requestRows() []*contract.Row {
-	return slice.Map(sp.Requests, func(request string) *contract.Row {
+const deleteAny = "CONSUMER.DELETE.>"
+
+func requestRows(requests ...string) []*contract.Row {
+	return slice.Map(requests, func(request string) *contract.Row {
 		return &contract.Row{ID: "BASE-CONSUMERS", Builtin: true, Op: contract.Op{Kind: contract.OpAPI, Subject: contract.Lit(request)}}
 	})
 }
@@ -229,7 +231,13 @@ var ErrConsumerAway = errors.New("a server that holds them may be down")
 // DeleteConsumer is the action that deletes a consumer with the teardown role.
 func (s *Session) DeleteConsumer(account, stream, name string) Action {
 	a := Action{Kind: KindConsumer, Name: stream + "/" + name, Account: account, Action: Delete, Diff: []string{}}
+	if s.space.Contract.Policy && !slices.Contains(s.space.Requests, deleteAny) {
+		a.Needs = "CONSUMER.DELETE." + stream + "." + name
+	}
 	a.apply = func(ctx context.Context) error {
+		if a.Needs != "" {
+			return s.once(ctx, account, a.Needs, func(c *Conn) error { return c.deleteConsumer(ctx, stream, name) })
+		}
 		c, err := s.consumerConn(ctx, account, contract.RoleTeardown)
 		if err != nil {
 			return err

@@ -29,7 +29,8 @@ type ConsumerInfo struct {
 }
 
 type position struct {
-	Seq uint64 `json:"stream_seq"`
+	Seq   uint64 `json:"stream_seq"`
+	Count uint64 `json:"consumer_seq"`
 }
 
 // Waiting returns how many messages a stream may be keeping for the consumer. A consumer with max_deliver does not count the messages that
@@ -57,6 +58,7 @@ func (c *ConsumerInfo) Redelivers() (filters []any) {
 type Durable struct {
 	Ownership Ownership        // Owned, Adopted or Unmarked
 	Declared  resources.Config // of an existing consumer, only the filters in it apply
+	Actual    *ConsumerInfo    // nil if it does not exist
 	Narrows   bool
 	rank      int // see orderDurables
 }
@@ -64,7 +66,7 @@ type Durable struct {
 // policyDurable plans a consumer of a policy. A policy states only filters, so an update keeps all other settings. actual may be nil.
 func (p *planner) policyDurable(a *Action, stream string, declared resources.Config, actual *ConsumerInfo) {
 	store := p.store(stream)
-	d, retention := &Durable{Declared: declared}, store.Next()["retention"]
+	d, retention := &Durable{Declared: declared, Actual: actual}, store.Next()["retention"]
 	a.Durable, declared["metadata"] = d, map[string]any{resources.PolicyMark: p.space.Contract.Name}
 	if retention == "workqueue" {
 		d.rank = 3
@@ -99,18 +101,10 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 	if d.Narrows, d.rank = lost != "", 2; d.Narrows == (retention == "workqueue") {
 		d.rank = 1
 	}
-	if d.Narrows && retention != "limits" {
-		a.Risks = append(a.Risks, Risk{Text: narrowingRisks[retention], Messages: new(actual.Waiting(store))})
-	}
 	if gained != "" && d.Ownership == Adopted {
 		a.Risks = append(a.Risks, Risk{Text: "its present readers would also get " + string(gained), Widens: true})
 	}
 	a.apply = func(ctx context.Context) error { return p.refilter(ctx, stream, actual.Name, d, actual.Config) }
-}
-
-var narrowingRisks = map[any]string{
-	"interest":  "the narrower filter can delete messages, because the stream keeps only what a consumer wants",
-	"workqueue": "the narrower filter can strand messages in the work queue, where its limits can delete messages",
 }
 
 // orderDurables lets an interest stream get its new consumers and wider filters first, so that no subject is without a consumer in

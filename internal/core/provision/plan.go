@@ -43,6 +43,7 @@ type Action struct {
 	Store   *Store   `json:"-"`                // set for streams in the plan of a policy
 	Durable *Durable `json:"-"`                // set for consumers in the plan of a policy
 	Risks   []Risk   `json:"-"`                // set only in the plan of a policy
+	Needs   string   `json:"-"`                // a JetStream request that only this step needs
 
 	Changes []resources.Change `json:"-"` // set for streams that exist
 
@@ -54,6 +55,8 @@ type Action struct {
 // Risk is harm that a step can do, and that the user must agree to.
 type Risk struct {
 	Text     string
+	Measured string  // Text with figures, or ""
+	Harmless bool    // the figures show that nothing is lost
 	Widens   bool    // true if the step grants more access; false if it can lose messages
 	Messages *uint64 // the number of messages at stake, or nil
 }

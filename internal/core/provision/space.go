@@ -27,6 +27,8 @@ type Space struct {
 	Single   bool                              // policy only: use one replica, whatever is declared
 	Servers  int                               // policy only: number of servers; 0 if unknown
 	Requests []string                          // policy only: further JetStream API requests that the provisioner may send; see [ConsumerRequests]
+	// FixedLogin means that Connect ignores the rows that it is asked for, so that no message can be read.
+	FixedLogin bool
 	// MadeUnmarked reports whether a policy made the consumer STREAM/NAME before cotalctl marked its consumers. It may be nil.
 	MadeUnmarked func(name string, actual resources.Config) bool
 	// Standstill is how long to wait for new replicas without progress. 0 means a minute, or the connect timeout if that is longer.
@@ -51,6 +53,7 @@ func (sp *Space) scope() (*compile.Scope, error) {
 // planner collects the actions for one account. conn is nil if the account does not exist yet, so that everything must be created.
 type planner struct {
 	space   *Space
+	session *Session // nil in the plan of a lifecycle
 	scope   *compile.Scope
 	account string
 	conn    *Conn
@@ -121,11 +124,22 @@ func (s *Session) conn(ctx context.Context, account, name string) (*Conn, error)
 		return c, nil
 	}
 	s.conns[key].Close()
-	c, err := s.space.connect(ctx, account, contract.RoleProvision, append(s.batches[account].of(position/batchSize), s.space.requestRows()...)...)
+	c, err := s.space.connect(ctx, account, contract.RoleProvision, append(s.batches[account].of(position/batchSize), requestRows(s.space.Requests...)...)...)
 	if err == nil {
 		c.batch, s.conns[key] = position/batchSize, c
 	}
 	return c, err
+}
+
+// once calls do with a connection of a policy's provisioner that may also send one more request. Call it after Plan has connected.
+func (s *Session) once(ctx context.Context, account, request string, do func(*Conn) error) error {
+	rows := slices.Concat(s.batches[account].common, requestRows(s.space.Requests...), requestRows(request))
+	c, err := s.space.connect(ctx, account, contract.RoleProvision, rows...)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return do(c)
 }
 
 func (s *Session) connAs(ctx context.Context, account, role string) (*Conn, error) {
@@ -162,7 +176,7 @@ func (s *Session) Plan(ctx context.Context, fresh []string) (*Plan, error) {
 	stores := slice.Group(sorted.Values(s.space.Contract.Resources), func(r *contract.Resource) string { return scope.Account(r.ID) })
 	consumers := slice.Group(sorted.Values(s.space.Contract.Consumers), func(d *contract.Consumer) string { return scope.Account(d.Resource) })
 	for _, account := range s.space.Topology.Accounts {
-		p := &planner{space: s.space, scope: scope, account: account, resources: stores[account]}
+		p := &planner{space: s.space, session: s, scope: scope, account: account, resources: stores[account]}
 		if p.resources == nil && !s.space.Contract.Policy {
 			continue // nothing to provision, so no credential is needed
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
@@ -142,11 +143,20 @@ type streamInfo struct {
 	Config  resources.Config `json:"config"`
 	Cluster *peers           `json:"cluster"` // nil on a standalone server
 	State   struct {
-		Consumers int64  `json:"consumer_count"`
-		Messages  uint64 `json:"messages"`
-		Last      uint64 `json:"last_seq"`
+		Consumers int64     `json:"consumer_count"`
+		Messages  uint64    `json:"messages"`
+		Last      uint64    `json:"last_seq"`
+		First     uint64    `json:"first_seq"`
+		Bytes     uint64    `json:"bytes"`
+		Subjects  uint64    `json:"num_subjects"`
+		Deleted   uint64    `json:"num_deleted"` // between First and Last
+		Oldest    time.Time `json:"first_ts"`
+		Newest    time.Time `json:"last_ts"`
 	} `json:"state"`
+	Now time.Time `json:"ts"` // by the server's clock
 }
+
+func (s *streamInfo) name() string { return fmt.Sprint(s.Config["name"]) }
 
 // stream reads a stream's configuration and state; a missing stream is (nil, nil).
 func (c *Conn) stream(ctx context.Context, name string) (*streamInfo, error) {

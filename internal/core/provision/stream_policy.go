@@ -20,7 +20,7 @@ import (
 // Ownership says whether a policy may change a stream or consumer.
 type Ownership int
 
-// The kinds of ownership. Provisioning changes only streams that are Owned or Adopted.
+// The kinds of ownership. Provisioning changes only streams that are Owned or Adopted, and the subjects of Dropped ones.
 const (
 	Owned      Ownership = iota // the stream has the policy's mark, or is to be created
 	Adopted                     // the stream gets the mark now
@@ -65,22 +65,6 @@ func (s *Store) unstated() string {
 	return strings.Join(lost, " and ")
 }
 
-// risks lists the changes of an existing stream that can lose messages or cannot be undone.
-func (s *Store) risks() (out []Risk) {
-	for _, c := range s.Changes {
-		switch {
-		case c.Field == "sealed" && c.New != nil:
-			out = append(out, Risk{Text: "sealing cannot be undone: the stream will never store or remove a message again", Messages: &s.Messages})
-		case s.Messages > 0 && (jsmodel.Stream.Of(c.Field).Drops && resources.Weakens(c) || c.Field == "retention" && c.New != "limits"):
-			out = append(out, Risk{Text: "the new " + c.Field + " can delete messages", Messages: &s.Messages})
-		}
-	}
-	if lost := resources.Uncovered(s.Actual.Patterns("subjects"), s.Declared.Patterns("subjects")); lost != "" && s.Ownership == Adopted {
-		out = append(out, Risk{Text: "would no longer store all of " + string(lost)})
-	}
-	return out
-}
-
 // policyResources plans the streams of a policy, and lists the other streams of the account.
 func (p *planner) policyResources(ctx context.Context) error {
 	existing, err := p.conn.streams(ctx)
@@ -94,7 +78,7 @@ func (p *planner) policyResources(ctx context.Context) error {
 			return fmt.Errorf("%s: resource %s: %w", r.Pos, r.ID, err)
 		}
 		name := config["name"].(string)
-		p.policyResource(r, config, existing[name])
+		p.policyResource(ctx, r, config, existing[name])
 		declared[name] = config
 	}
 	for _, name := range sorted.Keys(existing) {
@@ -108,6 +92,7 @@ func (p *planner) policyResources(ctx context.Context) error {
 	for _, a := range p.actions {
 		p.stores[a.Name] = a.Store
 	}
+	p.releaseSubjects(declared)
 	p.refuseOverlaps(declared)
 	// Updates come before creates: a new stream may take over subjects that an existing one gives up.
 	slices.SortStableFunc(p.actions, func(a, b Action) int { return cmp.Compare(b.Action, a.Action) })
@@ -139,7 +124,7 @@ func (p *planner) orderUpdates(declared map[string]resources.Config) {
 	}
 }
 
-func (p *planner) policyResource(r *contract.Resource, declared resources.Config, actual *streamInfo) {
+func (p *planner) policyResource(ctx context.Context, r *contract.Resource, declared resources.Config, actual *streamInfo) {
 	name := declared["name"].(string)
 	rollups := actual != nil && actual.Config["allow_rollup_hdrs"] == true && r.Config["allow_rollup_hdrs"] == false
 	switch {
@@ -154,7 +139,7 @@ func (p *planner) policyResource(r *contract.Resource, declared resources.Config
 	default:
 		store := p.complete(r, declared, actual)
 		a := p.streamAction(r, declared, actual)
-		a.Store, a.Risks = store, store.risks()
+		a.Store, a.Risks = store, p.risks(ctx, store, actual)
 		if conflict := jsmodel.Conflict(declared); conflict != "" && a.Action != None {
 			a.Action, a.Reason = Refuse, "the server does not accept a stream with "+conflict
 		} else if actual == nil && declared["sealed"] == true {
@@ -258,7 +243,7 @@ func (c *Conn) streams(ctx context.Context) (map[string]*streamInfo, error) {
 			return nil, fmt.Errorf("streams %q do not answer: a server that holds them may be down", page.Missing)
 		}
 		for _, info := range page.Streams {
-			out[fmt.Sprint(info.Config["name"])] = info
+			out[info.name()] = info
 		}
 		offset += len(page.Streams)
 		more = len(page.Streams) > 0 && offset < page.Total

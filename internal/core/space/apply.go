@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/nats-io/nkeys"
 
@@ -133,26 +132,33 @@ func (r *Rollout) readRecord() error {
 				"give the policy another name, or name another directory with --dir")
 		}
 	}
+	err := r.keepAccounts()
 	r.planner = jwtplan.New(r.req, r.plan, r.old)
-	return r.keepAccounts()
+	return err
 }
 
-// keepAccounts refuses a policy that drops an account, because the account's users would stay valid. It also refuses to move the first
-// account, whose file is named by position.
+// keepAccounts keeps the accounts that were removed from the policy, without profiles. So they admit nobody, and keep their stores for a
+// revert. It refuses to move the first account, whose file is named by position.
 func (r *Rollout) keepAccounts() error {
 	if r.old == nil {
 		return nil
 	}
-	was, _ := r.old.Topology("")
-	further := r.s.topology.Accounts[1:]
-	for i, name := range was.Accounts {
-		if (i > 0) != slices.Contains(further, name) {
-			return exit.Refused(fmt.Errorf("account %s was removed or moved in the list, but apply never deletes an account", name),
-				"begin the accounts with "+strings.Join(was.Accounts, ", ")+"; an account without profiles admits no user")
-		}
+	s := r.s
+	stored, err := s.dir.AccountIDs(s.name)
+	was, is := r.old.Topologies[0].Accounts, s.topology.Accounts
+	if slices.Contains(is[1:], was[0]) || slices.Contains(stored, is[0]) {
+		return exit.Refused(fmt.Errorf("account %s was removed or moved in the list, but the first account must stay first", was[0]),
+			"begin the accounts with "+was[0]+"; an account without profiles admits no user")
 	}
-	r.s.edit.added = slices.DeleteFunc(slices.Clone(further), func(name string) bool { return slices.Contains(was.Accounts, name) })
-	return nil
+	s.edit.added = slice.Filter(is[1:], func(name string) bool { return !slices.Contains(was, name) })
+	left := slice.Filter(stored, func(id string) bool { return id != "" && id != keydir.CalloutAccount && !slices.Contains(is, id) })
+	for _, name := range slice.Filter(left, func(name string) bool { return slices.Contains(was, name) }) {
+		r.plan.Warn(apply.Note, apply.KindAccount, name, "admits none of the policy's users any more; the servers keep its JWT")
+	}
+	r.req.Policy = contract.WithEmptyAccounts(r.req.Policy, left)
+	s.contract = r.req.Policy
+	s.topology, _ = s.contract.Topology("")
+	return err
 }
 
 // noteOthers warns that the directory's other spaces stay active. A user who has renamed a policy may not expect that.
@@ -238,8 +244,8 @@ func (r *Rollout) Apply() error {
 	begin := func() error { return r.state.Begin(r.req) }
 	policy := func() error { return r.state.Record(r.req) }
 	system := func() error { return s.writeSystem(r.system) }
-	err := target.InTurn(r.planner.PrepareOut, s.servers.fitness.record, begin, r.writeRoster, r.writeAccounts, r.writeKeys, policy, s.writeRecord,
-		s.writeConfig, s.servers.record, system, s.servers.converge, r.issueUsers, r.stores.Apply)
+	err := target.InTurn(r.planner.PrepareOut, s.servers.fitness.record, begin, r.writeRoster, r.renameMinted, r.writeAccounts, r.writeKeys, policy,
+		s.writeRecord, s.writeConfig, s.servers.record, system, s.servers.converge, r.issueUsers, r.stores.Apply)
 	r.plan.Applied = err == nil
 	return err
 }

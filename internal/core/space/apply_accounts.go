@@ -6,8 +6,10 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
@@ -69,11 +71,12 @@ func (r *Rollout) planSystem() (err error) {
 			continue
 		}
 		_, name, _ := strings.Cut(a.Name, "/")
-		if !r.planner.Edited(apply.KindProfile, name) {
+		if !r.planner.Edited(apply.KindProfile, r.planner.Renames.Of(name)) {
 			r.plan.Warn(apply.Repair, apply.KindProfile, name, "its key in the system account differs from the policy: "+a.Action+"d")
 		}
 		if users := usersOf(name); a.Action != provision.Update {
 			r.planner.Reissue(users, true, "the profile gets another signing key")
+			r.plan.Logins.Ended = append(r.plan.Logins.Ended, slice.Map(users, changelog.LoginOf)...)
 		} else if added := apply.NewParams(r.old, r.s.contract, name); added != "" {
 			r.planner.Reissue(users, false, "the profile has the new parameter "+added)
 		}
@@ -118,16 +121,8 @@ func (r *Rollout) planScopes(acc *accountState, held []*jwt.AccountClaims) error
 			changed[k.Key] = k.Profile
 		}
 	}
-	if len(changed) == 0 || len(r.s.servers.examined()) == 0 {
+	if len(r.s.servers.examined()) == 0 {
 		return nil
 	}
-	live, err := r.s.live(acc.had)
-	seen := map[string]bool{}
-	for _, i := range live {
-		if profile := changed[i.Issuer]; profile != "" && !seen[i.User] {
-			seen[i.User] = true
-			r.plan.Reconnect[profile]++
-		}
-	}
-	return err
+	return r.planner.NoteConnected(changed, func() ([]keydir.Issued, error) { return r.s.live(acc.had) })
 }

@@ -87,7 +87,12 @@ func (r *Rollout) planUsers() error {
 	if !r.planner.Roster.InUse && r.old != nil && len(r.old.Users) > 0 && !r.req.Force {
 		return exit.Refused(errors.New("users.json is missing, so the listed users' credentials cannot be revoked"), keydir.LostRosterHint)
 	}
+	r.revoked = map[string]bool{}
 	r.planner.LosesRenewals = true
+	r.planner.RenameUsers(r.planner.Roster)
+	for name, m := range r.planner.Roster.Users {
+		r.revoked[name] = m.Revoked
+	}
 	r.planner.KeepUnrevoked()
 	err := r.planner.PlanUsers()
 	r.s.edit.outdated = r.planner.Revoke
@@ -102,10 +107,6 @@ func (r *Rollout) readRoster() (err error) {
 	}
 	if p.Roster, err = s.dir.Roster(s.name); err != nil || len(p.Roster.Users)+len(p.Roster.Ended) == 0 {
 		return err
-	}
-	r.revoked = map[string]bool{}
-	for name, m := range p.Roster.Users {
-		r.revoked[name] = m.Revoked
 	}
 	for _, acc := range sorted.Values(p.Accounts) {
 		held, err := s.servers.held(acc.Claims.Subject)
@@ -145,6 +146,14 @@ func (s *Space) userSigners() func(jwtplan.SignerID) (*jwtplan.Signer, error) {
 	}
 }
 
+// renameMinted lets revoke find the credentials of a renamed profile by their new names.
+func (r *Rollout) renameMinted() error {
+	if len(r.planner.Renames) == 0 {
+		return nil
+	}
+	return keydir.RewriteIssued(r.s.dir, r.s.name, r.planner.Rename)
+}
+
 func (r *Rollout) issueUsers() error {
 	if err := r.planner.Mint(r.s.userSigners()); err != nil {
 		return err
@@ -164,10 +173,10 @@ func (r *Rollout) writeRoster() error {
 			if !now.Users[name].Revoked || r.revoked[name] {
 				continue
 			}
-			if slices.ContainsFunc(p.Orders, func(o jwtplan.UserOrder) bool { return o.Name == name }) {
+			if slices.ContainsFunc(p.Orders, func(o jwtplan.UserOrder) bool { return o.Name == p.Renames.Of(name) }) {
 				return exit.Refused(fmt.Errorf("user %s was revoked while this command ran; no credential was written", name), "run it again")
 			}
-			if m := p.Roster.Users[name]; m != nil {
+			if m := p.Roster.Users[p.Renames.Of(name)]; m != nil {
 				m.Revoked = true
 			}
 		}

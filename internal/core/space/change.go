@@ -19,8 +19,13 @@ func newPlan(space string, actions ...provision.Action) *provision.Plan {
 	return &provision.Plan{Schema: provision.PlanSchema, Space: space, Actions: actions}
 }
 
-// newChange returns a Change that also records the named servers after it is applied.
+// newChange returns a Change that is logged.
 func (s *Space) newChange(plan *provision.Plan, apply func() error) *Change {
+	return s.bareChange(plan, func() error { return s.withLog(plan, apply) })
+}
+
+// bareChange returns a Change that also records the named servers after it is applied.
+func (s *Space) bareChange(plan *provision.Plan, apply func() error) *Change {
 	return &Change{Plan: plan, Told: s.servers.told, Apply: func() error {
 		if err := apply(); err != nil || s.unlocked {
 			return err

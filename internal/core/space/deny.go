@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
@@ -22,7 +23,8 @@ func (s *Space) denyChange(d keydir.Denial) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.newChange(plan, func() error { return s.deny(func() (keydir.Denial, error) { return d, nil }) }), nil
+	records := s.valid()
+	return s.bareChange(plan, func() error { return s.deny(func() (keydir.Denial, error) { return d, nil }, &records) }), nil
 }
 
 // planDenial shows what a denial changes, and what else the servers lack.
@@ -63,17 +65,27 @@ func (s *Space) planDenial(d keydir.Denial) (*provision.Plan, error) {
 }
 
 // deny records a denial and brings it into force: first on the servers that have answered, then on the directory's other brokers, and last on
-// the servers that are slow.
-func (s *Space) deny(denial func() (keydir.Denial, error)) error {
+// the servers that are slow. records are the space's credentials once denial has returned.
+func (s *Space) deny(denial func() (keydir.Denial, error), records *[]keydir.Issued) error {
+	var entry changelog.Entry
 	w := s.writer()
 	err := w.Deny(s.env.Context, func() (keydir.Denial, error) {
 		if err := s.readRecord(); err != nil { // a move may have begun
 			return keydir.Denial{}, err
 		}
-		return denial()
+		d, err := denial()
+		if entry = s.denialEntry(d, *records); s.req.Detached { // nothing but the denial is saved
+			entry.Late = true
+			line, _ := entry.Line(s.env.Now()) // it has only texts and numbers
+			d.Log = string(line)
+		}
+		return d, err
 	})
 	if err != nil {
 		return err
+	}
+	if !entry.Late && len(entry.Ended)+len(entry.Items) > 0 {
+		changelog.Warn(s.env.Notes, changelog.Append(logFolder(s.dir, s.name), s.env.Now(), entry))
 	}
 	v := &s.servers
 	if err := target.InTurn(v.awaitOwnBroker, v.enforce, v.enforceOnRest, v.noteSilent); err != nil {

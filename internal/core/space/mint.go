@@ -278,11 +278,11 @@ func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.
 	}
 	record := keydir.Issued{User: cred.PublicKey, Account: issuer.Account(), Issuer: issuer.PublicKey(),
 		Profile: m.profile.Name, Tags: claims.Tags, IssuedAt: cred.IssuedAt, Expires: cred.Expires, KeyReused: m.key != "" && !m.resumed,
-		Fetched: m.fetched}
+		Fetched: m.fetched, Placed: m.Account}
 	if version := versionOr(m.version, m.record.Contract); version != "" && scope == nil {
 		record.Contract = version
-		record.Values = storedValues(in)
 	}
+	record.Values = storedValues(in)
 	var consumers []Consumer
 	if m.contract.Policy {
 		record.Name, in.UserKey = claims.Name, claims.Subject
@@ -310,6 +310,9 @@ func (m *minting) putOnRecord(all ...*Minted) error {
 	}
 	if err := m.rechecked(all, func() error {
 		if err := m.dir.AppendLog(m.record.Space, m.env.Now(), logged...); err != nil {
+			return err
+		}
+		if err := m.log(records); err != nil {
 			return err
 		}
 		return m.dir.RecordIssued(m.record.Space, m.env.Now(), records...)

@@ -263,7 +263,7 @@ func (r *Resident) Revoke(ctx context.Context, records []keydir.Issued) error {
 	if err != nil {
 		return err
 	}
-	if err := s.deny(denial); err != nil {
+	if err := s.deny(denial, &records); err != nil {
 		return err
 	}
 	if err := s.Unproven(); err != nil {

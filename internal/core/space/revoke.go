@@ -98,8 +98,8 @@ func (s *Space) RevokeAll(all []*Revocation, account string, stop bool) (*Change
 			r.Err = elsewhere(r.User)
 		}
 	}
-	return s.newChange(plan, func() error {
-		if err := s.deny(denial); err != nil {
+	return s.bareChange(plan, func() error {
+		if err := s.deny(denial, &records); err != nil {
 			return err
 		}
 		keydir.WarnOfRevocations(s.env.Notes, s.dir, s.name, s.servers.maxPayload())

@@ -58,6 +58,8 @@ func RotateOperator(env *Env, req Request, rootFile string) (*Change, func(), er
 		s.unlock()
 		return nil, nil, err
 	}
+	rotate := change.Apply
+	change.Apply = func() error { return s.withLog(change.Plan, rotate) }
 	return change, s.unlock, nil
 }
 

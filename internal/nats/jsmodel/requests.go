@@ -67,6 +67,7 @@ var (
 	DirectGetKey = row("stream.direct-get", "DIRECT.GET.{stream}.{filter}", Reads)
 	Snapshot     = row("stream.snapshot", "STREAM.SNAPSHOT.{stream}", Reads|Delivers)
 	Restore      = row("stream.restore", "STREAM.RESTORE.{stream}", Configures)
+	UpdateStream = row("stream.update", "STREAM.UPDATE.{stream}", Configures|Deletes)
 	DeleteStream = row("stream.delete", "STREAM.DELETE.{stream}", Deletes)
 	StreamInfo   = row("stream.info", "STREAM.INFO.{stream}", Inspects)
 	StreamList   = row("stream.list", "STREAM.LIST", Inspects)
@@ -86,8 +87,7 @@ var Requests = []*Request{
 	row("", "$JS.FC.{domain}.*.{stream}.{consumer}.*", Paces),
 
 	row("stream.create", "STREAM.CREATE.{stream}", Configures),
-	row("stream.update", "STREAM.UPDATE.{stream}", Configures|Deletes),
-	Restore, DeleteStream,
+	UpdateStream, Restore, DeleteStream,
 	row("stream.purge", "STREAM.PURGE.{stream}", Deletes),
 	row("stream.msg-delete", "STREAM.MSG.DELETE.{stream}", Deletes),
 	row("stream.leader-stepdown", "STREAM.LEADER.STEPDOWN.{stream}", Moves),

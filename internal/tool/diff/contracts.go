@@ -26,19 +26,25 @@ type placed struct {
 	byID map[string]*deputy.Store
 }
 
-// load adds a policy or contract in each of its topologies.
 func (s *Side) load(read func(string) (*contract.Contract, error), path string) {
 	c, err := read(path)
 	if s.fail(err) {
 		return
 	}
+	if !c.Policy {
+		s.versions[s.relative(path)] = NewVersion(c, path)
+	}
+	s.addContract(c, s.relative(path))
+}
+
+// addContract adds a policy or contract in each of its topologies.
+func (s *Side) addContract(c *contract.Contract, file string) {
 	s.contracts = append(s.contracts, c)
-	file, space := s.relative(path), ""
+	space := ""
 	whole := s.party(identity{file: file, kind: "contract"}, c.Name)
 	if c.Policy {
 		space = c.Name
-	} else {
-		s.versions[file] = NewVersion(c, path)
+		s.policies[file] = c
 	}
 	usual, _ := c.Topology("")
 	whole.setting("the name of the space", space)

@@ -47,6 +47,9 @@ type Report struct {
 	Partial bool     `json:"partial"`
 	Unknown []string `json:"unknown"`
 	Skipped []string `json:"skipped"` // files that differ and are in no known format, unless Unknown names them
+	Edits   []Edit   `json:"edits,omitempty"`
+
+	groups map[string]*apply.Group // of the edits, by the label of a party
 }
 
 // identity is the key that matches a party across the two versions.
@@ -74,7 +77,8 @@ type party struct {
 // Compare lists what changes from old to next.
 func Compare(old, next *Side) *Report {
 	r := &Report{Schema: Schema, Gained: []Change{}, Lost: []Change{}, Unknown: []string{}, Skipped: []string{}}
-	old, next = byLogin(old, next)
+	written, next := byLogin(old, next)
+	old = written.renamedAs(next)
 	for i, s := range []*Side{old, next} {
 		for _, why := range s.Unknown {
 			r.Unknown = append(r.Unknown, []string{"before: ", "after: "}[i]+why)
@@ -86,6 +90,7 @@ func Compare(old, next *Side) *Report {
 		r.parties(a, b)
 	default:
 		r.match(old, next)
+		r.describe(written, old, next)
 	}
 	r.skippedFiles(old, next)
 	r.Gained, r.Lost = tidy(r.Gained, old, next), tidy(r.Lost, old, next)

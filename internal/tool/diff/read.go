@@ -32,9 +32,10 @@ type Side struct {
 	byID      map[identity]*party
 	profiles  map[string]*profile
 	contracts []*contract.Contract
-	versions  map[string]*Version // the contracts that are no policies, by relative name
-	placings  map[string]placing  // by the label of a party of those
-	files     *inventory.Estate   // nil if the side is one policy or contract
+	policies  map[string]*contract.Contract // by relative name
+	versions  map[string]*Version           // the contracts that are no policies, by relative name
+	placings  map[string]placing            // by the label of a party of those
+	files     *inventory.Estate             // nil if the side is one policy or contract
 	servers   []*inventory.Server
 	places    map[*inventory.Server]place
 	namesakes map[string]map[string]bool // the members of each group
@@ -46,7 +47,7 @@ type Side struct {
 func newSide(now time.Time) *Side {
 	return &Side{now: now, byID: map[identity]*party{}, profiles: map[string]*profile{}, flows: travel.New(),
 		accounts: map[string]string{}, skipped: map[string]skippedFile{}, versions: map[string]*Version{}, placings: map[string]placing{},
-		places: map[*inventory.Server]place{}, namesakes: map[string]map[string]bool{}}
+		policies: map[string]*contract.Contract{}, places: map[*inventory.Server]place{}, namesakes: map[string]map[string]bool{}}
 }
 
 // Read reads a file, a directory or the name of an embedded contract. now decides which credentials have expired.

@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -43,9 +44,12 @@ func (c Change) permission() string {
 	return "subscribe " + string(c.Pattern)
 }
 
-// Write prints the verdict, then the changes, gains first. Users with the same changes share one paragraph.
-func (r *Report) Write(s textfmt.Screen) {
+// Write prints the verdict, then the edits of policies, then the changes that those do not explain, or all changes.
+func (r *Report) Write(s textfmt.Screen, all bool) {
 	counts := fmt.Sprintf("%d gained, %d lost.", len(r.Gained), len(r.Lost))
+	if len(r.Edits) > 0 && !all {
+		counts += " -v lists the subjects."
+	}
 	switch {
 	case r.Partial:
 		s.Line(textfmt.Mind, "Partial: not everything could be compared. Of the rest: "+counts)
@@ -60,12 +64,23 @@ func (r *Report) Write(s textfmt.Screen) {
 	if len(r.Skipped) > 0 {
 		s.Field("not read", "These files differ, but are in no known format: "+textfmt.Some(r.Skipped, 20))
 	}
-	for _, p := range r.paragraphs() {
+	for _, edit := range r.Edits {
+		fmt.Fprintln(s)
+		if edit.File != "" {
+			s.Line(textfmt.Bold, edit.File)
+		}
+		apply.Write(s, append(edit.described.Lines(), edit.described.Totals()...)...)
+	}
+	r.WriteChanges(s, all)
+}
+
+// WriteChanges prints the changes, gains first. Users with the same changes share one paragraph.
+func (r *Report) WriteChanges(s textfmt.Screen, all bool) {
+	for _, p := range r.paragraphs(all) {
 		fmt.Fprintln(s)
 		s.Line(textfmt.Bold, textfmt.Some(p.users, 20))
 		for _, line := range p.lines {
-			mark := s.Paint(map[byte]textfmt.Style{'+': textfmt.Bad, '-': textfmt.Good}[line[0]], line[:1])
-			fmt.Fprintf(s, "  %s %s\n", mark, strings.Join(textfmt.Wrap(textfmt.Clean(line[1:]), s.Width-4), "\n    "))
+			apply.Write(s, "  "+line[:1]+" "+textfmt.Clean(line[1:]))
 		}
 	}
 }
@@ -75,13 +90,17 @@ type paragraph struct {
 	lines []string // each begins with + or -
 }
 
-func (r *Report) paragraphs() (out []*paragraph) {
+func (r *Report) paragraphs(all bool) (out []*paragraph) {
 	lines := map[string][]string{}
 	for _, c := range r.Gained {
-		lines[c.User] = append(lines[c.User], "+"+c.String())
+		if all || !r.explained(c, true) {
+			lines[c.User] = append(lines[c.User], "+"+c.String())
+		}
 	}
 	for _, c := range r.Lost {
-		lines[c.User] = append(lines[c.User], "-"+c.String())
+		if all || !r.explained(c, false) {
+			lines[c.User] = append(lines[c.User], "-"+c.String())
+		}
 	}
 	same := map[string]*paragraph{}
 	for _, user := range sorted.Keys(lines) {

@@ -1,14 +1,18 @@
 package input
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
 // listUsers compiles the users that a policy lists.
@@ -30,6 +34,32 @@ func (s *Input) listUsers() error {
 		s.Users = append(s.Users, s.newUser(u))
 	}
 	return nil
+}
+
+// AddMinted adds a user for each credential. Its permissions are unknown if its parameters do not fit its profile.
+func (s *Input) AddMinted(logins []apply.Login) {
+	for _, login := range logins {
+		var users []*User
+		if p := s.Contract.Profiles[login.Profile]; p != nil {
+			in := jwtplan.Fixed(keydir.ScopedKey{Params: login.Values}, s.Contract.SampleSpace, nil)
+			in.UserKey = login.Key
+			if s.Contract.Policy { // a parameter may have been removed since
+				maps.DeleteFunc(in.Values, func(name string, _ any) bool {
+					return name != compile.SpaceParam && !slices.ContainsFunc(p.Params, func(q *contract.Param) bool { return q.Name == name })
+				})
+			}
+			users, _ = s.Compile(p, in)
+		}
+		if login.Account != "" {
+			users = slice.Filter(users, func(u *User) bool { return len(users) == 1 || u.AccountID == login.Account })
+		}
+		if len(users) == 0 {
+			users = []*User{s.newUser(&inventory.User{})}
+		}
+		u := users[0]
+		u.Called, u.Profile, u.Record = login.Name, login.Profile, &login
+		s.Users = append(s.Users, u)
+	}
 }
 
 // Profiles lists the contract's profiles, except those built into every policy. It returns nil if files were read.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
@@ -20,6 +21,9 @@ type User struct {
 	Profile     string // the profile that the user claims, or ""
 	AccountName string // the account's public key where no file names it
 	AccountID   string // distinguishes accounts with the same name
+
+	Record *apply.Login // the credential of a user that was compiled, if that is on record
+	Barred bool         // it was revoked by hand
 
 	given  *Input
 	scope  *compile.Scope
@@ -138,7 +142,12 @@ func (u *User) Refused() string {
 func (u *User) Revoked() bool { return u.refusal().Revoked }
 
 func (u *User) refusal() (why checks.Hit) {
-	if u.JWT == nil || u.Role {
+	switch {
+	case u.Barred:
+		return checks.Hit{Why: "it is revoked", Revoked: true}
+	case u.Record != nil && u.Record.Expires < u.given.Now.Unix():
+		return checks.Hit{Why: "it has expired"}
+	case u.JWT == nil || u.Role:
 		return why
 	}
 	// Skip the per-server checks: one server may refuse a long CONNECT line that the others accept.

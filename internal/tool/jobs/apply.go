@@ -70,6 +70,7 @@ func (a *Apply) Run(req *target.Request) (*apply.Plan, error) {
 	}
 	run := a.Policy
 	run.Target = delivery
+	run.Source = a.File
 	run.Wrote = func(plan *apply.Plan) {
 		if a.Wrote != nil {
 			a.Wrote(plan)

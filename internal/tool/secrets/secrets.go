@@ -125,7 +125,7 @@ func (s Settings) contents(policy *contract.Contract, holders map[string]apply.C
 		key := keys[filepath.Ext(held.File)]
 		data := map[string][]byte{key: text, "NATS_URL": []byte(s.URL), "NATS_INBOX_PREFIX": []byte(inbox)}
 		if key == "password" { // as a variable it must have no line end
-			data[key], data["user"] = []byte(strings.TrimSpace(string(text))), []byte(u.Name)
+			data[key], data["user"] = []byte(strings.TrimSpace(string(text))), []byte(cmp.Or(held.Login, u.Name))
 		}
 		if s.CA != "" {
 			data["ca.crt"] = []byte(s.CA)

@@ -98,6 +98,9 @@ func (s *Session) collect(accepted bool) (object, error) {
 func (s *Session) seal(o object) ([]byte, error) {
 	data, err := o.seal(s.ctx)
 	if need := len(data) + s.reserve; err == nil && need > s.limit {
+		if data = s.shortenLogs(o); data != nil {
+			return data, nil
+		}
 		return nil, exit.Refused(fmt.Errorf("the state would need %d bytes, but %s takes only %d", need, s.Pointer, s.limit),
 			"a Secret has room for about 1,200 listed users; use S3 for more, see cotalctl explain team#leave-or-move")
 	}

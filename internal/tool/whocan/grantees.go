@@ -145,6 +145,8 @@ func identity(u *input.User) string {
 	switch {
 	case u.JWT != nil:
 		return u.AccountID + " " + u.JWT.Subject
+	case u.Record != nil:
+		return u.AccountID + " " + u.Record.Key
 	case u.Set != nil:
 		return u.AccountID + " " + u.Called + " " + u.At.File
 	}

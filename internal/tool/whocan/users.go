@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
@@ -73,6 +74,9 @@ func List(s *input.Input, findings []audit.Finding) *Users {
 		if u.JWT != nil && u.JWT.Expires != 0 {
 			const lastSecond = 253402300799 // end of the year 9999, the latest time that JSON can encode
 			r.Expires = new(time.Unix(min(max(u.JWT.Expires, 0), lastSecond), 0).UTC())
+		}
+		if u.Record != nil && !mint.Unlimited(u.Record.IssuedAt, u.Record.Expires) {
+			r.Expires = new(time.Unix(u.Record.Expires, 0).UTC())
 		}
 		if r.Known {
 			r.readWrites(u)
@@ -155,6 +159,8 @@ func login(u *input.User) string {
 	switch terms := inventory.TermsOf(u.User, time.Time{}); {
 	case u.Role:
 		return "role"
+	case u.Record != nil:
+		return "jwt"
 	case u.JWT == nil && (u.Server == nil || u.Server.Seen): // of a policy, or only seen on a server
 		return ""
 	case terms.Bearer:

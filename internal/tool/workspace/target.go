@@ -84,14 +84,3 @@ func (w *Workspace) record() string {
 	}
 	return filepath.Join(w.Dir, recordName)
 }
-
-// AppliedTo finds where a policy was applied, by the records that apply has left in one of the folders or in the nsc store of t. It returns
-// the zero Target if there are none.
-func (t Target) AppliedTo(policy string, folders ...string) Target {
-	for _, folder := range folders {
-		if path := conf.AppliedTo(folder, policy); path != "" {
-			return Target{Conf: path}
-		}
-	}
-	return Target{Nsc: t.Search().AppliedTo(policy)}
-}

@@ -58,6 +58,7 @@ type cli struct {
 	WhoCan  explaincmd.WhoCanCmd  `cmd:"" group:"See what is allowed" brief:"list who may use a subject" next:"explain,revoke" help:"List who can publish or subscribe to a subject, or read or write a stream or bucket."`
 	Users   explaincmd.UsersCmd   `cmd:"" group:"See what is allowed" brief:"list users and their expiry" next:"audit,mint,revoke" help:"List users with their expiry, what they write and read, and their worst finding."`
 	Diff    explaincmd.DiffCmd    `cmd:"" group:"See what is allowed" brief:"compare two versions" next:"apply,audit" help:"Show what access is gained and lost between two versions."`
+	Log     explaincmd.LogCmd     `cmd:"" group:"See what is allowed" brief:"list who changed what" next:"who-can,apply" help:"Show the changes of a space or policy: when, by whom, from which commit, and what."`
 	Report  explaincmd.ReportCmd  `cmd:"" group:"See what is allowed" brief:"write it as one HTML page" next:"audit,diff" help:"Write one HTML page that shows who may do what, to share with reviewers."`
 
 	Deprovision spacecmd.DeprovisionCmd `cmd:"" group:"Wire contracts" help:"Remove what one principal or endpoint owns in a space."`

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/person"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/proto/aep/aepcmd"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/cotalcmd"
 )
@@ -80,6 +81,8 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	if err == nil {
 		a.SetPatience(func(note string) { fmt.Fprintln(app.Escaped{To: a.Stderr}, "cotalctl: note:", note) })
 		a.Ctx = person.With(a.Ctx, app.Escaped{To: a.Stderr})
+		name, _, _ := strings.Cut(command.Command(), " <")
+		a.Ctx = changelog.WithCommand(a.Ctx, name)
 		err = command.Run(a)
 	}
 	return a.Report(result.Complete(err))

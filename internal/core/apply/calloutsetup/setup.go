@@ -35,6 +35,8 @@ type Request struct {
 
 // Target is a space directory, nsc store or server configuration in which an auth callout can be set up.
 type Target interface {
+	// Home is as in [target.Target].
+	Home() string
 	// PlanCallout compares the request with the target, which stays locked until the rollout is closed.
 	PlanCallout(Request) (Rollout, error)
 }

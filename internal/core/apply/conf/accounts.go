@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/found"
@@ -27,6 +28,15 @@ func (s *config) candidates() (names []string) {
 		names = append(names, natsconf.GlobalAccount)
 	}
 	return names
+}
+
+// keepLeftAccounts keeps apply's login in the accounts that were removed from the policy, as long as it has stores there.
+func (r *rollout) keepLeftAccounts() error {
+	left, err := r.state.LeftAccounts(r.old, r.Policy)
+	exists := func(role string) bool { return r.rec.Accounts[role] != "" && r.conf.block(r.rec.Accounts[role]) != nil }
+	r.Policy = contract.WithEmptyAccounts(r.Policy, slice.Filter(left, exists))
+	r.topology, _ = r.Policy.Topology("")
+	return err
 }
 
 // chooseAccounts maps each account of the policy to an account of the configuration. It never creates one: adding the first accounts block

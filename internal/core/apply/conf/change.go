@@ -36,6 +36,9 @@ func (r *rollout) planChange() error {
 		return err
 	}
 	r.rec.Deletes = r.DeleteConsumers
+	r.rec.Needs = r.needs
+	r.rec.Sees = true
+	r.rec.Sessions = len(r.mqttAccounts()) > 0
 	r.rec.Lists = r.conf.joinsOthers() || len(r.servers) > 1
 	var c change
 	var err error

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nats-io/jwt/v2"
+
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -54,6 +56,10 @@ type record struct {
 	Reached bool    `json:"reached,omitempty"` // a server has answered in some run
 	Deletes bool    `json:"deletes,omitempty"` // apply's own login may delete consumers, until the sections change again
 	Lists   bool    `json:"lists,omitempty"`   // it may list connections, to find leaf nodes; an upgrade alone does not change the sections for that
+	Sees    bool    `json:"sees,omitempty"`    // the same, to find who is disconnected
+
+	Needs    map[string][]string `json:"needs,omitempty"`    // further subjects of that login until the sections change again, by account
+	Sessions bool                `json:"sessions,omitempty"` // an MQTT client may have a topic from before the last change
 
 	Servers census.Memory `json:"servers,omitzero"`
 	Loaded  []string      `json:"loaded,omitempty"` // all accounts that the configuration had at the last change
@@ -78,7 +84,8 @@ type login struct {
 	Protected bool              `json:"protected,omitempty"` // adopted with a password
 	Old       *oldKey           `json:"old,omitempty"`
 
-	inbox string
+	inbox      string
+	subscribes jwt.Permission
 }
 
 // oldKey is the previous key of a renewed login. It stays valid for a while beside the new key.

@@ -123,7 +123,7 @@ func (r *rollout) Conclude() error {
 	if err := cmp.Or(r.checkServers(), r.rememberServers()); err != nil {
 		return err
 	}
-	return r.stores.Conclude()
+	return cmp.Or(r.settleSessions(), r.stores.Conclude())
 }
 
 // checkServers adds the servers that have loaded the policy to the plan, and fails if any has not.

@@ -93,6 +93,7 @@ func (r *rollout) draftLogin(l *login, p *contract.Profile) error {
 	}
 	text := userEntry(identity, p, perms)
 	l.Sum, l.inbox = checksum(text), inbox
+	l.subscribes = perms.Sub
 	line := text + comment(l.User, l.Kind, l.Expires)
 	if l.Kind == adopted {
 		line = strings.TrimSpace(line + " " + r.keptComment(l))
@@ -189,10 +190,11 @@ func (r *rollout) withOwnLogins(revision int, kept map[place][]string) (d draft,
 			return d, "", err
 		}
 		perms.Pub.Allow.Add(inventory.OwnLookups...)
+		perms.Pub.Allow.Add(r.rec.Needs[account]...)
 		if r.rec.Deletes {
 			perms.Pub.Allow.Add(inventory.OwnDeletes)
 		}
-		if r.conf.takesLeaves() || r.rec.Lists {
+		if r.conf.takesLeaves() || r.rec.Lists || r.rec.Sees {
 			perms.Pub.Allow.Add(inventory.OwnConnections)
 		}
 		perms.Sub.Allow.Add(r.proofSubject(digest))

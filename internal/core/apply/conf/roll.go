@@ -46,9 +46,7 @@ func (r *rollout) describe(s *server, nc *nats.Conn, account string) {
 	if s.joined == nil && s.cluster != "" && hides {
 		s.joined = r.askCluster(nc)
 	}
-	// After a reload, such a request may get only the first of its answers. So it names the server.
-	one := census.Audience{Conn: nc, Servers: map[string]string{s.id: s.name}, Wait: r.Timeout}
-	all, err := one.Connections(r.Context, census.OwnConnections, map[string]any{"server_name": s.name, "exact_match": true, "auth": true})
+	all, err := r.connectionsOn(*s, nc, false)
 	s.unlisted = cmp.Or(s.unlisted, err)
 	for _, c := range all {
 		if c.Kind == census.LeafNode && c.Server == s.id {

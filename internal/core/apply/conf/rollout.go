@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/effect"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
@@ -56,19 +57,21 @@ type rollout struct {
 	strays          map[string]entry // logins between the marks that are not on record, by id
 
 	draft  draft
-	change *change // nil if the configuration needs no edit
+	change *change             // nil if the configuration needs no edit
+	needs  map[string][]string // see [target.Stores.Needs]
 
 	addresses   []string
 	servers     []server
-	home        string   // the id of the server at the first address
-	unreached   bool     // no server answers, although one is expected to run
-	firstReach  bool     // this is the first run that reached a server
-	unproven    bool     // a server was signaled, but cannot be asked whether it reloaded
-	behind      int      // the most servers that were found at one address
-	unreachable []string // advertised addresses that cannot be reached from here
-	lingering   []string // leaf nodes that have old grants
-	importers   []string // accounts that may be new to the servers, and import a service; see reloadAgain
-	reloadsDue  bool     // some server needs another reload for those
+	home        string       // the id of the server at the first address
+	unreached   bool         // no server answers, although one is expected to run
+	firstReach  bool         // this is the first run that reached a server
+	unproven    bool         // a server was signaled, but cannot be asked whether it reloaded
+	behind      int          // the most servers that were found at one address
+	unreachable []string     // advertised addresses that cannot be reached from here
+	lingering   []string     // leaf nodes that have old grants
+	sessions    []apply.Item // about MQTT clients that have old grants
+	importers   []string     // accounts that may be new to the servers, and import a service; see reloadAgain
+	reloadsDue  bool         // some server needs another reload for those
 }
 
 // Plan implements target.Target.
@@ -77,12 +80,14 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 }
 
 func (t Target) newRollout(req target.Request) (target.Rollout, error) {
+	req.AdoptLogins = t.AdoptLogins
 	r := &rollout{Target: t, Request: req, state: target.State{Home: t.Home(), Policy: req.Policy.Name}, now: req.Now().Unix(),
 		unlock: func() {}, plan: apply.NewPlan(req.Policy.Name, t.Path), draft: draft{lines: map[place][]string{}}}
 	r.topology, _ = req.Policy.Topology("")
-	if err := target.InTurn(r.checkLimits, r.open, r.readRecord, r.catchUp, r.chooseAccounts, r.planMoves, r.checkAccounts, r.review,
-		r.planNeighbors, r.findServers, r.planUsers, r.chooseOwnLogin, r.reportStrays, r.draftLogins, r.draftExports, r.planFiles, r.planChange, r.planLeaves,
-		r.planImporters, r.planStores, r.listOutsiders, r.finishPlan); err != nil {
+	if err := target.InTurn(r.checkLimits, r.open, r.readRecord, r.catchUp, r.keepLeftAccounts, r.chooseAccounts, r.planMoves, r.checkAccounts,
+		r.review, r.planNeighbors, r.findServers, r.planRenames, r.planUsers, r.chooseOwnLogin, r.reportStrays, r.draftLogins, r.draftExports,
+		r.planFiles, r.planChange, r.planLeaves, r.planImporters, r.planStores, r.planNeeds, r.planDisconnects, r.checkSessions,
+		r.listOutsiders, r.finishPlan); err != nil {
 		r.Close()
 		return nil, err
 	}
@@ -105,7 +110,8 @@ func (r *rollout) open() error {
 }
 
 func (r *rollout) say(mark string, effect apply.Effect, user, text string) {
-	r.items = append(r.items, apply.Item{Mark: mark, Kind: apply.KindUser, Name: user, Text: text, Effect: effect})
+	_, stray := r.strays[user]
+	r.items = append(r.items, apply.Item{Mark: mark, Kind: apply.KindUser, Name: user, Text: text, Effect: effect, Stranger: stray})
 }
 
 func (r *rollout) warn(effect apply.Effect, text string) {
@@ -137,6 +143,8 @@ func (r *rollout) finishPlan() error {
 	if r.Checking {
 		r.plan.Listed = r.listed()
 	}
+	r.plan.Logins.Lasting = true
+	r.plan.Logins.Barred = slice.Filter(sorted.Keys(r.rec.Logins), func(name string) bool { return r.rec.Logins[name].Kind == removed })
 	diff := apply.Diff(r.old, r.Policy)
 	r.items = append(r.items, slices.DeleteFunc(slices.Clone(diff), apply.Item.AboutStore)...)
 	r.plan.Add(append(r.items, apply.Notes(r.old, r.Policy)...)...)

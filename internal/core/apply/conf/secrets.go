@@ -111,6 +111,8 @@ func (r *rollout) planFiles() error {
 		if !errors.Is(err, fs.ErrNotExist) && !l.matchesSecret(text) &&
 			!slices.ContainsFunc(r.rec.Ended, func(e *login) bool { return e.User == l.User && e.matchesSecret(text) }) {
 			r.items = append(r.items, r.Out.Occupied(l.User))
+		} else if l.Since <= r.rec.Revision && slices.Contains(sorted.Values(r.plan.Logins.Renamed), l.profile()) {
+			r.say(apply.Add, apply.Change, l.User, "keeps its secret, and gets a copy of the file under the new name")
 		} else if l.Since <= r.rec.Revision {
 			r.say(apply.Add, apply.Change, l.User, "its file is not written yet")
 		}
@@ -181,7 +183,7 @@ func (r *rollout) Holders() map[string]apply.Credential {
 		}
 		out[name] = apply.Credential{}
 		if text, err := target.ReadFile(r.Out.Path(l.file())); err == nil && l.matchesSecret(text) {
-			out[name] = apply.Credential{File: r.Out.Path(l.file())}
+			out[name] = apply.Credential{File: r.Out.Path(l.file()), Login: l.ID}
 		}
 	}
 	return out

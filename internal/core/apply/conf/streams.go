@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
@@ -19,18 +20,24 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
-// compareStores plans the changes to streams and buckets on the server at a URL. It skips accounts without stores, which may lack
-// JetStream.
-func (r *rollout) compareStores(url string) error {
-	space := &provision.Space{Contract: r.Policy, Topology: r.topology, Name: r.Policy.Name, Replicas: 1, Servers: len(r.servers),
+// space reaches the accounts on the server at a URL.
+func (r *rollout) space(url string) *provision.Space {
+	return &provision.Space{Contract: r.Policy, Topology: r.topology, Name: r.Policy.Name, Replicas: 1, Servers: len(r.servers), FixedLogin: true,
 		Connect: func(_ context.Context, account, _ string, _ compile.Input) (*provision.Conn, error) {
 			return r.dialTwice(url, r.accounts[account], true, nats.IgnoreDiscoveredServers())
 		}}
+}
+
+// compareStores plans the changes to streams and buckets on the server at a URL. It skips accounts without stores, which may lack
+// JetStream.
+func (r *rollout) compareStores(url string) error {
+	space := r.space(url)
 	if len(r.unreachable) > 0 && r.roll().HasGaps() { // the server will refuse too many replicas
 		space.Servers = 0
 	}
 	unasked := slices.DeleteFunc(slices.Clone(r.topology.Accounts), func(name string) bool {
-		return slices.Contains(sorted.Values(r.rec.Accounts), r.accounts[name]) && r.stores.Concern(name)
+		mayHave := target.HasStores(r.Policy, name) || r.conf.hasJetStream(r.accounts[name])
+		return slices.Contains(sorted.Values(r.rec.Accounts), r.accounts[name]) && mayHave && r.stores.Concern(name)
 	})
 	err := r.stores.Compare(space, unasked)
 	switch {
@@ -42,12 +49,29 @@ func (r *rollout) compareStores(url string) error {
 	return fmt.Errorf("JetStream is not enabled on the server: %w", err)
 }
 
+// hasJetStream is false for an account that is known to have none. The global one loses it to any other, except the system account.
+func (s *config) hasJetStream(account string) bool {
+	if account == natsconf.GlobalAccount {
+		return len(s.candidates()) == 1
+	}
+	js := s.block(account).Get("jetstream")
+	return js.Enabled() || js.Unknown()
+}
+
+// planNeeds lets apply's own login do what the plan has for leftovers.
+func (r *rollout) planNeeds() error {
+	if r.needs = r.stores.Needs(); len(r.needs) == 0 {
+		return nil
+	}
+	r.rec.Needs = r.needs
+	return r.planChange()
+}
+
 // checkJetStream refuses a policy that has streams or buckets in an account without JetStream.
 func (r *rollout) checkJetStream() error {
 	for _, name := range r.topology.Accounts {
 		account := r.accounts[name]
-		js := r.conf.block(account).Get("jetstream")
-		if account != "" && account != natsconf.GlobalAccount && target.HasStores(r.Policy, name) && !js.Enabled() && !js.Unknown() {
+		if account != "" && account != natsconf.GlobalAccount && target.HasStores(r.Policy, name) && !r.conf.hasJetStream(account) {
 			return refusal(r.conf.block(account).At, "account "+account+" has no JetStream for the policy's streams and buckets",
 				"add jetstream: enabled to it")
 		}
@@ -78,7 +102,7 @@ func (r *rollout) planStores() (err error) {
 			continue
 		}
 		if item.Mark == apply.Remove && item.Text == "" {
-			item.Mark, item.Text = apply.Look, "was removed from the policy, but is not deleted"
+			item.Mark, item.Text = apply.Look, target.Left
 		}
 		r.items = append(r.items, item)
 	}
@@ -122,17 +146,22 @@ func (r *rollout) applyShownStores(url string) error {
 	if r.stores.Plan = r.plan; err != nil {
 		return err
 	}
+	line := func(i apply.Item) [2]string { return [2]string{i.Name, i.Text} }
+	shown := slice.Group(r.plan.Items, line)
 	for _, item := range found.Items {
-		shown := slices.ContainsFunc(r.plan.Items, func(i apply.Item) bool { return i.Name == item.Name && i.Text == item.Text })
-		if !shown && item.Text != "" {
+		if shown[line(item)] == nil && item.Text != "" {
+			if item.OfGrants { // those are in force by now
+				item.Effect = apply.Note
+			}
 			news.Add(item)
-			r.printLine(item.Mark + " " + item.Name + "  " + item.Text)
+			r.printLine(item.String())
 		}
 	}
 	r.plan.Items = slices.DeleteFunc(r.plan.Items, func(i apply.Item) bool {
-		return i.Effect == apply.Unmet && i.Kind != apply.KindProfile && !slices.Contains(found.Items, i)
+		return i.Effect == apply.Unmet && i.Kind != apply.KindProfile && i.Kind != apply.KindUser && !slices.Contains(found.Items, i)
 	})
 	r.plan.Add(news.Items...)
+	r.plan.Leftovers, r.plan.LeftInUse = found.Leftovers, found.LeftInUse
 	if refused := news.With(apply.Refused); len(refused) > 0 {
 		return exit.Refused(fmt.Errorf("%s cannot be applied", apply.Names(refused)), "the lines with ! say why")
 	}

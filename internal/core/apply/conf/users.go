@@ -4,12 +4,14 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 )
@@ -21,9 +23,32 @@ func lists(c *contract.Contract, user string) bool {
 	return c != nil && slices.ContainsFunc(c.Users, func(u contract.User) bool { return u.Name == user })
 }
 
+// planRenames gives the logins of renamed profiles their new names. One that was removed by hand stays so under both.
+func (r *rollout) planRenames() error {
+	renames := contract.RenamesOf(r.old, r.Policy)
+	r.plan.Logins.Renamed = renames
+	for _, old := range sorted.Values(r.rec.Logins) {
+		l := *old
+		if l.User = renames.Of(l.User); r.rec.Logins[l.User] != nil {
+			continue
+		}
+		if r.rec.Logins[l.User] = &l; l.Kind == removed {
+			continue
+		}
+		delete(r.rec.Logins, old.User)
+		if text, err := target.ReadFile(r.Out.Path(old.file())); err == nil && l.Secret == "" && old.matchesSecret(text) {
+			l.Secret = strings.TrimSpace(string(text))
+		}
+		if l.Kind == madePassword && lists(r.Policy, l.User) {
+			r.say(apply.Look, apply.Note, l.User, "keeps its login, with the user name "+l.ID)
+		}
+	}
+	return nil
+}
+
 // planUsers brings the logins of the record in line with the users that the policy lists.
 func (r *rollout) planUsers() error {
-	adoptions, err := apply.Adoptions(r.Policy, r.AdoptLogins)
+	adoptions, err := apply.Adoptions(r.Policy, r.Target.AdoptLogins)
 	if err != nil {
 		return err
 	}
@@ -87,7 +112,7 @@ func (r *rollout) removeUnlisted() {
 		if _, stays := r.outside[l.ID]; stays {
 			r.say(apply.Look, apply.Change, l.User, staysOutside)
 		} else {
-			r.say(apply.Remove, apply.Change, l.User, "revoked")
+			r.say(apply.Remove, apply.Change, l.User, apply.Revoked)
 		}
 	}
 	r.plan.NoteRemoved(gone, before)

@@ -20,8 +20,9 @@ type Planner struct {
 	Req      target.Request
 	Plan     *apply.Plan
 	Topology *contract.Topology
-	Old      *contract.Contract // the policy as last applied, or nil
-	Diff     []apply.Item       // the changes from Old to the new policy
+	Old      *contract.Contract // the policy as last applied, with the new names of its profiles; or nil
+	Renames  contract.Renames
+	Diff     []apply.Item // the changes from Old to the new policy
 
 	// For PlanProfiles.
 	Issued        []keydir.Issued                      // credentials that are still valid
@@ -51,6 +52,7 @@ type Planner struct {
 	keys     map[string]keydir.ScopedKey // by name
 	recorded map[string]bool             // the public keys in keys
 	edited   map[[2]string]bool          // the kinds and names in Diff
+	renamed  map[string]bool             // the new names of listed users
 	due      []contract.User             // the user of each entry in Orders
 	files    map[string][]byte
 	written  []apply.Credential
@@ -60,9 +62,11 @@ type Planner struct {
 func New(req target.Request, plan *apply.Plan, old *contract.Contract) *Planner {
 	topology, _ := req.Policy.Topology("")
 	plan.Add(append(apply.Notes(old, req.Policy), apply.MovesByPlace(old, req.Policy)...)...)
-	r := &Planner{Req: req, Plan: plan, Topology: topology, Old: old, Diff: apply.Diff(old, req.Policy), Roster: &keydir.Roster{},
+	r := &Planner{Req: req, Plan: plan, Topology: topology, Old: contract.Renamed(old, req.Policy), Diff: apply.Diff(old, req.Policy), Roster: &keydir.Roster{},
 		Accounts: map[string]*Account{}, Altered: map[string]bool{}, Unfiled: map[string]bool{}, files: map[string][]byte{},
-		keys: map[string]keydir.ScopedKey{}, recorded: map[string]bool{}, edited: map[[2]string]bool{}}
+		keys: map[string]keydir.ScopedKey{}, recorded: map[string]bool{}, edited: map[[2]string]bool{}, renamed: map[string]bool{}}
+	r.Renames = contract.RenamesOf(old, req.Policy)
+	plan.Logins.Renamed = r.Renames
 	for _, item := range r.Diff {
 		r.edited[[2]string{item.Kind, item.Name}] = true
 	}

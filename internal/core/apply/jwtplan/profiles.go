@@ -27,16 +27,17 @@ func (r *Planner) PlanProfiles() error {
 	for _, text := range warnings {
 		r.Plan.Warn(apply.Note, apply.KindPolicy, r.Req.Policy.Name, text)
 	}
+	r.renameKeys()
+	r.Issued = slice.Map(r.Issued, r.Rename)
 	byProfile := slice.Group(r.Issued, func(i keydir.Issued) string { return i.Profile })
-	for _, item := range r.Diff {
+	items := slices.DeleteFunc(slices.Clone(r.Diff), apply.Item.AboutStore)
+	for i, item := range items {
 		if item.Kind == apply.KindProfile && item.Mark == apply.Remove && item.Text == "" {
 			n := len(byProfile[item.Name])
-			item.Text, item.Ends = "profile removed: "+textfmt.Count(n, "credential")+" will be refused permanently", true
-		}
-		if !item.AboutStore() {
-			r.Plan.Add(item)
+			items[i].Text, items[i].Ends = "profile removed: "+textfmt.Count(n, "credential")+" will be refused permanently", true
 		}
 	}
+	r.Plan.Add(items...)
 	r.planFull()
 	byIssuer := slice.Group(r.Issued, func(i keydir.Issued) string { return i.Issuer })
 	for _, k := range r.Keys() {

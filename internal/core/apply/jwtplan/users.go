@@ -5,9 +5,11 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
@@ -60,8 +62,21 @@ func (r *Planner) PlanUsers() error {
 		}
 	}
 	p.revokeEnded()
+	p.noteLogins()
 	r.Plan.Add(p.items...)
 	return target.InTurn(r.tryIssuing, r.checkFiles)
+}
+
+// noteLogins tells the log which credentials stop working, and which listed users have none.
+func (p *userPlan) noteLogins() {
+	logins := &p.Plan.Logins
+	logins.Barred = slice.Filter(sorted.Keys(p.Roster.Users), func(name string) bool { return p.Roster.Users[name].Revoked })
+	listed := slice.Group(p.Roster.Records(), func(i keydir.Issued) string { return i.User })
+	for _, i := range append(p.Credentials(func(i keydir.Issued) bool { return slices.Contains(p.Dropped, i.Issuer) }), p.Revoke...) {
+		login := changelog.LoginOf(i)
+		login.Listed = listed[i.User] != nil
+		logins.Ended = append(logins.Ended, login)
+	}
 }
 
 // Listed returns the users of a roster.
@@ -133,7 +148,7 @@ func (p *userPlan) removeUnlisted() {
 	for _, name := range sorted.Keys(gone) {
 		p.takeOff(name)
 		p.LockedOut = append(p.LockedOut, name)
-		p.say(apply.Remove, apply.Change, name, "revoked")
+		p.say(apply.Remove, apply.Change, name, apply.Revoked)
 	}
 	p.Plan.NoteRemoved(len(gone), before)
 }
@@ -197,6 +212,8 @@ func (p *userPlan) whyRenewed(u contract.User, m *keydir.Member) string {
 		return ""
 	case p.Req.Now().Unix() > m.RenewAt:
 		return "less than a third of the lifetime is left"
+	case p.renamed[u.Name]:
+		return "hand out the file with the new name; the old one works until it expires"
 	case m.Digest == "":
 		return "the profile changed"
 	case !p.Recorded(newest.Issuer) && newest.Issuer != cmp.Or(p.Accounts[newest.Account].Signing, newest.Issuer):
@@ -234,7 +251,7 @@ func (p *userPlan) revokeEnded() {
 		}
 		p.Revoke = append(p.Revoke, i)
 		if !told[i.Name] {
-			p.say(apply.Remove, apply.Repair, i.Name, "revoked")
+			p.say(apply.Remove, apply.Repair, i.Name, apply.Revoked)
 		}
 	}
 }

@@ -135,7 +135,8 @@ func (r *rollout) adopt(u contract.User, name string) error {
 	}
 	old.Name = name
 	r.rec.Ended = append(r.rec.Ended, old.Issued)
-	r.Plan().Warn(apply.Change, apply.KindUser, name, "is revoked and removed from the store: its clients must reconnect with the file of "+u.Name)
+	r.Plan().Add(apply.Item{Mark: apply.Look, Kind: apply.KindUser, Name: name, Stranger: name != u.Name, Effect: apply.Change,
+		Text: "is revoked and removed from the store: its clients must reconnect with the file of " + u.Name})
 	return nil
 }
 

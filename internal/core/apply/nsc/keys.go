@@ -136,7 +136,10 @@ func (r *rollout) planScopes(a *account) error {
 			}
 		}
 	}
-	return r.countReconnects(a, changed)
+	return r.NoteConnected(changed, func() ([]keydir.Issued, error) {
+		live, _ := r.connected(a)
+		return live, nil
+	})
 }
 
 // plainKey is [Target.plainKey] without the policy's own keys, which may have lost their scope.

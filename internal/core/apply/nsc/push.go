@@ -117,25 +117,6 @@ func (r *rollout) proveInForce(what, command string) error {
 	return err
 }
 
-// countReconnects counts the connected users of keys whose scope changes. changed maps those keys to their profiles.
-func (r *rollout) countReconnects(a *account, changed map[string]string) error {
-	if len(changed) == 0 {
-		return nil
-	}
-	live, err := r.servers.LiveUsers(r.Req.Context, a.stored.Subject)
-	if err != nil {
-		return connect.Explained("list the connected users", err)
-	}
-	seen := map[string]bool{}
-	for _, u := range live {
-		if profile := changed[u.Issuer]; profile != "" && !seen[u.User] {
-			seen[u.User] = true
-			r.Plan().Reconnect[profile]++
-		}
-	}
-	return nil
-}
-
 // keepRevoked is for a run that is refused, because another program has pushed an account from another store. That push may have let revoked
 // users in again. So it adds the store's revocations to the servers' JWTs, and changes nothing else. Its error names those users.
 func (r *rollout) keepRevoked() error {

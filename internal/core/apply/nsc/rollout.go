@@ -14,12 +14,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/found"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/brokers"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
@@ -40,6 +42,7 @@ type rollout struct {
 	seeds     map[string][]byte // seeds that are not yet in the key store, by public key
 	missing   error             // reports a missing key that only Apply needs
 	waiting   []string          // adopted users whose old credential may still be needed; see stillNeeded
+	moves     [][2]string       // the old and the new path of each renamed user
 	storesErr error             // why the streams could not be compared
 }
 
@@ -49,6 +52,7 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 }
 
 func (t Target) newRollout(req target.Request) (_ target.Rollout, err error) {
+	req.AdoptLogins = t.AdoptLogins
 	r := &rollout{store: t, state: target.State{Home: t.Home(), Policy: req.Policy.Name}, drawn: map[string]string{},
 		seeds: map[string][]byte{}}
 	if r.operator, _, err = t.readOperator(); err != nil {
@@ -62,11 +66,18 @@ func (t Target) newRollout(req target.Request) (_ target.Rollout, err error) {
 		if err != nil {
 			return err
 		}
+		left, err := r.state.LeftAccounts(old, req.Policy)
+		if err != nil {
+			return err
+		}
+		all := t.accounts()
+		exists := func(role string) bool { return slices.Contains(all, accountFor(role, all)) }
+		req.Policy = contract.WithEmptyAccounts(req.Policy, slice.Filter(left, exists))
 		r.Planner = jwtplan.New(req, apply.NewPlan(req.Policy.Name, "account "+t.Account+" of operator "+filepath.Base(t.Dir)), old)
 		r.rec, err = readRecord(r.state)
 		return err
 	}
-	if err := target.InTurn(read, r.checkRecord, r.readAccounts, r.connect, r.planKeys, r.repairRoster, r.planAdoptions, r.planUsers,
+	if err := target.InTurn(read, r.checkRecord, r.readAccounts, r.planRenames, r.connect, r.planKeys, r.repairRoster, r.planAdoptions, r.planUsers,
 		r.planAccounts, r.planNeighbors, r.planStores, r.planRecord, r.listOutsiders, r.nameTarget); err != nil {
 		r.Close()
 		return nil, err
@@ -126,7 +137,7 @@ func (r *rollout) Apply() error {
 		return r.missing
 	}
 	err := target.InTurn(r.checkSeeds, r.checkUnmoved, r.signAccounts, r.checkTrusted, r.checkRoom, r.PrepareOut, r.begin, r.writeAccounts,
-		r.recordPolicy, r.push, r.issueUsers, r.finish, r.applyStores)
+		r.renameFiles, r.recordPolicy, r.push, r.issueUsers, r.finish, r.applyStores)
 	r.Plan().Applied = err == nil
 	return err
 }

@@ -2,10 +2,13 @@ package rollout
 
 import (
 	"cmp"
+	"path/filepath"
 	"slices"
 	"sync"
 
+	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
+	"github.com/cotalctl/cotalctl/internal/core/changelog"
 )
 
 // Callout is one run of callout provision.
@@ -53,6 +56,11 @@ func (c Callout) attempt(req calloutsetup.Request, confirmed *calloutsetup.Plan)
 			return plan, err
 		}
 		plan.Applied = true
+		e := changelog.Entry{Origin: changelog.OriginOf(req.Context, "callout provision"), Event: changelog.Change}
+		for _, text := range plan.Changes {
+			e.Items = append(e.Items, apply.Item{Mark: apply.Add, Kind: "callout", Name: plan.Space, Text: text, Effect: apply.Change})
+		}
+		changelog.Warn(req.Notes, changelog.Append(filepath.Join(c.Target.Home(), plan.Space), req.Now(), e))
 	}
 	err = rollout.Conclude()
 	unlock()

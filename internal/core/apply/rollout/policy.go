@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/matrix"
 )
 
 // Policy is one run of apply.
@@ -21,6 +22,8 @@ type Policy struct {
 	Options
 	Target   target.Target
 	NoServer string            // the last line of a run that reached no server
+	Source   string            // the file that the policy was read from
+	Detail   func()            // prints more after the plan; may be nil
 	Wrote    func(*apply.Plan) // called when credentials may have been written
 
 	// Revokes is set if the run stopped before it applied anything, and would have revoked credentials.
@@ -58,6 +61,8 @@ func (p *Policy) Run(req target.Request) (*apply.Plan, error) {
 
 // attempt makes a plan and, unless the request is PlanOnly, applies it.
 func (p *Policy) attempt(req target.Request, confirmed *apply.Plan) (*apply.Plan, error) {
+	log := &logger{req: req, state: target.State{Home: p.Target.Home(), Policy: req.Policy.Name}, file: p.Source}
+	req.Begins = log.begin
 	rollout, err := p.Target.Plan(req)
 	if err != nil {
 		p.Revokes = DropsUsers(p.Target, req)
@@ -68,6 +73,8 @@ func (p *Policy) attempt(req target.Request, confirmed *apply.Plan) (*apply.Plan
 		return nil, err
 	}
 	plan := rollout.Plan()
+	log.plan = plan
+	excuseRevert(plan, log.state, req.Policy)
 	if p.Yes && !req.Force && !p.Plan {
 		plan.LeaveStores(apply.Refused, apply.Deletes, apply.Widens, apply.Revokes)
 	} else if !p.Plan {
@@ -75,6 +82,9 @@ func (p *Policy) attempt(req target.Request, confirmed *apply.Plan) (*apply.Plan
 	}
 	if confirmed == nil {
 		p.Print(plan.Lines()...)
+		if p.Detail != nil && plan.Pending() {
+			p.Detail()
+		}
 	}
 	if err := p.refusal(plan, confirmed, req.Force); err != nil || plan.Pending() && req.PlanOnly {
 		p.Revokes = plan.Revokes()
@@ -84,29 +94,51 @@ func (p *Policy) attempt(req target.Request, confirmed *apply.Plan) (*apply.Plan
 		return plan, err
 	}
 	p.Revokes = false
+	err = p.carryOut(rollout, req, log.state)
+	if !p.Plan {
+		log.end(err)
+	}
+	return plan, cmp.Or(err, drifted(plan))
+}
+
+// carryOut applies a plan, if it has any work, and prints the outcome.
+func (p *Policy) carryOut(rollout target.Rollout, req target.Request, state target.State) error {
+	plan := rollout.Plan()
 	if plan.Pending() {
 		err := rollout.Apply()
 		if err == nil && req.Offline { // the output is this run's only effect
 			if err := effect.Before(req.Context); err != nil {
-				return plan, err
+				return err
 			}
 		}
 		p.Print(plan.Files(show.Name(string(req.Out)))...)
 		p.Wrote(plan)
 		if err != nil {
-			return plan, err
+			return err
 		}
 	}
 	shown := slices.Clone(plan.Items)
-	if err = rollout.Conclude(); err == nil && !p.Plan {
-		err = target.State{Home: p.Target.Home(), Policy: plan.Policy}.Settle()
+	err := rollout.Conclude()
+	if err == nil && !p.Plan {
+		err = state.Settle()
 	}
 	p.Print(plan.LinesSince(shown)...)
-	drift := drifted(plan)
-	if len(plan.With(apply.Unmet))+len(plan.Undone) == 0 && (drift == nil || plan.Applied) {
+	if len(plan.With(apply.Unmet))+len(plan.Undone) == 0 && (drifted(plan) == nil || plan.Applied) {
 		p.Print(plan.Outcome(p.NoServer))
 	}
-	return plan, cmp.Or(err, drift)
+	return err
+}
+
+// excuseRevert lets a run remove most users without --force, if it goes back to the policy from before they were added.
+func excuseRevert(plan *apply.Plan, state target.State, next *contract.Contract) {
+	at := slices.IndexFunc(plan.Items, func(i apply.Item) bool { return i.Most })
+	if at < 0 {
+		return
+	}
+	path, _ := state.Previous() // without one, nothing loads
+	if previous, err := matrix.LoadFile(path); err == nil && len(apply.Diff(previous, next))+len(apply.UserDiff(previous, next)) == 0 {
+		plan.Items[at].Effect = apply.Note
+	}
 }
 
 // drifted fails if the target differs from what the policy has as found.
@@ -153,7 +185,7 @@ func (p *Policy) refusal(plan, confirmed *apply.Plan, forced bool) error {
 	case len(widens) > 0:
 		return exit.Refused(fmt.Errorf("the change widens access through %s; nothing was changed", apply.Names(widens)), force)
 	case len(deletes) > 0:
-		return exit.Refused(fmt.Errorf("the new settings of %s can delete messages or cannot be undone; nothing was changed", apply.Names(deletes)), force)
+		return exit.Refused(fmt.Errorf("the change of %s loses or repeats messages, or cannot be undone; nothing was changed", apply.Names(deletes)), force)
 	}
 	return nil
 }
@@ -168,5 +200,5 @@ func DropsUsers(into target.Target, req target.Request) bool {
 		listed[u.Name] = true
 	}
 	old, _ := target.State{Home: into.Home(), Policy: req.Policy.Name}.Applied() // nil if it cannot be read
-	return old != nil && slices.ContainsFunc(old.Users, func(u contract.User) bool { return !listed[u.Name] })
+	return old != nil && slices.ContainsFunc(contract.Renamed(old, req.Policy).Users, func(u contract.User) bool { return !listed[u.Name] })
 }

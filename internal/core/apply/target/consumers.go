@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
@@ -27,6 +28,8 @@ type consumer struct {
 	label        string     // of its stream, see [resources.Space.Label]
 	named        bool       // a line of the policy names it
 	ours         bool       // apply or a user of the policy made it
+	left         bool       // its line was removed from the policy
+	deleted      bool       // a step of the plan deletes it
 	excess       string     // how it violates the policy, or ""
 	deletable    bool       // it is ours, and apply would not have to make it again
 	madeUnder    []*version // the policy versions that may have allowed a present or future excess
@@ -59,8 +62,7 @@ func (s *Stores) readConsumers(ctx context.Context, planned map[[2]string]*provi
 	s.Plan.Items = slices.DeleteFunc(s.Plan.Items, func(i apply.Item) bool { return i.Effect == apply.Unmet && i.Kind == apply.KindConsumer })
 	s.consumers, s.blind = nil, nil
 	for _, a := range s.steps.Actions {
-		read := func(v *version) bool { return v.shape != nil && s.shape.MayHaveRead(v.shape, a.Name) }
-		if a.Store == nil || a.Store.Actual == nil || s.shape.Declares(a.Name) == nil && !slices.ContainsFunc(s.history.Versions, read) {
+		if a.Store == nil || a.Store.Actual == nil || !s.mayHaveConsumers(a.Account, a.Name) {
 			continue
 		}
 		found, err := s.session.ConsumerInfos(ctx, a.Account, a.Name)
@@ -81,6 +83,16 @@ func (s *Stores) readConsumers(ctx context.Context, planned map[[2]string]*provi
 	}
 }
 
+// mayHaveConsumers reports whether the policy's users can or could read a stream. The server makes those of MQTT for itself.
+func (s *Stores) mayHaveConsumers(account, stream string) bool {
+	read := func(v *version) bool { return v.shape != nil && s.shape.MayHaveRead(v.shape, stream) }
+	left := func(id string) bool { return strings.HasPrefix(id, stream+"/") }
+	if s.shape.Declares(stream) != nil || slices.ContainsFunc(s.history.Left, left) {
+		return true
+	}
+	return !strings.HasPrefix(stream, "$MQTT_") && (s.readAnywhere(account) || slices.ContainsFunc(s.history.Versions, read))
+}
+
 // awaitConsumers repeats readConsumers while some consumer may be electing its leader.
 func (s *Stores) awaitConsumers(ctx context.Context, planned map[[2]string]*provision.Durable) {
 	limit := retry.Limit(ctx, s.req.Timeout)
@@ -92,18 +104,18 @@ func (s *Stores) awaitConsumers(ctx context.Context, planned map[[2]string]*prov
 
 // judge finds out whether a consumer violates the policy, and whether apply may delete it.
 func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
-	versions := slices.DeleteFunc(slices.Clone(s.history.Versions), func(v *version) bool {
-		return v.shape == nil || !v.unchecked() && !c.listedIn(v.Suspects)
-	})
-	ours := c.Config.Metadata()[resources.PolicyMark] == s.req.Policy.Name ||
+	versions := slice.Filter(s.history.Versions, func(v *version) bool { return v.unchecked() || c.listedIn(v.Suspects) })
+	ofLine := c.Config.Metadata()[resources.PolicyMark] == s.req.Policy.Name ||
 		c.store.Ownership.TookConsumers() && s.madeUnmarked(c.stream+"/"+c.name, c.Config) ||
-		slices.Contains(s.req.Adopt, c.id()) || c.listedIn(s.history.Own) || s.shape.ToOwnInbox(c.Existing) ||
-		slices.ContainsFunc(versions, func(v *version) bool { return v.shape.ClientMade(c.Existing) })
+		slices.Contains(s.history.Left, c.stream+"/"+c.name) ||
+		slices.ContainsFunc(versions, func(v *version) bool { return v.shape != nil && v.shape.ClientMade(c.Existing) })
+	ours := ofLine || slices.Contains(s.req.Adopt, c.id()) || c.listedIn(s.history.Own) || s.shape.ToOwnInbox(c.Existing)
 	c.Pulled = c.info.Pulls > 0 && (ours || !c.Durable())
 	excess, under := s.excess(c.Existing, versions)
 	if excess == "" && c.store.Messages > 0 { // asking the server is costly, so only if its answer matters
 		unbounded := c.Existing
 		unbounded.Stream = resources.Config{"name": c.stream}
+		unbounded.Pulled = c.Pulled && c.info.Pending+c.info.Unacked > 0 // no more of those subjects will come
 		if wider, widerUnder := s.excess(unbounded, versions); wider != "" && holdsOthers() {
 			excess, under = wider, widerUnder
 		}
@@ -118,17 +130,22 @@ func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 		}
 	}
 	if excess == "" {
-		c.madeUnder = slices.DeleteFunc(versions, func(v *version) bool { return !s.shape.Outlives(v.shape, c.Existing) })
+		c.madeUnder = slices.DeleteFunc(versions, func(v *version) bool { return v.shape == nil || !s.shape.Outlives(v.shape, c.Existing) })
 	}
 	lines := s.shape.Names(c.Existing)
 	c.named, c.ours = len(lines) > 0, ours || len(under) > 0 && !c.Durable()
+	c.left = !c.named && c.Durable() && ofLine
 	c.deletable = c.ours && !(c.named && lines[0].Standing)
 }
 
 // excess returns subjects that a consumer delivers although the policy does not grant them, and the earlier versions that may have.
 func (s *Stores) excess(c resources.Existing, versions []*version) (excess subject.Pattern, under []*version) {
 	for _, v := range versions {
-		if lost := s.shape.Lost(v.shape, c); lost != "" {
+		lost := resources.Inherited(s.shape, v.Adopted, c)
+		if v.shape != nil {
+			lost = cmp.Or(s.shape.Lost(v.shape, c), lost)
+		}
+		if lost != "" {
 			excess, under = lost, append(under, v)
 		}
 	}
@@ -148,6 +165,9 @@ func (c *consumer) deletion(why string) apply.Item {
 	item := apply.Item{Mark: apply.Remove, Kind: apply.KindConsumer, Name: c.id(), Effect: apply.Change, Text: "deleted, because it " + why}
 	if n := c.loses(); n > 0 {
 		item.Effect, item.Messages, item.Text = apply.Deletes, &n, item.Text+"; that can delete messages"
+		item.Measured = item.Text + " (" + provision.Amount{N: n, Bound: true}.Of("message") + ")"
+	} else if c.named && c.Stream["retention"] != "workqueue" && c.info.Delivered.Count > 0 {
+		item.Measured = item.Text + "; its client begins anew, and gets processed messages again"
 	}
 	return item
 }
@@ -158,14 +178,16 @@ func (s *Stores) report(deleting bool) {
 	for _, c := range s.consumers {
 		item := apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: c.id(), Effect: apply.Unmet, Text: "this consumer " + c.excess}
 		switch {
-		case c.excess == "" && c.deletable && !c.named && c.Config.Metadata()[resources.PolicyMark] != nil:
-			item.Effect, item.Text, item.Messages = apply.Note, "was removed from the policy, but is not deleted", new(c.info.Waiting(c.store))
-		case c.excess == "" && !c.ours && c.Starved(c.store.Actual) != "":
+		case c.excess == "" && !c.left && c.Starved(c.store.Actual) != "":
 			item.Effect, item.Text = apply.Note, "its stream will no longer store all of "+string(c.Starved(c.store.Actual))
 		case c.excess == "":
 			continue
 		case c.deletable && deleting:
 			item = c.deletion(c.excess)
+		case c.deletable && c.named:
+			item.Text += "; its client can set the new filter, which keeps the position, or --delete-consumers deletes it"
+		case !c.ours && c.store.Ownership == provision.Undeclared:
+			item.Text += "; it may be another program's: declare its stream with manage: false and grant it, or pass it to --adopt and --delete-consumers"
 		case c.deletable:
 			item.Text += "; --delete-consumers deletes it"
 		case !c.ours && !c.named:
@@ -285,6 +307,7 @@ func (s *Stores) confirmDeleted(asked []*consumer) error {
 			}
 			deleted = append(deleted, c.deletion(c.excess))
 			c.excess, c.deletable, c.madeUnder = "", false, nil
+			c.left = false
 		}
 		return false, nil
 	})
@@ -294,7 +317,7 @@ func (s *Stores) confirmDeleted(asked []*consumer) error {
 func (s *Stores) remember() error {
 	h := &history{Schema: historySchema}
 	for _, v := range s.history.Versions {
-		kept := &version{Text: v.Text}
+		kept := &version{Text: v.Text, Adopted: v.Adopted}
 		for _, c := range s.consumers {
 			if slices.Contains(c.madeUnder, v) {
 				kept.Suspects = append(kept.Suspects, c.key())
@@ -308,8 +331,15 @@ func (s *Stores) remember() error {
 		if c.excess != "" && c.deletable {
 			h.Own = append(h.Own, c.key())
 		}
+		if c.left {
+			h.Left = append(h.Left, c.stream+"/"+c.name)
+			h.Accounts = slice.AppendNew(h.Accounts, c.Account)
+		}
 	}
 	for _, a := range s.steps.Actions {
+		if a.Store != nil && a.Store.Ownership == provision.Dropped && a.Store.Actual != nil {
+			h.Accounts = slice.AppendNew(h.Accounts, a.Account)
+		}
 		if a.Kind == provision.KindConsumer && a.Action == provision.None && (a.Durable == nil || a.Durable.Ownership == provision.Unmarked) {
 			h.Foreign = append(h.Foreign, a.Name)
 		}

@@ -7,9 +7,13 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -24,9 +28,11 @@ const (
 // history is what apply remembers about consumers that may still exist after the policy that allowed them has changed. Usually it is empty.
 type history struct {
 	Schema   string     `json:"schema"`
-	Versions []*version `json:"versions"` // replaced versions of the policy, the oldest first
-	Foreign  []string   `json:"foreign"`  // consumers that the policy declares, but that apply did not make
-	Own      []string   `json:"own"`      // the policy's own consumers that violate it, each with its filters
+	Versions []*version `json:"versions"`           // replaced versions of the policy, the oldest first
+	Foreign  []string   `json:"foreign"`            // consumers that the policy declares, but that apply did not make
+	Own      []string   `json:"own"`                // the policy's own consumers that violate it, each with its filters
+	Left     []string   `json:"left,omitempty"`     // consumers whose line was removed, as STREAM/NAME
+	Accounts []string   `json:"accounts,omitempty"` // those with such consumers, or with removed stores
 
 	applied []byte // the policy as last applied
 }
@@ -37,26 +43,43 @@ type version struct {
 	// Suspects are the consumers that may have been made under a grant of this version that was later removed, each with its
 	// filters. It is nil until a run has checked the consumers; until then, every consumer is a suspect.
 	Suspects []string `json:"suspects"`
+	// Adopted are the profiles that have taken over logins since.
+	Adopted []string `json:"adopted,omitempty"`
 
 	shape *resources.Space // nil if Text is nil
 }
 
 func (v *version) unchecked() bool { return v.Suspects == nil }
 
-// readHistory reads the history, and adds the applied policy if the request replaces it.
-func (s State) readHistory(req Request) (*history, error) {
-	applied, appliedErr := s.Read(appliedFile)
-	h := &history{Schema: historySchema, applied: applied}
+func (s State) storedHistory() (*history, error) {
+	h := &history{Schema: historySchema}
 	data, err := s.Read(historyFile)
-	if err := cmp.Or(appliedErr, err); err != nil {
+	if data != nil && (json.Unmarshal(data, h) != nil || h.Schema != historySchema || slices.Contains(h.Versions, nil)) {
+		err = s.damagedHistory()
+	}
+	return h, err
+}
+
+// readHistory reads the history, and adds the applied policy if the request replaces it or adopts a login.
+func (s State) readHistory(req Request) (*history, error) {
+	h, err := s.storedHistory()
+	if err == nil {
+		h.applied, err = s.Read(appliedFile)
+	}
+	if err != nil {
 		return nil, err
 	}
-	if data != nil && (json.Unmarshal(data, h) != nil || h.Schema != historySchema || slices.Contains(h.Versions, nil)) {
-		return nil, s.damagedHistory()
+	current := slice.Find(h.Versions, func(v *version) bool { return v.unchecked() && bytes.Equal(v.Text, h.applied) })
+	if current == nil && (!bytes.Equal(h.applied, req.Text) || len(req.AdoptLogins) > 0) {
+		current = &version{Text: h.applied}
+		h.Versions = append(h.Versions, current)
 	}
-	known := func(v *version) bool { return v.unchecked() && bytes.Equal(v.Text, applied) }
-	if !bytes.Equal(applied, req.Text) && !slices.ContainsFunc(h.Versions, known) {
-		h.Versions = append(h.Versions, &version{Text: applied})
+	if len(req.AdoptLogins) > 0 {
+		users, _ := apply.Adoptions(req.Policy, req.AdoptLogins) // the target reports the error
+		for user := range users {
+			profile, _, _ := strings.Cut(user, ".")
+			current.Adopted = sorted.Set(current.Adopted, []string{profile})
+		}
 	}
 	if len(h.Versions) > maxVersions { // drop from the middle: a server may still have the oldest
 		h.Versions = slices.Delete(h.Versions, maxVersions/2, maxVersions/2+1)
@@ -70,28 +93,45 @@ func (s State) damagedHistory() error {
 }
 
 func (s State) writeHistory(req Request, h *history) error {
-	if len(h.Versions)+len(h.Foreign)+len(h.Own) == 0 {
+	if len(h.Versions)+len(h.Foreign)+len(h.Own)+len(h.Accounts) == 0 {
 		return os.RemoveAll(s.Path(historyFile))
 	}
 	return s.WriteJSON(req, historyFile, h)
 }
 
-// load parses the versions. old is the policy as last applied, which is usually the only one.
-func (h *history) load(old *resources.Space) error {
-	for _, v := range h.Versions {
-		if bytes.Equal(v.Text, h.applied) {
-			v.shape = old
+// load parses the versions. The policy as last applied is usually the only one.
+func (s *Stores) load() (err error) {
+	next := s.req.Policy
+	for _, v := range s.history.Versions {
+		var policy *contract.Contract
+		if bytes.Equal(v.Text, s.history.applied) {
+			policy, v.shape = s.applied, s.old
 		} else if v.Text != nil {
-			policy, err := matrix.ParsePolicy(historyFile, v.Text)
-			if err == nil {
-				v.shape, err = declare(policy)
+			if policy, err = matrix.ParsePolicy(historyFile, v.Text); err != nil {
+				return err
 			}
-			if err != nil {
+			policy = contract.Renamed(policy, next)
+			if v.shape, err = declare(policy); err != nil {
 				return err
 			}
 		}
+		v.Adopted = sorted.Set(v.Adopted, adopters(policy, next))
 	}
 	return nil
+}
+
+// adopters returns the profiles whose users state a login that they did not have under old, which may be nil.
+func adopters(old, next *contract.Contract) (profiles []string) {
+	had := map[string]string{}
+	for _, u := range cmp.Or(old, &contract.Contract{}).Users {
+		had[u.Name] = u.Login
+	}
+	for _, u := range next.Users {
+		if u.Login != "" && u.Login != had[u.Name] {
+			profiles = append(profiles, u.Profile)
+		}
+	}
+	return profiles
 }
 
 func declare(policy *contract.Contract) (*resources.Space, error) {

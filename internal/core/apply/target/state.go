@@ -86,10 +86,16 @@ func (s State) Applied() (*contract.Contract, error) {
 // Begin must be called before a run's first change. It lets --previous undo the run after a kill (or finish it, if the run was itself a
 // --previous run). It also tells the next run under which policy the existing consumers were made.
 func (s State) Begin(req Request) error {
+	if req.Begins != nil {
+		if err := req.Begins(); err != nil {
+			return err
+		}
+	}
 	h, err := s.readHistory(req)
 	switch {
-	case err != nil || bytes.Equal(h.applied, req.Text):
+	case err != nil || bytes.Equal(h.applied, req.Text) && len(req.AdoptLogins) == 0:
 		return err
+	case bytes.Equal(h.applied, req.Text):
 	case h.applied != nil && req.Returning:
 		err = s.Write(req, returningFile, req.Text)
 	case h.applied != nil:

@@ -1,11 +1,13 @@
 package target
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
@@ -17,21 +19,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // clusterReplicas is the replica count of a new stream on a broker with at least that many servers.
 const clusterReplicas = 3
-
-// storeName returns the kind (such as "bucket") and the name by which a policy refers to a JetStream stream.
-func storeName(stream string) (kind, name string) {
-	if name, ok := strings.CutPrefix(stream, "KV_"); ok {
-		return apply.KindBucket, name
-	}
-	if name, ok := strings.CutPrefix(stream, "OBJ_"); ok {
-		return apply.KindObjects, name
-	}
-	return apply.KindStream, stream
-}
 
 // managed returns the configurations of the streams and consumers that a policy creates, keyed by [resources.Space.Label]. declared may be nil.
 func managed(declared *resources.Space) map[string]resources.Config {
@@ -55,7 +47,7 @@ func Adopted(policy *contract.Contract, names []string, deleting bool) (adopted 
 	declared, err := declare(policy)
 	known := map[string]string{}
 	for action := range managed(declared) {
-		_, name := storeName(action)
+		_, name := apply.StoreName(action)
 		known[name] = action
 	}
 	for _, name := range names {
@@ -76,8 +68,11 @@ type Stores struct {
 	req        Request
 	state      State
 	history    *history
-	old, shape *resources.Space        // the policy as last applied, which may be nil, and the new one
+	applied    *contract.Contract      // the policy as last applied, with the new names of its profiles; may be nil
+	old, shape *resources.Space        // of that policy and of the new one
 	diff       map[string][]apply.Item // by name
+
+	usersBefore, usersAfter func() map[string][]contract.User // by profile
 
 	session   *provision.Session
 	steps     *provision.Plan
@@ -88,20 +83,41 @@ type Stores struct {
 // NewStores reads the history of a policy. old is the policy as last applied, or nil.
 func NewStores(req Request, state State, plan *apply.Plan, old *contract.Contract) (s *Stores, err error) {
 	s = &Stores{Plan: plan, req: req, state: state, diff: slice.Group(apply.Diff(old, req.Policy), func(i apply.Item) string { return i.Name })}
+	s.applied = contract.Renamed(old, req.Policy)
+	s.usersBefore, s.usersAfter = usersOf(s.applied), usersOf(req.Policy)
 	var errs [3]error
 	s.history, errs[0] = state.readHistory(req)
-	s.old, errs[1] = declare(old)
+	s.old, errs[1] = declare(s.applied)
 	s.shape, errs[2] = declare(req.Policy)
-	if err = cmp.Or(errs[:]...); err == nil && s.history.load(s.old) != nil {
+	if err = cmp.Or(errs[:]...); err == nil && s.load() != nil {
 		err = state.damagedHistory()
 	}
 	return s, err
 }
 
+func usersOf(c *contract.Contract) func() map[string][]contract.User {
+	return sync.OnceValue(func() map[string][]contract.User {
+		return slice.Group(c.Users, func(u contract.User) string { return u.Profile })
+	})
+}
+
+// edited reports whether the run replaces a policy by another text.
+func (s *Stores) edited() bool {
+	return s.applied != nil && !bytes.Equal(s.history.applied, s.req.Text)
+}
+
 // Concern reports whether an account may contain the policy's streams or buckets, or consumers made under an earlier version of it.
 func (s *Stores) Concern(account string) bool {
 	had := func(v *version) bool { return v.shape != nil && v.shape.HasStreams(account, s.isFirst(account)) }
-	return HasStores(s.req.Policy, account) || slices.ContainsFunc(s.history.Versions, had)
+	return HasStores(s.req.Policy, account) || slices.Contains(s.history.Accounts, account) ||
+		slices.ContainsFunc(s.history.Versions, had) || s.readAnywhere(account)
+}
+
+// readAnywhere reports whether the policy's users may have made consumers on any stream of an account.
+func (s *Stores) readAnywhere(account string) bool {
+	return slices.ContainsFunc(s.history.Versions, func(v *version) bool {
+		return slices.Contains(resources.ReadAnywhere(s.shape, v.shape, v.Adopted), account)
+	})
 }
 
 func (s *Stores) isFirst(account string) bool {
@@ -133,6 +149,8 @@ func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 	} else {
 		s.awaitConsumers(ctx, planned)
 	}
+	s.Plan.Add(s.measureBacklogs(ctx)...)
+	s.planLeftovers()
 	s.checkTwins()
 	s.checkWorkQueues()
 	s.checkLimits()
@@ -172,16 +190,16 @@ func (s *Stores) Growing() map[string]int64 {
 	return all
 }
 
-// Postpone keeps Apply from updating the named stores and consumers, and from touching the consumers of those stores. It returns the
-// names that had an update.
+// Postpone keeps Apply from changing the named stores and consumers, and from touching the consumers of those stores. It returns the
+// names that had a change.
 func (s *Stores) Postpone(names []string) (postponed []string) {
 	held := map[[2]string]bool{}
 	for _, a := range s.steps.Actions {
 		name := s.shape.Label(a.Account, a.Name)
-		if a.Store != nil {
-			_, name = storeName(name)
+		if a.Kind != provision.KindConsumer {
+			_, name = apply.StoreName(name)
 		}
-		if a.Action == provision.Update && slices.Contains(names, name) {
+		if (a.Action == provision.Update || a.Action == provision.Delete) && slices.Contains(names, name) {
 			postponed, held[[2]string{a.Account, a.Name}] = append(postponed, name), true
 		}
 	}
@@ -210,6 +228,9 @@ func (s *Stores) Conclude() error {
 		}
 		return exit.Refused(fmt.Errorf("the users and grants are applied, but the changes of %s were skipped", apply.Names(s.Plan.Undone)), hint)
 	}
+	if s.steps == nil && len(s.req.Delete) > 0 {
+		return exit.Refused(fmt.Errorf("%s was not deleted, because no server was asked", apply.Names(s.req.Delete)), "run it again with --server URL")
+	}
 	if err := s.settleConsumers(); err != nil {
 		return err
 	}
@@ -236,6 +257,7 @@ func (s *Stores) settleConsumers() (err error) {
 	}
 	if s.Plan.Applied {
 		s.awaitConsumers(s.req.Context, nil)
+		s.noteLatecomers()
 		if s.req.DeleteConsumers {
 			err = s.deleteExcess()
 		}
@@ -245,6 +267,17 @@ func (s *Stores) settleConsumers() (err error) {
 		return err
 	}
 	return s.remember()
+}
+
+// noteLatecomers reports the messages that lose their reader, although the plan has seen none.
+func (s *Stores) noteLatecomers() {
+	for _, item := range s.measureBacklogs(s.req.Context) {
+		shown := slices.ContainsFunc(s.Plan.Items, func(i apply.Item) bool { return i.Name == item.Name && i.Text == item.Text })
+		if item.OfGrants && !shown {
+			item.Effect = apply.Note
+			s.Plan.Add(item)
+		}
+	}
 }
 
 // Close ends the connections. s may be nil.
@@ -261,7 +294,7 @@ func (s *Stores) describe() {
 		label := s.shape.Label(a.Account, a.Name)
 		item := apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: label, Effect: apply.Change}
 		if a.Store != nil {
-			item.Kind, item.Name = storeName(label)
+			item.Kind, item.Name = apply.StoreName(label)
 		}
 		for _, risk := range a.Risks {
 			s.Plan.Add(risky(item, risk))
@@ -269,6 +302,8 @@ func (s *Stores) describe() {
 		switch {
 		case a.Action == provision.Refuse:
 			s.Plan.Warn(apply.Refused, item.Kind, item.Name, "refused: "+a.Reason)
+		case a.Store != nil && a.Store.Ownership == provision.Dropped:
+			s.describeRemoved(item, a)
 		case a.Action == provision.Create:
 			s.describeNew(item, before[label] != nil, s.Fleeting != nil && s.Fleeting(a))
 		case a.Action == provision.Update && a.Store != nil:
@@ -294,10 +329,42 @@ func (s *Stores) describe() {
 }
 
 func risky(item apply.Item, risk provision.Risk) apply.Item {
-	if item.Effect, item.Text, item.Messages = apply.Deletes, risk.Text, risk.Messages; risk.Widens {
+	item.Text, item.Measured, item.Messages = risk.Text, risk.Measured, risk.Messages
+	switch {
+	case risk.Harmless:
+		item.Effect = apply.Note
+	case risk.Widens:
 		item.Effect = apply.Widens
+	default:
+		item.Effect = apply.Deletes
 	}
 	return item
+}
+
+// describeRemoved is about a store that the policy has made and no longer declares.
+func (s *Stores) describeRemoved(item apply.Item, a provision.Action) {
+	removal := apply.Item{Mark: apply.Remove, Kind: item.Kind, Name: item.Name, Effect: apply.Change}
+	if slices.Contains(s.diff[item.Name], removal) {
+		removal.Mark, removal.Key, removal.Text = apply.Look, "policy", "leaves the policy"
+		s.Plan.Add(removal)
+	}
+	if a.Action == provision.Update {
+		s.Plan.Warn(apply.Change, item.Kind, item.Name, givenUp(a.Store))
+	}
+}
+
+// givenUp says which subjects a stream stops storing, or returns "".
+func givenUp(store *provision.Store) string {
+	var lost []string
+	for _, p := range store.Actual.Patterns("subjects") {
+		if !subject.CoveredBy(p, store.Declared.Patterns("subjects")) && !strings.HasPrefix(string(p), provision.Parked) {
+			lost = append(lost, string(p))
+		}
+	}
+	if lost == nil {
+		return ""
+	}
+	return "gives up " + apply.Names(lost) + ": stored messages stay here, and a stream that takes over can miss one that is sent at that moment"
 }
 
 // describeNew adds the plan item for a new store or consumer. fleeting means that it lives only in the embedded broker's memory.
@@ -313,6 +380,7 @@ func (s *Stores) describeNew(item apply.Item, declaredBefore, fleeting bool) {
 	default:
 		item.Mark = apply.Add
 		s.Plan.Add(item)
+		s.addEdits(item)
 	}
 }
 
@@ -331,6 +399,9 @@ func (s *Stores) describeUpdate(item apply.Item, a provision.Action, before reso
 		before = nil
 	} else if len(a.Store.Changes) == 0 { // the stream's new replicas are still catching up
 		s.Plan.Warn(apply.Change, item.Kind, item.Name, strings.Join(a.Diff, ", "))
+	}
+	if text := givenUp(a.Store); text != "" && before != nil && edited {
+		s.Plan.Warn(apply.Note, item.Kind, item.Name, text)
 	}
 	drift := resources.Diff(a.Store.Actual, before)
 	for _, c := range a.Store.Changes {
@@ -359,8 +430,6 @@ func leftAlone(item apply.Item, store *provision.Store) apply.Item {
 		item.Absent = true
 	case provision.Remote:
 		item.Text = "in another JetStream domain: left alone"
-	case provision.Dropped:
-		item.Text, item.Messages = "was removed from the policy, but is not deleted", &store.Messages
 	default:
 		item.Text = "not in the policy: left alone"
 	}

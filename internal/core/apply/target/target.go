@@ -59,7 +59,9 @@ type Request struct {
 	PlanOnly  bool     // nothing may be written
 	Checking  bool     // plan only what the servers enforce: no renewals and no credential files
 
-	DeleteConsumers bool // delete the consumers that violate the policy, unless they may be another program's
+	DeleteConsumers bool     // delete the consumers that violate the policy, unless they may be another program's
+	Delete          []string // leftovers to delete
+	AdoptLogins     []string // the values of --adopt-login, which the target fills in
 
 	Server    string        // comma-separated URLs; "" uses the target's default
 	Servers   int           // expected number of servers; 0 if not given
@@ -76,6 +78,7 @@ type Request struct {
 	Rand    io.Reader
 	Notes   io.Writer               // receives progress messages while the run waits
 	Wrote   func(step string) error // see Step; may be nil
+	Begins  func() error            // called before the first change, and maybe again; may be nil
 }
 
 // Step reports a write or another finished step. Tests return an error here to stop the run as a kill would.

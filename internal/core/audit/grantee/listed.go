@@ -1,6 +1,7 @@
 package grantee
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,8 +9,10 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -50,13 +53,24 @@ func (c *Contract) ownLogin(u *inventory.User) *Grantee {
 		for g := range u.May.Allows(subject.Dirs[:]...) {
 			text := string(g.Pattern)
 			known := slices.Contains(inventory.OwnLookups, text) || text == inventory.OwnConnections || text == inventory.OwnDeletes ||
-				g.Pattern.IsLiteral() && strings.HasPrefix(text, inventory.ProofPrefix)
+				g.Pattern.IsLiteral() && strings.HasPrefix(text, inventory.ProofPrefix) || c.aboutLeftover(g.Pattern)
 			if !known && !slices.Contains(h.List(g.Dir).Allow, g.Entry) {
 				return false
 			}
 		}
 		return true
 	})
+}
+
+// aboutLeftover reports whether p is a request with which apply finishes a removal: of one consumer, or of one stream that is not declared.
+func (c *Contract) aboutLeftover(p subject.Pattern) bool {
+	stream := p.Tokens()[p.NumTokens()-1]
+	ofStream := p == jsmodel.UpdateStream.On(stream) || p == jsmodel.DeleteStream.On(stream)
+	if ofStream {
+		declared := cmp.Or(c.Space(c.Name).Stores, &deputy.Stores{}).All
+		ofStream = !slices.ContainsFunc(declared, func(s *deputy.Store) bool { return s.Stream == stream })
+	}
+	return p.IsLiteral() && (ofStream || subject.Covers(jsmodel.DeleteConsumer.On(), p))
 }
 
 // compiled compiles a profile in each of its accounts. It returns nothing if the values do not fit, which apply reports.

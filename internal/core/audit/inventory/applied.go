@@ -42,7 +42,7 @@ var (
 	// OwnLookups ask for the account's name, and inspect a stream or consumer that is new in the policy.
 	OwnLookups = []string{"$SYS.REQ.USER.INFO", string(jsmodel.StreamInfo.On()), string(jsmodel.ConsumerInfo.On()),
 		string(jsmodel.ConsumerList.On())}
-	// OwnConnections finds leaf nodes that still have old permissions.
+	// OwnConnections finds who is disconnected, and who still has old permissions.
 	OwnConnections = "$SYS.REQ.ACCOUNT.PING.CONNZ"
 	// OwnDeletes is for --delete-consumers.
 	OwnDeletes = string(jsmodel.DeleteConsumer.On())

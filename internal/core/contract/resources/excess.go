@@ -1,6 +1,7 @@
 package resources
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -282,8 +283,43 @@ func (r *reader) lostRows(was *reader) bool {
 
 // MayHaveRead reports whether the former version of the policy may have let users create consumers on a stream.
 func (s *Space) MayHaveRead(former *Space, stream string) bool {
-	return former.Declares(stream) != nil ||
-		slices.ContainsFunc(former.readingAny, func(name string) bool { return s.readers[name].lostRows(former.readers[name]) })
+	return former.Declares(stream) != nil || len(ReadAnywhere(s, former, nil)) > 0
+}
+
+// ReadAnywhere returns the accounts in which users have lost grants that may have reached any stream. adopted are profiles that have taken
+// over logins. former may be nil.
+func ReadAnywhere(s, former *Space, adopted []string) (accounts []string) {
+	for _, name := range cmp.Or(former, &Space{}).readingAny {
+		if s.readers[name].lostRows(former.readers[name]) {
+			accounts = append(accounts, s.readers[name].account)
+		}
+	}
+	for _, name := range adopted {
+		if r := s.readers[name]; r != nil && !r.admin {
+			accounts = append(accounts, r.account)
+		}
+	}
+	return accounts
+}
+
+// Inherited returns subjects that a push consumer delivers to one of the adopted profiles although that may not read them, or "". What
+// their logins could do before is not known, so they may have made any consumer.
+func Inherited(s *Space, adopted []string, c Existing) subject.Pattern {
+	if c.deliverTo() == "" || len(s.Names(c)) > 0 {
+		return ""
+	}
+	for _, filter := range c.Config.Filters() {
+		for _, part := range c.parts(filter) {
+			gets := func(name string) bool {
+				r := s.readers[name]
+				return r != nil && len(r.rows) == 0 && r.lost(&reader{admin: true}, c, false, filter, part)
+			}
+			if slices.ContainsFunc(adopted, gets) {
+				return part
+			}
+		}
+	}
+	return ""
 }
 
 // ToOwnInbox reports whether a consumer delivers to an inbox that only users of the policy have.

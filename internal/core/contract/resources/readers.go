@@ -18,7 +18,7 @@ type values map[string][]string
 type reader struct {
 	account string
 	admin   bool
-	rows    []string // its rows in the long form that may grant consumers in ways that filters does not show
+	rows    []string // its rows that may grant consumers in ways that filters does not show
 	inbox   string
 	hears   []string            // its inbox and its subscriptions
 	filters map[string][]string // by stream
@@ -82,7 +82,7 @@ func (s *Space) addRow(r *reader, row *contract.Row, streams map[string]string) 
 		r.admin = true
 	case row.Short == "" && op.Kind == contract.OpKV && op.Key != nil:
 		r.rows = append(r.rows, op.Resource+" "+op.Key.Source)
-	case row.Short == "" && (op.Kind == contract.OpAPI && reachesConsumers("$JS.API."+op.Subject.Source) ||
+	case (row.Short == "" || row.Short == "manage") && (op.Kind == contract.OpAPI && reachesConsumers("$JS.API."+op.Subject.Source) ||
 		op.Kind == contract.OpPublish && reachesConsumers(op.Subject.Source)):
 		r.rows = append(r.rows, op.Subject.Source)
 	case op.Kind == contract.OpSubscribe || op.Kind == contract.OpServe:

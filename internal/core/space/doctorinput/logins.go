@@ -5,6 +5,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -73,6 +74,7 @@ func (c *Case) addClients(d *keydir.Dir, info keydir.SpaceInfo) error {
 		return err
 	}
 	c.expect.Users = listedUsers(jwtplan.Listed(roster))
+	c.expect.Leftovers, _ = target.State{Home: space.Target{Dir: d.Path()}.Home(), Policy: name}.LeftConsumers() // apply reports the error
 	c.hasPlane = info.Plane
 	r := &c.expect.Remedies
 	r.Mints = true

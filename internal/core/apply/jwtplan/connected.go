@@ -1,0 +1,39 @@
+package jwtplan
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// NoteConnected adds to the plan who is disconnected from an account, and who reconnects. changed has the profiles whose scope changes, by
+// key. live is called only if that may be somebody.
+func (r *Planner) NoteConnected(changed map[string]string, live func() ([]keydir.Issued, error)) error {
+	for _, name := range r.Renames {
+		if k, has := r.keys[name]; has {
+			changed[k.Key] = name
+		}
+	}
+	if len(changed)+len(r.Revoke)+len(r.Dropped) == 0 {
+		return nil
+	}
+	users, err := live()
+	userOf := func(i keydir.Issued) string { return i.User }
+	revoked, known := slice.Group(r.Revoke, userOf), slice.Group(slices.Concat(r.Revoke, r.Issued, users), userOf)
+	for user, connections := range slice.Group(users, userOf) {
+		switch issuer := connections[0].Issuer; {
+		case revoked[user] != nil || slices.Contains(r.Dropped, issuer):
+			r.Plan.Disconnect = append(r.Plan.Disconnect, cmp.Or(known[user][0].Name, user))
+		case changed[issuer] != "":
+			r.Plan.Reconnect[changed[issuer]]++
+		}
+	}
+	r.Plan.Disconnect = sorted.Set(r.Plan.Disconnect)
+	if len(changed) == 0 { // it must not stop a revocation
+		return nil
+	}
+	return err
+}

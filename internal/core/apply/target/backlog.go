@@ -1,0 +1,239 @@
+package target
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// backlog measures what a change does to the messages that wait in one stream.
+type backlog struct {
+	*Stores
+	store         *provision.Store
+	label         string
+	existing      []*consumer
+	before, after []apply.Consumer // the lines that name a consumer of the stream
+	added         []apply.Consumer // those of after whose consumer before lacks
+	subjects      func() map[subject.Pattern]uint64
+}
+
+// linesOf returns the lines of a policy that name a consumer, by the account and the name of their stream. shape may be nil.
+func (s *Stores) linesOf(policy *contract.Contract, shape *resources.Space) map[[2]string][]apply.Consumer {
+	lines := map[[2]string][]apply.Consumer{}
+	if shape == nil {
+		return lines
+	}
+	named := slice.Filter(apply.Consumers(policy), func(c apply.Consumer) bool { return c.Name != "" })
+	byStore := slice.Group(named, func(c apply.Consumer) string { return c.Resource })
+	accounts := s.req.Policy.Topologies[0].Accounts
+	for _, st := range shape.Streams {
+		if st.Account == policy.Topologies[0].Accounts[0] && !slices.Contains(accounts, st.Account) { // it was renamed
+			st.Account = accounts[0]
+		}
+		lines[[2]string{st.Account, st.Name}] = byStore[st.ID]
+	}
+	return lines
+}
+
+// measureBacklogs returns the items about messages that lose their reader or are delivered again.
+func (s *Stores) measureBacklogs(ctx context.Context) (items []apply.Item) {
+	narrowed := slice.Filter(s.steps.Actions, func(a provision.Action) bool { return a.Durable != nil && a.Durable.Narrows })
+	if len(narrowed) == 0 && !s.edited() {
+		return nil
+	}
+	before, after := s.linesOf(s.applied, s.old), s.linesOf(s.req.Policy, s.shape)
+	existing := slice.Group(s.consumers, func(c *consumer) *provision.Store { return c.store })
+	for _, a := range s.steps.Actions {
+		if a.Store == nil || a.Store.Next() == nil {
+			continue
+		}
+		at := [2]string{a.Account, a.Name}
+		b := backlog{Stores: s, store: a.Store, label: s.shape.Label(a.Account, a.Name), existing: existing[a.Store], before: before[at], after: after[at]}
+		b.added = without(b.after, b.before)
+		b.subjects = sync.OnceValue(func() map[subject.Pattern]uint64 { return s.session.Subjects(ctx, a.Account, a.Name) })
+		for _, n := range narrowed {
+			if n.Account == a.Account && strings.HasPrefix(n.Name, a.Name+"/") && !s.Plan.Applied {
+				items = append(items, b.narrowed(n.Durable.Actual, n.Durable.Declared.Filters(), apply.Deletes)...)
+			}
+		}
+		if s.edited() {
+			items = slices.Concat(items, b.ofExisting(), b.ofMissing())
+		}
+	}
+	return items
+}
+
+func without(lines, others []apply.Consumer) []apply.Consumer {
+	named := slice.Group(others, func(c apply.Consumer) string { return c.Name })
+	return slice.Filter(lines, func(c apply.Consumer) bool { return named[c.Name] == nil })
+}
+
+func reachOf(lines []apply.Consumer) []subject.Pattern {
+	return slices.Concat(slice.Map(lines, apply.Consumer.Reach)...)
+}
+
+func (b backlog) retention() any { return b.store.Next()["retention"] }
+
+// made returns the consumer of a line, or nil if nobody has created it yet.
+func (b backlog) made(line apply.Consumer) *consumer {
+	return slice.Find(b.existing, func(c *consumer) bool { return line.Names(c.name) })
+}
+
+// stored counts the messages that match some filters and none of the others.
+func (b backlog) stored(filters, others []subject.Pattern) (n provision.Amount) {
+	if b.store.Messages == 0 || resources.Uncovered(filters, others) == "" {
+		return n
+	}
+	if b.subjects() == nil {
+		return provision.Amount{N: b.store.Messages, Bound: true}
+	}
+	for name, count := range b.subjects() {
+		if one := []subject.Pattern{name}; subject.AnyOverlap(one, filters) && !subject.AnyOverlap(one, others) {
+			n.N += count
+		}
+	}
+	return n
+}
+
+// unread counts the messages that wait for a consumer, and that none of some filters selects.
+func (b backlog) unread(c *provision.ConsumerInfo, others []subject.Pattern) provision.Amount {
+	waiting, filters := c.Waiting(b.store), c.Config.Filters()
+	if waiting == 0 || !subject.AnyOverlap(filters, others) {
+		return provision.Amount{N: waiting, Bound: waiting > c.Pending+c.Unacked}
+	}
+	n := b.stored(filters, others)
+	return provision.Amount{N: min(n.N, waiting), Bound: n.Bound || b.stored(filters, nil).N > waiting}
+}
+
+// item returns the item for some messages of a consumer, or none if there are none. format gets them, with and without their number.
+func (b backlog) item(consumer string, effect apply.Effect, n provision.Amount, noun, format string) []apply.Item {
+	if n.N == 0 {
+		return nil
+	}
+	measured := strings.Replace(fmt.Sprintf(format, n.Of(noun)), "message lose their", "message loses its", 1)
+	return []apply.Item{{Mark: apply.Look, Kind: apply.KindConsumer, Name: b.label + "/" + consumer, Effect: effect, Messages: &n.N,
+		Text: fmt.Sprintf(format, noun+"s"), Measured: measured}}
+}
+
+func ofGrants(items ...apply.Item) []apply.Item {
+	for i := range items {
+		items[i].OfGrants = true
+	}
+	return items
+}
+
+const (
+	waitingMessage = "waiting message"
+	loseReader     = "%s lose their reader"
+)
+
+// narrowed is about a consumer that gets other filters. A new consumer begins at the start of the stream, and so can take over.
+func (b backlog) narrowed(c *provision.ConsumerInfo, filters []subject.Pattern, effect apply.Effect) []apply.Item {
+	interest := b.retention() == "interest"
+	heirs := slice.Filter(b.added, func(line apply.Consumer) bool {
+		return b.blind == nil && b.made(line) == nil && (line.Standing || !interest)
+	})
+	format := "with the narrower filter, " + loseReader
+	if interest {
+		format = "the narrower filter deletes %s, unless another consumer wants them"
+	}
+	return b.item(c.Name, effect, b.unread(c, append(reachOf(heirs), filters...)), waitingMessage, format)
+}
+
+func (b backlog) ofExisting() (items []apply.Item) {
+	for _, c := range b.existing {
+		names := func(line apply.Consumer) bool { return line.Names(c.name) }
+		was, is := slice.Filter(b.before, names), slice.Filter(b.after, names)
+		switch {
+		case len(was) == 0:
+		case len(is) == 0:
+			items = append(items, ofGrants(b.abandoned(c, was)...)...)
+		case hasUser(b.usersBefore(), was, c.name) && !hasUser(b.usersAfter(), is, c.name) && b.req.Policy.Users != nil:
+			items = append(items, b.item(c.name, apply.Note, b.unread(&c.info, nil), waitingMessage, loseReader+" until it has a user again")...)
+		case !is[0].Standing: // its client changes the filter, if at all
+			items = append(items, b.narrowed(&c.info, reachOf(is), apply.Note)...)
+		}
+	}
+	return items
+}
+
+// hasUser reports whether a listed user has a consumer by one of the lines. users are by profile.
+func hasUser(users map[string][]contract.User, lines []apply.Consumer, consumer string) bool {
+	return slices.ContainsFunc(lines, func(line apply.Consumer) bool {
+		return slices.ContainsFunc(users[line.Profile], func(u contract.User) bool { return line.NamesFor(u.Values, consumer) })
+	})
+}
+
+// abandoned is about a consumer that loses its last lines.
+func (b backlog) abandoned(c *consumer, lines []apply.Consumer) []apply.Item {
+	effect := apply.Deletes
+	if !c.ours && !hasUser(b.usersBefore(), lines, c.name) { // the line may only have protected another program's durable
+		effect = apply.Note
+	}
+	heirs := slice.Filter(b.added, func(heir apply.Consumer) bool {
+		replaces := func(line apply.Consumer) bool {
+			renamed := b.req.Policy.Profiles[line.Profile] == nil && b.applied.Profiles[heir.Profile] == nil
+			return renamed || line.Profile == heir.Profile
+		}
+		return subject.AnyOverlap(heir.Reach(), c.Config.Filters()) && (b.retention() == "workqueue" || slices.ContainsFunc(lines, replaces))
+	})
+	items := b.item(c.name, effect, b.unread(&c.info, reachOf(heirs)), waitingMessage, loseReader)
+	if len(heirs) == 0 || b.retention() == "workqueue" || c.info.Delivered.Count == 0 {
+		return items
+	}
+	heir, again := heirs[0], b.stored(c.Config.Filters(), nil)
+	if made := b.made(heir); made != nil && made.info.AckFloor.Seq >= c.info.AckFloor.Seq {
+		return items
+	}
+	again.N -= min(again.N, c.info.Pending+c.info.Unacked)
+	again.Bound = again.Bound || b.made(heir) != nil || resources.Uncovered(c.Config.Filters(), heir.Reach()) != ""
+	return append(items, b.item(c.name, effect, again, "processed message", heir.Name+" takes its place and gets %s again; "+b.toKeep(lines[0], heir))...)
+}
+
+// toKeep says how a new line can go on with the consumer of an old one.
+func (b backlog) toKeep(old, heir apply.Consumer) string {
+	word, _, _ := strings.Cut(old.Name, "__")
+	first := cmp.Or(contract.FirstNames(b.applied)[old.Profile], old.Profile)
+	if word == first && word != heir.Profile {
+		return "to keep the position, give profile " + heir.Profile + " was: " + word + ", or its line consumer: " + old.Name
+	}
+	return "to keep the position, write consumer: " + old.Name
+}
+
+// ofMissing is about the lines whose consumer does not exist.
+func (b backlog) ofMissing() (items []apply.Item) {
+	if b.blind != nil || b.Plan.Applied {
+		return nil
+	}
+	for _, line := range without(b.before, b.after) {
+		if b.made(line) != nil {
+			continue
+		}
+		effect, readers := apply.Note, reachOf(b.added)
+		if b.retention() == "workqueue" {
+			effect, readers = apply.Deletes, reachOf(b.after)
+		}
+		items = append(items, ofGrants(b.item(line.Name, effect, b.stored(line.Reach(), readers), waitingMessage, "does not exist yet: "+loseReader)...)...)
+	}
+	for _, line := range b.added {
+		if b.made(line) != nil {
+			continue
+		}
+		items = append(items, b.item(line.Name, apply.Note, b.stored(line.Reach(), nil), "stored message", "is new, and begins with %s")...)
+		if b.retention() == "interest" && !line.Standing {
+			items = append(items, apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: b.label + "/" + line.Name, Effect: apply.Note,
+				Text: "the stream keeps no message for it until its client creates it; with create: false, apply does that now"})
+		}
+	}
+	return items
+}

@@ -1,0 +1,150 @@
+package target
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// A store or consumer that is removed from the policy is a leftover. It stays until --delete names it, so that the change can be undone.
+
+// Left is the text of the item about a leftover.
+const Left = "was removed from the policy, but is not deleted"
+
+// LeftAccounts returns the accounts that next no longer has, and in which the policy may have leftovers. old may be nil.
+func (s State) LeftAccounts(old, next *contract.Contract) ([]string, error) {
+	h, err := s.storedHistory()
+	if err != nil || old == nil {
+		return nil, err
+	}
+	accounts := old.Topologies[0].Accounts
+	left := sorted.Set(h.Accounts, slice.Filter(accounts[1:], func(name string) bool { return HasStores(old, name) }))
+	return slices.DeleteFunc(left, func(name string) bool {
+		return name == accounts[0] || slices.ContainsFunc(next.Topologies[0].Accounts, func(other string) bool { return strings.EqualFold(name, other) })
+	}), nil
+}
+
+// LeftConsumers returns the consumers that are leftovers, as STREAM/NAME.
+func (s State) LeftConsumers() ([]string, error) {
+	h, err := s.storedHistory()
+	return h.Left, err
+}
+
+// planLeftovers deletes the leftovers that the request names or that are in the way, and reports the others.
+func (s *Stores) planLeftovers() {
+	s.Plan.Leftovers = nil
+	found := map[string]bool{}
+	existing := slice.Group(s.consumers, func(c *consumer) *provision.Store { return c.store })
+	lines := sync.OnceValue(func() map[[2]string][]apply.Consumer { return s.linesOf(s.req.Policy, s.shape) })
+	var steps []provision.Action
+	for _, a := range s.steps.Actions {
+		steps = append(steps, a)
+		if a.Store == nil || a.Store.Actual == nil {
+			continue
+		}
+		_, name := apply.StoreName(a.Name)
+		removed := a.Store.Ownership == provision.Dropped
+		found[name] = found[name] || removed
+		deleted := removed && s.planLeftStore(a)
+		if deleted {
+			steps = append(steps, s.session.DeleteRemoved(a))
+		}
+		for _, c := range existing[a.Store] {
+			found[c.id()] = true
+			blocks := c.left && c.Stream["retention"] == "workqueue" &&
+				subject.AnyOverlap(c.Config.Filters(), reachOf(lines()[[2]string{a.Account, a.Name}]))
+			c.deleted = deleted || s.planLeftConsumer(c, blocks)
+			if c.deleted && !deleted {
+				steps = append(steps, s.session.DeleteConsumer(c.Account, c.stream, c.name))
+			}
+		}
+	}
+	s.steps.Actions = steps
+	s.consumers = slices.DeleteFunc(s.consumers, func(c *consumer) bool { return c.deleted })
+	for _, name := range s.req.Delete {
+		if left, exists := found[name]; !exists {
+			s.Plan.Warn(apply.Note, apply.KindPolicy, s.Plan.Policy, "--delete "+name+": it has no store or consumer of that name")
+		} else if !left {
+			s.Plan.Warn(apply.Refused, apply.KindStream, name, "refused: --delete is for a store that the policy has made and no longer declares")
+		}
+	}
+}
+
+// planLeftStore reports whether the store is to be deleted.
+func (s *Stores) planLeftStore(a provision.Action) bool {
+	store := a.Store
+	item := apply.Item{Mark: apply.Look, Effect: apply.Note, Text: Left, Messages: &store.Messages}
+	item.Kind, item.Name = apply.StoreName(a.Name)
+	holds := provision.Amount{N: store.Messages}.Of("message") + " and " + textfmt.Count(int(store.Consumers), "consumer")
+	used := store.Messages > 0 || store.Consumers > 0
+	if !slices.Contains(s.req.Delete, item.Name) {
+		item.Measured = Left + " (it holds " + holds + ")"
+		s.leave(item, used)
+		return false
+	}
+	s.delete(item, "deleted with "+holds, used)
+	return true
+}
+
+// planLeftConsumer reports whether the consumer is to be deleted. blocks means that it keeps another from reading a work queue.
+func (s *Stores) planLeftConsumer(c *consumer, blocks bool) bool {
+	waiting := provision.Amount{N: c.info.Waiting(c.store)}
+	item := apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: c.id(), Effect: apply.Note, Text: Left, Messages: &waiting.N}
+	used := c.loses() > 0 || c.Stream["retention"] != "workqueue" && c.info.Delivered.Count > 0
+	asked := slices.Contains(s.req.Delete, c.id()) || c.left && s.req.DeleteConsumers && slices.Contains(s.req.Adopt, c.id())
+	switch {
+	case blocks:
+		s.delete(item, "deleted, so that its successor can be created; the work queue keeps its "+waiting.Of(waitingMessage), false)
+		return true
+	case asked && (c.left || s.shape.ClientMade(c.Existing)):
+		s.delete(item, "deleted with its position and "+waiting.Of(waitingMessage), used)
+		return true
+	case asked:
+		s.Plan.Warn(apply.Refused, item.Kind, item.Name, "refused: --delete is for a consumer that a user of the policy has made, or whose line is removed")
+	case c.left && c.excess == "" && c.store.Ownership != provision.Dropped:
+		item.Measured = Left + ": it keeps its position, with " + waiting.Of(waitingMessage)
+		if c.Stream["retention"] == "interest" {
+			item.Measured += ", and the stream keeps every new message for it"
+		}
+		s.leave(item, used || c.Stream["retention"] == "interest")
+	}
+	return false
+}
+
+func (s *Stores) leave(item apply.Item, used bool) {
+	s.Plan.Add(item)
+	s.Plan.Leftovers = slice.AppendNew(s.Plan.Leftovers, item.Name)
+	s.Plan.LeftInUse = s.Plan.LeftInUse || used
+}
+
+func (s *Stores) delete(item apply.Item, measured string, harms bool) {
+	item.Mark = apply.Remove
+	item.Effect = apply.Change
+	item.Text = "deleted"
+	item.Measured = measured
+	if harms {
+		item.Effect = apply.Deletes
+		item.Text = "deleted, which cannot be undone"
+	}
+	s.Plan.Add(item)
+}
+
+// Needs returns the subjects that the planned steps need beyond those of the profile that provisions, by account.
+func (s *Stores) Needs() map[string][]string {
+	needs := map[string][]string{}
+	for _, a := range cmp.Or(s.steps, &provision.Plan{}).Actions {
+		if a.Needs != "" {
+			needs[a.Account] = append(needs[a.Account], subject.API+a.Needs)
+		}
+	}
+	return needs
+}

@@ -1,0 +1,67 @@
+package provision
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// Parked begins the subject of a removed stream that has given up all of its own. A server would use the stream's name instead.
+const Parked = "_cotalctl_removed."
+
+// releaseSubjects lets each stream that was removed from the policy give up the subjects that a declared one needs. It keeps its messages.
+func (p *planner) releaseSubjects(declared map[string]resources.Config) {
+	var needed subject.Table[string]
+	for _, name := range sorted.Keys(declared) {
+		needed.Add(name, p.stores[name].Declared.Patterns("subjects")...)
+	}
+	for i := range p.actions {
+		a := &p.actions[i]
+		held := a.Store.Actual.Patterns("subjects")
+		if a.Store.Ownership != Dropped || needed.Overlapping(held...) == nil {
+			continue
+		}
+		kept := slices.DeleteFunc(held, func(s subject.Pattern) bool { return needed.Overlapping(s) != nil })
+		if len(kept) == 0 {
+			kept = []subject.Pattern{subject.Pattern(Parked + a.Name)}
+		}
+		name, next := a.Name, maps.Clone(a.Store.Actual)
+		next["subjects"] = slice.Map(kept, func(s subject.Pattern) any { return string(s) })
+		declared[name] = next
+		request := "STREAM.UPDATE." + name
+		a.Action = Update
+		a.Store.Declared = next
+		a.Needs = request
+		a.apply = func(ctx context.Context) error {
+			return p.session.once(ctx, p.account, request, func(c *Conn) error { return writeStream(ctx, c, "UPDATE", name, next) })
+		}
+	}
+}
+
+// DeleteRemoved is the action that deletes the stream of another action. One that was planned as empty must still be so.
+func (s *Session) DeleteRemoved(of Action) Action {
+	a := Action{Kind: KindStream, Name: of.Name, Account: of.Account, Action: Delete, Diff: []string{}, Needs: "STREAM.DELETE." + of.Name}
+	a.apply = func(ctx context.Context) error {
+		return s.once(ctx, a.Account, a.Needs, func(c *Conn) error {
+			now, err := c.stream(ctx, a.Name)
+			switch {
+			case now == nil:
+			case of.Store.Messages == 0 && now.State.Messages > 0:
+				err = errors.New("it has got messages since the plan was made")
+			default:
+				err = c.api(ctx, a.Needs, nil, nil)
+			}
+			if err == nil {
+				of.Store.Actual = nil
+			}
+			return err
+		})
+	}
+	return a
+}

@@ -1,0 +1,120 @@
+package diff
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+// Edit is the change of one policy in its own lines, as in the plan of apply.
+type Edit struct {
+	Policy string       `json:"policy"`
+	File   string       `json:"file,omitempty"` // within a directory
+	Items  []apply.Item `json:"items"`
+
+	described apply.Description
+}
+
+// Policies compares two versions of a policy. old may be nil.
+func Policies(old, next *contract.Contract, now time.Time) *Report {
+	a, b := newSide(now), newSide(now)
+	if old != nil {
+		a.addContract(old, "")
+	}
+	b.addContract(next, "")
+	return Compare(a, b)
+}
+
+// renamedAs returns the side with the names that the policies of next have for its profiles.
+func (s *Side) renamedAs(next *Side) *Side {
+	for _, file := range sorted.Keys(s.policies) {
+		was, is := s.policies[file], next.policies[file]
+		if is == nil || is.Name != was.Name || len(contract.RenamesOf(was, is)) == 0 {
+			continue
+		}
+		c := *s
+		c.parties = slices.DeleteFunc(slices.Clone(c.parties), func(p *party) bool { return p.file == file })
+		c.contracts = slices.DeleteFunc(slices.Clone(c.contracts), func(other *contract.Contract) bool { return other == was })
+		c.byID, c.profiles, c.policies = maps.Clone(c.byID), maps.Clone(c.profiles), maps.Clone(c.policies)
+		maps.DeleteFunc(c.byID, func(id identity, _ *party) bool { return id.file == file })
+		maps.DeleteFunc(c.profiles, func(_ string, p *profile) bool { return p.in.Contract == was })
+		c.addContract(contract.Renamed(was, is), file)
+		s = &c
+	}
+	return s
+}
+
+// describe adds the edits of the policies, and finds the group of lines that each party belongs to.
+func (r *Report) describe(old, renamed, next *Side) {
+	r.groups = map[string]*apply.Group{}
+	for _, file := range sorted.Keys(next.policies) {
+		was, is := old.policies[file], next.policies[file]
+		if was == nil && next.dir == "" && !old.Empty() || was != nil && was.Name != is.Name {
+			continue
+		}
+		plan := apply.NewPlan(is.Name, "")
+		plan.Add(slices.Concat(apply.Diff(was, is), apply.UserDiff(was, is))...)
+		if len(plan.Items) == 0 {
+			continue
+		}
+		for i, item := range plan.Items {
+			plan.Items[i].Text = old.hide(next.hide(item.Text))
+		}
+		edit := Edit{Policy: is.Name, File: file, Items: plan.Items, described: apply.Describe(plan.Items)}
+		r.Edits = append(r.Edits, edit)
+		r.assign(edit, renamed)
+		r.assign(edit, next)
+	}
+	for _, p := range slices.Concat(renamed.parties, next.parties) {
+		if p.asFound { // no line shows what it had
+			delete(r.groups, p.label)
+		}
+	}
+	for _, c := range r.Gained {
+		if g := r.groups[c.User]; g != nil {
+			g.Remark = " (new access)"
+		}
+	}
+}
+
+func (r *Report) assign(edit Edit, s *Side) {
+	groups := map[[2]string]*apply.Group{}
+	for _, g := range edit.described {
+		groups[[2]string{g.Kind, g.Name}] = g
+	}
+	for _, line := range apply.Consumers(s.policies[edit.File]) {
+		if g := groups[[2]string{apply.KindProfile, line.Profile}]; g != nil {
+			groups[[2]string{apply.KindConsumer, line.Resource + "/" + line.Name}] = g
+		}
+	}
+	for _, p := range s.parties {
+		key := [2]string{p.kind, p.name}
+		switch p.kind {
+		case apply.KindUser:
+			key[0] = apply.KindProfile
+			key[1], _, _ = strings.Cut(p.name, ".")
+		case apply.KindStream:
+			key[0], key[1] = apply.StoreName(p.name)
+		case apply.KindAccount:
+			key = [2]string{apply.KindPolicy, edit.Policy}
+		}
+		if groups[key] != nil && p.file == edit.File {
+			r.groups[p.label] = groups[key]
+		}
+	}
+}
+
+// explained reports whether a line of its own group can account for a change. A move to another account is always shown.
+func (r *Report) explained(c Change, gained bool) bool {
+	g := r.groups[c.User]
+	opens := func(i apply.Item) bool {
+		return i.Mark == apply.Add || i.Key == "deny" || i.Kind == apply.KindUser && i.Key != ""
+	}
+	moves := c.Kind == apply.KindAccount && g != nil && g.Kind == apply.KindProfile
+	return g != nil && !moves && (!gained || slices.ContainsFunc(g.Items, opens))
+}
