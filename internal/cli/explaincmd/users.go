@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -100,6 +101,17 @@ func addRecorded(s *input.Input, dir, name string) error {
 	roster, err := d.Roster(name)
 	if err != nil {
 		return err
+	}
+	if s.Contract.Users == nil { // those of earlier runs stay valid
+		for _, name := range sorted.Keys(roster.Admitted()) {
+			m := roster.Users[name]
+			login := changelog.LoginOf(m.Newest())
+			if p := s.Contract.Profiles[login.Profile]; p != nil {
+				in, _ := apply.Input(s.Contract.Contract, p, m.Values) // its permissions are then unknown
+				login.Values = in.Values
+				s.AddMinted([]apply.Login{login})
+			}
+		}
 	}
 	for _, u := range s.Users {
 		if m := roster.Users[u.Called]; m != nil {

@@ -2,7 +2,6 @@ package apply
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
@@ -33,17 +32,14 @@ func (c Consumer) Reach() []subject.Pattern {
 var placeholder = lazy.Regexp(`\{[^}]*\}`)
 
 // Names reports whether some user's consumer has the name.
-func (c Consumer) Names(name string) bool { return c.NamesFor(nil, name) }
+func (c Consumer) Names(name string) bool {
+	word, _, perUser := strings.Cut(c.Name, "{")
+	return c.Name == name || perUser && strings.HasPrefix(name, word) && strings.Count(name, "__") == strings.Count(c.Name, "__")
+}
 
-// NamesFor is Names for a user with these parameters.
-func (c Consumer) NamesFor(values map[string]string, name string) bool {
-	if !strings.Contains(c.Name, "{") {
-		return c.Name == name
-	}
-	return slices.EqualFunc(strings.Split(c.Name, "__"), strings.Split(name, "__"), func(written, word string) bool {
-		value, known := values[strings.Trim(written, "{}")]
-		return written == word || strings.HasPrefix(written, "{") && (!known || value == word)
-	})
+// NameFor returns the name of the consumer of a user with these parameters.
+func (c Consumer) NameFor(values map[string]string) string {
+	return placeholder().ReplaceAllStringFunc(c.Name, func(param string) string { return values[strings.Trim(param, "{}")] })
 }
 
 // Consumers lists the consumers of a policy, once for each line that uses one.

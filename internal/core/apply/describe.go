@@ -104,6 +104,8 @@ func (g *Group) mark() string {
 	mark := Look
 	for _, item := range g.Items {
 		switch {
+		case item.AboutStore() && item.Key == KeyLeaves:
+			return Remove
 		case item.Kind == g.Kind && item.whole():
 			return item.Mark
 		case item.Work() && item.Effect != Refused, item.Key != "":
@@ -226,6 +228,8 @@ func (d Description) Totals() []string {
 			switch {
 			case item.whole():
 				marks[key] = item.Mark
+			case item.AboutStore() && item.Key == KeyLeaves:
+				marks[key] = Remove
 			case item.OfGrants, item.Effect == Revokes, item.Effect == Refused: // these are consequences
 			case item.Work():
 				marks[key] = cmp.Or(marks[key], changed)

@@ -4,17 +4,24 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
+	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 var kindOfSection = map[string]string{"": KindPolicy, "profiles": KindProfile, "streams": KindStream, "buckets": KindBucket,
 	"objects": KindObjects, "accounts": KindAccount}
 
-// keyRenamed is the key of the item that renames a profile.
-const keyRenamed = "name"
+// The keys of the items that rename a profile, and that take a store out of the policy without deleting it.
+const (
+	keyRenamed = "name"
+	KeyLeaves  = "policy"
+)
 
 // Diff lists the statements that next adds to old or removes from it. old is nil if no policy was applied before.
 func Diff(old, next *contract.Contract) []Item {
@@ -26,10 +33,37 @@ func Diff(old, next *contract.Contract) []Item {
 	renames := contract.RenamesOf(old, next)
 	for _, from := range sorted.Keys(renames) {
 		to := renames[from]
-		items = slices.DeleteFunc(items, func(i Item) bool { return i.Kind == KindProfile && i.Name == to && i.Key == contract.KeyWas })
+		if firstName(old, from) == firstName(next, to) {
+			items = slices.DeleteFunc(items, func(i Item) bool { return i.Kind == KindProfile && i.Name == to && i.Key == contract.KeyWas })
+		}
 		items = append(items, Item{Mark: Look, Kind: KindProfile, Name: to, Key: keyRenamed, Text: "renamed " + from + " → " + to, Effect: Change})
 	}
 	return items
+}
+
+func firstName(c *contract.Contract, profile string) string {
+	return cmp.Or(contract.FirstNames(c)[profile], profile)
+}
+
+// Readers returns a note for each subject that a diff adds to an existing stream, with the profiles that read it there.
+func Readers(diff []Item, next *contract.Contract) (notes []Item) {
+	lines := sync.OnceValue(func() map[string][]Consumer {
+		return slice.Group(Consumers(next), func(c Consumer) string { return c.Resource })
+	})
+	for _, item := range diff {
+		if item.Kind != KindStream || item.Mark != Add || item.Part || item.Key != "subjects" && item.Key != "sources" {
+			continue
+		}
+		value := strings.TrimPrefix(item.Text, item.Key+" ")
+		gets := func(c Consumer) bool {
+			return item.Key == "sources" || subject.AnyOverlap(c.Reach(), []subject.Pattern{subject.Pattern(value)})
+		}
+		if names := slice.Map(slice.Filter(lines()[item.Name], gets), func(c Consumer) string { return c.Profile }); len(names) > 0 {
+			text := "messages of " + value + " can now reach " + textfmt.Some(sorted.Set(names), mostName)
+			notes = append(notes, Item{Mark: Look, Kind: KindStream, Name: item.Name, Text: text, Effect: Note})
+		}
+	}
+	return notes
 }
 
 // UserDiff lists the users that next adds or removes, and their settings. old may be nil.

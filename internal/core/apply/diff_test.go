@@ -1,10 +1,12 @@
 package apply_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 )
 
@@ -35,10 +37,14 @@ func TestDiff(t *testing.T) {
 		want      []string
 	}{
 		{"publish: [a, b], kv: {bucket: b, do: read}", "kv: [{do: read, bucket: b}], publish: [b, 'a']", nil},
-		{"publish: [a, b]", "publish: [c, a]", []string{"Plan for policy shop in D:", "- p  publish b", "+ p  publish c"}},
+		{"publish: [a, b]", "publish: [c, a]", []string{"Plan for policy shop in D:", "~ profile p", "    - publish b", "    + publish c",
+			"In all: changes 1 profile."}},
+		{"publish: a.>, deny: a.b, expires: 1d", "publish: a.>, expires: 2d", []string{"Plan for policy shop in D:", "~ profile p",
+			"    - deny a.b (no longer forbidden)", "    ~ expires 1d → 2d", "In all: changes 1 profile."}},
 		{"consume: S", "consume: {stream: S, filter: s.a}", []string{"Plan for policy shop in D:",
-			"! S/p  an existing consumer keeps its old filter until its client updates it or you delete it",
-			"- p    consume S", "+ p    consume {filter: s.a, stream: S}"}},
+			"~ profile p", "    - consume S", "    + consume {filter: s.a, stream: S}",
+			"! consumer S/p: an existing consumer keeps its old filter until its client updates it or you delete it",
+			"In all: changes 1 profile."}},
 	} {
 		old, next, plan := load(t, c.old, ""), load(t, c.next, ""), apply.NewPlan("shop", "D")
 		plan.Add(append(apply.Diff(old, next), apply.Notes(old, next)...)...)
@@ -47,6 +53,26 @@ func TestDiff(t *testing.T) {
 		}
 		if same := plan.Same(apply.NewPlan("shop", "D")); same != (c.want == nil) {
 			t.Errorf("%s to %s: same as an empty plan: got %t", c.old, c.next, same)
+		}
+	}
+}
+
+func TestWrite(t *testing.T) {
+	for _, c := range []struct {
+		screen     textfmt.Screen
+		line, want string
+	}{
+		{textfmt.Screen{Width: 20}, "    + publish orders.created now", "    + publish\n      orders.created\n      now\n"},
+		{textfmt.Screen{Width: 10}, "  cotalctl apply --delete A", "  cotalctl apply --delete A\n"},
+		{textfmt.Screen{Color: true}, "+ profile a", "\x1b[1;32m+\x1b[0m profile a\n"},
+		{textfmt.Screen{Color: true}, "! a [needs --force]", "\x1b[1;35m!\x1b[0m \x1b[1;31ma [needs --force]\x1b[0m\n"},
+		{textfmt.Screen{}, "! a\n+ b", "! a\\n+ b\n"},
+	} {
+		var out strings.Builder
+		c.screen.Writer = &out
+		apply.Write(c.screen, c.line)
+		if diff := cmp.Diff(c.want, out.String()); diff != "" {
+			t.Errorf("%q: %s", c.line, diff)
 		}
 	}
 }

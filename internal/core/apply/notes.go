@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -33,7 +34,14 @@ func Notes(old, next *contract.Contract) []Item {
 	for i := range out {
 		out[i].Effect = Note // the target knows what the new settings take
 	}
-	renamed := sorted.Values(contract.RenamesOf(old, next))
+	renames := contract.RenamesOf(old, next)
+	renamed := sorted.Values(renames)
+	for _, from := range sorted.Keys(renames) {
+		if first := firstName(old, from); first != from && firstName(next, renames[from]) == from {
+			out = append(out, Item{Mark: Look, Kind: KindProfile, Name: renames[from], Effect: Refused,
+				Text: "refused: its inbox and its consumers have its first name, so write was: " + first})
+		}
+	}
 	old = contract.Renamed(old, next)
 	note := func(kind, name, text string) {
 		out = append(out, Item{Mark: Look, Kind: kind, Name: name, Text: text, Effect: Note})
@@ -60,6 +68,14 @@ func Notes(old, next *contract.Contract) []Item {
 		} else if slices.Contains(renamed, p.Name) {
 			note(KindProfile, p.Name, "its clients keep the inbox prefix "+p.Inbox.Source+" and the names of their consumers")
 		}
+		if lost := lostParam(was.Inbox.Source, p.Inbox.Source); lost != "" && !admin && p.Inbox.Source != subject.Inbox {
+			note(KindProfile, p.Name, "its inbox loses "+lost+", so its users can read each other's answers; to prevent that, keep it under params")
+		}
+		if p.Bearer() && slices.ContainsFunc(old.Statements, func(s contract.Statement) bool {
+			return s.Name == p.Name && s.Key == "subscribe" && !slices.Contains(next.Statements, s)
+		}) {
+			note(KindProfile, p.Name, "for a persistent MQTT session, the server stores a removed topic until the client starts a clean session")
+		}
 		if p.Lifetime.Default < was.Lifetime.Default {
 			note(KindProfile, p.Name, "existing credentials keep their expiry date")
 		}
@@ -77,6 +93,11 @@ func Notes(old, next *contract.Contract) []Item {
 		note(KindConsumer, name, "an existing consumer keeps its old filter until its client updates it or you delete it")
 	}
 	return out
+}
+
+// lostParam returns a placeholder that only the old text has, or "".
+func lostParam(old, next string) string {
+	return cmp.Or(slice.Filter(placeholder().FindAllString(old, -1), func(param string) bool { return !strings.Contains(next, param) })...)
 }
 
 // refiltered names the consumers that clients create themselves and whose filter changes.

@@ -60,6 +60,9 @@ func (l *Log) At(at time.Time, older []apply.Login) (*Past, error) {
 	if r.open != "" {
 		r.Doubts = append(r.Doubts, r.open)
 	}
+	if slices.ContainsFunc(l.Entries[taken:], func(e *Entry) bool { return !e.At().After(at) }) {
+		r.Doubts = append(r.Doubts, "earlier times follow the entry of "+l.Entries[taken].Time+", so a clock was wrong")
+	}
 	for _, d := range l.Damaged {
 		if d.Before <= taken && d.Before > slices.Index(l.Entries, r.Since) {
 			r.Doubts = append(r.Doubts, d.String())

@@ -36,7 +36,8 @@ func (a Amount) Of(noun string) string {
 func (p *planner) risks(ctx context.Context, s *Store, info *streamInfo) (out []Risk) {
 	seals := slices.ContainsFunc(s.Changes, func(c resources.Change) bool { return c.Field == "sealed" && c.New != nil })
 	if seals {
-		out = append(out, Risk{Text: "sealing cannot be undone: the stream will never store or remove a message again", Messages: &s.Messages})
+		const text = "sealing cannot be undone: the stream will never store or remove a message again"
+		out = append(out, Risk{Text: text, Measured: text + " (it holds " + Amount{N: s.Messages}.Of("message") + ")", Messages: &s.Messages})
 	}
 	for _, c := range s.Changes {
 		lowers := jsmodel.Stream.Of(c.Field).Drops && resources.Weakens(c) || c.Field == "retention" && c.New != "limits"

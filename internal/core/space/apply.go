@@ -44,7 +44,7 @@ type Rollout struct {
 	newKeys []nkeys.KeyPair
 	system  *systemEdit
 	stores  *target.Stores
-	revoked map[string]bool // the listed users who were revoked by hand before the plan
+	revoked map[string]bool // the credentials of listed users that were revoked by hand before the plan
 }
 
 func (t Target) request(req target.Request) (*Env, Request) {
@@ -155,9 +155,8 @@ func (r *Rollout) keepAccounts() error {
 	for _, name := range slice.Filter(left, func(name string) bool { return slices.Contains(was, name) }) {
 		r.plan.Warn(apply.Note, apply.KindAccount, name, "admits none of the policy's users any more; the servers keep its JWT")
 	}
-	r.req.Policy = contract.WithEmptyAccounts(r.req.Policy, left)
-	s.contract = r.req.Policy
-	s.topology, _ = s.contract.Topology("")
+	s.keepEmpty(left)
+	r.req.Policy = s.contract
 	return err
 }
 

@@ -89,10 +89,10 @@ func (r *Rollout) planUsers() error {
 	}
 	r.revoked = map[string]bool{}
 	r.planner.LosesRenewals = true
-	r.planner.RenameUsers(r.planner.Roster)
-	for name, m := range r.planner.Roster.Users {
-		r.revoked[name] = m.Revoked
+	for _, m := range r.planner.Roster.Users {
+		r.revoked[identify(m.Newest())] = m.Revoked
 	}
+	r.planner.RenameUsers(r.planner.Roster)
 	r.planner.KeepUnrevoked()
 	err := r.planner.PlanUsers()
 	r.s.edit.outdated = r.planner.Revoke
@@ -170,7 +170,7 @@ func (r *Rollout) writeRoster() error {
 			return err
 		}
 		for _, name := range sorted.Keys(now.Users) {
-			if !now.Users[name].Revoked || r.revoked[name] {
+			if !now.Users[name].Revoked || r.revoked[identify(now.Users[name].Newest())] {
 				continue
 			}
 			if slices.ContainsFunc(p.Orders, func(o jwtplan.UserOrder) bool { return o.Name == p.Renames.Of(name) }) {

@@ -23,6 +23,10 @@ func (s *Space) checkAccountsDeclared() error {
 	}
 	unmade := slices.DeleteFunc(slices.Clone(s.topology.Accounts[1:]), func(name string) bool { return slices.Contains(stored, name) })
 	missed := slices.DeleteFunc(stored, func(id string) bool { return declared[id] })
+	if s.applied() { // see [Rollout.keepAccounts]
+		s.keepEmpty(missed)
+		missed = nil
+	}
 	switch {
 	case len(missed) > 0:
 		err = fmt.Errorf("space %s has the account %s, which contract %s lacks", s.name, slices.Min(missed), s.contract.Name)
@@ -35,6 +39,12 @@ func (s *Space) checkAccountsDeclared() error {
 		return s.useWithoutContract(err)
 	}
 	return exit.Refused(err, "use the version of the contract that was provisioned")
+}
+
+// keepEmpty adds accounts that were removed from the space's policy.
+func (s *Space) keepEmpty(accounts []string) {
+	s.contract = contract.WithEmptyAccounts(s.contract, accounts)
+	s.topology, _ = s.contract.Topology("")
 }
 
 // useWithoutContract lets a revocation proceed although the contract fails to load, for example because it is being edited. The accounts

@@ -59,6 +59,7 @@ func (r *Report) describe(old, renamed, next *Side) {
 		}
 		plan := apply.NewPlan(is.Name, "")
 		plan.Add(slices.Concat(apply.Diff(was, is), apply.UserDiff(was, is))...)
+		plan.Add(apply.Readers(plan.Items, is)...)
 		if len(plan.Items) == 0 {
 			continue
 		}
@@ -113,6 +114,13 @@ func (r *Report) assign(edit Edit, s *Side) {
 func (r *Report) explained(c Change, gained bool) bool {
 	g := r.groups[c.User]
 	opens := func(i apply.Item) bool {
+		if i.AboutStore() && i.Key != "" { // a line may imply a setting that it does not name
+			return strings.Contains(c.What, i.Key) || i.Key == "subjects" && i.Mark == apply.Add && c.Pattern != ""
+		}
+		limit := i.Key == "expires" || strings.HasPrefix(i.Key, "max_")
+		if limit || i.Key == contract.KeyWas {
+			return limit && c.Kind != kindSubject
+		}
 		return i.Mark == apply.Add || i.Key == "deny" || i.Kind == apply.KindUser && i.Key != ""
 	}
 	moves := c.Kind == apply.KindAccount && g != nil && g.Kind == apply.KindProfile

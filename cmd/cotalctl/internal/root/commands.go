@@ -102,7 +102,7 @@ func otherCommands(args []string) kong.Option {
 		_, command := f.Tag.Lookup("cmd")
 		switch {
 		case !command:
-		case len(args) > 0 && args[0] == strings.ToLower(f.Name) && f.Tag.Get("name") == "":
+		case len(args) > 0 && args[0] == strings.ToLower(strings.Replace(f.Name, "WhoCan", "who-can", 1)) && f.Tag.Get("name") == "":
 			named = true
 		default:
 			others = append(others, f.Name)

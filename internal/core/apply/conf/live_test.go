@@ -104,7 +104,7 @@ func TestFirstRunDeletesNoMessageUnasked(t *testing.T) {
 	f.refused("the changes to ORDERS were found only after the reload", policy, adopt, forced)
 	f.equal(f.servers[0].GlobalAccount().JetStreamUsage().Streams, 2)
 	f.equal(maxAge(), time.Duration(0))
-	f.says(f.apply(policy, adopt), "can delete messages")
+	f.says(f.apply(policy, adopt), "the new max_age deletes nothing now")
 	f.equal(maxAge(), time.Hour)
 }
 

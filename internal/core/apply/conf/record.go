@@ -83,6 +83,7 @@ type login struct {
 	Secret    string            `json:"secret,omitempty"`    // seed or password, only until its file is written
 	Protected bool              `json:"protected,omitempty"` // adopted with a password
 	Old       *oldKey           `json:"old,omitempty"`
+	Former    []*login          `json:"former,omitempty"` // its names before a rename, whose files stay until it is revoked
 
 	inbox      string
 	subscribes jwt.Permission
@@ -113,7 +114,7 @@ func date(unix int64) string { return time.Unix(unix, 0).UTC().Format(time.RFC33
 
 func (rec *record) valid() bool {
 	for name, l := range rec.Logins {
-		if l == nil || l.User != name {
+		if l == nil || l.User != name || slices.Contains(l.Former, nil) {
 			return false
 		}
 	}

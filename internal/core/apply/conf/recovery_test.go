@@ -41,7 +41,7 @@ func TestOldCopyWithEndedLogins(t *testing.T) {
 	f.apply(alice)
 	f.write("nats.conf", old)
 	f.says(f.plan(all), "it is removed again; .* --adopt-login app=web.app keeps it")
-	f.says(f.apply(all, adopting("app=web.app")), "web.bob .* it is removed again")
+	f.says(f.apply(all, adopting("app=web.app")), "web.bob: .* it is removed again")
 	f.equal(f.admits(bob, f.key("web.bob"), siteUser("app")), []bool{false, true, true})
 }
 
@@ -50,7 +50,7 @@ func TestLinesOutsideTheMarks(t *testing.T) {
 	f := running(t, twoUsers)
 	f.apply(aliceBob, adopting("app=web.bob"))
 	f.edit(`(.*web\.bob.*\n)(.*cotalctl end.*\n)`, "$2$1")
-	f.says(f.apply(alice), "web.bob +"+staysOutside)
+	f.says(f.apply(alice), "web.bob: "+staysOutside)
 	f.equal(f.admits(siteUser("app")), []bool{true})
 	f.edit(`.*# cotalctl (begin|end).*\n`, "")
 	f.refused("already listed outside the marks", alice)

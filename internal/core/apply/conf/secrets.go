@@ -108,8 +108,8 @@ func (r *rollout) planFiles() error {
 			}
 		}
 		text, err := target.ReadFile(r.Out.Path(l.file()))
-		if !errors.Is(err, fs.ErrNotExist) && !l.matchesSecret(text) &&
-			!slices.ContainsFunc(r.rec.Ended, func(e *login) bool { return e.User == l.User && e.matchesSecret(text) }) {
+		wrote := func(e *login) bool { return e.User == l.User && e.matchesSecret(text) }
+		if !errors.Is(err, fs.ErrNotExist) && !wrote(l) && !slices.ContainsFunc(r.rec.Ended, wrote) && !slices.ContainsFunc(l.Former, wrote) {
 			r.items = append(r.items, r.Out.Occupied(l.User))
 		} else if l.Since <= r.rec.Revision && slices.Contains(sorted.Values(r.plan.Logins.Renamed), l.profile()) {
 			r.say(apply.Add, apply.Change, l.User, "keeps its secret, and gets a copy of the file under the new name")

@@ -29,13 +29,14 @@ func (r *rollout) planRenames() error {
 	r.plan.Logins.Renamed = renames
 	for _, old := range sorted.Values(r.rec.Logins) {
 		l := *old
-		if l.User = renames.Of(l.User); r.rec.Logins[l.User] != nil {
+		if l.User = renames.Of(l.User); l.User == old.User {
 			continue
 		}
 		if r.rec.Logins[l.User] = &l; l.Kind == removed {
 			continue
 		}
 		delete(r.rec.Logins, old.User)
+		l.Former = append(l.Former, &login{User: old.User, Kind: old.Kind, ID: old.ID, Hash: old.Hash})
 		if text, err := target.ReadFile(r.Out.Path(old.file())); err == nil && l.Secret == "" && old.matchesSecret(text) {
 			l.Secret = strings.TrimSpace(string(text))
 		}
@@ -130,7 +131,7 @@ func (r *rollout) end(l *login) {
 	}
 	delete(r.rec.Logins, l.User)
 	if l.Secret = ""; l.file() != "" {
-		r.rec.Ended = append(r.rec.Ended, l)
+		r.rec.Ended = slices.Concat(r.rec.Ended, []*login{l}, l.Former)
 	}
 }
 

@@ -47,9 +47,9 @@ func TestHandEdits(t *testing.T) {
 	f.edit(`.*web\.bob.*\n`, "")
 	f.apply(alice)
 	f.check(os.RemoveAll(f.path("cotalctl")))
-	f.says(f.apply(aliceBob), "web.bob +was removed by hand and is not restored")
+	f.says(f.apply(aliceBob), "web.bob: was removed by hand and is not restored")
 	f.equal(f.admits(f.key("web.alice"), bob), []bool{true, false})
-	f.says(f.apply(aliceBob, renewing("web")), "web.bob +was removed by hand and is not restored")
+	f.says(f.apply(aliceBob, renewing("web")), "web.bob: was removed by hand and is not restored")
 	f.apply(aliceBob, renewing("web.bob"))
 	f.equal(f.admits(f.key("web.bob"), bob), []bool{true, false})
 }

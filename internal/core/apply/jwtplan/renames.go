@@ -39,10 +39,14 @@ func (r *Planner) renameKeys() {
 // RenameUsers gives the users of a roster their new names. One who was revoked by hand stays so under both.
 func (r *Planner) RenameUsers(roster *keydir.Roster) {
 	for _, name := range sorted.Keys(roster.Users) {
-		next, m := r.Renames.Of(name), *roster.Users[name]
-		if roster.Users[next] != nil {
+		next := r.Renames.Of(name)
+		if next == name {
 			continue
 		}
+		if roster.Users[next] != nil { // revoked before an earlier rename
+			roster.End(next)
+		}
+		m := *roster.Users[name]
 		m.Issued = slice.Map(m.Issued, r.Rename)
 		m.Digest = ""
 		roster.Users[next] = &m

@@ -49,7 +49,7 @@ func (r *Planner) PlanUsers() error {
 	r.Roster.InUse = r.Roster.InUse || len(r.Req.Policy.Users) > 0
 	p.reviewRoster()
 	if r.Req.Checking {
-		r.Plan.Listed = Listed(r.Roster)
+		r.Plan.Listed = Listed(r.Roster, r.Req.Policy)
 	}
 	if r.Req.Policy.Users != nil {
 		p.removeUnlisted()
@@ -79,10 +79,13 @@ func (p *userPlan) noteLogins() {
 	}
 }
 
-// Listed returns the users of a roster.
-func Listed(r *keydir.Roster) (users []apply.Listed) {
+// Listed returns the users of a roster, without the revoked ones of profiles that the policy no longer has.
+func Listed(r *keydir.Roster, policy *contract.Contract) (users []apply.Listed) {
 	for _, name := range sorted.Keys(r.Users) {
 		newest := r.Users[name].Newest()
+		if r.Users[name].Revoked && policy.Profiles[newest.Profile] == nil {
+			continue
+		}
 		users = append(users, apply.Listed{Name: name, Profile: newest.Profile, IssuedAt: newest.IssuedAt, Expires: newest.Expires,
 			Revoked: r.Users[name].Revoked})
 	}

@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"cmp"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -56,11 +57,7 @@ func (c Callout) attempt(req calloutsetup.Request, confirmed *calloutsetup.Plan)
 			return plan, err
 		}
 		plan.Applied = true
-		e := changelog.Entry{Origin: changelog.OriginOf(req.Context, "callout provision"), Event: changelog.Change}
-		for _, text := range plan.Changes {
-			e.Items = append(e.Items, apply.Item{Mark: apply.Add, Kind: "callout", Name: plan.Space, Text: text, Effect: apply.Change})
-		}
-		changelog.Warn(req.Notes, changelog.Append(filepath.Join(c.Target.Home(), plan.Space), req.Now(), e))
+		c.log(req, plan)
 	}
 	err = rollout.Conclude()
 	unlock()
@@ -71,4 +68,17 @@ func (c Callout) attempt(req calloutsetup.Request, confirmed *calloutsetup.Plan)
 		c.Print(plan.Outcome(c.NoServer(plan))...)
 	}
 	return plan, err
+}
+
+// log leaves no folder beside a configuration whose edits were only printed.
+func (c Callout) log(req calloutsetup.Request, plan *calloutsetup.Plan) {
+	folder := filepath.Join(c.Target.Home(), plan.Space)
+	if _, err := os.Stat(folder); err != nil && !req.Write {
+		return
+	}
+	e := changelog.Entry{Origin: changelog.OriginOf(req.Context, "callout provision"), Event: changelog.Change}
+	for _, text := range plan.Changes {
+		e.Items = append(e.Items, apply.Item{Mark: apply.Add, Kind: "callout", Name: plan.Space, Text: text, Effect: apply.Change})
+	}
+	changelog.Warn(req.Notes, changelog.Append(folder, req.Now(), e))
 }

@@ -2,8 +2,9 @@ package rollout
 
 import (
 	"bytes"
-	"os"
-	"slices"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/files"
@@ -15,6 +16,12 @@ import (
 
 // openFile exists while the log's last apply is not known to be in force. It spares a run without changes reading the log.
 const openFile = "log-open.json"
+
+type openRun struct {
+	Policy string `json:"policy,omitempty"` // its digest, until the run has an outcome
+}
+
+func digest(text []byte) string { return fmt.Sprintf("%x", sha256.Sum256(text)) }
 
 // logger writes the entries of one run: the plan before the first change, so that a kill leaves a trace, and the outcome.
 type logger struct {
@@ -44,6 +51,25 @@ func (l *logger) done() []apply.Item {
 	})
 }
 
+func (l *logger) append(e changelog.Entry) error {
+	return changelog.Append(l.state.Path(""), l.req.Now(), e)
+}
+
+func (l *logger) leaveOpen(run openRun) error {
+	return l.state.WriteJSON(target.Request{}, openFile, run)
+}
+
+// closeKilled writes the outcome of a run that was killed. It is void if its policy is neither on record nor that of this run.
+func (l *logger) closeKilled(stored []byte) (open bool, err error) {
+	var run openRun
+	text, err := l.state.Read(openFile)
+	if json.Unmarshal(text, &run) != nil || run.Policy == "" {
+		return text != nil, err
+	}
+	void := run.Policy != digest(stored) && run.Policy != digest(l.req.Text)
+	return true, l.append(changelog.Entry{Origin: l.origin(), Event: changelog.Outcome, Error: "it was interrupted", Void: void})
+}
+
 // begin fails if the log cannot be written, unless that would stop a revocation.
 func (l *logger) begin() error {
 	if l.begun != nil {
@@ -53,9 +79,12 @@ func (l *logger) begin() error {
 	old, _ := l.state.AppliedText() // the plan has read it
 	l.begun = &changelog.Entry{Origin: l.origin(), Event: changelog.Apply, Items: l.done(), Disconnect: plan.Disconnect, First: old == nil,
 		Policy: changelog.Text(l.req.Text), Renamed: plan.Logins.Renamed, Ended: plan.Logins.Ended, Barred: plan.Logins.Barred}
-	err := changelog.Append(l.state.Path(""), l.req.Now(), *l.begun)
+	_, err := l.closeKilled(old)
 	if err == nil {
-		err = files.Replace(l.state.Path(openFile), []byte("{}\n"))
+		err = l.leaveOpen(openRun{digest(l.req.Text)})
+	}
+	if err == nil {
+		err = l.append(*l.begun)
 	}
 	if err != nil && plan.Revokes() {
 		changelog.Warn(l.req.Notes, err)
@@ -73,15 +102,22 @@ func (l *logger) end(failure error) {
 	e := changelog.Entry{Event: changelog.Outcome, Reached: plan.Servers}
 	e.Failed(failure)
 	inForce := failure == nil && len(plan.Servers) > 0
-	if l.begun != nil {
+	stored, _ := l.state.AppliedText()
+	switch {
+	case l.begun != nil:
 		e.Origin = l.begun.Origin
-		e.Items = slice.Filter(l.done(), func(i apply.Item) bool { return i.AboutStore() && !slices.ContainsFunc(l.begun.Items, i.Same) })
-		stored, _ := l.state.AppliedText()
+		line := func(i apply.Item) [2]string { return [2]string{i.Name, i.Text} }
+		logged := slice.Group(l.begun.Items, line)
+		e.Items = slice.Filter(l.done(), func(i apply.Item) bool { return i.AboutStore() && logged[line(i)] == nil })
 		e.Void = failure != nil && !bytes.Equal(stored, l.req.Text)
-	} else if _, err := os.Lstat(l.state.Path(openFile)); err == nil && inForce {
-		e.Origin = l.origin()
-	} else {
+	case !inForce:
 		return
+	default:
+		if open, err := l.closeKilled(stored); !open || err != nil {
+			changelog.Warn(l.req.Notes, err)
+			return
+		}
+		e.Origin = l.origin()
 	}
 	for _, c := range plan.Written {
 		login := apply.Login{Name: c.User, Key: c.Key, Listed: true}
@@ -91,9 +127,11 @@ func (l *logger) end(failure error) {
 		}
 		e.Issued = append(e.Issued, login)
 	}
-	err := changelog.Append(l.state.Path(""), l.req.Now(), e)
+	err := l.append(e)
 	if err == nil && inForce {
 		err = files.Remove(l.state.Path(openFile))
+	} else if err == nil {
+		err = l.leaveOpen(openRun{})
 	}
 	changelog.Warn(l.req.Notes, err)
 }

@@ -22,9 +22,18 @@ type backlog struct {
 	store         *provision.Store
 	label         string
 	existing      []*consumer
-	before, after []apply.Consumer // the lines that name a consumer of the stream
-	added         []apply.Consumer // those of after whose consumer before lacks
-	subjects      func() map[subject.Pattern]uint64
+	before, after []apply.Consumer            // the lines that name a consumer of the stream
+	added         []apply.Consumer            // those of after whose consumer before lacks
+	subjects      func() *subject.Table[held] // nil if they are not known
+
+	usedBefore, usedAfter map[string]bool      // the names of the consumers that listed users have
+	madeBy                map[string]*consumer // a cache, by the name in a line
+}
+
+// held is the number of stored messages of one subject.
+type held struct {
+	subject  subject.Pattern
+	messages uint64
 }
 
 // linesOf returns the lines of a policy that name a consumer, by the account and the name of their stream. shape may be nil.
@@ -52,6 +61,7 @@ func (s *Stores) measureBacklogs(ctx context.Context) (items []apply.Item) {
 		return nil
 	}
 	before, after := s.linesOf(s.applied, s.old), s.linesOf(s.req.Policy, s.shape)
+	usersBefore, usersAfter := usersOf(s.applied), usersOf(s.req.Policy)
 	existing := slice.Group(s.consumers, func(c *consumer) *provision.Store { return c.store })
 	for _, a := range s.steps.Actions {
 		if a.Store == nil || a.Store.Next() == nil {
@@ -59,8 +69,10 @@ func (s *Stores) measureBacklogs(ctx context.Context) (items []apply.Item) {
 		}
 		at := [2]string{a.Account, a.Name}
 		b := backlog{Stores: s, store: a.Store, label: s.shape.Label(a.Account, a.Name), existing: existing[a.Store], before: before[at], after: after[at]}
+		b.madeBy = map[string]*consumer{}
 		b.added = without(b.after, b.before)
-		b.subjects = sync.OnceValue(func() map[subject.Pattern]uint64 { return s.session.Subjects(ctx, a.Account, a.Name) })
+		b.subjects = sync.OnceValue(func() *subject.Table[held] { return tableOf(s.session.Subjects(ctx, a.Account, a.Name)) })
+		b.usedBefore, b.usedAfter = used(b.before, usersBefore), used(b.after, usersAfter)
 		for _, n := range narrowed {
 			if n.Account == a.Account && strings.HasPrefix(n.Name, a.Name+"/") && !s.Plan.Applied {
 				items = append(items, b.narrowed(n.Durable.Actual, n.Durable.Declared.Filters(), apply.Deletes)...)
@@ -71,6 +83,32 @@ func (s *Stores) measureBacklogs(ctx context.Context) (items []apply.Item) {
 		}
 	}
 	return items
+}
+
+func tableOf(counts map[subject.Pattern]uint64) *subject.Table[held] {
+	if counts == nil {
+		return nil
+	}
+	table := &subject.Table[held]{}
+	for name, n := range counts {
+		table.Add(held{name, n}, name)
+	}
+	return table
+}
+
+// usersOf returns the listed users by profile. c may be nil.
+func usersOf(c *contract.Contract) map[string][]contract.User {
+	return slice.Group(cmp.Or(c, &contract.Contract{}).Users, func(u contract.User) string { return u.Profile })
+}
+
+func used(lines []apply.Consumer, users map[string][]contract.User) map[string]bool {
+	names := map[string]bool{}
+	for _, line := range lines {
+		for _, u := range users[line.Profile] {
+			names[line.NameFor(u.Values)] = true
+		}
+	}
+	return names
 }
 
 func without(lines, others []apply.Consumer) []apply.Consumer {
@@ -86,7 +124,12 @@ func (b backlog) retention() any { return b.store.Next()["retention"] }
 
 // made returns the consumer of a line, or nil if nobody has created it yet.
 func (b backlog) made(line apply.Consumer) *consumer {
-	return slice.Find(b.existing, func(c *consumer) bool { return line.Names(c.name) })
+	made, known := b.madeBy[line.Name]
+	if !known {
+		made = slice.Find(b.existing, func(c *consumer) bool { return line.Names(c.name) })
+		b.madeBy[line.Name] = made
+	}
+	return made
 }
 
 // stored counts the messages that match some filters and none of the others.
@@ -97,9 +140,9 @@ func (b backlog) stored(filters, others []subject.Pattern) (n provision.Amount) 
 	if b.subjects() == nil {
 		return provision.Amount{N: b.store.Messages, Bound: true}
 	}
-	for name, count := range b.subjects() {
-		if one := []subject.Pattern{name}; subject.AnyOverlap(one, filters) && !subject.AnyOverlap(one, others) {
-			n.N += count
+	for _, h := range b.subjects().Overlapping(filters...) {
+		if !subject.AnyOverlap([]subject.Pattern{h.subject}, others) {
+			n.N += h.messages
 		}
 	}
 	return n
@@ -137,17 +180,25 @@ const (
 	loseReader     = "%s lose their reader"
 )
 
-// narrowed is about a consumer that gets other filters. A new consumer begins at the start of the stream, and so can take over.
+// narrowed is about a consumer that gets other filters. A new consumer for just the other subjects takes their messages over.
 func (b backlog) narrowed(c *provision.ConsumerInfo, filters []subject.Pattern, effect apply.Effect) []apply.Item {
+	lost := b.unread(c, filters)
+	if lost.N == 0 || c.Pending == 0 && b.retention() == "limits" { // unacknowledged messages come again under any filter
+		return nil
+	}
 	interest := b.retention() == "interest"
 	heirs := slice.Filter(b.added, func(line apply.Consumer) bool {
-		return b.blind == nil && b.made(line) == nil && (line.Standing || !interest)
+		inTime := line.Standing || !interest
+		return b.blind == nil && b.made(line) == nil && inTime && !subject.AnyOverlap(line.Reach(), filters)
 	})
-	format := "with the narrower filter, " + loseReader
-	if interest {
-		format = "the narrower filter deletes %s, unless another consumer wants them"
+	switch rest := b.unread(c, append(reachOf(heirs), filters...)); {
+	case rest.N == 0:
+		return b.item(c.Name, apply.Note, lost, waitingMessage, "leaves %s to a new consumer")
+	case interest:
+		return b.item(c.Name, effect, rest, waitingMessage, "the narrower filter deletes %s, unless another consumer wants them")
+	default:
+		return b.item(c.Name, effect, rest, waitingMessage, "with the narrower filter, "+loseReader)
 	}
-	return b.item(c.Name, effect, b.unread(c, append(reachOf(heirs), filters...)), waitingMessage, format)
 }
 
 func (b backlog) ofExisting() (items []apply.Item) {
@@ -158,7 +209,7 @@ func (b backlog) ofExisting() (items []apply.Item) {
 		case len(was) == 0:
 		case len(is) == 0:
 			items = append(items, ofGrants(b.abandoned(c, was)...)...)
-		case hasUser(b.usersBefore(), was, c.name) && !hasUser(b.usersAfter(), is, c.name) && b.req.Policy.Users != nil:
+		case b.usedBefore[c.name] && !b.usedAfter[c.name] && b.req.Policy.Users != nil:
 			items = append(items, b.item(c.name, apply.Note, b.unread(&c.info, nil), waitingMessage, loseReader+" until it has a user again")...)
 		case !is[0].Standing: // its client changes the filter, if at all
 			items = append(items, b.narrowed(&c.info, reachOf(is), apply.Note)...)
@@ -167,17 +218,10 @@ func (b backlog) ofExisting() (items []apply.Item) {
 	return items
 }
 
-// hasUser reports whether a listed user has a consumer by one of the lines. users are by profile.
-func hasUser(users map[string][]contract.User, lines []apply.Consumer, consumer string) bool {
-	return slices.ContainsFunc(lines, func(line apply.Consumer) bool {
-		return slices.ContainsFunc(users[line.Profile], func(u contract.User) bool { return line.NamesFor(u.Values, consumer) })
-	})
-}
-
 // abandoned is about a consumer that loses its last lines.
 func (b backlog) abandoned(c *consumer, lines []apply.Consumer) []apply.Item {
 	effect := apply.Deletes
-	if !c.ours && !hasUser(b.usersBefore(), lines, c.name) { // the line may only have protected another program's durable
+	if !c.ours && !b.usedBefore[c.name] { // the line may only have protected another program's durable
 		effect = apply.Note
 	}
 	heirs := slice.Filter(b.added, func(heir apply.Consumer) bool {
@@ -210,6 +254,8 @@ func (b backlog) toKeep(old, heir apply.Consumer) string {
 	return "to keep the position, write consumer: " + old.Name
 }
 
+func addsConsume(i apply.Item) bool { return i.Mark == apply.Add && i.Key == "consume" }
+
 // ofMissing is about the lines whose consumer does not exist.
 func (b backlog) ofMissing() (items []apply.Item) {
 	if b.blind != nil || b.Plan.Applied {
@@ -222,11 +268,13 @@ func (b backlog) ofMissing() (items []apply.Item) {
 		effect, readers := apply.Note, reachOf(b.added)
 		if b.retention() == "workqueue" {
 			effect, readers = apply.Deletes, reachOf(b.after)
+		} else if slices.ContainsFunc(b.diff[line.Profile], addsConsume) { // the service moves; otherwise it may never have needed the line
+			effect = apply.Deletes
 		}
 		items = append(items, ofGrants(b.item(line.Name, effect, b.stored(line.Reach(), readers), waitingMessage, "does not exist yet: "+loseReader)...)...)
 	}
 	for _, line := range b.added {
-		if b.made(line) != nil {
+		if b.made(line) != nil || line.Standing && b.store.Ownership == provision.Unmarked {
 			continue
 		}
 		items = append(items, b.item(line.Name, apply.Note, b.stored(line.Reach(), nil), "stored message", "is new, and begins with %s")...)

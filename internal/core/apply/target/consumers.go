@@ -90,7 +90,7 @@ func (s *Stores) mayHaveConsumers(account, stream string) bool {
 	if s.shape.Declares(stream) != nil || slices.ContainsFunc(s.history.Left, left) {
 		return true
 	}
-	return !strings.HasPrefix(stream, "$MQTT_") && (s.readAnywhere(account) || slices.ContainsFunc(s.history.Versions, read))
+	return !strings.HasPrefix(stream, ofMQTT) && (s.readAnywhere(account) || slices.ContainsFunc(s.history.Versions, read))
 }
 
 // awaitConsumers repeats readConsumers while some consumer may be electing its leader.
@@ -177,9 +177,10 @@ func (s *Stores) report(deleting bool) {
 	var items []apply.Item
 	for _, c := range s.consumers {
 		item := apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: c.id(), Effect: apply.Unmet, Text: "this consumer " + c.excess}
+		starved := string(c.Starved(c.store.Actual))
 		switch {
-		case c.excess == "" && !c.left && c.Starved(c.store.Actual) != "":
-			item.Effect, item.Text = apply.Note, "its stream will no longer store all of "+string(c.Starved(c.store.Actual))
+		case c.excess == "" && !c.left && starved != "" && !strings.HasPrefix(starved, provision.Parked):
+			item.Effect, item.Text = apply.Note, "its stream will no longer store all of "+starved
 		case c.excess == "":
 			continue
 		case c.deletable && deleting:

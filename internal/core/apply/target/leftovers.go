@@ -54,7 +54,7 @@ func (s *Stores) planLeftovers() {
 		_, name := apply.StoreName(a.Name)
 		removed := a.Store.Ownership == provision.Dropped
 		found[name] = found[name] || removed
-		deleted := removed && s.planLeftStore(a)
+		deleted := removed && s.planLeftStore(a, existing[a.Store])
 		if deleted {
 			steps = append(steps, s.session.DeleteRemoved(a))
 		}
@@ -80,12 +80,12 @@ func (s *Stores) planLeftovers() {
 }
 
 // planLeftStore reports whether the store is to be deleted.
-func (s *Stores) planLeftStore(a provision.Action) bool {
+func (s *Stores) planLeftStore(a provision.Action, consumers []*consumer) bool {
 	store := a.Store
 	item := apply.Item{Mark: apply.Look, Effect: apply.Note, Text: Left, Messages: &store.Messages}
 	item.Kind, item.Name = apply.StoreName(a.Name)
 	holds := provision.Amount{N: store.Messages}.Of("message") + " and " + textfmt.Count(int(store.Consumers), "consumer")
-	used := store.Messages > 0 || store.Consumers > 0
+	used := store.Messages > 0 || store.Consumers > int64(len(slice.Filter(consumers, func(c *consumer) bool { return c.left })))
 	if !slices.Contains(s.req.Delete, item.Name) {
 		item.Measured = Left + " (it holds " + holds + ")"
 		s.leave(item, used)
@@ -99,14 +99,14 @@ func (s *Stores) planLeftStore(a provision.Action) bool {
 func (s *Stores) planLeftConsumer(c *consumer, blocks bool) bool {
 	waiting := provision.Amount{N: c.info.Waiting(c.store)}
 	item := apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: c.id(), Effect: apply.Note, Text: Left, Messages: &waiting.N}
-	used := c.loses() > 0 || c.Stream["retention"] != "workqueue" && c.info.Delivered.Count > 0
+	used := c.loses() > 0 || c.Stream["retention"] != "workqueue" && c.info.Delivered.Count > 0 && c.store.Messages > 0
 	asked := slices.Contains(s.req.Delete, c.id()) || c.left && s.req.DeleteConsumers && slices.Contains(s.req.Adopt, c.id())
 	switch {
 	case blocks:
 		s.delete(item, "deleted, so that its successor can be created; the work queue keeps its "+waiting.Of(waitingMessage), false)
 		return true
 	case asked && (c.left || s.shape.ClientMade(c.Existing)):
-		s.delete(item, "deleted with its position and "+waiting.Of(waitingMessage), used)
+		s.delete(item, "deleted with its position; it has "+waiting.Of(waitingMessage), used)
 		return true
 	case asked:
 		s.Plan.Warn(apply.Refused, item.Kind, item.Name, "refused: --delete is for a consumer that a user of the policy has made, or whose line is removed")

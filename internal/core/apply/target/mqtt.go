@@ -10,6 +10,9 @@ import (
 // mqttStreams is how many streams a server creates in an account, without max_bytes, when its first MQTT client connects.
 const mqttStreams = 5
 
+// ofMQTT begins the names of those streams.
+const ofMQTT = "$MQTT_"
+
 // MQTTProfile returns the first profile of an account that connects by MQTT, or nil.
 func MQTTProfile(c *contract.Contract, account string) *contract.Profile {
 	topology, _ := c.Topology("")

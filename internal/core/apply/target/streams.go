@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
@@ -72,8 +71,6 @@ type Stores struct {
 	old, shape *resources.Space        // of that policy and of the new one
 	diff       map[string][]apply.Item // by name
 
-	usersBefore, usersAfter func() map[string][]contract.User // by profile
-
 	session   *provision.Session
 	steps     *provision.Plan
 	consumers []*consumer
@@ -82,9 +79,10 @@ type Stores struct {
 
 // NewStores reads the history of a policy. old is the policy as last applied, or nil.
 func NewStores(req Request, state State, plan *apply.Plan, old *contract.Contract) (s *Stores, err error) {
-	s = &Stores{Plan: plan, req: req, state: state, diff: slice.Group(apply.Diff(old, req.Policy), func(i apply.Item) string { return i.Name })}
+	diff := apply.Diff(old, req.Policy)
+	plan.Add(apply.Readers(diff, req.Policy)...)
+	s = &Stores{Plan: plan, req: req, state: state, diff: slice.Group(diff, func(i apply.Item) string { return i.Name })}
 	s.applied = contract.Renamed(old, req.Policy)
-	s.usersBefore, s.usersAfter = usersOf(s.applied), usersOf(req.Policy)
 	var errs [3]error
 	s.history, errs[0] = state.readHistory(req)
 	s.old, errs[1] = declare(s.applied)
@@ -93,12 +91,6 @@ func NewStores(req Request, state State, plan *apply.Plan, old *contract.Contrac
 		err = state.damagedHistory()
 	}
 	return s, err
-}
-
-func usersOf(c *contract.Contract) func() map[string][]contract.User {
-	return sync.OnceValue(func() map[string][]contract.User {
-		return slice.Group(c.Users, func(u contract.User) string { return u.Profile })
-	})
 }
 
 // edited reports whether the run replaces a policy by another text.
@@ -317,6 +309,7 @@ func (s *Stores) describe() {
 			}
 			s.Plan.Warn(item.Effect, item.Kind, item.Name, strings.Join(a.Diff, ", "))
 		case a.Store != nil && a.Store.Ownership == provision.Absent && idle[a.Account]: // nobody has looked there
+		case a.Store != nil && a.Store.Ownership == provision.Undeclared && strings.HasPrefix(a.Name, ofMQTT):
 		case a.Store != nil && a.Store.Ownership != provision.Owned:
 			s.Plan.Add(leftAlone(item, a.Store))
 			if a.Store.Rollups {
@@ -328,8 +321,14 @@ func (s *Stores) describe() {
 	}
 }
 
+// bucketKeys gives settings the names that a policy has for them in a bucket.
+var bucketKeys = strings.NewReplacer("max_age", "ttl", "max_msgs_per_subject", "history")
+
 func risky(item apply.Item, risk provision.Risk) apply.Item {
 	item.Text, item.Measured, item.Messages = risk.Text, risk.Measured, risk.Messages
+	if item.Kind != apply.KindStream {
+		item.Measured = bucketKeys.Replace(item.Measured)
+	}
 	switch {
 	case risk.Harmless:
 		item.Effect = apply.Note
@@ -345,7 +344,7 @@ func risky(item apply.Item, risk provision.Risk) apply.Item {
 func (s *Stores) describeRemoved(item apply.Item, a provision.Action) {
 	removal := apply.Item{Mark: apply.Remove, Kind: item.Kind, Name: item.Name, Effect: apply.Change}
 	if slices.Contains(s.diff[item.Name], removal) {
-		removal.Mark, removal.Key, removal.Text = apply.Look, "policy", "leaves the policy"
+		removal.Mark, removal.Key, removal.Text = apply.Look, apply.KeyLeaves, "leaves the policy"
 		s.Plan.Add(removal)
 	}
 	if a.Action == provision.Update {
@@ -357,7 +356,11 @@ func (s *Stores) describeRemoved(item apply.Item, a provision.Action) {
 func givenUp(store *provision.Store) string {
 	var lost []string
 	for _, p := range store.Actual.Patterns("subjects") {
-		if !subject.CoveredBy(p, store.Declared.Patterns("subjects")) && !strings.HasPrefix(string(p), provision.Parked) {
+		switch kept := store.Declared.Patterns("subjects"); {
+		case subject.CoveredBy(p, kept), strings.HasPrefix(string(p), provision.Parked):
+		case subject.AnyOverlap([]subject.Pattern{p}, kept):
+			lost = append(lost, "a part of "+string(p))
+		default:
 			lost = append(lost, string(p))
 		}
 	}

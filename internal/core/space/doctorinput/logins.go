@@ -73,7 +73,7 @@ func (c *Case) addClients(d *keydir.Dir, info keydir.SpaceInfo) error {
 	if err != nil {
 		return err
 	}
-	c.expect.Users = listedUsers(jwtplan.Listed(roster))
+	c.expect.Users = listedUsers(jwtplan.Listed(roster, c.req.Contract))
 	c.expect.Leftovers, _ = target.State{Home: space.Target{Dir: d.Path()}.Home(), Policy: name}.LeftConsumers() // apply reports the error
 	c.hasPlane = info.Plane
 	r := &c.expect.Remedies

@@ -129,3 +129,20 @@ func BenchmarkLongFrozen(b *testing.B) {
 		}
 	}})
 }
+
+// BenchmarkLongLog compares an unchanged apply with that of release 11778fe8, which has no log of changes.
+func BenchmarkLongLog(b *testing.B) {
+	sites := map[string]*site{"short": newSite(b, program(), 1), "long": newSite(b, program(), 1), "release": newSite(b, released(b, "11778fe8"), 1)}
+	log := filepath.Join(sites["long"].home, ".cotal", "spaces", "s0", keydir.LogFile)
+	text := string(must.Get(os.ReadFile(log)))
+	write(log, strings.Repeat(text, timing.Size(100_000, 100)/strings.Count(text, "\n")+1))
+	ways := timing.Ways{}
+	for name, s := range sites {
+		ways[name] = func(b *testing.B) {
+			for b.Loop() {
+				output(b, s.applying())
+			}
+		}
+	}
+	timing.Turns(b, 20, ways)
+}
