@@ -130,6 +130,9 @@ func (i Item) mark() string {
 // String returns the item as a line that can stand alone.
 func (i Item) String() string {
 	line := i.mark() + " " + i.Kind + " " + i.Name
+	if i.Name == AllStores {
+		line = i.mark() + " " + i.Name
+	}
 	if i.Text == "" {
 		return line
 	}

@@ -70,6 +70,9 @@ type Item struct {
 	Most     bool    `json:"-"`                  // the item says that most users are removed
 }
 
+// AllStores is the name of an item about every store.
+const AllStores = "streams and buckets"
+
 // Revoked is the text of an item that removes a user.
 const Revoked = "revoked"
 

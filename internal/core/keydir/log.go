@@ -44,6 +44,7 @@ type LogEntry struct {
 	Servers  int        `json:"servers,omitempty"`  // how many servers answered; set for LogDoctorPassed
 	Versions []string   `json:"versions,omitempty"` // the servers' versions; set for LogDoctorPassed
 	Floors   *LogFloors `json:"floors,omitempty"`   // set for LogDoctorPassed
+	By       string     `json:"by,omitempty"`       // set for LogRepair
 }
 
 // LogFloors are the minimum requirements that the servers met. A zero field was not checked.

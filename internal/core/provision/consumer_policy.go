@@ -39,6 +39,9 @@ func (c *ConsumerInfo) Waiting(in *Store) uint64 {
 	if resources.Number(c.Config["max_deliver"]) > 0 && c.Delivered.Seq > 0 && in.Next()["retention"] != "limits" {
 		return max(in.Messages, c.Pending+c.Unacked)
 	}
+	if unfiltered(c.Config) && c.Pending == 0 && in.Last > c.Delivered.Seq { // its count may stand still, see refiltered
+		return min(in.Messages, in.Last-c.Delivered.Seq+c.Unacked)
+	}
 	return c.Pending + c.Unacked
 }
 
@@ -114,6 +117,10 @@ func orderDurables(actions []Action) {
 	slices.SortStableFunc(actions, func(a, b Action) int { return rank(a) - rank(b) })
 }
 
+func unfiltered(c resources.Config) bool {
+	return c["filter_subject"] == nil && c["filter_subjects"] == nil
+}
+
 // refiltered returns a consumer's configuration with the declared filters and mark.
 func refiltered(actual, declared resources.Config) resources.Config {
 	next, metadata := maps.Clone(actual), map[string]any{}
@@ -122,6 +129,10 @@ func refiltered(actual, declared resources.Config) resources.Config {
 		if declared[key] != nil {
 			next[key] = declared[key]
 		}
+	}
+	// A server stops telling a consumer of new messages if an update leaves it without a filter.
+	if unfiltered(next) && !unfiltered(actual) {
+		next["filter_subjects"] = []any{">"}
 	}
 	maps.Copy(metadata, actual.Metadata())
 	maps.Copy(metadata, declared.Metadata())

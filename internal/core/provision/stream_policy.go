@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -40,6 +41,8 @@ type Store struct {
 	Ownership Ownership
 	Messages  uint64
 	Consumers int64
+	Newest    time.Time        // of the last message
+	Last      uint64           // its sequence
 	Actual    resources.Config // nil if the stream does not exist
 	Declared  resources.Config // nil if the stream is left alone
 	Changes   []resources.Change
@@ -183,8 +186,8 @@ func (p *planner) complete(r *contract.Resource, declared resources.Config, actu
 			declared[field] = value
 		}
 	}
-	store := &Store{Messages: actual.State.Messages, Consumers: actual.State.Consumers, Actual: actual.Config, Declared: declared,
-		Changes: resources.Diff(actual.Config, declared)}
+	store := &Store{Messages: actual.State.Messages, Consumers: actual.State.Consumers, Newest: actual.State.Newest, Actual: actual.Config,
+		Last: actual.State.Last, Declared: declared, Changes: resources.Diff(actual.Config, declared)}
 	if !p.marked(actual) {
 		store.Ownership = Adopted
 	}
@@ -200,6 +203,7 @@ func (p *planner) leave(name string, why Ownership, info *streamInfo) *Store {
 	store := &Store{Ownership: why}
 	if info != nil {
 		store.Messages, store.Consumers, store.Actual = info.State.Messages, info.State.Consumers, info.Config
+		store.Newest, store.Last = info.State.Newest, info.State.Last
 	}
 	p.actions = append(p.actions, Action{Kind: KindStream, Name: name, Account: p.account, Action: None, Diff: []string{"left alone"},
 		Store: store, onDisk: store.Actual["storage"] == "file"})

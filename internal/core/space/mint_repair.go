@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -100,6 +101,7 @@ func MintRepair(env *Env, r RepairRequest) (*Repaired, error) {
 	}
 	entry := keydir.LogEntry{Command: strings.TrimSpace("mint --repair " + r.Kind + " " + r.Account), Event: keydir.LogRepair,
 		Server: loggedURLs(r.Server), User: out.Claims.Subject, Reason: "valid until " + textfmt.Stamp(time.Unix(out.Claims.Expires, 0))}
+	entry.By = changelog.OriginOf(env.Context, "").By
 	if err := d.AppendLog(record.Space, env.Now(), entry); err != nil {
 		return nil, err
 	}

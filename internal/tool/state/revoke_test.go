@@ -29,8 +29,8 @@ func (m *memoryStore) Put(_ context.Context, data []byte, version string) (strin
 	return digest(data), nil
 }
 
-// No later save reads the folder again, so the save that meets the denial must itself store it.
-func TestLastSaveKeepsTheDenialOfAnotherRun(t *testing.T) {
+// stateInMemory returns a function that opens a new state.
+func stateInMemory(t *testing.T) func(Access) *client {
 	home := t.TempDir()
 	for _, name := range []string{"HOME", "XDG_CACHE_HOME", "XDG_RUNTIME_DIR", "LocalAppData"} {
 		t.Setenv(name, home)
@@ -39,11 +39,16 @@ func TestLastSaveKeepsTheDenialOfAnotherRun(t *testing.T) {
 	empty := object{header: header{Schema: schema, Secret: newSecret(), Recipients: []string{key.Recipient().String()}}}
 	shared := &memoryStore{must.Get(empty.seal(t.Context()))}
 	pointer := &Pointer{Path: filepath.Join(home, "pointer"), ID: digest(empty.Secret)}
-	open := func(access Access) *client {
+	return func(access Access) *client {
 		c := &client{Pointer: pointer, access: access, notes: io.Discard, store: shared, limit: maxObject, identities: []age.Identity{key}}
 		must.OK(c.read(t.Context()))
 		return c
 	}
+}
+
+// No later save reads the folder again, so the save that meets the denial must itself store it.
+func TestLastSaveKeepsTheDenialOfAnotherRun(t *testing.T) {
+	open := stateInMemory(t)
 	denial := path.Join(Dir, "spaces", "shop", keydir.DenialsFolder, "alice.json")
 	revoke := func(_ context.Context, s *Session) error {
 		must.OK(os.MkdirAll(s.Path(path.Dir(denial)), 0o700))

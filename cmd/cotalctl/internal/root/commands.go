@@ -58,7 +58,6 @@ type cli struct {
 	WhoCan  explaincmd.WhoCanCmd  `cmd:"" group:"See what is allowed" brief:"list who may use a subject" next:"explain,revoke" help:"List who can publish or subscribe to a subject, or read or write a stream or bucket."`
 	Users   explaincmd.UsersCmd   `cmd:"" group:"See what is allowed" brief:"list users and their expiry" next:"audit,mint,revoke" help:"List users with their expiry, what they write and read, and their worst finding."`
 	Diff    explaincmd.DiffCmd    `cmd:"" group:"See what is allowed" brief:"compare two versions" next:"apply,audit" help:"Show what access is gained and lost between two versions."`
-	Log     explaincmd.LogCmd     `cmd:"" group:"See what is allowed" brief:"list who changed what" next:"who-can,apply" help:"Show the changes of a space or policy: when, by whom, from which commit, and what."`
 	Report  explaincmd.ReportCmd  `cmd:"" group:"See what is allowed" brief:"write it as one HTML page" next:"audit,diff" help:"Write one HTML page that shows who may do what, to share with reviewers."`
 
 	Deprovision spacecmd.DeprovisionCmd `cmd:"" group:"Wire contracts" help:"Remove what one principal or endpoint owns in a space."`
@@ -83,11 +82,12 @@ type cli struct {
 	Signer    cotalcmd.SignerCmd    `cmd:"" group:"Cotal" help:"Make, add and revoke the keys that sign handles."`
 	Demo      cotalcmd.DemoCmd      `cmd:"" group:"Cotal" next:"up" help:"Run the interop scenario of Cotal (§12) on an embedded broker."`
 
-	Sign       applycmd.SignCmd `cmd:"" group:"Other" next:"apply" help:"Review and sign a change to an nsc account with an operator key that is kept offline."`
-	Version    versionCmd       `cmd:"" group:"Other" next:"explain" help:"Print the versions of the tool, its contracts and its libraries."`
-	Completion completionCmd    `cmd:"" group:"Other" next:"init" help:"Print a completion script for a shell."`
-	Man        manCmd           `cmd:"" group:"Other" next:"explain" help:"Print the manual page."`
-	Help       helpCmd          `cmd:"" group:"Other" next:"explain" help:"Print the help of a command, as its --help does."`
+	Log        explaincmd.LogCmd `cmd:"" group:"Other" next:"who-can,apply" help:"Show the changes of a space or policy: when, by whom, from which commit, and what."`
+	Sign       applycmd.SignCmd  `cmd:"" group:"Other" next:"apply" help:"Review and sign a change to an nsc account with an operator key that is kept offline."`
+	Version    versionCmd        `cmd:"" group:"Other" next:"explain" help:"Print the versions of the tool, its contracts and its libraries."`
+	Completion completionCmd     `cmd:"" group:"Other" next:"init" help:"Print a completion script for a shell."`
+	Man        manCmd            `cmd:"" group:"Other" next:"explain" help:"Print the manual page."`
+	Help       helpCmd           `cmd:"" group:"Other" next:"explain" help:"Print the help of a command, as its --help does."`
 
 	VersionFlag versionFlag `name:"version" help:"Print the version."`
 	Complete    completeCmd `cmd:"" hidden:"" help:"Print what the last of the words may become."`

@@ -14,7 +14,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/matrix"
 )
 
 // Policy is one run of apply.
@@ -132,11 +131,7 @@ func (p *Policy) carryOut(rollout target.Rollout, req target.Request, state targ
 // excuseRevert lets a run remove most users without --force, if it goes back to the policy from before they were added.
 func excuseRevert(plan *apply.Plan, state target.State, next *contract.Contract) {
 	at := slices.IndexFunc(plan.Items, func(i apply.Item) bool { return i.Most })
-	if at < 0 {
-		return
-	}
-	path, _ := state.Previous() // without one, nothing loads
-	if previous, err := matrix.LoadFile(path); err == nil && len(apply.Diff(previous, next))+len(apply.UserDiff(previous, next)) == 0 {
+	if at >= 0 && state.Reverts(next) {
 		plan.Items[at].Effect = apply.Note
 	}
 }

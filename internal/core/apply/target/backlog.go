@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
@@ -24,6 +25,7 @@ type backlog struct {
 	existing      []*consumer
 	before, after []apply.Consumer            // the lines that name a consumer of the stream
 	added         []apply.Consumer            // those of after whose consumer before lacks
+	reverts       func() bool                 // see [State.Reverts]
 	subjects      func() *subject.Table[held] // nil if they are not known
 
 	usedBefore, usedAfter map[string]bool      // the names of the consumers that listed users have
@@ -62,6 +64,7 @@ func (s *Stores) measureBacklogs(ctx context.Context) (items []apply.Item) {
 	}
 	before, after := s.linesOf(s.applied, s.old), s.linesOf(s.req.Policy, s.shape)
 	usersBefore, usersAfter := usersOf(s.applied), usersOf(s.req.Policy)
+	reverts := sync.OnceValue(func() bool { return s.state.Reverts(s.req.Policy) })
 	existing := slice.Group(s.consumers, func(c *consumer) *provision.Store { return c.store })
 	for _, a := range s.steps.Actions {
 		if a.Store == nil || a.Store.Next() == nil {
@@ -69,6 +72,7 @@ func (s *Stores) measureBacklogs(ctx context.Context) (items []apply.Item) {
 		}
 		at := [2]string{a.Account, a.Name}
 		b := backlog{Stores: s, store: a.Store, label: s.shape.Label(a.Account, a.Name), existing: existing[a.Store], before: before[at], after: after[at]}
+		b.reverts = reverts
 		b.madeBy = map[string]*consumer{}
 		b.added = without(b.after, b.before)
 		b.subjects = sync.OnceValue(func() *subject.Table[held] { return tableOf(s.session.Subjects(ctx, a.Account, a.Name)) })
@@ -189,7 +193,10 @@ func (b backlog) narrowed(c *provision.ConsumerInfo, filters []subject.Pattern, 
 	interest := b.retention() == "interest"
 	heirs := slice.Filter(b.added, func(line apply.Consumer) bool {
 		inTime := line.Standing || !interest
-		return b.blind == nil && b.made(line) == nil && inTime && !subject.AnyOverlap(line.Reach(), filters)
+		if made := b.made(line); made != nil {
+			inTime = made.info.Pending >= b.stored(line.Reach(), nil).N
+		}
+		return b.blind == nil && inTime && !subject.AnyOverlap(line.Reach(), filters)
 	})
 	switch rest := b.unread(c, append(reachOf(heirs), filters...)); {
 	case rest.N == 0:
@@ -224,6 +231,11 @@ func (b backlog) abandoned(c *consumer, lines []apply.Consumer) []apply.Item {
 	if !c.ours && !b.usedBefore[c.name] { // the line may only have protected another program's durable
 		effect = apply.Note
 	}
+	created, _ := time.Parse(time.RFC3339, c.info.Created)
+	untouched := c.info.Delivered.Count == 0 && b.store.Newest.Before(created)
+	if untouched && !b.moves(lines[0]) && b.reverts() { // its messages had no such reader before
+		effect = apply.Note
+	}
 	heirs := slice.Filter(b.added, func(heir apply.Consumer) bool {
 		replaces := func(line apply.Consumer) bool {
 			renamed := b.req.Policy.Profiles[line.Profile] == nil && b.applied.Profiles[heir.Profile] == nil
@@ -254,7 +266,10 @@ func (b backlog) toKeep(old, heir apply.Consumer) string {
 	return "to keep the position, write consumer: " + old.Name
 }
 
-func addsConsume(i apply.Item) bool { return i.Mark == apply.Add && i.Key == "consume" }
+// moves reports whether the profile of a removed line gets another one.
+func (b backlog) moves(line apply.Consumer) bool {
+	return slices.ContainsFunc(b.diff[line.Profile], func(i apply.Item) bool { return i.Mark == apply.Add && i.Key == "consume" })
+}
 
 // ofMissing is about the lines whose consumer does not exist.
 func (b backlog) ofMissing() (items []apply.Item) {
@@ -266,9 +281,11 @@ func (b backlog) ofMissing() (items []apply.Item) {
 			continue
 		}
 		effect, readers := apply.Note, reachOf(b.added)
-		if b.retention() == "workqueue" {
-			effect, readers = apply.Deletes, reachOf(b.after)
-		} else if slices.ContainsFunc(b.diff[line.Profile], addsConsume) { // the service moves; otherwise it may never have needed the line
+		queue := b.retention() == "workqueue"
+		if queue {
+			readers = reachOf(b.after)
+		}
+		if b.moves(line) || queue && !b.reverts() { // otherwise nobody may have needed the line
 			effect = apply.Deletes
 		}
 		items = append(items, ofGrants(b.item(line.Name, effect, b.stored(line.Reach(), readers), waitingMessage, "does not exist yet: "+loseReader)...)...)

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -157,6 +158,13 @@ func (s State) Previous() (string, error) {
 	}
 	return "", exit.Refused(fmt.Errorf("%s holds no earlier version of policy %s", show.Path(s.Home), s.Policy),
 		"a version is kept when apply replaces it; name the same target as in that run")
+}
+
+// Reverts reports whether a policy says the same as the one that --previous applies.
+func (s State) Reverts(next *contract.Contract) bool {
+	path, _ := s.Previous() // without one, nothing loads
+	previous, err := matrix.LoadFile(path)
+	return err == nil && len(apply.Diff(previous, next))+len(apply.UserDiff(previous, next)) == 0
 }
 
 // Policies names the policies that were applied to the target with this home.

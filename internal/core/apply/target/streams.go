@@ -157,7 +157,7 @@ func (s *Stores) Refuse(err error) error {
 		return err
 	}
 	s.steps = nil
-	s.Plan.Warn(apply.Refused, apply.KindStream, "streams and buckets", "refused: "+err.Error())
+	s.Plan.Warn(apply.Refused, apply.KindStream, apply.AllStores, "refused: "+err.Error())
 	return nil
 }
 

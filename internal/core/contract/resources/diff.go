@@ -98,7 +98,7 @@ func significant(field string, v any) any {
 			return nil
 		}
 	case []any:
-		if len(v) == 0 {
+		if len(v) == 0 || field == "filter_subjects" && len(v) == 1 && v[0] == ">" {
 			return nil
 		}
 	case map[string]any:
