@@ -122,7 +122,7 @@ func followMinted(s *hintSite) {
 	s.edit("shop.yaml", ", bob", "")
 	s.applies(0)
 	s.worksWith("bob", nats.UserCredentials(minted))
-	name := s.hint(`^! (\S+) +a credential from mint stays valid`)
+	name := s.hint(`^ *! user (\S+): a credential from mint stays valid`)
 	s.run(0, slices.Concat(s.hint(`pass the name to cotalctl (\w+)`), name, s.flags)...)
 	s.lockedOut("bob")
 	s.works("ann")

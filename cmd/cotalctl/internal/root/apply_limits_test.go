@@ -65,7 +65,7 @@ func TestAccountLimitsAreEnforced(t *testing.T) {
 					t.Errorf("got %v, want error %d", err, c.want)
 				}
 				p.apply(0, withLimits(c.limit), "--plan", "nothing to do")
-				p.apply(0, withLimits(""), "--yes", `^- main +`+strings.ReplaceAll(c.limit, ":", ""))
+				p.apply(0, withLimits(""), "--yes", below("~ account main", `- `)+strings.ReplaceAll(c.limit, ":", ""))
 				p.check(c.exceed(js))
 			})
 		})
@@ -129,7 +129,7 @@ func TestApplyAtTheLimitOfConnections(t *testing.T) {
 		wantRefused(t, url, c)
 
 		connectWith(t, url, a)
-		p.apply(3, withoutC("connections: 9"), "--yes", `^\+ main +connections 9`, "connection limit")
+		p.apply(3, withoutC("connections: 9"), "--yes", below("~ account main", `\+ connections 9`), "connection limit")
 		p.apply(0, withoutC("connections: 9"), "--yes", "nothing to do")
 		connectWith(t, url, a)
 		p.apply(3, withoutC("connections: 4"), "--yes", "limit on connections is lowered", "consumers cannot be checked")

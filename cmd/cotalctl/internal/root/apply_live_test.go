@@ -129,6 +129,6 @@ func TestApplyFinishesAStoppedReturn(t *testing.T) {
 		more = p.stopIn(space.Target{Dir: p.dir}, req, step)
 		p.apply(0, second, "--previous --yes")
 		p.apply(0, first, "--plan", "nothing to do")
-		p.apply(0, first, "--previous --plan", `^\+ web +publish b`)
+		p.apply(0, first, "--previous --plan", below("~ profile web", `\+ publish b`))
 	}
 }

@@ -40,7 +40,7 @@ func TestNscRestoredBackup(t *testing.T) {
 			s.login("web.bob")
 		}
 		s.check(errors.Join(os.RemoveAll(dir), os.CopyFS(dir, os.DirFS(backup))))
-		s.apply(3, nscWithoutBob, "--plan", "web.bob .*record.json lacks")
+		s.apply(3, nscWithoutBob, "--plan", "web.bob: .*record.json lacks")
 		s.apply(3, nscWeb, "--plan", `^\+ .*web.bob`)
 		s.apply(0, nscWithoutBob, "--yes")
 		s.apply(0, nscWithoutBob, "--plan", "nothing to do")
@@ -94,7 +94,7 @@ func TestNscDamagedAndLostFiles(t *testing.T) {
 	bob, file := s.handedOut("web.bob"), s.file("users/web.bob.jwt")
 	for _, size := range []int{0, 100, len(s.read(file)) - 9} {
 		s.check(os.Truncate(file, int64(size)))
-		s.apply(0, nscWeb, "--yes", "web.bob +renewed")
+		s.apply(0, nscWeb, "--yes", "web.bob: renewed")
 		s.publishes(connectWith(t, s.URL(), bob), "a.bob", "a.alice")
 	}
 	s.check(os.Remove(s.seedFile(s.user("web.bob").Issuer)))

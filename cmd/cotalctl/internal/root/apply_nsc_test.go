@@ -57,9 +57,9 @@ func TestNscDrift(t *testing.T) {
 	key := s.user("web.alice").Issuer
 	for _, put := range []func(string){s.store, s.push} {
 		for want, edit := range map[string]func(*jwt.AccountClaims){
-			`^! web +another program added publish chat, which is undone`: func(c *jwt.AccountClaims) { jwtplan.ScopeIn(c, key).Template.Pub.Allow.Add("chat") },
-			`^! web +another program removed .* scope`:                    func(c *jwt.AccountClaims) { c.SigningKeys.Add(key) },
-			`^! APP `: func(c *jwt.AccountClaims) { jwtplan.ScopeIn(c, key).Role = "mine" },
+			below("~ profile web", `! another program added publish chat, which is undone`): func(c *jwt.AccountClaims) { jwtplan.ScopeIn(c, key).Template.Pub.Allow.Add("chat") },
+			below("~ profile web", `! another program removed .* scope`):                    func(c *jwt.AccountClaims) { c.SigningKeys.Add(key) },
+			below("~ account APP", `! `):                                                    func(c *jwt.AccountClaims) { jwtplan.ScopeIn(c, key).Role = "mine" },
 			`role shop/x does not belong to the policy`: func(c *jwt.AccountClaims) {
 				c.SigningKeys.AddScopedSigner(&jwt.UserScope{Kind: jwt.UserScopeType, Key: s.System.PublicKey(), Role: "shop/x"})
 			},
@@ -111,7 +111,7 @@ func TestNscUsersTakenOutByHand(t *testing.T) {
 	} {
 		bob := s.handedOut("web.bob")
 		takeOut()
-		s.apply(0, nscWeb, "--yes", `^! web.bob +revoked by hand; no credential is issued`)
+		s.apply(0, nscWeb, "--yes", `^ *! user web.bob: revoked by hand; no credential is issued`)
 		wantRefused(t, s.URL(), bob)
 		dropped := s.edited(func(c *jwt.AccountClaims) { c.Revocations = nil })
 		s.store(dropped)
@@ -297,7 +297,7 @@ func TestNscExports(t *testing.T) {
 		"profiles: {web: {subscribe: news}, desk: {account: center, publish: news}}\nusers: {web: a, desk: b}"
 	s.apply(0, policy, "--yes")
 	s.store(s.edited(func(c *jwt.AccountClaims) { c.Imports = nil }))
-	s.apply(3, policy, "--plan --offline --renew web.a", `^! APP +is reset to the policy: \+ import`)
+	s.apply(3, policy, "--plan --offline --renew web.a", below("~ account APP", `! is reset to the policy: \+ import`))
 	s.apply(0, policy, "--yes")
 	sub, desk := subscribe(t, s.login("web.a"), "news"), s.handedOut("desk.b")
 	s.check(s.login("desk.b").Publish("news", nil))

@@ -76,7 +76,7 @@ func TestApplyReachesConnectedUsers(t *testing.T) {
 		_, closed := watched(t, url, gone)
 		untouched, _ := watched(t, url, same)
 		p.apply(0, `profiles: {web: {publish: "new.{user}"}, same: {publish: s}}`, "--yes",
-			`^- gone +profile removed: 1 credential`, `^1 user of web reconnects, no credential changes$`)
+			below("- profile gone", `- profile removed: 1 credential`), `^1 user of web reconnects, no credential changes$`)
 		select {
 		case <-back:
 		case <-time.After(patience):
@@ -100,7 +100,7 @@ func fullProfile(publish string) string {
 func TestApplyRevokesFullCredentials(t *testing.T) {
 	t.Parallel()
 	p := newPolicyDir(t)
-	p.apply(0, "profiles: {"+fullProfile("a")+"}", "--yes", `^! full +gets full credentials`)
+	p.apply(0, "profiles: {"+fullProfile("a")+"}", "--yes", below("+ profile full", `! gets full credentials`))
 	old := p.mint("full", "--set", "user=alice")
 	visit(t, p.dir, func(_ *keydir.Dir, url string) {
 		nc, closed := watched(t, url, old)
@@ -136,18 +136,18 @@ func TestApplyStreams(t *testing.T) {
 			}
 			return &s.Config
 		}
-		p.apply(0, none+"\nstreams: {S: {manage: false}}", "--yes", `^! S +manage: false: left alone`)
-		p.apply(0, one, "--yes", `^! S .*left alone; --adopt S takes it over`)
-		p.apply(3, one, "--yes --adopt S", `^! S +the new max_msgs can delete messages \(it holds 3 messages\)`)
+		p.apply(0, none+"\nstreams: {S: {manage: false}}", "--yes", `^! stream S: manage: false: left alone`)
+		p.apply(0, one, "--yes", below("~ stream S", `! .*left alone; --adopt S takes it over`))
+		p.apply(3, one, "--yes --adopt S", below("~ stream S", `! the new max_msgs deletes 1 message \(it holds 3 messages`))
 		state(3, 0, "")
-		p.apply(0, one, "--yes --adopt S --force", `^\+ S +adopted`)
+		p.apply(0, one, "--yes --adopt S --force", below("~ stream S", `\+ adopted`))
 		config := state(2, 1, "shop")
 		config.MaxMsgs = 5
 		_, err = js.UpdateStream(config)
 		p.check(err)
-		p.apply(3, one, "--plan", `^! S +differs from the policy as last applied: max_msgs: 5 → 2`)
-		p.apply(0, strings.Replace(one, "s.a", "s.b", 1), "--yes --force", `^! S/w +filter_subject`)
-		p.apply(0, none, "--yes", `^! S +was removed from the policy, but is not deleted \(it holds 2 messages\)`)
+		p.apply(3, one, "--plan", below("~ stream S", `! differs from the policy as last applied: max_msgs: 5 → 2`))
+		p.apply(0, strings.Replace(one, "s.a", "s.b", 1), "--yes --force", `^ *! consumer S/w: filter_subject`)
+		p.apply(0, none, "--yes", below("- stream S", `! was removed from the policy, but is not deleted \(it holds 2 messages\)`))
 		state(2, 1, "shop")
 	})
 }
@@ -173,10 +173,15 @@ func TestApplySetsBackWhatOthersChanged(t *testing.T) {
 		p.check(err)
 		p.check((&accounts.Link{Pusher: connectWith(t, url, filepath.Join(p.dir, "creds", "cotalctl-pusher.creds"))}).Push(bounded(t), token))
 		p.publishes(connectWith(t, url, web), "chat.x", "b")
-		p.apply(3, "profiles: {web: {publish: a}}", "--plan", `^! web +another program added publish chat.>, which is undone`)
+		p.apply(3, "profiles: {web: {publish: a}}", "--plan", below("~ profile web", `! another program added publish chat.>, which is undone`))
 		p.apply(0, "profiles: {web: {publish: b}}", "--yes")
 		p.publishes(connectWith(t, url, web), "b", "chat.x")
 	})
 }
 
 func (p policyDir) out() string { return p.dir + "-creds" }
+
+// below returns the pattern of a plan's line in the group with this heading.
+func below(heading, line string) string {
+	return "^" + regexp.QuoteMeta(heading) + `\n( .*\n)* +` + line
+}

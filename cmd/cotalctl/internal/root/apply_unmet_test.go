@@ -40,10 +40,10 @@ func TestApplyFindsConsumersWithOldFilters(t *testing.T) {
 		}
 		setFilters("s.alice.>", "$KV.b.bob.>", "r.>")
 		p.apply(0, wide, "--yes", `\Ashop: nothing to do, applied`)
-		found := []string{`^! S/w__alice .*delivers s.alice.>`, `^! KV_b/watch .*delivers \$KV.b.bob.>`, `^! R/read .*delivers r.>`}
+		found := []string{`^ *! consumer S/w__alice: .*delivers s.alice.>`, `^ *! consumer KV_b/watch: .*delivers \$KV.b.bob.>`, `^ *! consumer R/read: .*delivers r.>`}
 		p.apply(0, narrow, "--plan", found...)
 		for _, flags := range []string{"--yes", "--yes", "--plan"} {
-			p.apply(3, narrow, flags, append(found, `^[!+].*\n\z`)...)
+			p.apply(3, narrow, flags, append(found, `^( *[!+]|In all:).*\n\z`)...)
 		}
 		setFilters("s.alice.a", "$KV.b.alice.>", "r.alice")
 		p.apply(0, narrow, "--yes", `\Ashop: nothing to do, applied`)
@@ -60,7 +60,7 @@ func TestApplyRefusesBeforeItWrites(t *testing.T) {
 	visit(t, p.dir, func(*keydir.Dir, string) {
 		p.apply(0, policy("[a, c]", "b"), "--yes", "^applied")
 		p.apply(3, policy("b", "a"), "--yes", "refused: .*in two steps")
-		p.apply(3, policy("[a, c]", "b, replicas: 3"), "--yes", "^! B +refused: 3 replicas")
+		p.apply(3, policy("[a, c]", "b, replicas: 3"), "--yes", below("~ stream B", `! refused: 3 replicas`))
 		p.apply(1, policy("a", "b, max_age: 1ms"), "--yes")
 		p.apply(1, policy("a", "b, max_age: 1s, duplicate_window: 1h"), "--yes")
 		moved := policyDir{t, p.dir + "2"}
@@ -77,7 +77,7 @@ func TestApplyNamesOtherPolicies(t *testing.T) {
 	const profiles = "profiles: {w: {publish: x}}"
 	p.check(os.WriteFile(p.dir+".yaml", []byte("policy: old\n"+profiles), 0o600))
 	command(t, 0, "apply", p.dir+".yaml", "--dir", p.dir, "--yes")
-	p.apply(0, profiles, "--plan", `^! shop +is added next to old, whose credentials stay valid`)
+	p.apply(0, profiles, "--plan", `^! policy shop: is added next to old, whose credentials stay valid`)
 }
 
 func TestApplyBesideStoresOfOthers(t *testing.T) {
@@ -93,9 +93,9 @@ func TestApplyBesideStoresOfOthers(t *testing.T) {
 		p.check(err)
 		const ownKeys = "buckets: {b: {}}\n" + `profiles: {w: {kv: {bucket: b, keys: "{user}.>", do: write}}}`
 		p.apply(0, "buckets: {b: {}}\nprofiles: {w: {kv: {bucket: b, do: write}}}", "--yes")
-		p.apply(3, ownKeys, "--yes", `^! b +allows rollups`)
+		p.apply(3, ownKeys, "--yes", below("+ bucket b", `! allows rollups`))
 		p.apply(0, ownKeys, "--yes --adopt b")
-		p.apply(3, ownKeys+"\nstreams: {S: {subjects: s.>}}", "--yes --adopt S", `^! S +would no longer store all of old.>`)
+		p.apply(3, ownKeys+"\nstreams: {S: {subjects: s.>}}", "--yes --adopt S", below("+ stream S", `! would no longer store all of old.>`))
 		p.apply(0, ownKeys+"\nstreams: {S: {subjects: [s.>, old.>]}}", "--yes --adopt S")
 	})
 }

@@ -42,7 +42,7 @@ func TestApplyKeepsListedUsers(t *testing.T) {
 		_, closed := watched(t, url, bob)
 		untouched, _ := watched(t, url, carol)
 		const next = chat + "    {alice: {rooms: a}, Carol: {rooms: [b, a]}}"
-		p.apply(0, next, "--yes", `^- web.bob +revoked$`, `^! web.alice .*its parameters changed$`, `^1 credential in`)
+		p.apply(0, next, "--yes", `^ *- user web.bob: revoked$`, `^ *! user web.alice: .*its parameters changed$`, `^1 credential in`)
 		wantClosed(t, url, bob, closed)
 		wantRefused(t, url, alice)
 		p.publishes(connectWith(t, url, p.handOut("web.alice.creds")), "chat.a.alice", "chat.b.alice")
@@ -50,7 +50,7 @@ func TestApplyKeepsListedUsers(t *testing.T) {
 
 		// The old and the renewed credential both work, and --renew revokes both.
 		p.check(os.RemoveAll(p.out()))
-		p.apply(0, next, "--yes", `^\+ web.Carol, web.alice +renewed`)
+		p.apply(0, next, "--yes", `^ *\+ users web.Carol, web.alice: renewed`)
 		renewed := p.handOut("web.Carol.creds")
 		wantServed(t, untouched)
 		wantServed(t, connectWith(t, url, renewed))
@@ -148,7 +148,7 @@ func TestRevokeAfterAStoppedApply(t *testing.T) {
 		p.apply(0, chat+"    alice: {rooms: a}", "--yes")
 		more = p.stopAt(step, next)
 		command(t, 0, "revoke", "web.alice", "--dir", p.dir)
-		p.apply(0, next, "--yes", "^! web.alice +revoked by hand")
+		p.apply(0, next, "--yes", "^ *! user web.alice: revoked by hand")
 	}
 }
 

@@ -87,7 +87,7 @@ func TestTighteningKeepsRestrictions(t *testing.T) {
 				if !strings.Contains(errs, "--force") {
 					t.Errorf("the refusal does not name --force:\n%s", errs)
 				}
-				s.apply(0, policy, "--yes --force", "ann +is revoked")
+				s.apply(0, policy, "--yes --force", "ann: is revoked")
 				s.read(s.credsOf("ann.ann"))
 			}
 		})

@@ -48,6 +48,14 @@ func listing(t *testing.T, dir string) string {
 	return out.String()
 }
 
+// gateLog returns what the doctor's gate has logged.
+func gateLog(t *testing.T, d *keydir.Dir, space string) []keydir.LogEntry {
+	t.Helper()
+	return slices.DeleteFunc(spaceLog(t, d, space), func(e keydir.LogEntry) bool {
+		return e.Event != keydir.LogDoctorPassed && e.Event != keydir.LogSkipDoctor
+	})
+}
+
 func spaceLog(t *testing.T, d *keydir.Dir, space string) (entries []keydir.LogEntry) {
 	t.Helper()
 	text, _ := os.ReadFile(filepath.Join(d.Path(), "spaces", space, "log.jsonl")) // no file: no entries
@@ -90,7 +98,7 @@ func TestGateOfCluster(t *testing.T) {
 		}
 	}
 	command(t, 0, mint...) // control: the healthy cluster passes
-	if log := spaceLog(t, d, "first"); len(log) != 1 || log[0].Servers != 3 || log[0].Event != keydir.LogDoctorPassed {
+	if log := gateLog(t, d, "first"); len(log) != 1 || log[0].Servers != 3 || log[0].Event != keydir.LogDoctorPassed {
 		t.Errorf("log, got %+v, want three servers that passed", log)
 	}
 	natstest.OK(t, os.Remove(creds))
@@ -109,7 +117,7 @@ func TestGateOfCluster(t *testing.T) {
 	servers[2].WaitForShutdown()
 	refused("missing: n3", "--timeout", "1s")
 	command(t, 0, append(mint, "--skip-doctor", "n3 is being replaced, ticket 4711")...)
-	log := spaceLog(t, d, "first")
+	log := gateLog(t, d, "first")
 	if len(log) != 2 || log[1].Event != keydir.LogSkipDoctor || log[1].Reason != "n3 is being replaced, ticket 4711" || len(log[1].Skipped) == 0 {
 		t.Errorf("log, got %+v, want the reason", log)
 	}
@@ -186,8 +194,8 @@ func TestGateTakes(t *testing.T) {
 	if _, err := os.Stat(file); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the credential was written: %v", err)
 	}
-	if log := spaceLog(t, d, "main"); len(log) != 0 {
-		t.Errorf("log, got %+v, want nothing of what was refused", log)
+	if log := spaceLog(t, d, "main"); len(log) != 1 {
+		t.Errorf("log, got %+v, want the provisioning, and nothing of what was refused", log)
 	}
 	if issued, err := d.Issued("main", time.Now()); err != nil || len(issued) != 0 {
 		t.Errorf("issued, got %v, %v, want nothing", issued, err)

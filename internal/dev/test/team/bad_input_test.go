@@ -215,7 +215,7 @@ func TestOldOrShallowCheckoutIsRefused(t *testing.T) {
 
 	old.refuses(3, applyWithOut, outOfDate, "hint: pull")
 	old.refuses(3, applyWithOut+" --force", outOfDate)
-	old.sh(0, "cotalctl apply policy.yaml --plan", `^- .*web\.dave`)
+	old.sh(0, "cotalctl apply policy.yaml --plan", `^ +- user web\.dave`)
 	h.verify("after the old checkout", "dave")
 
 	// The policy returns to its first text. The job that added the user must not add it again.

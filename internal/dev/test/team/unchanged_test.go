@@ -76,7 +76,7 @@ func TestUnchangedPolicyChangesNoByte(t *testing.T) {
 			{"apply policy.yaml --yes -o json", `"written": \[\]`},
 			{"apply --stored --yes", "nothing to do"},
 			{"apply policy.yaml --plan", "nothing to do"},
-			{"apply policy.yaml --plan --renew web.alice", "web.alice +gets a new credential"},
+			{"apply policy.yaml --plan --renew web.alice", "web.alice: gets a new credential"},
 			{"revoke web.alice --plan", "revocations"},
 			{"users", "^3 users"},
 			{"audit", "Policy shop has no errors"},
