@@ -129,7 +129,7 @@ func TestApplyAtTheLimitOfConnections(t *testing.T) {
 		wantRefused(t, url, c)
 
 		connectWith(t, url, a)
-		p.apply(3, withoutC("connections: 9"), "--yes", below("~ account main", `\+ connections 9`), "connection limit")
+		p.apply(3, withoutC("connections: 9"), "--yes", below("~ account main", `~ connections 3 → 9`), "connection limit")
 		p.apply(0, withoutC("connections: 9"), "--yes", "nothing to do")
 		connectWith(t, url, a)
 		p.apply(3, withoutC("connections: 4"), "--yes", "limit on connections is lowered", "consumers cannot be checked")

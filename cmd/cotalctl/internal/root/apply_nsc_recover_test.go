@@ -41,7 +41,7 @@ func TestNscRestoredBackup(t *testing.T) {
 		}
 		s.check(errors.Join(os.RemoveAll(dir), os.CopyFS(dir, os.DirFS(backup))))
 		s.apply(3, nscWithoutBob, "--plan", "web.bob: .*record.json lacks")
-		s.apply(3, nscWeb, "--plan", `^\+ .*web.bob`)
+		s.apply(3, nscWeb, "--plan", `^ +\+ user web.bob$`)
 		s.apply(0, nscWithoutBob, "--yes")
 		s.apply(0, nscWithoutBob, "--plan", "nothing to do")
 		wantRefused(t, s.URL(), bob)

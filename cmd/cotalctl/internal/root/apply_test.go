@@ -137,7 +137,7 @@ func TestApplyStreams(t *testing.T) {
 			return &s.Config
 		}
 		p.apply(0, none+"\nstreams: {S: {manage: false}}", "--yes", `^! stream S: manage: false: left alone`)
-		p.apply(0, one, "--yes", below("~ stream S", `! .*left alone; --adopt S takes it over`))
+		p.apply(0, one, "--yes", `^! stream S: .*left alone; --adopt S takes it over`)
 		p.apply(3, one, "--yes --adopt S", below("~ stream S", `! the new max_msgs deletes 1 message \(it holds 3 messages`))
 		state(3, 0, "")
 		p.apply(0, one, "--yes --adopt S --force", below("~ stream S", `\+ adopted`))
@@ -147,7 +147,7 @@ func TestApplyStreams(t *testing.T) {
 		p.check(err)
 		p.apply(3, one, "--plan", below("~ stream S", `! differs from the policy as last applied: max_msgs: 5 → 2`))
 		p.apply(0, strings.Replace(one, "s.a", "s.b", 1), "--yes --force", `^ *! consumer S/w: filter_subject`)
-		p.apply(0, none, "--yes", below("- stream S", `! was removed from the policy, but is not deleted \(it holds 2 messages\)`))
+		p.apply(0, none, "--yes", below("~ stream S", `! was removed from the policy, but is not deleted \(it holds 2 messages and 1 consumer\)`))
 		state(2, 1, "shop")
 	})
 }

@@ -60,7 +60,7 @@ func TestApplyRefusesBeforeItWrites(t *testing.T) {
 	visit(t, p.dir, func(*keydir.Dir, string) {
 		p.apply(0, policy("[a, c]", "b"), "--yes", "^applied")
 		p.apply(3, policy("b", "a"), "--yes", "refused: .*in two steps")
-		p.apply(3, policy("[a, c]", "b, replicas: 3"), "--yes", below("~ stream B", `! refused: 3 replicas`))
+		p.apply(3, policy("[a, c]", "b, replicas: 3"), "--yes", "^! stream B: refused: 3 replicas")
 		p.apply(1, policy("a", "b, max_age: 1ms"), "--yes")
 		p.apply(1, policy("a", "b, max_age: 1s, duplicate_window: 1h"), "--yes")
 		moved := policyDir{t, p.dir + "2"}
@@ -93,9 +93,9 @@ func TestApplyBesideStoresOfOthers(t *testing.T) {
 		p.check(err)
 		const ownKeys = "buckets: {b: {}}\n" + `profiles: {w: {kv: {bucket: b, keys: "{user}.>", do: write}}}`
 		p.apply(0, "buckets: {b: {}}\nprofiles: {w: {kv: {bucket: b, do: write}}}", "--yes")
-		p.apply(3, ownKeys, "--yes", below("+ bucket b", `! allows rollups`))
+		p.apply(3, ownKeys, "--yes", `^! bucket b: allows rollups`)
 		p.apply(0, ownKeys, "--yes --adopt b")
-		p.apply(3, ownKeys+"\nstreams: {S: {subjects: s.>}}", "--yes --adopt S", below("+ stream S", `! would no longer store all of old.>`))
+		p.apply(3, ownKeys+"\nstreams: {S: {subjects: s.>}}", "--yes --adopt S", below("~ stream S", `! would no longer store all of old.>`))
 		p.apply(0, ownKeys+"\nstreams: {S: {subjects: [s.>, old.>]}}", "--yes --adopt S")
 	})
 }

@@ -140,8 +140,8 @@ func TestTighteningInTheSecondAccount(t *testing.T) {
 	policy = strings.Replace(policy, "account: SHOP\n    as_found: {}", "account: SHOP\n    read: ORDERS", 1)
 
 	out, _ := command(t, 0, s.args(policy, "--yes --force")...)
-	got := [][]string{captured(`(accounts? .*) of operator test`, out), captured(`^\+ (.*)`, out)}
-	if diff := cmp.Diff([][]string{{"account SHOP"}, {"profile bob; user bob.bob"}}, got); diff != "" {
+	got := [][]string{captured(`(accounts? .*) of operator test`, out), captured(`^\+ (.*)`, out), captured(`^ +\+ (users? [^:\n]*)$`, out)}
+	if diff := cmp.Diff([][]string{{"account SHOP"}, {"profile bob"}, {"user bob.bob"}}, got); diff != "" {
 		t.Errorf("heading and additions:\n%s%s", diff, out)
 	}
 	bob := actingUser{connectWith(t, s.URL(), s.credsOf("bob.bob"), nats.CustomInboxPrefix("_INBOX_bob"))}
