@@ -185,7 +185,7 @@ func TestUserKeepsItsKey(t *testing.T) {
 func TestResultOfApply(t *testing.T) {
 	dir, _ := running(t, spaces.Policy{Text: []byte(shop)})
 	next := []byte(shop + "  ops: {subscribe: alerts}\n")
-	added := []spaces.Change{{Action: "create", Kind: "profile", Name: "ops"}}
+	added := []spaces.Change{{Action: "create", Kind: "profile", Name: "ops", Detail: "subscribe alerts"}}
 	for _, c := range []struct {
 		policy spaces.Policy
 		want   spaces.Result
