@@ -147,7 +147,7 @@ func TestApplyStreams(t *testing.T) {
 		p.check(err)
 		p.apply(3, one, "--plan", below("~ stream S", `! differs from the policy as last applied: max_msgs: 5 → 2`))
 		p.apply(0, strings.Replace(one, "s.a", "s.b", 1), "--yes --force", `^ *! consumer S/w: filter_subject`)
-		p.apply(0, none, "--yes", below("~ stream S", `! was removed from the policy, but is not deleted \(it holds 2 messages and 1 consumer\)`))
+		p.apply(0, none, "--yes", below("- stream S", `! was removed from the policy, but is not deleted \(it holds 2 messages and 1 consumer\)`))
 		state(2, 1, "shop")
 	})
 }
