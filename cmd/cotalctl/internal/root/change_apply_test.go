@@ -3,6 +3,7 @@
 package root
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -22,13 +23,20 @@ import (
 
 // changeResult is what one run of apply says.
 type changeResult struct {
-	Items   []changeItem
-	Reissue []json.RawMessage
-	code    int
-	stderr  string
+	Items     []changeItem
+	Reissue   []json.RawMessage
+	Undone    []string
+	Leftovers []string
+	Applied   bool
+	code      int
+	stderr    string
 }
 
-type changeItem struct{ Mark, Kind, Name, Text, Effect string }
+type changeItem struct{ Mark, Kind, Name, Text, Measured, Effect string }
+
+func (i changeItem) needsForce() bool {
+	return slices.Contains([]string{"deletes", "widens", "revokes"}, i.Effect)
+}
 
 // changeCanDeleteConsumers reports whether apply has --delete-consumers, and with it --adopt STREAM/CONSUMER.
 var changeCanDeleteConsumers = sync.OnceValue(func() bool {
@@ -51,7 +59,13 @@ func (r changeResult) onlyAboutStores(forced bool) bool {
 	reasons := slices.DeleteFunc(slices.Clone(r.Items), func(i changeItem) bool {
 		return !i.objects() || forced && (i.Effect == "revokes" || i.Effect == "deletes")
 	})
-	return len(reasons) > 0 && !slices.ContainsFunc(reasons, func(i changeItem) bool { return !i.aboutStore() })
+	return len(reasons) > 0 && !slices.ContainsFunc(reasons, func(i changeItem) bool { return !i.aboutStore() || i.aboutRemovedLine() })
+}
+
+// aboutRemovedLine reports whether the item is the harm of removing a consume line. No run can apply the grants and leave that out.
+func (i changeItem) aboutRemovedLine() bool {
+	strands := strings.Contains(i.Text, "lose their reader") && !strings.Contains(i.Text, "narrower filter")
+	return strands || strings.Contains(i.Text, "takes its place")
 }
 
 // consumers returns the consumers to which the run objects, as STREAM/NAME.
@@ -73,7 +87,7 @@ func (r changeResult) String() string {
 	text := fmt.Sprintf("exit %d", r.code)
 	for _, i := range r.Items {
 		if i.Mark == "!" || i.Text != "" {
-			text += fmt.Sprintf("\n      %s %s %s: %s [%s]", i.Mark, i.Kind, i.Name, i.Text, i.Effect)
+			text += fmt.Sprintf("\n      %s %s %s: %s [%s]", i.Mark, i.Kind, i.Name, cmp.Or(i.Measured, i.Text), i.Effect)
 		}
 	}
 	for line := range strings.Lines(r.stderr) {
@@ -84,10 +98,16 @@ func (r changeResult) String() string {
 	return text
 }
 
-func (w *changeWorld) run(p changePolicy, flags ...string) changeResult {
+// writePolicy returns the name of the file.
+func (w *changeWorld) writePolicy(text string) string {
 	file, long := filepath.Join(w.target.dir, "policy.yaml"), time.Now().Add(-time.Minute)
-	natstest.OK(w.target, os.WriteFile(file, []byte(p.yaml()), 0o600))
+	natstest.OK(w.target, os.WriteFile(file, []byte(text), 0o600))
 	natstest.OK(w.target, os.Chtimes(file, long, long)) // cotalctl waits for a file that was just written
+	return file
+}
+
+func (w *changeWorld) run(p changePolicy, flags ...string) changeResult {
+	file := w.writePolicy(p.yaml())
 	args := slices.Concat([]string{"apply", file, "-o", "json", "--out", w.out(), "--timeout", patience.String()}, w.target.where(p), flags)
 	start := time.Now()
 	code, stdout, stderr := w.target.command(args...)

@@ -130,9 +130,13 @@ func (c *changeConn) ask(requests ...changeRequest) []*nats.Msg {
 
 // pull returns the messages that a consumer has, without acknowledging them. The caller knows that there is one and that the pull is
 // allowed. The expiry makes the server wait for a message that is stored but that the consumer has not counted yet.
-func (c *changeConn) pull(stream, consumer string) (out []*nats.Msg) {
+func (c *changeConn) pull(stream, consumer string) []*nats.Msg {
+	return c.pullWithin(stream, consumer, time.Second)
+}
+
+func (c *changeConn) pullWithin(stream, consumer string, expiry time.Duration) (out []*nats.Msg) {
 	reply := c.send(changeRequest{"$JS.API.CONSUMER.MSG.NEXT." + stream + "." + consumer,
-		fmt.Sprintf(`{"batch":1000,"no_wait":true,"expires":%d}`, time.Second)})
+		fmt.Sprintf(`{"batch":1000,"no_wait":true,"expires":%d}`, expiry)})
 	for late := time.After(patience); ; {
 		select {
 		case m := <-c.replies:

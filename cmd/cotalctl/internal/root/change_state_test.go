@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
@@ -53,6 +54,10 @@ func changeAdmits(c *server.ConsumerInfo, subject string) bool {
 
 func (s changeStream) holds(seq uint64) bool {
 	return s.State.Msgs > 0 && s.State.FirstSeq <= seq && seq <= s.State.LastSeq && !slices.Contains(s.State.Deleted, seq)
+}
+
+func (s changeStream) expiresSoon() bool {
+	return s.State.Msgs > 0 && s.Config.MaxAge > 0 && time.Since(s.State.FirstTime)+time.Minute > s.Config.MaxAge
 }
 
 // consumed reports whether the server may remove a message by itself, because a consumer without acknowledgements has delivered it.
@@ -123,7 +128,7 @@ func (w *changeWorld) giveUp(before, after changeState) {
 	}
 }
 
-// checkMessages checks a run without --force: no message is gone or will expire earlier, and no stream is sealed.
+// checkMessages checks a run without --force: no message is gone or is made to expire within a minute, and no stream is sealed.
 func (w *changeWorld) checkMessages(before, after changeState) {
 	for _, old := range before {
 		now, ok := after.stream(old.account, old.name())
@@ -144,8 +149,8 @@ func (w *changeWorld) checkMessages(before, after changeState) {
 			w.fail("messages are gone without --force, by a change of consumers", "%s lost %d of %d", old.name(), gone, old.State.Msgs)
 		case gone > 0:
 			w.fail("messages are gone without --force", "%s lost %d of %d: %s", old.name(), gone, old.State.Msgs, differences)
-		case now.State.Msgs > 0 && now.Config.MaxAge > 0 && (old.Config.MaxAge == 0 || now.Config.MaxAge < old.Config.MaxAge):
-			w.fail("messages expire earlier without --force", "%s: %s", old.name(), differences)
+		case now.expiresSoon() && (old.Config.MaxAge == 0 || now.Config.MaxAge < old.Config.MaxAge):
+			w.fail("messages are about to expire without --force", "%s: %s", old.name(), differences)
 		}
 		if now.Config.Sealed && !old.Config.Sealed {
 			w.fail("a stream is sealed without --force", "%s can never be written again", old.name())

@@ -54,6 +54,9 @@ type changeFailure struct {
 	log   string
 }
 
+// changeStopped is the value with which a history panics to end after a failure that it has recorded.
+type changeStopped struct{}
+
 // changePlay runs a history on a new target. The function play calls do for each step.
 func changePlay(t testing.TB, target string, counts map[string]int, play func(*changeWorld)) (failures []changeFailure) {
 	scope := newChangeScope(t)
@@ -61,7 +64,7 @@ func changePlay(t testing.TB, target string, counts map[string]int, play func(*c
 	w := &changeWorld{made: map[string]changeMade{}, givenUp: map[string]uint64{}, counts: counts}
 	defer func() {
 		switch reason := recover().(type) {
-		case nil:
+		case nil, changeStopped:
 		case changeAbort:
 			w.fail("the history cannot go on", "%s", reason)
 		default:
