@@ -87,7 +87,7 @@ soak-long:
 soak-seeds:
 	ESTATE_SEED=$(SEED) ESTATES=1000 LIFE_SEEDS=$(SEED)-$$(($(SEED) + 3)) $(GO) test -tags integration,long -count=1 \
 		-timeout 6h -run '^(TestEstates|TestLife)$$' ./internal/dev/test/traffic ./internal/dev/test/life
-	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestChange$$' $(ROOT) -changes 500 -keep-going
+	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestChange(Flow)?$$' $(ROOT) -changes 500 -keep-going
 	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestWriters$$' -v -parallel 10 $(ROOT) -worlds 8 -drawn 40 -histories 25
 
 soak-load:

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
@@ -29,8 +30,9 @@ type ConsumerInfo struct {
 }
 
 type position struct {
-	Seq   uint64 `json:"stream_seq"`
-	Count uint64 `json:"consumer_seq"`
+	Seq   uint64    `json:"stream_seq"`
+	Count uint64    `json:"consumer_seq"`
+	At    time.Time `json:"last_active"`
 }
 
 // Waiting returns how many messages a stream may be keeping for the consumer. A consumer with max_deliver does not count the messages that

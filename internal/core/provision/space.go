@@ -29,7 +29,7 @@ type Space struct {
 	Requests []string                          // policy only: further JetStream API requests that the provisioner may send; see [ConsumerRequests]
 	// FixedLogin means that Connect ignores the rows that it is asked for, so that no message can be read.
 	FixedLogin bool
-	// MadeUnmarked reports whether a policy made the consumer STREAM/NAME before cotalctl marked its consumers. It may be nil.
+	// MadeUnmarked reports whether the consumer STREAM/NAME is a policy's although it lacks the mark. It may be nil.
 	MadeUnmarked func(name string, actual resources.Config) bool
 	// Standstill is how long to wait for new replicas without progress. 0 means a minute, or the connect timeout if that is longer.
 	Standstill time.Duration

@@ -159,6 +159,8 @@ func login(u *input.User) string {
 	switch terms := inventory.TermsOf(u.User, time.Time{}); {
 	case u.Role:
 		return "role"
+	case u.Record != nil:
+		return "jwt"
 	case u.JWT == nil && (u.Server == nil || u.Server.Seen): // of a policy, or only seen on a server
 		return ""
 	case terms.Bearer:

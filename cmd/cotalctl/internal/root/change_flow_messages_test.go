@@ -168,7 +168,9 @@ func (w *flowWorld) bind(s flowService, l changeLine, stream changeStream) {
 	request := changeRequest{"$JS.API.CONSUMER.INFO." + l.Store + "." + s.first(), ""}
 	if !l.provided() {
 		config := changeConsumerConfig(s.first(), strings.Join(l.Filters, ""), changeStyle{Durable: true}, "")
-		if old, ok := stream.consumer(s.first()); ok && old.Config.FilterSubject != "" && config.FilterSubject == "" {
+		old, ok := stream.consumer(s.first())
+		filtered := ok && (old.Config.FilterSubject != "" || len(old.Config.FilterSubjects) > 0)
+		if filtered && config.FilterSubject == "" {
 			config.FilterSubject = ">" // after an update to no filter, nats-server 2.15 no longer tells a consumer of new messages
 		}
 		request.subject = strings.TrimSuffix("$JS.API.CONSUMER.CREATE."+l.Store+"."+s.first()+"."+config.FilterSubject, ".")

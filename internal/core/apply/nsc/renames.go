@@ -3,6 +3,7 @@ package nsc
 import (
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
@@ -15,11 +16,18 @@ func (r *rollout) planRenames() error {
 			r.rec.Filed[next] = r.rec.Filed[name]
 		}
 	}
+	names := map[[2]string]string{} // a run that was stopped may have renamed only the record, so files are matched by key
+	for name, m := range r.rec.Admitted() {
+		names[identityOf(name, m.Newest().User)] = name
+	}
+	ours := r.recordedUsers()
 	for _, a := range r.accounts {
 		for _, name := range sorted.Keys(a.users) {
-			next, u := r.Renames.Of(name), a.users[name]
-			_, taken := a.users[next]
-			if m := r.rec.Users[next]; taken || m == nil || m.Newest().User != u.User || r.rec.Users[name] != nil {
+			u := a.users[name]
+			next := names[identityOf(name, u.User)]
+			other, taken := a.users[next]
+			taken = taken && !ours[[2]string{next, other.User}] || other.User == u.User // a revoked user of that name gives way
+			if taken || next == "" || r.rec.Users[name] != nil {
 				continue
 			}
 			path := filepath.Join(r.store.usersDir(a.name), next+".jwt")
@@ -30,6 +38,12 @@ func (r *rollout) planRenames() error {
 		}
 	}
 	return nil
+}
+
+// identityOf returns what a rename leaves of a user.
+func identityOf(name, key string) [2]string {
+	_, own, _ := strings.Cut(name, ".")
+	return [2]string{own, key}
 }
 
 func (r *rollout) renameFiles() error {

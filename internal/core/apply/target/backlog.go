@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
@@ -21,11 +22,11 @@ import (
 type backlog struct {
 	*Stores
 	store         *provision.Store
-	label         string
+	stream, label string
 	existing      []*consumer
 	before, after []apply.Consumer            // the lines that name a consumer of the stream
 	added         []apply.Consumer            // those of after whose consumer before lacks
-	reverts       func() bool                 // see [State.Reverts]
+	reverted      func() time.Time            // see [Stores.revertedAt]
 	subjects      func() *subject.Table[held] // nil if they are not known
 
 	usedBefore, usedAfter map[string]bool      // the names of the consumers that listed users have
@@ -64,7 +65,7 @@ func (s *Stores) measureBacklogs(ctx context.Context) (items []apply.Item) {
 	}
 	before, after := s.linesOf(s.applied, s.old), s.linesOf(s.req.Policy, s.shape)
 	usersBefore, usersAfter := usersOf(s.applied), usersOf(s.req.Policy)
-	reverts := sync.OnceValue(func() bool { return s.state.Reverts(s.req.Policy) })
+	reverted := sync.OnceValue(s.revertedAt)
 	existing := slice.Group(s.consumers, func(c *consumer) *provision.Store { return c.store })
 	for _, a := range s.steps.Actions {
 		if a.Store == nil || a.Store.Next() == nil {
@@ -72,7 +73,8 @@ func (s *Stores) measureBacklogs(ctx context.Context) (items []apply.Item) {
 		}
 		at := [2]string{a.Account, a.Name}
 		b := backlog{Stores: s, store: a.Store, label: s.shape.Label(a.Account, a.Name), existing: existing[a.Store], before: before[at], after: after[at]}
-		b.reverts = reverts
+		b.reverted = reverted
+		b.stream = a.Name
 		b.madeBy = map[string]*consumer{}
 		b.added = without(b.after, b.before)
 		b.subjects = sync.OnceValue(func() *subject.Table[held] { return tableOf(s.session.Subjects(ctx, a.Account, a.Name)) })
@@ -125,6 +127,32 @@ func reachOf(lines []apply.Consumer) []subject.Pattern {
 }
 
 func (b backlog) retention() any { return b.store.Next()["retention"] }
+
+// asBefore reports whether the run takes back the last change, and the stream has got no message since that.
+func (b backlog) asBefore() bool { return b.store.Newest.Before(b.reverted()) }
+
+// untouched is asBefore for a consumer that has delivered nothing since, either.
+func (b backlog) untouched(c *provision.ConsumerInfo) bool {
+	return b.asBefore() && c.Delivered.At.Before(b.reverted())
+}
+
+// revertedAt returns when the change was made that this run takes back. It is zero if it takes none back, or the log does not tell.
+func (s *Stores) revertedAt() (at time.Time) {
+	if !s.state.Reverts(s.req.Policy) {
+		return at
+	}
+	log, _ := changelog.Read(s.state.Path(""))
+	for _, e := range slices.Backward(log.Entries) {
+		switch e.Policy {
+		case "":
+		case changelog.Text(s.history.applied):
+			at = e.At()
+		default:
+			return at
+		}
+	}
+	return time.Time{}
+}
 
 // made returns the consumer of a line, or nil if nobody has created it yet.
 func (b backlog) made(line apply.Consumer) *consumer {
@@ -191,6 +219,16 @@ func (b backlog) narrowed(c *provision.ConsumerInfo, filters []subject.Pattern, 
 		return nil
 	}
 	interest := b.retention() == "interest"
+	if b.untouched(c) {
+		effect = apply.Note
+	}
+	if slices.Contains(b.history.Left, b.stream+"/"+c.Name) {
+		if !interest {
+			return b.item(c.Name, apply.Note, lost, "stored message", "the new filter passes over %s from the time without a reader")
+		}
+		lost.Bound = true // another consumer may want some
+		return b.item(c.Name, effect, lost, "message", "the new filter deletes %s from the time without a reader")
+	}
 	heirs := slice.Filter(b.added, func(line apply.Consumer) bool {
 		inTime := line.Standing || !interest
 		if made := b.made(line); made != nil {
@@ -213,7 +251,7 @@ func (b backlog) ofExisting() (items []apply.Item) {
 		names := func(line apply.Consumer) bool { return line.Names(c.name) }
 		was, is := slice.Filter(b.before, names), slice.Filter(b.after, names)
 		switch {
-		case len(was) == 0:
+		case len(was)+len(is) == 0:
 		case len(is) == 0:
 			items = append(items, ofGrants(b.abandoned(c, was)...)...)
 		case b.usedBefore[c.name] && !b.usedAfter[c.name] && b.req.Policy.Users != nil:
@@ -231,9 +269,7 @@ func (b backlog) abandoned(c *consumer, lines []apply.Consumer) []apply.Item {
 	if !c.ours && !b.usedBefore[c.name] { // the line may only have protected another program's durable
 		effect = apply.Note
 	}
-	created, _ := time.Parse(time.RFC3339, c.info.Created)
-	untouched := c.info.Delivered.Count == 0 && b.store.Newest.Before(created)
-	if untouched && !b.moves(lines[0]) && b.reverts() { // its messages had no such reader before
+	if b.untouched(&c.info) {
 		effect = apply.Note
 	}
 	heirs := slice.Filter(b.added, func(heir apply.Consumer) bool {
@@ -285,7 +321,7 @@ func (b backlog) ofMissing() (items []apply.Item) {
 		if queue {
 			readers = reachOf(b.after)
 		}
-		if b.moves(line) || queue && !b.reverts() { // otherwise nobody may have needed the line
+		if (queue || b.moves(line)) && !b.asBefore() { // otherwise nobody may have needed the line
 			effect = apply.Deletes
 		}
 		items = append(items, ofGrants(b.item(line.Name, effect, b.stored(line.Reach(), readers), waitingMessage, "does not exist yet: "+loseReader)...)...)

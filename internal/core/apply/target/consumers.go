@@ -56,6 +56,21 @@ func (s *Stores) madeUnmarked(id string, actual resources.Config) bool {
 		slices.ContainsFunc(last.DurablesNamed(id), func(d resources.Consumer) bool { return len(resources.DiffConsumer(actual, d.Config)) == 0 })
 }
 
+// implied reports whether a consumer without the mark is the policy's all the same, because one of its lines let a client make it. A push
+// consumer may deliver to anybody, and is left to --adopt.
+func (s *Stores) implied(id string, actual resources.Config) bool {
+	stream, _, _ := strings.Cut(id, "/")
+	made := func(v *version) bool {
+		if v.shape == nil || !v.unchecked() || v.shape.Declares(stream) == nil {
+			return false
+		}
+		declared := v.shape.Declares(stream)
+		return v.shape.ClientMade(resources.Existing{Account: declared.Account, Stream: declared.Config, Config: actual})
+	}
+	free := actual["deliver_subject"] == nil && actual.Metadata()[resources.PolicyMark] == nil
+	return s.madeUnmarked(id, actual) || free && (slices.Contains(s.history.Left, id) || slices.ContainsFunc(s.history.Versions, made))
+}
+
 // readConsumers checks the consumers of the streams that the policy's users can or could read. The consumers in planned, by account and
 // name, are checked as they will be after the run.
 func (s *Stores) readConsumers(ctx context.Context, planned map[[2]string]*provision.Durable) {

@@ -122,7 +122,7 @@ func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 	if space.Servers >= clusterReplicas {
 		space.Replicas = max(space.Replicas, clusterReplicas)
 	}
-	space.Adopt, space.MadeUnmarked, space.Requests = s.req.Adopt, s.madeUnmarked, provision.ConsumerRequests(s.req.DeleteConsumers)
+	space.Adopt, space.MadeUnmarked, space.Requests = s.req.Adopt, s.implied, provision.ConsumerRequests(s.req.DeleteConsumers)
 	space.Label = s.shape.Label
 	s.session = space.Open()
 	ctx := s.req.Context
