@@ -245,6 +245,16 @@ func (pr *policyProfile) manageAll(n source.Node) {
 		"keep it for a controller, and give programs their own profiles")
 }
 
+// drains reports whether a line is for the messages that a stream still holds of a subject which has moved: the profile also consumes
+// that subject from the stream that stores it now.
+func (pr *policyProfile) drains(c *contract.Contract, r policyRead) bool {
+	return r.item.Name() == "consume" && slices.ContainsFunc(pr.reads, func(other policyRead) bool {
+		stores := func(s string) bool { return subject.Covers(subject.Pattern(s), r.filter.reach) }
+		asWide := other.filter.text == "" || other.filter.text == r.filter.text
+		return other.item.Name() == "consume" && asWide && slices.ContainsFunc(heldBy(c, other.store.name), stores)
+	})
+}
+
 // checkReads refuses a filter that matches nothing, and a deny that the profile could bypass by reading a stream.
 func (pr *policyProfile) checkReads(c *contract.Contract) {
 	for _, r := range pr.reads {
@@ -258,7 +268,7 @@ func (pr *policyProfile) checkReads(c *contract.Contract) {
 				reached = append(reached, hit)
 			}
 		}
-		if len(reached) == 0 && len(held) > 0 {
+		if len(reached) == 0 && len(held) > 0 && !pr.drains(c, r) {
 			r.filter.at.Reject(fmt.Sprintf("filter %q matches nothing that stream %s stores; use a part of %s", r.filter.text, r.store.name,
 				strings.Join(held, ", ")), "correct the filter, or add it to the subjects of the stream")
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
@@ -99,7 +100,7 @@ func (c *ApplyCmd) run(a *app.App) error {
 		}
 	}
 	plan, err := job.Run(&req)
-	if plan != nil && !c.Plan {
+	if plan != nil && !c.Plan && (err == nil || plan.Applied) {
 		a.Work.Trace(plan.Policy, filepath.Dir(c.File))
 	}
 	err = c.stillAdmitted(a, job.Revokes, err)
@@ -127,13 +128,17 @@ func (c *ApplyCmd) offerDeletion(a *app.App, plan *apply.Plan) {
 	for _, key := range c.Without {
 		command += " --without " + show.Arg(key)
 	}
-	for _, name := range plan.Leftovers {
+	names := plan.Leftovers
+	if len(plan.JustLeft) > 0 { // somebody may want to keep the earlier ones
+		names = plan.JustLeft
+	}
+	for _, name := range names {
 		command += " --delete " + show.Word(name)
 	}
 	if c.Yes {
 		command += " --yes"
 	}
-	if c.Yes && plan.LeftInUse {
+	if c.Yes && slices.ContainsFunc(names, func(name string) bool { return slices.Contains(plan.LeftInUse, name) }) {
 		command += " --force"
 	}
 	apply.Write(a.Screen(), "What was removed stays, so that you can go back. To delete it for good:", "  "+command)

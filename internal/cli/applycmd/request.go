@@ -71,7 +71,7 @@ func (c *ApplyCmd) checkMeantDirectory(a *app.App, into target.Target, policy st
 		return nil
 	}
 	return exit.Refused(fmt.Errorf("policy %s was applied with%s, and this run would start a second deployment; nothing was changed", policy, found),
-		"run cotalctl apply "+show.Arg(c.File)+found+"; if you want a second one, add --dir "+show.Arg(c.Dir))
+		"for a second one, add --dir "+show.Arg(c.Dir)+"; otherwise run cotalctl apply "+show.Arg(c.File)+found+a.Reach()+a.Repeat("out"))
 }
 
 func readPolicy(a *app.App, file string) (*contract.Contract, []byte, error) {

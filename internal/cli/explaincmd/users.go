@@ -79,6 +79,8 @@ func (c *UsersCmd) list(a *app.App) (_ *whocan.Users, err error) {
 	const hint = "name credentials, an nsc store or a server configuration: cotalctl users PATH"
 	switch {
 	case s.Estate != nil:
+	case cfg.Unnamed:
+		return nil, exit.Usage(errors.New("there is no space directory here that lists users"), hint)
 	case len(s.Users) == 0:
 		return nil, exit.Usage(fmt.Errorf("%s lists no users", s.Contract.Name),
 			"for credentials that are not on record here, name their files or directory: cotalctl users .; for a Cotal space: cotalctl principal show")

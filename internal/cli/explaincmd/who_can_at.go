@@ -69,8 +69,8 @@ func (c *WhoCanCmd) openPast(a *app.App) (*input.Input, []string, error) {
 	case past.Policy != nil:
 		cfg.Contract = past.Policy
 	case past.Since.Contract != version:
-		return nil, nil, exit.Failed(fmt.Errorf("the record does not reach back to %s: the space had another version of its contract then", textfmt.Stamp(at)),
-			"cotalctl log shows the changes since")
+		err = fmt.Errorf("the record does not reach back to %s: the space had another version of its contract then", textfmt.Stamp(at))
+		return nil, nil, exit.Failed(err, "cotalctl log shows the changes since")
 	}
 	cfg.Now = at
 	s, err := input.Open(cfg)

@@ -126,8 +126,8 @@ type Plan struct {
 	Disconnect []string `json:"disconnect,omitempty"`
 	// Leftovers are the stores and consumers that were removed from the policy and still exist, as --delete takes them.
 	Leftovers []string `json:"leftovers,omitempty"`
-	// LeftInUse is true if deleting them loses messages or positions.
-	LeftInUse bool `json:"-"`
+	// JustLeft are those of this change, and LeftInUse those whose deletion loses messages or positions.
+	JustLeft, LeftInUse []string `json:"-"`
 
 	// Logins is what the log keeps beyond the items.
 	Logins Logins `json:"-"`

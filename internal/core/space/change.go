@@ -21,7 +21,7 @@ func newPlan(space string, actions ...provision.Action) *provision.Plan {
 
 // newChange returns a Change that is logged.
 func (s *Space) newChange(plan *provision.Plan, apply func() error) *Change {
-	return s.bareChange(plan, func() error { return s.withLog(plan, apply) })
+	return s.bareChange(plan, func() error { return logger{s}.around(plan, apply) })
 }
 
 // bareChange returns a Change that also records the named servers after it is applied.

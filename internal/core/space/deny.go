@@ -23,7 +23,7 @@ func (s *Space) denyChange(d keydir.Denial) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	records := s.valid()
+	records := logger{s}.valid()
 	return s.bareChange(plan, func() error { return s.deny(func() (keydir.Denial, error) { return d, nil }, &records) }), nil
 }
 
@@ -74,7 +74,8 @@ func (s *Space) deny(denial func() (keydir.Denial, error), records *[]keydir.Iss
 			return keydir.Denial{}, err
 		}
 		d, err := denial()
-		if entry = s.denialEntry(d, *records); s.req.Detached { // nothing but the denial is saved
+		entry = logger{s}.denialEntry(d, *records)
+		if s.req.Detached { // nothing but the denial is saved
 			entry.Late = true
 			line, _ := entry.Line(s.env.Now()) // it has only texts and numbers
 			d.Log = string(line)

@@ -25,9 +25,12 @@ func logFolder(d *keydir.Dir, space string) string {
 	return filepath.Join(Target{Dir: d.Path()}.Home(), space)
 }
 
-// withLog calls do, which carries out a plan, and logs the change. A denial logs itself.
-func (s *Space) withLog(plan *provision.Plan, do func() error) error {
-	isNew := !s.provisioned()
+// logger describes the changes of a space for its log.
+type logger struct{ *Space }
+
+// around calls do, which carries out a plan, and logs the change. A denial logs itself.
+func (s logger) around(plan *provision.Plan, do func() error) error {
+	isNew := s.recorded.Contract == ""
 	var before []keydir.Issued
 	if !isNew && s.dir != nil && slices.ContainsFunc(plan.Actions, endsLogins) {
 		before = s.valid()
@@ -75,23 +78,23 @@ func contractOf(rec Record) string {
 }
 
 // valid returns the space's credentials that work, as far as the records can be read.
-func (s *Space) valid() []keydir.Issued {
+func (s logger) valid() []keydir.Issued {
 	records, _ := s.dir.Issued(s.name, s.env.Now())
 	records, _ = stillValid(s.dir, s.name, records)
 	return records
 }
 
-func (s *Space) members() map[string]*keydir.Member {
+func (s logger) members() map[string]*keydir.Member {
 	roster, _ := s.dir.Roster(s.name) // the log must not fail a change
 	return cmp.Or(roster, &keydir.Roster{}).Users
 }
 
-func (s *Space) barred() []string {
+func (s logger) barred() []string {
 	members := s.members()
 	return slice.Filter(sorted.Keys(members), func(name string) bool { return members[name].Revoked })
 }
 
-func (s *Space) loginsOf(records []keydir.Issued) []apply.Login {
+func (s logger) loginsOf(records []keydir.Issued) []apply.Login {
 	members := s.members()
 	return slice.Map(records, func(i keydir.Issued) apply.Login {
 		login := namedLogin(s.contract, i)
@@ -141,7 +144,7 @@ func MintedIn(dir, space string, c *contract.Contract, now time.Time) (_ []apply
 }
 
 // denialEntry describes a denial. It does not compare the accounts, which an outdated copy leaves as they are.
-func (s *Space) denialEntry(d keydir.Denial, records []keydir.Issued) changelog.Entry {
+func (s logger) denialEntry(d keydir.Denial, records []keydir.Issued) changelog.Entry {
 	ended := slice.Filter(records, func(i keydir.Issued) bool {
 		return jwtplan.IsRevoked(d.Users[i.Account], i) || slices.Contains(d.Signers[i.Account], i.Issuer)
 	})

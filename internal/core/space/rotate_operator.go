@@ -59,7 +59,7 @@ func RotateOperator(env *Env, req Request, rootFile string) (*Change, func(), er
 		return nil, nil, err
 	}
 	rotate := change.Apply
-	change.Apply = func() error { return s.withLog(change.Plan, rotate) }
+	change.Apply = func() error { return logger{s}.around(change.Plan, rotate) }
 	return change, s.unlock, nil
 }
 

@@ -1,7 +1,6 @@
 package input
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/compile"
@@ -9,10 +8,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
-	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
 // listUsers compiles the users that a policy lists.
@@ -41,13 +38,7 @@ func (s *Input) AddMinted(logins []apply.Login) {
 	for _, login := range logins {
 		var users []*User
 		if p := s.Contract.Profiles[login.Profile]; p != nil {
-			in := jwtplan.Fixed(keydir.ScopedKey{Params: login.Values}, s.Contract.SampleSpace, nil)
-			in.UserKey = login.Key
-			if s.Contract.Policy { // a parameter may have been removed since
-				maps.DeleteFunc(in.Values, func(name string, _ any) bool {
-					return name != compile.SpaceParam && !slices.ContainsFunc(p.Params, func(q *contract.Param) bool { return q.Name == name })
-				})
-			}
+			in := s.inputOf(login, p)
 			users, _ = s.Compile(p, in)
 		}
 		if login.Account != "" {
@@ -60,6 +51,21 @@ func (s *Input) AddMinted(logins []apply.Login) {
 		u.Called, u.Profile, u.Record = login.Name, login.Profile, &login
 		s.Users = append(s.Users, u)
 	}
+}
+
+// inputOf returns the parameters of a credential, without those that a policy has removed since.
+func (s *Input) inputOf(login apply.Login, p *contract.Profile) compile.Input {
+	in := compile.Input{Values: map[string]any{compile.SpaceParam: s.Contract.SampleSpace}, UserKey: login.Key}
+	for name, value := range login.Values {
+		switch declared := slices.ContainsFunc(p.Params, func(q *contract.Param) bool { return q.Name == name }); {
+		case !declared && s.Contract.Policy:
+		case value == nil:
+			in.Values[name] = problem.Null{}
+		default:
+			in.Values[name] = value
+		}
+	}
+	return in
 }
 
 // Profiles lists the contract's profiles, except those built into every policy. It returns nil if files were read.

@@ -15,9 +15,12 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"github.com/nats-io/jwt/v2"
+
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -61,13 +64,46 @@ func (t *Target) WriteCopies(ctx context.Context, policy, folder string) (err er
 	if err != nil {
 		return err
 	}
-	return mirror(ctx, folder, policy+".copies", want)
+	list := policy + ".copies"
+	keepRenamed(folder, list, want)
+	return mirror(ctx, folder, list, want)
 }
+
+// keepRenamed keeps each file of a folder that has a wanted login under the name of another profile. A running client reads it again when it
+// reconnects.
+func keepRenamed(folder, list string, want map[string][]byte) {
+	ownName := func(file string) string {
+		_, own, _ := strings.Cut(file, ".")
+		return own
+	}
+	namesakes := slice.Group(sorted.Keys(want), ownName)
+	listed, _ := target.ReadFile(filepath.Join(folder, listPrefix+list)) // mirror reports the error
+	for name := range strings.FieldsSeq(string(listed)) {
+		if want[name] != nil {
+			continue
+		}
+		text, err := target.ReadFile(filepath.Join(folder, filepath.Base(name)))
+		if err == nil && slices.ContainsFunc(namesakes[ownName(name)], func(other string) bool { return loginIn(want[other]) == loginIn(text) }) {
+			want[name] = nil
+		}
+	}
+}
+
+// loginIn returns what stays of a credential's file when it is renewed.
+func loginIn(text []byte) string {
+	token, _ := jwt.ParseDecoratedJWT(text)
+	if claims, err := jwt.DecodeUserClaims(token); err == nil {
+		return claims.Subject
+	}
+	return string(text)
+}
+
+const listPrefix = ".cotalctl-"
 
 // mirror writes the files that differ, and removes those that an earlier call wrote and that are no longer wanted. A nil text keeps a file
 // as it is. A hidden list in the folder names the files that it may change, and is written before them.
 func mirror(ctx context.Context, folder, list string, want map[string][]byte) error {
-	list = filepath.Join(folder, ".cotalctl-"+list)
+	list = filepath.Join(folder, listPrefix+list)
 	listed, err := target.ReadFile(list)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

@@ -2,10 +2,16 @@ package state
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"maps"
+	"os"
 	"path"
+	"path/filepath"
+	"strings"
+	"sync"
 
+	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
@@ -28,4 +34,39 @@ func (s *Session) shortenLogs(o object) []byte {
 		}
 	}
 	return nil
+}
+
+// Command returns a command line as the log names it, with the commits that git knows.
+func Command(name string) changelog.Command {
+	return changelog.Command{Name: name, Head: sync.OnceValue(func() string { return head(".") }), CommitOf: commitOfFile}
+}
+
+func commitOfFile(file string, text []byte) (commit string, edited bool) {
+	folder, name := locate(file)
+	if commit = head(folder); commit == "" {
+		return "", false
+	}
+	return commit, !bytes.Equal(unixLines(briefGit(folder, "cat-file", "blob", "HEAD:./"+name)), unixLines(text))
+}
+
+// head returns the commit that a folder has checked out, or "". It starts git only inside a repository.
+func head(folder string) string {
+	at, _ := filepath.Abs(folder)
+	for below := ""; at != below; at, below = filepath.Dir(at), at {
+		if _, err := os.Stat(filepath.Join(at, ".git")); err == nil {
+			return strings.TrimSpace(string(briefGit(folder, "rev-parse", "--verify", "--quiet", "HEAD")))
+		}
+	}
+	return ""
+}
+
+// briefGit returns nothing if git fails. It gets little time, because a revocation may wait for it.
+func briefGit(folder string, args ...string) []byte {
+	ctx, cancel := context.WithTimeout(context.Background(), hasteTime)
+	defer cancel()
+	out, err := gitBytes(ctx, folder, nil, args...)
+	if err != nil {
+		return nil
+	}
+	return out
 }

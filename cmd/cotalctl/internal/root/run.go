@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/proto/aep/aepcmd"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/cotalcmd"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 // Run parses args, runs the command and maps its error to an exit code.
@@ -82,7 +83,7 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		a.SetPatience(func(note string) { fmt.Fprintln(app.Escaped{To: a.Stderr}, "cotalctl: note:", note) })
 		a.Ctx = person.With(a.Ctx, app.Escaped{To: a.Stderr})
 		name, _, _ := strings.Cut(command.Command(), " <")
-		a.Ctx = changelog.WithCommand(a.Ctx, name)
+		a.Ctx = changelog.WithCommand(a.Ctx, state.Command(name))
 		err = command.Run(a)
 	}
 	return a.Report(result.Complete(err))

@@ -161,7 +161,7 @@ func (r *rollout) applyShownStores(url string) error {
 		return i.Effect == apply.Unmet && i.Kind != apply.KindProfile && i.Kind != apply.KindUser && !slices.Contains(found.Items, i)
 	})
 	r.plan.Add(news.Items...)
-	r.plan.Leftovers, r.plan.LeftInUse = found.Leftovers, found.LeftInUse
+	r.plan.Leftovers, r.plan.JustLeft, r.plan.LeftInUse = found.Leftovers, found.JustLeft, found.LeftInUse
 	if refused := news.With(apply.Refused); len(refused) > 0 {
 		return exit.Refused(fmt.Errorf("%s cannot be applied", apply.Names(refused)), "the lines with ! say why")
 	}

@@ -62,9 +62,10 @@ type Planner struct {
 func New(req target.Request, plan *apply.Plan, old *contract.Contract) *Planner {
 	topology, _ := req.Policy.Topology("")
 	plan.Add(append(apply.Notes(old, req.Policy), apply.MovesByPlace(old, req.Policy)...)...)
-	r := &Planner{Req: req, Plan: plan, Topology: topology, Old: contract.Renamed(old, req.Policy), Diff: apply.Diff(old, req.Policy), Roster: &keydir.Roster{},
-		Accounts: map[string]*Account{}, Altered: map[string]bool{}, Unfiled: map[string]bool{}, files: map[string][]byte{},
-		keys: map[string]keydir.ScopedKey{}, recorded: map[string]bool{}, edited: map[[2]string]bool{}, renamed: map[string]bool{}}
+	r := &Planner{Req: req, Plan: plan, Topology: topology, Old: contract.Renamed(old, req.Policy), Diff: apply.Diff(old, req.Policy),
+		Roster: &keydir.Roster{}, Accounts: map[string]*Account{}, Altered: map[string]bool{}, Unfiled: map[string]bool{},
+		files: map[string][]byte{}, keys: map[string]keydir.ScopedKey{}, recorded: map[string]bool{}, edited: map[[2]string]bool{},
+		renamed: map[string]bool{}}
 	r.Renames = contract.RenamesOf(old, req.Policy)
 	plan.Logins.Renamed = r.Renames
 	for _, item := range r.Diff {

@@ -88,7 +88,7 @@ func (s *Stores) planLeftStore(a provision.Action, consumers []*consumer) bool {
 	used := store.Messages > 0 || store.Consumers > int64(len(slice.Filter(consumers, func(c *consumer) bool { return c.left })))
 	if !slices.Contains(s.req.Delete, item.Name) {
 		item.Measured = Left + " (it holds " + holds + ")"
-		s.leave(item, used)
+		s.leave(item, used, len(s.diff[item.Name]) > 0)
 		return false
 	}
 	s.delete(item, "deleted with "+holds, used)
@@ -106,7 +106,11 @@ func (s *Stores) planLeftConsumer(c *consumer, blocks bool) bool {
 		s.delete(item, "deleted, so that its successor can be created; the work queue keeps its "+waiting.Of(waitingMessage), false)
 		return true
 	case asked && (c.left || s.shape.ClientMade(c.Existing)):
-		s.delete(item, "deleted with its position; it has "+waiting.Of(waitingMessage), used)
+		text := "deleted with its position; it has " + waiting.Of(waitingMessage)
+		if c.loses() > 0 {
+			text += ", and the stream drops what no other consumer wants"
+		}
+		s.delete(item, text, used)
 		return true
 	case asked:
 		s.Plan.Warn(apply.Refused, item.Kind, item.Name, "refused: --delete is for a consumer that a user of the policy has made, or whose line is removed")
@@ -115,15 +119,20 @@ func (s *Stores) planLeftConsumer(c *consumer, blocks bool) bool {
 		if c.Stream["retention"] == "interest" {
 			item.Measured += ", and the stream keeps every new message for it"
 		}
-		s.leave(item, used || c.Stream["retention"] == "interest")
+		s.leave(item, used || c.Stream["retention"] == "interest", !slices.Contains(s.history.Left, c.stream+"/"+c.name))
 	}
 	return false
 }
 
-func (s *Stores) leave(item apply.Item, used bool) {
+func (s *Stores) leave(item apply.Item, used, just bool) {
 	s.Plan.Add(item)
 	s.Plan.Leftovers = slice.AppendNew(s.Plan.Leftovers, item.Name)
-	s.Plan.LeftInUse = s.Plan.LeftInUse || used
+	if used {
+		s.Plan.LeftInUse = append(s.Plan.LeftInUse, item.Name)
+	}
+	if just {
+		s.Plan.JustLeft = append(s.Plan.JustLeft, item.Name)
+	}
 }
 
 func (s *Stores) delete(item apply.Item, measured string, harms bool) {

@@ -315,6 +315,9 @@ func (s *Stores) describe() {
 			if a.Store.Rollups {
 				s.Plan.Warn(apply.Unmet, item.Kind, item.Name, "allows rollups, so a user who may write one subject can erase all its messages")
 			}
+		case a.Store != nil && s.edited() && s.old.Declares(a.Name) == nil:
+			s.addEdits(item)
+			s.Plan.Warn(apply.Change, item.Kind, item.Name, "returns to the policy with what it holds")
 		case a.Reason != "":
 			s.Plan.Warn(apply.Note, item.Kind, item.Name, a.Reason)
 		}
@@ -410,7 +413,7 @@ func (s *Stores) describeUpdate(item apply.Item, a provision.Action, before reso
 	for _, c := range a.Store.Changes {
 		drifted := slices.ContainsFunc(drift, func(d resources.Change) bool { return d.Field == c.Field })
 		switch {
-		case c.Field == "metadata":
+		case c.Field == "metadata", c.Field == "subjects" && strings.Contains(c.String(), provision.Parked) && edited:
 		case before != nil && drifted && !(edited && c.Field == "num_replicas"): // if the policy stated no replica count, any count was valid
 			s.Plan.Warn(apply.Repair, item.Kind, item.Name, "differs from the policy as last applied: "+c.String())
 		case a.Store.Ownership == provision.Adopted:
