@@ -41,7 +41,9 @@ func (c *ConsumerInfo) Waiting(in *Store) uint64 {
 	if resources.Number(c.Config["max_deliver"]) > 0 && c.Delivered.Seq > 0 && in.Next()["retention"] != "limits" {
 		return max(in.Messages, c.Pending+c.Unacked)
 	}
-	if unfiltered(c.Config) && c.Pending == 0 && in.Last > c.Delivered.Seq { // its count may stand still, see refiltered
+	created, _ := time.Parse(time.RFC3339, c.Created)
+	behind := in.Last > c.Delivered.Seq && in.Newest.After(created)
+	if unfiltered(c.Config) && c.Pending == 0 && behind { // its count may stand still, see refiltered
 		return min(in.Messages, in.Last-c.Delivered.Seq+c.Unacked)
 	}
 	return c.Pending + c.Unacked

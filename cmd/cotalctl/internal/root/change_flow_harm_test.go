@@ -188,6 +188,8 @@ func (w *flowWorld) realFigure(i changeItem, verb, adjective string, o *flowOutc
 		return harmed("lost"), true
 	case adjective == "processed":
 		return harmed("repeated"), true
+	case verb == "over": // a leftover passes over them, and no service has waited for them
+		return 0, false
 	case adjective == "stored":
 		owner, _ := changeFind(w.policy.Services, func(s flowService) bool { return s.first() == consumer })
 		_, started := w.caughtUp[owner.ID]

@@ -288,7 +288,8 @@ func (b backlog) abandoned(c *consumer, lines []apply.Consumer) []apply.Item {
 		return items
 	}
 	again.N -= min(again.N, c.info.Pending+c.info.Unacked)
-	again.Bound = again.Bound || b.made(heir) != nil || resources.Uncovered(c.Config.Filters(), heir.Reach()) != ""
+	mayHaveSkipped := c.Config.Filters()[0] != ">" || again.N+c.info.Unacked != c.info.Delivered.Count // under an earlier filter
+	again.Bound = again.Bound || mayHaveSkipped || b.made(heir) != nil || resources.Uncovered(c.Config.Filters(), heir.Reach()) != ""
 	return append(items, b.item(c.name, effect, again, "processed message", heir.Name+" takes its place and gets %s again; "+b.toKeep(lines[0], heir))...)
 }
 

@@ -130,9 +130,9 @@ func BenchmarkLongFrozen(b *testing.B) {
 	}})
 }
 
-// BenchmarkLongLog compares an unchanged apply with that of release 11778fe8, which has no log of changes.
+// BenchmarkLongLog compares an unchanged apply with that of e09f0ac2, the last commit without a log of changes.
 func BenchmarkLongLog(b *testing.B) {
-	sites := map[string]*site{"short": newSite(b, program(), 1), "long": newSite(b, program(), 1), "release": newSite(b, released(b, "11778fe8"), 1)}
+	sites := map[string]*site{"short": newSite(b, program(), 1), "long": newSite(b, program(), 1), "release": newSite(b, released(b, "e09f0ac2"), 1)}
 	log := filepath.Join(sites["long"].home, ".cotal", "spaces", "s0", keydir.LogFile)
 	text := string(must.Get(os.ReadFile(log)))
 	write(log, strings.Repeat(text, timing.Size(100_000, 100)/strings.Count(text, "\n")+1))
