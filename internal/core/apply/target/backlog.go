@@ -242,6 +242,7 @@ func (b backlog) narrowed(c *provision.ConsumerInfo, filters []subject.Pattern, 
 	case interest:
 		return b.item(c.Name, effect, rest, waitingMessage, "the narrower filter deletes %s, unless another consumer wants them")
 	default:
+		rest.Bound = rest.Bound || c.Unacked > 0
 		return b.item(c.Name, effect, rest, waitingMessage, "with the narrower filter, "+loseReader)
 	}
 }

@@ -120,10 +120,13 @@ func (s *Stores) awaitConsumers(ctx context.Context, planned map[[2]string]*prov
 // judge finds out whether a consumer violates the policy, and whether apply may delete it.
 func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 	versions := slice.Filter(s.history.Versions, func(v *version) bool { return v.unchecked() || c.listedIn(v.Suspects) })
+	hadLine := func(v *version) bool { // it may have been wider than that line
+		return v.shape != nil && (v.shape.ClientMade(c.Existing) || c.listedIn(s.history.Own) && len(v.shape.Names(c.Existing)) > 0)
+	}
 	ofLine := c.Config.Metadata()[resources.PolicyMark] == s.req.Policy.Name ||
 		c.store.Ownership.TookConsumers() && s.madeUnmarked(c.stream+"/"+c.name, c.Config) ||
 		slices.Contains(s.history.Left, c.stream+"/"+c.name) ||
-		slices.ContainsFunc(versions, func(v *version) bool { return v.shape != nil && v.shape.ClientMade(c.Existing) })
+		slices.ContainsFunc(versions, hadLine)
 	ours := ofLine || slices.Contains(s.req.Adopt, c.id()) || c.listedIn(s.history.Own) || s.shape.ToOwnInbox(c.Existing)
 	c.Pulled = c.info.Pulls > 0 && (ours || !c.Durable())
 	excess, under := s.excess(c.Existing, versions)
