@@ -33,7 +33,7 @@ func Diff(old, next *contract.Contract) []Item {
 	renames := contract.RenamesOf(old, next)
 	for _, from := range sorted.Keys(renames) {
 		to := renames[from]
-		if firstName(old, from) == firstName(next, to) {
+		if FirstName(old, from) == FirstName(next, to) {
 			items = slices.DeleteFunc(items, func(i Item) bool { return i.Kind == KindProfile && i.Name == to && i.Key == contract.KeyWas })
 		}
 		items = append(items, Item{Mark: Look, Kind: KindProfile, Name: to, Key: keyRenamed, Text: "renamed " + from + " → " + to, Effect: Change})
@@ -41,7 +41,8 @@ func Diff(old, next *contract.Contract) []Item {
 	return items
 }
 
-func firstName(c *contract.Contract, profile string) string {
+// FirstName returns what "was" states for a profile, or else its name.
+func FirstName(c *contract.Contract, profile string) string {
 	return cmp.Or(contract.FirstNames(c)[profile], profile)
 }
 

@@ -37,7 +37,7 @@ func Notes(old, next *contract.Contract) []Item {
 	renames := contract.RenamesOf(old, next)
 	renamed := sorted.Values(renames)
 	for _, from := range sorted.Keys(renames) {
-		if first := firstName(old, from); first != from && firstName(next, renames[from]) == from {
+		if first := FirstName(old, from); first != from && FirstName(next, renames[from]) == from {
 			out = append(out, Item{Mark: Look, Kind: KindProfile, Name: renames[from], Effect: Refused,
 				Text: "refused: its inbox and its consumers have its first name, so write was: " + first})
 		}

@@ -8,6 +8,7 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
@@ -244,6 +245,13 @@ func (i Item) Same(other Item) bool {
 	i.Messages, other.Messages = nil, nil
 	i.Measured, other.Measured = "", ""
 	return i == other
+}
+
+// Since returns the items whose name and text no earlier item has.
+func Since(earlier, items []Item) []Item {
+	line := func(i Item) [2]string { return [2]string{i.Name, i.Text} }
+	known := slice.Group(earlier, line)
+	return slice.Filter(items, func(i Item) bool { return known[line(i)] == nil })
 }
 
 // Work reports whether apply has to change something in the target for this item.

@@ -37,12 +37,8 @@ func (p *Plan) Lines() []string {
 
 // LinesSince returns the lines about consumers and logins that were added after the plan was shown with the items earlier.
 func (p *Plan) LinesSince(earlier []Item) (out []string) {
-	shown := map[[2]string]bool{}
-	for _, item := range earlier {
-		shown[[2]string{item.Name, item.Text}] = true
-	}
-	for _, item := range p.Items {
-		if slices.Contains([]string{KindConsumer, KindPolicy, KindProfile, KindUser, KindAccount}, item.Kind) && !shown[[2]string{item.Name, item.Text}] {
+	for _, item := range Since(earlier, p.Items) {
+		if slices.Contains([]string{KindConsumer, KindPolicy, KindProfile, KindUser, KindAccount}, item.Kind) {
 			out = append(out, item.String())
 		}
 	}

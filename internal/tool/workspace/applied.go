@@ -67,7 +67,7 @@ func tracePath(policy, folder string) string {
 	return filepath.Join(cache, "cotalctl", "targets", fmt.Sprintf("%.16x.json", sha256.Sum256([]byte(policy+"\n"+Absolute(folder)))))
 }
 
-// Trace notes for [Deployment] that a policy was applied from a folder. A user without a cache does without.
+// Trace notes for [Deployment] that a policy was applied from a folder. It does nothing if the user has no cache directory.
 func (w *Workspace) Trace(policy, folder string) {
 	path, t := tracePath(policy, folder), w.Target
 	if path == "" || t.isDir() || w.State != nil {

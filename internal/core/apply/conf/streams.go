@@ -12,7 +12,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
-	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
@@ -146,10 +145,8 @@ func (r *rollout) applyShownStores(url string) error {
 	if r.stores.Plan = r.plan; err != nil {
 		return err
 	}
-	line := func(i apply.Item) [2]string { return [2]string{i.Name, i.Text} }
-	shown := slice.Group(r.plan.Items, line)
-	for _, item := range found.Items {
-		if shown[line(item)] == nil && item.Text != "" {
+	for _, item := range apply.Since(r.plan.Items, found.Items) {
+		if item.Text != "" {
 			if item.OfGrants { // those are in force by now
 				item.Effect = apply.Note
 			}

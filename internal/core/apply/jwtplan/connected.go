@@ -22,7 +22,8 @@ func (r *Planner) NoteConnected(changed map[string]string, live func() ([]keydir
 	}
 	users, err := live()
 	userOf := func(i keydir.Issued) string { return i.User }
-	revoked, known := slice.Group(r.Revoke, userOf), slice.Group(slices.Concat(r.Revoke, r.Issued, users), userOf)
+	revoked := slice.Group(r.Revoke, userOf)
+	known := slice.Group(slices.Concat(r.Revoke, r.Issued, users), userOf)
 	for user, connections := range slice.Group(users, userOf) {
 		switch issuer := connections[0].Issuer; {
 		case revoked[user] != nil || slices.Contains(r.Dropped, issuer):

@@ -2,14 +2,13 @@ package rollout
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"encoding/json"
-	"fmt"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
 )
@@ -20,8 +19,6 @@ const openFile = "log-open.json"
 type openRun struct {
 	Policy string `json:"policy,omitempty"` // its digest, until the run has an outcome
 }
-
-func digest(text []byte) string { return fmt.Sprintf("%x", sha256.Sum256(text)) }
 
 // logger writes the entries of one run: the plan before the first change, so that a kill leaves a trace, and the outcome.
 type logger struct {
@@ -66,7 +63,7 @@ func (l *logger) closeKilled(stored []byte) (open bool, err error) {
 	if json.Unmarshal(text, &run) != nil || run.Policy == "" {
 		return text != nil, err
 	}
-	void := run.Policy != digest(stored) && run.Policy != digest(l.req.Text)
+	void := run.Policy != jwtplan.Digest(stored) && run.Policy != jwtplan.Digest(l.req.Text)
 	return true, l.append(changelog.Entry{Origin: l.origin(), Event: changelog.Outcome, Error: "it was interrupted", Void: void})
 }
 
@@ -81,7 +78,7 @@ func (l *logger) begin() error {
 		Policy: changelog.Text(l.req.Text), Renamed: plan.Logins.Renamed, Ended: plan.Logins.Ended, Barred: plan.Logins.Barred}
 	_, err := l.closeKilled(old)
 	if err == nil {
-		err = l.leaveOpen(openRun{digest(l.req.Text)})
+		err = l.leaveOpen(openRun{jwtplan.Digest(l.req.Text)})
 	}
 	if err == nil {
 		err = l.append(*l.begun)
@@ -106,9 +103,7 @@ func (l *logger) end(failure error) {
 	switch {
 	case l.begun != nil:
 		e.Origin = l.begun.Origin
-		line := func(i apply.Item) [2]string { return [2]string{i.Name, i.Text} }
-		logged := slice.Group(l.begun.Items, line)
-		e.Items = slice.Filter(l.done(), func(i apply.Item) bool { return i.AboutStore() && logged[line(i)] == nil })
+		e.Items = slice.Filter(apply.Since(l.begun.Items, l.done()), apply.Item.AboutStore)
 		e.Void = failure != nil && !bytes.Equal(stored, l.req.Text)
 	case !inForce:
 		return

@@ -63,8 +63,10 @@ func (s *Stores) measureBacklogs(ctx context.Context) (items []apply.Item) {
 	if len(narrowed) == 0 && !s.edited() {
 		return nil
 	}
-	before, after := s.linesOf(s.applied, s.old), s.linesOf(s.req.Policy, s.shape)
-	usersBefore, usersAfter := usersOf(s.applied), usersOf(s.req.Policy)
+	before := s.linesOf(s.applied, s.old)
+	after := s.linesOf(s.req.Policy, s.shape)
+	usersBefore := usersOf(s.applied)
+	usersAfter := usersOf(s.req.Policy)
 	reverted := sync.OnceValue(s.revertedAt)
 	existing := slice.Group(s.consumers, func(c *consumer) *provision.Store { return c.store })
 	for _, a := range s.steps.Actions {
@@ -78,7 +80,8 @@ func (s *Stores) measureBacklogs(ctx context.Context) (items []apply.Item) {
 		b.madeBy = map[string]*consumer{}
 		b.added = without(b.after, b.before)
 		b.subjects = sync.OnceValue(func() *subject.Table[held] { return tableOf(s.session.Subjects(ctx, a.Account, a.Name)) })
-		b.usedBefore, b.usedAfter = used(b.before, usersBefore), used(b.after, usersAfter)
+		b.usedBefore = used(b.before, usersBefore)
+		b.usedAfter = used(b.after, usersAfter)
 		for _, n := range narrowed {
 			if n.Account == a.Account && strings.HasPrefix(n.Name, a.Name+"/") && !s.Plan.Applied {
 				items = append(items, b.narrowed(n.Durable.Actual, n.Durable.Declared.Filters(), apply.Deletes)...)
@@ -297,7 +300,7 @@ func (b backlog) abandoned(c *consumer, lines []apply.Consumer) []apply.Item {
 // toKeep says how a new line can go on with the consumer of an old one.
 func (b backlog) toKeep(old, heir apply.Consumer) string {
 	word, _, _ := strings.Cut(old.Name, "__")
-	first := cmp.Or(contract.FirstNames(b.applied)[old.Profile], old.Profile)
+	first := apply.FirstName(b.applied, old.Profile)
 	if word == first && word != heir.Profile {
 		return "to keep the position, give profile " + heir.Profile + " was: " + word + ", or its line consumer: " + old.Name
 	}

@@ -14,11 +14,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
-	"github.com/cotalctl/cotalctl/internal/core/apply/found"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
-	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // clusterReplicas is the replica count of a new stream on a broker with at least that many servers.
@@ -263,9 +261,8 @@ func (s *Stores) settleConsumers() (err error) {
 
 // noteLatecomers reports the messages that lose their reader, although the plan has seen none.
 func (s *Stores) noteLatecomers() {
-	for _, item := range s.measureBacklogs(s.req.Context) {
-		shown := slices.ContainsFunc(s.Plan.Items, func(i apply.Item) bool { return i.Name == item.Name && i.Text == item.Text })
-		if item.OfGrants && !shown {
+	for _, item := range apply.Since(s.Plan.Items, s.measureBacklogs(s.req.Context)) {
+		if item.OfGrants {
 			item.Effect = apply.Note
 			s.Plan.Add(item)
 		}
@@ -277,169 +274,6 @@ func (s *Stores) Close() {
 	if s != nil && s.session != nil {
 		s.session.Close()
 	}
-}
-
-func (s *Stores) describe() {
-	idle := found.Idle(s.req.Policy)
-	before := managed(s.old)
-	for _, a := range s.steps.Actions {
-		label := s.shape.Label(a.Account, a.Name)
-		item := apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: label, Effect: apply.Change}
-		if a.Store != nil {
-			item.Kind, item.Name = apply.StoreName(label)
-		}
-		for _, risk := range a.Risks {
-			s.Plan.Add(risky(item, risk))
-		}
-		switch {
-		case a.Action == provision.Refuse:
-			s.Plan.Warn(apply.Refused, item.Kind, item.Name, "refused: "+a.Reason)
-		case a.Store != nil && a.Store.Ownership == provision.Dropped:
-			s.describeRemoved(item, a)
-		case a.Action == provision.Create:
-			s.describeNew(item, before[label] != nil, s.Fleeting != nil && s.Fleeting(a))
-		case a.Action == provision.Update && a.Store != nil:
-			s.describeUpdate(item, a, before[label])
-		case a.Action == provision.Update && a.Durable.Ownership == provision.Adopted:
-			item.Mark, item.Text = apply.Add, strings.Join(append([]string{"adopted"}, a.Diff...), ", ")
-			s.Plan.Add(item)
-		case a.Action == provision.Update && len(a.Diff) > 0: // an update that only adds the mark is not listed; it runs with other work
-			if len(s.diff) == 0 {
-				item.Effect = apply.Repair
-			}
-			s.Plan.Warn(item.Effect, item.Kind, item.Name, strings.Join(a.Diff, ", "))
-		case a.Store != nil && a.Store.Ownership == provision.Absent && idle[a.Account]: // nobody has looked there
-		case a.Store != nil && a.Store.Ownership == provision.Undeclared && strings.HasPrefix(a.Name, ofMQTT):
-		case a.Store != nil && a.Store.Ownership != provision.Owned:
-			s.Plan.Add(leftAlone(item, a.Store))
-			if a.Store.Rollups {
-				s.Plan.Warn(apply.Unmet, item.Kind, item.Name, "allows rollups, so a user who may write one subject can erase all its messages")
-			}
-		case a.Store != nil && s.edited() && s.old.Declares(a.Name) == nil:
-			s.addEdits(item)
-			s.Plan.Warn(apply.Change, item.Kind, item.Name, "returns to the policy with what it holds")
-		case a.Reason != "":
-			s.Plan.Warn(apply.Note, item.Kind, item.Name, a.Reason)
-		}
-	}
-}
-
-// bucketKeys gives settings the names that a policy has for them in a bucket.
-var bucketKeys = strings.NewReplacer("max_age", "ttl", "max_msgs_per_subject", "history")
-
-func risky(item apply.Item, risk provision.Risk) apply.Item {
-	item.Text, item.Measured, item.Messages = risk.Text, risk.Measured, risk.Messages
-	if item.Kind != apply.KindStream {
-		item.Measured = bucketKeys.Replace(item.Measured)
-	}
-	switch {
-	case risk.Harmless:
-		item.Effect = apply.Note
-	case risk.Widens:
-		item.Effect = apply.Widens
-	default:
-		item.Effect = apply.Deletes
-	}
-	return item
-}
-
-// describeRemoved is about a store that the policy has made and no longer declares.
-func (s *Stores) describeRemoved(item apply.Item, a provision.Action) {
-	removal := apply.Item{Mark: apply.Remove, Kind: item.Kind, Name: item.Name, Effect: apply.Change}
-	if slices.Contains(s.diff[item.Name], removal) {
-		removal.Mark, removal.Key, removal.Text = apply.Look, apply.KeyLeaves, "leaves the policy"
-		s.Plan.Add(removal)
-	}
-	if a.Action == provision.Update {
-		s.Plan.Warn(apply.Change, item.Kind, item.Name, givenUp(a.Store))
-	}
-}
-
-// givenUp says which subjects a stream stops storing, or returns "".
-func givenUp(store *provision.Store) string {
-	var lost []string
-	for _, p := range store.Actual.Patterns("subjects") {
-		switch kept := store.Declared.Patterns("subjects"); {
-		case subject.CoveredBy(p, kept), strings.HasPrefix(string(p), provision.Parked):
-		case subject.AnyOverlap([]subject.Pattern{p}, kept):
-			lost = append(lost, "a part of "+string(p))
-		default:
-			lost = append(lost, string(p))
-		}
-	}
-	if lost == nil {
-		return ""
-	}
-	return "gives up " + apply.Names(lost) + ": stored messages stay here, and a stream that takes over can miss one that is sent at that moment"
-}
-
-// describeNew adds the plan item for a new store or consumer. fleeting means that it lives only in the embedded broker's memory.
-func (s *Stores) describeNew(item apply.Item, declaredBefore, fleeting bool) {
-	switch {
-	case declaredBefore && fleeting:
-		s.addEdits(item)
-	case declaredBefore:
-		s.Plan.Warn(apply.Repair, item.Kind, item.Name, "is missing on the server and is created")
-	case fleeting:
-		s.Plan.Warn(apply.Note, item.Kind, item.Name, "in memory: cotalctl broker run recreates it at each start; on other servers run apply")
-		fallthrough
-	default:
-		item.Mark = apply.Add
-		s.Plan.Add(item)
-		s.addEdits(item)
-	}
-}
-
-// addEdits adds the settings of a store that were edited in the file, and reports whether there are any.
-func (s *Stores) addEdits(store apply.Item) bool {
-	edits := slice.Filter(s.diff[store.Name], func(i apply.Item) bool { return i.Kind == store.Kind && i.Text != "" })
-	s.Plan.Add(edits...)
-	return len(edits) > 0
-}
-
-// describeUpdate adds the changes of an existing store. before is its configuration as last applied, or nil.
-func (s *Stores) describeUpdate(item apply.Item, a provision.Action, before resources.Config) {
-	edited := s.addEdits(item)
-	if a.Store.Ownership == provision.Adopted {
-		s.Plan.Add(apply.Item{Mark: apply.Add, Kind: item.Kind, Name: item.Name, Text: "adopted", Effect: apply.Change})
-		before = nil
-	} else if len(a.Store.Changes) == 0 { // the stream's new replicas are still catching up
-		s.Plan.Warn(apply.Change, item.Kind, item.Name, strings.Join(a.Diff, ", "))
-	}
-	if text := givenUp(a.Store); text != "" && before != nil && edited {
-		s.Plan.Warn(apply.Note, item.Kind, item.Name, text)
-	}
-	drift := resources.Diff(a.Store.Actual, before)
-	for _, c := range a.Store.Changes {
-		drifted := slices.ContainsFunc(drift, func(d resources.Change) bool { return d.Field == c.Field })
-		switch {
-		case c.Field == "metadata", c.Field == "subjects" && strings.Contains(c.String(), provision.Parked) && edited:
-		case before != nil && drifted && !(edited && c.Field == "num_replicas"): // if the policy stated no replica count, any count was valid
-			s.Plan.Warn(apply.Repair, item.Kind, item.Name, "differs from the policy as last applied: "+c.String())
-		case a.Store.Ownership == provision.Adopted:
-			s.Plan.Warn(apply.Change, item.Kind, item.Name, c.String()+"; if other programs need the old value, write it into the policy")
-		case before == nil || !edited:
-			s.Plan.Warn(apply.Change, item.Kind, item.Name, c.String())
-		}
-	}
-}
-
-func leftAlone(item apply.Item, store *provision.Store) apply.Item {
-	item.Effect = apply.Note
-	switch store.Ownership {
-	case provision.Unmarked:
-		item.Text = "exists and was not made by this policy: left alone; --adopt " + item.Name + " takes it over"
-	case provision.Unmanaged:
-		item.Text = "manage: false: left alone"
-	case provision.Absent:
-		item.Text = "manage: false, and it does not exist: not created"
-		item.Absent = true
-	case provision.Remote:
-		item.Text = "in another JetStream domain: left alone"
-	default:
-		item.Text = "not in the policy: left alone"
-	}
-	return item
 }
 
 // HasStores reports whether a policy, which may be nil, declares a stream or bucket in an account of these servers.
