@@ -40,7 +40,12 @@ func TestSecondMachine(t *testing.T) {
 		alice.await("bob: answer-" + word)
 	}
 	talk("early")
-	time.Sleep(3*ttl + ttl/4)
+	// A tool looks at its arguments only once it has the connection. So these calls, which send nothing, notice a renewal that fails a tool.
+	for end := time.Now().Add(3*ttl + ttl/4); time.Now().Before(end); {
+		if text, _ := bob.try("send", `{"to":"#team","text":""}`); !strings.Contains(text, "a message needs a text") {
+			t.Fatalf("during the renewals: %s", text)
+		}
+	}
 	talk("late")
 
 	// Another space takes the address, with a principal of the same name.

@@ -42,11 +42,11 @@ type mcpServer struct {
 	retry    chan struct{} // asks for the next attempt to connect at once
 	lastCall atomic.Int64  // when a tool last returned, in Unix seconds
 	roleless atomic.Bool   // the connection has been refused a task
-	away     atomic.Bool   // the connection has lost the broker, and is reconnecting
 
 	mu      sync.Mutex
 	conn    *cotal.Conn
-	failure error // why conn is nil
+	failure error     // why conn is nil
+	lost    time.Time // since when conn is reconnecting; zero if it is not
 	changed wake.Broadcast
 }
 
@@ -79,8 +79,8 @@ func (s *mcpServer) stayConnected(ctx context.Context) {
 	for pause := retry.NewBackoff(500*time.Millisecond, 30*time.Second); ctx.Err() == nil; {
 		s.setConn(nil, s.agent.stay(ctx, s.agent.app, func(err error) { s.setConn(nil, clientError(err)) }, func(conn *cotal.Conn, ready func()) error {
 			return s.use(ctx, conn, func() { ready(); pause.Reset() })
-		}, cotal.NoTasks(), cotal.NATS(nats.DisconnectErrHandler(func(nc *nats.Conn, _ error) { s.away.Store(nc.IsReconnecting()) }),
-			nats.ReconnectHandler(func(*nats.Conn) { s.away.Store(false) }))))
+		}, cotal.NoTasks(), cotal.NATS(nats.DisconnectErrHandler(func(nc *nats.Conn, _ error) { s.setReconnecting(nc.IsReconnecting()) }),
+			nats.ReconnectHandler(func(*nats.Conn) { s.setReconnecting(false) }))))
 		select {
 		case <-ctx.Done():
 		case <-s.retry:
@@ -104,7 +104,7 @@ func (s *mcpServer) use(ctx context.Context, conn *cotal.Conn, ready func()) err
 		return err
 	}
 	ready()
-	s.away.Store(false)
+	s.setReconnecting(false)
 	s.roleless.Store(false)
 	s.setConn(conn, nil)
 	ctx, stop := context.WithCancel(ctx)
@@ -182,6 +182,40 @@ func (s *mcpServer) setConn(conn *cotal.Conn, failure error) {
 	s.changed.Send()
 }
 
+func (s *mcpServer) setReconnecting(reconnecting bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lost = time.Time{}
+	if reconnecting {
+		s.lost = time.Now()
+	}
+	s.changed.Send()
+}
+
+// reconnectGrace is how long a reconnect may take before tools report it. With maxWaitSeconds, it stays below the time limit of hosts.
+const reconnectGrace = 8 * time.Second
+
+// awaitReconnect waits out a short loss of the broker. Every renewal of the credential causes one.
+func (s *mcpServer) awaitReconnect(ctx context.Context) error {
+	for {
+		s.mu.Lock()
+		reconnecting := s.conn != nil && !s.lost.IsZero()
+		deadline := s.lost.Add(reconnectGrace)
+		changed := s.changed.Next()
+		s.mu.Unlock()
+		if !reconnecting {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-time.After(time.Until(deadline)):
+			return errAway
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
 // connection returns the connection. If there is none, it waits for the outcome of one more attempt.
 func (s *mcpServer) connection(ctx context.Context) (*cotal.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.agent.Timeout.Duration())
@@ -190,9 +224,7 @@ func (s *mcpServer) connection(ctx context.Context) (*cotal.Conn, error) {
 		s.mu.Lock()
 		conn, failure, changed := s.conn, s.failure, s.changed.Next()
 		s.mu.Unlock()
-		if conn != nil && s.away.Load() {
-			return nil, errAway
-		} else if conn != nil || ctx.Err() != nil || tried && failure != errConnecting {
+		if conn != nil || ctx.Err() != nil || tried && failure != errConnecting {
 			return conn, failure
 		}
 		wake.Up(s.retry)

@@ -87,8 +87,11 @@ func addTool[Args any](s *mcpServer, server *mcp.Server, tool *mcp.Tool, run fun
 		c := &toolCall{arguments: request.Params.Arguments}
 		c.App = &app.App{Ctx: ctx, Stdout: &c.out, Stderr: &c.note, Given: map[string]bool{"timeout": true}}
 		var text string
-		var err error
-		if c.conn, err = s.connection(ctx); err == nil {
+		err := s.awaitReconnect(ctx)
+		if err == nil {
+			c.conn, err = s.connection(ctx)
+		}
+		if err == nil {
 			text, err = run(c, args)
 		}
 		if err != nil && text == "" {
@@ -165,8 +168,11 @@ func (s *mcpServer) read(c *toolCall, args inboxArgs) (string, error) {
 	ctx, cancel := context.WithTimeout(c.Ctx, max(time.Duration(args.WaitSeconds)*time.Second, 250*time.Millisecond))
 	defer cancel()
 	for conn := c.conn; !s.inbox.await(ctx, conn.Done(), func() { wake.Up(s.waits) }); {
-		var err error
-		if conn, err = s.connection(ctx); err != nil { // an empty answer would say that nobody has written
+		err := s.awaitReconnect(c.Ctx)
+		if err == nil {
+			conn, err = s.connection(ctx)
+		}
+		if err != nil { // an empty answer would say that nobody has written
 			return "", err
 		} else if ctx.Err() != nil {
 			break
