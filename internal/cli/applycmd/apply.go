@@ -121,7 +121,7 @@ func (c *ApplyCmd) offerDeletion(a *app.App, plan *apply.Plan) {
 	command := "cotalctl apply " + show.Arg(c.File)
 	if c.Previous && c.Plan {
 		command = "cotalctl apply " + plan.Policy + " --previous"
-	} else if c.Previous || c.Stored || c.File == source.StdinPath {
+	} else if !c.Plan || c.Stored || c.File == source.StdinPath { // the file may get other edits before the command is run
 		command = "cotalctl apply " + plan.Policy + " --stored"
 	}
 	command += a.Repeat("conf", "nsc", "nsc-store", "nsc-keys", "creds", "out", "manifests", "skip-doctor") + a.Reach()
@@ -138,7 +138,7 @@ func (c *ApplyCmd) offerDeletion(a *app.App, plan *apply.Plan) {
 	if c.Yes {
 		command += " --yes"
 	}
-	if c.Yes && slices.ContainsFunc(names, func(name string) bool { return slices.Contains(plan.LeftInUse, name) }) {
+	if c.Yes && !c.Plan && slices.ContainsFunc(names, func(name string) bool { return slices.Contains(plan.LeftInUse, name) }) {
 		command += " --force"
 	}
 	apply.Write(a.Screen(), "What was removed stays, so that you can go back. To delete it for good:", "  "+command)

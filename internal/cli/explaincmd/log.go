@@ -23,7 +23,7 @@ import (
 )
 
 type LogCmd struct {
-	Name  string `arg:"" optional:"" help:"A profile, a user such as web.alice, or a public key. Default: every change." placeholder:"USER|PROFILE"`
+	Name  string `arg:"" optional:"" help:"A profile, a user such as web.alice, a public key or a store. Default: every change." placeholder:"USER|PROFILE"`
 	Last  uint   `short:"n" help:"Show only this many changes." placeholder:"N"`
 	Space string `help:"Space or policy. Default: the only one." placeholder:"NAME"`
 	flags.DirFlag

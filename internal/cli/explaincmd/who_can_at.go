@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
@@ -62,7 +63,12 @@ func (c *WhoCanCmd) openPast(a *app.App) (*input.Input, []string, error) {
 			return nil, nil, err
 		}
 	}
-	past, err := log.At(at, older)
+	home, _ := a.Work.Home() // the log was read there
+	stored, err := target.State{Home: home, Policy: name}.AppliedText()
+	if err != nil {
+		return nil, nil, err
+	}
+	past, err := log.At(at, older, stored)
 	switch {
 	case err != nil:
 		return nil, nil, err

@@ -24,9 +24,27 @@ func (c Consumer) Reach() []subject.Pattern {
 	if len(c.Filters) == 0 {
 		return []subject.Pattern{">"}
 	}
-	return slice.Map(c.Filters, func(filter string) subject.Pattern {
-		return subject.Pattern(placeholder().ReplaceAllString(filter, "*"))
-	})
+	return slice.Map(c.Filters, forAnyUser)
+}
+
+func forAnyUser(text string) subject.Pattern {
+	return subject.Pattern(placeholder().ReplaceAllString(text, "*"))
+}
+
+// Topics returns what the users of each MQTT profile of an account may subscribe to.
+func Topics(c *contract.Contract, account string) map[string][]subject.Pattern {
+	topics := map[string][]subject.Pattern{}
+	for _, p := range Profiles(c) {
+		if !p.Bearer() || p.Home != account {
+			continue
+		}
+		for row := range c.RowsOf(p.Name) {
+			if row.Short == "subscribe" && !row.Deny {
+				topics[p.Name] = append(topics[p.Name], forAnyUser(row.Op.Subject.Source))
+			}
+		}
+	}
+	return topics
 }
 
 var placeholder = lazy.Regexp(`\{[^}]*\}`)

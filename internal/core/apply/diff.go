@@ -60,9 +60,37 @@ func Readers(diff []Item, next *contract.Contract) (notes []Item) {
 			return item.Key == "sources" || subject.AnyOverlap(c.Reach(), []subject.Pattern{subject.Pattern(value)})
 		}
 		if names := slice.Map(slice.Filter(lines()[item.Name], gets), func(c Consumer) string { return c.Profile }); len(names) > 0 {
-			text := "messages of " + value + " can now reach " + textfmt.Some(sorted.Set(names), mostName)
-			notes = append(notes, Item{Mark: Look, Kind: KindStream, Name: item.Name, Text: text, Effect: Note})
+			names = sorted.Set(names)
+			text := "messages of " + value + " can now reach " + textfmt.Some(names, mostName)
+			notes = append(notes, Item{Mark: Look, Kind: KindStream, Name: item.Name, Text: text, Effect: Note, Reaches: strings.Join(names, ",")})
 		}
+	}
+	return notes
+}
+
+// Newcomers returns a note for each existing profile that gets new users, with the lines that they get. old may be nil.
+func Newcomers(old, next *contract.Contract) (notes []Item) {
+	if old == nil {
+		return nil
+	}
+	known := contract.Renamed(old, next).Profiles
+	joined := map[string]bool{}
+	for _, item := range UserDiff(old, next) {
+		if _, profile := item.Owner(); item.Mark == Add && known[profile] != nil {
+			joined[profile] = true
+		}
+	}
+	lines := map[string][]string{}
+	for _, s := range next.Statements {
+		grants := s.Section == "profiles" && s.Key != "" && s.Key != contract.KeyWas
+		if grants && joined[s.Name] {
+			line := s.Key + " " + s.Value
+			lines[s.Name] = append(lines[s.Name], line+glosses[line])
+		}
+	}
+	for _, profile := range sorted.Keys(lines) {
+		text := "a new user gets: " + strings.Join(sorted.Set(lines[profile]), "; ")
+		notes = append(notes, Item{Mark: Look, Kind: KindProfile, Name: profile, Text: text, Effect: Note})
 	}
 	return notes
 }

@@ -34,6 +34,7 @@ func Notes(old, next *contract.Contract) []Item {
 	for i := range out {
 		out[i].Effect = Note // the target knows what the new settings take
 	}
+	out = append(out, Newcomers(old, next)...)
 	renames := contract.RenamesOf(old, next)
 	renamed := sorted.Values(renames)
 	for _, from := range sorted.Keys(renames) {

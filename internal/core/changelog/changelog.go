@@ -5,6 +5,7 @@ package changelog
 import (
 	"bufio"
 	"bytes"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -52,6 +53,7 @@ type Entry struct {
 
 	First    bool     `json:"first,omitempty"`    // it has made the space, so no credential is older
 	Policy   string   `json:"policy,omitempty"`   // the whole text
+	Replaces string   `json:"replaces,omitempty"` // the Digest of the policy that was on record before
 	Contract string   `json:"contract,omitempty"` // the version, for a space without a policy
 	Reached  []string `json:"reached,omitempty"`  // the servers that have the change
 	Error    string   `json:"error,omitempty"`
@@ -107,6 +109,14 @@ func Warn(notes io.Writer, err error) {
 func Text(file []byte) string {
 	text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), file) // it has been parsed
 	return string(text)
+}
+
+// Digest identifies the Text of a policy. It is "" if there is none.
+func Digest(policy string) string {
+	if policy == "" {
+		return ""
+	}
+	return fmt.Sprintf("%x", sha256.Sum256([]byte(policy)))
 }
 
 // LoginOf returns a credential as the log has it.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
@@ -35,8 +36,9 @@ type replay struct {
 	open    string                   // why the last apply may not be in force
 }
 
-// At replays the log up to a time. older are credentials that are on record elsewhere; those from before the log count too.
-func (l *Log) At(at time.Time, older []apply.Login) (*Past, error) {
+// At replays the log up to a time. older are credentials that are on record elsewhere; those from before the log count too. stored
+// is the file of the policy that is on record now, or nil.
+func (l *Log) At(at time.Time, older []apply.Login, stored []byte) (*Past, error) {
 	first := slices.IndexFunc(l.Entries, func(e *Entry) bool { return e.Policy != "" || e.Contract != "" })
 	if first < 0 {
 		return nil, exit.Failed(errors.New("the record does not reach back: no change is logged yet"), "leave out --at for the present")
@@ -59,6 +61,8 @@ func (l *Log) At(at time.Time, older []apply.Login) (*Past, error) {
 	}
 	if r.open != "" {
 		r.Doubts = append(r.Doubts, r.open)
+	} else if r.missesChange(l.Entries[taken:], stored) {
+		r.Doubts = append(r.Doubts, "the policy has changed at some time after "+r.Since.Time+", and the log lacks that change")
 	}
 	if slices.ContainsFunc(l.Entries[taken:], func(e *Entry) bool { return !e.At().After(at) }) {
 		r.Doubts = append(r.Doubts, "earlier times follow the entry of "+l.Entries[taken].Time+", so a clock was wrong")
@@ -71,6 +75,16 @@ func (l *Log) At(at time.Time, older []apply.Login) (*Past, error) {
 	}
 	r.Minted = slices.DeleteFunc(slices.Concat(sorted.Values(r.minted)...), func(m apply.Login) bool { return m.Expires < at.Unix() })
 	return &r.Past, r.readPolicy(at)
+}
+
+// missesChange reports whether the next apply, or else the present, has found another policy on record than the last one that is logged.
+// Lines were cut from the log then, or a release without a log has run.
+func (r *replay) missesChange(later []*Entry, stored []byte) bool {
+	found := Digest(Text(stored))
+	if next := slice.Find(later, func(e *Entry) bool { return e.Policy != "" }); next != nil {
+		found = next.Replaces
+	}
+	return found != "" && r.Since.Policy != "" && found != Digest(r.Since.Policy)
 }
 
 func (r *replay) take(e *Entry, later []*Entry) {

@@ -33,14 +33,23 @@ func (l *Log) Runs() (runs []Entry) {
 	return runs
 }
 
-// About keeps what concerns a profile, a user or a public key, under any name that it has had. A user is concerned by its profile's lines.
+// About keeps what concerns a store, profile, user or public key, under any name that it has had. A user is concerned by its profile's
+// lines, and by the subjects that reach it through a store.
 func About(runs []Entry, name string) (kept []Entry) {
 	names := namesOf(runs, name)
 	isNamed := func(other string) bool { return slices.Contains(names, other) }
 	profiles := slice.Map(names, profileOf)
+	isProfile := func(other string) bool { return other != "" && slices.Contains(profiles, other) }
+	ofStore := func(i apply.Item) bool {
+		_, store := i.Owner()
+		return i.AboutStore() && (store == name || i.Name == name)
+	}
 	concerns := func(i apply.Item) bool {
+		if i.AboutStore() {
+			return ofStore(i) || slices.ContainsFunc(strings.Split(i.Reaches, ","), isProfile)
+		}
 		return i.Kind == apply.KindUser && (isNamed(i.Name) || isNamed(profileOf(i.Name))) ||
-			i.Kind == apply.KindProfile && slices.Contains(profiles, i.Name)
+			i.Kind == apply.KindProfile && isProfile(i.Name)
 	}
 	holds := func(l apply.Login) bool {
 		_, values, _ := strings.Cut(l.Name, " ")
@@ -52,7 +61,7 @@ func About(runs []Entry, name string) (kept []Entry) {
 		run.Issued = slice.Filter(run.Issued, holds)
 		run.Ended = slice.Filter(run.Ended, holds)
 		run.Disconnect = slice.Filter(run.Disconnect, func(user string) bool { return isNamed(user) || isNamed(profileOf(user)) })
-		own := len(run.Issued)+len(run.Ended) > 0 || run.User == name
+		own := len(run.Issued)+len(run.Ended) > 0 || run.User == name || slices.ContainsFunc(run.Items, ofStore)
 		if own || len(run.Items) > 0 {
 			kept = append(kept, run)
 		}

@@ -67,6 +67,9 @@ type Durable struct {
 	Declared  resources.Config // of an existing consumer, only the filters in it apply
 	Actual    *ConsumerInfo    // nil if it does not exist
 	Narrows   bool
+	Widens    bool
+	Rewinds   bool // the update sends it back to the oldest message; the caller may set this if CanRewind
+	CanRewind bool
 	rank      int // see orderDurables
 }
 
@@ -101,6 +104,10 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 		if c.Field != "metadata" && lost+gained != "" {
 			a.Diff = append(a.Diff, c.String())
 		}
+	}
+	d.Widens = gained != ""
+	if retention == "workqueue" {
+		planRewind(a, stream)
 	}
 	if a.Action = Update; marked && len(a.Diff) == 0 {
 		a.Action = None
@@ -164,6 +171,9 @@ func (p *planner) refilter(ctx context.Context, stream, name string, d *Durable,
 			words = append(words, filter)
 		}
 		next.Metadata()[narrowedMark] = strings.TrimSpace(fmt.Sprintln(words...))
+	}
+	if d.Rewinds {
+		return p.rewind(ctx, c, stream, name, next)
 	}
 	return writeConsumer(ctx, c, "update", stream, name, next)
 }

@@ -57,7 +57,7 @@ func (s *config) hasJetStream(account string) bool {
 	return js.Enabled() || js.Unknown()
 }
 
-// planNeeds lets apply's own login do what the plan has for leftovers.
+// planNeeds lets apply's own login send the requests that single steps of the plan need.
 func (r *rollout) planNeeds() error {
 	if r.needs = r.stores.Needs(); len(r.needs) == 0 {
 		return nil

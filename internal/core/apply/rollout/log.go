@@ -44,7 +44,9 @@ func (l *logger) origin() changelog.Origin {
 func (l *logger) done() []apply.Item {
 	return slice.Filter(l.plan.Items, func(i apply.Item) bool {
 		skipped := len(l.plan.Undone) > 0 && i.AboutStore() && !i.OfGrants
-		return !skipped && (i.Work() || i.Key != "" || i.OfGrants)
+		measured := i.Kind == apply.KindConsumer && i.Messages != nil && i.Text != target.Left
+		consequence := i.OfGrants || i.Reaches != "" || measured
+		return !skipped && (i.Work() || i.Key != "" || consequence)
 	})
 }
 
@@ -76,6 +78,7 @@ func (l *logger) begin() error {
 	old, _ := l.state.AppliedText() // the plan has read it
 	l.begun = &changelog.Entry{Origin: l.origin(), Event: changelog.Apply, Items: l.done(), Disconnect: plan.Disconnect, First: old == nil,
 		Policy: changelog.Text(l.req.Text), Renamed: plan.Logins.Renamed, Ended: plan.Logins.Ended, Barred: plan.Logins.Barred}
+	l.begun.Replaces = changelog.Digest(changelog.Text(old))
 	_, err := l.closeKilled(old)
 	if err == nil {
 		err = l.leaveOpen(openRun{jwtplan.Digest(l.req.Text)})

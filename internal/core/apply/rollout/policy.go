@@ -85,7 +85,7 @@ func (p *Policy) attempt(req target.Request, confirmed *apply.Plan) (*apply.Plan
 			p.Detail()
 		}
 	}
-	if err := p.refusal(plan, confirmed, req.Force); err != nil || plan.Pending() && req.PlanOnly {
+	if err := p.refusal(plan, confirmed, req); err != nil || plan.Pending() && req.PlanOnly {
 		p.Revokes = plan.Revokes()
 		if err == nil && p.Plan {
 			err = drifted(plan)
@@ -160,9 +160,10 @@ func checkStillKept(req target.Request) error {
 }
 
 // refusal returns the reason why the plan must not be applied (exit code 3), or nil.
-func (p *Policy) refusal(plan, confirmed *apply.Plan, forced bool) error {
+func (p *Policy) refusal(plan, confirmed *apply.Plan, req target.Request) error {
 	const force = "add --force if you intend that"
 	refused, repairs, deletes, widens := plan.With(apply.Refused), plan.With(apply.Repair), plan.With(apply.Deletes), plan.With(apply.Widens)
+	unasked := harmsBeside(plan, req)
 	switch {
 	case confirmed != nil && !plan.Same(confirmed):
 		return planChanged()
@@ -171,7 +172,11 @@ func (p *Policy) refusal(plan, confirmed *apply.Plan, forced bool) error {
 		return exit.Refused(fmt.Errorf("%s cannot be applied; nothing was changed", apply.Names(refused)), "the lines with ! say why")
 	case p.Plan && len(repairs) > 0:
 		return exit.Refused(fmt.Errorf("changed since the last apply: %s", apply.Names(repairs)), "run it without --plan to repair that")
-	case p.Plan || !p.Yes || forced:
+	case p.Plan || !p.Yes:
+	case len(unasked) > 0:
+		return exit.Refused(fmt.Errorf("this run would also harm %s, which --delete does not name; nothing was changed", apply.Names(unasked)),
+			"settle that first, with an apply without --delete")
+	case req.Force:
 	case slices.ContainsFunc(plan.Items, func(i apply.Item) bool { return i.Effect == apply.Revokes && i.Kind == apply.KindUser }):
 		return exit.Refused(errors.New("an adopted login would be deleted with its password; nothing was changed"),
 			"move its line outside the marks to keep it, or add --force")
@@ -183,6 +188,18 @@ func (p *Policy) refusal(plan, confirmed *apply.Plan, forced bool) error {
 		return exit.Refused(fmt.Errorf("the change of %s loses or repeats messages, or cannot be undone; nothing was changed", apply.Names(deletes)), force)
 	}
 	return nil
+}
+
+// harmsBeside names what a run would harm although it is only meant to finish a removal. apply prints that command with --force, and it
+// may be pasted much later.
+func harmsBeside(plan *apply.Plan, req target.Request) []string {
+	finishes := req.Kept != "" && !req.Returning && len(req.Delete) > 0
+	if !finishes {
+		return nil
+	}
+	return slices.DeleteFunc(plan.With(apply.Deletes, apply.Widens, apply.Revokes), func(name string) bool {
+		return slices.Contains(req.Delete, name)
+	})
 }
 
 // DropsUsers reports whether the new policy lacks a user that the last applied one lists. It needs no plan.

@@ -11,7 +11,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
-	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
@@ -22,10 +21,12 @@ import (
 type backlog struct {
 	*Stores
 	store         *provision.Store
+	account       string
 	stream, label string
 	existing      []*consumer
 	before, after []apply.Consumer            // the lines that name a consumer of the stream
 	added         []apply.Consumer            // those of after whose consumer before lacks
+	rewound       []subject.Pattern           // the filters of the consumers that go back to the oldest message
 	reverted      func() time.Time            // see [Stores.revertedAt]
 	subjects      func() *subject.Table[held] // nil if they are not known
 
@@ -59,8 +60,8 @@ func (s *Stores) linesOf(policy *contract.Contract, shape *resources.Space) map[
 
 // measureBacklogs returns the items about messages that lose their reader or are delivered again.
 func (s *Stores) measureBacklogs(ctx context.Context) (items []apply.Item) {
-	narrowed := slice.Filter(s.steps.Actions, func(a provision.Action) bool { return a.Durable != nil && a.Durable.Narrows })
-	if len(narrowed) == 0 && !s.edited() {
+	refiltered := s.refiltered()
+	if len(refiltered) == 0 && !s.edited() {
 		return nil
 	}
 	before := s.linesOf(s.applied, s.old)
@@ -76,22 +77,41 @@ func (s *Stores) measureBacklogs(ctx context.Context) (items []apply.Item) {
 		at := [2]string{a.Account, a.Name}
 		b := backlog{Stores: s, store: a.Store, label: s.shape.Label(a.Account, a.Name), existing: existing[a.Store], before: before[at], after: after[at]}
 		b.reverted = reverted
+		b.account = a.Account
 		b.stream = a.Name
 		b.madeBy = map[string]*consumer{}
 		b.added = without(b.after, b.before)
 		b.subjects = sync.OnceValue(func() *subject.Table[held] { return tableOf(s.session.Subjects(ctx, a.Account, a.Name)) })
 		b.usedBefore = used(b.before, usersBefore)
 		b.usedAfter = used(b.after, usersAfter)
-		for _, n := range narrowed {
-			if n.Account == a.Account && strings.HasPrefix(n.Name, a.Name+"/") && !s.Plan.Applied {
-				items = append(items, b.narrowed(n.Durable.Actual, n.Durable.Declared.Filters(), apply.Deletes)...)
+		for _, d := range refiltered[at] {
+			items = append(items, b.widened(d)...)
+		}
+		for _, d := range refiltered[at] {
+			if d.Narrows {
+				items = append(items, b.narrowed(d.Actual, d.Declared.Filters(), apply.Deletes)...)
 			}
 		}
 		if s.edited() {
-			items = slices.Concat(items, b.ofExisting(), b.ofMissing())
+			items = slices.Concat(items, b.ofExisting(), b.ofMissing(), b.ofSessions(ctx))
 		}
 	}
 	return items
+}
+
+// refiltered returns the consumers whose filters the run has yet to change, by the account and the name of their stream.
+func (s *Stores) refiltered() map[[2]string][]*provision.Durable {
+	found := map[[2]string][]*provision.Durable{}
+	for _, a := range s.steps.Actions {
+		d := a.Durable
+		changes := d != nil && (d.Narrows || d.Widens || d.Rewinds)
+		if changes && !s.Plan.Applied {
+			stream, _, _ := strings.Cut(a.Name, "/")
+			at := [2]string{a.Account, stream}
+			found[at] = append(found[at], d)
+		}
+	}
+	return found
 }
 
 func tableOf(counts map[subject.Pattern]uint64) *subject.Table[held] {
@@ -130,32 +150,6 @@ func reachOf(lines []apply.Consumer) []subject.Pattern {
 }
 
 func (b backlog) retention() any { return b.store.Next()["retention"] }
-
-// asBefore reports whether the run takes back the last change, and the stream has got no message since that.
-func (b backlog) asBefore() bool { return b.store.Newest.Before(b.reverted()) }
-
-// untouched is asBefore for a consumer that has delivered nothing since, either.
-func (b backlog) untouched(c *provision.ConsumerInfo) bool {
-	return b.asBefore() && c.Delivered.At.Before(b.reverted())
-}
-
-// revertedAt returns when the change was made that this run takes back. It is zero if it takes none back, or the log does not tell.
-func (s *Stores) revertedAt() (at time.Time) {
-	if !s.state.Reverts(s.req.Policy) {
-		return at
-	}
-	log, _ := changelog.Read(s.state.Path(""))
-	for _, e := range slices.Backward(log.Entries) {
-		switch e.Policy {
-		case "":
-		case changelog.Text(s.history.applied):
-			at = e.At()
-		default:
-			return at
-		}
-	}
-	return time.Time{}
-}
 
 // made returns the consumer of a line, or nil if nobody has created it yet.
 func (b backlog) made(line apply.Consumer) *consumer {
@@ -212,6 +206,7 @@ func ofGrants(items ...apply.Item) []apply.Item {
 
 const (
 	waitingMessage = "waiting message"
+	storedMessage  = "stored message"
 	loseReader     = "%s lose their reader"
 )
 
@@ -222,12 +217,12 @@ func (b backlog) narrowed(c *provision.ConsumerInfo, filters []subject.Pattern, 
 		return nil
 	}
 	interest := b.retention() == "interest"
-	if b.untouched(c) {
+	if b.restores(c) {
 		effect = apply.Note
 	}
 	if slices.Contains(b.history.Left, b.stream+"/"+c.Name) {
 		if !interest {
-			return b.item(c.Name, apply.Note, lost, "stored message", "the new filter passes over %s from the time without a reader")
+			return b.item(c.Name, apply.Note, lost, storedMessage, "the new filter passes over %s from the time without a reader")
 		}
 		lost.Bound = true // another consumer may want some
 		return b.item(c.Name, effect, lost, "message", "the new filter deletes %s from the time without a reader")
@@ -239,7 +234,9 @@ func (b backlog) narrowed(c *provision.ConsumerInfo, filters []subject.Pattern, 
 		}
 		return b.blind == nil && inTime && !subject.AnyOverlap(line.Reach(), filters)
 	})
-	switch rest := b.unread(c, append(reachOf(heirs), filters...)); {
+	switch rest := b.unread(c, slices.Concat(reachOf(heirs), b.rewound, filters)); {
+	case rest.N == 0 && len(heirs) == 0:
+		return b.item(c.Name, apply.Note, lost, waitingMessage, "leaves %s to another consumer")
 	case rest.N == 0:
 		return b.item(c.Name, apply.Note, lost, waitingMessage, "leaves %s to a new consumer")
 	case interest:
@@ -262,6 +259,9 @@ func (b backlog) ofExisting() (items []apply.Item) {
 			items = append(items, b.item(c.name, apply.Note, b.unread(&c.info, nil), waitingMessage, loseReader+" until it has a user again")...)
 		case !is[0].Standing: // its client changes the filter, if at all
 			items = append(items, b.narrowed(&c.info, reachOf(is), apply.Note)...)
+			if !b.Plan.Applied {
+				items = append(items, b.passedOver(&c.info, reachOf(is), append(reachOf(was), c.Config.Filters()...))...)
+			}
 		}
 	}
 	return items
@@ -273,7 +273,7 @@ func (b backlog) abandoned(c *consumer, lines []apply.Consumer) []apply.Item {
 	if !c.ours && !b.usedBefore[c.name] { // the line may only have protected another program's durable
 		effect = apply.Note
 	}
-	if b.untouched(&c.info) {
+	if b.restores(&c.info) {
 		effect = apply.Note
 	}
 	heirs := slice.Filter(b.added, func(heir apply.Consumer) bool {
@@ -283,7 +283,7 @@ func (b backlog) abandoned(c *consumer, lines []apply.Consumer) []apply.Item {
 		}
 		return subject.AnyOverlap(heir.Reach(), c.Config.Filters()) && (b.retention() == "workqueue" || slices.ContainsFunc(lines, replaces))
 	})
-	items := b.item(c.name, effect, b.unread(&c.info, reachOf(heirs)), waitingMessage, loseReader)
+	items := b.item(c.name, effect, b.unread(&c.info, append(reachOf(heirs), b.rewound...)), waitingMessage, loseReader)
 	if len(heirs) == 0 || b.retention() == "workqueue" || c.info.Delivered.Count == 0 {
 		return items
 	}
@@ -335,7 +335,7 @@ func (b backlog) ofMissing() (items []apply.Item) {
 		if b.made(line) != nil || line.Standing && b.store.Ownership == provision.Unmarked {
 			continue
 		}
-		items = append(items, b.item(line.Name, apply.Note, b.stored(line.Reach(), nil), "stored message", "is new, and begins with %s")...)
+		items = append(items, b.item(line.Name, apply.Note, b.stored(line.Reach(), nil), storedMessage, "is new, and begins with %s")...)
 		if b.retention() == "interest" && !line.Standing {
 			items = append(items, apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: b.label + "/" + line.Name, Effect: apply.Note,
 				Text: "the stream keeps no message for it until its client creates it; with create: false, apply does that now"})

@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -71,12 +72,22 @@ func (s *Stores) planLeftovers() {
 	s.steps.Actions = steps
 	s.consumers = slices.DeleteFunc(s.consumers, func(c *consumer) bool { return c.deleted })
 	for _, name := range s.req.Delete {
-		if left, exists := found[name]; !exists {
-			s.Plan.Warn(apply.Note, apply.KindPolicy, s.Plan.Policy, "--delete "+name+": it has no store or consumer of that name")
-		} else if !left {
+		switch left, exists := found[name]; {
+		case !exists && s.logged(name): // the command is repeated, perhaps after a kill
+			s.Plan.Warn(apply.Note, apply.KindPolicy, s.Plan.Policy, "--delete "+name+": it is gone already")
+		case !exists:
+			s.Plan.Warn(apply.Refused, apply.KindPolicy, s.Plan.Policy, "refused: --delete "+name+": it has no store or consumer of that name")
+		case !left:
 			s.Plan.Warn(apply.Refused, apply.KindStream, name, "refused: --delete is for a store that the policy has made and no longer declares")
 		}
 	}
+}
+
+// logged reports whether the log knows a store or consumer.
+func (s *Stores) logged(name string) bool {
+	log, _ := changelog.Read(s.state.Path("")) // it has what could be read
+	names := func(i apply.Item) bool { return i.AboutStore() && i.Name == name }
+	return slices.ContainsFunc(log.Entries, func(e *changelog.Entry) bool { return slices.ContainsFunc(e.Items, names) })
 }
 
 // planLeftStore reports whether the store is to be deleted.
@@ -103,12 +114,15 @@ func (s *Stores) planLeftConsumer(c *consumer, blocks bool) bool {
 	asked := slices.Contains(s.req.Delete, c.id()) || c.left && s.req.DeleteConsumers && slices.Contains(s.req.Adopt, c.id())
 	switch {
 	case blocks:
-		s.delete(item, "deleted, so that its successor can be created; the work queue keeps its "+waiting.Of(waitingMessage), false)
+		s.delete(item, "deleted, because another consumer needs its subjects; the work queue keeps its "+waiting.Of(waitingMessage), false)
 		return true
 	case asked && (c.left || s.shape.ClientMade(c.Existing)):
 		text := "deleted with its position; it has " + waiting.Of(waitingMessage)
 		if c.loses() > 0 {
 			text += ", and the stream drops what no other consumer wants"
+		}
+		if c.named && used && c.Stream["retention"] == "limits" {
+			text += "; its line stays, so a client that creates it anew gets processed messages again"
 		}
 		s.delete(item, text, used)
 		return true

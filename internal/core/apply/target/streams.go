@@ -79,6 +79,11 @@ type Stores struct {
 func NewStores(req Request, state State, plan *apply.Plan, old *contract.Contract) (s *Stores, err error) {
 	diff := apply.Diff(old, req.Policy)
 	plan.Add(apply.Readers(diff, req.Policy)...)
+	for _, item := range diff {
+		if req.Offline && item.Mark == apply.Remove && item.Key == "consume" {
+			plan.Warn(apply.Note, item.Kind, item.Name, "messages may wait for its consumers: with --offline, nobody counts them")
+		}
+	}
 	s = &Stores{Plan: plan, req: req, state: state, diff: slice.Group(diff, func(i apply.Item) string { return i.Name })}
 	s.applied = contract.Renamed(old, req.Policy)
 	var errs [3]error
@@ -97,10 +102,11 @@ func (s *Stores) edited() bool {
 }
 
 // Concern reports whether an account may contain the policy's streams or buckets, or consumers made under an earlier version of it.
+// Those of MQTT sessions count too.
 func (s *Stores) Concern(account string) bool {
 	had := func(v *version) bool { return v.shape != nil && v.shape.HasStreams(account, s.isFirst(account)) }
 	return HasStores(s.req.Policy, account) || slices.Contains(s.history.Accounts, account) ||
-		slices.ContainsFunc(s.history.Versions, had) || s.readAnywhere(account)
+		slices.ContainsFunc(s.history.Versions, had) || s.readAnywhere(account) || len(s.narrowedTopics(account)) > 0
 }
 
 // readAnywhere reports whether the policy's users may have made consumers on any stream of an account.

@@ -25,6 +25,9 @@ func (s *Stores) describe() {
 		for _, risk := range a.Risks {
 			s.Plan.Add(risky(item, risk))
 		}
+		if a.Store != nil && a.Action == provision.None && s.edited() && s.old.Declares(a.Name) != nil {
+			s.addEdits(item) // the server has these settings already
+		}
 		switch {
 		case a.Action == provision.Refuse:
 			s.Plan.Warn(apply.Refused, item.Kind, item.Name, "refused: "+a.Reason)

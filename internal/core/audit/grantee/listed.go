@@ -53,7 +53,7 @@ func (c *Contract) ownLogin(u *inventory.User) *Grantee {
 		for g := range u.May.Allows(subject.Dirs[:]...) {
 			text := string(g.Pattern)
 			known := slices.Contains(inventory.OwnLookups, text) || text == inventory.OwnConnections || text == inventory.OwnDeletes ||
-				g.Pattern.IsLiteral() && strings.HasPrefix(text, inventory.ProofPrefix) || c.aboutLeftover(g.Pattern)
+				g.Pattern.IsLiteral() && strings.HasPrefix(text, inventory.ProofPrefix) || c.ofOneStep(g.Pattern)
 			if !known && !slices.Contains(h.List(g.Dir).Allow, g.Entry) {
 				return false
 			}
@@ -62,15 +62,17 @@ func (c *Contract) ownLogin(u *inventory.User) *Grantee {
 	})
 }
 
-// aboutLeftover reports whether p is a request with which apply finishes a removal: of one consumer, or of one stream that is not declared.
-func (c *Contract) aboutLeftover(p subject.Pattern) bool {
+// ofOneStep reports whether p is a request that apply gets for one step: to delete or rewind one consumer, or to finish the removal of a
+// stream that is not declared.
+func (c *Contract) ofOneStep(p subject.Pattern) bool {
 	stream := p.Tokens()[p.NumTokens()-1]
 	ofStream := p == jsmodel.UpdateStream.On(stream) || p == jsmodel.DeleteStream.On(stream)
 	if ofStream {
 		declared := cmp.Or(c.Space(c.Name).Stores, &deputy.Stores{}).All
 		ofStream = !slices.ContainsFunc(declared, func(s *deputy.Store) bool { return s.Stream == stream })
 	}
-	return p.IsLiteral() && (ofStream || subject.Covers(jsmodel.DeleteConsumer.On(), p))
+	ofConsumer := subject.Covers(jsmodel.DeleteConsumer.On(), p) || subject.Covers(jsmodel.ResetConsumer.On(), p)
+	return p.IsLiteral() && (ofStream || ofConsumer)
 }
 
 // compiled compiles a profile in each of its accounts. It returns nothing if the values do not fit, which apply reports.
