@@ -232,10 +232,10 @@ var ErrConsumerAway = errors.New("a server that holds them may be down")
 func (s *Session) DeleteConsumer(account, stream, name string) Action {
 	a := Action{Kind: KindConsumer, Name: stream + "/" + name, Account: account, Action: Delete, Diff: []string{}}
 	if s.space.Contract.Policy && !slices.Contains(s.space.Requests, deleteAny) {
-		a.Needs = "CONSUMER.DELETE." + stream + "." + name
+		a.Needs = []string{"CONSUMER.DELETE." + stream + "." + name}
 	}
 	a.apply = func(ctx context.Context) error {
-		if a.Needs != "" {
+		if a.Needs != nil {
 			return s.once(ctx, account, a.Needs, func(c *Conn) error { return c.deleteConsumer(ctx, stream, name) })
 		}
 		c, err := s.consumerConn(ctx, account, contract.RoleTeardown)

@@ -25,8 +25,10 @@ type ConsumerInfo struct {
 	Pending   uint64           `json:"num_pending"`
 	Unacked   uint64           `json:"num_ack_pending"`
 	Pulls     int              `json:"num_waiting"`
+	Paused    bool             `json:"paused"`
 	Delivered position         `json:"delivered"`
 	AckFloor  position         `json:"ack_floor"`
+	Now       time.Time        `json:"ts"` // by the server's clock
 }
 
 type position struct {
@@ -68,9 +70,8 @@ type Durable struct {
 	Actual    *ConsumerInfo    // nil if it does not exist
 	Narrows   bool
 	Widens    bool
-	Rewinds   bool // the update sends it back to the oldest message; the caller may set this if CanRewind
-	CanRewind bool
-	rank      int // see orderDurables
+	Rewinds   bool // the update fetches the stored messages of the new subjects
+	rank      int  // see orderDurables
 }
 
 // policyDurable plans a consumer of a policy. A policy states only filters, so an update keeps all other settings. actual may be nil.
@@ -106,8 +107,9 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 		}
 	}
 	d.Widens = gained != ""
-	if retention == "workqueue" {
-		planRewind(a, stream)
+	d.Rewinds = d.Widens && retention == "workqueue" && actual.canRewind()
+	if d.Rewinds {
+		a.Needs = []string{pauseRequest(stream, actual.Name), resetRequest(stream, actual.Name)}
 	}
 	if a.Action = Update; marked && len(a.Diff) == 0 {
 		a.Action = None
@@ -118,7 +120,8 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 	if gained != "" && d.Ownership == Adopted {
 		a.Risks = append(a.Risks, Risk{Text: "its present readers would also get " + string(gained), Widens: true})
 	}
-	a.apply = func(ctx context.Context) error { return p.refilter(ctx, stream, actual.Name, d, actual.Config) }
+	needs := a.Needs
+	a.apply = func(ctx context.Context) error { return p.refilter(ctx, stream, d, needs) }
 }
 
 // orderDurables lets an interest stream get its new consumers and wider filters first, so that no subject is without a consumer in
@@ -151,8 +154,11 @@ func refiltered(actual, declared resources.Config) resources.Config {
 	return next
 }
 
+var errConsumerChanged = errors.New("another program deleted or changed it after the plan was made")
+
 // refilter updates a consumer, unless it is no longer as the plan saw it.
-func (p *planner) refilter(ctx context.Context, stream, name string, d *Durable, planned resources.Config) error {
+func (p *planner) refilter(ctx context.Context, stream string, d *Durable, needs []string) error {
+	name := d.Actual.Name
 	c, err := p.lazy(ctx, stream+"/"+name)
 	if err != nil {
 		return err
@@ -161,9 +167,24 @@ func (p *planner) refilter(ctx context.Context, stream, name string, d *Durable,
 	switch {
 	case err != nil:
 		return err
-	case now == nil || len(resources.Diff(now.Config, planned)) > 0:
-		return errors.New("another program deleted or changed it after the plan was made")
+	case now == nil || len(resources.Diff(now.Config, d.Actual.Config)) > 0:
+		return errConsumerChanged
+	case !d.Rewinds:
+		return d.update(ctx, c, stream, now)
 	}
+	return p.session.once(ctx, p.account, append(needs, "CONSUMER.INFO."+stream+"."+name), func(steering *Conn) error {
+		return whilePaused(ctx, steering, stream, now, func(ctx context.Context) error {
+			rewound, err := p.rewind(ctx, steering, stream, d)
+			if err != nil {
+				return err
+			}
+			return d.update(ctx, c, stream, rewound)
+		})
+	})
+}
+
+// update gives a consumer the declared filters.
+func (d *Durable) update(ctx context.Context, c *Conn, stream string, now *ConsumerInfo) error {
 	next := refiltered(now.Config, d.Declared)
 	if d.Narrows {
 		words := append([]any{now.Delivered.Seq}, now.Redelivers()...)
@@ -172,8 +193,5 @@ func (p *planner) refilter(ctx context.Context, stream, name string, d *Durable,
 		}
 		next.Metadata()[narrowedMark] = strings.TrimSpace(fmt.Sprintln(words...))
 	}
-	if d.Rewinds {
-		return p.rewind(ctx, c, stream, name, next)
-	}
-	return writeConsumer(ctx, c, "update", stream, name, next)
+	return writeConsumer(ctx, c, "update", stream, now.Name, next)
 }

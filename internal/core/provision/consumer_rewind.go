@@ -1,53 +1,99 @@
 package provision
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"golang.org/x/mod/semver"
 
-	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// A consumer keeps its position when it gets a wider filter, and so never sees the older messages of its new subjects. A work queue holds
-// only what nobody has processed, so there the consumer can go back for them.
+// A consumer keeps its position when it gets a wider filter. On a work queue, the server then takes the older messages of the new subjects
+// for processed, and deletes them. So the consumer first goes back to the oldest message. It is paused until it has its new filter, or it
+// would pass them again. The pause ends by itself, so a run can be killed at each step.
 
 const (
-	rewindMark  = "cotalctl.rewind" // in the metadata until that is done, so that the next run finishes a killed one
 	rewindSince = "v2.14"
+	rewindPause = time.Minute
+	ackPatience = 2 * time.Second // for the workers to finish what they hold
 )
 
-func rewindRequest(stream, name string) string { return "CONSUMER.RESET." + stream + "." + name }
-
-// planRewind prepares the action of a work queue's consumer for a rewind, if it may need one and its server can do it.
-func planRewind(a *Action, stream string) {
-	d := a.Durable
-	metadata := d.Actual.Config.Metadata()
-	unfinished := metadata[rewindMark] != nil
-	version := semver.MajorMinor(fmt.Sprint("v", metadata["_nats.ver"]))
-	d.CanRewind = (d.Widens || unfinished) && semver.Compare(version, rewindSince) >= 0
-	if !d.CanRewind {
-		return
-	}
-	a.Needs = rewindRequest(stream, d.Actual.Name)
-	if unfinished {
-		d.Rewinds = true
-		a.Diff = append(a.Diff, "goes back to the oldest message, which an earlier run has left undone")
-	}
+func (c *ConsumerInfo) canRewind() bool {
+	version := fmt.Sprint("v", c.Config.Metadata()["_nats.ver"])
+	return semver.Compare(semver.MajorMinor(version), rewindSince) >= 0
 }
 
-// rewind gives a consumer its next configuration, and sends it back to the oldest message. Open pull requests stay.
-func (p *planner) rewind(ctx context.Context, c *Conn, stream, name string, next resources.Config) error {
-	next.Metadata()[rewindMark] = "true"
-	if err := writeConsumer(ctx, c, "update", stream, name, next); err != nil {
-		return err
+func pauseRequest(stream, name string) string { return "CONSUMER.PAUSE." + stream + "." + name }
+func resetRequest(stream, name string) string { return "CONSUMER.RESET." + stream + "." + name }
+
+// whilePaused calls do while a consumer delivers nothing. Open pull requests stay, and so does a pause that somebody else has set.
+func whilePaused(ctx context.Context, c *Conn, stream string, consumer *ConsumerInfo, do func(context.Context) error) error {
+	pause := func(until time.Time) error {
+		return c.api(ctx, pauseRequest(stream, consumer.Name), map[string]time.Time{"pause_until": until}, nil)
 	}
-	request := rewindRequest(stream, name)
-	reset := func(c *Conn) error { return c.api(ctx, request, map[string]int{"seq": 1}, nil) }
-	if err := p.session.once(ctx, p.account, request, reset); err != nil {
-		return err
+	earlier, _ := time.Parse(time.RFC3339, fmt.Sprint(consumer.Config["pause_until"])) // the zero time means no pause
+	until := consumer.Now.Add(rewindPause)
+	if earlier.After(until) {
+		until = earlier
 	}
-	delete(next.Metadata(), rewindMark)
-	delete(next.Metadata(), narrowedMark) // no message is unacknowledged any more
-	return writeConsumer(ctx, c, "update", stream, name, next)
+	paused, cancel := context.WithTimeout(ctx, rewindPause/2)
+	defer cancel()
+	err := pause(until)
+	if err == nil { // a cluster answers before the consumer knows
+		err = awaitConsumer(paused, c, stream, consumer.Name, rewindPause, func(now *ConsumerInfo) bool { return now.Paused })
+	}
+	if err == nil {
+		err = do(paused)
+	}
+	return cmp.Or(err, pause(earlier))
+}
+
+var errNotYet = errors.New("the consumer has not reached the expected state")
+
+func awaitConsumer(ctx context.Context, c *Conn, stream, name string, patience time.Duration, ready func(*ConsumerInfo) bool) error {
+	return retry.For(ctx, patience, 100*time.Millisecond, func() (again bool, err error) {
+		switch now, err := c.consumer(ctx, stream, name); {
+		case now == nil:
+			return false, cmp.Or(err, errConsumerChanged)
+		case !ready(now):
+			return true, errNotYet
+		}
+		return false, nil
+	})
+}
+
+// rewind sends a paused consumer back to the oldest message, if its queue holds any of its new subjects. It returns the consumer's state.
+func (p *planner) rewind(ctx context.Context, c *Conn, stream string, d *Durable) (*ConsumerInfo, error) {
+	name := d.Actual.Name
+	if d.gainsFrom(p.session.Subjects(ctx, p.account, stream)) {
+		err := awaitConsumer(ctx, c, stream, name, ackPatience, func(now *ConsumerInfo) bool { return now.Unacked == 0 })
+		if err == nil || errors.Is(err, errNotYet) {
+			err = c.api(ctx, resetRequest(stream, name), map[string]int{"seq": 1}, nil)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	now, err := c.consumer(ctx, stream, name)
+	if now == nil {
+		return nil, cmp.Or(err, errConsumerChanged)
+	}
+	return now, nil
+}
+
+// gainsFrom reports whether the new filters select one of the stored subjects that the old ones do not. Those are nil if they are not known.
+func (d *Durable) gainsFrom(stored map[subject.Pattern]uint64) bool {
+	before := d.Actual.Config.Filters()
+	after := d.Declared.Filters()
+	for name := range stored {
+		if subject.CoveredBy(name, after) && !subject.CoveredBy(name, before) {
+			return true
+		}
+	}
+	return stored == nil
 }

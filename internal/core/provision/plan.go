@@ -43,7 +43,7 @@ type Action struct {
 	Store   *Store   `json:"-"`                // set for streams in the plan of a policy
 	Durable *Durable `json:"-"`                // set for consumers in the plan of a policy
 	Risks   []Risk   `json:"-"`                // set only in the plan of a policy
-	Needs   string   `json:"-"`                // a JetStream request that only this step needs
+	Needs   []string `json:"-"`                // the JetStream requests that only this step needs
 
 	Changes []resources.Change `json:"-"` // set for streams that exist
 

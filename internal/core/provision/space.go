@@ -131,9 +131,9 @@ func (s *Session) conn(ctx context.Context, account, name string) (*Conn, error)
 	return c, err
 }
 
-// once calls do with a connection of a policy's provisioner that may also send one more request. Call it after Plan has connected.
-func (s *Session) once(ctx context.Context, account, request string, do func(*Conn) error) error {
-	rows := slices.Concat(s.batches[account].common, requestRows(s.space.Requests...), requestRows(request))
+// once calls do with a connection of a policy's provisioner that may also send some more requests. Call it after Plan has connected.
+func (s *Session) once(ctx context.Context, account string, requests []string, do func(*Conn) error) error {
+	rows := slices.Concat(s.batches[account].common, requestRows(s.space.Requests...), requestRows(requests...))
 	c, err := s.space.connect(ctx, account, contract.RoleProvision, rows...)
 	if err != nil {
 		return err

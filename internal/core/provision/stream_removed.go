@@ -34,19 +34,20 @@ func (p *planner) releaseSubjects(declared map[string]resources.Config) {
 		name, next := a.Name, maps.Clone(a.Store.Actual)
 		next["subjects"] = slice.Map(kept, func(s subject.Pattern) any { return string(s) })
 		declared[name] = next
-		request := "STREAM.UPDATE." + name
+		needs := []string{"STREAM.UPDATE." + name}
 		a.Action = Update
 		a.Store.Declared = next
-		a.Needs = request
+		a.Needs = needs
 		a.apply = func(ctx context.Context) error {
-			return p.session.once(ctx, p.account, request, func(c *Conn) error { return writeStream(ctx, c, "UPDATE", name, next) })
+			return p.session.once(ctx, p.account, needs, func(c *Conn) error { return writeStream(ctx, c, "UPDATE", name, next) })
 		}
 	}
 }
 
 // DeleteRemoved is the action that deletes the stream of another action. One that was planned as empty must still be so.
 func (s *Session) DeleteRemoved(of Action) Action {
-	a := Action{Kind: KindStream, Name: of.Name, Account: of.Account, Action: Delete, Diff: []string{}, Needs: "STREAM.DELETE." + of.Name}
+	request := "STREAM.DELETE." + of.Name
+	a := Action{Kind: KindStream, Name: of.Name, Account: of.Account, Action: Delete, Diff: []string{}, Needs: []string{request}}
 	a.apply = func(ctx context.Context) error {
 		return s.once(ctx, a.Account, a.Needs, func(c *Conn) error {
 			now, err := c.stream(ctx, a.Name)
@@ -55,7 +56,7 @@ func (s *Session) DeleteRemoved(of Action) Action {
 			case of.Store.Messages == 0 && now.State.Messages > 0:
 				err = errors.New("it has got messages since the plan was made")
 			default:
-				err = c.api(ctx, a.Needs, nil, nil)
+				err = c.api(ctx, request, nil, nil)
 			}
 			if err == nil {
 				of.Store.Actual = nil

@@ -116,7 +116,7 @@ func (p *planner) olderThan(ctx context.Context, info *streamInfo, age time.Dura
 	}
 	var first struct{ Message struct{ Seq uint64 } } // that stays
 	request := "STREAM.MSG.GET." + info.name()
-	err := p.session.once(ctx, p.account, request, func(c *Conn) error { return c.api(ctx, request, map[string]any{"start_time": cut}, &first) })
+	err := p.session.once(ctx, p.account, []string{request}, func(c *Conn) error { return c.api(ctx, request, map[string]any{"start_time": cut}, &first) })
 	if err != nil || first.Message.Seq <= state.First {
 		return all
 	}

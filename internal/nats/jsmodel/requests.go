@@ -57,6 +57,7 @@ var (
 	CreateFiltered = row("consumer.create", "CONSUMER.CREATE.{stream}.{consumer}.{filter}", Reads|Delivers|Steers)
 	CreateDurable  = row("consumer.create", "CONSUMER.DURABLE.CREATE.{stream}.{consumer}", Reads|Delivers|Steers)
 	DeleteConsumer = row("consumer.delete", "CONSUMER.DELETE.{stream}.{consumer}", Steers)
+	PauseConsumer  = row("consumer.pause", "CONSUMER.PAUSE.{stream}.{consumer}", Steers)
 	ResetConsumer  = row("consumer.reset", "CONSUMER.RESET.{stream}.{consumer}", Steers)
 	Next           = row("consumer.next", "CONSUMER.MSG.NEXT.{stream}.{consumer}", Pulls)
 	ConsumerInfo   = row("consumer.info", "CONSUMER.INFO.{stream}.{consumer}", Inspects)
@@ -96,9 +97,7 @@ var Requests = []*Request{
 	row("stream.peer-evacuate", "STREAM.PEER.EVACUATE.{stream}", Moves),
 	row("stream.cancel-move", "STREAM.CANCEL_MOVE.{stream}", Moves),
 
-	DeleteConsumer,
-	row("consumer.pause", "CONSUMER.PAUSE.{stream}.{consumer}", Steers),
-	ResetConsumer,
+	DeleteConsumer, PauseConsumer, ResetConsumer,
 	row("consumer.unpin", "CONSUMER.UNPIN.{stream}.{consumer}", Steers),
 	row("consumer.leader-stepdown", "CONSUMER.LEADER.STEPDOWN.{stream}.{consumer}", Moves),
 	row("consumer.peer-remove", "CONSUMER.PEER.REMOVE.{stream}.{consumer}", Moves|Steers),

@@ -90,6 +90,7 @@ func (s *Stores) measureBacklogs(ctx context.Context) (items []apply.Item) {
 		for _, d := range refiltered[at] {
 			if d.Narrows {
 				items = append(items, b.narrowed(d.Actual, d.Declared.Filters(), apply.Deletes)...)
+				items = append(items, b.handedOver(d.Actual, d.Declared.Filters())...)
 			}
 		}
 		if s.edited() {
@@ -104,7 +105,7 @@ func (s *Stores) refiltered() map[[2]string][]*provision.Durable {
 	found := map[[2]string][]*provision.Durable{}
 	for _, a := range s.steps.Actions {
 		d := a.Durable
-		changes := d != nil && (d.Narrows || d.Widens || d.Rewinds)
+		changes := d != nil && (d.Narrows || d.Widens)
 		if changes && !s.Plan.Applied {
 			stream, _, _ := strings.Cut(a.Name, "/")
 			at := [2]string{a.Account, stream}
@@ -207,6 +208,7 @@ func ofGrants(items ...apply.Item) []apply.Item {
 const (
 	waitingMessage = "waiting message"
 	storedMessage  = "stored message"
+	unackedMessage = "unacknowledged message"
 	loseReader     = "%s lose their reader"
 )
 
@@ -235,8 +237,8 @@ func (b backlog) narrowed(c *provision.ConsumerInfo, filters []subject.Pattern, 
 		return b.blind == nil && inTime && !subject.AnyOverlap(line.Reach(), filters)
 	})
 	switch rest := b.unread(c, slices.Concat(reachOf(heirs), b.rewound, filters)); {
-	case rest.N == 0 && len(heirs) == 0:
-		return b.item(c.Name, apply.Note, lost, waitingMessage, "leaves %s to another consumer")
+	case rest.N == 0 && len(heirs) == 0: // see handedOver
+		return nil
 	case rest.N == 0:
 		return b.item(c.Name, apply.Note, lost, waitingMessage, "leaves %s to a new consumer")
 	case interest:
@@ -255,12 +257,14 @@ func (b backlog) ofExisting() (items []apply.Item) {
 		case len(was)+len(is) == 0:
 		case len(is) == 0:
 			items = append(items, ofGrants(b.abandoned(c, was)...)...)
+			items = append(items, ofGrants(b.handedOver(&c.info, nil)...)...)
 		case b.usedBefore[c.name] && !b.usedAfter[c.name] && b.req.Policy.Users != nil:
 			items = append(items, b.item(c.name, apply.Note, b.unread(&c.info, nil), waitingMessage, loseReader+" until it has a user again")...)
 		case !is[0].Standing: // its client changes the filter, if at all
 			items = append(items, b.narrowed(&c.info, reachOf(is), apply.Note)...)
 			if !b.Plan.Applied {
-				items = append(items, b.passedOver(&c.info, reachOf(is), append(reachOf(was), c.Config.Filters()...))...)
+				earlier := append(reachOf(was), c.Config.Filters()...)
+				items = append(items, ofGrants(b.passedOver(&c.info, reachOf(is), earlier)...)...)
 			}
 		}
 	}

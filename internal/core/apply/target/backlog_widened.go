@@ -1,20 +1,24 @@
 package target
 
 import (
+	"slices"
+
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// widened is about the stored messages of the subjects that apply adds to a consumer. It decides whether the consumer goes back for them.
+// widened is about the stored messages of the subjects that apply adds to a consumer.
 func (b *backlog) widened(d *provision.Durable) []apply.Item {
 	c := d.Actual
-	older := b.stored(d.Declared.Filters(), c.Config.Filters())
-	d.Rewinds = d.Rewinds || d.CanRewind && older.N > 0
 	if !d.Rewinds {
 		return b.passedOver(c, d.Declared.Filters(), c.Config.Filters())
 	}
 	b.rewound = append(b.rewound, d.Declared.Filters()...)
+	older := b.stored(d.Declared.Filters(), c.Config.Filters())
+	if older.N == 0 {
+		return nil
+	}
 	again := provision.Amount{N: c.Unacked, Bound: true}
 	if mayHaveGivenUp := c.Waiting(b.store) > c.Pending+c.Unacked; mayHaveGivenUp {
 		own := b.stored(c.Config.Filters(), nil).N
@@ -22,7 +26,26 @@ func (b *backlog) widened(d *provision.Durable) []apply.Item {
 	}
 	const goesBack = "goes back for %s of its new subjects; one that is unacknowledged at that moment comes again"
 	items := b.item(c.Name, apply.Note, older, storedMessage, goesBack)
-	return append(items, b.item(c.Name, apply.Deletes, again, "unacknowledged message", "going back delivers %s again")...)
+	return append(items, b.item(c.Name, b.inFlight(), again, unackedMessage, "going back delivers %s again")...)
+}
+
+// inFlight is the effect of repeating unacknowledged messages. Those come and go, so they must not stop a run that has begun.
+func (b backlog) inFlight() apply.Effect {
+	if b.compared {
+		return apply.Note
+	}
+	return apply.Deletes
+}
+
+// handedOver is about the messages of a consumer that another one goes back for. kept are the filters that stay with the first.
+func (b backlog) handedOver(c *provision.ConsumerInfo, kept []subject.Pattern) []apply.Item {
+	taken := b.unread(c, kept)
+	rest := b.unread(c, slices.Concat(kept, b.rewound))
+	taken.N -= min(taken.N, rest.N)
+	taken.Bound = taken.Bound || rest.Bound
+	twice := provision.Amount{N: min(taken.N, c.Unacked), Bound: true}
+	items := b.item(c.Name, apply.Note, taken, waitingMessage, "leaves %s to another consumer")
+	return append(items, b.item(c.Name, b.inFlight(), twice, unackedMessage, "the other consumer gets %s again")...)
 }
 
 // passedOver is about a consumer that keeps its position when its filters grow.
@@ -32,9 +55,10 @@ func (b backlog) passedOver(c *provision.ConsumerInfo, filters, earlier []subjec
 	}
 	older := b.stored(filters, earlier)
 	older.Bound = true // some may lie ahead of it
-	format := "keeps its position, and so passes over %s of its new subjects"
+	const format = "keeps its position, and so passes over %s of its new subjects"
 	if b.retention() == "workqueue" {
-		format += "; to get those too, give the consumer a new name"
+		const lost = format + ", which the server may delete; to get them, give the consumer a new name in this change"
+		return b.item(c.Name, apply.Deletes, older, storedMessage, lost)
 	}
 	return b.item(c.Name, apply.Note, older, storedMessage, format)
 }

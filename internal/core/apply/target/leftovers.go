@@ -165,8 +165,8 @@ func (s *Stores) delete(item apply.Item, measured string, harms bool) {
 func (s *Stores) Needs() map[string][]string {
 	needs := map[string][]string{}
 	for _, a := range cmp.Or(s.steps, &provision.Plan{}).Actions {
-		if a.Needs != "" {
-			needs[a.Account] = append(needs[a.Account], subject.API+a.Needs)
+		for _, request := range a.Needs {
+			needs[a.Account] = append(needs[a.Account], subject.API+request)
 		}
 	}
 	return needs

@@ -73,6 +73,7 @@ type Stores struct {
 	steps     *provision.Plan
 	consumers []*consumer
 	blind     error // why the consumers of some stream could not be read
+	compared  bool  // the plan has the result of an earlier Compare
 }
 
 // NewStores reads the history of a policy. old is the policy as last applied, or nil.
@@ -152,6 +153,7 @@ func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 	s.checkLimits()
 	s.report(s.req.DeleteConsumers)
 	s.describe()
+	s.compared = true
 	return s.req.Context.Err()
 }
 

@@ -71,7 +71,7 @@ func (c *Contract) ofOneStep(p subject.Pattern) bool {
 		declared := cmp.Or(c.Space(c.Name).Stores, &deputy.Stores{}).All
 		ofStream = !slices.ContainsFunc(declared, func(s *deputy.Store) bool { return s.Stream == stream })
 	}
-	ofConsumer := subject.Covers(jsmodel.DeleteConsumer.On(), p) || subject.Covers(jsmodel.ResetConsumer.On(), p)
+	ofConsumer := subject.CoveredBy(p, []subject.Pattern{jsmodel.DeleteConsumer.On(), jsmodel.PauseConsumer.On(), jsmodel.ResetConsumer.On()})
 	return p.IsLiteral() && (ofStream || ofConsumer)
 }
 
