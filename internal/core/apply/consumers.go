@@ -31,16 +31,36 @@ func forAnyUser(text string) subject.Pattern {
 	return subject.Pattern(placeholder().ReplaceAllString(text, "*"))
 }
 
-// Topics returns what the users of each MQTT profile of an account may subscribe to.
-func Topics(c *contract.Contract, account string) map[string][]subject.Pattern {
-	topics := map[string][]subject.Pattern{}
+// Topic is the subject of a subscribe line. It may have placeholders.
+type Topic subject.Pattern
+
+// Reach returns the subjects that it has for some user.
+func (t Topic) Reach() subject.Pattern { return forAnyUser(string(t)) }
+
+// Admits reports whether it lets some user subscribe to p.
+func (t Topic) Admits(p subject.Pattern) bool {
+	if !subject.Covers(t.Reach(), p) {
+		return false
+	}
+	wanted := p.Tokens()
+	for i, token := range subject.Pattern(t).Tokens() {
+		if placeholder().MatchString(token) && wanted[i] == "*" {
+			return false
+		}
+	}
+	return true
+}
+
+// Topics returns the topics of each MQTT profile of an account.
+func Topics(c *contract.Contract, account string) map[string][]Topic {
+	topics := map[string][]Topic{}
 	for _, p := range Profiles(c) {
 		if !p.Bearer() || p.Home != account {
 			continue
 		}
 		for row := range c.RowsOf(p.Name) {
 			if row.Short == "subscribe" && !row.Deny {
-				topics[p.Name] = append(topics[p.Name], forAnyUser(row.Op.Subject.Source))
+				topics[p.Name] = append(topics[p.Name], Topic(row.Op.Subject.Source))
 			}
 		}
 	}

@@ -107,8 +107,11 @@ func refiltered(old, next *contract.Contract) []string {
 		return nil
 	}
 	was, is := clientFilters(old), clientFilters(next)
-	for _, d := range old.Consumers { // apply created these, but clients manage them from now on
-		was[d.Resource+"/"+d.Name.Source] = filterText(d.Filter)
+	for _, c := range Consumers(old) { // apply has created the standing ones, and narrows them before it leaves them to clients
+		id := c.Resource + "/" + c.Name
+		if c.Standing && is[id] != "" && !subject.CoveredBy(subject.Pattern(is[id]), c.Reach()) {
+			was[id] = strings.Join(c.Filters, " ")
+		}
 	}
 	return slices.DeleteFunc(sorted.Keys(is), func(name string) bool { return was[name] == "" || was[name] == is[name] })
 }

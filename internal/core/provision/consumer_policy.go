@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // narrowedMark is the metadata key of a consumer whose filters were narrowed. It holds the last sequence delivered before, and the old filters.
@@ -71,6 +72,7 @@ type Durable struct {
 	Narrows   bool
 	Widens    bool
 	Rewinds   bool // the update fetches the stored messages of the new subjects
+	returns   bool // see Return
 	rank      int  // see orderDurables
 }
 
@@ -101,10 +103,8 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 	}
 	next := refiltered(actual.Config, declared)
 	lost, gained := resources.Uncovered(actual.Config.Filters(), next.Filters()), resources.Uncovered(next.Filters(), actual.Config.Filters())
-	for _, c := range resources.Diff(actual.Config, next) {
-		if c.Field != "metadata" && lost+gained != "" {
-			a.Diff = append(a.Diff, c.String())
-		}
+	if lost+gained != "" {
+		a.Diff = append(a.Diff, filterChanges(actual.Config, next)...)
 	}
 	d.Widens = gained != ""
 	d.Rewinds = d.Widens && retention == "workqueue" && actual.canRewind()
@@ -122,6 +122,34 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 	}
 	needs := a.Needs
 	a.apply = func(ctx context.Context) error { return p.refilter(ctx, stream, d, needs) }
+}
+
+func filterChanges(actual, next resources.Config) (changes []string) {
+	for _, c := range resources.Diff(actual, next) {
+		if c.Field != "metadata" {
+			changes = append(changes, c.String())
+		}
+	}
+	return changes
+}
+
+// Return is the action that narrows a consumer of the policy to one filter, and leaves it to its client.
+func (s *Session) Return(account, stream string, actual *ConsumerInfo, filter subject.Pattern) Action {
+	declared := refiltered(actual.Config, resources.Config{"filter_subject": string(filter)})
+	d := &Durable{Declared: declared, Actual: actual, Narrows: true, returns: true}
+	id := stream + "." + actual.Name
+	a := Action{Kind: KindConsumer, Name: stream + "/" + actual.Name, Account: account, Action: Update, Durable: d,
+		Diff: filterChanges(actual.Config, declared), Needs: []string{"CONSUMER.CREATE." + id + "." + string(filter)}}
+	a.apply = func(ctx context.Context) error {
+		return s.once(ctx, account, append(a.Needs, "CONSUMER.INFO."+id), func(c *Conn) error {
+			now, err := d.asPlanned(ctx, c, stream)
+			if err != nil {
+				return err
+			}
+			return d.update(ctx, c, stream, now)
+		})
+	}
+	return a
 }
 
 // orderDurables lets an interest stream get its new consumers and wider filters first, so that no subject is without a consumer in
@@ -156,19 +184,26 @@ func refiltered(actual, declared resources.Config) resources.Config {
 
 var errConsumerChanged = errors.New("another program deleted or changed it after the plan was made")
 
-// refilter updates a consumer, unless it is no longer as the plan saw it.
+// asPlanned reads a consumer, and fails if it is no longer as the plan saw it.
+func (d *Durable) asPlanned(ctx context.Context, c *Conn, stream string) (*ConsumerInfo, error) {
+	now, err := c.consumer(ctx, stream, d.Actual.Name)
+	if now == nil || len(resources.Diff(now.Config, d.Actual.Config)) > 0 {
+		return nil, cmp.Or(err, errConsumerChanged)
+	}
+	return now, nil
+}
+
+// refilter carries out the update of a consumer.
 func (p *planner) refilter(ctx context.Context, stream string, d *Durable, needs []string) error {
 	name := d.Actual.Name
 	c, err := p.lazy(ctx, stream+"/"+name)
 	if err != nil {
 		return err
 	}
-	now, err := c.consumer(ctx, stream, name)
+	now, err := d.asPlanned(ctx, c, stream)
 	switch {
 	case err != nil:
 		return err
-	case now == nil || len(resources.Diff(now.Config, d.Actual.Config)) > 0:
-		return errConsumerChanged
 	case !d.Rewinds:
 		return d.update(ctx, c, stream, now)
 	}
@@ -192,6 +227,12 @@ func (d *Durable) update(ctx context.Context, c *Conn, stream string, now *Consu
 			words = append(words, filter)
 		}
 		next.Metadata()[narrowedMark] = strings.TrimSpace(fmt.Sprintln(words...))
+	}
+	if d.returns { // a server refuses the client's own request to create it, if the metadata differ
+		delete(next.Metadata(), resources.PolicyMark)
+		if now.Unacked == 0 {
+			delete(next.Metadata(), narrowedMark)
+		}
 	}
 	return writeConsumer(ctx, c, "update", stream, now.Name, next)
 }

@@ -240,7 +240,11 @@ func (b backlog) narrowed(c *provision.ConsumerInfo, filters []subject.Pattern, 
 	case rest.N == 0 && len(heirs) == 0: // see handedOver
 		return nil
 	case rest.N == 0:
-		return b.item(c.Name, apply.Note, lost, waitingMessage, "leaves %s to a new consumer")
+		items := b.item(c.Name, apply.Note, lost, waitingMessage, "leaves %s to a new consumer")
+		if b.retention() == "workqueue" {
+			items = append(items, b.twice(c, lost)...)
+		}
+		return items
 	case interest:
 		return b.item(c.Name, effect, rest, waitingMessage, "the narrower filter deletes %s, unless another consumer wants them")
 	default:
@@ -260,7 +264,7 @@ func (b backlog) ofExisting() (items []apply.Item) {
 			items = append(items, ofGrants(b.handedOver(&c.info, nil)...)...)
 		case b.usedBefore[c.name] && !b.usedAfter[c.name] && b.req.Policy.Users != nil:
 			items = append(items, b.item(c.name, apply.Note, b.unread(&c.info, nil), waitingMessage, loseReader+" until it has a user again")...)
-		case !is[0].Standing: // its client changes the filter, if at all
+		case !is[0].Standing && !c.planned: // its client changes the filter, if at all
 			items = append(items, b.narrowed(&c.info, reachOf(is), apply.Note)...)
 			if !b.Plan.Applied {
 				earlier := append(reachOf(was), c.Config.Filters()...)

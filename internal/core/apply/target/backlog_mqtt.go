@@ -2,11 +2,12 @@ package target
 
 import (
 	"context"
+	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
-	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -20,10 +21,10 @@ const (
 // topicChange is what an MQTT profile may subscribe to before and after a run.
 type topicChange struct {
 	profile  string
-	had, has []subject.Pattern
+	had, has []apply.Topic
 }
 
-// narrowedTopics returns the MQTT profiles of an account that lose topics.
+// narrowedTopics returns the MQTT profiles of an account that lose a subscribe line.
 func (s *Stores) narrowedTopics(account string) (narrowed []topicChange) {
 	if !s.edited() {
 		return nil
@@ -31,7 +32,8 @@ func (s *Stores) narrowedTopics(account string) (narrowed []topicChange) {
 	before := apply.Topics(s.applied, account)
 	after := apply.Topics(s.req.Policy, account)
 	for _, profile := range sorted.Keys(before) {
-		if resources.Uncovered(before[profile], after[profile]) != "" {
+		removed := func(t apply.Topic) bool { return !slices.Contains(after[profile], t) }
+		if slices.ContainsFunc(before[profile], removed) {
 			narrowed = append(narrowed, topicChange{profile, before[profile], after[profile]})
 		}
 	}
@@ -66,12 +68,13 @@ func (b backlog) cutOff(change topicChange, subscriptions []provision.ConsumerIn
 	for _, c := range subscriptions {
 		filter := c.Config.Filters()[0]
 		topic := subject.Pattern(strings.TrimPrefix(string(filter), mqttPrefix))
-		lost := subject.CoveredBy(topic, change.had) && !subject.CoveredBy(topic, change.has)
+		admits := func(t apply.Topic) bool { return t.Admits(topic) }
+		lost := slices.ContainsFunc(change.had, admits) && !slices.ContainsFunc(change.has, admits)
 		if !lost || c.Pending+c.Unacked == 0 {
 			continue
 		}
 		waiting.N += c.Pending + c.Unacked
-		if subject.AnyOverlap([]subject.Pattern{topic}, change.has) {
+		if subject.AnyOverlap([]subject.Pattern{topic}, slice.Map(change.has, apply.Topic.Reach)) {
 			effect = apply.Deletes
 		}
 	}

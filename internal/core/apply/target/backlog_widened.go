@@ -43,9 +43,14 @@ func (b backlog) handedOver(c *provision.ConsumerInfo, kept []subject.Pattern) [
 	rest := b.unread(c, slices.Concat(kept, b.rewound))
 	taken.N -= min(taken.N, rest.N)
 	taken.Bound = taken.Bound || rest.Bound
-	twice := provision.Amount{N: min(taken.N, c.Unacked), Bound: true}
 	items := b.item(c.Name, apply.Note, taken, waitingMessage, "leaves %s to another consumer")
-	return append(items, b.item(c.Name, b.inFlight(), twice, unackedMessage, "the other consumer gets %s again")...)
+	return append(items, b.twice(c, taken)...)
+}
+
+// twice is about the messages that move to another consumer while a worker may be processing them.
+func (b backlog) twice(c *provision.ConsumerInfo, moved provision.Amount) []apply.Item {
+	held := provision.Amount{N: min(moved.N, c.Unacked), Bound: true}
+	return b.item(c.Name, b.inFlight(), held, unackedMessage, "the other consumer gets %s again")
 }
 
 // passedOver is about a consumer that keeps its position when its filters grow.

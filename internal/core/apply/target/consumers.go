@@ -29,6 +29,7 @@ type consumer struct {
 	named        bool       // a line of the policy names it
 	ours         bool       // apply or a user of the policy made it
 	left         bool       // its line was removed from the policy
+	planned      bool       // the plan decides its filters
 	deleted      bool       // a step of the plan deletes it
 	excess       string     // how it violates the policy, or ""
 	deletable    bool       // it is ours, and apply would not have to make it again
@@ -91,6 +92,7 @@ func (s *Stores) readConsumers(ctx context.Context, planned map[[2]string]*provi
 				Existing: resources.Existing{Account: a.Account, First: s.isFirst(a.Account), Stream: a.Store.Next(), Config: info.Config}}
 			if d := planned[[2]string{a.Account, a.Name + "/" + c.name}]; d != nil && d.Ownership != provision.Unmarked {
 				c.Config = d.Declared
+				c.planned = true
 			}
 			s.judge(c, holdsOthers)
 			s.consumers = append(s.consumers, c)

@@ -76,13 +76,15 @@ type Stores struct {
 	compared  bool  // the plan has the result of an earlier Compare
 }
 
+const uncounted = "messages may wait for its consumers: with --offline, nobody counts them"
+
 // NewStores reads the history of a policy. old is the policy as last applied, or nil.
 func NewStores(req Request, state State, plan *apply.Plan, old *contract.Contract) (s *Stores, err error) {
 	diff := apply.Diff(old, req.Policy)
 	plan.Add(apply.Readers(diff, req.Policy)...)
 	for _, item := range diff {
 		if req.Offline && item.Mark == apply.Remove && item.Key == "consume" {
-			plan.Warn(apply.Note, item.Kind, item.Name, "messages may wait for its consumers: with --offline, nobody counts them")
+			plan.Warn(apply.Note, item.Kind, item.Name, uncounted)
 		}
 	}
 	s = &Stores{Plan: plan, req: req, state: state, diff: slice.Group(diff, func(i apply.Item) string { return i.Name })}
@@ -145,6 +147,12 @@ func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 		s.readConsumers(ctx, planned)
 	} else {
 		s.awaitConsumers(ctx, planned)
+	}
+	if s.planReturns(planned) {
+		s.readConsumers(ctx, planned)
+	}
+	if s.Exist() { // a space directory can read its own stores
+		s.Plan.Items = slices.DeleteFunc(s.Plan.Items, func(i apply.Item) bool { return i.Text == uncounted })
 	}
 	s.Plan.Add(s.measureBacklogs(ctx)...)
 	s.planLeftovers()

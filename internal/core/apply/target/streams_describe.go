@@ -25,8 +25,9 @@ func (s *Stores) describe() {
 		for _, risk := range a.Risks {
 			s.Plan.Add(risky(item, risk))
 		}
-		if a.Store != nil && a.Action == provision.None && s.edited() && s.old.Declares(a.Name) != nil {
-			s.addEdits(item) // the server has these settings already
+		asDeclared := a.Action == provision.None && a.Store != nil && a.Store.Ownership == provision.Owned
+		if asDeclared && s.edited() { // the server has the new settings already
+			s.addEdits(item)
 		}
 		switch {
 		case a.Action == provision.Refuse:
@@ -53,7 +54,6 @@ func (s *Stores) describe() {
 				s.Plan.Warn(apply.Unmet, item.Kind, item.Name, "allows rollups, so a user who may write one subject can erase all its messages")
 			}
 		case a.Store != nil && s.edited() && s.old.Declares(a.Name) == nil:
-			s.addEdits(item)
 			s.Plan.Warn(apply.Change, item.Kind, item.Name, "returns to the policy with what it holds")
 		case a.Reason != "":
 			s.Plan.Warn(apply.Note, item.Kind, item.Name, a.Reason)

@@ -54,7 +54,7 @@ func (c *Contract) ownLogin(u *inventory.User) *Grantee {
 			text := string(g.Pattern)
 			known := slices.Contains(inventory.OwnLookups, text) || text == inventory.OwnConnections || text == inventory.OwnDeletes ||
 				g.Pattern.IsLiteral() && strings.HasPrefix(text, inventory.ProofPrefix) || c.ofOneStep(g.Pattern)
-			if !known && !slices.Contains(h.List(g.Dir).Allow, g.Entry) {
+			if !known && !slices.Contains(h.List(g.Dir).Allow, g.Entry) && !c.setsDeclaredFilter(g.Pattern) {
 				return false
 			}
 		}
@@ -73,6 +73,18 @@ func (c *Contract) ofOneStep(p subject.Pattern) bool {
 	}
 	ofConsumer := subject.CoveredBy(p, []subject.Pattern{jsmodel.DeleteConsumer.On(), jsmodel.PauseConsumer.On(), jsmodel.ResetConsumer.On()})
 	return p.IsLiteral() && (ofStream || ofConsumer)
+}
+
+// setsDeclaredFilter reports whether p gives the consumer of a line that line's filter. apply does so when it returns one to its client.
+func (c *Contract) setsDeclaredFilter(p subject.Pattern) bool {
+	return slices.ContainsFunc(c.Rows, func(row *contract.Row) bool {
+		op := row.Op
+		store := c.Resources[op.Resource]
+		if row.Short != "consume" || op.Filter == nil || store == nil {
+			return false
+		}
+		return string(p) == subject.API+"CONSUMER.CREATE."+store.Name.Source+"."+op.Name.Source+"."+op.Filter.Source
+	})
 }
 
 // compiled compiles a profile in each of its accounts. It returns nothing if the values do not fit, which apply reports.
