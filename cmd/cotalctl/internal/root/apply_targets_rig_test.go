@@ -39,6 +39,7 @@ type deployment struct {
 	into      target.Target
 	flags     []string
 	url       string    // "" while the server is stopped
+	mqtt      string    // the address of the MQTT listener, if there is one
 	reloader  io.Writer // reloads the server when apply asks for that
 	stop      func()
 	logins    map[string]nats.Option // each user keeps the first credential that it got
@@ -90,7 +91,8 @@ func (d *deployment) start() {
 		return
 	}
 	dir := natstest.Must(keydir.Open(d.path("D")))(d)
-	s := natstest.Must(embedded.Start(bounded(d), embedded.Options{Dir: dir, Config: keydir.ServerOptions{Port: -1}, Announce: true}))(d)
+	config := keydir.ServerOptions{Port: -1, MQTT: d.mqtt}
+	s := natstest.Must(embedded.Start(bounded(d), embedded.Options{Dir: dir, Config: config, Announce: true}))(d)
 	d.url, d.stop = s.ClientURL(), func() { natstest.OK(d, s.Shutdown()) }
 	d.Cleanup(d.halt)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 )
@@ -19,7 +20,9 @@ import (
 //	handout USER [INBOX]    see deployment.handOut
 //	[!] as USER VERB ARG…   see deployment.as; with ! the server must refuse, and stderr has its reason
 //	holds STREAM N NAME=FILTERS…   the stream has exactly these messages and consumers
-//	server stop|start
+//	server stop|start|mqtt  for mqtt, see deployment.openMQTT
+//	device USER VERB TOPIC… see deviceCmd
+//	moment VAR              set VAR to the present time, for --at
 func TestScriptsInEachTarget(t *testing.T) {
 	t.Parallel()
 	for _, kind := range applyTargets {
@@ -41,7 +44,8 @@ func TestScriptsInEachTarget(t *testing.T) {
 				return setup(env)
 			}
 			maps.Copy(params.Cmds, map[string]func(*testscript.TestScript, bool, []string){
-				"applies": appliesCmd, "handout": handOutCmd, "as": asCmd, "holds": holdsCmd, "server": serverCmd,
+				"applies": appliesCmd, "handout": handOutCmd, "as": asCmd, "holds": holdsCmd, "server": serverCmd, "device": deviceCmd,
+				"moment": momentCmd,
 			})
 			testscript.Run(t, params)
 		})
@@ -99,9 +103,16 @@ func holdsCmd(ts *testscript.TestScript, neg bool, args []string) {
 
 func serverCmd(ts *testscript.TestScript, neg bool, args []string) {
 	d := deploymentOf(ts)
-	do := map[string]func(){"stop": d.halt, "start": d.start}[strings.Join(args, " ")]
+	do := map[string]func(){"stop": d.halt, "start": d.start, "mqtt": d.openMQTT}[strings.Join(args, " ")]
 	if neg || do == nil {
-		ts.Fatalf("usage: server stop|start")
+		ts.Fatalf("usage: server stop|start|mqtt")
 	}
 	do()
+}
+
+func momentCmd(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 1 {
+		ts.Fatalf("usage: moment VAR")
+	}
+	ts.Setenv(args[0], time.Now().UTC().Format("2006-01-02T15:04:05.000Z"))
 }
