@@ -150,6 +150,20 @@ func (c *changeConn) pullWithin(stream, consumer string, expiry time.Duration) (
 	}
 }
 
+// pullOne returns the next message of a consumer without acknowledging it, or nil if none comes.
+func (c *changeConn) pullOne(stream, consumer string) *nats.Msg {
+	reply := c.send(changeRequest{"$JS.API.CONSUMER.MSG.NEXT." + stream + "." + consumer, fmt.Sprintf(`{"batch":1,"expires":%d}`, 3*time.Second)})
+	select {
+	case m := <-c.replies:
+		if m.Subject != reply {
+			return m
+		}
+	case <-time.After(patience):
+		c.t.Fatalf("the pull from %s/%s did not end", stream, consumer)
+	}
+	return nil
+}
+
 // await returns when a subscription has delivered a message with the given text.
 func (c *changeConn) await(subscription, text string) {
 	for late := time.After(patience); ; {

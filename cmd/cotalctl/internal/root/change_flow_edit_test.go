@@ -36,6 +36,11 @@ func (s flowService) line(stream string) (changeLine, bool) {
 	return changeFind(s.Lines, func(l changeLine) bool { return l.Store == stream })
 }
 
+func (s flowService) reads(stream, subject string) bool {
+	l, ok := s.line(stream)
+	return ok && changeMatches(subject, l.patterns()...)
+}
+
 func (s *flowService) dropLine(stream string) {
 	s.Lines = slices.DeleteFunc(s.Lines, func(l changeLine) bool { return l.Store == stream })
 }
@@ -91,7 +96,8 @@ func flowWithout(all []string, some ...string) []string {
 
 type flowDice struct {
 	*changeDice
-	serial int
+	serial  int
+	workers bool // most edits are flowHandovers
 }
 
 func (d *flowDice) name(prefix string) string {
@@ -123,6 +129,9 @@ func (d *flowDice) newService(s changeStore) flowService {
 }
 
 func (d *flowDice) firstPolicy() flowPolicy {
+	if d.workers {
+		return d.workersPolicy()
+	}
 	for {
 		p := flowPolicy{Accounts: []string{"one"}}
 		second := ""
@@ -148,12 +157,14 @@ type flowEdit struct {
 
 const flowAddService = "add a service"
 
-// flowEdits leave the policy as it is, or make it invalid, where they do not fit.
-var flowEdits = []struct {
+type flowEditKind struct {
 	kind   string
 	chance int
 	do     func(*flowEdit)
-}{
+}
+
+// flowEdits leave the policy as it is, or make it invalid, where they do not fit.
+var flowEdits = []flowEditKind{
 	{"rename with was", 50, func(e *flowEdit) { e.rename(e.svc.Was == "", e.svc.Name) }},
 	{"rename with was, a second time", 100, func(e *flowEdit) { e.rename(e.svc.Was != "", e.svc.Was) }},
 	{"rename without was", 35, func(e *flowEdit) { e.rename(true, "") }},
@@ -176,6 +187,9 @@ var flowEdits = []struct {
 func (d *flowDice) nextPolicy(p flowPolicy) (kind string, next flowPolicy) {
 	for {
 		edit := changePick(d.changeDice, flowEdits...)
+		if d.chance(10) || d.workers && d.chance(85) {
+			edit = changePick(d.changeDice, flowHandovers...)
+		}
 		if !d.chance(edit.chance) {
 			continue
 		}

@@ -19,9 +19,11 @@ import (
 type flowOutcome struct {
 	old           flowPolicy
 	before, after changeState
+	applied       changeState // before the services have started
 	waiting, got  []flowDelivery
 	plan          changeResult // of the run without --force
 	refused       bool
+	interrupted   bool // a consumer has delivered a message again that its worker still had
 	unmet         bool // apply waits for a client
 	undone        bool // two runs, of which the second reverts the first: they must do no harm, whatever their plans say
 }
@@ -48,20 +50,26 @@ func (w *flowWorld) newOutcome() *flowOutcome {
 	return o
 }
 
-// missed returns the waiting messages that their service has not got. On a work queue any service may take its place.
+// missed returns the waiting messages that their service has not got.
 func (o *flowOutcome) missed() []flowDelivery {
-	return slices.DeleteFunc(slices.Clone(o.waiting), func(d flowDelivery) bool {
-		s, _ := o.before.named(d.stream)
-		return slices.ContainsFunc(o.got, func(g flowDelivery) bool {
-			return g.number == d.number && (g.service == d.service || s.Config.Retention == server.WorkQueuePolicy)
-		})
+	return slices.DeleteFunc(slices.Clone(o.waiting), o.arrived)
+}
+
+// arrived reports whether the service has got the message. On a work queue any service may take its place.
+func (o *flowOutcome) arrived(d flowDelivery) bool {
+	return slices.ContainsFunc(o.got, func(g flowDelivery) bool {
+		return g.number == d.number && (g.service == d.service || d.queued)
 	})
+}
+
+func (o *flowOutcome) anyoneGot(m *flowMessage) bool {
+	return slices.ContainsFunc(o.got, func(d flowDelivery) bool { return d.number == m.number })
 }
 
 func (w *flowWorld) harms(o *flowOutcome) (harms []flowHarm) {
 	lost := map[int]bool{}
 	for _, m := range w.stored(o.before) {
-		if m.in(o.after) || slices.ContainsFunc(o.got, func(d flowDelivery) bool { return d.number == m.number }) {
+		if m.in(o.after) || o.anyoneGot(m) {
 			continue
 		}
 		names := []string{m.stream}
@@ -75,7 +83,9 @@ func (w *flowWorld) harms(o *flowOutcome) (harms []flowHarm) {
 		harms = append(harms, flowHarm{flowDelivery{flowMessage: m}, "lost", names})
 	}
 	for _, d := range o.missed() {
-		if !lost[d.number] {
+		_, left := o.plan.says(d.consumer, flowLeaves)
+		inherited := left && !o.undone && w.handedOver(d, o)
+		if !lost[d.number] && !inherited {
 			harms = append(harms, flowHarm{d, "stranded", []string{d.consumer}})
 		}
 	}
@@ -111,7 +121,8 @@ func (w *flowWorld) judge(c flowChange, o *flowOutcome) {
 	for _, i := range plan.Items {
 		w.checkFigures(i, o, harms)
 	}
-	if len(harms) > 0 {
+	w.checkGains(o)
+	if len(harms) > 0 || o.interrupted {
 		w.counts["harmful changes"]++
 		if !o.refused {
 			w.counts["harmful changes that needed no --force: "+c.kind]++
@@ -176,6 +187,10 @@ func (w *flowWorld) realFigure(i changeItem, verb, adjective string, o *flowOutc
 	harmed := func(kind string) int {
 		return flowCount(harms, func(h flowHarm) bool { return h.kind == kind && slices.Contains(h.names, i.Name) })
 	}
+	if words, n := w.handoverFigure(i, o); words != "" {
+		w.counts["figures compared: "+strings.TrimSpace(words)]++
+		return n, true
+	}
 	its := func(d flowDelivery) bool { return d.consumer == i.Name }
 	stream, consumer, _ := strings.Cut(i.Name, "/")
 	s, exists := o.before.named(stream)
@@ -193,9 +208,7 @@ func (w *flowWorld) realFigure(i changeItem, verb, adjective string, o *flowOutc
 	case adjective == "stored":
 		owner, _ := changeFind(w.policy.Services, func(s flowService) bool { return s.first() == consumer })
 		_, started := w.caughtUp[owner.ID]
-		return flowCount(o.got, its), started
-	case verb == "leaves": // to a new consumer, which may be another service's
-		return 0, false
+		return flowCount(w.gains(o), func(d flowDelivery) bool { return its(d) && o.arrived(d) }), started
 	case flowMarks["stranded"].MatchString(i.Measured):
 		return flowCount(o.missed(), its), true
 	}

@@ -22,7 +22,11 @@ type flowMessage struct {
 	stream, subject string
 	created         time.Time // of the stream, whose name can be used again
 	seq             uint64
+	queued          bool         // its stream is a work queue
+	mayRepeat       bool         // a forced run has accepted that two workers process it
 	processed       map[int]bool // by service
+	taken           map[int]bool // by service: it has got the message, and not acknowledged it
+	due             map[int]bool // by service, until it catches up: whether the message waits, if its line has gained the subject
 }
 
 // flowDelivery is a message that a service gets, or waits for.
@@ -30,7 +34,32 @@ type flowDelivery struct {
 	*flowMessage
 	service  int
 	consumer string // STREAM/NAME
-	again    bool
+	again    bool   // the service has processed it before; take has the stricter check for a work queue
+	retried  bool   // the service has got it before, and not acknowledged it
+}
+
+func (s flowService) delivery(m *flowMessage) flowDelivery {
+	return flowDelivery{flowMessage: m, service: s.ID, consumer: m.stream + "/" + s.first()}
+}
+
+// take records that a service has got a message.
+func (w *flowWorld) take(s flowService, raw *nats.Msg) flowDelivery {
+	d := s.delivery(w.messages[natstest.Must(strconv.Atoi(string(raw.Data)))(w.target)])
+	if d.done() && !d.mayRepeat {
+		w.fail("a work queue delivers an acknowledged message without --force", "%d on %s, to %s", d.number, d.subject, d.consumer)
+	}
+	d.again = d.processed[s.ID] && !d.queued
+	d.retried = d.taken[s.ID]
+	d.taken[s.ID] = true
+	return d
+}
+
+// done reports whether a worker of a work queue has acknowledged the message.
+func (m *flowMessage) done() bool { return m.queued && len(m.processed) > 0 }
+
+func (d flowDelivery) process() {
+	d.processed[d.service] = true
+	delete(d.taken, d.service)
 }
 
 // named returns a stream of any account. The names of TestChangeFlow are unique.
@@ -55,11 +84,15 @@ func (w *flowWorld) stored(state changeState) []*flowMessage {
 	return slices.DeleteFunc(slices.Clone(w.messages), func(m *flowMessage) bool { return !m.in(state) })
 }
 
-// waiting returns the stored messages of a service's lines that were published since it last caught up.
+// waiting returns the stored messages of a service's lines that were published since it last caught up, or that are due.
 func (w *flowWorld) waiting(s flowService, state changeState) (out []flowDelivery) {
-	for _, m := range w.messages[w.caughtUp[s.ID]:] {
-		if l, ok := s.line(m.stream); ok && changeMatches(m.subject, l.patterns()...) && m.in(state) && !m.processed[s.ID] {
-			out = append(out, flowDelivery{flowMessage: m, service: s.ID, consumer: m.stream + "/" + s.first()})
+	for _, m := range w.messages {
+		due, gained := m.due[s.ID]
+		if !gained {
+			due = m.number >= w.caughtUp[s.ID]
+		}
+		if due && s.reads(m.stream, m.subject) && m.in(state) && !m.processed[s.ID] {
+			out = append(out, s.delivery(m))
 		}
 	}
 	return out
@@ -81,9 +114,15 @@ func (w *flowWorld) traffic() {
 		c := w.connection(s)
 		if started && w.dice.chance(15) && len(waiting) > 0 {
 			w.note("%s fails to process the messages of %s", s.Name, waiting[0].stream)
-			flowAcknowledge(c, c.pull(waiting[0].stream, s.first()), "-NAK")
+			batch := c.pull(waiting[0].stream, s.first())
+			for _, raw := range batch {
+				w.take(s, raw)
+			}
+			flowAcknowledge(c, batch, "-NAK")
+		} else if started && w.dice.workers && w.dice.chance(60) {
+			w.workPartly(s)
 		}
-		w.note("%s is stopped, and %v wait", s.Name, flowNumbers(waiting))
+		w.note("%s is stopped, and %v wait", s.Name, flowNumbers(w.waiting(s, state)))
 		c.nc.Close()
 	}
 }
@@ -91,16 +130,21 @@ func (w *flowWorld) traffic() {
 func (w *flowWorld) produce() {
 	state := w.state()
 	text := "published:"
+	least := 0
+	if w.dice.workers {
+		least = 4 // so that the subjects of several workers interleave
+	}
 	for _, declared := range w.policy.Streams {
 		s := w.declared(state, declared.Name)
-		for range w.dice.IntN(6) {
+		for range least + w.dice.IntN(6) {
 			m := &flowMessage{number: len(w.messages), stream: s.name(), subject: changePick(w.dice.changeDice, declared.Subjects...),
-				created: s.Created, processed: map[int]bool{}}
+				created: s.Created, processed: map[int]bool{}, taken: map[int]bool{}, due: map[int]bool{}}
 			ack := changeDecode[server.JSPubAckResponse](w.target, w.outsider(s.account).ask(changeRequest{m.subject, strconv.Itoa(m.number)})[0])
 			if ack.Error != nil || ack.Stream != m.stream {
 				w.stop("a stream does not store its subject", "%s, %s: %s", m.stream, m.subject, changeJSON(ack))
 			}
 			m.seq = ack.Sequence
+			m.queued = state.isQueue(m.stream)
 			w.messages = append(w.messages, m)
 			text += fmt.Sprintf(" %d on %s,", m.number, m.subject)
 		}
@@ -144,23 +188,42 @@ func flowNumbers(deliveries []flowDelivery) (out []int) {
 
 // work starts services, which then process all that they can get.
 func (w *flowWorld) work(services ...flowService) (got []flowDelivery) {
+	w.bindAll(services)
 	state := w.state()
-	for _, s := range services {
-		for _, l := range s.Lines {
-			w.bind(s, l, w.declared(state, l.Store))
-		}
-	}
 	for _, s := range services {
 		from := len(got)
 		for _, l := range s.Lines {
 			got = append(got, w.drain(s, l.Store, state)...)
 		}
 		w.caughtUp[s.ID] = len(w.messages)
+		for _, m := range w.messages {
+			delete(m.due, s.ID)
+		}
 		if len(got) > from {
 			w.note("%s processes %v", s.Name, flowNumbers(got[from:]))
 		}
 	}
 	return got
+}
+
+// bindAll begins with the consumers that lose a subject, because a work queue refuses overlapping filters. Real clients would try again.
+func (w *flowWorld) bindAll(services []flowService) {
+	state := w.state()
+	for _, narrowing := range []bool{true, false} {
+		for _, s := range services {
+			for _, l := range s.Lines {
+				if stream := w.declared(state, l.Store); s.narrows(stream) == narrowing {
+					w.bind(s, l, stream)
+				}
+			}
+		}
+	}
+}
+
+func (s flowService) narrows(stream changeStream) bool {
+	c, exists := stream.consumer(s.first())
+	loses := func(subject string) bool { return changeAdmits(c, subject) && !s.reads(stream.name(), subject) }
+	return exists && slices.ContainsFunc(stream.Config.Subjects, loses)
 }
 
 // bind creates or updates the consumer of a line, or looks it up if apply provides it.
@@ -187,9 +250,12 @@ func (w *flowWorld) bind(s flowService, l changeLine, stream changeStream) {
 
 func (w *flowWorld) drain(s flowService, stream string, state changeState) (got []flowDelivery) {
 	c := w.connection(s)
+	expected := func(d flowDelivery) bool {
+		return d.stream == stream && !d.done() && !w.inProgress(d) && (d.ahead(state) || d.taken[s.ID])
+	}
 	for {
 		var wait time.Duration
-		if slices.ContainsFunc(w.waiting(s, state), func(d flowDelivery) bool { return d.stream == stream }) {
+		if slices.ContainsFunc(w.waiting(s, state), expected) {
 			wait = time.Second
 		}
 		batch := c.pullWithin(stream, s.first(), wait)
@@ -197,9 +263,9 @@ func (w *flowWorld) drain(s flowService, stream string, state changeState) (got 
 			return got
 		}
 		for _, raw := range batch {
-			m := w.messages[natstest.Must(strconv.Atoi(string(raw.Data)))(w.target)]
-			got = append(got, flowDelivery{m, s.ID, stream + "/" + s.first(), m.processed[s.ID]})
-			m.processed[s.ID] = true
+			d := w.take(s, raw)
+			d.process()
+			got = append(got, d)
 		}
 		flowAcknowledge(c, batch, "+ACK")
 	}

@@ -32,7 +32,8 @@ const (
 // TestChangeFlow renames, splits, removes and reverts while numbered messages wait for services, in each target of apply. After each change
 // all services read what they can. A message that is lost, stranded or repeated must have a mark in the plan, whose figures must be true.
 // At most 5 % of the harmless changes may need --force, and who-can --at must agree with what the clients could do after each step.
-// It takes the flags of TestChange, but shrinks nothing.
+// A consumer that gains a subject gets its older messages, or the plan says that it passes them over. In the histories with an even seed,
+// most changes hand subjects from one worker to another. The test takes the flags of TestChange, but shrinks nothing.
 //
 //	go test -tags integration ./cmd/cotalctl/internal/root -run 'TestChangeFlow$' -v -changes 340 -keep-going
 func TestChangeFlow(t *testing.T) {
@@ -116,6 +117,7 @@ type flowWorld struct {
 
 	messages []*flowMessage // by their number
 	caughtUp map[int]int    // by service, how many messages had been published when it last read all that it could
+	jobs     []flowJob
 	clients  []*flowClient
 	barred   map[[2]string]bool // the users who are revoked by hand, by the profile's first name and their own
 	answers  []flowAnswer
@@ -135,6 +137,7 @@ const flowShortAge = 100 * time.Millisecond
 func flowPlay(base *changeWorld, seed uint64) {
 	d := &changeDice{Rand: rand.New(rand.NewPCG(seed, uint64(slices.Index(changeTargetNames, base.target.name))))}
 	w := &flowWorld{changeWorld: base, dice: &flowDice{changeDice: d}, seed: seed, caughtUp: map[int]int{}, barred: map[[2]string]bool{}}
+	w.dice.workers = seed%2 == 0
 	w.begin()
 	for end := w.counts["changes"] + changesPerHistory; w.counts["changes"] < end; {
 		w.manageUsers()
@@ -185,6 +188,11 @@ func (w *flowWorld) edit() {
 		w.finish(c, o)
 		return
 	}
+	handover := slices.ContainsFunc(flowHandovers, func(e flowEditKind) bool { return e.kind == kind })
+	if handover && w.dice.chance(35) {
+		w.revertMidway(c, o)
+		return
+	}
 	w.finish(c, o)
 	if w.dice.chance(18) {
 		back := w.change(w.revert("after the services have read", !o.refused))
@@ -199,7 +207,7 @@ func (w *flowWorld) revert(when string, undoes bool) flowChange {
 	return flowChange{"revert by the old file, " + when, w.previous, nil, undoes}
 }
 
-// deleteLeftovers runs the command that apply prints, at first without its --force.
+// deleteLeftovers runs the command that apply prints, at first without its --force. By then the file may have a harmful edit.
 func (w *flowWorld) deleteLeftovers() {
 	_, stdout, stderr := w.target.command(w.fileArgs(w.policy)...)
 	printed := regexp.MustCompile(`(?m)^ +cotalctl (apply .* --delete .*)$`).FindStringSubmatch(stdout)
@@ -208,14 +216,55 @@ func (w *flowWorld) deleteLeftovers() {
 		return
 	}
 	args := strings.Fields(printed[1])
+	if !slices.Contains(args, "--stored") {
+		w.fail("the printed command lacks --stored", "%s", printed[1])
+	}
+	if w.dice.chance(80) {
+		w.spoilFile()
+	}
 	o := w.change(flowChange{kind: "the printed --delete", next: w.policy, args: flowWithout(args, changeForce)})
 	if o.refused && !slices.Contains(args, changeForce) {
 		w.fail("the printed command lacks --force", "%s", printed[1])
 	}
-	for id := range w.state().settings() {
-		if _, name, _ := strings.Cut(id, " "); slices.Contains(args, name) {
+	w.checkDeletion(args, o)
+}
+
+// spoilFile writes a harmful edit into the policy's file, and does not apply it.
+func (w *flowWorld) spoilFile() {
+	p := changeCopy(w.policy)
+	s := &p.Services[w.dice.IntN(len(p.Services))]
+	switch w.dice.IntN(4) {
+	case 0:
+		changePick(w.dice.changeDice, p.Streams...).Settings["max_msgs"] = "1"
+	case 1:
+		s.Lines = nil
+	case 2:
+		s.Users = []string{"other"}
+	case 3:
+		s.Subscribe = "news.*"
+	}
+	w.counts["harmful edits before the printed --delete"]++
+	w.note("the file is edited:%s", flowUnchanged.ReplaceAllString(changeDiff(w.policy.yaml(), p.yaml()), ""))
+	w.writePolicy(p.yaml())
+}
+
+// checkDeletion checks that a command has deleted what it names, and has changed no other store, consumer, grant or user.
+func (w *flowWorld) checkDeletion(args []string, o *flowOutcome) {
+	const kind = "the printed command changes what it does not name"
+	now := o.applied.settings()
+	for id, old := range o.before.settings() {
+		_, name, _ := strings.Cut(id, " ")
+		stream, _, _ := strings.Cut(name, "/")
+		switch named := slices.Contains(args, name) || slices.Contains(args, stream); {
+		case named && now[id] != "":
 			w.fail("the printed command leaves something", "%s", name)
+		case !named && now[id] != old:
+			w.stop(kind, "%s: %s", name, changeDifferences(old, now[id]))
 		}
+	}
+	plan := w.invoke(append(flowWithout(w.fileArgs(w.policy), "--yes"), "--plan"))
+	if plan.code != 0 || slices.ContainsFunc(plan.Items, func(i changeItem) bool { return i.Effect != "note" }) {
+		w.stop(kind, "the policy is no longer in force")
 	}
 }
 
@@ -238,6 +287,13 @@ func (w *flowWorld) enforce(c flowChange, o *flowOutcome) {
 	before := w.state()
 	files := w.files()
 	r := w.invoke(c.args)
+	if w.clientInTheWay(c, r) {
+		c.args = append(c.args, changeDeleteConsumers)
+		before = w.state()
+		files = w.files()
+		r = w.invoke(c.args)
+	}
+	w.noteWarnings(r)
 	o.plan = r
 	o.refused = r.code == 3 && (!r.Applied || len(r.Undone) > 0)
 	if o.refused {
@@ -258,6 +314,7 @@ func (w *flowWorld) enforce(c flowChange, o *flowOutcome) {
 		w.previous, w.policy = w.policy, c.next
 	}
 	w.connectOutsiders()
+	o.applied = w.state()
 	w.admit()
 	if !o.unmet {
 		w.observe()
@@ -274,6 +331,11 @@ func (w *flowWorld) finish(c flowChange, o *flowOutcome) {
 		services = services[:len(services)-1]
 	}
 	o.got = w.work(services...)
+	if len(w.jobs) > 0 {
+		w.checkJobs(o)
+		w.timeOutJobs()
+		o.got = append(o.got, w.work(services...)...)
+	}
 	o.after = w.state()
 	if o.unmet { // the clients have now set their filters, and acknowledged their old messages
 		w.reapply()
