@@ -17,6 +17,7 @@ const (
 	flowGoesBack   = "goes back for"
 	flowInterrupts = "going back delivers"
 	flowPassesOver = "and so passes over"
+	flowShares     = "the other consumer gets"
 	flowLeaves     = "leaves "
 )
 
@@ -40,6 +41,18 @@ func (d flowDelivery) same(other flowDelivery) bool {
 func (d flowDelivery) ahead(state changeState) bool {
 	c, ok := state.consumer(d.consumer)
 	return !ok || d.seq > c.Delivered.Stream
+}
+
+// pending is ahead for a consumer that selects the message. An empty pull moves a consumer on, and only its count shows that.
+func (w *flowWorld) pending(d flowDelivery, state changeState) bool {
+	c, ok := state.consumer(d.consumer)
+	later := func(m *flowMessage) bool { return m.stream == d.stream && m.seq > d.seq && changeAdmits(c, m.subject) }
+	return !ok || flowCount(w.stored(state), later) < int(c.NumPending)
+}
+
+// gotTwice reports whether two workers of a work queue have processed a message.
+func (o *flowOutcome) gotTwice(d flowDelivery) bool {
+	return d.queued && flowCount(o.got, func(g flowDelivery) bool { return g.number == d.number }) > 1
 }
 
 // gains returns the messages from before a change that a line selects now, and that its consumer did not select.
@@ -101,6 +114,7 @@ func (r changeResult) says(name, words string) (changeItem, bool) {
 
 // checkJobs looks for the messages that came again while a worker had them. If their own consumer does that, it must have needed --force.
 func (w *flowWorld) checkJobs(o *flowOutcome) {
+	o.interrupted = slices.ContainsFunc(o.got, o.gotTwice)
 	state := w.state()
 	for _, j := range w.jobs {
 		old, existed := o.before.consumer(j.consumer)
@@ -109,6 +123,7 @@ func (w *flowWorld) checkJobs(o *flowOutcome) {
 		switch {
 		case !o.anyoneGot(j.flowMessage):
 		case !stayed || !slices.ContainsFunc(o.got, j.same):
+			o.interrupted = true
 			w.counts["unacknowledged messages that another consumer delivered"]++
 		case time.Since(j.since) < old.Config.AckWait-time.Second:
 			o.interrupted = true
@@ -122,7 +137,7 @@ func (w *flowWorld) checkJobs(o *flowOutcome) {
 
 // handoverFigure returns the words of an item about subjects that change hands, and its real number. For any other item, words is "".
 func (w *flowWorld) handoverFigure(i changeItem, o *flowOutcome) (words string, n int) {
-	words, _ = changeFind([]string{flowGoesBack, flowInterrupts, flowPassesOver, flowLeaves},
+	words, _ = changeFind([]string{flowGoesBack, flowInterrupts, flowPassesOver, flowShares, flowLeaves},
 		func(words string) bool { return strings.Contains(i.Measured, words) })
 	its := func(d flowDelivery) bool { return d.consumer == i.Name }
 	switch words {
@@ -132,6 +147,8 @@ func (w *flowWorld) handoverFigure(i changeItem, o *flowOutcome) (words string, 
 		n = flowCount(o.got, func(d flowDelivery) bool { return its(d) && d.retried })
 	case flowPassesOver:
 		n = flowCount(w.passedOver(o), its)
+	case flowShares:
+		n = flowCount(o.waiting, func(d flowDelivery) bool { return its(d) && (o.gotTwice(d) || w.inProgress(d) && w.handedOver(d, o)) })
 	case flowLeaves:
 		n = flowCount(o.waiting, func(d flowDelivery) bool { return its(d) && w.handedOver(d, o) })
 	}

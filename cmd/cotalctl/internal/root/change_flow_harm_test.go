@@ -23,7 +23,7 @@ type flowOutcome struct {
 	waiting, got  []flowDelivery
 	plan          changeResult // of the run without --force
 	refused       bool
-	interrupted   bool // a consumer has delivered a message again that its worker still had
+	interrupted   bool // a message that a worker still had was delivered again
 	unmet         bool // apply waits for a client
 	undone        bool // two runs, of which the second reverts the first: they must do no harm, whatever their plans say
 }

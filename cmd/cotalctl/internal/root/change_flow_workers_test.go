@@ -205,7 +205,7 @@ func (w *flowWorld) revertMidway(c flowChange, o *flowOutcome) {
 	w.bindAll(w.policy.Services)
 	state := w.state()
 	for _, d := range w.gains(o) {
-		d.due[d.service] = w.mustFetch(d) || d.ahead(state)
+		d.due[d.service] = w.mustFetch(d) || w.pending(d, state)
 	}
 	for _, s := range w.policy.Services {
 		if w.dice.chance(75) {

@@ -292,7 +292,10 @@ func (b backlog) abandoned(c *consumer, lines []apply.Consumer) []apply.Item {
 		return subject.AnyOverlap(heir.Reach(), c.Config.Filters()) && (b.retention() == "workqueue" || slices.ContainsFunc(lines, replaces))
 	})
 	items := b.item(c.name, effect, b.unread(&c.info, append(reachOf(heirs), b.rewound...)), waitingMessage, loseReader)
-	if len(heirs) == 0 || b.retention() == "workqueue" || c.info.Delivered.Count == 0 {
+	if len(heirs) > 0 && b.retention() == "workqueue" {
+		return append(items, b.twice(&c.info, b.stored(reachOf(heirs), nil))...)
+	}
+	if len(heirs) == 0 || c.info.Delivered.Count == 0 {
 		return items
 	}
 	heir, again := heirs[0], b.stored(c.Config.Filters(), nil)

@@ -55,11 +55,8 @@ func (b backlog) twice(c *provision.ConsumerInfo, moved provision.Amount) []appl
 
 // passedOver is about a consumer that keeps its position when its filters grow.
 func (b backlog) passedOver(c *provision.ConsumerInfo, filters, earlier []subject.Pattern) []apply.Item {
-	if c.Delivered.Seq == 0 {
-		return nil
-	}
 	older := b.stored(filters, earlier)
-	older.Bound = true // some may lie ahead of it
+	older.Bound = true // a server does not tell how far an empty pull has moved it
 	const format = "keeps its position, and so passes over %s of its new subjects"
 	if b.retention() == "workqueue" {
 		const lost = format + ", which the server may delete; to get them, give the consumer a new name in this change"
