@@ -31,7 +31,7 @@ type ApplyCmd struct {
 	Renew    []string `help:"Replace the credential of a listed user, or of all of a profile (with --force also the revoked ones); repeatable." placeholder:"NAME"`
 	Adopt    []string `help:"Take over a declared stream, bucket or STREAM/CONSUMER that this policy did not make; repeatable." placeholder:"NAME"`
 	Creds    string   `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the target's own." placeholder:"FILE"`
-	Delete   []string `help:"Delete a stream, bucket or STREAM/CONSUMER that was removed from the policy; repeatable." placeholder:"NAME"`
+	Delete   []string `help:"Delete a removed stream or bucket, or a STREAM/CONSUMER of the policy's users; repeatable." placeholder:"NAME"`
 	Verbose  bool     `short:"v" help:"Also list the subjects behind the lines of the plan."`
 	Previous bool     `help:"Return to the policy that the last change replaced."`
 

@@ -56,6 +56,9 @@ func (c *ApplyCmd) load(a *app.App, into target.Target, servers connect.Servers)
 	req.Forget = c.ForgetServer
 	req.DeleteConsumers = c.DeleteConsumers
 	req.Delete = c.Delete
+	if a.Given["delete"] && len(c.Delete) == 0 {
+		return req, exit.Usage(errors.New("--delete is empty"), "give it a name; is a shell variable not set?")
+	}
 	req.Policy, req.Text, err = readPolicy(a, file)
 	return req, err
 }

@@ -4,14 +4,10 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
-	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 var kindOfSection = map[string]string{"": KindPolicy, "profiles": KindProfile, "streams": KindStream, "buckets": KindBucket,
@@ -44,55 +40,6 @@ func Diff(old, next *contract.Contract) []Item {
 // FirstName returns what "was" states for a profile, or else its name.
 func FirstName(c *contract.Contract, profile string) string {
 	return cmp.Or(contract.FirstNames(c)[profile], profile)
-}
-
-// Readers returns a note for each subject that a diff adds to an existing stream, with the profiles that read it there.
-func Readers(diff []Item, next *contract.Contract) (notes []Item) {
-	lines := sync.OnceValue(func() map[string][]Consumer {
-		return slice.Group(Consumers(next), func(c Consumer) string { return c.Resource })
-	})
-	for _, item := range diff {
-		if item.Kind != KindStream || item.Mark != Add || item.Part || item.Key != "subjects" && item.Key != "sources" {
-			continue
-		}
-		value := strings.TrimPrefix(item.Text, item.Key+" ")
-		gets := func(c Consumer) bool {
-			return item.Key == "sources" || subject.AnyOverlap(c.Reach(), []subject.Pattern{subject.Pattern(value)})
-		}
-		if names := slice.Map(slice.Filter(lines()[item.Name], gets), func(c Consumer) string { return c.Profile }); len(names) > 0 {
-			names = sorted.Set(names)
-			text := "messages of " + value + " can now reach " + textfmt.Some(names, mostName)
-			notes = append(notes, Item{Mark: Look, Kind: KindStream, Name: item.Name, Text: text, Effect: Note, Reaches: strings.Join(names, ",")})
-		}
-	}
-	return notes
-}
-
-// Newcomers returns a note for each existing profile that gets new users, with the lines that they get. old may be nil.
-func Newcomers(old, next *contract.Contract) (notes []Item) {
-	if old == nil {
-		return nil
-	}
-	known := contract.Renamed(old, next).Profiles
-	joined := map[string]bool{}
-	for _, item := range UserDiff(old, next) {
-		if _, profile := item.Owner(); item.Mark == Add && known[profile] != nil {
-			joined[profile] = true
-		}
-	}
-	lines := map[string][]string{}
-	for _, s := range next.Statements {
-		grants := s.Section == "profiles" && s.Key != "" && s.Key != contract.KeyWas
-		if grants && joined[s.Name] {
-			line := s.Key + " " + s.Value
-			lines[s.Name] = append(lines[s.Name], line+glosses[line])
-		}
-	}
-	for _, profile := range sorted.Keys(lines) {
-		text := "a new user gets: " + strings.Join(sorted.Set(lines[profile]), "; ")
-		notes = append(notes, Item{Mark: Look, Kind: KindProfile, Name: profile, Text: text, Effect: Note})
-	}
-	return notes
 }
 
 // UserDiff lists the users that next adds or removes, and their settings. old may be nil.

@@ -34,7 +34,6 @@ func Notes(old, next *contract.Contract) []Item {
 	for i := range out {
 		out[i].Effect = Note // the target knows what the new settings take
 	}
-	out = append(out, Newcomers(old, next)...)
 	renames := contract.RenamesOf(old, next)
 	renamed := sorted.Values(renames)
 	for _, from := range sorted.Keys(renames) {
@@ -46,6 +45,12 @@ func Notes(old, next *contract.Contract) []Item {
 	old = contract.Renamed(old, next)
 	note := func(kind, name, text string) {
 		out = append(out, Item{Mark: Look, Kind: kind, Name: name, Text: text, Effect: Note})
+	}
+	firstNames := contract.FirstNames(next)
+	for _, name := range sorted.Keys(firstNames) {
+		if old != nil && old.Profiles[name] == nil {
+			note(KindProfile, name, "this is no rename: the applied policy has no profile "+firstNames[name])
+		}
 	}
 	for _, w := range next.Warnings {
 		note(KindPolicy, next.Name, w.Error())
@@ -76,6 +81,7 @@ func Notes(old, next *contract.Contract) []Item {
 			return s.Name == p.Name && s.Key == "subscribe" && !slices.Contains(next.Statements, s)
 		}) {
 			note(KindProfile, p.Name, "for a persistent MQTT session, the server stores a removed topic until the client starts a clean session")
+			note(KindProfile, p.Name, "an MQTT subscription that is wider than the new lines gets nothing, so its client must subscribe anew")
 		}
 		if p.Lifetime.Default < was.Lifetime.Default {
 			note(KindProfile, p.Name, "existing credentials keep their expiry date")

@@ -65,7 +65,7 @@ type Item struct {
 	Key      string  `json:"key,omitempty"`      // set if Text is a line of the policy
 	Part     bool    `json:"part,omitempty"`     // the line belongs to a profile or store that is added or removed as a whole
 	Stranger bool    `json:"stranger,omitempty"` // the user belongs to no profile
-	Reaches  string  `json:"reaches,omitempty"`  // the profiles that gain messages through a store, joined by commas
+	Reaches  string  `json:"reaches,omitempty"`  // the profiles that get messages through a stream or export, joined by commas
 	Ends     bool    `json:"-"`                  // true if the item removes a profile
 	Absent   bool    `json:"-"`                  // true if the item is a store with manage: false that does not exist
 	OfGrants bool    `json:"-"`                  // new grants do this to a consumer, so it happens even if the stores are left as they are

@@ -34,7 +34,7 @@ func (l *Log) Runs() (runs []Entry) {
 }
 
 // About keeps what concerns a store, profile, user or public key, under any name that it has had. A user is concerned by its profile's
-// lines, and by the subjects that reach it through a store.
+// lines, and by the subjects that reach it through a stream or export.
 func About(runs []Entry, name string) (kept []Entry) {
 	names := namesOf(runs, name)
 	isNamed := func(other string) bool { return slices.Contains(names, other) }
@@ -45,7 +45,7 @@ func About(runs []Entry, name string) (kept []Entry) {
 		return i.AboutStore() && (store == name || i.Name == name)
 	}
 	concerns := func(i apply.Item) bool {
-		if i.AboutStore() {
+		if i.AboutStore() || i.Reaches != "" {
 			return ofStore(i) || slices.ContainsFunc(strings.Split(i.Reaches, ","), isProfile)
 		}
 		return i.Kind == apply.KindUser && (isNamed(i.Name) || isNamed(profileOf(i.Name))) ||

@@ -1,6 +1,7 @@
 package provision
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -10,6 +11,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -141,11 +143,37 @@ func (p *planner) beyondHistory(ctx context.Context, info *streamInfo, limit uin
 // unwanted counts the messages that no consumer waits for.
 func (p *planner) unwanted(ctx context.Context, info *streamInfo) Amount {
 	consumers, err := p.session.ConsumerInfos(ctx, p.account, info.name())
+	slices.SortStableFunc(consumers, func(a, b ConsumerInfo) int { return cmp.Compare(b.Pending+b.Unacked, a.Pending+a.Unacked) })
 	var wanted uint64
+	var counted subject.Table[string]
+	exact := err == nil
 	for _, c := range consumers {
-		wanted = max(wanted, c.Pending+c.Unacked)
+		if counted.Overlapping(c.Config.Filters()...) != nil { // it may wait for the same messages
+			exact = false
+			continue
+		}
+		counted.Add(c.Name, c.Config.Filters()...)
+		wanted += c.Pending + c.Unacked
 	}
-	return Amount{info.State.Messages - min(wanted, info.State.Messages), err != nil || len(consumers) > 1}
+	return Amount{info.State.Messages - min(wanted, info.State.Messages), !exact}
+}
+
+// MayHoldAfter is false if a stream is known to have no message of some subjects after a sequence.
+func (s *Session) MayHoldAfter(ctx context.Context, account, stream string, seq uint64, subjects []subject.Pattern) bool {
+	const mostRequests = 64
+	if s.space.FixedLogin || len(subjects) > mostRequests {
+		return true
+	}
+	may := true
+	request := "STREAM.MSG.GET." + stream
+	_ = s.once(ctx, account, []string{request}, func(c *Conn) error { // without a connection, nothing is known
+		may = slices.ContainsFunc(subjects, func(p subject.Pattern) bool {
+			err := c.api(ctx, request, map[string]any{"seq": seq + 1, "next_by_subj": p}, nil)
+			return jsapi.CodeOf(err) != jsapi.CodeNoMessage
+		})
+		return nil
+	})
+	return may
 }
 
 // Subjects returns how many messages a stream holds of each subject. It returns nil after an error, or if one answer cannot list them all.

@@ -59,8 +59,7 @@ func (r *Report) describe(old, renamed, next *Side) {
 		}
 		plan := apply.NewPlan(is.Name, "")
 		plan.Add(slices.Concat(apply.Diff(was, is), apply.UserDiff(was, is))...)
-		plan.Add(apply.Readers(plan.Items, is)...)
-		plan.Add(apply.Newcomers(was, is)...)
+		plan.Add(apply.Gains(plan.Items, was, is)...)
 		if len(plan.Items) == 0 {
 			continue
 		}

@@ -156,6 +156,8 @@ func (w *flowWorld) checkMark(h flowHarm, plan changeResult) {
 	switch {
 	case slices.ContainsFunc(marks, changeItem.needsForce):
 		w.counts["messages "+h.kind+", marked as needing --force"]++
+	case len(marks) > 0 && h.kind == "lost" && len(h.processed) == 0:
+		w.fail("a message that nobody has processed is lost without --force", "%d on %s, of %v", h.number, h.subject, h.names)
 	case len(marks) > 0:
 		w.counts["messages "+h.kind+", marked only by a note"]++
 	default:

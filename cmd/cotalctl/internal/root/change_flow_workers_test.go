@@ -25,6 +25,7 @@ var flowHandovers = []flowEditKind{
 func (d *flowDice) workersPolicy() flowPolicy {
 	p := flowPolicy{Accounts: []string{"one"}, Streams: []changeStore{d.newStream(""), d.newStream("")}}
 	p.Streams[0].Settings["retention"] = "workqueue"
+	p.Streams[1].Settings["retention"] = changePick(d.changeDice, "limits", "interest")
 	p.Services = []flowService{d.newService(p.Streams[0]), d.newService(p.Streams[0]), d.newService(p.Streams[0])}
 	for i := range p.Services {
 		p.Services[i].Lines = nil

@@ -24,20 +24,15 @@ type backlog struct {
 	account       string
 	stream, label string
 	existing      []*consumer
-	before, after []apply.Consumer            // the lines that name a consumer of the stream
-	added         []apply.Consumer            // those of after whose consumer before lacks
-	rewound       []subject.Pattern           // the filters of the consumers that go back to the oldest message
-	reverted      func() time.Time            // see [Stores.revertedAt]
-	subjects      func() *subject.Table[held] // nil if they are not known
+	before, after []apply.Consumer                     // the lines that name a consumer of the stream
+	added         []apply.Consumer                     // those of after whose consumer before lacks
+	rewound       []subject.Pattern                    // the filters of the consumers that go back to the oldest message
+	reverted      func() time.Time                     // see [Stores.revertedAt]
+	subjects      func() *subject.Table[held]          // nil if they are not known
+	holdsAfter    func(uint64, []subject.Pattern) bool // see [provision.Session.MayHoldAfter]
 
 	usedBefore, usedAfter map[string]bool      // the names of the consumers that listed users have
 	madeBy                map[string]*consumer // a cache, by the name in a line
-}
-
-// held is the number of stored messages of one subject.
-type held struct {
-	subject  subject.Pattern
-	messages uint64
 }
 
 // linesOf returns the lines of a policy that name a consumer, by the account and the name of their stream. shape may be nil.
@@ -82,6 +77,9 @@ func (s *Stores) measureBacklogs(ctx context.Context) (items []apply.Item) {
 		b.madeBy = map[string]*consumer{}
 		b.added = without(b.after, b.before)
 		b.subjects = sync.OnceValue(func() *subject.Table[held] { return tableOf(s.session.Subjects(ctx, a.Account, a.Name)) })
+		b.holdsAfter = func(seq uint64, of []subject.Pattern) bool {
+			return s.session.MayHoldAfter(ctx, a.Account, a.Name, seq, of)
+		}
 		b.usedBefore = used(b.before, usersBefore)
 		b.usedAfter = used(b.after, usersAfter)
 		for _, d := range refiltered[at] {
@@ -113,17 +111,6 @@ func (s *Stores) refiltered() map[[2]string][]*provision.Durable {
 		}
 	}
 	return found
-}
-
-func tableOf(counts map[subject.Pattern]uint64) *subject.Table[held] {
-	if counts == nil {
-		return nil
-	}
-	table := &subject.Table[held]{}
-	for name, n := range counts {
-		table.Add(held{name, n}, name)
-	}
-	return table
 }
 
 // usersOf returns the listed users by profile. c may be nil.
@@ -162,32 +149,6 @@ func (b backlog) made(line apply.Consumer) *consumer {
 	return made
 }
 
-// stored counts the messages that match some filters and none of the others.
-func (b backlog) stored(filters, others []subject.Pattern) (n provision.Amount) {
-	if b.store.Messages == 0 || resources.Uncovered(filters, others) == "" {
-		return n
-	}
-	if b.subjects() == nil {
-		return provision.Amount{N: b.store.Messages, Bound: true}
-	}
-	for _, h := range b.subjects().Overlapping(filters...) {
-		if !subject.AnyOverlap([]subject.Pattern{h.subject}, others) {
-			n.N += h.messages
-		}
-	}
-	return n
-}
-
-// unread counts the messages that wait for a consumer, and that none of some filters selects.
-func (b backlog) unread(c *provision.ConsumerInfo, others []subject.Pattern) provision.Amount {
-	waiting, filters := c.Waiting(b.store), c.Config.Filters()
-	if waiting == 0 || !subject.AnyOverlap(filters, others) {
-		return provision.Amount{N: waiting, Bound: waiting > c.Pending+c.Unacked}
-	}
-	n := b.stored(filters, others)
-	return provision.Amount{N: min(n.N, waiting), Bound: n.Bound || b.stored(filters, nil).N > waiting}
-}
-
 // item returns the item for some messages of a consumer, or none if there are none. format gets them, with and without their number.
 func (b backlog) item(consumer string, effect apply.Effect, n provision.Amount, noun, format string) []apply.Item {
 	if n.N == 0 {
@@ -218,8 +179,11 @@ func (b backlog) narrowed(c *provision.ConsumerInfo, filters []subject.Pattern, 
 	if lost.N == 0 || c.Pending == 0 && b.retention() == "limits" { // unacknowledged messages come again under any filter
 		return nil
 	}
+	if lost.Bound && !b.holdsAfter(c.AckFloor.Seq, b.families(c.Config.Filters(), filters)) { // only messages of the other subjects wait
+		return nil
+	}
 	interest := b.retention() == "interest"
-	if b.restores(c) {
+	if b.restores(c, interest) {
 		effect = apply.Note
 	}
 	if slices.Contains(b.history.Left, b.stream+"/"+c.Name) {
@@ -264,15 +228,23 @@ func (b backlog) ofExisting() (items []apply.Item) {
 			items = append(items, ofGrants(b.handedOver(&c.info, nil)...)...)
 		case b.usedBefore[c.name] && !b.usedAfter[c.name] && b.req.Policy.Users != nil:
 			items = append(items, b.item(c.name, apply.Note, b.unread(&c.info, nil), waitingMessage, loseReader+" until it has a user again")...)
-		case !is[0].Standing && !c.planned: // its client changes the filter, if at all
-			items = append(items, b.narrowed(&c.info, reachOf(is), apply.Note)...)
-			if !b.Plan.Applied {
-				earlier := append(reachOf(was), c.Config.Filters()...)
-				items = append(items, ofGrants(b.passedOver(&c.info, reachOf(is), earlier)...)...)
-			}
+		case !is[0].Standing && !c.planned && !b.Plan.Applied:
+			items = append(items, ofGrants(b.ofClient(&c.info, reachOf(was), reachOf(is))...)...)
 		}
 	}
 	return items
+}
+
+// ofClient is about a consumer whose client will change the filter, if at all.
+func (b backlog) ofClient(c *provision.ConsumerInfo, was, is []subject.Pattern) []apply.Item {
+	if slices.Equal(was, is) {
+		return nil
+	}
+	effect := apply.Note
+	if b.retention() == "interest" {
+		effect = apply.Deletes
+	}
+	return append(b.narrowed(c, is, effect), b.passedOver(c, is, append(was, c.Config.Filters()...))...)
 }
 
 // abandoned is about a consumer that loses its last lines.
@@ -281,7 +253,7 @@ func (b backlog) abandoned(c *consumer, lines []apply.Consumer) []apply.Item {
 	if !c.ours && !b.usedBefore[c.name] { // the line may only have protected another program's durable
 		effect = apply.Note
 	}
-	if b.restores(&c.info) {
+	if b.restores(&c.info, false) {
 		effect = apply.Note
 	}
 	heirs := slice.Filter(b.added, func(heir apply.Consumer) bool {

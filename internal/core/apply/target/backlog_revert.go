@@ -39,17 +39,41 @@ func (b backlog) onlyOldCopies() bool {
 	return len(origins) > 0 && len(b.store.Actual.Patterns("subjects")) == 0
 }
 
-// restores reports whether a revert leaves the messages of a consumer as they were before the change. What the consumer has read since
-// matters only if subjects return to another one.
-func (b backlog) restores(c *provision.ConsumerInfo) bool {
-	return b.asBefore() && (c.Delivered.At.Before(b.reverted()) || !b.somebodyGains())
+// restores reports whether a revert leaves the messages of a consumer as they were before the change. If subjects return to other
+// consumers, none of them may have moved on. deletes means that the stream drops what those do not wait for, so no doubt may remain.
+func (b backlog) restores(c *provision.ConsumerInfo, deletes bool) bool {
+	if !b.asBefore() {
+		return false
+	}
+	earlier := slice.Group(b.before, func(line apply.Consumer) string { return line.Name })
+	for _, line := range b.after {
+		gains := resources.Uncovered(line.Reach(), reachOf(earlier[line.Name])) != ""
+		if !gains || line.Names(c.Name) {
+			continue
+		}
+		if !b.idle(c) || !b.stoodStill(line, deletes) {
+			return false
+		}
+	}
+	return true
 }
 
-func (b backlog) somebodyGains() bool {
-	earlier := slice.Group(b.before, func(line apply.Consumer) string { return line.Name })
-	return slices.ContainsFunc(b.after, func(line apply.Consumer) bool {
-		return resources.Uncovered(line.Reach(), reachOf(earlier[line.Name])) != ""
-	})
+// idle reports whether a consumer has delivered nothing since the change.
+func (b backlog) idle(c *provision.ConsumerInfo) bool { return c.Delivered.At.Before(b.reverted()) }
+
+// stoodStill reports whether the consumer of a line is where it was at the change. A pull that finds nothing moves it on without a trace,
+// so that is certain only while messages wait for it.
+func (b backlog) stoodStill(line apply.Consumer, certainly bool) bool {
+	made := b.made(line)
+	switch {
+	case made == nil:
+		return !certainly
+	case !b.idle(&made.info):
+		return false
+	case certainly:
+		return line.Standing && made.info.Pending > 0
+	}
+	return made.info.Pending > 0 || made.info.Pulls == 0
 }
 
 // revertedAt returns when the change was made that this run takes back. It is zero if it takes none back, or the log does not tell.

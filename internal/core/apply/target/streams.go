@@ -81,7 +81,7 @@ const uncounted = "messages may wait for its consumers: with --offline, nobody c
 // NewStores reads the history of a policy. old is the policy as last applied, or nil.
 func NewStores(req Request, state State, plan *apply.Plan, old *contract.Contract) (s *Stores, err error) {
 	diff := apply.Diff(old, req.Policy)
-	plan.Add(apply.Readers(diff, req.Policy)...)
+	plan.Add(apply.Gains(diff, old, req.Policy)...)
 	for _, item := range diff {
 		if req.Offline && item.Mark == apply.Remove && item.Key == "consume" {
 			plan.Warn(apply.Note, item.Kind, item.Name, uncounted)
