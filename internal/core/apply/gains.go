@@ -71,9 +71,33 @@ func crossings(c *contract.Contract) (all []crossing) {
 	return all
 }
 
+type grant struct {
+	profile string
+	kind    contract.OpKind
+}
+
+// grantsOf returns who may publish and subscribe, by account and subject.
+func grantsOf(c *contract.Contract) *subject.Table[grant] {
+	table := &subject.Table[grant]{}
+	for _, p := range Profiles(c) {
+		for row := range c.RowsOf(p.Name) {
+			kind := row.Op.Kind
+			if kind == contract.OpServe {
+				kind = contract.OpSubscribe
+			}
+			plain := kind == contract.OpPublish || kind == contract.OpSubscribe
+			if plain && !row.Deny {
+				table.Add(grant{p.Name, kind}, forAnyUser(row.Op.Subject.Source).In(p.Home))
+			}
+		}
+	}
+	return table
+}
+
 // importers names the profiles whose lines reach another account through a new export.
 func importers(old, next *contract.Contract) (notes []Item) {
 	known := slice.Group(crossings(old), func(x crossing) crossing { return x })
+	grants := sync.OnceValue(func() *subject.Table[grant] { return grantsOf(next) })
 	for _, x := range crossings(next) {
 		if known[x] != nil {
 			continue
@@ -84,13 +108,10 @@ func importers(old, next *contract.Contract) (notes []Item) {
 			use = contract.OpPublish
 			text = x.subject + " of account " + x.from + " can now be requested by "
 		}
-		uses := func(row *contract.Row) bool {
-			return !row.Deny && row.Op.Kind == use && subject.Overlaps(forAnyUser(row.Op.Subject.Source), subject.Pattern(x.subject))
-		}
 		var profiles []string
-		for _, p := range Profiles(next) {
-			if p.Home == x.to && slices.ContainsFunc(slices.Collect(next.RowsOf(p.Name)), uses) {
-				profiles = append(profiles, p.Name)
+		for _, g := range grants().Overlapping(subject.Pattern(x.subject).In(x.to)) {
+			if g.kind == use {
+				profiles = append(profiles, g.profile)
 			}
 		}
 		notes = append(notes, reaching(KindPolicy, next.Name, text, profiles)...)

@@ -64,6 +64,11 @@ func (c *ConsumerInfo) Redelivers() (filters []any) {
 	return filters
 }
 
+// Settled reports whether apply has narrowed the consumer, and no message of its old filters can come again.
+func (c *ConsumerInfo) Settled() bool {
+	return c.Config.Metadata()[narrowedMark] != nil && c.Redelivers() == nil
+}
+
 // Durable describes a consumer in the plan of a policy.
 type Durable struct {
 	Ownership Ownership        // Owned, Adopted or Unmarked
@@ -72,7 +77,7 @@ type Durable struct {
 	Narrows   bool
 	Widens    bool
 	Rewinds   bool // the update fetches the stored messages of the new subjects
-	returns   bool // see Return
+	Returns   bool // see Return
 	rank      int  // see orderDurables
 }
 
@@ -133,13 +138,16 @@ func filterChanges(actual, next resources.Config) (changes []string) {
 	return changes
 }
 
-// Return is the action that narrows a consumer of the policy to one filter, and leaves it to its client.
+// Return is the action that narrows a consumer of the policy to one filter, and leaves it to its client. One with unacknowledged messages
+// keeps its marks until a later run finds it Settled.
 func (s *Session) Return(account, stream string, actual *ConsumerInfo, filter subject.Pattern) Action {
 	declared := refiltered(actual.Config, resources.Config{"filter_subject": string(filter)})
-	d := &Durable{Declared: declared, Actual: actual, Narrows: true, returns: true}
+	d := &Durable{Declared: declared, Actual: actual, Returns: true}
+	d.Narrows = resources.Uncovered(actual.Config.Filters(), declared.Filters()) != ""
 	id := stream + "." + actual.Name
 	a := Action{Kind: KindConsumer, Name: stream + "/" + actual.Name, Account: account, Action: Update, Durable: d,
 		Diff: filterChanges(actual.Config, declared), Needs: []string{"CONSUMER.CREATE." + id + "." + string(filter)}}
+	a.Diff = append(a.Diff, "left to its client")
 	a.apply = func(ctx context.Context) error {
 		return s.once(ctx, account, append(a.Needs, "CONSUMER.INFO."+id), func(c *Conn) error {
 			now, err := d.asPlanned(ctx, c, stream)
@@ -228,11 +236,10 @@ func (d *Durable) update(ctx context.Context, c *Conn, stream string, now *Consu
 		}
 		next.Metadata()[narrowedMark] = strings.TrimSpace(fmt.Sprintln(words...))
 	}
-	if d.returns { // a server refuses the client's own request to create it, if the metadata differ
+	mayRedeliver := d.Narrows && now.Unacked > 0
+	if d.Returns && !mayRedeliver { // a server refuses the client's own request to create it, if the metadata differ
 		delete(next.Metadata(), resources.PolicyMark)
-		if now.Unacked == 0 {
-			delete(next.Metadata(), narrowedMark)
-		}
+		delete(next.Metadata(), narrowedMark)
 	}
 	return writeConsumer(ctx, c, "update", stream, now.Name, next)
 }

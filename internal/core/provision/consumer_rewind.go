@@ -33,7 +33,7 @@ func resetRequest(stream, name string) string { return "CONSUMER.RESET." + strea
 
 // whilePaused calls do while a consumer delivers nothing. Open pull requests stay, and so does a pause that somebody else has set.
 func whilePaused(ctx context.Context, c *Conn, stream string, consumer *ConsumerInfo, do func(context.Context) error) error {
-	pause := func(until time.Time) error {
+	pause := func(ctx context.Context, until time.Time) error {
 		return c.api(ctx, pauseRequest(stream, consumer.Name), map[string]time.Time{"pause_until": until}, nil)
 	}
 	earlier, _ := time.Parse(time.RFC3339, fmt.Sprint(consumer.Config["pause_until"])) // the zero time means no pause
@@ -43,14 +43,18 @@ func whilePaused(ctx context.Context, c *Conn, stream string, consumer *Consumer
 	}
 	paused, cancel := context.WithTimeout(ctx, rewindPause/2)
 	defer cancel()
-	err := pause(until)
+	err := pause(paused, until)
 	if err == nil { // a cluster answers before the consumer knows
 		err = awaitConsumer(paused, c, stream, consumer.Name, rewindPause, func(now *ConsumerInfo) bool { return now.Paused })
 	}
 	if err == nil {
 		err = do(paused)
 	}
-	return cmp.Or(err, pause(earlier))
+	if ctx.Err() != nil { // an interrupted run still tries to end its pause
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+	}
+	return cmp.Or(err, pause(ctx, earlier))
 }
 
 var errNotYet = errors.New("the consumer has not reached the expected state")

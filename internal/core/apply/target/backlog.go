@@ -86,10 +86,7 @@ func (s *Stores) measureBacklogs(ctx context.Context) (items []apply.Item) {
 			items = append(items, b.widened(d)...)
 		}
 		for _, d := range refiltered[at] {
-			if d.Narrows {
-				items = append(items, b.narrowed(d.Actual, d.Declared.Filters(), apply.Deletes)...)
-				items = append(items, b.handedOver(d.Actual, d.Declared.Filters())...)
-			}
+			items = append(items, b.ofNarrowing(d)...)
 		}
 		if s.edited() {
 			items = slices.Concat(items, b.ofExisting(), b.ofMissing(), b.ofSessions(ctx))
@@ -173,6 +170,18 @@ const (
 	loseReader     = "%s lose their reader"
 )
 
+// ofNarrowing is about a consumer from which apply takes subjects.
+func (b backlog) ofNarrowing(d *provision.Durable) []apply.Item {
+	if !d.Narrows {
+		return nil
+	}
+	items := b.narrowed(d.Actual, d.Declared.Filters(), apply.Deletes)
+	if d.Returns && b.retention() == "interest" { // if apply skipped the step, the client could take it with its new grant
+		items = ofGrants(items...)
+	}
+	return append(items, b.handedOver(d.Actual, d.Declared.Filters())...)
+}
+
 // narrowed is about a consumer that gets other filters. A new consumer for just the other subjects takes their messages over.
 func (b backlog) narrowed(c *provision.ConsumerInfo, filters []subject.Pattern, effect apply.Effect) []apply.Item {
 	lost := b.unread(c, filters)
@@ -228,7 +237,9 @@ func (b backlog) ofExisting() (items []apply.Item) {
 			items = append(items, ofGrants(b.handedOver(&c.info, nil)...)...)
 		case b.usedBefore[c.name] && !b.usedAfter[c.name] && b.req.Policy.Users != nil:
 			items = append(items, b.item(c.name, apply.Note, b.unread(&c.info, nil), waitingMessage, loseReader+" until it has a user again")...)
-		case !is[0].Standing && !c.planned && !b.Plan.Applied:
+		}
+		clientDecides := len(is) > 0 && !is[0].Standing && !c.planned
+		if clientDecides && !b.Plan.Applied {
 			items = append(items, ofGrants(b.ofClient(&c.info, reachOf(was), reachOf(is))...)...)
 		}
 	}
@@ -244,7 +255,13 @@ func (b backlog) ofClient(c *provision.ConsumerInfo, was, is []subject.Pattern) 
 	if b.retention() == "interest" {
 		effect = apply.Deletes
 	}
-	return append(b.narrowed(c, is, effect), b.passedOver(c, is, append(was, c.Config.Filters()...))...)
+	earlier := append(was, c.Config.Filters()...)
+	items := append(b.narrowed(c, is, effect), b.passedOver(c, is, earlier)...)
+	if b.retention() == "workqueue" && resources.Uncovered(is, earlier) != "" {
+		items = append(items, apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: b.label + "/" + c.Name, Effect: apply.Note,
+			Text: "it can lose messages of its new subjects until its client sets the filter; with create: false, apply does that now"})
+	}
+	return items
 }
 
 // abandoned is about a consumer that loses its last lines.

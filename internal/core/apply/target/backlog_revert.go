@@ -40,7 +40,7 @@ func (b backlog) onlyOldCopies() bool {
 }
 
 // restores reports whether a revert leaves the messages of a consumer as they were before the change. If subjects return to other
-// consumers, none of them may have moved on. deletes means that the stream drops what those do not wait for, so no doubt may remain.
+// consumers, none of them may have moved on. deletes means that the stream drops what those do not wait for, which is never risked.
 func (b backlog) restores(c *provision.ConsumerInfo, deletes bool) bool {
 	if !b.asBefore() {
 		return false
@@ -51,29 +51,27 @@ func (b backlog) restores(c *provision.ConsumerInfo, deletes bool) bool {
 		if !gains || line.Names(c.Name) {
 			continue
 		}
-		if !b.idle(c) || !b.stoodStill(line, deletes) {
+		if deletes || !b.idle(c) || !b.stoodStill(line) {
 			return false
 		}
 	}
 	return true
 }
 
-// idle reports whether a consumer has delivered nothing since the change.
-func (b backlog) idle(c *provision.ConsumerInfo) bool { return c.Delivered.At.Before(b.reverted()) }
+// idle reports whether a consumer has delivered nothing since the change. A server forgets the time of the last delivery when it restarts.
+func (b backlog) idle(c *provision.ConsumerInfo) bool {
+	last := c.Delivered.At
+	return c.Delivered.Count == 0 || !last.IsZero() && last.Before(b.reverted())
+}
 
-// stoodStill reports whether the consumer of a line is where it was at the change. A pull that finds nothing moves it on without a trace,
-// so that is certain only while messages wait for it.
-func (b backlog) stoodStill(line apply.Consumer, certainly bool) bool {
+// stoodStill reports whether the consumer of a line seems to be where it was at the change. A pull that finds nothing moves it on too.
+func (b backlog) stoodStill(line apply.Consumer) bool {
 	made := b.made(line)
-	switch {
-	case made == nil:
-		return !certainly
-	case !b.idle(&made.info):
-		return false
-	case certainly:
-		return line.Standing && made.info.Pending > 0
+	if made == nil {
+		return true
 	}
-	return made.info.Pending > 0 || made.info.Pulls == 0
+	pullsInVain := made.info.Pending == 0 && made.info.Pulls > 0
+	return b.idle(&made.info) && !pullsInVain
 }
 
 // revertedAt returns when the change was made that this run takes back. It is zero if it takes none back, or the log does not tell.

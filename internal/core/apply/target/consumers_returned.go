@@ -36,7 +36,8 @@ func (s *Stores) planReturns(planned map[[2]string]*provision.Durable) (found bo
 	return found
 }
 
-// narrowerIn returns the one filter that the consumer's line has, if that is a part of its present ones. Otherwise it returns "".
+// narrowerIn returns the one filter that the consumer's line has, if that is a part of its present ones, or if an earlier run has set it
+// and left its marks. Otherwise it returns "".
 func (c *consumer) narrowerIn(lines []apply.Consumer) subject.Pattern {
 	own := slice.Filter(lines, func(line apply.Consumer) bool { return line.Name == c.name })
 	if len(own) == 0 || len(own[0].Filters) != 1 || strings.Contains(own[0].Filters[0], "{") {
@@ -44,7 +45,8 @@ func (c *consumer) narrowerIn(lines []apply.Consumer) subject.Pattern {
 	}
 	filter := own[0].Reach()[0]
 	present := c.Config.Filters()
-	if !subject.CoveredBy(filter, present) || resources.Uncovered(present, reachOf(own)) == "" {
+	due := resources.Uncovered(present, reachOf(own)) != "" || c.info.Settled()
+	if !due || !subject.CoveredBy(filter, present) {
 		return ""
 	}
 	return filter
