@@ -93,6 +93,9 @@ func pastNotes(past *changelog.Past, at time.Time, inDirectory bool) []string {
 	if past.Offline {
 		notes = append(notes, "That run reached no server. One that was running kept the earlier policy.")
 	}
+	if len(past.Copies) > 0 {
+		notes = append(notes, "The answer lacks the copies that "+apply.Names(past.Copies)+" may have kept from a former source.")
+	}
 	if !inDirectory {
 		return append(notes, "The log lacks the users outside the policy, and what other programs have changed.")
 	}

@@ -46,12 +46,7 @@ func Notes(old, next *contract.Contract) []Item {
 	note := func(kind, name, text string) {
 		out = append(out, Item{Mark: Look, Kind: kind, Name: name, Text: text, Effect: Note})
 	}
-	firstNames := contract.FirstNames(next)
-	for _, name := range sorted.Keys(firstNames) {
-		if old != nil && old.Profiles[name] == nil {
-			note(KindProfile, name, "this is no rename: the applied policy has no profile "+firstNames[name])
-		}
-	}
+	out = append(out, falseRenames(old, next)...)
 	for _, w := range next.Warnings {
 		note(KindPolicy, next.Name, w.Error())
 	}
@@ -100,6 +95,26 @@ func Notes(old, next *contract.Contract) []Item {
 		note(KindConsumer, name, "an existing consumer keeps its old filter until its client updates it or you delete it")
 	}
 	return out
+}
+
+// falseRenames is about the new profiles whose "was" names none of old, which may be nil and has the new names. If a profile is removed in
+// the same change, that is probably a typo, and would end its credentials.
+func falseRenames(old, next *contract.Contract) (items []Item) {
+	if old == nil {
+		return nil
+	}
+	effect := Note
+	if slices.ContainsFunc(Profiles(old), func(p *contract.Profile) bool { return next.Profiles[p.Name] == nil }) {
+		effect = Deletes
+	}
+	first := contract.FirstNames(next)
+	for _, name := range sorted.Keys(first) {
+		if old.Profiles[name] == nil {
+			items = append(items, Item{Mark: Look, Kind: KindProfile, Name: name, Effect: effect, Slip: true,
+				Text: "this is no rename: the applied policy has no profile " + first[name]})
+		}
+	}
+	return items
 }
 
 // lostParam returns a placeholder that only the old text has, or "".
@@ -176,7 +191,7 @@ func MovesByPlace(old, next *contract.Contract) []Item {
 func (p *Plan) NoteRemoved(removed, before int) {
 	if 2*removed > before {
 		text := fmt.Sprintf("removes %d of %s", removed, textfmt.Count(before, "user"))
-		p.Add(Item{Mark: Look, Kind: KindPolicy, Name: p.Policy, Text: text, Effect: Revokes, Most: true})
+		p.Add(Item{Mark: Look, Kind: KindPolicy, Name: p.Policy, Text: text, Effect: Revokes, Slip: true})
 	}
 }
 

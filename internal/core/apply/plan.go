@@ -69,7 +69,7 @@ type Item struct {
 	Ends     bool    `json:"-"`                  // true if the item removes a profile
 	Absent   bool    `json:"-"`                  // true if the item is a store with manage: false that does not exist
 	OfGrants bool    `json:"-"`                  // new grants do this to a consumer, so it happens even if the stores are left as they are
-	Most     bool    `json:"-"`                  // the item says that most users are removed
+	Slip     bool    `json:"-"`                  // it needs --force only because it looks like a mistake, which a revert is not
 }
 
 // AllStores is the name of an item about every store.

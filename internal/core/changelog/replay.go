@@ -24,6 +24,7 @@ type Past struct {
 	Minted  []apply.Login
 	Whole   bool     // the log has every credential that was minted
 	Offline bool     // no server is known to have had the policy
+	Copies  []string // the streams that have lost a source, and may still hold its messages
 	Doubts  []string // why the access may have been different
 }
 
@@ -40,6 +41,9 @@ type replay struct {
 // is the file of the policy that is on record now, or nil.
 func (l *Log) At(at time.Time, older []apply.Login, stored []byte) (*Past, error) {
 	first := slices.IndexFunc(l.Entries, func(e *Entry) bool { return e.Policy != "" || e.Contract != "" })
+	if first < 0 && len(l.Damaged) > 0 {
+		return nil, exit.Failed(fmt.Errorf("the record does not reach back: %s", l.Damaged[0]), "restore the log, or leave out --at for the present")
+	}
 	if first < 0 {
 		return nil, exit.Failed(errors.New("the record does not reach back: no change is logged yet"), "leave out --at for the present")
 	}
@@ -95,6 +99,11 @@ func (r *replay) take(e *Entry, later []*Entry) {
 			return
 		}
 		r.rename(e.Renamed)
+		for _, item := range e.Items {
+			if item.Key == "sources" && item.Mark == apply.Remove {
+				r.Copies = slice.AppendNew(r.Copies, item.Name)
+			}
+		}
 	case Outcome:
 		r.open = ""
 		r.Offline = len(e.Reached) == 0

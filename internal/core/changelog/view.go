@@ -41,11 +41,14 @@ func About(runs []Entry, name string) (kept []Entry) {
 	profiles := slice.Map(names, profileOf)
 	isProfile := func(other string) bool { return other != "" && slices.Contains(profiles, other) }
 	ofStore := func(i apply.Item) bool {
+		if i.Kind == apply.KindProfile {
+			return usesStore(i, name)
+		}
 		_, store := i.Owner()
 		return i.AboutStore() && (store == name || i.Name == name)
 	}
 	concerns := func(i apply.Item) bool {
-		if i.AboutStore() || i.Reaches != "" {
+		if i.AboutStore() || i.Reaches != "" || ofStore(i) {
 			return ofStore(i) || slices.ContainsFunc(strings.Split(i.Reaches, ","), isProfile)
 		}
 		return i.Kind == apply.KindUser && (isNamed(i.Name) || isNamed(profileOf(i.Name))) ||
@@ -71,6 +74,15 @@ func About(runs []Entry, name string) (kept []Entry) {
 		return nil
 	}
 	return kept
+}
+
+// usesStore reports whether a profile's line names a store, as in "read ORDERS" or "kv {bucket: carts, do: write}".
+func usesStore(line apply.Item, store string) bool {
+	if !slices.Contains([]string{"consume", "read", "kv", "object", "inspect", "manage"}, line.Key) {
+		return false
+	}
+	fields := strings.Split(strings.Trim(strings.TrimPrefix(line.Text, line.Key), " {}"), ", ")
+	return slices.ContainsFunc([]string{"", "stream: ", "bucket: ", "object: "}, func(key string) bool { return slices.Contains(fields, key+store) })
 }
 
 func profileOf(user string) string {

@@ -128,11 +128,12 @@ func (p *Policy) carryOut(rollout target.Rollout, req target.Request, state targ
 	return err
 }
 
-// excuseRevert lets a run remove most users without --force, if it goes back to the policy from before they were added.
+// excuseRevert drops the guards against slips, such as removing most users, if a run goes back to the previous policy.
 func excuseRevert(plan *apply.Plan, state target.State, next *contract.Contract) {
-	at := slices.IndexFunc(plan.Items, func(i apply.Item) bool { return i.Most })
-	if at >= 0 && state.Reverts(next) {
-		plan.Items[at].Effect = apply.Note
+	for at, item := range plan.Items {
+		if item.Slip && state.Reverts(next) {
+			plan.Items[at].Effect = apply.Note
+		}
 	}
 }
 

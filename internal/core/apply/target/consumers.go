@@ -155,7 +155,8 @@ func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 	lines := s.shape.Names(c.Existing)
 	c.named, c.ours = len(lines) > 0, ours || len(under) > 0 && !c.Durable()
 	c.left = !c.named && c.Durable() && ofLine
-	c.deletable = c.ours && !(c.named && lines[0].Standing)
+	onlyRedelivers := excess == "" && c.excess != "" // that ends when its workers finish
+	c.deletable = c.ours && !(c.named && (lines[0].Standing || onlyRedelivers))
 }
 
 // excess returns subjects that a consumer delivers although the policy does not grant them, and the earlier versions that may have.

@@ -83,7 +83,7 @@ func (c *Contract) setsDeclaredFilter(p subject.Pattern) bool {
 		if row.Short != "consume" || op.Filter == nil || store == nil {
 			return false
 		}
-		return string(p) == subject.API+"CONSUMER.CREATE."+store.Name.Source+"."+op.Name.Source+"."+op.Filter.Source
+		return p == jsmodel.CreateFiltered.On(store.Name.Source, op.Name.Source, op.Filter.Source)
 	})
 }
 
