@@ -63,10 +63,16 @@ func TestMintWhileApplyingAndRevoking(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	progress := make(chan *spaces.Credential)
+	// More credentials make each step slower, which gives time for yet more. So all minters but one wait for the next step after a few.
+	const mintsPerStep = 3
+	ahead := func(minter, n int) bool { return minter > 0 && n >= mintsPerStep*int(begun.Load()+committed.Load()) }
 	var wg sync.WaitGroup
 	for g := range minters {
 		wg.Go(func() {
 			for n := 0; ctx.Err() == nil; n++ {
+				for ahead(g, n) && ctx.Err() == nil {
+					time.Sleep(5 * time.Millisecond)
+				}
 				m := minted{user: fmt.Sprintf("u%dn%d", g, n), from: int(committed.Load())}
 				user := spaces.User{Profile: "web", Params: map[string]any{"user": m.user}}
 				if g%2 == 1 {
