@@ -1,13 +1,15 @@
 // Package compile turns the rows of a contract into the permission set of one user. It is pure: no I/O, clock or randomness.
 //
 // Start at [Compile] in compile.go: parameters are bound (bind*.go), rows become grants (resolve*.go), closing denies are added
-// (close.go) and covered entries dropped (minimize.go). template*.go compiles for scoped signing keys, open*.go with unknown
-// parameters, overlay*.go limits overlays, and sample*.go generates inputs.
+// (close.go), a policy's at_most is applied (ceiling.go) and covered entries are dropped (minimize.go). template*.go compiles for scoped
+// signing keys, open*.go with unknown parameters, overlay*.go limits overlays, and sample*.go generates inputs.
 package compile
 
 import (
 	"fmt"
 	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // Compile returns the permission set of the scope's profile in one account ("" for the profile's own). It resolves the rows, adds closing
@@ -20,7 +22,7 @@ func Compile(s *Scope, account string) (*PermissionSet, error) {
 	if err != nil {
 		return nil, err
 	}
-	grants, err := Resolve(s, account)
+	grants, err := resolveRows(s, account)
 	if err != nil {
 		return nil, err
 	}
@@ -29,7 +31,11 @@ func Compile(s *Scope, account string) (*PermissionSet, error) {
 	}
 	space, _ := s.Param(SpaceParam)
 	set := &PermissionSet{Contract: s.c.Name, Profile: s.profile.Name, Space: space, Topology: s.topology.Name, Account: account}
-	set.Pub, set.Sub = Minimize(grants)
+	set.Pub, set.Sub = Minimize(underCeiling(s.profile, grants))
+	set.keepFound(s.c, s.profile)
+	if contract.CeilingOf(s.profile) != nil { // its denies stay as they were found
+		return set, nil
+	}
 	return s.smallest(set)
 }
 

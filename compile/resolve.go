@@ -51,6 +51,12 @@ type Grant struct {
 
 // Resolve returns the grants of the scope's profile in one account, in row order. Problems carry the row's position and id.
 func Resolve(s *Scope, account string) ([]Grant, error) {
+	grants, err := resolveRows(s, account)
+	return underCeiling(s.profile, grants), err
+}
+
+// resolveRows is [Resolve] without the ceiling.
+func resolveRows(s *Scope, account string) ([]Grant, error) {
 	r := &resolver{account: account, grants: make([]Grant, 0, 64)}
 	s = s.clone()
 	rows := granting(s.c, s.topology, s.profile)

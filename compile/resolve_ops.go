@@ -18,6 +18,10 @@ const (
 
 // emit appends the grants of the current row, with the values that s has for the row's placeholders.
 func (r *resolver) emit(s *Scope) error {
+	if r.row.Short == contract.KeyAtMost {
+		r.grants = append(r.grants, ceilingDeny(r.row))
+		return nil
+	}
 	op := &r.row.Op
 	r.domain = ""
 	if res := s.c.Resources[resourceOf(s.c, op)]; res != nil {

@@ -5,7 +5,7 @@ import "github.com/nats-io/jwt/v2"
 // Mode says what one direction of a permission set admits.
 type Mode string
 
-// The modes of a direction. A compiled set is never ModeAll; decoded credentials may be.
+// The modes of a direction. No row gives ModeAll; decoded credentials may have it.
 const (
 	ModeAll      Mode = "all"
 	ModeNone     Mode = "none"
@@ -42,11 +42,14 @@ type PermissionSet struct {
 	Topology string
 	Account  string
 	Pub, Sub List
+
+	// Responses is nil, unless the at_most of a policy has allow_responses.
+	Responses *jwt.ResponsePermission `json:",omitempty"`
 }
 
 // JWT returns the permissions as jwt/v2 writes them. ModeNone becomes deny [">"], because an empty list would allow everything.
 func (s *PermissionSet) JWT() jwt.Permissions {
-	return jwt.Permissions{Pub: s.Pub.jwt(), Sub: s.Sub.jwt()}
+	return jwt.Permissions{Pub: s.Pub.jwt(), Sub: s.Sub.jwt(), Resp: s.Responses}
 }
 
 func (l List) jwt() jwt.Permission {
@@ -87,10 +90,12 @@ type Document struct {
 	Sub          List   `json:"sub"`
 	JWTBytes     int    `json:"jwt_bytes"`     // size of the encoded user JWT that this set would be minted as
 	ConnectBytes int    `json:"connect_bytes"` // size of the CONNECT line that carries the JWT
+
+	Responses *jwt.ResponsePermission `json:"resp,omitempty"`
 }
 
 // Document returns the set's JSON form. The caller fills in the sizes.
 func (s *PermissionSet) Document() *Document {
 	return &Document{Schema: DocumentSchema, Contract: s.Contract, Profile: s.Profile, Space: s.Space,
-		Topology: s.Topology, Account: s.Account, Pub: s.Pub, Sub: s.Sub}
+		Topology: s.Topology, Account: s.Account, Pub: s.Pub, Sub: s.Sub, Responses: s.Responses}
 }

@@ -55,6 +55,9 @@ func NewTemplate(c *contract.Contract, topology *contract.Topology, profile *con
 		return nil, problem.Problems{{Pos: fixed.Pos[name], What: "parameter " + name + " is each user's own key: a template cannot fix it",
 			Hint: "leave it out"}}
 	}
+	if err := checkCeilingBraces(profile); err != nil {
+		return nil, err
+	}
 	t := &templater{c: c, topology: topology, profile: profile, tags: newTags(c, topology, profile, fixed)}
 	if t.s, err = t.scope(fixed); err != nil {
 		return nil, err
@@ -68,7 +71,9 @@ func NewTemplate(c *contract.Contract, topology *contract.Topology, profile *con
 	}
 	space, _ := t.s.Param(SpaceParam)
 	set := &PermissionSet{Contract: c.Name, Profile: profile.Name, Space: space, Topology: topology.Name, Account: account}
+	grants = underCeiling(profile, grants)
 	set.Pub, set.Sub = templateList(grants, Pub), templateList(grants, Sub)
+	set.keepFound(c, profile)
 	out := &Template{Set: set, Tags: t.used(set), Keys: []string{}, row: map[string]*contract.Row{}}
 	for _, name := range sorted.Keys(t.tags.open) {
 		if t.tags.open[name].op == subjectOperation {
@@ -93,15 +98,22 @@ func (t *Template) Scope(key, role, description string, profile *contract.Profil
 	us := jwt.NewUserScope()
 	us.Key, us.Role, us.Description = key, role, description
 	us.Template.Permissions = t.Set.JWT()
-	if profile.Subs > 0 {
-		us.Template.Subs = profile.Subs
+	terms := contract.LoginTerms(profile)
+	if terms.MaxSubscriptions != nil {
+		us.Template.Subs = *terms.MaxSubscriptions
 	}
-	if profile.MaxPayload > 0 {
-		us.Template.Payload = profile.MaxPayload
+	if terms.MaxPayload != nil {
+		us.Template.Payload = *terms.MaxPayload
 	}
-	us.Template.Src = append(us.Template.Src, profile.SourceNetworks...)
-	us.Template.BearerToken = profile.Bearer()
-	us.Template.AllowedConnectionTypes = slices.Clone(profile.ConnectionTypes())
+	hours, locale := terms.Hours()
+	for _, h := range hours {
+		us.Template.Times = append(us.Template.Times, jwt.TimeRange(h))
+	}
+	us.Template.Locale = locale
+	us.Template.Src = append(us.Template.Src, terms.SourceNetworks...)
+	us.Template.BearerToken = terms.Bearer
+	us.Template.ProxyRequired = terms.ProxyRequired
+	us.Template.AllowedConnectionTypes = slices.Clone(terms.ConnectionTypes)
 	return us
 }
 

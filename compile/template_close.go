@@ -5,11 +5,15 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // close is [Close] for templates. Each closing deny must be safe for every value that the users' tags can have.
 func (t *templater) close(grants []Grant) ([]Grant, error) {
+	if contract.CeilingOf(t.profile) != nil { // it has no tags
+		return closeInPlace(grants)
+	}
 	out, err := addClosing(grants, t.soundClosing)
 	for _, deny := range out[len(grants):] {
 		t.requireAll(string(deny.Entry.Pattern), deny.Row) // the server refuses a user that lacks a tag of a deny

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -149,6 +150,9 @@ func expandEntry(entry string, tags []string, userKey string, deny bool) ([]stri
 
 // Same returns an error unless the template gives a user with these tags the same permissions as compiling s directly, without [Smallest].
 func (t *Template) Same(s *Scope, tags []string, userKey string) error {
+	if contract.CeilingOf(s.profile) != nil { // it has no tags, so both are compiled in the same way
+		return nil
+	}
 	set, err := t.Expand(tags, userKey)
 	if err != nil {
 		return err

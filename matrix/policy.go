@@ -215,12 +215,15 @@ func (p *policy) expand(l *loader) {
 		pr.warnUnserved()
 		pr.warnIdleDenies()
 	}
-	c.Warnings = p.warnings
 	slices.SortStableFunc(p.rows, func(a, b policyRow) int { return a.node.Pos().Compare(b.node.Pos()) })
 	for _, row := range p.rows {
 		l.row(row.node, "")
 		c.Rows[len(c.Rows)-1].Short = row.short
 	}
+	for _, pr := range p.profiles {
+		pr.applyCeiling(c)
+	}
+	c.Warnings = p.warnings
 }
 
 // reword makes errors name the profile instead of a row that the author never wrote, and gives each a hint.

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-const asFound = "as_found"
+const asFound = contract.KeyAsFound
 
 // foundProfile is a profile that only records what its users may do in the target.
 type foundProfile struct {
@@ -24,23 +24,42 @@ type foundProfile struct {
 func (p *policy) readFound(f source.Field) {
 	beside := map[string]string{}
 	for _, key := range append(sorted.Keys(policyOps), policySettings...) {
-		beside[key] = "as_found grants nothing and stands alone; remove it to let the other lines count"
+		beside[key] = "as_found grants nothing and stands alone; rename it to at_most to let the other lines count"
 	}
 	delete(beside, "account")
 	m := f.Value.InRow("profile "+f.Name).MapRefusing(beside, asFound, "account")
 	if !wantMap(m.Get(asFound), asFound, "write as_found: {} for a user without restrictions") {
 		return
 	}
-	terms := slice.Map(contract.Terms{}.List(), func(t contract.Term) string { return t.Key })
-	access := m.Get(asFound).Map(append([]string{"publish", "subscribe", "allow_responses", "named_in"}, terms...)...)
-	found := contract.Found{Account: p.account(m.Get("account")), Access: contract.Access{
-		Publish:   foundSubjects(access.Get("publish")),
-		Subscribe: foundSubjects(access.Get("subscribe")),
-		Responses: access.Get("allow_responses").Bool(),
-		Terms:     foundTerms(access),
-		Roles:     foundTexts(access.Get("named_in"), strings.ToLower),
-	}}
+	found := contract.Found{Account: p.account(m.Get("account")), Access: readAccess(m.Get(asFound))}
 	p.found[f.Name] = &foundProfile{key: f.Key, found: found}
+}
+
+// readAccess reads the map of as_found or at_most.
+func readAccess(n source.Node) contract.Access {
+	terms := slice.Map(contract.Terms{}.List(), func(t contract.Term) string { return t.Key })
+	m := n.Map(append([]string{"publish", "subscribe", "allow_responses", "named_in"}, terms...)...)
+	responses := m.Get("allow_responses")
+	return contract.Access{
+		Publish:        foundSubjects(m.Get("publish")),
+		Subscribe:      foundSubjects(m.Get("subscribe")),
+		Responses:      responses.IsMap() || responses.Bool(),
+		ResponseLimits: responseLimits(responses),
+		Terms:          foundTerms(m),
+		Roles:          foundTexts(m.Get("named_in"), strings.ToLower),
+	}
+}
+
+func responseLimits(n source.Node) contract.ResponseLimits {
+	if !n.IsMap() {
+		return contract.ResponseLimits{}
+	}
+	m := n.Map("max", "expires")
+	limits := contract.ResponseLimits{MaxMsgs: int(m.Get("max").Int(-1, math.MaxInt)), Expires: -1}
+	if textOf(m.Get("expires")) != contract.Never {
+		limits.Expires = m.Get("expires").Duration()
+	}
+	return limits.Normal()
 }
 
 func foundTerms(m source.Map) contract.Terms {

@@ -17,7 +17,7 @@ var policyOps = map[string]func(*policyProfile, source.Node){
 	"publish": (*policyProfile).publish, "request": (*policyProfile).publish, "subscribe": (*policyProfile).subscribe,
 	"serve": (*policyProfile).serve, "consume": (*policyProfile).consume, "read": (*policyProfile).read, "kv": (*policyProfile).kv,
 	"object": (*policyProfile).object, "inspect": (*policyProfile).inspect, "manage": (*policyProfile).manage,
-	"deny": (*policyProfile).deny, "rows": (*policyProfile).rawRow,
+	"deny": (*policyProfile).deny, "rows": (*policyProfile).rawRow, contract.KeyUse: (*policyProfile).use,
 }
 
 // grant adds a row with one long-form operation. at is the policy item that the row comes from.
@@ -43,14 +43,13 @@ func (pr *policyProfile) publish(n source.Node) {
 
 func (pr *policyProfile) subscribe(n source.Node) {
 	m, subjects := subjectOrMap(n, "queue")
-	isMQTT := func(n source.Node) bool { return strings.HasPrefix(strings.ToLower(textOf(n)), "mqtt") }
 	for _, item := range subjects.OneOrMore() {
 		s, ok := pr.subject(item)
 		if !ok {
 			continue
 		}
 		pr.listen(n, s, m.Get("queue"))
-		if s.text, ok = strings.CutSuffix(s.text, ".>"); ok && slices.ContainsFunc(pr.m.Get("connection_types").OneOrMore(), isMQTT) {
+		if s.text, ok = strings.CutSuffix(s.text, ".>"); ok && pr.usesMQTT() {
 			pr.listen(n, s, m.Get("queue")) // the topic a/# subscribes to both a.> and a
 		}
 	}
@@ -106,7 +105,7 @@ func (pr *policyProfile) warnIdleDenies() {
 		switch {
 		case strings.ContainsAny(s.text, ";|"):
 			pr.warn(s, "deny %q is one subject, so it denies none of its parts", "several are written deny: [a, b]")
-		case slices.ContainsFunc(granted, s.overlaps) || pr.m.Has("rows"):
+		case slices.ContainsFunc(granted, s.overlaps) || pr.m.Has("rows") || pr.m.Has(contract.KeyUse):
 		case s.text[0] == '-':
 			pr.warn(s, idle, "an item of a list needs a space after its dash: - "+s.text[1:])
 		default:

@@ -228,7 +228,7 @@ func (pr *policyProfile) deniedVerbs(c *policyConsumer) []string {
 	for _, own := range c.store.consumers {
 		switch {
 		case own.owner != pr || own.id() != c.id():
-		case own.raw:
+		case own.raw, own.create && pr.ceiling != nil: // some libraries delete the durable that they have created
 			return nil
 		case own.create:
 			return []string{"delete"}

@@ -83,7 +83,7 @@ func (p *policy) indexRequests() {
 		for _, s := range pr.services {
 			p.served.Add(pr, subject.InAccount(pr.account, s.patterns...)...)
 		}
-		asked := slice.Map(pr.requests, func(s phrase) subject.Pattern { return s.reach })
+		asked := slice.Map(slices.Concat(pr.requests, pr.mayRequest), func(s phrase) subject.Pattern { return s.reach })
 		if pr.admin {
 			asked = append(asked, ">")
 		}
@@ -103,6 +103,9 @@ func (pr *policyProfile) askersOf(c *contract.Contract, s policyService) []strin
 }
 
 func (pr *policyProfile) warnUnserved() {
+	if pr.ceiling != nil { // its services may be as found, or coarse
+		return
+	}
 	for _, s := range pr.requests {
 		served := s.firstToken() == "$SYS" || pr.policy.answers(pr.account, s)
 		for _, e := range pr.policy.imported.Overlapping(s.reach.In(pr.account)) {

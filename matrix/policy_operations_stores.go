@@ -197,7 +197,7 @@ func (pr *policyProfile) inspect(n source.Node) {
 }
 
 // manageVerbs maps each "do" value of manage to its stream verbs.
-var manageVerbs = map[string][]string{"purge": {"purge"}, "update": {"create", "update"}, "delete": {"delete"},
+var manageVerbs = map[string][]string{"purge": {"purge"}, "create": {"create"}, "update": {"create", "update"}, "delete": {"delete"},
 	"backup": {"snapshot"}, "restore": {"restore"}}
 
 func (pr *policyProfile) manage(n source.Node) {

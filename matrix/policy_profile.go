@@ -22,19 +22,21 @@ type policyProfile struct {
 	name, account string
 	params        map[string]*policyParam
 	admin         bool
+	ceiling       *contract.Ceiling // nil without at_most
 
-	subjects []phrase // published or subscribed to
-	requests []phrase
-	denies   []phrase
-	services []policyService
-	reads    []policyRead
-	keys     []policyRead // the parts of buckets that it reads or writes
-	inspects []string     // store names, or inspectAll
-	domains  []string     // JetStream domains that it uses; "" is the local one
+	subjects   []phrase // published or subscribed to
+	requests   []phrase
+	mayRequest []phrase // published through use
+	denies     []phrase
+	services   []policyService
+	reads      []policyRead
+	keys       []policyRead // the parts of buckets that it reads or writes
+	inspects   []string     // store names, or inspectAll
+	domains    []string     // JetStream domains that it uses; "" is the local one
 }
 
 var policySettings = []string{"admin", "expires", "inbox", "params", "account", "connection_types", "max_payload", "max_subscriptions",
-	"source_networks", contract.KeyWas}
+	"source_networks", contract.KeyWas, contract.KeyAtMost}
 
 // serverWords has hints for keys that authors know from nats-server's configuration.
 var serverWords = map[string]string{
@@ -75,6 +77,7 @@ func (p *policy) readProfile(f source.Field) {
 		params: map[string]*policyParam{}}
 	p.profiles = append(p.profiles, pr)
 	pr.readWas(m.Get(contract.KeyWas))
+	pr.readCeiling()
 	pr.readParams()
 	pr.phrase(pr.inbox())
 	if pr.admin {

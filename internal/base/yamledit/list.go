@@ -66,26 +66,6 @@ func Remove(data []byte, path []string, item int) ([]byte, error) {
 	return f.ifEqual(&root)
 }
 
-// Clear replaces the map at path by an empty one. Comments inside it go with it.
-func Clear(data []byte, path []string) ([]byte, error) {
-	var root yaml.Node
-	if err := yaml.Unmarshal(data, &root); err != nil || len(root.Content) == 0 {
-		return nil, cmp.Or(err, ErrLayout)
-	}
-	key, m := find(root.Content[0], path)
-	if m == nil || m.Kind != yaml.MappingNode {
-		return nil, ErrLayout
-	}
-	f := newFile(string(data), root.Content[0])
-	colon, end := f.next(f.end(key), ":")+1, f.end(m)
-	if !isFlow(m) {
-		end = f.next(end, "\r\n")
-	}
-	f.splice(colon, end, " {}")
-	m.Content = nil
-	return f.ifEqual(&root)
-}
-
 func find(n *yaml.Node, path []string) (key, value *yaml.Node) {
 	for i := 0; n.Kind == yaml.MappingNode && i < len(n.Content); i += 2 {
 		if n.Content[i].Value == path[0] && len(path) == 1 {

@@ -34,6 +34,7 @@ type ApplyCmd struct {
 	Delete   []string `help:"Delete a removed stream or bucket, or a STREAM/CONSUMER of the policy's users; repeatable." placeholder:"NAME"`
 	Verbose  bool     `short:"v" help:"Also list the subjects behind the lines of the plan."`
 	Previous bool     `help:"Return to the policy that the last change replaced."`
+	AsFound  []string `help:"Give a tightened profile back all of its at_most; repeatable." placeholder:"PROFILE"`
 
 	DeleteConsumers bool     `help:"Delete consumers that deliver more than the policy grants, if its users may have made them."`
 	ForgetServer    []string `group:"Connection:" help:"No longer expect this server or cluster, which is gone for good; repeatable." placeholder:"NAME"`
@@ -87,7 +88,7 @@ func (c *ApplyCmd) run(a *app.App) error {
 		return err
 	}
 	job := &jobs.Apply{Policy: rollout.Policy{Options: c.Rollout(a, c.Yes, "apply?"), Target: into, NoServer: c.noServer(a)},
-		Work: a.Work, Servers: servers, File: c.File, InFile: !c.Previous && !c.Stored, Adopt: c.Adopt, Copies: a.Given["out"],
+		Work: a.Work, Servers: servers, File: c.File, InFile: req.Kept == "", Adopt: c.Adopt, Copies: a.Given["out"],
 		Secrets: c.Secrets, PublicURL: c.PublicURL, Manifests: c.Manifests, Remember: c.Remember, Replace: c.Replace}
 	job.Wrote = func(plan *apply.Plan) {
 		_ = a.Work.State.Then(func() error { c.showPasswords(a.Stdout, plan); return nil }) // the step cannot fail
@@ -149,6 +150,8 @@ func (c *ApplyCmd) suggest(a *app.App, req target.Request) {
 	policy := req.Policy
 	profiles := contract.DeclaredProfiles(policy)
 	switch {
+	case len(c.AsFound) > 0:
+		a.Next("your policy file would tighten %s again: correct its lines, or remove them and rename at_most to as_found", apply.Names(c.AsFound))
 	case a.Work.Conf != "" && (c.Previous || c.Stored): // the file is not the policy in force
 		a.Next("cotalctl users %s", show.Arg(a.Work.Conf))
 	case a.Work.Conf != "":

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
@@ -13,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/found"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -46,7 +48,10 @@ func (c *ApplyCmd) load(a *app.App, into target.Target, servers connect.Servers)
 	}
 	req.Returning, req.Renew, req.Force, req.Creds = c.Previous, c.Renew, c.Force, c.Creds
 	file := c.File
-	if c.Previous || c.Stored {
+	if a.Given["as-found"] && len(c.AsFound) == 0 {
+		return req, exit.Usage(errors.New("--as-found is empty"), "give it a profile; is a shell variable not set?")
+	}
+	if c.Previous || c.Stored || len(c.AsFound) > 0 {
 		if file, err = c.keptFile(a, into.Home()); err != nil {
 			return req, err
 		}
@@ -60,6 +65,14 @@ func (c *ApplyCmd) load(a *app.App, into target.Target, servers connect.Servers)
 		return req, exit.Usage(errors.New("--delete is empty"), "give it a name; is a shell variable not set?")
 	}
 	req.Policy, req.Text, err = readPolicy(a, file)
+	req.KeptText = req.Text
+	if err != nil || len(c.AsFound) == 0 {
+		return req, err
+	}
+	if req.Text, err = found.Restore(req.Policy, req.Text, c.AsFound); err != nil {
+		return req, err
+	}
+	req.Policy, err = matrix.ParsePolicy(show.Name(file), req.Text)
 	return req, err
 }
 
@@ -95,11 +108,16 @@ func (c *ApplyCmd) keptFile(a *app.App, home string) (string, error) {
 	version, flag := target.State.Previous, "--previous"
 	if c.Stored {
 		version, flag = target.State.Current, "--stored"
+	} else if len(c.AsFound) > 0 {
+		version = target.State.Current
+		flag = "--as-found " + show.Arg(strings.Join(c.AsFound, ","))
 	}
 	names, err := target.Policies(home)
 	switch {
 	case c.Stored && c.Previous:
 		return "", exit.Usage(errors.New("--stored and --previous cannot be used together"), "")
+	case len(c.AsFound) > 0 && c.Previous:
+		return "", exit.Usage(errors.New("--as-found and --previous cannot be used together"), "")
 	case slices.Contains(names, c.File):
 		return version(target.State{Home: home, Policy: c.File})
 	case c.File != "":

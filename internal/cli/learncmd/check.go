@@ -38,14 +38,14 @@ func (l *lesson) check(a *app.App, seen record.Seen) error {
 		}
 	}
 	if slices.ContainsFunc(refusals, func(r learn.Refusal) bool { return !r.Denied && r.Why == "" }) {
-		app.PrintLines(a.Stdout, "  hint: "+l.commandLine()+" adds the missing lines")
+		app.PrintLines(a.Stdout, "  hint: "+l.commandLine(l.repeat)+" adds the missing lines")
 	}
 	if c := l.policy.Contract; len(c.Users)+len(contract.AsFound(c)) > 0 && l.holder.Profile == "" {
 		printVerdicts(a, users)
 	}
 	_, operations := seen.Totals()
 	operations += len(slice.Filter(refusals, func(r learn.Refusal) bool {
-		return r.Why != "" && contract.FoundProfile(l.policy.Contract, r.Profile) == nil
+		return r.Why != "" && !strings.HasPrefix(r.Operation, "publish ") && !strings.HasPrefix(r.Operation, "subscribe ")
 	})) // logins count only if they fail
 	fmt.Fprintf(a.Stdout, "%d of %s would be refused%s\n", len(refusals), textfmt.Count(operations, "operation"), partialMark(seen))
 	return learnExit(seen, fails)
@@ -86,16 +86,19 @@ func refusalLine(r learn.Refusal) string {
 	return line
 }
 
-// commandLine returns the command line of this run without --check.
-func (l *lesson) commandLine() string {
+// commandLine returns the command line of this run without --check, for what is to be watched or read.
+func (l *lesson) commandLine(what string) string {
 	line := "cotalctl learn"
 	if l.Policy != "policy.yaml" {
 		line += " --policy " + show.Arg(l.Policy)
 	}
+	if l.Coarse {
+		line += " --coarse"
+	}
 	if l.Profile != "" {
 		line += " --profile " + l.Profile
 	}
-	return line + setArguments(l.Set) + " " + l.repeat
+	return line + setArguments(l.Set) + " " + what
 }
 
 func setArguments(values []string) (text string) {

@@ -21,6 +21,7 @@ type LearnCmd struct {
 	ListUser string         `help:"Also list this user under the profile, so that apply issues or adopts its login." placeholder:"NAME"`
 	Listen   string         `help:"Loopback address of the relay, for programs that you start yourself. Default: a free port." placeholder:"HOST:PORT"`
 	For      flags.WaitFlag `help:"Stop watching after this time. Default: when the program ends, or at Ctrl-C." placeholder:"DURATION"`
+	Coarse   bool           `help:"First step for a user as found: keep the stores and subject families that it uses."`
 	Check    bool           `help:"Write nothing; name each operation that the policy would refuse."`
 	Yes      bool           `short:"y" help:"Write the policy without asking. Without a terminal, learn never asks."`
 	Grant    []string       `enum:"words,acks,create,refused,waive,keys" help:"Answer yes to the questions about: words, acks, create, refused, waive, keys." placeholder:"TOPIC"`

@@ -37,8 +37,9 @@ func (c *LearnCmd) readLog(a *app.App) error {
 	l.askRefused = !slices.Contains(c.Grant, learn.Refused)
 	rec := l.newRecord(c.Profile)
 	reader := tracelog.NewReader(rec, c.User...)
+	var first firstLine
 	for _, path := range c.Args {
-		if err := feedLog(a, reader, path); err != nil {
+		if err := feedLog(a, reader, path, &first); err != nil {
 			return exit.Failed(fmt.Errorf("read the log: %w", err), logHint)
 		}
 		if a.Ctx.Err() != nil {
@@ -46,6 +47,7 @@ func (c *LearnCmd) readLog(a *app.App) error {
 			break
 		}
 	}
+	l.source.Log = first.digest()
 	summary := reader.Close()
 	seen := rec.Seen()
 	if err := c.refuseLog(summary, seen); err != nil {
@@ -57,15 +59,15 @@ func (c *LearnCmd) readLog(a *app.App) error {
 }
 
 // feedLog reads through a pipe, so that Ctrl-C ends the wait for a log that is still being written.
-func feedLog(a *app.App, reader *tracelog.Reader, path string) error {
+func feedLog(a *app.App, reader *tracelog.Reader, path string, copied io.Writer) error {
 	from, to := io.Pipe()
 	defer from.Close()
 	defer context.AfterFunc(a.Ctx, func() { to.Close() })()
 	go func() { to.CloseWithError(copyLog(to, path, a.Stdin)) }()
 	if path == source.StdinPath {
-		return reader.Read("stdin", from)
+		return reader.Read("stdin", io.TeeReader(from, copied))
 	}
-	return reader.Read(show.Path(path), from)
+	return reader.Read(show.Path(path), io.TeeReader(from, copied))
 }
 
 func copyLog(to io.Writer, path string, from io.Reader) error {

@@ -33,18 +33,21 @@ func (l *lesson) printResult(a *app.App, r *learn.Result, seen record.Seen) {
 	}
 	if len(r.Changes) > 0 {
 		app.PrintLines(out, l.Policy+heading+partialMark(seen)+":")
-	} else if r.Left == nil && r.Tightened == nil && len(r.Profiles) > 0 {
+	} else if r.Left == nil && r.Tightened == nil && r.Refined == nil && len(r.Profiles) > 0 {
 		app.PrintLines(out, l.Policy+" allows everything that was seen"+partialMark(seen))
 	}
 	for _, line := range r.Added() {
 		app.PrintLines(out, "  "+line)
 	}
+	for _, c := range r.Removed {
+		app.PrintLines(out, fmt.Sprintf("replaced in profile %s: %s: %s", c.Path[1], c.Path[2], c.Value))
+	}
 	for _, p := range r.Profiles {
 		fmt.Fprintf(out, "profile %s: %s granted, %d beyond those used, %d with wildcards\n", p.Name, textfmt.Count(p.Grants, "subject"),
 			p.Unused, p.Wildcards)
 	}
-	if r.Tightened != nil && !l.staysAsFound(r, seen) {
-		app.PrintLines(out, "no longer as found: "+strings.Join(r.Tightened, ", ")+"; after apply, those users may do only what their lines grant")
+	if !l.couldBreak(r, seen) {
+		l.printProgress(out, r)
 	}
 	if r.AsFound != nil {
 		app.PrintLines(out, "seen, and left as found: "+textfmt.Some(r.AsFound, 10), "  to tighten one, name its login with --user")
@@ -63,10 +66,47 @@ func (l *lesson) printResult(a *app.App, r *learn.Result, seen record.Seen) {
 		label := map[string]string{audit.Error: "DANGEROUS", audit.Warning: "warning"}[f.Severity]
 		app.PrintLines(out, fmt.Sprintf("%s: %s:%d: %s: %s (cotalctl explain %s)", label, f.File, f.Line, f.Subject, f.Message, f.Code))
 	}
-	if l.staysAsFound(r, seen) {
-		app.PrintLines(out, "nothing was written: "+strings.Join(r.Tightened, ", ")+" stays as found, because these lines could break its program",
-			"  run learn again"+grantsFor(r)+"; to take the lines as they are, first replace its as_found by {}")
+	if !l.couldBreak(r, seen) {
+		return
 	}
+	if r.Tightened != nil {
+		app.PrintLines(out, "nothing was written: "+strings.Join(r.Tightened, ", ")+" stays as found, because these lines could break its program",
+			"  run learn again"+grantsFor(r)+"; to take the lines as they are, first rename its as_found to at_most")
+	} else {
+		app.PrintLines(out, "nothing was written: "+strings.Join(r.Refined, ", ")+" keeps its use line, because these lines could break its program",
+			"  run learn again"+grantsFor(r)+"; to take the lines as they are, first remove that line")
+	}
+}
+
+// printProgress says how far each profile has come, from as found over coarse to confirmed lines.
+func (l *lesson) printProgress(out io.Writer, r *learn.Result) {
+	if r.Tightened != nil {
+		app.PrintLines(out, "no longer as found: "+strings.Join(r.Tightened, ", ")+"; what it had stays as at_most, and no line grants more")
+	}
+	if r.Refined != nil {
+		app.PrintLines(out, "no longer coarse: "+strings.Join(r.Refined, ", ")+"; these lines rest on this run and the earlier ones, and replace use")
+	}
+	for _, x := range r.Loose {
+		if !l.Coarse {
+			app.PrintLines(out, "still coarse: "+x.Profile+" keeps its use line until a complete run does nothing that is new; run learn again")
+			continue
+		}
+		app.PrintLines(out, "coarse, not least privilege: apart from its denies, "+x.Profile+" may still")
+		for _, text := range x.May {
+			app.PrintLines(out, "  "+text)
+		}
+	}
+	for _, d := range r.Unconfirmed {
+		app.PrintLines(out, "unconfirmed: only one run of "+d.Profile+" had "+textfmt.Some(d.Operations, 3),
+			"  to confirm, "+l.anotherRun()+": a word that differs then becomes *")
+	}
+}
+
+func (l *lesson) anotherRun() string {
+	if l.source.Log != "" {
+		return "restart the program, and repeat this command with the new log"
+	}
+	return "repeat this command"
 }
 
 // grantsFor returns the flag that answers the open questions with yes, or "".
@@ -80,7 +120,7 @@ func grantsFor(r *learn.Result) string {
 // noteUnusedValues warns of a --set whose value no new line contains. After a typo, the intended token stays literal or becomes *.
 func (l *lesson) noteUnusedValues(r *learn.Result) {
 	for _, name := range sorted.Keys(l.holder.Values) {
-		if !bytes.Contains(r.Data, []byte("{"+name+"}")) {
+		if l.policy.Had(l.holder.Profile) == nil && !bytes.Contains(r.Data, []byte("{"+name+"}")) {
 			r.Notes = append(r.Notes, fmt.Sprintf("--set %s had no effect: no new line contains its value", name))
 		}
 	}
@@ -127,7 +167,9 @@ func (l *lesson) nextStep(r *learn.Result, seen record.Seen) string {
 		return "decide on the operations above that were not granted, then run cotalctl apply " + file
 	case needsDecision(r):
 		return "answer the open questions above, then run cotalctl apply " + file
-	case r.Tightened != nil || l.policy.Contract != nil && len(contract.AsFound(l.policy.Contract)) > 0:
+	case l.Coarse:
+		return "cotalctl apply " + file + ", with --conf FILE or --nsc ACCOUNT as before; later, learn without --coarse writes finer lines"
+	case r.Tightened != nil || r.Refined != nil || l.policy.Contract != nil && len(contract.AsFound(l.policy.Contract)) > 0:
 		return "cotalctl apply " + file + ", with --conf FILE or --nsc ACCOUNT as before"
 	case l.ListUser != "":
 		return "cotalctl apply " + file + "; for an existing login, add --conf FILE or --nsc ACCOUNT, and --adopt-login " + show.Arg(l.ListUser)
@@ -154,6 +196,10 @@ func (l *lesson) document(r *learn.Result, seen record.Seen, written bool) map[s
 		refused = append(refused, object{"profile": x.Profile, "line": x.Pos.Line, "operation": problem.Redact(x.Operation),
 			"denied": x.Denied, "why": problem.Redact(x.Why)})
 	}
+	removed := []object{}
+	for _, c := range r.Removed {
+		removed = append(removed, object{"path": c.Path, "value": c.Value})
+	}
 	partial := []string{}
 	for _, reason := range seen.Partial {
 		partial = append(partial, problem.Redact(reason))
@@ -162,5 +208,6 @@ func (l *lesson) document(r *learn.Result, seen record.Seen, written bool) map[s
 	return object{"schema": "cotalctl/learn/v1", "policy": l.Policy, "operations": operations, "complete": len(partial) == 0,
 		"partial": partial, "written": written, "lines": lines, "profiles": profiles, "questions": questions, "refused": refused,
 		"findings": append([]audit.Finding{}, r.Findings...), "notes": append([]string{}, r.Notes...),
-		"shared": append([]learn.Sharing{}, r.Shared...)}
+		"shared": append([]learn.Sharing{}, r.Shared...), "removed": removed, "coarse": append([]learn.Loose{}, r.Loose...),
+		"unconfirmed": append([]learn.Doubt{}, r.Unconfirmed...)}
 }

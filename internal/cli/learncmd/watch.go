@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
@@ -40,7 +41,8 @@ type relayRun struct {
 	record  *record.Record
 	servers connect.Servers
 	relay   *relay.Relay
-	ranOut  bool // the program has ended by itself
+	viaLog  string // the command that learns from the server's log instead
+	ranOut  bool   // the program has ended by itself
 }
 
 // watch records a program, or whatever connects to --listen, and then learns from it.
@@ -57,13 +59,32 @@ func (c *LearnCmd) watch(a *app.App, command []string) error {
 	if err != nil {
 		return err
 	}
-	w := &relayRun{LearnCmd: c, a: a, servers: servers, command: command, record: l.newRecord(name)}
+	w := &relayRun{LearnCmd: c, a: a, servers: servers, command: command, record: l.newRecord(name), viaLog: l.viaLog()}
 	if err := w.run(l.policy.Contract, l.holder.Profile); err != nil {
 		return err
 	}
 	a.Resume()
+	l.source.Command = commandDigest(command)
 	l.host, _ = os.Hostname() // without it, learn asks fewer questions
 	return l.finish(a, w.record.Seen())
+}
+
+// viaLog returns the command that learns the same profile from a log. The log has other users too, so it names the login.
+func (l *lesson) viaLog() string {
+	login := "LOGIN"
+	if c := l.policy.Contract; c != nil {
+		users := append(slice.Map(contract.AsFound(c), func(f contract.Found) contract.User { return f.User }), c.Users...)
+		for _, u := range users {
+			if u.Profile == l.holder.Profile && u.Login != "" && u.Login[0] != '$' {
+				login = show.Arg(u.Login)
+			}
+		}
+	}
+	what := "--user " + login + " nats-server.log"
+	if l.Check {
+		what = "--check " + what
+	}
+	return l.commandLine(what)
 }
 
 // again returns the arguments that repeat the run, for hints. The program's own arguments may hold secrets and are left out.
@@ -244,7 +265,8 @@ func (w *relayRun) summary(took time.Duration) error {
 	switch {
 	case connections == 0:
 		return exit.Failed(partialError(seen, "nothing connected to the relay"),
-			"the program must connect to $NATS_URL, without TLS; if its address is fixed, give that to --listen")
+			"the program must connect to $NATS_URL or --listen, without TLS. For MQTT, WebSocket or a fixed address, learn from the server's log: "+
+				"set trace: true, reload the server, run the program, then "+w.viaLog)
 	case operations == 0:
 		return exit.Failed(partialError(seen, "nothing was published or subscribed to"), "check that the program can log in, and let it do its work")
 	}

@@ -38,6 +38,7 @@ type lesson struct {
 
 	askRefused bool   // see learn.Options
 	host       string // see learn.Options
+	source     learn.Source
 }
 
 // openLesson checks the flags and the policy before anything is watched. program is the program's name if only one is watched, else "".
@@ -51,6 +52,8 @@ func (c *LearnCmd) openLesson(program, repeat string) (*lesson, error) {
 			"write --profile "+cmp.Or(learn.Name(c.Profile), "app"))
 	case c.Check && c.ListUser != "":
 		return nil, exit.Usage(errors.New("--check writes nothing, so --list-user has no effect"), "remove one of them")
+	case c.Check && c.Coarse:
+		return nil, exit.Usage(errors.New("--check writes nothing, so --coarse has no effect"), "remove one of them")
 	case c.Check && len(c.Grant) > 0:
 		return nil, exit.Usage(errors.New("--check writes nothing, so --grant has no effect"), "remove one of them")
 	}
@@ -65,7 +68,13 @@ func (c *LearnCmd) openLesson(program, repeat string) (*lesson, error) {
 		return nil, exit.Usage(fmt.Errorf("%s has no profile %s to check", c.Policy, name),
 			"name one with --profile: "+textfmt.Some(contract.DeclaredProfiles(l.policy.Contract), 10))
 	}
+	if c.Coarse && (l.policy.Contract == nil || c.Profile != "" && l.policy.Had(c.Profile) == nil) {
+		return nil, exit.Usage(learn.NoCeiling(cmp.Or(l.holder.Profile, c.Policy)), "")
+	}
 	if !c.Check {
+		if _, err := l.readRuns(); err != nil {
+			return nil, err
+		}
 		if err := l.policy.Writable(); err != nil {
 			return nil, exit.Failed(fmt.Errorf("cannot write %s: %w", show.Path(c.Policy), err),
 				"change that, name another file with --policy, or use --check")
@@ -184,9 +193,12 @@ func (l *lesson) finish(a *app.App, seen record.Seen) error {
 	if name == "policy" {
 		name = l.holder.Profile
 	}
+	earlier, unread := l.readRuns()
+	broken = cmp.Or(broken, unread)
 	r, err := l.judge.Learn(a.Ctx, seen, learn.Options{Name: name, Host: l.host, Now: a.Now(), User: l.ListUser, AskRefused: l.askRefused,
 		Tighten: l.holder.Profile != "" || len(l.User) > 0,
-		Ask:     func(q learn.Question) learn.Answer { return l.decide(a, q) }})
+		Coarse:  l.Coarse, Earlier: earlier, Source: l.source, AnyWord: slices.Contains(l.Grant, learn.Words),
+		Ask: func(q learn.Question) learn.Answer { return l.decide(a, q) }})
 	if err != nil {
 		return err
 	}
@@ -196,11 +208,14 @@ func (l *lesson) finish(a *app.App, seen record.Seen) error {
 		app.PrintLines(a.Stderr, "cotalctl: nothing was written; the result above is for "+l.Policy+" as it was at the start")
 		return broken
 	}
-	changed := !bytes.Equal(r.Data, l.policy.Data) && !l.staysAsFound(r, seen)
+	changed := !bytes.Equal(r.Data, l.policy.Data) && !l.couldBreak(r, seen)
 	if changed {
 		if err := l.write(a, r); err != nil {
 			return err
 		}
+	}
+	if len(r.Profiles) > 0 && !l.couldBreak(r, seen) {
+		l.writeRuns(a, r.Runs)
 	}
 	if l.JSON() {
 		if err := app.WriteJSON(a.Stdout, l.document(r, seen, changed)); err != nil {
@@ -210,13 +225,13 @@ func (l *lesson) finish(a *app.App, seen record.Seen) error {
 		app.PrintLines(a.Stdout, "wrote "+l.Policy)
 		a.Next("%s", l.nextStep(r, seen))
 	}
-	return learnExit(seen, needsDecision(r))
+	return learnExit(seen, needsDecision(r) || !l.Coarse && r.Loose != nil)
 }
 
-// staysAsFound reports whether nothing may be written, because the lines would not serve a program that works today. A person who has
+// couldBreak reports whether nothing may be written, because the lines would not serve a program that works today. A person who has
 // answered every question decides alone.
-func (l *lesson) staysAsFound(r *learn.Result, seen record.Seen) bool {
-	return r.Tightened != nil && (len(seen.Partial) > 0 || r.Questions != nil || l.answers == nil && needsDecision(r))
+func (l *lesson) couldBreak(r *learn.Result, seen record.Seen) bool {
+	return len(r.Tightened)+len(r.Refined) > 0 && (len(seen.Partial) > 0 || r.Questions != nil || l.answers == nil && needsDecision(r))
 }
 
 func (l *lesson) write(a *app.App, r *learn.Result) error {

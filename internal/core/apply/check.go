@@ -161,7 +161,7 @@ func (u *user) refused(t contract.Test, part subject.Pattern, s *store) string {
 	}
 	var allowed []subject.Pattern
 	for _, w := range u.ways(s) {
-		if short := w.row.Short; w.usual && (short == t.Op || short == "kv" || short == "admin" || short == "") {
+		if short := w.row.Short; w.usual && (short == t.Op || short == "kv" || short == "admin" || short == contract.KeyUse || short == "") {
 			allowed = append(allowed, w.filter)
 		}
 	}

@@ -55,11 +55,12 @@ func (t Topic) Admits(p subject.Pattern) bool {
 func Topics(c *contract.Contract, account string) map[string][]Topic {
 	topics := map[string][]Topic{}
 	for _, p := range Profiles(c) {
-		if !p.Bearer() || p.Home != account {
+		if !p.Bearer() && !contract.IsReturned(p) || p.Home != account {
 			continue
 		}
 		for row := range c.RowsOf(p.Name) {
-			if row.Short == "subscribe" && !row.Deny {
+			listens := row.Short == "subscribe" || contract.CeilingOf(p) != nil && row.Op.Kind == contract.OpSubscribe && !row.Builtin
+			if listens && !row.Deny {
 				topics[p.Name] = append(topics[p.Name], Topic(row.Op.Subject.Source))
 			}
 		}

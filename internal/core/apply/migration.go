@@ -29,7 +29,8 @@ func Adoptions(c *contract.Contract, args []string) (map[string]string, error) {
 				"list it under users, and write --adopt-login LOGIN=PROFILE.NAME")
 		}
 		if contract.FoundProfile(c, u.Profile) != nil {
-			return nil, exit.Usage(fmt.Errorf("--adopt-login %s names a user as found", arg), "replace as_found in profile "+u.Profile+" by what it needs")
+			return nil, exit.Usage(fmt.Errorf("--adopt-login %s names a user as found", arg),
+				"rename as_found in profile "+u.Profile+" to at_most, and add what it needs")
 		}
 		if out[u.Name] != "" || taken[id] {
 			return nil, exit.Usage(fmt.Errorf("--adopt-login %s repeats a login or a user", arg), "each user has one login")
@@ -43,7 +44,7 @@ func Adoptions(c *contract.Contract, args []string) (map[string]string, error) {
 func AdoptionNotes(c *contract.Contract, p *contract.Profile) (notes []string) {
 	var asks, serves, answersShared bool
 	for row := range c.RowsOf(p.Name) {
-		if row.Deny || row.Builtin {
+		if row.Deny || row.Builtin || row.Short == contract.KeyUse {
 			continue
 		}
 		to := row.Op.Subject.Source
@@ -62,18 +63,18 @@ func AdoptionNotes(c *contract.Contract, p *contract.Profile) (notes []string) {
 
 // AccessNotes says which subjects an adopted login gains and loses. It compares whole entries; cotalctl diff is exact.
 func AccessNotes(was, is jwt.Permissions) (notes []string) {
-	if gained := beyond(is, was); gained != nil {
+	before, after := inventory.NewPowers(was), inventory.NewPowers(is)
+	if gained := beyond(after, before); gained != nil {
 		notes = append(notes, "gains "+textfmt.Some(gained, 6))
 	}
-	if lost := beyond(was, is); lost != nil {
+	if lost := beyond(before, after); lost != nil {
 		notes = append(notes, "loses, in whole or in part, "+textfmt.Some(lost, 6))
 	}
 	return notes
 }
 
-// beyond returns the allow entries of a that admit something that b refuses.
-func beyond(a, b jwt.Permissions) (entries []string) {
-	may, other := inventory.NewPowers(a), inventory.NewPowers(b)
+// beyond returns the allow entries of may that admit something that other refuses.
+func beyond(may, other *inventory.Powers) (entries []string) {
 	for g := range may.Allows(subject.Pub, subject.Sub) {
 		own, list := may.Pub, other.Pub
 		if g.Dir == subject.Sub {

@@ -138,6 +138,10 @@ type Plan struct {
 	Outside []Outsider `json:"outside,omitzero"`
 	// AsFound is nil unless the policy has users as found.
 	AsFound *Count `json:"as_found,omitempty"`
+	// Returned names the users as found whose login apply has taken over before, and still writes in this run.
+	Returned []string `json:"-"`
+	// Tightens is what [Tightens] says, unless the run replaces a credential.
+	Tightens bool `json:"-"`
 	// OnlyRead is true if the policy asks for nothing, so that the run has only compared the target's files.
 	OnlyRead bool `json:"-"`
 
@@ -273,6 +277,9 @@ func (p *Plan) Revokes() bool {
 // repairs something other than a store, such as a server that lacks a revocation. With AtLimit all work is urgent, or
 // nobody could change the limit.
 func (p *Plan) Urgent() bool {
+	if p.CanWait() && !p.AtLimit {
+		return false
+	}
 	return p.AtLimit || p.Revokes() || slices.ContainsFunc(p.Items, func(i Item) bool {
 		return i.Effect == Repair && !i.AboutStore() || i.Work() && i.Kind == KindUser && i.Text != ""
 	})

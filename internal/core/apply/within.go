@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
@@ -62,7 +63,17 @@ func NewParams(old, next *contract.Contract, profile string) string {
 
 func sameLimits(p, q *contract.Profile) bool {
 	return p.Subs == q.Subs && p.MaxPayload == q.MaxPayload && slices.Equal(p.ConnTypes, q.ConnTypes) &&
-		slices.Equal(p.SourceNetworks, q.SourceNetworks)
+		slices.Equal(p.SourceNetworks, q.SourceNetworks) && keptTerms(p) == keptTerms(q)
+}
+
+// keptTerms returns what the ceiling of a profile puts into a credential beside its subjects, or "".
+func keptTerms(p *contract.Profile) string {
+	ceiling := contract.CeilingOf(p)
+	if ceiling == nil {
+		return ""
+	}
+	kept := contract.Access{Responses: ceiling.Responses, ResponseLimits: ceiling.ResponseLimits, Terms: ceiling.Terms}
+	return strings.Join(kept.Fields(strconv.Quote), " ")
 }
 
 // rawRows returns a profile's long-form rows. These are compared as text, because sample parameters may not meet their conditions.
@@ -116,6 +127,7 @@ func ProfileDigest(c *contract.Contract, profile string) string {
 	}
 	sum := sha256.New()
 	fmt.Fprintln(sum, p.Subs, p.MaxPayload, p.ConnTypes, p.SourceNetworks, p.Lifetime.Default, p.Lifetime.Max)
+	fmt.Fprint(sum, keptTerms(p))
 	for _, row := range rawRows(c, profile) {
 		fmt.Fprintln(sum, row)
 	}

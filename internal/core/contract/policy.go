@@ -33,17 +33,6 @@ type Found struct {
 	Access
 }
 
-// Access is what a server lets a user do, with defaults and scopes resolved. The lists are sorted, and an empty allow list allows all.
-type Access struct {
-	Publish, Subscribe Subjects
-	Responses          bool
-	Roles              []string // the settings of the server that name the user, such as auth_users or mqtt.no_auth_user
-	Terms
-}
-
-// Subjects are the permissions in one direction. An entry for subscribing may end in a space and a queue group.
-type Subjects struct{ Allow, Deny []string }
-
 // Statement is one item of a policy file with its path, for example profiles, web, request, orders.create.
 type Statement struct {
 	Section string // "profiles", "streams", "buckets" or "objects"; "" for another top-level key

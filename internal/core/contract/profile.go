@@ -62,6 +62,8 @@ type Profile struct {
 	SourceNetworks []string // CIDR blocks; empty: any address
 
 	Cite string
+
+	ceiling *Ceiling // see [CeilingOf]
 }
 
 // DeclaredProfiles returns the sorted names of the profiles that are not built in.

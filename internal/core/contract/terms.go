@@ -3,6 +3,8 @@ package contract
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -53,6 +55,37 @@ func (t Terms) List() []Term {
 		limit("max_payload", t.MaxPayload),
 		limit("max_subscriptions", t.MaxSubscriptions),
 	}
+}
+
+// Hours is a time of day at which a user may log in.
+type Hours struct {
+	Start string `json:"start"`
+	End   string `json:"end"`
+}
+
+// Hours returns Times as a JWT has them.
+func (t Terms) Hours() (all []Hours, locale string) {
+	for _, text := range t.Times {
+		text, locale, _ = strings.Cut(text, " ")
+		start, end, _ := strings.Cut(text, "-")
+		all = append(all, Hours{start, end})
+	}
+	return all, locale
+}
+
+// NetworksWithin reports whether there are networks, and each lies inside one of the outer ones.
+func NetworksWithin(networks, outer []string) bool {
+	for _, text := range networks {
+		inner, _ := netip.ParsePrefix(text) // the policy's are valid
+		holds := func(text string) bool {
+			network, err := netip.ParsePrefix(text)
+			return err == nil && network.Bits() <= inner.Bits() && network.Contains(inner.Addr())
+		}
+		if !slices.ContainsFunc(outer, holds) {
+			return false
+		}
+	}
+	return len(networks) > 0
 }
 
 // Renews reports whether a lifetime is at most about as long as an earlier one. The margin allows for months of different lengths.

@@ -1,7 +1,6 @@
 package mint
 
 import (
-	"cmp"
 	"crypto/sha512"
 	"encoding/base64"
 	"encoding/json"
@@ -10,6 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 const (
@@ -62,17 +63,34 @@ func appendLimits(b []byte, r *Request, t terms) ([]byte, error) {
 			return b, err
 		}
 	}
-	p := r.Profile
+	login := contract.LoginTerms(r.Profile)
 	b = append(b, ',')
-	if len(p.SourceNetworks) > 0 {
-		b = appendTexts(append(b, `"src":`...), p.SourceNetworks)
+	if len(login.SourceNetworks) > 0 {
+		b = appendTexts(append(b, `"src":`...), login.SourceNetworks)
 	}
-	b = strconv.AppendInt(append(b, `"subs":`...), t.subs, 10)
-	b = strconv.AppendInt(append(b, `,"data":-1,"payload":`...), cmp.Or(p.MaxPayload, noLimit), 10)
-	if p.Bearer() {
+	if hours, locale := login.Hours(); hours != nil {
+		times, _ := json.Marshal(hours) // they are texts
+		b = append(append(append(b, `"times":`...), times...), ',')
+		if locale != "" {
+			b = append(appendText(append(b, `"times_location":`...), locale), ',')
+		}
+	}
+	subs, payload := t.subs, int64(noLimit)
+	if most := login.MaxSubscriptions; most != nil && *most == 0 { // only at_most can say that
+		subs = 0
+	}
+	if login.MaxPayload != nil {
+		payload = *login.MaxPayload
+	}
+	b = strconv.AppendInt(append(b, `"subs":`...), subs, 10)
+	b = strconv.AppendInt(append(b, `,"data":-1,"payload":`...), payload, 10)
+	if login.Bearer {
 		b = append(b, `,"bearer_token":true`...)
 	}
-	return appendTexts(append(b, `,"allowed_connection_types":`...), p.ConnectionTypes()), nil
+	if login.ProxyRequired {
+		b = append(b, `,"proxy_required":true`...)
+	}
+	return appendTexts(append(b, `,"allowed_connection_types":`...), r.Profile.ConnectionTypes()), nil
 }
 
 // appendTexts writes a JSON array of at least one string, with the comma after it.

@@ -3,6 +3,7 @@ package mint
 import (
 	"cmp"
 	"encoding/base64"
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -38,6 +39,9 @@ func appendPermissions(b []byte, set *compile.PermissionSet) ([]byte, error) {
 	}
 	if b, err = appendList(append(b, `},"sub":{`...), &set.Sub, "subscribe", true); err != nil {
 		return b, err
+	}
+	if r := set.Responses; r != nil {
+		b = fmt.Appendf(b, `},"resp":{"max":%d,"ttl":%d`, r.MaxMsgs, r.Expires)
 	}
 	return append(b, '}'), nil
 }

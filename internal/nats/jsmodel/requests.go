@@ -69,6 +69,8 @@ var (
 	DirectGetKey = row("stream.direct-get", "DIRECT.GET.{stream}.{filter}", Reads)
 	Snapshot     = row("stream.snapshot", "STREAM.SNAPSHOT.{stream}", Reads|Delivers)
 	Restore      = row("stream.restore", "STREAM.RESTORE.{stream}", Configures)
+	CreateStream = row("stream.create", "STREAM.CREATE.{stream}", Configures)
+	PurgeStream  = row("stream.purge", "STREAM.PURGE.{stream}", Deletes)
 	UpdateStream = row("stream.update", "STREAM.UPDATE.{stream}", Configures|Deletes)
 	DeleteStream = row("stream.delete", "STREAM.DELETE.{stream}", Deletes)
 	StreamInfo   = row("stream.info", "STREAM.INFO.{stream}", Inspects)
@@ -79,18 +81,25 @@ var (
 	// An acknowledgement with the body +NXT pulls. A consumer listens to both forms, whichever it hands out.
 	ShortAck = row("consumer.ack", "$JS.ACK.{stream}.{consumer}.*.*.*.*.*", Pulls|Acknowledges)
 	LongAck  = row("consumer.ack", "$JS.ACK.{domain}.*.{stream}.{consumer}.*.*.*.*.>", Pulls|Acknowledges)
+
+	ShortFlow = row("", "$JS.FC.{stream}.{consumer}.*", Paces)
+	LongFlow  = row("", "$JS.FC.{domain}.*.{stream}.{consumer}.*", Paces)
+)
+
+// The requests with which some client library finds a store, and those with which it reads one.
+var (
+	Opening = []*Request{AccountInfo, StreamNames, StreamInfo}
+	Reading = []*Request{CreateUnnamed, CreateNamed, CreateFiltered, CreateDurable, DeleteConsumer, ConsumerInfo, ConsumerNames, ConsumerList,
+		Next, ShortAck, LongAck, ShortFlow, LongFlow, Get, DirectGet, DirectGetKey}
 )
 
 // Requests lists every request. Of those with one effect, the plainest example comes first.
 var Requests = []*Request{
 	CreateUnnamed, CreateNamed, CreateDurable, Get, DirectGet, Snapshot, CreateFiltered, DirectGetKey,
 	Next, ShortAck, LongAck,
-	row("", "$JS.FC.{stream}.{consumer}.*", Paces),
-	row("", "$JS.FC.{domain}.*.{stream}.{consumer}.*", Paces),
+	ShortFlow, LongFlow,
 
-	row("stream.create", "STREAM.CREATE.{stream}", Configures),
-	UpdateStream, Restore, DeleteStream,
-	row("stream.purge", "STREAM.PURGE.{stream}", Deletes),
+	CreateStream, UpdateStream, Restore, DeleteStream, PurgeStream,
 	row("stream.msg-delete", "STREAM.MSG.DELETE.{stream}", Deletes),
 	row("stream.leader-stepdown", "STREAM.LEADER.STEPDOWN.{stream}", Moves),
 	row("stream.peer-remove", "STREAM.PEER.REMOVE.{stream}", Moves|Deletes), // it may be the only replica

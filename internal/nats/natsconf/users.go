@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
 )
 
 // The accounts that every server has.
@@ -62,10 +65,15 @@ func (u User) Subjects(direction string) (allow, deny []*Node) {
 	return n.Items(), nil
 }
 
-// Responds reports whether the user has allow_responses. An empty publish allow list then allows nothing instead of everything.
-func (u User) Responds() bool {
+// Responses returns the user's allow_responses, or nil. With it, an empty publish allow list allows nothing instead of everything. A limit
+// that is left out is zero.
+func (u User) Responses() *jwt.ResponsePermission {
 	n := u.Permissions.Get("allow_responses")
-	return n.True() || n.IsBlock()
+	if !n.True() && !n.IsBlock() {
+		return nil
+	}
+	expires, _ := time.ParseDuration(n.Get("expires").Text()) // the server refuses a file with another text
+	return &jwt.ResponsePermission{MaxMsgs: int(n.Get("max").Int()), Expires: expires}
 }
 
 // Types returns allowed_connection_types in upper case. It returns nil, which means all types, if one is unknown.

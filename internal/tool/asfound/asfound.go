@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/base/yamledit"
 	"github.com/cotalctl/cotalctl/internal/core/apply/found"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -157,31 +158,16 @@ func (w *writer) add(section, format string, args ...any) {
 func (w *writer) addUser(u *found.User) {
 	name := w.profileName(u)
 	w.Users++
-	w.add("users", "  %s: {%s: {login: %s}}", name, name, learn.Scalar(u.Login()))
+	w.add("users", "  %s: {%s: {login: %s}}", name, name, yamledit.Scalar(u.Login()))
 	w.add("profiles", "  %s:", name)
 	if u.Home == contract.SystemAccount || len(w.accounts) > 1 {
-		w.add("profiles", "    account: %s", learn.Scalar(u.Home))
+		w.add("profiles", "    account: %s", yamledit.Scalar(u.Home))
 	}
-	var lines []string
-	field := func(key, value string) {
-		if value != "" {
-			lines = append(lines, "\n      "+key+": "+value)
-		}
+	if fields := u.Access.Fields(yamledit.Scalar); fields != nil {
+		w.add("profiles", "    as_found:\n      %s", strings.Join(fields, "\n      "))
+	} else {
+		w.add("profiles", "    as_found: {} # %s", learn.Unrestricted)
 	}
-	field("publish", subjects(u.Access.Publish))
-	field("subscribe", subjects(u.Access.Subscribe))
-	if u.Access.Responses {
-		field("allow_responses", "true")
-	}
-	for _, term := range u.Access.Terms.List() {
-		if term.IsList {
-			field(term.Key, list(term.Values))
-		} else {
-			field(term.Key, strings.Join(term.Values, ""))
-		}
-	}
-	field("named_in", list(u.Access.Roles))
-	w.add("profiles", "    as_found:%s", cmp.Or(strings.Join(lines, ""), " {} # may do everything"))
 }
 
 func (w *writer) profileName(u *found.User) string {
@@ -213,7 +199,7 @@ func (w *writer) addStore(s *inventory.Stream) {
 		section, name = "objects", bucket
 	}
 	loads := func(settings string) bool {
-		_, err := matrix.ParsePolicy("", fmt.Appendf(nil, "{policy: p, profiles: {p: {publish: p}}, %s: {%s: {%s}}}", section, learn.Scalar(name), settings))
+		_, err := matrix.ParsePolicy("", fmt.Appendf(nil, "{policy: p, profiles: {p: {publish: p}}, %s: {%s: {%s}}}", section, yamledit.Scalar(name), settings))
 		return err == nil
 	}
 	if more := settings + ", subjects: " + list(s.Config.Subjects); section == "streams" && len(s.Config.Subjects) > 0 && loads(more) {
@@ -225,23 +211,23 @@ func (w *writer) addStore(s *inventory.Stream) {
 	account := found.AccountName(s.Accounts[0].Label)
 	key := learn.StoreKey(name, account, func(key string) bool { return w.stores[key] })
 	if key != name {
-		settings += ", name: " + learn.Scalar(name)
+		settings += ", name: " + yamledit.Scalar(name)
 	}
 	if len(w.accounts) > 1 {
-		settings += ", account: " + learn.Scalar(account)
+		settings += ", account: " + yamledit.Scalar(account)
 	}
 	w.stores[key] = true
 	w.Stores++
-	w.add(section, "  %s: {%s}", learn.Scalar(key), settings)
+	w.add(section, "  %s: {%s}", yamledit.Scalar(key), settings)
 }
 
 const preface = `# yaml-language-server: $schema=policy.schema.json
 # as_found says what a user may do today. It grants nothing, and apply reports any difference.
-# To tighten a user, replace its as_found by what it needs; cotalctl learn does that. See cotalctl explain adopt.
+# To tighten a user, rename its as_found to at_most and add what it needs; cotalctl learn does that. See cotalctl explain adopt.
 `
 
 func (w *writer) text(name string) []byte {
-	text := preface + "policy: " + learn.Scalar(name) + "\n"
+	text := preface + "policy: " + yamledit.Scalar(name) + "\n"
 	if names := sorted.Keys(w.accounts); len(names) > 0 {
 		w.First = w.accounts[names[0]]
 		if w.named() {
@@ -276,24 +262,10 @@ func (w *writer) prove(file string, e *inventory.Estate, now time.Time) error {
 	return nil
 }
 
-func subjects(s contract.Subjects) string {
-	var fields []string
-	if len(s.Allow) > 0 {
-		fields = append(fields, "allow: "+list(s.Allow))
-	}
-	if len(s.Deny) > 0 {
-		fields = append(fields, "deny: "+list(s.Deny))
-	}
-	if fields == nil {
-		return ""
-	}
-	return "{" + strings.Join(fields, ", ") + "}"
-}
-
 // list returns "" for no texts.
 func list(texts []string) string {
 	if len(texts) == 0 {
 		return ""
 	}
-	return "[" + strings.Join(slice.Map(texts, learn.Scalar), ", ") + "]"
+	return "[" + strings.Join(slice.Map(texts, yamledit.Scalar), ", ") + "]"
 }

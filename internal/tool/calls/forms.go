@@ -36,7 +36,7 @@ var forms = []form{
 	{"js pull", "STREAM FILTER CONSUMER", "pull subscribe, new durable+ack", consumeLine + "\ninspect: names"},
 	{"consume", "STREAM CONSUMER", "ack|pull, next, ack|consumer next", boundLine},
 
-	{"stream add", "STREAM", "create stream|stream add", "manage: {stream: STREAM, do: update}"},
+	{"stream add", "STREAM", "create stream|stream add", "manage: {stream: STREAM, do: create}"},
 	{"stream edit", "STREAM", "update stream|stream edit", "manage: {stream: STREAM, do: update}"},
 	{"stream ensure", "STREAM", "create or update stream, new", "manage: {stream: STREAM, do: update}"},
 	{"stream rm", "STREAM", "delete stream|stream rm", "manage: {stream: STREAM, do: delete}"},
@@ -73,7 +73,7 @@ var forms = []form{
 	{"kv ls", "BUCKET", "kv keys|kv ls BUCKET", "kv: BUCKET"},
 	{"kv ls", "", "kv list buckets|kv ls", "inspect: all"},
 	{"kv compact", "BUCKET", "kv purge deletes", "kv: BUCKET\nmanage: {bucket: BUCKET, do: purge}"},
-	{"kv add", "BUCKET", "kv create bucket|kv add", "manage: {bucket: BUCKET, do: update}"},
+	{"kv add", "BUCKET", "kv create bucket|kv add", "manage: {bucket: BUCKET, do: create}"},
 	{"kv edit", "BUCKET", "kv create or update bucket", "manage: {bucket: BUCKET, do: update}"},
 	{"kv rm", "BUCKET", "kv delete bucket|kv rm", "manage: {bucket: BUCKET, do: delete}"},
 
@@ -85,7 +85,7 @@ var forms = []form{
 	{"object watch", "BUCKET", "object watch", "object: BUCKET"},
 	{"object ls", "BUCKET", "object list|object ls BUCKET", "object: BUCKET"},
 	{"object ls", "", "object list stores|object ls", "inspect: all"},
-	{"object add", "BUCKET", "object create store|object add", "manage: {object: BUCKET, do: update}"},
+	{"object add", "BUCKET", "object create store|object add", "manage: {object: BUCKET, do: create}"},
 	{"object seal", "BUCKET", "object seal", "manage: {object: BUCKET, do: update}"},
 	{"object rm", "BUCKET", "object delete store", "manage: {object: BUCKET, do: delete}"},
 }

@@ -97,7 +97,9 @@ func (s *Side) usersFor(c *contract.Contract) *Side {
 	logins := contract.LoginsOf(c)
 	homes := map[string]string{}
 	recorded := map[string]contract.Terms{}
+	described := map[string]*contract.User{}
 	for _, f := range contract.AsFound(c) {
+		described[f.Name] = &f.User
 		homes[f.Profile] = f.Account
 		recorded[f.Name] = f.Terms
 	}
@@ -106,7 +108,11 @@ func (s *Side) usersFor(c *contract.Contract) *Side {
 	}
 	for _, u := range users {
 		name, account := u.Name, u.Home
-		if listed := logins.User(u.Names...); listed != nil {
+		listed := logins.User(u.Names...)
+		if listed == nil && u.Managed { // apply has made its login before it went back to as found
+			listed = described[u.Names[len(u.Names)-1]]
+		}
+		if listed != nil {
 			name = listed.Name
 			if u.In(homes[listed.Profile]) {
 				account = homes[listed.Profile]
@@ -144,9 +150,9 @@ func statedTerms(t contract.Terms, now time.Time) []fact {
 
 // termsOf returns the terms that a profile gives to its users.
 func termsOf(p *contract.Profile) contract.Terms {
-	t := contract.Terms{ConnectionTypes: p.ConnectionTypes(), SourceNetworks: p.SourceNetworks, Bearer: p.Bearer()}
-	if p.MaxPayload > 0 {
-		t.MaxPayload = &p.MaxPayload
+	t := contract.LoginTerms(p)
+	if contract.CeilingOf(p) == nil {
+		t.MaxSubscriptions = nil // it is compared as a setting of the profile
 	}
 	if p.Lifetime.Class != contract.LifetimeNone {
 		t.Lifetime = max(p.Lifetime.Default, p.Lifetime.Max)

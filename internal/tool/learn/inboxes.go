@@ -67,7 +67,9 @@ func (l *learner) answered(p *contract.Profile) []string {
 // separate returns the changes that move a profile to a new account, with an export for each of its subjects. Or it says why none can. None
 // can if the profile is in the system account, publishes to a stream, uses a store or a placeholder, or both sends and receives a subject.
 func (l *learner) separate(p *program, profile *contract.Profile) (changes []yamledit.Change, why string) {
-	if profile.Home == contract.SystemAccount {
+	if p.ceiling != nil {
+		return nil, "its login stays where it was found"
+	} else if profile.Home == contract.SystemAccount {
 		return nil, "it must be in the system account"
 	} else if slices.ContainsFunc(p.needs, func(n *need) bool { return n.Answer == record.Ack }) {
 		return nil, "it publishes to a stream, which must be in its account"

@@ -2,6 +2,7 @@ package learn
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -79,10 +80,10 @@ func (j *Judge) programs(seen record.Seen) (all []*program, err error) {
 		}
 		p.client = s.Client
 		for _, op := range s.Operations {
-			n := &need{Operation: op, dir: direction(op.Kind)}
+			n := newNeed(op)
+			n.recorded = strings.TrimSpace(fmt.Sprintln(op.Kind, op.Subject, op.Queue))
 			n.Example = cmp.Or(j.refused[operationKey{s.Client, n.dir, op.Subject, op.Queue}], op.Example)
 			n.exact = j.perms[s.Client] != nil && j.policy.found[p.Profile] == nil && j.bytes <= maxJudgeBytes && decide(p.perms, n.dir, n.Example, n.Queue).Allowed
-			n.recognise()
 			p.needs = append(p.needs, n)
 		}
 		all = append(all, p)
@@ -155,9 +156,9 @@ const (
 )
 
 func (p *program) refusals(policy *Policy) []Refusal {
-	refusals, f := p.misfits(policy), policy.found[p.Profile]
+	refusals, had := p.misfits(policy), policy.Had(p.Profile)
 	for _, n := range p.missing(p.needs) {
-		if f == nil || !f.Responses || n.Kind != record.Reply {
+		if had == nil || !had.Responses || !n.isResponse() {
 			refusals = append(refusals, p.refusal(policy, n))
 		}
 	}
@@ -172,8 +173,12 @@ func (p *program) refusal(policy *Policy, n *need) Refusal {
 	if profile := policy.profile(p.Profile); profile != nil {
 		d := decide(p.perms, n.dir, n.Example, n.Queue)
 		r.Pos, r.Denied = profile.Pos, !d.Allowed && strings.Contains(d.List, "deny")
+		if n.beyond(policy.Had(p.Profile)) {
+			r.Why = "its at_most refuses this"
+			r.Hint = "to give the login more than it had, edit at_most"
+		}
 	} else if f := policy.found[p.Profile]; f != nil {
-		r.Pos, r.Why, r.Hint = f.Pos, "the user is as found, so the server refuses this today too", "to grant it, tighten the user with cotalctl learn --user"
+		r.Pos, r.Why, r.Hint = f.Pos, "the user is as found, so the server refuses this today too", "to grant it, edit the login and its as_found"
 	}
 	return r
 }

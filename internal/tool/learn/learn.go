@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/yamledit"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
@@ -33,8 +34,17 @@ type Options struct {
 	Now  time.Time // dates new waivers; if it is zero, none is written
 	// AskRefused asks before granting an operation that a server refused. A log also contains attempts that should stay refused.
 	AskRefused bool
-	// Tighten replaces as_found in the profiles of the programs. Otherwise users as found stay so.
+	// Tighten turns as_found into at_most in the profiles of the programs. Otherwise users as found stay so.
 	Tighten bool
+	// Coarse grants whole stores and subject families. It needs a ceiling.
+	Coarse bool
+
+	Earlier Runs
+	Source  Source
+	// AnyWord takes every number for an id, and compares runs of different commands too. Without a ceiling, those may differ on purpose.
+	AnyWord bool
+
+	onlyWords bool // write no wildcard for a word
 }
 
 type learner struct {
@@ -45,65 +55,80 @@ type learner struct {
 	answers     map[Question]Answer
 	failing     problem.Problems // the tests that the old policy fails
 	attempts    int
+	partial     bool                   // the record may lack operations
+	widened     bool                   // a word has become a wildcard
+	comparisons map[string]*comparison // by their key in Runs
 	result      Result
 }
 
-// Learn returns the policy with the lines that the record needs. It writes no file. If a wildcard that the user has agreed to would cost a
-// grant that the single words get, it leaves the questions about words open.
+// Learn returns the policy with the lines that the record needs. It writes no file. If a wildcard for some words would cost a grant that the
+// single words get, it writes those, and leaves the questions about words open.
 func (j *Judge) Learn(ctx context.Context, seen record.Seen, o Options) (*Result, error) {
-	given, ask, widened := map[Question]Answer{}, o.Ask, false
-	o.Ask = func(q Question) Answer {
-		given[q] = ask(q)
-		widened = widened || q.Topic == Words && given[q] == Yes
-		return given[q]
-	}
 	wide, err := j.learn(ctx, seen, o)
-	if err != nil || !widened || wide.Left == nil {
-		return wide, err
+	if err != nil {
+		return nil, err
 	}
-	maps.DeleteFunc(given, func(q Question, answer Answer) bool { return q.Topic == Words && answer == Yes })
-	o.Ask = func(q Question) Answer { return given[q] }
+	if !wide.widened || wide.result.Left == nil {
+		return &wide.result, nil
+	}
+	maps.DeleteFunc(wide.answers, func(q Question, answer Answer) bool { return q.Topic == Words && answer == Yes })
+	o.Ask = func(q Question) Answer { return wide.answers[q] }
+	o.onlyWords = true
 	narrow, err := j.learn(ctx, seen, o)
-	if err != nil || len(narrow.Left) > len(wide.Left) {
-		return wide, err
+	if err != nil || len(narrow.result.Left) > len(wide.result.Left) {
+		return &wide.result, err
 	}
-	for _, r := range wide.Left {
-		if !slices.ContainsFunc(narrow.Left, func(n Refusal) bool { return n.Profile == r.Profile && n.Operation == r.Operation }) {
-			narrow.Notes = append(narrow.Notes, "yes was not applied to the words, and --grant words will not help: "+r.Operation+
-				" would then be refused: "+r.Why)
-			return narrow, nil
+	if len(narrow.result.Refined) < len(wide.result.Refined) { // it is the use line that still grants them
+		return &wide.result, nil
+	}
+	for _, r := range wide.result.Left {
+		if !slices.ContainsFunc(narrow.result.Left, func(n Refusal) bool { return n.Profile == r.Profile && n.Operation == r.Operation }) {
+			narrow.note("the words got no wildcard, and --grant words will not help: %s would then be refused: %s", r.Operation, r.Why)
+			return &narrow.result, nil
 		}
 	}
-	return wide, nil
+	return &wide.result, nil
 }
 
-func (j *Judge) learn(ctx context.Context, seen record.Seen, o Options) (*Result, error) {
+func (j *Judge) learn(ctx context.Context, seen record.Seen, o Options) (*learner, error) {
 	programs, err := j.programs(seen)
 	if err != nil {
 		return nil, err
 	}
 	l := &learner{Options: o, ctx: ctx, old: j.policy, policy: j.policy, programs: programs, answers: map[Question]Answer{}}
+	l.partial = len(seen.Partial) > 0
 	if l.old.Contract != nil {
 		l.failing = failures(l.old.Contract)
 	}
-	if err := l.tighten(); err != nil {
-		return nil, err
-	}
-	if err := l.addProfiles(); err != nil {
-		return nil, err
-	}
+	prepare := l.each(l.addAccount, l.addConnectionTypes, l.keepNumbers, l.dropBeyond, l.findRoot, l.anyServer, l.screen, l.askRefused)
 	// addInbox runs twice: first because serve lines need the requesters' inboxes, and last because a new placeholder changes a private inbox.
-	for _, step := range []func(*program){l.prepare, l.addAccount, l.addConnectionTypes, l.askRefused, l.askGrants, l.compareRuns,
-		l.askInstances, l.askWords, l.openEnds, l.addCalls, l.addInbox, l.addServices, l.addRest, l.addInbox, l.leaveOwnStores} {
-		for _, p := range programs {
-			if err := cmp.Or(ctx.Err(), l.refresh(p)); err != nil {
-				return nil, err
-			}
-			step(p)
+	addLines := l.each(l.expectCreates, l.askGrants, l.askHost, l.askPeers, l.askWords, l.openEnds, l.addCalls, l.addInbox, l.addServices,
+		l.addRest, l.addInbox, l.addExact, l.keepUnnamed, l.leaveOwnStores)
+	if l.Coarse {
+		addLines = l.each(l.addInbox, l.useStores, l.useFamilies, l.leaveOwnStores)
+	}
+	for _, phase := range []func() error{l.tighten, l.addProfiles, prepare, l.compareRuns, addLines} {
+		if err := phase(); err != nil {
+			return nil, err
 		}
 	}
 	l.listUser()
-	return &l.result, cmp.Or(ctx.Err(), l.conclude())
+	return l, cmp.Or(ctx.Err(), l.conclude())
+}
+
+// each returns a phase that takes each step for all programs before the next.
+func (l *learner) each(steps ...func(*program)) func() error {
+	return func() error {
+		for _, step := range steps {
+			for _, p := range l.programs {
+				if err := cmp.Or(l.ctx.Err(), l.refresh(p)); err != nil {
+					return err
+				}
+				step(p)
+			}
+		}
+		return nil
+	}
 }
 
 // addProfiles declares the profiles that are new, without lines.
@@ -141,17 +166,21 @@ func (l *learner) newPolicy(comments string) []byte {
 	return []byte(comments + "policy: " + strings.ToLower(strings.ReplaceAll(cmp.Or(Name(l.Name), "learned"), "_", "-")) + newline)
 }
 
-func (l *learner) prepare(p *program) {
+// screen leaves out the needs that a fine line cannot state. Their family may still be plain.
+func (l *learner) screen(p *program) {
+	if l.Coarse {
+		return
+	}
 	for _, n := range p.needs {
 		if n.screen(); !writable(n.Subject) && p.Values.placeholders(n.Subject, ".") != n.Subject {
-			n.leave("a literal subject cannot have a placeholder", "leave out --set, and give this user a profile of its own")
+			n.bar("a literal subject cannot have a placeholder", "leave out --set, and give this user a profile of its own")
 		}
 	}
 }
 
 // refresh compiles the program's profile again, since the lines of other profiles can change it.
 func (l *learner) refresh(p *program) error {
-	perms, err := l.policy.permissions(p.Role)
+	perms, err := l.policy.granted(p.Role)
 	if err == nil {
 		p.perms = perms
 	}
@@ -203,15 +232,20 @@ func (l *learner) try(p *program, pr proposal) (d draft, err error) {
 	if d.policy, err = l.changed(l.policy.Data, d.changes...); err != nil {
 		return d, err
 	}
-	if d.perms, err = d.policy.permissions(p.Role); err != nil {
+	if d.perms, err = d.policy.granted(p.Role); err != nil {
 		return d, err
 	}
-	for _, f := range failures(d.policy.Contract) {
-		if !slices.ContainsFunc(l.failing, func(old *problem.Problem) bool { return cmp.Or(old.About, old.What) == cmp.Or(f.About, f.What) }) {
-			return d, &problem.Problem{What: f.What, Hint: "change the program, or the tests and users of the policy"}
-		}
+	if f := newFailure(d.policy.Contract, l.failing); f != nil {
+		return d, &problem.Problem{What: f.What, Hint: "change the program, or the tests and users of the policy"}
 	}
 	return d, nil
+}
+
+// newFailure returns a test or user that fails in a policy and is not among the known ones, or nil.
+func newFailure(c *contract.Contract, known problem.Problems) *problem.Problem {
+	return slice.Find(failures(c), func(f *problem.Problem) bool {
+		return !slices.ContainsFunc(known, func(old *problem.Problem) bool { return cmp.Or(old.About, old.What) == cmp.Or(f.About, f.What) })
+	})
 }
 
 func failures(c *contract.Contract) problem.Problems {
@@ -251,7 +285,15 @@ func (l *learner) propose(p *program, pr proposal) (kept bool) {
 	if !pr.declareOnly && len(refusedBy(d.perms, missing)) == len(missing) {
 		return false
 	}
-	l.policy, p.perms = d.policy, d.perms
-	l.result.Changes = append(l.result.Changes, d.changes...)
+	for _, n := range missing {
+		n.Line = [2]string{pr.key, pr.value}
+	}
+	l.keep(p, d)
 	return true
+}
+
+func (l *learner) keep(p *program, d draft) {
+	l.policy = d.policy
+	p.perms = d.perms
+	l.result.Changes = append(l.result.Changes, d.changes...)
 }

@@ -26,7 +26,7 @@ var lineOrder = []string{"request", "publish", "subscribe", "consume", "read", "
 
 // addCalls adds the lines of the calls that do the program's work.
 func (l *learner) addCalls(p *program) {
-	served := p.served()
+	served := l.served(p)
 	watches := slice.Filter(p.needs, func(n *need) bool { return n.is("kv watch") && n.call.Key != "" && n.left == nil })
 	var all []proposal
 	for _, n := range p.open() {
@@ -76,7 +76,7 @@ func (pr proposal) width() int {
 	if strings.HasSuffix(data, ">") {
 		width += 1<<20 - strings.Count(data, ".")<<8
 	}
-	if pr.call.Op == "stream ls" {
+	if pr.call.Op == "stream ls" || strings.HasSuffix(pr.value, "do: update}") {
 		width++
 	}
 	return width

@@ -28,7 +28,7 @@ func (l *learner) addBound(p *program, n *need) {
 	if !n.is("consume") || n.call.Consumer == "*" || n.store().name == "" || n.admittedBy(p.perms) {
 		return
 	}
-	if filters := p.filtersOf(n.call); filters != nil {
+	if filters := p.filtersOf(n.call); filters != nil && p.ceiling == nil {
 		exact := p.line(n, n.call, "")
 		if filters[0] != ">" {
 			exact.value = withField(exact.value, "filter: "+list(filters))
@@ -45,7 +45,8 @@ func (l *learner) addBound(p *program, n *need) {
 		return s.Name == p.Profile && s.Key == "deny"
 	})
 	// The line fails if another line describes this consumer, or if apply cannot create it. Use a row then, but not if it would ignore a deny.
-	if _, err := l.try(p, pr); err != nil && !denies {
+	// Under a ceiling the consumer exists, and apply must leave it as it is.
+	if _, err := l.try(p, pr); (err != nil || p.ceiling != nil) && !denies {
 		pr.key, pr.comment = "rows", ""
 		pr.value = fmt.Sprintf("{consume: {stream: %s, name: %s, verbs: [info, next, ack, ack-v2]}}", scalar(l.key(p, n.store())),
 			scalar(p.consumerName(n.call.Consumer)))
@@ -103,12 +104,7 @@ func (l *learner) addRow(p *program, n *need) {
 			tokens[i] = p.Values.placeholders(token, ".")
 		}
 	}
-	if dots := strings.Count(n.Example, "."); n.isAck() && dots >= 10 { // the forms with domain and account
-		tokens = []string{"$JS.ACK.*.*", tokens[2], tokens[3], "*.*.*.*.>"}
-	} else if n.isFlow() && dots >= 6 {
-		tokens = slices.Insert(tokens, 2, "*.*")
-	}
-	key, text := n.dir.Verb(), strings.Join(tokens, ".")
+	key, text := n.dir.Verb(), n.asSent(strings.Join(tokens, "."))
 	if tail, ok := strings.CutPrefix(text, "$JS.API."); ok {
 		key, text = "api", openEnd(tail)
 	}

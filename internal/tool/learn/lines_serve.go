@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
 )
@@ -24,14 +25,15 @@ func (p *program) services() (names []string) {
 }
 
 // served maps each subject that the program replies on to its subscription and replies. In a micro service every queue subscription counts,
-// even if it received no request.
-func (p *program) served() map[string][]*need {
+// even if it received no request. So does a subscription that no run has seen a message on, if the use line has let it answer.
+func (l *learner) served(p *program) map[string][]*need {
 	micro, replies, served := p.services() != nil, map[string][]*need{}, map[string][]*need{}
 	for _, n := range slice.Filter(p.needs, func(n *need) bool { return n.Kind == record.Reply && n.left == nil }) {
 		replies[n.Served.Subject] = append(replies[n.Served.Subject], n)
 	}
 	for _, n := range slice.Filter(p.needs, func(n *need) bool { return n.Kind == record.Subscribe && n.left == nil }) {
-		if replies[n.Subject] != nil || micro && n.Queue != "" {
+		untried := !n.Heard && n.Subject[0] != '$' && slices.Contains(l.result.Refined, p.Profile) && p.mayServe(n)
+		if replies[n.Subject] != nil || micro && n.Queue != "" || untried {
 			served[n.Subject] = slices.Concat([]*need{n}, served[n.Subject], replies[n.Subject])
 		}
 	}
@@ -40,7 +42,7 @@ func (p *program) served() map[string][]*need {
 
 // addServices adds the serve lines. It runs after all request lines are added, because only an unrequested service needs "askers:".
 func (l *learner) addServices(p *program) {
-	served := p.served()
+	served := l.served(p)
 	subjects := sorted.Keys(served)
 	endpoint := "$SRV.PING"
 	if i := slices.IndexFunc(subjects, func(s string) bool { return !strings.HasPrefix(s, "$SRV.") }); i >= 0 {
@@ -87,12 +89,17 @@ func (l *learner) serve(p *program, subj, service string, needs []*need) {
 		askers := map[string]bool{}
 		for _, n := range needs {
 			inbox := strings.HasPrefix(n.Inbox, subject.Inbox) || n.Inbox == "_R_"
-			if n.Kind == record.Reply && inbox && (unasked || !n.admittedBy(d.perms)) {
+			if n.Kind == record.Reply && inbox && (unasked || p.ceiling != nil || !n.admittedBy(d.perms)) {
 				askers[n.Inbox] = true
+			}
+			if p.mayServe(n) && (service != "" || !n.Heard) { // its requesters were not seen, and may be as found
+				askers[subject.Inbox] = true
 			}
 		}
 		if len(askers) > 0 {
 			pr.value = withField(long, "askers: "+list(sorted.Keys(askers)))
+		}
+		if len(askers) > 0 && p.ceiling == nil {
 			pr.comment = strings.TrimPrefix(pr.comment+"; askers is not needed once the asking profiles have request", "; ")
 		}
 	}
@@ -101,7 +108,7 @@ func (l *learner) serve(p *program, subj, service string, needs []*need) {
 
 // addInbox sets the profile's inbox to the prefix that the program uses.
 func (l *learner) addInbox(p *program) {
-	isInbox := func(n *need) bool { return n.Kind == record.Inbox }
+	isInbox := func(n *need) bool { return n.Kind == record.Inbox && (!l.Coarse || n.Inbox == subject.Inbox) }
 	for _, n := range slice.Filter(p.open(), isInbox) {
 		inUse := slices.ContainsFunc(l.programs, func(o *program) bool {
 			own := slice.Filter(o.needs, isInbox)
@@ -116,7 +123,7 @@ func (l *learner) addInbox(p *program) {
 		if n.Inbox == subject.Inbox {
 			pr.value, pr.comment = "shared", fmt.Sprintf("not needed if the program sets the inbox prefix %s (nats: --inbox-prefix)", present)
 		}
-		if l.propose(p, pr) && l.old.profile(p.Profile) != nil {
+		if l.propose(p, pr) && l.old.profile(p.Profile) != nil && !contract.IsCoarse(l.old.Contract, p.Profile) {
 			l.result.Notes = append(l.result.Notes,
 				fmt.Sprintf("the inbox of profile %s changes: programs with the prefix %s will get no answers", p.Profile, present))
 		}

@@ -22,7 +22,7 @@ func (p *program) accounts() (names []string) {
 	for _, name := range p.login.Accounts {
 		if name == record.SystemAccount || name == "SYS" {
 			names = append(names, contract.SystemAccount)
-		} else if contract.IsName(name) && !isKeyword(name) && !nkeys.IsValidPublicAccountKey(name) && name != contract.SystemAccount {
+		} else if contract.IsName(name) && !yamledit.IsKeyword(name) && !nkeys.IsValidPublicAccountKey(name) && name != contract.SystemAccount {
 			names = append(names, name)
 		}
 	}
@@ -58,7 +58,7 @@ func (p *Policy) withAccount(name string, ofList yamledit.Change) yamledit.Chang
 // addAccount puts a new profile into the account of its program. A policy that names no accounts keeps its one.
 func (l *learner) addAccount(p *program) {
 	names := p.accounts()
-	if len(names) != 1 || l.old.profile(p.Profile) != nil || slices.ContainsFunc(l.policy.Contract.Statements, states(p.Profile, "account")) {
+	if len(names) != 1 || p.ceiling != nil || l.old.profile(p.Profile) != nil || slices.ContainsFunc(l.policy.Contract.Statements, states(p.Profile, "account")) {
 		return
 	}
 	named := l.old.Contract == nil || slices.ContainsFunc(l.old.Contract.Statements, states("", "accounts"))
@@ -88,7 +88,7 @@ func (l *learner) addConnectionTypes(p *program) {
 		types = append(types, o.login.Types...)
 	}
 	if old := l.old.profile(p.Profile); old != nil {
-		if !old.Bearer() && (&contract.Profile{ConnTypes: types}).Bearer() { // all its users would get passwords or bearer tokens
+		if p.ceiling == nil && !old.Bearer() && (&contract.Profile{ConnTypes: types}).Bearer() { // all its users would get passwords or bearer tokens
 			return
 		}
 		types = append(types, old.ConnectionTypes()...)

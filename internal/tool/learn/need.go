@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/calls"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
@@ -21,17 +22,36 @@ type program struct {
 	client  record.Client
 	needs   []*need
 	perms   *subject.Permissions
+	ceiling *contract.Ceiling           // of its profile, or nil
+	root    []string                    // see families.go
 	blocked map[string]*problem.Problem // why the policy rejected a line, keyed by store
 }
 
 // need is an operation that the profile should admit.
 type need struct {
 	record.Operation
-	dir     subject.Dir
-	exact   bool // the old policy admitted each of its concrete subjects
-	call    calls.Call
-	comment string           // why the line grants more than was recorded
-	left    *problem.Problem // why this need gets no line
+	dir      subject.Dir
+	exact    bool // the old policy admitted each of its concrete subjects
+	call     calls.Call
+	comment  string           // why the line grants more than was recorded
+	left     *problem.Problem // why this need gets no line
+	barred   bool             // it is left out for what it is, not for want of a line
+	expected bool             // it was not seen, so the program may do without
+	differs  bool             // a token has differed from an earlier run
+	recorded string           // the operation as the record has it
+	evidence
+}
+
+func newNeed(op record.Operation) *need {
+	n := &need{Operation: op, dir: direction(op.Kind)}
+	n.recognise()
+	return n
+}
+
+// bar leaves a need out, whatever line could grant it.
+func (n *need) bar(why, hint string) {
+	n.leave(why, hint)
+	n.barred = true
 }
 
 func (n *need) leave(why, hint string) { n.left = &problem.Problem{What: why, Hint: hint} }
@@ -63,6 +83,17 @@ func (n *need) isAPI(verb string) bool {
 
 func (n *need) configuresStore() bool { return n.isAPI("STREAM.CREATE") || n.isAPI("STREAM.UPDATE") }
 
+// asSent returns a pattern for an acknowledgement or for flow control in the form that the program has used. Others stay as they are.
+func (n *need) asSent(pattern string) string {
+	tokens := strings.Split(pattern, ".")
+	if dots := strings.Count(n.Example, "."); n.isAck() && dots >= 10 && len(tokens) > 3 { // the forms with domain and account
+		tokens = []string{"$JS.ACK.*.*", tokens[2], tokens[3], "*.*.*.*.>"}
+	} else if n.isFlow() && dots >= 6 {
+		tokens = slices.Insert(tokens, 2, "*.*")
+	}
+	return strings.Join(tokens, ".")
+}
+
 // recognise finds the client call behind the operation.
 func (n *need) recognise() {
 	switch first, _, _ := strings.Cut(n.Subject, "."); {
@@ -88,12 +119,12 @@ func (n *need) screen() {
 	}
 	switch {
 	case malformed != nil || !holdable(n.Subject) || !holdable(n.Served.Subject):
-		n.leave("a policy cannot hold a subject with keys, empty tokens, spaces or control characters", "change the subject")
+		n.bar("a policy cannot hold a subject with keys, empty tokens, spaces or control characters", "change the subject")
 	case !writable(n.Subject) && (n.isJetStream() || n.store().name != ""):
-		n.leave("a filter or key in a policy cannot have braces, quotes, commas or invisible characters", "write the line without a filter or keys")
+		n.bar("a filter or key in a policy cannot have braces, quotes, commas or invisible characters", "write the line without a filter or keys")
 	case n.dir == subject.Pub && !subject.Pattern(literal).IsLiteral() &&
 		!(n.is("object ls", "object get") && n.isAPI("CONSUMER.CREATE")):
-		n.leave("it publishes to a wildcard, and a line for that would grant every matching subject",
+		n.bar("it publishes to a wildcard, and a line for that would grant every matching subject",
 			"publish to a subject without * and >")
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/yamledit"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
-	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
@@ -59,11 +58,22 @@ func (p *Policy) profile(name string) *contract.Profile {
 	return p.Contract.Profiles[name]
 }
 
+// Had returns what as_found or at_most states for a profile, or nil.
+func (p *Policy) Had(profile string) *contract.Access {
+	if f := p.found[profile]; f != nil {
+		return &f.Access
+	}
+	if ceiling := contract.CeilingOf(p.profile(profile)); ceiling != nil {
+		return &ceiling.Access
+	}
+	return nil
+}
+
 // Name turns any text into a valid profile name. It returns "" if the text has no letter.
 func Name(text string) string {
 	words := strings.FieldsFunc(problem.Redact(text), func(r rune) bool { return !strings.ContainsRune(wordChars, r) })
 	name := strings.TrimLeft(strings.ReplaceAll(strings.Join(words, "-"), "__", "-"), digits+"-_")
-	if isKeyword(name) {
+	if yamledit.IsKeyword(name) {
 		return name + "-app"
 	}
 	return strings.TrimRight(name[:min(len(name), 64)], "-_")
@@ -72,7 +82,7 @@ func Name(text string) string {
 // permissions compiles the profile of h. An unknown profile gets no permissions.
 func (p *Policy) permissions(h Role) (*subject.Permissions, error) {
 	if f := p.found[h.Profile]; f != nil {
-		return &inventory.FoundPowers(f.Access).Permissions, nil
+		return new(f.Permissions()), nil
 	}
 	profile := p.profile(h.Profile)
 	if profile == nil {
@@ -80,6 +90,20 @@ func (p *Policy) permissions(h Role) (*subject.Permissions, error) {
 		perms, _ := subject.Read(none, none)
 		return &perms, nil
 	}
+	return p.compile(profile, h)
+}
+
+// granted is permissions without the allow lists of a ceiling: what the lines of an existing profile ask for.
+func (p *Policy) granted(h Role) (*subject.Permissions, error) {
+	profile := p.profile(h.Profile)
+	if contract.CeilingOf(profile) != nil {
+		profile = new(*profile)
+		contract.SetCeiling(profile, nil)
+	}
+	return p.compile(profile, h)
+}
+
+func (p *Policy) compile(profile *contract.Profile, h Role) (*subject.Permissions, error) {
 	values := map[string]string{}
 	for _, param := range profile.Params {
 		if value, ok := h.Values[param.Name]; ok {

@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
 )
 
@@ -36,12 +37,26 @@ const (
 	Yes
 )
 
-// fewWords is how many different values of one token get their own lines before learn asks about a wildcard.
-const fewWords = 8
+// fewWords is how many different values of one token get their own lines before learn asks about a wildcard. Under a ceiling nobody is
+// asked, so more are listed.
+const (
+	fewWords    = 8
+	listedWords = 64
+)
 
-// confirm asks each question once, and reports whether the answer is yes.
+// confirm reports whether the answer to a question is yes. Under a ceiling it is, because the user only keeps a right. What a server has
+// refused, though, the user does not have now.
 func (l *learner) confirm(p *program, topic, format string, args ...any) bool {
-	q := Question{topic, p.Profile, fmt.Sprintf(format, args...)}
+	yes := topic != Words || !l.onlyWords
+	if p.ceiling == nil || topic == Refused {
+		yes = l.ask(Question{topic, p.Profile, fmt.Sprintf(format, args...)})
+	}
+	l.widened = l.widened || yes && topic == Words
+	return yes
+}
+
+// ask asks each question once.
+func (l *learner) ask(q Question) bool {
 	answer, asked := l.answers[q]
 	if !asked && len(l.answers) < maxQuestions {
 		answer = l.Ask(q)
@@ -63,6 +78,9 @@ func (l *learner) askGrants(p *program) {
 			}
 		case n.configuresStore():
 			n.comment = "can also copy any other stream of the account into it"
+			if n.request() == jsmodel.CreateStream {
+				n.comment = "while it is missing, it could be created as a copy of another stream"
+			}
 			if !l.confirm(p, Create, "creates or updates %s, which apply can do. Allow it, although it could then copy any stream?", st.name) {
 				n.leave("creating and updating "+st.name+" is left to apply", "remove the call from the program, or add --grant create")
 				l.propose(p, proposal{store: st, needs: []*need{n}, declareOnly: true})
@@ -71,10 +89,17 @@ func (l *learner) askGrants(p *program) {
 	}
 }
 
-// variable reports whether token i may become a wildcard. The first token of a subject never does.
+// variable reports whether token i may become a wildcard. Those that name the family of a subject never do.
 func (p *program) variable(n *need, tokens []string, i int) bool {
-	return i < len(tokens) && (i > n.dataStart() || i == n.dataStart() && n.call.Key != "") && tokens[i] != ">" &&
-		!p.Values.has(tokens[i]) && (n.store().name != "" || !strings.HasPrefix(n.Subject, "$"))
+	first := n.dataStart()
+	if i >= len(tokens) || i < first {
+		return false
+	}
+	if n.call.Key == "" {
+		first += p.familyLength(tokens[first:])
+	}
+	ofProgram := n.store().name != "" || !strings.HasPrefix(n.Subject, "$")
+	return i >= first && ofProgram && tokens[i] != ">" && !p.Values.has(tokens[i])
 }
 
 func withStar(subj string, i int) string {
@@ -89,6 +114,9 @@ func (p *program) widen(n *need, wide, comment string) {
 		for _, reply := range slice.Filter(p.needs, func(r *need) bool { return r.Served.Subject == n.Subject }) {
 			reply.Served.Subject = wide
 		}
+	}
+	if n.Kind != record.Publish && n.Inbox != "" {
+		n.Inbox, _, _ = strings.Cut(strings.TrimSuffix(wide, ".>"), ".*")
 	}
 	n.Subject, n.comment = wide, comment
 	n.recognise()
@@ -125,7 +153,7 @@ func (l *learner) askPlace(p *program, place string, needs []*need, i int) {
 	some := textfmt.Some(sorted.Keys(words), 3)
 	if words["*"] {
 		some = "too many to list"
-	} else if len(words) <= fewWords {
+	} else if len(words) <= fewWords || p.ceiling != nil && len(words) <= listedWords {
 		return
 	}
 	wide := l.confirm(p, Words, "uses many words in %s.* (%s). Grant any word there?", place, some)
@@ -133,56 +161,9 @@ func (l *learner) askPlace(p *program, place string, needs []*need, i int) {
 		if wide {
 			p.widen(n, withStar(n.Subject, i), "* was one of many words: "+some)
 		} else if words["*"] {
-			n.leave("there are too many words in "+place+".* to list them", "add --grant words")
+			n.bar("there are too many words in "+place+".* to list them", "add --grant words")
 		}
 	}
-}
-
-// compareRuns finds tokens that change from run to run. The sign is an unused grant that differs in one token from a subject that this run
-// needs. That grant may also be hand-written, so only tokens that look random become wildcards without a question.
-func (l *learner) compareRuns(p *program) {
-	unused := p.unused()
-	for _, n := range p.open() {
-		tokens := strings.Split(n.Subject, ".")
-		for _, g := range unused {
-			old := g.Pattern.Tokens()
-			i := onlyDifference(old, tokens)
-			if g.Dir != n.dir || i < 0 || !p.variable(n, tokens, i) || p.Values.has(old[i]) || !sameShape(old[i], tokens[i]) {
-				continue
-			}
-			if looksRandom(old[i]) && looksRandom(tokens[i]) ||
-				l.confirm(p, Words, "uses a word other than %s in %s %s. Grant any word there?", old[i], n.dir.Verb(), withStar(n.Subject, i)) {
-				p.widen(n, withStar(n.Subject, i), fmt.Sprintf("* differed between two runs: %s, %s", old[i], tokens[i]))
-			}
-			break
-		}
-	}
-}
-
-// onlyDifference returns the position of the one token in which two subjects differ, or -1.
-func onlyDifference(a, b []string) int {
-	for i := range min(len(a), len(b)) {
-		if a[i] != b[i] {
-			if slices.Equal(a[i+1:], b[i+1:]) {
-				return i
-			}
-			break
-		}
-	}
-	return -1
-}
-
-func sameShape(a, b string) bool {
-	return len(a) >= 4 && (len(a) == len(b) || strings.ContainsAny(a, digits) && strings.ContainsAny(b, digits))
-}
-
-// looksRandom reports whether a token has digits in several places, or a run of consonants that words do not have.
-func looksRandom(token string) bool {
-	runs := func(chars string) []string {
-		return strings.FieldsFunc(strings.ToLower(token), func(r rune) bool { return !strings.ContainsRune(chars, r) })
-	}
-	return len(token) >= 6 && (len(runs(digits)) > 2 ||
-		slices.ContainsFunc(runs("bcdfghjklmnpqrstvwxz"), func(run string) bool { return len(run) >= 5 }))
 }
 
 // askRefused asks about each operation that a server refused.
@@ -200,7 +181,7 @@ func (l *learner) askRefused(p *program) {
 	}
 	for _, n := range p.open() {
 		if refused[words(n)+" "+n.Queue] && !l.confirm(p, Refused, "tried to %s, which the server refused. Grant it?", words(n)) {
-			n.leave("the server refused it, perhaps rightly", "if the program should do this, add --grant refused")
+			n.bar("the server refused it, perhaps rightly", "if the program should do this, add --grant refused")
 		}
 	}
 }

@@ -17,17 +17,22 @@ import (
 
 // Result is a policy with learned lines. It admits every recorded operation that is not in Left.
 type Result struct {
-	Data       []byte // the whole file
-	Changes    []yamledit.Change
-	Profiles   []Profile
-	Questions  []Question // the unanswered questions
-	Left       []Refusal
-	Findings   []audit.Finding // errors and warnings of the audit that the old policy did not have
-	Unenforced []string        // the buckets whose new limits to some keys apply may refuse
-	Notes      []string
-	Shared     []Sharing
-	Tightened  []string // the profiles that were as found
-	AsFound    []string // the users that were seen, and stay as found
+	Data        []byte // the whole file
+	Changes     []yamledit.Change
+	Removed     []yamledit.Change // lines with a word of an earlier run
+	Profiles    []Profile
+	Questions   []Question // the unanswered questions
+	Left        []Refusal
+	Findings    []audit.Finding // errors and warnings of the audit that the old policy did not have
+	Unenforced  []string        // the buckets whose new limits to some keys apply may refuse
+	Notes       []string
+	Shared      []Sharing
+	Tightened   []string // the profiles that were as found
+	AsFound     []string // the users that were seen, and stay as found
+	Refined     []string // the profiles that lose their use line
+	Loose       []Loose  // the profiles that have one
+	Unconfirmed []Doubt
+	Runs        Runs // what the next run needs
 }
 
 // Profile compares the grants of a profile with what its programs used.
@@ -91,7 +96,7 @@ func (l *learner) conclude() error {
 			return err
 		}
 		l.result.Left = append(l.result.Left, p.misfits(l.policy)...)
-		for _, n := range p.missing(p.needs) {
+		for _, n := range slice.Filter(p.missing(p.needs), func(n *need) bool { return !n.expected }) {
 			r := p.refusal(l.policy, n)
 			why := cmp.Or(n.left, &problem.Problem{What: "no line of a policy grants it", Hint: "write it below rows: in the profile"})
 			text := problem.Problem{What: why.What, Got: why.Got, Want: why.Want}
@@ -100,9 +105,20 @@ func (l *learner) conclude() error {
 			}
 			l.result.Left = append(l.result.Left, r)
 		}
-		l.count(p)
+		may, err := l.policy.permissions(p.Role)
+		if err != nil {
+			return err
+		}
+		l.count(p, may)
 		l.describeSharing(p)
+		l.describeLoose(p, may)
 	}
+	if l.result.Removed != nil || l.result.Refined != nil {
+		if f := newFailure(l.policy.Contract, failures(l.old.Contract)); f != nil {
+			return &problem.Problem{Pos: f.Pos, What: "with the finer lines, " + f.What, Hint: "write the line that this test needs, and run learn again"}
+		}
+	}
+	l.rememberRuns()
 	l.noteRollups()
 	l.result.Data = l.policy.Data
 	if bytes.Equal(l.policy.Data, l.old.Data) {
@@ -114,11 +130,11 @@ func (l *learner) conclude() error {
 }
 
 // count adds a profile's grant counts to the result, using the parameter values of its first program.
-func (l *learner) count(first *program) {
+func (l *learner) count(first *program, may *subject.Permissions) {
 	if slices.ContainsFunc(l.result.Profiles, func(p Profile) bool { return p.Name == first.Profile }) {
 		return
 	}
-	all, sharing := &program{perms: first.perms}, 0
+	all, sharing := &program{perms: may}, 0
 	for _, p := range l.programs {
 		if p.Profile == first.Profile {
 			all.needs, sharing = append(all.needs, p.needs...), sharing+1
@@ -129,7 +145,7 @@ func (l *learner) count(first *program) {
 		l.result.Notes = append(l.result.Notes,
 			fmt.Sprintf("%d programs share profile %s, so each gets the grants of all", sharing, out.Name))
 	}
-	for g := range first.perms.Allows(subject.Pub, subject.Sub) {
+	for g := range may.Allows(subject.Pub, subject.Sub) {
 		if out.Grants++; !g.Pattern.IsLiteral() {
 			out.Wildcards++
 		}

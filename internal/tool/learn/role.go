@@ -4,12 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/base/problem"
-	"github.com/cotalctl/cotalctl/internal/base/slice"
-	"github.com/cotalctl/cotalctl/internal/base/yamledit"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
 )
@@ -69,62 +65,4 @@ func (p *Policy) unlisted(c record.Client, given Role) Role {
 		given.Profile, given.outside = Name(given.Profile+"-other"), true
 	}
 	return given
-}
-
-// tighten replaces as_found by nothing in the profiles of the programs, so that they get the lines that they need. The limits on how a
-// user connects stay. Without Options.Tighten, it leaves those programs out.
-func (l *learner) tighten() error {
-	var kept []*program
-	for _, p := range l.programs {
-		f := l.old.found[p.Profile]
-		switch {
-		case p.stranger:
-			l.note("nothing was learned from the login of %s, which does not have the profile that was named", p.user)
-			continue
-		case f != nil && l.Tighten && f.Roles != nil:
-			return &problem.Problem{Pos: f.Pos, What: "user " + f.Name + " is named in " + f.Roles[0] + ", and apply cannot take over such a login",
-				Hint: "give the program a login of its own, or keep it as found"}
-		case f != nil && !l.Tighten:
-			l.result.AsFound = slice.AppendNew(l.result.AsFound, p.user)
-			continue
-		}
-		kept = append(kept, p)
-		if f == nil || l.policy.found[p.Profile] == nil {
-			continue
-		}
-		if err := l.replaceFound(f); err != nil {
-			return &problem.Problem{Pos: f.Pos, What: "cannot replace as_found of profile " + f.Profile + ": " + problem.From(err)[0].What,
-				Hint: "remove it by hand, and run learn again"}
-		}
-	}
-	if len(kept) == 0 && len(l.result.Notes) > 0 {
-		return &problem.Problem{What: l.result.Notes[0], Hint: "run the program with the login of that profile, or leave out --profile"}
-	}
-	l.programs = kept
-	return nil
-}
-
-func (l *learner) replaceFound(f *contract.Found) error {
-	set := func(key, value string) yamledit.Change {
-		return yamledit.Change{Path: []string{"profiles", f.Profile, key}, Value: value}
-	}
-	data, err := yamledit.Clear(l.policy.Data, []string{"profiles", f.Profile})
-	if err != nil {
-		return err
-	}
-	var changes []yamledit.Change
-	if accounts := l.policy.Contract.Topologies[0].Accounts; len(accounts) > 1 || f.Account != accounts[0] {
-		changes = append(changes, set("account", scalar(f.Account)))
-	}
-	if len(f.SourceNetworks) > 0 {
-		changes = append(changes, set("source_networks", list(f.SourceNetworks)))
-	}
-	if l.policy, err = l.changed(data, changes...); err != nil {
-		return err
-	}
-	if len(f.ConnectionTypes) > 0 {
-		_ = l.edit(set("connection_types", list(slice.Map(f.ConnectionTypes, strings.ToLower)))) // else it gets those that were seen
-	}
-	l.result.Tightened = append(l.result.Tightened, f.Profile)
-	return nil
 }

@@ -25,7 +25,7 @@ func (l *learner) keepsRollups(p *program, st store) bool {
 	}
 	body, domain := l.uses(p, st)
 	_, known := settings(st, body)
-	return domain == "" && (own || !known || l.key(p, st) != st.name)
+	return domain == "" && (own || !known || p.ceiling != nil || l.key(p, st) != st.name)
 }
 
 func statesRollups(c *contract.Contract, r *contract.Resource) bool {

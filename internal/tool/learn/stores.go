@@ -30,6 +30,17 @@ func (n *need) store() store {
 	return store{"streams", n.call.Stream}
 }
 
+// storeNamed returns the store that has a stream of this name.
+func storeNamed(stream string) store {
+	if name, ok := strings.CutPrefix(stream, "KV_"); ok {
+		return store{"buckets", name}
+	}
+	if name, ok := strings.CutPrefix(stream, "OBJ_"); ok {
+		return store{"objects", name}
+	}
+	return store{"streams", stream}
+}
+
 // resource returns the policy's declaration of a store in the account of the program's profile, or nil.
 func (p *program) resource(policy *Policy, st store) *contract.Resource {
 	profile := policy.profile(p.Profile)
@@ -88,7 +99,7 @@ func (l *learner) declare(p *program, st store) ([]yamledit.Change, error) {
 	if c.Resources[key] != nil {
 		return nil, nil
 	}
-	if !contract.IsName(st.name) || isKeyword(st.name) {
+	if !contract.IsName(st.name) || yamledit.IsKeyword(st.name) {
 		return nil, &problem.Problem{What: fmt.Sprintf("a policy cannot name the store %q", st.name),
 			Hint: "use a name of letters, digits, '-' and '_' that begins with a letter"}
 	}
@@ -98,7 +109,7 @@ func (l *learner) declare(p *program, st store) ([]yamledit.Change, error) {
 	switch {
 	case domain != "":
 		fields = []string{"manage: false", "domain: " + scalar(domain)}
-	case key != st.name:
+	case key != st.name, p.ceiling != nil:
 		fields = []string{"manage: false"}
 	case !known:
 		fields, change.Comment = []string{"manage: false"}, "apply does not create it, unless you write its settings here"

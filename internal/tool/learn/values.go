@@ -2,14 +2,14 @@ package learn
 
 import (
 	"fmt"
-	"slices"
-	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/yamledit"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/tool/calls"
 )
@@ -68,6 +68,11 @@ func (v Values) subject(text string) string {
 	return scalar(v.placeholders(text, "."))
 }
 
+// pairs returns the values as NAME=VALUE.
+func (v Values) pairs() []string {
+	return slice.Map(sorted.Keys(v), func(name string) string { return name + "=" + v[name] })
+}
+
 // has reports whether a token is part of a value.
 func (v Values) has(token string) bool {
 	for _, value := range v {
@@ -87,26 +92,12 @@ func holdable(text string) bool {
 // writable reports whether a policy can have the text without marking it as a literal.
 func writable(text string) bool { return holdable(text) && !calls.NeedsLiteral(text) }
 
-func isKeyword(text string) bool {
-	return slices.Contains([]string{"true", "false", "null", "yes", "no", "on", "off"}, strings.ToLower(text))
-}
+func scalar(text string) string { return yamledit.Scalar(text) }
 
-// scalar writes a text so that YAML reads it as that text, in block and in flow style.
-func scalar(text string) string {
-	if strings.IndexAny(text, letters+"$_") == 0 && strings.Trim(text, wordChars+"$.*>") == "" && !isKeyword(text) {
-		return text
-	}
-	if quoted := strconv.Quote(text); !strings.Contains(text, `"`) || strings.ReplaceAll(quoted, `\"`, `"`) != `"`+text+`"` {
-		return quoted
-	}
-	return "'" + strings.ReplaceAll(text, "'", "''") + "'"
-}
+func list(texts []string) string { return oneOrMore(slice.Map(texts, scalar)) }
 
-func list(texts []string) string {
-	items := make([]string, len(texts))
-	for i, text := range texts {
-		items[i] = scalar(text)
-	}
+// oneOrMore joins values that are YAML already.
+func oneOrMore(items []string) string {
 	if len(items) == 1 {
 		return items[0]
 	}
@@ -125,6 +116,3 @@ func openEnd(pattern string) string {
 	}
 	return pattern
 }
-
-// Scalar writes a text so that YAML reads it as that text, in block and in flow style.
-func Scalar(text string) string { return scalar(text) }

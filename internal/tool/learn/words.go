@@ -2,59 +2,78 @@ package learn
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
 )
 
-var (
-	number       = lazy.Regexp(`[0-9]+`)
-	serialSuffix = lazy.Regexp(`[-_][0-9]{3,}$|[0-9]{5,}$`)
-)
-
-// namesInstance reports whether a token looks like the name of one process: it has the host's name, ends in a long number, or has digits in
-// several places, as the name of a pod does. A long number has five digits, or three after "-" or "_". Several places are four, in a token
-// of ten or more characters.
-func (l *learner) namesInstance(token string) bool {
-	dashed := func(text string) string { return "-" + strings.ToLower(strings.ReplaceAll(text, "_", "-")) + "-" }
-	host, _, _ := strings.Cut(l.Host, ".")
-	return host != "" && strings.Contains(dashed(token), dashed(host)) || serialSuffix().MatchString(token) ||
-		len(token) >= 10 && len(number().FindAllString(token, 4)) > 3
+// keepNumbers takes back the wildcard for a number that had one value in this run: it may name a tenant or a version. A date changes later
+// than any second run, so a subject with this year in it keeps its wildcards.
+func (l *learner) keepNumbers(p *program) {
+	if l.AnyWord && !l.onlyWords {
+		return
+	}
+	year := strconv.Itoa(l.Now.Year())
+	dated := func(token string) bool { return !l.Now.IsZero() && strings.HasPrefix(token, year) && len(token)%2 == 0 }
+	for _, n := range p.needs {
+		tokens, sent := strings.Split(n.Subject, "."), strings.Split(n.Example, ".")
+		if len(n.Folds) == 0 || len(tokens) != len(sent) || slices.ContainsFunc(sent, dated) {
+			continue
+		}
+		var kept []string
+		n.Folds = slice.Filter(n.Folds, func(f record.Fold) bool {
+			constant := f.Was == record.Number && n.Varied&record.TokenBit(f.Token) == 0
+			if constant {
+				tokens[f.Token] = sent[f.Token]
+				kept = append(kept, sent[f.Token])
+			}
+			return !constant
+		})
+		if kept != nil {
+			p.widen(n, strings.Join(tokens, "."), "write * for "+strings.Join(kept, " or ")+" if that can change")
+		}
+	}
 }
 
-// askInstances asks about tokens that will probably differ in the next run. Tokens that differ only in their digits share a question.
-func (l *learner) askInstances(p *program) {
-	examples := map[string]string{}
+// hasHost reports whether a word has the name of the programs' machine, on which two runs there agree.
+func (l *learner) hasHost(word string) bool {
+	dashed := func(text string) string { return "-" + strings.ToLower(strings.ReplaceAll(text, "_", "-")) + "-" }
+	host, _, _ := strings.Cut(l.Host, ".")
+	return host != "" && strings.Contains(dashed(word), dashed(host))
+}
+
+// askHost asks about each word that has the name of the machine.
+func (l *learner) askHost(p *program) {
 	for _, n := range p.open() {
 		tokens := strings.Split(n.Subject, ".")
 		for i, token := range tokens {
-			if n.Kind == record.Reply || !p.variable(n, tokens, i) || !l.namesInstance(token) {
-				continue
-			}
-			shape := number().ReplaceAllString(token, "N")
-			if examples[shape] == "" {
-				examples[shape] = n.dir.Verb() + " " + withStar(n.Subject, i)
-			}
-			if l.confirm(p, Words, "uses a word like %s, which may change from run to run, as in %s. Grant any word there?", shape, examples[shape]) {
-				p.widen(n, withStar(n.Subject, i), "* was "+token)
-				l.askPeers(p, n)
+			named := p.variable(n, tokens, i) && l.hasHost(token)
+			if named && l.confirm(p, Words, "uses the word %s, which has the name of this host. Grant any word in its place?", token) {
+				p.widen(n, withStar(n.Subject, i), "* was "+token+", which has the name of the host")
+				n.differs = true
 			}
 		}
 	}
 }
 
-// askPeers looks at a subscription of one instance, A.*. If the program also calls all instances on A, it probably answers one on A.*, but
+func (l *learner) askPeers(p *program) {
+	for _, n := range slice.Filter(p.open(), func(n *need) bool { return n.differs }) {
+		l.askPeer(p, n)
+	}
+}
+
+// askPeer looks at a subscription of one instance, A.*. If the program also calls all instances on A, it probably answers one on A.*, but
 // only after an instance has started later than itself.
-func (l *learner) askPeers(p *program, own *need) {
+func (l *learner) askPeer(p *program, own *need) {
 	all, ok := strings.CutSuffix(own.Subject, ".*")
 	if !ok || own.Kind != record.Subscribe || !slices.ContainsFunc(p.needs, func(n *need) bool { return n.is("publish") && n.Subject == all }) {
 		return
 	}
 	n := &need{Operation: record.Operation{Kind: record.Publish, Subject: own.Subject, Example: own.Example}, dir: subject.Pub,
-		comment: "not seen in this run: it addresses another instance"}
+		expected: true, comment: "not seen in this run: it addresses another instance"}
 	seen := slices.ContainsFunc(p.needs, func(o *need) bool { return o.dir == subject.Pub && subject.Pattern(n.Subject).Matches(o.Example) })
 	if !seen && !n.admittedBy(p.perms) &&
 		l.confirm(p, Words, "calls all instances on %s, and may answer a single one later. Grant publish %s?", all, n.Subject) {
@@ -69,6 +88,9 @@ func (l *learner) openEnds(p *program) {
 	var all []subject.Pattern
 	for _, n := range slice.Filter(p.needs, func(n *need) bool { return n.Kind == record.Subscribe && n.left == nil }) {
 		all = append(all, subject.Widen(subject.Pattern(n.Subject)))
+	}
+	if p.ceiling != nil && slices.ContainsFunc(p.needs, func(n *need) bool { return n.is("consume", "consumer add") }) {
+		all = append(all, ">") // the deny could withhold stored messages, whose subjects are not known
 	}
 	for g := range p.perms.Allows(subject.Sub) {
 		all = append(all, subject.Widen(g.Pattern))
@@ -88,7 +110,7 @@ func (l *learner) openEnds(p *program) {
 // group with a fixed name.
 func (l *learner) queues(p *program, subj string) (names []string) {
 	for _, n := range slice.Filter(p.needs, func(n *need) bool { return n.Kind == record.Subscribe && n.Subject == subj }) {
-		varies := func(word string) bool { return record.Classify(word) != "" || l.namesInstance(word) }
+		varies := func(word string) bool { return record.Classify(word) != "" || l.hasHost(word) }
 		if n.Queue == "" || !writable(n.Queue) || strings.ContainsAny(n.Queue, "*>") || slices.ContainsFunc(strings.Split(n.Queue, "."), varies) {
 			return nil
 		}

@@ -31,6 +31,9 @@ func (r *rollout) adopt(u contract.User, id string) error {
 	if apply.GainsConnectionType(texts(e.Get("allowed_connection_types")), p) {
 		r.say(apply.Look, apply.Widens, u.Name, "would lose its connection types; write connection_types, or keep it as found")
 	}
+	if why := apply.StaleCeiling(p, r.permissionsOf(e)); why != "" {
+		r.say(apply.Look, apply.Widens, u.Name, why)
+	}
 	if old := r.rec.Logins[u.Name]; old != nil && old.Kind != removed {
 		r.end(old)
 		r.say(apply.Look, apply.Change, u.Name, "its current login is removed")
@@ -91,11 +94,7 @@ func (r *rollout) listOutsiders() error {
 // permissionsOf returns a login's own permissions, or else its account's defaults.
 func (r *rollout) permissionsOf(e entry) jwt.Permissions {
 	n := cmp.Or(e.Get("permissions"), r.conf.block(e.place.account).Get("default_permissions"))
-	perms := jwt.Permissions{Pub: readDirection(n.Get("publish")), Sub: readDirection(n.Get("subscribe"))}
-	if responses := n.Get("allow_responses"); responses.True() || responses.IsBlock() {
-		perms.Resp = &jwt.ResponsePermission{}
-	}
-	return perms
+	return jwt.Permissions{Pub: readDirection(n.Get("publish")), Sub: readDirection(n.Get("subscribe")), Resp: natsconf.User{Permissions: n}.Responses()}
 }
 
 // identityKeys are the fields that a user's entry in the configuration keeps when the policy adopts it.
@@ -122,11 +121,15 @@ func (r *rollout) adoptedIdentity(l *login) (string, error) {
 		return "", refusal(e.At, name+" has lost its password, and apply keeps no copy", "put it back, or use --renew "+l.User)
 	}
 	l.Protected = e.Get("password").Text() != ""
+	return r.identityOf(e), nil
+}
+
+func (r *rollout) identityOf(e entry) string {
 	var fields []string
 	for _, field := range e.span.Children {
 		if slices.Contains(identityKeys, strings.ToLower(field.Key)) {
 			fields = append(fields, r.conf.text(field))
 		}
 	}
-	return strings.Join(fields, ", "), nil
+	return strings.Join(fields, ", ")
 }

@@ -36,7 +36,7 @@ func (t Target) PlanCallout(req calloutsetup.Request) (calloutsetup.Rollout, err
 	r := &calloutRollout{want: req, result: calloutsetup.NewPlan(req.Space, t.Path), rollout: &rollout{Target: t, Request: req.Request,
 		state: target.State{Home: t.Home(), Policy: req.Policy.Name}, topology: req.Topology, unlock: func() {}}}
 	r.PlanOnly = r.PlanOnly || !req.Write // without --write, not even a lock file is created beside the configuration
-	if err := target.InTurn(r.open, r.readRecord, r.checkSite, r.findExempt, r.planKeys, r.planEdits); err != nil {
+	if err := target.InTurn(r.lock, r.read, r.readRecord, r.checkSite, r.findExempt, r.planKeys, r.planEdits); err != nil {
 		r.Close()
 		return nil, err
 	}

@@ -46,7 +46,7 @@ func (r *rollout) connections(account string, subscriptions bool) (all []census.
 // planDisconnects names the connected users whose login is removed.
 func (r *rollout) planDisconnects() error {
 	ending := append(slice.Map(r.rec.Leaving, func(l login) *login { return &l }), r.rec.Ended...)
-	ending = slice.Filter(ending, func(l *login) bool { return r.inside[l.ID].Node != nil })
+	ending = slice.Filter(ending, func(l *login) bool { return r.inside[l.ID].Node != nil && !r.draft.frees(l.ID) })
 	for account, logins := range slice.Group(ending, func(l *login) string { return l.Account }) {
 		all, _ := r.connections(account, false) // it must not stop a revocation
 		connected := slice.Group(all, func(c census.Connection) string { return c.User })

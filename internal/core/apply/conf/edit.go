@@ -16,6 +16,7 @@ type draft struct {
 	revision int
 	lines    map[place][]string // entries and comments
 	cuts     []entry            // logins to move into the policy's sections
+	releases []release          // logins to move out of them
 }
 
 // splice replaces a range of a file.
@@ -32,6 +33,11 @@ func (s *config) edit(d draft) (map[string]string, error) {
 		var lines []string
 		if len(d.lines[p]) > 0 {
 			lines = slices.Concat([]string{fmt.Sprintf(beginMark, s.policy, d.revision)}, d.lines[p], []string{fmt.Sprintf(endMark, s.policy)})
+		}
+		for _, x := range d.releases {
+			if x.place == p {
+				lines = append(lines, x.line)
+			}
 		}
 		if c := s.sections[p]; c != nil {
 			splices = append(splices, splice{c.file, c.start, c.end, joinLines(lines, c.indent, lineEnd(c.text))})

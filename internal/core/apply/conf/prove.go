@@ -20,8 +20,8 @@ type setting struct {
 	list, used, unset bool
 }
 
-// otherSettings flattens the configuration into a list of values. It omits the policy's sections, the logins that it adopts, and lists that
-// contain nothing else. nodes[i] is the source of settings[i].
+// otherSettings flattens the configuration into a list of values. It omits the policy's sections, the logins that it adopts or releases,
+// and lists that contain nothing else. nodes[i] is the source of settings[i].
 func (s *config) otherSettings(d draft) (settings []setting, nodes []*natsconf.Node) {
 	ours, lists := map[*natsconf.Span]bool{}, map[*natsconf.Node]bool{}
 	for _, e := range d.cuts {
@@ -30,7 +30,7 @@ func (s *config) otherSettings(d draft) (settings []setting, nodes []*natsconf.N
 	for _, p := range s.places() {
 		lists[s.list(p)] = true
 		for _, e := range s.entries(p) {
-			ours[e.span] = ours[e.span] || s.sections[p].holds(e.span)
+			ours[e.span] = ours[e.span] || s.sections[p].holds(e.span) || d.frees(e.id())
 		}
 	}
 	var walk func(n *natsconf.Node, depth int, variable bool)
@@ -82,7 +82,12 @@ func prove(before, after *config, d draft) error {
 			return refusal(before.Root.At, "the server would not read what is inserted into the "+p.String(), hint)
 		}
 	}
-	inside, _ := after.logins()
+	inside, outside := after.logins()
+	for _, x := range d.releases {
+		if moved, ok := outside[x.id()]; !ok || !strings.HasPrefix(x.line, after.text(moved.span)) {
+			return refusal(x.At, "the server would not read login "+x.id()+" after the marks", hint)
+		}
+	}
 	for _, e := range d.cuts {
 		if moved, ok := inside[e.id()]; !ok || moved.Get("password").Text() != e.Get("password").Text() {
 			return refusal(e.At, "login "+e.id()+" would not keep its name and password", "write both directly in its entry")

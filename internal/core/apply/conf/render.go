@@ -40,8 +40,26 @@ func direction(p jwt.Permission) string {
 
 // userEntry renders a user. It always writes permissions, so that the account's default_permissions do not apply.
 func userEntry(identity string, p *contract.Profile, perms jwt.Permissions) string {
-	return fmt.Sprintf("{%s, allowed_connection_types: %s, permissions: {publish: %s, subscribe: %s}}", identity,
-		quoted(p.ConnectionTypes()), direction(perms.Pub), direction(perms.Sub))
+	types := contract.LoginTerms(p).ConnectionTypes
+	return fmt.Sprintf("{%s, allowed_connection_types: %s, permissions: %s}", identity, quoted(types), permissions(perms))
+}
+
+func permissions(perms jwt.Permissions) string {
+	var fields []string
+	if !perms.Pub.Empty() {
+		fields = append(fields, "publish: "+direction(perms.Pub))
+	}
+	if !perms.Sub.Empty() {
+		fields = append(fields, "subscribe: "+direction(perms.Sub))
+	}
+	switch r := perms.Resp; {
+	case r == nil:
+	case *r == jwt.ResponsePermission{}:
+		fields = append(fields, "allow_responses: true")
+	default:
+		fields = append(fields, fmt.Sprintf("allow_responses: {max: %d, expires: %q}", r.MaxMsgs, r.Expires))
+	}
+	return "{" + strings.Join(fields, ", ") + "}"
 }
 
 func keyIdentity(key string) string { return "nkey: " + natsconf.Literal(key) }
@@ -174,7 +192,7 @@ func (r *rollout) proofSubject(digest string) string {
 // withOwnLogins adds apply's own logins to the draft. Their permissions contain the digest, which covers the revision, so that apply can
 // tell whether a server has loaded a hand edit or its repair. kept lists the variables that each list must keep using.
 func (r *rollout) withOwnLogins(revision int, kept map[place][]string) (d draft, digest string, err error) {
-	d = draft{revision, maps.Clone(r.draft.lines), r.draft.cuts}
+	d = draft{revision, maps.Clone(r.draft.lines), r.draft.cuts, r.draft.releases}
 	all := []string{strconv.Itoa(revision)}
 	for _, account := range append(slices.Clip(r.topology.Accounts), contract.SystemAccount) {
 		for _, key := range []string{usersKey, exportsKey, importsKey} {

@@ -37,6 +37,7 @@ func (t Target) Home() string {
 type rollout struct {
 	Target
 	target.Request
+	asked    target.Request // as it was given; planning adds to the policy
 	state    target.State
 	topology *contract.Topology
 	active   []string // its accounts in which apply has a login
@@ -81,20 +82,29 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 
 func (t Target) newRollout(req target.Request) (target.Rollout, error) {
 	req.AdoptLogins = t.AdoptLogins
-	r := &rollout{Target: t, Request: req, state: target.State{Home: t.Home(), Policy: req.Policy.Name}, now: req.Now().Unix(),
-		unlock: func() {}, plan: apply.NewPlan(req.Policy.Name, t.Path), draft: draft{lines: map[place][]string{}}}
-	r.topology, _ = req.Policy.Topology("")
-	if err := target.InTurn(r.checkLimits, r.open, r.readRecord, r.catchUp, r.keepLeftAccounts, r.chooseAccounts, r.planMoves, r.checkAccounts,
-		r.review, r.planNeighbors, r.findServers, r.planRenames, r.planUsers, r.chooseOwnLogin, r.reportStrays, r.draftLogins, r.draftExports,
-		r.planFiles, r.planChange, r.planLeaves, r.planImporters, r.planStores, r.planNeeds, r.planDisconnects, r.checkSessions,
-		r.listOutsiders, r.finishPlan); err != nil {
+	r := t.start(req)
+	if err := target.InTurn(r.checkLimits, r.lock, r.makePlan); err != nil {
 		r.Close()
 		return nil, err
 	}
 	return r, nil
 }
 
-func (r *rollout) open() error {
+func (t Target) start(req target.Request) *rollout {
+	r := &rollout{Target: t, Request: req, asked: req, state: target.State{Home: t.Home(), Policy: req.Policy.Name}, now: req.Now().Unix(),
+		unlock: func() {}, plan: apply.NewPlan(req.Policy.Name, t.Path), draft: draft{lines: map[place][]string{}}}
+	r.topology, _ = req.Policy.Topology("")
+	return r
+}
+
+func (r *rollout) makePlan() error {
+	return target.InTurn(r.read, r.readRecord, r.catchUp, r.keepLeftAccounts, r.chooseAccounts, r.planMoves, r.checkAccounts, r.review,
+		r.planNeighbors, r.findServers, r.planReturns, r.planRenames, r.planUsers, r.chooseOwnLogin, r.reportStrays, r.draftLogins,
+		r.draftExports, r.planFiles, r.planChange, r.planLeaves, r.planImporters, r.planStores, r.planNeeds, r.planDisconnects, r.checkSessions,
+		r.listOutsiders, r.finishPlan)
+}
+
+func (r *rollout) lock() error {
 	if _, err := os.Stat(r.Path); err == nil { // lock only if the file exists: locking would create the folders of a mistyped path
 		unlock, err := target.Lock(r.Request, r.Home())
 		if err != nil {
@@ -102,7 +112,10 @@ func (r *rollout) open() error {
 		}
 		r.unlock = unlock
 	}
-	var err error
+	return nil
+}
+
+func (r *rollout) read() (err error) {
 	if r.conf, err = readSite(r.Path, r.Policy.Name, natsconf.ReadFile); err == nil {
 		r.old, err = r.state.Applied()
 	}
@@ -185,7 +198,7 @@ func (r *rollout) Apply() error {
 		}
 	}
 	policy := func() error { return r.state.Record(r.Request) }
-	err := target.InTurn(r.writeChange, policy, r.reload, r.deliver, r.applyStores, r.reloadAgain)
+	err := target.InTurn(r.lookFirst, r.writeChange, policy, r.reload, r.deliver, r.applyStores, r.reloadAgain)
 	r.plan.Applied = err == nil
 	return err
 }

@@ -150,14 +150,21 @@ func (u *User) In(account string) bool {
 	return strings.EqualFold(u.Home, account) || u.Home == Global && account == "main"
 }
 
-func accessOf(u *inventory.User, now time.Time) contract.Access {
-	a := contract.Access{Publish: subjectsOf(u.May.Pub), Subscribe: subjectsOf(u.May.Sub), Responses: u.May.Responses, Terms: inventory.TermsOf(u, now)}
-	if u.May.Pub.AllowNone && !a.Responses { // with responses, an empty list allows nothing else
+// AccessOf returns permissions in the form of as_found, without the terms of a login.
+func AccessOf(may *inventory.Powers) contract.Access {
+	a := contract.Access{Publish: subjectsOf(may.Pub), Subscribe: subjectsOf(may.Sub), Responses: may.Responses, ResponseLimits: may.ResponseLimits}
+	if may.Pub.AllowNone && !a.Responses { // with responses, an empty list allows nothing else
 		a.Publish.Deny = []string{">"}
 	}
-	if u.May.Sub.AllowNone {
+	if may.Sub.AllowNone {
 		a.Subscribe.Deny = []string{">"}
 	}
+	return a
+}
+
+func accessOf(u *inventory.User, now time.Time) contract.Access {
+	a := AccessOf(u.May)
+	a.Terms = inventory.TermsOf(u, now)
 	if u.AnswersCallout() {
 		a.Roles = append(a.Roles, "auth_users")
 	}
@@ -204,7 +211,7 @@ func entries(a contract.Access) (all []string) {
 		}
 	}
 	if a.Responses {
-		all = append(all, "allow_responses")
+		all = append(all, strings.TrimSuffix("allow_responses: "+a.ResponseLimits.String(), ": true"))
 	}
 	slices.Sort(all)
 	return all
@@ -216,8 +223,9 @@ type Drift struct {
 	Listed     bool // Name is that of a user of the policy
 }
 
-// Verify compares the users of a target with a policy. It leaves the users that apply manages to apply.
-func Verify(c *contract.Contract, users []*User, now time.Time) (drift []Drift) {
+// Verify compares the users of a target with a policy. It leaves the users that apply manages to apply; returned names those that are
+// as found.
+func Verify(c *contract.Contract, users []*User, returned []string, now time.Time) (drift []Drift) {
 	logins, present := contract.LoginsOf(c), map[string][]*User{}
 	for _, u := range users {
 		if listed := logins.User(u.Names...); listed != nil {
@@ -227,7 +235,9 @@ func Verify(c *contract.Contract, users []*User, now time.Time) (drift []Drift) 
 		}
 	}
 	for _, f := range contract.AsFound(c) {
-		if present[f.Name] == nil {
+		if slices.Contains(returned, f.Name) {
+			present[f.Name] = slices.DeleteFunc(present[f.Name], func(u *User) bool { return u.Managed })
+		} else if present[f.Name] == nil {
 			drift = append(drift, Drift{f.Name, "its login " + cmp.Or(f.Login, f.Key, f.Name) + " is gone, has expired or is revoked", true})
 		}
 		for _, u := range present[f.Name] {
@@ -236,6 +246,9 @@ func Verify(c *contract.Contract, users []*User, now time.Time) (drift []Drift) 
 			}
 			is := u.Access
 			is.Terms = is.Against(f.Terms, now)
+			if f.ResponseLimits == (contract.ResponseLimits{}) { // earlier releases could not state them
+				is.ResponseLimits = f.ResponseLimits
+			}
 			for _, change := range Changes(f.Access, is) {
 				drift = append(drift, Drift{f.Name, "is no longer as found: somebody " + u.Server.Hide(change), true})
 			}

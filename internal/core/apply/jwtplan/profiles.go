@@ -72,6 +72,8 @@ func (r *Planner) planFull() {
 	for _, name := range sorted.Keys(byProfile) {
 		switch creds := byProfile[name]; {
 		case r.Old != nil && len(r.Diff) == 0:
+		case contract.IsReturned(r.Req.Policy.Profiles[name]): // going back revokes nothing
+			r.Reissue(creds, false, "a full credential does not get back what was found")
 		case !apply.Within(r.Old, r.Req.Policy, name):
 			r.Revoke = append(r.Revoke, creds...)
 			r.Reissue(creds, true, "a full credential would keep the old grants")

@@ -69,7 +69,7 @@ func limitEdits(a, b jwt.UserPermissionLimits) []string {
 		}
 	}
 	if a.NatsLimits != b.NatsLimits || a.BearerToken != b.BearerToken || !slices.Equal(a.Times, b.Times) ||
-		!reflect.DeepEqual(a.Resp, b.Resp) {
+		a.Locale != b.Locale || a.ProxyRequired != b.ProxyRequired || !reflect.DeepEqual(a.Resp, b.Resp) {
 		out = append(out, "changed its limits")
 	}
 	return out

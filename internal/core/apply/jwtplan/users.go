@@ -191,10 +191,11 @@ func (p *userPlan) needsCredential(u contract.User) bool {
 // whyReplaced returns why a user's credential must be revoked and replaced, or "".
 func (p *userPlan) whyReplaced(u contract.User, m *keydir.Member) string {
 	newest := m.Newest()
+	returned := contract.IsReturned(p.Req.Policy.Profiles[u.Profile])
 	switch acc := p.Accounts[newest.Account]; {
 	case (u.Key == "") != (m.Seed != nil || m.Stored) || u.Key != "" && u.Key != newest.User:
 		return "its key changed"
-	case !maps.Equal(u.Values, m.Values):
+	case !returned && !maps.Equal(u.Values, m.Values):
 		return "its parameters changed"
 	case acc == nil || !acc.Trusts(newest.Issuer) || slices.Contains(p.Dropped, newest.Issuer):
 		return "its signing key is gone"
@@ -202,7 +203,7 @@ func (p *userPlan) whyReplaced(u contract.User, m *keydir.Member) string {
 		return "it holds the old grants"
 	case p.Altered[u.Name]:
 		return "another program changed its JWT"
-	case mint.Unlimited(newest.IssuedAt, newest.Expires) && p.Req.Policy.Profiles[u.Profile].Lifetime.Default != contract.Forever:
+	case !returned && mint.Unlimited(newest.IssuedAt, newest.Expires) && p.Req.Policy.Profiles[u.Profile].Lifetime.Default != contract.Forever:
 		return "it never expires"
 	}
 	return ""

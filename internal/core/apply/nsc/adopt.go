@@ -3,7 +3,6 @@ package nsc
 import (
 	"cmp"
 	"fmt"
-	"net/netip"
 	"slices"
 	"sync"
 
@@ -28,6 +27,10 @@ func (r *rollout) planAdoptions() error {
 		return err
 	}
 	for _, u := range r.Req.Policy.Users {
+		if contract.IsReturned(r.Req.Policy.Profiles[u.Profile]) {
+			r.noteReturn(u)
+			continue
+		}
 		name := adoptions[u.Name]
 		if name == "" && u.Login != "" {
 			name = r.statedLogin(u)
@@ -40,6 +43,22 @@ func (r *rollout) planAdoptions() error {
 		}
 	}
 	return nil
+}
+
+// takenOver returns a test for the users as found who have a credential from apply, perhaps under the later name that old has for them.
+// Their profile keeps its signing key, which gets the permissions that were found, so that credential stays valid.
+func (r *rollout) takenOver(old *contract.Contract) func(contract.Found) bool {
+	logins := contract.LoginsOf(old)
+	return func(f contract.Found) bool {
+		later := logins.User(f.Login)
+		return r.rec.Users[f.Name] != nil || later != nil && r.rec.Users[later.Name] != nil
+	}
+}
+
+func (r *rollout) noteReturn(u contract.User) {
+	if r.Edited(apply.KindProfile, u.Profile) {
+		r.Plan().Warn(apply.Note, apply.KindUser, u.Name, "is as found again: the credential from apply stays valid until it expires, and apply still renews it")
+	}
 }
 
 // statedLogin returns the store's name for the login that a user states. It returns "" if an earlier run has replaced that.
@@ -74,35 +93,27 @@ func (r *rollout) noteLosses(a *account, old storedUser, u contract.User) {
 		say(apply.Note, "its new credential expires sooner than the old one, on "+date(r.Req.Now().Add(life).Unix())[:10]+
 			": run apply regularly and hand out the renewed file, or set expires in the profile")
 	}
+	if why := apply.StaleCeiling(p, was.Permissions); why != "" {
+		say(apply.Widens, why)
+	}
+	had, gets := inventory.TermsIn(&was), contract.LoginTerms(p)
+	above := func(is, was *int64) bool { return was != nil && (is == nil || *is > *was) }
 	dropped := map[string]bool{
-		"source networks; write source_networks":          len(was.Src) > 0 && !within(p.SourceNetworks, was.Src),
+		"source networks; write source_networks":          len(was.Src) > 0 && !contract.NetworksWithin(p.SourceNetworks, was.Src),
 		"connection types; write connection_types":        apply.GainsConnectionType(was.AllowedConnectionTypes, p),
-		"limit on payloads; write max_payload":            was.Payload >= 0 && (p.MaxPayload <= 0 || int64(p.MaxPayload) > was.Payload),
-		"limit on subscriptions; write max_subscriptions": was.Subs >= 0 && (p.Subs <= 0 || int64(p.Subs) > was.Subs),
+		"limit on payloads; write max_payload":            above(gets.MaxPayload, had.MaxPayload),
+		"limit on subscriptions; write max_subscriptions": above(gets.MaxSubscriptions, had.MaxSubscriptions),
 		"limit on data, which a policy cannot state":      was.Data >= 0,
-		"hours of login, which a policy cannot state":     len(was.Times) > 0,
-		"need for a proxy, which a policy cannot state":   was.ProxyRequired,
+		"hours of login; write times into at_most":        len(had.Times) > 0 && !slices.Equal(had.Times, gets.Times),
+		"need for a proxy; write it into at_most":         had.ProxyRequired && !gets.ProxyRequired,
+		"need for its key; remove bearer from at_most":    contract.CeilingOf(p) != nil && gets.Bearer && !had.Bearer,
+		"later start, which a new credential cannot have": claims.NotBefore > r.Req.Now().Unix(),
 	}
 	for _, limit := range sorted.Keys(dropped) {
 		if dropped[limit] {
 			say(apply.Widens, "would lose its "+limit+", or keep it as found")
 		}
 	}
-}
-
-// within reports whether there are networks, and each lies inside one of the outer ones.
-func within(networks, outer []string) bool {
-	for _, text := range networks {
-		inner, _ := netip.ParsePrefix(text) // the policy's are valid
-		holds := func(text string) bool {
-			network, err := netip.ParsePrefix(text)
-			return err == nil && network.Bits() <= inner.Bits() && network.Contains(inner.Addr())
-		}
-		if !slices.ContainsFunc(outer, holds) {
-			return false
-		}
-	}
-	return len(networks) > 0
 }
 
 func (r *rollout) adopt(u contract.User, name string) error {

@@ -73,9 +73,17 @@ func (t Target) newRollout(req target.Request) (_ target.Rollout, err error) {
 		all := t.accounts()
 		exists := func(role string) bool { return slices.Contains(all, accountFor(role, all)) }
 		req.Policy = contract.WithEmptyAccounts(req.Policy, slice.Filter(left, exists))
-		r.Planner = jwtplan.New(req, apply.NewPlan(req.Policy.Name, "account "+t.Account+" of operator "+filepath.Base(t.Dir)), old)
-		r.rec, err = readRecord(r.state)
-		return err
+		if r.rec, err = readRecord(r.state); err != nil {
+			return err
+		}
+		plan := apply.NewPlan(req.Policy.Name, "account "+t.Account+" of operator "+filepath.Base(t.Dir))
+		takenOver := r.takenOver(old)
+		for _, f := range slice.Filter(contract.AsFound(req.Policy), takenOver) {
+			plan.Returned = append(plan.Returned, f.Name)
+		}
+		req.Policy = contract.WithReturned(req.Policy, takenOver)
+		r.Planner = jwtplan.New(req, plan, contract.WithReturned(old, takenOver))
+		return nil
 	}
 	if err := target.InTurn(read, r.checkRecord, r.readAccounts, r.planRenames, r.connect, r.planKeys, r.repairRoster, r.planAdoptions, r.planUsers,
 		r.planAccounts, r.planNeighbors, r.planStores, r.planRecord, r.listOutsiders, r.nameTarget); err != nil {

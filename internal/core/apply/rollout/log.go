@@ -34,6 +34,8 @@ func (l *logger) origin() changelog.Origin {
 	switch {
 	case l.req.Returning:
 		return changelog.OriginOfFile(l.req.Context, "apply --previous", "", nil)
+	case l.req.Kept != "" && !bytes.Equal(l.req.KeptText, l.req.Text):
+		return changelog.OriginOfFile(l.req.Context, "apply --as-found", "", nil)
 	case l.req.Kept != "":
 		return changelog.OriginOfFile(l.req.Context, "apply --stored", "", nil)
 	}

@@ -153,7 +153,7 @@ func checkStillKept(req target.Request) error {
 		return nil
 	}
 	text, err := source.ReadFileUpTo(req.Kept, source.MaxBytes)
-	if err == nil && !bytes.Equal(text, req.Text) {
+	if err == nil && !bytes.Equal(text, req.KeptText) {
 		return exit.Refused(fmt.Errorf("another version of policy %s was applied while this command ran; nothing was changed", req.Policy.Name),
 			"run it again")
 	}
@@ -173,6 +173,8 @@ func (p *Policy) refusal(plan, confirmed *apply.Plan, req target.Request) error 
 		return exit.Refused(fmt.Errorf("%s cannot be applied; nothing was changed", apply.Names(refused)), "the lines with ! say why")
 	case p.Plan && len(repairs) > 0:
 		return exit.Refused(fmt.Errorf("changed since the last apply: %s", apply.Names(repairs)), "run it without --plan to repair that")
+	case !p.Plan && !req.Force && plan.CanWait() && len(plan.Obstacles()) > 0:
+		return exit.Refused(fmt.Errorf("%w; nothing was changed", apply.InTheWay(plan.Obstacles())), apply.InTheWayHint)
 	case p.Plan || !p.Yes:
 	case len(unasked) > 0:
 		return exit.Refused(fmt.Errorf("this run would also harm %s, which --delete does not name; nothing was changed", apply.Names(unasked)),

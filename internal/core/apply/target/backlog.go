@@ -59,7 +59,7 @@ func (s *Stores) measureBacklogs(ctx context.Context) (items []apply.Item) {
 	if len(refiltered) == 0 && !s.edited() {
 		return nil
 	}
-	before := s.linesOf(s.applied, s.old)
+	before := s.appliedLines()
 	after := s.linesOf(s.req.Policy, s.shape)
 	usersBefore := usersOf(s.applied)
 	usersAfter := usersOf(s.req.Policy)
@@ -231,7 +231,7 @@ func (b backlog) ofExisting() (items []apply.Item) {
 		names := func(line apply.Consumer) bool { return line.Names(c.name) }
 		was, is := slice.Filter(b.before, names), slice.Filter(b.after, names)
 		switch {
-		case len(was)+len(is) == 0:
+		case len(was)+len(is) == 0, len(is) == 0 && b.keepsReader(c):
 		case len(is) == 0:
 			items = append(items, ofGrants(b.abandoned(c, was)...)...)
 			items = append(items, ofGrants(b.handedOver(&c.info, nil)...)...)
@@ -318,7 +318,7 @@ func (b backlog) ofMissing() (items []apply.Item) {
 		return nil
 	}
 	for _, line := range without(b.before, b.after) {
-		if b.made(line) != nil {
+		if b.made(line) != nil || b.shape.KeepsReading(line.Profile, b.stream) {
 			continue
 		}
 		effect, readers := apply.Note, reachOf(b.added)

@@ -32,6 +32,7 @@ type consumer struct {
 	planned      bool       // the plan decides its filters
 	deleted      bool       // a step of the plan deletes it
 	excess       string     // how it violates the policy, or ""
+	asBefore     string     // what profiles with a ceiling can get from it beyond their lines, or ""
 	deletable    bool       // it is ours, and apply would not have to make it again
 	madeUnder    []*version // the policy versions that may have allowed a present or future excess
 }
@@ -132,6 +133,11 @@ func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 	ours := ofLine || slices.Contains(s.req.Adopt, c.id()) || c.listedIn(s.history.Own) || s.shape.ToOwnInbox(c.Existing)
 	c.Pulled = c.info.Pulls > 0 && (ours || !c.Durable())
 	excess, under := s.excess(c.Existing, versions)
+	c.NoCeilings = !ours // another program's consumer must not keep a user from being tightened
+	if excess != "" && !ours {
+		c.asBefore = string(excess)
+		excess, under = s.excess(c.Existing, versions)
+	}
 	if excess == "" && c.store.Messages > 0 { // asking the server is costly, so only if its answer matters
 		unbounded := c.Existing
 		unbounded.Stream = resources.Config{"name": c.stream}
@@ -154,9 +160,16 @@ func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 	}
 	lines := s.shape.Names(c.Existing)
 	c.named, c.ours = len(lines) > 0, ours || len(under) > 0 && !c.Durable()
-	c.left = !c.named && c.Durable() && ofLine
+	c.left = !c.named && c.Durable() && ofLine && !s.keepsReader(c)
 	onlyRedelivers := excess == "" && c.excess != "" // that ends when its workers finish
 	c.deletable = c.ours && !(c.named && (lines[0].Standing || onlyRedelivers))
+}
+
+// keepsReader reports whether a profile has lost the line for a consumer by going back, and so may still use it.
+func (s *Stores) keepsReader(c *consumer) bool {
+	return slices.ContainsFunc(s.appliedLines()[[2]string{c.Account, c.stream}], func(line apply.Consumer) bool {
+		return line.Names(c.name) && s.shape.KeepsReading(line.Profile, c.stream)
+	})
 }
 
 // excess returns subjects that a consumer delivers although the policy does not grant them, and the earlier versions that may have.
@@ -202,6 +215,9 @@ func (s *Stores) report(deleting bool) {
 		switch {
 		case c.excess == "" && !c.left && starved != "" && !strings.HasPrefix(starved, provision.Parked):
 			item.Effect, item.Text = apply.Note, "its stream will no longer store all of "+starved
+		case c.excess == "" && c.asBefore != "":
+			item.Effect = apply.Note
+			item.Text = "it may be another program's: as before, a user with at_most can get " + c.asBefore + " from it"
 		case c.excess == "":
 			continue
 		case c.deletable && deleting:

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
@@ -12,22 +13,30 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/found"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/matrix"
 )
 
 // WithFound compares the users that a policy has as found with the files at path, and adds the result to the target's own plan. As long as
 // the policy has never asked for anything, the target is only read.
 func WithFound(req Request, home, path string, plan func(Request) (Rollout, error)) (Rollout, error) {
 	policy := req.Policy
-	if len(contract.AsFound(policy)) == 0 {
+	if len(contract.AsFound(policy)) == 0 && len(adopters(nil, policy)) == 0 {
 		return plan(req)
 	}
-	old, err := State{Home: home, Policy: policy.Name}.Applied()
+	state := State{Home: home, Policy: policy.Name}
+	old, err := state.Applied()
 	if err != nil {
 		return nil, err
 	}
-	users, unread := usersAt(req, path)
+	read := sync.OnceValues(func() ([]*found.User, error) { return usersAt(req, path) })
+	req.Before = before(req, state, old, read)
+	if len(contract.AsFound(policy)) == 0 {
+		return plan(req)
+	}
+	users, unread := read()
+	_, untouched := state.Previous() // a killed first run has left only that
 	var r Rollout = onlyRead{apply.NewPlan(policy.Name, path)}
-	switch writes := old != nil || slices.Contains(sorted.Values(found.Idle(policy)), false); {
+	switch writes := old != nil || untouched == nil || slices.Contains(sorted.Values(found.Idle(policy)), false); {
 	case writes && slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(path)):
 		err = exit.Refused(fmt.Errorf("apply can compare %s, but writes only to a server's own configuration", show.Path(path)),
 			"move the users into a file that the values include, and name that with --conf")
@@ -48,7 +57,7 @@ func WithFound(req Request, home, path string, plan func(Request) (Rollout, erro
 		return r, nil
 	}
 	changed := map[string]bool{}
-	for _, d := range found.Verify(policy, users, req.Now()) {
+	for _, d := range found.Verify(policy, users, p.Returned, req.Now()) {
 		p.Warn(apply.Drift, apply.KindUser, d.Name, d.Text)
 		changed[d.Name] = d.Listed
 	}
@@ -58,6 +67,23 @@ func WithFound(req Request, home, path string, plan func(Request) (Rollout, erro
 		}
 	}
 	return r, nil
+}
+
+// before returns [Request.Before]. If it is nil, --previous goes back to old, as after any other run.
+func before(req Request, state State, old *contract.Contract, read func() ([]*found.User, error)) []byte {
+	taking := adopters(old, req.Policy)
+	hasCeiling := func(name string) bool { return contract.CeilingOf(req.Policy.Profiles[name]) != nil }
+	describes := old == nil || len(contract.AsFound(old)) > 0 || slices.ContainsFunc(taking, hasCeiling)
+	if req.PlanOnly || len(taking) == 0 || !describes {
+		return nil
+	}
+	users, _ := read()                // without them, no login is described
+	applied, _ := state.AppliedText() // old was read from it
+	text, err := found.Before(found.Version{Contract: old, Text: applied}, found.Version{Contract: req.Policy, Text: req.Text}, users)
+	if _, invalid := matrix.ParsePolicy(previousFile, text); err != nil || invalid != nil {
+		return nil
+	}
+	return text
 }
 
 func usersAt(req Request, path string) ([]*found.User, error) {

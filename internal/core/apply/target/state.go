@@ -99,6 +99,8 @@ func (s State) Begin(req Request) error {
 	case bytes.Equal(h.applied, req.Text):
 	case h.applied != nil && req.Returning:
 		err = s.Write(req, returningFile, req.Text)
+	case req.Before != nil:
+		err = s.Write(req, returningFile, req.Before)
 	case h.applied != nil:
 		err = s.Write(req, returningFile, h.applied)
 	}
@@ -132,8 +134,12 @@ func (s State) Record(req Request) error {
 	if err == nil {
 		err = s.Begin(req)
 	}
-	if err == nil && old != nil && !bytes.Equal(old, req.Text) {
-		err = s.Write(req, previousFile, old)
+	previous := old
+	if err == nil && !req.Returning && (old == nil || req.Before != nil) { // this run, or a killed one, has described the logins that it takes over
+		previous, err = s.Read(returningFile)
+	}
+	if err == nil && previous != nil && !bytes.Equal(old, req.Text) {
+		err = s.Write(req, previousFile, previous)
 	}
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
@@ -69,6 +70,8 @@ type Stores struct {
 	old, shape *resources.Space        // of that policy and of the new one
 	diff       map[string][]apply.Item // by name
 
+	appliedLines func() map[[2]string][]apply.Consumer // see linesOf
+
 	session   *provision.Session
 	steps     *provision.Plan
 	consumers []*consumer
@@ -89,10 +92,12 @@ func NewStores(req Request, state State, plan *apply.Plan, old *contract.Contrac
 	}
 	s = &Stores{Plan: plan, req: req, state: state, diff: slice.Group(diff, func(i apply.Item) string { return i.Name })}
 	s.applied = contract.Renamed(old, req.Policy)
+	plan.Tightens = len(req.Renew) == 0 && apply.Tightens(s.applied, req.Policy)
 	var errs [3]error
 	s.history, errs[0] = state.readHistory(req)
 	s.old, errs[1] = declare(s.applied)
 	s.shape, errs[2] = declare(req.Policy)
+	s.appliedLines = sync.OnceValue(func() map[[2]string][]apply.Consumer { return s.linesOf(s.applied, s.old) })
 	if err = cmp.Or(errs[:]...); err == nil && s.load() != nil {
 		err = state.damagedHistory()
 	}

@@ -51,6 +51,8 @@ type Request struct {
 	Policy    *contract.Contract
 	Text      []byte   // the source of Policy
 	Kept      string   // the target's own file that Text was read from, or ""
+	KeptText  []byte   // what that file had; it differs from Text for --as-found
+	Before    []byte   // the policy that undoes this run, if it takes over logins; see [found.Before]
 	Returning bool     // true for --previous
 	Adopt     []string // streams and consumers to take over, see Adopted
 	Out       Out

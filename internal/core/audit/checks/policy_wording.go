@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -37,6 +38,8 @@ func (s *Set) inPolicyTerms(hits []Hit) (kept []Hit) {
 			hit.Fix = "keep admin: true for people, with a short expires:, and name what programs may do"
 		case admin != nil && hit.Code != Unjudged, hit.Code == Residual, hit.DeclaredBy != "", s.isInherent(hit):
 			continue
+		case s.fromKeys(hit, contract.KeyUse) && hit.Code != AllowAll: // the loader warns of use as a whole
+			continue
 		case hit.Code == "A070" && len(hit.Rows) == 0 && s.Profile != nil: // A011 reports the entry
 			continue
 		case hit.Code == "A070":
@@ -49,9 +52,18 @@ func (s *Set) inPolicyTerms(hits []Hit) (kept []Hit) {
 			hit.Says, hit.At = "serve lets it write to the shared inbox of any client, asked or not", s.policyLine(hit.Grant)
 			hit.Fix = "give its requesters a private inbox"
 		}
+		if contract.CeilingOf(s.Profile) != nil && s.isGrantedError(hit) {
+			hit.Severity = Warning // its login could do that before, and refusing the policy would leave it more
+		}
 		kept = append(kept, hit)
 	}
 	return kept
+}
+
+// isGrantedError reports whether a hit is an error about what the profile's own lines grant.
+func (s *Set) isGrantedError(hit Hit) bool {
+	granted := len(hit.Rows) > 0 || s.Source == grantee.Compiled || s.Source == grantee.Sample
+	return granted && hit.Code != NotAsCompiled && hit.Severity == Error
 }
 
 func (s *Set) isInherent(hit Hit) bool {

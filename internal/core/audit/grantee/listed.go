@@ -24,10 +24,10 @@ type listedUser struct {
 // Listed returns the user of a policy whose compiled permissions equal those of a user of a configuration, or nil. For apply's own login it
 // returns the profile that provisions. The contract may be nil.
 func (c *Contract) Listed(u *inventory.User) *Grantee {
-	if !c.IsPolicy() || u.JWT != nil || u.Set != nil || u.May == nil || u.May.Responses || u.May.System && u.Applied != nil && u.Applied.Own {
+	if !c.IsPolicy() || u.JWT != nil || u.Set != nil || u.May == nil || u.May.System && u.Applied != nil && u.Applied.Own {
 		return nil
 	}
-	if u.Applied != nil && u.Applied.Own {
+	if u.Applied != nil && u.Applied.Own && !u.May.Responses {
 		return c.ownLogin(u)
 	}
 	if c.listed == nil {
@@ -35,12 +35,12 @@ func (c *Contract) Listed(u *inventory.User) *Grantee {
 		for _, listed := range c.Users {
 			p := c.Profiles[listed.Profile]
 			for _, h := range c.compiled(p, listed.Values, "") {
-				key := fmt.Sprint(p.Home == contract.SystemAccount, permissionsKey(&h.Permissions))
+				key := fmt.Sprint(p.Home == contract.SystemAccount, h.Responses, permissionsKey(&h.Permissions))
 				c.listed[key] = append(c.listed[key], listedUser{listed.Name, h})
 			}
 		}
 	}
-	equal := c.listed[fmt.Sprint(u.May.System, permissionsKey(&u.May.Permissions))]
+	equal := c.listed[fmt.Sprint(u.May.System, u.May.Responses, permissionsKey(&u.May.Permissions))]
 	if len(equal) == 0 {
 		return nil
 	}

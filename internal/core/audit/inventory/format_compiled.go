@@ -109,7 +109,7 @@ func readSet(text []byte, path string) ([]*User, error) {
 		return nil, fmt.Errorf("%saccounts lists %d sets, but a nested set cannot contain any", at, len(d.Accounts))
 	}
 	u := Compiled(&compile.PermissionSet{Contract: d.Contract, Profile: d.Profile, Space: d.Space, Topology: d.Topology, Account: d.Account,
-		Pub: d.Pub, Sub: d.Sub})
+		Pub: d.Pub, Sub: d.Sub, Responses: d.Responses})
 	u.Reads = len(d.Reads)
 	nested, err := readList(d.Accounts, strings.TrimPrefix(path+".accounts", "."))
 	return append([]*User{u}, nested...), err

@@ -10,7 +10,7 @@ import (
 func FoundPowers(a contract.Access) *Powers {
 	p := jwt.Permissions{Pub: jwt.Permission{Allow: a.Publish.Allow, Deny: a.Publish.Deny}, Sub: jwt.Permission{Allow: a.Subscribe.Allow, Deny: a.Subscribe.Deny}}
 	if a.Responses {
-		p.Resp = &jwt.ResponsePermission{}
+		p.Resp = new(jwt.ResponsePermission(a.ResponseLimits))
 	}
 	return NewPowers(p)
 }

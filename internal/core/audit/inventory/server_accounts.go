@@ -194,9 +194,7 @@ func confPowers(u natsconf.User) (*Powers, map[subject.Grant]problem.Pos) {
 	if unknown {
 		return nil, nil
 	}
-	if u.Responds() {
-		perms.Resp = &jwt.ResponsePermission{}
-	}
+	perms.Resp = u.Responses()
 	may := NewPowers(perms)
 	may.Ignored = nil // in a configuration the server refuses an invalid entry
 	return may, places

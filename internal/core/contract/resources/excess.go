@@ -17,6 +17,8 @@ type Existing struct {
 	Stream  Config
 	Config  Config
 	Pulled  bool // pull requests of the policy's users are open, and the server answers them without checking permissions
+	// NoCeilings leaves out the profiles with a ceiling, whose logins could get the same before.
+	NoCeilings bool
 }
 
 func (c Existing) stream() string { return fmt.Sprint(c.Stream["name"]) }
@@ -204,20 +206,22 @@ func (s *Space) leaks(c Existing, named bool, part subject.Pattern) (reached boo
 		case to != "":
 			for _, inbox := range r.matching([]string{r.inbox}, to, nil, true) {
 				mayRead := func(user values) bool { return r.reads(stream, part, user, true) != nil }
-				if reached = true; len(r.rows) > 0 || slices.ContainsFunc(r.listed(inbox, r), mayRead) {
+				if reached = reached || !r.spared(c); len(r.rows) > 0 || slices.ContainsFunc(r.listed(inbox, r), mayRead) {
 					return false
 				}
 			}
 		case c.Durable():
-			reached = reached || r.pulls[stream] && r.reads(stream, part, nil, false) == nil
+			reached = reached || !r.spared(c) && r.pulls[stream] && r.reads(stream, part, nil, false) == nil
 		case len(r.rows) > 0 || r.reads(stream, part, nil, true) != nil:
 			return false
 		default:
-			reached = reached || r.pulls[stream]
+			reached = reached || !r.spared(c) && r.pulls[stream]
 		}
 	}
 	return reached
 }
+
+func (r *reader) spared(c Existing) bool { return c.NoCeilings && r.limited }
 
 // Lost returns subjects that a user can still get from a consumer, although only the former version of the policy granted them. The server
 // does not say who created a consumer, so it is enough that any such user could have.
@@ -239,7 +243,7 @@ func (s *Space) Lost(former *Space, c Existing) subject.Pattern {
 
 // lost reports whether a user of the profile may no longer read part, the subjects of filter that the stream stores. was is the old profile.
 func (r *reader) lost(was *reader, c Existing, named bool, filter, part subject.Pattern) bool {
-	if r == nil || r.account != c.Account {
+	if r == nil || r.account != c.Account || r.spared(c) {
 		return false
 	}
 	stream, receivers := c.stream(), []values{nil}
@@ -283,7 +287,7 @@ func (r *reader) lostRows(was *reader) bool {
 
 // MayHaveRead reports whether the former version of the policy may have let users create consumers on a stream.
 func (s *Space) MayHaveRead(former *Space, stream string) bool {
-	return former.Declares(stream) != nil || len(ReadAnywhere(s, former, nil)) > 0
+	return former.Declares(stream) != nil || former.reading[stream] != nil || len(ReadAnywhere(s, former, nil)) > 0
 }
 
 // ReadAnywhere returns the accounts in which users have lost grants that may have reached any stream. adopted are profiles that have taken

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -18,7 +19,9 @@ type values map[string][]string
 type reader struct {
 	account string
 	admin   bool
-	rows    []string // its rows that may grant consumers in ways that filters does not show
+	limited bool            // it has a ceiling
+	whole   map[string]bool // the streams that it reads through use
+	rows    []string        // its rows that may grant consumers in ways that filters does not show
 	inbox   string
 	hears   []string            // its inbox and its subscriptions
 	filters map[string][]string // by stream
@@ -39,6 +42,8 @@ func (s *Space) addReaders() {
 		p := s.c.Profiles[name]
 		r := &reader{account: s.t.Account(name, p.Home), inbox: p.Inbox.Source + ".>", filters: map[string][]string{},
 			pulls: map[string]bool{}, dotted: map[string]bool{}, users: map[string]values{}, byValue: map[[2]string][]string{}}
+		r.limited = contract.CeilingOf(p) != nil
+		r.whole = map[string]bool{}
 		for _, param := range p.Params {
 			r.dotted[param.Name] = param.Type.Grammar != nil && param.Type.Grammar.Dotted
 		}
@@ -80,6 +85,8 @@ func (s *Space) addRow(r *reader, row *contract.Row, streams map[string]string) 
 	switch op := row.Op; {
 	case row.Short == "admin":
 		r.admin = true
+	case row.Short == contract.KeyUse && op.Kind == contract.OpPublish:
+		r.addUse(subject.Pattern(op.Subject.Source))
 	case row.Short == "" && op.Kind == contract.OpKV && op.Key != nil:
 		r.rows = append(r.rows, op.Resource+" "+op.Key.Source)
 	case (row.Short == "" || row.Short == "manage") && (op.Kind == contract.OpAPI && reachesConsumers("$JS.API."+op.Subject.Source) ||
@@ -103,6 +110,24 @@ func (s *Space) addRow(r *reader, row *contract.Row, streams map[string]string) 
 		}
 		r.pulls[stream] = r.pulls[stream] || op.Unnamed && slices.Contains(op.Verbs, "next")
 	}
+}
+
+// addUse adds a subject that the profile may publish through use.
+func (r *reader) addUse(p subject.Pattern) {
+	switch request, stream := jsmodel.Named(p); {
+	case request == jsmodel.CreateUnnamed && subject.IsToken(stream):
+		r.filters[stream] = append(r.filters[stream], ">")
+		r.pulls[stream] = true
+		r.whole[stream] = true
+	case reachesConsumers(string(p)) && !r.whole[strings.Split(stream, ".")[0]]:
+		r.rows = append(r.rows, string(p))
+	}
+}
+
+// KeepsReading reports whether a profile that has gone back to use or to as found can use every consumer of a stream.
+func (s *Space) KeepsReading(profile, stream string) bool {
+	r := s.readers[profile]
+	return r != nil && (r.whole[stream] || contract.IsReturned(s.c.Profiles[profile]))
 }
 
 func reachesConsumers(publish string) bool {

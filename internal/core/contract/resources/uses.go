@@ -53,10 +53,12 @@ const (
 // system account.
 func UsesOf(s *Space) []*Uses { return s.uses() }
 
-// UsesAreWhole reports whether a space is a policy whose lines say what all its clients need. They do not for users as found, for raw API
-// rows, and for leaf nodes.
+// UsesAreWhole reports whether a space is a policy whose lines say what all its clients need. They do not for users as found, for use,
+// for raw API rows, and for leaf nodes.
 func UsesAreWhole(s *Space) bool {
-	long := func(row *contract.Row) bool { return !row.Builtin && row.Short == "" && row.Op.Kind == contract.OpAPI }
+	long := func(row *contract.Row) bool {
+		return row.Short == contract.KeyUse || !row.Builtin && row.Short == "" && row.Op.Kind == contract.OpAPI
+	}
 	leaf := func(u *Uses) bool { return u.Profile.Leaf() }
 	return s.Policy() && len(contract.AsFound(s.c)) == 0 && !slices.ContainsFunc(s.c.Rows, long) && !slices.ContainsFunc(s.uses(), leaf)
 }
@@ -98,7 +100,7 @@ func (r *useReader) addRows(u *Uses) {
 	inbox := r.pattern(u.Profile.Inbox)
 	asks := false
 	for row := range r.c.RowsOf(u.Profile.Name) {
-		if row.Builtin || !row.In(r.t.Name) {
+		if row.Builtin || row.Short == contract.KeyUse || !row.In(r.t.Name) {
 			continue
 		}
 		p := r.pattern(row.Op.Subject)

@@ -261,7 +261,7 @@ func (m *importRun) rewrite(profile string, a contract.Access) {
 		put(lists, "deny", s.Deny)
 		found[key] = lists
 	}
-	text := must.Get(yamledit.Clear(must.Get(os.ReadFile(m.policy)), []string{"profiles", profile, "as_found"}))
+	text := must.Get(yamledit.Set(must.Get(os.ReadFile(m.policy)), []string{"profiles", profile, "as_found"}, "{}"))
 	text = must.Get(yamledit.Apply(text, yamledit.Change{Path: []string{"profiles", profile, "as_found"}, Value: toJSON(found), Replace: true}))
 	must.OK(os.WriteFile(m.policy, text, 0o600))
 }

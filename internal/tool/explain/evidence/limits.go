@@ -12,7 +12,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
-	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
 )
 
@@ -120,28 +119,16 @@ func (c *Case) responds() (rule *responseRule, known bool) {
 		resp = c.Server.Me.May.Resp
 	case u == nil || !u.Known():
 		return nil, false
-	case u.JWT != nil && u.Limits != nil && u.Limits.Resp != nil:
-		resp = u.Limits.Resp
-	case u.May.Responses && u.Login.ID != nil:
-		resp, at = configuredRule(u.Login.ID.Parent.Get("permissions", "allow_responses"))
 	case u.May.Responses:
-		resp = &jwt.ResponsePermission{}
+		resp = new(jwt.ResponsePermission(u.May.ResponseLimits))
+		if id := u.Login.ID; id != nil && id.Parent.Get("permissions", "allow_responses").IsBlock() {
+			at = id.Parent.Get("permissions", "allow_responses").At.String()
+		}
 	}
 	if resp == nil {
 		return nil, true
 	}
 	return &responseRule{replies: cmp.Or(resp.MaxMsgs, 1), within: cmp.Or(resp.Expires, 2*time.Minute), at: at}, true
-}
-
-// configuredRule reads the value of allow_responses. What it leaves out is zero.
-func configuredRule(n *natsconf.Node) (resp *jwt.ResponsePermission, at string) {
-	resp = &jwt.ResponsePermission{}
-	if !n.IsBlock() {
-		return resp, ""
-	}
-	resp.MaxMsgs = int(n.Get("max").Int())
-	resp.Expires, _ = time.ParseDuration(n.Get("expires").Text())
-	return resp, n.At.String()
 }
 
 func (r *responseRule) String() string {

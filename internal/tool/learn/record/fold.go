@@ -124,3 +124,19 @@ func (p *program) classify(prefix []byte, token string) Class {
 	}
 	return ""
 }
+
+// TokenBit returns the bit of a token in [Operation.Varied].
+func TokenBit(i int) uint64 { return 1 << min(i, 63) }
+
+// differing returns the bits of the tokens in which two subjects differ.
+func differing(a, b string) (bits uint64) {
+	for i := 0; a != b; i++ {
+		var x, y string
+		x, a, _ = strings.Cut(a, ".")
+		y, b, _ = strings.Cut(b, ".")
+		if x != y {
+			bits |= TokenBit(i)
+		}
+	}
+	return bits
+}

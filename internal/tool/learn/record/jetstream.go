@@ -75,6 +75,12 @@ func layout(t []string) (consumer, data int) {
 	return consumer, start + 1
 }
 
+// ConsumerAt returns the position of the consumer's name among the tokens of an [Operation.Subject], or 0.
+func ConsumerAt(tokens []string) int {
+	at, _ := layout(tokens)
+	return at
+}
+
 // apiLayout returns the positions of the consumer and of the inner subject in an API call whose noun is token i.
 func apiLayout(i int, noun, verb string) (consumer, start int) {
 	if noun == "$KV" || noun == "$O" {

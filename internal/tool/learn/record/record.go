@@ -131,6 +131,9 @@ func (p *program) add(op Operation) *Operation {
 	}
 	if known := p.operations[op.key()]; known != nil {
 		known.Count++
+		if known.Folds != nil {
+			known.Varied |= differing(known.Example, op.Example)
+		}
 		known.Refused += op.Refused
 		return known
 	}

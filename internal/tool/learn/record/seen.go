@@ -72,6 +72,7 @@ type Operation struct {
 	Subject string
 	Queue   string
 	Folds   []Fold
+	Varied  uint64 // has bit i if token i has had several values; the last bit also stands for all later tokens
 	Example string // the first concrete subject
 	Count   int
 

@@ -1,0 +1,144 @@
+package learn
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
+)
+
+// A family is all subjects with one first token. Where an account's subjects share their first tokens, its root, it is the token after them.
+
+// mention is a subject that somebody in an account uses.
+type mention struct {
+	by     string // a profile or a stream; "" for the recording
+	tokens []string
+}
+
+// findRoot sets the root of the account of a program under a ceiling.
+func (l *learner) findRoot(p *program) {
+	if p.ceiling == nil {
+		return
+	}
+	var all []mention
+	add := func(by, text string) {
+		text, _, _ = strings.Cut(text, " ")
+		if text != "" && !strings.ContainsAny(text[:1], "$_*>{") {
+			all = append(all, mention{by, strings.Split(text, ".")})
+		}
+	}
+	l.policy.mentions(p.Profile, add)
+	recorded := slice.Filter(p.needs, func(n *need) bool { return n.Kind == record.Publish || n.Kind == record.Subscribe })
+	for _, text := range sorted.Set(slice.Map(recorded, func(n *need) string { return n.call.Subject })) {
+		add("", text)
+	}
+	p.root = rootOf(all)
+}
+
+// mentions reports the subjects that the policy has in the account of a profile, without that profile's own lines.
+func (p *Policy) mentions(profile string, add func(by, text string)) {
+	c := p.Contract
+	home := c.Profiles[profile].Home
+	access := func(by string, a contract.Access) {
+		for _, text := range sorted.Set(a.Publish.Allow, a.Publish.Deny, a.Subscribe.Allow, a.Subscribe.Deny) {
+			add(by, text)
+		}
+	}
+	for _, f := range slice.Filter(contract.AsFound(c), func(f contract.Found) bool { return f.Account == home }) {
+		access(f.Profile, f.Access)
+	}
+	for _, other := range slice.Filter(sorted.Values(c.Profiles), func(other *contract.Profile) bool { return other.Home == home }) {
+		if ceiling := contract.CeilingOf(other); ceiling != nil {
+			access(other.Name, ceiling.Access)
+		}
+		for row := range c.RowsOf(other.Name) {
+			plain := slices.Contains([]contract.OpKind{contract.OpPublish, contract.OpSubscribe, contract.OpServe}, row.Op.Kind)
+			if plain && other.Name != profile {
+				add(other.Name, row.Op.Subject.Source)
+			}
+		}
+	}
+	for _, r := range slice.Filter(sorted.Values(c.Resources), func(r *contract.Resource) bool { return r.Home == home }) {
+		for _, t := range r.Subjects {
+			add("stream "+r.ID, t.Source)
+		}
+	}
+}
+
+// rootOf returns the first tokens that two thirds of the subjects share, up to where they part into families. It returns nil if they do
+// not: the subjects of one family share a token too.
+func rootOf(all []mention) (root []string) {
+	total := len(all)
+	for depth := 0; ; depth++ {
+		longer := slice.Filter(all, func(m mention) bool { return len(m.tokens) > depth+1 && subject.IsToken(m.tokens[depth]) })
+		byToken := slice.Group(longer, func(m mention) string { return m.tokens[depth] })
+		all = slice.Filter(longer, func(m mention) bool { return 3*len(byToken[m.tokens[depth]]) >= 2*total })
+		if len(all) == 0 {
+			return root
+		}
+		switch parts, shared := partsAt(all, depth+1); {
+		case parts:
+			return all[0].tokens[:depth+1]
+		case shared:
+			root = all[0].tokens[:depth+1]
+		}
+	}
+}
+
+// partsAt looks at the token that follows a common beginning. parts means that it names several families. shared means that it names
+// one, and that several profiles are limited to just that beginning.
+//
+// A word that only the recording has may as well be an id. It counts if it has no digit, and its subjects do not recur under another word.
+func partsAt(all []mention, i int) (parts, shared bool) {
+	stated, recorded, whole := map[string]bool{}, map[string]bool{}, map[string]bool{}
+	wordOf := map[string]string{} // by what follows it
+	plain := true
+	for _, m := range all {
+		word, rest := m.tokens[i], strings.Join(m.tokens[i+1:], ".")
+		switch {
+		case m.by == "":
+			recurs := rest != ">" && wordOf[rest] != "" && wordOf[rest] != word
+			plain = plain && (stated[word] || rest != "" && !recurs && strings.Trim(word, letters+"-_") == "")
+			wordOf[rest] = word
+			recorded[word] = true
+		case word == ">" && !strings.HasPrefix(m.by, "stream "):
+			whole[m.by] = true
+		case rest != "" && subject.IsToken(word):
+			stated[word] = true
+		}
+	}
+	families := sorted.Set(sorted.Keys(stated), sorted.Keys(recorded))
+	return len(stated) > 1 || plain && len(families) > 1, plain && len(whole) > 1
+}
+
+// familyLength returns how many of the first tokens of a subject name its family.
+func (p *program) familyLength(tokens []string) int {
+	n := 0
+	if len(tokens) > len(p.root) && slices.Equal(tokens[:len(p.root)], p.root) {
+		n = len(p.root)
+	}
+	for n < len(tokens)-1 && (tokens[n] == "*" || tokens[n] == "/") { // the second is the empty first level of an MQTT topic
+		n++
+	}
+	return n + 1
+}
+
+var serverTrees = []string{"$JS", "$SYS", "$KV", "$O", "$MQTT"}
+
+// family returns the patterns for the family of a subject. The subjects of the server have none.
+func (p *program) family(subj string) []string {
+	tokens := strings.Split(subj, ".")
+	n := p.familyLength(tokens)
+	head := strings.Join(tokens[:n], ".")
+	switch {
+	case slices.Contains(serverTrees, tokens[0]), tokens[0] == "*", !subject.IsToken(tokens[n-1]):
+		return []string{subj}
+	case n == len(tokens):
+		return []string{head, head + ".>"}
+	}
+	return []string{head + ".>"}
+}
