@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -41,8 +42,11 @@ func (l *lesson) readRuns() (runs learn.Runs, _ error) {
 
 // writeRuns only warns if it fails, because the policy is written by then.
 func (l *lesson) writeRuns(a *app.App, runs learn.Runs) {
+	_, absent := os.Lstat(l.runsFile())
 	if err := files.Replace(l.runsFile(), runs.Encode()); err != nil {
 		app.PrintLines(a.Stderr, "cotalctl: warning: the next run cannot be compared with this one: "+err.Error())
+	} else if absent != nil {
+		app.PrintLines(a.Stderr, "cotalctl: note: "+show.Path(l.runsFile())+" keeps the subjects of this run for the next; leave it out of version control")
 	}
 }
 

@@ -64,6 +64,9 @@ func Notes(old, next *contract.Contract) []Item {
 			continue
 		}
 		was := old.Profiles[p.Name]
+		if out = append(out, staleReturn(was, p)...); contract.IsReturned(p) {
+			continue
+		}
 		if was.Inbox.Source != p.Inbox.Source && !admin {
 			note(KindProfile, p.Name, "its clients must set the inbox prefix "+p.Inbox.Source+" in place of "+was.Inbox.Source)
 		} else if slices.Contains(renamed, p.Name) {

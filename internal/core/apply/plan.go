@@ -269,7 +269,7 @@ func (p *Plan) Pending() bool { return slices.ContainsFunc(p.Items, Item.Work) |
 func (p *Plan) Revokes() bool {
 	return slices.ContainsFunc(p.Reissue, func(r Reissue) bool { return r.Ended }) ||
 		slices.ContainsFunc(p.Items, func(i Item) bool {
-			return i.Ends || i.Kind == KindUser && i.Mark != Add && i.Work() && i.Effect != Refused
+			return i.Ends || i.Kind == KindUser && i.Mark != Add && i.Work() && i.Effect != Refused && i.Effect != Widens
 		})
 }
 

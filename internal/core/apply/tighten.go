@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -57,19 +58,50 @@ func StaleCeiling(p *contract.Profile, was jwt.Permissions) string {
 	if ceiling == nil {
 		return ""
 	}
-	has, most := inventory.NewPowers(was), inventory.FoundPowers(ceiling.Access)
-	if most.Responses && has.Responses && most.ResponseLimits != has.ResponseLimits {
-		return "its login has allow_responses: " + has.ResponseLimits.String() + "; write that into at_most"
+	if more := exceeds(inventory.FoundPowers(ceiling.Access), inventory.NewPowers(was)); more != "" {
+		return "its at_most does not fit its login, which " + more + "; correct at_most"
 	}
-	more := beyond(most, has)
-	for g := range has.Written() { // beyond does not tell queues apart
-		listed := slices.Contains(slices.Collect(most.Written()), g)
-		if _, reached := most.MaySome(subject.Sub, g.Pattern); g.Queue != "" && reached && !listed {
-			more = append(more, "subscribe "+string(g.Pattern)+" in other queues")
+	return ""
+}
+
+// staleReturn returns an item if a profile goes back to an as_found that allows more than its ceiling did. The file may be an old one.
+func staleReturn(was, is *contract.Profile) []Item {
+	from, to := contract.CeilingOf(was), contract.CeilingOf(is)
+	if from == nil || !contract.IsReturned(is) {
+		return nil
+	}
+	more := exceeds(inventory.FoundPowers(to.Access), inventory.FoundPowers(from.Access))
+	for i, term := range from.List() {
+		if !slices.Equal(term.Values, to.List()[i].Values) {
+			more = cmp.Or(more, "has another value for "+term.Key)
 		}
 	}
-	if more == nil {
-		return ""
+	if more == "" {
+		return nil
 	}
-	return "its at_most allows more than its login has now, such as " + more[0] + "; correct at_most"
+	return []Item{{Mark: Look, Kind: KindProfile, Name: is.Name, Effect: Widens, Slip: true,
+		Text: "its as_found does not fit what was found, which " + more + "; --as-found " + is.Name + " restores that"}}
+}
+
+// exceeds completes a sentence about has, if most allows something more or has other limits for responses. Otherwise it returns "".
+func exceeds(most, has *inventory.Powers) string {
+	if most.Responses && has.Responses && most.ResponseLimits != has.ResponseLimits {
+		return "has allow_responses: " + has.ResponseLimits.String()
+	}
+	if more := beyond(most, has); more != nil {
+		return "lacks all or some of " + more[0]
+	}
+	// beyond does not tell queues apart. So each pair of entries is tried without a queue, with each that is named, and with another.
+	entries := slices.Concat(most.Sub.Allow, most.Sub.Deny, has.Sub.Allow, has.Sub.Deny, []subject.Entry{{Pattern: ">"}})
+	for _, queued := range slice.Filter(entries, func(e subject.Entry) bool { return e.Queue != "" }) {
+		for _, e := range entries {
+			both, overlaps := subject.Intersect(queued.Pattern, e.Pattern)
+			for _, queue := range []string{"", queued.Queue, e.Queue, "other"} {
+				if overlaps && most.CanSubscribe(string(both), queue).Allowed && !has.CanSubscribe(string(both), queue).Allowed {
+					return "lacks subscribe " + subject.Entry{Pattern: both, Queue: queue}.String()
+				}
+			}
+		}
+	}
+	return ""
 }

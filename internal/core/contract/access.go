@@ -26,12 +26,15 @@ type ResponseLimits struct {
 	Expires time.Duration
 }
 
+// ResponseTime is the server's default for [ResponseLimits.Expires].
+const ResponseTime = 2 * time.Minute
+
 // Normal returns the limits with one spelling for the defaults, and one for no limit.
 func (l ResponseLimits) Normal() ResponseLimits {
 	if l.MaxMsgs == 1 {
 		l.MaxMsgs = 0
 	}
-	if l.Expires == 2*time.Minute {
+	if l.Expires == ResponseTime {
 		l.Expires = 0
 	}
 	return ResponseLimits{max(l.MaxMsgs, -1), max(l.Expires, -1)}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -38,6 +39,15 @@ func SetCeiling(p *Profile, c *Ceiling) { p.ceiling = c }
 
 // IsReturned reports whether [WithReturned] has made a profile, which may be nil.
 func IsReturned(p *Profile) bool { return CeilingOf(p) != nil && p.ceiling.Returned }
+
+// IsTightened reports whether a profile, which may be nil, has a ceiling and only users whose login existed before.
+func IsTightened(c *Contract, p *Profile) bool {
+	if CeilingOf(p) == nil {
+		return false
+	}
+	users := slice.Filter(c.Users, func(u User) bool { return u.Profile == p.Name })
+	return len(users) > 0 && !slices.ContainsFunc(users, func(u User) bool { return u.Login == "" })
+}
 
 // IsCoarse reports whether a profile has a use line.
 func IsCoarse(c *Contract, profile string) bool {

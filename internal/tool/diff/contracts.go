@@ -128,6 +128,7 @@ func (c placed) profiles() {
 			p := c.party("profile", of.Name, account)
 			p.setting("trust", of.Trust)
 			p.facts = append(p.facts, statedTerms(termsOf(of), c.side.now)...)
+			p.responses(of)
 			made := &profile{of, c.Contract, account, p.label, consumers, c.byID}
 			c.side.profiles[fmt.Sprintf("%q", p.identity)] = made
 			c.listedUsers(made, users[of.Name])
@@ -142,6 +143,7 @@ func (c placed) listedUsers(of *profile, users []contract.User) {
 		p.setting("its key", u.Key)
 		p.loginIs(u.Login)
 		p.login = login
+		p.responses(of.Profile)
 		in, err := apply.Input(c.Contract.Contract, of.Profile, u.Values)
 		if p.unknown = c.Fail(err); p.unknown {
 			continue

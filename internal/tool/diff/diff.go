@@ -105,7 +105,12 @@ func (r *Report) match(old, next *Side) {
 	names := map[string]string{}
 	maps.Copy(names, old.accounts)
 	maps.Copy(names, next.accounts)
+	tightened := map[string]bool{} // by label
 	for _, b := range next.parties {
+		if next.tightens(old, b.identity) {
+			tightened[b.label] = true
+			continue
+		}
 		a := cmp.Or(next.counterpart(b, old), &party{})
 		if r.parties(a, b); !a.unknown && !b.unknown {
 			r.beyond(a, b, names)
@@ -117,7 +122,9 @@ func (r *Report) match(old, next *Side) {
 		}
 	}
 	for _, key := range keysOf(old.profiles, next.profiles) {
-		r.profiles(old.profiles[key], next.profiles[key])
+		if b := next.profiles[key]; b == nil || !tightened[b.label] {
+			r.profiles(old.profiles[key], b)
+		}
 	}
 	r.Gained = oncePerContract(r.Gained, old, next)
 	r.Lost = oncePerContract(r.Lost, old, next)

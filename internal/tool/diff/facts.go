@@ -153,6 +153,10 @@ func networkExtent(cidr string) subject.Pattern {
 func (p *party) may(powers *inventory.Powers) {
 	p.sets = append(p.sets, &powers.Permissions)
 	if powers.Responses {
-		p.grant("responses", "allow_responses: publishes to any reply subject that it receives")
+		p.responds()
 	}
+}
+
+func (p *party) responds() {
+	p.grant("responses", "allow_responses: publishes to any reply subject that it receives")
 }

@@ -1,6 +1,7 @@
 package diff
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -109,7 +110,7 @@ func (s *Side) usersFor(c *contract.Contract) *Side {
 	for _, u := range users {
 		name, account := u.Name, u.Home
 		listed := logins.User(u.Names...)
-		if listed == nil && u.Managed { // apply has made its login before it went back to as found
+		if listed == nil && u.WrittenFor(c) { // apply has made its login before it went back to as found
 			listed = described[u.Names[len(u.Names)-1]]
 		}
 		if listed != nil {
@@ -152,12 +153,37 @@ func statedTerms(t contract.Terms, now time.Time) []fact {
 func termsOf(p *contract.Profile) contract.Terms {
 	t := contract.LoginTerms(p)
 	if contract.CeilingOf(p) == nil {
-		t.MaxSubscriptions = nil // it is compared as a setting of the profile
+		t.MaxSubscriptions = nil
 	}
 	if p.Lifetime.Class != contract.LifetimeNone {
 		t.Lifetime = max(p.Lifetime.Default, p.Lifetime.Max)
 	}
 	return t
+}
+
+// responses adds the allow_responses of a profile's ceiling, if it has that.
+func (p *party) responses(of *contract.Profile) {
+	if ceiling := contract.CeilingOf(of); ceiling != nil && ceiling.Responses {
+		p.responds()
+		p.responseLimits(ceiling.ResponseLimits)
+	}
+}
+
+func (p *party) responseLimits(l contract.ResponseLimits) {
+	limit := func(key string, most int64) {
+		if most < 0 {
+			most = math.MaxInt64
+		}
+		p.note(fact{kind: "responses", text: "allow_responses: " + l.String(), key: key, level: most, usual: true})
+	}
+	limit("max", int64(cmp.Or(l.MaxMsgs, 1)))
+	limit("expires", int64(cmp.Or(l.Expires, contract.ResponseTime)))
+}
+
+// tightens reports whether a party is a profile that old has as found, and that is now below a ceiling. Its users show what changes.
+func (s *Side) tightens(old *Side, id identity) bool {
+	c := s.policies[id.file]
+	return id.kind == "profile" && c != nil && contract.IsTightened(c, c.Profiles[id.name]) && contract.FoundProfile(old.policies[id.file], id.name) != nil
 }
 
 // lifetime adds how long credentials last; 0 is for ever.
@@ -184,6 +210,9 @@ func (c placed) foundUsers() {
 		p.loginIs(f.Login)
 		p.namedIn(f.Roles)
 		p.may(inventory.FoundPowers(f.Access))
+		if f.Responses {
+			p.responseLimits(f.ResponseLimits)
+		}
 		p.asFound = true
 		p.login = statedTerms(f.Terms, c.side.now)
 	}

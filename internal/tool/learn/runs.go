@@ -25,7 +25,7 @@ type Source struct {
 	Log     string `json:"log,omitempty"`     // a digest of the first line of the log
 }
 
-// Runs is what learn remembers of its runs on one policy. It has no more of a subject than a line would have.
+// Runs is what learn remembers of its runs on one policy. It has subjects, but no credentials or messages.
 type Runs struct {
 	Schema   string              `json:"schema"`
 	Profiles map[string]*history `json:"profiles"` // by the name, followed by the values of the placeholders

@@ -3,6 +3,7 @@ package learn
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -63,8 +64,12 @@ func (l *learner) compare(programs []*program, h *history) (*comparison, error) 
 	c.earlier = slice.Filter(slice.Map(h.Operations, remembered.need), func(n *need) bool { return n.admittedBy(c.perms) })
 	c.needs = slices.Concat(c.now, c.earlier)
 	added, gone := c.match(c.rereads(l.Source, h))
-	if sameWork := c.ceiling != nil || l.AnyWord || h.Command == l.Source.Command; sameWork && !l.onlyWords {
-		c.pair(added, gone)
+	switch {
+	case l.onlyWords:
+	case c.ceiling != nil || l.AnyWord:
+		c.pair(added, gone, math.MaxInt)
+	case h.Command == l.Source.Command: // a wildcard is a gain here, and subjects that differ in more may be other work
+		c.pair(added, gone, 1)
 	}
 	l.widened = l.widened || len(c.varying) > 0
 	return c, nil
@@ -108,6 +113,9 @@ func (c *comparison) match(reread func(*need) bool) (added, gone []*need) {
 		same := slice.Filter(index.Covering(subject.Lenient(n.Subject)), func(e *need) bool {
 			return e.shape() == n.shape() && (e.Queue == n.Queue || e.Queue == anyQueue && n.Queue != "")
 		})
+		if equal := slice.Filter(same, func(e *need) bool { return e.Subject == n.Subject }); len(equal) > 0 {
+			same = equal
+		}
 		for _, e := range same {
 			again[e] = again[e] || !reread(n)
 			e.Confirmed = e.Confirmed || again[e]
@@ -115,7 +123,7 @@ func (c *comparison) match(reread func(*need) bool) (added, gone []*need) {
 			n.Heard = n.Heard || e.Heard
 			n.Queue = e.Queue
 			if e.Subject != n.Subject && subject.Covers(subject.Pattern(e.Subject), subject.Lenient(n.Subject)) {
-				c.widen(n, e.Subject, differed)
+				c.widen(n, e.Subject, "as in an earlier run")
 				n.differs = true
 			}
 		}
@@ -132,10 +140,8 @@ func (c *comparison) match(reread func(*need) bool) (added, gone []*need) {
 	return added, append(gone, slice.Filter(c.earlier, func(e *need) bool { return !again[e] })...)
 }
 
-const (
-	differed = "* differed between runs"
-	anyQueue = "*"
-)
+// anyQueue is the queue of a need whose group has differed between runs.
+const anyQueue = "*"
 
 // shape is equal for needs that may be one operation with other words.
 func (n *need) shape() [2]int { return [2]int{int(n.Kind), strings.Count(n.Subject, ".")} }
@@ -146,9 +152,9 @@ func (n *need) hasNoWords() bool {
 	return ofAPI || n.isFlow() || n.store().section == "objects" || n.Subject == subject.Inbox+".>"
 }
 
-// pair finds, for each need that is new in this run, the earlier one that differs least.
-func (c *comparison) pair(added, gone []*need) {
-	gone = slice.Filter(gone, func(e *need) bool { return e.Learned })
+// pair finds, for each need that is new in this run, the earlier one that differs least, and in at most some words.
+func (c *comparison) pair(added, gone []*need, most int) {
+	gone = slice.Filter(gone, func(e *need) bool { return e.Learned && !e.Confirmed })
 	// The keys of a bucket outlive a run, and so are read again beside the new ones.
 	keys := slice.Filter(c.earlier, func(e *need) bool { return c.ceiling != nil && e.Learned && e.call.Key != "" })
 	candidates := slice.Group(slices.Concat(gone, keys), (*need).shape)
@@ -158,7 +164,7 @@ func (c *comparison) pair(added, gone []*need) {
 		var fewest []int
 		for _, e := range candidates[n.shape()] {
 			switch at, alike := c.differences(e, n); {
-			case !alike:
+			case !alike || len(at) > most:
 			case nearest == nil || len(at) < len(fewest):
 				nearest = []*need{e}
 				fewest = at
@@ -244,7 +250,7 @@ func (c *comparison) generalize(n *need, at []int) {
 		n.comment = "its queue group differed between runs"
 		return
 	}
-	c.widen(n, wide, differed+", and was "+strings.Join(seen, ", "))
+	c.widen(n, wide, "* differed between runs, and was "+strings.Join(seen, ", "))
 	n.differs = true
 }
 

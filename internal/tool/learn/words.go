@@ -11,7 +11,7 @@ import (
 )
 
 // keepNumbers takes back the wildcard for a number that had one value in this run: it may name a tenant or a version. A date changes later
-// than any second run, so a subject with this year in it keeps its wildcards.
+// than any second run, so this year and the numbers after it keep their wildcards.
 func (l *learner) keepNumbers(p *program) {
 	if l.AnyWord && !l.onlyWords {
 		return
@@ -20,12 +20,13 @@ func (l *learner) keepNumbers(p *program) {
 	dated := func(token string) bool { return !l.Now.IsZero() && strings.HasPrefix(token, year) && len(token)%2 == 0 }
 	for _, n := range p.needs {
 		tokens, sent := strings.Split(n.Subject, "."), strings.Split(n.Example, ".")
-		if len(n.Folds) == 0 || len(tokens) != len(sent) || slices.ContainsFunc(sent, dated) {
+		if len(n.Folds) == 0 || len(tokens) != len(sent) {
 			continue
 		}
 		var kept []string
+		date := slices.IndexFunc(sent, dated)
 		n.Folds = slice.Filter(n.Folds, func(f record.Fold) bool {
-			constant := f.Was == record.Number && n.Varied&record.TokenBit(f.Token) == 0
+			constant := f.Was == record.Number && n.Varied&record.TokenBit(f.Token) == 0 && (date < 0 || f.Token < date)
 			if constant {
 				tokens[f.Token] = sent[f.Token]
 				kept = append(kept, sent[f.Token])

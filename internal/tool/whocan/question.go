@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
@@ -89,6 +90,11 @@ type target struct {
 	upstream map[origin][]*subject.Permissions // where they come from; the subscribe lists have their subjects there
 }
 
+// hasUse reports whether a policy can grant stores that it does not declare.
+func hasUse(c *contract.Contract) bool {
+	return slices.ContainsFunc(c.Rows, func(row *contract.Row) bool { return row.Short == contract.KeyUse })
+}
+
 func (x *search) findTarget() (*target, error) {
 	q, s := x.Question, x.given
 	if q.name == "" {
@@ -97,7 +103,7 @@ func (x *search) findTarget() (*target, error) {
 	kindName, name := x.storeKind()
 	kind := kinds[kindName]
 	t := &target{words: kind.words + " " + name, stream: kind.stream + name, whole: q.part == ">"}
-	if t.declared = x.declared[t.stream] != nil; !t.declared && s.Estate == nil {
+	if t.declared = x.declared[t.stream] != nil; !t.declared && s.Estate == nil && !hasUse(s.Contract.Contract) {
 		return nil, fmt.Errorf("%s declares no %s; its streams are: %s", s.Contract.Name, t.words, cmp.Or(declared(s), "none"))
 	}
 	part, stored := q.part, q.subjects

@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/found"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
@@ -49,11 +50,18 @@ func (r *rollout) planReturns() error {
 		if l == nil {                                                                                              // a killed run, or somebody else, has moved it
 			continue
 		}
+		if r.renews(f.User) {
+			return target.NotRenewable(f.Name)
+		}
 		if err := r.release(l, r.Policy.Profiles[f.Profile]); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (r *rollout) renews(u contract.User) bool {
+	return slices.Contains(r.Renew, u.Name) || slices.Contains(r.Renew, u.Profile)
 }
 
 func (r *rollout) release(l *login, p *contract.Profile) error {

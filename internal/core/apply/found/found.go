@@ -31,6 +31,17 @@ type User struct {
 // Login returns the name by which a policy states the user's login.
 func (u *User) Login() string { return u.Names[0] }
 
+// MarkTag is the tag that names the policy in the JWT of a listed user in an nsc store.
+const MarkTag = "apply"
+
+// WrittenFor reports whether apply has written the login for a listed user of a policy.
+func (u *User) WrittenFor(c *contract.Contract) bool {
+	if u.Applied != nil {
+		return u.Applied.Policy == c.Name && !u.Applied.Own
+	}
+	return u.Tags[MarkTag] == c.Name
+}
+
 // Names returns what a login is known by. The first is the most stable one, and none is a secret.
 func Names(u *inventory.User) []string {
 	if u.JWT != nil {
@@ -230,13 +241,13 @@ func Verify(c *contract.Contract, users []*User, returned []string, now time.Tim
 	for _, u := range users {
 		if listed := logins.User(u.Names...); listed != nil {
 			present[listed.Name] = append(present[listed.Name], u)
-		} else if !u.Managed {
+		} else if !u.Managed && !u.WrittenFor(c) {
 			drift = append(drift, Drift{u.Server.Hide(u.Name), "is in " + u.At.File + ", but not in the policy", false})
 		}
 	}
 	for _, f := range contract.AsFound(c) {
 		if slices.Contains(returned, f.Name) {
-			present[f.Name] = slices.DeleteFunc(present[f.Name], func(u *User) bool { return u.Managed })
+			present[f.Name] = slices.DeleteFunc(present[f.Name], func(u *User) bool { return u.WrittenFor(c) })
 		} else if present[f.Name] == nil {
 			drift = append(drift, Drift{f.Name, "its login " + cmp.Or(f.Login, f.Key, f.Name) + " is gone, has expired or is revoked", true})
 		}

@@ -113,7 +113,7 @@ func takenOver(c *contract.Contract, users []*User) []contract.Found {
 	first, mixed := map[string]*User{}, map[string]bool{}
 	for _, u := range users {
 		listed := logins.User(u.Names...)
-		if u.Managed || listed == nil || listed.Login == "" || c.Profiles[listed.Profile] == nil {
+		if written := u.Managed || u.WrittenFor(c); written || listed == nil || listed.Login == "" || c.Profiles[listed.Profile] == nil {
 			continue
 		}
 		name := listed.Profile

@@ -132,7 +132,7 @@ func (r *rollout) adopt(u contract.User, name string) error {
 	for _, note := range apply.AdoptionNotes(r.Req.Policy, p) {
 		r.Plan().Warn(apply.Note, apply.KindUser, u.Name, note)
 	}
-	if r.rec.Users[u.Name] == nil {
+	if r.beginsAdoption(u) {
 		r.noteLosses(a, old, u)
 	}
 	switch why := r.stillNeeded(a, old.User, u); {
@@ -151,9 +151,14 @@ func (r *rollout) adopt(u contract.User, name string) error {
 	return nil
 }
 
+// beginsAdoption reports whether this is the first run that adopts a user, or the first since it went back.
+func (r *rollout) beginsAdoption(u contract.User) bool {
+	return r.rec.Users[u.Name] == nil || r.Old != nil && contract.IsReturned(r.Old.Profiles[u.Profile])
+}
+
 // stillNeeded says why a program may still depend on the old JWT of an adopted user, or returns "".
 func (r *rollout) stillNeeded(a *account, key string, u contract.User) string {
-	if r.rec.Users[u.Name] == nil {
+	if r.beginsAdoption(u) {
 		return "its programs do not have the file of " + u.Name + " yet"
 	}
 	if a.connected == nil {

@@ -9,13 +9,13 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/found"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// markTag is the tag that names the policy in the JWT of a listed user.
-const markTag = "apply"
+const markTag = found.MarkTag
 
 func isMark(tag string) bool { return strings.HasPrefix(tag, markTag+":") }
 

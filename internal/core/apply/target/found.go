@@ -34,9 +34,9 @@ func WithFound(req Request, home, path string, plan func(Request) (Rollout, erro
 		return plan(req)
 	}
 	users, unread := read()
-	_, untouched := state.Previous() // a killed first run has left only that
+	written := slices.ContainsFunc(users, func(u *found.User) bool { return u.WrittenFor(policy) }) // the records may be lost
 	var r Rollout = onlyRead{apply.NewPlan(policy.Name, path)}
-	switch writes := old != nil || untouched == nil || slices.Contains(sorted.Values(found.Idle(policy)), false); {
+	switch writes := old != nil || written || slices.Contains(sorted.Values(found.Idle(policy)), false); {
 	case writes && slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(path)):
 		err = exit.Refused(fmt.Errorf("apply can compare %s, but writes only to a server's own configuration", show.Path(path)),
 			"move the users into a file that the values include, and name that with --conf")
@@ -49,6 +49,13 @@ func WithFound(req Request, home, path string, plan func(Request) (Rollout, erro
 		return nil, err
 	}
 	p := r.Plan()
+	for _, f := range contract.AsFound(policy) {
+		named := slices.Contains(req.Renew, f.Name) || slices.Contains(req.Renew, f.Profile)
+		if named && !slices.Contains(p.Returned, f.Name) {
+			r.Close()
+			return nil, NotRenewable(f.Name)
+		}
+	}
 	p.Outside = nil // whoever is outside is drift
 	_, p.OnlyRead = r.(onlyRead)
 	p.AsFound = &apply.Count{Users: len(contract.AsFound(policy)), Of: len(contract.AsFound(policy)) + len(policy.Users)}
@@ -67,6 +74,11 @@ func WithFound(req Request, home, path string, plan func(Request) (Rollout, erro
 		}
 	}
 	return r, nil
+}
+
+// NotRenewable is the error for --renew with a user as found whose login apply has not made.
+func NotRenewable(user string) error {
+	return exit.Usage(fmt.Errorf("--renew names %s, which is as found", user), "apply has not made its login, so replace that yourself")
 }
 
 // before returns [Request.Before]. If it is nil, --previous goes back to old, as after any other run.

@@ -107,6 +107,9 @@ func CheckRenew(names []string, c *contract.Contract) error {
 	for _, u := range c.Users {
 		known = append(known, u.Name, u.Profile)
 	}
+	for _, f := range contract.AsFound(c) { // see WithFound
+		known = append(known, f.Name, f.Profile)
+	}
 	for _, name := range names {
 		if !slices.Contains(known, name) {
 			return exit.Usage(fmt.Errorf("--renew %q is not a user or profile that is listed under users", name),

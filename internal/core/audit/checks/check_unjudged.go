@@ -72,7 +72,9 @@ func unjudgedUser(ctx *Context, u *inventory.User) (hits []Hit) {
 			Fix: "add the account's JWT (cotalctl audit user.creds account.jwt), audit the whole nsc store, or name the space directory with --dir D"}}
 	}
 	profile, tags := ctx.Contract.ProfileOf(u), []string{grantee.ProfileTag, compile.SpaceParam}
-	if claimed := grantee.ClaimedProfile(u); ctx.Contract != nil && profile == nil && claimed != "" {
+	claimed := grantee.ClaimedProfile(u)
+	unknown := ctx.Contract != nil && profile == nil && claimed != ""
+	if unknown && contract.FoundProfile(ctx.Contract.Contract, claimed) == nil {
 		hits = append(hits, Hit{Says: fmt.Sprintf("the profile %q is not in contract %s, so the user is checked as untrusted", claimed, ctx.Contract.Name),
 			Was: fmt.Sprintf("the profile %q is not of contract %s: judged as untrusted", claimed, ctx.Contract.Name)})
 	} else if profile != nil {

@@ -26,6 +26,7 @@ var inherent = map[string][]string{
 // inPolicyTerms keeps the hits that the author of a policy can act on, and rewords them in the terms of a policy.
 func (s *Set) inPolicyTerms(hits []Hit) (kept []Hit) {
 	admin := s.AdminRow()
+	tightened := contract.IsTightened(s.Contract.Contract, s.Profile)
 	for _, hit := range hits {
 		switch {
 		case hit.Code == NotAsCompiled:
@@ -38,7 +39,7 @@ func (s *Set) inPolicyTerms(hits []Hit) (kept []Hit) {
 			hit.Fix = "keep admin: true for people, with a short expires:, and name what programs may do"
 		case admin != nil && hit.Code != Unjudged, hit.Code == Residual, hit.DeclaredBy != "", s.isInherent(hit):
 			continue
-		case s.fromKeys(hit, contract.KeyUse) && hit.Code != AllowAll: // the loader warns of use as a whole
+		case tightened && s.fromKeys(hit, contract.KeyUse) && hit.Code != AllowAll: // the loader warns of use as a whole
 			continue
 		case hit.Code == "A070" && len(hit.Rows) == 0 && s.Profile != nil: // A011 reports the entry
 			continue
@@ -52,7 +53,7 @@ func (s *Set) inPolicyTerms(hits []Hit) (kept []Hit) {
 			hit.Says, hit.At = "serve lets it write to the shared inbox of any client, asked or not", s.policyLine(hit.Grant)
 			hit.Fix = "give its requesters a private inbox"
 		}
-		if contract.CeilingOf(s.Profile) != nil && s.isGrantedError(hit) {
+		if tightened && s.isGrantedError(hit) {
 			hit.Severity = Warning // its login could do that before, and refusing the policy would leave it more
 		}
 		kept = append(kept, hit)
