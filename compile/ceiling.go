@@ -13,6 +13,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
+// closeFor is [Close] for the rows of a profile. Under a ceiling, a closing deny that would block something else is left out instead: the
+// deeper subjects are no gain, and the audit reports them.
+func closeFor(p *contract.Profile, grants []Grant) ([]Grant, error) {
+	grants, err := closeInPlace(grants)
+	if contract.CeilingOf(p) != nil {
+		return grants, nil
+	}
+	return grants, err
+}
+
 // underCeiling cuts each allow down to what the profile's at_most allows too. The denies of at_most are rows already.
 //
 // The server matches the text of a subscription against the allow list, so intersecting the patterns is exact for a final "*" too. Such an

@@ -26,7 +26,7 @@ func Compile(s *Scope, account string) (*PermissionSet, error) {
 	if err != nil {
 		return nil, err
 	}
-	if grants, err = closeInPlace(grants); err != nil {
+	if grants, err = closeFor(s.profile, grants); err != nil {
 		return nil, err
 	}
 	space, _ := s.Param(SpaceParam)

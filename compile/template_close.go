@@ -12,7 +12,7 @@ import (
 // close is [Close] for templates. Each closing deny must be safe for every value that the users' tags can have.
 func (t *templater) close(grants []Grant) ([]Grant, error) {
 	if contract.CeilingOf(t.profile) != nil { // it has no tags
-		return closeInPlace(grants)
+		return closeFor(t.profile, grants)
 	}
 	out, err := addClosing(grants, t.soundClosing)
 	for _, deny := range out[len(grants):] {

@@ -34,7 +34,7 @@ func CeilingOf(p *Profile) *Ceiling {
 	return p.ceiling
 }
 
-// SetCeiling gives a profile a ceiling, or none.
+// SetCeiling gives a profile a ceiling.
 func SetCeiling(p *Profile, c *Ceiling) { p.ceiling = c }
 
 // IsReturned reports whether [WithReturned] has made a profile, which may be nil.

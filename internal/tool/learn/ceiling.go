@@ -105,10 +105,11 @@ func (l *learner) dropBeyond(p *program) {
 			return true
 		}
 		refused = append(refused, n.dir.Verb()+" "+n.Example)
+		several := n.Varied != 0 || n.Kind == record.Inbox || n.isResponse() // the need stands for other subjects too
 		other, allowed := may.MaySome(n.dir, subject.Lenient(n.Subject))
 		n.Example = other
 		n.Refused = 0
-		return n.Varied == 0 || !allowed || !decide(&may, n.dir, other, n.Queue).Allowed
+		return !several || !allowed || !decide(&may, n.dir, other, n.Queue).Allowed
 	})
 	if refused != nil {
 		l.note("%s stays refused, as at_most of %s says; to allow it, edit at_most", textfmt.Some(sorted.Set(refused), 5), p.Profile)

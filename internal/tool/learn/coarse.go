@@ -59,7 +59,7 @@ func (l *learner) useFamilies(p *program) {
 		if n.screen(); n.left != nil && (family[0] == n.Subject || !holdable(family[0])) {
 			continue
 		}
-		if n.dir == subject.Sub && family[0] != "*" || n.isJetStream() {
+		if n.dir == subject.Pub && n.isJetStream() {
 			family[0] = openEnd(family[0])
 		}
 		line := "{" + n.dir.Verb() + ": " + oneOrMore(slice.Map(family, p.Values.subject)) + "}"
@@ -113,6 +113,9 @@ func (l *learner) describeLoose(p *program, may *subject.Permissions) {
 	const shown = 20
 	names := map[string][]string{} // by the sentence that they complete
 	for g := range may.Allows(subject.Pub, subject.Sub) {
+		if !may.CanReach(g, ">") {
+			continue
+		}
 		for _, u := range jsmodel.Uses(may, g, jsmodel.Query{Effects: jsmodel.AnyEffect}) {
 			names[powers[u.Request]] = append(names[powers[u.Request]], storeNamed(u.Stream).name)
 		}

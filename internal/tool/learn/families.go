@@ -37,6 +37,10 @@ func (l *learner) findRoot(p *program) {
 		add("", text)
 	}
 	p.root = rootOf(all)
+	p.stated = map[string]bool{}
+	for _, m := range slice.Filter(all, func(m mention) bool { return m.by != "" && p.inRoot(m.tokens) }) {
+		p.stated[m.tokens[len(p.root)]] = true
+	}
 }
 
 // mentions reports the subjects that the policy has in the account of a profile, without that profile's own lines.
@@ -102,7 +106,7 @@ func partsAt(all []mention, i int) (parts, shared bool) {
 		switch {
 		case m.by == "":
 			recurs := rest != ">" && wordOf[rest] != "" && wordOf[rest] != word
-			plain = plain && (stated[word] || rest != "" && !recurs && strings.Trim(word, letters+"-_") == "")
+			plain = plain && (stated[word] || rest != "" && !recurs && isPlainWord(word))
 			wordOf[rest] = word
 			recorded[word] = true
 		case word == ">" && !strings.HasPrefix(m.by, "stream "):
@@ -115,16 +119,32 @@ func partsAt(all []mention, i int) (parts, shared bool) {
 	return len(stated) > 1 || plain && len(families) > 1, plain && len(whole) > 1
 }
 
-// familyLength returns how many of the first tokens of a subject name its family.
-func (p *program) familyLength(tokens []string) int {
+func isPlainWord(token string) bool { return strings.Trim(token, letters+"-_") == "" }
+
+func (p *program) inRoot(tokens []string) bool {
+	return len(p.root) > 0 && len(tokens) > len(p.root) && slices.Equal(tokens[:len(p.root)], p.root)
+}
+
+// head returns the first tokens of a subject, up to the one that names its family. What may be an id before that is a wildcard.
+func (p *program) head(tokens []string) []string {
+	tokens = slices.Clone(tokens)
 	n := 0
-	if len(tokens) > len(p.root) && slices.Equal(tokens[:len(p.root)], p.root) {
+	if p.inRoot(tokens) {
 		n = len(p.root)
+		if word := tokens[n]; word != ">" && !p.stated[word] && !isPlainWord(word) {
+			tokens[n] = "*"
+		}
 	}
 	for n < len(tokens)-1 && (tokens[n] == "*" || tokens[n] == "/") { // the second is the empty first level of an MQTT topic
 		n++
 	}
-	return n + 1
+	return tokens[:n+1]
+}
+
+// namesFamily reports whether token i is one that all subjects of the family have.
+func (p *program) namesFamily(tokens []string, i int) bool {
+	head := p.head(tokens)
+	return i == 0 || i < len(head) && head[i] != "*"
 }
 
 var serverTrees = []string{"$JS", "$SYS", "$KV", "$O", "$MQTT"}
@@ -132,12 +152,14 @@ var serverTrees = []string{"$JS", "$SYS", "$KV", "$O", "$MQTT"}
 // family returns the patterns for the family of a subject. The subjects of the server have none.
 func (p *program) family(subj string) []string {
 	tokens := strings.Split(subj, ".")
-	n := p.familyLength(tokens)
-	head := strings.Join(tokens[:n], ".")
+	first := p.head(tokens)
+	head := strings.Join(first, ".")
 	switch {
-	case slices.Contains(serverTrees, tokens[0]), tokens[0] == "*", !subject.IsToken(tokens[n-1]):
+	case slices.Contains(serverTrees, tokens[0]), tokens[0] == "*":
 		return []string{subj}
-	case n == len(tokens):
+	case !subject.IsToken(first[len(first)-1]):
+		return []string{head}
+	case len(first) == len(tokens):
 		return []string{head, head + ".>"}
 	}
 	return []string{head + ".>"}

@@ -98,7 +98,7 @@ func (p *Policy) granted(h Role) (*subject.Permissions, error) {
 	profile := p.profile(h.Profile)
 	if contract.CeilingOf(profile) != nil {
 		profile = new(*profile)
-		contract.SetCeiling(profile, nil)
+		contract.SetCeiling(profile, &contract.Ceiling{})
 	}
 	return p.compile(profile, h)
 }

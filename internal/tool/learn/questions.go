@@ -95,11 +95,11 @@ func (p *program) variable(n *need, tokens []string, i int) bool {
 	if i >= len(tokens) || i < first {
 		return false
 	}
-	if n.call.Key == "" {
-		first += p.familyLength(tokens[first:])
+	if n.call.Key == "" && p.namesFamily(tokens[first:], i-first) {
+		return false
 	}
 	ofProgram := n.store().name != "" || !strings.HasPrefix(n.Subject, "$")
-	return i >= first && ofProgram && tokens[i] != ">" && !p.Values.has(tokens[i])
+	return ofProgram && tokens[i] != ">" && !p.Values.has(tokens[i])
 }
 
 func withStar(subj string, i int) string {

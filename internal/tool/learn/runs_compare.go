@@ -215,7 +215,7 @@ func (c *comparison) mayVary(n *need, words []string, i int) bool {
 	case words[i] == ">" || c.Values.has(words[i]):
 		return false
 	case n.Kind == record.Reply || n.Kind == record.Inbox:
-		return c.ceiling != nil && i >= c.familyLength(tokens)
+		return c.ceiling != nil && !c.namesFamily(tokens, i)
 	case words[0] == "$SRV":
 		return i > 2
 	case n.isJetStream() && i == record.ConsumerAt(tokens):

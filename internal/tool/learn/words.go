@@ -90,9 +90,6 @@ func (l *learner) openEnds(p *program) {
 	for _, n := range slice.Filter(p.needs, func(n *need) bool { return n.Kind == record.Subscribe && n.left == nil }) {
 		all = append(all, subject.Widen(subject.Pattern(n.Subject)))
 	}
-	if p.ceiling != nil && slices.ContainsFunc(p.needs, func(n *need) bool { return n.is("consume", "consumer add") }) {
-		all = append(all, ">") // the deny could withhold stored messages, whose subjects are not known
-	}
 	for g := range p.perms.Allows(subject.Sub) {
 		all = append(all, subject.Widen(g.Pattern))
 	}

@@ -170,6 +170,9 @@ func (s State) Previous() (string, error) {
 func (s State) Reverts(next *contract.Contract) bool {
 	path, _ := s.Previous() // without one, nothing loads
 	previous, err := matrix.LoadFile(path)
+	all := func(contract.Found) bool { return true } // so that the users as found are compared too
+	previous = contract.WithReturned(previous, all)
+	next = contract.WithReturned(next, all)
 	return err == nil && len(apply.Diff(previous, next))+len(apply.UserDiff(previous, next)) == 0
 }
 
