@@ -1,7 +1,10 @@
-// Package learned_test checks that apply accepts whatever learn writes with exit 0.
+// Package learned_test checks learn and apply together, on cases that are drawn from a seed.
 //
-// A seed gives a server configuration, a policy to start from, and the trace log of some clients. The test runs learn on the log, and then
-// apply on the configuration. It needs no server. For a long run:
+// TestApplyAcceptsWhatLearnWrites draws a server configuration, a policy to start from, and the trace log of some clients. It runs learn on
+// the log, and then apply on the configuration. It needs no server.
+//
+// TestTightening draws a user and its program, tightens the user and goes back. Servers that load the written files say what the user may
+// do. For a long run of both:
 //
 //	go test -v ./internal/dev/test/learned -cases 2000 -first-case 1
 package learned_test

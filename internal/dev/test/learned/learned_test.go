@@ -2,6 +2,7 @@ package learned_test
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -26,9 +27,11 @@ import (
 )
 
 var (
-	caseCount = flag.Int("cases", 100, "the number of cases")
+	caseCount = flag.Int("cases", 0, "the number of cases; 0 leaves it to each test")
 	firstCase = flag.Uint64("first-case", 1, "the seed of the first case")
 )
+
+func casesOr(usual int) int { return cmp.Or(*caseCount, usual) }
 
 // The policies that learn starts from.
 const (
@@ -43,7 +46,7 @@ var starts = []string{noPolicy, otherProfiles, asFound}
 
 func TestApplyAcceptsWhatLearnWrites(t *testing.T) {
 	outcomes := map[string]int{}
-	for i := range uint64(*caseCount) {
+	for i := range uint64(casesOr(100)) {
 		seed := *firstCase + i
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			start := starts[seed%3]
