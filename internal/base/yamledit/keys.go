@@ -110,6 +110,8 @@ func (f *file) cut(n *yaml.Node, from, to int) {
 		f.splice(f.lineStart(first.Line), f.next(f.end(last), "\n")+1, "")
 	case to < len(n.Content):
 		f.splice(f.start(first), f.start(n.Content[to]), "")
+	case from > 0 && n.Content[from-1].Line < first.Line: // a comment may follow the comma
+		f.splice(f.start(first), f.end(last), "")
 	case from > 0:
 		f.splice(f.end(n.Content[from-1]), f.end(last), "")
 	}

@@ -128,6 +128,9 @@ func (c *ApplyCmd) keptFile(a *app.App, home string) (string, error) {
 		return version(target.State{Home: home, Policy: policy.Name})
 	case err != nil:
 		return "", err
+	case len(names) == 0 && len(c.AsFound) > 0:
+		return "", exit.Refused(fmt.Errorf("%s has no record of a tightened user", show.Path(home)),
+			"name the target with --conf or --nsc; if its records are lost, apply a policy that has the user as found")
 	case len(names) == 0:
 		return "", exit.Refused(fmt.Errorf("%s holds no applied policy", show.Path(home)), "name the target with --dir, --nsc or --conf")
 	case len(names) > 1:

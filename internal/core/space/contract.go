@@ -68,7 +68,7 @@ func LoadContract(name string) (*contract.Contract, error) {
 func FindProfile(c *contract.Contract, name string) (*contract.Profile, error) {
 	if contract.FoundProfile(c, name) != nil {
 		return nil, exit.Refused(fmt.Errorf("profile %s is as found, and so grants nothing", name),
-			"replace as_found with operations, by hand or with cotalctl learn")
+			"rename as_found to at_most and add operations, by hand or with cotalctl learn")
 	}
 	p, ok := c.Profiles[name]
 	if !ok {

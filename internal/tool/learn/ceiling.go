@@ -106,10 +106,14 @@ func (l *learner) dropBeyond(p *program) {
 		}
 		refused = append(refused, n.dir.Verb()+" "+n.Example)
 		several := n.Varied != 0 || n.Kind == record.Inbox || n.isResponse() // the need stands for other subjects too
-		other, allowed := may.MaySome(n.dir, subject.Lenient(n.Subject))
-		n.Example = other
 		n.Refused = 0
-		return !several || !allowed || !decide(&may, n.dir, other, n.Queue).Allowed
+		for g := range may.Allows(n.dir) {
+			if other, ok := may.Reaches(g, subject.Lenient(n.Subject)); several && ok && decide(&may, n.dir, other, n.Queue).Allowed {
+				n.Example = other
+				return false
+			}
+		}
+		return true
 	})
 	if refused != nil {
 		l.note("%s stays refused, as at_most of %s says; to allow it, edit at_most", textfmt.Some(sorted.Set(refused), 5), p.Profile)

@@ -68,6 +68,9 @@ func (l *learner) useFamilies(p *program) {
 	for _, line := range sorted.Keys(byLine) {
 		l.use(p, line, byLine[line]...)
 	}
+	if root := strings.Join(p.root, "."); slices.ContainsFunc(p.needs, func(n *need) bool { return p.inRoot(strings.Split(n.Subject, ".")) }) {
+		l.note("most subjects begin with %s, so the next word names a family; if that word can change, write %[1]s.> in use", root)
+	}
 	if slices.ContainsFunc(p.needs, p.mayServe) {
 		l.use(p, "{publish: "+subject.Inbox+".>}")
 	}

@@ -125,12 +125,24 @@ func (p *program) inRoot(tokens []string) bool {
 	return len(p.root) > 0 && len(tokens) > len(p.root) && slices.Equal(tokens[:len(p.root)], p.root)
 }
 
+// aboveFamilies reports whether a subject ends within the root, or has a wildcard there.
+func (p *program) aboveFamilies(tokens []string) bool {
+	n := p.sharedWithRoot(tokens)
+	return n > 0 && !p.inRoot(tokens) && (n == len(tokens) || !subject.IsToken(tokens[n]))
+}
+
+func (p *program) sharedWithRoot(tokens []string) (n int) {
+	for n < min(len(tokens), len(p.root)) && tokens[n] == p.root[n] {
+		n++
+	}
+	return n
+}
+
 // head returns the first tokens of a subject, up to the one that names its family. What may be an id before that is a wildcard.
 func (p *program) head(tokens []string) []string {
 	tokens = slices.Clone(tokens)
-	n := 0
+	n := min(p.sharedWithRoot(tokens), len(tokens)-1)
 	if p.inRoot(tokens) {
-		n = len(p.root)
 		if word := tokens[n]; word != ">" && !p.stated[word] && !isPlainWord(word) {
 			tokens[n] = "*"
 		}
@@ -155,7 +167,7 @@ func (p *program) family(subj string) []string {
 	first := p.head(tokens)
 	head := strings.Join(first, ".")
 	switch {
-	case slices.Contains(serverTrees, tokens[0]), tokens[0] == "*":
+	case slices.Contains(serverTrees, tokens[0]), tokens[0] == "*", p.aboveFamilies(tokens):
 		return []string{subj}
 	case !subject.IsToken(first[len(first)-1]):
 		return []string{head}

@@ -33,6 +33,9 @@ func (l *learner) addCalls(p *program) {
 		if n.Kind == record.Subscribe && (served[n.Subject] != nil || strings.HasPrefix(n.Subject, "$SRV.")) {
 			continue
 		}
+		if p.ceiling != nil && n.is("stream ls") { // its line would also show the keys and consumers of every store, so it gets a row
+			continue
+		}
 		if c, comment := n.mainCall(watches); c.Op != "" {
 			all = append(all, l.mainLine(p, n, c, cmp.Or(comment, n.comment, n.foldComment())))
 		}

@@ -18,8 +18,9 @@ import (
 // streamNotFound is the server's error code.
 const streamNotFound = 10059
 
-// pinningLibraries put the filter of a new consumer into the subject of the request, so that a grant can fix it.
-var pinningLibraries = []string{"go", "java", "rust", "nats.js", "nats.ws", "nats.deno", ".NET"}
+// pinningLibraries put the filter of a new consumer into the subject of the request, so that a grant can fix it. The others, and
+// nats.js too, have some call that sends the older request without it.
+var pinningLibraries = []string{"go", "java", ".NET"}
 
 // place is a stream, with the prefix of the API through which a program reaches it.
 type place struct{ root, stream string }

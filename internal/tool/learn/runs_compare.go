@@ -195,15 +195,22 @@ func (n *need) words() []string { return append(strings.Split(n.Subject, "."), n
 func (c *comparison) differences(a, b *need) (at []int, alike bool) {
 	was, is := a.words(), b.words()
 	for i := range is {
-		if was[i] == is[i] {
-			continue
+		if was[i] != is[i] {
+			at = append(at, i)
 		}
-		if !c.mayVary(a, was, i) || !c.mayVary(b, is, i) {
-			return nil, false
-		}
-		at = append(at, i)
 	}
-	return at, at != nil
+	if len(at) == 1 && c.guessedFamily(a, at[0]) && c.guessedFamily(b, at[0]) {
+		return at, true
+	}
+	fixed := func(i int) bool { return !c.mayVary(a, was, i) || !c.mayVary(b, is, i) }
+	return at, at != nil && !slices.ContainsFunc(at, fixed)
+}
+
+// guessedFamily reports whether a word was taken for the name of a family although the policy does not have it. Two runs overrule that.
+func (c *comparison) guessedFamily(n *need, i int) bool {
+	tokens := strings.Split(n.call.Subject, ".")
+	at := len(c.root)
+	return c.inRoot(tokens) && i == n.dataStart()+at && tokens[at] != ">" && !c.stated[tokens[at]]
 }
 
 // mayVary reports whether the word at a position may become a wildcard. Evidence allows more than [program.variable].

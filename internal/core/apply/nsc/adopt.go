@@ -161,6 +161,9 @@ func (r *rollout) stillNeeded(a *account, key string, u contract.User) string {
 	if r.beginsAdoption(u) {
 		return "its programs do not have the file of " + u.Name + " yet"
 	}
+	if contract.CeilingOf(r.Req.Policy.Profiles[u.Profile]) != nil && r.Edited(apply.KindProfile, u.Profile) {
+		return "this run takes a further step, and its programs may still lack the file of " + u.Name
+	}
 	if a.connected == nil {
 		a.connected = sync.OnceValues(func() ([]keydir.Issued, bool) { return r.connected(a) })
 	}

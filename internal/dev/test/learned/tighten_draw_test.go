@@ -18,7 +18,8 @@ var habits = [][]string{
 		"req <family>.<word>", "req <family>.<word>.<id>", "req $SYS.REQ.USER.INFO"},
 	{"sub <family>.<wide>", "sub <family>.<wide> <queue>", "sub <family>.<id>.<wide>", "sub <family>.<word>.<id>", "sub <family>.17.>",
 		"serve <family>.<wide>", "serve <family>.<wide> <queue>", "serve <family>.<word>.<id> <queue>"},
-	{"req $JS.API.INFO", "req $JS.API.STREAM.INFO.<stream>", "req $JS.API.STREAM.PURGE.<stream>", "req $JS.API.STREAM.MSG.GET.<stream>",
+	{"req $JS.API.INFO", "req $JS.API.STREAM.LIST",
+		"req $JS.API.STREAM.INFO.<stream>", "req $JS.API.STREAM.PURGE.<stream>", "req $JS.API.STREAM.MSG.GET.<stream>",
 		`req $JS.API.STREAM.CREATE.<stream> {"name":"<stream>","subjects":["<stored>.>"]}; req <stored>.<id>`,
 		`req $JS.API.CONSUMER.CREATE.<stream> {"config":{"deliver_subject":"_INBOX.<nuid>"}}; sub _INBOX.<nuid>`,
 		`req $JS.API.CONSUMER.CREATE.<stream>.<nuid>.<stored>.<wide> {"config":{"name":"<nuid>","filter_subject":"<stored>.<wide>"}}; ` +

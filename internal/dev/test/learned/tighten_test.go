@@ -3,6 +3,7 @@ package learned_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -219,7 +220,25 @@ func (c *tightening) learn(how string) int {
 	if code != 0 && code != exit.CodeFindings {
 		c.t.Fatalf("learn, %s: exit %d:\n%s", how, code, out)
 	}
+	c.followAdvice(out)
 	return code
+}
+
+// rootAdvice is printed if a word is taken for the name of a family. After a family of the habits, that word may be an id without digits,
+// which one run cannot tell from a name.
+var rootAdvice = regexp.MustCompile(`if that word can change, write (\S*(?:orders|tenant|jobs|\b[st])\b\S*\.>) in use`)
+
+// followAdvice widens the use line as learn has advised.
+func (c *tightening) followAdvice(out string) {
+	advice := rootAdvice.FindStringSubmatch(out)
+	if advice == nil || c.read("policy.yaml") == c.read("old.yaml") {
+		return
+	}
+	c.count("a family was taken for the root")
+	for _, op := range []string{"publish", "subscribe"} {
+		change := yamledit.Change{Path: []string{"profiles", c.profile(), "use"}, Value: "{" + op + ": " + advice[1] + "}"}
+		c.write("policy.yaml", string(must.Get(yamledit.Apply([]byte(c.read("policy.yaml")), change))))
+	}
 }
 
 // tighten takes the steps of a path, and returns how many it has applied.
@@ -236,6 +255,7 @@ func (c *tightening) tighten(path string) (applied int) {
 		if lost := c.wantNoGain(how); len(lost) > 0 {
 			c.count("access shrank")
 		}
+		c.wantStoreRefused(how)
 		if code != 0 {
 			c.count("learn exits with 3 in " + path)
 			return applied
@@ -288,6 +308,15 @@ func (c *tightening) wantNoGain(what string) []string {
 		c.t.Fatalf("%s changes the terms (-found +now):\n%s", what, diff)
 	}
 	return lost
+}
+
+// wantStoreRefused tries a bucket that no habit names.
+func (c *tightening) wantStoreRefused(what string) {
+	for _, subj := range []string{"$JS.API.STREAM.INFO.KV_foreign", "$JS.API.CONSUMER.LIST.KV_foreign", "$JS.API.DIRECT.GET.KV_foreign", "$KV.foreign.a"} {
+		if c.now.play([]step{{verb: "pub", subject: subj}})[0] {
+			c.t.Errorf("%s allows %s", what, subj)
+		}
+	}
 }
 
 func (c *tightening) wantRuns(what string, run []step) {
