@@ -19,7 +19,8 @@ import (
 
 // diffContracts compares all fields, including positions. Regular expressions are compared by their text.
 func diffContracts(want, got *contract.Contract) string {
-	return cmp.Diff(want, got, cmpopts.IgnoreUnexported(contract.Contract{}), cmp.Comparer(func(a, b *regexp.Regexp) bool {
+	unexported := cmp.Options{cmpopts.IgnoreUnexported(contract.Contract{}), cmp.AllowUnexported(contract.Profile{})}
+	return cmp.Diff(want, got, unexported, cmp.Comparer(func(a, b *regexp.Regexp) bool {
 		return a == b || a != nil && b != nil && a.String() == b.String()
 	}))
 }

@@ -36,7 +36,7 @@ func (describe Describer) wantDrift(t *testing.T, tight, loose *Side) {
 	judge := func(s *Side) outcome {
 		users, _, err := found.Read(s.files, s.now)
 		natstest.OK(t, err)
-		drift := found.Verify(policy.contracts[0], users, s.now)
+		drift := found.Verify(policy.contracts[0], users, nil, s.now)
 		return outcome{len(drift) > 0, verdictOn(tight, s), verdictOn(policy, s), verdictOn(policy, policyOf(s))}
 	}
 	if diff := cmp.Diff(outcome{false, "none", "none", "none"}, judge(tight)); diff != "" {

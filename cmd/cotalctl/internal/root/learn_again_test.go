@@ -59,7 +59,7 @@ func learnAndRunAgain(t *testing.T, name string, command ...string) {
 	if slices.ContainsFunc(learnedLines[name], func(line string) bool { return strings.Contains(line, "keys:") }) {
 		code = 3 // the bucket exists and allows rollups, so the limit to some keys is an open question
 	}
-	out := p.learn(t, code)
+	out := p.learn(t, code, "--grant", "words") // a number such as a process id has one value in one run
 	figures := regexp.MustCompile(`\d+ subjects granted, \d+ beyond those used`).FindString(out)
 	head, lines := profileLines(string(orPanic(os.ReadFile(p.policy))))
 	if diff := cmp.Diff(learnedLines[name], lines); diff != "" || figures == "" {

@@ -100,7 +100,9 @@ func TestLearnDoc(t *testing.T) {
 	for _, step := range steps {
 		cmd := exec.CommandContext(t.Context(), "bash", "-c", "unset NATS_URL CREDS; "+step[1])
 		cmd.Dir = dir
-		if out, _ := cmd.CombinedOutput(); took.ReplaceAllString(string(out), "") != took.ReplaceAllString(step[2], "") {
+		out, _ := cmd.CombinedOutput()
+		got := took.ReplaceAllString(string(out), "")
+		if shown := outputPattern(took.ReplaceAllString(step[2], "")).FindString(got); shown == "" || shown != got {
 			t.Errorf("%s: got\n%swant\n%s", step[1], out, step[2])
 		}
 	}

@@ -89,7 +89,7 @@ func TestEvents(t *testing.T) {
 			for _, name := range []string{"x", "y"} {
 				c.Pub("$JS.API.CONSUMER.CREATE.S."+name, "", []byte(`{"config":{"description":"secret","deliver_subject":"_INBOX.`+name+`"}}`))
 			}
-		}, []Operation{{Kind: Publish, Subject: "$JS.API.CONSUMER.CREATE.S.*", Body: `{"config":{"deliver_subject":"_INBOX.>"}}`}}},
+		}, []Operation{{Kind: Publish, Subject: "$JS.API.CONSUMER.CREATE.S.*", Varied: TokenBit(5), Body: `{"config":{"deliver_subject":"_INBOX.>"}}`}}},
 		"the server names a consumer": {func(c *Conn) {
 			c.Pub("$JS.API.CONSUMER.CREATE.S", "r", nil)
 			c.Msg(Message{Subject: "r", Head: []byte(`{"type":"io.nats.jetstream.x","stream_name":"S","name":"abc",`)})
