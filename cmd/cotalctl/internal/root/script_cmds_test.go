@@ -136,7 +136,7 @@ func encode(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 // nscstore DIR: start a server, and write its store with the accounts APP, ACME and PLAIN, which has no JetStream, bearer tokens or leaf
-// nodes. OPERATOR_SEED is the file of the operator's key, and ADDR the server's host and port.
+// nodes. OPERATOR_SEED is the file of the operator's key, SYSTEM_CREDS that of a system user, and ADDR the server's host and port.
 func nscStore(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: nscstore DIR")
@@ -151,5 +151,6 @@ func nscStore(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Check(server.AccountResolver().Store(a.PublicKey(), a.JWT(t)))
 	}
 	ts.Setenv("ADDR", server.Addr().String())
+	ts.Setenv("SYSTEM_CREDS", server.System.User(t, jwt.Permissions{}).File(t))
 	ts.Setenv("OPERATOR_SEED", server.WriteNscStore(t, ts.MkAbs(args[0])))
 }

@@ -133,7 +133,7 @@ func (s *stage) client(ts *testscript.TestScript, args []string) error {
 
 // does NAME VERB ARG…: do one of these things as a client. After a refusal the client needs a new connection, because it keeps the error.
 //
-//	publish SUBJECT
+//	publish SUBJECT [REPLY]
 //	subscribe SUBJECT [QUEUE]
 //	answer SUBJECT BODY       answer each request from now on
 //	request SUBJECT [BODY]    print the answer
@@ -143,7 +143,7 @@ func (s *stage) does(ts *testscript.TestScript, args []string) (err error) {
 	c, rest := s.clients[args[0]], slices.Concat(args[2:], []string{"", ""})
 	switch args[1] {
 	case "publish":
-		err = c.Publish(rest[0], nil)
+		err = c.PublishMsg(&nats.Msg{Subject: rest[0], Reply: rest[1]})
 	case "subscribe":
 		_, err = c.ChanQueueSubscribe(rest[0], rest[1], c.heard)
 	case "answer":
