@@ -52,6 +52,7 @@ func (pr *policyProfile) applyCeiling(c *contract.Contract) {
 		c.Rows = append(c.Rows, &contract.Row{ID: id, Pos: pr.ceiling.Pos, Short: contract.KeyAtMost, Profiles: []string{pr.name}, Deny: true, Op: op})
 	}
 	pr.warnCeiling(&may)
+	pr.warnRefusedInbox(p, &may)
 }
 
 // checkTerms refuses a setting that allows more than the same term of the ceiling.
@@ -109,6 +110,16 @@ func (pr *policyProfile) warnCeiling(may *subject.Permissions) {
 	}
 	for _, s := range slice.Filter(pr.subjects, idle) {
 		pr.warn(s, "at_most refuses %q, so this line grants nothing", "to give the login more than it had, edit at_most too")
+	}
+}
+
+// warnRefusedInbox warns if the profile waits for answers on an inbox that the ceiling refuses.
+func (pr *policyProfile) warnRefusedInbox(p *contract.Profile, may *subject.Permissions) {
+	asks := len(pr.requests)+len(pr.domains) > 0
+	hearsElsewhere := pr.m.Has("rows") || pr.m.Has(contract.KeyUse)
+	if _, hears := may.MaySome(subject.Sub, subject.Pattern(p.Inbox.Source+".>")); asks && !hears && !hearsElsewhere {
+		pr.warn(phrase{at: pr.m.Get(contract.KeyAtMost), text: p.Inbox.Source}, "at_most refuses its inbox %s, so no answer comes there",
+			"write inbox: shared, or the prefix that its program uses")
 	}
 }
 
