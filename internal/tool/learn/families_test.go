@@ -48,6 +48,7 @@ func TestFamily(t *testing.T) {
 		"acme.orders":          {"acme.orders", "acme.orders.>"},
 		"acme.*.orders.new":    {"acme.*.orders.>"},
 		"acme.*":               {"acme.*"},
+		"acme":                 {"acme"},
 		"acme.>":               {"acme.>"},
 		"acme.t17.orders.new":  {"acme.*.orders.>"},
 		"*.orders.new":         {"*.orders.new"},
