@@ -49,7 +49,8 @@ func (pr *policyProfile) applyCeiling(c *contract.Contract) {
 			op.Queue = contract.Lit(g.Queue)
 		}
 		id := pr.policy.rowID(pr.name+"-"+contract.KeyAtMost, "profile "+pr.name)
-		c.Rows = append(c.Rows, &contract.Row{ID: id, Pos: pr.ceiling.Pos, Short: contract.KeyAtMost, Profiles: []string{pr.name}, Deny: true, Op: op})
+		c.Rows = append(c.Rows, &contract.Row{ID: id, Pos: pr.ceiling.Pos, Short: contract.KeyAtMost, Profiles: []string{pr.name},
+			Deny: true, Op: op})
 	}
 	pr.warnCeiling(&may)
 	pr.warnRefusedInbox(p, &may)
@@ -97,7 +98,8 @@ func (pr *policyProfile) inheritTerms(p *contract.Profile) {
 // warnCeiling warns of use, and of each subject of which the ceiling leaves nothing.
 func (pr *policyProfile) warnCeiling(may *subject.Permissions) {
 	if pr.m.Has(contract.KeyUse) {
-		pr.warn(phrase{at: pr.m.Get(contract.KeyUse), text: contract.KeyUse}, "%s grants whole stores and subject families, which is not least privilege",
+		pr.warn(phrase{at: pr.m.Get(contract.KeyUse), text: contract.KeyUse},
+			"%s grants whole stores and subject families, which is not least privilege",
 			"cotalctl learn without --coarse replaces it by finer lines")
 	}
 	idle := func(s phrase) bool {

@@ -64,7 +64,7 @@ func (pr *policyProfile) answer(c *contract.Contract) {
 	granted := map[string]bool{}
 	for _, s := range pr.services {
 		inboxes := pr.askersOf(c, s)
-		if len(inboxes) == 0 {
+		if len(inboxes) == 0 && s.at.Name() != contract.KeyUse {
 			pr.warn(s.subject, "no profile requests %q, so it cannot be answered",
 				"write request in the asking profile, or name other inboxes with askers: PREFIX")
 		}

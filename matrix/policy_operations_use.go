@@ -49,6 +49,8 @@ func (pr *policyProfile) useSubjects(item, subjects source.Node, op string) {
 		pr.grant(item, op, s.longForm())
 		if op == "publish" {
 			pr.mayRequest = append(pr.mayRequest, s)
+		} else if !pr.usesMQTT() { // it may answer the profiles that request there
+			pr.services = append(pr.services, policyService{at: item, subject: s, patterns: []subject.Pattern{s.reach}})
 		}
 	}
 }
@@ -68,7 +70,8 @@ func (pr *policyProfile) useStore(item source.Node, m source.Map, key string) {
 	for _, n := range m.Get("do").OneOrMore() {
 		switch word := n.OneOf("read", "write", "create"); {
 		case word == "read" && key == "stream" && pr.m.Has("deny"):
-			n.Reject("deny does not apply to what use reads from stream "+name, "write consume or read, with filters that leave the denied subjects out")
+			n.Reject("deny does not apply to what use reads from stream "+name,
+				"write consume or read, with filters that leave the denied subjects out")
 		case word == "read":
 			requests = append(requests, jsmodel.Reading...)
 		case word == "create":

@@ -115,6 +115,10 @@ func (c *LearnCmd) describeLog(w io.Writer, s tracelog.Summary, seen record.Seen
 	if s.MQTT {
 		fmt.Fprintln(w, "cotalctl: note: the server logs the names of MQTT clients unescaped, so such a client can forge log lines")
 	}
+	if s.Resumed > 0 {
+		fmt.Fprintf(w, "cotalctl: warning: the log lacks the topics of %s; it shows them once the client has stopped\n",
+			textfmt.Count(s.Resumed, "resumed MQTT session"))
+	}
 	warnSharedNames(w, seen)
 	if s.Violations > 0 {
 		fmt.Fprintln(w, "cotalctl: warning: the server refused these attempts, perhaps rightly; grant only those that you want:")

@@ -88,7 +88,8 @@ func (l *lesson) printProgress(out io.Writer, r *learn.Result) {
 	}
 	for _, x := range r.Loose {
 		if !l.Coarse {
-			app.PrintLines(out, "still coarse: "+x.Profile+" keeps its use line until a complete run does nothing that is new; run learn again")
+			app.PrintLines(out, "still coarse: "+x.Profile+" keeps its use line until a complete run does nothing that is new",
+				"  run learn again, or write a line for what is new yourself")
 			continue
 		}
 		app.PrintLines(out, "coarse, not least privilege: apart from its denies, "+x.Profile+" may still")

@@ -46,7 +46,8 @@ func (l *lesson) writeRuns(a *app.App, runs learn.Runs) {
 	if err := files.Replace(l.runsFile(), runs.Encode()); err != nil {
 		app.PrintLines(a.Stderr, "cotalctl: warning: the next run cannot be compared with this one: "+err.Error())
 	} else if absent != nil {
-		app.PrintLines(a.Stderr, "cotalctl: note: "+show.Path(l.runsFile())+" keeps the subjects of this run for the next; leave it out of version control")
+		app.PrintLines(a.Stderr, "cotalctl: note: "+show.Path(l.runsFile())+
+			" keeps the subjects of this run for the next; leave it out of version control")
 	}
 }
 

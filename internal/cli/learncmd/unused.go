@@ -30,8 +30,8 @@ type unusedFlags struct {
 func (c *LearnCmd) refuseOtherModes(a *app.App, log bool) error {
 	const hint = "leave it out"
 	if c.Unused {
-		return a.RefuseFlags("does not apply to --unused", hint, "policy", "profile", "set", "listen", "check", "yes", "grant", "user", "in", "list-user",
-			"coarse")
+		return a.RefuseFlags("does not apply to --unused", hint, "policy", "profile", "set", "listen", "check", "yes", "grant",
+			"user", "in", "list-user", "coarse")
 	}
 	err := a.RefuseFlags("needs --unused", hint, "creds", "account", "servers", "timeout", "space", "dir", "contract", "topology",
 		"accept-loss")

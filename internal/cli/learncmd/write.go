@@ -130,7 +130,7 @@ func (l *lesson) otherNames() (map[string][]string, error) {
 
 // load reads the policy, unless it is unchanged since the last call.
 func (l *lesson) load() error {
-	data, err := source.ReadFile(l.Policy)
+	data, err := source.ReadFileUpTo(l.Policy, source.MaxBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		_, err = os.Stat(filepath.Dir(l.Policy))
 	}

@@ -183,7 +183,8 @@ func (p *party) responseLimits(l contract.ResponseLimits) {
 // tightens reports whether a party is a profile that old has as found, and that is now below a ceiling. Its users show what changes.
 func (s *Side) tightens(old *Side, id identity) bool {
 	c := s.policies[id.file]
-	return id.kind == "profile" && c != nil && contract.IsTightened(c, c.Profiles[id.name]) && contract.FoundProfile(old.policies[id.file], id.name) != nil
+	tightened := id.kind == "profile" && c != nil && contract.IsTightened(c, c.Profiles[id.name])
+	return tightened && contract.FoundProfile(old.policies[id.file], id.name) != nil
 }
 
 // lifetime adds how long credentials last; 0 is for ever.

@@ -72,7 +72,7 @@ func (l *learner) useFamilies(p *program) {
 		l.note("most subjects begin with %s, so the next word names a family; if that word can change, write %[1]s.> in use", root)
 	}
 	if slices.ContainsFunc(p.needs, p.mayServe) {
-		l.use(p, "{publish: "+subject.Inbox+".>}")
+		l.use(p, sharedAnswers)
 	}
 }
 
@@ -87,6 +87,9 @@ func (p *program) mayServe(n *need) bool {
 	return answers && (p.login.Types == nil || slices.ContainsFunc(p.login.Types, native))
 }
 
+// sharedAnswers is written even if the requests of some profile grant it too, because those can go away.
+const sharedAnswers = "{publish: " + subject.Inbox + ".>}"
+
 // use adds an item to the use line, if it grants something new.
 func (l *learner) use(p *program, value string, needs ...*need) {
 	d, err := l.try(p, proposal{key: contract.KeyUse, value: value})
@@ -96,7 +99,9 @@ func (l *learner) use(p *program, value string, needs ...*need) {
 		}
 		return
 	}
-	if !slices.Equal(slices.Collect(d.perms.Written()), slices.Collect(p.perms.Written())) {
+	item := contract.Statement{Section: "profiles", Name: p.Profile, Key: contract.KeyUse, Value: value}
+	stated := slices.Contains(l.policy.Contract.Statements, item)
+	if value == sharedAnswers && !stated || !slices.Equal(slices.Collect(d.perms.Written()), slices.Collect(p.perms.Written())) {
 		l.keep(p, d)
 	}
 }

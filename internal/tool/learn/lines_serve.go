@@ -92,7 +92,8 @@ func (l *learner) serve(p *program, subj, service string, needs []*need) {
 			if n.Kind == record.Reply && inbox && (unasked || p.ceiling != nil || !n.admittedBy(d.perms)) {
 				askers[n.Inbox] = true
 			}
-			if p.mayServe(n) && (service != "" || !n.Heard) { // its requesters were not seen, and may be as found
+			others := service != "" || !n.Heard || slices.Contains(l.result.Refined, p.Profile) // requesters as found that no run has shown
+			if others && p.mayServe(n) {
 				askers[subject.Inbox] = true
 			}
 		}

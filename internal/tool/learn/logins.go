@@ -58,7 +58,8 @@ func (p *Policy) withAccount(name string, ofList yamledit.Change) yamledit.Chang
 // addAccount puts a new profile into the account of its program. A policy that names no accounts keeps its one.
 func (l *learner) addAccount(p *program) {
 	names := p.accounts()
-	if len(names) != 1 || p.ceiling != nil || l.old.profile(p.Profile) != nil || slices.ContainsFunc(l.policy.Contract.Statements, states(p.Profile, "account")) {
+	existed := p.ceiling != nil || l.old.profile(p.Profile) != nil
+	if len(names) != 1 || existed || slices.ContainsFunc(l.policy.Contract.Statements, states(p.Profile, "account")) {
 		return
 	}
 	named := l.old.Contract == nil || slices.ContainsFunc(l.old.Contract.Statements, states("", "accounts"))

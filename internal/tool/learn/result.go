@@ -115,7 +115,8 @@ func (l *learner) conclude() error {
 	}
 	if l.result.Removed != nil || l.result.Refined != nil {
 		if f := newFailure(l.policy.Contract, failures(l.old.Contract)); f != nil {
-			return &problem.Problem{Pos: f.Pos, What: "with the finer lines, " + f.What, Hint: "write the line that this test needs, and run learn again"}
+			return &problem.Problem{Pos: f.Pos, What: "with the finer lines, " + f.What,
+				Hint: "write the line that this test needs, and run learn again"}
 		}
 	}
 	l.rememberRuns()

@@ -57,6 +57,7 @@ type remembered struct {
 type evidence struct {
 	Learned   bool      `json:"learned,omitempty"`   // the policy had no fine line for it before learn saw it
 	Confirmed bool      `json:"confirmed,omitempty"` // a second run has had it, or its like
+	Late      bool      `json:"late,omitempty"`      // the first run did not have it
 	Line      [2]string `json:"line,omitzero"`       // the key and the value that learn wrote for it
 }
 

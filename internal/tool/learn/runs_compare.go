@@ -21,6 +21,7 @@ type comparison struct {
 
 	programs     []*program
 	now, earlier []*need
+	late         []*need // those of earlier that came on top of the first run, and only once
 	counts       map[string]int
 	varying      map[string]bool // the words that have differed
 	stale        [][2]string     // the lines that were written for such a word
@@ -63,9 +64,13 @@ func (l *learner) compare(programs []*program, h *history) (*comparison, error) 
 	// What the policy no longer grants, somebody has taken away.
 	c.earlier = slice.Filter(slice.Map(h.Operations, remembered.need), func(n *need) bool { return n.admittedBy(c.perms) })
 	c.needs = slices.Concat(c.now, c.earlier)
+	c.late = slice.Filter(c.earlier, func(e *need) bool { return c.ceiling != nil && e.Late && !e.Confirmed })
 	added, gone := c.match(c.rereads(l.Source, h))
+	if refines := fine != c.perms && !l.Coarse; refines { // a wildcard must not reach beyond the use line
+		added = slice.Filter(added, func(n *need) bool { return n.admittedBy(c.perms) })
+	}
 	switch {
-	case l.onlyWords:
+	case l.onlyWords || l.partial:
 	case c.ceiling != nil || l.AnyWord:
 		c.pair(added, gone, math.MaxInt)
 	case h.Command == l.Source.Command: // a wildcard is a gain here, and subjects that differ in more may be other work
@@ -119,7 +124,7 @@ func (c *comparison) match(reread func(*need) bool) (added, gone []*need) {
 		for _, e := range same {
 			again[e] = again[e] || !reread(n)
 			e.Confirmed = e.Confirmed || again[e]
-			n.evidence = evidence{Learned: e.Learned, Confirmed: e.Confirmed, Line: e.Line}
+			n.evidence = e.evidence
 			n.Heard = n.Heard || e.Heard
 			n.Queue = e.Queue
 			if e.Subject != n.Subject && subject.Covers(subject.Pattern(e.Subject), subject.Lenient(n.Subject)) {
@@ -134,6 +139,7 @@ func (c *comparison) match(reread func(*need) bool) (added, gone []*need) {
 		case len(c.earlier) > 0 && n.hasNoWords() && stores[n.place().stream]:
 			n.Confirmed = true
 		case n.Learned:
+			n.Late = len(c.earlier) > 0
 			added = append(added, n)
 		}
 	}
@@ -155,16 +161,16 @@ func (n *need) hasNoWords() bool {
 // pair finds, for each need that is new in this run, the earlier one that differs least, and in at most some words.
 func (c *comparison) pair(added, gone []*need, most int) {
 	gone = slice.Filter(gone, func(e *need) bool { return e.Learned && !e.Confirmed })
-	// The keys of a bucket outlive a run, and so are read again beside the new ones.
-	keys := slice.Filter(c.earlier, func(e *need) bool { return c.ceiling != nil && e.Learned && e.call.Key != "" })
-	candidates := slice.Group(slices.Concat(gone, keys), (*need).shape)
+	// Some ids outlive a run, and come again beside the new ones. A place that grows for the second time has such ids.
+	grown := slice.Filter(c.late, func(e *need) bool { return e.Confirmed })
+	candidates := slice.Group(slices.Concat(gone, grown), (*need).shape)
 	places := map[*need][]int{}
 	for _, n := range added[:min(len(added), maxRemembered)] {
 		var nearest []*need
 		var fewest []int
 		for _, e := range candidates[n.shape()] {
 			switch at, alike := c.differences(e, n); {
-			case !alike || len(at) > most:
+			case !alike || len(at) > most || e.Confirmed && len(at) > 1:
 			case nearest == nil || len(at) < len(fewest):
 				nearest = []*need{e}
 				fewest = at
@@ -183,7 +189,7 @@ func (c *comparison) pair(added, gone []*need, most int) {
 		}
 	}
 	delete(c.varying, "*")
-	for _, n := range slices.Concat(added, gone, slice.Filter(keys, func(e *need) bool { return places[e] != nil })) {
+	for _, n := range slices.Concat(added, gone, slice.Filter(grown, func(e *need) bool { return places[e] != nil })) {
 		c.generalize(n, places[n])
 	}
 }
@@ -259,39 +265,6 @@ func (c *comparison) generalize(n *need, at []int) {
 	}
 	c.widen(n, wide, "* differed between runs, and was "+strings.Join(seen, ", "))
 	n.differs = true
-}
-
-// dropOutdated removes the lines with words of an earlier run, and the use line once the earlier runs have foretold all of this one. The
-// needs of those runs then want lines again.
-func (l *learner) dropOutdated(c *comparison) (err error) {
-	if l.Coarse {
-		return nil
-	}
-	data := l.policy.Data
-	for _, line := range c.stale {
-		change := yamledit.Change{Path: []string{"profiles", c.Profile, line[0]}, Value: line[1]}
-		if without, found, err := yamledit.Undo(data, change); found && err == nil { // otherwise it stays, beside the wider line
-			data = without
-			l.result.Removed = append(l.result.Removed, change)
-		}
-	}
-	if contract.IsCoarse(l.policy.Contract, c.Profile) && !l.partial && len(c.earlier) > 0 && unconfirmed(c.now) == nil {
-		if data, err = yamledit.Delete(data, []string{"profiles", c.Profile, contract.KeyUse}); err != nil {
-			return err
-		}
-		l.result.Refined = append(l.result.Refined, c.Profile)
-	}
-	if len(data) == len(l.policy.Data) {
-		return nil
-	}
-	for _, n := range c.now {
-		n.exact = false
-	}
-	c.programs[0].needs = append(c.programs[0].needs, c.onlyEarlier()...)
-	if l.policy, err = l.changed(data); err == nil {
-		l.failing = append(l.failing, failures(l.policy.Contract)...) // conclude looks at them again
-	}
-	return err
 }
 
 // onlyEarlier returns the needs of earlier runs that this run does not have.

@@ -157,7 +157,8 @@ func (s *Session) checkFollows(file string, was commit, now string) error {
 		unchanged = head == was.Text
 	}
 	if was.Departed && unchanged {
-		return exit.Refused(fmt.Errorf("%s was replaced by --previous or --replace, and has not changed since; nothing was changed", show.Path(file)),
+		return exit.Refused(fmt.Errorf("%s was replaced by --previous, --as-found or --replace, and has not changed since; nothing was changed",
+			show.Path(file)),
 			"commit the policy that should be in force"+replaceHint)
 	}
 	return nil

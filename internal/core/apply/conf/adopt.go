@@ -94,7 +94,8 @@ func (r *rollout) listOutsiders() error {
 // permissionsOf returns a login's own permissions, or else its account's defaults.
 func (r *rollout) permissionsOf(e entry) jwt.Permissions {
 	n := cmp.Or(e.Get("permissions"), r.conf.block(e.place.account).Get("default_permissions"))
-	return jwt.Permissions{Pub: readDirection(n.Get("publish")), Sub: readDirection(n.Get("subscribe")), Resp: natsconf.User{Permissions: n}.Responses()}
+	return jwt.Permissions{Pub: readDirection(n.Get("publish")), Sub: readDirection(n.Get("subscribe")),
+		Resp: natsconf.User{Permissions: n}.Responses()}
 }
 
 // identityKeys are the fields that a user's entry in the configuration keeps when the policy adopts it.

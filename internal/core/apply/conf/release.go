@@ -46,8 +46,9 @@ func (r *rollout) planReturns() error {
 		if r.Policy.Profiles[f.Profile] == nil || l != nil && l.Kind != adopted && l.User == f.Name {
 			continue
 		}
-		r.Policy.Users = slices.DeleteFunc(r.Policy.Users, func(u contract.User) bool { return u.Name == f.Name }) // it is a copy
-		if l == nil {                                                                                              // a killed run, or somebody else, has moved it
+		// WithReturned has copied the list.
+		r.Policy.Users = slices.DeleteFunc(r.Policy.Users, func(u contract.User) bool { return u.Name == f.Name })
+		if l == nil { // a killed run, or somebody else, has moved it
 			continue
 		}
 		if r.renews(f.User) {

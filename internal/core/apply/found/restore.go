@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/yamledit"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/matrix"
 )
 
 // Restore returns the text of a policy in which some profiles are as found again, with what their at_most says.
@@ -27,7 +28,7 @@ func Restore(c *contract.Contract, text []byte, profiles []string) (_ []byte, er
 			return nil, exit.Usage(fmt.Errorf("the applied policy has no profile %q", name), source.Suggest(name, contract.DeclaredProfiles(c)))
 		case ceiling == nil || len(users) == 0:
 			return nil, exit.Refused(fmt.Errorf("profile %s has no at_most or no listed user, so nothing says what was found", name),
-				"use --previous, or apply a policy that has it as found")
+				"apply a policy that has it as found, such as the file that init wrote")
 		}
 		asFound := func(u contract.User) contract.Found {
 			return contract.Found{User: u, Account: p.Home, Access: ceiling.Access}
@@ -36,7 +37,30 @@ func Restore(c *contract.Contract, text []byte, profiles []string) (_ []byte, er
 			return nil, exit.Failed(fmt.Errorf("profile %s: %w", name, err), "rename its at_most to as_found, remove its other lines, and apply that")
 		}
 	}
-	return text, nil
+	return keepAnswers(c, text, profiles)
+}
+
+// keepAnswers gives a row to each service that could answer a restored profile only because of that profile's lines.
+func keepAnswers(old *contract.Contract, text []byte, restored []string) ([]byte, error) {
+	next, err := matrix.ParsePolicy("the restored policy", text)
+	if err != nil {
+		return nil, err
+	}
+	publishes := func(c *contract.Contract, profile, inbox string) bool {
+		return slices.ContainsFunc(slices.Collect(c.RowsOf(profile)), func(row *contract.Row) bool {
+			return !row.Deny && row.Op.Kind == contract.OpPublish && row.Op.Subject.Source == inbox
+		})
+	}
+	inboxes := slice.Map(restored, func(name string) string { return cmp.Or(old.Profiles[name], &contract.Profile{}).InboxFamily() })
+	for _, service := range contract.DeclaredProfiles(next) {
+		for _, inbox := range sorted.Set(inboxes) {
+			if err == nil && publishes(old, service, inbox) && !publishes(next, service, inbox) {
+				text, err = yamledit.Apply(text, yamledit.Change{Path: []string{"profiles", service, "rows"},
+					Value: "{publish: " + yamledit.Scalar(inbox) + "}", Comment: "answers a user as found"})
+			}
+		}
+	}
+	return text, err
 }
 
 // describe replaces a profile, its users and its tests by users as found, who all have the same access.

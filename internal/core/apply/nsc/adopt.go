@@ -57,7 +57,8 @@ func (r *rollout) takenOver(old *contract.Contract) func(contract.Found) bool {
 
 func (r *rollout) noteReturn(u contract.User) {
 	if r.Edited(apply.KindProfile, u.Profile) {
-		r.Plan().Warn(apply.Note, apply.KindUser, u.Name, "is as found again: the credential from apply stays valid until it expires, and apply still renews it")
+		r.Plan().Warn(apply.Note, apply.KindUser, u.Name,
+			"is as found again: the credential from apply stays valid until it expires, and apply still renews it")
 	}
 }
 

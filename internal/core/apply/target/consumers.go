@@ -130,6 +130,7 @@ func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 		c.store.Ownership.TookConsumers() && s.madeUnmarked(c.stream+"/"+c.name, c.Config) ||
 		slices.Contains(s.history.Left, c.stream+"/"+c.name) ||
 		slices.ContainsFunc(versions, hadLine)
+	ofLine = ofLine && (len(s.shape.Names(c.Existing)) > 0 || !s.keepsReader(c))
 	ours := ofLine || slices.Contains(s.req.Adopt, c.id()) || c.listedIn(s.history.Own) || s.shape.ToOwnInbox(c.Existing)
 	c.Pulled = c.info.Pulls > 0 && (ours || !c.Durable())
 	excess, under := s.excess(c.Existing, versions)
@@ -160,7 +161,7 @@ func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 	}
 	lines := s.shape.Names(c.Existing)
 	c.named, c.ours = len(lines) > 0, ours || len(under) > 0 && !c.Durable()
-	c.left = !c.named && c.Durable() && ofLine && !s.keepsReader(c)
+	c.left = !c.named && c.Durable() && ofLine
 	onlyRedelivers := excess == "" && c.excess != "" // that ends when its workers finish
 	c.deletable = c.ours && !(c.named && (lines[0].Standing || onlyRedelivers))
 }

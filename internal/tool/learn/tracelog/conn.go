@@ -30,6 +30,9 @@ type conn struct {
 	labels     string
 	to         *record.Conn // nil until identified, or if the filter excludes the connection
 	will       string       // the will topic of an MQTT client
+	resumed    bool         // it has resumed an MQTT session
+	hidden     bool         // the log has not shown the subscriptions of that session yet
+	hears      bool         // a message has come on one of those
 
 	// The payload follows on a line of its own, or not at all. Lines of the other direction may come between.
 	pub, msg pending
@@ -81,6 +84,9 @@ func (c *conn) trace(l line, long bool) bool {
 	switch {
 	case hasPrefix(l.text, payloadIn), hasPrefix(l.text, payloadOut):
 		c.payload(in, l.text[len(payloadIn):])
+		return true
+	case c.resumed && hasPrefix(l.text, endedSub):
+		c.mqttEnded(string(l.text[len(endedSub):]))
 		return true
 	case !hasPrefix(l.text, "<<- [") && !hasPrefix(l.text, "->> ["):
 		return len(l.text) > 0

@@ -8,6 +8,7 @@ import (
 // mqtt reads an operation of an MQTT client, and returns false if it is damaged. Permissions apply to the NATS form of a topic.
 func (c *conn) mqtt(l line, in bool, op, args string) bool {
 	c.reader.summary.MQTT = true
+	c.followSession(l, in, op, args)
 	switch {
 	case op == "MAPPINGS":
 		c.mapped(args)
@@ -26,6 +27,45 @@ func (c *conn) mqtt(l line, in bool, op, args string) bool {
 		return c.mqttSubscribe(l, args)
 	}
 	return true
+}
+
+// endedSub begins the line for each subscription of a client that has left.
+const endedSub = "<-> [DELSUB "
+
+// followSession counts the clients that resume a session and do not subscribe again. The server keeps their subscriptions, and logs them
+// only when they leave.
+func (c *conn) followSession(l line, in bool, op, args string) {
+	switch {
+	case op == "CONNACK" && args == "sp=true rc=0" && !c.resumed && c.identify(l, true):
+		c.resumed = true
+		c.hidden = true
+		c.reader.summary.Resumed++
+	case op == "SUBSCRIBE" || op == "DISCONNECT":
+		c.showSession()
+	case op == "PUBLISH" && !in && c.hidden && !c.hears:
+		c.hears = true
+		c.reader.hearing++
+	}
+}
+
+func (c *conn) showSession() {
+	if !c.hidden {
+		return
+	}
+	c.hidden = false
+	c.reader.summary.Resumed--
+	if c.hears {
+		c.reader.hearing--
+	}
+}
+
+// mqttEnded reads "SUBJECT]", or "SUBJECT fwc]" for the parent of a topic with "#".
+func (c *conn) mqttEnded(args string) {
+	subj := strings.TrimSuffix(strings.TrimSuffix(args, "]"), " fwc")
+	if subj != "" && !strings.HasPrefix(subj, "$MQTT.") && !strings.Contains(subj, " ") {
+		c.sub(subj, "", "")
+	}
+	c.showSession()
 }
 
 // mqttConnect reads clientID=ID [keepAlive=D] [will=(topic=T QoS=0 retain=false)] [clean] [username=U] [password=****].

@@ -37,6 +37,7 @@ type Summary struct {
 	Others     int  // connections that the filter left out
 	CutAnswers bool // an answer was too short to tell an acknowledgement from a reply
 	MQTT       bool // an MQTT client was traced
+	Resumed    int  // MQTT sessions whose subscriptions the log does not show
 
 	users []string // the first few, including those that the filter left out
 }
@@ -62,6 +63,8 @@ func (s Summary) Users() string {
 
 // Reader reads logs, oldest first. Connections continue from one log to the next.
 type Reader struct {
+	hearing int // how many of Summary.Resumed have got a message
+
 	record  *record.Record
 	only    []string
 	summary Summary
@@ -211,6 +214,9 @@ func (r *Reader) drop(c *conn) {
 
 // Close ends all connections, and marks the record partial for what the logs lacked.
 func (r *Reader) Close() Summary {
+	if r.hearing > 0 {
+		r.record.MarkPartial("an MQTT client gets messages in a session that it has resumed; stop it once, so that the log shows its topics")
+	}
 	for r.byUse.Len() > 0 {
 		r.drop(r.byUse.Back().Value.(*conn))
 	}

@@ -1,0 +1,100 @@
+package learn
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/yamledit"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
+)
+
+// dropOutdated removes the lines with words of an earlier run, and the use line once the earlier runs have foretold all of this one. The
+// needs of those runs then want lines again.
+func (l *learner) dropOutdated(c *comparison) (err error) {
+	if l.Coarse {
+		return nil
+	}
+	data := l.policy.Data
+	for _, line := range c.stale {
+		change := yamledit.Change{Path: []string{"profiles", c.Profile, line[0]}, Value: line[1]}
+		if without, found, err := yamledit.Undo(data, change); found && err == nil { // otherwise it stays, beside the wider line
+			data = without
+			l.result.Removed = append(l.result.Removed, change)
+		}
+	}
+	if l.canRefine(c) {
+		c.keepFamilies()
+		if data, err = yamledit.Delete(data, []string{"profiles", c.Profile, contract.KeyUse}); err != nil {
+			return err
+		}
+		l.result.Refined = append(l.result.Refined, c.Profile)
+	}
+	if len(data) == len(l.policy.Data) {
+		return nil
+	}
+	for _, n := range c.now {
+		n.exact = false
+	}
+	c.programs[0].needs = append(c.programs[0].needs, c.onlyEarlier()...)
+	if l.policy, err = l.changed(data); err == nil {
+		l.failing = append(l.failing, failures(l.policy.Contract)...) // conclude looks at them again
+	}
+	return err
+}
+
+// canRefine reports whether the runs say enough to replace the use line of a profile.
+func (l *learner) canRefine(c *comparison) bool {
+	foretold := !l.partial && len(c.earlier) > 0 && unconfirmed(c.now) == nil
+	if !foretold || !contract.IsCoarse(l.policy.Contract, c.Profile) {
+		return false
+	}
+	rows := slice.Filter(l.rowsOf(l.policy.profile(c.Profile)), func(row *contract.Row) bool { return row.Short == contract.KeyUse })
+	needed := map[problem.Pos]bool{} // by item
+	for i, row := range rows {
+		// The item of a store begins with the requests that every store brings, and a subscription is followed by its answers.
+		request, _ := jsmodel.Named(subject.Lenient(row.Op.Subject.Source))
+		common := request != nil && !request.NamesStream() && i+1 < len(rows) && rows[i+1].Pos == row.Pos
+		implied := i > 0 && rows[i-1].Pos == row.Pos && strings.HasPrefix(row.Op.Subject.Source, subject.Inbox)
+		needed[row.Pos] = needed[row.Pos] || !common && !implied && c.accountsFor(row)
+	}
+	unexplained := slice.Filter(rows, func(row *contract.Row) bool { return !needed[row.Pos] })
+	for _, row := range unexplained {
+		l.note("%s: no remembered run needs this item of use; run the program so that it does, or replace the item by a fine line", row.Pos)
+	}
+	return len(unexplained) == 0
+}
+
+// accountsFor reports whether some run shows why the profile has a row of use.
+func (c *comparison) accountsFor(row *contract.Row) bool {
+	granted, dir := subject.Lenient(row.Op.Subject.Source), subject.Pub
+	if row.Op.Kind == contract.OpSubscribe {
+		dir = subject.Sub
+	}
+	return slices.ContainsFunc(c.needs, func(n *need) bool {
+		at := n.place()
+		ofStore := at.stream != "" && strings.HasSuffix(string(granted), jsmodel.StreamInfo.Fill(at.stream))
+		answers := granted == subject.Inbox+".>" && n.Kind == record.Subscribe
+		matches := n.dir == dir && subject.Overlaps(granted, subject.Lenient(n.Subject))
+		return ofStore || answers || matches
+	})
+}
+
+// keepFamilies leaves a subject its family if only one earlier run has had it. Any of its words may be an id.
+func (c *comparison) keepFamilies() {
+	for _, e := range c.onlyEarlier() {
+		family := c.family(e.Subject)
+		covers := func(n *need) bool {
+			return n.dir == e.dir && subject.Covers(subject.Lenient(n.Subject), subject.Lenient(e.Subject))
+		}
+		once := e.Learned && !e.Confirmed && !slices.ContainsFunc(c.now, covers)
+		if once && e.Inbox+".>" != e.Subject && len(family) == 1 && family[0] != e.Subject {
+			c.widen(e, family[0], "only one run had "+e.Subject+", so its family stays")
+			e.Confirmed = true // no word is left that a run could confirm
+		}
+	}
+}
