@@ -47,10 +47,15 @@ func (pr *policyProfile) useSubjects(item, subjects source.Node, op string) {
 			continue
 		}
 		pr.grant(item, op, s.longForm())
-		if op == "publish" {
+		parent, open := strings.CutSuffix(s.text, ".>")
+		switch {
+		case op == "publish":
 			pr.mayRequest = append(pr.mayRequest, s)
-		} else if !pr.usesMQTT() { // it may answer the profiles that request there
+		case !pr.usesMQTT(): // it may answer the profiles that request there
 			pr.services = append(pr.services, policyService{at: item, subject: s, patterns: []subject.Pattern{s.reach}})
+		case open: // as for subscribe
+			s.text = parent
+			pr.grant(item, op, s.longForm())
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package learn
 
 import (
+	"encoding/json"
 	"slices"
 	"strings"
 
@@ -24,6 +25,9 @@ func (l *learner) findRoot(p *program) {
 	if p.ceiling == nil {
 		return
 	}
+	if !l.Coarse && contract.IsCoarse(l.policy.Contract, p.Profile) {
+		p.coarse = p.perms
+	}
 	var all []mention
 	add := func(by, text string) {
 		text, _, _ = strings.Cut(text, " ")
@@ -32,6 +36,13 @@ func (l *learner) findRoot(p *program) {
 		}
 	}
 	l.policy.mentions(p.Profile, add)
+	for _, n := range slice.Filter(p.needs, (*need).configuresStore) {
+		var config struct{ Subjects []string }
+		_ = json.Unmarshal([]byte(n.Body), &config) // a log may lack the body
+		for _, text := range config.Subjects {
+			add("stream "+n.call.Stream, text)
+		}
+	}
 	recorded := slice.Filter(p.needs, func(n *need) bool { return n.Kind == record.Publish || n.Kind == record.Subscribe })
 	for _, text := range sorted.Set(slice.Map(recorded, func(n *need) string { return n.call.Subject })) {
 		add("", text)
@@ -73,8 +84,8 @@ func (p *Policy) mentions(profile string, add func(by, text string)) {
 	}
 }
 
-// rootOf returns the first tokens that two thirds of the subjects share, up to where they part into families. It returns nil if they do
-// not: the subjects of one family share a token too.
+// rootOf returns the first tokens that two thirds of the subjects share, up to where they part into families. It returns nil if the
+// recording alone shares them and they do not part: the subjects of one family share a token too.
 func rootOf(all []mention) (root []string) {
 	total := len(all)
 	for depth := 0; ; depth++ {
@@ -84,39 +95,47 @@ func rootOf(all []mention) (root []string) {
 		if len(all) == 0 {
 			return root
 		}
-		switch parts, shared := partsAt(all, depth+1); {
-		case parts:
-			return all[0].tokens[:depth+1]
-		case shared:
-			root = all[0].tokens[:depth+1]
+		next := branchesAt(all, depth+1)
+		several := next.plain && len(sorted.Set(sorted.Keys(next.stated), sorted.Keys(next.recorded))) > 1
+		switch shared := all[0].tokens[:depth+1]; {
+		case len(next.stated) > 1, several && (root == nil || len(next.whole) > 0):
+			return shared
+		case !next.plain:
+		case root == nil && len(next.whole)+len(next.stated) > 0, len(next.whole) > 1: // one family so far, and the policy shares its beginning
+			root = shared
 		}
 	}
 }
 
-// partsAt looks at the token that follows a common beginning. parts means that it names several families. shared means that it names
-// one, and that several profiles are limited to just that beginning.
-//
-// A word that only the recording has may as well be an id. It counts if it has no digit, and its subjects do not recur under another word.
-func partsAt(all []mention, i int) (parts, shared bool) {
-	stated, recorded, whole := map[string]bool{}, map[string]bool{}, map[string]bool{}
+// branches are the words that follow a common beginning.
+type branches struct {
+	stated, recorded map[string]bool
+	whole            map[string]bool // the profiles that have everything below that beginning
+	// A word that only the recording has may as well be an id. All are plain if none has a digit, is the last token, or has the same
+	// subjects below it as another, and if neither a stream nor a "*" in the policy treats all alike.
+	plain bool
+}
+
+func branchesAt(all []mention, i int) branches {
+	b := branches{stated: map[string]bool{}, recorded: map[string]bool{}, whole: map[string]bool{}, plain: true}
 	wordOf := map[string]string{} // by what follows it
-	plain := true
 	for _, m := range all {
 		word, rest := m.tokens[i], strings.Join(m.tokens[i+1:], ".")
 		switch {
 		case m.by == "":
-			recurs := rest != ">" && wordOf[rest] != "" && wordOf[rest] != word
-			plain = plain && (stated[word] || rest != "" && !recurs && isPlainWord(word))
+			recurs := strings.Trim(rest, "*.>") != "" && wordOf[rest] != "" && wordOf[rest] != word
+			b.plain = b.plain && (b.stated[word] || rest != "" && !recurs && isPlainWord(word))
+			b.recorded[word] = true
 			wordOf[rest] = word
-			recorded[word] = true
-		case word == ">" && !strings.HasPrefix(m.by, "stream "):
-			whole[m.by] = true
-		case rest != "" && subject.IsToken(word):
-			stated[word] = true
+		case word == ">" && strings.HasPrefix(m.by, "stream "), word == "*":
+			b.plain = false
+		case word == ">":
+			b.whole[m.by] = true
+		case rest != "":
+			b.stated[word] = true
 		}
 	}
-	families := sorted.Set(sorted.Keys(stated), sorted.Keys(recorded))
-	return len(stated) > 1 || plain && len(families) > 1, plain && len(whole) > 1
+	return b
 }
 
 func isPlainWord(token string) bool { return strings.Trim(token, letters+"-_") == "" }
@@ -153,10 +172,14 @@ func (p *program) head(tokens []string) []string {
 	return tokens[:n+1]
 }
 
-// namesFamily reports whether token i is one that all subjects of the family have.
-func (p *program) namesFamily(tokens []string, i int) bool {
-	head := p.head(tokens)
-	return i == 0 || i < len(head) && head[i] != "*"
+// namesFamily reports whether token i of a need is one that all subjects of its family have. first is where the subject or filter begins.
+// Once a use line states the families, it decides, so that no fine line reaches beyond it.
+func (p *program) namesFamily(n *need, first, i int) bool {
+	if p.coarse != nil && first == 0 {
+		return i == 0 || !decide(p.coarse, n.dir, withStar(n.Subject, i), n.Queue).Allowed
+	}
+	head := p.head(strings.Split(n.Subject, ".")[first:])
+	return i == first || i-first < len(head) && head[i-first] != "*"
 }
 
 var serverTrees = []string{"$JS", "$SYS", "$KV", "$O", "$MQTT"}

@@ -24,6 +24,7 @@ type program struct {
 	perms   *subject.Permissions
 	ceiling *contract.Ceiling           // of its profile, or nil
 	root    []string                    // see families.go
+	coarse  *subject.Permissions        // what the profile grants with the use line that this run may replace, or nil
 	stated  map[string]bool             // the words that the policy has after the root
 	blocked map[string]*problem.Problem // why the policy rejected a line, keyed by store
 }

@@ -95,7 +95,7 @@ func (p *program) variable(n *need, tokens []string, i int) bool {
 	if i >= len(tokens) || i < first {
 		return false
 	}
-	if n.call.Key == "" && p.namesFamily(tokens[first:], i-first) {
+	if n.call.Key == "" && p.namesFamily(n, first, i) {
 		return false
 	}
 	ofProgram := n.store().name != "" || !strings.HasPrefix(n.Subject, "$")

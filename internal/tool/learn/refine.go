@@ -50,7 +50,7 @@ func (l *learner) dropOutdated(c *comparison) (err error) {
 // canRefine reports whether the runs say enough to replace the use line of a profile.
 func (l *learner) canRefine(c *comparison) bool {
 	foretold := !l.partial && len(c.earlier) > 0 && unconfirmed(c.now) == nil
-	if !foretold || !contract.IsCoarse(l.policy.Contract, c.Profile) {
+	if !foretold || c.coarse == nil {
 		return false
 	}
 	rows := slice.Filter(l.rowsOf(l.policy.profile(c.Profile)), func(row *contract.Row) bool { return row.Short == contract.KeyUse })
@@ -87,13 +87,14 @@ func (c *comparison) accountsFor(row *contract.Row) bool {
 // keepFamilies leaves a subject its family if only one earlier run has had it. Any of its words may be an id.
 func (c *comparison) keepFamilies() {
 	for _, e := range c.onlyEarlier() {
-		family := c.family(e.Subject)
 		covers := func(n *need) bool {
 			return n.dir == e.dir && subject.Covers(subject.Lenient(n.Subject), subject.Lenient(e.Subject))
 		}
 		once := e.Learned && !e.Confirmed && !slices.ContainsFunc(c.now, covers)
-		if once && e.Inbox+".>" != e.Subject && len(family) == 1 && family[0] != e.Subject {
-			c.widen(e, family[0], "only one run had "+e.Subject+", so its family stays")
+		granting := decide(c.coarse, e.dir, e.Example, e.Queue).By
+		ofServer := slices.Contains(serverTrees, strings.Split(e.Subject, ".")[0])
+		if once && !ofServer && len(granting) > 0 && e.Inbox+".>" != e.Subject && string(granting[0].Pattern) != e.Subject {
+			c.widen(e, string(granting[0].Pattern), "only one run had "+e.Subject+", so its family stays")
 			e.Confirmed = true // no word is left that a run could confirm
 		}
 	}

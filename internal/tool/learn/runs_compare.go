@@ -66,7 +66,7 @@ func (l *learner) compare(programs []*program, h *history) (*comparison, error) 
 	c.needs = slices.Concat(c.now, c.earlier)
 	c.late = slice.Filter(c.earlier, func(e *need) bool { return c.ceiling != nil && e.Late && !e.Confirmed })
 	added, gone := c.match(c.rereads(l.Source, h))
-	if refines := fine != c.perms && !l.Coarse; refines { // a wildcard must not reach beyond the use line
+	if c.coarse != nil { // a wildcard must not reach beyond the use line
 		added = slice.Filter(added, func(n *need) bool { return n.admittedBy(c.perms) })
 	}
 	switch {
@@ -205,7 +205,7 @@ func (c *comparison) differences(a, b *need) (at []int, alike bool) {
 			at = append(at, i)
 		}
 	}
-	if len(at) == 1 && c.guessedFamily(a, at[0]) && c.guessedFamily(b, at[0]) {
+	if len(at) == 1 && c.coarse == nil && c.guessedFamily(a, at[0]) && c.guessedFamily(b, at[0]) {
 		return at, true
 	}
 	fixed := func(i int) bool { return !c.mayVary(a, was, i) || !c.mayVary(b, is, i) }
@@ -228,7 +228,7 @@ func (c *comparison) mayVary(n *need, words []string, i int) bool {
 	case words[i] == ">" || c.Values.has(words[i]):
 		return false
 	case n.Kind == record.Reply || n.Kind == record.Inbox:
-		return c.ceiling != nil && !c.namesFamily(tokens, i)
+		return c.ceiling != nil && !c.namesFamily(n, 0, i)
 	case words[0] == "$SRV":
 		return i > 2
 	case n.isJetStream() && i == record.ConsumerAt(tokens):

@@ -252,8 +252,12 @@ func (c *tightening) tighten(path string) (applied int) {
 		}
 		c.apply("apply after "+how, applycmd.ApplyCmd{File: c.path("policy.yaml")})
 		applied++
+		before := c.now
 		if lost := c.wantNoGain(how); len(lost) > 0 {
 			c.count("access shrank")
+		}
+		if path == "coarse fine" && i == 1 && code == 0 {
+			c.wantFamiliesKept(before)
 		}
 		c.wantStoreRefused(how)
 		if code != 0 {
@@ -308,6 +312,14 @@ func (c *tightening) wantNoGain(what string) []string {
 		c.t.Fatalf("%s changes the terms (-found +now):\n%s", what, diff)
 	}
 	return lost
+}
+
+// wantFamiliesKept fails if the fine step has opened one of the program's own kind of subjects that the coarse step had closed.
+func (c *tightening) wantFamiliesKept(coarse *oracle) {
+	gained, _ := compare(coarse, c.now, c.runs[c.recorded-1])
+	if gained = slices.DeleteFunc(gained, func(probe string) bool { return strings.ContainsAny(probe, "$_") }); len(gained) > 0 {
+		c.t.Errorf("the fine step opens %q", gained)
+	}
 }
 
 // wantStoreRefused tries a bucket that no habit names.
