@@ -91,6 +91,7 @@ func TestUndo(t *testing.T) {
 		"reformatted":   {"p:\n  k:\n    - q: 'b'\n      s: a\n    - z\n", "p:\n  k:\n    - z\n"},
 		"first in flow": {"p: {k: [{s: a, q: b}, z]}\n", "p: {k: [z]}\n"},
 		"last in flow":  {"p:\n  k: [x, {s: a, q: b}] # stays\n", "p:\n  k: [x] # stays\n"},
+		"comment above": {"p:\n  k: [x, # stays\n    {s: a, q: b}]\n", "p:\n  k: [x, # stays\n    ]\n"},
 		"only item":     {"p:\n  k:\n    - {s: a, q: b}\n  z: 1\n", "p:\n  z: 1\n"},
 		"only value":    {"p:\n  k: {s: a, q: b} # goes\n", "p: {}\n"},
 		"another value": {"p: {k: {s: a}}\n", "not found in p: {k: {s: a}}\n"},

@@ -40,7 +40,7 @@ func TestRootOf(t *testing.T) {
 }
 
 func TestFamily(t *testing.T) {
-	p := &program{root: []string{"acme"}}
+	p := &program{root: []string{"acme"}, stated: map[string]bool{"s3": true}}
 	for subj, want := range map[string][]string{
 		"orders.eu.new":        {"orders.>"},
 		"orders":               {"orders", "orders.>"},
@@ -51,6 +51,8 @@ func TestFamily(t *testing.T) {
 		"acme":                 {"acme"},
 		"acme.>":               {"acme.>"},
 		"acme.t17.orders.new":  {"acme.*.orders.>"},
+		"acme.17":              {"acme.*"},
+		"acme.s3.put":          {"acme.s3.>"},
 		"*.orders.new":         {"*.orders.new"},
 		">":                    {">"},
 		"/.plant.temp":         {"/.plant.>"},

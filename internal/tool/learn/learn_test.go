@@ -22,7 +22,7 @@ const (
 )
 
 // run is one run of learn. Its steps are separated by ";": as NAME [USER], pub SUBJECT [BODY], req SUBJECT, sub SUBJECT [QUEUE],
-// and serve SUBJECT REPLY.
+// serve SUBJECT REPLY, and fail.
 type run struct {
 	policy, steps string
 	values        Values
@@ -45,6 +45,8 @@ func (r run) record(t *testing.T) (*Judge, record.Seen) {
 			c.Pub(w[1], "_INBOX."+nuid, nil)
 		case "sub":
 			c.Sub(w[1], w[2], w[1])
+		case "fail":
+			rec.MarkPartial("the program failed")
 		case "serve":
 			c.Sub(w[1], "", w[1])
 			c.Msg(record.Message{Subject: w[1], SID: w[1], Reply: w[2]})
@@ -145,6 +147,9 @@ func TestLearn(t *testing.T) {
 		"consumer of another": {run{policy: shop + "  w: {consume: S}\n", steps: "pub $JS.API.CONSUMER.MSG.NEXT.S.w"},
 			"rows: {consume: {stream: S, name: w, verbs: [info, next, ack, ack-v2]}}"},
 		"account info": {run{steps: "pub $JS.API.INFO"}, "inspect: names"},
+		"stream list":  {run{policy: shop, steps: "pub $JS.API.STREAM.LIST"}, "inspect: all"},
+		"stream list under at_most": {run{policy: shop + tightened(""), steps: "pub $JS.API.STREAM.LIST"},
+			"rows: {api: STREAM.LIST}"},
 		"no bound consumer around a deny": {run{policy: shop + "    deny: s.a\n  w: {consume: S}\n",
 			steps: "pub $JS.API.CONSUMER.MSG.NEXT.S.w"}, "-publish $JS.API.CONSUMER.MSG.NEXT.S.w"},
 		"two programs": {run{steps: "serve a _INBOX.r; as web; req a; sub _INBOX.r"}, "web.request: a; web.inbox: shared; serve: a"},

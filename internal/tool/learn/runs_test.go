@@ -3,6 +3,7 @@ package learn
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -12,17 +13,20 @@ import (
 // learnRuns learns from runs that are separated by "|", each with the files of the one before, and returns the last result.
 func learnRuns(t *testing.T, policy, runs string, sources [3]Source) *Result {
 	t.Helper()
+	now := time.Date(2026, time.May, 1, 0, 0, 0, 0, time.UTC)
 	result := &Result{Data: []byte(policy)}
 	for i, steps := range strings.Split(runs, " | ") {
 		j, seen := run{policy: string(result.Data), steps: steps}.record(t)
 		earlier := must.Get(ParseRuns(result.Runs.Encode()))
-		result = must.Get(j.Learn(t.Context(), seen, Options{Earlier: earlier, Source: sources[i], Ask: func(Question) Answer { return No }}))
+		opts := Options{Earlier: earlier, Source: sources[i], Now: now, Ask: func(Question) Answer { return No }}
+		result = must.Get(j.Learn(t.Context(), seen, opts))
 	}
 	return result
 }
 
 func TestCompareRuns(t *testing.T) {
 	const ceiling = "    at_most: {}\n"
+	const acme = "  other: {subscribe: [acme.pay.>, acme.mail.>, acme.news.>]}\n"
 	commands := [3]Source{{Command: "a"}, {Command: "b"}}
 	oneLog := [3]Source{{Log: "a"}, {Log: "a"}}
 	twoLogs := [3]Source{{Log: "a"}, {Log: "b"}}
@@ -44,6 +48,7 @@ func TestCompareRuns(t *testing.T) {
 		"another direction":  {runs: "pub a.x | sub a.y", want: outcome{"subscribe: a.y", "", "publish a.x, subscribe a.y"}},
 		"one more word":      {runs: "pub a.x | pub a.x; pub a.y", want: outcome{"publish: a.y", "", "publish a.y"}},
 		"a confirmed word":   {runs: "pub a.x | pub a.x | pub a.y", want: outcome{"publish: a.y", "", "publish a.y"}},
+		"a partial run":      {runs: "pub a.x | pub a.y; fail", want: outcome{"publish: a.y", "", "publish a.x, publish a.y"}},
 		"a queue group":      {runs: "sub a x | sub a y", want: outcome{"subscribe: a", "{subject: a, queue: x}", ""}},
 		"a line by hand":     {lines: "    publish: a.x\n", runs: "pub a.x | pub a.y", want: outcome{"publish: a.y", "", "publish a.y"}},
 		"another command":    {runs: "pub a.x | pub a.y", sources: commands, want: outcome{"publish: a.y", "", "publish a.x, publish a.y"}},
@@ -52,6 +57,18 @@ func TestCompareRuns(t *testing.T) {
 		"another log":        {runs: "pub a.x | pub a.x", sources: twoLogs},
 		"a log that repeats": {runs: "pub a.x | pub a.x; pub a.x", sources: oneLog},
 		"a log that differs": {runs: "pub a.x | pub a.x; pub a.y", sources: oneLog, want: outcome{"publish: a.*", "a.x", ""}},
+		"ids that grow": {lines: ceiling, runs: "pub a.x | pub a.x; pub a.y | pub a.x; pub a.y; pub a.z",
+			want: outcome{"publish: a.*", "a.y", ""}},
+		"growth without at_most": {runs: "pub a.x | pub a.x; pub a.y | pub a.x; pub a.y; pub a.z",
+			want: outcome{"publish: a.z", "", "publish a.z"}},
+		"one new key": {lines: ceiling, runs: "pub $KV.b.x | pub $KV.b.x; pub $KV.b.y",
+			want: outcome{"kv: {bucket: b, keys: y, do: write}", "", "publish $KV.b.y"}},
+		"a number before a date": {runs: "pub a.17.2026.5",
+			want: outcome{"publish: a.17.*.*", "", "publish a.17.*.*"}},
+		"a guessed family": {lines: ceiling + acme, runs: "pub acme.ann.new | pub acme.bob.new",
+			want: outcome{"publish: acme.*.new", "acme.ann.new", ""}},
+		"a stated family": {lines: ceiling + acme, runs: "pub acme.pay.new | pub acme.mail.new",
+			want: outcome{"publish: acme.mail.new", "", "publish acme.mail.new, publish acme.pay.new"}},
 		"the nearest": {runs: "pub a.x.c; pub a.x.d | pub a.y.d; pub a.y.c",
 			want: outcome{"publish: a.*.c; publish: a.*.d", "a.x.c, a.x.d", ""}},
 	} {

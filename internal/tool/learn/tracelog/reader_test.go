@@ -109,6 +109,41 @@ func TestLogs(t *testing.T) {
 	}
 }
 
+func TestResumedSession(t *testing.T) {
+	const (
+		connect = sensor + "<<- [CONNECT clientID=sensor username=dev]\n"
+		fresh   = connect + sensor + "->> [CONNACK sp=false rc=0]\n"
+		resumed = connect + sensor + "->> [CONNACK sp=true rc=0]\n"
+		hears   = sensor + "->> [PUBLISH a/x dup=false QoS=1 retain=false size=2 pi=1]\n"
+		leaves  = sensor + "<<- [DISCONNECT]\n"
+		ends    = sensor + "<-> [DELSUB a.>]\n" + sensor + "<-> [DELSUB $MQTT.sub.x]\n" + sensor + "<-> [DELSUB a fwc]\n"
+	)
+	topics := []string{"dev/ subscribe a", "dev/ subscribe a.>"}
+	for name, tc := range map[string]struct {
+		log, partial string
+		hidden       int
+		operations   []string
+	}{
+		"a new session":    {log: fresh + hears + ends},
+		"silent":           {log: resumed, hidden: 1},
+		"gets messages":    {log: resumed + hears + hears, hidden: 1, partial: "a session that it has resumed"},
+		"stops":            {log: resumed + hears + hears + leaves + ends, operations: topics},
+		"is cut off":       {log: resumed + hears + ends, operations: topics},
+		"has no topics":    {log: resumed + leaves},
+		"subscribes again": {log: resumed + hears + sensor + "<<- [SUBSCRIBE [a (a) QoS=0] pi=1]\n", operations: topics[:1]},
+	} {
+		t.Run(name, func(t *testing.T) {
+			rec := record.New(record.Options{})
+			r := NewReader(rec)
+			must.OK(r.Read("log", strings.NewReader(tc.log)))
+			if diff := cmp.Diff(tc.hidden, r.Close().Resumed); diff != "" {
+				t.Errorf("sessions without topics (-want +got):\n%s", diff)
+			}
+			want(t, rec.Seen(), tc.partial, tc.operations...)
+		})
+	}
+}
+
 func TestRotatedAndCompressed(t *testing.T) {
 	var zipped bytes.Buffer
 	z := gzip.NewWriter(&zipped)
