@@ -1,7 +1,6 @@
 package learn
 
 import (
-	"encoding/json"
 	"slices"
 	"strings"
 
@@ -36,10 +35,8 @@ func (l *learner) findRoot(p *program) {
 		}
 	}
 	l.policy.mentions(p.Profile, add)
-	for _, n := range slice.Filter(p.needs, (*need).configuresStore) {
-		var config struct{ Subjects []string }
-		_ = json.Unmarshal([]byte(n.Body), &config) // a log may lack the body
-		for _, text := range config.Subjects {
+	for _, n := range p.needs {
+		for _, text := range n.Stores {
 			add("stream "+n.call.Stream, text)
 		}
 	}

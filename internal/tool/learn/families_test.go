@@ -23,6 +23,9 @@ func TestRootOf(t *testing.T) {
 		"words with the same ending": {"=orders.ann.new,=orders.bob.new", ""},
 		"a wildcard":                 {"a=orders.*.new,b=orders.eu.paid", ""},
 		"all of two profiles":        {"a=acme.>,b=acme.>,=acme.orders.new", "acme"},
+		"all of one profile":         {"a=acme.>,=acme.web.sync", "acme"},
+		"the family of a stream":     {"stream O=acme.orders.>,=acme.orders.new", "acme"},
+		"an id beside a deny":        {"a=acme.>,a=acme.posts.private.>,=acme.posts.kpynfhf.added", "acme"},
 		"all of a profile's stream":  {"a=orders.>,stream O=orders.>,=orders.eu.new", ""},
 	} {
 		t.Run(name, func(t *testing.T) {

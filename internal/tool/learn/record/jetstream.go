@@ -105,13 +105,18 @@ func (p *program) ephemeral(stream, name string) bool {
 	return Classify(id) == NUID && !p.record.keep[name]
 }
 
-// apiAnswer reads the error code of an API call, the filters of an existing consumer, and the name that the server chose for a consumer.
+// apiAnswer reads the error code of an API call, the subjects of a stream, the filters of an existing consumer, and the
+// name that the server chose for a consumer.
 func (p *program) apiAnswer(op *Operation, head []byte) {
 	call := apiCall(op.Subject)
 	if !bytes.HasPrefix(head, []byte(`{"type":"io.nats.jetstream.`)) || strings.HasPrefix(call, "DIRECT.") {
 		return
 	}
 	op.ErrCode = errCode(head[:min(len(head), HeadBytes)])
+	_, subjects, listed := bytes.Cut(head[:min(len(head), HeadBytes)], []byte(`"subjects":`))
+	if listed && op.Stores == nil && json.NewDecoder(bytes.NewReader(subjects)).Decode(&op.Stores) == nil {
+		p.reserve(len(subjects))
+	}
 	var info consumerRequest
 	if DescribesConsumer(head) && json.Unmarshal(head, &info) == nil && info.Config.Durable != "" && op.Filters == nil && p.reserve(len(head)) {
 		if op.Filters = info.Config.Filters; op.Filters == nil {

@@ -139,3 +139,20 @@ func TestBounded(t *testing.T) {
 		t.Errorf("a full record: %d operations, partial %q, %d observed", operations, r.partial, observed)
 	}
 }
+
+func TestSubjectsOfAStream(t *testing.T) {
+	const info = `{"type":"io.nats.jetstream.api.v1.stream_info_response","total":0,"offset":0,"limit":0,"config":{"name":"S",`
+	for rest, want := range map[string][]string{
+		`"subjects":["a.b.\u003e","c"],"retention":"lim`: {"a.b.>", "c"},
+		`"subjects":["a.b","cut`:                         nil,
+		`"retention":"limits"}}`:                         nil,
+	} {
+		r := New(Options{})
+		c := r.Connect(Client{})
+		c.Pub("$JS.API.STREAM.INFO.S", "_INBOX.r", nil)
+		c.Msg(Message{Subject: "_INBOX.r", Head: []byte(info + rest)})
+		if diff := cmp.Diff(want, r.Seen().Programs[0].Operations[0].Stores); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", rest, diff)
+		}
+	}
+}

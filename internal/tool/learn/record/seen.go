@@ -86,6 +86,7 @@ type Operation struct {
 	Heard   bool // a subscription has received a message
 	Answer  Answer
 	Filters []string // the filters in the server's answer to CONSUMER.INFO; ">" if the consumer has none
+	Stores  []string // the subjects of the stream that the server has described in its answer, if they came within HeadBytes
 	Stream  string   // the stream that acknowledged the message
 	ErrCode int      // the JetStream error code of the last answer, or 0
 	Refused int      // how often the server reported a permissions violation
