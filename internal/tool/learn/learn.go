@@ -100,7 +100,8 @@ func (j *Judge) learn(ctx context.Context, seen record.Seen, o Options) (*learne
 	if l.old.Contract != nil {
 		l.failing = failures(l.old.Contract)
 	}
-	prepare := l.each(l.addAccount, l.addConnectionTypes, l.keepNumbers, l.dropBeyond, l.findRoot, l.anyServer, l.screen, l.askRefused)
+	prepare := l.each(l.addAccount, l.addConnectionTypes, l.keepNumbers, l.dropBeyond, l.findRoot, l.anyServer, l.screen, l.askRefused,
+		l.askBeyondUse)
 	// addInbox runs twice: first because serve lines need the requesters' inboxes, and last because a new placeholder changes a private inbox.
 	addLines := l.each(l.expectCreates, l.askGrants, l.askHost, l.askPeers, l.askWords, l.openEnds, l.addCalls, l.addInbox, l.addServices,
 		l.addRest, l.addInbox, l.addExact, l.keepUnnamed, l.leaveOwnStores)

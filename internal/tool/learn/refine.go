@@ -13,6 +13,20 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
 )
 
+// askBeyondUse asks before the fine step gives back what the coarse step has taken away.
+func (l *learner) askBeyondUse(p *program) {
+	if p.coarse == nil {
+		return
+	}
+	open := l.result.Questions
+	for _, n := range p.open() {
+		if !l.confirm(p, Refused, "tried to %s %s, which its use line refuses. Grant it?", n.dir.Verb(), n.Subject) {
+			n.bar("the coarse step has not granted it", "if the program should do this, run learn with --coarse again, or add --grant refused")
+		}
+	}
+	l.result.Questions = open // as a comment in the file, a question with an id would never be answered
+}
+
 // dropOutdated removes the lines with words of an earlier run, and the use line once the earlier runs have foretold all of this one. The
 // needs of those runs then want lines again.
 func (l *learner) dropOutdated(c *comparison) (err error) {
@@ -50,7 +64,10 @@ func (l *learner) dropOutdated(c *comparison) (err error) {
 // canRefine reports whether the runs say enough to replace the use line of a profile.
 func (l *learner) canRefine(c *comparison) bool {
 	foretold := !l.partial && len(c.earlier) > 0 && unconfirmed(c.now) == nil
-	if !foretold || c.coarse == nil {
+	beyond := func(p *program) bool {
+		return slices.ContainsFunc(p.missing(p.needs), func(n *need) bool { return n.barred })
+	}
+	if !foretold || c.coarse == nil || slices.ContainsFunc(c.programs, beyond) {
 		return false
 	}
 	rows := slice.Filter(l.rowsOf(l.policy.profile(c.Profile)), func(row *contract.Row) bool { return row.Short == contract.KeyUse })

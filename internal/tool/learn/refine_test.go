@@ -27,7 +27,7 @@ func TestRefine(t *testing.T) {
 		"a used store":      {"{stream: S, do: read}", readS + " | " + readS, outcome{Added: "inspect: S", Refined: true}},
 		"an unused store":   {"{stream: S, do: read}, {stream: T, do: read}", readS + " | " + readS, outcome{Unexplained: true}},
 		"an id within use":  {"{publish: a.>}", "pub a.x.c | pub a.y.c", outcome{Added: "publish: a.*.c", Refined: true}},
-		"an id beyond use":  {"{publish: a.x.>}", "pub a.x.c | pub a.y.c", outcome{Added: "publish: a.y.c"}},
+		"an id beyond use":  {"{publish: a.x.>}", "pub a.x.c | pub a.y.c", outcome{Added: "-publish a.y.c"}},
 		"two families":      {"{publish: a.x.>}, {publish: a.y.>}", "pub a.x.c; pub a.y.d | pub a.y.c; pub a.y.d", outcome{}},
 		"only in the first run": {"{publish: a.>}, {publish: c.>}", "pub a.x; pub c.x.y | pub a.x",
 			outcome{Added: "publish: c.>; publish: a.x", Refined: true}},

@@ -69,8 +69,11 @@ func (l *learner) compare(programs []*program, h *history) (*comparison, error) 
 	if c.coarse != nil { // a wildcard must not reach beyond the use line
 		added = slice.Filter(added, func(n *need) bool { return n.admittedBy(c.perms) })
 	}
+	if l.partial { // a failed run does other things, but it may have failed because its new id was refused
+		added = slice.Filter(added, func(n *need) bool { return n.Refused > 0 })
+	}
 	switch {
-	case l.onlyWords || l.partial:
+	case l.onlyWords:
 	case c.ceiling != nil || l.AnyWord:
 		c.pair(added, gone, math.MaxInt)
 	case h.Command == l.Source.Command: // a wildcard is a gain here, and subjects that differ in more may be other work
@@ -233,7 +236,7 @@ func (c *comparison) mayVary(n *need, words []string, i int) bool {
 		return i > 2
 	case n.isJetStream() && i == record.ConsumerAt(tokens):
 		return c.ceiling != nil && i > 0
-	case words[0][0] == '$' && !slices.Contains(serverTrees, words[0]):
+	case strings.HasPrefix(words[0], "$") && !slices.Contains(serverTrees, words[0]):
 		return i > 0
 	}
 	return c.variable(n, tokens, i)

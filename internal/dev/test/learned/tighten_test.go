@@ -109,7 +109,7 @@ func tightenCase(t *testing.T, seed uint64) []string {
 	shared := d.pick("", "", "acme.", "acme.eu.")
 	c := newTightening(t, d, kind, d.permissions(shared), shared)
 	c.runs = d.runs(5, shared)
-	if !c.thereAndBack(paths[seed%4]) || !d.percent(30) {
+	if !c.thereAndBack(paths[seed%4]) || seed%3 != 0 {
 		return sorted.Set(c.outcomes)
 	}
 	c.write("policy.yaml", c.read("old.yaml"))
