@@ -120,6 +120,19 @@ func (l *learner) dropBeyond(p *program) {
 	}
 }
 
+// reservesQueues reports whether the ceiling keeps some subjects of a subscription for other queue groups. A line with a queue would get a
+// deny for those, which withholds their messages.
+func (p *program) reservesQueues(n *need) bool {
+	if p.ceiling == nil {
+		return false
+	}
+	may := p.ceiling.Permissions()
+	return slices.ContainsFunc(may.Sub.Allow, func(e subject.Entry) bool {
+		both, overlaps := subject.Intersect(e.Pattern, subject.Lenient(n.Subject))
+		return overlaps && e.Queue != "" && !may.CanSubscribe(string(both), n.Queue).Allowed
+	})
+}
+
 // anyServer replaces the id of a server, which two runs agree on until that server restarts.
 func (l *learner) anyServer(p *program) {
 	for _, n := range p.needs {

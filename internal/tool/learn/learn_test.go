@@ -146,6 +146,8 @@ func TestLearn(t *testing.T) {
 			`consume: {stream: S, consumer: "w__{user}", filter: "s.{user}"}`},
 		"consumer of another": {run{policy: shop + "  w: {consume: S}\n", steps: "pub $JS.API.CONSUMER.MSG.NEXT.S.w"},
 			"rows: {consume: {stream: S, name: w, verbs: [info, next, ack, ack-v2]}}"},
+		"a part is reserved for another queue": {run{policy: shop + "    at_most: {subscribe: {allow: [a.>, b.>, a.x other]}}\n",
+			steps: "sub a.> q; sub b.> q"}, "subscribe: a.>; subscribe: {subject: b.>, queue: q}"},
 		"account info": {run{steps: "pub $JS.API.INFO"}, "inspect: names"},
 		"stream list":  {run{policy: shop, steps: "pub $JS.API.STREAM.LIST"}, "inspect: all"},
 		"stream list under at_most": {run{policy: shop + tightened(""), steps: "pub $JS.API.STREAM.LIST"},

@@ -112,6 +112,9 @@ func (l *learner) queues(p *program, subj string) (names []string) {
 		if n.Queue == "" || !writable(n.Queue) || strings.ContainsAny(n.Queue, "*>") || slices.ContainsFunc(strings.Split(n.Queue, "."), varies) {
 			return nil
 		}
+		if p.reservesQueues(n) {
+			return nil
+		}
 		names = slice.AppendNew(names, n.Queue)
 	}
 	return names
