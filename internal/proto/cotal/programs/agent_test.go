@@ -183,7 +183,10 @@ func TestAgents(t *testing.T) {
 	})
 	run("not ready", func(t *testing.T, ctx context.Context) {
 		for program, want := range map[string]string{"crash": `exit status 3, after "cannot use `, "missing": "no such file"} {
-			_, err := ann.spawn(ctx, program, "")
+			// The answer waits for a takeover and a retirement, which together take most of the default deadline.
+			patient, cancel := context.WithTimeout(ctx, time.Minute)
+			_, err := ann.spawn(patient, program, "")
+			cancel()
 			equal(t, program, ep.CodeOf(err), ep.FailedPrecondition)
 			equal(t, "the log has the cause", strings.Contains(strings.ReplaceAll(r.log.String(), `\"`, `"`), want), true)
 			equal(t, "its runs", len(regexp.MustCompile(`exited.*program\W+`+program).FindAllString(r.log.String(), -1)), 1)
