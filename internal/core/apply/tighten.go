@@ -86,7 +86,7 @@ func staleReturn(was, is *contract.Profile) []Item {
 // exceeds completes a sentence about has, if most allows something more or has other limits for responses. Otherwise it returns "".
 func exceeds(most, has *inventory.Powers) string {
 	if most.Responses && has.Responses && most.ResponseLimits != has.ResponseLimits {
-		return "has allow_responses: " + has.ResponseLimits.String()
+		return "has allow_responses: " + contract.ResponseLimits(has.ResponseLimits).String()
 	}
 	if more := beyond(most, has); more != nil {
 		return "lacks all or some of " + more[0]

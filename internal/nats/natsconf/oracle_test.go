@@ -73,7 +73,7 @@ func loadedGrants(t *testing.T, c *Config) map[string]grant {
 	for _, u := range c.Users() {
 		pub, noPub := u.Subjects("publish")
 		sub, noSub := u.Subjects("subscribe")
-		out[u.ID.Text()] = grant{Account: u.Account, PubOpen: len(pub) == 0 && u.Responses() == nil, SubOpen: len(sub) == 0, Responses: u.Responses() != nil,
+		out[u.ID.Text()] = grant{Account: u.Account, PubOpen: len(pub) == 0 && !u.Responds(), SubOpen: len(sub) == 0, Responses: u.Responds(),
 			PubAllow: texts(pub), PubDeny: texts(noPub), SubAllow: texts(sub), SubDeny: texts(noSub),
 			ConnTypes: slices.Sorted(slices.Values(u.Types()))}
 	}

@@ -65,13 +65,18 @@ func (u User) Subjects(direction string) (allow, deny []*Node) {
 	return n.Items(), nil
 }
 
-// Responses returns the user's allow_responses, or nil. With it, an empty publish allow list allows nothing instead of everything. A limit
-// that is left out is zero.
-func (u User) Responses() *jwt.ResponsePermission {
+// Responds reports whether the user has allow_responses. An empty publish allow list then allows nothing instead of everything.
+func (u User) Responds() bool {
 	n := u.Permissions.Get("allow_responses")
-	if !n.True() && !n.IsBlock() {
+	return n.True() || n.IsBlock()
+}
+
+// Responses returns the user's allow_responses, or nil. A limit that is left out is zero.
+func (u User) Responses() *jwt.ResponsePermission {
+	if !u.Responds() {
 		return nil
 	}
+	n := u.Permissions.Get("allow_responses")
 	expires, _ := time.ParseDuration(n.Get("expires").Text()) // the server refuses a file with another text
 	return &jwt.ResponsePermission{MaxMsgs: int(n.Get("max").Int()), Expires: expires}
 }

@@ -163,7 +163,8 @@ func (u *User) In(account string) bool {
 
 // AccessOf returns permissions in the form of as_found, without the terms of a login.
 func AccessOf(may *inventory.Powers) contract.Access {
-	a := contract.Access{Publish: subjectsOf(may.Pub), Subscribe: subjectsOf(may.Sub), Responses: may.Responses, ResponseLimits: may.ResponseLimits}
+	a := contract.Access{Publish: subjectsOf(may.Pub), Subscribe: subjectsOf(may.Sub), Responses: may.Responses}
+	a.ResponseLimits = contract.ResponseLimits(may.ResponseLimits)
 	if may.Pub.AllowNone && !a.Responses { // with responses, an empty list allows nothing else
 		a.Publish.Deny = []string{">"}
 	}

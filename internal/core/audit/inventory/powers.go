@@ -12,10 +12,10 @@ import (
 // Powers is what a user may do on the server. Users who may do the same share one value, so do not change it.
 type Powers struct {
 	subject.Permissions
-	Ignored        []string // one reason for each entry that the server ignores
-	Responses      bool     // allow_responses
-	ResponseLimits contract.ResponseLimits
-	Unknown        bool // the permissions may be in a scoped key of an account that is not in the input
+	Ignored        []string               // one reason for each entry that the server ignores
+	Responses      bool                   // allow_responses
+	ResponseLimits jwt.ResponsePermission // spelled as by [contract.ResponseLimits.Normal]
+	Unknown        bool                   // the permissions may be in a scoped key of an account that is not in the input
 
 	System      bool // true in the system account
 	SystemKnown bool // the input names the system account
@@ -31,7 +31,7 @@ func NewPowers(p jwt.Permissions) *Powers {
 	perms, ignored := subject.Read(subject.Texts{Allow: p.Pub.Allow, Deny: p.Pub.Deny}, subject.Texts{Allow: p.Sub.Allow, Deny: p.Sub.Deny})
 	may := &Powers{Permissions: perms, Responses: p.Resp != nil}
 	if p.Resp != nil {
-		may.ResponseLimits = contract.ResponseLimits(*p.Resp).Normal()
+		may.ResponseLimits = jwt.ResponsePermission(contract.ResponseLimits(*p.Resp).Normal())
 	}
 	for _, err := range ignored {
 		may.Ignored = append(may.Ignored, err.Error())
@@ -51,7 +51,7 @@ func (p *Powers) AppendKey(key []byte) []byte {
 		}
 	}
 	if p.Responses {
-		key = append(key, p.ResponseLimits.String()...)
+		key = append(key, contract.ResponseLimits(p.ResponseLimits).String()...)
 	}
 	for _, list := range [][]subject.Entry{p.Pub.Allow, p.Pub.Deny, p.Sub.Allow, p.Sub.Deny} {
 		key = append(key, '\n') // entries never contain white space

@@ -120,7 +120,7 @@ func (c *Case) responds() (rule *responseRule, known bool) {
 	case u == nil || !u.Known():
 		return nil, false
 	case u.May.Responses:
-		resp = new(jwt.ResponsePermission(u.May.ResponseLimits))
+		resp = &u.May.ResponseLimits
 		if id := u.Login.ID; id != nil && id.Parent.Get("permissions", "allow_responses").IsBlock() {
 			at = id.Parent.Get("permissions", "allow_responses").At.String()
 		}
