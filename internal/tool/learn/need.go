@@ -40,6 +40,7 @@ type need struct {
 	barred   bool             // it is left out for what it is, not for want of a line
 	expected bool             // it was not seen, so the program may do without
 	differs  bool             // a token has differed from an earlier run
+	starred  string           // its subject, if the line has > in place of its final *
 	recorded string           // the operation as the record has it
 	evidence
 }

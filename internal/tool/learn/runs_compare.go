@@ -301,6 +301,9 @@ func (l *learner) rememberRuns() {
 	maps.Copy(l.result.Runs.Profiles, l.Earlier.Profiles)
 	for _, key := range sorted.Keys(l.comparisons) {
 		c, h := l.comparisons[key], &history{Source: l.Source, Counts: map[string]int{}}
+		for _, n := range slice.Filter(c.needs, func(n *need) bool { return n.starred != "" }) {
+			c.widen(n, n.starred, "") // the next run subscribes with the * again
+		}
 		earlier := c.onlyEarlier()
 		known := map[[5]string]int{}
 		for _, n := range slices.Concat(c.now, earlier) {

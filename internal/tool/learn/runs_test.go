@@ -36,7 +36,9 @@ func TestCompareRuns(t *testing.T) {
 		sources     [3]Source
 		want        outcome
 	}{
-		"one run":            {runs: "pub a.x", want: outcome{"publish: a.x", "", "publish a.x"}},
+		"one run": {runs: "pub a.x", want: outcome{"publish: a.x", "", "publish a.x"}},
+		"a final * that became >": {runs: "sub a.x.*; sub a.*.b.c | sub a.y.*; sub a.*.b.c",
+			want: outcome{"subscribe: a.*.>", "a.x.>", ""}},
 		"one number":         {runs: "pub a.17", want: outcome{"publish: a.17", "", "publish a.17"}},
 		"equal runs":         {runs: "pub a.x | pub a.x"},
 		"one token":          {runs: "pub a.x.c | pub a.y.c", want: outcome{"publish: a.*.c", "a.x.c", ""}},

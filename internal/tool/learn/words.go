@@ -99,6 +99,7 @@ func (l *learner) openEnds(p *program) {
 			return other != own && subject.Overlaps(other, subject.Pattern(n.Subject+".>"))
 		}
 		if n.Kind == record.Subscribe && n.Subject[0] != '$' && strings.HasSuffix(n.Subject, ".*") && slices.ContainsFunc(all, blocked) {
+			n.starred = n.Subject
 			p.widen(n, string(own), "the server cannot limit a final * beside longer subjects")
 		}
 	}

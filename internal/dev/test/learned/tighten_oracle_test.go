@@ -121,7 +121,10 @@ func (o *oracle) access(subjects, queues []string) []string {
 		}
 	}
 	o.do(peer, strings.Join(messages, "\r\n"))
-	for _, m := range natstest.Must(user.Flush())(o.t).Msgs {
+	heard := natstest.Must(user.Flush())(o.t).Msgs
+	// The server notices a closed connection only later. Until then, its queue subscriptions would take messages from the next one.
+	o.do(user, "UNSUB "+strings.Join(sorted.Keys(groups), "\r\nUNSUB "))
+	for _, m := range heard {
 		if m.Data == "probe" {
 			may = append(may, "receive "+m.Subject+" "+groups[m.SID])
 		}
