@@ -18,7 +18,7 @@ import (
 // commit says where the applied version of a policy came from. A swap alone would let an old checkout undo a colleague's change.
 type commit struct {
 	ID string `json:"id"` // the last commit that touched the policy's file
-	// Departed means that another text was applied since, by --previous or --replace. That commit must not silently undo it.
+	// Departed means that another text was applied since, by --previous, --as-found or --replace. That commit must not silently undo it.
 	Departed bool `json:"departed,omitempty"`
 
 	// A squash or a rebase replaces the commit by another with the same text. But so does a revert, and a checkout from before that is old.

@@ -248,7 +248,7 @@ func TestJobDoesNotUndoReplaceOrPrevious(t *testing.T) {
 	t.Parallel()
 	m := newTeam(t, "git")
 	c, h := m.beginWithCredentials("alice", "bob", "carol")
-	departed := []string{`error: policy\.yaml was replaced by --previous or --replace, and has not changed since; nothing was changed$`,
+	departed := []string{`error: policy\.yaml was replaced by --previous, --as-found or --replace, and has not changed since; nothing was changed$`,
 		"hint: commit the policy that should be in force"}
 
 	write(t, c.path("policy.yaml"), policy("alice", "bob", "carol", "dave"))
