@@ -63,7 +63,8 @@ func AdoptionNotes(c *contract.Contract, p *contract.Profile) (notes []string) {
 
 // AccessNotes says which subjects an adopted login gains and loses. It compares whole entries; cotalctl diff is exact.
 func AccessNotes(was, is jwt.Permissions) (notes []string) {
-	before, after := inventory.NewPowers(was), inventory.NewPowers(is)
+	before := inventory.NewPowers(was)
+	after := inventory.NewPowers(is)
 	if gained := beyond(after, before); gained != nil {
 		notes = append(notes, "gains "+textfmt.Some(gained, 6))
 	}

@@ -64,7 +64,8 @@ func Notes(old, next *contract.Contract) []Item {
 			continue
 		}
 		was := old.Profiles[p.Name]
-		if out = append(out, staleReturn(was, p)...); contract.IsReturned(p) {
+		out = append(out, staleReturn(was, p)...)
+		if contract.IsReturned(p) {
 			continue
 		}
 		if was.Inbox.Source != p.Inbox.Source && !admin {

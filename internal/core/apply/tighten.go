@@ -66,7 +66,8 @@ func StaleCeiling(p *contract.Profile, was jwt.Permissions) string {
 
 // staleReturn returns an item if a profile goes back to an as_found that allows more than its ceiling did. The file may be an old one.
 func staleReturn(was, is *contract.Profile) []Item {
-	from, to := contract.CeilingOf(was), contract.CeilingOf(is)
+	from := contract.CeilingOf(was)
+	to := contract.CeilingOf(is)
 	if from == nil || !contract.IsReturned(is) {
 		return nil
 	}
@@ -91,7 +92,8 @@ func exceeds(most, has *inventory.Powers) string {
 	if more := beyond(most, has); more != nil {
 		return "lacks all or some of " + more[0]
 	}
-	// beyond does not tell queues apart. So each pair of entries is tried without a queue, with each that is named, and with another.
+	// The check above ignores queue groups. So try the overlap of each pair of entries as a plain subscription, in either entry's group,
+	// and in an unrelated group.
 	entries := slices.Concat(most.Sub.Allow, most.Sub.Deny, has.Sub.Allow, has.Sub.Deny, []subject.Entry{{Pattern: ">"}})
 	for _, queued := range slice.Filter(entries, func(e subject.Entry) bool { return e.Queue != "" }) {
 		for _, e := range entries {

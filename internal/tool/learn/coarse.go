@@ -56,7 +56,9 @@ func (l *learner) useFamilies(p *program) {
 		if family[0] == n.Subject && n.admittedBy(p.perms) && len(family) == 1 {
 			continue
 		}
-		if n.screen(); n.left != nil && (family[0] == n.Subject || !holdable(family[0])) {
+		n.screen()
+		familyHelps := family[0] != n.Subject && holdable(family[0])
+		if n.left != nil && !familyHelps {
 			continue
 		}
 		if n.dir == subject.Pub && n.isJetStream() {

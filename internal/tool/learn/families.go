@@ -19,7 +19,7 @@ type mention struct {
 	tokens []string
 }
 
-// findRoot sets the root of the account of a program under a ceiling.
+// findRoot sets p.root to the first tokens that most subjects in the program's account share. Only a profile with at_most needs them.
 func (l *learner) findRoot(p *program) {
 	if p.ceiling == nil {
 		return

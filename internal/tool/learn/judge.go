@@ -156,7 +156,8 @@ const (
 )
 
 func (p *program) refusals(policy *Policy) []Refusal {
-	refusals, had := p.misfits(policy), policy.Had(p.Profile)
+	refusals := p.misfits(policy)
+	had := policy.Had(p.Profile)
 	for _, n := range p.missing(p.needs) {
 		if had == nil || !had.Responses || !n.isResponse() {
 			refusals = append(refusals, p.refusal(policy, n))

@@ -104,7 +104,8 @@ func (l *learner) addRow(p *program, n *need) {
 			tokens[i] = p.Values.placeholders(token, ".")
 		}
 	}
-	key, text := n.dir.Verb(), n.asSent(strings.Join(tokens, "."))
+	key := n.dir.Verb()
+	text := n.asSent(strings.Join(tokens, "."))
 	if tail, ok := strings.CutPrefix(text, "$JS.API."); ok {
 		key, text = "api", openEnd(tail)
 	}

@@ -88,7 +88,8 @@ func (l *learner) canRefine(c *comparison) bool {
 
 // accountsFor reports whether some run shows why the profile has a row of use.
 func (c *comparison) accountsFor(row *contract.Row) bool {
-	granted, dir := subject.Lenient(row.Op.Subject.Source), subject.Pub
+	granted := subject.Lenient(row.Op.Subject.Source)
+	dir := subject.Pub
 	if row.Op.Kind == contract.OpSubscribe {
 		dir = subject.Sub
 	}

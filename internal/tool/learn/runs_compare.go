@@ -202,7 +202,8 @@ func (n *need) words() []string { return append(strings.Split(n.Subject, "."), n
 
 // differences returns where the words of two needs of one shape differ, and whether they may vary there.
 func (c *comparison) differences(a, b *need) (at []int, alike bool) {
-	was, is := a.words(), b.words()
+	was := a.words()
+	is := b.words()
 	for i := range is {
 		if was[i] != is[i] {
 			at = append(at, i)
@@ -222,7 +223,8 @@ func (c *comparison) guessedFamily(n *need, i int) bool {
 	return c.inRoot(tokens) && i == n.dataStart()+at && tokens[at] != ">" && !c.stated[tokens[at]]
 }
 
-// mayVary reports whether the word at a position may become a wildcard. Evidence allows more than [program.variable].
+// mayVary reports whether the word at a position may become a wildcard. Unlike [program.variable], it also accepts queue
+// groups, inboxes and consumer names, because two runs have shown that they differ.
 func (c *comparison) mayVary(n *need, words []string, i int) bool {
 	tokens := words[:len(words)-1]
 	switch {

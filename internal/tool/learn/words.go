@@ -19,7 +19,8 @@ func (l *learner) keepNumbers(p *program) {
 	year := strconv.Itoa(l.Now.Year())
 	dated := func(token string) bool { return !l.Now.IsZero() && strings.HasPrefix(token, year) && len(token)%2 == 0 }
 	for _, n := range p.needs {
-		tokens, sent := strings.Split(n.Subject, "."), strings.Split(n.Example, ".")
+		tokens := strings.Split(n.Subject, ".")
+		sent := strings.Split(n.Example, ".")
 		if len(n.Folds) == 0 || len(tokens) != len(sent) {
 			continue
 		}

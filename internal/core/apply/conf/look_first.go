@@ -37,7 +37,8 @@ func (r *rollout) lookFirst() error {
 		next.stores.Close()
 		return err
 	}
-	obstacles, shown := next.plan.Obstacles(), r.plan
+	obstacles := next.plan.Obstacles()
+	shown := r.plan
 	r.stores.Close()
 	*r = *next
 	r.plan = shown

@@ -51,7 +51,7 @@ func (r *rollout) planReturns() error {
 		if l == nil { // a killed run, or somebody else, has moved it
 			continue
 		}
-		if r.renews(f.User) {
+		if r.Renews(f.User) {
 			return target.NotRenewable(f.Name)
 		}
 		if err := r.release(l, r.Policy.Profiles[f.Profile]); err != nil {
@@ -59,10 +59,6 @@ func (r *rollout) planReturns() error {
 		}
 	}
 	return nil
-}
-
-func (r *rollout) renews(u contract.User) bool {
-	return slices.Contains(r.Renew, u.Name) || slices.Contains(r.Renew, u.Profile)
 }
 
 func (r *rollout) release(l *login, p *contract.Profile) error {

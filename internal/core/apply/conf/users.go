@@ -67,7 +67,7 @@ func (r *rollout) planUsers() error {
 			id = u.Login
 		}
 		switch {
-		case contract.IsReturned(r.Policy.Profiles[u.Profile]) && !r.renews(u): // it keeps the login that it has
+		case contract.IsReturned(r.Policy.Profiles[u.Profile]) && !r.Renews(u): // it keeps the login that it has
 		case id != "" && (l == nil || l.ID != id || l.Kind == removed && r.adoptable(id).Node != nil):
 			err = r.adopt(u, id)
 		case u.Key != "" && barred[u.Key] != "" && (l == nil || l.ID != u.Key) && !slices.Contains(r.Renew, u.Name):

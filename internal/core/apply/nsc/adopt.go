@@ -97,7 +97,8 @@ func (r *rollout) noteLosses(a *account, old storedUser, u contract.User) {
 	if why := apply.StaleCeiling(p, was.Permissions); why != "" {
 		say(apply.Widens, why)
 	}
-	had, gets := inventory.TermsIn(&was), contract.LoginTerms(p)
+	had := inventory.TermsIn(&was)
+	gets := contract.LoginTerms(p)
 	above := func(is, was *int64) bool { return was != nil && (is == nil || *is > *was) }
 	dropped := map[string]bool{
 		"source networks; write source_networks":          len(was.Src) > 0 && !contract.NetworksWithin(p.SourceNetworks, was.Src),

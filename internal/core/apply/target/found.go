@@ -50,8 +50,7 @@ func WithFound(req Request, home, path string, plan func(Request) (Rollout, erro
 	}
 	p := r.Plan()
 	for _, f := range contract.AsFound(policy) {
-		named := slices.Contains(req.Renew, f.Name) || slices.Contains(req.Renew, f.Profile)
-		if named && !slices.Contains(p.Returned, f.Name) {
+		if req.Renews(f.User) && !slices.Contains(p.Returned, f.Name) {
 			r.Close()
 			return nil, NotRenewable(f.Name)
 		}

@@ -101,6 +101,11 @@ func InTurn(steps ...func() error) error {
 	return nil
 }
 
+// Renews reports whether --renew names a user or its profile.
+func (r Request) Renews(u contract.User) bool {
+	return slices.Contains(r.Renew, u.Name) || slices.Contains(r.Renew, u.Profile)
+}
+
 // CheckRenew refuses a name after --renew that is neither a listed user nor the profile of one.
 func CheckRenew(names []string, c *contract.Contract) error {
 	var known []string
