@@ -22,6 +22,7 @@ func (n Node) Build(v any) Node {
 
 func (n Node) build(v any) *yaml.Node {
 	out := &yaml.Node{Kind: yaml.SequenceNode, Line: n.y.Line, Column: n.y.Column}
+	*fileOf(out) = *fileOf(n.y)
 	switch v := v.(type) {
 	case Node:
 		return v.y

@@ -61,27 +61,25 @@ func (n Node) Fields() []Field {
 }
 
 // Has reports whether a mapping has a key. It records no error.
-func (n Node) Has(key string) bool {
-	if !n.IsMap() {
-		return false
+func (n Node) Has(key string) bool { return n.Child(key).Given() }
+
+// Child returns the value below a path of keys, or the zero Node. It records no error.
+func (n Node) Child(path ...string) Node {
+	if len(path) == 0 {
+		return n
 	}
-	for i := 0; i < len(n.y.Content); i += 2 {
-		if n.y.Content[i].Value == key {
-			return true
+	for i := 0; n.IsMap() && i+1 < len(n.y.Content); i += 2 {
+		if n.y.Content[i].Value == path[0] {
+			return Node{y: n.y.Content[i+1], row: n.row, name: path[0], r: n.r}.Child(path[1:]...)
 		}
 	}
-	return false
+	return Node{}
 }
 
 // Peek returns the string value of a key, or "". It records no error.
 func (n Node) Peek(key string) string {
-	if !n.IsMap() {
-		return ""
-	}
-	for i := 0; i+1 < len(n.y.Content); i += 2 {
-		if v := (Node{y: n.y.Content[i+1]}); n.y.Content[i].Value == key && v.IsText() {
-			return v.y.Value
-		}
+	if v := n.Child(key); v.IsText() {
+		return v.y.Value
 	}
 	return ""
 }
@@ -114,12 +112,12 @@ func (n Node) Entries() []Field {
 			continue // reported when the file was parsed
 		}
 		seen[k.Value] = true
-		key := Node{y: k, file: n.file, row: n.row, name: "key", r: n.r}
+		key := Node{y: k, row: n.row, name: "key", r: n.r}
 		if k.ShortTag() != "!!str" && k.ShortTag() != "!!int" {
 			key.Wrong("a string in quotes")
 			continue
 		}
-		out = append(out, Field{Key: key, Name: k.Value, Value: Node{y: v, file: n.file, row: n.row, name: k.Value, r: n.r}})
+		out = append(out, Field{Key: key, Name: k.Value, Value: Node{y: v, row: n.row, name: k.Value, r: n.r}})
 	}
 	return out
 }

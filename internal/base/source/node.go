@@ -17,12 +17,14 @@ import (
 // need no check. Reading a value of the wrong type reports an error and yields a zero value.
 type Node struct {
 	y    *yaml.Node
-	file string
 	row  string
 	name string // the value's key, for messages
 	r    *Report
 	bare bool // the whole file is this one scalar, so it may be a secret file passed by mistake
 }
+
+// fileOf is where a value keeps the name of its file, so that [Node.Build] can join values of several files. Nothing reads the comments.
+func fileOf(y *yaml.Node) *string { return &y.FootComment }
 
 // Given reports whether the value was written.
 func (n Node) Given() bool { return n.y != nil }
@@ -32,7 +34,7 @@ func (n Node) Pos() problem.Pos {
 	if n.y == nil {
 		return problem.Pos{}
 	}
-	return problem.Pos{File: n.file, Line: n.y.Line, Col: n.y.Column}
+	return problem.Pos{File: *fileOf(n.y), Line: n.y.Line, Col: n.y.Column}
 }
 
 // Name returns the value's key, or "".
@@ -232,7 +234,7 @@ func (n Node) Elements() []Node {
 	}
 	out := make([]Node, len(n.y.Content))
 	for i, c := range n.y.Content {
-		out[i] = Node{y: c, file: n.file, row: n.row, name: "element of " + n.label(), r: n.r}
+		out[i] = Node{y: c, row: n.row, name: "element of " + n.label(), r: n.r}
 	}
 	return out
 }

@@ -67,7 +67,7 @@ func parse(r *Report, file string, data []byte, words bool) Node {
 	if !c.tree(doc, 0) {
 		return Node{}
 	}
-	return Node{y: doc, file: file, r: r, bare: doc.Kind == yaml.ScalarNode && doc.ShortTag() != "!!null"}
+	return Node{y: doc, r: r, bare: doc.Kind == yaml.ScalarNode && doc.ShortTag() != "!!null"}
 }
 
 // containsRune reports whether any key or value contains r.
@@ -146,6 +146,7 @@ func (c *checker) fail(n *yaml.Node, what string) {
 
 // tree checks n and its children. It returns false only if they nest too deep.
 func (c *checker) tree(n *yaml.Node, depth int) bool {
+	*fileOf(n) = c.file
 	if depth > MaxDepth {
 		c.fail(n, fmt.Sprintf("the file is nested more than %d levels deep", MaxDepth))
 		return false
