@@ -1,10 +1,9 @@
 package login
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
-	"fmt"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 const (
@@ -12,15 +11,13 @@ const (
 	tokenStep   = "{token}" // the last step of such a claim's Path; no name of a claim has braces
 )
 
-// TokenBytes is the longest result of "|token". It leaves 16 bytes of a value for a prefix.
-const TokenBytes = 48
+// TokenBytes is the longest result of "|token".
+const TokenBytes = subject.EncodedBytes
 
 // tokenForm is a value that is already encoded. No JSON document can have this type.
 type tokenForm string
 
-// toToken encodes a text, or each text of a list, in lower-case letters, digits and single underscores inside. Each other byte becomes "_"
-// and two hexadecimal digits. If the result would be too long or start with "_", it is "h_x" and a part of the text's SHA-256 instead. No
-// escape sequence can produce that prefix.
+// toToken encodes a text, or each text of a list.
 func (p Path) toToken(v any) (_ any, err error) {
 	switch v := v.(type) {
 	case nil:
@@ -36,19 +33,7 @@ func (p Path) toToken(v any) (_ any, err error) {
 		}
 		return out, nil
 	case string:
-		var out strings.Builder
-		for _, c := range []byte(v[:min(len(v), TokenBytes+1)]) {
-			if 'a' <= c && c <= 'z' || '0' <= c && c <= '9' {
-				out.WriteByte(c)
-			} else {
-				fmt.Fprintf(&out, "_%02x", c)
-			}
-		}
-		if out.Len() <= TokenBytes && !strings.HasPrefix(out.String(), "_") {
-			return out.String(), nil
-		}
-		sum := sha256.Sum256([]byte(v))
-		return ("h_x" + hex.EncodeToString(sum[:]))[:TokenBytes], nil
+		return subject.Encode(v), nil
 	}
 	return nil, p.wrong(v, "a string or a list of strings")
 }

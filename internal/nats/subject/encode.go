@@ -1,0 +1,30 @@
+package subject
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"strings"
+)
+
+// EncodedBytes is the longest result of [Encode]. It leaves 16 bytes of a parameter's value for a prefix.
+const EncodedBytes = 48
+
+// Encode turns any text into one token of lower-case letters, digits and single underscores inside. Each other byte becomes "_" and two
+// hexadecimal digits. If the result would be too long or start with "_", it is "h_x" and a part of the text's SHA-256 instead. No escape
+// sequence can produce that prefix, so different texts give different tokens.
+func Encode(text string) string {
+	var out strings.Builder
+	for _, c := range []byte(text[:min(len(text), EncodedBytes+1)]) {
+		if 'a' <= c && c <= 'z' || '0' <= c && c <= '9' {
+			out.WriteByte(c)
+		} else {
+			fmt.Fprintf(&out, "_%02x", c)
+		}
+	}
+	if out.Len() <= EncodedBytes && !strings.HasPrefix(out.String(), "_") {
+		return out.String()
+	}
+	sum := sha256.Sum256([]byte(text))
+	return ("h_x" + hex.EncodeToString(sum[:]))[:EncodedBytes]
+}
