@@ -50,6 +50,8 @@ type Config struct {
 	NoDeputies bool
 	// AllTopologies makes [Contract] go on to the other topologies although Topology names one.
 	AllTopologies bool
+	// AllEnvironments makes [Contract] audit every environment of a policy, and not only the one that it was loaded for.
+	AllEnvironments bool
 	// OnlyGrants makes [Contract] leave out the users that a policy has as found. The policy grants them nothing.
 	OnlyGrants bool
 	// Cache is for a caller in this module that reads the same files itself. It may be nil.

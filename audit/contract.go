@@ -19,6 +19,9 @@ import (
 // rules run only if cfg.Rules has them; package rego loads them. Compile errors are returned as [problem.Problems], together with a report
 // on the rest. If nothing was audited, the report is nil.
 func Contract(cfg Config) (*Report, error) {
+	if cfg.AllEnvironments && contract.EnvironmentOf(cfg.Contract) != "" {
+		return inAllEnvironments(cfg)
+	}
 	first, err := newContractRun("audit", cfg)
 	if err != nil {
 		return nil, err

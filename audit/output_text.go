@@ -202,6 +202,7 @@ func (t *textWriter) where(found []*Finding) string {
 		text += "row " + textfmt.Some(rows, maxDetails) + "; "
 	}
 	text += some("topology ", func(f *Finding) string { return f.Topology })
+	text += some("environment ", func(f *Finding) string { return f.Environments })
 	if first := found[0]; first.Code != checks.AllowAll {
 		text += some("", func(f *Finding) string { return strings.TrimSpace(f.Dir + " " + f.Entry) })
 		if first.Witness != "" && first.Witness != first.Entry {
@@ -235,7 +236,7 @@ func (t *textWriter) consequences(g *group) string {
 func (t *textWriter) finding(f *Finding) {
 	fmt.Fprintf(t, "  %s %s: %s\n", f.Code, clean(f.Subject), clean(f.Message))
 	fields := [][2]string{{"entry", f.Entry}, {"witness", f.Witness}, {"rows", strings.Join(f.Rows, ", ")}, {"at", f.at()}, {"cite", f.Cite},
-		{"guard", f.Guard}, {"topology", f.Topology}, {"also", strings.Join(f.Also, ", ")}}
+		{"guard", f.Guard}, {"topology", f.Topology}, {"only in", f.Environments}, {"also", strings.Join(f.Also, ", ")}}
 	if f.Waived != nil {
 		fields = [][2]string{{"entry", f.Entry}, {"at", f.at()}, {"waived", f.Waived.Reason + " (" + f.Waived.term() + ")"}}
 	}
@@ -288,6 +289,9 @@ func (r *Report) Verdict(o Render) string {
 		if n > 0 {
 			says += fmt.Sprintf("; %d %s", n, []string{"waived", "in the baseline", "could not be checked"}[i])
 		}
+	}
+	if r.Environments != nil {
+		says += "; environments " + strings.Join(r.Environments, ", ")
 	}
 	return says
 }

@@ -48,6 +48,8 @@ type Finding struct {
 	Guard string `json:"guard,omitempty"`
 	// Topology is set if only another topology of the contract has the finding.
 	Topology string `json:"topology,omitempty"`
+	// Environments is set if only some of [Report.Environments] have the finding. It joins their names by commas.
+	Environments string `json:"environments,omitempty"`
 
 	owner           *owner // nil for findings about waivers and baselines, and for those that callers add
 	grant           subject.Grant
@@ -104,6 +106,9 @@ func (f *Finding) at() string {
 
 // seeAlso continues the message in formats that have no fields for the topology and the guard.
 func (f *Finding) seeAlso() (text string) {
+	if f.Environments != "" {
+		text += "; in environment " + f.Environments
+	}
 	if f.Topology != "" {
 		text += "; in topology " + f.Topology
 	}
@@ -141,6 +146,8 @@ type Report struct {
 	Omitted int `json:"omitted"`
 	// Coverage is set by the audit of a contract that is not a policy.
 	Coverage *Coverage `json:"coverage,omitempty"`
+	// Environments lists those that were audited because of [Config.AllEnvironments].
+	Environments []string `json:"environments,omitempty"`
 
 	why               string
 	problems          problem.Problems

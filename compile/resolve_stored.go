@@ -1,6 +1,7 @@
 package compile
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -137,13 +138,11 @@ func (s *Scope) storedFamilies(c consumer) ([]subject.Pattern, error) {
 
 // storedSubjects returns the subjects in a stream, including those that it mirrors or sources from other streams.
 func (s *Scope) storedSubjects(r *contract.Resource) ([]subject.Pattern, error) {
-	var out []subject.Pattern
-	for _, origin := range s.c.Origins(r) {
+	var failure error
+	held := contract.Held(s.c, r, func(origin *contract.Resource) []subject.Pattern {
 		_, captured, err := s.Captured(origin.ID)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, captured...)
-	}
-	return out, nil
+		failure = cmp.Or(failure, err)
+		return captured
+	})
+	return held, failure
 }

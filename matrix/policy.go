@@ -4,75 +4,27 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
-	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
-
-// LoadFile reads a policy: a contract in one file. Positions carry path as it is given. On error ([source.Errors], sorted by position)
-// no contract is returned.
-func LoadFile(path string) (*contract.Contract, error) {
-	data, err := source.ReadFileUpTo(path, source.MaxBytes)
-	if err != nil {
-		return nil, err
-	}
-	return ParsePolicy(filepath.ToSlash(show.Name(path)), data)
-}
-
-// IsPolicyName reports whether a path that does not exist yet is meant as a policy file rather than as a directory.
-func IsPolicyName(path string) bool {
-	ext := strings.ToLower(filepath.Ext(path))
-	return ext == ".yaml" || ext == ".yml"
-}
-
-// ParsePolicy is [LoadFile] for bytes that have been read already; file is their name in positions.
-func ParsePolicy(file string, data []byte) (*contract.Contract, error) {
-	r := &source.Report{}
-	root := source.Parse(r, file, data)
-	if err := r.Err(); err != nil {
-		return nil, explainSyntax(file, data, err)
-	}
-	p := &policy{stores: map[string]*policyStore{}, placed: map[storePlace]*policyStore{}, rowCount: map[string]int{}, rowOwner: map[string]string{},
-		found: map[string]*foundProfile{}, firstNames: map[string]string{}}
-	p.read(root)
-	if err := r.Err(); err != nil {
-		return nil, p.reword(err)
-	}
-	c, err := p.longForm(r).load()
-	if err == nil {
-		p.checkAges(c)
-		c.Topologies[0].Limits = p.limits
-		for _, overrun := range c.Overruns(1) {
-			r.Add(*overrun)
-		}
-		c.Statements, c.Tests = policyStatements(root), policyTests(p.m.Get("tests"), c)
-		if p.m.Has("users") {
-			p.readUsers(p.m.Get("users"), c)
-		}
-		p.checkFoundListed()
-		err = r.Err()
-	}
-	if err != nil {
-		return nil, p.reword(err)
-	}
-	return c, nil
-}
 
 // policy translates a policy file into the long form (the format of a contract directory), which the loader reads like any other contract.
 type policy struct {
 	m        source.Map
+	sets     *policySets
 	accounts []string // the first is the default
 	limits   map[string]map[string]contract.Limit
 	stores   map[string]*policyStore
 	placed   map[storePlace]*policyStore
+	routed   []*policyStore // those with republish or subject_transform
 	profiles []*policyProfile
 	found    map[string]*foundProfile
 	rows     []policyRow
@@ -104,7 +56,8 @@ type policyExport struct {
 }
 
 var (
-	policyKeys = []string{"policy", "streams", "buckets", "objects", "accounts", "exports", "inbox", "profiles", "users", "tests"}
+	policyKeys = []string{"policy", "streams", "buckets", "objects", "accounts", "exports", "inbox", "profiles", "users", "tests",
+		policyfiles.KeyInclude, keySets, policyfiles.KeyEnvironments}
 	policyName = lazy.Regexp(`^[a-z][a-z0-9-]{0,63}$`)
 	idWord     = lazy.Regexp(`[A-Z0-9]+`)
 )
@@ -112,17 +65,10 @@ var (
 const policyHint = "cotalctl explain policy lists every key"
 
 func (p *policy) read(root source.Node) {
-	if root.Has("contract") && !root.Has("policy") {
-		root.Reject("this file is part of a contract directory, not a policy", "name the directory instead of the file")
-		return
-	}
-	if !wantMap(root, "the policy", "begin with policy: NAME, then profiles:") {
-		return
-	}
 	p.m = root.Map(policyKeys...)
-	matching(p.m.Need("policy"), policyName(), `lower-case letters, digits and '-', such as "shop"`)
+	matching(p.m.Get("policy"), policyName(), `lower-case letters, digits and '-', such as "shop"`)
 	p.readAccounts(p.m.Get("accounts"))
-	for _, kind := range []*storeKind{kindStream, kindBucket, kindObject} {
+	for _, kind := range storeKinds {
 		for _, f := range namedEntries(p.m.Get(kind.section)) {
 			p.readStore(f, kind)
 		}
@@ -205,15 +151,19 @@ func (p *policy) expand(l *loader) {
 			delete(c.Resources[st.name].Config, "num_replicas") // the space sets the replica count
 		}
 	}
+	p.addRoutes(c)
+	p.addConsumerSettings(c)
 	p.checkInboxes(c)
 	p.indexRequests()
 	for _, pr := range p.profiles {
 		pr.checkReads(c)
+		pr.checkRoutedDenies(c)
 		pr.checkFirstTokens(c)
 		pr.protectConsumers()
 		pr.answer(c)
 		pr.warnUnserved()
 		pr.warnIdleDenies()
+		pr.warnUnknownResets(c)
 	}
 	slices.SortStableFunc(p.rows, func(a, b policyRow) int { return a.node.Pos().Compare(b.node.Pos()) })
 	for _, row := range p.rows {

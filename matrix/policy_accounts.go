@@ -11,6 +11,8 @@ import (
 // leastConnections leaves room for apply: it uses one connection at a time, and the server may still count the one before.
 const leastConnections = 2
 
+const defaultAccount = "main"
+
 // readAccounts reads a list of names, or a map from each name to its limits.
 func (p *policy) readAccounts(n source.Node) {
 	names := asList(n)
@@ -23,7 +25,7 @@ func (p *policy) readAccounts(n source.Node) {
 		names = n.Build(keys)
 	}
 	if p.accounts = accounts(names); len(p.accounts) == 0 {
-		p.accounts = []string{"main"}
+		p.accounts = []string{defaultAccount}
 	}
 }
 

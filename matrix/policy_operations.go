@@ -66,6 +66,7 @@ func subjectOrMap(n source.Node, keys ...string) (source.Map, source.Node) {
 
 // listen grants a subscription in each of the queue groups, or in any group and in none if queues is not given.
 func (pr *policyProfile) listen(at source.Node, s phrase, queues source.Node) {
+	pr.heard = append(pr.heard, s)
 	if !queues.Given() {
 		pr.grant(at, "subscribe", s.longForm())
 	}

@@ -21,6 +21,8 @@ type policyConsumer struct {
 	filters []string // sorted; empty means the whole stream
 	create  bool     // true if the user creates it; otherwise it is created with the space
 	raw     bool     // named below "rows"
+
+	settings map[string]any // see consumerSettings
 }
 
 func (c *policyConsumer) perHolder() bool { return strings.Contains(c.name, "{") }
@@ -28,7 +30,7 @@ func (c *policyConsumer) perHolder() bool { return strings.Contains(c.name, "{")
 var consumerName = lazy.Regexp("^" + wordExpr + "((__" + placeholderExpr + ")*|(__" + wordExpr + ")*)$")
 
 func (pr *policyProfile) consume(n source.Node) {
-	m, stream := mapOr(n, "stream", "filter", "consumer", "create")
+	m, stream := mapOr(n, append([]string{"stream", "filter", "consumer", "create"}, consumerSettings...)...)
 	st, filters := pr.open(n, stream, kindStream), pr.filters(m.Get("filter"), createdByClient(m))
 	if st == nil || len(filters) == 0 {
 		return
@@ -46,6 +48,7 @@ func (pr *policyProfile) consume(n source.Node) {
 	if !c.readName(m.Get("consumer")) || !c.creatable() || !c.agrees() {
 		return
 	}
+	c.readSettings(m)
 	st.consumers = append(st.consumers, c)
 	for _, s := range filters {
 		pr.reads = append(pr.reads, policyRead{n, st, s})
@@ -133,8 +136,8 @@ func (c *policyConsumer) agrees() bool {
 			continue
 		}
 		if o.name != c.name || o.create != c.create || !slices.Equal(o.filters, c.filters) {
-			c.at.FailAs(problem.Conflict, fmt.Sprintf("consumer %s of stream %s is described differently in line %d", c.name, c.store.name,
-				o.at.Pos().Line), "", "",
+			c.at.FailAs(problem.Conflict, fmt.Sprintf("consumer %s of stream %s is described differently in %s", c.name, c.store.name,
+				lineOf(o.at.Pos(), c.at)), "", "",
 				"give each its own name with consumer: NAME, or write the same filter and create in both")
 			return false
 		}
@@ -188,8 +191,8 @@ func (pr *policyProfile) protectConsumers() {
 			}
 			done[c.id()] = true
 			if c.perHolder() {
-				r.item.Reject(fmt.Sprintf("%s of %s would reach every user's consumer %s (line %d)", r.item.Name(), c.store.name, c.name,
-					c.at.Pos().Line), "write consume instead: a consumer that is named by a parameter cannot be denied")
+				r.item.Reject(fmt.Sprintf("%s of %s would reach every user's consumer %s (%s)", r.item.Name(), c.store.name, c.name,
+					lineOf(c.at.Pos(), r.item)), "write consume instead: a consumer that is named by a parameter cannot be denied")
 			} else if verbs := pr.deniedVerbs(c); len(verbs) > 0 {
 				pr.row(r.item, source.Object{"effect": "deny",
 					"consume": source.Object{"stream": c.store.name, "name": c.name, "verbs": verbs}})
@@ -236,7 +239,7 @@ func (pr *policyProfile) deniedVerbs(c *policyConsumer) []string {
 			return []string{"create-any", "delete"}
 		}
 	}
-	if pr.lists(c.store) {
+	if pr.lists(c.store) || slices.ContainsFunc(pr.resets, func(reset *policyConsumer) bool { return reset.id() == c.id() }) {
 		return []string{"create-any", "next", "delete"}
 	}
 	return []string{"create-any", "info", "next", "delete"}

@@ -155,6 +155,11 @@ func (pr *policyProfile) warnCommonInbox() {
 func (pr *policyProfile) inboxOverlap(c *contract.Contract) string {
 	own := c.Profiles[pr.name]
 	family := subject.Pattern(own.InboxFamily())
+	for _, s := range pr.policy.republishedIn(pr.account) {
+		if s.overlaps(family) {
+			return fmt.Sprintf("%s (%s)", s.text, lineOf(s.at.Pos(), pr.inbox()))
+		}
+	}
 	for _, other := range pr.policy.profiles {
 		if other.account != pr.account {
 			continue
@@ -164,7 +169,7 @@ func (pr *policyProfile) inboxOverlap(c *contract.Contract) string {
 		}
 		for _, s := range other.subjects {
 			if s.overlaps(family) && other.canBegin(c, s, family.Tokens()[0]) {
-				return fmt.Sprintf("%s (line %d)", s.text, s.at.Pos().Line)
+				return fmt.Sprintf("%s (%s)", s.text, lineOf(s.at.Pos(), pr.inbox()))
 			}
 		}
 	}

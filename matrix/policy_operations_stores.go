@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -202,6 +203,7 @@ var manageVerbs = map[string][]string{"purge": {"purge"}, "create": {"create"}, 
 
 func (pr *policyProfile) manage(n source.Node) {
 	const form = "write manage: {stream: NAME, do: purge}, or manage: all"
+	const resetForm = "write manage: {stream: NAME, consumer: NAME, do: reset}"
 	if textOf(n) == inspectAll {
 		pr.manageAll(n)
 		return
@@ -209,13 +211,22 @@ func (pr *policyProfile) manage(n source.Node) {
 		n.Reject("manage must be a map that says what to do", form)
 		return
 	}
-	m := n.Map("stream", "bucket", "object", "do")
+	m := n.Map("stream", "bucket", "object", "consumer", "do")
 	key, ok := exactlyOne(m, form, "stream", "bucket", "object")
 	if !ok {
 		return
 	}
 	st := pr.open(n, m.Get(key), map[string]*storeKind{"stream": kindStream, "bucket": kindBucket, "object": kindObject}[key])
+	if m.Has("consumer") && key == "stream" {
+		pr.resetConsumer(m, st)
+		return
+	}
+	m.Get("consumer").Reject("consumer needs a stream", resetForm)
 	for _, item := range m.Need("do").OneOrMore() {
+		if textOf(item) == "reset" {
+			item.Reject("reset needs the name of a consumer", resetForm)
+			continue
+		}
 		word := item.OneOf(sorted.Keys(manageVerbs)...)
 		switch {
 		case word == "" || st == nil:
@@ -274,8 +285,8 @@ func (pr *policyProfile) checkReads(c *contract.Contract) {
 		}
 		for _, deny := range pr.denies {
 			if slices.ContainsFunc(reached, deny.overlaps) {
-				deny.fail(fmt.Sprintf("does not apply to what %s gets from stream %s (line %d)", r.item.Name(), r.store.name,
-					r.item.Pos().Line),
+				deny.fail(fmt.Sprintf("does not apply to what %s gets from stream %s (%s)", r.item.Name(), r.store.name,
+					lineOf(r.item.Pos(), deny.at)),
 					"read the stream only with filters that leave the denied subjects out")
 			}
 		}
@@ -284,14 +295,17 @@ func (pr *policyProfile) checkReads(c *contract.Contract) {
 
 // heldBy lists the subjects that a stream may store. An unmanaged stream without declared subjects may store any.
 func heldBy(c *contract.Contract, stream string) []string {
-	var out []string
-	for _, r := range c.Origins(c.Resources[stream]) {
-		if r.Unmanaged && len(r.Subjects) == 0 {
-			return []string{">"}
+	return slice.Map(heldIn(c, c.Resources[stream]), func(p subject.Pattern) string { return string(p) })
+}
+
+func heldIn(c *contract.Contract, store *contract.Resource) []subject.Pattern {
+	return contract.Held(c, store, func(r *contract.Resource) []subject.Pattern {
+		switch {
+		case r.Bucket:
+			return []subject.Pattern{subject.Pattern("$KV." + r.Name.Source + ".>")}
+		case r.Unmanaged && len(r.Subjects) == 0:
+			return []subject.Pattern{">"}
 		}
-		for _, t := range r.Subjects {
-			out = append(out, t.Source)
-		}
-	}
-	return out
+		return slice.Map(r.Subjects, func(t contract.Template) subject.Pattern { return subject.Pattern(t.Source) })
+	})
 }

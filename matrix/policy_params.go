@@ -52,7 +52,8 @@ func (p *policyParam) admits(chars string) bool {
 
 // longForm returns the parameter's type for the profile's declaration.
 func (p *policyParam) longForm() source.Node {
-	word := source.Object{"token": wordExpr, "max": maxWordBytes, "hint": "use " + wordRule}
+	word := source.Object{"token": wordExpr, "max": maxWordBytes, "hint": "use " + wordRule +
+		"; mint encodes an id, such as an e-mail address, with --set-id"}
 	switch p.kind {
 	case paramToken:
 		return p.at.Build(word)

@@ -25,6 +25,8 @@ type policyProfile struct {
 	ceiling       *contract.Ceiling // nil without at_most
 
 	subjects   []phrase // published or subscribed to
+	heard      []phrase // subscribed to
+	resets     []*policyConsumer
 	requests   []phrase
 	mayRequest []phrase // published through use
 	denies     []phrase
@@ -166,5 +168,5 @@ func (pr *policyProfile) declaration() source.Field {
 var profileKeys = sync.OnceValues(func() (hints map[string]string, keys []string) {
 	hints = maps.Clone(serverWords)
 	maps.Copy(hints, unenforceable)
-	return hints, slices.Concat(sorted.Keys(policyOps), policySettings, []string{asFound})
+	return hints, slices.Concat(sorted.Keys(policyOps), policySettings, []string{asFound, keySets})
 })

@@ -8,10 +8,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
 //go:embed policy.yaml.tmpl
@@ -72,8 +74,15 @@ func PolicySchema() ([]byte, error) {
 		settings[alias] = objectAt(stores, "buckets", "additionalProperties", "properties", alias)
 	}
 	settings["replicas"] = jsonObject{"type": "integer", "minimum": 1, "maximum": maxReplicas}
-	for _, kind := range []*storeKind{kindStream, kindBucket, kindObject} {
-		store := closedObject(settings, policyStoreKeys(kind))
+	for _, key := range nestedKeys(kindStream) {
+		settings[key] = jsonObject{"$ref": "#/$defs/" + key}
+	}
+	defs["set"] = closedObject(objectAt(defs, "profile", "properties"), setKeys())
+	for _, kind := range storeKinds {
+		keys := slices.Concat(policyStoreKeys(kind), nestedKeys(kind))
+		limits := closedObject(settings, slice.Filter(keys, func(key string) bool { return slices.Contains(storeLimits, key) }))
+		objectAt(defs, "environment", "properties")[kind.section] = jsonObject{"type": "object", "additionalProperties": limits}
+		store := closedObject(settings, keys)
 		if kind != kindStream {
 			store["type"] = []string{"object", "null"}
 		}

@@ -1,6 +1,7 @@
 package matrix
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strconv"
@@ -11,17 +12,42 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// policyStatements flattens a valid policy into statements, one for each list item. Layout and comments do not affect the result.
-func policyStatements(root source.Node) []contract.Statement {
-	var out []contract.Statement
-	add := func(section, name string, f source.Field) {
-		for _, item := range f.Value.OneOrMore() {
-			out = append(out, contract.Statement{Section: section, Name: name, Key: f.Name, Value: flowText(item)})
+// describe gives a valid policy its statements and its source.
+func (p *policy) describe(c *contract.Contract, files *PolicyFiles) {
+	from := contract.Source{Files: files, SetOfRow: map[string]string{}, SetOfLine: map[contract.Statement]string{}}
+	c.Statements = p.statements(from.SetOfLine)
+	if name := files.Environment(); name != "" {
+		c.Statements = append(c.Statements, contract.Statement{Key: contract.KeyEnvironment, Value: name})
+	}
+	for _, row := range c.Rows {
+		if set := p.sets.through(cmp.Or(row.Profiles...), row.Pos); set != "" {
+			from.SetOfRow[row.ID] = set
 		}
 	}
-	for _, top := range root.Reporting(&source.Report{}).Entries() {
+	contract.SetSource(c, from)
+}
+
+// statements returns one statement for each list item, and notes which come from sets. Files, sets, layout and comments affect only the
+// order.
+func (p *policy) statements(sets map[contract.Statement]string) []contract.Statement {
+	var out []contract.Statement
+	known := map[contract.Statement]bool{}
+	add := func(section, name string, f source.Field) {
+		for _, item := range f.Value.OneOrMore() {
+			s := contract.Statement{Section: section, Name: name, Key: f.Name, Value: flowText(item)}
+			if known[s] {
+				continue
+			}
+			known[s] = true
+			out = append(out, s)
+			if set := p.sets.through(name, item.Pos()); set != "" {
+				sets[s] = set
+			}
+		}
+	}
+	for _, top := range p.m.Reporting(&source.Report{}).Entries() {
 		switch top.Name {
-		case "policy", "users", "tests":
+		case "policy", "users", keySets:
 		case "profiles", "streams", "buckets", "objects":
 			for _, owner := range top.Value.Entries() {
 				if owner.Value.Has(asFound) { // it asks for nothing

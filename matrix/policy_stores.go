@@ -30,6 +30,9 @@ type policyStore struct {
 	keys                  []phrase               // the keys of a bucket that profiles name
 	stated                map[string]source.Node // the author's settings, by their names in the long form
 	implied               source.Object          // settings that the profiles' lines need; stated ones win
+	nested                map[string]any         // see nestedKeys
+	routes                map[string]policyRoute // by their keys
+	copies                []*policyStore         // the streams that mirror or source it
 }
 
 // storePlace is unique on a server, while a name alone is not.
@@ -72,7 +75,8 @@ func (p *policy) readStore(f source.Field, kind *storeKind) {
 	if f.Value.IsNull() && kind != kindStream || !wantMap(f.Value, label, "write its settings as {KEY: VALUE}, such as subjects: [a, b]") {
 		return
 	}
-	m := f.Value.InRow(label).MapRefusing(refused(streamKeys, keys), keys...)
+	m := f.Value.InRow(label).MapRefusing(refused(streamKeys, keys), slices.Concat(keys, nestedKeys(kind))...)
+	st.readNested(m)
 	for _, key := range keys {
 		st.stated[key] = m.Get(key)
 	}
@@ -100,7 +104,7 @@ func (p *policy) readStore(f source.Field, kind *storeKind) {
 
 func (p *policy) storeName(f source.Field, kind *storeKind) bool {
 	if first := p.stores[f.Name]; first != nil {
-		f.Key.Reject(fmt.Sprintf("%s name %q is taken by the %s in line %d", kind.noun, f.Name, first.kind.noun, first.key.Pos().Line),
+		f.Key.Reject(fmt.Sprintf("%s name %q is taken by the %s in %s", kind.noun, f.Name, first.kind.noun, lineOf(first.key.Pos(), f.Key)),
 			"choose another key; for a store that exists, add manage: false and name: "+f.Name)
 		return false
 	}
@@ -125,7 +129,8 @@ func validStoreName(at source.Node, name string, kind *storeKind) bool {
 func (p *policy) place(st *policyStore) {
 	at := storePlace{st.kind, st.account, st.onServer}
 	if first := p.placed[at]; first != nil {
-		st.key.Reject(fmt.Sprintf("%s %s of account %s is declared in line %d already", st.kind.noun, st.onServer, st.account, first.key.Pos().Line),
+		st.key.Reject(fmt.Sprintf("%s %s of account %s is declared in %s already", st.kind.noun, st.onServer, st.account,
+			lineOf(first.key.Pos(), st.key)),
 			"remove one of them")
 		return
 	}

@@ -205,16 +205,16 @@ func (pr *policyProfile) checkFirstToken(c *contract.Contract, s phrase, others 
 	}
 	for _, t := range others {
 		if s.overlaps(t.reach) && pr.canBegin(c, s, t.firstToken()) {
-			s.fail(fmt.Sprintf("reaches %s (line %d) if %s is %s", t.text, t.at.Pos().Line, s.params[0], t.firstToken()),
+			s.fail(fmt.Sprintf("reaches %s (%s) if %s is %s", t.text, lineOf(t.at.Pos(), s.at), s.params[0], t.firstToken()),
 				"begin it with a word")
 			return
 		}
 	}
 }
 
-// grantedIn lists the subjects that the profiles of an account publish or subscribe to.
+// grantedIn lists the subjects that the profiles of an account publish or subscribe to, and that its stores republish on.
 func (p *policy) grantedIn(account string) []phrase {
-	var out []phrase
+	out := p.republishedIn(account)
 	for _, pr := range p.profiles {
 		if pr.account == account {
 			out = append(out, pr.subjects...)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 )
 
@@ -63,6 +64,7 @@ func explainSyntax(file string, data []byte, err error) error {
 	if !errors.As(err, &list) {
 		return err
 	}
+	list = slice.Map(list, func(e *source.Error) *source.Error { return new(*e) }) // several loads share the originals
 	for _, e := range list {
 		switch e.Kind {
 		case problem.Syntax:

@@ -59,7 +59,7 @@ type takenNames map[[2]string]contract.User
 func (taken takenNames) add(at source.Node, u contract.User) {
 	name, key, login := [2]string{"name", strings.ToLower(u.Name)}, [2]string{"key", u.Key}, [2]string{"login", u.Login}
 	if other, twice := taken[name]; twice {
-		at.Reject(fmt.Sprintf("user %s is listed already, in line %d", other.Name, other.Pos.Line), "names must differ by more than case")
+		at.Reject(fmt.Sprintf("user %s is listed already, in %s", other.Name, lineOf(other.Pos, at)), "names must differ by more than case")
 	} else if other, twice := taken[key]; twice && u.Key != "" {
 		at.Reject("user "+u.Name+" has the key of "+other.Name, "give each a key of its own: revoking one would revoke both")
 	} else if other, twice := taken[login]; twice && u.Login != "" {

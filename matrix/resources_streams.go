@@ -22,6 +22,7 @@ var (
 	kindStream = &storeKind{"stream", "streams", streamOwn, nil}
 	kindBucket = &storeKind{"bucket", "buckets", bucketOwn, bucketAliases}
 	kindObject = &storeKind{"object store", "objects", objectOwn, map[string]string{"ttl": "max_age"}}
+	storeKinds = []*storeKind{kindStream, kindBucket, kindObject}
 
 	plainToken = lazy.Regexp(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
 )

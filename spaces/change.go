@@ -12,10 +12,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
-	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/jobs"
@@ -53,7 +53,10 @@ type Change struct {
 // Policy is a policy to apply.
 type Policy struct {
 	File string // the policy's file; if Text is set, only its name in messages
-	Text []byte // the YAML of a policy that is not in a file
+	Text []byte // the YAML of a policy that is not in a file; it cannot include others
+
+	// Environment chooses one of the policy's environments. Without it, Apply takes the one that the space remembers, and Check all.
+	Environment string
 
 	// Out is the folder for the credentials of the users that the policy lists, and is required if it lists any. A shared state keeps them
 	// itself, and copies them only if Out is set.
@@ -83,26 +86,42 @@ func (d *Dir) Apply(ctx context.Context, p Policy) (*Result, error) {
 // Check returns why Apply would refuse a policy before it looks at any directory or server: the policy must compile, and pass its own tests
 // and its audit. It suits a Go test.
 func Check(p Policy) error {
-	req := target.Request{Now: time.Now}
-	err := p.load(&req)
-	if err == nil {
-		err = rollout.Check(&req, nil)
+	files, err := p.read()
+	if err != nil {
+		return public(context.Background(), err, nil)
+	}
+	for _, in := range files.Each() {
+		req := target.Request{Now: time.Now}
+		if err = p.load(&req, in); err == nil {
+			err = rollout.Check(&req, nil)
+		}
+		if err != nil {
+			break
+		}
 	}
 	return public(context.Background(), err, nil)
 }
 
 func (p Policy) name() string { return cmp.Or(p.File, "Policy.Text") }
 
-func (p Policy) load(req *target.Request) (err error) {
-	req.Text, req.Renew, req.Force = p.Text, p.Renew, p.Force
-	if p.Text == nil && p.File == "" {
-		return invalid("Policy.File and Policy.Text are both empty")
-	} else if p.Text == nil {
-		if req.Text, err = source.ReadFile(p.File); err != nil {
-			return exit.Usage(err, "")
-		}
+func (p Policy) read() (*policyfiles.Files, error) {
+	if p.Text != nil {
+		return policyfiles.Parse(p.name(), p.Text).In(p.Environment), nil
 	}
-	req.Policy, err = matrix.ParsePolicy(p.name(), req.Text)
+	if p.File == "" {
+		return nil, invalid("Policy.File and Policy.Text are both empty")
+	}
+	files, err := policyfiles.Read(p.File)
+	if err != nil {
+		return nil, exit.Usage(err, "")
+	}
+	return files.In(p.Environment), nil
+}
+
+func (p Policy) load(req *target.Request, files *policyfiles.Files) (err error) {
+	req.Text = policyfiles.Text(files)
+	req.Renew, req.Force = p.Renew, p.Force
+	req.Policy, err = matrix.LoadPolicy(files)
 	return err
 }
 
@@ -115,7 +134,11 @@ func (c call) apply(p Policy) (*apply.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := p.load(&req); err != nil {
+	files, err := p.read()
+	if err != nil {
+		return nil, err
+	}
+	if err := p.load(&req, target.Recall(space.Target{Dir: c.Workspace.Dir}.Home(), files, nil)); err != nil {
 		return nil, err
 	}
 	if len(req.Policy.Users) > 0 && p.Out == "" && c.State == nil {

@@ -3,6 +3,7 @@ package spaces
 import (
 	"bytes"
 	"context"
+	"maps"
 	"math"
 	"reflect"
 	"slices"
@@ -21,6 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
@@ -30,6 +32,9 @@ type User struct {
 	// Params has a value for each placeholder of the profile, such as {"user": "alice"}. A value is a string, a bool or an integer, or a
 	// slice or map of those.
 	Params map[string]any
+	// IDs fills placeholders with any text, such as {"user": "alice@example.com"}. Each stands for its [Token]. Give a placeholder
+	// either here for all users, or in Params for all: a value there can equal the token of somebody's id.
+	IDs map[string]string
 	// TTL is how long the credential is valid. The default is the profile's lifetime, which for a policy is 30 days.
 	TTL time.Duration
 	// Account is for a profile that has permissions in several accounts. The default is its own.
@@ -38,7 +43,7 @@ type User struct {
 	// Key is the public key of a user who keeps its seed. The credential then has only a JWT. By default the user gets a new key.
 	Key string
 	// Renew is the text of an earlier credential, as [Credential.Creds] returns it. The new one has the same key, which must not be revoked.
-	// Profile and Params must be given again.
+	// Profile, Params and IDs must be given again.
 	Renew []byte
 
 	// Check runs the doctor's checks first, like cotalctl mint --server, and mints nothing if one fails. Otherwise no server is asked.
@@ -52,9 +57,15 @@ type Credential struct {
 	Key     string    // the user's public key
 	Inbox   string    // the inbox prefix that the client must set, or "" if it needs none
 	Expires time.Time // zero if it never expires
+	// Tokens has, for each placeholder of [User.IDs], what stands for it in subjects, keys and Name.
+	Tokens map[string]string `json:",omitempty"`
 
 	secret func() (creds []byte, token string) // a function, so that no formatting verb can show it
 }
+
+// Token returns the subject token for an id, as {CLAIM|token} of the callout does: "auth0|123" gives "auth0_7c123". Different ids give
+// different tokens, also if they differ only in case.
+func Token(id string) string { return subject.Encode(id) }
 
 // Mint signs a credential and puts it on record, like cotalctl mint. It writes no other file. If name is "", the space is the directory's
 // only one. The permissions are those of the policy or contract as last applied, also while another call applies a new one.
@@ -90,6 +101,9 @@ func (c call) mint(minter *space.Minter, name string, u User) (*Credential, erro
 	if r.Values, err = u.values(); err != nil {
 		return nil, err
 	}
+	for _, name := range sorted.Keys(u.IDs) {
+		r.IDs = append(r.IDs, name+"="+u.IDs[name])
+	}
 	if u.Check {
 		servers, err := c.running(checkTimeout)
 		if err != nil {
@@ -109,6 +123,10 @@ func (c call) mint(minter *space.Minter, name string, u User) (*Credential, erro
 		}
 	}
 	cred := &Credential{Name: m.Name, Key: m.PublicKey, Inbox: m.Inbox, secret: func() ([]byte, string) { return text, token }}
+	cred.Tokens = maps.Clone(u.IDs)
+	for name, id := range u.IDs {
+		cred.Tokens[name] = Token(id)
+	}
 	if !mint.Unlimited(m.IssuedAt, m.Expires) {
 		cred.Expires = time.Unix(m.Expires, 0)
 	}

@@ -35,6 +35,7 @@ type ApplyCmd struct {
 	Verbose  bool     `short:"v" help:"Also list the subjects behind the lines of the plan."`
 	Previous bool     `help:"Return to the policy that the last change replaced."`
 	AsFound  []string `help:"Give a tightened profile back all of its at_most; repeatable." placeholder:"PROFILE"`
+	flags.EnvFlag
 
 	DeleteConsumers bool     `help:"Delete consumers that deliver more than the policy grants, if its users may have made them."`
 	ForgetServer    []string `group:"Connection:" help:"No longer expect this server or cluster, which is gone for good; repeatable." placeholder:"NAME"`
@@ -55,6 +56,7 @@ type teamFlags struct {
 	PublicURL string   `group:"In a team:" name:"public-url" help:"NATS_URL in the Secrets. Default: the last one, else that of the servers." placeholder:"URL"`
 	Manifests string   `group:"In a team:" type:"path" help:"Write the Secrets to this folder instead of a cluster." placeholder:"DIR"`
 	Stored    bool     `group:"In a team:" help:"Apply the policy that was last applied, to renew and repair without its file."`
+	LeaveEnv  string   `group:"In a team:" help:"Apply although the target belongs to this environment, as after renaming it." placeholder:"NAME"`
 	Replace   bool     `group:"In a team:" help:"Apply although the checkout is old or has changes, or the cluster seems to be the wrong one."`
 }
 
@@ -125,7 +127,7 @@ func (c *ApplyCmd) offerDeletion(a *app.App, plan *apply.Plan) {
 	} else if !c.Plan || c.Stored || c.File == source.StdinPath { // the file may get other edits before the command is run
 		command = "cotalctl apply " + plan.Policy + " --stored"
 	}
-	command += a.Repeat("conf", "nsc", "nsc-store", "nsc-keys", "creds", "out", "manifests", "skip-doctor") + a.Reach()
+	command += a.Repeat("env", "conf", "nsc", "nsc-store", "nsc-keys", "creds", "out", "manifests", "skip-doctor") + a.Reach()
 	for _, key := range c.Without {
 		command += " --without " + show.Arg(key)
 	}
@@ -155,7 +157,7 @@ func (c *ApplyCmd) suggest(a *app.App, req target.Request) {
 	case a.Work.Conf != "" && (c.Previous || c.Stored): // the file is not the policy in force
 		a.Next("cotalctl users %s", show.Arg(a.Work.Conf))
 	case a.Work.Conf != "":
-		a.Next("cotalctl audit %s %s", show.Arg(c.File), show.Arg(a.Work.Conf))
+		a.Next("cotalctl audit %s %s%s", show.Arg(c.File), show.Arg(a.Work.Conf), flags.EnvOf(policy))
 	case len(policy.Users) > 0 && a.Work.Nsc != "": // the permissions are in the account
 		store, _ := a.Work.Store(a.Work.Nsc) // it has just been written
 		a.Next("cotalctl users %s %s", show.Arg(string(req.Out)), show.Arg(store.Dir))

@@ -10,7 +10,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
-	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
@@ -18,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
@@ -64,16 +64,39 @@ func (c *ApplyCmd) load(a *app.App, into target.Target, servers connect.Servers)
 	if a.Given["delete"] && len(c.Delete) == 0 {
 		return req, exit.Usage(errors.New("--delete is empty"), "give it a name; is a shell variable not set?")
 	}
-	req.Policy, req.Text, err = readPolicy(a, file)
-	req.KeptText = req.Text
-	if err != nil || len(c.AsFound) == 0 {
+	req.LeaveEnvironment = c.LeaveEnv
+	files, err := readPolicy(a, file)
+	if err != nil {
 		return req, err
 	}
-	if req.Text, err = found.Restore(req.Policy, req.Text, c.AsFound); err != nil {
+	req.KeptText = policyfiles.Text(files)
+	if files, err = c.choose(a, into.Home(), files, req.Kept != ""); err != nil {
 		return req, err
 	}
-	req.Policy, err = matrix.ParsePolicy(show.Name(file), req.Text)
+	req.Policy, err = matrix.LoadPolicy(files)
+	if err == nil && len(c.AsFound) > 0 {
+		req.Policy, err = found.Restore(req.Policy, c.AsFound)
+	}
+	if err == nil {
+		req.Text = policyfiles.Text(contract.SourceOf(req.Policy).Files)
+	}
 	return req, err
+}
+
+// choose returns the policy in the environment of the run. For a version that the target has kept, --env only confirms the target.
+func (c *ApplyCmd) choose(a *app.App, home string, files *policyfiles.Files, kept bool) (*policyfiles.Files, error) {
+	if a.Given["env"] && c.Env == "" {
+		return nil, exit.Usage(errors.New("--env is empty"), "give it a name; is a shell variable not set?")
+	}
+	if !kept {
+		return target.Recall(home, files.In(c.Env), a.Stderr), nil
+	}
+	own := target.State{Home: home, Policy: files.Name()}.Environment()
+	if c.Env != "" && c.Env != own {
+		return nil, exit.Refused(fmt.Errorf("%s does not belong to environment %q, but to %s; nothing was changed", show.Path(home), c.Env,
+			cmp.Or(own, "none")), "name the target of that environment with --dir, --nsc or --conf")
+	}
+	return files, nil
 }
 
 // checkMeantDirectory refuses to start a second deployment of a policy, unless --dir asks for it.
@@ -87,20 +110,19 @@ func (c *ApplyCmd) checkMeantDirectory(a *app.App, into target.Target, policy st
 		return nil
 	}
 	return exit.Refused(fmt.Errorf("policy %s was applied with%s, and this run would start a second deployment; nothing was changed", policy, found),
-		"for a second one, add --dir "+show.Arg(c.Dir)+"; otherwise run cotalctl apply "+show.Arg(c.File)+found+a.Reach()+a.Repeat("out"))
+		"for a second one, add --dir "+show.Arg(c.Dir)+"; otherwise run cotalctl apply "+show.Arg(c.File)+found+a.Reach()+a.Repeat("env", "out"))
 }
 
-func readPolicy(a *app.App, file string) (*contract.Contract, []byte, error) {
+func readPolicy(a *app.App, file string) (*policyfiles.Files, error) {
 	const hint = "apply takes a policy file; cotalctl init policy.yaml writes one"
 	if file == "" {
-		return nil, nil, exit.Usage(errors.New(`expected "<file>"`), hint)
+		return nil, exit.Usage(errors.New(`expected "<file>"`), hint)
 	}
-	text, err := a.Files.Read(file, source.MaxBytes)
+	files, err := policyfiles.ReadWith(a.Files.Read, file)
 	if err != nil {
-		return nil, nil, exit.Failed(err, hint)
+		return nil, exit.Failed(err, hint)
 	}
-	policy, err := matrix.ParsePolicy(show.Name(file), text)
-	return policy, text, err
+	return files, nil
 }
 
 // keptFile returns the previous or the stored version of the policy that c.File names, or of the only applied policy if c.File is "".
@@ -121,11 +143,14 @@ func (c *ApplyCmd) keptFile(a *app.App, home string) (string, error) {
 	case slices.Contains(names, c.File):
 		return version(target.State{Home: home, Policy: c.File})
 	case c.File != "":
-		policy, _, err := readPolicy(a, c.File)
+		files, err := readPolicy(a, c.File)
+		if err == nil && !slices.Contains(names, files.Name()) { // otherwise no error in a file may stand in the way back
+			_, err = matrix.LoadPolicy(files.Each()[0])
+		}
 		if err != nil {
 			return "", err
 		}
-		return version(target.State{Home: home, Policy: policy.Name})
+		return version(target.State{Home: home, Policy: files.Name()})
 	case err != nil:
 		return "", err
 	case len(names) == 0 && len(c.AsFound) > 0:

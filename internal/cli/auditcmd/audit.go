@@ -3,6 +3,7 @@ package auditcmd
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/guards"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -58,7 +60,7 @@ func (c *AuditCmd) run(a *app.App) error {
 	if c.TestRules && !a.Given["base"] { // --base runs the tests too
 		return c.test(a)
 	}
-	if i := slices.IndexFunc(c.Paths, space.IsPolicyFile); i >= 0 && c.Contract == "" {
+	if i := slices.IndexFunc(c.Paths, policyfiles.IsMain); i >= 0 && c.Contract == "" {
 		c.Contract, c.Paths = c.Paths[i], slices.Concat(c.Paths[:i], c.Paths[i+1:])
 	}
 	var err error
@@ -67,6 +69,10 @@ func (c *AuditCmd) run(a *app.App) error {
 		return err
 	}
 	c.Paths = input.OrMesh(a, c.Paths)
+	all := c.Env == "" && len(c.Paths) == 0 && input.Seen == nil
+	if all {
+		input.Env = cmp.Or(space.EnvironmentsOf(c.Contract)...)
+	}
 	cfg, err := input.Config(a, c.Paths)
 	if err != nil {
 		return err
@@ -90,6 +96,7 @@ func (c *AuditCmd) run(a *app.App) error {
 	}
 	cfg.ControlLine = c.ControlLine
 	cfg.AllTopologies = c.Topology == ""
+	cfg.AllEnvironments = all && input.Env != ""
 	cfg.NoDeputies = c.Output != "json" && !c.Deputies && !c.Verbose
 	if c.List {
 		return c.list(a, audit.AllRules(cfg.Contract, cfg.Rules))

@@ -1,6 +1,7 @@
 package auditcmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -55,7 +56,7 @@ func (c *AuditCmd) testResults(a *app.App) ([]rego.TestResult, error) {
 	if c.Contract == "" || c.Contract == "none" {
 		return nil, missing
 	}
-	ct, err := space.LoadContract(c.Contract)
+	ct, err := space.LoadIn(c.Contract, cmp.Or(c.Env, cmp.Or(space.EnvironmentsOf(c.Contract)...)))
 	if err != nil {
 		return nil, err
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/show"
-	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
@@ -19,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
 	"github.com/cotalctl/cotalctl/internal/tool/jobs"
@@ -27,7 +27,7 @@ import (
 // implyPolicy chooses the policy in the working directory, unless a flag or a space directory gives a contract.
 func (c *DoctorCmd) implyPolicy(a *app.App) {
 	if spaces, err := space.SpacesIn(c.Dir); err == nil && len(spaces) == 0 && a.FirstGiven("contract", "topology", "dir", "space") == "" &&
-		space.IsPolicyFile(flags.LocalPolicy) {
+		policyfiles.IsMain(flags.LocalPolicy) {
 		c.Contract = flags.LocalPolicy
 	}
 }
@@ -65,7 +65,7 @@ func (c *DoctorCmd) applied(a *app.App, ct *contract.Contract, inDirectory bool,
 		e.Optional = !a.Given["contract"]
 		return doctorinput.Applied{Enforcement: e}
 	}
-	command := "cotalctl apply " + show.Arg(c.Contract) + where + a.Repeat("server", "context", "tlsca", "tlscert", "tlskey")
+	command := "cotalctl apply " + show.Arg(c.Contract) + where + a.Repeat("env", "server", "context", "tlsca", "tlscert", "tlskey")
 	e.Hint = command + " shows the details, and asks before it changes anything"
 	var plan *apply.Plan
 	if err == nil {
@@ -76,7 +76,7 @@ func (c *DoctorCmd) applied(a *app.App, ct *contract.Contract, inDirectory bool,
 	}
 	switch {
 	case e.Differences != nil:
-	case errors.Is(err, target.ErrAccountGone):
+	case errors.Is(err, target.ErrAccountGone), errors.Is(err, target.ErrOtherEnvironment):
 		e.Differences = []doctor.Difference{{Object: "policy " + ct.Name, Text: show.Name(err.Error())}}
 		e.Hint = exit.Advice(err)
 	case connect.AccountFull(err): // the policy's clients are refused as the plan was
@@ -104,9 +104,7 @@ func (c *DoctorCmd) plan(a *app.App, policy *contract.Contract, into target.Targ
 		return nil, err
 	}
 	req.Policy, req.Checking = policy, true
-	if req.Text, err = source.ReadFile(c.Contract); err != nil {
-		return nil, err
-	}
+	req.Text = policyfiles.Text(contract.SourceOf(policy).Files)
 	if err := apply.CheckUsers(policy); err != nil {
 		return nil, err
 	}

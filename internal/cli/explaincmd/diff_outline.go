@@ -29,14 +29,14 @@ func (c *DiffCmd) outline(a *app.App) error {
 	if c.NoNewAccess {
 		return exit.Usage(errors.New("--no-new-access needs --view access"), "an outline does not compare access")
 	}
+	sides, err := c.readChosen(a)
+	if err != nil {
+		return err
+	}
 	var both [2]*contract.Contract
 	for i, version := range []string{c.Before, c.After} {
-		side, err := c.read(a, version)
-		if err != nil {
-			return err
-		}
-		if both[i], err = side.Contract(); err != nil {
-			return exit.Failed(fmt.Errorf("%s: %w", version, err), "an outline takes one valid contract or policy for each version")
+		if both[i], err = sides[i].Contract(); err != nil {
+			return exit.Failed(fmt.Errorf("%s: %w", version, err), "an outline takes one valid contract or policy for each version, and --env if that has environments")
 		}
 	}
 	outline := diff.OutlineOf(both[0], both[1])

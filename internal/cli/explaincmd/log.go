@@ -123,11 +123,11 @@ func chooseTarget(a *app.App, name string) error {
 	}
 	paths, _ := filepath.Glob("*.y*ml") // the pattern is valid
 	for _, path := range paths {
-		policy, err := matrix.LoadFile(path)
-		if err != nil || name != "" && policy.Name != name {
+		policy, err := matrix.ReadPolicy(path)
+		if err != nil || policy.Name() == "" || name != "" && policy.Name() != name {
 			continue
 		}
-		if found := workspace.Deployment(policy.Name, "."); found.Flags() != "" {
+		if found := workspace.Deployment(policy.Name(), "."); found.Flags() != "" {
 			a.Work.Target = found
 			app.PrintLines(a.Stderr, "cotalctl: note: using"+found.Flags())
 			break

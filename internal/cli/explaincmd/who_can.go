@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 	"github.com/cotalctl/cotalctl/internal/tool/whocan"
 )
@@ -51,7 +51,7 @@ func (c *WhoCanCmd) run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	if s.Estate == nil && len(c.Paths) == 0 && c.Contract == "" && s.AnySpace && space.IsPolicyFile(flags.LocalPolicy) {
+	if s.Estate == nil && len(c.Paths) == 0 && c.Contract == "" && s.AnySpace && policyfiles.IsMain(flags.LocalPolicy) {
 		app.PrintLines(a.Stderr, "cotalctl: note: this is the answer for "+s.Contract.Name+"; to ask about "+flags.LocalPolicy+", name it")
 	}
 	holders, err := whocan.Can(s, q)

@@ -3,6 +3,7 @@ package flags
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"reflect"
 	"strconv"
@@ -15,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/spaces"
 )
 
@@ -60,16 +62,39 @@ type DirFlag struct {
 type ContractFlags struct {
 	Contract string `help:"Contract: an embedded name, a policy file or a directory. Default: the space's, else cotal-v0.5." placeholder:"NAME|FILE|DIR"`
 	Topology string `help:"Topology of the contract. Default: the space's, else the contract's." placeholder:"NAME"`
+	EnvFlag
+}
+
+// EnvFlag chooses an environment of a policy.
+type EnvFlag struct {
+	Env string `help:"Environment of the policy. Default: the one that the target remembers." placeholder:"NAME"`
+}
+
+// EnvOf returns the flag that chooses a policy's environment after a space, or "".
+func EnvOf(policy *contract.Contract) string {
+	if name := contract.EnvironmentOf(policy); name != "" {
+		return " --env " + name
+	}
+	return ""
 }
 
 // Choice returns what the flags choose.
 func (f ContractFlags) Choice() space.Choice {
-	return space.Choice{Contract: f.Contract, Topology: f.Topology, Default: spaces.DefaultContract}
+	return space.Choice{Contract: f.Contract, Topology: f.Topology, Environment: f.Env, Default: spaces.DefaultContract}
 }
 
 // LoadFor loads the contract for a space, using the space's record in dir if there is one. It also returns the space's name.
 func (f ContractFlags) LoadFor(a *app.App, dir, name string, absent space.Absence) (*contract.Contract, *contract.Topology, string, error) {
-	return f.Choice().LoadFor(space.Place{Dir: dir, Named: a.Given["dir"], Space: name}, absent)
+	return f.Choice().LoadFor(space.Place{Dir: dir, Named: a.Given["dir"], Space: name, Home: otherHome(a), Notes: a.Stderr}, absent)
+}
+
+// otherHome returns the records of a target that is no space directory, or "".
+func otherHome(a *app.App) string {
+	if a.Work == nil || a.Work.Flags() == "" {
+		return ""
+	}
+	home, _ := a.Work.Home() // the command reports a target that it needs
+	return home
 }
 
 // ParamFlags give a profile's parameters.
@@ -87,6 +112,25 @@ func (f ParamFlags) Given(a *app.App) space.Params {
 		f.Params = []string{file}
 	}
 	return space.Params{Set: f.Set, Params: f.Params, Files: a.Files}
+}
+
+// IDFlag gives parameters as the ids that an identity provider has for its users.
+type IDFlag struct {
+	SetID []string `name:"set-id" help:"Like --set, for any text, such as an e-mail address. It is encoded as one token, as in the callout." placeholder:"k=v" sep:"none"`
+}
+
+// WithIDs adds the ids to some parameters.
+func (f IDFlag) WithIDs(params space.Params) space.Params {
+	params.IDs = f.SetID
+	return params
+}
+
+// PrintTokens says which token stands for each id.
+func (f IDFlag) PrintTokens(w io.Writer) {
+	for _, pair := range f.SetID {
+		name, id, _ := strings.Cut(pair, "=")
+		app.PrintLines(w, fmt.Sprintf("in subjects, {%s} is %s for %s", name, subject.Encode(id), id))
+	}
 }
 
 // WaitFlag is a duration above zero.

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/mesh"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -58,6 +60,9 @@ func (c InputFlags) Load(a *app.App, paths []string) (*input.Input, audit.Config
 // load reads the paths. If no contract is named and they contain exactly one policy, it uses that policy.
 func (c InputFlags) load(a *app.App, read func(string, int64) ([]byte, error), cache *inventory.Cache,
 	paths []string) (*input.Input, audit.Config, []string, error) {
+	if c.Env != "" && c.Contract == "" && !slices.ContainsFunc(paths, policyfiles.IsMain) { // a folder may have the policy
+		c.Contract = onlyPolicyIn(paths)
+	}
 	cfg, rest, err := c.resolve(a, paths)
 	if err != nil {
 		return nil, cfg, nil, err
@@ -88,14 +93,33 @@ func (c InputFlags) load(a *app.App, read func(string, int64) ([]byte, error), c
 	return s, cfg, rest, nil
 }
 
+// onlyPolicyIn returns the policy with environments in the folders among some paths, or "" unless there is exactly one.
+func onlyPolicyIn(paths []string) string {
+	folders := slice.Filter(paths, func(path string) bool {
+		info, err := os.Stat(path)
+		return err == nil && info.IsDir()
+	})
+	estate, err := inventory.Read(inventory.Options{}, folders...)
+	if err != nil {
+		return ""
+	}
+	found := slice.Filter(unusedPolicies(&input.Input{Estate: estate}), func(path string) bool {
+		return !policyfiles.IsStoredFile(path) && len(space.EnvironmentsOf(path)) > 0
+	})
+	if len(found) != 1 {
+		return ""
+	}
+	return found[0]
+}
+
 // unusedPolicies lists the policy files found in the paths, except other versions of the policy in use.
 func unusedPolicies(s *input.Input) (paths []string) {
 	for _, f := range s.Estate.Skipped {
 		path := show.Locate(f.File)
-		if !space.IsPolicyFile(path) {
+		if !policyfiles.IsMain(path) {
 			continue
 		}
-		if p, err := matrix.LoadFile(path); err != nil || s.Contract == nil || p.Name != s.Contract.Name {
+		if p, err := matrix.ReadPolicy(path); err != nil || s.Contract == nil || p.Name() != s.Contract.Name {
 			paths = append(paths, path)
 		}
 	}
@@ -104,7 +128,7 @@ func unusedPolicies(s *input.Input) (paths []string) {
 
 // resolve returns the configuration, and the paths without the policy file.
 func (c InputFlags) resolve(a *app.App, paths []string) (audit.Config, []string, error) {
-	if i := slices.IndexFunc(paths, space.IsPolicyFile); i >= 0 && c.Contract == "" {
+	if i := slices.IndexFunc(paths, policyfiles.IsMain); i >= 0 && c.Contract == "" {
 		c.Contract, paths = paths[i], slices.Concat(paths[:i], paths[i+1:])
 	}
 	cfg, err := c.Config(a, paths)
@@ -134,6 +158,9 @@ const NoContract = "none"
 // it.
 func (c InputFlags) contract(a *app.App, cfg *audit.Config) error {
 	if c.Contract == NoContract {
+		if c.Env != "" {
+			return exit.Usage(errors.New("--contract none cannot be used with --env, which needs a policy"), "leave it out")
+		}
 		if c.Topology != "" || c.Space != "" || a.Given["dir"] {
 			return exit.Usage(errors.New("--contract none cannot be used with --topology, --space or --dir, which need a contract"), "leave them out")
 		}
@@ -199,12 +226,12 @@ func (f *ContractFlags) Unapplied(taken *contract.Contract) string {
 		return ""
 	}
 	names := []string{LocalPolicy}
-	if !space.IsPolicyFile(LocalPolicy) {
+	if !policyfiles.IsMain(LocalPolicy) {
 		all, _ := filepath.Glob("*.y*ml") // the pattern is valid
-		names = slice.Filter(all, space.IsPolicyFile)
+		names = slice.Filter(all, policyfiles.IsMain)
 	}
 	for _, name := range names {
-		if p, err := matrix.LoadFile(name); err == nil && taken.Policy && SameStatements(p, taken) {
+		if p, err := space.LoadIn(name, contract.EnvironmentOf(taken)); err == nil && taken.Policy && SameStatements(p, taken) {
 			return ""
 		}
 	}
@@ -217,7 +244,7 @@ func (f *ContractFlags) ImplyContract(a *app.App, dir, name string) {
 	if f.Contract != "" {
 		return
 	}
-	ct, _, found, err := f.LoadFor(a, dir, name, space.MayBeFree)
+	ct, _, found, err := ContractFlags{Topology: f.Topology}.LoadFor(a, dir, name, space.MayBeFree)
 	spaces, errSpaces := space.SpacesIn(dir)
 	if err != nil || errSpaces != nil {
 		return // the command's own load reports the error
@@ -226,12 +253,12 @@ func (f *ContractFlags) ImplyContract(a *app.App, dir, name string) {
 	switch {
 	case len(spaces) > 0 && found != "":
 		what = fmt.Sprintf("%s as applied in %s", ct.Name, show.Path(dir))
-		if p, err := matrix.LoadFile(LocalPolicy); err == nil && !SameStatements(p, ct) {
+		if p, err := space.LoadIn(LocalPolicy, contract.EnvironmentOf(ct)); err == nil && !SameStatements(p, ct) {
 			what += "; " + LocalPolicy + " differs: apply it, or name it"
 		}
 	case len(spaces) > 0:
 		what = ct.Name
-	case f.Topology == "" && !a.Given["dir"] && space.IsPolicyFile(LocalPolicy):
+	case f.Topology == "" && !a.Given["dir"] && policyfiles.IsMain(LocalPolicy):
 		f.Contract, what = LocalPolicy, LocalPolicy
 	default:
 		what = "the built-in contract " + ct.Name + ", because you named no file"
@@ -239,9 +266,12 @@ func (f *ContractFlags) ImplyContract(a *app.App, dir, name string) {
 	app.PrintLines(a.Stderr, "cotalctl: note: using "+what)
 }
 
-// SameStatements reports whether two contracts have the same statements.
+// SameStatements reports whether two contracts have the same statements, in whichever files and order.
 func SameStatements(a, b *contract.Contract) bool {
-	return a.Name == b.Name && slices.Equal(a.Statements, b.Statements)
+	inB := slice.Group(b.Statements, func(s contract.Statement) contract.Statement { return s })
+	onlyInA := slices.ContainsFunc(a.Statements, func(s contract.Statement) bool { return inB[s] == nil })
+	sameDefault := a.Topologies[0].Accounts[0] == b.Topologies[0].Accounts[0]
+	return a.Name == b.Name && len(a.Statements) == len(b.Statements) && !onlyInA && sameDefault
 }
 
 // readOnce caches the results of read, because a pipe can be read only once.

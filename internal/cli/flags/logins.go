@@ -15,6 +15,7 @@ type LoginsFlags struct {
 	Contract string `help:"Contract: an embedded name, a policy file or a directory. Default: the logins file's." placeholder:"NAME|FILE|DIR"`
 	Topology string `help:"Topology of the contract. Default: the space's, else the contract's." placeholder:"NAME"`
 	Space    string `help:"Space that the logins are for. Default: the logins file's." placeholder:"NAME"`
+	EnvFlag
 	DirFlag
 
 	first string // see Reloader
@@ -22,7 +23,8 @@ type LoginsFlags struct {
 
 // Load reads the files anew at each call. It refuses a policy that apply would refuse.
 func (f LoginsFlags) Load(a *app.App) (*login.Rules, error) {
-	rules, err := loader.Load(f.Logins, loader.Options{Contract: f.Contract, Topology: f.Topology, Space: f.Space, Dir: f.Dir, Usual: f.first})
+	rules, err := loader.Load(f.Logins, loader.Options{Contract: f.Contract, Topology: f.Topology, Space: f.Space, Dir: f.Dir, Usual: f.first,
+		Environment: f.Env, Home: otherHome(a)})
 	if err != nil || !rules.Contract.Policy {
 		return rules, err
 	}

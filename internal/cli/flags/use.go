@@ -9,7 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
@@ -34,7 +34,7 @@ func Each(list []string, more ...*string) []*string {
 
 // Reading is the need of a command that only reads files. If they include a policy it runs without the state's key, as in a pull request.
 func Reading(contract *string, paths ...*string) Need {
-	policy := *contract != "" || slices.ContainsFunc(paths, func(path *string) bool { return space.IsPolicyFile(*path) })
+	policy := *contract != "" || slices.ContainsFunc(paths, func(path *string) bool { return policyfiles.IsMain(*path) })
 	return Need{Access: state.Plans, Paths: append(paths, contract), Alone: *contract == NoContract || policy && Keyless()}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/tool/calls"
 	"github.com/cotalctl/cotalctl/internal/tool/learn"
@@ -92,6 +93,7 @@ func (l *lesson) commandLine(what string) string {
 	if l.Policy != "policy.yaml" {
 		line += " --policy " + show.Arg(l.Policy)
 	}
+	line += flags.EnvOf(l.policy.Contract)
 	if l.Coarse {
 		line += " --coarse"
 	}

@@ -14,7 +14,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/tool/learn"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
 )
@@ -121,7 +123,7 @@ func grantsFor(r *learn.Result) string {
 // noteUnusedValues warns of a --set whose value no new line contains. After a typo, the intended token stays literal or becomes *.
 func (l *lesson) noteUnusedValues(r *learn.Result) {
 	for _, name := range sorted.Keys(l.holder.Values) {
-		if l.policy.Had(l.holder.Profile) == nil && !bytes.Contains(r.Data, []byte("{"+name+"}")) {
+		if l.policy.Had(l.holder.Profile) == nil && !bytes.Contains(policyfiles.Text(r.Files), []byte("{"+name+"}")) {
 			r.Notes = append(r.Notes, fmt.Sprintf("--set %s had no effect: no new line contains its value", name))
 		}
 	}
@@ -155,7 +157,7 @@ func needsDecision(r *learn.Result) bool {
 }
 
 func (l *lesson) nextStep(r *learn.Result, seen record.Seen) string {
-	file := show.Arg(l.Policy)
+	file := show.Arg(l.Policy) + flags.EnvOf(l.policy.Contract)
 	switch {
 	case dangerous(r):
 		return "cotalctl audit --contract " + file + "; apply refuses the policy until the dangerous lines are removed, or waived as " +
@@ -194,7 +196,7 @@ func (l *lesson) document(r *learn.Result, seen record.Seen, written bool) map[s
 		questions = append(questions, object{"profile": q.Profile, "topic": q.Topic, "text": q.Text})
 	}
 	for _, x := range r.Left {
-		refused = append(refused, object{"profile": x.Profile, "line": x.Pos.Line, "operation": problem.Redact(x.Operation),
+		refused = append(refused, object{"profile": x.Profile, "file": x.Pos.File, "line": x.Pos.Line, "operation": problem.Redact(x.Operation),
 			"denied": x.Denied, "why": problem.Redact(x.Why)})
 	}
 	removed := []object{}

@@ -2,7 +2,6 @@ package learncmd
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -21,8 +20,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/conf"
 	"github.com/cotalctl/cotalctl/internal/core/apply/found"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/learn"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
 )
@@ -35,6 +37,7 @@ type lesson struct {
 	policy  *learn.Policy
 	judge   *learn.Judge
 	answers *bufio.Reader // nil if no questions are asked
+	written []string      // the files that were changed
 
 	askRefused bool   // see learn.Options
 	host       string // see learn.Options
@@ -75,7 +78,7 @@ func (c *LearnCmd) openLesson(program, repeat string) (*lesson, error) {
 		if _, err := l.readRuns(); err != nil {
 			return nil, err
 		}
-		if err := l.policy.Writable(); err != nil {
+		if err := policyfiles.Writable(l.policy.Files, l.holder.Profile); err != nil {
 			return nil, exit.Failed(fmt.Errorf("cannot write %s: %w", show.Path(c.Policy), err),
 				"change that, name another file with --policy, or use --check")
 		}
@@ -137,10 +140,11 @@ func (l *lesson) load() error {
 	if err != nil {
 		return exit.Failed(fmt.Errorf("policy %s: %w", l.Policy, err), "--policy names a YAML file in a directory that exists")
 	}
-	if l.policy != nil && bytes.Equal(data, l.policy.Data) {
+	files := target.Recall(space.Target{Dir: l.Watch.Dir}.Home(), policyfiles.Follow(l.Policy, data).In(l.Watch.Env), nil)
+	if l.policy != nil && l.policy.Has(files) {
 		return nil
 	}
-	if l.policy, err = learn.Open(l.Policy, data); err == nil && l.policy.Contract != nil {
+	if l.policy, err = learn.Open(files); err == nil && l.policy.Contract != nil {
 		err = apply.Compiles(l.policy.Contract)
 	}
 	if err != nil {
@@ -208,7 +212,7 @@ func (l *lesson) finish(a *app.App, seen record.Seen) error {
 		app.PrintLines(a.Stderr, "cotalctl: nothing was written; the result above is for "+l.Policy+" as it was at the start")
 		return broken
 	}
-	changed := !bytes.Equal(r.Data, l.policy.Data) && !l.couldBreak(r, seen)
+	changed := !l.policy.Has(r.Files) && !l.couldBreak(r, seen)
 	if changed {
 		if err := l.write(a, r); err != nil {
 			return err
@@ -222,7 +226,7 @@ func (l *lesson) finish(a *app.App, seen record.Seen) error {
 			return err
 		}
 	} else if changed {
-		app.PrintLines(a.Stdout, "wrote "+l.Policy)
+		app.PrintLines(a.Stdout, "wrote "+strings.Join(l.written, ", "))
 		a.Next("%s", l.nextStep(r, seen))
 	}
 	return learnExit(seen, needsDecision(r) || !l.Coarse && r.Loose != nil)
@@ -234,11 +238,11 @@ func (l *lesson) couldBreak(r *learn.Result, seen record.Seen) bool {
 	return len(r.Tightened)+len(r.Refined) > 0 && (len(seen.Partial) > 0 || r.Questions != nil || l.answers == nil && needsDecision(r))
 }
 
-func (l *lesson) write(a *app.App, r *learn.Result) error {
+func (l *lesson) write(a *app.App, r *learn.Result) (err error) {
 	if l.answers != nil && l.prompt(a, "write it?", !dangerous(r)) != learn.Yes {
 		return cmp.Or(a.Ctx.Err(), exit.Refused(errors.New("not confirmed; nothing was written"), "answer y, or add --yes"))
 	}
-	if err := l.policy.Save(r.Data); err != nil {
+	if l.written, err = policyfiles.Save(l.policy.Files, r.Files); err != nil {
 		return exit.Failed(fmt.Errorf("cannot write %s: %w", show.Path(l.Policy), err),
 			"nothing was written; copy the lines above, or run it again")
 	}

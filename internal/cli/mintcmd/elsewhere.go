@@ -23,8 +23,8 @@ func elsewhere(a *app.App, err error, format string) error {
 	paths, _ := filepath.Glob("*.y*ml") // the pattern is valid
 	files := map[string][]string{}
 	for _, path := range paths {
-		if policy, err := matrix.LoadFile(path); err == nil {
-			files[policy.Name] = append(files[policy.Name], path)
+		if policy, err := matrix.ReadPolicy(path); err == nil && policy.Name() != "" {
+			files[policy.Name()] = append(files[policy.Name()], path)
 		}
 	}
 	for _, name := range sorted.Keys(files) {

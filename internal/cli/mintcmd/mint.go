@@ -35,6 +35,7 @@ type MintCmd struct {
 	flags.FitFlags
 	flags.DirFlag
 	flags.ParamFlags
+	flags.IDFlag
 }
 
 func (MintCmd) Help() string {
@@ -72,7 +73,7 @@ func (c *MintCmd) run(a *app.App) error {
 	if a.Work.State != nil {
 		a.Work.State.Reserve(1)
 	}
-	r := c.Request(servers, c.Dir, c.Space, c.Given(a), a.Given["gate"])
+	r := c.Request(servers, c.Dir, c.Space, c.WithIDs(c.Given(a)), a.Given["gate"])
 	r.Fit = c.FitFlags.Before(a, "", servers)
 	m, err := space.Mint(a.Env(), r)
 	if err != nil {

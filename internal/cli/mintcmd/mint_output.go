@@ -30,6 +30,7 @@ func (c *MintCmd) report(a *app.App, m *space.Minted) {
 		app.PrintLines(a.Stdout, fmt.Sprintf("%s: %s of space %s, user %s, expires %s, jwt %d bytes, connect %d bytes", file, m.Profile, m.Space,
 			m.PublicKey, expires, len(m.JWT), m.ConnectBytes("")))
 	}
+	c.PrintTokens(a.Stdout)
 	if m.Inbox != "" && m.Of.ConnectsVia(contract.ViaStandard, contract.ViaWebSocket) {
 		fmt.Fprintf(a.Stdout, "connect with the inbox prefix %s\n", m.Inbox)
 		if m.Policy {

@@ -23,6 +23,7 @@ type CompileCmd struct {
 	flags.DirFlag
 	flags.ContractFlags
 	flags.ParamFlags
+	flags.IDFlag
 	flags.OutputFlag
 }
 
@@ -65,7 +66,7 @@ func (c *CompileCmd) run(a *app.App) error {
 		}
 		accounts = []string{account}
 	}
-	in, err := c.Given(a).Input(profile, name)
+	in, err := c.WithIDs(c.Given(a)).Input(profile, name)
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@
 package policycmd
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -19,7 +18,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
-	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/describe"
@@ -36,34 +34,24 @@ type MatrixCmd struct {
 
 type matrixCheckCmd struct {
 	Path string `arg:"" optional:"" help:"Contract: an embedded name, a policy file or a directory. Default: every embedded contract." placeholder:"NAME|FILE|DIR"`
+	Env  string `help:"Check only this environment of the policy. Default: all." placeholder:"NAME"`
 }
 
 func (c *matrixCheckCmd) Run(a *app.App) error {
+	if files, err := matrix.ReadPolicy(c.Path); err == nil && !slices.Contains(matrix.EmbeddedNames(), c.Path) {
+		return checkEnvironments(a, files.In(c.Env).Each())
+	}
 	names := []string{c.Path}
 	if c.Path == "" {
 		names = matrix.EmbeddedNames()
 	}
 	for _, name := range names {
-		ct, err := space.LoadContract(name)
+		ct, err := space.LoadIn(name, c.Env)
 		if err != nil {
 			return err
 		}
 		if err := apply.Compiles(ct); err != nil {
 			return err
-		}
-		if err := cmp.Or(apply.CheckUsers(ct), apply.RunTests(ct)); err != nil {
-			return err
-		}
-		if ct.Policy {
-			warnings, err := jwtplan.CheckSize(ct, 0)
-			if err != nil {
-				return err
-			}
-			for _, text := range warnings {
-				fmt.Fprintf(a.Stderr, "cotalctl: warning: %s\n", text)
-			}
-			printPolicyCheck(a, ct)
-			continue
 		}
 		fmt.Fprintf(a.Stdout, "%s: ok: %d rows, %d profiles, %d resources, %d consumers, %d residuals\n", ct.Name,
 			len(ct.Rows), len(ct.Profiles), len(ct.Resources), len(ct.Consumers), len(ct.Residuals))

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync"
@@ -110,18 +111,24 @@ func runTest(c *contract.Contract, t contract.Test, stores func() (*stores, erro
 					What: fmt.Sprintf("test failed: %s must be able to %s %s, but %s is not granted for that", t.User, t.Op, t.Target, witness),
 					Hint: fmt.Sprintf("grant it with %s in profile %s at %s, or correct the test", t.Op, t.Profile, c.Profiles[t.Profile].Pos)}, nil
 			}
-		} else if p := u.admitted(t, part, s); p != nil {
+		} else if p := cmp.Or(u.admitted(t, part, s), u.admittedByRoute(t, part, s)); p != nil {
 			return &problem.Problem{Pos: t.Pos, About: test,
 				What: fmt.Sprintf("test failed: %s must not be able to %s %s, but can %s", t.User, t.Op, t.Target, p.does),
-				Hint: grantedBy(p.row)}, nil
+				Hint: grantedBy(c, p.row)}, nil
 		}
+	}
+	if u.stores.hasRoutes && u.stores.flows.Cut {
+		return nil, errors.New(travel.WhyCut)
 	}
 	return nil, nil
 }
 
-func grantedBy(row *contract.Row) string {
+func grantedBy(c *contract.Contract, row *contract.Row) string {
 	if row.Builtin {
 		return "every profile is granted its inbox and $SYS.REQ.USER.INFO"
+	}
+	if set := contract.SourceOf(c).SetOfRow[row.ID]; set != "" {
+		return "granted at " + row.Pos.String() + ", through set " + set
 	}
 	return "granted at " + row.Pos.String()
 }

@@ -23,8 +23,10 @@ type store struct {
 
 // stores has the streams and buckets of a policy.
 type stores struct {
-	byID  map[string]*store
-	flows *travel.Map
+	byID      map[string]*store
+	byPlace   map[travel.Place]*store
+	flows     *travel.Map
+	hasRoutes bool
 	// near finds the stores by account and subject. The first store of each JetStream domain matches every subject, because a user who may
 	// configure streams there can capture anything.
 	near subject.Table[*store]
@@ -41,10 +43,11 @@ func storesOf(c *contract.Contract) (*stores, error) {
 	if err != nil {
 		return nil, err
 	}
-	out, domains := &stores{byID: map[string]*store{}, flows: travel.OfContract(all)}, map[[2]string]bool{}
+	out := &stores{byID: map[string]*store{}, byPlace: map[travel.Place]*store{}, flows: travel.OfContract(all), hasRoutes: hasRoutes(c)}
+	domains := map[[2]string]bool{}
 	for _, declared := range all.All {
 		s := &store{Resource: declared.Resource, stream: declared.Stream, account: declared.Account, captures: declared.Captures}
-		at := travel.Place{Account: s.account, Stream: s.stream}
+		at := s.place()
 		if s.subjects = out.flows.Holds(at); out.flows.Streams[at].Unsure {
 			s.subjects = append(slices.Clip(s.subjects), ">")
 		}
@@ -53,6 +56,7 @@ func storesOf(c *contract.Contract) (*stores, error) {
 			domains[domain], found = true, []subject.Pattern{">"}
 		}
 		out.byID[s.ID] = s
+		out.byPlace[at] = s
 		out.near.Add(s, subject.InAccount(s.account, found...)...)
 	}
 	return out, nil
@@ -138,21 +142,29 @@ func (u *user) pulled(g compile.Grant) []subject.Pattern {
 // readsStored finds a subject of p that the user can read out of a store, or returns nil.
 func (u *user) readsStored(p subject.Pattern) *proof {
 	for _, s := range u.stores.near.Overlapping(p.In(u.account)) {
-		name := "stream " + s.stream
-		if s.Bucket {
-			name = "bucket " + s.Name.Source
+		if found := u.readsFrom(s, p); found != nil {
+			return found
 		}
-		for _, part := range s.holds(p) {
-			for _, w := range u.ways(s) {
-				if both, ok := subject.Intersect(part, w.filter); ok {
-					return &proof{"read " + both.Witness() + " from " + name, w.row}
-				}
+	}
+	return nil
+}
+
+// readsFrom is [user.readsStored] for one store.
+func (u *user) readsFrom(s *store, p subject.Pattern) *proof {
+	name := "stream " + s.stream
+	if s.Bucket {
+		name = "bucket " + s.Name.Source
+	}
+	for _, part := range s.holds(p) {
+		for _, w := range u.ways(s) {
+			if both, ok := subject.Intersect(part, w.filter); ok {
+				return &proof{"read " + both.Witness() + " from " + name, w.row}
 			}
 		}
-		configuring := slice.Map(jsmodel.With(jsmodel.Configures), func(r *jsmodel.Request) subject.Pattern { return s.api(r.Fill()) })
-		if found := u.some(subject.Pub, configuring...); found != nil {
-			return &proof{"configure a stream to capture " + p.Witness() + " and pass it on", found.row}
-		}
+	}
+	configuring := slice.Map(jsmodel.With(jsmodel.Configures), func(r *jsmodel.Request) subject.Pattern { return s.api(r.Fill()) })
+	if found := u.some(subject.Pub, configuring...); found != nil {
+		return &proof{"configure a stream to capture " + p.Witness() + " and pass it on", found.row}
 	}
 	return nil
 }

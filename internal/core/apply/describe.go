@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 const (
@@ -147,6 +148,9 @@ var glosses = map[string]string{
 
 func (i Item) words() string {
 	text := cmp.Or(i.Measured, i.Text)
+	if i.Set != "" {
+		text += " (set " + i.Set + ")"
+	}
 	switch {
 	case i.Key == "deny" && i.Mark == Remove && !i.Part:
 		text += " (no longer forbidden)"
@@ -162,7 +166,7 @@ func (i Item) words() string {
 func (i Item) single() bool {
 	switch i.Kind {
 	case KindProfile, KindPolicy:
-		return slices.Contains([]string{"account", "expires", "inbox", "max_payload", "max_subscriptions", "params"}, i.Key)
+		return slices.Contains([]string{"account", "expires", "inbox", "max_payload", "max_subscriptions", "params", contract.KeyEnvironment}, i.Key)
 	case KindUser:
 		return false
 	}

@@ -25,7 +25,7 @@ func Diff(old, next *contract.Contract) []Item {
 	if old == nil {
 		was = described(next)
 	}
-	items := append(onlyIn(was, is, Remove, next.Name), onlyIn(is, was, Add, next.Name)...)
+	items := append(onlyIn(was, is, Remove, next.Name, old), onlyIn(is, was, Add, next.Name, next)...)
 	renames := contract.RenamesOf(old, next)
 	for _, from := range sorted.Keys(renames) {
 		to := renames[from]
@@ -96,7 +96,7 @@ func described(c *contract.Contract) []contract.Statement {
 }
 
 // onlyIn lists the statements that are in a but not in b. A removed store gives one item, because its settings stay.
-func onlyIn(a, b []contract.Statement, mark, policy string) []Item {
+func onlyIn(a, b []contract.Statement, mark, policy string, ofA *contract.Contract) []Item {
 	has := map[contract.Statement]bool{{}: true}
 	for _, s := range b {
 		has[s] = true
@@ -106,6 +106,7 @@ func onlyIn(a, b []contract.Statement, mark, policy string) []Item {
 		item := Item{Mark: mark, Kind: kindOfSection[s.Section], Name: cmp.Or(s.Name, policy), Effect: Change}
 		if s.Key != "" {
 			item.Key = s.Key
+			item.Set = contract.SourceOf(ofA).SetOfLine[s]
 			item.Text = s.Key + " " + s.Value
 			item.Part = item.Kind != KindAccount && !has[contract.Statement{Section: s.Section, Name: s.Name}]
 		}

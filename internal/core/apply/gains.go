@@ -17,7 +17,7 @@ func Gains(diff []Item, old, next *contract.Contract) []Item {
 	if old == nil {
 		return nil
 	}
-	return slices.Concat(readers(diff, next), importers(old, next), newcomers(old, next))
+	return slices.Concat(readers(diff, next), rerouted(diff, old, next), importers(old, next), newcomers(old, next))
 }
 
 // reaching returns a note whose text ends in some profiles, or none if there are none.
@@ -42,7 +42,7 @@ func readers(diff []Item, next *contract.Contract) (notes []Item) {
 		}
 		value := strings.TrimPrefix(item.Text, item.Key+" ")
 		gets := func(c Consumer) bool {
-			return item.Key == "sources" || subject.AnyOverlap(c.Reach(), []subject.Pattern{subject.Pattern(value)})
+			return item.Key == "sources" || subject.AnyOverlap(c.Reach(), contract.StoredAs(next.Resources[item.Name], subject.Pattern(value)))
 		}
 		text := "messages of " + value + " can now reach "
 		if item.Mark == Remove {

@@ -64,6 +64,7 @@ type Item struct {
 	Measured string  `json:"measured,omitempty"` // Text with the server's figures, which change by themselves
 	Key      string  `json:"key,omitempty"`      // set if Text is a line of the policy
 	Part     bool    `json:"part,omitempty"`     // the line belongs to a profile or store that is added or removed as a whole
+	Set      string  `json:"set,omitempty"`      // the set through which the profile has the line
 	Stranger bool    `json:"stranger,omitempty"` // the user belongs to no profile
 	Reaches  string  `json:"reaches,omitempty"`  // the profiles that get messages through a stream or export, joined by commas
 	Ends     bool    `json:"-"`                  // true if the item removes a profile

@@ -52,7 +52,8 @@ type Contract struct {
 	Rules    map[string]string // the text of each file in rules/, by the name that positions give it
 	Accepted []*Waiver         // intended changes of guards; Code names the change
 
-	index *rowIndex // see IndexRows
+	index  *rowIndex // see IndexRows
+	source *Source   // see [SourceOf]
 }
 
 // Base describes the contract that an overlay extends. The overlay's additions are marked by their Overlay fields.

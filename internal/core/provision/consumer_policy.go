@@ -3,6 +3,7 @@ package provision
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,7 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -72,7 +75,7 @@ func (c *ConsumerInfo) Settled() bool {
 // Durable describes a consumer in the plan of a policy.
 type Durable struct {
 	Ownership Ownership        // Owned, Adopted or Unmarked
-	Declared  resources.Config // of an existing consumer, only the filters in it apply
+	Declared  resources.Config // of an existing consumer, only the filters and the stated settings in it apply
 	Actual    *ConsumerInfo    // nil if it does not exist
 	Narrows   bool
 	Widens    bool
@@ -81,11 +84,14 @@ type Durable struct {
 	rank      int  // see orderDurables
 }
 
-// policyDurable plans a consumer of a policy. A policy states only filters, so an update keeps all other settings. actual may be nil.
+// policyDurable plans a consumer of a policy. An update keeps the settings that the policy has not stated. actual may be nil.
 func (p *planner) policyDurable(a *Action, stream string, declared resources.Config, actual *ConsumerInfo) {
 	store := p.store(stream)
 	d, retention := &Durable{Declared: declared, Actual: actual}, store.Next()["retention"]
-	a.Durable, declared["metadata"] = d, map[string]any{resources.PolicyMark: p.space.Contract.Name}
+	a.Durable = d
+	metadata := map[string]any{resources.PolicyMark: p.space.Contract.Name}
+	maps.Copy(metadata, declared.Metadata())
+	declared["metadata"] = metadata
 	if retention == "workqueue" {
 		d.rank = 3
 	}
@@ -108,15 +114,23 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 	}
 	next := refiltered(actual.Config, declared)
 	lost, gained := resources.Uncovered(actual.Config.Filters(), next.Filters()), resources.Uncovered(next.Filters(), actual.Config.Filters())
-	if lost+gained != "" {
-		a.Diff = append(a.Diff, filterChanges(actual.Config, next)...)
+	for _, change := range filterChanges(actual.Config, next) {
+		if lost+gained != "" || !strings.HasPrefix(change, "filter_subject") {
+			a.Diff = append(a.Diff, change)
+		}
+	}
+	backoff, _ := next["backoff"].([]any)
+	if most := resources.Number(next["max_deliver"]); most > 0 && most < int64(len(backoff)) {
+		a.Action, a.Reason = Refuse, fmt.Sprintf("its max_deliver of %d is below the number of values of its backoff: state both in the policy", most)
+		return
 	}
 	d.Widens = gained != ""
 	d.Rewinds = d.Widens && retention == "workqueue" && actual.canRewind()
 	if d.Rewinds {
 		a.Needs = []string{pauseRequest(stream, actual.Name), resetRequest(stream, actual.Name)}
 	}
-	if a.Action = Update; marked && len(a.Diff) == 0 {
+	a.Action = Update
+	if marked && len(a.Diff) == 0 && slices.Equal(resources.Stated(actual.Config), resources.Stated(next)) {
 		a.Action = None
 	}
 	if d.Narrows, d.rank = lost != "", 2; d.Narrows == (retention == "workqueue") {
@@ -171,7 +185,7 @@ func unfiltered(c resources.Config) bool {
 	return c["filter_subject"] == nil && c["filter_subjects"] == nil
 }
 
-// refiltered returns a consumer's configuration with the declared filters and mark.
+// refiltered returns a consumer's configuration with the declared filters, stated settings and marks.
 func refiltered(actual, declared resources.Config) resources.Config {
 	next, metadata := maps.Clone(actual), map[string]any{}
 	maps.DeleteFunc(next, func(key string, _ any) bool { return strings.HasPrefix(key, "filter_subject") })
@@ -184,7 +198,21 @@ func refiltered(actual, declared resources.Config) resources.Config {
 	if unfiltered(next) && !unfiltered(actual) {
 		next["filter_subjects"] = []any{">"}
 	}
+	stated := resources.Stated(declared)
+	for _, key := range append(resources.Stated(actual), stated...) {
+		setting := jsmodel.Consumer.Of(key)
+		switch {
+		case setting.Access != jsmodel.Amount: // another program has written the mark
+		case slices.Contains(stated, key):
+			next[key] = declared[key]
+		case setting.Default == nil:
+			delete(next, key)
+		default:
+			next[key] = json.Number(fmt.Sprint(setting.Default))
+		}
+	}
 	maps.Copy(metadata, actual.Metadata())
+	delete(metadata, contract.StatedMark)
 	maps.Copy(metadata, declared.Metadata())
 	next["metadata"] = metadata
 	return next

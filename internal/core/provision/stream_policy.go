@@ -57,6 +57,10 @@ func (s *Store) Next() resources.Config {
 	return s.Actual
 }
 
+func (s *Store) changes(field string) bool {
+	return slices.ContainsFunc(s.Changes, func(c resources.Change) bool { return c.Field == field })
+}
+
 // unstated names the settings that move messages, and that a stream would lose by its adoption.
 func (s *Store) unstated() string {
 	var lost []string
@@ -151,7 +155,10 @@ func (p *planner) policyResource(ctx context.Context, r *contract.Resource, decl
 			a.Action, a.Reason = Refuse, "it is sealed, which cannot be undone: give it sealed: true in the policy"
 		}
 		if lost := store.unstated(); lost != "" {
-			a.Action, a.Reason = Refuse, "adopting it would remove its "+lost+", which the policy does not state: give it manage: false, or remove that on the server first"
+			a.Action, a.Reason = Refuse, "adopting it would remove its "+lost+", which the policy does not state: state it, give it manage: false, or remove that on the server first"
+		}
+		if p.space.Servers != 1 && store.changes("placement") && (store.changes(replicas) || store.changes("retention")) {
+			a.Action, a.Reason = Refuse, "the server cannot move a stream while its replicas or retention change: apply the new placement in a run of its own"
 		}
 		want, have := resources.Number(declared[replicas]), int64(p.space.Servers)
 		if have > 0 && want > have && want > resources.Number(store.Actual[replicas]) {
@@ -182,7 +189,7 @@ func (p *planner) complete(r *contract.Resource, declared resources.Config, actu
 		declared[replicas] = actual.Config[replicas]
 	}
 	for _, field := range resources.LeftToOperator {
-		if value := actual.Config[field]; value != nil {
+		if value := actual.Config[field]; value != nil && declared[field] == nil {
 			declared[field] = value
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -15,7 +16,8 @@ import (
 // Parked begins the subject of a removed stream that has given up all of its own. A server would use the stream's name instead.
 const Parked = "_cotalctl_removed."
 
-// releaseSubjects lets each stream that was removed from the policy give up the subjects that a declared one needs. It keeps its messages.
+// releaseSubjects lets each stream that was removed from the policy give up the subjects that a declared one needs. It keeps its messages,
+// but stops republishing them, because the policy no longer says who gets those.
 func (p *planner) releaseSubjects(declared map[string]resources.Config) {
 	var needed subject.Table[string]
 	for _, name := range sorted.Keys(declared) {
@@ -24,15 +26,19 @@ func (p *planner) releaseSubjects(declared map[string]resources.Config) {
 	for i := range p.actions {
 		a := &p.actions[i]
 		held := a.Store.Actual.Patterns("subjects")
-		if a.Store.Ownership != Dropped || needed.Overlapping(held...) == nil {
+		inTheWay := needed.Overlapping(held...) != nil
+		if a.Store.Ownership != Dropped || !inTheWay && a.Store.Actual[contract.KeyRepublish] == nil {
 			continue
 		}
-		kept := slices.DeleteFunc(held, func(s subject.Pattern) bool { return needed.Overlapping(s) != nil })
-		if len(kept) == 0 {
-			kept = []subject.Pattern{subject.Pattern(Parked + a.Name)}
-		}
 		name, next := a.Name, maps.Clone(a.Store.Actual)
-		next["subjects"] = slice.Map(kept, func(s subject.Pattern) any { return string(s) })
+		delete(next, contract.KeyRepublish)
+		if inTheWay {
+			kept := slices.DeleteFunc(held, func(s subject.Pattern) bool { return needed.Overlapping(s) != nil })
+			if len(kept) == 0 {
+				kept = []subject.Pattern{subject.Pattern(Parked + a.Name)}
+			}
+			next["subjects"] = slice.Map(kept, func(s subject.Pattern) any { return string(s) })
+		}
 		declared[name] = next
 		needs := []string{"STREAM.UPDATE." + name}
 		a.Action = Update

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
@@ -47,6 +48,8 @@ func (p *planner) risks(ctx context.Context, s *Store, info *streamInfo) (out []
 		case resources.Irreversible(c): // it is refused
 		case resources.Irreversible(back) && !seals:
 			out = append(out, Risk{Text: "the new " + c.Field + " cannot be undone"})
+		case c.Field == contract.KeyTransform && s.Messages > 0:
+			out = append(out, Risk{Text: "its stored messages keep their subjects, so a filter for the new ones passes them over", Harmless: true})
 		case lowers && s.Messages > 0:
 			out = append(out, p.limitRisk(ctx, c, info))
 		}

@@ -20,9 +20,10 @@ import (
 
 // Choice names a contract and its topology. Empty fields default to the space's record.
 type Choice struct {
-	Contract string // an embedded name, a policy file or a directory
-	Topology string
-	Default  string // contract to use if neither Contract nor the record names one
+	Contract    string // an embedded name, a policy file or a directory
+	Topology    string
+	Environment string // of a policy
+	Default     string // contract to use if neither Contract nor the record names one
 }
 
 // digest identifies the files from which [Choice.Load] reads the contract. The base of an overlay is embedded, and so cannot change.
@@ -113,7 +114,10 @@ func (f Choice) Load(rec Record) (*contract.Contract, *contract.Topology, error)
 	if f.Contract == "" && rec.Contract != "" {
 		c, err = rec.contract()
 	} else {
-		c, err = LoadContract(cmp.Or(f.Contract, f.Default))
+		c, err = LoadIn(cmp.Or(f.Contract, f.Default), f.Environment)
+	}
+	if err == nil {
+		err = checkEnvironment(c, f.Environment)
 	}
 	if err != nil {
 		return nil, nil, err

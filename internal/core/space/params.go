@@ -1,23 +1,46 @@
 package space
 
 import (
+	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // Params are the sources of a profile's parameters.
 type Params struct {
 	Values map[string]any // typed as in a file; override the files
 	Set    []string       // k=v; overrides the files and Values
+	IDs    []string       // k=v like Set, where v is any text that stands for its token; a list has one for each item
 	Params []string       // YAML or JSON files; a key may be in only one
 	Files  *source.Files
 	Inline compile.Input // counts as one more file
+}
+
+// encoded returns the IDs in the form of Set.
+func (f Params) encoded() ([]string, error) {
+	tokens := map[string][]string{}
+	for _, pair := range f.IDs {
+		name, id, _ := strings.Cut(pair, "=")
+		_, valued := f.Values[name]
+		switch {
+		case id == "" || !contract.IsName(name):
+			return nil, exit.Usage(errors.New("an id must be written name=value, and cannot be empty"), "write --set-id user=alice@example.com")
+		case valued || slices.ContainsFunc(f.Set, func(set string) bool { return strings.HasPrefix(set, name+"=") }):
+			return nil, exit.Usage(fmt.Errorf("parameter %s has both a value and an id", name), "give it one of them")
+		}
+		tokens[name] = append(tokens[name], subject.Encode(id))
+	}
+	return slice.Map(sorted.Keys(tokens), func(name string) string { return name + "=" + strings.Join(tokens[name], ",") }), nil
 }
 
 // Input merges the files, Values and Set, in that order.
@@ -40,7 +63,11 @@ func (f Params) Input(p *contract.Profile, space string) (compile.Input, error) 
 	if err != nil {
 		return in, err
 	}
-	set, err := compile.ParseSet(p, f.Set)
+	encoded, err := f.encoded()
+	if err != nil {
+		return in, err
+	}
+	set, err := compile.ParseSet(p, append(encoded, f.Set...))
 	if err != nil {
 		return in, exit.Usage(err, "")
 	}

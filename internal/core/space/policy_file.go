@@ -1,23 +1,54 @@
 package space
 
 import (
-	"regexp"
+	"cmp"
+	"fmt"
 
-	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-var policyKey = regexp.MustCompile(`(?m)(^\x{FEFF}?|\r|\A\s*\{?\s*)["']?policy["']?\s*:`)
+// EnvironmentsOf returns the environments of a policy file. Any other contract has none.
+func EnvironmentsOf(name string) []string {
+	files, err := matrix.ReadPolicy(name)
+	if err != nil || builtIn(name) {
+		return nil
+	}
+	return files.Environments()
+}
 
-// IsPolicyFile distinguishes a policy from other YAML, such as a ConfigMap. An invalid policy still counts, so that its errors are
-// reported.
-func IsPolicyFile(path string) bool {
-	if !matrix.IsPolicyName(path) {
-		return false
+// LoadIn is [LoadContract] with the environment of a policy, which may be "".
+func LoadIn(name, environment string) (*contract.Contract, error) {
+	return Place{}.load(name, environment)
+}
+
+// load is [LoadIn]. Without an environment it takes the one that the place remembers.
+func (p Place) load(name, environment string) (*contract.Contract, error) {
+	files, err := matrix.ReadPolicy(name)
+	if err != nil || builtIn(name) {
+		c, err := LoadContract(name)
+		if err != nil {
+			return nil, err
+		}
+		return c, checkEnvironment(c, environment)
 	}
-	data, err := source.ReadFile(path)
-	if err == nil && !policyKey.Match(data) {
-		_, err = matrix.ParsePolicy(path, data)
+	files = files.In(environment)
+	if p.Dir != "" {
+		files = target.Recall(cmp.Or(p.Home, Target{Dir: p.Dir}.Home()), files, p.Notes)
 	}
-	return err == nil
+	return matrix.LoadPolicy(files)
+}
+
+// checkEnvironment refuses an environment that was asked for, if a contract is not loaded for it.
+func checkEnvironment(c *contract.Contract, environment string) error {
+	switch {
+	case environment == "":
+		return nil
+	case c.Policy:
+		return policyfiles.CheckEnvironment(contract.SourceOf(c).Files.In(environment))
+	}
+	return exit.Usage(fmt.Errorf("--env needs a policy, and %s is a contract", c.Name), "name the policy's file")
 }

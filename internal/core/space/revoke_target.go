@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // revokeTarget is whom the arguments of a revocation stand for.
@@ -82,6 +83,9 @@ func (r *resolver) targetOf(arg string) (revokeTarget, error) {
 	}
 
 	t, err := r.byName(arg)
+	if profile, id, ok := strings.Cut(arg, "."); ok && err == nil && len(t.users) == 0 && r.contract.Policy {
+		t, err = r.byName(profile + "." + subject.Encode(id)) // as minted with --set-id
+	}
 	switch {
 	case err != nil || len(t.users) > 0:
 		return t, err

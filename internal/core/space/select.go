@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -19,6 +20,9 @@ type Place struct {
 	Dir   string
 	Named bool   // the user gave --dir, so the directory must exist
 	Space string // "" means the only space
+
+	Home  string    // the records of apply that remember an environment, if they are not those of Dir
+	Notes io.Writer // may be nil
 }
 
 // Absence says how LoadFor treats a named space that does not exist.
@@ -39,7 +43,7 @@ func (f Choice) LoadFor(p Place, absent Absence) (*contract.Contract, *contract.
 	dir, space := p.Dir, p.Space
 	switch {
 	case f.Contract != "":
-		return f.loadNamed(dir, space)
+		return f.loadNamed(p)
 	case space == "":
 		only, rec, err := f.onlySpace(dir)
 		if err != nil {
@@ -64,8 +68,9 @@ func (f Choice) LoadFor(p Place, absent Absence) (*contract.Contract, *contract.
 }
 
 // loadNamed is LoadFor with --contract. An empty name selects the directory's only space, if that uses the same contract.
-func (f Choice) loadNamed(dir, space string) (*contract.Contract, *contract.Topology, string, error) {
-	c, err := LoadContract(f.Contract)
+func (f Choice) loadNamed(p Place) (*contract.Contract, *contract.Topology, string, error) {
+	dir, space := p.Dir, p.Space
+	c, err := p.load(f.Contract, f.Environment)
 	if err != nil {
 		return nil, nil, "", err
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
@@ -129,6 +130,10 @@ func (s *Space) resolve(recorded Record) (err error) {
 	}
 	if s.contract, s.topology, err = s.env.load(s.req.Choice, recorded); err != nil {
 		return err
+	}
+	if s.req.Contract != "" && contract.EnvironmentOf(s.contract) != "" {
+		return exit.Usage(fmt.Errorf("policy %s has environments, which only apply can set up", s.contract.Name),
+			"run cotalctl apply "+show.Arg(s.req.Contract)+" --env "+contract.EnvironmentOf(s.contract))
 	}
 	if err := errors.Join(CheckName(s.contract, s.name), requireRole(s.contract, contract.RoleProvision)); err != nil {
 		return err

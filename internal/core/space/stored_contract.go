@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -29,10 +30,11 @@ func contractTexts(at string) (texts map[string][]byte, policy bool) {
 		texts, _ = matrix.Files(at)
 		return texts, false
 	}
-	text, err := source.ReadFile(at) // it leaves a pipe unread
+	files, err := matrix.ReadPolicy(at) // it leaves a pipe unread
 	if err != nil {
 		return nil, false
 	}
+	text, _ := source.Text(at, policyfiles.Text(files))
 	return map[string][]byte{filepath.Base(at): text}, true
 }
 

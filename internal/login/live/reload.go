@@ -15,6 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/login"
 )
 
@@ -129,11 +130,15 @@ func (r *Rules) Watch(ctx context.Context, signals <-chan os.Signal, ticks <-cha
 	}
 }
 
-// digest hashes the given files, and the YAML files in the given directories. It follows symlinks to files, which Kubernetes mounts use.
+// digest hashes the given files with what they include, and the YAML files in the given directories. It follows symlinks to files,
+// which Kubernetes mounts use.
 func digest(paths []string) string {
 	sum := sha256.New()
 	add := func(path string) {
-		data, err := source.ReadFile(path)
+		data, err := source.ReadFileUpTo(path, policyfiles.MaxStored)
+		if bytes.Contains(policyfiles.Plain(data), []byte(policyfiles.KeyInclude)) && !policyfiles.IsStored(data) {
+			data = policyfiles.Text(policyfiles.Follow(path, data))
+		}
 		fmt.Fprintln(sum, path, len(data), err)
 		sum.Write(data)
 	}

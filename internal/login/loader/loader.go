@@ -20,6 +20,9 @@ import (
 
 // Options override what the file says about its contract.
 type Options struct {
+	Environment string // of a policy
+	Home        string // see [space.Place]
+
 	Contract, Topology, Space string
 	Dir                       string             // the space directory, which may be absent
 	Usual                     string             // the space of the directory to use if neither Space nor the file names one
@@ -111,8 +114,8 @@ func (l *loader) contract(name source.Node, o Options) error {
 			"name its file with contract: FILE, or apply the policy first")
 		return l.report.Err()
 	}
-	choice := space.Choice{Contract: o.Contract, Topology: o.Topology}
-	r.Contract, r.Topology, r.Space, err = choice.LoadFor(space.Place{Dir: o.Dir, Space: o.Space}, space.MayBeFree)
+	choice := space.Choice{Contract: o.Contract, Topology: o.Topology, Environment: o.Environment}
+	r.Contract, r.Topology, r.Space, err = choice.LoadFor(space.Place{Dir: o.Dir, Space: o.Space, Home: o.Home}, space.MayBeFree)
 	from := cmp.Or(o.Contract, record.Contract)
 	if err != nil || slices.Contains(matrix.EmbeddedNames(), from) {
 		return err

@@ -37,6 +37,7 @@ type Change struct {
 	Account      string            `json:"account,omitempty"`
 	What         string            `json:"what,omitempty"`
 	At           string            `json:"at,omitempty"` // the file and line of a changed guard
+	Environment  string            `json:"environment,omitempty"`
 }
 
 // Report is the result of a comparison.
@@ -50,6 +51,11 @@ type Report struct {
 	Edits   []Edit   `json:"edits,omitempty"`
 
 	groups map[string]*apply.Group // of the edits, by the label of a party
+	parts  []part                  // see [Joined]
+}
+
+func newReport() *Report {
+	return &Report{Schema: Schema, Gained: []Change{}, Lost: []Change{}, Unknown: []string{}, Skipped: []string{}}
 }
 
 // identity is the key that matches a party across the two versions.
@@ -76,7 +82,7 @@ type party struct {
 
 // Compare lists what changes from old to next.
 func Compare(old, next *Side) *Report {
-	r := &Report{Schema: Schema, Gained: []Change{}, Lost: []Change{}, Unknown: []string{}, Skipped: []string{}}
+	r := newReport()
 	written, next := byLogin(old, next)
 	old = written.renamedAs(next)
 	for i, s := range []*Side{old, next} {

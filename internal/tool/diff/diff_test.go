@@ -21,7 +21,7 @@ func sideOf(t *testing.T, files map[string]string) *Side {
 	for name, text := range files {
 		must.OK(os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
-	return Read(inventory.Options{}, dir, time.Unix(1000, 0))
+	return Read(inventory.Options{}, dir, "", time.Unix(1000, 0))
 }
 
 // wantGains checks the kinds of gains from a to b, and those from b to a.

@@ -233,7 +233,7 @@ func jsonSide(t *testing.T, config any) *Side {
 func policySide(t *testing.T, text string) *Side {
 	file := filepath.Join(t.TempDir(), "p.yaml")
 	must.OK(os.WriteFile(file, []byte(text), 0o600))
-	return Read(inventory.Options{}, file, time.Unix(1000, 0))
+	return Read(inventory.Options{}, file, "", time.Unix(1000, 0))
 }
 
 // policyStore declares a store beside the streams T and U. It returns nil if the policy is refused.

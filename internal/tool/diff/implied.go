@@ -135,7 +135,7 @@ func (c compiled) readable(store *deputy.Store) (read []subject.Pattern) {
 // selectsOnly reports whether all that some filters select from a store is among the readable subjects. No filter selects everything.
 func selectsOnly(store *deputy.Store, filters []string, read []subject.Pattern) bool {
 	held := store.Captures
-	if len(held) == 0 || len(store.Sources) > 0 {
+	if len(held) == 0 || len(store.Sources) > 0 || store.Config[contract.KeyTransform] != nil {
 		held = selected(nil)
 	}
 	for _, filter := range selected(filters) {

@@ -13,9 +13,10 @@ import (
 
 // Edit is the change of one policy in its own lines, as in the plan of apply.
 type Edit struct {
-	Policy string       `json:"policy"`
-	File   string       `json:"file,omitempty"` // within a directory
-	Items  []apply.Item `json:"items"`
+	Policy      string       `json:"policy"`
+	File        string       `json:"file,omitempty"` // within a directory
+	Items       []apply.Item `json:"items"`
+	Environment string       `json:"environment,omitempty"`
 
 	described apply.Description
 }

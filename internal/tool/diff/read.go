@@ -3,7 +3,6 @@ package diff
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -13,10 +12,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -25,23 +24,27 @@ import (
 type Side struct {
 	Unknown []string // the parts that could not be read or computed
 	Files   []string // the credentials, configurations and includes that were read
+	// Environments lists those of all policies. If it has any, the side is complete only when it is read for one of them.
+	Environments []string
+	AppliedFor   string // the environment of a side that is one stored copy
 
-	dir       string // the directory that was read; "" for a file
-	now       time.Time
-	parties   []*party
-	byID      map[identity]*party
-	profiles  map[string]*profile
-	contracts []*contract.Contract
-	policies  map[string]*contract.Contract // by relative name
-	versions  map[string]*Version           // the contracts that are no policies, by relative name
-	placings  map[string]placing            // by the label of a party of those
-	files     *inventory.Estate             // nil if the side is one policy or contract
-	servers   []*inventory.Server
-	places    map[*inventory.Server]place
-	namesakes map[string]map[string]bool // the members of each group
-	flows     *travel.Map
-	accounts  map[string]string      // names by id
-	skipped   map[string]skippedFile // by relative name
+	environment string
+	dir         string // the directory that was read; "" for a file
+	now         time.Time
+	parties     []*party
+	byID        map[identity]*party
+	profiles    map[string]*profile
+	contracts   []*contract.Contract
+	policies    map[string]*contract.Contract // by relative name
+	versions    map[string]*Version           // the contracts that are no policies, by relative name
+	placings    map[string]placing            // by the label of a party of those
+	files       *inventory.Estate             // nil if the side is one policy or contract
+	servers     []*inventory.Server
+	places      map[*inventory.Server]place
+	namesakes   map[string]map[string]bool // the members of each group
+	flows       *travel.Map
+	accounts    map[string]string      // names by id
+	skipped     map[string]skippedFile // by relative name
 }
 
 func newSide(now time.Time) *Side {
@@ -51,8 +54,9 @@ func newSide(now time.Time) *Side {
 }
 
 // Read reads a file, a directory or the name of an embedded contract. now decides which credentials have expired.
-func Read(o inventory.Options, path string, now time.Time) *Side {
+func Read(o inventory.Options, path, environment string, now time.Time) *Side {
 	s := newSide(now)
+	s.environment = environment
 	info, err := os.Stat(path)
 	switch {
 	case err != nil && slices.Contains(matrix.EmbeddedNames(), path):
@@ -60,8 +64,8 @@ func Read(o inventory.Options, path string, now time.Time) *Side {
 		return s
 	case err == nil && info.IsDir():
 		s.dir = show.Name(path)
-	case isPolicy(path):
-		s.load(matrix.LoadFile, path)
+	case policyfiles.IsMain(path):
+		s.loadPolicy(path)
 		return s
 	}
 	e, err := readEstate(o, path)
@@ -101,7 +105,13 @@ func readEstate(o inventory.Options, path string) (*inventory.Estate, error) {
 // otherFiles loads the policies and contracts among the files that the inventory skipped.
 func (s *Side) otherFiles(skipped []inventory.Skipped) {
 	var contracts []string // their folders
+	ofPolicy := map[string]bool{}
 	for _, f := range skipped {
+		if path := show.Locate(f.File); policyfiles.IsMain(path) {
+			for _, name := range s.loadPolicy(path) {
+				ofPolicy[name] = true
+			}
+		}
 		if filepath.Base(f.File) == "contract.yaml" {
 			contracts = append(contracts, filepath.Dir(f.File))
 		}
@@ -110,8 +120,7 @@ func (s *Side) otherFiles(skipped []inventory.Skipped) {
 		inside := func(dir string) bool { return files.Inside(dir, f.File) }
 		ofContract := inventory.Ext(f.File) == ".yaml" || contract.IsRuleFile(filepath.Base(f.File)) || filepath.Base(f.File) == contract.SchemaFile
 		switch path := show.Locate(f.File); {
-		case isPolicy(path):
-			s.load(matrix.LoadFile, path)
+		case ofPolicy[s.relative(f.File)]:
 		case filepath.Base(f.File) == "contract.yaml":
 			s.load(matrix.LoadDir, filepath.Dir(path))
 		case inventory.Suggestive(f.File) && f.JWTType == "":
@@ -120,20 +129,6 @@ func (s *Side) otherFiles(skipped []inventory.Skipped) {
 			s.skip(f.File)
 		}
 	}
-}
-
-var policyKey = regexp.MustCompile(`(?m)(^\x{FEFF}?|\A\s*\{?\s*)["']?policy["']?\s*:`)
-
-// isPolicy reports whether a file is a policy, or a broken one.
-func isPolicy(path string) bool {
-	if !matrix.IsPolicyName(path) {
-		return false
-	}
-	data, err := source.ReadFile(path)
-	if err == nil && !policyKey.Match(data) {
-		_, err = matrix.ParsePolicy(path, data)
-	}
-	return err == nil
 }
 
 // Empty reports whether nothing was found, readable or not.

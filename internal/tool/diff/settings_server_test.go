@@ -162,7 +162,7 @@ func TestServerOptionsAreComparedOrHarmless(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "nats.conf")
 	side := func(config string) *Side {
 		must.OK(os.WriteFile(file, []byte(config), 0o600))
-		return Read(inventory.Options{}, file, time.Unix(1000, 0))
+		return Read(inventory.Options{}, file, "", time.Unix(1000, 0))
 	}
 	for _, row := range optionRows(t) {
 		if row.verdict == "not" {

@@ -64,6 +64,14 @@ func (r *Report) Write(s textfmt.Screen, all bool) {
 	if len(r.Skipped) > 0 {
 		s.Field("not read", "These files differ, but are in no known format: "+textfmt.Some(r.Skipped, 20))
 	}
+	if r.parts != nil {
+		r.writeParts(s, all)
+		return
+	}
+	r.writeDetails(s, all)
+}
+
+func (r *Report) writeDetails(s textfmt.Screen, all bool) {
 	for _, edit := range r.Edits {
 		fmt.Fprintln(s)
 		if edit.File != "" {

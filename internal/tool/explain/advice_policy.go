@@ -12,10 +12,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
-	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/calls"
 	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
@@ -44,7 +44,7 @@ func (u *User) policyMend(d *decision.Decision, call calls.Call, c change) strin
 	if data == nil {
 		return lines(advice, "The policy was not read, so it may refuse this.", notCompared)
 	}
-	amended, err := matrix.ParsePolicy("policy.yaml", data)
+	amended, err := matrix.LoadPolicy(data)
 	if mend := u.legacyMend(call, c, amended, err); mend != "" {
 		return mend
 	}
@@ -88,27 +88,35 @@ func (u *User) legacyMend(call calls.Call, c change, amended *contract.Contract,
 	return ""
 }
 
-var lineOfCopy = regexp.MustCompile(` \(line \d+\)`)
+var lineOfCopy = regexp.MustCompile(` \((line |[^()]*:)\d+\)`)
 
-// policyWith returns the policy text with lines added to the user's profile, or nil if the file cannot be read.
-func (u *User) policyWith(added []string) []byte {
+// policyWith returns the policy with lines added to the user's profile, or nil if it is not known.
+func (u *User) policyWith(added []string) *policyfiles.Files {
 	if u.Input.Contract == nil || u.Input.Contract.Profiles[u.Profile] == nil {
 		return nil
 	}
-	var doc, more yaml.Node
-	data, err := source.ReadFile(show.Locate(u.Input.Contract.Profiles[u.Profile].Pos.File))
-	if err != nil || yaml.Unmarshal(data, &doc) != nil || doc.IsZero() || yaml.Unmarshal([]byte(lines(added...)), &more) != nil {
-		return nil
+	edit := func(data []byte, path []string) ([]byte, error) {
+		return withLines(source.AsYAML11(policyfiles.Plain(data)), path, added)
 	}
-	profile := field(field(doc.Content[0], "profiles"), u.Profile)
+	files, _ := policyfiles.Edit(contract.SourceOf(u.Input.Contract.Contract).Files, []string{"profiles", u.Profile}, edit)
+	return files
+}
+
+// withLines adds lines to the profile at a path of a file. It keeps no layout, and so works with every one.
+func withLines(data []byte, path, added []string) ([]byte, error) {
+	var doc, more yaml.Node
+	if err := cmp.Or(yaml.Unmarshal(data, &doc), yaml.Unmarshal([]byte(lines(added...)), &more)); err != nil {
+		return nil, err
+	}
+	profile := doc.Content[0]
+	for _, key := range path {
+		profile = field(profile, key)
+	}
 	for pair := range slices.Chunk(more.Content[0].Content, 2) {
 		list := field(profile, pair[0].Value)
 		*list = yaml.Node{Kind: yaml.SequenceNode, Content: append(items(*list), items(*pair[1])...)}
 	}
-	if data, err = yaml.Marshal(&doc); err != nil {
-		return nil
-	}
-	return data
+	return yaml.Marshal(&doc)
 }
 
 // field returns the value of a key, and adds the key if it is missing.

@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
@@ -112,6 +113,12 @@ func (u *User) entry(g subject.Grant) decision.Entry {
 	}
 	if u.Known() {
 		e.Rows = u.Rows(g)
+	}
+	for _, id := range e.Rows {
+		if c := u.Input.Contract; c != nil && contract.SourceOf(c.Contract).SetOfRow[id] != "" {
+			at := c.Row[id].Pos
+			e.Sets = slice.AppendNew(e.Sets, fmt.Sprintf("%s at %s:%d", contract.SourceOf(c.Contract).SetOfRow[id], at.File, at.Line))
+		}
 	}
 	return e
 }

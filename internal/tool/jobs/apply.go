@@ -53,6 +53,9 @@ type Apply struct {
 // have revoked users, and req.Out is where the credentials are.
 func (a *Apply) Run(req *target.Request) (*apply.Plan, error) {
 	into, asked := a.Target, req.Out
+	if err := target.CheckEnvironment(into.Home(), *req); err != nil {
+		return nil, err
+	}
 	err := rollout.Check(req, a.Adopt)
 	if err == nil {
 		err = a.share(req)

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/base/yamledit"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/calls"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
@@ -67,7 +68,10 @@ func (l *learner) setCeiling(f *contract.Found) error {
 		return &problem.Problem{Pos: f.Pos, What: "user " + f.Name + " is named in " + f.Roles[0] + ", and apply cannot take over such a login",
 			Hint: "give the program a login of its own, or keep it as found"}
 	}
-	data, err := yamledit.Rename(l.policy.Data, []string{"profiles", f.Profile, contract.KeyAsFound}, contract.KeyAtMost, Unrestricted)
+	rename := func(data []byte, path []string) ([]byte, error) {
+		return yamledit.Rename(data, path, contract.KeyAtMost, Unrestricted)
+	}
+	data, err := policyfiles.Edit(l.policy.Files, []string{"profiles", f.Profile, contract.KeyAsFound}, rename)
 	if err == nil {
 		l.policy, err = l.changed(data)
 	}

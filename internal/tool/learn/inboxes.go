@@ -38,7 +38,7 @@ func (l *learner) describeSharing(p *program) {
 		}
 	}
 	changes, why := l.separate(p, profile)
-	if _, err := l.changed(l.policy.Data, changes...); why == "" && err != nil {
+	if _, err := l.changed(l.policy.Files, changes...); why == "" && err != nil {
 		why = err.Error()
 	}
 	if s.Why = why; why == "" {

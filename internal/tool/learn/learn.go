@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/yamledit"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
 )
@@ -142,9 +143,9 @@ func (l *learner) addProfiles() (err error) {
 			return &problem.Problem{What: fmt.Sprintf("the programs have more than %d different names", maxAttempts/2),
 				Hint: "watch fewer programs, or give them one profile with --profile"}
 		}
-		data := l.policy.Data
+		data := l.policy.Files
 		if l.policy.Contract == nil {
-			data = l.newPolicy(string(data))
+			data = policyfiles.Rewrite(data, func(f policyfiles.File) []byte { return l.newPolicy(string(f.Data)) })
 		}
 		if l.policy, err = l.changed(data, yamledit.Change{Path: []string{"profiles", p.Profile}, Value: "{}"}); err != nil {
 			return &problem.Problem{Pos: problem.Pos{File: l.old.File},
@@ -188,18 +189,17 @@ func (l *learner) refresh(p *program) error {
 	return err
 }
 
-func (l *learner) changed(data []byte, changes ...yamledit.Change) (_ *Policy, err error) {
-	for _, c := range changes {
-		if data, err = yamledit.Apply(data, c); err != nil {
-			return nil, err
-		}
+func (l *learner) changed(files *policyfiles.Files, changes ...yamledit.Change) (*Policy, error) {
+	files, err := policyfiles.Apply(files, changes...)
+	if err != nil {
+		return nil, err
 	}
-	return Open(l.old.File, data)
+	return Open(files)
 }
 
 // edit makes a change that grants no operation. If the policy would not load with it, conclude reports what the program then lacks.
 func (l *learner) edit(c yamledit.Change) error {
-	policy, err := l.changed(l.policy.Data, c)
+	policy, err := l.changed(l.policy.Files, c)
 	if err == nil {
 		l.policy, l.result.Changes = policy, append(l.result.Changes, c)
 	}
@@ -230,7 +230,7 @@ func (l *learner) try(p *program, pr proposal) (d draft, err error) {
 		d.changes = append(d.changes,
 			yamledit.Change{Path: []string{"profiles", p.Profile, pr.key}, Value: pr.value, Comment: pr.comment, Replace: pr.key == "inbox"})
 	}
-	if d.policy, err = l.changed(l.policy.Data, d.changes...); err != nil {
+	if d.policy, err = l.changed(l.policy.Files, d.changes...); err != nil {
 		return d, err
 	}
 	if d.perms, err = d.policy.granted(p.Role); err != nil {

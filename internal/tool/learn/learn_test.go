@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/tool/calls"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
@@ -31,7 +32,7 @@ type run struct {
 
 func (r run) record(t *testing.T) (*Judge, record.Seen) {
 	t.Helper()
-	p := must.Get(Open("p.yaml", []byte(r.policy)))
+	p := must.Get(Open(policyfiles.Parse("p.yaml", []byte(r.policy))))
 	j, _ := NewJudge(p, Role{Values: r.values})
 	rec := record.New(record.Options{Observe: j.Observe})
 	c := rec.Connect(record.Client{})
@@ -61,7 +62,7 @@ func (r run) learn(t *testing.T) *Result {
 	t.Helper()
 	j, seen := r.record(t)
 	result := must.Get(j.Learn(t.Context(), seen, Options{Ask: func(Question) Answer { return r.answer }}))
-	r.policy = string(result.Data)
+	r.policy = string(policyfiles.Text(result.Files))
 	j, seen = r.record(t)
 	if refused, _, err := j.Check(seen); err != nil || len(refused) != len(result.Left) {
 		t.Errorf("left out %v, but the check gives %v, %v", result.Left, refused, err)
@@ -191,7 +192,7 @@ func TestSubjectsThatGetNoLine(t *testing.T) {
 		"pub $JS.API.STREAM.INFO.a:b", "sub >",
 		"pub $JS.API.CONSUMER.DELETE.S.*", "sub $JS.API.>", "sub $KV.b.>", "pub $SYS.REQ.ACCOUNT.A.CLAIMS.UPDATE", "sub _INBOX_{user}.a"} {
 		r := run{policy: shop, steps: step, answer: Yes, values: Values{"user": "alice"}}.learn(t)
-		if string(r.Data) != shop || len(r.Left) != 1 {
+		if string(policyfiles.Text(r.Files)) != shop || len(r.Left) != 1 {
 			t.Errorf("%q gave %s", step, summary(r))
 		}
 	}
@@ -231,7 +232,7 @@ func TestExamplesKeepTheirLines(t *testing.T) {
 	for _, file := range files {
 		old, _ := os.ReadFile(file)
 		r := run{policy: string(old), steps: "as newcomer; pub learned.a; pub learned.b; pub $JS.API.STREAM.INFO.LEARNED"}.learn(t)
-		rest, found := string(r.Data), false
+		rest, found := string(policyfiles.Text(r.Files)), false
 		for line := range strings.Lines(string(old)) {
 			if _, rest, found = strings.Cut(rest, line); !found || r.Left != nil {
 				t.Fatalf("%s: lost %q, or left out %v", file, line, r.Left)

@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/yamledit"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
 )
@@ -48,7 +49,7 @@ func (p *Policy) account(name string) string {
 
 // withAccount returns the change that adds an account: ofList, or else a new key if the accounts are a map.
 func (p *Policy) withAccount(name string, ofList yamledit.Change) yamledit.Change {
-	if p.Contract.Topologies[0].Limits != nil {
+	if policyfiles.List(p.Files)[0].Root.Child("accounts").IsMap() {
 		return yamledit.Change{Path: []string{"accounts", name}, Value: "{}"}
 	}
 	ofList.Path = []string{"accounts"}

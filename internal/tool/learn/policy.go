@@ -3,9 +3,11 @@
 package learn
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
@@ -13,15 +15,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/yamledit"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// Policy is a policy file.
+// Policy is a policy with its files.
 type Policy struct {
 	File     string
-	Data     []byte
+	Files    *policyfiles.Files
 	Contract *contract.Contract // nil if the file is empty or does not exist
 
 	logins contract.Logins
@@ -29,12 +32,13 @@ type Policy struct {
 }
 
 // Open loads the text of a policy, which may be empty or hold only comments.
-func Open(file string, data []byte) (*Policy, error) {
-	p := &Policy{File: file, Data: data}
+func Open(files *policyfiles.Files) (*Policy, error) {
+	main := policyfiles.List(files)[0]
+	p := &Policy{File: main.Label, Files: files}
 	var err error
-	for line := range strings.FieldsFuncSeq(strings.TrimPrefix(string(data), "\ufeff"), func(r rune) bool { return r == '\r' || r == '\n' }) {
+	for line := range strings.FieldsFuncSeq(strings.TrimPrefix(string(main.Data), "\ufeff"), func(r rune) bool { return r == '\r' || r == '\n' }) {
 		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
-			p.Contract, err = matrix.ParsePolicy(file, data)
+			p.Contract, err = matrix.LoadPolicy(files)
 			break
 		}
 	}
@@ -45,11 +49,11 @@ func Open(file string, data []byte) (*Policy, error) {
 	return p, err
 }
 
-// Writable returns an error if Save would fail.
-func (p *Policy) Writable() error { return yamledit.Writable(p.File, p.Data) }
-
-// Save replaces the file with data, unless it has changed since it was read.
-func (p *Policy) Save(data []byte) error { return yamledit.Save(p.File, p.Data, data) }
+// Has reports whether the policy has the text of some files.
+func (p *Policy) Has(files *policyfiles.Files) bool {
+	same := func(a, b policyfiles.File) bool { return a.Name == b.Name && bytes.Equal(a.Data, b.Data) }
+	return slices.EqualFunc(policyfiles.List(p.Files), policyfiles.List(files), same)
+}
 
 func (p *Policy) profile(name string) *contract.Profile {
 	if p.Contract == nil || p.Contract.Profiles[name] == nil || p.Contract.Profiles[name].Builtin {

@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/yamledit"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
@@ -33,22 +34,27 @@ func (l *learner) dropOutdated(c *comparison) (err error) {
 	if l.Coarse {
 		return nil
 	}
-	data := l.policy.Data
+	data := l.policy.Files
 	for _, line := range c.stale {
 		change := yamledit.Change{Path: []string{"profiles", c.Profile, line[0]}, Value: line[1]}
-		if without, found, err := yamledit.Undo(data, change); found && err == nil { // otherwise it stays, beside the wider line
+		found := false
+		without, err := policyfiles.Edit(data, change.Path, func(text []byte, path []string) (_ []byte, err error) {
+			text, found, err = yamledit.Undo(text, yamledit.Change{Path: path, Value: change.Value})
+			return text, err
+		})
+		if found && err == nil { // otherwise it stays, beside the wider line
 			data = without
 			l.result.Removed = append(l.result.Removed, change)
 		}
 	}
 	if l.canRefine(c) {
 		c.keepFamilies()
-		if data, err = yamledit.Delete(data, []string{"profiles", c.Profile, contract.KeyUse}); err != nil {
+		if data, err = policyfiles.Edit(data, []string{"profiles", c.Profile, contract.KeyUse}, yamledit.Delete); err != nil {
 			return err
 		}
 		l.result.Refined = append(l.result.Refined, c.Profile)
 	}
-	if len(data) == len(l.policy.Data) {
+	if l.policy.Has(data) {
 		return nil
 	}
 	for _, n := range c.now {

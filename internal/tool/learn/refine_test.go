@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
@@ -36,7 +37,7 @@ func TestRefine(t *testing.T) {
 			r := learnRuns(t, shop+tightened("    use: ["+tc.use+"]\n"), tc.runs, [3]Source{})
 			unexplained := strings.Contains(strings.Join(r.Notes, "\n"), "no remembered run needs this item of use")
 			if diff := cmp.Diff(tc.want, outcome{summary(r), slices.Contains(r.Refined, "app"), unexplained}); diff != "" {
-				t.Errorf("(-want +got):\n%s%s", diff, r.Data)
+				t.Errorf("(-want +got):\n%s%s", diff, policyfiles.Text(r.Files))
 			}
 		})
 	}
@@ -60,14 +61,14 @@ func TestRecreateDurableByLibrary(t *testing.T) {
 			seen.Programs[0].Operations[0].Filters = []string{"s.a"}
 			r := must.Get(j.Learn(t.Context(), seen, Options{Ask: func(Question) Answer { return No }}))
 			may := func(request string) bool {
-				judge, sent := run{policy: string(r.Data), steps: "pub $JS.API.CONSUMER." + request}.record(t)
+				judge, sent := run{policy: string(policyfiles.Text(r.Files)), steps: "pub $JS.API.CONSUMER." + request}.record(t)
 				refused, _, err := judge.Check(sent)
 				must.OK(err)
 				return len(refused) == 0
 			}
 			got := allowed{may("CREATE.S.work.s.a"), may("CREATE.S.work.s.b"), may("DURABLE.CREATE.S.work"), may("DURABLE.CREATE.S.other")}
 			if diff := cmp.Diff(want, got); diff != "" {
-				t.Errorf("(-want +got):\n%s%s", diff, r.Data)
+				t.Errorf("(-want +got):\n%s%s", diff, policyfiles.Text(r.Files))
 			}
 		})
 	}

@@ -12,12 +12,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/yamledit"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // Result is a policy with learned lines. It admits every recorded operation that is not in Left.
 type Result struct {
-	Data        []byte // the whole file
+	Files       *policyfiles.Files
 	Changes     []yamledit.Change
 	Removed     []yamledit.Change // lines with a word of an earlier run
 	Profiles    []Profile
@@ -62,24 +63,28 @@ func (q Question) String() string { return "open question: " + q.Profile + " " +
 
 // noteQuestions leaves each open question as a comment above its profile, and removes the comments of those that were answered.
 func (l *learner) noteQuestions() error {
-	var data []byte
 	answered := map[string]bool{}
 	for q, answer := range l.answers {
 		answered["# "+q.String()] = answer != Unanswered
 	}
-	for line := range bytes.Lines(l.policy.Data) {
-		if !answered[string(bytes.TrimSpace(line))] {
-			data = append(data, line...)
+	var all []byte
+	files := policyfiles.Rewrite(l.policy.Files, func(f policyfiles.File) (data []byte) {
+		for line := range bytes.Lines(f.Data) {
+			if !answered[string(bytes.TrimSpace(line))] {
+				data = append(data, line...)
+			}
 		}
-	}
+		all = append(all, data...)
+		return data
+	})
 	var comments []yamledit.Change
 	for _, q := range l.result.Questions {
-		if !bytes.Contains(data, []byte(q.String())) {
+		if !bytes.Contains(all, []byte(q.String())) {
 			comments = append(comments, yamledit.Change{Path: []string{"profiles", q.Profile}, Comment: q.String()})
 		}
 	}
 	var err error
-	l.policy, err = l.changed(data, comments...)
+	l.policy, err = l.changed(files, comments...)
 	return err
 }
 
@@ -121,13 +126,36 @@ func (l *learner) conclude() error {
 	}
 	l.rememberRuns()
 	l.noteRollups()
-	l.result.Data = l.policy.Data
-	if bytes.Equal(l.policy.Data, l.old.Data) {
+	l.result.Files = l.policy.Files
+	if l.old.Has(l.policy.Files) {
 		return nil
+	}
+	if err := l.checkOtherEnvironments(); err != nil {
+		return err
 	}
 	findings, err := l.audit()
 	l.result.Findings = findings
 	return err
+}
+
+// checkOtherEnvironments refuses lines that break an environment which the program did not run in.
+func (l *learner) checkOtherEnvironments() error {
+	for _, name := range l.policy.Files.Environments() {
+		old, err := Open(l.old.Files.In(name))
+		if err != nil || name == l.policy.Files.Environment() {
+			continue
+		}
+		next, err := Open(l.policy.Files.In(name))
+		broken := cmp.Or(problem.From(err)...)
+		if err == nil {
+			broken = newFailure(next.Contract, failures(old.Contract))
+		}
+		if broken != nil {
+			return &problem.Problem{Pos: broken.Pos, What: "the new lines would break environment " + name + ": " + broken.What,
+				Hint: "settle that by hand, or run learn with --env " + name}
+		}
+	}
+	return nil
 }
 
 // count adds a profile's grant counts to the result, using the parameter values of its first program.

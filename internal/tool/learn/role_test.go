@@ -6,6 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
 )
@@ -27,7 +28,7 @@ func TestProgramNamedLikeAUser(t *testing.T) {
 		"a login like a profile": {"billing", outcome{[]string{"billing-other"}, nil, both}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			j := must.Get(NewJudge(must.Get(Open("p.yaml", []byte(policy))), Role{Profile: "billing", Guessed: true}))
+			j := must.Get(NewJudge(must.Get(Open(policyfiles.Parse("p.yaml", []byte(policy)))), Role{Profile: "billing", Guessed: true}))
 			rec := record.New(record.Options{Observe: j.Observe})
 			rec.Connect(record.Client{Name: "billing", User: tc.login}).Pub("news", "", nil)
 			result := must.Get(j.Learn(t.Context(), rec.Seen(), Options{Tighten: true}))
@@ -35,11 +36,11 @@ func TestProgramNamedLikeAUser(t *testing.T) {
 			for _, p := range result.Profiles {
 				got.Learned = append(got.Learned, p.Name)
 			}
-			for _, f := range contract.AsFound(must.Get(Open("p.yaml", result.Data)).Contract) {
+			for _, f := range contract.AsFound(must.Get(Open(result.Files)).Contract) {
 				got.StillFound = append(got.StillFound, f.Profile)
 			}
 			if diff := cmp.Diff(tc.want, got); diff != "" {
-				t.Errorf("%s\n%s", diff, result.Data)
+				t.Errorf("%s\n%s", diff, policyfiles.Text(result.Files))
 			}
 		})
 	}

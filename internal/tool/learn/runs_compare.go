@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/yamledit"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
 )
@@ -88,7 +89,7 @@ func (l *learner) withoutUse(p *program) (*subject.Permissions, error) {
 	if !contract.IsCoarse(l.policy.Contract, p.Profile) {
 		return p.perms, nil
 	}
-	data, err := yamledit.Delete(l.policy.Data, []string{"profiles", p.Profile, contract.KeyUse})
+	data, err := policyfiles.Edit(l.policy.Files, []string{"profiles", p.Profile, contract.KeyUse}, yamledit.Delete)
 	if err != nil {
 		return nil, err
 	}

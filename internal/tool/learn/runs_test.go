@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
@@ -14,9 +15,9 @@ import (
 func learnRuns(t *testing.T, policy, runs string, sources [3]Source) *Result {
 	t.Helper()
 	now := time.Date(2026, time.May, 1, 0, 0, 0, 0, time.UTC)
-	result := &Result{Data: []byte(policy)}
+	result := &Result{Files: policyfiles.Parse("p.yaml", []byte(policy))}
 	for i, steps := range strings.Split(runs, " | ") {
-		j, seen := run{policy: string(result.Data), steps: steps}.record(t)
+		j, seen := run{policy: string(policyfiles.Text(result.Files)), steps: steps}.record(t)
 		earlier := must.Get(ParseRuns(result.Runs.Encode()))
 		opts := Options{Earlier: earlier, Source: sources[i], Now: now, Ask: func(Question) Answer { return No }}
 		result = must.Get(j.Learn(t.Context(), seen, opts))
@@ -84,7 +85,7 @@ func TestCompareRuns(t *testing.T) {
 				once = append(once, d.Operations...)
 			}
 			if diff := cmp.Diff(tc.want, outcome{summary(r), strings.Join(removed, ", "), strings.Join(once, ", ")}); diff != "" {
-				t.Errorf("(-want +got):\n%s%s", diff, r.Data)
+				t.Errorf("(-want +got):\n%s%s", diff, policyfiles.Text(r.Files))
 			}
 		})
 	}

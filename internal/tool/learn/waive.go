@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 )
 
 // waiverDays is how long a learned waiver lasts. The audit warns of one that lasts more than a year.
@@ -29,14 +30,17 @@ func (l *learner) waive() error {
 	if err != nil {
 		return err
 	}
-	lines := strings.SplitAfter(string(l.policy.Data), "\n")
+	lines := map[string][]string{} // by file
+	for _, f := range policyfiles.List(l.policy.Files) {
+		lines[f.Label] = strings.SplitAfter(string(f.Data), "\n")
+	}
 	for _, i := range rows {
 		row := &l.result.Changes[i]
 		profile := l.policy.profile(row.Path[1])
 		errors := slice.Filter(findings, func(f audit.Finding) bool {
 			return f.Severity == audit.Error && f.Subject == profile.Name && strings.HasSuffix(f.Entry, operandOf(row.Value))
 		})
-		below := lines[profile.Pos.Line-1:]
+		below := lines[profile.Pos.File][profile.Pos.Line-1:]
 		at := slices.IndexFunc(below, func(line string) bool { return strings.Contains(line, row.Value) })
 		if len(errors) == 0 || at < 0 || !l.mayWaive(profile.Name, row.Value, errors[0]) {
 			continue
@@ -49,7 +53,7 @@ func (l *learner) waive() error {
 		waived := strings.TrimSuffix(row.Value, "}") + ", waivers: [" + strings.Join(waivers, ", ") + "]}"
 		below[at], row.Value = strings.Replace(below[at], row.Value, waived, 1), waived
 	}
-	l.policy, err = l.changed([]byte(strings.Join(lines, "")))
+	l.policy, err = Open(policyfiles.Rewrite(l.policy.Files, func(f policyfiles.File) []byte { return []byte(strings.Join(lines[f.Label], "")) }))
 	return err
 }
 

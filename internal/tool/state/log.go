@@ -42,11 +42,13 @@ func Command(name string) changelog.Command {
 }
 
 func commitOfFile(file string, text []byte) (commit string, edited bool) {
-	folder, name := locate(file)
-	if commit = head(folder); commit == "" {
+	policy := track(file, text)
+	if commit = head(policy.folder); commit == "" {
 		return "", false
 	}
-	return commit, !bytes.Equal(unixLines(briefGit(folder, "cat-file", "blob", "HEAD:./"+name)), unixLines(text))
+	ctx, cancel := context.WithTimeout(context.Background(), hasteTime)
+	defer cancel()
+	return commit, policy.uncommitted(ctx) != ""
 }
 
 // head returns the commit that a folder has checked out, or "". It starts git only inside a repository.

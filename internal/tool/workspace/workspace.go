@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
@@ -119,7 +119,7 @@ func (c Config) checkMeantNew(t Target) error {
 	}
 	folders := []string{Absolute(".")}
 	for _, path := range c.Paths {
-		if space.IsPolicyFile(path) {
+		if policyfiles.IsMain(path) {
 			folders = append(folders, filepath.Dir(Absolute(path)))
 		}
 	}

@@ -44,7 +44,7 @@ var batchCommands = map[string]func(l *batchLine) (cmd any, keys map[string]any)
 	"mint": func(l *batchLine) (any, map[string]any) {
 		c := &mintcmd.MintCmd{}
 		return c, joinKeys(l.paramKeys(), map[string]any{"profile": required{&c.Profile}, "out": required{&c.Out}, "account": &c.Account,
-			"scoped": &c.Scoped, "key": &c.Key, "ttl": &c.TTL, "gate": &c.Gate, "no-context": &c.NoContext})
+			"scoped": &c.Scoped, "key": &c.Key, "ttl": &c.TTL, "gate": &c.Gate, "no-context": &c.NoContext, "set-id": &l.params.IDs})
 	},
 	"revoke": func(*batchLine) (any, map[string]any) {
 		c := &mintcmd.RevokeCmd{}

@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -90,7 +91,7 @@ func readFolder() (*folder, error) {
 func (f *folder) classify(names []string) {
 	var others []string
 	for _, name := range names {
-		if name == flags.LocalPolicy || space.IsPolicyFile(name) {
+		if name == flags.LocalPolicy || policyfiles.IsMain(name) {
 			f.policies = append(f.policies, name)
 		} else {
 			others = append(others, name)
@@ -165,6 +166,9 @@ func (f *folder) advice(a *app.App) (why, command string) {
 
 func (f *folder) policyAdvice(a *app.App) (why, command string) {
 	file := f.policies[max(0, slices.Index(f.policies, flags.LocalPolicy))]
+	if len(space.EnvironmentsOf(file)) > 0 {
+		return "Check every environment of the policy", "matrix check " + fileArgs(file)
+	}
 	policy, err := matrix.LoadFile(file)
 	if err != nil {
 		return file + " has errors. See them", "matrix check " + fileArgs(file)

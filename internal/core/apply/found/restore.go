@@ -12,11 +12,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/yamledit"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// Restore returns the text of a policy in which some profiles are as found again, with what their at_most says.
-func Restore(c *contract.Contract, text []byte, profiles []string) (_ []byte, err error) {
+// Restore returns a policy in which some profiles are as found again, with what their at_most says.
+func Restore(c *contract.Contract, profiles []string) (_ *contract.Contract, err error) {
+	text := contract.SourceOf(c).Files
 	for _, name := range sorted.Set(profiles) {
 		p := c.Profiles[name]
 		ceiling := contract.CeilingOf(p)
@@ -41,8 +43,8 @@ func Restore(c *contract.Contract, text []byte, profiles []string) (_ []byte, er
 }
 
 // keepAnswers gives a row to each service that could answer a restored profile only because of that profile's lines.
-func keepAnswers(old *contract.Contract, text []byte, restored []string) ([]byte, error) {
-	next, err := matrix.ParsePolicy("the restored policy", text)
+func keepAnswers(old *contract.Contract, text *policyfiles.Files, restored []string) (*contract.Contract, error) {
+	next, err := matrix.LoadPolicy(text)
 	if err != nil {
 		return nil, err
 	}
@@ -55,20 +57,22 @@ func keepAnswers(old *contract.Contract, text []byte, restored []string) ([]byte
 	for _, service := range contract.DeclaredProfiles(next) {
 		for _, inbox := range sorted.Set(inboxes) {
 			if err == nil && publishes(old, service, inbox) && !publishes(next, service, inbox) {
-				text, err = yamledit.Apply(text, yamledit.Change{Path: []string{"profiles", service, "rows"},
+				text, err = policyfiles.Apply(text, yamledit.Change{Path: []string{"profiles", service, "rows"},
 					Value: "{publish: " + yamledit.Scalar(inbox) + "}", Comment: "answers a user as found"})
 			}
 		}
 	}
-	return text, err
+	if err != nil {
+		return nil, err
+	}
+	return matrix.LoadPolicy(text)
 }
 
 // describe replaces a profile, its users and its tests by users as found, who all have the same access.
-func describe(c *contract.Contract, text []byte, users []contract.Found) (_ []byte, err error) {
+func describe(c *contract.Contract, text *policyfiles.Files, users []contract.Found) (_ *policyfiles.Files, err error) {
 	f := users[0]
-	profile, listed := []string{"profiles", f.Profile}, []string{"users", f.Profile}
 	for _, t := range slice.Filter(c.Tests, func(t contract.Test) bool { return t.Profile == f.Profile }) {
-		if text, err = yamledit.Delete(text, []string{"tests", t.User}); err != nil {
+		if text, err = policyfiles.Remove(text, "tests", t.User); err != nil {
 			return nil, err
 		}
 	}
@@ -83,47 +87,42 @@ func describe(c *contract.Contract, text []byte, users []contract.Found) (_ []by
 		return yamledit.Scalar(strings.TrimPrefix(u.Name, f.Profile+".")) + ": {" + login + "}"
 	}
 	access := strings.Join(f.Fields(yamledit.Scalar), ", ")
-	if text, err = yamledit.Set(text, profile, fmt.Sprintf("{account: %s, as_found: {%s}}", yamledit.Scalar(f.Account), access)); err != nil {
+	profile := fmt.Sprintf("{account: %s, as_found: {%s}}", yamledit.Scalar(f.Account), access)
+	if text, err = policyfiles.Replace(text, "profiles", f.Profile, profile); err != nil {
 		return nil, err
 	}
-	return yamledit.Set(text, listed, "{"+strings.Join(slice.Map(users, entry), ", ")+"}")
-}
-
-// Version is a policy with its text.
-type Version struct {
-	*contract.Contract
-	Text []byte
+	return policyfiles.Replace(text, "users", f.Profile, "{"+strings.Join(slice.Map(users, entry), ", ")+"}")
 }
 
 // Before returns the text of the policy that undoes a run which takes over logins, or nil if it takes over none. That is old, or next if
 // there is none, with those logins as the target has them now. old alone would not do: a run that only compares users stores nothing.
-func Before(old, next Version, users []*User) (text []byte, err error) {
+func Before(old, next *contract.Contract, users []*User) (text *policyfiles.Files, err error) {
 	base := old
-	if old.Contract == nil {
+	if old == nil {
 		base = next
 	}
-	isOwn := func(f contract.Found) bool { return old.Contract != nil && old.Profiles[f.Profile] != nil }
-	taken := slices.DeleteFunc(takenOver(next.Contract, users), isOwn)
+	isOwn := func(f contract.Found) bool { return old != nil && old.Profiles[f.Profile] != nil }
+	taken := slices.DeleteFunc(takenOver(next, users), isOwn)
 	if len(taken) == 0 {
 		return nil, nil
 	}
 	profileOf := func(f contract.Found) string { return f.Profile }
-	was := slice.Group(contract.AsFound(base.Contract), profileOf)
-	is := slice.Group(slices.DeleteFunc(append(taken, contract.AsFound(next.Contract)...), isOwn), profileOf)
+	was := slice.Group(contract.AsFound(base), profileOf)
+	is := slice.Group(slices.DeleteFunc(append(taken, contract.AsFound(next)...), isOwn), profileOf)
 	same := func(a, b contract.Found) bool {
 		return a.Name == b.Name && a.Login == b.Login && a.Account == b.Account && Changes(a.Access, b.Access) == nil
 	}
-	text = base.Text
+	text = contract.SourceOf(base).Files
 	for _, name := range sorted.Keys(is) {
 		if err == nil && !slices.EqualFunc(was[name], is[name], same) {
-			text, err = describe(base.Contract, text, is[name])
+			text, err = describe(base, text, is[name])
 		}
 	}
 	for _, name := range sorted.Keys(was) {
 		gone := is[name] == nil && next.Profiles[name] == nil
 		for _, section := range []string{"profiles", "users"} {
 			if err == nil && gone {
-				text, err = yamledit.Delete(text, []string{section, name})
+				text, err = policyfiles.Remove(text, section, name)
 			}
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 )
 
 // Policy is one run of apply.
@@ -68,7 +69,7 @@ func (p *Policy) attempt(req target.Request, confirmed *apply.Plan) (*apply.Plan
 		return nil, err
 	}
 	defer rollout.Close()
-	if err := checkStillKept(req); err != nil {
+	if err := cmp.Or(checkStillKept(req), target.CheckEnvironment(p.Target.Home(), req)); err != nil { // under the lock
 		return nil, err
 	}
 	plan := rollout.Plan()
@@ -152,7 +153,7 @@ func checkStillKept(req target.Request) error {
 	if req.Kept == "" {
 		return nil
 	}
-	text, err := source.ReadFileUpTo(req.Kept, source.MaxBytes)
+	text, err := source.ReadFileUpTo(req.Kept, policyfiles.MaxStored)
 	if err == nil && !bytes.Equal(text, req.KeptText) {
 		return exit.Refused(fmt.Errorf("another version of policy %s was applied while this command ran; nothing was changed", req.Policy.Name),
 			"run it again")

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/found"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -29,7 +30,7 @@ func WithFound(req Request, home, path string, plan func(Request) (Rollout, erro
 		return nil, err
 	}
 	read := sync.OnceValues(func() ([]*found.User, error) { return usersAt(req, path) })
-	req.Before = before(req, state, old, read)
+	req.Before = before(req, old, read)
 	if len(contract.AsFound(policy)) == 0 {
 		return plan(req)
 	}
@@ -81,20 +82,22 @@ func NotRenewable(user string) error {
 }
 
 // before returns [Request.Before]. If it is nil, --previous goes back to old, as after any other run.
-func before(req Request, state State, old *contract.Contract, read func() ([]*found.User, error)) []byte {
+func before(req Request, old *contract.Contract, read func() ([]*found.User, error)) []byte {
 	taking := adopters(old, req.Policy)
 	hasCeiling := func(name string) bool { return contract.CeilingOf(req.Policy.Profiles[name]) != nil }
 	describes := old == nil || len(contract.AsFound(old)) > 0 || slices.ContainsFunc(taking, hasCeiling)
 	if req.PlanOnly || len(taking) == 0 || !describes {
 		return nil
 	}
-	users, _ := read()                // without them, no login is described
-	applied, _ := state.AppliedText() // old was read from it
-	text, err := found.Before(found.Version{Contract: old, Text: applied}, found.Version{Contract: req.Policy, Text: req.Text}, users)
-	if _, invalid := matrix.ParsePolicy(previousFile, text); err != nil || invalid != nil {
+	users, _ := read() // without them, no login is described
+	files, err := found.Before(old, req.Policy, users)
+	if err != nil || files == nil {
 		return nil
 	}
-	return text
+	if _, err := matrix.LoadPolicy(files); err != nil {
+		return nil
+	}
+	return policyfiles.Text(files)
 }
 
 func usersAt(req Request, path string) ([]*found.User, error) {

@@ -7,6 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/found"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -87,8 +88,14 @@ func (s *Stores) describeRemoved(item apply.Item, a provision.Action) {
 		removal.Mark, removal.Key, removal.Text = apply.Look, apply.KeyLeaves, "leaves the policy"
 		s.Plan.Add(removal)
 	}
-	if a.Action == provision.Update {
-		s.Plan.Warn(apply.Change, item.Kind, item.Name, givenUp(a.Store))
+	if a.Action != provision.Update {
+		return
+	}
+	if text := givenUp(a.Store); text != "" {
+		s.Plan.Warn(apply.Change, item.Kind, item.Name, text)
+	}
+	if a.Store.Actual[contract.KeyRepublish] != nil {
+		s.Plan.Warn(apply.Change, item.Kind, item.Name, "stops republishing")
 	}
 }
 

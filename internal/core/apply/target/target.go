@@ -48,6 +48,8 @@ type Rollout interface {
 
 // Request asks for a policy to be applied.
 type Request struct {
+	LeaveEnvironment string // the target may change from this environment to another
+
 	Policy    *contract.Contract
 	Text      []byte   // the source of Policy
 	Kept      string   // the target's own file that Text was read from, or ""

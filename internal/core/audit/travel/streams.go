@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/renaming"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -44,6 +45,12 @@ func StoresOf(stores *deputy.Stores, homes func(*deputy.Store) []string) (stream
 	for _, s := range stores.All {
 		c := &inventory.StreamConfig{Name: s.Stream, Subjects: deputy.Union(nil, s.Captures...), NoAck: s.On("no_ack"),
 			AllowRollup: s.On("allow_rollup_hdrs"), AllowMsgSchedules: s.On("allow_msg_schedules")}
+		if from, to := contract.RouteOf(s.Resource, contract.KeyRepublish); to != "" {
+			c.RePublish = &server.RePublish{Source: from, Destination: to}
+		}
+		if from, to := contract.RouteOf(s.Resource, contract.KeyTransform); to != "" {
+			c.SubjectTransform = &server.SubjectTransformConfig{Source: from, Destination: to}
+		}
 		if s.Mirror != "" {
 			c.Mirror = &server.StreamSource{Name: names[s.Mirror]}
 		}

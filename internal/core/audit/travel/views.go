@@ -132,6 +132,13 @@ func (m *Map) Around(at Place, subjects []subject.Pattern) []View {
 	return append([]View{own}, m.hearing(own)...)
 }
 
+// Onward returns a place, and those that the messages on some of its subjects go on to. The publish list of each view has their subjects.
+func (m *Map) Onward(at Place, subjects []subject.Pattern) []View {
+	own := View{Place: at, May: &subject.Permissions{Sub: subject.List{AllowNone: true},
+		Pub: subject.List{Allow: entries(subjects), AllowNone: len(subjects) == 0}}}
+	return append([]View{own}, m.walk([]View{own}, subject.Pub, true)...)
+}
+
 // hearing walks back to where the messages of a subscription come from, and from there on to wherever else they go.
 func (m *Map) hearing(own View) []View {
 	origins := m.walk([]View{own}, subject.Sub, false)

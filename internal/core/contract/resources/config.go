@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // Config is a stream or consumer configuration, keyed by JSON name. Numbers are json.Number, so none is rounded.
@@ -74,4 +77,10 @@ func normalize(c Config) (Config, error) {
 		}
 	}
 	return out, nil
+}
+
+// Stated returns the settings of a consumer that its policy states.
+func Stated(c Config) []string {
+	keys, _ := c.Metadata()[contract.StatedMark].(string)
+	return strings.Fields(keys)
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 )
 
@@ -43,6 +44,9 @@ func (c Change) render(v, other any) string {
 		if ns, err := n.Int64(); err == nil {
 			return time.Duration(ns).String()
 		}
+	}
+	if delays, ok := v.([]any); ok && c.Field == "backoff" {
+		return fmt.Sprint(slice.Map(delays, func(n any) time.Duration { return time.Duration(Number(n)) }))
 	}
 	var b strings.Builder
 	enc := json.NewEncoder(&b)

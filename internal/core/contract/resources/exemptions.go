@@ -31,16 +31,21 @@ func (s *Space) StreamDiff(st Stream, actual Config) []Change {
 		declared = Keeping(s.c.Resources[st.ID], declared, actual)
 	}
 	return slices.DeleteFunc(Diff(actual, declared), func(c Change) bool {
-		return s.Policy() && (c.Field == "metadata" && actual.Metadata()[PolicyMark] == s.c.Name || slices.Contains(LeftToOperator, c.Field) ||
+		left := slices.Contains(LeftToOperator, c.Field) && c.New == nil
+		return s.Policy() && (c.Field == "metadata" && actual.Metadata()[PolicyMark] == s.c.Name || left ||
 			c.Field == "num_replicas" && s.c.Resources[st.ID].Config[c.Field] == nil)
 	})
 }
 
-// LeftToOperator are the settings of a stream that a policy cannot state, and that give nobody access.
+// LeftToOperator are the settings of a stream that give nobody access, and stay unless the policy states them.
 var LeftToOperator = []string{"placement", "consumer_limits"}
 
-// LeftToClient reports whether a consumer's setting is left to the client or the operator to choose. A policy sets only the filter.
+// LeftToClient reports whether a consumer's setting is left to the client or the operator to choose. A policy sets only the filter,
+// and what it states.
 func (s *Space) LeftToClient(c *Consumer, field string) bool {
+	if slices.Contains(Stated(c.Config), field) {
+		return false
+	}
 	return s.Policy() && (!strings.HasPrefix(field, "filter_subject") || !c.Standing && len(c.Filters) == 0)
 }
 

@@ -31,8 +31,10 @@ func gitOutput(args ...string) (string, error) {
 }
 
 // Read reads a path as it is in a revision. The whole tree is unpacked, because an include may name any file of it.
-func Read(ctx context.Context, revision, path string, now time.Time) (*diff.Side, error) {
-	return within(ctx, revision, path, now, func(prefix, path string) (*diff.Side, error) { return readUnpacked(prefix, path, now), nil })
+func Read(ctx context.Context, revision, path, environment string, now time.Time) (*diff.Side, error) {
+	return within(ctx, revision, path, now, func(prefix, path string) (*diff.Side, error) {
+		return readUnpacked(prefix, path, environment, now), nil
+	})
 }
 
 // Exists reports whether the repository has a revision.
@@ -109,11 +111,11 @@ func inRepository(prefix, path string) bool {
 	return !filepath.IsAbs(path) && filepath.IsLocal(filepath.Join(prefix, path))
 }
 
-func readUnpacked(prefix, path string, now time.Time) *diff.Side {
+func readUnpacked(prefix, path, environment string, now time.Time) *diff.Side {
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 		return &diff.Side{}
 	}
-	side := diff.Read(inventory.Options{}, path, now)
+	side := diff.Read(inventory.Options{}, path, environment, now)
 	for _, file := range side.Files {
 		if !inRepository(prefix, file) {
 			return &diff.Side{Unknown: []string{file + " is outside the repository"}}

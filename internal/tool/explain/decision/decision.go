@@ -92,8 +92,9 @@ const guessed = "\nThat is a guess: neither the text nor a test proves it."
 // Entry is a permission of the user that decides a part of the call.
 type Entry struct {
 	Pattern string   `json:"pattern"`
-	List    string   `json:"list"` // "pub.allow", "pub.deny", "sub.allow" or "sub.deny"
-	Rows    []string `json:"rows"` // the contract rows that produce the grant, if known
+	List    string   `json:"list"`           // "pub.allow", "pub.deny", "sub.allow" or "sub.deny"
+	Rows    []string `json:"rows"`           // the contract rows that produce the grant, if known
+	Sets    []string `json:"sets,omitempty"` // the sets of a policy that those rows come from, each with its line
 }
 
 // Need is a grant of the call that the user lacks, or is not known to have.
@@ -110,7 +111,7 @@ func (d Decision) Document() Decision {
 		MendsInbox: d.MendsInbox, MendsRows: d.MendsRows, Basis: d.Basis, RuledOut: each(d.RuledOut, hide),
 		Cause: hide(d.Cause), Mend: hide(d.Mend), Partial: each(d.Partial, hide),
 		Also:      each(d.Also, func(o Other) Other { return Other{Cause: hide(o.Cause), Mend: hide(o.Mend), Basis: o.Basis} }),
-		Because:   each(d.Because, func(e Entry) Entry { return Entry{hide(e.Pattern), e.List, each(e.Rows, hide)} }),
+		Because:   each(d.Because, func(e Entry) Entry { return Entry{hide(e.Pattern), e.List, each(e.Rows, hide), each(e.Sets, hide)} }),
 		WouldNeed: each(d.WouldNeed, func(n Need) Need { return Need{n.Dir, hide(n.Pattern), n.Optional} })}
 }
 
@@ -156,6 +157,9 @@ func (e Entry) String() string {
 	text := cmp.Or(listWords[e.List], e.List) + " " + e.Pattern
 	if len(e.Rows) > 0 {
 		text += " (" + strings.Join(e.Rows, ", ") + ")"
+	}
+	if len(e.Sets) > 0 {
+		text += ", through set " + strings.Join(e.Sets, " and set ")
 	}
 	return text
 }

@@ -1,0 +1,33 @@
+package contract
+
+import "github.com/cotalctl/cotalctl/internal/core/policyfiles"
+
+// KeyEnvironment is the key of the statement that names the chosen environment.
+const KeyEnvironment = "environment"
+
+// Source says how a policy was written. It has no effect on what the policy grants.
+type Source struct {
+	Files *policyfiles.Files
+	// These name the set through which a profile has a line, as in "base", or "service → base" if one set uses another.
+	SetOfRow  map[string]string // by id
+	SetOfLine map[Statement]string
+}
+
+// SourceOf returns the source of a policy. It is the zero value for nil, and for any other contract.
+func SourceOf(c *Contract) Source {
+	if c == nil || c.source == nil {
+		return Source{}
+	}
+	return *c.source
+}
+
+// SetSource sets what [SourceOf] returns.
+func SetSource(c *Contract, s Source) { c.source = &s }
+
+// EnvironmentOf returns the environment that was chosen for a policy, or "". c may be nil.
+func EnvironmentOf(c *Contract) string {
+	if files := SourceOf(c).Files; files != nil {
+		return files.Environment()
+	}
+	return ""
+}

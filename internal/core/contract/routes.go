@@ -1,0 +1,79 @@
+package contract
+
+import (
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/nats/renaming"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// The settings of a stream that give its messages other subjects. In [Resource.Config] each is a map with "src" and "dest".
+const (
+	KeyRepublish = "republish"
+	KeyTransform = "subject_transform"
+)
+
+// StatedMark is the metadata key under which a consumer lists the settings that its policy states. apply resets one that leaves the list.
+const StatedMark = "cotalctl.settings"
+
+// RouteOf returns one of those two settings of a stream. Both texts are "" if it has none.
+func RouteOf(r *Resource, key string) (source, destination string) {
+	route, _ := r.Config[key].(map[string]any)
+	source, _ = route["src"].(string)
+	destination, _ = route["dest"].(string)
+	return source, destination
+}
+
+// Rerouted returns the new name of the part of p that one of those settings selects, or "".
+func Rerouted(r *Resource, key string, p subject.Pattern) subject.Pattern {
+	source, destination := RouteOf(r, key)
+	if source == "" {
+		return ""
+	}
+	renamed, _ := renaming.New(subject.Pattern(source), destination).Apply(p)
+	return renamed
+}
+
+// StoredAs returns the subjects under which a stream keeps the messages that arrive on p.
+func StoredAs(r *Resource, p subject.Pattern) []subject.Pattern {
+	source, _ := RouteOf(r, KeyTransform)
+	switch renamed := Rerouted(r, KeyTransform, p); {
+	case renamed == "":
+		return []subject.Pattern{p}
+	case subject.Covers(subject.Pattern(source), p):
+		return []subject.Pattern{renamed}
+	default:
+		return []subject.Pattern{renamed, p}
+	}
+}
+
+// Held returns the subjects in a stream, with those that it copies. captured gives the subjects that a stream itself listens on.
+func Held(c *Contract, r *Resource, captured func(*Resource) []subject.Pattern) []subject.Pattern {
+	origins := c.Origins(r)
+	if !slices.ContainsFunc(origins, func(o *Resource) bool { return o.Config[KeyTransform] != nil }) {
+		return slices.Concat(slice.Map(origins, captured)...)
+	}
+	const most = 1000 // each transform of a chain can double the names
+	known := map[*Resource][]subject.Pattern{nil: nil}
+	var held func(*Resource) []subject.Pattern
+	held = func(r *Resource) (out []subject.Pattern) {
+		if found, seen := known[r]; seen {
+			return found
+		}
+		known[r] = []subject.Pattern{">"} // in a cycle, or with too many names, it may hold anything
+		arriving := slices.Clone(captured(r))
+		for _, id := range append([]string{r.Mirror}, r.Sources...) {
+			arriving = append(arriving, held(c.Resources[id])...)
+		}
+		for _, p := range arriving {
+			out = append(out, StoredAs(r, p)...)
+		}
+		if out = sorted.Set(out); len(out) <= most {
+			known[r] = out
+		}
+		return known[r]
+	}
+	return held(r)
+}
