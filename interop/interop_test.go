@@ -73,6 +73,7 @@ func TestInterop(t *testing.T) {
 	t.Run("hints that name nsc", func(t *testing.T) { testNscHints(t, built) })
 	t.Run("hint for a memory resolver", func(t *testing.T) { testMemoryResolverHint(t, built) })
 	t.Run("under nsc", func(t *testing.T) { testUnderNsc(t, built) })
+	t.Run("leaving", func(t *testing.T) { testLeaving(t, built) })
 	t.Run("callout in nsc", func(t *testing.T) { testCalloutNsc(t, built) })
 	t.Run("versions", func(t *testing.T) { testVersions(t, built) })
 }
