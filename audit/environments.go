@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -57,7 +58,7 @@ func inAllEnvironments(cfg Config) (*Report, error) {
 	return all, failed.Err()
 }
 
-func inEnvironment(cfg Config, files *matrix.PolicyFiles) (_ *Report, err error) {
+func inEnvironment(cfg Config, files *policyfiles.Files) (_ *Report, err error) {
 	cfg.AllEnvironments = false
 	if cfg.Contract, err = matrix.LoadPolicy(files); err != nil {
 		return nil, err

@@ -16,12 +16,13 @@ type Input struct {
 
 // InputContract is the contract as declared, in one topology; without a contract its name is "".
 type InputContract struct {
-	Name      string          `json:"name"`
-	Topology  string          `json:"topology"`
-	Accounts  []string        `json:"accounts"`
-	Profiles  []InputProfile  `json:"profiles"`
-	Rows      []InputRow      `json:"rows"`
-	Residuals []InputResidual `json:"residuals"`
+	Name        string          `json:"name"`
+	Topology    string          `json:"topology"`
+	Environment string          `json:"environment,omitempty"` // of a policy
+	Accounts    []string        `json:"accounts"`
+	Profiles    []InputProfile  `json:"profiles"`
+	Rows        []InputRow      `json:"rows"`
+	Residuals   []InputResidual `json:"residuals"`
 
 	Space     string            `json:"space"` // the name for which the fields below are resolved
 	Floor     string            `json:"floor"` // the oldest nats-server

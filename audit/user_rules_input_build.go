@@ -33,6 +33,7 @@ func describeContract(c *grantee.Contract) *InputContract {
 		return out
 	}
 	out.Name, out.Topology, out.Accounts = c.Name, c.Placed.Name, nonNil(c.Placed.Accounts)
+	out.Environment = contract.EnvironmentOf(c.Contract)
 	for _, p := range sorted.Values(c.Profiles) {
 		out.Profiles = append(out.Profiles, InputProfile{Name: p.Name, Account: c.Placed.Account(p.Name, p.Home), Trust: p.Trust,
 			Lifetime: p.Lifetime.Class, Default: int64(p.Lifetime.Default.Seconds()), Max: int64(p.Lifetime.Max.Seconds()), Cite: p.Cite,

@@ -40,6 +40,8 @@ type policy struct {
 	asking   subject.Table[*policyProfile] // an admin asks for everything
 	exported subject.Table[policyExport]   // only services; by the account that exports
 	imported subject.Table[policyExport]   // the same, by the accounts that import
+	leaving  subject.Table[crossing]       // all exports, by the account in which their messages are published
+	arriving subject.Table[crossing]       // the same, by the account that gets them
 }
 
 // policyRow is a row of the long form and the key of the policy that it comes from.
@@ -116,6 +118,7 @@ func (p *policy) readExport(n source.Node) {
 		p.exported.Add(e, s.reach.In(e.from))
 		p.imported.Add(e, slice.Map(e.to, s.reach.In)...)
 	}
+	p.addCrossings(e)
 	share := source.Object{"type": key, "subject": s.at, "from": e.from, "to": asList(m.Get("to"))}
 	p.rows = append(p.rows, policyRow{n.Build(source.Object{"id": p.rowID("export", "exports"), "share": share}), "exports"})
 }

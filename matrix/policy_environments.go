@@ -146,6 +146,12 @@ func withSettings(store source.Node, settings ...source.Field) source.Node {
 	return overlaid(store, settings...)
 }
 
+// hasOnlySettings reports whether an entry seems meant to change a profile, because it would grant nothing as a new one.
+func hasOnlySettings(profile source.Node) bool {
+	standsAlone := profile.Len() == 0 || profile.Has("admin") || profile.Has(contract.KeyAtMost)
+	return !standsAlone && only(profile, policySettings).Len() == profile.Len()
+}
+
 func chooseProfiles(common source.Node, env joined) source.Node {
 	profiles := byName(common)
 	for _, f := range anyEntries(env.Child("profiles")) {
@@ -155,16 +161,20 @@ func chooseProfiles(common source.Node, env joined) source.Node {
 		case known:
 			hint := "; the lines are in " + lineOf(was.Key.Pos(), f.Key) + " for all environments, so add another profile for other lines"
 			profiles[f.Name] = field(f.Name, overlaid(was.Value, limitsOf(f, "profile", profileLimits, hint)...))
-		case f.Value.Len() > 0 && only(f.Value, profileLimits).Len() == f.Value.Len():
+		case hasOnlySettings(f.Value):
 			f.Key.Undeclared(fmt.Sprintf("profile %q", f.Name), "",
 				cmp.Or(source.Suggest(f.Name, sorted.Keys(profiles)), "a profile that an environment adds needs lines"))
 		default:
 			profiles[f.Name] = f
 		}
 	}
+	expires := env.Child("expires")
+	if !validLifetime(expires) {
+		expires = source.Node{}
+	}
 	for name, f := range profiles {
 		hasLifetime := slices.ContainsFunc([]string{"expires", asFound, contract.KeyAtMost}, f.Value.Has)
-		if expires := env.Child("expires"); expires.Given() && f.Value.IsMap() && !hasLifetime {
+		if expires.Given() && f.Value.IsMap() && !hasLifetime {
 			f.Value = overlaid(f.Value, field("expires", expires))
 			profiles[name] = f
 		}

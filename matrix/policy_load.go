@@ -2,6 +2,7 @@ package matrix
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
@@ -11,21 +12,18 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 )
 
-// PolicyFiles is the text of a policy with all that it includes. Its method In chooses an environment, and Each returns it in every one.
-type PolicyFiles = policyfiles.Files
-
 // LoadFile reads a policy, with the files that it includes. Positions carry path as it is given. On error ([source.Errors], sorted by
-// position) no contract is returned. A policy with environments needs [ReadPolicy] and [LoadPolicy].
-func LoadFile(path string) (*contract.Contract, error) {
-	files, err := ReadPolicy(path)
+// position) no contract is returned. A policy with environments needs [LoadEnvironment].
+func LoadFile(path string) (*contract.Contract, error) { return LoadEnvironment(path, "") }
+
+// LoadEnvironment is [LoadFile] for one environment of a policy.
+func LoadEnvironment(path, environment string) (*contract.Contract, error) {
+	files, err := policyfiles.Read(path)
 	if err != nil {
 		return nil, err
 	}
-	return LoadPolicy(files)
+	return LoadPolicy(files.In(environment))
 }
-
-// ReadPolicy reads the files of a policy. It fails only if the main file cannot be read; [LoadPolicy] reports the rest.
-func ReadPolicy(path string) (*PolicyFiles, error) { return policyfiles.Read(path) }
 
 // IsPolicyName reports whether a path that does not exist yet is meant as a policy file rather than as a directory.
 func IsPolicyName(path string) bool { return policyfiles.IsYAML(path) }
@@ -36,8 +34,12 @@ func ParsePolicy(file string, data []byte) (*contract.Contract, error) {
 	return LoadPolicy(policyfiles.Parse(file, data))
 }
 
-// LoadPolicy loads a policy. If it has environments, one must have been chosen, as in LoadPolicy(files.In("prod")).
-func LoadPolicy(files *PolicyFiles) (*contract.Contract, error) {
+// LoadPolicy is for a caller in this module that has read or edited the files of a policy itself.
+func LoadPolicy(read interface{ Environments() []string }) (*contract.Contract, error) {
+	files, ok := read.(*policyfiles.Files)
+	if !ok {
+		return nil, errors.New("matrix: use LoadFile, LoadEnvironment or ParsePolicy")
+	}
 	p := &policy{stores: map[string]*policyStore{}, placed: map[storePlace]*policyStore{}, rowCount: map[string]int{}, rowOwner: map[string]string{},
 		found: map[string]*foundProfile{}, firstNames: map[string]string{}}
 	r := &source.Report{}
@@ -62,7 +64,7 @@ func LoadPolicy(files *PolicyFiles) (*contract.Contract, error) {
 }
 
 // flatten returns the one map that the files, the chosen environment and the sets amount to. Its values keep their positions.
-func (p *policy) flatten(r *source.Report, files *PolicyFiles) (joined, error) {
+func (p *policy) flatten(r *source.Report, files *policyfiles.Files) (joined, error) {
 	errs, warnings := policyfiles.Problems(files)
 	for _, e := range errs {
 		r.Add(*e)

@@ -260,10 +260,17 @@ func (pr *policyProfile) manageAll(n source.Node) {
 // that subject from the stream that stores it now.
 func (pr *policyProfile) drains(c *contract.Contract, r policyRead) bool {
 	return r.item.Name() == "consume" && slices.ContainsFunc(pr.reads, func(other policyRead) bool {
-		stores := func(s string) bool { return subject.Covers(subject.Pattern(s), r.filter.reach) }
+		stores := func(s string) bool {
+			return other.store != r.store && subject.Covers(subject.Pattern(s), r.filter.reach)
+		}
 		asWide := other.filter.text == "" || other.filter.text == r.filter.text
 		return other.item.Name() == "consume" && asWide && slices.ContainsFunc(heldBy(c, other.store.name), stores)
 	})
+}
+
+// readsAll reports whether a line of the profile covers some subjects of a store.
+func (pr *policyProfile) readsAll(st *policyStore, p subject.Pattern) bool {
+	return slices.ContainsFunc(pr.reads, func(r policyRead) bool { return r.store == st && subject.Covers(cmp.Or(r.filter.reach, ">"), p) })
 }
 
 // checkReads refuses a filter that matches nothing, and a deny that the profile could bypass by reading a stream.
@@ -279,7 +286,18 @@ func (pr *policyProfile) checkReads(c *contract.Contract) {
 				reached = append(reached, hit)
 			}
 		}
-		if len(reached) == 0 && len(held) > 0 && !pr.drains(c, r) {
+		store := c.Resources[r.store.name]
+		gone := len(held) > 0 && contract.HeldWithin(c, store, capturedBy, cmp.Or(r.filter.reach, ">")) == nil
+		renamed := contract.Rerouted(store, contract.KeyTransform, cmp.Or(r.filter.reach, ">"))
+		if gone && renamed != "" { // the stream may still hold messages under their old subjects
+			reached = append(reached, r.filter.reach)
+		}
+		switch {
+		case !gone, pr.drains(c, r), renamed != "" && pr.readsAll(r.store, renamed):
+		case len(reached) > 0:
+			r.filter.fail("matches no new message of stream "+r.store.name+", because a subject_transform renames them",
+				"write the new subjects; this filter can stay beside them, for the messages that are stored already")
+		default:
 			r.filter.at.Reject(fmt.Sprintf("filter %q matches nothing that stream %s stores; use a part of %s", r.filter.text, r.store.name,
 				strings.Join(held, ", ")), "correct the filter, or add it to the subjects of the stream")
 		}
@@ -299,13 +317,15 @@ func heldBy(c *contract.Contract, stream string) []string {
 }
 
 func heldIn(c *contract.Contract, store *contract.Resource) []subject.Pattern {
-	return contract.Held(c, store, func(r *contract.Resource) []subject.Pattern {
-		switch {
-		case r.Bucket:
-			return []subject.Pattern{subject.Pattern("$KV." + r.Name.Source + ".>")}
-		case r.Unmanaged && len(r.Subjects) == 0:
-			return []subject.Pattern{">"}
-		}
-		return slice.Map(r.Subjects, func(t contract.Template) subject.Pattern { return subject.Pattern(t.Source) })
-	})
+	return contract.Held(c, store, capturedBy)
+}
+
+func capturedBy(r *contract.Resource) []subject.Pattern {
+	switch {
+	case r.Bucket:
+		return []subject.Pattern{subject.Pattern("$KV." + r.Name.Source + ".>")}
+	case r.Unmanaged && len(r.Subjects) == 0:
+		return []subject.Pattern{">"}
+	}
+	return slice.Map(r.Subjects, func(t contract.Template) subject.Pattern { return subject.Pattern(t.Source) })
 }

@@ -150,18 +150,24 @@ func (pr *policyProfile) declaration() source.Field {
 	if n := m.Get("max_subscriptions"); n.Int(1, math.MaxInt32) > 0 {
 		d["subs"] = n
 	}
-	if n := m.Get("expires"); textOf(n) == contract.Never {
+	if n := m.Get("expires"); validLifetime(n) {
 		d["lifetime"] = n
+	}
+	if n := m.Get("expires"); textOf(n) == contract.Never {
 		pr.warn(phrase{at: n, text: contract.Never}, "its credentials %s expire, so a leaked one works until it is revoked",
 			"list its users, so that apply renews them, and write a duration")
-	} else if n.Given() {
-		if quiet := (&source.Report{}); n.Reporting(quiet).Duration() < time.Second || quiet.Err() != nil {
-			n.Wrong(`a duration of a second or more, such as "1h" or "30d", or "never"`)
-		} else {
-			d["lifetime"] = n
-		}
 	}
 	return source.Field{Key: pr.key, Name: pr.name, Value: m.Build(d)}
+}
+
+// validLifetime reports an error unless expires is valid or missing.
+func validLifetime(n source.Node) bool {
+	quiet := &source.Report{}
+	valid := textOf(n) == contract.Never || n.Reporting(quiet).Duration() >= time.Second && quiet.Err() == nil
+	if !valid {
+		n.Wrong(`a duration of a second or more, such as "1h" or "30d", or "never"`)
+	}
+	return valid
 }
 
 // profileKeys returns the hints for keys that a profile cannot have, and the keys that it can have.

@@ -113,8 +113,34 @@ func readDestination(n source.Node, from phrase) (phrase, bool) {
 	return to, true
 }
 
+// crossing is the way of an export's messages to or from another account.
+type crossing struct {
+	subjects subject.Pattern
+	account  string
+}
+
+func (p *policy) addCrossings(e policyExport) {
+	for _, to := range e.to {
+		from := e.from
+		if e.service {
+			from, to = to, from
+		}
+		p.leaving.Add(crossing{e.reach, to}, e.reach.In(from))
+		p.arriving.Add(crossing{e.reach, from}, e.reach.In(to))
+	}
+}
+
+// across returns the same messages at the other end of the crossings of a table.
+func (a arrival) across(table *subject.Table[crossing]) []arrival {
+	return slice.Map(table.Overlapping(a.subjects.In(a.account)), func(x crossing) arrival {
+		part, _ := subject.Intersect(a.subjects, x.subjects)
+		return arrival{x.account, nil, part, a.through}
+	})
+}
+
 // arrival is where some messages are, and under which subjects.
 type arrival struct {
+	account  string
 	store    *policyStore // nil for the subscribers of the account
 	subjects subject.Pattern
 	through  *policyStore // the last store that has renamed them, or nil
@@ -123,31 +149,34 @@ type arrival struct {
 // maxArrivals ends a walk through routes that rename in a circle, or in too many ways.
 const maxArrivals = 10_000
 
-// follow returns all places of an account that some messages reach, the start first. It leaves out what the store until republishes.
-func (p *policy) follow(c *contract.Contract, account string, start arrival, until *policyStore) (all []arrival) {
+// follow returns all places that some messages reach, the starts first. It leaves out what the store until republishes.
+func (p *policy) follow(c *contract.Contract, until *policyStore, starts ...arrival) (all []arrival) {
 	seen := map[arrival]bool{}
-	add := func(a arrival) {
-		if !seen[a] && a.subjects != "" {
-			seen[a] = true
-			all = append(all, a)
+	add := func(arrivals ...arrival) {
+		for _, a := range arrivals {
+			if !seen[a] && a.subjects != "" {
+				seen[a] = true
+				all = append(all, a)
+			}
 		}
 	}
 	enter := func(st *policyStore, from arrival) {
 		for _, stored := range contract.StoredAs(c.Resources[st.name], from.subjects) {
-			next := arrival{st, stored, from.through}
+			next := arrival{st.account, st, stored, from.through}
 			if stored != from.subjects {
 				next.through = st
 			}
 			add(next)
 		}
 	}
-	add(start)
+	add(starts...)
 	for i := 0; i < len(all) && len(all) < maxArrivals; i++ {
 		at := all[i]
 		if at.store == nil {
-			for _, s := range p.captured.Overlapping(at.subjects.In(account)) {
+			add(at.across(&p.leaving)...)
+			for _, s := range p.captured.Overlapping(at.subjects.In(at.account)) {
 				part, _ := subject.Intersect(at.subjects, s.reach)
-				enter(s.store, arrival{nil, part, at.through})
+				enter(s.store, arrival{subjects: part, through: at.through})
 			}
 			continue
 		}
@@ -156,7 +185,7 @@ func (p *policy) follow(c *contract.Contract, account string, start arrival, unt
 		}
 		republished := contract.Rerouted(c.Resources[at.store.name], contract.KeyRepublish, at.subjects)
 		if at.store != until && len(republished) <= maxSubjectBytes {
-			add(arrival{nil, republished, at.store})
+			add(arrival{at.account, nil, republished, at.store})
 		}
 	}
 	return all
@@ -194,7 +223,7 @@ func (route policyRoute) checkTakes(held []subject.Pattern) {
 }
 
 func (p *policy) checkCircle(c *contract.Contract, st *policyStore, route policyRoute) {
-	reached := p.follow(c, st.account, arrival{subjects: route.to.reach}, st)
+	reached := p.follow(c, st, arrival{account: st.account, subjects: route.to.reach})
 	if slices.ContainsFunc(reached, func(a arrival) bool { return a.store == st }) {
 		route.to.fail("leads back into "+st.name, "republish on subjects that reach neither it nor a stream that it copies")
 	} else if len(reached) >= maxArrivals {
@@ -218,7 +247,8 @@ func (pr *policyProfile) checkRoutedDenies(c *contract.Contract) {
 		return
 	}
 	for _, deny := range pr.denies {
-		reached := pr.policy.follow(c, pr.account, arrival{subjects: deny.reach}, nil)
+		denied := arrival{account: pr.account, subjects: deny.reach}
+		reached := pr.policy.follow(c, nil, append(denied.across(&pr.policy.arriving), denied)...)
 		if len(reached) >= maxArrivals {
 			deny.fail("leads through too many routes to follow them all", "use fewer")
 		} else if i := slices.IndexFunc(reached, pr.getsRenamed); i >= 0 {
@@ -229,7 +259,7 @@ func (pr *policyProfile) checkRoutedDenies(c *contract.Contract) {
 }
 
 func (pr *policyProfile) getsRenamed(a arrival) bool {
-	if a.through == nil {
+	if a.through == nil || a.account != pr.account {
 		return false
 	}
 	if a.store != nil {

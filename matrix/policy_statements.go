@@ -10,10 +10,11 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 )
 
 // describe gives a valid policy its statements and its source.
-func (p *policy) describe(c *contract.Contract, files *PolicyFiles) {
+func (p *policy) describe(c *contract.Contract, files *policyfiles.Files) {
 	from := contract.Source{Files: files, SetOfRow: map[string]string{}, SetOfLine: map[contract.Statement]string{}}
 	c.Statements = p.statements(from.SetOfLine)
 	if name := files.Environment(); name != "" {

@@ -85,9 +85,6 @@ func (c *ApplyCmd) load(a *app.App, into target.Target, servers connect.Servers)
 
 // choose returns the policy in the environment of the run. For a version that the target has kept, --env only confirms the target.
 func (c *ApplyCmd) choose(a *app.App, home string, files *policyfiles.Files, kept bool) (*policyfiles.Files, error) {
-	if a.Given["env"] && c.Env == "" {
-		return nil, exit.Usage(errors.New("--env is empty"), "give it a name; is a shell variable not set?")
-	}
 	if !kept {
 		return target.Recall(home, files.In(c.Env), a.Stderr), nil
 	}

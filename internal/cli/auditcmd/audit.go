@@ -69,7 +69,7 @@ func (c *AuditCmd) run(a *app.App) error {
 		return err
 	}
 	c.Paths = input.OrMesh(a, c.Paths)
-	all := c.Env == "" && len(c.Paths) == 0 && input.Seen == nil
+	all := c.Env == "" && len(c.Paths) == 0 && input.Seen == nil && !c.PrintInput
 	if all {
 		input.Env = cmp.Or(space.EnvironmentsOf(c.Contract)...)
 	}

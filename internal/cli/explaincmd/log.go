@@ -17,9 +17,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
-	"github.com/cotalctl/cotalctl/matrix"
 )
 
 type LogCmd struct {
@@ -123,7 +123,7 @@ func chooseTarget(a *app.App, name string) error {
 	}
 	paths, _ := filepath.Glob("*.y*ml") // the pattern is valid
 	for _, path := range paths {
-		policy, err := matrix.ReadPolicy(path)
+		policy, err := policyfiles.Read(path)
 		if err != nil || policy.Name() == "" || name != "" && policy.Name() != name {
 			continue
 		}

@@ -119,7 +119,7 @@ func unusedPolicies(s *input.Input) (paths []string) {
 		if !policyfiles.IsMain(path) {
 			continue
 		}
-		if p, err := matrix.ReadPolicy(path); err != nil || s.Contract == nil || p.Name() != s.Contract.Name {
+		if p, err := policyfiles.Read(path); err != nil || s.Contract == nil || p.Name() != s.Contract.Name {
 			paths = append(paths, path)
 		}
 	}

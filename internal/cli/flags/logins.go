@@ -2,9 +2,13 @@ package flags
 
 import (
 	"cmp"
+	"errors"
 
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
 )
@@ -27,6 +31,10 @@ func (f LoginsFlags) Load(a *app.App) (*login.Rules, error) {
 		Environment: f.Env, Home: otherHome(a)})
 	if err != nil || !rules.Contract.Policy {
 		return rules, err
+	}
+	home := cmp.Or(otherHome(a), space.Target{Dir: f.Dir}.Home())
+	if err := target.CheckEnvironment(home, target.Request{Policy: rules.Contract}); err != nil {
+		return nil, exit.Refused(errors.Unwrap(err), "leave out --env, or name the target of that environment")
 	}
 	if err := apply.Compiles(rules.Contract); err != nil {
 		return nil, err

@@ -36,7 +36,8 @@ type LearnCmd struct {
 
 func (LearnCmd) Help() string {
 	return app.Examples("cotalctl learn --yes -- ./billing", "cotalctl learn --check -- ./billing") +
-		"\n\nThe program must connect to $NATS_URL. Exit 1 if the result is partial, 3 if a question is open or --check finds a refusal."
+		"\n\nThe program must connect to $NATS_URL. A policy with environments needs --env. " +
+		"Exit 1 if the result is partial, 3 if a question is open or --check finds a refusal."
 }
 
 func (c *LearnCmd) Run(a *app.App, line *kong.Context) error {

@@ -34,7 +34,7 @@ func (l *lesson) printResult(a *app.App, r *learn.Result, seen record.Seen) {
 		heading = ", new file"
 	}
 	if len(r.Changes) > 0 {
-		app.PrintLines(out, l.Policy+heading+partialMark(seen)+":")
+		app.PrintLines(out, l.changedFiles(r)+heading+partialMark(seen)+":")
 	} else if r.Left == nil && r.Tightened == nil && r.Refined == nil && len(r.Profiles) > 0 {
 		app.PrintLines(out, l.Policy+" allows everything that was seen"+partialMark(seen))
 	}

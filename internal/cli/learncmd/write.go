@@ -37,7 +37,6 @@ type lesson struct {
 	policy  *learn.Policy
 	judge   *learn.Judge
 	answers *bufio.Reader // nil if no questions are asked
-	written []string      // the files that were changed
 
 	askRefused bool   // see learn.Options
 	host       string // see learn.Options
@@ -226,10 +225,14 @@ func (l *lesson) finish(a *app.App, seen record.Seen) error {
 			return err
 		}
 	} else if changed {
-		app.PrintLines(a.Stdout, "wrote "+strings.Join(l.written, ", "))
+		app.PrintLines(a.Stdout, "wrote "+l.changedFiles(r))
 		a.Next("%s", l.nextStep(r, seen))
 	}
 	return learnExit(seen, needsDecision(r) || !l.Coarse && r.Loose != nil)
+}
+
+func (l *lesson) changedFiles(r *learn.Result) string {
+	return cmp.Or(strings.Join(policyfiles.Changed(l.policy.Files, r.Files), ", "), l.Policy)
 }
 
 // couldBreak reports whether nothing may be written, because the lines would not serve a program that works today. A person who has
@@ -238,11 +241,11 @@ func (l *lesson) couldBreak(r *learn.Result, seen record.Seen) bool {
 	return len(r.Tightened)+len(r.Refined) > 0 && (len(seen.Partial) > 0 || r.Questions != nil || l.answers == nil && needsDecision(r))
 }
 
-func (l *lesson) write(a *app.App, r *learn.Result) (err error) {
+func (l *lesson) write(a *app.App, r *learn.Result) error {
 	if l.answers != nil && l.prompt(a, "write it?", !dangerous(r)) != learn.Yes {
 		return cmp.Or(a.Ctx.Err(), exit.Refused(errors.New("not confirmed; nothing was written"), "answer y, or add --yes"))
 	}
-	if l.written, err = policyfiles.Save(l.policy.Files, r.Files); err != nil {
+	if err := policyfiles.Save(l.policy.Files, r.Files); err != nil {
 		return exit.Failed(fmt.Errorf("cannot write %s: %w", show.Path(l.Policy), err),
 			"nothing was written; copy the lines above, or run it again")
 	}

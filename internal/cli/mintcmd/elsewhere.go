@@ -10,8 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
-	"github.com/cotalctl/cotalctl/matrix"
 )
 
 // elsewhere replaces the hint about a missing space directory, if a policy of the working directory was applied to a configuration or an
@@ -23,7 +23,7 @@ func elsewhere(a *app.App, err error, format string) error {
 	paths, _ := filepath.Glob("*.y*ml") // the pattern is valid
 	files := map[string][]string{}
 	for _, path := range paths {
-		if policy, err := matrix.ReadPolicy(path); err == nil && policy.Name() != "" {
+		if policy, err := policyfiles.Read(path); err == nil && policy.Name() != "" {
 			files[policy.Name()] = append(files[policy.Name()], path)
 		}
 	}

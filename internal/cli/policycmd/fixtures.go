@@ -26,6 +26,7 @@ type FixturesCmd struct {
 
 // fixturesFlags select the contract, the directory and the clock of the fixtures.
 type fixturesFlags struct {
+	Env      string     `help:"Environment of a policy." placeholder:"NAME"`
 	Path     string     `arg:"" optional:"" default:"./fixtures/jwt" help:"Directory of the fixtures. Default: ./fixtures/jwt." type:"path"`
 	Contract string     `default:"cotal-v0.5" help:"Contract: an embedded name, a policy file or a directory. Default: cotal-v0.5." placeholder:"NAME|FILE|DIR"`
 	Now      *time.Time `help:"Use this as the current time; not before the date of the fixtures. Default: the clock." format:"2006-01-02T15:04:05Z07:00" placeholder:"TIME"`
@@ -33,7 +34,7 @@ type fixturesFlags struct {
 
 // build makes the fixtures of the contract.
 func (f fixturesFlags) build(a *app.App) (*fixtures.Set, error) {
-	ct, err := space.LoadContract(f.Contract)
+	ct, err := space.LoadIn(f.Contract, f.Env)
 	if err != nil {
 		return nil, err
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/describe"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/reference"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -38,7 +39,7 @@ type matrixCheckCmd struct {
 }
 
 func (c *matrixCheckCmd) Run(a *app.App) error {
-	if files, err := matrix.ReadPolicy(c.Path); err == nil && !slices.Contains(matrix.EmbeddedNames(), c.Path) {
+	if files, err := policyfiles.Read(c.Path); err == nil && !slices.Contains(matrix.EmbeddedNames(), c.Path) {
 		return checkEnvironments(a, files.In(c.Env).Each())
 	}
 	names := []string{c.Path}

@@ -21,7 +21,7 @@ import (
 )
 
 // checkEnvironments checks a policy in each environment. It returns the errors of the first that fails, and names the others.
-func checkEnvironments(a *app.App, each []*matrix.PolicyFiles) (failure error) {
+func checkEnvironments(a *app.App, each []*policyfiles.Files) (failure error) {
 	var warnings []*problem.Problem
 	warned := map[string]bool{}
 	for _, files := range each {
@@ -47,7 +47,7 @@ func checkEnvironments(a *app.App, each []*matrix.PolicyFiles) (failure error) {
 	return failure
 }
 
-func checkPolicy(a *app.App, files *matrix.PolicyFiles) (*contract.Contract, error) {
+func checkPolicy(a *app.App, files *policyfiles.Files) (*contract.Contract, error) {
 	c, err := matrix.LoadPolicy(files)
 	if err != nil {
 		return nil, err

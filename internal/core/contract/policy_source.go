@@ -31,3 +31,11 @@ func EnvironmentOf(c *Contract) string {
 	}
 	return ""
 }
+
+// Title returns the name of a contract for a reader, as in "shop (prod)".
+func Title(c *Contract) string {
+	if name := EnvironmentOf(c); name != "" {
+		return c.Name + " (" + name + ")"
+	}
+	return c.Name
+}

@@ -15,7 +15,8 @@ const (
 	KeyTransform = "subject_transform"
 )
 
-// StatedMark is the metadata key under which a consumer lists the settings that its policy states. apply resets one that leaves the list.
+// StatedMark is the metadata key under which a consumer lists the settings that its policy states, and a stream its routes. It tells
+// them from those that were set by hand.
 const StatedMark = "cotalctl.settings"
 
 // RouteOf returns one of those two settings of a stream. Both texts are "" if it has none.
@@ -76,4 +77,27 @@ func Held(c *Contract, r *Resource, captured func(*Resource) []subject.Pattern) 
 		return known[r]
 	}
 	return held(r)
+}
+
+// HeldWithin returns the parts of a filter under which a stream stores new messages. [Held] alone would also give those that a transform
+// takes out of a wider subject.
+func HeldWithin(c *Contract, r *Resource, captured func(*Resource) []subject.Pattern, filter subject.Pattern) []subject.Pattern {
+	relevant := []subject.Pattern{filter} // a message either arrives under the filter, or is renamed
+	for _, origin := range c.Origins(r) {
+		if source, _ := RouteOf(origin, KeyTransform); source != "" {
+			relevant = append(relevant, subject.Pattern(source))
+		}
+	}
+	return common(Held(c, r, func(origin *Resource) []subject.Pattern { return common(captured(origin), relevant...) }), filter)
+}
+
+func common(patterns []subject.Pattern, others ...subject.Pattern) (out []subject.Pattern) {
+	for _, p := range patterns {
+		for _, other := range others {
+			if both, ok := subject.Intersect(p, other); ok {
+				out = append(out, both)
+			}
+		}
+	}
+	return out
 }

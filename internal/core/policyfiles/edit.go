@@ -161,9 +161,9 @@ func (f *Files) blame(i int, err error) error {
 	return fmt.Errorf("its file %s: %w", f.list[i].Label, err)
 }
 
-// Save writes the files in which next, an edit of old, differs from it, and returns their paths. If one has changed since it was read or
+// Save writes the files in which next, an edit of old, differs from it. If one has changed since it was read or
 // cannot be written, the others get their old texts back.
-func Save(old, next *Files) (written []string, err error) {
+func Save(old, next *Files) (err error) {
 	var undo []func() error
 	for i, was := range old.list {
 		data := next.list[i].Data
@@ -177,10 +177,24 @@ func Save(old, next *Files) (written []string, err error) {
 			for _, step := range undo {
 				err = errors.Join(err, step())
 			}
-			return nil, err
+			return err
 		}
 		undo = append(undo, func() error { return old.blame(i, yamledit.Save(was.Path, data, was.Data)) })
-		written = append(written, was.Path)
 	}
-	return written, nil
+	return nil
+}
+
+// Changed names the files in which next, an edit of old, differs from it.
+func Changed(old, next *Files) (labels []string) {
+	for i, was := range old.list {
+		if !bytes.Equal(was.Data, next.list[i].Data) {
+			labels = append(labels, was.Label)
+		}
+	}
+	return labels
+}
+
+// SharesUsers reports whether the chosen environment has the common users of a profile, so that a new one would exist in others too.
+func SharesUsers(f *Files, profile string) bool {
+	return f.environment != "" && f.locate([]string{"users", profile}, "").prefix == nil
 }

@@ -124,6 +124,13 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 		a.Action, a.Reason = Refuse, fmt.Sprintf("its max_deliver of %d is below the number of values of its backoff: state both in the policy", most)
 		return
 	}
+	was := resources.Number(actual.Config["max_deliver"])
+	is := resources.Number(next["max_deliver"])
+	if lowers := is > 0 && (was <= 0 || is < was); lowers && actual.Unacked > 0 {
+		const text = "with the lower max_deliver it can give up on "
+		a.Risks = append(a.Risks, Risk{Text: text + "unacknowledged messages", Messages: &actual.Unacked,
+			Measured: text + Amount{actual.Unacked, true}.Of("unacknowledged message")})
+	}
 	d.Widens = gained != ""
 	d.Rewinds = d.Widens && retention == "workqueue" && actual.canRewind()
 	if d.Rewinds {

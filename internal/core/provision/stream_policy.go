@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
@@ -46,8 +47,11 @@ type Store struct {
 	Actual    resources.Config // nil if the stream does not exist
 	Declared  resources.Config // nil if the stream is left alone
 	Changes   []resources.Change
-	Rollups   bool // true if the stream is left alone and allows rollups, which the policy forbids
+	Rollups   bool               // true if the stream is left alone and allows rollups, which the policy forbids
+	Routes    []resources.Change // those of a stream that is left alone, if the policy does not describe them
 }
+
+var routeKeys = []string{contract.KeyRepublish, contract.KeyTransform}
 
 // Next is the configuration of the stream after the run.
 func (s *Store) Next() resources.Config {
@@ -55,6 +59,12 @@ func (s *Store) Next() resources.Config {
 		return s.Declared
 	}
 	return s.Actual
+}
+
+// compare notes what a stream that is left alone does beyond its declaration.
+func (s *Store) compare(declared resources.Config) {
+	s.Rollups = s.Actual["allow_rollup_hdrs"] == true && declared["allow_rollup_hdrs"] == false
+	s.Routes = slice.Filter(resources.Diff(s.Actual, declared), func(c resources.Change) bool { return slices.Contains(routeKeys, c.Field) })
 }
 
 func (s *Store) changes(field string) bool {
@@ -133,16 +143,15 @@ func (p *planner) orderUpdates(declared map[string]resources.Config) {
 
 func (p *planner) policyResource(ctx context.Context, r *contract.Resource, declared resources.Config, actual *streamInfo) {
 	name := declared["name"].(string)
-	rollups := actual != nil && actual.Config["allow_rollup_hdrs"] == true && r.Config["allow_rollup_hdrs"] == false
 	switch {
 	case r.Domain != "":
 		p.leave(name, Remote, nil)
 	case r.Unmanaged && actual == nil:
 		p.leave(name, Absent, nil)
 	case r.Unmanaged:
-		p.leave(name, Unmanaged, actual).Rollups = rollups
+		p.leave(name, Unmanaged, actual).compare(declared)
 	case actual != nil && !p.marked(actual) && !slices.Contains(p.space.Adopt, name):
-		p.leave(name, Unmarked, actual).Rollups = rollups
+		p.leave(name, Unmarked, actual).compare(declared)
 	default:
 		store := p.complete(r, declared, actual)
 		a := p.streamAction(r, declared, actual)
@@ -176,6 +185,10 @@ func (p *planner) complete(r *contract.Resource, declared resources.Config, actu
 		maps.Copy(metadata, actual.Config.Metadata())
 	}
 	metadata[resources.PolicyMark] = p.space.Contract.Name
+	delete(metadata, contract.StatedMark)
+	if stated := slice.Filter(routeKeys, func(key string) bool { return declared[key] != nil }); stated != nil {
+		metadata[contract.StatedMark] = strings.Join(stated, " ")
+	}
 	declared["metadata"] = metadata
 	if p.space.Single {
 		declared[replicas] = json.Number("1")

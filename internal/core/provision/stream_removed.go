@@ -17,7 +17,7 @@ import (
 const Parked = "_cotalctl_removed."
 
 // releaseSubjects lets each stream that was removed from the policy give up the subjects that a declared one needs. It keeps its messages,
-// but stops republishing them, because the policy no longer says who gets those.
+// but loses a republish that the policy gave it, because the policy no longer says who gets those.
 func (p *planner) releaseSubjects(declared map[string]resources.Config) {
 	var needed subject.Table[string]
 	for _, name := range sorted.Keys(declared) {
@@ -27,11 +27,14 @@ func (p *planner) releaseSubjects(declared map[string]resources.Config) {
 		a := &p.actions[i]
 		held := a.Store.Actual.Patterns("subjects")
 		inTheWay := needed.Overlapping(held...) != nil
-		if a.Store.Ownership != Dropped || !inTheWay && a.Store.Actual[contract.KeyRepublish] == nil {
+		republishes := a.Store.Actual[contract.KeyRepublish] != nil && slices.Contains(resources.Stated(a.Store.Actual), contract.KeyRepublish)
+		if a.Store.Ownership != Dropped || !inTheWay && !republishes {
 			continue
 		}
 		name, next := a.Name, maps.Clone(a.Store.Actual)
-		delete(next, contract.KeyRepublish)
+		if republishes {
+			delete(next, contract.KeyRepublish)
+		}
 		if inTheWay {
 			kept := slices.DeleteFunc(held, func(s subject.Pattern) bool { return needed.Overlapping(s) != nil })
 			if len(kept) == 0 {

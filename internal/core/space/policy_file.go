@@ -13,7 +13,7 @@ import (
 
 // EnvironmentsOf returns the environments of a policy file. Any other contract has none.
 func EnvironmentsOf(name string) []string {
-	files, err := matrix.ReadPolicy(name)
+	files, err := policyfiles.Read(name)
 	if err != nil || builtIn(name) {
 		return nil
 	}
@@ -27,7 +27,7 @@ func LoadIn(name, environment string) (*contract.Contract, error) {
 
 // load is [LoadIn]. Without an environment it takes the one that the place remembers.
 func (p Place) load(name, environment string) (*contract.Contract, error) {
-	files, err := matrix.ReadPolicy(name)
+	files, err := policyfiles.Read(name)
 	if err != nil || builtIn(name) {
 		c, err := LoadContract(name)
 		if err != nil {

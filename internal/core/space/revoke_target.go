@@ -82,10 +82,7 @@ func (r *resolver) targetOf(arg string) (revokeTarget, error) {
 		noFile = err
 	}
 
-	t, err := r.byName(arg)
-	if profile, id, ok := strings.Cut(arg, "."); ok && err == nil && len(t.users) == 0 && r.contract.Policy {
-		t, err = r.byName(profile + "." + subject.Encode(id)) // as minted with --set-id
-	}
+	t, err := r.byNameOrID(arg)
 	switch {
 	case err != nil || len(t.users) > 0:
 		return t, err
@@ -107,6 +104,24 @@ func (r *resolver) inFile(path string) (revokeTarget, error) {
 		}
 	}
 	return revokeTarget{users: usersOf(creds), given: creds}, nil
+}
+
+// byNameOrID also takes the id with which a user of a policy was minted, as in web.alice@example.com.
+func (r *resolver) byNameOrID(name string) (revokeTarget, error) {
+	named, err := r.byName(name)
+	profile, id, _ := strings.Cut(name, ".")
+	if err != nil || !r.contract.Policy || subject.Encode(id) == id {
+		return named, err
+	}
+	minted, err := r.byName(profile + "." + subject.Encode(id))
+	switch {
+	case len(named.users) == 0:
+		return minted, err
+	case len(minted.users) == 0:
+		return named, nil
+	}
+	return revokeTarget{}, exit.Usage(fmt.Errorf("%q is the name of one user and the id of another; nobody was revoked", name),
+		"revoke by key: the name has "+strings.Join(named.users, ", ")+", and the id "+strings.Join(minted.users, ", "))
 }
 
 func (r *resolver) byName(name string) (revokeTarget, error) {

@@ -30,7 +30,7 @@ func contractTexts(at string) (texts map[string][]byte, policy bool) {
 		texts, _ = matrix.Files(at)
 		return texts, false
 	}
-	files, err := matrix.ReadPolicy(at) // it leaves a pipe unread
+	files, err := policyfiles.Read(at) // it leaves a pipe unread
 	if err != nil {
 		return nil, false
 	}

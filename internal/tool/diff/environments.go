@@ -15,7 +15,7 @@ import (
 // loadPolicy adds a policy in the side's environment, and returns the names of its files. A policy that has only other environments does
 // not exist in this one. A policy without any is the same in all.
 func (s *Side) loadPolicy(path string) []string {
-	files, err := matrix.ReadPolicy(path)
+	files, err := policyfiles.Read(path)
 	if s.fail(err) {
 		return nil
 	}

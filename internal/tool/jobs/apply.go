@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/internal/tool/secrets"
@@ -55,6 +56,11 @@ func (a *Apply) Run(req *target.Request) (*apply.Plan, error) {
 	into, asked := a.Target, req.Out
 	if err := target.CheckEnvironment(into.Home(), *req); err != nil {
 		return nil, err
+	}
+	for _, folder := range a.folders(string(asked)) {
+		if err := req.CheckFolder(folder); err != nil {
+			return nil, err
+		}
 	}
 	err := rollout.Check(req, a.Adopt)
 	if err == nil {
@@ -114,8 +120,10 @@ func (a *Apply) share(req *target.Request) error {
 	if a.InFile {
 		checkout.File = a.File
 	}
+	records := target.State{Home: a.Target.Home(), Policy: req.Policy.Name}
+	checkout.Reverts = func() bool { return contract.EnvironmentOf(req.Policy) != "" && records.Reverts(req.Policy) }
 	var err error
-	if checkout.Applied, err = (target.State{Home: a.Target.Home(), Policy: req.Policy.Name}).AppliedText(); err != nil {
+	if checkout.Applied, err = records.AppliedText(); err != nil {
 		return err
 	}
 	if err = shared.Accept(checkout); err != nil && a.Plan {
@@ -141,6 +149,22 @@ func (a *Apply) handOut(from *secrets.Target, req target.Request, out string) er
 				a.Print("copies of the credentials are in " + show.Path(out))
 			}
 		}
+		for _, folder := range a.folders(out) {
+			if err == nil {
+				err = req.MarkFolder(folder)
+			}
+		}
 		return err
 	})
+}
+
+// folders returns those that handOut writes.
+func (a *Apply) folders(out string) (all []string) {
+	if a.Manifests != "" {
+		all = append(all, a.Manifests)
+	}
+	if a.Work.State != nil && a.Copies {
+		all = append(all, out)
+	}
+	return all
 }

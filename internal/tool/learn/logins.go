@@ -163,6 +163,10 @@ func (l *learner) listUser() {
 	} else if slices.ContainsFunc(l.policy.Contract.Users, func(u contract.User) bool { return u.Name == p.Profile+"."+l.User }) {
 		return
 	}
+	if policyfiles.SharesUsers(l.policy.Files, p.Profile) {
+		leave("the profile has one list of users for all environments", "add the user yourself: to that list, or to a list under the environment")
+		return
+	}
 	var values []string
 	for _, name := range sorted.Keys(p.Values) {
 		if l.policy.profile(p.Profile).TypeOf(name) != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 	"github.com/cotalctl/cotalctl/internal/tool/whocan"
 )
@@ -62,7 +63,7 @@ func New(cfg Config) *Report {
 func titleOf(s *input.Input) string {
 	switch {
 	case s.Contract != nil:
-		return s.Contract.Name
+		return contract.Title(s.Contract.Contract)
 	case len(s.Estate.Operators) == 1:
 		return cmp.Or(s.Estate.Operators[0].JWT.Name, "NATS")
 	}

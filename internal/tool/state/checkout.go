@@ -33,6 +33,8 @@ type Checkout struct {
 	File          string // "" for a version that the state itself has kept
 	Text, Applied []byte // Applied is the text that was last applied, or nil
 	Replace       bool   // accept it without a check
+	// Reverts reports whether it says the same as the version before the applied one, as after a commit for another environment. It may be nil.
+	Reverts func() bool
 }
 
 const replaceHint = "; --replace applies it as it is"
@@ -46,7 +48,7 @@ func (s *Session) Accept(c Checkout) error {
 	now, err := s.commitOf(c.File, policy)
 	inGit := !errors.Is(err, errNoRepository)
 	if err == nil && c.File != "" {
-		err = s.checkFollows(c.File, policy, was, now)
+		err = s.checkFollows(c, policy, was, now)
 	}
 	switch {
 	case c.Replace && now != "", err == nil && c.File != "":
@@ -116,7 +118,8 @@ func (s *Session) committedAt(folder, id string) int64 {
 }
 
 // checkFollows refuses a checkout that has neither the commit that was last applied, nor one that has replaced it.
-func (s *Session) checkFollows(file string, policy tracked, was commit, now string) error {
+func (s *Session) checkFollows(c Checkout, policy tracked, was commit, now string) error {
+	file := c.File
 	policy.include = was.Include
 	unchanged := was.ID == now
 	if _, lacks := git(s.ctx, policy.folder, nil, "merge-base", "--is-ancestor", was.ID, "HEAD"); was.ID != "" && lacks != nil {
@@ -128,7 +131,7 @@ func (s *Session) checkFollows(file string, policy tracked, was commit, now stri
 		}
 		unchanged = policy.textAt(s.ctx, "HEAD") == was.Text
 	}
-	if was.Departed && unchanged {
+	if was.Departed && (unchanged || c.Reverts != nil && c.Reverts()) {
 		return exit.Refused(fmt.Errorf("%s was replaced by --previous, --as-found or --replace, and has not changed since; nothing was changed",
 			show.Path(file)),
 			"commit the policy that should be in force"+replaceHint)

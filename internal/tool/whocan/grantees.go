@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
 
@@ -64,7 +65,7 @@ func Can(s *input.Input, q Question) (*Holders, error) {
 		a.Holders = append(a.Holders, found...)
 	}
 	if s.Estate == nil {
-		a.of = " of " + s.Contract.Name
+		a.of = " of " + contract.Title(s.Contract.Contract)
 	}
 	slices.SortStableFunc(a.Holders, func(a, b *Grantee) int {
 		return cmp.Or(before(b.Indirect, a.Indirect), cmp.Compare(a.Account, b.Account), cmp.Compare(a.name(), b.name()))

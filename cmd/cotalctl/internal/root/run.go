@@ -3,6 +3,8 @@
 package root
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"reflect"
@@ -73,7 +75,10 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 				a.Values[p.Flag.Name] = wait.Duration().String()
 			}
 			if p.Flag.Name == "server" {
-				err = flags.CheckLogins(p.Flag.Target.String())
+				err = cmp.Or(err, flags.CheckLogins(p.Flag.Target.String()))
+			}
+			if p.Flag.Name == "env" && p.Flag.Target.Len() == 0 {
+				err = exit.Usage(errors.New("--env is empty"), "give it a name; is a shell variable not set?")
 			}
 		case p.Positional != nil:
 			a.Given[p.Positional.Summary()] = true

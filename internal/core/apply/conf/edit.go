@@ -13,10 +13,11 @@ import (
 
 // draft is the text that should be between the policy's marker comments after the run.
 type draft struct {
-	revision int
-	lines    map[place][]string // entries and comments
-	cuts     []entry            // logins to move into the policy's sections
-	releases []release          // logins to move out of them
+	revision    int
+	environment string
+	lines       map[place][]string // entries and comments
+	cuts        []entry            // logins to move into the policy's sections
+	releases    []release          // logins to move out of them
 }
 
 // splice replaces a range of a file.
@@ -29,10 +30,14 @@ type splice struct {
 // edit returns the new texts of the files that a draft changes.
 func (s *config) edit(d draft) (map[string]string, error) {
 	var splices []splice
+	end := fmt.Sprintf(endMark, s.policy)
+	if d.environment != "" {
+		end += " environment " + d.environment
+	}
 	for _, p := range s.places() {
 		var lines []string
 		if len(d.lines[p]) > 0 {
-			lines = slices.Concat([]string{fmt.Sprintf(beginMark, s.policy, d.revision)}, d.lines[p], []string{fmt.Sprintf(endMark, s.policy)})
+			lines = slices.Concat([]string{fmt.Sprintf(beginMark, s.policy, d.revision)}, d.lines[p], []string{end})
 		}
 		for _, x := range d.releases {
 			if x.place == p {

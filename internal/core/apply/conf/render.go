@@ -192,7 +192,7 @@ func (r *rollout) proofSubject(digest string) string {
 // withOwnLogins adds apply's own logins to the draft. Their permissions contain the digest, which covers the revision, so that apply can
 // tell whether a server has loaded a hand edit or its repair. kept lists the variables that each list must keep using.
 func (r *rollout) withOwnLogins(revision int, kept map[place][]string) (d draft, digest string, err error) {
-	d = draft{revision, maps.Clone(r.draft.lines), r.draft.cuts, r.draft.releases}
+	d = draft{revision, contract.EnvironmentOf(r.Policy), maps.Clone(r.draft.lines), r.draft.cuts, r.draft.releases}
 	all := []string{strconv.Itoa(revision)}
 	for _, account := range append(slices.Clip(r.topology.Accounts), contract.SystemAccount) {
 		for _, key := range []string{usersKey, exportsKey, importsKey} {

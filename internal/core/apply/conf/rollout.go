@@ -119,6 +119,15 @@ func (r *rollout) read() (err error) {
 	if r.conf, err = readSite(r.Path, r.Policy.Name, natsconf.ReadFile); err == nil {
 		r.old, err = r.state.Applied()
 	}
+	if err != nil || r.Kept != "" {
+		return err
+	}
+	for _, c := range r.conf.marked {
+		isNew := len(r.conf.sections) == 0 && r.old == nil && contract.EnvironmentOf(r.Policy) != ""
+		if c.policy == r.Policy.Name || isNew {
+			err = cmp.Or(err, r.Accept(r.Path, c.environment))
+		}
+	}
 	return err
 }
 

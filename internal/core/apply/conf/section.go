@@ -17,14 +17,15 @@ const (
 	marksHint = "restore the file from a backup, or delete both marks and all between them: apply then writes them again"
 )
 
-var markLine = regexp.MustCompile(`^([ \t]*)# cotalctl (begin|end) (\S+)(?: revision (\d{1,9})\b)?`)
+var markLine = regexp.MustCompile(`^([ \t]*)# cotalctl (begin|end) (\S+)(?: revision (\d{1,9})\b| environment (\S+))?`)
 
 // section is the part of a file that one policy manages: the lines from its begin marker comment to its end marker comment.
 type section struct {
 	policy, file string
 	start, end   int
 	text, indent string
-	revision     int // incremented at each write
+	revision     int    // incremented at each write
+	environment  string // the configuration has it too, because a checkout may lack the records
 }
 
 // holds reports whether span lies inside the section. c may be nil.
@@ -52,6 +53,7 @@ func readMarks(file, text string) (out []*section, err error) {
 			open.revision, _ = strconv.Atoi(m[4])
 		case m[2] == "end" && open != nil && open.policy == m[3]:
 			open.end, open.text = end, text[open.start:end]
+			open.environment = m[5]
 			out, open = append(out, open), nil
 		default:
 			return nil, refusal(natsconf.Position(file, text, start), "damaged marks: this one is incomplete or out of order", marksHint)

@@ -6,8 +6,10 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
@@ -48,6 +50,9 @@ var ErrOtherEnvironment = errors.New("belongs to environment")
 // CheckEnvironment refuses a policy for another environment than that of the target. A policy that is new there is compared with the
 // others. A version that the target itself has kept is always accepted.
 func CheckEnvironment(home string, req Request) error {
+	if req.Kept != "" {
+		return nil
+	}
 	next := contract.EnvironmentOf(req.Policy)
 	own := State{Home: home, Policy: req.Policy.Name}
 	was := own.environmentIn(appliedFile)
@@ -58,13 +63,41 @@ func CheckEnvironment(home string, req Request) error {
 			was = State{Home: home, Policy: others[i]}.environmentIn(appliedFile)
 		}
 	}
-	if req.Kept != "" || was == "" || was == next || was == req.LeaveEnvironment {
+	return req.Accept(home, was)
+}
+
+// Accept is [CheckEnvironment] for a file or folder that was written for an environment, or for "".
+func (req Request) Accept(path, was string) error {
+	next := contract.EnvironmentOf(req.Policy)
+	goesBack := req.Kept != "" && next == ""
+	if goesBack || was == "" || was == next || was == req.LeaveEnvironment {
 		return nil
 	}
 	what := "not " + next
 	if next == "" {
 		what = "and this version of " + req.Policy.Name + " has no environments"
 	}
-	return exit.Refused(fmt.Errorf("%s %w %s, %s; nothing was changed", show.Path(home), ErrOtherEnvironment, was, what),
-		"give each environment its own target, with --dir, --nsc or --conf; if this one should no longer be "+was+", add --leave-env "+was)
+	return exit.Refused(fmt.Errorf("%s %w %s, %s; nothing was changed", show.Path(path), ErrOtherEnvironment, was, what),
+		"give each environment its own target (--dir, --nsc or --conf) and folders; if this one should no longer be "+was+", add --leave-env "+was)
+}
+
+// folderMark is the file that says for which environment a folder has copies of a policy's credentials. Their names are the same in all.
+func (req Request) folderMark(folder string) string {
+	return filepath.Join(folder, ".cotalctl-"+req.Policy.Name+".environment")
+}
+
+// CheckFolder refuses such a folder of another environment.
+func (req Request) CheckFolder(folder string) error {
+	was, _ := ReadFile(req.folderMark(folder)) // a new folder has none
+	return req.Accept(folder, strings.TrimSpace(string(was)))
+}
+
+// MarkFolder notes the environment in such a folder.
+func (req Request) MarkFolder(folder string) error {
+	was, _ := ReadFile(req.folderMark(folder))
+	name := contract.EnvironmentOf(req.Policy)
+	if strings.TrimSpace(string(was)) == name {
+		return nil
+	}
+	return files.Replace(req.folderMark(folder), []byte(name+"\n"))
 }

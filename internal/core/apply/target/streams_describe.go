@@ -51,6 +51,7 @@ func (s *Stores) describe() {
 		case a.Store != nil && a.Store.Ownership == provision.Undeclared && strings.HasPrefix(a.Name, ofMQTT):
 		case a.Store != nil && a.Store.Ownership != provision.Owned:
 			s.Plan.Add(leftAlone(item, a.Store))
+			s.describeRoutes(item, a.Store)
 			if a.Store.Rollups {
 				s.Plan.Warn(apply.Unmet, item.Kind, item.Name, "allows rollups, so a user who may write one subject can erase all its messages")
 			}
@@ -59,6 +60,18 @@ func (s *Stores) describe() {
 		case a.Reason != "":
 			s.Plan.Warn(apply.Note, item.Kind, item.Name, a.Reason)
 		}
+	}
+}
+
+// describeRoutes is about a store that is left alone, and moves messages in other ways than the policy says. That is only a note for
+// another program's route.
+func (s *Stores) describeRoutes(item apply.Item, store *provision.Store) {
+	for _, c := range store.Routes {
+		effect := apply.Note
+		if c.Old != nil && slices.Contains(resources.Stated(store.Actual), c.Field) {
+			effect = apply.Unmet
+		}
+		s.Plan.Warn(effect, item.Kind, item.Name, "the tests and who-can follow the policy, but the server differs ("+c.String()+"): make the two agree")
 	}
 }
 
@@ -94,7 +107,7 @@ func (s *Stores) describeRemoved(item apply.Item, a provision.Action) {
 	if text := givenUp(a.Store); text != "" {
 		s.Plan.Warn(apply.Change, item.Kind, item.Name, text)
 	}
-	if a.Store.Actual[contract.KeyRepublish] != nil {
+	if a.Store.Actual[contract.KeyRepublish] != nil && a.Store.Declared[contract.KeyRepublish] == nil {
 		s.Plan.Warn(apply.Change, item.Kind, item.Name, "stops republishing")
 	}
 }

@@ -34,7 +34,8 @@ const (
 var errOtherYAML = errors.Join(errForeign, &problem.Problem{
 	What: "is YAML, but has no NATS server that can be read: it is no policy, compose file, Kubernetes manifest or NACK resource, nor values " +
 		"of the official Helm chart from version 1",
-	Hint: "audit what it renders, with | cotalctl audit - after helm template NAME CHART -f FILE (for values only), helmfile template or kustomize build"})
+	Hint: "audit what it renders, with | cotalctl audit - after helm template NAME CHART -f FILE (for values only), helmfile template or kustomize build; " +
+		"if a policy includes this file, name its main file"})
 
 func hasConfigMap(f *file) bool {
 	return bytes.Contains(f.text, []byte("ConfigMap")) && configMapKind().Match(f.text)

@@ -79,7 +79,7 @@ func normalize(c Config) (Config, error) {
 	return out, nil
 }
 
-// Stated returns the settings of a consumer that its policy states.
+// Stated returns the settings that a consumer or stream has under [contract.StatedMark].
 func Stated(c Config) []string {
 	keys, _ := c.Metadata()[contract.StatedMark].(string)
 	return strings.Fields(keys)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -144,6 +145,9 @@ func (c Existing) parts(filter subject.Pattern) (out []subject.Pattern) {
 
 // Starved returns subjects in the consumer's filter that the stream captured under the configuration before, but no longer does, or "".
 func (c Existing) Starved(before Config) subject.Pattern {
+	if before[contract.KeyTransform] != nil { // its filter says nothing about the captured subjects
+		return ""
+	}
 	for _, filter := range c.Config.Filters() {
 		if lost := Uncovered(Existing{Stream: before}.parts(filter), c.parts(filter)); lost != "" {
 			return lost
