@@ -49,7 +49,7 @@ func TestLimits(t *testing.T) {
 			read := func(texts map[string]string) *policyfiles.Files {
 				dir := t.TempDir()
 				writeFiles(dir, texts)
-				return must.Get(matrix.ReadPolicy(filepath.Join(dir, "policy.yaml"))).Each()[0]
+				return must.Get(policyfiles.Read(filepath.Join(dir, "policy.yaml"))).Each()[0]
 			}
 			within := read(c.files(c.within))
 			stored := read(map[string]string{"policy.yaml": string(policyfiles.Text(within))})

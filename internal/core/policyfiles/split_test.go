@@ -51,7 +51,7 @@ func checkSplit(t *testing.T, d dice) (valid bool) {
 	dir := t.ArtifactDir()
 	writeFiles(dir, map[string]string{"flat.yaml": text})
 	writeFiles(filepath.Join(dir, "split"), d.intoFiles(p))
-	files := must.Get(matrix.ReadPolicy(filepath.Join(dir, "split", "policy.yaml"))).In(env)
+	files := must.Get(policyfiles.Read(filepath.Join(dir, "split", "policy.yaml"))).In(env)
 	flat, refusal := compiling(policyfiles.Parse("flat.yaml", []byte(text)))
 	var want map[string]string
 	if refusal == nil {
