@@ -8,7 +8,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
-	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -21,7 +20,7 @@ func inAllEnvironments(cfg Config) (*Report, error) {
 		counts       bool
 	}
 	keyOf := func(f Finding) key { return key{f.known(""), f.Severity, f.at(), f.Counts()} }
-	files := contract.SourceOf(cfg.Contract).Files
+	files := policyfiles.Of(cfg.Contract)
 	names := files.Environments()
 	var all *Report
 	var failed problem.Problems

@@ -30,9 +30,13 @@ func judgeDurables(j *judging) []Result {
 			if len(changes) == 0 {
 				return
 			}
+			hint := "find out who changed it; "
+			if slices.ContainsFunc(changes, func(c resources.Change) bool { return !slices.Contains(resources.Stated(d.Config), c.Field) }) {
+				hint += j.deletion(h, c) + "; then let its owner create it again, or "
+			}
 			f.rows = append(f.rows, Result{Object: c.object(), Status: Fail, Server: at(c.server), Got: texts(changes, nil),
 				Want: "what " + d.ID + " declares (actual → declared)",
-				Hint: "find out who changed it; " + j.deletion(h, c) + "; then let its owner create it again, or run " + j.provisioner()})
+				Hint: hint + "run " + j.provisioner()})
 		})
 		for _, d := range j.expect.Shape.Durables {
 			if d.Account == h.account {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
@@ -212,6 +213,7 @@ func (p *policy) addRoutes(c *contract.Contract) {
 		if route, ok := st.routes[contract.KeyRepublish]; ok {
 			route.checkTakes(heldIn(c, c.Resources[st.name]))
 			p.checkCircle(c, st, route)
+			p.warnRefusedCopies(c, st, route)
 		}
 	}
 }
@@ -223,11 +225,28 @@ func (route policyRoute) checkTakes(held []subject.Pattern) {
 }
 
 func (p *policy) checkCircle(c *contract.Contract, st *policyStore, route policyRoute) {
+	if c.Resources[st.name].Unmanaged { // it only describes what exists
+		return
+	}
 	reached := p.follow(c, st, arrival{account: st.account, subjects: route.to.reach})
 	if slices.ContainsFunc(reached, func(a arrival) bool { return a.store == st }) {
 		route.to.fail("leads back into "+st.name, "republish on subjects that reach neither it nor a stream that it copies")
 	} else if len(reached) >= maxArrivals {
 		route.to.fail("leads through too many other routes to follow them all", "use fewer")
+	}
+}
+
+// warnRefusedCopies is about messages that came from a source. They keep the header Nats-Stream-Source when they are republished, and no
+// stream takes a published message with that header.
+func (p *policy) warnRefusedCopies(c *contract.Contract, st *policyStore, route policyRoute) {
+	if !slices.ContainsFunc(c.Origins(c.Resources[st.name]), func(r *contract.Resource) bool { return len(r.Sources) > 0 }) {
+		return
+	}
+	reached := p.follow(c, st, arrival{account: st.account, subjects: route.to.reach})
+	if i := slices.IndexFunc(reached, func(a arrival) bool { return a.store != nil }); i >= 0 {
+		p.warnings = append(p.warnings, &problem.Problem{Pos: route.to.at.Pos(),
+			What: fmt.Sprintf("stream %s will not store the messages that %s has from a source and republishes", reached[i].store.name, st.name),
+			Hint: "the server refuses them: give it sources instead, or republish from the first stream"})
 	}
 }
 

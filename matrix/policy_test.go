@@ -116,7 +116,7 @@ func TestPolicySchema(t *testing.T) {
 		}
 	}
 	for path, keys := range map[string][]string{"properties": policyKeys,
-		"$defs profile properties": slices.Concat(sorted.Keys(policyOps), policySettings, []string{asFound})} {
+		"$defs profile properties": slices.Concat(sorted.Keys(policyOps), policySettings, []string{asFound, keySets})} {
 		got := sorted.Keys(objectAt(doc.(jsonObject), strings.Fields(path)...))
 		if diff := cmp.Diff(slices.Sorted(slices.Values(keys)), got); diff != "" {
 			t.Errorf("%s (-loader +schema):\n%s", path, diff)

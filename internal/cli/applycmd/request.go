@@ -16,7 +16,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/found"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
-	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/jobs"
@@ -78,7 +77,7 @@ func (c *ApplyCmd) load(a *app.App, into target.Target, servers connect.Servers)
 		req.Policy, err = found.Restore(req.Policy, c.AsFound)
 	}
 	if err == nil {
-		req.Text = policyfiles.Text(contract.SourceOf(req.Policy).Files)
+		req.Text = policyfiles.Text(policyfiles.Of(req.Policy))
 	}
 	return req, err
 }

@@ -104,7 +104,7 @@ func (c *DoctorCmd) plan(a *app.App, policy *contract.Contract, into target.Targ
 		return nil, err
 	}
 	req.Policy, req.Checking = policy, true
-	req.Text = policyfiles.Text(contract.SourceOf(policy).Files)
+	req.Text = policyfiles.Text(policyfiles.Of(policy))
 	if err := apply.CheckUsers(policy); err != nil {
 		return nil, err
 	}

@@ -88,7 +88,7 @@ func printPolicyRows(out io.Writer, c *contract.Contract, profile string) error 
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "LINE\tROW\tPROFILE\tLONG FORM")
 	from := contract.SourceOf(c)
-	several := len(policyfiles.List(from.Files)) > 1
+	several := len(policyfiles.List(policyfiles.Of(c))) > 1
 	for _, row := range c.Rows {
 		if profile == "" && row.Builtin || profile != "" && !row.Holds(profile) {
 			continue

@@ -79,9 +79,10 @@ func (u *user) admittedAt(op string, there elsewhere) *proof {
 	return nil
 }
 
-// receivers returns, for each store with a route, the profiles that get the messages that it renames.
-func receivers(c *contract.Contract) map[string]map[string]bool {
-	if !hasRoutes(c) {
+// receivers returns, for each store with a route, the profiles that get the messages which it renames. freed has, by store, the subjects
+// that an earlier version has renamed in another way.
+func receivers(c *contract.Contract, freed map[string]subject.Pattern) map[string]map[string]bool {
+	if !hasRoutes(c) && len(freed) == 0 {
 		return nil
 	}
 	all, err := storesOf(c)
@@ -92,12 +93,12 @@ func receivers(c *contract.Contract) map[string]map[string]bool {
 	readers := slice.Group(Consumers(c), func(line Consumer) string { return line.Resource })
 	out := map[string]map[string]bool{}
 	for _, s := range sorted.Values(all.byID) {
-		if !isRouted(s.Resource) {
+		if !isRouted(s.Resource) && freed[s.ID] == "" {
 			continue
 		}
 		gets := map[string]bool{}
 		out[s.ID] = gets
-		for _, there := range all.outlets(s) {
+		for _, there := range all.outlets(s, freed[s.ID]) {
 			if there.Stream == "" {
 				for _, g := range grants.Overlapping(there.subjects.In(there.Account)) {
 					if g.kind == contract.OpSubscribe {
@@ -117,18 +118,22 @@ func receivers(c *contract.Contract) map[string]map[string]bool {
 }
 
 // outlets returns where the messages go after the routes of a store have renamed them.
-func (all *stores) outlets(s *store) (out []elsewhere) {
-	for key, at := range map[string]travel.Place{contract.KeyRepublish: {Account: s.account}, contract.KeyTransform: s.place()} {
-		arriving := s.subjects
-		if key == contract.KeyTransform {
-			arriving = []subject.Pattern{">"}
-		}
-		renamed := slice.Map(arriving, func(p subject.Pattern) subject.Pattern { return contract.Rerouted(s.Resource, key, p) })
-		for _, v := range all.flows.Onward(at, slices.DeleteFunc(renamed, func(p subject.Pattern) bool { return p == "" })) {
-			for g := range v.May.Allows(subject.Pub) {
-				if !v.Entrance {
-					out = append(out, elsewhere{Place: v.Place, subjects: g.Pattern})
-				}
+func (all *stores) outlets(s *store, freed subject.Pattern) []elsewhere {
+	republished := slice.Map(s.subjects, func(p subject.Pattern) subject.Pattern {
+		return contract.Rerouted(s.Resource, contract.KeyRepublish, p)
+	})
+	stored := []subject.Pattern{contract.Rerouted(s.Resource, contract.KeyTransform, ">")}
+	if freed != "" {
+		stored = append(stored, s.holds(freed)...)
+	}
+	return append(all.onward(travel.Place{Account: s.account}, republished), all.onward(s.place(), stored)...)
+}
+
+func (all *stores) onward(at travel.Place, subjects []subject.Pattern) (out []elsewhere) {
+	for _, v := range all.flows.Onward(at, slices.DeleteFunc(subjects, func(p subject.Pattern) bool { return p == "" })) {
+		for g := range v.May.Allows(subject.Pub) {
+			if !v.Entrance {
+				out = append(out, elsewhere{Place: v.Place, subjects: g.Pattern})
 			}
 		}
 	}
@@ -137,14 +142,20 @@ func (all *stores) outlets(s *store) (out []elsewhere) {
 
 // rerouted names the profiles that get messages through a route which is new or changed, or which did not reach them before.
 func rerouted(diff []Item, old, next *contract.Contract) (notes []Item) {
-	was := receivers(contract.Renamed(old, next))
-	is := receivers(next)
+	was := receivers(contract.Renamed(old, next), nil)
+	freed := map[string]subject.Pattern{}
 	for _, item := range diff {
 		widens := slices.Contains([]string{contract.KeyRepublish, contract.KeyTransform, "subjects", "sources"}, item.Key)
 		if item.AboutStore() && item.Mark == Add && widens {
 			delete(was, item.Name)
 		}
+		if item.AboutStore() && item.Key == contract.KeyTransform && item.Mark == Remove {
+			delete(was, item.Name)
+			source, _ := contract.RouteOf(old.Resources[item.Name], item.Key)
+			freed[item.Name] = subject.Pattern(source)
+		}
 	}
+	is := receivers(next, freed)
 	for _, id := range sorted.Keys(is) {
 		kind := KindStream
 		if next.Resources[id].Bucket {

@@ -77,8 +77,15 @@ func keptTerms(p *contract.Profile) string {
 }
 
 // rawRows returns a profile's long-form rows. These are compared as text, because sample parameters may not meet their conditions.
+// Their order means nothing, and changes when one moves into a set.
 func rawRows(c *contract.Contract, profile string) []contract.Statement {
-	return slices.DeleteFunc(slices.Clone(c.Statements), func(s contract.Statement) bool { return s.Name != profile || s.Key != "rows" })
+	rows := writtenRows(c, profile)
+	slices.SortFunc(rows, func(a, b contract.Statement) int { return strings.Compare(a.Value, b.Value) })
+	return rows
+}
+
+func writtenRows(c *contract.Contract, profile string) []contract.Statement {
+	return slice.Filter(c.Statements, func(s contract.Statement) bool { return s.Name == profile && s.Key == "rows" })
 }
 
 func covers(outer, inner []compile.Grant, deny bool) bool {
@@ -121,6 +128,15 @@ func sameType(a, b *contract.Type) bool {
 
 // ProfileDigest identifies what a policy gives the users of a profile. It is "" if the policy lacks the profile.
 func ProfileDigest(c *contract.Contract, profile string) string {
+	return profileDigest(c, profile, rawRows(c, profile))
+}
+
+// EarlierProfileDigest is what a callout of release 11778fe8 has for [ProfileDigest]. It depends on the order of the rows.
+func EarlierProfileDigest(c *contract.Contract, profile string) string {
+	return profileDigest(c, profile, writtenRows(c, profile))
+}
+
+func profileDigest(c *contract.Contract, profile string, rows []contract.Statement) string {
 	p := c.Profiles[profile]
 	if p == nil {
 		return ""
@@ -128,7 +144,7 @@ func ProfileDigest(c *contract.Contract, profile string) string {
 	sum := sha256.New()
 	fmt.Fprintln(sum, p.Subs, p.MaxPayload, p.ConnTypes, p.SourceNetworks, p.Lifetime.Default, p.Lifetime.Max)
 	fmt.Fprint(sum, keptTerms(p))
-	for _, row := range rawRows(c, profile) {
+	for _, row := range rows {
 		fmt.Fprintln(sum, row)
 	}
 	if u, err := newUser(c, p, sampleUser(c, p, 0)); err == nil { // a policy that does not compile is neither applied nor served

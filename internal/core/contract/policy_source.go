@@ -1,13 +1,11 @@
 package contract
 
-import "github.com/cotalctl/cotalctl/internal/core/policyfiles"
-
 // KeyEnvironment is the key of the statement that names the chosen environment.
 const KeyEnvironment = "environment"
 
 // Source says how a policy was written. It has no effect on what the policy grants.
 type Source struct {
-	Files *policyfiles.Files
+	Files interface{ Environment() string } // see Of in package policyfiles
 	// These name the set through which a profile has a line, as in "base", or "service → base" if one set uses another.
 	SetOfRow  map[string]string // by id
 	SetOfLine map[Statement]string

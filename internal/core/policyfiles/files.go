@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // The keys of a policy that this package reads.
@@ -108,6 +109,12 @@ func (f *Files) refuse(at source.Node, what, hint string) {
 
 func (f *Files) refuseWithoutFolder(include source.Node) {
 	f.refuse(include, "include needs the folder of the policy, but this text does not come from a file", "give the path of the policy")
+}
+
+// Of returns the files that a policy was loaded from.
+func Of(policy *contract.Contract) *Files {
+	files, _ := contract.SourceOf(policy).Files.(*Files)
+	return files
 }
 
 // List returns the files, the main one first.

@@ -3,7 +3,6 @@ package provision
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -152,7 +151,11 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 
 func filterChanges(actual, next resources.Config) (changes []string) {
 	for _, c := range resources.Diff(actual, next) {
-		if c.Field != "metadata" {
+		switch {
+		case c.New == nil && jsmodel.Consumer.Of(c.Field).Default != nil:
+			was, _, _ := strings.Cut(c.String(), " → ")
+			changes = append(changes, was+" → default")
+		case c.Field != "metadata":
 			changes = append(changes, c.String())
 		}
 	}
@@ -162,12 +165,17 @@ func filterChanges(actual, next resources.Config) (changes []string) {
 // Return is the action that narrows a consumer of the policy to one filter, and leaves it to its client. One with unacknowledged messages
 // keeps its marks until a later run finds it Settled.
 func (s *Session) Return(account, stream string, actual *ConsumerInfo, filter subject.Pattern) Action {
-	declared := refiltered(actual.Config, resources.Config{"filter_subject": string(filter)})
+	id := stream + "." + actual.Name
+	filters, request := resources.Config{}, "CONSUMER.CREATE."+id
+	if filter != ">" {
+		filters["filter_subject"] = string(filter)
+		request += "." + string(filter)
+	}
+	declared := refiltered(actual.Config, filters)
 	d := &Durable{Declared: declared, Actual: actual, Returns: true}
 	d.Narrows = resources.Uncovered(actual.Config.Filters(), declared.Filters()) != ""
-	id := stream + "." + actual.Name
 	a := Action{Kind: KindConsumer, Name: stream + "/" + actual.Name, Account: account, Action: Update, Durable: d,
-		Diff: filterChanges(actual.Config, declared), Needs: []string{"CONSUMER.CREATE." + id + "." + string(filter)}}
+		Diff: filterChanges(actual.Config, declared), Needs: []string{request}}
 	a.Diff = append(a.Diff, "left to its client")
 	a.apply = func(ctx context.Context) error {
 		return s.once(ctx, account, append(a.Needs, "CONSUMER.INFO."+id), func(c *Conn) error {
@@ -207,15 +215,12 @@ func refiltered(actual, declared resources.Config) resources.Config {
 	}
 	stated := resources.Stated(declared)
 	for _, key := range append(resources.Stated(actual), stated...) {
-		setting := jsmodel.Consumer.Of(key)
 		switch {
-		case setting.Access != jsmodel.Amount: // another program has written the mark
+		case jsmodel.Consumer.Of(key).Access != jsmodel.Amount: // another program has written the mark
 		case slices.Contains(stated, key):
 			next[key] = declared[key]
-		case setting.Default == nil:
+		default: // the server fills in the default, which the limits of the stream may lower
 			delete(next, key)
-		default:
-			next[key] = json.Number(fmt.Sprint(setting.Default))
 		}
 	}
 	maps.Copy(metadata, actual.Metadata())

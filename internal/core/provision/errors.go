@@ -50,7 +50,7 @@ var remedies = map[int]string{
 	jsapi.CodeMostStreams:   "the account is at its limit of streams: raise that in the policy; for a contract, cotalctl provision space NAME resets it",
 	jsapi.CodeMostConsumers: hintConsumers,
 	jsapi.CodeNoPeers: "the cluster needs as many servers with JetStream, and with room, as there are replicas: add one, or ask for fewer with --replicas; " +
-		"in a policy, check replicas and placement",
+		"in a policy, check placement, and replicas, which is 3 by default",
 	jsapi.CodeNoCluster:   "more than one replica needs a cluster: name its servers with --server, or ask for --replicas 1",
 	jsapi.CodeUnavailable: hintElection,
 }

@@ -27,7 +27,7 @@ type Params struct {
 }
 
 // encoded returns the IDs in the form of Set.
-func (f Params) encoded() ([]string, error) {
+func (f Params) encoded(p *contract.Profile) ([]string, error) {
 	tokens := map[string][]string{}
 	for _, pair := range f.IDs {
 		name, id, _ := strings.Cut(pair, "=")
@@ -35,6 +35,10 @@ func (f Params) encoded() ([]string, error) {
 		switch {
 		case id == "" || !contract.IsName(name):
 			return nil, exit.Usage(errors.New("an id must be written name=value, and cannot be empty"), "write --set-id user=alice@example.com")
+		case p.TypeOf(name) == nil:
+			return nil, exit.Usage(fmt.Errorf("profile %s has no parameter %q for the id", p.Name, name), "cotalctl matrix show --profile "+p.Name+" lists them")
+		case tokens[name] != nil && p.TypeOf(name).Kind != contract.TypeList:
+			return nil, exit.Usage(fmt.Errorf("parameter %s is no list, but has several ids", name), "give it one")
 		case valued || slices.ContainsFunc(f.Set, func(set string) bool { return strings.HasPrefix(set, name+"=") }):
 			return nil, exit.Usage(fmt.Errorf("parameter %s has both a value and an id", name), "give it one of them")
 		}
@@ -63,7 +67,7 @@ func (f Params) Input(p *contract.Profile, space string) (compile.Input, error) 
 	if err != nil {
 		return in, err
 	}
-	encoded, err := f.encoded()
+	encoded, err := f.encoded(p)
 	if err != nil {
 		return in, err
 	}

@@ -48,7 +48,7 @@ func checkEnvironment(c *contract.Contract, environment string) error {
 	case environment == "":
 		return nil
 	case c.Policy:
-		return policyfiles.CheckEnvironment(contract.SourceOf(c).Files.In(environment))
+		return policyfiles.CheckEnvironment(policyfiles.Of(c).In(environment))
 	}
 	return exit.Usage(fmt.Errorf("--env needs a policy, and %s is a contract", c.Name), "name the policy's file")
 }

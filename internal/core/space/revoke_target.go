@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
@@ -76,7 +77,7 @@ func (r *resolver) targetOf(arg string) (revokeTarget, error) {
 	var noFile error
 	if mayBeFile := strings.ContainsAny(arg, "./"); mayBeFile {
 		t, err := r.inFile(arg)
-		if !errors.Is(err, fs.ErrNotExist) {
+		if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENAMETOOLONG) {
 			return t, err
 		}
 		noFile = err

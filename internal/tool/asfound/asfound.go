@@ -22,6 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/found"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/tool/diff"
 	"github.com/cotalctl/cotalctl/internal/tool/learn"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -207,6 +208,18 @@ func (w *writer) addStore(s *inventory.Stream) {
 	} else if !loads(settings) {
 		w.note("left out, because a policy cannot have its name: %s", s.Name)
 		return
+	}
+	for _, key := range []string{contract.KeyTransform, contract.KeyRepublish} {
+		route, has := jsmodel.Pruned(s.Settings[key]).(map[string]any)
+		if !has {
+			continue
+		}
+		fields := slice.Map(sorted.Keys(route), func(name string) string { return fmt.Sprintf("%s: %#v", name, route[name]) })
+		if more := settings + ", " + key + ": {" + strings.Join(fields, ", ") + "}"; loads(more) {
+			settings = more
+		} else {
+			w.note("left out, because a policy cannot state it: the %s of %s", key, s.Name)
+		}
 	}
 	account := found.AccountName(s.Accounts[0].Label)
 	key := learn.StoreKey(name, account, func(key string) bool { return w.stores[key] })

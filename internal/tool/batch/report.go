@@ -41,6 +41,7 @@ type Result struct {
 	Replaced  string    `json:"replaced,omitempty"` // the user whose credential file was overwritten; that user is not revoked
 	Expires   time.Time `json:"expires,omitzero"`
 	Inbox     string    `json:"inbox,omitempty"`
+	Tokens    []string  `json:"tokens,omitempty"` // name=token for each item of set-id
 	Error     string    `json:"error,omitempty"`
 	Hint      string    `json:"hint,omitempty"`
 }

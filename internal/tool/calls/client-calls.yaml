@@ -399,6 +399,22 @@
   note: ""
 - client: nats.go jetstream
   version: "1.55.0"
+  call: "reset consumer"
+  publish: ["$JS.API.CONSUMER.RESET.{stream}.{consumer}"]
+  subscribe: ["{inbox}.>"]
+  needed: ["$JS.API.CONSUMER.RESET.{stream}.{consumer}", "{inbox}.>"]
+  optional: []
+  note: ""
+- client: nats.go jetstream
+  version: "1.55.0"
+  call: "open and reset consumer"
+  publish: ["$JS.API.CONSUMER.INFO.{stream}.{consumer}", "$JS.API.CONSUMER.RESET.{stream}.{consumer}"]
+  subscribe: ["{inbox}.>"]
+  needed: ["$JS.API.CONSUMER.INFO.{stream}.{consumer}", "$JS.API.CONSUMER.RESET.{stream}.{consumer}", "{inbox}.>"]
+  optional: []
+  note: ""
+- client: nats.go jetstream
+  version: "1.55.0"
   call: "list consumers"
   publish: ["$JS.API.CONSUMER.LIST.{stream}", "$JS.API.STREAM.INFO.{stream}"]
   subscribe: ["{inbox}.>"]

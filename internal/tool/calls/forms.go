@@ -60,6 +60,7 @@ var forms = []form{
 	{"consumer names", "STREAM", "names of consumers|consumer ls --names", "inspect: STREAM"},
 	{"consumer rm", "STREAM CONSUMER", "delete consumer|consumer rm", ""},
 	{"consumer pause", "STREAM CONSUMER", "pause consumer", ""},
+	{"consumer reset", "STREAM CONSUMER", "reset consumer", "manage: {stream: STREAM, consumer: CONSUMER, do: reset}"},
 
 	{"kv info", "BUCKET", "kv status|kv info", "kv: BUCKET"},
 	{"kv get", "BUCKET KEY", "kv get", kvRead},

@@ -42,6 +42,7 @@ var senders = [][2]string{
 	{"~CONSUMER.INFO.{STREAM}.{CONSUMER}", "consumer info"},
 	{"~CONSUMER.DELETE.{STREAM}.{CONSUMER}", "consumer rm"},
 	{"~CONSUMER.PAUSE.{STREAM}.{CONSUMER}", "consumer pause"},
+	{"~CONSUMER.RESET.{STREAM}.{CONSUMER}", "consumer reset"},
 	{"~CONSUMER.LIST.{STREAM}", "consumer ls"},
 	{"~CONSUMER.NAMES.{STREAM}", "consumer names"},
 	{"~CONSUMER.MSG.NEXT.{STREAM}.{CONSUMER}", "consume"},

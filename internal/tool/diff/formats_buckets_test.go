@@ -36,7 +36,7 @@ func bucketFormatsAgree(t *testing.T) {
 			"[{name: T, external: {api: $JS.hub.API}}] | [{name: T, subject_transforms: [{src: t.a, dest: $KV.b.a}]}] | " +
 			"[{name: KV_T, subject_transforms: [{src: t.a, dest: $KV.b.a}]}]", ""},
 	}, storeSamples...)
-	storesAgree(t, "KeyValue", "buckets", table, "mirror placement republish sources", func(js jetstream.JetStream, o object) string {
+	storesAgree(t, "KeyValue", "buckets", table, "mirror sources", func(js jetstream.JetStream, o object) string {
 		var config jetstream.KeyValueConfig
 		decodeStrictly(t, o, &config)
 		natstest.Must(js.CreateKeyValue(t.Context(), config))(t)
@@ -46,7 +46,7 @@ func bucketFormatsAgree(t *testing.T) {
 
 func objectFormatsAgree(t *testing.T) {
 	table := append([]keySamples{{"metadata", "{a: b} | {a: c}", ""}}, storeSamples...)
-	storesAgree(t, "ObjectStore", "objects", table, "metadata placement", func(js jetstream.JetStream, o object) string {
+	storesAgree(t, "ObjectStore", "objects", table, "metadata", func(js jetstream.JetStream, o object) string {
 		var config jetstream.ObjectStoreConfig
 		decodeStrictly(t, renamed(o, "ttl", "max_age"), &config)
 		natstest.Must(js.CreateObjectStore(t.Context(), config))(t)

@@ -98,7 +98,7 @@ func (u *User) policyWith(added []string) *policyfiles.Files {
 	edit := func(data []byte, path []string) ([]byte, error) {
 		return withLines(source.AsYAML11(policyfiles.Plain(data)), path, added)
 	}
-	files, _ := policyfiles.Edit(contract.SourceOf(u.Input.Contract.Contract).Files, []string{"profiles", u.Profile}, edit)
+	files, _ := policyfiles.Edit(policyfiles.Of(u.Input.Contract.Contract), []string{"profiles", u.Profile}, edit)
 	return files
 }
 

@@ -49,7 +49,7 @@ func (p *Policy) account(name string) string {
 
 // withAccount returns the change that adds an account: ofList, or else a new key if the accounts are a map.
 func (p *Policy) withAccount(name string, ofList yamledit.Change) yamledit.Change {
-	if policyfiles.List(p.Files)[0].Root.Child("accounts").IsMap() {
+	if policyfiles.List(policyfiles.Of(p.Contract))[0].Root.Child("accounts").IsMap() {
 		return yamledit.Change{Path: []string{"accounts", name}, Value: "{}"}
 	}
 	ofList.Path = []string{"accounts"}

@@ -3,8 +3,10 @@ package reference
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -93,7 +95,24 @@ func setting(k matrix.ConfigKey, v any) string {
 	if n, ok := v.(int64); ok && k.Kind == matrix.KeyDuration {
 		v = duration(time.Duration(n))
 	}
-	return fmt.Sprintf("%s %v", k.Name, v)
+	return k.Name + " " + flow(v)
+}
+
+// flow writes a value as a policy does. The only list of numbers is a backoff.
+func flow(v any) string {
+	switch v := v.(type) {
+	case map[string]any:
+		return "{" + strings.Join(slice.Map(sorted.Keys(v), func(key string) string { return key + ": " + flow(v[key]) }), ", ") + "}"
+	case []any:
+		items := slice.Map(v, func(item any) string {
+			if n, ok := item.(int64); ok {
+				return duration(time.Duration(n))
+			}
+			return flow(item)
+		})
+		return "[" + strings.Join(items, ", ") + "]"
+	}
+	return fmt.Sprint(v)
 }
 
 // templates returns the source text of each template.

@@ -8,16 +8,19 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/cli/mintcmd"
 	"github.com/cotalctl/cotalctl/internal/cli/spacecmd"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/batch"
 	"github.com/cotalctl/cotalctl/internal/tool/secrets"
 )
@@ -193,6 +196,10 @@ func (f *batchFiles) commit() {
 	for i, l := range f.lines {
 		if m := f.minted[i]; errs[i] == nil {
 			l.result.User, l.result.Expires, l.result.Inbox = m.PublicKey, time.Unix(m.Expires, 0).UTC(), m.Inbox
+			l.result.Tokens = slice.Map(l.params.IDs, func(pair string) string {
+				name, id, _ := strings.Cut(pair, "=")
+				return name + "=" + subject.Encode(id)
+			})
 		}
 		f.finish(l, !f.minted[i].Kept, errs[i])
 	}

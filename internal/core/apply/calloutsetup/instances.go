@@ -108,7 +108,8 @@ func (in *Instances) Behind(policy *contract.Contract) (lines []string) {
 			if _, known := digests[profile]; !known {
 				digests[profile] = apply.ProfileDigest(policy, profile)
 			}
-			return profile != revokedKey && b.serves[profile] != digests[profile]
+			served := b.serves[profile]
+			return profile != revokedKey && served != digests[profile] && served != apply.EarlierProfileDigest(policy, profile)
 		})
 		if len(other) > 0 {
 			lines = append(lines, fmt.Sprintf("the callout at %s gives new logins another version of %s", b.ip, textfmt.Printable(apply.Names(other))))

@@ -18,7 +18,7 @@ import (
 
 // Restore returns a policy in which some profiles are as found again, with what their at_most says.
 func Restore(c *contract.Contract, profiles []string) (_ *contract.Contract, err error) {
-	text := contract.SourceOf(c).Files
+	text := policyfiles.Of(c)
 	for _, name := range sorted.Set(profiles) {
 		p := c.Profiles[name]
 		ceiling := contract.CeilingOf(p)
@@ -112,7 +112,7 @@ func Before(old, next *contract.Contract, users []*User) (text *policyfiles.File
 	same := func(a, b contract.Found) bool {
 		return a.Name == b.Name && a.Login == b.Login && a.Account == b.Account && Changes(a.Access, b.Access) == nil
 	}
-	text = contract.SourceOf(base).Files
+	text = policyfiles.Of(base)
 	for _, name := range sorted.Keys(is) {
 		if err == nil && !slices.EqualFunc(was[name], is[name], same) {
 			text, err = describe(base, text, is[name])

@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"sync"
@@ -37,15 +38,16 @@ func (s *Stores) planReturns(planned map[[2]string]*provision.Durable) (found bo
 }
 
 // narrowerIn returns the one filter that the consumer's line has, if that is a part of its present ones, or if an earlier run has set it
-// and left its marks. Otherwise it returns "".
+// and left its marks or settings. Otherwise it returns "".
 func (c *consumer) narrowerIn(lines []apply.Consumer) subject.Pattern {
 	own := slice.Filter(lines, func(line apply.Consumer) bool { return line.Name == c.name })
-	if len(own) == 0 || len(own[0].Filters) != 1 || strings.Contains(own[0].Filters[0], "{") {
+	if len(own) == 0 || len(own[0].Filters) > 1 || strings.Contains(cmp.Or(own[0].Filters...), "{") {
 		return ""
 	}
 	filter := own[0].Reach()[0]
 	present := c.Config.Filters()
-	due := resources.Uncovered(present, reachOf(own)) != "" || c.info.Settled()
+	due := resources.Uncovered(present, reachOf(own)) != "" || c.info.Settled() && filter != ">"
+	due = due || len(resources.Stated(c.Config)) > 0
 	if !due || !subject.CoveredBy(filter, present) {
 		return ""
 	}

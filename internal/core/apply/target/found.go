@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/found"
@@ -62,6 +63,11 @@ func WithFound(req Request, home, path string, plan func(Request) (Rollout, erro
 	if unread != nil { // it must not stop a revocation
 		p.Warn(apply.Drift, apply.KindPolicy, policy.Name, "the users as found cannot be compared: "+unread.Error())
 		return r, nil
+	}
+	if len(policy.Topologies[0].Accounts) == 1 && len(p.Accounts) == 1 { // a configuration may have that account under another name
+		for _, u := range slice.Filter(users, func(u *found.User) bool { return u.Home == found.AccountName(p.Accounts[0].Key) }) {
+			u.Home = p.Accounts[0].Name
+		}
 	}
 	changed := map[string]bool{}
 	for _, d := range found.Verify(policy, users, p.Returned, req.Now()) {

@@ -54,6 +54,7 @@ var jetstreamCalls = actions{
 	},
 	"consumer handle":                       func(e *env) { e.consumer() },
 	"delete consumer":                       func(e *env) { must.OK(e.js().DeleteConsumer(e.ctx, stream, durable)) },
+	"reset consumer":                        func(e *env) { must.Get(e.js().ResetConsumer(e.ctx, stream, durable)) },
 	"list consumers":                        func(e *env) { take(e, e.stream().ListConsumers(e.ctx).Info(), 1) },
 	"names of consumers":                    func(e *env) { take(e, e.stream().ConsumerNames(e.ctx).Name(), 1) },
 	"pull, Fetch":                           func(e *env) { take(e, must.Get(e.consumer().Fetch(3)).Messages(), 3) },
@@ -74,6 +75,10 @@ var jetstreamCalls = actions{
 	"push consumer, Consume":                     func(e *env) { e.consumePushed(3) },
 	"push consumer, deliver group, Consume":      func(e *env) { e.consumePushed(3) },
 	"push consumer, flow control, 8 MB, Consume": func(e *env) { e.consumePushed(3 + bulkCount) },
+	"open and reset consumer": func(e *env) {
+		must.Get(e.js().Consumer(e.ctx, stream, durable))
+		must.Get(e.js().ResetConsumerToSequence(e.ctx, stream, durable, 2))
+	},
 
 	"ack":                   func(e *env) { must.OK(e.next().Ack()) },
 	"double ack":            func(e *env) { must.OK(e.next().DoubleAck(e.ctx)) },

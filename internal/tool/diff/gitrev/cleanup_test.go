@@ -28,7 +28,7 @@ func TestDiffLeavesNoRevision(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	for i, later := range []time.Duration{0, 2 * time.Hour} {
-		_, err := Read(ctx, tree, ".", time.Now().Add(later))
+		_, err := Read(ctx, tree, ".", "", time.Now().Add(later))
 		if left, _ := os.ReadDir(os.TempDir()); len(left) != 1-i || !errors.Is(err, context.Canceled) {
 			t.Errorf("after %v: got %v and %v, want %d folders and a cancellation", later, left, err, 1-i)
 		}

@@ -121,6 +121,7 @@ var methods = [][3]string{
 	{`(add|create|update)(push)?consumer|consumers(add|update)`, "consumer add", "STREAM"},
 	{`deleteconsumer|consumersdelete`, "consumer rm", "STREAM CONSUMER"},
 	{`pauseconsumer|consumerspause`, "consumer pause", "STREAM CONSUMER"},
+	{`resetconsumer|resetconsumertosequence`, "consumer reset", "STREAM CONSUMER"},
 	{`consumernames`, "consumer names", "STREAM"},
 	{`consumers(list)?`, "consumer ls", "STREAM"},
 	{`consumer|consumers?info|consumersget`, "consumer info", "STREAM CONSUMER"},
