@@ -16,7 +16,7 @@ func TestSchemaOfFilesSetsAndEnvironments(t *testing.T) {
 	compiler := jsonschema.NewCompiler()
 	must.OK(compiler.AddResource(url, must.Get(jsonschema.UnmarshalJSON(bytes.NewReader(must.Get(PolicySchema()))))))
 	schema := compiler.MustCompile(url)
-	for _, file := range policyfiles.List(must.Get(ReadPolicy("../examples/platform/policy.yaml"))) {
+	for _, file := range policyfiles.List(must.Get(policyfiles.Read("../examples/platform/policy.yaml"))) {
 		if err := validate(t, schema, file.Data); err != nil {
 			t.Errorf("%s: %v", file.Name, err)
 		}
