@@ -8,8 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -27,12 +29,24 @@ func (p *Plan) Lines() []string {
 	}
 	if len(p.Undone) > 0 {
 		out = append(out, "skipped, so that the rest can be applied: "+strings.Join(p.Undone, ", "))
+		out = append(out, p.keptRoutes()...)
 	}
 	out = slices.Concat(out, p.users(), p.outside())
 	if n := p.AsFound; n != nil {
 		out = append(out, fmt.Sprintf("%d of %s as found", n.Users, textfmt.Count(n.Of, "user")))
 	}
 	return out
+}
+
+// keptRoutes warns of the routes that stay as they are, while the grants that rely on their change are applied.
+func (p *Plan) keptRoutes() (lines []string) {
+	for _, item := range p.Items {
+		if item.AboutStore() && (item.Key == contract.KeyRepublish || item.Key == contract.KeyTransform) {
+			lines = slice.AppendNew(lines, fmt.Sprintf("%s %s %s: until its %s changes too, the new grants can reach messages that the tests rule out",
+				Look, item.Kind, item.Name, item.Key))
+		}
+	}
+	return lines
 }
 
 // LinesSince returns the lines about consumers and logins that were added after the plan was shown with the items earlier.

@@ -3,6 +3,7 @@ package provision
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -219,7 +220,9 @@ func refiltered(actual, declared resources.Config) resources.Config {
 		case jsmodel.Consumer.Of(key).Access != jsmodel.Amount: // another program has written the mark
 		case slices.Contains(stated, key):
 			next[key] = declared[key]
-		default: // the server fills in the default, which the limits of the stream may lower
+		case key == "ack_wait" || key == "max_deliver":
+			next[key] = json.Number(fmt.Sprint(jsmodel.Consumer.Of(key).Default))
+		default: // the server fills in max_ack_pending, which the limits of the stream may lower
 			delete(next, key)
 		}
 	}

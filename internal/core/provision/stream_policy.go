@@ -53,6 +53,14 @@ type Store struct {
 
 var routeKeys = []string{contract.KeyRepublish, contract.KeyTransform}
 
+// markRoutes notes in the metadata of a stream that its routes are those of the policy.
+func markRoutes(config resources.Config) {
+	delete(config.Metadata(), contract.StatedMark)
+	if stated := slice.Filter(routeKeys, func(key string) bool { return config[key] != nil }); stated != nil {
+		config.Metadata()[contract.StatedMark] = strings.Join(stated, " ")
+	}
+}
+
 // Next is the configuration of the stream after the run.
 func (s *Store) Next() resources.Config {
 	if s.Declared != nil {
@@ -164,7 +172,8 @@ func (p *planner) policyResource(ctx context.Context, r *contract.Resource, decl
 			a.Action, a.Reason = Refuse, "it is sealed, which cannot be undone: give it sealed: true in the policy"
 		}
 		if lost := store.unstated(); lost != "" {
-			a.Action, a.Reason = Refuse, "adopting it would remove its "+lost+", which the policy does not state: state it, give it manage: false, or remove that on the server first"
+			a.Action, a.Reason = Refuse, "adopting it would remove its "+lost+", which the policy does not state: "+
+				"state it, give it manage: false, or remove that on the server first"
 		}
 		if p.space.Servers != 1 && store.changes("placement") && (store.changes(replicas) || store.changes("retention")) {
 			a.Action, a.Reason = Refuse, "the server cannot move a stream while its replicas or retention change: apply the new placement in a run of its own"
@@ -185,11 +194,8 @@ func (p *planner) complete(r *contract.Resource, declared resources.Config, actu
 		maps.Copy(metadata, actual.Config.Metadata())
 	}
 	metadata[resources.PolicyMark] = p.space.Contract.Name
-	delete(metadata, contract.StatedMark)
-	if stated := slice.Filter(routeKeys, func(key string) bool { return declared[key] != nil }); stated != nil {
-		metadata[contract.StatedMark] = strings.Join(stated, " ")
-	}
 	declared["metadata"] = metadata
+	markRoutes(declared)
 	if p.space.Single {
 		declared[replicas] = json.Number("1")
 	} else if stated := r.Config[replicas]; stated != nil {

@@ -34,6 +34,8 @@ func (p *planner) releaseSubjects(declared map[string]resources.Config) {
 		name, next := a.Name, maps.Clone(a.Store.Actual)
 		if republishes {
 			delete(next, contract.KeyRepublish)
+			next["metadata"] = maps.Clone(next.Metadata())
+			markRoutes(next)
 		}
 		if inTheWay {
 			kept := slices.DeleteFunc(held, func(s subject.Pattern) bool { return needed.Overlapping(s) != nil })

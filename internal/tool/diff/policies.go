@@ -61,6 +61,9 @@ func (r *Report) describe(old, renamed, next *Side) {
 		plan := apply.NewPlan(is.Name, "")
 		plan.Add(slices.Concat(apply.Diff(was, is), apply.UserDiff(was, is))...)
 		plan.Add(apply.Gains(plan.Items, was, is)...)
+		if was != nil && len(was.Users) > 0 && is.Users == nil {
+			plan.Warn(apply.Note, apply.KindPolicy, is.Name, "without the key users, apply revokes none of them; to do that, write users: {}")
+		}
 		if len(plan.Items) == 0 {
 			continue
 		}

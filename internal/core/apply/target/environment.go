@@ -78,7 +78,8 @@ func (req Request) Accept(path, was string) error {
 		what = "and this version of " + req.Policy.Name + " has no environments"
 	}
 	return exit.Refused(fmt.Errorf("%s %w %s, %s; nothing was changed", show.Path(path), ErrOtherEnvironment, was, what),
-		"give each environment its own target (--dir, --nsc or --conf) and folders; if this one should no longer be "+was+", add --leave-env "+was)
+		"give each environment its own --dir, --nsc or --conf, in a folder of its own; only if this one should no longer be "+was+
+			", add --leave-env "+was)
 }
 
 // folderMark is the file that says for which environment a folder has copies of a policy's credentials. Their names are the same in all.
