@@ -280,13 +280,8 @@ func (pr *policyProfile) checkReads(c *contract.Contract) {
 			continue
 		}
 		held := heldBy(c, r.store.name)
-		var reached []subject.Pattern
-		for _, s := range held {
-			if hit, ok := subject.Intersect(subject.Pattern(s), cmp.Or(r.filter.reach, ">")); ok {
-				reached = append(reached, hit)
-			}
-		}
 		store := c.Resources[r.store.name]
+		reached := subject.Common(heldIn(c, store), cmp.Or(r.filter.reach, ">"))
 		gone := len(held) > 0 && contract.HeldWithin(c, store, capturedBy, cmp.Or(r.filter.reach, ">")) == nil
 		renamed := contract.Rerouted(store, contract.KeyTransform, cmp.Or(r.filter.reach, ">"))
 		if gone && renamed != "" { // the stream may still hold messages under their old subjects

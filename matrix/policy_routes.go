@@ -214,6 +214,7 @@ func (p *policy) addRoutes(c *contract.Contract) {
 			route.checkTakes(heldIn(c, c.Resources[st.name]))
 			p.checkCircle(c, st, route)
 			p.warnRefusedCopies(c, st, route)
+			p.warnUnwanted(c, st, route)
 		}
 	}
 }
@@ -247,6 +248,24 @@ func (p *policy) warnRefusedCopies(c *contract.Contract, st *policyStore, route 
 		p.warnings = append(p.warnings, &problem.Problem{Pos: route.to.at.Pos(),
 			What: fmt.Sprintf("stream %s will not store the messages that %s has from a source and republishes", reached[i].store.name, st.name),
 			Hint: "the server refuses them: give it sources instead, or republish from the first stream"})
+	}
+}
+
+// warnUnwanted is about an interest stream, which neither stores nor republishes a message that no consumer wants.
+func (p *policy) warnUnwanted(c *contract.Contract, st *policyStore, route policyRoute) {
+	r := c.Resources[st.name]
+	var wanted []subject.Pattern
+	for _, consumer := range st.consumers {
+		if len(consumer.filters) == 0 {
+			return
+		}
+		wanted = append(wanted, slice.Map(consumer.filters, subject.Lenient)...)
+	}
+	unwanted := func(held subject.Pattern) bool { return !subject.CoveredBy(held, wanted) }
+	if r.Config["retention"] == "interest" && !r.Unmanaged && slices.ContainsFunc(contract.HeldWithin(c, r, capturedBy, route.from.reach), unwanted) {
+		p.warnings = append(p.warnings, &problem.Problem{Pos: route.to.at.Pos(),
+			What: "stream " + st.name + " has retention: interest, so it republishes only what a consumer wants",
+			Hint: "give it retention: limits, or narrow src to the filters of its consumers"})
 	}
 }
 

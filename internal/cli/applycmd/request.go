@@ -105,8 +105,12 @@ func (c *ApplyCmd) checkMeantDirectory(a *app.App, into target.Target, policy st
 	if found == "" {
 		return nil
 	}
+	instead := "run cotalctl apply " + show.Arg(c.File) + found + a.Reach() + a.Repeat("out")
+	if c.Env != "" { // that target may belong to another environment
+		instead = "name the target of " + c.Env + " with --conf or --nsc"
+	}
 	return exit.Refused(fmt.Errorf("policy %s was applied with%s, and this run would start a second deployment; nothing was changed", policy, found),
-		"for a second one, add --dir "+show.Arg(c.Dir)+"; otherwise run cotalctl apply "+show.Arg(c.File)+found+a.Reach()+a.Repeat("env", "out"))
+		"for a second one, add --dir "+show.Arg(c.Dir)+"; otherwise "+instead)
 }
 
 func readPolicy(a *app.App, file string) (*policyfiles.Files, error) {

@@ -64,13 +64,7 @@ func storesOf(c *contract.Contract) (*stores, error) {
 
 // holds returns the parts of a pattern that the store captures.
 func (s *store) holds(p subject.Pattern) []subject.Pattern {
-	var out []subject.Pattern
-	for _, stored := range s.subjects {
-		if part, ok := subject.Intersect(stored, p); ok {
-			out = append(out, part)
-		}
-	}
-	return out
+	return subject.Common(s.subjects, p)
 }
 
 // api returns the JetStream API subject that ends in tail, in the store's domain. An @ in tail is replaced by the stream's name.

@@ -88,16 +88,6 @@ func HeldWithin(c *Contract, r *Resource, captured func(*Resource) []subject.Pat
 			relevant = append(relevant, subject.Pattern(source))
 		}
 	}
-	return common(Held(c, r, func(origin *Resource) []subject.Pattern { return common(captured(origin), relevant...) }), filter)
-}
-
-func common(patterns []subject.Pattern, others ...subject.Pattern) (out []subject.Pattern) {
-	for _, p := range patterns {
-		for _, other := range others {
-			if both, ok := subject.Intersect(p, other); ok {
-				out = append(out, both)
-			}
-		}
-	}
-	return out
+	narrowed := func(origin *Resource) []subject.Pattern { return subject.Common(captured(origin), relevant...) }
+	return subject.Common(Held(c, r, narrowed), filter)
 }

@@ -113,3 +113,15 @@ func CoveredBy(p Pattern, set []Pattern) bool {
 	_, outside := WitnessOutside(p, set)
 	return !outside
 }
+
+// Common returns the intersection of each of some patterns with each of the others, where there is one.
+func Common(patterns []Pattern, others ...Pattern) (out []Pattern) {
+	for _, p := range patterns {
+		for _, other := range others {
+			if both, ok := Intersect(p, other); ok {
+				out = append(out, both)
+			}
+		}
+	}
+	return out
+}

@@ -89,7 +89,7 @@ func (s *Stores) measureBacklogs(ctx context.Context) (items []apply.Item) {
 			items = append(items, b.ofNarrowing(d)...)
 		}
 		if s.edited() {
-			items = slices.Concat(items, b.ofExisting(), b.ofMissing(), b.ofTransform(), b.ofSessions(ctx))
+			items = slices.Concat(items, b.ofExisting(), b.ofMissing(), b.ofSessions(ctx))
 		}
 	}
 	return items

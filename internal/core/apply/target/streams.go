@@ -160,6 +160,9 @@ func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 		s.Plan.Items = slices.DeleteFunc(s.Plan.Items, func(i apply.Item) bool { return i.Text == uncounted })
 	}
 	s.Plan.Add(s.measureBacklogs(ctx)...)
+	if err := s.measureRoutes(); err != nil {
+		return err
+	}
 	s.planLeftovers()
 	s.checkTwins()
 	s.checkWorkQueues()

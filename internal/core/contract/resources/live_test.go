@@ -161,7 +161,7 @@ func (b *broker) consumerEdits(declared *resources.Space) {
 		"a ceiling":           {map[string]any{"max_deliver": 5}, []string{`max_deliver: 5 → -1`}},
 		"headers only":        {map[string]any{"headers_only": true}, []string{`headers_only: true → false`}},
 		"paused":              {map[string]any{"pause_until": "2099-01-01T00:00:00Z"}, []string{`pause_until: "2099-01-01T00:00:00Z" → unset`}},
-		"backoff":             {map[string]any{"max_deliver": 5, "backoff": []int64{60e9, 120e9}}, []string{`backoff: [60000000000,120000000000] → unset`, `max_deliver: 5 → -1`}},
+		"backoff":             {map[string]any{"max_deliver": 5, "backoff": []int64{60e9, 120e9}}, []string{`backoff: [1m0s 2m0s] → unset`, `max_deliver: 5 → -1`}},
 		"another wait":        {map[string]any{"ack_wait": int64(5e9)}, []string{`ack_wait: 5s → 1m0s`}},
 		"no acknowledgements": {map[string]any{"ack_policy": "none"}, []string{`ack_policy: "none" → "explicit"`}},
 		"all acknowledged":    {map[string]any{"ack_policy": "all"}, []string{`ack_policy: "all" → "explicit"`}},
