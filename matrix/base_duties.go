@@ -135,6 +135,9 @@ func (l *loader) provisionConsumers(p *contract.Profile) {
 			continue
 		}
 		op := contract.Op{Kind: contract.OpConsume, Consumer: c.ID, Verbs: []string{"create", "info"}}
+		if l.c.Policy && c.Filter != nil && strings.HasSuffix(c.Filter.Source, "*") { // a grant cannot end in it
+			op.Verbs[0] = "create-any"
+		}
 		l.addRow("CONSUMER-"+c.ID, p.Pos, []string{p.Name}, op).Residuals = []string{provisioning}
 	}
 }

@@ -46,7 +46,8 @@ func setKeys() []string {
 
 func readSets(section source.Node) *policySets {
 	s := &policySets{named: map[string]*policySet{}, at: map[problem.Pos]*policySet{}, paths: map[string]map[*policySet]*policySet{}}
-	keys, hints := setKeys(), map[string]string{}
+	keys := setKeys()
+	hints := map[string]string{}
 	for _, key := range slices.Concat(policySettings, []string{asFound, contract.KeyUse}) {
 		hints[key] = "a set has operations, params and other sets; write " + key + " in each profile"
 	}

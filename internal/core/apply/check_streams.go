@@ -32,14 +32,18 @@ type stores struct {
 	near subject.Table[*store]
 }
 
-// storesOf resolves a policy's stores. A store without declared subjects is assumed to capture every subject.
-func storesOf(c *contract.Contract) (*stores, error) {
+func declaredStores(c *contract.Contract) (*deputy.Stores, error) {
 	topology, _ := c.Topology("")
 	scope, err := compile.NewScope(c, topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: c.Name}})
 	if err != nil {
 		return nil, err
 	}
-	all, err := deputy.NewStores(c, topology, scope)
+	return deputy.NewStores(c, topology, scope)
+}
+
+// storesOf resolves a policy's stores. A store without declared subjects is assumed to capture every subject.
+func storesOf(c *contract.Contract) (*stores, error) {
+	all, err := declaredStores(c)
 	if err != nil {
 		return nil, err
 	}

@@ -1,64 +1,88 @@
 package apply
 
 import (
-	"maps"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
-	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// Rerouting compares where the streams of a policy get their messages from: with the routes that the servers have, and with its own.
+// Rerouting compares where streams get their messages from, before and after a run.
 type Rerouting struct {
 	before, after *travel.Map
-	partitioned   []travel.Place // the streams whose changed route has a partition, of which nobody knows what it selects
+	changed       map[travel.Place]bool // the streams whose routes change
+	partitioned   []travel.Place        // those with a new partition, of which nobody knows what it selects
 }
 
-// NewRerouting takes the present configurations of the streams whose routes change.
-func NewRerouting(c *contract.Contract, present map[travel.Place]map[string]any) (*Rerouting, error) {
-	next, err := storesOf(c)
-	if err != nil {
-		return nil, err
-	}
-	r := &Rerouting{after: next.flows}
-	old := *c
-	old.Resources = maps.Clone(c.Resources)
-	for _, s := range sorted.Values(next.byID) {
-		config, changes := present[s.place()]
-		if !changes {
-			continue
-		}
-		was := *s.Resource
-		was.Config = maps.Clone(was.Config)
-		old.Resources[s.ID] = &was
+// StreamChange has the configurations of a stream before and after a run. Either may be nil.
+type StreamChange struct {
+	travel.Place
+	Before, After map[string]any
+}
+
+// NewRerouting takes all streams of a policy's accounts. It returns nil if no route of an existing stream changes.
+func NewRerouting(c *contract.Contract, streams []StreamChange) (*Rerouting, error) {
+	r := &Rerouting{changed: map[travel.Place]bool{}}
+	for _, s := range streams {
 		for _, key := range []string{contract.KeyRepublish, contract.KeyTransform} {
-			was.Config[key] = config[key]
-			_, before := contract.RouteOf(&was, key)
-			_, after := contract.RouteOf(s.Resource, key)
-			if after != before && strings.Contains(strings.ToLower(after), "{{partition") {
-				r.partitioned = append(r.partitioned, s.place())
+			if s.Before == nil || reflect.DeepEqual(jsmodel.Pruned(s.Before[key]), jsmodel.Pruned(s.After[key])) {
+				continue
+			}
+			r.changed[s.Place] = true
+			if strings.Contains(strings.ToLower(fmt.Sprint(s.After[key])), "{{partition") {
+				r.partitioned = append(r.partitioned, s.Place)
 			}
 		}
 	}
-	all, err := storesOf(&old)
+	if len(r.changed) == 0 {
+		return nil, nil
+	}
+	var errBefore, errAfter error
+	r.before, errBefore = flowsOf(c, streams, func(s StreamChange) map[string]any { return s.Before })
+	r.after, errAfter = flowsOf(c, streams, func(s StreamChange) map[string]any { return s.After })
+	return r, cmp.Or(errBefore, errAfter)
+}
+
+// flowsOf joins the exports of a policy with one configuration of each stream.
+func flowsOf(c *contract.Contract, streams []StreamChange, config func(StreamChange) map[string]any) (*travel.Map, error) {
+	declared, err := declaredStores(c)
 	if err != nil {
 		return nil, err
 	}
-	r.before = all.flows
-	return r, nil
+	var all []*travel.Stream
+	for _, s := range slice.Filter(streams, func(s StreamChange) bool { return config(s) != nil }) {
+		stream := &travel.Stream{Place: s.Place}
+		text, err := json.Marshal(config(s))
+		if err := cmp.Or(err, json.Unmarshal(text, &stream.Config)); err != nil {
+			return nil, fmt.Errorf("stream %s: %w", s.Stream, err)
+		}
+		all = append(all, stream)
+	}
+	flows := travel.OfContract(&deputy.Stores{Shares: declared.Shares})
+	flows.AddStreams(all)
+	return flows, nil
 }
 
 // Lost describes messages that a stream stores under some filters, and then no longer under those or further ones. It is "" for none.
 func (r *Rerouting) Lost(stream travel.Place, filters, further []subject.Pattern) string {
 	isOrigin := func(v travel.View) bool { return !v.Passing }
+	origins := slice.Filter(r.before.Around(stream, filters), isOrigin)
+	if !r.before.Cut && !slices.ContainsFunc(origins, func(v travel.View) bool { return r.changed[v.Place] }) {
+		return ""
+	}
 	all := slices.Concat(filters, further)
 	next := slice.Group(slice.Filter(r.after.Around(stream, all), isOrigin), func(v travel.View) travel.Place { return v.Place })
-	for _, was := range slice.Filter(r.before.Around(stream, filters), isOrigin) {
-		published := was.Stream == "" || r.before.Streams[was.Place] != nil && r.before.Streams[was.Place].Unsure && was.Place != stream
+	for _, was := range origins {
+		published := was.Stream == "" || r.before.Streams[was.Place] == nil && !was.Entrance // or copied from a stream that is not known
 		if !published {
 			continue
 		}

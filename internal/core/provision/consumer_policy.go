@@ -121,7 +121,8 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 	}
 	backoff, _ := next["backoff"].([]any)
 	if most := resources.Number(next["max_deliver"]); most > 0 && most < int64(len(backoff)) {
-		a.Action, a.Reason = Refuse, fmt.Sprintf("its max_deliver of %d is below the number of values of its backoff: state both in the policy", most)
+		a.Action = Refuse
+		a.Reason = fmt.Sprintf("its max_deliver of %d is below the number of values of its backoff: state both in the policy", most)
 		return
 	}
 	was := resources.Number(actual.Config["max_deliver"])
@@ -167,7 +168,8 @@ func filterChanges(actual, next resources.Config) (changes []string) {
 // keeps its marks until a later run finds it Settled.
 func (s *Session) Return(account, stream string, actual *ConsumerInfo, filter subject.Pattern) Action {
 	id := stream + "." + actual.Name
-	filters, request := resources.Config{}, "CONSUMER.CREATE."+id
+	filters := resources.Config{}
+	request := "CONSUMER.CREATE." + id
 	if filter != ">" {
 		filters["filter_subject"] = string(filter)
 		request += "." + string(filter)

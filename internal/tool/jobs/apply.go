@@ -58,7 +58,7 @@ func (a *Apply) Run(req *target.Request) (*apply.Plan, error) {
 		return nil, err
 	}
 	for _, folder := range a.folders(string(asked)) {
-		if err := req.CheckFolder(folder); err != nil {
+		if err := req.CheckFolder(into.Home(), folder); err != nil {
 			return nil, err
 		}
 	}

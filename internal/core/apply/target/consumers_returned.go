@@ -47,8 +47,12 @@ func (c *consumer) narrowerIn(lines []apply.Consumer) subject.Pattern {
 	filter := own[0].Reach()[0]
 	present := c.Config.Filters()
 	due := resources.Uncovered(present, reachOf(own)) != "" || c.info.Settled() && filter != ">"
-	due = due || len(resources.Stated(c.Config)) > 0
-	if !due || !subject.CoveredBy(filter, present) {
+	stated := len(resources.Stated(c.Config)) > 0
+	narrower := subject.CoveredBy(filter, present)
+	if stated && !narrower && len(present) == 1 { // its client sets the wider filter
+		return present[0]
+	}
+	if !due && !stated || !narrower {
 		return ""
 	}
 	return filter

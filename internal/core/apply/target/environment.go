@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -69,8 +70,7 @@ func CheckEnvironment(home string, req Request) error {
 // Accept is [CheckEnvironment] for a file or folder that was written for an environment, or for "".
 func (req Request) Accept(path, was string) error {
 	next := contract.EnvironmentOf(req.Policy)
-	goesBack := req.Kept != "" && next == ""
-	if goesBack || was == "" || was == next || was == req.LeaveEnvironment {
+	if was == "" || was == next || was == req.LeaveEnvironment {
 		return nil
 	}
 	what := "not " + next
@@ -87,8 +87,11 @@ func (req Request) folderMark(folder string) string {
 	return filepath.Join(folder, ".cotalctl-"+req.Policy.Name+".environment")
 }
 
-// CheckFolder refuses such a folder of another environment.
-func (req Request) CheckFolder(folder string) error {
+// CheckFolder refuses such a folder of another environment. With a version that a target has kept, its folders go back too.
+func (req Request) CheckFolder(home, folder string) error {
+	if req.Kept != "" {
+		req.LeaveEnvironment = cmp.Or(req.LeaveEnvironment, State{Home: home, Policy: req.Policy.Name}.Environment())
+	}
 	was, _ := ReadFile(req.folderMark(folder)) // a new folder has none
 	return req.Accept(folder, strings.TrimSpace(string(was)))
 }

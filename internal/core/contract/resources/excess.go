@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -145,9 +144,11 @@ func (c Existing) parts(filter subject.Pattern) (out []subject.Pattern) {
 
 // Starved returns subjects in the consumer's filter that the stream captured under the configuration before, but no longer does, or "".
 func (c Existing) Starved(before Config) subject.Pattern {
-	if before[contract.KeyTransform] != nil { // its filter says nothing about the captured subjects
-		return ""
+	captures := func(stream Config) Config { // the plan measures a transform by itself
+		return Config{"subjects": stream["subjects"], "sources": stream["sources"]}
 	}
+	before = captures(before)
+	c.Stream = captures(c.Stream)
 	for _, filter := range c.Config.Filters() {
 		if lost := Uncovered(Existing{Stream: before}.parts(filter), c.parts(filter)); lost != "" {
 			return lost
