@@ -79,9 +79,12 @@ func (u *user) admittedAt(op string, there elsewhere) *proof {
 	return nil
 }
 
-// receivers returns, for each store with a route, the profiles that get the messages which it renames. freed has, by store, the subjects
+// audience has the profiles and the stores that some messages reach.
+type audience struct{ profiles, stores map[string]bool }
+
+// receivers returns, for each store with a route, who gets the messages which it renames. freed has, by store, the subjects
 // that an earlier version has renamed in another way.
-func receivers(c *contract.Contract, freed map[string]subject.Pattern) map[string]map[string]bool {
+func receivers(c *contract.Contract, freed map[string]subject.Pattern) map[string]audience {
 	if !hasRoutes(c) && len(freed) == 0 {
 		return nil
 	}
@@ -91,25 +94,27 @@ func receivers(c *contract.Contract, freed map[string]subject.Pattern) map[strin
 	}
 	grants := grantsOf(c)
 	readers := slice.Group(Consumers(c), func(line Consumer) string { return line.Resource })
-	out := map[string]map[string]bool{}
+	out := map[string]audience{}
 	for _, s := range sorted.Values(all.byID) {
 		if !isRouted(s.Resource) && freed[s.ID] == "" {
 			continue
 		}
-		gets := map[string]bool{}
+		gets := audience{profiles: map[string]bool{}, stores: map[string]bool{s.ID: true}}
 		out[s.ID] = gets
 		for _, there := range all.outlets(s, freed[s.ID]) {
 			if there.Stream == "" {
 				for _, g := range grants.Overlapping(there.subjects.In(there.Account)) {
 					if g.kind == contract.OpSubscribe {
-						gets[g.profile] = true
+						gets.profiles[g.profile] = true
 					}
 				}
 				continue
 			}
-			for _, line := range readers[all.byPlace[there.Place].ID] {
+			id := all.byPlace[there.Place].ID
+			gets.stores[id] = true
+			for _, line := range readers[id] {
 				if subject.AnyOverlap(line.Reach(), []subject.Pattern{there.subjects}) {
-					gets[line.Profile] = true
+					gets.profiles[line.Profile] = true
 				}
 			}
 		}
@@ -140,17 +145,18 @@ func (all *stores) onward(at travel.Place, subjects []subject.Pattern) (out []el
 	return out
 }
 
-// rerouted names the profiles that get messages through a route which is new or changed, or which did not reach them before.
+// rerouted names the profiles that get messages through a route which is new, changed or wider on its way, or did not reach them before.
 func rerouted(diff []Item, old, next *contract.Contract) (notes []Item) {
 	was := receivers(contract.Renamed(old, next), nil)
 	freed := map[string]subject.Pattern{}
+	widened := map[string]bool{}
 	for _, item := range diff {
 		widens := slices.Contains([]string{contract.KeyRepublish, contract.KeyTransform, "subjects", "sources"}, item.Key)
-		if item.AboutStore() && item.Mark == Add && widens {
-			delete(was, item.Name)
+		if item.AboutStore() && item.Mark == Add && widens && !item.Part {
+			widened[item.Name] = true
 		}
 		if item.AboutStore() && item.Key == contract.KeyTransform && item.Mark == Remove {
-			delete(was, item.Name)
+			widened[item.Name] = true
 			source, _ := contract.RouteOf(old.Resources[item.Name], item.Key)
 			freed[item.Name] = subject.Pattern(source)
 		}
@@ -161,7 +167,8 @@ func rerouted(diff []Item, old, next *contract.Contract) (notes []Item) {
 		if next.Resources[id].Bucket {
 			kind = KindBucket
 		}
-		fresh := slice.Filter(sorted.Keys(is[id]), func(profile string) bool { return !was[id][profile] })
+		wider := slices.ContainsFunc(sorted.Keys(is[id].stores), func(store string) bool { return widened[store] })
+		fresh := slice.Filter(sorted.Keys(is[id].profiles), func(profile string) bool { return wider || !was[id].profiles[profile] })
 		notes = append(notes, reaching(kind, id, "under their new subjects, its messages can now reach ", fresh)...)
 	}
 	return notes
