@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 )
 
-const maxEnvironments = 32 // matrix check and audit load the policy once for each
+const maxEnvironments = policyfiles.MaxEnvironments
 
 // An environment can change only these keys of what is declared for all. None of them grants anything, so a profile that was tried in
 // one environment has the same lines in the next.

@@ -92,11 +92,12 @@ func Remove(f *Files, section, name string) (*Files, error) {
 
 // Replace gives a name of a section a value in flow style, which is then all that the policy says of it.
 func Replace(f *Files, section, name, value string) (*Files, error) {
+	places := f.placesOf(section, name)
 	f, err := Edit(f, []string{section, name}, func(data []byte, path []string) ([]byte, error) { return yamledit.Set(data, path, value) })
-	if err != nil || section == "users" {
+	if err != nil || section == "users" || len(places) == 0 {
 		return f, err
 	}
-	return f.removeAt(f.placesOf(section, name)[1:], section, name)
+	return f.removeAt(places[1:], section, name)
 }
 
 func (f *Files) removeAt(places []place, path ...string) (_ *Files, err error) {

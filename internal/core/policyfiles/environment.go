@@ -11,6 +11,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 )
 
+// MaxEnvironments is low because matrix check, audit and diff load the policy once for each. Loading refuses more.
+const MaxEnvironments = 32
+
 // Declared reads the environments of a main file: a map from each name to what it chooses, or only the names.
 func Declared(root source.Node) []source.Field {
 	n := root.Child(KeyEnvironments)
@@ -26,7 +29,8 @@ func (f *Files) Environments() []string {
 	if f.storedFor != "" {
 		return []string{f.storedFor}
 	}
-	return slice.Map(Declared(f.list[0].Root), func(e source.Field) string { return e.Name })
+	declared := Declared(f.list[0].Root)
+	return slice.Map(declared[:min(len(declared), MaxEnvironments)], func(e source.Field) string { return e.Name })
 }
 
 // Environment returns the environment that was chosen, or "".

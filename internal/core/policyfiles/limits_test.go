@@ -64,3 +64,20 @@ func TestLimits(t *testing.T) {
 		})
 	}
 }
+
+func TestTooManyEnvironmentsAreNotAllLoaded(t *testing.T) {
+	t.Parallel()
+	files := policyfiles.Parse("p.yaml", []byte("policy: p\nenvironments: ["+strings.Repeat("e, ", 5000)+"e]\n"))
+	if got := len(files.Each()); got != policyfiles.MaxEnvironments {
+		t.Errorf("got %d environments to load, want %d", got, policyfiles.MaxEnvironments)
+	}
+}
+
+func TestReplaceBeyondTheSizeOfAFile(t *testing.T) {
+	t.Parallel()
+	files := policyfiles.Parse("p.yaml", []byte("policy: p\nprofiles: {a: {}}\n"))
+	files, err := policyfiles.Replace(files, "profiles", "a", strings.Repeat("x", 1<<20))
+	if err == nil && policyfiles.List(files)[0].Err == nil {
+		t.Error("a file above the limit has no error")
+	}
+}
