@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -59,6 +60,9 @@ func inAllEnvironments(cfg Config) (*Report, error) {
 
 func inEnvironment(cfg Config, files *policyfiles.Files) (_ *Report, err error) {
 	cfg.AllEnvironments = false
+	if files.Environment() == contract.EnvironmentOf(cfg.Contract) {
+		return Contract(cfg)
+	}
 	if cfg.Contract, err = matrix.LoadPolicy(files); err != nil {
 		return nil, err
 	}

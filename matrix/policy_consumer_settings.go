@@ -99,7 +99,8 @@ func (pr *policyProfile) resetConsumer(m source.Map, st *policyStore) {
 		}
 		pr.resets = append(pr.resets, c)
 		for _, request := range []string{"CONSUMER.INFO.", "CONSUMER.RESET."} {
-			if tail := request + st.onServer + "." + c.name; st.domain == "" {
+			tail := request + st.onServer + "." + c.name
+			if st.domain == "" {
 				pr.grant(m.Node, "api", tail)
 			} else {
 				pr.grant(m.Node, "publish", "$JS."+st.domain+".API."+tail)

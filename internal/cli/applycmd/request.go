@@ -68,7 +68,9 @@ func (c *ApplyCmd) load(a *app.App, into target.Target, servers connect.Servers)
 	if err != nil {
 		return req, err
 	}
-	req.KeptText = policyfiles.Text(files)
+	if req.Kept != "" {
+		req.KeptText = policyfiles.Text(files)
+	}
 	if files, err = c.choose(a, into.Home(), files, req.Kept != ""); err != nil {
 		return req, err
 	}

@@ -85,7 +85,7 @@ func (c *DiffCmd) run(a *app.App) error {
 	return app.FindingsIf(c.NoNewAccess && len(report.Gained) > 0)
 }
 
-// compare compares the environments of the flags, or else each with its namesake.
+// compare compares the environments that --env names. Without it, each environment of one version is compared with the same of the other.
 func (c *DiffCmd) compare(a *app.App) (*diff.Report, error) {
 	sides, err := c.readChosen(a)
 	if err != nil {

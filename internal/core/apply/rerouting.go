@@ -46,18 +46,18 @@ func NewRerouting(c *contract.Contract, streams []StreamChange) (*Rerouting, err
 	if len(r.changed) == 0 {
 		return nil, nil
 	}
-	var errBefore, errAfter error
-	r.before, errBefore = flowsOf(c, streams, func(s StreamChange) map[string]any { return s.Before })
-	r.after, errAfter = flowsOf(c, streams, func(s StreamChange) map[string]any { return s.After })
-	return r, cmp.Or(errBefore, errAfter)
-}
-
-// flowsOf joins the exports of a policy with one configuration of each stream.
-func flowsOf(c *contract.Contract, streams []StreamChange, config func(StreamChange) map[string]any) (*travel.Map, error) {
 	declared, err := declaredStores(c)
 	if err != nil {
 		return nil, err
 	}
+	var errBefore, errAfter error
+	r.before, errBefore = flowsOf(declared, streams, func(s StreamChange) map[string]any { return s.Before })
+	r.after, errAfter = flowsOf(declared, streams, func(s StreamChange) map[string]any { return s.After })
+	return r, cmp.Or(errBefore, errAfter)
+}
+
+// flowsOf joins the exports of a policy with one configuration of each stream.
+func flowsOf(declared *deputy.Stores, streams []StreamChange, config func(StreamChange) map[string]any) (*travel.Map, error) {
 	var all []*travel.Stream
 	for _, s := range slice.Filter(streams, func(s StreamChange) bool { return config(s) != nil }) {
 		stream := &travel.Stream{Place: s.Place}

@@ -19,7 +19,7 @@ const (
 // them from those that were set by hand.
 const StatedMark = "cotalctl.settings"
 
-// RouteOf returns one of those two settings of a stream. Both texts are "" if it has none.
+// RouteOf returns src and dest of a stream's [KeyRepublish] or [KeyTransform]. Both are "" if it has none.
 func RouteOf(r *Resource, key string) (source, destination string) {
 	route, _ := r.Config[key].(map[string]any)
 	source, _ = route["src"].(string)
@@ -27,7 +27,7 @@ func RouteOf(r *Resource, key string) (source, destination string) {
 	return source, destination
 }
 
-// Rerouted returns the new name of the part of p that one of those settings selects, or "".
+// Rerouted returns the new name of the part of p that the republish or subject_transform of a stream selects, or "".
 func Rerouted(r *Resource, key string, p subject.Pattern) subject.Pattern {
 	source, destination := RouteOf(r, key)
 	if source == "" {

@@ -141,8 +141,11 @@ func (l *learner) conclude() error {
 // checkOtherEnvironments refuses lines that break an environment which the program did not run in.
 func (l *learner) checkOtherEnvironments() error {
 	for _, name := range l.policy.Files.Environments() {
+		if name == l.policy.Files.Environment() {
+			continue
+		}
 		old, err := Open(l.old.Files.In(name))
-		if err != nil || name == l.policy.Files.Environment() {
+		if err != nil { // it was broken before
 			continue
 		}
 		next, err := Open(l.policy.Files.In(name))

@@ -129,17 +129,12 @@ func (s *Space) ClientMade(c Existing) bool {
 }
 
 // parts returns the subjects of a filter that the consumer's stream stores.
-func (c Existing) parts(filter subject.Pattern) (out []subject.Pattern) {
+func (c Existing) parts(filter subject.Pattern) []subject.Pattern {
 	stored := c.Stream.Patterns("subjects")
 	if len(stored) == 0 || c.Stream["sources"] != nil || c.Stream["subject_transform"] != nil {
 		return []subject.Pattern{filter}
 	}
-	for _, p := range stored {
-		if part, ok := subject.Intersect(filter, p); ok {
-			out = append(out, part)
-		}
-	}
-	return out
+	return subject.Common([]subject.Pattern{filter}, stored...)
 }
 
 // Starved returns subjects in the consumer's filter that the stream captured under the configuration before, but no longer does, or "".
