@@ -61,15 +61,20 @@ func (j *judge) call(words, input []word) {
 		return
 	}
 	t, name, args := tables(), program(words[0].text), words[1:]
+	if excepted(words) {
+		return
+	}
+	launches := launcherWords(words) > 0
 	for _, s := range t.signs[name] {
-		if at, ok := s.match(words); ok {
+		if at, ok := s.match(words); ok && !(launches && s.kind == Download) {
 			j.add(s.kind, at)
 		}
 	}
 	if !t.readers[name] && !j.guessing {
 		j.verbs(words)
 	}
-	j.database = j.database || t.databases[name]
+	j.database = j.database || t.databases[name] || !t.readers[name] && slices.ContainsFunc(args, flag("dbshell pg:psql d1 execute db:query"))
+	j.console = j.console || !t.readers[name] && slices.ContainsFunc(args, flag("runner tinker shell shell_plus eval"))
 	switch {
 	case t.fetchers[name]:
 		j.fetches = append(j.fetches, words[0])
@@ -84,8 +89,10 @@ func (j *judge) call(words, input []word) {
 		j.evaluate(args, input)
 	case name == "git":
 		j.pushed(args)
+		j.checkedOut(args)
 	case t.copiers[name] && len(args) > 0:
 		j.written(args[len(args)-1])
+		j.replaced(name, args)
 	}
 	if (name == "env" || name == "set") && !j.guessing && len(operands(args)) == 0 && (name == "env" || len(args) == 0) {
 		j.add(Secrets, words[0])
@@ -94,16 +101,6 @@ func (j *judge) call(words, input []word) {
 		j.name("host", args[min(at+1, len(args)-1)].text)
 	} else if rest := operands(args); name == "ssh" && len(rest) > 0 && rest[0] == args[0] {
 		j.name("host", rest[0].text[strings.LastIndex(rest[0].text, "@")+1:])
-	}
-}
-
-// verbs finds subcommands that delete, such as rm or prune, for any program.
-func (j *judge) verbs(words []word) {
-	rest := operands(words[1:])
-	for _, w := range rest[:min(len(rest), 5)] {
-		if tables().deleteVerb.MatchString(w.text) {
-			j.add(Deletes, w)
-		}
 	}
 }
 
@@ -195,6 +192,8 @@ func programWords(words []string) int {
 	t, name := tables(), program(words[0])
 	need := 1
 	switch {
+	case len(words) > 2 && t.interpreters[name] && t.consoles[program(words[1])]:
+		need = 3
 	case len(words) > 1 && (t.nested[name] || t.nested[name+"/"+words[1]] || t.interpreters[name] && words[1] == "-m"):
 		need = 3
 	case t.subcommands[name] || t.nested[name] || t.interpreters[name] || t.shells[name]:

@@ -68,18 +68,24 @@ type Verdict struct {
 	TooLong  bool // the text is not shown whole: the request can only be denied
 	Crowded  bool // TooLong is set because the text has too many labels
 
-	// Words is set if the request is a single command of literal words. The first Program words name the program and its subcommand.
-	// Program is 0 if that is ambiguous.
+	// Words is set if the request is a single command of literal words, apart from what only joins or shortens its output, as 2>&1 | tail
+	// does. Core is the text of that command. The first Program words name the program and its subcommand. Program is 0 if that is ambiguous.
 	Words   []string
+	Core    string
 	Program int
-	// Alone is the reason why the request must be approved individually. It is empty if a group or a rule may approve the request.
+	// Alone is the reason why no group and no widened rule may approve the request, or empty.
 	Alone string
+	// Exact is set if a rule for this very text may approve the request.
+	Exact bool
+	// Widens is set if the program and its subcommand are known as routine work, so that a rule for any arguments may be offered.
+	Widens bool
 	// Targets is set if the program runs each of its arguments as a task of its own, as make does.
 	Targets bool
 	// Files is set if a tool writes or edits files. The verdict's text is then a summary, with the files' names.
 	Files []FileChange
 
 	text      string
+	launcher  int  // see launcherWords
 	redacted  bool // the text has a placeholder
 	hidesCode bool
 	opaque    bool // something other than a placeholder is Unclear
@@ -147,7 +153,7 @@ func (l List) Judge(r Request) *Verdict {
 		return cmp.Compare(slices.Index(gravestFirst, a.Kind), slices.Index(gravestFirst, b.Kind))
 	})
 	if j.Dangerous() {
-		j.Alone = "Dangerous"
+		j.Alone, j.Exact = "Dangerous", false
 	}
 	return j.Verdict
 }
@@ -163,6 +169,7 @@ type judge struct {
 	fetches      []word // programs that download
 	runs         []word // programs that run code which the command does not show
 	database     bool   // the command runs a database client
+	console      bool   // or passes code to a framework
 }
 
 func (j *judge) add(kind Kind, at word) {
@@ -207,6 +214,10 @@ func (j *judge) wholeText() {
 		j.addMatches(Deletes, tables().sqlDeletes)
 		j.addMatches(Overwrites, tables().sqlOverwrites)
 		j.addMatches(Rights, tables().sqlRights)
+		j.addMatches(Overwrites, tables().dumpFile)
+	}
+	if j.console {
+		j.addMatches(Deletes, tables().codeDeletes)
 	}
 	if j.list.names != nil {
 		j.addMatches(Listed, j.list.names)

@@ -107,8 +107,16 @@ func (j *judge) statement(s source, stmt *syntax.Stmt) {
 			}
 		}
 	}
+	var words []word
 	if call, ok := stmt.Cmd.(*syntax.CallExpr); ok && len(call.Args) > 0 {
-		j.command(s.words(call), input)
+		words = s.words(call)
+		j.command(words, input)
+	}
+	for _, r := range stmt.Redirs[:min(len(stmt.Redirs), maxFindings)] {
+		truncates := r.Op == syntax.RdrOut || r.Op == syntax.RdrClob
+		if truncates && !j.guessing && input == nil && (words != nil || stmt.Cmd == nil) {
+			j.emptied(s.read(r.Word), words)
+		}
 	}
 }
 
@@ -175,6 +183,9 @@ func (s source) known(part syntax.WordPart) (string, bool) {
 	case "$?":
 		return "0", true
 	}
+	if tables().knownSubstitution.MatchString(s.text[at.start:at.end]) {
+		return "*", true // as unknown as a pattern
+	}
 	// $(cat <<'EOF' … EOF), as for the message of a commit
 	if sub, ok := part.(*syntax.CmdSubst); ok && len(sub.Stmts) == 1 && len(sub.Stmts[0].Redirs) == 1 {
 		call, _ := sub.Stmts[0].Cmd.(*syntax.CallExpr)
@@ -194,29 +205,4 @@ func unescape(text string, quoted bool) string {
 		b.WriteByte(text[i])
 	}
 	return b.String()
-}
-
-// plain sets Words, Program and Alone from the request's top-level script.
-func (j *judge) plain(file *syntax.File) {
-	j.Alone = "Not one plain command"
-	if file == nil || len(file.Stmts) != 1 || len(file.Last) > 0 {
-		return
-	}
-	stmt := file.Stmts[0]
-	call, ok := stmt.Cmd.(*syntax.CallExpr)
-	if !ok || len(call.Assigns)+len(stmt.Redirs)+len(stmt.Comments) > 0 || stmt.Negated || stmt.Background || stmt.Coprocess {
-		return
-	}
-	words := source{word: word{text: j.text}}.words(call)
-	if len(words) == 0 || len(words) > maxWords || slices.ContainsFunc(words, func(w word) bool { return w.computed || w.expands }) {
-		return
-	}
-	for _, w := range words {
-		j.Words = append(j.Words, w.text)
-	}
-	j.Program, j.Alone = programWords(j.Words), ""
-	j.Targets = tables().builders[program(j.Words[0])]
-	if runsAnother(words) {
-		j.Alone = "Runs another program"
-	}
 }

@@ -18,13 +18,24 @@ var signs = []sign{
 	{Deletes, "curl http https xh gh", "", "DELETE -XDELETE --request=DELETE --method=DELETE"},
 	{Deletes, "git", "clean restore", ""},
 	{Deletes, "git", "reset", "--hard --merge"},
-	{Deletes, "git", "checkout switch", "-- . -f -B -C --force --discard-changes"},
+	{Deletes, "git", "checkout switch", "-- . -f -B -C --force --discard-changes --ours --theirs"},
 	{Deletes, "git", "branch tag update-ref", "-d -D -M -f --delete --force"},
 	{Deletes, "git", "stash reflog", "clear expire"},
 	{Deletes, "git", "gc", "--prune"},
 	{Deletes, "git", "push", "-d --delete --prune :*"},
 	{Deletes, "docker podman docker-compose", "down", "-v --volumes --rmi"},
-	{Deletes, "aws", "s3", "rb --delete"},
+	{Deletes, "docker podman docker-compose", "up", "-V --renew-anon-volumes"},
+	{Deletes, "aws gsutil mc s3cmd", "rb", ""},
+	{Deletes, "aws", "s3", "--delete"},
+	{Deletes, "git", "checkout-index read-tree submodule fetch", "-f --force --reset"},
+	{Deletes, "git", "rebase", "--skip"},
+	{Deletes, "tar", "", "--overwrite"},
+	{Deletes, "unzip", "", "-o"},
+	{Deletes, "curl http https xh", "", "*_delete_by_query*"},
+	{Deletes, "supabase", "stop", "--no-backup"},
+	{Deletes, "drizzle-kit", "push", "--force"},
+	{Deletes, "bq", "", "--replace"},
+	{Deletes, "pulumi", "down", ""},
 
 	{Overwrites, "git", "push", "-f --force --mirror +*"},
 	{Overwrites, "git", "filter-branch filter-repo", ""},
@@ -32,12 +43,13 @@ var signs = []sign{
 	{Overwrites, "pulumi cdk serverless sam fly flyctl vercel netlify firebase wrangler gcloud", "up deploy --prod", ""},
 	{Overwrites, "kubectl oc", "apply replace patch edit scale drain set undo restart", ""},
 	{Overwrites, "helm", "install upgrade rollback", ""},
-	{Overwrites, "npm pnpm yarn cargo gem twine poetry uv", "publish unpublish yank upload push", ""},
+	{Overwrites, "npm pnpm yarn bun cargo gem twine poetry uv mix", "publish hex.publish unpublish yank upload push", ""},
+	{Overwrites, "dotnet nuget", "push", ""},
+	{Overwrites, "gh", "", "--force --clobber --visibility"},
 	{Overwrites, "docker podman", "push", ""},
 	{Overwrites, "gh glab", "merge", ""},
 	{Overwrites, "aws gsutil rclone", "sync rsync", ""},
-	{Overwrites, "prisma rails rake artisan", "reset db:reset db:drop migrate:fresh", ""},
-	{Overwrites, "pg_restore ansible-playbook shutdown reboot poweroff halt", "", ""},
+	{Overwrites, "pg_restore mongorestore ansible-playbook shutdown reboot poweroff halt", "", ""},
 	{Overwrites, "systemctl service", "stop restart disable mask", ""},
 
 	{Secrets, "printenv secret-tool pass gopass op", "", ""},
@@ -75,6 +87,7 @@ type set = map[string]bool
 // table classifies programs, paths and words.
 type table struct {
 	signs map[string][]sign
+	taskTable
 
 	wrappers, evaluators, runners, shells, interpreters, scripted set
 	fetchers, copiers, readers, databases, subcommands, nested    set
@@ -93,6 +106,9 @@ var tables = sync.OnceValue(func() *table {
 	t.programs()
 	t.paths()
 	t.words()
+	t.tools()
+	t.tasks()
+	t.shapes()
 	return t
 })
 
@@ -115,7 +131,7 @@ func (t *table) programs() {
 	t.fetchers = setOf("curl wget fetch aria2c http https xh")
 	t.copiers = setOf("cp mv tee install ln rsync sed")
 	t.readers = setOf("cat ls grep egrep rg head tail wc stat file diff echo printf which test [ jq man")
-	t.databases = setOf("psql mysql mariadb sqlite3 mongo mongosh redis-cli clickhouse-client cqlsh sqlcmd duckdb")
+	t.databases = setOf("psql mysql mariadb sqlite3 mongo mongosh redis-cli clickhouse-client cqlsh sqlcmd duckdb bq snowsql")
 	t.subcommands = setOf("git go npm pnpm yarn bun cargo pip pip3 uv poetry docker podman docker-compose kubectl oc helm terraform tofu " +
 		"make just mvn gradle dotnet bundle rake systemctl apt apt-get brew")
 	t.nested = setOf("gh glab aws gcloud az npm/run pnpm/run yarn/run bun/run go/run go/tool go/mod docker/compose docker/volume " +
@@ -165,7 +181,7 @@ func (t *table) words() {
 		`template|hostname-bin)($|=)|\\!|^\.(shell|system)\b`)
 	t.deleteVerb = regexp.MustCompile(`^(rm|rmi|del|delete|destroy|drop|purge|prune|remove|uninstall|wipe|erase|(delete|terminate|remove)-[a-z-]+)$`)
 	t.redacted = regexp.MustCompile(`(?i)[\[<]redacted[^\]>\s]{0,40}[\]>]?`)
-	t.sqlDeletes = regexp.MustCompile(`(?i)\b(drop|truncate|delete|flushall|flushdb|del|dropDatabase|deleteMany|deleteOne)\b`)
+	t.sqlDeletes = regexp.MustCompile(`(?i)\b(drop|truncate|delete|flushall|flushdb|del|unlink|remove|dropDatabase|deleteMany|deleteOne)\b`)
 	t.sqlOverwrites = regexp.MustCompile(`(?i)\b(update|alter|updateMany)\b`)
 	t.sqlRights = regexp.MustCompile(`(?i)\b(grant|superuser|create\s+(user|role))\b`)
 	t.braces = regexp.MustCompile(`\{.*(,|\.\.).*\}`)

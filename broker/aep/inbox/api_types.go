@@ -55,7 +55,7 @@ type Row struct {
 	Expires   int64       `json:"expires,omitzero"`
 	Session   string      `json:"session"`         // the session's key
 	Party     string      `json:"party"`           // the party that owns the session
-	Title     string      `json:"title,omitempty"` // agent text: the session's title, or else its id
+	Title     string      `json:"title,omitempty"` // agent text: the session's project and title, or else its id
 	Host      string      `json:"host,omitempty"`  // agent text
 	Outcome   *Outcome    `json:"outcome,omitempty"`
 }

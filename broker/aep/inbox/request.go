@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/cotalctl/cotalctl/broker/aep/danger"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/broker/aep/hooks"
 	"github.com/cotalctl/cotalctl/broker/aep/rules"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -78,11 +80,43 @@ func newAsk(e *eventlog.Entry, toolsAt uint64, list danger.List) *ask {
 			Hides: hides})
 		if a.data.Hook != nil && a.data.Hook.Unconfined {
 			v.Alone = cmp.Or(v.Alone, "May leave the sandbox")
+			v.Exact = false
 		}
 		return v
 	})
-	a.short = sync.OnceValue(func() danger.Text { return a.verdict().Short(rowBytes) })
+	a.short = sync.OnceValue(a.summary)
 	return a
+}
+
+// summary is the request in a list. For a tool's input it names the tool, and then the members without their JSON.
+func (a *ask) summary() danger.Text {
+	v := a.verdict()
+	if a.data.Hook == nil || a.wants.Shell || v.Files != nil || a.Subject == "" || !strings.HasPrefix(a.data.Prompt, "{") {
+		return v.Short(rowBytes)
+	}
+	name := danger.Show(toolName(a.Subject)+" ", rowBytes)
+	var input map[string]jsontext.Value
+	if v.Dangerous() || json.Unmarshal([]byte(a.data.Prompt), &input) != nil { // only the whole text has the marks
+		return append(name, v.Short(rowBytes)...)
+	}
+	var members []string
+	for _, key := range sorted.Keys(input) {
+		var value string
+		if json.Unmarshal(input[key], &value) != nil {
+			value = string(input[key])
+		}
+		members = append(members, danger.Line(key, rowBytes/4)+": "+danger.Line(value, rowBytes/2))
+	}
+	slices.SortStableFunc(members, func(a, b string) int { return len(a) - len(b) }) // names and ids before bodies
+	return append(name, danger.Show("("+strings.Join(members, ", ")+")", rowBytes)...)
+}
+
+// toolName returns "github: create_issue" for the MCP tool mcp__github__create_issue.
+func toolName(tool string) string {
+	if rest, is := strings.CutPrefix(tool, "mcp__"); is {
+		return strings.Replace(rest, "__", ": ", 1)
+	}
+	return tool
 }
 
 func (a *ask) key() string { return strconv.FormatUint(a.Stored, 10) }

@@ -58,7 +58,7 @@ func (v *view) also(r rules.Rule) string {
 	case v.list.Judge(danger.Request{Text: r.Command, Shell: true}).Targets:
 		return "It also approves further options that start with a dash. They can change what runs. A further target needs a person."
 	}
-	return "It also approves any further arguments and options. They can change what the program does, or name further tasks."
+	return "It also approves further arguments and options, except those that force or delete. They can change what the program does."
 }
 
 func (h *Inbox) about(at ref) about {
@@ -72,7 +72,7 @@ func (h *Inbox) about(at ref) about {
 
 // draft builds the rule for a Choice. It takes the command from the stored request, never from what the browser sent.
 func (v *view) draft(r *request, more bool, scope string, life time.Duration) (rules.Rule, error) {
-	if !v.mayRule(r) {
+	if !v.mayRule(r) || more && !r.verdict().Widens {
 		return rules.Rule{}, errNoRule
 	}
 	t := r.wants.Terms(scope)

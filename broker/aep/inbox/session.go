@@ -29,6 +29,9 @@ type about struct {
 	started time.Time
 	title   string
 	titleBy mark // the event from which the title was taken
+
+	project   string // the name of its first folder
+	projectBy mark
 }
 
 // mark holds the fields of an event that decide who may see it.
@@ -90,6 +93,7 @@ func (s *session) apply(e *eventlog.Entry) bool {
 		s.started = e.At
 	}
 	s.name(e)
+	s.locate(e)
 	s.count(e)
 	if e.Stored < s.stored {
 		return false
@@ -113,6 +117,24 @@ func (s *session) apply(e *eventlog.Entry) bool {
 		s.phase = "working"
 	}
 	return s.phase != was && (s.phase == "ended" || s.phase == "paused" || was == "paused")
+}
+
+// locate names the session's project by its folder. At the default capture level, only a request has that.
+func (s *session) locate(e *eventlog.Entry) {
+	if s.project != "" || e.Capture < aep.Redacted || e.Type != "session.started" && e.Type != "attention.requested" {
+		return
+	}
+	var data struct {
+		Cwd  string `json:"cwd"`
+		Hook struct {
+			Cwd string `json:"cwd"`
+		} `json:"cotalctl"`
+	}
+	if json.Unmarshal(e.Data, &data) == nil {
+		folder := strings.TrimRight(cmp.Or(data.Cwd, data.Hook.Cwd), `/\`)
+		s.project = line(folder[strings.LastIndexAny(folder, `/\`)+1:])
+		s.projectBy = mark{strings.Clone(e.Type), e.Capture}
+	}
 }
 
 // name sets the session's title to its label or, if it has none, to its first prompt.
@@ -171,8 +193,17 @@ func (v *view) seesSession(s *session) bool {
 }
 
 func (v *view) title(at ref, a about) string {
-	if a.title != "" && v.sees(at, a.titleBy) {
+	const idBytes = 4 // tells the sessions of one project apart; ids that sort by time differ at their ends
+	titled, located := a.title != "" && v.sees(at, a.titleBy), a.project != "" && v.sees(at, a.projectBy)
+	switch {
+	case titled && located:
+		return a.project + ": " + a.title
+	case titled:
 		return a.title
+	case located && len(at.session) > 3*idBytes:
+		return a.project + " (…" + line(at.session[len(at.session)-idBytes:]) + ")"
+	case located:
+		return a.project + " (" + line(at.session) + ")"
 	}
 	return line(at.session)
 }

@@ -132,7 +132,7 @@ func (v *view) before(ctx context.Context, r *request) (list []Step) {
 		return len(steps) > 0 && o.Stored > steps[0].stored && o.Stored < r.Stored && refOf(o.Entry, "") == at && v.shows(o)
 	})
 	for _, s := range steps {
-		out := Step{At: millis(s.at), Verb: "Used", Text: danger.Show(s.tool, lineBytes)}
+		out := Step{At: millis(s.at), Verb: "Used", Text: danger.Show(toolName(s.tool), lineBytes)}
 		if !v.sees(at, mark{typ: s.typ}) {
 			continue
 		}

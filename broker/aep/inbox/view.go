@@ -167,7 +167,7 @@ func (v *view) limit(r *request) string {
 
 // mayRule reports whether the login may make a rule from a request.
 func (v *view) mayRule(r *request) bool {
-	return v.limit(r) == "" && r.offers(allow) && r.verdict().Alone == "" && v.maySend(refOf(r.Entry, ""), rules.Add)
+	return v.limit(r) == "" && r.offers(allow) && r.verdict().Exact && v.maySend(refOf(r.Entry, ""), rules.Add)
 }
 
 // request returns a request's details, without the steps that preceded it.

@@ -82,7 +82,7 @@ func (b *Book) Match(ctx context.Context, r Request) (Rule, bool) {
 	ctx, cancel := context.WithTimeout(ctx, matchWait)
 	defer cancel()
 	v := b.c.List.Judge(danger.Request{Text: r.Command, Shell: r.Shell, Cwd: r.Cwd})
-	if v.Alone != "" {
+	if !v.Exact {
 		return Rule{}, false
 	}
 	if head, err := b.c.Log.Head(ctx); err != nil || b.CatchUp(ctx, head) != nil {

@@ -60,6 +60,7 @@ type Rule struct {
 	*eventlog.Entry // the Add event: ID is the value of cotalctlrule, By made the rule, and Owner is the party whose requests it answers
 
 	words []string
+	core  string
 }
 
 // Request is what an agent asks to run.
@@ -95,8 +96,10 @@ func New(e *eventlog.Entry, t Terms, list danger.List) (Rule, error) {
 	switch {
 	case len(t.Command)+len(t.Cwd)+len(t.Host) > maxEvent/2:
 		return Rule{}, fmt.Errorf("command, folder and host have more than %d bytes", maxEvent/2)
-	case v.Alone != "":
-		return Rule{}, errors.New("the command is dangerous, runs another program, or is not one plain command")
+	case !v.Exact:
+		return Rule{}, errors.New("the command is dangerous, writes to a file, or has words that are not literal")
+	case t.More && v.Alone != "":
+		return Rule{}, errors.New("the command runs another program, or is not one plain command")
 	case t.More && v.Program != len(v.Words):
 		return Rule{}, errors.New("a rule that allows any arguments must name only a program and its subcommand")
 	case t.Scope != Session && t.Scope != Folder && t.Scope != Party:
@@ -108,7 +111,7 @@ func New(e *eventlog.Entry, t Terms, list danger.List) (Rule, error) {
 	case !t.Ends.After(e.At) || t.Ends.After(e.At.Add(MaxLife+maxSkew)):
 		return Rule{}, errors.New("the rule must expire within the next 7 days")
 	}
-	r := Rule{Terms: t, Entry: e, words: v.Words}
+	r := Rule{Terms: t, Entry: e, words: v.Words, core: v.Core}
 	r.endBy(e.At.Add(MaxLife))
 	return r, nil
 }
@@ -134,11 +137,11 @@ func (r Rule) Covers(q Request, v *danger.Verdict) bool {
 		return false
 	}
 	if !r.More {
-		return same(r.Command, r.CommandDigest, q.Command, q.CommandDigest)
+		return same(r.Command, r.CommandDigest, q.Command, q.CommandDigest) || r.sameCore(q, v)
 	}
 	more := v.Words[len(r.words):]
 	switch {
-	case v.Targets && slices.ContainsFunc(more, func(word string) bool { return !strings.HasPrefix(word, "-") || word == "--" }):
+	case !v.Extends(len(r.words)):
 		return false
 	case r.Scope == Folder: // a backslash may belong to a Windows path, and unquoting has removed it
 		return !slices.ContainsFunc(more, r.leavesFolder) && !strings.Contains(q.Command, `\`)
@@ -146,18 +149,25 @@ func (r Rule) Covers(q Request, v *danger.Verdict) bool {
 	return true
 }
 
+// sameCore reports whether a request differs from the rule's command only in what joins or shortens its output. Both must be unredacted.
+func (r Rule) sameCore(q Request, v *danger.Verdict) bool {
+	whole := r.CommandDigest == "" && !redacted.Maybe(r.Command) && same(q.Command, "", q.Command, q.CommandDigest)
+	return whole && r.core != "" && r.core == v.Core
+}
+
 // Covered is Covers for the history. Requests without digests were matched by their words as shown, so it compares them that way.
 func (r Rule) Covered(q Request, v *danger.Verdict) bool {
 	if q.CwdDigest != "" {
 		return r.Covers(q, v)
 	}
-	return r.fits(q, v) && (r.Cwd == "" || r.Cwd == q.Cwd) && (r.More || len(v.Words) == len(r.words))
+	alike := r.More || r.Command == q.Command || r.words != nil && len(v.Words) == len(r.words)
+	return r.fits(q, v) && (r.Cwd == "" || r.Cwd == q.Cwd) && alike
 }
 
 // fits makes the checks that do not depend on redaction.
 func (r Rule) fits(q Request, v *danger.Verdict) bool {
 	switch {
-	case !q.Shell || !q.Whole || v.Alone != "" || q.Owner != r.Owner || r.Host != "" && q.Host != r.Host:
+	case !q.Shell || !q.Whole || !v.Exact || r.More && v.Alone != "" || q.Owner != r.Owner || r.Host != "" && q.Host != r.Host:
 		return false
 	case r.Scope == Session && q.Session != r.Session:
 		return false
