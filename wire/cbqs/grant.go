@@ -167,6 +167,10 @@ func (g *Grant) checkScopes(request RequestBody) error {
 		return g.CheckGroup(r.LaneID, r.GroupID)
 	case *GetGroup:
 		return g.CheckGroup(r.LaneID, r.GroupID)
+	case *ListGivenUp:
+		return g.CheckGroup(r.LaneID, r.GroupID)
+	case *Redeliver:
+		return g.CheckGroup(r.LaneID, r.GroupID)
 	case *GetBacklog:
 		return g.CheckGroup(r.LaneID, r.GroupID)
 	case *OpenSubscription:

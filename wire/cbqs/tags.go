@@ -28,6 +28,7 @@ var (
 	responses = []variant{
 		is[Appended](1), is[LaneCreated](2), is[Lanes](3), is[Settings](4), is[Checkpoint](5),
 		is[Group](6), is[GroupCreated](7), is[OK](8), is[CursorProgress](9), is[Backlog](firstExtension),
+		is[GivenUp](firstExtension + 1), is[Redelivered](firstExtension + 2),
 	}
 	requests = []variant{
 		method[Append, Appended](1, VerbAppend),
@@ -50,6 +51,10 @@ var (
 		method[GetGroup, Group](18, VerbConsume|VerbGroupAdmin),
 		method[GetCursorProgress, CursorProgress](19, VerbConsume|VerbReplay), // our choice: CIP-39 gives no tag or verbs
 		method[GetBacklog, Backlog](firstExtension, VerbConsume|VerbGroupAdmin),
+		method[ListGivenUp, GivenUp](firstExtension+1, VerbConsume|VerbGroupAdmin),
+		method[Redeliver, Redelivered](firstExtension+2, VerbGroupAdmin),
+		method[DeferAttempts, OK](firstExtension+3, VerbAcknowledge),
+		method[Hold, OK](firstExtension+4, VerbAcknowledge),
 	}
 )
 

@@ -20,18 +20,35 @@ const (
 type state struct {
 	Record
 	phase   phase
-	attempt uint16 // number of leases so far
+	attempt uint16 // number of leases so far; it may wrap
+	free    uint16 // how many of them have cost no attempt
+	revived bool   // the record had been given up, so it has no deadline
 	dueMS   uint64 // when the lease or the wait after a Nack ends; 0 if ready
 
 	// Only a leased cycle has these.
 	holder    cbqs.Key
 	issuedMS  uint64
 	visibleMS uint64 // the expiry before any Extend
+	deferred  bool   // this lease is among the free ones
+}
+
+// next returns the state of a cycle in another phase, without its lease.
+func (s state) next(p phase, dueMS uint64) state {
+	return state{Record: s.Record, phase: p, attempt: s.attempt, free: s.free, revived: s.revived, dueMS: dueMS}
+}
+
+// charged returns the state in which the current lease costs an attempt.
+func (s state) charged() state {
+	if s.deferred {
+		s.deferred = false
+		s.free--
+	}
+	return s
 }
 
 type cycle struct {
 	state
-	element *list.Element // the position in Group.order
+	element *list.Element // the position in Group.order or Group.revived
 	index   int           // position in its heap
 }
 

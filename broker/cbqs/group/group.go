@@ -35,12 +35,14 @@ type Group struct {
 	lapsed   Record // records below this sequence and up to this time expired under an earlier, shorter deadline
 
 	cycles  map[uint64]*cycle
-	order   list.List // all cycles by sequence, which is also the order of their deadlines
+	order   list.List // the first cycles of records by sequence, which is also the order of their deadlines
+	revived list.List // the other cycles by sequence
 	timers  cycleHeap // leased and resting cycles by time
 	ready   cycleHeap // deliverable cycles by sequence
 	holders map[cbqs.Key]uint32
 	leased  int
 	expired uint64
+	givenUp givenUp
 
 	changes []byte
 	sweptMS uint64 // time of the last sweep that changed a cycle; 0 once it is in changes
@@ -76,31 +78,33 @@ func (g *Group) Sweep(at Moment) {
 	for c := g.oldest(); c != nil && c.Sequence < at.Floor; c = g.oldest() {
 		g.expire(c)
 	}
+	for c := front(&g.revived); c != nil && c.Sequence < at.Floor; c = front(&g.revived) {
+		g.expire(c)
+	}
+	g.givenUp.forgetBelow(at.Floor)
 	for c := g.oldest(); c != nil && g.pastDeadline(at.NowMS, c.Record); c = g.oldest() {
 		g.expire(c)
 		g.sweptMS = at.NowMS
 	}
 	for len(g.timers) > 0 && g.timers[0].dueMS <= at.NowMS {
-		if c := g.timers[0]; g.exhausted(c) {
+		if c := g.timers[0]; g.exhausted(c.state) {
 			g.expire(c)
 		} else {
-			g.put(state{Record: c.Record, phase: ready, attempt: c.attempt})
+			g.put(c.next(ready, 0))
 		}
 		g.sweptMS = at.NowMS
 	}
 }
 
-// Due returns the earliest time at which a sweep changes a cycle. It reports false if the group tracks none.
+// Due returns the earliest time at which a sweep changes a cycle. It reports false if there is none.
 func (g *Group) Due() (ms uint64, ok bool) {
-	c := g.oldest()
-	if c == nil {
-		return 0, false
+	if c := g.oldest(); c != nil {
+		ms, ok = c.CommittedAtMS+g.config.RecordDeadlineMS, true
 	}
-	ms = c.CommittedAtMS + g.config.RecordDeadlineMS
-	if len(g.timers) > 0 {
-		ms = min(ms, g.timers[0].dueMS)
+	if len(g.timers) > 0 && (!ok || g.timers[0].dueMS < ms) {
+		ms, ok = g.timers[0].dueMS, true
 	}
-	return ms, true
+	return ms, ok
 }
 
 // Update applies a configuration that CheckUpdate has accepted. head is the stream's next sequence. Terminal cycles stay terminal.
@@ -119,28 +123,38 @@ func (g *Group) configure(config cbqs.GroupConfig) {
 	if g.config = config; !fewer {
 		return
 	}
-	for e := g.order.Front(); e != nil; {
-		c := e.Value.(*cycle)
-		if e = e.Next(); c.phase != leased && g.exhausted(c) {
+	for _, c := range g.all() {
+		if c.phase != leased && g.exhausted(c.state) {
 			g.expire(c)
 		}
 	}
+}
+
+func (g *Group) all() (cycles []*cycle) {
+	for _, l := range []*list.List{&g.order, &g.revived} {
+		for e := l.Front(); e != nil; e = e.Next() {
+			cycles = append(cycles, e.Value.(*cycle))
+		}
+	}
+	return cycles
 }
 
 func (g *Group) pastDeadline(nowMS uint64, r Record) bool {
 	return nowMS >= r.CommittedAtMS+g.config.RecordDeadlineMS
 }
 
-func (g *Group) exhausted(c *cycle) bool { return c.attempt >= g.config.MaxAttempts }
+func (g *Group) exhausted(s state) bool { return s.attempt-s.free >= g.config.MaxAttempts }
 
-func (g *Group) oldest() *cycle {
-	if e := g.order.Front(); e != nil {
+func (g *Group) oldest() *cycle { return front(&g.order) }
+
+func front(l *list.List) *cycle {
+	if e := l.Front(); e != nil {
 		return e.Value.(*cycle)
 	}
 	return nil
 }
 
-// put sets the state of a cycle. A new cycle must have the highest sequence.
+// put sets the state of a cycle. A record's first cycle must have the highest sequence.
 func (g *Group) put(s state) {
 	c := g.cycles[s.Sequence]
 	if c != nil {
@@ -149,8 +163,9 @@ func (g *Group) put(s state) {
 		if g.cycles == nil {
 			g.cycles, g.holders = map[uint64]*cycle{}, map[cbqs.Key]uint32{}
 		}
-		c = &cycle{}
-		c.element, g.cycles[s.Sequence] = g.order.PushBack(c), c
+		c = &cycle{state: s}
+		c.element = g.enlist(c)
+		g.cycles[s.Sequence] = c
 	}
 	c.state = s
 	heap.Push(g.heapOf(c), c)
@@ -158,6 +173,19 @@ func (g *Group) put(s state) {
 		g.leased++
 		g.holders[c.holder]++
 	}
+}
+
+func (g *Group) enlist(c *cycle) *list.Element {
+	if !c.revived {
+		return g.order.PushBack(c)
+	}
+	g.givenUp.remove(c.Sequence)
+	for e := g.revived.Back(); e != nil; e = e.Prev() {
+		if e.Value.(*cycle).Sequence < c.Sequence {
+			return g.revived.InsertAfter(c, e)
+		}
+	}
+	return g.revived.PushFront(c)
 }
 
 // unlink takes a cycle out of its heap and frees its slot.
@@ -181,7 +209,8 @@ func (g *Group) heapOf(c *cycle) *cycleHeap {
 // drop makes a cycle terminal.
 func (g *Group) drop(c *cycle) {
 	g.unlink(c)
-	g.order.Remove(c.element)
+	g.order.Remove(c.element) // a list ignores the elements of another
+	g.revived.Remove(c.element)
 	if delete(g.cycles, c.Sequence); len(g.cycles) == 0 {
 		g.cycles, g.holders, g.timers, g.ready = nil, nil, nil, nil // maps do not shrink
 	}
@@ -189,5 +218,6 @@ func (g *Group) drop(c *cycle) {
 
 func (g *Group) expire(c *cycle) {
 	g.drop(c)
+	g.givenUp.add(cbqs.Run{First: c.Sequence, Last: c.Sequence})
 	g.expired++
 }

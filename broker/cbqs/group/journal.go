@@ -14,12 +14,22 @@ const (
 	tagCycle    = 3
 	tagEnd      = 4
 	tagSweep    = 5
+	tagGivenUp  = 6 // a run: its first sequence, and how many follow
+	tagForget   = 7 // the sequence below which given-up records are only counted, and how many more to count
 )
+
+// The bits of a cycle's phase above the phase itself. With hasFree, the number of free leases follows its other numbers.
+const hasFree, isDeferred, isRevived = 4, 8, 16
 
 // Upper bounds, in bytes, for the output of State: for a group without cycles, and for each cycle.
 const (
 	MaxGroupBytes = 2 + 13*binary.MaxVarintLen64
 	MaxCycleBytes = 2 + 3 + 6*binary.MaxVarintLen64 + len(cbqs.Key{})
+
+	// What the count of given-up records adds to a group, what free leases add to a cycle, and one run of given-up records.
+	MaxGoneBytes = 2 + binary.MaxVarintLen64
+	MaxFreeBytes = 3
+	MaxRunBytes  = 1 + 2*binary.MaxVarintLen64
 )
 
 // partBytes is the size at which State begins another part.
@@ -38,11 +48,20 @@ func (g *Group) Changes() []byte {
 // State returns the whole state as parts of about 64 KiB, for Apply on the zero Group. Call Changes first.
 func (g *Group) State() (parts [][]byte) {
 	part := g.appendFrontier(g.appendConfig(nil))
-	for e := g.order.Front(); e != nil; e = e.Next() {
+	if g.givenUp.gone > 0 {
+		part = appendChange(part, tagForget, 0, g.givenUp.gone)
+	}
+	withRoom := func() []byte {
 		if len(part) >= partBytes {
 			parts, part = append(parts, part), nil
 		}
-		part = appendCycle(part, e.Value.(*cycle).state)
+		return part
+	}
+	for _, c := range g.all() {
+		part = appendCycle(withRoom(), c.state)
+	}
+	for _, run := range g.givenUp.runs {
+		part = appendChange(withRoom(), tagGivenUp, run.First, run.Last-run.First)
 	}
 	return append(parts, part)
 }
@@ -91,7 +110,20 @@ func (g *Group) appendFrontier(b []byte) []byte {
 }
 
 func appendCycle(b []byte, s state) []byte {
-	b = appendChange(b, tagCycle, s.Sequence, s.Stored, s.CommittedAtMS, uint64(s.phase), uint64(s.attempt), s.dueMS, s.issuedMS, s.visibleMS)
+	bits := uint64(s.phase)
+	if s.free != 0 {
+		bits |= hasFree
+	}
+	if s.deferred {
+		bits |= isDeferred
+	}
+	if s.revived {
+		bits |= isRevived
+	}
+	b = appendChange(b, tagCycle, s.Sequence, s.Stored, s.CommittedAtMS, bits, uint64(s.attempt), s.dueMS, s.issuedMS, s.visibleMS)
+	if s.free != 0 {
+		b = binary.AppendUvarint(b, uint64(s.free))
+	}
 	if s.phase == leased {
 		b = append(b, s.holder[:]...)
 	}
@@ -118,6 +150,12 @@ func (g *Group) Apply(changes []byte) error {
 				return ErrChanges
 			}
 			g.drop(c)
+		case tag == tagGivenUp:
+			first := r.number()
+			g.givenUp.add(cbqs.Run{First: first, Last: first + r.number()})
+		case tag == tagForget:
+			g.givenUp.forgetBelow(r.number())
+			g.givenUp.gone += r.number()
 		case tag == tagSweep:
 			g.Sweep(Moment{NowMS: r.number()})
 			g.sweptMS = 0
@@ -159,6 +197,11 @@ func (r *reader) cycle() state {
 		Record: Record{Sequence: r.number(), Stored: r.number(), CommittedAtMS: r.number()},
 		phase:  phase(r.number()), attempt: uint16(r.number()), dueMS: r.number(), issuedMS: r.number(), visibleMS: r.number(),
 	}
+	if s.phase&hasFree != 0 {
+		s.free = uint16(r.number())
+	}
+	s.deferred, s.revived = s.phase&isDeferred != 0, s.phase&isRevived != 0
+	s.phase &^= hasFree | isDeferred | isRevived
 	switch {
 	case s.phase == leased && len(r.rest) >= len(s.holder):
 		r.rest = r.rest[copy(s.holder[:], r.rest):]

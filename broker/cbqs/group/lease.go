@@ -42,12 +42,16 @@ func (g *Group) Retry(at Moment) (Record, bool) {
 }
 
 // Skip checks r, the lane's next record at the frontier. If r is below the floor or past its deadline, Skip moves the frontier past it and
-// reports true.
+// reports true. It also reports true if the frontier has passed r meanwhile.
 func (g *Group) Skip(at Moment, r Record) bool {
+	if r.Sequence < g.frontier.Sequence {
+		return true
+	}
 	if g.Wants(at)(r) {
 		return false
 	}
-	g.expired++
+	g.noteGivenUp(r.Sequence)
+	g.givenUp.forgetBelow(at.Floor)
 	g.pass(r)
 	return true
 }
@@ -64,12 +68,22 @@ func (g *Group) Wants(at Moment) func(Record) bool {
 // Lease leases r to a holder. At the same Moment, Room must have returned nil, and r must come from Retry or be a record that Skip did not
 // skip.
 func (g *Group) Lease(at Moment, r Record, holder cbqs.Key) Lease {
+	return g.lease(at, r, holder, false)
+}
+
+// Lend is Lease, but the lease costs an attempt only once it gets a Hold or a Nack.
+func (g *Group) Lend(at Moment, r Record, holder cbqs.Key) Lease { return g.lease(at, r, holder, true) }
+
+func (g *Group) lease(at Moment, r Record, holder cbqs.Key, deferred bool) Lease {
 	expiry := at.NowMS + g.config.VisibilityTimeoutMS
-	s := state{Record: r, phase: leased, attempt: 1, dueMS: expiry, holder: holder, issuedMS: at.NowMS, visibleMS: expiry}
+	s := state{Record: r, phase: leased, attempt: 1, dueMS: expiry, holder: holder, issuedMS: at.NowMS, visibleMS: expiry, deferred: deferred}
 	if c := g.cycles[r.Sequence]; c != nil {
-		s.attempt = c.attempt + 1
+		s.attempt, s.free, s.revived = c.attempt+1, c.free, c.revived
 	} else {
 		g.pass(r)
+	}
+	if deferred {
+		s.free++
 	}
 	g.change(s)
 	return Lease{Group: g.config.GroupID, Sequence: r.Sequence, Attempt: s.attempt, Holder: holder}
@@ -108,7 +122,7 @@ func (g *Group) Ack(at Moment, l Lease) error {
 func (g *Group) Reject(at Moment, l Lease) error {
 	err := g.Ack(at, l)
 	if err == nil {
-		g.expired++
+		g.noteGivenUp(l.Sequence)
 	}
 	return err
 }
@@ -119,10 +133,23 @@ func (g *Group) Nack(at Moment, l Lease) error {
 	switch {
 	case err != nil:
 		return err
-	case g.exhausted(c):
+	case g.exhausted(c.charged()):
 		return g.Reject(at, l)
 	}
-	g.change(state{Record: c.Record, phase: resting, attempt: c.attempt, dueMS: c.visibleMS})
+	g.change(c.charged().next(resting, c.visibleMS))
+	return nil
+}
+
+// Hold starts a lease anew, within the same attempt. Only the record's deadline limits that.
+func (g *Group) Hold(at Moment, l Lease) error {
+	c, err := g.current(at, l)
+	if err != nil {
+		return err
+	}
+	s := c.charged()
+	s.issuedMS, s.visibleMS = at.NowMS, at.NowMS+g.config.VisibilityTimeoutMS
+	s.dueMS = s.visibleMS
+	g.change(s)
 	return nil
 }
 

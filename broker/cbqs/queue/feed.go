@@ -184,7 +184,11 @@ func (f *feed) deal(at group.Moment) (plan, error) {
 		if wait := q.spendOnDelivery(now, rate, size); wait > 0 {
 			return plan{sleep: wait}, nil
 		}
-		handle := q.state.handles.Seal(g.Lease(at, cycleOf(record), p.holder))
+		lease := g.Lease
+		if p.deferred.Load() {
+			lease = g.Lend
+		}
+		handle := q.state.handles.Seal(lease(at, cycleOf(record), p.holder))
 		p.deliveries, p.credit = append(p.deliveries, q.delivery(record, &handle)), p.credit-uint64(size)
 		r.pop()
 		turns = append(turns, p)
@@ -198,6 +202,7 @@ func (f *feed) nextReader(at group.Moment) (*reader, plan, error) {
 		return f.seekAgain(retry)
 	}
 	f.again.ahead, f.again.from, f.sought = nil, store.Place{}, 0
+	f.q.noteMissed(f.group, at)
 	for len(f.fresh.ahead) > 0 && f.group.Skip(at, cycleOf(f.fresh.ahead[0])) {
 		f.fresh.pop()
 	}

@@ -3,15 +3,17 @@ package queue
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
 // member is one subscription of a group.
 type member struct {
-	feed   *feed
-	holder cbqs.Key
-	served chan *pull
+	feed     *feed
+	holder   cbqs.Key
+	served   chan *pull
+	deferred atomic.Bool // see [cbqs.DeferAttempts]
 
 	// Only Next uses these.
 	anySize bool            // the first record of a pull needs no credit

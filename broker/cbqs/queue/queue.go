@@ -156,6 +156,7 @@ func (q *Queue) settle(g *group.Group) {
 	if changes := g.Changes(); changes != nil {
 		q.add(entry(tagGroup, g.Config().GroupID, changes))
 	}
+	q.limitRuns()
 }
 
 // after runs f without the lock, once all earlier writes are durable or the journal has failed.

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// Do serves every request except the four that concern subscriptions. Requests take effect in call order, and Do does not wait for a
+// Do serves every request except those that concern subscriptions. Requests take effect in call order, and Do does not wait for a
 // commit. done is called once, possibly before Do returns, when the result is durable; it must not block. The caller must not modify the
 // request or the snapshot.
 func (q *Queue) Do(ctx context.Context, g *cbqs.Grant, s *cbqs.Snapshot, request cbqs.RequestBody, done func(cbqs.ResponseBody, error)) {
@@ -32,6 +32,8 @@ func (q *Queue) do(ctx context.Context, g *cbqs.Grant, s *cbqs.Snapshot, request
 		} else {
 			q.decide(ctx, func() (cbqs.ResponseBody, error) { return nil, err }, done)
 		}
+	case *cbqs.ListGivenUp:
+		done(q.listGivenUp(ctx, r))
 	case *cbqs.GetBacklog:
 		done(q.backlog(ctx, g.HolderKey, r))
 	case *cbqs.CloseLane: // answer only after the lane's pending appends, so that no record follows the Ok
@@ -70,6 +72,10 @@ func (q *Queue) serve(g *cbqs.Grant, s *cbqs.Snapshot, request cbqs.RequestBody)
 		return okOr(q.onLease(g, r.Lease, nil, (*group.Group).Nack))
 	case *cbqs.Reject:
 		return okOr(q.onLease(g, r.Lease, nil, (*group.Group).Reject))
+	case *cbqs.Redeliver:
+		return q.redeliver(s, r)
+	case *cbqs.Hold:
+		return okOr(q.onLease(g, r.Lease, s.CheckAccount(), (*group.Group).Hold))
 	case *cbqs.Extend:
 		return okOr(q.onLease(g, r.Lease, s.CheckAccount(), func(state *group.Group, at group.Moment, l group.Lease) error {
 			return state.Extend(at, l, r.ExtendMS)

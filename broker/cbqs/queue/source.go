@@ -128,6 +128,13 @@ func (s *Source) Progress() cbqs.CursorProgress {
 	return p
 }
 
+// DeferAttempts carries out [cbqs.DeferAttempts]. A cursor has no attempts, and ignores it.
+func (s *Source) DeferAttempts() {
+	if s.member != nil {
+		s.member.deferred.Store(true)
+	}
+}
+
 // Blocked returns why the group cannot lease to this source now: AccountSuspended, Backpressure, HolderInFlightLimitExceeded, or
 // Internal if the store takes no lease.
 func (s *Source) Blocked() error {

@@ -30,11 +30,13 @@ const (
 const (
 	maxGroupCycles  = 1 << 17
 	maxStreamCycles = 1 << 18
-	assuredCycles   = 4 // each group may track this many, even if the stream is at its limit
+	maxStreamRuns   = 1 << 17 // of given-up records
+	assuredCycles   = 4       // each group may track this many, even if the stream is at its limit
 
 	maxObjects    = 1 << 16 // the most lanes, and the most groups, that §15 allows
 	storedHeader  = entryHeaderBytes + 4
-	maxStateBytes = maxObjects*(2*storedHeader+group.MaxGroupBytes) + (maxStreamCycles+maxObjects*assuredCycles)*(group.MaxCycleBytes+1)
+	maxStateBytes = maxObjects*(2*storedHeader+group.MaxGroupBytes+group.MaxGoneBytes) + maxStreamRuns*(group.MaxRunBytes+1) +
+		(maxStreamCycles+maxObjects*assuredCycles)*(group.MaxCycleBytes+group.MaxFreeBytes+1)
 
 	_ = uint(store.MaxStateBytes - maxStateBytes) // does not compile if the bounds are too high
 )
@@ -53,6 +55,8 @@ type streamState struct {
 	// Derived from groups.
 	busy            map[*group.Group]group.Counts // the groups that track cycles, with their last counts
 	leased, tracked int
+	listing         map[*group.Group]int // the groups that list given-up records, with their runs
+	runs            int
 }
 
 func entry(tag byte, n uint64, body []byte) []byte {
@@ -61,7 +65,8 @@ func entry(tag byte, n uint64, body []byte) []byte {
 }
 
 func readState(entries [][]byte) (*streamState, error) {
-	b := &streamState{floor: 1, lanes: map[uint64]struct{}{}, groups: map[uint64]*group.Group{}, busy: map[*group.Group]group.Counts{}}
+	b := &streamState{floor: 1, lanes: map[uint64]struct{}{}, groups: map[uint64]*group.Group{}, busy: map[*group.Group]group.Counts{},
+		listing: map[*group.Group]int{}}
 	for i, e := range entries {
 		if !b.apply(e) {
 			return nil, fmt.Errorf("%w: entry %d of the journal", store.ErrDamaged, i)
@@ -138,6 +143,10 @@ func settingsEntry(s cbqs.StreamSettings) []byte {
 // count updates the totals after a group has changed.
 func (b *streamState) count(g *group.Group) {
 	b.uncount(g)
+	if g.Runs() > 0 {
+		b.listing[g] = g.Runs()
+		b.runs += g.Runs()
+	}
 	if c := g.Counts(); c.Tracked > 0 {
 		b.busy[g], b.leased, b.tracked = c, b.leased+c.Leased, b.tracked+c.Tracked
 	}
@@ -147,6 +156,8 @@ func (b *streamState) uncount(g *group.Group) {
 	c := b.busy[g]
 	b.leased, b.tracked = b.leased-c.Leased, b.tracked-c.Tracked
 	delete(b.busy, g)
+	b.runs -= b.listing[g]
+	delete(b.listing, g)
 }
 
 // mayTrack reports whether a group may begin another cycle.

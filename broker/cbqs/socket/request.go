@@ -25,6 +25,8 @@ func (c *conn) request(f *cbqs.Request, weight int64) {
 		call.answer(&cbqs.OK{}, c.unsubscribe(call, r))
 	case *cbqs.Credit:
 		call.answer(&cbqs.OK{}, c.credit(call, r))
+	case *cbqs.DeferAttempts:
+		call.answer(&cbqs.OK{}, c.deferAttempts(call, r))
 	case *cbqs.GetCursorProgress:
 		call.answer(c.progress(call, r))
 	default:

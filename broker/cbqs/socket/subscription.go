@@ -111,6 +111,13 @@ func (c *conn) credit(call *call, r *cbqs.Credit) error {
 	})
 }
 
+func (c *conn) deferAttempts(call *call, r *cbqs.DeferAttempts) error {
+	if err := call.session.Grant.Authorize(r); err != nil {
+		return err
+	}
+	return c.withOwn(call, r.SubscriptionID, func(sub *subscription) { sub.source.DeferAttempts() })
+}
+
 // progress answers GetCursorProgress. The result never includes an unsent record, because the source counts a batch only after it is
 // written.
 func (c *conn) progress(call *call, r *cbqs.GetCursorProgress) (cbqs.ResponseBody, error) {

@@ -85,3 +85,6 @@ func (a *App) BrokerStops(consumers int) {
 			takes.Round(time.Second), consumers)
 	}
 }
+
+// LetFinish lifts the shutdown deadline, for a command that finishes a user's job after a signal. A second signal still exits at once.
+func (a *App) LetFinish() { a.patient.Store(true) }

@@ -2,6 +2,7 @@ package cbqscmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"reflect"
@@ -20,7 +21,7 @@ import (
 const cbqsChainHint = "check --chain; the reference chain runs only as long as cotalctl cbqs serve does"
 
 // snapshot reads a stream at the chain's last finalized height.
-func (f cbqsChainFlag) snapshot(a *app.App, stream cbqs.ID) (*cbqs.Snapshot, error) {
+func (f cbqsChainFlag) snapshot(ctx context.Context, stream cbqs.ID) (*cbqs.Snapshot, error) {
 	location, err := f.location()
 	if err != nil {
 		return nil, err
@@ -29,7 +30,7 @@ func (f cbqsChainFlag) snapshot(a *app.App, stream cbqs.ID) (*cbqs.Snapshot, err
 	if err != nil {
 		return nil, exit.Failed(err, cbqsChainHint)
 	}
-	s, err := node.Snapshot(a.Ctx, stream)
+	s, err := node.Snapshot(ctx, stream)
 	switch {
 	case errors.Is(err, chain.ErrUnknown), err == nil && s.Stream.StreamID != stream:
 		return nil, exit.Failed(fmt.Errorf("%w %s", chain.ErrUnknown, stream), "check the stream and --chain; cotalctl cbqs stream create makes one")
@@ -68,7 +69,7 @@ func (f cbqsStreamFlags) stream(a *app.App) (*cbqs.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	return f.snapshot(a, id)
+	return f.snapshot(a.Ctx, id)
 }
 
 // cbqsSubmitFlags belong to a command that changes the chain.

@@ -32,38 +32,49 @@ type cbqsHolder struct {
 
 // withSession runs work in a session, and gives its error an exit code and a hint.
 func (f cbqsSessionFlags) withSession(a *app.App, work func(*cbqsHolder) error) error {
-	g, key, err := f.holder()
+	session, err := f.open(a.Ctx)
 	if err != nil {
 		return err
 	}
-	conn, err := f.connect(a, g.StreamID)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	h := &cbqsHolder{app: a, timeout: f.Timeout}
-	ctx, cancel := h.patiently()
-	defer cancel()
-	if h.Session, err = conn.Open(ctx, g, key); err != nil {
-		return cbqsClientError(fmt.Errorf("open a session: %w", err))
-	}
+	h := &cbqsHolder{Session: session, app: a, timeout: f.Timeout}
+	defer func() { h.Conn().Close() }() // a worker may have replaced the session
 	return cbqsClientError(work(h))
 }
 
-func (f cbqsSessionFlags) connect(a *app.App, stream cbqs.ID) (*client.Conn, error) {
+// open reads the grant and the key, and opens a session on a new connection.
+func (f cbqsSessionFlags) open(ctx context.Context) (*client.Session, error) {
+	g, key, err := f.holder()
+	if err != nil {
+		return nil, err
+	}
+	conn, err := f.connect(ctx, g.StreamID)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, f.Timeout.Duration())
+	defer cancel()
+	session, err := conn.Open(ctx, g, key)
+	if err != nil {
+		conn.Close()
+		return nil, cbqsClientError(fmt.Errorf("open a session: %w", err))
+	}
+	return session, nil
+}
+
+func (f cbqsSessionFlags) connect(ctx context.Context, stream cbqs.ID) (*client.Conn, error) {
 	policy, err := f.policy()
 	if err != nil {
 		return nil, err
 	}
 	endpoints := []string{f.Endpoint}
 	if f.Endpoint == "" {
-		s, err := f.snapshot(a, stream)
+		s, err := f.snapshot(ctx, stream)
 		if err != nil {
 			return nil, err
 		}
 		endpoints = s.Provider.Endpoints
 	}
-	conn, err := client.DialAny(a.Ctx, endpoints, client.Options{Policy: policy, Timeout: f.Timeout.Duration()})
+	conn, err := client.DialAny(ctx, endpoints, client.Options{Policy: policy, Timeout: f.Timeout.Duration()})
 	var certificate *tls.CertificateVerificationError
 	switch {
 	case err == nil:

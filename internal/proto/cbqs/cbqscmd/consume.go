@@ -39,7 +39,8 @@ func (cbqsConsumeCmd) Help() string {
 	return "It prints the sequence, the lane and the escaped payload of each record. A cursor changes nothing, and ends at the newest " +
 		"record. A group shares its records among its consumers, and delivers each at least once. A command gets CBQS_SEQUENCE, CBQS_LANE " +
 		"and CBQS_STREAM; if it exits 0 the record is acknowledged, else it comes again after the group's visibility time, and the exit " +
-		"code is 3. Nothing here checks the provider's receipts: cotalctl cbqs verify does.\n\n" +
+		"code is 3. A worker keeps the lease while its command runs, finishes it after SIGTERM, and connects again if its session ends. " +
+		"Nothing here checks the provider's receipts: cotalctl cbqs verify does.\n\n" +
 		app.Examples("cotalctl cbqs consume", "cotalctl cbqs consume --from 2 --output json", "cotalctl cbqs consume --group 1 -- wc -c")
 }
 

@@ -1,7 +1,6 @@
 package cbqscmd
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -23,6 +22,9 @@ import (
 
 // mostAhead is how many records are leased ahead at most. The group's own limits apply too.
 const mostAhead = 1024
+
+// checkEvery is how often --follow asks for a stall and for given-up records.
+const checkEvery = 5 * time.Second
 
 // deliveryLag is how long after the answer to a later request a delivery may still arrive.
 const deliveryLag = 250 * time.Millisecond
@@ -47,6 +49,12 @@ type cbqsWorker struct {
 	stall  string       // the last cause of a stall that was reported
 	sent   []cbqsAnswer // the answers that the broker has yet to confirm, the oldest first
 
+	deferred bool            // the broker knows [cbqs.DeferAttempts] and [cbqs.Hold]
+	late     map[uint64]bool // the handled records whose leases had expired; if they come again, they are only acknowledged
+	givenUp  uint64          // the count that was last reported
+	checked  time.Time       // when it was last asked for
+	failure  error           // why there is no new session
+
 	// Closing a subscription drops the deliveries that are in flight, and those records come again only when their leases expire.
 	// strayUntil is the latest time for that, and the worker does not end as idle before it while any record may be leased.
 	strayUntil time.Time
@@ -54,12 +62,15 @@ type cbqsWorker struct {
 
 // cbqsAnswer is an Ack or Nack in flight.
 type cbqsAnswer struct {
-	call     *client.Call
+	request  cbqs.RequestBody
+	call     *client.Call // nil if it was not sent
+	unsent   error        // why not
+	session  *client.Session
 	sequence uint64
 	failure  error // of the command or the output
 }
 
-// join subscribes to the group. It checks the command and the grant first, because each lease uses up one of a record's attempts.
+// join subscribes to the group. It checks the command and the grant first, because a lease can use up one of a record's attempts.
 func (c *cbqsConsumeCmd) join(h *cbqsHolder) (*cbqsWorker, error) {
 	if len(c.Command) > 0 {
 		if _, err := exec.LookPath(c.Command[0]); err != nil {
@@ -77,23 +88,11 @@ func (c *cbqsConsumeCmd) join(h *cbqsHolder) (*cbqsWorker, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &cbqsWorker{cbqsConsumeCmd: c, h: h, group: group.Config}
+	w := &cbqsWorker{cbqsConsumeCmd: c, h: h, group: group.Config, late: map[uint64]bool{}}
 	if len(c.Command) == 0 {
 		w.file, w.pipe = app.NeverWaits(h.app.Stdout), newPipe(h.app.Stdout)
 	}
-	return w, w.subscribe()
-}
-
-// subscribe opens a subscription without credit.
-func (w *cbqsWorker) subscribe() error {
-	ctx, cancel := w.h.patiently()
-	defer cancel()
-	source := &cbqs.GroupSource{LaneID: w.group.LaneID, GroupID: w.group.GroupID}
-	sub, err := w.h.SubscribeWindow(ctx, cbqs.OpenSubscription{Group: source}, 0)
-	if err == nil {
-		w.sub = sub
-	}
-	return err
+	return w, w.subscribe(h.app.Ctx)
 }
 
 func (c *cbqsConsumeCmd) work(h *cbqsHolder) error {
@@ -107,6 +106,9 @@ func (c *cbqsConsumeCmd) work(h *cbqsHolder) error {
 	broken := make(chan os.Signal, 1)
 	signal.Notify(broken, syscall.SIGPIPE) // otherwise a reader that leaves ends the process, which then cannot give its records back
 	defer signal.Stop(broken)
+	if len(c.Command) > 0 {
+		h.app.LetFinish()
+	}
 	err = w.handleAll()
 	if w.pipe != nil {
 		err = w.closePipe(err)
@@ -114,11 +116,10 @@ func (c *cbqsConsumeCmd) work(h *cbqsHolder) error {
 	if err = cmp.Or(w.confirm(0), err); err != nil {
 		return err
 	}
-	if w.pipe != nil {
-		for _, sequence := range slices.Sorted(maps.Keys(w.pipe.late)) {
-			w.tooLate(sequence, cbqs.LeaseStale)
-		}
+	for _, sequence := range slices.Sorted(maps.Keys(w.late)) {
+		w.tooLate(sequence, cbqs.LeaseStale)
 	}
+	w.reportGivenUp()
 	if w.failed > 0 {
 		return exit.Refused(fmt.Errorf("deliveries not acknowledged: %d", w.failed),
 			"each record comes again after the group's visibility time, while it has attempts left")
@@ -128,6 +129,9 @@ func (c *cbqsConsumeCmd) work(h *cbqsHolder) error {
 
 func (w *cbqsWorker) handleAll() error {
 	for n := uint64(0); w.Count == 0 || n < w.Count; {
+		if w.Follow && time.Since(w.checked) > checkEvery {
+			w.reportGivenUp()
+		}
 		if err := w.acknowledgeTaken(); err != nil {
 			return err
 		}
@@ -148,19 +152,36 @@ func (w *cbqsWorker) handleAll() error {
 				continue
 			}
 		}
+		if !errors.Is(err, errReaderGone) && w.lost(err) {
+			if err = w.reconnect(w.h.app.Ctx, err); err == nil {
+				continue
+			}
+		}
 		if d == nil && w.stopped(w.h.app, err) {
 			return nil
 		} else if d == nil {
 			return err
 		}
 		fresh, err := w.handle(d)
-		if err != nil {
+		if w.pipe == nil && w.stopped(w.h.app, err) {
+			return nil
+		} else if err != nil {
 			return err
 		} else if fresh {
 			n++
 		}
 	}
 	return nil
+}
+
+// reportGivenUp notes the given-up records, if their number has changed.
+func (w *cbqsWorker) reportGivenUp() {
+	w.checked = time.Now()
+	u, _ := w.h.givenUp(w.group, 1) // if the session has ended, the subscription says so
+	if u != nil && u.Listed+u.Gone != w.givenUp {
+		w.givenUp = u.Listed + u.Gone
+		w.h.noteGivenUp(w.group, u)
+	}
 }
 
 // next returns nil when the group is idle.
@@ -233,7 +254,6 @@ func stalled(b *cbqs.Backlog) error {
 
 // follow waits for a record without a limit. It reports a stall, but goes on, because most stalls end by themselves.
 func (w *cbqsWorker) follow() (*cbqs.Delivery, error) {
-	const checkEvery = 5 * time.Second
 	for {
 		if d, err := w.within(checkEvery); !errors.Is(err, context.DeadlineExceeded) {
 			return d, err
@@ -241,6 +261,7 @@ func (w *cbqsWorker) follow() (*cbqs.Delivery, error) {
 		if err := w.acknowledgeTaken(); err != nil {
 			return nil, err
 		}
+		w.reportGivenUp()
 		b, _ := w.h.backlog(w.group) // if the session has ended, the subscription says so
 		if err := stalled(b); err == nil {
 			w.stall = ""
@@ -257,19 +278,26 @@ func (w *cbqsWorker) within(wait time.Duration) (*cbqs.Delivery, error) {
 	return w.sub.Next(ctx)
 }
 
-// handle passes on a record, and answers for it unless it is in a pipe. It reports false for a record that it has printed before.
+// handle passes on a record, and answers for it unless it is in a pipe. It reports false if it has not passed the record on.
 func (w *cbqsWorker) handle(d *cbqs.Delivery) (fresh bool, err error) {
 	var failure error
 	switch {
 	case w.pipe != nil:
 		return w.printToPipe(d)
+	case w.late[d.Sequence]:
+		return false, w.acknowledgeLate(d)
 	case len(w.Command) > 0:
+		if begun, err := w.begin(d); !begun {
+			return false, err
+		}
 		failure = w.run(d)
 	default:
 		_, failure = w.h.app.Stdout.Write(w.format(w.h.app, d))
 	}
 	var answer cbqs.RequestBody = &cbqs.Ack{Lease: *d.Lease}
-	if failure != nil {
+	if failure != nil && w.deferred && len(w.Command) == 0 { // the output has failed, not the record
+		answer, w.ahead = &cbqs.Extend{Lease: *d.Lease}, 0
+	} else if failure != nil {
 		answer, w.ahead = &cbqs.Nack{Lease: *d.Lease}, 0
 	} else if w.file {
 		w.widen()
@@ -277,33 +305,40 @@ func (w *cbqsWorker) handle(d *cbqs.Delivery) (fresh bool, err error) {
 	return true, w.send(answer, d.Sequence, failure)
 }
 
-// widen leases further ahead. A lease uses up an attempt even if its record is never handled, so a group with a single attempt gets no window.
+func (w *cbqsWorker) acknowledgeLate(d *cbqs.Delivery) error {
+	delete(w.late, d.Sequence)
+	return w.send(&cbqs.Ack{Lease: *d.Lease}, d.Sequence, nil)
+}
+
+// leasesAhead reports whether a record can come again that was leased and never handled.
+func (w *cbqsWorker) leasesAhead() bool { return w.deferred || w.group.MaxAttempts > 1 }
+
+// widen leases further ahead.
 func (w *cbqsWorker) widen() {
-	if w.group.MaxAttempts > 1 {
+	if w.leasesAhead() {
 		w.ahead = min(w.ahead+2, mostAhead)
 	}
 }
 
 // send answers for a record. The work is done, so it does that even after a signal.
 func (w *cbqsWorker) send(answer cbqs.RequestBody, sequence uint64, failure error) error {
+	w.sent = append(w.sent, cbqsAnswer{request: answer, sequence: sequence, failure: failure})
+	w.transmit(&w.sent[len(w.sent)-1])
+	return w.confirm(int(w.ahead))
+}
+
+func (w *cbqsWorker) transmit(a *cbqsAnswer) {
 	ctx, cancel := context.WithTimeout(context.Background(), w.Timeout.Duration())
 	defer cancel()
-	call, err := w.h.Send(ctx, answer)
-	sent := cbqsAnswer{call, sequence, failure}
-	if err != nil {
-		return w.settle(sent, err)
-	}
-	w.sent = append(w.sent, sent)
-	return w.confirm(int(w.ahead))
+	a.session = w.h.Session
+	a.call, a.unsent = w.h.Send(ctx, a.request)
 }
 
 // confirm waits for the broker's responses, until at most left answers are in flight.
 func (w *cbqsWorker) confirm(left int) error {
 	for ; len(w.sent) > left; w.sent = w.sent[1:] {
-		ctx, cancel := context.WithTimeout(context.Background(), w.Timeout.Duration())
-		_, err := w.sent[0].call.Wait(ctx)
-		cancel()
-		if err = w.settle(w.sent[0], err); err != nil {
+		response := w.response(&w.sent[0])
+		if err := w.settle(w.sent[0], response); err != nil {
 			w.sent = nil
 			return err
 		}
@@ -311,10 +346,36 @@ func (w *cbqsWorker) confirm(left int) error {
 	return nil
 }
 
+// response waits for the response to an answer. It sends the answer again if its session has ended.
+func (w *cbqsWorker) response(a *cbqsAnswer) error {
+	for carried := false; ; w.transmit(a) {
+		err := a.unsent
+		if err == nil {
+			ctx, cancel := context.WithTimeout(context.Background(), w.Timeout.Duration())
+			_, err = a.call.Wait(ctx)
+			cancel()
+		}
+		switch {
+		case err == nil, carried && errors.Is(err, cbqs.DeliveryTerminal): // otherwise the group lists the record as given up
+			return nil
+		case leaseEnded(err):
+			return err
+		case a.session != w.h.Session:
+		case !w.lost(err):
+			return err
+		default:
+			if err := w.reconnect(context.Background(), err); err != nil {
+				return err
+			}
+		}
+		carried = carried || a.unsent == nil
+	}
+}
+
 // settle reports how a record ended. err is the broker's response to its answer.
 func (w *cbqsWorker) settle(a cbqsAnswer, err error) error {
 	var exited *exec.ExitError
-	switch late := errors.Is(err, cbqs.LeaseStale) || errors.Is(err, cbqs.DeliveryTerminal); {
+	switch late := leaseEnded(err); {
 	case a.failure != nil && !errors.As(a.failure, &exited):
 		return fmt.Errorf("record %d: %w", a.sequence, a.failure)
 	case err != nil && !late:
@@ -322,8 +383,8 @@ func (w *cbqsWorker) settle(a cbqsAnswer, err error) error {
 	case a.failure != nil:
 		w.failed++
 		w.h.note("record %d: %s: %v", a.sequence, w.Command[0], a.failure)
-	case w.pipe != nil && errors.Is(err, cbqs.LeaseStale):
-		w.pipe.late[a.sequence] = true
+	case errors.Is(err, cbqs.LeaseStale):
+		w.late[a.sequence] = true
 	case late:
 		w.tooLate(a.sequence, err)
 	}
@@ -332,7 +393,7 @@ func (w *cbqsWorker) settle(a cbqsAnswer, err error) error {
 
 func (w *cbqsWorker) tooLate(sequence uint64, err error) {
 	lasts := w.group.MaxVisibilityMS
-	if len(w.Command) == 0 { // only the lease of a job is extended
+	if len(w.Command) == 0 || w.deferred { // such a lease is not extended
 		lasts = w.group.VisibilityTimeoutMS
 	}
 	w.failed++
@@ -343,25 +404,4 @@ func (w *cbqsWorker) tooLate(sequence uint64, err error) {
 // leaseTime is how long a lease lasts unless it is extended.
 func (w *cbqsWorker) leaseTime() time.Duration {
 	return time.Duration(w.group.VisibilityTimeoutMS) * time.Millisecond
-}
-
-func (w *cbqsWorker) run(d *cbqs.Delivery) error {
-	if w.group.MaxVisibilityMS > w.group.VisibilityTimeoutMS {
-		defer time.AfterFunc(w.leaseTime()/2, func() { w.extend(d) }).Stop()
-	}
-	cmd := exec.Command(w.Command[0], w.Command[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(d.Payload), w.h.app.Stdout, w.h.app.Stderr
-	cmd.Env = append(os.Environ(),
-		fmt.Sprint("CBQS_SEQUENCE=", d.Sequence), fmt.Sprint("CBQS_LANE=", d.Header.LaneID), "CBQS_STREAM="+d.Header.StreamID.String())
-	return cmd.Run()
-}
-
-// extend prolongs a half-expired lease as far as the group allows. It leaves a margin for the round trip, because the broker refuses an
-// Extend past the limit.
-func (w *cbqsWorker) extend(d *cbqs.Delivery) {
-	first, most := w.group.VisibilityTimeoutMS, w.group.MaxVisibilityMS
-	margin := min(2000, (most-first)/2)
-	if _, err := cbqsAsk[*cbqs.OK](w.h, &cbqs.Extend{Lease: *d.Lease, ExtendMS: most - first/2 - margin}); err != nil {
-		w.h.note("record %d: %v", d.Sequence, err)
-	}
 }

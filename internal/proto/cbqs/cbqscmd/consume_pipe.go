@@ -11,7 +11,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/cotalctl/cotalctl/broker/cbqs/client"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
@@ -31,11 +30,10 @@ var errReaderGone = errors.New("the reader has closed the pipe")
 type cbqsPipe struct {
 	state   app.Pipe
 	written int
-	highest uint64          // of the printed sequences
-	unread  []cbqsPrinted   // the oldest first
-	taken   int             // records
-	late    map[uint64]bool // the taken records whose leases had expired; if they come again, they are acknowledged and not printed
-	watch   *time.Timer     // set by watchReader; it closes the subscription
+	highest uint64        // of the printed sequences
+	unread  []cbqsPrinted // the oldest first
+	taken   int           // records
+	watch   *time.Timer   // set by watchReader; it closes the subscription
 }
 
 type cbqsPrinted struct {
@@ -47,7 +45,7 @@ type cbqsPrinted struct {
 
 func newPipe(out io.Writer) *cbqsPipe {
 	if state := app.PipeOf(out); state != nil {
-		return &cbqsPipe{state: state, late: map[uint64]bool{}}
+		return &cbqsPipe{state: state}
 	}
 	return nil
 }
@@ -63,9 +61,8 @@ func (w *cbqsWorker) printToPipe(d *cbqs.Delivery) (fresh bool, err error) {
 			return false, err
 		}
 	}
-	if p.late[d.Sequence] {
-		delete(p.late, d.Sequence)
-		return false, w.send(&cbqs.Ack{Lease: *d.Lease}, d.Sequence, nil)
+	if w.late[d.Sequence] {
+		return false, w.acknowledgeLate(d)
 	}
 	text := w.format(w.h.app, d)
 	printed := cbqsPrinted{d.Sequence, *d.Lease, p.written, p.written + len(text), w.sub.Arrived()}
@@ -114,13 +111,13 @@ func (w *cbqsWorker) acknowledgeTaken() error {
 }
 
 // watchReader closes the subscription when half of the oldest unread record's lease has passed. That is the only way to take credit
-// back. With credit left, the broker would lease the unread records again at each expiry, and give them up after their last attempt.
+// back. With credit left, the broker would lease the unread records again at each expiry, and keep them from other consumers.
 func (w *cbqsWorker) watchReader() {
 	p := w.pipe
 	if p.watch != nil {
 		p.watch.Stop()
 	}
-	if len(p.unread) > 0 && w.group.MaxAttempts > 1 { // with one attempt there is no window, and so no credit is left
+	if len(p.unread) > 0 && w.leasesAhead() { // otherwise there is no window, and so no credit is left
 		p.watch = time.AfterFunc(w.leaseTime()/2-time.Since(p.unread[0].leasedAt), w.sub.Close)
 	}
 }
@@ -131,7 +128,7 @@ func (w *cbqsWorker) resubscribe() error {
 		return err
 	}
 	w.ahead = 0
-	err := w.subscribe()
+	err := w.subscribe(w.h.app.Ctx)
 	w.strayUntil = time.Now().Add(w.leaseTime())
 	return err
 }
@@ -189,7 +186,6 @@ func (w *cbqsWorker) closePipe(cause error) error {
 }
 
 // giveBack ends the leases of the records in the pipe, and of those that are not printed yet, so that another consumer gets them at once.
-// If that fails, the leases expire.
 func (w *cbqsWorker) giveBack() (records int) {
 	var leases []cbqs.ID
 	for _, r := range w.pipe.unread {
@@ -199,19 +195,9 @@ func (w *cbqsWorker) giveBack() (records int) {
 	defer cancel()
 	w.awaitLeased(ctx)
 	w.sub.Close()
-	for d, err := w.sub.Next(ctx); err == nil; d, err = w.sub.Next(ctx) {
-		leases = append(leases, *d.Lease)
-	}
-	var calls []*client.Call
-	for _, lease := range leases {
-		if call, err := w.h.Send(ctx, &cbqs.Extend{Lease: lease}); err == nil {
-			calls = append(calls, call)
-		}
-	}
-	for _, call := range calls {
-		_, _ = call.Wait(ctx)
-	}
-	if len(w.pipe.unread) > 0 && w.group.MaxAttempts < 2 {
+	leases = append(leases, buffered(w.sub)...)
+	w.release(leases)
+	if len(w.pipe.unread) > 0 && !w.leasesAhead() {
 		w.h.note("the group makes only one attempt, so it does not deliver record %d again", w.pipe.unread[0].sequence)
 		return 0
 	}

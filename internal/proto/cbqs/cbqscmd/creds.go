@@ -94,7 +94,7 @@ func (c *cbqsCredsCmd) mint(a *app.App) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := c.snapshot(a, g.StreamID)
+	s, err := c.snapshot(a.Ctx, g.StreamID)
 	if err != nil {
 		return nil, err
 	}

@@ -54,7 +54,7 @@ func (c *cbqsGrantShowCmd) Run(a *app.App) error {
 	verdict, detail := "unchecked", "the signature was not verified, so the grant could be forged"
 	var refusal error
 	if !c.Offline {
-		s, err := c.snapshot(a, g.StreamID)
+		s, err := c.snapshot(a.Ctx, g.StreamID)
 		if err != nil {
 			return &exit.Error{Code: jobs.CodeOf(err), Err: err, Hint: show.HintOf(err) + "; --offline shows the grant without a chain"}
 		}

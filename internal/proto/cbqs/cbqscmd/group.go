@@ -11,10 +11,11 @@ import (
 )
 
 type cbqsGroupCmd struct {
-	Create cbqsGroupCreateCmd `cmd:"" next:"cbqs consume" help:"Create a consumer group on a lane, and print its id."`
-	Show   cbqsGroupShowCmd   `cmd:"" next:"cbqs group update,cbqs consume" help:"Print the configuration and the backlog of a group."`
-	Update cbqsGroupUpdateCmd `cmd:"" next:"cbqs consume" help:"Change the configuration of a group."`
-	Delete cbqsGroupDeleteCmd `cmd:"" next:"cbqs group create" help:"Delete a group with its leases and subscriptions."`
+	Create    cbqsGroupCreateCmd    `cmd:"" next:"cbqs consume" help:"Create a consumer group on a lane, and print its id."`
+	Show      cbqsGroupShowCmd      `cmd:"" next:"cbqs group update,cbqs consume" help:"Print the configuration and the backlog of a group."`
+	Update    cbqsGroupUpdateCmd    `cmd:"" next:"cbqs consume" help:"Change the configuration of a group."`
+	Redeliver cbqsGroupRedeliverCmd `cmd:"" next:"cbqs consume" help:"Deliver the records again that a group has given up."`
+	Delete    cbqsGroupDeleteCmd    `cmd:"" next:"cbqs group create" help:"Delete a group with its leases and subscriptions."`
 }
 
 type cbqsGroupLaneFlag struct {
@@ -128,13 +129,14 @@ func (f cbqsJSONFlag) printGroup(w io.Writer, g cbqs.GroupConfig, more ...fact) 
 
 type cbqsGroupShowCmd struct {
 	cbqsGroupArg
+	GivenUp bool `help:"Print only the sequences of the records that the group has given up."`
 	cbqsJSONFlag
 	cbqsSessionFlags
 }
 
 func (cbqsGroupShowCmd) Help() string {
 	return "The backlog is the records that wait for a lease, are leased, or rest before another attempt. If the group gives this holder " +
-		"no lease now, stalled says why.\n\n" + app.Examples("cotalctl cbqs group show 1")
+		"no lease now, stalled says why. given_up counts the records whose delivery has ended without an acknowledgement.\n\n" + app.Examples("cotalctl cbqs group show 1")
 }
 
 func (c *cbqsGroupShowCmd) Run(a *app.App) error {
@@ -142,6 +144,9 @@ func (c *cbqsGroupShowCmd) Run(a *app.App) error {
 		g, err := c.get(h)
 		if err != nil {
 			return err
+		}
+		if c.GivenUp {
+			return c.listGivenUp(h, g.Config)
 		}
 		b, err := h.backlog(g.Config)
 		switch {
@@ -151,7 +156,17 @@ func (c *cbqsGroupShowCmd) Run(a *app.App) error {
 			h.note("the provider does not report a group's backlog")
 			return c.printGroup(a.Stdout, g.Config)
 		}
-		return c.printGroup(a.Stdout, g.Config, backlogFacts(b)...)
+		facts := backlogFacts(b)
+		switch u, err := h.givenUp(g.Config, 1); {
+		case err != nil:
+			return err
+		case u == nil:
+			h.note("%v", errNoGivenUp)
+		default:
+			facts = append(facts, fact{"given_up", u.Listed + u.Gone})
+			defer h.noteGivenUp(g.Config, u)
+		}
+		return c.printGroup(a.Stdout, g.Config, facts...)
 	})
 }
 

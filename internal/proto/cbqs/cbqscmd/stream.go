@@ -158,7 +158,7 @@ func (f cbqsSubmitFlags) asOwner(a *app.App, of cbqsStreamFlags, done, next stri
 	}
 	var owner cbqs.Address
 	if !f.Print {
-		s, err := of.snapshot(a, id)
+		s, err := of.snapshot(a.Ctx, id)
 		if err != nil {
 			return err
 		}

@@ -154,7 +154,7 @@ func (c *cbqsVerifyCmd) check(a *app.App, path string, o evidence.Options) (*evi
 	if a.Given["stream"] && stream != c.Stream {
 		return nil, exit.Refused(fmt.Errorf("the evidence is for the stream %s, not %s", stream, c.Stream), "")
 	}
-	s, err := c.snapshot(a, stream)
+	s, err := c.snapshot(a.Ctx, stream)
 	if err != nil {
 		return nil, exit.Failed(err, show.HintOf(err)) // exit code 3 would mean "invalid"
 	}
