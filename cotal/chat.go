@@ -144,6 +144,11 @@ func (c *Conn) unlessRefused(ctx context.Context, subject, what string, request 
 	return err
 }
 
+// atBound reports whether a stream has refused a message for its max_bytes.
+func atBound(err error) bool {
+	return store.CodeOf(err) == jsapi.CodeStoreFailed && strings.Contains(err.Error(), "maximum bytes")
+}
+
 // brokerError converts the error of a JetStream request to an [*Error]. outcome is used if the request got no answer.
 func brokerError(err error, outcome ep.Outcome) error {
 	switch _, coded := errors.AsType[*Error](err); {
@@ -153,7 +158,7 @@ func brokerError(err error, outcome ep.Outcome) error {
 		return declined(ep.FailedPrecondition, "the lifecycle is not provisioned, or is retired: %v", err)
 	case store.IsFull(err):
 		return declined(ep.Unavailable, "the space is full: %v", err)
-	case store.CodeOf(err) == jsapi.CodeStoreFailed && strings.Contains(err.Error(), "maximum bytes"):
+	case atBound(err):
 		return declined(ep.Unavailable, "unread messages have filled their stream, and the operator's status shows whose they are: %v", err)
 	case store.CodeOf(err) != 0:
 		return declined(ep.Unavailable, "%v", err)

@@ -38,7 +38,7 @@ type options struct {
 	renew func(context.Context) ([]byte, error)
 	nats  []nats.Option
 
-	oneTask, noTasks bool
+	oneTask, noTasks, patient bool
 
 	plane exchange.Client
 	login *login // set instead of file
@@ -85,6 +85,10 @@ func OneTask() Option { return func(o *options) error { o.oneTask = true; return
 // NoTasks makes [Conn.Messages] leave out the tasks of the role. The program takes each with [Conn.Task], when it is free for one.
 func NoTasks() Option { return func(o *options) error { o.noTasks = true; return nil } }
 
+// Patient makes the connection wait for the broker without a limit, instead of five minutes. It still ends with [ErrDropped] if servers accept
+// it and hang up for that long (§13.12).
+func Patient() Option { return func(o *options) error { o.patient = true; return nil } }
+
 // Conn is an agent's connection to its space. It is safe for concurrent use.
 type Conn struct {
 	options
@@ -96,9 +100,10 @@ type Conn struct {
 	caller *rail.Caller
 	chat   chat
 
-	renewal   renewal
-	contracts contracts
-	redeemed  *Redeemed // set if this connection was made by redeeming a handle
+	allowances allowances
+	renewal    renewal
+	contracts  contracts
+	redeemed   *Redeemed // set if this connection was made by redeeming a handle
 
 	life    context.Context // ends with Close, or when the broker has closed the connection for good
 	end     context.CancelCauseFunc

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"slices"
 	"strings"
@@ -42,6 +43,11 @@ func (c *Conn) dial(user int) (_ *nats.Conn, err error) {
 	} else if c.renews() {
 		options = append(options, nats.IgnoreAuthErrorAbort()) // keepRenewed decides when to give up
 	}
+	if c.patient {
+		connected := make(chan struct{})
+		defer close(connected)
+		options = append(options, nats.MaxReconnects(-1), nats.CustomReconnectDelay(c.limitDrops(l, connected)))
+	}
 	for range connectAttempts {
 		if l.nc, err = nats.Connect(c.url, options...); !dropped(err) {
 			break
@@ -56,6 +62,29 @@ func (c *Conn) dial(user int) (_ *nats.Conn, err error) {
 		err = c.renewWith(l)
 	}
 	return l.nc, cmp.Or(err, checkFloor(l.nc))
+}
+
+// limitDrops returns the pause between two rounds of a patient link over its servers. It ends c if too many rounds in a row have reached a
+// server, and got neither in nor a refusal.
+func (c *Conn) limitDrops(l *link, connected <-chan struct{}) nats.ReconnectDelayHandler {
+	var reached uint64 // nats.go counts each connection that a server has accepted
+	var drops int
+	return func(round int) time.Duration {
+		<-connected
+		nc := l.nc
+		before := reached
+		reached = nc.Stats().Reconnects
+		_, _, refusal := l.refusal()
+		drops++
+		if round <= 1 || reached == before || refusal != nil {
+			drops = 0
+		}
+		if drops >= maxReconnects {
+			c.end(fmt.Errorf("the connection is closed: %w", explain(*l.user.Load(), io.EOF)))
+			go nc.Close()
+		}
+		return reconnectWait + rand.N(reconnectWait/5)
+	}
 }
 
 // endWith ends c when a link closes. It also closes the link if that reconnects to a server that is too old (see [checkFloor]).

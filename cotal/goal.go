@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"iter"
+	"slices"
 	"strconv"
 	"time"
 
+	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -198,7 +201,24 @@ func (s *Submission) Resume(ctx context.Context, token, answerID string) error {
 
 // Resume continues the goal that waits at a checkpoint. Only the checkpoint's holder may call it, and only once: a second call fails with
 // conflict unless it repeats the first call's [ID]. answerID refers to an answer stored elsewhere, and may be "".
+//
+// Without the option of [Issuer.SignResume], the plane signs the resume (§13.10). If the plane does not, the resume is sent unsigned.
 func (e *Endpoint) Resume(ctx context.Context, token, answerID string, opts ...CallOption) error {
+	ctx, cancel := rail.Bounded(ctx)
+	defer cancel()
+	var given rail.Call
+	for _, opt := range opts {
+		opt(&given)
+	}
+	if slot, err := ep.ParseSlot(given.Auth); err == nil && slot.Resume == nil {
+		brief, cancel := context.WithTimeout(ctx, 2*patienceOf(ctx))
+		defer cancel()
+		var signed json.RawMessage
+		in := map[string]string{"endpoint": e.Name, "token": token, "answerId": answerID}
+		if e.conn.root().askPlane(brief, "/v1/resume/sign", in, &signed) == nil {
+			opts = append(slices.Clip(opts), inSlot(func(s *ep.Slot) { s.Resume = signed }))
+		}
+	}
 	return e.Call(ctx, ep.Resume, ep.ResumeArgs{Token: token, AnswerID: answerID}, nil, opts...)
 }
 

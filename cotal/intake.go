@@ -1,13 +1,13 @@
 package cotal
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"sync"
 	"time"
 
+	"github.com/cotalctl/cotalctl/cotal/internal/turns"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -15,6 +15,9 @@ import (
 
 const (
 	defaultConcurrency = 32
+	defaultPerCaller   = 24
+	maxWaiting         = 1024                   // submissions that wait in one instance for a slot
+	peekPause          = 250 * time.Millisecond // how often an instance without a free slot looks for the work of other callers
 	pullWait           = 2 * time.Second
 	progressInterval   = 10 * time.Second // how often the broker is told that a delivery is still in progress
 	handInWait         = 2 * time.Second  // how long a stopping service may take to report its last outcomes
@@ -27,17 +30,21 @@ type journal struct {
 	intake, work, life          context.Context
 	endIntake, endWork, endLife context.CancelFunc
 
-	slots   chan struct{} // each running handler takes one slot
+	slots   *turns.Slots // each running handler takes one slot
 	loops   sync.WaitGroup
 	runs    sync.WaitGroup
 	changes changeListeners
+	peeked  time.Time // of the last pull for effects; only their loop uses it
 
 	mu   sync.Mutex
-	held map[string]*store.Delivery // keyed by subject
+	held map[string]*run // keyed by the subject of its delivery
 }
 
 func newJournal(s *Service) *journal {
-	j := &journal{Service: s, slots: make(chan struct{}, cmp.Or(max(s.Concurrency, 0), defaultConcurrency)), held: map[string]*store.Delivery{}}
+	j := &journal{Service: s, slots: turns.New(defaultConcurrency, defaultPerCaller), held: map[string]*run{}}
+	if s.Concurrency > 0 {
+		j.slots = turns.New(s.Concurrency, s.Concurrency)
+	}
 	j.life, j.endLife = context.WithCancel(s.conn.life)
 	j.work, j.endWork = context.WithCancel(j.life)
 	j.intake, j.endIntake = context.WithCancel(j.work)
@@ -51,7 +58,8 @@ func (j *journal) start(ctx context.Context) error {
 	} else if j.authority == nil {
 		return ep.Refuse(ep.PermissionDenied, "the credential may not read the durables of %s: cotalctl endpoint add writes a new one", j.Endpoint)
 	}
-	sources := map[*store.Durable]func(*store.Delivery){j.effects(): j.takeEffect}
+	effects := j.effects()
+	sources := map[*store.Durable]func(*store.Delivery){effects: j.takeEffect}
 	for _, pool := range j.Contract.Pools() {
 		if own, err := j.worksPool(pool); err != nil {
 			return err
@@ -68,7 +76,7 @@ func (j *journal) start(ctx context.Context) error {
 		}
 	}
 	for d, take := range sources {
-		j.loops.Go(func() { j.pull(d, take) })
+		j.loops.Go(func() { j.pull(d, d == effects, take) })
 	}
 	j.loops.Go(j.reportProgress)
 	j.loops.Go(j.followChanges)
@@ -98,16 +106,46 @@ func (j *journal) stop(patience context.Context) {
 	}
 }
 
-// pull passes deliveries to take. It fetches no more than there are free handlers, and leaves the rest to other instances.
-func (j *journal) pull(d *store.Durable, take func(*store.Delivery)) {
+// fetch gets no more deliveries than there are free handlers, and leaves the rest to other instances. With peek it also looks past a backlog
+// now and then, so that each caller gets its turn. That pull does not wait, so an instance with a free handler is served first.
+func (j *journal) fetch(d *store.Durable, peek bool) ([]*store.Delivery, error) {
+	free, waiting, released := j.slots.State()
+	var due <-chan time.Time
+	switch {
+	case free > 0 && (waiting == 0 || !peek):
+		if peek {
+			defer func() { j.peeked = time.Now() }()
+		}
+		return d.Fetch(j.intake, free, pullWait)
+	case peek && waiting < maxWaiting:
+		pause := peekPause
+		if free > 0 {
+			pause /= 10
+		}
+		due = time.After(time.Until(j.peeked.Add(pause)))
+	}
+	select {
+	case <-due:
+		batch, err := d.Fetch(j.intake, store.MaxBatch, 0)
+		if len(batch) < store.MaxBatch {
+			j.peeked = time.Now()
+		}
+		return batch, err
+	case <-released:
+	case <-j.intake.Done():
+	}
+	return nil, nil
+}
+
+// pull passes deliveries to take.
+func (j *journal) pull(d *store.Durable, peek bool, take func(*store.Delivery)) {
 	defer func() {
 		for _, m := range d.Drain() {
 			j.later(m.Reply, 0)
 		}
 	}()
-	for reconnects := d.Conn.Stats().Reconnects; j.acquire(j.intake) == nil; {
-		<-j.slots
-		batch, err := d.Fetch(j.intake, max(cap(j.slots)-len(j.slots), 1), pullWait)
+	for reconnects := d.Conn.Stats().Reconnects; j.intake.Err() == nil; {
+		batch, err := j.fetch(d, peek)
 		for _, m := range batch {
 			take(m)
 		}
@@ -131,26 +169,17 @@ func (j *journal) backOff(err error) bool {
 	return retry.Sleep(j.intake, bounce) == nil
 }
 
-func (j *journal) acquire(ctx context.Context) error {
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	select {
-	case j.slots <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-// hold records that a run is working on the delivery. It returns false if another run already is.
-func (j *journal) hold(m *store.Delivery) bool {
+// hold records that a run has a delivery. It returns false if another run already has.
+func (j *journal) hold(r *run) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.held[m.Subject] != nil {
+	if other := j.held[r.delivery.Subject]; other != nil {
+		if other.offered.Load() {
+			j.later(r.delivery.Reply, bounce)
+		}
 		return false
 	}
-	j.held[m.Subject] = m
+	j.held[r.delivery.Subject] = r
 	j.activity.begin()
 	return true
 }
@@ -165,8 +194,10 @@ func (j *journal) drop(m *store.Delivery) {
 func (j *journal) reportProgress() {
 	for retry.Sleep(j.work, progressInterval) == nil {
 		j.mu.Lock()
-		for _, m := range j.held {
-			_ = j.authority.Publish(m.Reply, []byte(store.InProgress)) // if this is lost, the run's claim still keeps other instances out
+		for _, r := range j.held {
+			if !r.offered.Load() {
+				_ = j.authority.Publish(r.delivery.Reply, []byte(store.InProgress)) // if this is lost, the run's claim still keeps other instances out
+			}
 		}
 		j.mu.Unlock()
 	}

@@ -47,6 +47,22 @@ func (m *Message) Ack() error { return m.answer(store.Ack) }
 // Nak asks for immediate redelivery of a durable message. A role's task may then go to any holder of the role.
 func (m *Message) Nak() error { return m.answer(store.Nak) }
 
+// Keep says that the reader is still busy with the message, so that its minute starts again. A reader that does so until it has finished a
+// task loses none if it dies.
+func (m *Message) Keep() error {
+	r := m.receiver
+	if r == nil {
+		return nil
+	}
+	r.mu.Lock()
+	state := *m.state
+	r.mu.Unlock()
+	if state.answer != "" {
+		return nil
+	}
+	return r.send(r.conn.life, answer{state.of, state.receipt, store.InProgress})
+}
+
 // Repeats reports whether m is another delivery of a message that the same connection has yielded before. It needs no id.
 func (m *Message) Repeats(earlier *Message) bool { return m.state != nil && m.state == earlier.state }
 

@@ -163,7 +163,7 @@ func (r *receiver) waitingAnswers() (all []answer) {
 func (r *receiver) send(ctx context.Context, answers ...answer) error {
 	for _, of := range []string{ep.OfDirect, ep.OfTasks} {
 		q := ep.Query{Of: of}
-		lists := map[string]*[]string{store.Ack: &q.Ack, store.Nak: &q.Nak, store.Term: &q.Term}
+		lists := map[string]*[]string{store.Ack: &q.Ack, store.Nak: &q.Nak, store.Term: &q.Term, store.InProgress: &q.Keep}
 		for _, a := range answers {
 			if a.of == of && a.receipt != "" {
 				*lists[a.verdict] = append(*lists[a.verdict], a.receipt)

@@ -88,7 +88,7 @@ func (c *Conn) renewWith(l *link) (err error) {
 	l.nc.SetErrorHandler(func(nc *nats.Conn, sub *nats.Subscription, err error) {
 		if isRefusal(err) {
 			l.mu.Lock()
-			l.refusals = append(l.refusals, err)
+			l.refusals = append(l.refusals[:min(len(l.refusals), maxReconnects)], err) // a patient link may be refused for days
 			l.mu.Unlock()
 			wake.Up(c.renewal.refused)
 		}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cotalctl/cotalctl/cotal/internal/turns"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -30,9 +31,11 @@ const (
 // run is one attempt to execute an accepted submission, as an effect or as a pool item.
 type run struct {
 	*journal
+	delivery *store.Delivery
 	request  *Request
 	template ep.Settle // names the acceptance, and the claim or the lease
 	due      time.Time // an action's readiness deadline, or an item's expiry
+	ended    chan struct{}
 
 	cancelled atomic.Bool // the caller asked to cancel
 	dropped   bool        // the handler was stopped from outside, and did not fail
@@ -40,7 +43,8 @@ type run struct {
 	parked    atomic.Bool // the handler has been told to leave the work to another run
 
 	slotMu  sync.Mutex
-	hasSlot bool
+	slot    *turns.Ticket
+	offered atomic.Bool // it waits for its first slot, and other instances may take the work meanwhile
 }
 
 func (j *journal) effects() *store.Durable {
@@ -65,7 +69,7 @@ func (j *journal) takeEffect(m *store.Delivery) {
 }
 
 func (j *journal) newRun(accepted *ep.Request, caller ep.Caller, fingerprint string, sourceSeq uint64) *run {
-	r := &run{journal: j, template: ep.Settle{Caller: caller, ID: accepted.ID}}
+	r := &run{journal: j, ended: make(chan struct{}), template: ep.Settle{Caller: caller, ID: accepted.ID}}
 	r.request = &Request{Request: *accepted, Command: j.Contract.Commands[accepted.Op.Command], Caller: caller, Key: fingerprint,
 		SourceSeq: sourceSeq, service: j.Service, run: r}
 	if t := accepted.Target; t != nil {
@@ -101,14 +105,18 @@ func (r *run) has(answer ep.Settled) bool {
 
 // start runs the delivered work. It acknowledges the message once the work's end is stored, and otherwise has it redelivered.
 func (r *run) start(m *store.Delivery) {
-	if !r.hold(m) {
-		return
-	} else if r.takeSlot(r.intake) != nil {
-		r.drop(m)
-		r.later(m.Reply, 0)
+	r.delivery = m
+	if !r.hold(r) {
 		return
 	}
+	r.slot = r.slots.Ask(r.turnOf())
 	r.runs.Go(func() {
+		if r.awaitTurn() != nil {
+			r.freeSlot()
+			r.drop(m)
+			r.later(m.Reply, 0)
+			return
+		}
 		answer, err := r.claim()
 		if err == nil && r.has(answer) {
 			answer, err = r.supervise(answer)
@@ -152,12 +160,42 @@ func (r *run) claim() (answer ep.Settled, err error) {
 	return answer, nil
 }
 
-func (r *run) takeSlot(ctx context.Context) (err error) {
+// turnOf names the queue in which the run waits for a slot. A pool is worked in its own order, so each item counts alone.
+func (r *run) turnOf() string {
+	if r.pooled() {
+		return r.delivery.Subject
+	}
+	return r.request.Caller.ID
+}
+
+// awaitTurn waits for the first slot. If that takes long, the run keeps its place but gives the delivery back, so that an instance with a free
+// handler can take it. The claim decides which of them runs it.
+func (r *run) awaitTurn() error {
+	select {
+	case <-r.slot.Granted():
+	case <-r.intake.Done():
+	case <-time.After(peekPause):
+		if !r.pooled() {
+			r.offered.Store(true)
+			defer r.offered.Store(false)
+			r.later(r.delivery.Reply, 0)
+		}
+	}
+	return r.slot.Wait(r.intake)
+}
+
+// takeSlot waits for a slot after a checkpoint. It does not queue behind its caller's backlog.
+func (r *run) takeSlot(ctx context.Context) error {
 	r.slotMu.Lock()
 	defer r.slotMu.Unlock()
-	if !r.hasSlot {
-		err = r.acquire(ctx)
-		r.hasSlot = err == nil
+	if r.slot != nil {
+		return nil
+	}
+	r.slot = r.slots.Ask(r.turnOf() + " resumed")
+	err := r.slot.Wait(ctx)
+	if err != nil {
+		r.slot.Release()
+		r.slot = nil
 	}
 	return err
 }
@@ -165,9 +203,9 @@ func (r *run) takeSlot(ctx context.Context) (err error) {
 func (r *run) freeSlot() {
 	r.slotMu.Lock()
 	defer r.slotMu.Unlock()
-	if r.hasSlot {
-		r.hasSlot = false
-		<-r.slots
+	if r.slot != nil {
+		r.slot.Release()
+		r.slot = nil
 	}
 }
 
@@ -183,6 +221,7 @@ func (r *run) supervise(granted ep.Settled) (ep.Settled, error) {
 	}
 	ctx, interrupt := context.WithCancelCause(r.work)
 	defer interrupt(ErrEnded)
+	defer close(r.ended)
 	outcome := make(chan ep.Settle, 1)
 	go func() { outcome <- r.handle(ctx) }()
 	for pause := firstKeep; ; pause = min(2*pause, lastKeep) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -54,6 +55,7 @@ func Parts(parts ...wire.Part) SendOption {
 }
 
 // Send sends a message, and returns once the broker has stored it. Success does not prove that the recipient exists; [Conn.Peers] tells.
+// A sender that has used up its share of the space waits for up to 2 s, and then gets [ep.ResourceExhausted].
 func (c *Conn) Send(ctx context.Context, to Destination, text string, opts ...SendOption) error {
 	_, err := c.Post(ctx, to, text, opts...)
 	return err
@@ -74,9 +76,18 @@ func (c *Conn) Post(ctx context.Context, to Destination, text string, opts ...Se
 	}
 	ctx, cancel := rail.Bounded(ctx)
 	defer cancel()
+	key := subject.String()
+	if to.kind == wire.KindChat {
+		key = allPosts
+	}
+	if err := c.awaitAllowance(ctx, key, subject.String(), len(body)); err != nil {
+		return "", err
+	}
 	err = c.unlessRefused(ctx, subject.String(), what+to.name, func(ctx context.Context) error {
-		_, err := store.Stream(c.nc, c.space.Stream(stream)).Append(ctx, subject.String(), body, nats.Header{nats.MsgIdHdr: {m.ID}})
-		return err
+		return retry.For(ctx, min(refusalTime, 2*patienceOf(ctx)), refusalPause, func() (bool, error) {
+			_, err := store.Stream(c.nc, c.space.Stream(stream)).Append(ctx, subject.String(), body, nats.Header{nats.MsgIdHdr: {m.ID}})
+			return atBound(err), err // the plane may be about to make room
+		})
 	})
 	if errors.Is(err, nats.ErrMaxPayload) {
 		err = declined(ep.ResourceExhausted, "the message has %d bytes plus a header; the broker's max_payload is %d", len(body), c.nc.MaxPayload())

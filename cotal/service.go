@@ -48,6 +48,15 @@ type Request struct {
 	narrow  context.CancelCauseFunc // cancels the handler if reauthorization fails
 }
 
+// Ended is closed when nobody waits for the handler of accepted work any more. A handler that cleans up after a graceful cancel learns so that
+// the goal was terminated meanwhile. For a call it is nil.
+func (r *Request) Ended() <-chan struct{} {
+	if r.run == nil {
+		return nil
+	}
+	return r.run.ended
+}
+
 // Decode reads the arguments into v. Its error can be returned from the handler.
 func (r *Request) Decode(v any) error {
 	if len(r.Args) == 0 {
@@ -64,7 +73,8 @@ type Service struct {
 	Self     ep.Incarnation
 	Contract *ep.Contract // the registered contract
 
-	// Concurrency is how many handlers of journal commands run at a time: 32 if it is 0. Set it before [Service.Run].
+	// Concurrency is how many handlers of journal commands run at a time: 32 if it is 0, of which one caller gets 24. Callers take
+	// turns. Set it before [Service.Run].
 	Concurrency int
 
 	conn      *Conn

@@ -48,6 +48,9 @@ func (e *Endpoint) submit(ctx context.Context, command string, args any, opts []
 	if err != nil {
 		return nil, err
 	}
+	if refusal := e.conn.awaitAllowance(ctx, a.Subject(), a.Subject(), len(body)); refusal != nil {
+		return e.decidedBefore(ctx, call.ID, fingerprint, refusal)
+	}
 	s := e.follow(call.ID, call.GoalID) // subscribe before the goal can start
 	if err = e.conn.appendSubmission(ctx, a, body); err == nil {
 		err = s.awaitDecision(ctx, fingerprint)
@@ -57,6 +60,16 @@ func (e *Endpoint) submit(ctx context.Context, command string, args any, opts []
 		return nil, err
 	}
 	return s, nil
+}
+
+// decidedBefore returns the decision about an earlier submission with the same id, and otherwise refusal. "Not executed" would be wrong for a
+// repeated one.
+func (e *Endpoint) decidedBefore(ctx context.Context, id, fingerprint string, refusal error) (*Submission, error) {
+	s, err := e.pickUp(ctx, id, fingerprint)
+	if failure, ok := errors.AsType[*Error](err); ok && failure.Code == ep.NotFound && failure.Outcome == ep.Unknown {
+		return nil, refusal
+	}
+	return s, err
 }
 
 // admissible returns the submission's fingerprint. It refuses a submission that the services would quarantine as invalid, because the

@@ -3,8 +3,9 @@ package doctor
 import (
 	"fmt"
 	"math"
-	"slices"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
 // fullDisk is the share of max_store above which a server counts as full. The free space must hold what arrives between two runs of the doctor,
@@ -150,12 +151,4 @@ func bound(n int64) string {
 	return size(n)
 }
 
-// size formats a byte count with a binary unit, rounded down.
-func size(n int64) string {
-	for i, unit := range slices.Backward([]string{"KiB", "MiB", "GiB", "TiB"}) {
-		if shift := 10 * (i + 1); n >= 1<<shift {
-			return fmt.Sprintf("%d.%d %s", n>>shift, (n>>(shift-10)&1023)*10/1024, unit)
-		}
-	}
-	return fmt.Sprintf("%d B", n)
-}
+func size(n int64) string { return textfmt.Size(n) }

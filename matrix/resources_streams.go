@@ -136,7 +136,7 @@ func whenFull(r *contract.Resource, n source.Node) {
 	if !n.Given() {
 		return
 	}
-	r.WhenFull = n.OneOf(contract.DropOldest, contract.RefuseNew)
+	r.WhenFull = n.OneOf(contract.DropOldest, contract.RefuseNew, contract.Trim)
 	if !r.Update || slices.ContainsFunc(r.Protect, func(key string) bool { return key == "max_bytes" || key == "max_age" || key == "discard" }) {
 		n.Reject("when-full needs a stream whose limits provisioning may change", "add update: true, and do not protect max_bytes, max_age or discard")
 	}

@@ -173,12 +173,13 @@ func tagsOf(c rows.Cred) string {
 
 func (p *Plane) evict(ctx context.Context, all []eviction) error {
 	var g errgroup.Group
-	g.SetLimit(parallel)
+	own := len(all)
 	for _, e := range all {
 		for _, dependant := range p.config.Dependants[e.principal] {
 			all = append(slices.Clip(all), eviction{dependant, e.only})
 		}
 	}
+	g.SetLimit(parallel + len(all) - own) // each eviction waits for seconds, and a failover of the services waits for all
 	for _, e := range all {
 		g.Go(func() error {
 			if err := p.checkClaim(); err != nil {

@@ -66,7 +66,7 @@ func (q *Queue) Read(ctx context.Context, query ep.Query, until time.Time) ([]ep
 // ReadAsked is [Queue.Read] for a service whose handlers may start out of order. asked is when the query arrived. It returns no items if a
 // query with Release arrived later, because the caller is then gone, and a message that it took would wait for ack_wait.
 func (q *Queue) ReadAsked(ctx context.Context, query ep.Query, asked, until time.Time) ([]ep.Stored, error) {
-	err := q.answer(ctx, map[string][]string{store.Ack: query.Ack, store.Nak: query.Nak, store.Term: query.Term})
+	err := q.answer(ctx, map[string][]string{store.Ack: query.Ack, store.Nak: query.Nak, store.Term: query.Term, store.InProgress: query.Keep})
 	if err == nil && query.Release {
 		err = q.release(ctx, asked)
 	}
@@ -190,6 +190,9 @@ func (q *Queue) answer(ctx context.Context, receipts map[string][]string) error 
 	q.mu.Lock()
 	q.held = slices.DeleteFunc(q.held, func(item ep.Stored) bool { return answered[Entry(item.Receipt)] })
 	maps.DeleteFunc(q.lent, func(entry string, _ loan) bool { return answered[entry] })
+	for _, receipt := range receipts[store.InProgress] {
+		q.lent[Entry(receipt)] = loan{receipt, time.Now()}
+	}
 	q.mu.Unlock()
 	return store.Each(ctx, answers, func(ctx context.Context, msg *nats.Msg) error { return store.Request(ctx, q.conn, msg, nil) })
 }

@@ -8,3 +8,9 @@ func ownGroup(*exec.Cmd) {}
 
 // Kill kills a started [Config.Command]. This system has no process groups, so its children keep running.
 func Kill(cmd *exec.Cmd) error { return cmd.Process.Kill() }
+
+const hasGroups = false
+
+func terminate(cmd *exec.Cmd) error { return Kill(cmd) }
+
+func groupRuns(*exec.Cmd) bool { return false }

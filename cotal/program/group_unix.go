@@ -17,3 +17,9 @@ func Kill(cmd *exec.Cmd) error {
 	}
 	return os.ErrProcessDone
 }
+
+const hasGroups = true
+
+func terminate(cmd *exec.Cmd) error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
+
+func groupRuns(cmd *exec.Cmd) bool { return syscall.Kill(-cmd.Process.Pid, 0) == nil }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"regexp"
@@ -63,7 +64,7 @@ func (r *Runner) process(ctx context.Context) (*process, error) {
 	life, kill := context.WithCancel(r.life)
 	p := &process{config: &r.config, kill: kill, started: time.Now(), turn: make(chan struct{}, 1), done: make(chan struct{}),
 		waiting: map[uint64]chan answer{}}
-	wait, err := p.start(life)
+	wait, err := p.start(life, &r.watchdog)
 	if err != nil {
 		kill()
 		return nil, err
@@ -73,7 +74,7 @@ func (r *Runner) process(ctx context.Context) (*process, error) {
 	return p, nil
 }
 
-func (p *process) start(life context.Context) (wait func(), err error) {
+func (p *process) start(life context.Context, w *watchdog) (wait func(), err error) {
 	cmd := p.config.Command(life)
 	stdout, writeEnd, err := os.Pipe() // not cmd.StdoutPipe: Wait would close that before the last answers are read
 	if err != nil {
@@ -88,11 +89,13 @@ func (p *process) start(life context.Context) (wait func(), err error) {
 		stdout.Close()
 		return nil, err
 	}
+	forget := w.watch(cmd)
 	return func() {
 		var reading sync.WaitGroup
 		reading.Go(func() { p.read(stdout); time.AfterFunc(pipeWait, p.kill) }) // a process that closed its output can no longer answer
 		_ = cmd.Wait()
 		_ = Kill(cmd)
+		forget()
 		held := time.AfterFunc(pipeWait, func() { stdout.Close() }) // a child that left the process group may keep the pipe open
 		reading.Wait()
 		held.Stop()
@@ -123,7 +126,7 @@ func (r *Runner) request(ctx context.Context, in request, progress func(json.Raw
 	in.ID, p.waiting[p.lastID] = p.lastID, answers
 	p.mu.Unlock()
 	defer p.forget(in.ID)
-	if failure := p.write(ctx, in); failure != nil {
+	if failure := p.write(ctx, in.ID, in); failure != nil {
 		return nil, failure
 	}
 	for {
@@ -134,8 +137,11 @@ func (r *Runner) request(ctx context.Context, in request, progress func(json.Raw
 			}
 			progress(a.Progress)
 		case <-ctx.Done():
-			p.suspect(in.ID, asked)
-			return nil, late(ctx, ep.Unknown)
+			if !graceful(ctx) || r.config.Grace == 0 {
+				p.suspect(in.ID, asked)
+				return nil, late(ctx, ep.Unknown)
+			}
+			return p.cancel(in.ID, answers, late(ctx, ep.Unknown))
 		case <-p.done:
 			if len(answers) == 0 {
 				return nil, ep.Errorf(ep.Internal, ep.Unknown, "the program exited without an answer")
@@ -144,8 +150,30 @@ func (r *Runner) request(ctx context.Context, in request, progress func(json.Raw
 	}
 }
 
+// cancel tells the program that a request is cancelled, and waits for its answer. Only a result counts as a success.
+func (p *process) cancel(id uint64, answers <-chan answer, cancelled *ep.Error) (json.RawMessage, *ep.Error) {
+	ctx, stop := context.WithTimeout(context.Background(), p.config.Grace)
+	defer stop()
+	if p.write(ctx, id, json.RawMessage(fmt.Sprintf(`{"id":%d,"cancel":true}`, id))) != nil {
+		return nil, cancelled
+	}
+	for {
+		select {
+		case a := <-answers:
+			if a.Progress != nil {
+				continue
+			} else if a.Error == nil && string(a.Result) != "null" {
+				return a.Result, nil
+			}
+		case <-ctx.Done():
+		case <-p.done:
+		}
+		return nil, cancelled
+	}
+}
+
 // write sends a line without waiting for the program to read it. The whole line is written even if its request is cancelled.
-func (p *process) write(ctx context.Context, in request) *ep.Error {
+func (p *process) write(ctx context.Context, id uint64, in any) *ep.Error {
 	line, err := ep.Marshal(in)
 	if err != nil {
 		return ep.Refuse(ep.BadRequest, "args: %v", err)
@@ -153,7 +181,7 @@ func (p *process) write(ctx context.Context, in request) *ep.Error {
 	select {
 	case p.turn <- struct{}{}:
 	case <-ctx.Done():
-		p.suspect(in.ID, time.Now())
+		p.suspect(id, time.Now())
 		return late(ctx, ep.NotExecuted)
 	case <-p.done:
 		return ep.Refuse(ep.Unavailable, "the program has exited")
@@ -162,7 +190,7 @@ func (p *process) write(ctx context.Context, in request) *ep.Error {
 		defer func() { <-p.turn }()
 		if n, err := p.stdin.Write(append(line, '\n')); err != nil {
 			if n == 0 {
-				p.answer(answer{ID: in.ID, Error: ep.Refuse(ep.Unavailable, "the program does not read its input")})
+				p.answer(answer{ID: id, Error: ep.Refuse(ep.Unavailable, "the program does not read its input")})
 			}
 			p.kill()
 		}

@@ -2,24 +2,30 @@ package program
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"io"
 	"os/exec"
 	"strconv"
+	"time"
 
+	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // maxOutput is how much of an oversized answer is read and discarded, so that the program can exit by itself and its outcome is known.
 const maxOutput = 16 << 20
 
-// run starts a process for one request.
-func (r *Runner) run(ctx context.Context, in request) (json.RawMessage, *ep.Error) {
-	ctx, kill := context.WithCancel(ctx)
+// run starts a process for one request. ended is [cotal.Request.Ended].
+func (r *Runner) run(ctx context.Context, in request, ended <-chan struct{}) (json.RawMessage, *ep.Error) {
+	if ctx.Err() != nil {
+		return nil, late(ctx, ep.NotExecuted)
+	}
+	life, kill := context.WithCancel(r.life)
 	defer kill()
-	defer context.AfterFunc(r.life, kill)()
-	cmd, out := r.config.Command(ctx, in.Command), &output{kill: kill}
+	cmd, out := r.config.Command(life, in.Command), &output{kill: kill}
 	deadline := ""
 	if in.Deadline != 0 {
 		deadline = strconv.FormatInt(in.Deadline, 10)
@@ -30,15 +36,35 @@ func (r *Runner) run(ctx context.Context, in request) (json.RawMessage, *ep.Erro
 		return nil, ep.Refuse(ep.Unavailable, "the instance is stopping")
 	}
 	defer r.running.Done()
-	if err := cmd.Start(); err != nil && ctx.Err() != nil {
+	if err := cmd.Start(); err != nil && life.Err() != nil {
 		return nil, late(ctx, ep.NotExecuted)
 	} else if err != nil {
 		return nil, r.notStarted(err)
 	}
+	defer r.watchdog.watch(cmd)()
+	defer context.AfterFunc(ctx, func() {
+		defer kill()
+		if graceful(ctx) && life.Err() == nil && terminate(cmd) == nil {
+			select {
+			case <-time.After(cmp.Or(r.config.Grace, DefaultGrace)):
+			case <-ended:
+			case <-life.Done():
+			}
+		}
+	})()
 	_ = cmd.Wait() // cmd.ProcessState has the outcome
+	// A wrapper such as sh -c dies of the signal at once, while its children still clean up.
+	for graceful(ctx) && life.Err() == nil && groupRuns(cmd) {
+		_ = retry.Sleep(life, 20*time.Millisecond)
+	}
 	_ = Kill(cmd)
+	if ctx.Err() == nil {
+		return out.result(life, cmd)
+	}
 	return out.result(ctx, cmd)
 }
+
+func graceful(ctx context.Context) bool { return context.Cause(ctx) == cotal.ErrCancelled }
 
 // admit adds a process to r.running, and reports false instead if the runner is closed.
 func (r *Runner) admit() bool {
@@ -76,7 +102,7 @@ func (o *output) result(ctx context.Context, cmd *exec.Cmd) (json.RawMessage, *e
 	switch {
 	case o.written > maxOutput:
 		return nil, tooLarge(ep.Unknown)
-	case ctx.Err() != nil && (state == nil || !state.Success()):
+	case ctx.Err() != nil && (state == nil || !state.Success()), graceful(ctx) && len(data) == 0:
 		return nil, late(ctx, ep.Unknown)
 	case state == nil || !state.Exited():
 		return nil, ep.Errorf(ep.Internal, ep.Unknown, "the program was killed: %v", state)

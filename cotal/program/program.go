@@ -1,6 +1,7 @@
 // Package program lets a program in any language answer the commands of an endpoint. docs/cotal/endpoints.md#programs-that-answer-calls has the protocol.
 //
-// A program runs in a process group of its own, and the whole group is killed when the program has ended or times out.
+// A program runs in a process group of its own, and the whole group is killed when the program has ended or times out, or when this
+// process dies.
 package program
 
 import (
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/cotal/internal/turns"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -26,6 +28,8 @@ const (
 	MaxAnswer = 1 << 20
 	// DefaultMax is how many requests a program gets at once.
 	DefaultMax = 64
+	// DefaultGrace is how long a program may take to end after a graceful cancel.
+	DefaultGrace = 10 * time.Second
 
 	pipeWait  = time.Second     // how long to wait for a child that keeps the program's output open
 	placeWait = 5 * time.Second // how long a call waits for a free slot
@@ -43,6 +47,10 @@ type Config struct {
 
 	// Patience applies with Lines: if a request times out and the process then stays silent this long, it is killed. The default is 5 s.
 	Patience time.Duration
+
+	// Grace is the time between SIGTERM and SIGKILL after a graceful cancel; DefaultGrace if 0. With Lines there is no signal. If Grace is set,
+	// the process gets the line {"id":N,"cancel":true}, and has that time to answer.
+	Grace time.Duration
 }
 
 // Command prepares a process of the program. The end of ctx kills its group.
@@ -57,11 +65,12 @@ func (c Config) Command(ctx context.Context, more ...string) *exec.Cmd {
 
 // Runner runs a program for requests. It is safe for concurrent use.
 type Runner struct {
-	config  Config
-	places  chan struct{}
-	life    context.Context
-	end     context.CancelFunc
-	running sync.WaitGroup // counts the running processes
+	config   Config
+	places   *turns.Slots
+	watchdog watchdog
+	life     context.Context
+	end      context.CancelFunc
+	running  sync.WaitGroup // counts the running processes
 
 	mu      sync.Mutex
 	current *process // used with Lines
@@ -73,7 +82,9 @@ func Start(c Config) (*Runner, error) {
 		return nil, errors.New("the configuration needs a program in Args, and Max must not be negative")
 	}
 	c.Log, c.Patience = cmp.Or(c.Log, slog.New(slog.DiscardHandler)), cmp.Or(c.Patience, 5*time.Second)
-	r := &Runner{config: c, places: make(chan struct{}, cmp.Or(c.Max, DefaultMax))}
+	c.Max = cmp.Or(c.Max, DefaultMax)
+	r := &Runner{config: c, places: turns.New(c.Max, c.Max), watchdog: watchdog{log: c.Log}}
+	r.watchdog.start()
 	r.life, r.end = context.WithCancel(context.Background())
 	var err error
 	if c.Lines {
@@ -97,6 +108,7 @@ func (r *Runner) Close() {
 	r.end()
 	r.mu.Unlock()
 	r.running.Wait()
+	r.watchdog.close()
 }
 
 // Serve makes the program the handler of every command that the service's contract declares, and returns their names.
@@ -135,27 +147,28 @@ func (r *Runner) handle(ctx context.Context, req *cotal.Request) (json.RawMessag
 			full = time.After(min(time.Until(deadline)/2, placeWait))
 		}
 	}
-	if failure := r.enter(ctx, full); failure != nil {
+	place := r.places.Ask(req.Caller.ID)
+	defer place.Release()
+	if failure := r.enter(ctx, place, full); failure != nil {
 		return nil, failure
 	}
-	defer func() { <-r.places }()
 	if r.config.Lines {
 		return r.request(ctx, in, func(report json.RawMessage) { _ = req.Progress(ctx, report) }) // only actions report progress
 	}
-	return r.run(ctx, in)
+	return r.run(ctx, in, req.Ended())
 }
 
-func (r *Runner) enter(ctx context.Context, full <-chan time.Time) *ep.Error {
+func (r *Runner) enter(ctx context.Context, place *turns.Ticket, full <-chan time.Time) *ep.Error {
 	select {
-	case r.places <- struct{}{}:
+	case <-place.Granted():
 		return nil
 	default:
 	}
 	select {
-	case r.places <- struct{}{}:
+	case <-place.Granted():
 		return nil
 	case <-full:
-		return ep.Refuse(ep.ResourceExhausted, "the program is busy with %d requests", cap(r.places))
+		return ep.Refuse(ep.ResourceExhausted, "the program is busy with %d requests", r.config.Max)
 	case <-ctx.Done():
 		return late(ctx, ep.NotExecuted)
 	}

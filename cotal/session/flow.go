@@ -2,7 +2,8 @@ package session
 
 import "fmt"
 
-// flowHeader carries a [flow] on every message. The specification does not say how frames are numbered and confirmed (docs/design/cotal.md#sessions).
+// flowHeader carries a [flow] on every message. The specification does not say how frames are numbered and confirmed, so a peer need not
+// know it (docs/design/cotal.md#sessions).
 const flowHeader = "Cotal-Flow"
 
 // count is how much has been sent in one direction. Dropped bytes count too.

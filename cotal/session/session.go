@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -29,14 +30,25 @@ type Session struct {
 
 	mu        sync.Mutex
 	changed   wake.Broadcast // sent when a frame arrives, the window opens, or the session ends
+	peer      peerKind
 	in        inbox
 	sent      count
 	confirmed uint64 // frames that the other side has taken
 	told      uint64 // frames taken by this side, as last reported to the peer
 	dropped   uint64 // bytes that a drop frame has yet to report
+	overflow  int    // messages that the connection had dropped at the last arrival
 	reason    string
 	endTaken  bool
 }
+
+// peerKind says what the peer's messages have shown.
+type peerKind int
+
+const (
+	unheard peerKind = iota
+	plain            // it sends frames without the flow header
+	counting
+)
 
 // Send sends a frame. If the window is full, it sends nothing and returns resource-exhausted: see [Session.Wait].
 func (s *Session) Send(f Frame) error {
@@ -151,14 +163,61 @@ func (s *Session) finish(reason string, tell bool) {
 	s.changed.Send()
 }
 
-// arrive handles a message from the peer. It ignores a message without a valid flow header.
-func (s *Session) arrive(msg *nats.Msg) bool {
-	flow, ok := parseFlow(msg.Header.Get(flowHeader))
-	if !ok {
-		return false
+// flowOf returns the totals of a message. For a plain peer it counts them itself, with the messages that were missed before this one. The
+// caller holds the lock.
+func (s *Session) flowOf(msg *nats.Msg, missed uint64) (flow, bool) {
+	if f, ok := parseFlow(msg.Header.Get(flowHeader)); ok {
+		s.peer = counting
+		return f, true
 	}
+	f := parseFrame(msg.Data)
+	if s.peer == counting || s.peer == unheard && f.Kind == "" || len(msg.Data) == 0 {
+		return flow{}, false
+	}
+	if f.Kind == "" { // the reader learns that something is missing
+		missed++
+	}
+	s.peer = plain
+	return flow{sent: count{s.in.got.frames + missed + 1, s.in.got.bytes + uint64(len(f.Data)) + f.Bytes}}, true
+}
+
+// reopen frees the window of a plain peer, which confirms nothing. Its frames are in flight until the broker has them.
+func (s *Session) reopen() {
+	for {
+		s.mu.Lock()
+		sent, changed := s.sent.frames, s.changed.Next()
+		due, over := s.peer == plain && sent > s.confirmed, s.peer == counting || s.reason != ""
+		s.mu.Unlock()
+		switch {
+		case over:
+			return
+		case !due:
+			<-changed
+		case s.nc.FlushTimeout(beat) != nil:
+			time.Sleep(greetPause)
+		default:
+			s.mu.Lock()
+			s.confirmed = max(s.confirmed, sent)
+			if s.blocked() == nil {
+				s.reportDropped()
+			}
+			s.changed.Send()
+			s.mu.Unlock()
+		}
+	}
+}
+
+// arrive handles a message from the peer, and reports false if it ignores it.
+func (s *Session) arrive(msg *nats.Msg) bool {
+	overflow, _ := msg.Sub.Dropped() // -1 once the connection is closed
 	var f Frame
 	s.mu.Lock()
+	flow, ok := s.flowOf(msg, uint64(max(overflow-s.overflow, 0)))
+	if !ok {
+		s.mu.Unlock()
+		return false
+	}
+	s.overflow = max(s.overflow, overflow)
 	if s.reason == "" {
 		f = s.in.add(flow.sent, msg.Data)
 		s.confirmed = min(max(s.confirmed, flow.taken), s.sent.frames)
@@ -204,6 +263,12 @@ func (s *Session) confirm() {
 
 // publish sends a frame; for the zero Frame it sends only the flow header. If that fails, the peer sees the gap in the next header.
 func (s *Session) publish(f Frame) {
+	if f.Kind == "" && (s.peer == plain || s.peer == unheard && s.side.Serving) { // it would take an empty message for a broken frame
+		return
+	}
+	if s.peer == plain {
+		s.changed.Send()
+	}
 	var payload []byte
 	if f.Kind != "" {
 		payload, _ = ep.Marshal(f) // cannot fail: f is valid

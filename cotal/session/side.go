@@ -9,14 +9,17 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/exchange"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 const (
-	beat       = time.Second      // interval of header-only messages, which repeat confirmations and reveal lost frames
-	maxSilence = time.Minute      // the session closes if the peer is silent this long
-	meetWait   = 30 * time.Second // how long to wait for the peer to connect
+	beat       = time.Second           // interval of header-only messages, which repeat confirmations and reveal lost frames
+	maxSilence = time.Minute           // the session closes if the peer is silent this long
+	meetWait   = 30 * time.Second      // how long to wait for the peer to connect
+	greetPause = 10 * time.Millisecond // the first interval of a caller that has heard nothing yet
+	quietStart = 5 * time.Second       // a caller that is silent for this long is taken for one without the flow header
 	flushWait  = 500 * time.Millisecond
 )
 
@@ -45,7 +48,8 @@ type Side struct {
 	bearer exchange.Bearer
 }
 
-// Open returns when each side has received a message from the other. It waits for 30 s at most.
+// Open returns when each side has received a message from the other. It waits for 30 s at most. The serving side also returns if the
+// caller has redeemed the grant and stays silent for 5 s.
 func (side Side) Open(ctx context.Context) (*Session, error) {
 	ctx, cancel := context.WithTimeout(ctx, meetWait)
 	defer cancel()
@@ -93,6 +97,7 @@ func (s *Session) connect() (err error) {
 		return ep.Errorf(ep.Unavailable, ep.Executed, "%v", err)
 	}
 	s.side.Running.RLock()
+	go s.reopen()
 	go func() {
 		defer s.side.Running.RUnlock()
 		defer close(s.released)
@@ -111,13 +116,26 @@ func (s *Session) watch(msgs chan *nats.Msg) {
 	expiry := time.NewTimer(time.Until(time.UnixMilli(s.claims.Expires)))
 	defer expiry.Stop()
 	greet, last := sync.OnceFunc(func() { s.beat(); close(s.heard) }), time.Now()
+	pause := retry.NewBackoff(greetPause, beat)
+	unanswered := time.After(pause.Next())
+	if s.side.Serving {
+		unanswered = time.After(quietStart)
+	}
 	for s.beat(); ; {
 		select {
+		case <-unanswered:
+			if s.side.Serving {
+				s.assumePlain()
+				greet()
+			} else {
+				s.beat()
+				unanswered = time.After(pause.Next())
+			}
 		case <-s.ended:
 			return
 		case msg := <-msgs:
 			if s.arrive(msg) {
-				last = time.Now()
+				last, unanswered = time.Now(), nil
 				greet()
 			}
 		case <-s.side.Life.Done():
@@ -127,7 +145,8 @@ func (s *Session) watch(msgs chan *nats.Msg) {
 		case <-away:
 			s.drain(msgs, s.askReason(s.side.Life))
 		case <-ticks.C:
-			if s.beat(); time.Since(last) > maxSilence {
+			s.beat()
+			if time.Since(last) > maxSilence && !s.hasPlainPeer() {
 				s.drain(msgs, cmp.Or(s.askReason(s.side.Life), wire.EndClosed))
 			} else if !s.nc.IsConnected() {
 				s.drain(msgs, s.askReason(s.side.Life))
@@ -144,6 +163,19 @@ func (s *Session) drain(msgs chan *nats.Msg, reason string) {
 	if reason != "" {
 		s.finish(reason, true)
 	}
+}
+
+func (s *Session) assumePlain() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.peer = plain
+}
+
+// hasPlainPeer reports whether the peer may be silent for any time.
+func (s *Session) hasPlainPeer() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.peer == plain
 }
 
 func (s *Session) beat() {

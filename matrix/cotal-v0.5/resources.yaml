@@ -79,7 +79,7 @@ streams:
     discard: old
     allow_direct: true                   # §8 asks for it; no profile holds a DIRECT.GET on it
     deny_purge: false                    # for the purger
-    when-full: drop
+    when-full: trim                      # the plane drops the posts of the largest senders
     update: true
     delete: true
     protect: [subjects, mirror, sources, republish, subject_transform, storage, deny_delete, allow_rollup_hdrs, allow_msg_ttl,

@@ -24,6 +24,9 @@ const (
 	OfPeers     = "peers"    // every principal that can get messages, as a [Peer]
 	OfWaiting   = "waiting"  // a [Waiting]
 	OfRelation  = "relation" // a [Related]; the name is a [Relation] as JSON
+
+	OfAllowance = "allowance" // an [Allowance]; the name is a [Want] as JSON
+	OfDropped   = "dropped"   // a list of [Dropped]; the name is a channel or a pattern
 )
 
 // Query is the arguments of the command read.
@@ -36,16 +39,17 @@ type Query struct {
 	Offset int    `json:"offset,omitzero"` // where to continue an item that is too large for one answer
 	Since  int64  `json:"since,omitzero"`  // skip a channel's messages before this time, in epoch milliseconds
 
-	// Acknowledgements for items of durables, by receipt. A query with Ack, Nak, Term or Release returns no items unless it sets Max.
+	// Acknowledgements for items of durables, by receipt. A query with Ack, Nak, Term, Keep or Release returns no items unless it sets Max.
 	Ack     []string `json:"ack,omitempty"`
 	Nak     []string `json:"nak,omitempty"`    // items to deliver again
 	Term    []string `json:"term,omitempty"`   // invalid, and never to be delivered again
+	Keep    []string `json:"keep,omitempty"`   // still in progress: their minute starts again
 	Release bool     `json:"release,omitzero"` // end the waiting reads, and redeliver all unacknowledged items
 }
 
 // OnlyAnswers reports whether the query only acknowledges or releases items, and asks for no new ones.
 func (q Query) OnlyAnswers() bool {
-	return q.Max == 0 && (q.Release || len(q.Ack)+len(q.Nak)+len(q.Term) > 0)
+	return q.Max == 0 && (q.Release || len(q.Ack)+len(q.Nak)+len(q.Term)+len(q.Keep) > 0)
 }
 
 // Limit is the most items that the page may have.

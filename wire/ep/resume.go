@@ -14,6 +14,9 @@ type SignedResume struct {
 	Nonce    string `json:"nonce"`
 }
 
+// PlaneKeyPrefix begins the id of a key with which the plane signs the resumes of any holder. It is no approver's signature.
+const PlaneKeyPrefix = "plane-"
+
 // Resume verifies a signed resume for a checkpoint of an endpoint. The caller ensures that the holder presents it, and only once.
 func (t *Trust) Resume(data []byte, endpoint string, args ResumeArgs, checkpoint CheckpointSpec) error {
 	const what = "a signed resume"

@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/evict"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 // Test for these with [errors.Is]. An error that wraps one of the first four has a method Hint() string, which tells the operator what to do.
@@ -43,6 +44,8 @@ func heldBy(space string, r rows.Plane, ledger, records evictor.Verdict) error {
 func unknown(space string, cause error) error {
 	hint := "wait and try again"
 	switch {
+	case jsapi.NoRoom(jsapi.CodeOf(cause)):
+		hint = "the store is full: give the servers more storage; see cotalctl explain cotal/storage#a-full-space"
 	case errors.Is(cause, evictor.ErrUnavailable):
 		hint = startOrder
 	case errors.Is(cause, evict.ErrIncomplete):

@@ -14,6 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/services/admission"
 	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/broker/services/internal/fair"
 	"github.com/cotalctl/cotalctl/broker/services/internal/goalindex"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
@@ -23,7 +24,7 @@ import (
 const service = "canonicalizer"
 
 // Start runs a canonicalizer and an admission.Sweeper for each endpoint that has a journal command.
-func Start(ctx context.Context, g *duty.Group, _ *duty.Delivery) error {
+func Start(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
 	return g.EachEndpoint(ctx, service, func(ctx context.Context, g *duty.Group, e *duty.Endpoint) error {
 		if !e.Contract.Journaled() {
 			return nil
@@ -32,9 +33,12 @@ func Start(ctx context.Context, g *duty.Group, _ *duty.Delivery) error {
 		if err != nil {
 			return err
 		}
+		c.shares = d.Shares
+		c.shares.SetGate(e.Endpoint, c.allow)
 		g.Go(service, c.run)
 		g.Go("admission", (&admission.Sweeper{Mediator: c.mediator, Damaged: c.report}).Run)
 		if c.goals != nil {
+			c.goals.Found = c.recall
 			g.Go(service, c.goals.Sweep)
 		}
 		return nil
@@ -51,6 +55,8 @@ type canonicalizer struct {
 	pools        map[string]*pool
 	mediator     *admission.Mediator
 	goals        *goalindex.Index // nil without an action
+	shares       *fair.Shares
+	callers      callers
 }
 
 func open(ctx context.Context, g *duty.Group, e *duty.Endpoint) (*canonicalizer, error) {
@@ -72,7 +78,8 @@ func open(ctx context.Context, g *duty.Group, e *duty.Endpoint) (*canonicalizer,
 		return nil, err
 	}
 	c := &canonicalizer{Env: g.Env, endpoint: e.Endpoint, contract: e.Contract, pools: map[string]*pool{},
-		facts: store.Stream(nc, g.Space.Stream("EPF")), items: store.Stream(nc, g.Space.Stream("EPW")),
+		callers: callers{queues: map[queueKey]*queue{}, facts: map[string]fair.Meter{}},
+		facts:   store.Stream(nc, g.Space.Stream("EPF")), items: store.Stream(nc, g.Space.Stream("EPW")),
 		mediator: admission.New(mediator, g.Space, e.Endpoint, g.Now),
 		submissions: &store.Durable{Conn: ingress, Stream: g.Space.Stream("EPJ"), Name: "canon_" + token,
 			Filter: g.Space.Subject("epj", token, ">"), MaxAckPending: 1}}

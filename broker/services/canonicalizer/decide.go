@@ -63,6 +63,7 @@ func (c *canonicalizer) publish(ctx context.Context, s *submission, d *ep.Decisi
 	}
 	s.decision, s.fresh = d, true
 	c.Count(service, d.Decision)
+	c.charge(ctx, s)
 	return nil
 }
 
@@ -107,6 +108,11 @@ func (c *canonicalizer) accept(ctx context.Context, s *submission, r *ep.Request
 	if limit := c.facts.Conn.MaxPayload(); !fits(d, len(s.msg.Data), limit) {
 		return nil, ep.Refuse(ep.ResourceExhausted, "the acceptance would not fit the broker's max_payload of %d bytes", limit)
 	}
+	if d.Pool() == "" {
+		if err := c.checkShare(ctx, d, 0); err != nil {
+			return nil, err
+		}
+	}
 	if d.Target != nil || d.Pool() != "" {
 		if err := c.admit(ctx, s, d); err != nil {
 			return nil, err
@@ -147,7 +153,10 @@ func (c *canonicalizer) admit(ctx context.Context, s *submission, d *ep.Decision
 	if d.Pool() != "" {
 		claim.Under = func(p ep.Policy, _ uint64) error {
 			d.WorkExpiry = min(d.TS+int64(min(cmp.Or(p.WorkExpiryMs, defaultWorkExpiryMs), ep.MaxInteger)), ep.MaxInteger)
-			return c.checkRoom(ctx, d.Pool(), p.Capacity)
+			if err := c.checkRoom(ctx, d.Pool(), p.Capacity); err != nil {
+				return err
+			}
+			return c.checkShare(ctx, d, p.Capacity)
 		}
 	}
 	if s.proof, err = c.mediator.Admit(ctx, claim, d); err != nil {

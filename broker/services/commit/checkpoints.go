@@ -3,6 +3,9 @@ package commit
 import (
 	"cmp"
 	"context"
+	"strings"
+
+	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -144,11 +147,21 @@ func (e *endpoint) checkHolder(ctx context.Context, r *request) (over bool, err 
 	if err != nil {
 		return false, err
 	}
-	if c := e.contract.Commands[d.Request.Op.Command]; c != nil && c.SignedResume && r.Data == nil {
+	if c := e.contract.Commands[d.Request.Op.Command]; c != nil && c.SignedResume && !byApprover(r.Data) {
 		return false, ep.Refuse(ep.PermissionDenied, "%s of %s takes only a signed resume", c.Name, e.name)
 	}
 	if end, err := e.ended(ctx, d); err != nil || end.Done() {
 		return true, err
 	}
 	return e.retiring(ctx, d)
+}
+
+// byApprover reports whether there is a signed resume, and the plane has not signed it.
+func byApprover(resume []byte) bool {
+	var seal ep.Seal
+	if resume == nil || ep.Unmarshal(resume, &seal) != nil {
+		return false
+	}
+	key, cut := strings.CutPrefix(seal.Signer.KeyID, ep.PlaneKeyPrefix)
+	return !cut || !nkeys.IsValidPublicUserKey(key)
 }

@@ -1,17 +1,19 @@
 // Package delivery delivers channel messages durably (§7, §8). members.go records memberships. intake.go takes each post once and
-// in order, from CHAT or from its copy in INBOX. fanout.go authorizes a copy for each member and mentioned agent, and stores it in DLV. gaps.go
-// limits what waits for a member, and tells it what it has missed.
+// in order, from CHAT or from its copy in INBOX. fanout.go authorizes a copy for each member and mentioned agent, and stores it in DLV. budget.go
+// limits what waits there, and gaps.go tells a member what it has missed.
 package delivery
 
 import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/broker/services/internal/fair"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/wake"
@@ -31,15 +33,18 @@ type service struct {
 	holders  *store.Mirror[duty.Holder]
 	gaps     *store.Mirror[duty.Gap]
 	mappings *store.Cache[*ep.Mapping]
+	shares   *fair.Shares
+	reached  atomic.Uint64 // copied, for those who do not hold its lock
 
 	// routing is read-locked by a join or a leave, and write-locked while the fan-out chooses recipients. So no message is routed between
 	// reading a cursor and storing it.
 	routing sync.RWMutex
 	routed  uint64 // the last sequence of CHAT whose recipients may have been chosen
 
-	copying  sync.Mutex     // held while copies or gaps are written; it guards the next fields
-	copied   uint64         // the last sequence of CHAT whose copies are stored
-	revision uint64         // of the stored cursor, when it was last read or written
+	copying  sync.Mutex // held while copies or gaps are written; it guards the next fields
+	copied   uint64     // the last sequence of CHAT whose copies are stored
+	revision uint64     // of the stored cursor, when it was last read or written
+	budget   budget
 	progress wake.Broadcast // sent when copied or the next of a source has changed
 }
 
@@ -60,6 +65,7 @@ func Start(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
 	s := &service{Group: g, conn: d.Conn, members: duty.Members(authority, g.Space), roster: duty.Roster(d.Conn, g.Space),
 		holders: duty.Holders(authority, g.Space), gaps: duty.Gaps(authority, g.Space),
 		mappings: &store.Cache[*ep.Mapping]{Store: g.Registry.Records, Pattern: ep.MappingKey("*.*"), Parse: parse[ep.Mapping]}}
+	s.shares, s.budget = d.Shares, budget{piles: map[string]*pile{}, senders: map[string]int64{}}
 	if err := s.resume(ctx, info); err != nil {
 		return err
 	}
@@ -67,6 +73,8 @@ func Start(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
 		return err
 	}
 	d.GapOf = s.gapOf
+	s.reached.Store(s.copied)
+	s.shares.SetGate(fair.Posts, s.allowPosts)
 	d.Handle(ep.JoinCommand, s.command(s.join))
 	d.Handle(ep.LeaveCommand, s.command(s.leave))
 	d.Handle(ep.ListCommand, s.list)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/broker/services/internal/fair"
 	"github.com/cotalctl/cotalctl/cotal/backlog"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/wire"
@@ -20,6 +21,7 @@ import (
 // post is a valid message of CHAT.
 type post struct {
 	ep.Stored
+	sender   string
 	channel  string
 	live     bool     // true if its channel has the class live
 	mentions []string // the mentioned names, which get a copy
@@ -71,18 +73,25 @@ func (s *service) fanOut(ctx context.Context, messages []ep.Stored) error {
 	if err != nil {
 		return err
 	}
-	b, err := s.measure(ctx, copies)
-	if err != nil {
-		return err
-	}
+	s.charge(posts, copies)
 	s.reportLost(lost)
-	err = store.Each(ctx, slices.Collect(maps.Values(lifecycles)), func(ctx context.Context, l *lifecycle) error {
-		return s.deliver(ctx, l, copies[l.Caller], lost, b)
-	})
-	if err != nil {
+	if err := s.deliverAll(ctx, lifecycles, copies, lost); err != nil {
 		return err
 	}
 	return s.advance(ctx, last)
+}
+
+// charge notes what posts cost, with their copies.
+func (s *service) charge(posts []*post, copies map[ep.Caller][]*post) {
+	costs := map[string]float64{}
+	for _, list := range append(slices.Collect(maps.Values(copies)), posts) {
+		for _, p := range list {
+			costs[p.sender] += fair.Cost(int64(len(p.Data)))
+		}
+	}
+	for sender, cost := range costs {
+		s.shares.Charge(sender, cost, s.Now())
+	}
 }
 
 func (s *service) reportLost(lost []hole) {
@@ -103,7 +112,7 @@ func (s *service) posts(ctx context.Context, messages []ep.Stored) (posts []*pos
 			s.Log.Warn("discarded", "service", "fanout", "subject", ep.Cut(m.Subject, 200), "seq", m.Seq, "error", ep.Cut(err.Error(), 200))
 			continue
 		}
-		p := &post{Stored: m, channel: channel}
+		p := &post{Stored: m, sender: d.Subject.Sender.Dot(), channel: channel}
 		if p.live, err = classes.Live(ctx, s.conn, s.Space, channel); err != nil {
 			return nil, err
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,93 +12,119 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// maxWaiting is how many copies may wait for one member. A principal that only posts never reads its own.
-var maxWaiting uint64 = 100_000
+// maxSendersBytes bounds the names in a gap. A sender that is not among them is judged anew for each post.
+const maxSendersBytes = 4 << 10
 
-// copyBytes is about what a stored copy takes besides its payload.
-const copyBytes = 400
-
-// budget says how many more copies each member may get.
-type budget struct {
-	gaps    map[string]duty.Gap
-	waiting map[string]uint64 // by subject; nil if there is room for everybody
-	share   uint64            // how many may wait for one member
+// parcel is what one member gets of a batch.
+type parcel struct {
+	to          *lifecycle
+	pile        *pile
+	stored, gap duty.Gap
+	notice      duty.Gap // the gap to tell of first, if Untold is not 0
+	posts       []*post
 }
 
-// measure reads how full DLV is before some copies are stored. If its space has bounded it, the first half goes to whoever needs it, and the
-// second is shared out equally. So members that are away cannot take the room of the others.
-func (s *service) measure(ctx context.Context, copies map[ep.Caller][]*post) (b budget, err error) {
-	if b.gaps, err = s.gaps.Rows(ctx); err != nil {
-		return b, err
+func (p *parcel) miss(count, last uint64, channel string) {
+	if last > p.stored.Last { // otherwise an earlier attempt has counted them
+		p.gap.Missed += count
+		p.gap.Untold += count
+		p.gap.Last, p.gap.Channel = max(p.gap.Last, last), channel
 	}
-	var info nats.StreamInfo
-	request := &nats.Msg{Subject: "$JS.API.STREAM.INFO." + s.Space.Stream("DLV")}
-	if err := store.Request(ctx, s.conn, request, &info); err != nil {
-		return b, err
-	}
-	count, bytes := info.State.Msgs, info.State.Bytes
+}
+
+// deliverAll stores each member's copies as far as there is room, and records the others and the lost posts as its gap.
+func (s *service) deliverAll(ctx context.Context, lifecycles map[ep.Caller]*lifecycle, copies map[ep.Caller][]*post, lost []hole) error {
+	var adding amount
 	for _, posts := range copies {
 		for _, p := range posts {
-			count, bytes = count+1, bytes+uint64(len(p.Data))+copyBytes
+			adding = adding.plus(1, p.copy().bytes)
 		}
 	}
-	b.share = maxWaiting
-	if half := uint64(max(info.Config.MaxBytes, 0)) / 2; half > 0 && bytes > half {
-		b.share = min(b.share, max(half/uint64(max(info.State.Consumers, 1))/(bytes/count), 1))
+	gaps, err := s.gaps.Rows(ctx)
+	if err == nil {
+		err = s.measure(ctx, adding, gaps)
 	}
-	if count <= b.share {
-		return b, nil
+	if err != nil {
+		return err
 	}
-	request.Data = []byte(`{"subjects_filter":">"}`)
-	err = store.Request(ctx, s.conn, request, &info)
-	b.waiting = info.State.Subjects
-	return b, err
-}
-
-func (s *service) roomFor(b budget, who ep.Caller) uint64 {
-	return b.share - min(b.waiting[s.Space.Subject("dlv", who.Tokens())], b.share)
-}
-
-// deliver stores a member's copies as far as it has room, and records the others and the lost posts as its gap. An earlier gap is told first.
-func (s *service) deliver(ctx context.Context, l *lifecycle, posts []*post, lost []hole, b budget) (err error) {
-	stored, room := b.gaps[duty.GapKey(l.Caller)], s.roomFor(b, l.Caller)
-	gap := stored
-	miss := func(count, last uint64, channel string) {
-		if last > stored.Last { // otherwise an earlier attempt has counted them
-			gap = duty.Gap{Missed: gap.Missed + count, Untold: gap.Untold + count, Last: max(gap.Last, last), Channel: channel}
+	var parcels []*parcel
+	for who, l := range lifecycles {
+		gap := gaps[duty.GapKey(who)]
+		if len(copies[who])+len(lost) > 0 || gap.Untold > 0 {
+			parcels = append(parcels, &parcel{to: l, pile: s.budget.pileOf(s.Space.Subject("dlv", who.Tokens())), stored: gap, gap: gap})
 		}
 	}
+	// Those who keep up come first.
+	slices.SortFunc(parcels, func(a, b *parcel) int {
+		return cmp.Or(cmp.Compare(a.pile.count(), b.pile.count()), cmp.Compare(a.to.ID, b.to.ID))
+	})
+	for _, p := range parcels {
+		s.budget.pack(p, copies[p.to.Caller], lost)
+	}
+	return store.Each(ctx, parcels, s.deliver)
+}
+
+func (p *post) copy() copyOf { return copyOf{p.sender, int64(len(p.Data)) + copyBytes} }
+
+// pack chooses what a member gets. Once a sender has had no room, the member gets nothing of it until it has read a quarter of what waited. So
+// a slow reader does not get a notice for each acknowledgement.
+func (b *budget) pack(p *parcel, posts []*post, lost []hole) {
 	for _, h := range lost {
-		if count, channel := l.missedIn(h); count > 0 {
-			miss(count, h.last, channel)
+		if count, channel := p.to.missedIn(h); count > 0 {
+			p.miss(count, h.last, channel)
 		}
 	}
-	if gap.Untold > 0 && room > b.share/4 { // not at each acknowledgement of a slow reader
-		if err = s.tell(ctx, l, gap); err == nil {
-			gap.Untold, room = 0, room-1
+	notice := copyOf{bytes: 2 * copyBytes}
+	hasRead := p.gap.Senders == "" || p.pile.count() <= p.gap.Waiting*3/4
+	if p.gap.Untold > 0 && hasRead && b.fits(p.pile, notice) {
+		b.add(p.pile, notice)
+		p.notice = p.gap
+		p.gap.Untold, p.gap.Senders, p.gap.Waiting = 0, "", 0
+	}
+	for _, next := range posts {
+		shut := slices.Contains(strings.Fields(p.gap.Senders), next.sender)
+		if !shut && b.fits(p.pile, next.copy()) {
+			b.add(p.pile, next.copy())
+			p.posts = append(p.posts, next)
+			continue
+		}
+		p.miss(1, next.Seq, next.channel)
+		if !shut && len(p.gap.Senders) < maxSendersBytes {
+			p.gap.Senders = strings.TrimSpace(p.gap.Senders + " " + next.sender)
+			p.gap.Waiting = p.pile.count()
 		}
 	}
-	for _, p := range posts {
-		if err == nil && room > 0 && gap.Untold == 0 {
-			if err, room = s.put(ctx, l.Caller, p.Stored, p.live), room-1; err == nil {
-				continue
-			}
+}
+
+// deliver stores a parcel. What the broker refuses at its own bound becomes a part of the gap.
+func (s *service) deliver(ctx context.Context, p *parcel) (err error) {
+	if p.notice.Untold > 0 {
+		if err = s.tell(ctx, p.to, p.notice); err != nil {
+			p.gap.Untold += p.notice.Untold
 		}
-		miss(1, p.Seq, p.channel)
+	}
+	for _, next := range p.posts {
+		if err == nil {
+			err = s.put(ctx, p.to.Caller, next.Stored, next.live)
+		}
+		if err != nil {
+			p.miss(1, next.Seq, next.channel)
+		}
 	}
 	if err != nil && !atBound(err) {
 		return err
-	} else if gap == stored {
+	} else if p.gap == p.stored {
 		return nil
 	}
 	s.Count("fanout", "gap")
-	data, _ := ep.Marshal(gap) // cannot fail: numbers and a validated name
-	_, err = s.gaps.Store.Append(ctx, duty.GapKey(l.Caller), data, nil)
+	data, _ := ep.Marshal(p.gap) // cannot fail: numbers and validated names
+	_, err = s.gaps.Store.Append(ctx, duty.GapKey(p.to.Caller), data, nil)
 	return err
 }
 
@@ -137,6 +162,9 @@ func (s *service) tell(ctx context.Context, l *lifecycle, gap duty.Gap) error {
 	}
 	text := fmt.Sprintf("Gap: you have missed up to %s, because the space could not keep more for you. The history of your channels may "+
 		"still have them.", textfmt.Count(int(gap.Untold), "channel message"))
+	if gap.Senders != "" {
+		text += " It had no room for those of " + textfmt.Some(slice.Map(strings.Fields(gap.Senders), wire.ShortID), 5) + "."
+	}
 	notice := wire.CotalMessage{ID: "gap-" + strconv.FormatUint(gap.Last, 10), TS: float64(s.Now().UnixMilli()), Space: string(s.Space),
 		From: wire.EndpointRef{ID: s.Self.ID, Name: s.Self.Principal().Actor}, Channel: gap.Channel,
 		Mentions: []string{strings.ToLower(who.Principal().Actor)}, Parts: []wire.Part{wire.TextPart(text)}}
@@ -149,16 +177,12 @@ func (s *service) sendNotices(ctx context.Context) error {
 	s.copying.Lock()
 	defer s.copying.Unlock()
 	gaps, err := s.gaps.Rows(ctx)
-	if err != nil || !slices.ContainsFunc(slices.Collect(maps.Values(gaps)), func(g duty.Gap) bool { return g.Untold > 0 }) {
+	if err != nil || !anyUntold(gaps) {
 		return err
 	}
 	lifecycles, err := s.lifecycles(ctx)
 	if err != nil {
 		return err
 	}
-	b, err := s.measure(ctx, nil)
-	if err != nil {
-		return err
-	}
-	return store.Each(ctx, slices.Collect(maps.Values(lifecycles)), func(ctx context.Context, l *lifecycle) error { return s.deliver(ctx, l, nil, nil, b) })
+	return s.deliverAll(ctx, lifecycles, nil, nil)
 }

@@ -131,6 +131,7 @@ func (s *service) merge(ctx context.Context, from *source, posts []ep.Stored) er
 				return err
 			}
 		}
+		s.reached.Store(s.copied)
 		if posts = slices.DeleteFunc(posts, func(p ep.Stored) bool { return p.Seq <= s.copied }); len(posts) == 0 {
 			return nil
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/broker/services/internal/fair"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -26,6 +27,9 @@ type Delivery struct {
 	// Settle is the command settle, for an endpoint that the services serve themselves. The commit service sets it.
 	Settle func(ctx context.Context, from ep.Caller, step ep.Settle) (ep.Settled, error)
 
+	// Shares has what each sender costs the services.
+	Shares *fair.Shares
+
 	// Serving ends when the services begin to stop. Calls that are only waiting then return, so that their callers move to the next copy.
 	Serving context.Context
 	stop    context.CancelFunc
@@ -36,6 +40,7 @@ func OpenDelivery(ctx context.Context, g *Group) (*Delivery, error) {
 	nc, err := g.Dial(ctx, "delivery", InSpace, nil)
 	d := &Delivery{Conn: nc, handlers: map[string]rail.Handler{}, server: &rail.Server{Conn: nc, Space: g.Space, Endpoint: ep.Delivery,
 		Self: ep.Incarnation{Instance: g.Self.UID, Epoch: g.Epoch}, MaxInFlight: maxCalls, MaxPerCaller: maxCallsOfOne}}
+	d.Shares = fair.New(boundOf(g.Env))
 	d.GapOf = func(context.Context, ep.Caller) (Gap, error) { return Gap{}, nil }
 	d.Settle = func(context.Context, ep.Caller, ep.Settle) (ep.Settled, error) {
 		return ep.Settled{}, ep.Refuse(ep.Unavailable, "the commit service does not run")

@@ -62,6 +62,10 @@ type Gap struct {
 	Untold  uint64 `json:"untold,omitzero"`  // since the last notice
 	Last    uint64 `json:"last"`             // the sequence in CHAT of the latest
 	Channel string `json:"channel,omitzero"` // a channel that the lifecycle may read, for the notice
+
+	// While Untold is not 0:
+	Senders string `json:"senders,omitzero"` // the principals whose posts get no copy, separated by spaces
+	Waiting uint64 `json:"waiting,omitzero"` // how many copies waited when the latest of them was added
 }
 
 // GapKey is the key of a lifecycle's [Gap].

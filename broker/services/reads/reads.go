@@ -111,6 +111,10 @@ func (s *service) fill(ctx context.Context, c *call) error {
 		return s.peers(ctx, c)
 	case ep.OfWaiting:
 		return s.waiting(ctx, c)
+	case ep.OfAllowance:
+		return s.allowance(ctx, c)
+	case ep.OfDropped:
+		return s.dropped(ctx, c)
 	case ep.OfRelation:
 		return s.relation(ctx, c)
 	case ep.OfGrants:

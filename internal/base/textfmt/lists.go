@@ -2,6 +2,7 @@ package textfmt
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -24,3 +25,13 @@ func Count[N int | uint64](n N, noun string) string {
 
 // Stamp formats a time for a log.
 func Stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// Size formats a byte count with a binary unit, rounded down.
+func Size(n int64) string {
+	for i, unit := range slices.Backward([]string{"KiB", "MiB", "GiB", "TiB"}) {
+		if shift := 10 * (i + 1); n >= 1<<shift {
+			return fmt.Sprintf("%d.%d %s", n>>shift, (n>>(shift-10)&1023)*10/1024, unit)
+		}
+	}
+	return fmt.Sprintf("%d B", n)
+}

@@ -42,7 +42,7 @@ type App struct {
 	Signals []os.Signal // the signals that cancel Ctx
 	release func()      // stops handling those signals
 
-	patient atomic.Bool // set once an embedded broker is stopping, which may take longer than grace
+	patient atomic.Bool // set if stopping may take longer than grace
 }
 
 // Plane is what the general commands need from a space's authority plane. It spares them importing the protocol that implements the plane.
@@ -52,8 +52,8 @@ type Plane interface {
 	Runs(a *App, dir, space string) bool
 	// Ledger returns the plane of a space as the login commands use it.
 	Ledger(a *App, dir, space string) access.Plane
-	// EnterHosts has the plane enter the host credentials that the directory has recorded in its ledger.
-	EnterHosts(ctx context.Context, dir, space string) error
+	// EnterHosts is a [space.EnterAlone].
+	EnterHosts(*space.Env, space.Request) error
 	// Processes tells the doctor whether the plane and the processes around it work. It is a [doctorinput.PlaneCheck].
 	Processes(ctx context.Context, r *space.Resident, seen doctorinput.Seen, flags string) []doctor.Service
 	// CheckNotOwned returns an error if the plane owns the lifecycle that values identify, so that a command must not change it.

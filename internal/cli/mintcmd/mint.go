@@ -26,7 +26,8 @@ type MintCmd struct {
 	TTL     flags.LifetimeFlag `help:"Lifetime, such as 10m, 12h or 30d. Default: the profile's." placeholder:"DURATION"`
 	Gate    int                `help:"Largest size of the user JWT in bytes; less than the contract's max_control_line allows. Default: the profile's." placeholder:"BYTES"`
 
-	Repair bool `help:"Mint a logged credential of 15 minutes, with which the nats command repairs a cluster. See cotalctl explain cluster#repairs."`
+	Repair     bool `help:"Mint a logged credential of 15 minutes, with which the nats command repairs a cluster. See cotalctl explain cluster#repairs."`
+	Unledgered bool `help:"In a space with a plane: issue the credential even if it cannot be entered in the ledger now. That is logged."`
 
 	ContextOut string `help:"Write a context for the nats command. Default for a policy: web.json beside web.creds." placeholder:"FILE"`
 	NoContext  bool   `help:"Write no context for the nats command."`
@@ -102,7 +103,8 @@ func (c *MintCmd) run(a *app.App) error {
 // Request returns what the flags ask for, in a space of dir. gated says whether --gate was given.
 func (c *MintCmd) Request(servers connect.Servers, dir, name string, params space.Params, gated bool) space.MintRequest {
 	r := space.MintRequest{Dir: dir, Space: name, Profile: c.Profile, Account: c.Account, Scoped: c.Scoped, KeyFile: c.Key,
-		Params: params, TTL: time.Duration(c.TTL), Server: servers.URLs, Timeout: servers.Timeout, Options: servers.Options, Out: c.Out}
+		Params: params, TTL: time.Duration(c.TTL), Server: servers.URLs, Timeout: servers.Timeout, Options: servers.Options, Out: c.Out,
+		Unledgered: c.Unledgered}
 	if gated {
 		r.Gate = &c.Gate
 	}

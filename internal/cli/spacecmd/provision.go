@@ -24,6 +24,7 @@ type ProvisionSpaceCmd struct {
 	Creds      string `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
 	CutFrom    string `help:"Move the space from this contract to that of --contract. This cannot be undone. See cotalctl cutover plan." placeholder:"CONTRACT"`
 	Adopt      bool   `help:"Only make an outdated copy of the space directory the current one, because the newer copy is lost."`
+	Shares     string `help:"Bound Cotal's messages, and charge them to their senders. Default: unchanged, and on for a new space." placeholder:"on|off"`
 	flags.LimitFlags
 	flags.DirFlag
 	flags.ContractFlags
@@ -75,6 +76,13 @@ func (c *ProvisionSpaceCmd) Fill(req space.Request) (space.Request, error) {
 	req.Choice, req.Settings, req.CutFrom, req.Limits = c.Choice(), map[string]string{}, c.CutFrom, c.Limits()
 	if c.Deployment != "" {
 		req.Settings["deployment"] = c.Deployment
+	}
+	switch c.Shares {
+	case "":
+	case "on", "off":
+		req.Shares = new(c.Shares == "on")
+	default:
+		return req, exit.Usage(fmt.Errorf("--shares must be on or off, not %q", c.Shares), "")
 	}
 	if c.Replicas == nil {
 		return req, nil

@@ -33,7 +33,7 @@ type Resource struct {
 
 	Formerly     map[string]any // settings of an earlier edition, as in Config; a stream works with them until it is provisioned again
 	SourcesUnder *Template      // the prefix of the subjects under which it stores the messages of Sources, or nil
-	WhenFull     string         // [DropOldest] or [RefuseNew] if a space may bound the stream; or ""
+	WhenFull     string         // [DropOldest], [RefuseNew] or [Trim] if a space may bound the stream; or ""
 }
 
 // Origins returns r and every stream whose messages reach it by mirrors and sources.
@@ -49,8 +49,8 @@ func (c *Contract) Origins(r *Resource) []*Resource {
 	return out
 }
 
-// What a stream does at the bound that its space has set.
-const DropOldest, RefuseNew = "drop", "refuse"
+// What a stream does at the bound that its space has set. Trim is DropOldest, until a plane shares the stream out among its senders.
+const DropOldest, RefuseNew, Trim = "drop", "refuse", "trim"
 
 // SyncAlways requires a message to be on disk before it is acknowledged.
 const SyncAlways = "always"

@@ -28,6 +28,10 @@ type SpaceInfo struct {
 	Plane    bool              `yaml:"plane,omitempty"`    // only the plane issues credentials to principals; older releases reject this field
 	CutAt    int64             `yaml:"cut_at,omitempty"`   // time of the cutover from an earlier contract, in Unix seconds
 	Limits   Limits            `yaml:"limits,omitempty"`
+	Shares   bool              `yaml:"shares,omitempty"` // the plane bounds the messages, and charges them to their senders
+
+	// LedgerFirst refuses a host credential that cannot be entered in the ledger. A space gets it with its plane.
+	LedgerFirst bool `yaml:"ledger_first,omitempty"`
 
 	// Away is the reason why the space may not be served, minted for or provisioned here, such as "it has moved to DIR". Older releases
 	// reject this field.

@@ -21,12 +21,12 @@ type Env struct {
 
 	Stopping func(consumers int) // called when the embedded broker begins to stop; may be nil
 
-	enter func(ctx context.Context, dir, space string) error // see UsePlane
-	offer keydir.Offer                                       // see UseAgent
-	batch *Batch                                             // nil for a single command
-	cache *cache                                             // nil for a single command
-	judge *credential.Judge                                  // shared by all mints of one space in a batch or a Resident
-	keys  map[string]signingKey                              // a batch's cache, by account; nil disables it
+	enter EnterAlone            // see UsePlane
+	offer keydir.Offer          // see UseAgent
+	batch *Batch                // nil for a single command
+	cache *cache                // nil for a single command
+	judge *credential.Judge     // shared by all mints of one space in a batch or a Resident
+	keys  map[string]signingKey // a batch's cache, by account; nil disables it
 }
 
 // UseAgent offers keys in an ssh-agent for those that the command makes. It is no field, because public packages hand out an Env.

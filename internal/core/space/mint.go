@@ -42,6 +42,7 @@ type MintRequest struct {
 	Timeout    time.Duration
 	Options    []nats.Option // used to connect to Server
 	Fit        FitRequest
+	Unledgered bool // issue a host credential even if the ledger is out of reach
 }
 
 // Minted is a credential that is recorded but not yet written to a file.

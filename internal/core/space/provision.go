@@ -75,7 +75,7 @@ func (s *Space) Provision() (*Change, error) {
 		}
 		fmt.Fprintf(s.env.Notes, "cotalctl: note: %s is not there, so the space keeps its contract as it is; --contract names the one in this clone\n", s.info.Contract)
 	}
-	plan.Actions = slices.Concat(s.joined, head, moved, system.actions, changed, plan.Actions)
+	plan.Actions = slices.Concat(s.joined, head, moved, system.actions, changed, s.sharesActions(), plan.Actions)
 	return s.accountChange(plan, func() error { return u.provision(plan, system) }), nil
 }
 

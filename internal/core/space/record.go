@@ -182,7 +182,7 @@ func recordIn(d *keydir.Dir, dir, name string) (Record, error) {
 // record returns the new content of space.yaml: old with the request merged in. It refuses to change the topology or a setting.
 func (s *Space) record(old Record) (keydir.SpaceInfo, error) {
 	info := keydir.SpaceInfo{Topology: s.topology.Name, Settings: map[string]string{}, Replicas: max(1, old.Replicas), Scoped: old.Scoped,
-		Callout: old.Callout, Plane: old.Plane, Away: old.Away}
+		Callout: old.Callout, Plane: old.Plane, LedgerFirst: old.LedgerFirst, Away: old.Away}
 	var err error
 	if old.applied() {
 		info.Contract = old.Contract
@@ -196,6 +196,9 @@ func (s *Space) record(old Record) (keydir.SpaceInfo, error) {
 		info.Replicas = s.req.Replicas
 	}
 	if info.Limits, err = s.limits(old); err != nil {
+		return info, err
+	}
+	if info.Shares, err = s.shares(old); err != nil {
 		return info, err
 	}
 	if info.CutAt, err = s.cutAt(old); err != nil {

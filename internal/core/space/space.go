@@ -35,6 +35,7 @@ type Request struct {
 	Settings map[string]string // values for the contract's settings, by name
 	Replicas int               // 0 means the recorded number, or 1
 	Limits   keydir.Limits     // zero fields default to the record, then to the contract
+	Shares   *bool             // nil keeps what the space has; a new one has them
 	Server   string            // URLs; "": the broker that runs on the directory, or else an embedded one
 	Timeout  time.Duration     // longest wait for a server
 	Options  []nats.Option     // added to every connection
@@ -240,7 +241,7 @@ func (s *Space) space() *provision.Space {
 			maps.Copy(settings, choice.Values[value])
 		}
 	}
-	sp := &provision.Space{Contract: Limited(s.contract, s.info.Limits), Topology: s.topology, Name: s.name, Settings: settings,
+	sp := &provision.Space{Contract: Limited(s.contract, s.info), Topology: s.topology, Name: s.name, Settings: settings,
 		Replicas: s.info.Replicas}
 	if !s.applied() { // apply has never run here, so provision made the policy's unmarked consumers
 		sp.MadeUnmarked = func(string, resources.Config) bool { return true }

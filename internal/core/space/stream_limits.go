@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
@@ -27,7 +28,8 @@ func adjustable(r *contract.Resource) bool {
 }
 
 // Limited returns the contract with a space's stream limits applied.
-func Limited(c *contract.Contract, l keydir.Limits) *contract.Contract {
+func Limited(c *contract.Contract, info keydir.SpaceInfo) *contract.Contract {
+	l := info.Limits
 	if l == (keydir.Limits{}) {
 		return c
 	}
@@ -37,7 +39,9 @@ func Limited(c *contract.Contract, l keydir.Limits) *contract.Contract {
 		if adjustable(r) {
 			own := *r
 			own.Config = maps.Clone(r.Config)
-			own.Config["max_bytes"] = cmp.Or(l.MaxBytes, r.Config["max_bytes"].(int64))
+			if byPlane := trimmed(r) && info.Plane && info.Shares; !byPlane {
+				own.Config["max_bytes"] = cmp.Or(l.MaxBytes, r.Config["max_bytes"].(int64))
+			}
 			if r.WhenFull != contract.RefuseNew {
 				own.Config["max_age"] = cmp.Or(int64(l.MaxAge), r.Config["max_age"].(int64))
 			} else if l.MaxBytes != 0 {
@@ -59,6 +63,40 @@ func (s *Space) limits(old Record) (keydir.Limits, error) {
 	return keydir.Limits{MaxBytes: cmp.Or(asked.MaxBytes, old.Limits.MaxBytes), MaxAge: cmp.Or(asked.MaxAge, old.Limits.MaxAge)}, nil
 }
 
+func trimmed(r *contract.Resource) bool { return r.WhenFull == contract.Trim }
+
+func (s *Space) canShare() bool {
+	return slices.ContainsFunc(sorted.Values(s.contract.Resources), trimmed)
+}
+
+// shares reports whether the space has shares after the request. An existing space gets them only on request, because they can drop history.
+func (s *Space) shares(old Record) (bool, error) {
+	switch asked := s.req.Shares; {
+	case asked != nil && !s.canShare():
+		return false, exit.Usage(fmt.Errorf("contract %s has no stream that senders share", s.contract.Name), "leave out --shares")
+	case asked != nil:
+		return *asked, nil
+	}
+	return old.Shares || old.Contract == "" && s.canShare(), nil
+}
+
+// sharesActions plans to give an existing space its shares, or to take them away.
+func (s *Space) sharesActions() []provision.Action {
+	if !s.provisioned() || s.info.Shares == s.recorded.Shares {
+		return nil
+	}
+	bound := "1 GiB, or to an eighth of the servers' storage if that is less"
+	if s.info.Limits.MaxBytes != 0 {
+		bound = textfmt.Size(s.info.Limits.MaxBytes)
+	}
+	diff := []string{"off -> on", "the plane bounds each stream of messages to " + bound,
+		"it drops messages of the largest senders from a stream that is too large already; cotalctl status shows the sizes"}
+	if !s.info.Shares {
+		diff = []string{"on -> off", "one member can fill the space"}
+	}
+	return []provision.Action{{Kind: provision.KindConfig, Name: "shares", Action: provision.Update, Diff: diff}}
+}
+
 // explainRoom adds the size that the space reserves to a broker's refusal for lack of room, if --max-bytes changes that size.
 func (s *Space) explainRoom(err error) error {
 	unserved := errors.Is(err, nats.ErrNoResponders) // a server that starts without room leaves JetStream off for some accounts
@@ -66,7 +104,7 @@ func (s *Space) explainRoom(err error) error {
 		return err
 	}
 	var reserved int64
-	for _, r := range Limited(s.contract, s.info.Limits).Resources {
+	for _, r := range Limited(s.contract, s.info).Resources {
 		if size, _ := r.Config["max_bytes"].(int64); adjustable(r) {
 			reserved += max(0, size)
 		}

@@ -57,7 +57,8 @@ func (p *matrixPage) resource(r *contract.Resource) {
 	}
 	if r.WhenFull != "" {
 		p.line("- `--max-bytes` bounds it; it then %s.",
-			map[string]string{contract.DropOldest: "drops its oldest messages", contract.RefuseNew: "refuses new messages"}[r.WhenFull])
+			map[string]string{contract.DropOldest: "drops its oldest messages", contract.RefuseNew: "refuses new messages",
+				contract.Trim: "drops its oldest messages, with a plane only those of the largest senders"}[r.WhenFull])
 	}
 	if r.Sync != "" {
 		p.line("- `sync: %s`: a message is on the disk before it is acknowledged.", r.Sync)

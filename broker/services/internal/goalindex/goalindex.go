@@ -20,6 +20,8 @@ const sweepPause = 10 * time.Second
 
 // Index has the open goals of one endpoint.
 type Index struct {
+	Found func(ep.Work) // if set, Sweep calls it for the goals that are open in its first round
+
 	space          ep.Space
 	endpoint       string
 	records, facts store.Store
@@ -86,6 +88,7 @@ func (x *Index) Sweep(ctx context.Context) error {
 		if err := x.round(ctx); err != nil {
 			return err
 		}
+		x.Found = nil
 		if len(x.open) == 0 {
 			select {
 			case <-x.added:
@@ -136,5 +139,9 @@ func (x *Index) isOver(ctx context.Context, e store.Entry) (bool, error) {
 		return false, err
 	}
 	d, damaged := ep.ParseDecision(x.space, x.endpoint, stored.Key, stored.Data)
-	return damaged != nil || d.Decision != ep.Accepted || d.Fingerprint != open.Fingerprint, nil
+	over := damaged != nil || d.Decision != ep.Accepted || d.Fingerprint != open.Fingerprint
+	if !over && x.Found != nil {
+		x.Found(d.Goal(x.space, x.endpoint))
+	}
+	return over, nil
 }

@@ -294,7 +294,7 @@ func (c *Case) addDirectory(env *space.Env, d *keydir.Dir) error {
 		if err != nil {
 			return err
 		}
-		c.space = &Space{env: env, dir: d, contract: space.Limited(ct, info.Limits), topology: t, name: name, replicas: info.Replicas}
+		c.space = &Space{env: env, dir: d, contract: space.Limited(ct, info), topology: t, name: name, replicas: info.Replicas}
 		if err := c.space.addSpace(&c.options, e); err != nil {
 			return err
 		}

@@ -183,6 +183,9 @@ func (r *agentRun) join(channel string) (err error) {
 }
 
 func (r *agentRun) listen(ctx context.Context) error {
+	keeping, stop := context.WithCancel(ctx)
+	defer stop()
+	go r.keepTasks(keeping, r.conn)
 	for m, err := range r.conn.Messages(ctx) {
 		switch {
 		case err != nil && (ctx.Err() != nil || r.conn.Err() != nil):
@@ -194,7 +197,7 @@ func (r *agentRun) listen(ctx context.Context) error {
 		case r.holdAgain(m):
 		default:
 			r.shown++
-			if err := r.show(m, r.shown); err != nil {
+			if err := r.show(ctx, m, r.shown); err != nil {
 				return err
 			} else if r.shown == uint64(r.Count) {
 				return errEnough
@@ -205,7 +208,7 @@ func (r *agentRun) listen(ctx context.Context) error {
 }
 
 // show acknowledges a message only after it is written (§8).
-func (r *agentRun) show(m *cotal.Message, ref uint64) error {
+func (r *agentRun) show(ctx context.Context, m *cotal.Message, ref uint64) error {
 	line := messageText(m)
 	if r.Lines {
 		out := messageJSON(m)
@@ -216,6 +219,9 @@ func (r *agentRun) show(m *cotal.Message, ref uint64) error {
 		r.hold(m, ref)
 	}
 	err := r.print(line)
+	if err == nil && !r.ManualAck && m.Kind == wire.DeliveryAnycast && r.Count == 0 { // with --count, the reader may wait for the exit first
+		err = r.awaitReader(ctx, m)
+	}
 	if err == nil && !r.ManualAck {
 		r.handled.add(idOf(m))
 		r.warn(m.Ack())

@@ -1,12 +1,16 @@
 package cotalcmd
 
 import (
+	"context"
 	"crypto/sha256"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -69,6 +73,45 @@ func (r *agentRun) hold(m *cotal.Message, ref uint64) {
 	defer r.mu.Unlock()
 	r.held[ref] = keepMessage(m, r.conn)
 	delete(r.held, ref-maxHeld)
+}
+
+// keepEvery is how often the broker is told that a task is still in progress. It gives the task to another holder after a minute.
+const keepEvery = 20 * time.Second
+
+// keepTasks keeps the tasks that the program has not answered yet.
+func (r *agentRun) keepTasks(ctx context.Context, conn *cotal.Conn) {
+	for retry.Sleep(ctx, keepEvery) == nil {
+		r.mu.Lock()
+		held := slices.Collect(maps.Values(r.held))
+		r.mu.Unlock()
+		for _, m := range held {
+			if m.Kind == wire.DeliveryAnycast && m.conn == conn {
+				_ = m.Keep() // if that fails, the task may come twice
+			}
+		}
+	}
+}
+
+// awaitReader waits until a printed task has left the pipe. Otherwise a reader that dies would take all the tasks in the pipe with it.
+func (r *agentRun) awaitReader(ctx context.Context, task *cotal.Message) error {
+	pipe := app.PipeOf(r.app.Stdout)
+	if pipe == nil {
+		return nil
+	}
+	kept := time.Now()
+	for pause := retry.NewBackoff(100*time.Microsecond, 50*time.Millisecond); ; _ = pause.Sleep(ctx) {
+		switch unread, gone := pipe(); {
+		case unread == 0:
+			return nil
+		case gone:
+			return errors.New("the reader has closed the pipe; the task that it had not read goes back to its role")
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case time.Since(kept) > keepEvery:
+			kept = time.Now()
+			_ = task.Keep() // if that fails, the task may come twice
+		}
+	}
 }
 
 // holdAgain reports whether the program still holds m from an earlier connection. If so, its answer will go to this delivery.

@@ -5,7 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
+
+	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
@@ -79,6 +82,7 @@ func (f clientFlags) stay(ctx context.Context, a *app.App, warn func(error), use
 	var self ep.Caller // set once use has been ready
 	var ended error    // why the last file was refused
 	var last []byte    // that file
+	options = append([]cotal.Option{cotal.Patient(), warnOfOutage(warn)}, options...)
 	for pause, warned := retry.NewBackoff(100*time.Millisecond, 2*time.Second), ""; ; {
 		text, err := f.read()
 		if ended != nil && (err != nil || bytes.Equal(text, last) && !isSecret(text)) {
@@ -115,6 +119,20 @@ func (f clientFlags) stay(ctx context.Context, a *app.App, warn func(error), use
 			return nil
 		}
 	}
+}
+
+// warnOfOutage warns when the broker has been away for longer than a renewal takes, at most once a minute.
+func warnOfOutage(warn func(error)) cotal.Option {
+	var warned atomic.Int64
+	return cotal.NATS(nats.DisconnectErrHandler(func(nc *nats.Conn, _ error) {
+		reconnects := nc.Stats().Reconnects
+		time.AfterFunc(reconnectGrace, func() {
+			now := time.Now().Unix()
+			if away := nc.IsReconnecting() && nc.Stats().Reconnects == reconnects; away && now-warned.Swap(now) > 60 {
+				warn(ep.Refuse(ep.Unavailable, "the broker is away; waiting until it is back"))
+			}
+		})
+	}))
 }
 
 // worthRetrying reports whether a new connection may succeed later. The plane answers conflict while it changes the principal's grants. A

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
@@ -26,7 +27,8 @@ type HistoryCmd struct {
 
 func (HistoryCmd) Help() string {
 	return "Prints one message a line, oldest first; with -o json, one JSON object a line. A space keeps the last 1,000 messages of " +
-		"each sender in each channel. The exit code is 3 if the channel is outside the principal's read ACL.\n\n" +
+		"each sender in each channel, and fewer of a sender that is beyond its share; a note says what is missing. " +
+		"The exit code is 3 if the channel is outside the principal's read ACL.\n\n" +
 		app.Examples("cotalctl history --creds bob.creds team.backend")
 }
 
@@ -48,6 +50,7 @@ func (c *HistoryCmd) Run(a *app.App) error {
 	defer cancel()
 	silence := time.AfterFunc(c.Timeout.Duration(), cancel) // the timeout bounds each answer, not the whole history
 	defer silence.Stop()
+	seen := postCounts{}
 	for m, err := range conn.History(ctx, channel, since) {
 		if !silence.Stop() && a.Ctx.Err() == nil {
 			err = ep.Refuse(ep.DeadlineExceeded, "the history of %s did not arrive in time", channel)
@@ -55,6 +58,7 @@ func (c *HistoryCmd) Run(a *app.App) error {
 		if err != nil {
 			return clientError(err)
 		}
+		seen.add(m)
 		line := messageText(m)
 		if c.JSON() {
 			line = app.JSONLine(messageJSON(m))
@@ -64,7 +68,40 @@ func (c *HistoryCmd) Run(a *app.App) error {
 		}
 		silence.Reset(c.Timeout.Duration())
 	}
+	for _, note := range seen.missing(a.Ctx, conn, channel, since) {
+		fmt.Fprintln(a.Stderr, "cotalctl: note:", note)
+	}
 	return nil
+}
+
+// keptPosts is how many posts CHAT keeps of one sender in one channel (§8).
+const keptPosts = 1000
+
+// postCounts counts the posts of a history, under a text such as "ada in #review".
+type postCounts map[string]int
+
+func (seen postCounts) add(m *cotal.Message) { seen[wire.ShortID(m.From.ID)+" in #"+m.Channel]++ }
+
+// missing says what the history lacks.
+func (seen postCounts) missing(ctx context.Context, conn *cotal.Conn, channel string, since time.Time) (notes []string) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	dropped, err := conn.DroppedPosts(ctx, channel)
+	if err != nil {
+		notes = append(notes, "it is unknown whether posts were dropped, because the services or the plane do not answer")
+	}
+	for _, d := range dropped {
+		if until := time.UnixMilli(d.Until); until.After(since) {
+			notes = append(notes, textfmt.Clean(fmt.Sprintf("the space has dropped %s of %s in %s, sent until %s, to keep room for the others",
+				textfmt.Count(d.Messages, "post"), wire.ShortID(d.Sender), strings.Replace(d.To, "#>", "several channels", 1), textfmt.Stamp(until))))
+		}
+	}
+	for _, whose := range sorted.Keys(seen) {
+		if seen[whose] >= keptPosts {
+			notes = append(notes, "these are the newest 1,000 posts of "+whose+", and the space has dropped any earlier ones")
+		}
+	}
+	return notes
 }
 
 // checkChannel is [ep.CheckChannel] for a command line.

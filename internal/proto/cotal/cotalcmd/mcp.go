@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,6 +23,7 @@ import (
 type MCPCmd struct {
 	clientFlags
 	Channel []string `help:"Channel or pattern to join; repeatable. Default: those of the join link, else all that the principal may read." placeholder:"CHANNEL"`
+	Hook    bool     `help:"Answer the hook of a coding agent that is about to go idle: tell it if the server with the same --creds has mail for it."`
 }
 
 func (MCPCmd) Help() string {
@@ -43,6 +42,9 @@ type mcpServer struct {
 	lastCall atomic.Int64  // when a tool last returned, in Unix seconds
 	roleless atomic.Bool   // the connection has been refused a task
 
+	publishing sync.Mutex
+	published  waitingMail
+
 	mu      sync.Mutex
 	conn    *cotal.Conn
 	failure error     // why conn is nil
@@ -51,6 +53,9 @@ type mcpServer struct {
 }
 
 func (c *MCPCmd) Run(a *app.App) error {
+	if c.Hook {
+		return c.hook(a)
+	}
 	agent, err := newAgentRun(a, &AgentCmd{clientFlags: c.clientFlags, Channel: c.Channel, NoReplay: true}, "mcp")
 	if err != nil {
 		return err
@@ -117,18 +122,16 @@ func (s *mcpServer) use(ctx context.Context, conn *cotal.Conn, ready func()) err
 	tending.Wait()
 	s.inbox.acknowledge(0)
 	s.inbox.returnTasks(0)
+	if conn.Err() == nil {
+		s.inbox.leaveTask()
+	}
 	return conn.Err()
 }
 
 // lockLifecycle keeps a second server of this user from taking a share of the principal's messages. The lock is not on the credential
-// file, which a renewal replaces, and not below XDG_CACHE_HOME, which only some hosts pass on.
+// file, which a renewal replaces.
 func lockLifecycle(self ep.Caller) (unlock func(), err error) {
-	home, err := os.UserHomeDir()
-	dir := filepath.Join(home, ".cache", "cotalctl")
-	if err != nil || os.MkdirAll(dir, 0o700) != nil {
-		dir = os.TempDir()
-	}
-	if unlock, err = files.TryLock(filepath.Join(dir, "mcp-"+self.UID+".lock")); errors.Is(err, files.ErrLocked) {
+	if unlock, err = files.TryLock(mcpFile(self.UID + ".lock")); errors.Is(err, files.ErrLocked) {
 		err = exit.Refused(fmt.Errorf("another cotalctl mcp runs as %s, and the two would share its messages", wire.ShortID(self.ID)),
 			"close the other window, or activate a principal for this one")
 	}
@@ -157,6 +160,8 @@ func (s *mcpServer) tend(ctx context.Context, conn *cotal.Conn) {
 	for shown := cotal.Idle; retry.Sleep(ctx, 250*time.Millisecond) == nil; {
 		s.inbox.acknowledge(cancelGrace)
 		s.inbox.returnTasks(taskHold)
+		s.inbox.keepOpen()
+		s.publishMail(conn.Self().UID)
 		if n := s.inbox.dueForWaking(s.host.initialized.Load()); n > 0 {
 			s.agent.warn(s.host.wake(ctx, n))
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire"
@@ -27,15 +28,20 @@ const (
 	maxUnreadBytes = 32 << 20
 	maxWarnings    = 5
 
+	// Of a sender with more than floodMessages unread, those after the first floodAhead wait behind the messages of all others.
+	floodMessages, floodAhead = 50, 5
+
 	cancelGrace = 500 * time.Millisecond // a host's cancellation may cross our answer, which the host then ignores
 	taskHold    = 45 * time.Second       // after a minute, the broker would give the task to another holder too
 )
 
-// inbox holds messages from their arrival until an answer that carries them has reached the host.
+// inbox holds messages from their arrival until an answer that carries them has reached the host. It holds a task or a long message until
+// the next call, because the model is not done with it.
 type inbox struct {
 	handled *handledMessages
 	readers atomic.Int32 // calls that wait for a message
 	acking  sync.Mutex
+	long    longMessages
 
 	mu        sync.Mutex
 	unread    []*unreadMessage
@@ -44,15 +50,19 @@ type inbox struct {
 	warnings  []string
 	unclaimed *messageID // a task of the role that no holder has taken
 	woken     time.Time  // when the host was last woken; zero if it has not been told of the newest message
+	newest    time.Time  // when the latest personal message arrived
 	changed   wake.Broadcast
 }
 
 type unreadMessage struct {
 	heldMessage
-	head, text string // text is what has yet to be handed over
-	personal   bool   // a direct message, a task or a mention
-	arrived    time.Time
-	lent       int // the bytes of text that are in an unacknowledged answer
+	sender, senderID string // the principal, and the id that it gave the message
+	head, text       string
+	personal         bool // a direct message, a task or a mention
+	arrived, kept    time.Time
+	lent             bool // an answer carries it
+	open             bool // that answer has reached the host
+	replied          bool
 }
 
 // inboxAnswer is what one call of the tool inbox has taken.
@@ -66,8 +76,8 @@ type inboxAnswer struct {
 
 // add keeps a message, or reports false if it is already handled. A redelivery replaces the earlier one.
 func (b *inbox) add(m *cotal.Message, self ep.Caller) bool {
-	u := &unreadMessage{heldMessage: keepMessage(m, nil), head: messageHead(m), text: exactBody(m), arrived: time.Now(),
-		personal: m.Kind != wire.DeliveryChannel || slices.Contains(m.Mentions, strings.ToLower(self.Principal().Actor))}
+	u := &unreadMessage{heldMessage: keepMessage(m, nil), sender: m.From.ID, senderID: ep.Cut(m.ID, 256), head: messageHead(m, self),
+		text: exactBody(m), arrived: time.Now(), personal: m.Kind != wire.DeliveryChannel || mentions(m, self)}
 	same := func(old *unreadMessage) bool { return old.id == u.id && (m.ID != "" || m.Repeats(old.Message)) }
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -78,31 +88,57 @@ func (b *inbox) add(m *cotal.Message, self ep.Caller) bool {
 		return true
 	}
 	if b.unread = append(b.unread, u); u.personal {
-		b.woken = time.Time{}
+		b.woken, b.newest = time.Time{}, u.arrived
 	}
 	b.trim()
 	b.changed.Send()
 	return true
 }
 
-// trim drops the oldest posts, and if that is not enough the newest direct message. It acknowledges none, so the durable ones come again.
+// trim drops messages of the largest sender: its oldest post, or else its newest direct message. It acknowledges none, so the durable ones come
+// again.
 func (b *inbox) trim() {
-	posts, size := 0, 0
-	for _, u := range b.unread {
-		if size += len(u.text); u.Kind == wire.DeliveryChannel {
-			posts++
+	for {
+		posts, size := 0, 0
+		for _, u := range b.unread {
+			size += len(u.text)
+			if u.Kind == wire.DeliveryChannel {
+				posts++
+			}
+		}
+		if posts <= maxPosts && size <= maxUnreadBytes {
+			return
+		}
+		i := b.leastNeeded(size > maxUnreadBytes)
+		if i < 0 || len(b.unread) == 1 {
+			return
+		}
+		if b.unread[i].Kind == wire.DeliveryChannel {
+			b.dropped++
+		}
+		b.unread = slices.Delete(b.unread, i, i+1)
+	}
+}
+
+// leastNeeded returns the index of the message that trim drops next, or -1. Senders are compared by their bytes, or by their posts.
+func (b *inbox) leastNeeded(byBytes bool) int {
+	weights, choice, largest := map[string]int{}, map[string]int{"": -1}, ""
+	for i, u := range b.unread {
+		if u.lent || u.isTask() || !byBytes && u.Kind != wire.DeliveryChannel {
+			continue
+		}
+		weights[u.sender]++
+		if byBytes {
+			weights[u.sender] += len(u.text)
+		}
+		if earlier, has := choice[u.sender]; !has || b.unread[earlier].Kind != wire.DeliveryChannel {
+			choice[u.sender] = i
+		}
+		if weights[u.sender] > weights[largest] {
+			largest = u.sender
 		}
 	}
-	b.unread = slices.DeleteFunc(b.unread, func(u *unreadMessage) bool {
-		drop := (posts > maxPosts || size > maxUnreadBytes) && u.Kind == wire.DeliveryChannel && u.lent == 0
-		if drop {
-			posts, size, b.dropped = posts-1, size-len(u.text), b.dropped+1
-		}
-		return drop
-	})
-	if last := len(b.unread) - 1; size > maxUnreadBytes && last > 0 && b.unread[last].Kind == wire.DeliveryDM {
-		b.unread = slices.Delete(b.unread, last, last+1)
-	}
+	return choice[largest]
 }
 
 func (b *inbox) countDropped(n int64) {
@@ -142,36 +178,52 @@ func (b *inbox) await(ctx context.Context, closed <-chan struct{}, begun func())
 	}
 }
 
-// available returns the messages that no answer carries, the personal ones first.
+// available returns the messages that no answer carries. The personal ones come first, and those of a flood last.
 func (b *inbox) available() []*unreadMessage {
-	var personal, posts []*unreadMessage
-	for _, u := range b.unread {
-		if u.lent == 0 && u.personal {
-			personal = append(personal, u)
-		} else if u.lent == 0 {
-			posts = append(posts, u)
+	all, counts := slice.Filter(b.unread, func(u *unreadMessage) bool { return !u.lent }), map[string]int{}
+	for _, u := range all {
+		counts[u.sender]++
+	}
+	personal := slice.Filter(all, func(u *unreadMessage) bool { return u.personal })
+	posts := slice.Filter(all, func(u *unreadMessage) bool { return !u.personal })
+	var first, flood []*unreadMessage
+	ahead := map[string]int{}
+	for _, u := range append(personal, posts...) {
+		ahead[u.sender]++
+		if counts[u.sender] > floodMessages && ahead[u.sender] > floodAhead && !u.isTask() {
+			flood = append(flood, u)
+		} else {
+			first = append(first, u)
 		}
 	}
-	return append(personal, posts...)
+	return append(first, flood...)
 }
 
-// take returns the text of the next answer. A message that is longer than an answer is handed over in pieces.
+// take returns the text of the next answer.
 func (b *inbox) take() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	answer, available := &inboxAnswer{mark: rand.Text(), dropped: b.dropped}, b.available()
-	lines, room, remain := b.warnings, answerBytes, len(available)
-	for i, u := range available[:min(len(available), answerMessages)] {
-		piece := ep.Cut(u.text, max(room-len(u.head), 0))
-		if len(piece) < len(u.text) && i > 0 {
+	lines, room := b.warnings, answerBytes
+	var rules []string
+	for _, u := range available[:min(len(available), answerMessages)] {
+		if len(u.head)+min(len(u.text), longBytes) > room {
 			break
-		} else if len(piece) == len(u.text) {
-			remain--
 		}
-		u.lent, room = len(piece), room-len(u.head)-len(piece)-1
-		lines, answer.messages = append(lines, u.head+piece), append(answer.messages, u)
+		line, cut := b.long.start(u.head, u.text)
+		if cut {
+			rules = slice.AppendNew(rules, moreRule)
+		}
+		if u.isTask() {
+			rules = slice.AppendNew(rules, " A message to a %role is a task. "+taskRule)
+		}
+		u.lent = true
+		room -= len(line) + 1
+		lines = append(lines, line)
+		answer.messages = append(answer.messages, u)
 	}
-	text := fmt.Sprintf("Messages in this answer: %d. Still unread: %d.", len(answer.messages), remain)
+	text := fmt.Sprintf("Messages in this answer: %d. Still unread: %d.%s", len(answer.messages), len(available)-len(answer.messages),
+		strings.Join(rules, ""))
 	if b.dropped > 0 {
 		text += fmt.Sprintf(" Channel messages dropped because too many were unread: %d. Those of durable channels come again; see history.", b.dropped)
 	}
@@ -199,7 +251,7 @@ func (b *inbox) cancelled(request jsonrpc.ID) {
 	for _, answer := range b.remove(func(answer *inboxAnswer) bool { return answer.request == request }) {
 		b.dropped += answer.dropped
 		for _, u := range answer.messages {
-			u.lent = 0
+			u.lent = false
 		}
 	}
 	b.changed.Send()
@@ -221,78 +273,69 @@ func (b *inbox) remove(match func(*inboxAnswer) bool) (removed []*inboxAnswer) {
 func (b *inbox) acknowledge(age time.Duration) {
 	b.acking.Lock()
 	defer b.acking.Unlock()
-	var done []*cotal.Message
 	b.mu.Lock()
 	for _, answer := range b.remove(func(answer *inboxAnswer) bool { return time.Since(answer.written) >= age }) {
 		for _, u := range answer.messages {
-			if u.text, u.lent = u.text[u.lent:], 0; u.text == "" {
-				b.handled.add(u.id)
-				done = append(done, u.Message)
-			} else {
-				u.head = strings.TrimSuffix(u.head, continued) + continued
-				b.changed.Send()
-			}
+			u.open = true
 		}
 	}
-	b.unread = slices.DeleteFunc(b.unread, func(u *unreadMessage) bool { return u.text == "" })
 	b.mu.Unlock()
-	var acks sync.WaitGroup
-	for _, m := range done {
-		acks.Go(func() { _ = m.Ack() }) // if that fails, the message comes again and is acknowledged as handled
-	}
-	acks.Wait()
-}
-
-const continued = " (continued) "
-
-func (b *inbox) hasTask() bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return slices.ContainsFunc(b.unread, func(u *unreadMessage) bool { return u.Kind == wire.DeliveryAnycast })
-}
-
-// noteUnclaimed notes which task waits in the broker, or with nil that none does.
-func (b *inbox) noteUnclaimed(task *cotal.Message) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if task == nil {
-		b.unclaimed = nil
-	} else if id := idOf(task); b.unclaimed == nil || *b.unclaimed != id {
-		b.unclaimed, b.woken = &id, time.Time{}
-	}
-}
-
-// returnTasks gives the tasks that have been unread for age back to their role. One that is partly read stays, unless age is 0.
-func (b *inbox) returnTasks(age time.Duration) {
-	var stale []*cotal.Message
-	b.mu.Lock()
-	b.unread = slices.DeleteFunc(b.unread, func(u *unreadMessage) bool {
-		found := u.Kind == wire.DeliveryAnycast && u.lent == 0 && time.Since(u.arrived) >= age &&
-			(age == 0 || !strings.HasSuffix(u.head, continued))
-		if found {
-			stale = append(stale, u.Message)
-		}
-		return found
+	b.settle(true, func(u *unreadMessage) bool {
+		onlyCopy := u.Kind == wire.DeliveryDM && len(u.text) > longBytes // the history has the rest of a post
+		return u.open && !u.isTask() && !onlyCopy
 	})
-	b.mu.Unlock()
-	for _, m := range stale {
-		_ = m.Nak() // if that fails, the broker takes it back by itself
+}
+
+// settle removes the messages that match, acknowledges them or gives them back, and returns when the broker knows. If that fails they come
+// again, and those that are done are acknowledged then.
+func (b *inbox) settle(done bool, match func(*unreadMessage) bool) {
+	var answers sync.WaitGroup
+	defer answers.Wait()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.unread = slices.DeleteFunc(b.unread, func(u *unreadMessage) bool {
+		if !match(u) {
+			return false
+		}
+		answer := u.Nak
+		if done {
+			b.handled.add(u.id)
+			answer = u.Ack
+		}
+		answers.Go(func() { _ = answer() })
+		return true
+	})
+}
+
+// waiting says what the model should look at before it goes idle.
+func (b *inbox) waiting() (mail waitingMail) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return waitingMail{Personal: b.personal(), OpenTask: slices.ContainsFunc(b.unread, (*unreadMessage).isOpenTask), Newest: b.newest.UnixMicro()}
+}
+
+func (b *inbox) personal() (n int) {
+	if b.unclaimed != nil {
+		n = 1
 	}
+	for _, u := range b.unread {
+		if u.personal && !u.lent {
+			n++
+		}
+	}
+	return n
 }
 
 // dueForWaking returns the number of unread personal messages, if one is new or the host was last told a minute ago.
-func (b *inbox) dueForWaking(hostListens bool) (n int) {
+func (b *inbox) dueForWaking(hostListens bool) int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !hostListens || time.Since(b.woken) < time.Minute {
 		return 0
-	} else if b.unclaimed != nil {
-		n, b.woken = 1, time.Now()
 	}
-	for _, u := range b.unread {
-		if u.personal && u.lent == 0 {
-			n, b.woken = n+1, time.Now()
-		}
+	n := b.personal()
+	if n > 0 {
+		b.woken = time.Now()
 	}
 	return n
 }

@@ -3,10 +3,12 @@ package cotalcmd
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/internal/base/wake"
+	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -18,11 +20,13 @@ const taskPoll = 3 * time.Second
 func (s *mcpServer) watchTasks(ctx context.Context, conn *cotal.Conn) {
 	for ctx.Err() == nil && !s.roleless.Load() {
 		var wait time.Duration
-		if s.inbox.readers.Load() > 0 {
+		if s.inbox.readers.Load() > 0 && !s.inbox.hasOpenTask() {
 			wait = taskPoll
 		}
 		m, err := s.nextTask(ctx, conn, wait)
-		if m != nil && s.inbox.readers.Load() > 0 {
+		if m != nil && s.inbox.readers.Load() > 0 && !s.inbox.hasOpenTask() {
+			s.keepTask(conn, m)
+		} else if m != nil && s.inbox.holds(m) { // its minute has passed during an outage
 			s.keepTask(conn, m)
 		} else if m != nil {
 			s.inbox.noteUnclaimed(m)
@@ -59,5 +63,82 @@ func (s *mcpServer) keepTask(conn *cotal.Conn, m *cotal.Message) {
 	if !s.inbox.add(m, conn.Self()) {
 		s.agent.warn(m.Ack())
 		wake.Up(s.waits)
+	}
+}
+
+// taskRule tells the model when a task counts as done. Until then the server keeps it, so it survives the death of the host.
+const taskRule = "Your next call of inbox marks the task as done; pass task=keep while you still work on it, or task=return to give it back."
+
+func (u *unreadMessage) isTask() bool     { return u.Kind == wire.DeliveryAnycast }
+func (u *unreadMessage) isOpenTask() bool { return u.isTask() && u.lent }
+
+func (b *inbox) has(match func(*unreadMessage) bool) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.ContainsFunc(b.unread, match)
+}
+
+func (b *inbox) hasTask() bool {
+	return b.has(func(u *unreadMessage) bool { return u.isTask() && !u.lent })
+}
+func (b *inbox) hasOpenTask() bool { return b.has((*unreadMessage).isOpenTask) }
+
+func (b *inbox) holds(m *cotal.Message) bool {
+	id := idOf(m)
+	return b.has(func(u *unreadMessage) bool { return u.id == id })
+}
+
+// noteUnclaimed notes which task waits in the broker, or with nil that none does.
+func (b *inbox) noteUnclaimed(task *cotal.Message) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if task == nil {
+		b.unclaimed = nil
+	} else if id := idOf(task); b.unclaimed == nil || *b.unclaimed != id {
+		b.unclaimed, b.woken = &id, time.Time{}
+		b.newest = time.Now()
+	}
+}
+
+// returnTasks gives the tasks that have been unread for age back to their role.
+func (b *inbox) returnTasks(age time.Duration) {
+	b.settle(false, func(u *unreadMessage) bool { return u.isTask() && !u.lent && time.Since(u.arrived) >= age })
+}
+
+// noteReply notes that the model has answered a message.
+func (b *inbox) noteReply(id string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, u := range b.unread {
+		u.replied = u.replied || id != "" && u.senderID == id
+	}
+}
+
+// leaveTask ends the open task of a server that exits. It counts as done only if the model has answered it, and has not asked to keep it since.
+func (b *inbox) leaveTask() {
+	b.settle(true, func(u *unreadMessage) bool { return u.isTask() && u.open && u.replied })
+	b.settle(false, (*unreadMessage).isTask)
+}
+
+// closeOpen ends what the model has had since its last call of inbox. task is that call's argument.
+func (b *inbox) closeOpen(task string) {
+	if task == "return" {
+		b.settle(false, func(u *unreadMessage) bool { return u.open && u.isTask() })
+	}
+	b.settle(true, func(u *unreadMessage) bool {
+		u.replied = false
+		return u.open && (!u.isTask() || task != "keep")
+	})
+}
+
+// keepOpen tells the broker now and then that the model is still busy with its messages.
+func (b *inbox) keepOpen() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, u := range b.unread {
+		if u.open && time.Since(u.kept) > keepEvery {
+			u.kept = time.Now()
+			go func(m *cotal.Message) { _ = m.Keep() }(u.Message) // if that fails, the message may come twice
+		}
 	}
 }

@@ -3,6 +3,7 @@ package cotalcmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -21,6 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/overview"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 // Plane implements [app.Plane] for Cotal's authority plane.
@@ -32,8 +34,19 @@ func (Plane) Runs(a *app.App, dir, space string) bool {
 }
 
 // EnterHosts implements [app.Plane].
-func (Plane) EnterHosts(ctx context.Context, dir, space string) error {
-	return api.EnterHostsOf(ctx, dir, space)
+func (Plane) EnterHosts(env *space.Env, r space.Request) error {
+	if r.Server == "" {
+		w := workspace.Local(r.Dir)
+		servers, err := w.Servers(env.Context, workspace.Ask{Sources: workspace.Remembered, Timeout: r.Timeout})
+		if err != nil {
+			return err
+		}
+		r.Options = servers.Options
+		if r.Server = cmp.Or(servers.URLs, w.Known(env.Context)); r.Server == "" {
+			return errors.New("neither the plane nor a broker runs here")
+		}
+	}
+	return plane.EnterHosts(env, r)
 }
 
 // Processes implements [app.Plane].

@@ -7,6 +7,8 @@ import (
 	"text/tabwriter"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -135,6 +137,7 @@ func (c *principalTakeoverCmd) Run(a *app.App) error {
 type PrincipalRetireCmd struct {
 	PrincipalFlags
 	uidFlag
+	Purge bool `help:"Also cancel the work that it has submitted, and delete its waiting tasks and the direct messages from and to it."`
 }
 
 func (PrincipalRetireCmd) Help() string {
@@ -149,7 +152,25 @@ func (c *PrincipalRetireCmd) Run(a *app.App) error {
 	}
 	printOutcome(a, out, "retired")
 	c.nameSpawned(a, out.Principal)
-	return c.CheckGap(a, out.Principal.Principal)
+	return cmp.Or(c.purge(a, out.Principal), c.CheckGap(a, out.Principal.Principal))
+}
+
+// purge removes what a retired principal has left in the queues.
+func (c *PrincipalRetireCmd) purge(a *app.App, retired api.Principal) error {
+	if !c.Purge {
+		return nil
+	}
+	purged, err := askPlane(a, c.PlaneFlags, api.Purge, api.Operation{Who: api.Who{Name: retired.Principal}, UID: retired.UID})
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(a.Stdout, "deleted %s and %s, and cancelled %s\n", textfmt.Count(purged.Direct, "direct message"),
+		textfmt.Count(purged.Tasks, "task"), textfmt.Count(purged.Submissions, "submission"))
+	if purged.TasksLeft > 0 {
+		return exit.Failed(fmt.Errorf("%s could not be deleted: a holder has taken it, or 1,000 others are ahead of it",
+			textfmt.Count(purged.TasksLeft, "task")), "run this again when the role has worked on")
+	}
+	return nil
 }
 
 // nameSpawned names the agents that a retired lifecycle has spawned. They are principals of their own, and go on running.

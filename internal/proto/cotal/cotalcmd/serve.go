@@ -24,9 +24,10 @@ import (
 type ServeCmd struct {
 	clientFlags
 	flags.OutputFlag
-	Lines   bool     `help:"Start the program once, and exchange one JSON object per line with it."`
-	Max     int      `default:"64" help:"Requests that the program gets at once. Default: 64." placeholder:"N"`
-	Program []string `arg:"" passthrough:"partial" help:"The program and its first arguments."`
+	Lines   bool           `help:"Start the program once, and exchange one JSON object per line with it."`
+	Max     int            `default:"64" help:"Requests that the program gets at once. Default: 64." placeholder:"N"`
+	Grace   flags.WaitFlag `help:"Time that the program gets after SIGTERM when its action is cancelled. With --lines, it gets a line instead, and only if this is given. Default: 10s." placeholder:"DURATION"`
+	Program []string       `arg:"" passthrough:"partial" help:"The program and its first arguments."`
 }
 
 func (ServeCmd) Help() string {
@@ -47,7 +48,7 @@ func (c *ServeCmd) Run(a *app.App) error {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	log := daemon.NewLogBuffer(a.Stderr)
 	defer log.Close(app.QuietWait)
-	runner, err := program.Start(program.Config{Args: c.Program, Lines: c.Lines, Max: c.Max, Stderr: programLog(a, log),
+	runner, err := program.Start(program.Config{Args: c.Program, Lines: c.Lines, Max: c.Max, Grace: c.Grace.Duration(), Stderr: programLog(a, log),
 		Log: slog.New(slog.NewTextHandler(log, nil))})
 	if err != nil {
 		return exit.Failed(err, "give an executable file after --, such as ./dice.sh; a script needs chmod +x")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -113,6 +114,17 @@ func (o *Operator) Read(ctx context.Context, now time.Time, wait time.Duration) 
 				s.Services = Part{Up, "held by " + strconv.Quote(holder)}
 			} else if err == nil {
 				s.Services.State = Down
+			}
+			return err
+		})
+	}
+	if s.Plane.State == Up {
+		within("who uses the room", func(ctx context.Context) error {
+			room, err := api.ShowRoom.Call(ctx, o.plane, api.Done{})
+			if errors.Is(err, api.Status(http.StatusNotFound)) { // the plane is of an earlier release
+				return nil
+			} else if err == nil {
+				s.Room = &room
 			}
 			return err
 		})

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -37,7 +38,8 @@ type Status struct {
 	Actions    []Action    `json:"actions"`
 	Pools      []Pool      `json:"pools"`
 	Handles    []Handle    `json:"handles"`
-	Expiries   []Expiry    `json:"expiries"` // the soonest first
+	Expiries   []Expiry    `json:"expiries"`       // the soonest first
+	Room       *api.Room   `json:"room,omitempty"` // only the plane knows it, and tells the operator
 
 	Hidden []string `json:"hidden"` // what the reader has no right to see
 	Faults []string `json:"faults"` // what could not be read

@@ -10,11 +10,14 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/room"
 	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // The text has at most so many rows in a table, so that it stays near one screen.
-const maxRows, maxExpiries = 12, 3
+const maxRows, maxSenders, maxExpiries = 12, 5, 3
 
 // Text returns the status for people. It leaves out the time, so that equal states give equal texts.
 func (s *Status) Text() string {
@@ -41,6 +44,7 @@ func (s *Status) Text() string {
 		return []any{wire.ShortID(u.Principal), u.Direct, u.Posts, u.Missed}
 	})
 	table(&b, "TASKS OF ROLE\tWAITING", maxRows, s.Tasks, func(t Tasks) []any { return []any{t.Role, t.Waiting} })
+	s.writeRoom(&b)
 	table(&b, "ENDPOINT\tINSTANCE\tLAST STATE", maxRows, s.Instances, func(i Instance) []any { return []any{i.Endpoint, i.Name, i.State} })
 	table(&b, "ACTION\tENDPOINT\tCOMMAND\tCALLER\tSTATE", maxRows, s.Actions, func(a Action) []any {
 		return []any{a.GoalID, a.Endpoint, a.Command, wire.ShortID(a.Caller), a.State}
@@ -59,6 +63,35 @@ func (s *Status) Text() string {
 		fmt.Fprintf(&b, "\nnot read: %s\n", textfmt.Clean(fault))
 	}
 	return b.String()
+}
+
+// writeRoom shows the largest senders, and what was dropped.
+func (s *Status) writeRoom(b *strings.Builder) {
+	r := s.Room
+	if r == nil {
+		return
+	}
+	senders := slices.SortedStableFunc(slices.Values(r.Senders), func(a, b api.Sender) int {
+		return cmp.Compare(b.Posts+b.Direct+b.Tasks, a.Posts+a.Direct+a.Tasks)
+	})
+	table(b, "ROOM USED BY\tPOSTS\tUNREAD DIRECT\tTASKS", maxSenders, senders, func(u api.Sender) []any {
+		return []any{wire.ShortID(u.Principal), textfmt.Size(u.Posts), textfmt.Size(u.Direct), textfmt.Size(u.Tasks)}
+	})
+	if len(senders) > 0 {
+		sizes := slice.Map(r.Streams, func(u api.StreamUse) string { return u.Stream + " " + textfmt.Size(u.Bytes) })
+		bound := "none has a bound"
+		if r.Bound > 0 {
+			bound = "each may have " + textfmt.Size(r.Bound)
+		}
+		fmt.Fprintf(b, "streams: %s; %s\n", strings.Join(sizes, ", "), bound)
+	}
+	dropped := slices.SortedStableFunc(slices.Values(r.Dropped), func(a, b ep.Dropped) int { return cmp.Compare(b.Until, a.Until) })
+	table(b, "DROPPED OF\tTO\tMESSAGES\tSENT UNTIL", maxSenders, dropped, func(d ep.Dropped) []any {
+		return []any{wire.ShortID(d.Sender), room.ShortName(d.To), d.Messages, textfmt.Stamp(time.UnixMilli(d.Until))}
+	})
+	if !r.Shares {
+		fmt.Fprintf(b, "\none member can fill this space; to prevent that, see cotalctl provision space %s --shares on --plan\n", s.Space)
+	}
 }
 
 func (p Part) text() string {

@@ -2,13 +2,13 @@ package overview
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/room"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -36,23 +36,12 @@ func (o *Operator) unread(ctx context.Context, s *Status) error {
 
 // waiting returns how many messages each durable of a stream has yet to acknowledge, by its name without the prefix.
 func (o *Operator) waiting(ctx context.Context, stream, prefix string) (map[string]uint64, error) {
+	consumers, _, err := room.Consumers(ctx, o.messages, o.space.Stream(stream))
 	counts := map[string]uint64{}
-	for offset := 0; ; {
-		var page struct {
-			Total     int
-			Consumers []nats.ConsumerInfo
-		}
-		request := &nats.Msg{Subject: "$JS.API.CONSUMER.LIST." + o.space.Stream(stream), Data: fmt.Appendf(nil, `{"offset":%d}`, offset)}
-		if err := store.Request(ctx, o.messages, request, &page); err != nil {
-			return nil, err
-		}
-		for _, c := range page.Consumers {
-			counts[strings.TrimPrefix(c.Name, prefix)] = c.NumPending + uint64(c.NumAckPending)
-		}
-		if offset += len(page.Consumers); len(page.Consumers) == 0 || offset >= page.Total {
-			return counts, nil
-		}
+	for _, c := range consumers {
+		counts[strings.TrimPrefix(c.Name, prefix)] = c.NumPending + uint64(c.NumAckPending)
 	}
+	return counts, err
 }
 
 // tasks counts by subject, because a role that nobody has had has no durable.

@@ -46,6 +46,7 @@ func CanEnable(r *space.Resident) error {
 // Enable permanently marks a space as having a plane. The plane's next start provisions any missing part of the callout.
 func Enable(ctx context.Context, r *space.Resident) error {
 	return r.Edit(ctx, func(info *keydir.SpaceInfo) error {
+		info.LedgerFirst = info.LedgerFirst || !info.Plane
 		info.Plane = true
 		return space.Record{SpaceInfo: *info, Dir: r.Dir.Path(), Space: r.Name}.Here()
 	})

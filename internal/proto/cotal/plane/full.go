@@ -96,7 +96,7 @@ func (u unissued) Unwrap() error { return u.error }
 func (s *Server) orShutOut(kind string, run func(context.Context, api.Operation) (api.Outcome, error)) func(context.Context, api.Operation) (api.Outcome, error) {
 	return func(ctx context.Context, in api.Operation) (api.Outcome, error) {
 		_ = s.resumeDeferred(ctx) // so that no bar refuses the new credential; the sweep reports a failure
-		out, err := run(ctx, in)
+		out, err := onReserve(s, run)(ctx, in)
 		if !cotal.NoRoom(err) || errors.As(err, new(unissued)) {
 			return out, err
 		}

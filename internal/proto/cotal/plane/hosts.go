@@ -3,11 +3,13 @@ package plane
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
 )
@@ -47,6 +49,22 @@ func (s *Server) enterHosts(ctx context.Context, _ api.Done) (done api.Done, err
 	}
 	s.hosts.entered = entered
 	return done, err
+}
+
+// EnterHosts is a [space.EnterAlone]. It is the space's plane for a moment, and serves nobody.
+func EnterHosts(env *space.Env, r space.Request) error {
+	s := &Server{config: Config{Env: env, Space: r}, log: slog.New(slog.DiscardHandler)}
+	s.life, s.end = context.WithCancelCause(context.Background())
+	enter := func(ctx context.Context) error {
+		_, err := s.enterHosts(context.WithValue(ctx, callKey{}, new(call)), api.Done{})
+		return err
+	}
+	for _, step := range []func(context.Context) error{s.openSpace, s.openRoom, s.openPlane, s.openRegistrar, s.loadDeferred, enter} {
+		if err := step(env.Context); err != nil {
+			return errors.Join(err, s.Close())
+		}
+	}
+	return s.Close()
 }
 
 func (s *Server) enterHost(ctx context.Context, holder func() (wire.Holder, error), i keydir.Issued) error {

@@ -23,7 +23,7 @@ func TestHostCredentialsAreInTheLedger(t *testing.T) {
 	r, notes := newRig(t, "split"), new(strings.Builder)
 	env := *r.config.Env
 	env.Notes = notes
-	space.UsePlane(&env, api.EnterHostsOf)
+	space.UsePlane(&env, EnterHosts)
 	mint := func(keyFile string, ttl time.Duration) *space.Minted {
 		return natstest.Must(space.Mint(&env, space.MintRequest{Dir: r.config.Space.Dir, Profile: "inspector", KeyFile: keyFile, TTL: ttl}))(t)
 	}

@@ -127,8 +127,8 @@ func loginsFile(c *contract.Contract, t *contract.Topology, space, url string) [
 		}
 		text = fmt.Appendf(text, "- id: %s\n  issuer: plane\n  when: {profile: %s%s}\n  profile: %s\n%s", r.id, claim, r.when, r.profile, account)
 		actor := "{act.actor}"
-		if r.profile == recordWriter {
-			actor = writerOf("{params.kind}").Actor
+		if r.account != "" {
+			actor = principalOf(r.profile, "{params.kind}").Actor
 		}
 		text = fmt.Appendf(text, "  params:\n    owner: \"{act.owner}\"\n    actor: %q\n    credential: \"{act.credentialId}\"\n", actor)
 		if strings.HasPrefix(r.must, credentialRow) {

@@ -77,7 +77,7 @@ func (s *Server) alias(ctx context.Context, w api.Who) (wire.Principal, error) {
 	who, err := s.parseName(w)
 	if who == self {
 		return who, api.Errorf(api.BadRequest, "choose another name", "%s is the plane itself", who)
-	} else if slices.Contains(writers(), who.Dot()) {
+	} else if slices.Contains(dependants(), who.Dot()) {
 		return who, api.Errorf(api.BadRequest, "choose another name", "%s is one of the services", who)
 	} else if err != nil || who.Owner != "" {
 		return who, err

@@ -69,13 +69,13 @@ func (s *Server) openPlane(ctx context.Context) error {
 		return err
 	}
 	oracle := evictor.NewClient(caller, s.space.Name, self, uid)
-	if err := s.takeClaim(ctx, oracle); err != nil {
+	if err := s.withRoom(ctx, func() error { return s.takeClaim(ctx, oracle) }); err != nil {
 		return err
 	}
 	s.drainer = s.newDrainer(oracle)
 	s.plane, err = cotal.Open(ctx, cotal.Config{Space: s.space.Name, Claim: s.claim, Evictor: oracle, RevokeKeys: s.revokeKeys,
 		Provisioner: provisioner{s.space.Holders(space.Principal)}, Now: s.config.Env.Now, MaxSturdy: s.config.MaxSturdy, Drain: s.drainer.Retire,
-		Connect: s.connect, Dependants: map[string][]string{registration.Services.Dot(): writers()}})
+		Connect: s.connect, Dependants: map[string][]string{registration.Services.Dot(): dependants()}})
 	if err == nil {
 		s.onClose(s.plane.Close)
 	}

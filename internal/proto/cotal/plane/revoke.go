@@ -23,13 +23,20 @@ func (s *Server) revokeLogin(ctx context.Context, in api.LoginRevocation) (api.R
 		return out, api.Errorf(api.BadRequest, "", "the request must have either name or rows")
 	}
 	if in.Name != "" {
-		err := s.revokePrincipal(ctx, in.Name, &out)
+		err := s.withRoom(ctx, func() error {
+			clear(out.Rows) // it skips those that an earlier attempt has listed
+			return s.revokePrincipal(ctx, in.Name, &out)
+		})
 		if cotal.NoRoom(err) {
 			err = s.shutOut(ctx, revocation, api.Operation{Who: api.Who{Name: in.Name}}, err)
 		}
 		return out, err
 	}
-	creds, err := s.revokeRows(ctx, in.Rows, out.Rows)
+	var creds []cotal.Credential
+	err := s.withRoom(ctx, func() (err error) {
+		creds, err = s.revokeRows(ctx, in.Rows, out.Rows)
+		return err
+	})
 	if cotal.NoRoom(err) {
 		err = s.shutOutCredentials(ctx, creds)
 	}

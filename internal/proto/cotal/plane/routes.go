@@ -15,14 +15,16 @@ func (s *Server) routes() {
 	api.Takeover.Handle(s.operator, s.orShutOut(takeover, s.takeover))
 	api.Grant.Handle(s.operator, s.grant)
 	api.Retire.Handle(s.operator, s.orShutOut(retirement, s.retire))
+	api.Purge.Handle(s.operator, s.purge)
+	api.ShowRoom.Handle(s.operator, s.showRoom)
 	api.EnterHosts.Handle(s.operator, s.enterHosts)
 	api.Show.Handle(s.operator, s.show)
 	api.RevokeLogin.Handle(s.operator, s.revokeLogin)
 
 	api.AddEndpoint.Handle(s.operator, s.addEndpoint)
 	api.ShowEndpoints.Handle(s.operator, s.showEndpoints)
-	api.TakeoverInstance.Handle(s.operator, s.takeoverInstance)
-	api.RemoveEndpoint.Handle(s.operator, s.removeEndpoint)
+	api.TakeoverInstance.Handle(s.operator, onReserve(s, s.takeoverInstance))
+	api.RemoveEndpoint.Handle(s.operator, onReserve(s, s.removeEndpoint))
 	api.TransferDomain.Handle(s.operator, s.transferDomain)
 
 	api.ServicesSecret.Handle(s.operator, s.servicesSecret)
@@ -32,9 +34,9 @@ func (s *Server) routes() {
 	s.serveManager(s.holders, s.hasServicesSecret)
 
 	api.AddSigner.Handle(s.operator, s.addSigner)
-	api.RevokeSigner.Handle(s.operator, s.revokeSigner)
+	api.RevokeSigner.Handle(s.operator, onReserve(s, s.revokeSigner))
 	api.RegisterHandle.Handle(s.operator, s.registerHandle(anyKey))
-	api.RevokeHandle.Handle(s.operator, s.revokeHandle(anyKey))
+	api.RevokeHandle.Handle(s.operator, onReserve(s, s.revokeHandle(anyKey)))
 	api.CloseSession.Handle(s.operator, s.closeSession)
 
 	api.RegisterHandle.Handle(s.holders, s.registerHandle(s.ownKey))
@@ -45,6 +47,7 @@ func (s *Server) routes() {
 	api.CloseSession.Handle(s.holders, s.closeOwnSession)
 	api.SessionEnd.Handle(s.holders, s.sessionEnd)
 
+	api.SignResume.Handle(s.holders, s.signResume)
 	api.LoginRunRecords.Handle(s.holders, behind(s.fitForHolders, s.loginRunRecords))
 	api.LeaseRun.Handle(s.holders, behind(s.fitForHolders, s.leaseRun))
 

@@ -29,6 +29,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 	"github.com/cotalctl/cotalctl/internal/login/service"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/room"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -74,6 +75,7 @@ type Server struct {
 	claim   *claim.Claim
 	plane   *cotal.Plane
 	drainer *drain.Drainer
+	room    *room.Keeper
 
 	registrar  *registration.Registrar
 	registered atomic.Pointer[chan struct{}]
@@ -114,8 +116,8 @@ func Start(c Config) (*Server, error) {
 	c.Lifetime = cmp.Or(c.Lifetime, defaultLifetime)
 	s := &Server{config: c, log: c.Log, webs: map[net.Listener]*http.Server{}}
 	s.life, s.end = context.WithCancelCause(context.Background())
-	for _, step := range []func(context.Context) error{s.openSpace, s.openPlane, s.openRegistrar, s.listen, s.prepareFolder, s.loadDeferred,
-		s.openVerifiers, s.startCallout, s.serveRail} {
+	for _, step := range []func(context.Context) error{s.openSpace, s.openRoom, s.openPlane, s.openRegistrar, s.listen, s.prepareFolder,
+		s.loadDeferred, s.startRoom, s.openVerifiers, s.startCallout, s.serveRail} {
 		if err := step(c.Env.Context); err != nil {
 			return nil, errors.Join(err, s.Close())
 		}
@@ -131,7 +133,8 @@ func Start(c Config) (*Server, error) {
 	s.sweep("operations", s.plane.Resume)
 	s.sweep("deferred", s.resumeDeferred)
 	s.sweep("hosts", s.enterLogged)
-	s.sweep("direct", s.trimDirect)
+	s.sweep("storage", s.room.Measure)
+	s.sweepWith("direct", s.room.Tidy, s.room.Pause) // the metrics have this name from when it kept only direct messages
 	s.sweep("registrations", s.resumeRegistrations)
 	s.sweep("sessions", s.plane.SweepSessions)
 	return s, nil
@@ -227,6 +230,11 @@ func serveHTTP(listener net.Listener, handler http.Handler, log *slog.Logger, fa
 
 // sweep runs job at once and then periodically, until the plane ends. It logs when the job's result changes.
 func (s *Server) sweep(name string, job func(context.Context) error) {
+	s.sweepWith(name, job, retry.Sleep)
+}
+
+// sweepWith is sweep with a pause that may end early.
+func (s *Server) sweepWith(name string, job func(context.Context) error, pause func(context.Context, time.Duration) error) {
 	s.work.Go(func() {
 		failing, logged := s.metrics.failing.WithLabelValues(name), ""
 		for {
@@ -242,7 +250,7 @@ func (s *Server) sweep(name string, job func(context.Context) error) {
 				failing.Set(0)
 				s.log.Info("sweep recovered", "sweep", name)
 			}
-			if retry.Sleep(s.life, retry.Aligned(sweepInterval)) != nil {
+			if pause(s.life, retry.Aligned(sweepInterval)) != nil {
 				return
 			}
 		}

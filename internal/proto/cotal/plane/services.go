@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/records"
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
@@ -41,15 +42,26 @@ func servicesHolder(uid string) wire.Holder {
 
 const recordWriter = "record-writer"
 
-// writerOf returns the principal that writes one kind of record (§13.9). It has no lifecycle of its own: its logins depend on the root
-// credential of the services.
-func writerOf(kind string) wire.Principal {
-	return wire.Principal{Owner: registration.Services.Owner, Actor: "records_" + kind}
+// principalOf returns the principal of a trusted service (§13.9). kind is that of a record writer. Only the manager has a lifecycle: the logins
+// of the others depend on its root credential.
+func principalOf(profile, kind string) wire.Principal {
+	switch profile {
+	case "supervisor":
+		return registration.Services
+	case recordWriter:
+		return wire.Principal{Owner: registration.Services.Owner, Actor: "records_" + kind}
+	}
+	return wire.Principal{Owner: registration.Services.Owner, Actor: "service_" + strings.ReplaceAll(profile, "-", "_")}
 }
 
-func writers() (principals []string) {
-	for _, kind := range records.Kinds() {
-		principals = append(principals, writerOf(kind).Dot())
+// dependants returns the principals of the services other than the manager.
+func dependants() (principals []string) {
+	for _, profile := range ServiceProfiles() {
+		for _, kind := range records.Kinds() {
+			if p := principalOf(profile, kind); p != registration.Services {
+				principals = slice.AppendNew(principals, p.Dot())
+			}
+		}
 	}
 	return principals
 }
@@ -62,6 +74,7 @@ func (s *Server) serveServices(mux *api.Mux, admit func(context.Context) error) 
 	api.StoreFloors.Handle(mux, behind(admit, s.storeFloors))
 	api.Manage.Handle(mux, behind(admit, s.manage))
 	api.CheckRelation.Handle(mux, behind(admit, s.relation))
+	s.serveRoom(mux, admit)
 }
 
 func behind[In, Out any](admit func(context.Context) error, handle func(context.Context, In) (Out, error)) func(context.Context, In) (Out, error) {

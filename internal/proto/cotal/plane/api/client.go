@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/unixsock"
 )
 
 // maxAnswer bounds the body of an answer, in bytes.
@@ -65,7 +66,7 @@ func (c *Client) noteSlow() (stop func()) {
 // Operator returns a client for the socket of a space.
 func Operator(dir, space string) *Client {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return dialSocket(ctx, SocketPath(dir, space))
+		return unixsock.Dial(ctx, SocketPath(dir, space))
 	}
 	return &Client{transport: &http.Transport{DialContext: dial, DisableKeepAlives: true, ResponseHeaderTimeout: operatorWait},
 		base: "http://plane", where: "for space " + space + " in " + show.Path(dir)}
@@ -136,11 +137,16 @@ func (c *Client) call(ctx context.Context, path string, in, out any) error {
 	}
 	var failure Error
 	if json.Unmarshal(text, &failure) != nil || failure.Code == "" {
-		return exit.Failed(fmt.Errorf("the plane %s answers %s with status %d", c.where, path, response.StatusCode),
+		return exit.Failed(fmt.Errorf("the plane %s answers %s with %w", c.where, path, Status(response.StatusCode)),
 			"check the address, and that the plane runs this version of cotalctl")
 	}
 	return failure.Exit()
 }
+
+// Status is the error for an HTTP answer that is not the plane's own. A plane of an earlier release answers an unknown route with 404.
+type Status int
+
+func (s Status) Error() string { return fmt.Sprintf("status %d", int(s)) }
 
 // Exit wraps the error with the matching exit code.
 func (e *Error) Exit() error {

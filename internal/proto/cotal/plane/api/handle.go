@@ -60,3 +60,13 @@ type Redemption struct {
 type SessionCall struct {
 	ID string `json:"sessionId"`
 }
+
+// SignResume is the route by which the holder of a checkpoint has its resume signed.
+const SignResume Route[Resumption, json.RawMessage] = "/v1/resume/sign"
+
+// Resumption names a checkpoint, and the answer to it.
+type Resumption struct {
+	Endpoint string `json:"endpoint"`
+	Token    string `json:"token"`
+	AnswerID string `json:"answerId"`
+}

@@ -1,8 +1,6 @@
 package api
 
 import (
-	"context"
-	"errors"
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
@@ -114,21 +112,6 @@ type Bearer = exchange.Bearer
 
 // EnterHosts is the operator's route that enters the host credentials of the space directory in the ledger.
 const EnterHosts Route[Done, Done] = "/v1/hosts/enter"
-
-// enterWait is how long a mint waits for the plane.
-const enterWait = 10 * time.Second
-
-// EnterHostsOf calls [EnterHosts] at the plane of a space directory.
-func EnterHostsOf(ctx context.Context, dir, space string) error {
-	ctx, cancel := context.WithTimeout(ctx, enterWait)
-	defer cancel()
-	client := Operator(dir, space)
-	if !client.Listening(ctx) {
-		return errors.New("it does not run here")
-	}
-	_, err := EnterHosts.Call(ctx, client, Done{})
-	return err
-}
 
 // RevokeLogin is the operator's route that revokes credentials and verifies that their connections are gone.
 const RevokeLogin Route[LoginRevocation, RevokedLogins] = "/v1/login/revoke"

@@ -12,10 +12,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/unixsock"
 )
-
-// longestSocketPath is a path length that fits a Unix socket address on every platform.
-const longestSocketPath = 100
 
 // SocketPath returns the path of the operator's socket. File permissions are its only authentication: only the owner can enter the
 // directory.
@@ -26,7 +24,7 @@ func Listen(ctx context.Context, path string) (net.Listener, error) {
 	if info, err := os.Lstat(path); err == nil && info.Mode().Type() != fs.ModeSocket {
 		return nil, exit.Failed(fmt.Errorf("%s is not a socket", show.Path(path)), "remove or rename that file")
 	}
-	if conn, err := dialSocket(ctx, path); err == nil {
+	if conn, err := unixsock.Dial(ctx, path); err == nil {
 		conn.Close()
 		return nil, exit.Refused(fmt.Errorf("another plane listens on %s", show.Path(path)), "stop that process first")
 	}
@@ -34,7 +32,7 @@ func Listen(ctx context.Context, path string) (net.Listener, error) {
 		return nil, err
 	}
 	_ = os.Remove(path) // if this fails, ListenUnix reports the error
-	short, done := shorten(path)
+	short, done := unixsock.Shorten(path)
 	defer done()
 	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: short, Net: "unix"})
 	if err != nil {
@@ -55,31 +53,3 @@ type socket struct {
 }
 
 func (s socket) Close() error { return s.close() }
-
-func dialSocket(ctx context.Context, path string) (net.Conn, error) {
-	short, done := shorten(path)
-	defer done()
-	return new(net.Dialer).DialContext(ctx, "unix", short)
-}
-
-// shorten returns a short alias for a long socket path, through a symlink in a private temporary folder that done removes. On failure it
-// returns path unchanged.
-func shorten(path string) (short string, done func()) {
-	folder, err := filepath.Abs(filepath.Dir(path))
-	if len(path) <= longestSocketPath || err != nil {
-		return path, func() {}
-	}
-	for _, parent := range []string{os.TempDir(), "/tmp"} {
-		temporary, err := os.MkdirTemp(parent, "cotalctl-")
-		if err != nil {
-			continue
-		}
-		link := filepath.Join(temporary, "d")
-		short, done = filepath.Join(link, filepath.Base(path)), func() { _, _ = os.Remove(link), os.Remove(temporary) }
-		if len(short) <= longestSocketPath && os.Symlink(folder, link) == nil {
-			return short, done
-		}
-		done()
-	}
-	return path, func() {}
-}

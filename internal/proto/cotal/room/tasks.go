@@ -1,0 +1,255 @@
+package room
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/wake"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// TASK is a work queue. It allows no second consumer and denies a purge, so the keeper learns the sizes of tasks from a subscription, and
+// changes the queue as a holder of the role would: see sift.
+
+// longQueue is how many tasks of one sender may wait ahead of another's.
+const longQueue = 8
+
+// turns remembers which queues are in turns already.
+type turns struct {
+	marks     map[string]turnMark // by %role
+	notBefore time.Time
+	postponed bool
+}
+
+// turnMark changes when a role gets or delivers a task.
+type turnMark struct{ delivered, pending uint64 }
+
+func (k *Keeper) noteTask(m *nats.Msg) {
+	if !k.bounds.Load().shared {
+		return
+	}
+	k.tasks.noting.Lock()
+	defer k.tasks.noting.Unlock()
+	if k.tasks.noted == nil {
+		k.tasks.noted = holdings{}
+	}
+	k.tasks.noted[m.Subject] = append(k.tasks.noted[m.Subject], message{size: sizeOf(m)})
+	wake.Up(k.arrived)
+}
+
+// waitingTasks returns the stored tasks. Those that the keeper has not seen share the bytes that the others leave unexplained. The caller
+// holds the lock of k.tasks.
+func (k *Keeper) waitingTasks(ctx context.Context) (holdings, error) {
+	info, err := countSubjects(ctx, k.inspector, k.name.Stream("TASK"), ">")
+	q := &k.tasks
+	q.noting.Lock()
+	defer q.noting.Unlock()
+	q.noted.keepNewest(info.State.Subjects)
+	unseen, rest := int64(info.State.Msgs), int64(info.State.Bytes)
+	for _, messages := range q.noted {
+		unseen -= int64(len(messages))
+		rest -= bytesOf(messages)
+	}
+	guess := []message{{size: int32(min(max(rest, 0)/max(unseen, 1), k.admin.MaxPayload()))}}
+	waiting := holdings{}
+	for subject, count := range info.State.Subjects {
+		seen := q.noted[subject]
+		waiting[subject] = append(slices.Repeat(guess, int(count)-len(seen)), seen...)
+	}
+	return waiting, err
+}
+
+func (k *Keeper) tasksByRole(ctx context.Context) (all holdings, byRole map[string]holdings, err error) {
+	k.tasks.mu.Lock()
+	defer k.tasks.mu.Unlock()
+	all, err = k.waitingTasks(ctx)
+	byRole = map[string]holdings{}
+	for to, subjects := range slice.Group(sorted.Keys(all), func(subject string) string { return routeOf(subject).to }) {
+		if to == "" || wire.ValidateRole(to[1:]) != nil { // no durable can have its name
+			continue
+		}
+		byRole[to[1:]] = holdings{}
+		for _, subject := range subjects {
+			byRole[to[1:]][subject] = all[subject]
+		}
+	}
+	return all, byRole, err
+}
+
+// tidyTasks lets the senders of a role take turns. In a queue that is overrun, it drops what a sender has beyond its allowance.
+func (k *Keeper) tidyTasks(ctx context.Context, b bounds) error {
+	all, roles, err := k.tasksByRole(ctx)
+	if err != nil {
+		return err
+	}
+	if used := all.bySender(); b.overrun(used) {
+		return k.dropTasks(ctx, b, used, roles)
+	}
+	maps.DeleteFunc(roles, func(_ string, waiting holdings) bool {
+		long := slices.ContainsFunc(sorted.Values(waiting), func(tasks []message) bool { return len(tasks) > longQueue })
+		return len(waiting) < 2 || !long
+	})
+	began := time.Now()
+	k.turns.postponed = len(roles) > 0 && began.Before(k.turns.notBefore)
+	if len(roles) == 0 || k.turns.postponed {
+		return nil
+	}
+	marks := map[string]turnMark{}
+	for role := range roles {
+		mark, failed := k.takeTurns(ctx, role)
+		marks[role] = mark
+		err = errors.Join(err, failed)
+	}
+	// The role's holders get nothing during a sift, so it takes at most a tenth of the time.
+	k.turns = turns{marks: marks, notBefore: began.Add(10 * time.Since(began))}
+	return err
+}
+
+func (k *Keeper) takeTurns(ctx context.Context, role string) (turnMark, error) {
+	info, err := k.durable(k.inspector, role).Info(ctx)
+	if store.CodeOf(err) == store.CodeNoConsumer { // nobody has the role
+		return turnMark{}, nil
+	} else if err != nil {
+		return turnMark{}, err
+	}
+	mark := turnMark{info.Delivered.Consumer, info.NumPending}
+	if mark == k.turns.marks[role] {
+		return mark, nil
+	}
+	_, err = k.sift(ctx, role, func(m *store.Delivery) bool {
+		mark.delivered++
+		if m.Attempt == 1 && mark.pending > 0 {
+			mark.pending--
+		}
+		return true
+	})
+	return mark, err
+}
+
+// dropTasks keeps the oldest tasks of a sender. used may be an estimate, so it goes by the sizes that it sees.
+func (k *Keeper) dropTasks(ctx context.Context, b bounds, used map[string]int64, roles map[string]holdings) (failures error) {
+	bytes, counts := map[string]int64{}, map[string]int{}
+	keep := func(m *store.Delivery) bool {
+		sender, size := routeOf(m.Subject).sender, int64(sizeOf(m.Msg))
+		beyond := bytes[sender]+size > b.share() || counts[m.Subject] >= window/2
+		if used[sender] > b.share() && beyond {
+			return false
+		}
+		bytes[sender] += size
+		counts[m.Subject]++
+		return true
+	}
+	for _, role := range sorted.Keys(roles) {
+		if !slices.ContainsFunc(sorted.Keys(roles[role].bySender()), func(sender string) bool { return used[sender] > b.share() }) {
+			continue
+		}
+		dropped, err := k.sift(ctx, role, keep)
+		k.record(dropped)
+		failures = errors.Join(failures, err, k.tell(ctx, dropped))
+	}
+	return failures
+}
+
+func (k *Keeper) durable(nc *nats.Conn, role string) *store.Durable {
+	return &store.Durable{Conn: nc, Stream: k.name.Stream("TASK"), Name: "svc_" + role, Filter: k.name.Subject("svc", role, ">")}
+}
+
+// hold connects as a reader of a role. It creates the durable if nobody has had the role.
+func (k *Keeper) hold(ctx context.Context, role string) (*nats.Conn, error) {
+	if _, err := k.durable(k.inspector, role).Info(ctx); store.CodeOf(err) == store.CodeNoConsumer {
+		nc, err := k.dial(ctx, "provisioner", "TASK", map[string]any{"role": role})
+		if err != nil {
+			return nil, err
+		}
+		defer nc.Close()
+		if err := k.durable(nc, role).Ensure(ctx); err != nil {
+			return nil, err
+		}
+	}
+	holder := map[string]any{"owner": self.Owner, "actor": self.Actor, "uid": nobody, "messages": true, "role": role}
+	return k.dial(ctx, "read-mediator", "TASK", map[string]any{"endpoint": ep.Delivery, "instance": nobody, "epoch": "1", "callers": []any{holder}})
+}
+
+// sift takes the tasks of a role that no holder has. It acknowledges those that keep refuses, and returns them. It gives the others back in
+// turns, and the broker delivers them in that order. It ends early when it holds as many as the durable lends.
+func (k *Keeper) sift(ctx context.Context, role string, keep func(*store.Delivery) bool) (dropped holdings, err error) {
+	nc, err := k.hold(ctx, role)
+	if err != nil {
+		return nil, err
+	}
+	defer nc.Close()
+	tasks := k.durable(nc, role)
+	info, err := tasks.Info(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var kept []*store.Delivery
+	defer func() { err = errors.Join(err, k.giveBack(ctx, nc, append(kept, tasks.Drain()...))) }()
+	dropped = holdings{}
+	for left := int(info.NumPending) + info.NumAckPending; left > 0 && len(kept) < window; {
+		batch, err := tasks.Fetch(ctx, min(left, window-len(kept)), 0)
+		var refused []*store.Delivery
+		for _, m := range batch {
+			if err != nil || keep(m) {
+				kept = append(kept, m)
+			} else {
+				refused = append(refused, m)
+				dropped[m.Subject] = append(dropped[m.Subject], message{at: m.Time.UnixMilli()})
+			}
+			m.Data = nil // its size is still known
+		}
+		if err = cmp.Or(err, acknowledge(ctx, refused)); err != nil || len(batch) == 0 {
+			return dropped, err
+		}
+		left -= len(batch)
+	}
+	return dropped, nil
+}
+
+// giveBack returns tasks to their role, and corrects what the keeper knows of their sizes. If it fails, they return after ack_wait.
+func (k *Keeper) giveBack(ctx context.Context, nc *nats.Conn, tasks []*store.Delivery) error {
+	tasks = inTurns(tasks)
+	seen := holdings{}
+	for _, m := range tasks {
+		seen[m.Subject] = append(seen[m.Subject], message{size: sizeOf(m.Msg)})
+	}
+	k.tasks.noting.Lock()
+	for subject, noted := range k.tasks.noted {
+		if seen[subject] == nil {
+			seen[subject] = noted
+		}
+	}
+	k.tasks.noted = seen
+	k.tasks.noting.Unlock()
+	for i, m := range tasks {
+		if i == len(tasks)-1 {
+			return m.Answer(ctx, store.Nak)
+		}
+		if err := nc.Publish(m.Reply, []byte(store.Nak)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// inTurns orders tasks so that each sender has one before any has a second. The sender with the fewest begins.
+func inTurns(tasks []*store.Delivery) []*store.Delivery {
+	slices.SortFunc(tasks, func(a, b *store.Delivery) int { return cmp.Compare(a.Seq, b.Seq) })
+	round, count := map[*store.Delivery]int{}, map[string]int{}
+	for _, m := range tasks {
+		round[m] = count[m.Subject]
+		count[m.Subject]++
+	}
+	slices.SortStableFunc(tasks, func(a, b *store.Delivery) int { return cmp.Or(round[a]-round[b], count[a.Subject]-count[b.Subject]) })
+	return tasks
+}
