@@ -29,6 +29,7 @@ type Options struct {
 	Servers  int    // 1 if 0; with more, every stream has that many replicas
 	Topology string // "split" if empty
 	MaxBytes int64  // bounds each stream of messages, if set
+	NoShares bool   // as provision space --shares off
 }
 
 // Space is a provisioned space with its evictor and its plane. All of it is removed when the test ends.
@@ -65,8 +66,8 @@ func New(t testing.TB, o Options) *Space {
 	base := testspace.New(t, testspace.Options{Name: string(Name), Contract: "cotal-v0.5", Topology: cmp.Or(o.Topology, "split"), Servers: o.Servers})
 	s := &Space{URL: base.URL, Dir: base.Dir, t: t, env: base.Env, request: base.Request, resident: base.Resident,
 		operator: api.Operator(base.Dir, string(Name))}
-	if o.MaxBytes != 0 {
-		s.bound(o.MaxBytes)
+	if o.MaxBytes != 0 || o.NoShares {
+		s.bound(o)
 	}
 	s.startEvictor()
 	s.startPlane()
@@ -74,9 +75,10 @@ func New(t testing.TB, o Options) *Space {
 	return s
 }
 
-func (s *Space) bound(maxBytes int64) {
+func (s *Space) bound(o Options) {
 	request := s.request
-	request.Limits.MaxBytes = maxBytes
+	request.Limits.MaxBytes = o.MaxBytes
+	request.Shares = new(!o.NoShares)
 	prepared := Must(space.Open(s.env, request, space.ToProvision))(s.t)
 	defer prepared.Close()
 	OK(s.t, Must(prepared.Provision())(s.t).Apply())
