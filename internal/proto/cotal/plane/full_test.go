@@ -181,12 +181,12 @@ func TestTrimKeepsUnreadMessages(t *testing.T) {
 			}
 		}
 	}
-	natstest.OK(t, r.trimDirect(ctx))
+	natstest.OK(t, r.room.Tidy(ctx))
 	if diff := cmp.Diff(map[string]uint64{"away": 4, "all": 4, "half": 4, "holding": 4, "skipping": 4}, stored()); diff != "" {
 		t.Errorf("below half of the bound: %s", diff)
 	}
 	natstest.Must(direct.Append(ctx, "cotal.main.inst.local.nobody."+sender.Principal.Principal, make([]byte, 600<<10), nil))(t)
-	natstest.OK(t, r.trimDirect(ctx))
+	natstest.OK(t, r.room.Tidy(ctx))
 	if diff := cmp.Diff(map[string]uint64{"away": 4, "half": 2, "holding": 4, "skipping": 3}, stored()); diff != "" {
 		t.Errorf("above half of the bound: %s", diff)
 	}
