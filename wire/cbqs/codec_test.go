@@ -79,6 +79,10 @@ func samples() []sample {
 		request(&cbqs.GetGroup{LaneID: 3, GroupID: 4}, 18, u64(3), u64(4)),
 		request(&cbqs.GetCursorProgress{SubscriptionID: id(3)}, 19, id(3)),
 		request(&cbqs.GetBacklog{LaneID: 3, GroupID: 4}, 192, u64(3), u64(4)),
+		request(&cbqs.ListGivenUp{LaneID: 3, GroupID: 4, From: 5}, 193, u64(3), u64(4), u64(5)),
+		request(&cbqs.Redeliver{LaneID: 3, GroupID: 4, Among: cbqs.Run{First: 5, Last: 6}}, 194, u64(3), u64(4), u64(5), u64(6)),
+		request(&cbqs.DeferAttempts{SubscriptionID: id(3)}, 195, id(3)),
+		request(&cbqs.Hold{Lease: id(3)}, 196, id(3)),
 
 		{&cbqs.SessionChallenge{RequestID: id(1), SessionID: id(2), Challenge: id(3), ExpiresAtMS: 4}, lay(2, 1, id(1), id(2), id(3), u64(4))},
 		{&cbqs.SessionOpened{RequestID: id(1), SessionID: id(2), SnapshotHeight: 3}, lay(2, 2, id(1), id(2), u64(3))},
@@ -100,6 +104,9 @@ func samples() []sample {
 		response(&cbqs.Backlog{Waiting: 3, Uncounted: 4, Leased: 5, Resting: 6, Stalled: cbqs.SettingsInvalid, Cause: "no"},
 			192, u64(3), u64(4), u64(5), u64(6), u16(3952), u32(2), "no"),
 		response(&cbqs.Backlog{}, 192, make([]byte, 32), u16(0), u32(0)),
+		response(&cbqs.GivenUp{Listed: 3, Gone: 4, Unfinished: true, Runs: []cbqs.Run{{First: 5, Last: 6}}},
+			193, u64(3), u64(4), 1, u32(1), u64(5), u64(6)),
+		response(&cbqs.Redelivered{Records: 3, Last: 4}, 194, u64(3), u64(4)),
 	}
 }
 
@@ -229,7 +236,7 @@ func TestRefusedBytes(t *testing.T) {
 		"server tag 7":           {server(2, 7, id(1)), cbqs.MalformedFrame},
 		"method 0":               {request(nil, 0), cbqs.UnknownMethod},
 		"method 20 with a body":  {request(nil, 20, "body"), cbqs.UnknownMethod},
-		"method 193":             {request(nil, 193), cbqs.UnknownMethod},
+		"method 197":             {request(nil, 197), cbqs.UnknownMethod},
 		"cause of 2048":          {cause(2048), 0},
 		"cause of 2049":          {cause(2049), cbqs.MalformedFrame},
 		"response 10":            {response(nil, 10), cbqs.MalformedFrame},

@@ -127,8 +127,13 @@ func TestVerbs(t *testing.T) {
 			}
 		}
 	}
-	needs[&cbqs.GetBacklog{}] = cbqs.VerbConsume | cbqs.VerbGroupAdmin // no published table has it
-	same(t, "requests", 23, len(needs))
+	// No published table has the extensions.
+	needs[&cbqs.GetBacklog{}] = cbqs.VerbConsume | cbqs.VerbGroupAdmin
+	needs[&cbqs.ListGivenUp{}] = cbqs.VerbConsume | cbqs.VerbGroupAdmin
+	needs[&cbqs.Redeliver{}] = cbqs.VerbGroupAdmin
+	needs[&cbqs.DeferAttempts{}] = cbqs.VerbAcknowledge
+	needs[&cbqs.Hold{}] = cbqs.VerbAcknowledge
+	same(t, "requests", 31, len(needs))
 	g := grant()
 	for body, verbs := range needs {
 		for bit := range 8 {
@@ -159,6 +164,8 @@ func TestScopes(t *testing.T) {
 		cases[group(at[0], at[1])] = want
 		cases[&cbqs.GetGroup{LaneID: at[0], GroupID: at[1]}] = want
 		cases[&cbqs.GetBacklog{LaneID: at[0], GroupID: at[1]}] = want
+		cases[&cbqs.ListGivenUp{LaneID: at[0], GroupID: at[1]}] = want
+		cases[&cbqs.Redeliver{LaneID: at[0], GroupID: at[1]}] = want
 		cases[&cbqs.DeleteGroup{LaneID: at[0], GroupID: at[1]}] = want
 		cases[&cbqs.UpdateGroup{Config: cbqs.GroupConfig{LaneID: at[0], GroupID: at[1]}}] = want
 	}

@@ -12,23 +12,28 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// model is a naive implementation of §9.2: it keeps one cycle per record and scans all of them for each decision.
+// model is a naive implementation of §9.2 and its extensions: it keeps one cycle per record and scans all of them for each decision.
 type model struct {
-	config cbqs.GroupConfig
-	cycles []*modelCycle
+	config   cbqs.GroupConfig
+	cycles   []*modelCycle
+	missed   uint64 // sequences that retention has removed before the group saw them
+	frontier uint64
 }
 
 type modelCycle struct {
 	group.Record
 	terminal                bool
 	lease                   *group.Lease
-	attempts                uint16
+	leases, attempts        uint16
+	lent                    bool // the lease has cost no attempt yet
+	acked, missed           bool
+	forgotten, revived      bool
 	issued, visible, expiry uint64
 	restsUntil              uint64
 }
 
 func (m *model) late(at group.Moment, c *modelCycle) bool {
-	return c.Sequence < at.Floor || at.NowMS >= c.CommittedAtMS+m.config.RecordDeadlineMS
+	return c.Sequence < at.Floor || !c.revived && at.NowMS >= c.CommittedAtMS+m.config.RecordDeadlineMS
 }
 
 func (m *model) sweep(at group.Moment) (counts group.Counts) {
@@ -39,20 +44,21 @@ func (m *model) sweep(at group.Moment) (counts group.Counts) {
 		if at.NowMS >= c.restsUntil {
 			c.restsUntil = 0
 		}
-		if c.attempts > 0 && m.late(at, c) || c.lease == nil && c.attempts >= m.config.MaxAttempts {
+		begun := c.leases > 0 || c.revived
+		if begun && m.late(at, c) || c.lease == nil && c.attempts >= m.config.MaxAttempts {
 			c.terminal, c.lease = true, nil
 		}
 		if c.lease != nil {
 			counts.Leased++
 		}
-		if c.attempts > 0 && !c.terminal {
+		if begun && !c.terminal {
 			counts.Tracked++
 		}
 	}
 	return counts
 }
 
-func (m *model) lease(at group.Moment, holder cbqs.Key) (*group.Lease, error) {
+func (m *model) lease(at group.Moment, holder cbqs.Key, lent bool) (*group.Lease, error) {
 	if m.sweep(at).Leased >= int(m.config.MaxInFlight) {
 		return nil, cbqs.Backpressure
 	}
@@ -61,18 +67,34 @@ func (m *model) lease(at group.Moment, holder cbqs.Key) (*group.Lease, error) {
 		return nil, cbqs.HolderInFlightLimitExceeded
 	}
 	for _, c := range m.cycles {
+		m.frontier = max(m.frontier, c.Sequence+1)
 		if c.terminal = c.terminal || m.late(at, c); !c.terminal && c.lease == nil && c.restsUntil == 0 {
-			c.attempts, c.issued, c.visible = c.attempts+1, at.NowMS, at.NowMS+m.config.VisibilityTimeoutMS
-			c.expiry, c.lease = c.visible, &group.Lease{Group: m.config.GroupID, Sequence: c.Sequence, Attempt: c.attempts, Holder: holder}
+			c.lent = lent
+			if !lent {
+				c.attempts++
+			}
+			c.leases, c.issued, c.visible = c.leases+1, at.NowMS, at.NowMS+m.config.VisibilityTimeoutMS
+			c.expiry, c.lease = c.visible, &group.Lease{Group: m.config.GroupID, Sequence: c.Sequence, Attempt: c.leases, Holder: holder}
 			return c.lease, nil
 		}
 	}
 	return nil, nil
 }
 
+func (c *modelCycle) charge() {
+	if c.lent {
+		c.attempts++
+	}
+	c.lent = false
+}
+
+func (m *model) cycle(sequence uint64) *modelCycle {
+	return m.cycles[slices.IndexFunc(m.cycles, func(c *modelCycle) bool { return c.Sequence == sequence })]
+}
+
 func (m *model) act(at group.Moment, action string, l group.Lease, extendMS uint64) error {
 	m.sweep(at)
-	c := m.cycles[slices.IndexFunc(m.cycles, func(c *modelCycle) bool { return c.Sequence == l.Sequence })]
+	c := m.cycle(l.Sequence)
 	switch {
 	case c.Sequence < at.Floor:
 		return cbqs.LeaseStale
@@ -84,11 +106,17 @@ func (m *model) act(at group.Moment, action string, l group.Lease, extendMS uint
 		return cbqs.DelayTooLarge
 	case action == "extend":
 		c.expiry = at.NowMS + extendMS
+	case action == "hold":
+		c.charge()
+		c.issued, c.visible = at.NowMS, at.NowMS+m.config.VisibilityTimeoutMS
+		c.expiry = c.visible
 	case action == "nack":
+		c.charge()
 		c.lease, c.restsUntil = nil, c.visible
 		c.terminal = c.attempts >= m.config.MaxAttempts
 	default:
 		c.lease, c.terminal = nil, true
+		c.acked = action == "ack"
 	}
 	return nil
 }
@@ -121,12 +149,13 @@ var configs = rapid.Custom(func(t *rapid.T) cbqs.GroupConfig {
 var runs = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) step {
 	s := step{N: rapid.Uint64Range(0, 40).Draw(t, "n"), Action: rapid.SampledFrom([]string{
 		"lease", "append", "wait", "nack", "ack", "extend", "lease", "append", "update", "restart", "reject", "back", "compact", "floor",
+		"lend", "hold", "redeliver", "lend", "forget", "miss",
 	}).Draw(t, "action")}
 	if s.Action == "update" {
 		s.Config = configs.Draw(t, "config")
 	}
 	return s
-}), 120, 200)
+}), 160, 260)
 
 // comparison runs a group beside the model. Setting fault misuses the group on purpose, to show that the comparison detects it.
 type comparison struct {
@@ -143,8 +172,8 @@ type comparison struct {
 
 func run(steps []step, fault string, seen map[string]int) error {
 	config := configs.Example(int(steps[0].N))
-	tr := &comparison{fault: fault, model: model{config: config}, group: group.New(config, 0), at: group.Moment{NowMS: 100_000, Floor: 1},
-		head: 1, seen: seen}
+	tr := &comparison{fault: fault, model: model{config: config, frontier: 1}, group: group.New(config, 0),
+		at: group.Moment{NowMS: 100_000, Floor: 1}, head: 1, seen: seen}
 	tr.journal = [][]byte{tr.group.Changes()}
 	for i, s := range steps {
 		err := tr.do(s)
@@ -167,7 +196,7 @@ func (tr *comparison) compareCounts() error {
 	if want, got := tr.model.sweep(tr.at), tr.group.Counts(); got != want {
 		return fmt.Errorf("got the counts %+v, want %+v", got, want)
 	}
-	return nil
+	return tr.compareGivenUp()
 }
 
 func (tr *comparison) do(s step) error {
@@ -191,8 +220,14 @@ func (tr *comparison) do(s step) error {
 		tr.journal = tr.group.State()
 	case "restart":
 		return tr.restart()
-	case "lease":
-		return tr.lease(cbqs.Key{byte(s.N % 3)})
+	case "lease", "lend":
+		return tr.lease(cbqs.Key{byte(s.N % 3)}, s.Action == "lend")
+	case "redeliver":
+		return tr.redeliver(cbqs.Run{First: s.N / 2, Last: s.N * 3})
+	case "forget":
+		tr.forget(int(s.N%3) + 1)
+	case "miss":
+		tr.miss()
 	default:
 		return tr.act(s)
 	}
@@ -217,9 +252,12 @@ func (tr *comparison) restart() error {
 	return nil
 }
 
-func (tr *comparison) lease(holder cbqs.Key) error {
-	want, wantErr := tr.model.lease(tr.at, holder)
-	got, err := tr.leaseOfGroup(holder)
+func (tr *comparison) lease(holder cbqs.Key, lent bool) error {
+	want, wantErr := tr.model.lease(tr.at, holder, lent)
+	got, err := tr.leaseOfGroup(holder, lent)
+	if want != nil && got != nil && tr.model.cycle(want.Sequence).revived {
+		want.Attempt = got.Attempt // any number will do that leaves the earlier leases stale
+	}
 	if cbqs.CodeOf(err) != cbqs.CodeOf(wantErr) || (want == nil) != (got == nil) || want != nil && *want != *got {
 		return fmt.Errorf("got %+v and %v, want %+v and %v", got, err, want, wantErr)
 	}
@@ -237,17 +275,21 @@ func (tr *comparison) lease(holder cbqs.Key) error {
 	return nil
 }
 
-func (tr *comparison) leaseOfGroup(holder cbqs.Key) (*group.Lease, error) {
+func (tr *comparison) leaseOfGroup(holder cbqs.Key, lent bool) (*group.Lease, error) {
 	g := tr.group
+	lease := g.Lease
+	if lent && tr.fault != "charges a lent record" {
+		lease = g.Lend
+	}
 	if err := g.Room(tr.at, holder); err != nil && tr.fault != "ignores the limits" {
 		return nil, err
 	}
 	if r, ok := g.Retry(tr.at); ok && tr.fault != "never retries" {
-		return new(g.Lease(tr.at, r, holder)), nil
+		return new(lease(tr.at, r, holder)), nil
 	}
 	for _, c := range tr.model.cycles {
 		if frontier, _ := g.Frontier(); c.Sequence >= frontier && !g.Skip(tr.at, c.Record) {
-			return new(g.Lease(tr.at, c.Record, holder)), nil
+			return new(lease(tr.at, c.Record, holder)), nil
 		}
 	}
 	return nil, nil
@@ -264,6 +306,8 @@ func (tr *comparison) act(s step) (err error) {
 	switch s.Action {
 	case "extend":
 		err = g.Extend(tr.at, l, s.N)
+	case "hold":
+		err = g.Hold(tr.at, l)
 	case "ack":
 		err = g.Ack(tr.at, l)
 	case "reject":
@@ -276,7 +320,7 @@ func (tr *comparison) act(s step) (err error) {
 	if tr.see(s.Action, err); cbqs.CodeOf(err) != cbqs.CodeOf(want) {
 		return fmt.Errorf("got %v for %+v, want %v", err, l, want)
 	}
-	if err == nil && s.Action != "extend" && g.Counts().Leased != before-1 {
+	if err == nil && s.Action != "extend" && s.Action != "hold" && g.Counts().Leased != before-1 {
 		return fmt.Errorf("the slot of record %d is not free at once", l.Sequence)
 	}
 	return nil
@@ -297,9 +341,9 @@ func TestModel(t *testing.T) {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 	}
-	// Five actions and a retry, and the refusals Backpressure, HolderInFlightLimitExceeded, LeaseStale, DeliveryTerminal, DelayTooLarge.
-	if t.Log(seen); len(seen) != 11 {
-		t.Errorf("the runs had %d kinds of outcome, want 11", len(seen))
+	// Nine actions and a retry, and the refusals Backpressure, HolderInFlightLimitExceeded, LeaseStale, DeliveryTerminal, DelayTooLarge.
+	if t.Log(seen); len(seen) != 15 {
+		t.Errorf("the runs had %d kinds of outcome, want 15", len(seen))
 	}
 }
 
@@ -307,6 +351,7 @@ func TestModelNoticesFaults(t *testing.T) {
 	t.Parallel()
 	for _, fault := range []string{
 		"keeps a nacked slot", "ignores the limits", "never retries", "forgets ack", "forgets extend", "forgets update",
+		"charges a lent record", "forgets hold", "forgets redeliver", "forgets forget", "forgets miss",
 	} {
 		seed := 0
 		for seed < 300 && run(runs.Example(seed), fault, map[string]int{}) == nil {
