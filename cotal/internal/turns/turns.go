@@ -24,7 +24,7 @@ type Slots struct {
 
 type caller struct {
 	held    int
-	served  uint64 // the clock when it last got a slot; 0 if it has had none
+	served  uint64 // the clock when it came, or last got or freed a slot
 	tickets []*Ticket
 }
 
@@ -32,7 +32,6 @@ type caller struct {
 type Ticket struct {
 	slots   *Slots
 	caller  string
-	asked   uint64
 	granted chan struct{}
 	over    bool
 }
@@ -47,9 +46,9 @@ func (s *Slots) Ask(name string) *Ticket {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.clock++
-	t := &Ticket{slots: s, caller: name, asked: s.clock, granted: make(chan struct{})}
+	t := &Ticket{slots: s, caller: name, granted: make(chan struct{})}
 	if s.callers[name] == nil {
-		s.callers[name] = new(caller)
+		s.callers[name] = &caller{served: s.clock}
 	}
 	s.callers[name].tickets = append(s.callers[name].tickets, t)
 	s.waiting++
@@ -86,7 +85,7 @@ func (s *Slots) grant() {
 }
 
 func (c *caller) before(other *caller) bool {
-	return cmp.Or(c.held-other.held, cmp.Compare(c.served, other.served), cmp.Compare(c.tickets[0].asked, other.tickets[0].asked)) < 0
+	return cmp.Or(c.held-other.held, cmp.Compare(c.served, other.served)) < 0
 }
 
 // Granted is closed when the request has its slot.
@@ -115,6 +114,8 @@ func (t *Ticket) Release() {
 		c.tickets = slices.Delete(c.tickets, i, i+1)
 		s.waiting--
 	} else {
+		s.clock++
+		c.served = s.clock
 		c.held--
 		s.free++
 	}
