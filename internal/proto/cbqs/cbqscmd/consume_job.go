@@ -26,9 +26,15 @@ func (w *cbqsWorker) onLease(request cbqs.RequestBody) error {
 }
 
 // begin uses up an attempt of a record, so that one that kills its workers is given up in the end. It reports false if the lease has ended.
+// After a signal it gives back all records instead.
 func (w *cbqsWorker) begin(d *cbqs.Delivery) (bool, error) {
 	if !w.deferred {
 		return true, nil
+	}
+	if err := w.h.app.Ctx.Err(); err != nil { // credit for a large record that went to another worker may have leased many small ones
+		w.sub.Close()
+		w.release(append(buffered(w.sub), *d.Lease))
+		return false, err
 	}
 	for {
 		err := w.onLease(&cbqs.Hold{Lease: *d.Lease})
