@@ -120,12 +120,19 @@ func TestBurstLosesNothing(t *testing.T) {
 // TestLostPostsAreTold has a burst that is too much for INBOX too.
 func TestLostPostsAreTold(t *testing.T) {
 	t.Parallel()
-	w, texts := newWorldWith(t, cotaltest.Options{MaxBytes: 1 << 20}), numbered(40)
+	t.Run("dropped by the plane", func(t *testing.T) { testLostPosts(t, cotaltest.Options{MaxBytes: 1 << 20}) })
+	t.Run("dropped by the broker", func(t *testing.T) { testLostPosts(t, cotaltest.Options{MaxBytes: 1 << 20, NoShares: true}) })
+}
+
+func testLostPosts(t *testing.T, o cotaltest.Options) {
+	t.Parallel()
+	w, texts := newWorldWith(t, o), numbered(40)
 	bob := w.reader("bob")
 	for _, text := range texts {
 		w.send("team.a", text+","+strings.Repeat("x", 50_000))
 		cotaltest.Await(t, "the copy in INBOX", func() bool { return w.state("INBOX_main").LastSeq == w.frontier() })
 	}
+	cotaltest.Await(t, "CHAT within its bound", func() bool { return int64(w.state("CHAT_main").Bytes) <= o.MaxBytes })
 	lost := int(min(w.state("CHAT_main").FirstSeq, w.state("INBOX_main").FirstSeq) - 1)
 	w.Services(delivery.Start)
 	w.settle()

@@ -33,6 +33,9 @@ type cursor struct {
 // all that an earlier release has left.
 func (s *service) resume(ctx context.Context, fanout *nats.ConsumerInfo) error {
 	at := cursor{fanout.AckFloor.Stream}
+	if fanout.Delivered.Consumer == 0 && fanout.Config.DeliverPolicy == nats.DeliverAllPolicy { // only a purge has raised the floor
+		at = cursor{}
+	}
 	revision, err := duty.Read(ctx, s.members.Store, cursorKey, &at)
 	if err != nil {
 		return err
