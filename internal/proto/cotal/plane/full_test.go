@@ -24,13 +24,13 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// smallBroker is a server with a max_file_store of 4 MiB.
+// smallBroker is a server with a max_file_store of 24 MiB.
 type smallBroker struct{ *server.Server }
 
 func startSmallBroker(t *testing.T, dir *keydir.Dir) broker {
 	options := &server.Options{}
 	natstest.OK(t, options.ProcessConfigString(string(natstest.Must(dir.ServerConfig(keydir.ServerOptions{Port: -1}))(t))))
-	options.NoSigs, options.PidFile, options.PortsFileDir, options.JetStreamMaxStore = true, "", "", 4<<20
+	options.NoSigs, options.PidFile, options.PortsFileDir, options.JetStreamMaxStore = true, "", "", 24<<20
 	s := natstest.Must(server.NewServer(options))(t)
 	s.Start()
 	if !s.ReadyForConnections(natstest.Patience) {
@@ -45,12 +45,15 @@ func (b smallBroker) Shutdown() error {
 	return nil
 }
 
-// fill sends direct messages until the server has no room for the smallest. makeRoom deletes them.
+// fill writes the journal of a run, which has no share, until the server has no room for the smallest entry. makeRoom deletes it.
 func (r *rig) fill() (makeRoom func()) {
-	ctx, writer := r.t.Context(), r.agent("writer")
-	direct := store.Stream(r.admitted(withCreds(writer)), "DM_main")
+	const subject = "cotal.main.wfj.large"
+	ctx := r.t.Context()
+	driver := natstest.Must(r.dial(ctx, space.Duty{Profile: "run-driver", Account: "authority",
+		Values: cotal.Params{"runId": "large", "takeoverId": newID()}}))(r.t)
+	defer driver.Close()
 	for size := 256 << 10; size > 0; {
-		_, err := direct.Append(ctx, "cotal.main.inst.local.nobody."+writer.Principal.Principal, make([]byte, size), nil)
+		_, err := store.Stream(driver, "WFJ_main").Append(ctx, subject, make([]byte, size), nil)
 		if store.IsFull(err) {
 			size /= 8
 		} else {
@@ -58,9 +61,10 @@ func (r *rig) fill() (makeRoom func()) {
 		}
 	}
 	return func() {
-		purger := natstest.Must(r.space.Dial(ctx, space.Duty{Profile: "purger", Values: cotal.Params{"uid": newID()}}))(r.t)
+		purger := natstest.Must(r.space.Dial(ctx, space.Duty{Profile: "run-purger", Account: "authority"}))(r.t)
 		defer purger.Close()
-		natstest.OK(r.t, store.Request(ctx, purger, &nats.Msg{Subject: "$JS.API.STREAM.PURGE.DM_main"}, nil))
+		request := &nats.Msg{Subject: "$JS.API.STREAM.PURGE.WFJ_main", Data: []byte(`{"filter":"` + subject + `"}`)}
+		natstest.OK(r.t, store.Request(ctx, purger, request, nil))
 	}
 }
 
@@ -116,6 +120,10 @@ func TestFullStoreShutsOut(t *testing.T) {
 		natstest.OK(t, bystander.Flush())
 	}
 	makeRoom := r.fill()
+	r.room.WithRoom(ctx, func() bool { // spends the whole reserve
+		r.fill()
+		return true
+	})
 
 	says(t, "an activation", errorOf(api.Activate.Call(ctx, r.admin, api.Activation{Operation: named("late")})), "has not begun")
 	for _, c := range cases {
@@ -142,6 +150,22 @@ func TestFullStoreShutsOut(t *testing.T) {
 	areOut("with room")
 	want(t, "the file of deferred operations is gone", os.IsNotExist(errorOf(os.Stat(r.path(deferredName)))), true)
 	r.admitted(withCreds(natstest.Must(api.Activate.Call(ctx, r.admin, api.Activation{Operation: named(takeover)}))(t)))
+}
+
+func TestReserveOfAFullStore(t *testing.T) {
+	r, ctx := newRigOn(t, "split", keydir.Limits{}, startSmallBroker), t.Context()
+	ann, ben := r.agent("ann"), r.agent("ben")
+	natstest.OK(t, r.room.Measure(ctx))
+	r.fill()
+	says(t, "an activation", errorOf(api.Activate.Call(ctx, r.admin, api.Activation{Operation: named("late")})), "has not begun")
+
+	says(t, "the plane's end", r.stop(), "may still be held")
+	r.start(r.config)
+	r.fill() // takes what the start has released
+	natstest.Must(api.Retire.Call(ctx, r.admin, api.Operation{Who: api.Who{Name: "ann"}}))(t)
+	want(t, "the state", r.shown("ann").State, retired)
+	r.denied(withCreds(ann))
+	r.admitted(withCreds(ben))
 }
 
 func TestTrimKeepsUnreadMessages(t *testing.T) {
