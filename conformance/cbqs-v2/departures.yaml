@@ -22,6 +22,13 @@ departures:
     reason: |
       The specification has no request that tells a stalled group from an empty one, and an unknown tag gets `UnknownMethod`. The broker
       answers tag 192 with [a group's backlog](../docs/reference/cbqs.md#backlog). Our commands also work with a broker that refuses it.
+  - title: "Extensions about attempts"
+    at: "CIP-39 §9.2, §11.1"
+    basis: measurement
+    reason: |
+      In §9.2 each lease is an attempt, and an expired record is terminal and looks like a handled one. Readers that left a pipe early lost 92 of
+      400 records with two attempts. The broker answers [the tags 193 to 196](../docs/reference/cbqs.md#attempts), which list and redeliver such
+      records, defer an attempt, and hold a lease beyond `max_visibility_ms`. A client that sends none gets the behaviour of §9.2.
   - title: "DeliveryTerminal comes before LeaseStale"
     at: "CIP-39 §9.2, §14"
     basis: contradiction

@@ -296,7 +296,8 @@ sentences:
       - {planeless: "`mint` writes no row"}
       - {script: plane_runs}
       - {departure: the-planes-own-credentials-have-no-ledger-entry}
-      - {departure: a-host-credential-can-precede-its-ledger-entry}
+      - {departure: a-repair-can-precede-its-ledger-entry}
+      - {test: root.TestHostCredentialFollowsItsEntry}
   - id: "13.1-033"
     digest: "73ec162b721d"
     must: MUST

@@ -68,7 +68,8 @@ sentences:
       - {test: broker/services/commit.TestSignedResume}
       - {test: wire.TestVerifyPresentation}
       - {test: wire.TestRequiredClaims}
-      - {departure: a-resume-is-unsigned-by-default}
+      - {test: broker/services/commit.TestResumeIsSigned}
+      - {departure: an-unsigned-resume-is-accepted}
   - id: "13.10-008"
     digest: "24dbaec0d8ce"
     must: only

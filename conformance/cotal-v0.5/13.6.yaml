@@ -264,7 +264,7 @@ sentences:
       - {client: "holder: a bounded window", of: caller}
       - {test: session.TestSession}
       - {test: session.TestInboxLosesNothingSilently}
-      - {departure: sessions-have-a-flow-header}
+      - {test: session.TestPlainSession}
   - id: "13.6-033"
     digest: "13b42164c67c"
     must: only

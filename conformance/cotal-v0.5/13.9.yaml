@@ -351,7 +351,7 @@ sentences:
       - {test: compile.TestControlProfiles}
       - {departure: the-read-mediator-has-no-row-for-receipts}
       - {departure: a-read-by-name-is-a-message-get}
-      - {departure: most-services-share-one-principal}
+      - {test: internal/proto/cotal/plane.TestServicePrincipals}
   - id: "13.9-026"
     digest: "af730634b1a8"
     must: never
@@ -1746,7 +1746,7 @@ sentences:
       - {test: broker/services/commit.TestSettle}
       - {test: compile.TestControlProfiles}
       - {test: rail.TestRail}
-      - {departure: most-services-share-one-principal}
+      - {test: internal/proto/cotal/plane.TestServicePrincipals}
   - id: "13.9-148"
     digest: "5e7c08a24d8b"
     must: only

@@ -142,13 +142,12 @@ departures:
       §13.6 fixes authorization at acceptance, and lets accepted work outlast its handle. But §13.9 lets the canonicalizer read no anchor or
       revocation. So the handler is the first to verify a handle, and §13.10 makes every verifier refuse one that is no longer valid. cotalctl
       follows §13.10: work is refused if its handle expires or is revoked while it is queued.
-  - title: "A resume is unsigned by default"
+  - title: "An unsigned resume is accepted"
     at: "§13.10"
     basis: judgment
     reason: |
-      §13.6 describes the command `resume`, and §13.10 makes it a signed artifact. An action that declares `signedResume` takes only a signed
-      resume. Any other action verifies a signature if there is one, and also accepts an unsigned call by the holder, once. The broker
-      authenticates the holder, released clients do not sign, and a signature needs an anchor for every approver.
+      §13.10 makes a resume a signed artifact, and cotalctl's clients have the plane sign theirs. But released clients do not sign, and the
+      plane may be down. So an action without `signedResume` also accepts an unsigned call, once, from the holder that the broker has authenticated.
   - title: "A receipt outlives its key"
     at: "§13.10"
     basis: measurement
@@ -195,17 +194,6 @@ departures:
       §13.7 requires time budgets for validation, and §13.8 suggests 10 ms. `TestLoadDoesNotChangeAVerdict` validates one valid payload 200 times
       on one core. In three runs, none took that long alone, and 6 to 10 did with four validations at once. So with a time limit, a busy
       canonicalizer would permanently reject what an idle one accepts.
-  - title: "Sessions have a flow header"
-    at: "§13.6"
-    basis: measurement
-    reason: |
-      The specification demands order and a bounded window, but has no sequence numbers or confirmations. Without confirmations, the window never
-      reopened and the session stalled (`TestSession`). When the broker's answer to a flush reopened it instead, the sender never saw an overflow.
-      With a window of 4, a reader that paused 1 ms after each frame then got 4 to 20 of 500 frames in three runs. With the header, it got all
-      500.
-
-      Frames keep their form, and the header `Cotal-Flow` carries the counts. A message without it is ignored, so other clients must send it. An
-      idle session costs two messages a second.
   - title: "An append is resent after error 10164"
     at: "§14.4"
     basis: measurement
@@ -265,13 +253,6 @@ departures:
     reason: |
       The specification allows `_` in both ids. Two runs can then share the name `wfj_<runId>_<takeoverId>` of a replay's durable. In
       `TestUnderscoreJoinsReplayDurables`, the grant for the run `a` pulled a record of the run `a_b`. So cotalctl refuses the character (Choice 12).
-  - title: "Most services share one principal"
-    at: "§13.9"
-    basis: judgment
-    reason: |
-      §13.9 gives each writer and the read mediator a principal of its own. Here only the record writers have one each, `local.records_<kind>`.
-      The other services share `local.manager`, though each login has only its profile's permissions. One process holds all these logins, and
-      one takeover revokes them all. A flaw in one service can therefore expose the logins of the others.
   - title: "The maximum agent fits only with mediated reads"
     at: "§13.9, §13.12"
     basis: measurement
@@ -336,15 +317,14 @@ departures:
       §13.1 wants a ledger entry before any credential is released. But writing that entry needs a credential, and so does creating the store
       that holds it. §13.9 also says of the retirement's short-lived credentials that no entry backs them. So the plane signs its own
       credentials and the provisioner's without an entry.
-  - title: "A host credential can precede its ledger entry"
+  - title: "A repair can precede its ledger entry"
     at: "§13.1"
     basis: judgment
     reason: |
-      §13.1 wants a ledger entry before any credential is released. `mint` has the plane enter a credential of a host profile, such as
-      `delivery`, under the principal `local.host_credentials`. But an operator needs some of these profiles for repairs while the plane is
-      down. So if the plane does not answer, `mint` warns, writes the event `unledgered` to the space's log, and issues the credential. The plane
-      enters it later. Package spaces knows no protocol, so it always takes the way through the log. Such a credential needs the space's keys,
-      and `cotalctl revoke` revokes it.
+      §13.1 wants a ledger entry before any credential is released, and `mint` makes one for a host profile even while the plane is down. But
+      an operator needs such a credential to repair a ledger that is out of reach. `mint --unledgered` then warns, writes the event to the
+      space's log, and issues the credential, which the plane enters later. A space that got its plane from a released version needs no flag,
+      so that its scripts keep working.
   - title: "Membership begins at activation"
     at: "§7"
     basis: judgment
@@ -394,6 +374,13 @@ departures:
       The row for issuing a lease sends it through a record writer, but the row for claims gives the `lease` keys to the commit path. cotalctl
       follows the second, so that one service reads a lease and writes it conditionally.
 choices:
+  - title: "Sessions have an optional flow header"
+    at: "§13.6"
+    reason: |
+      The specification demands order and a bounded window, but has no confirmations. With a caller that sends plain frames, the broker's answer
+      to a flush reopens the window, so the sender never sees a slow reader. With a window of 4 and no further buffer, a reader that paused
+      1 ms after each frame got 4 to 20 of 500 frames. cotalctl's clients therefore add the header `Cotal-Flow` with their counts, and got all
+      500. An idle session then costs two messages a second.
   - title: "An obligation has no horizon"
     at: "§13.9"
     reason: |
@@ -450,8 +437,9 @@ choices:
       - CHAT keeps 1,000 posts of a sender in a channel, so a burst can drop a post before it is copied. INBOX therefore has CHAT as a source,
         and keeps each post until its copies are stored.
       - DLV has interest retention. A copy stays until its member acknowledges it or is retired.
-      - DM has the limits retention of §8, so it keeps what was read. If `--max-bytes` bounds it, it refuses new messages when it is full. Once it
-        is half full, the plane purges the messages for which no durable waits. An observer can then no longer read them.
+      - DM has the limits retention of §8, so it keeps what was read. Once it is half full, the plane purges the messages for which no
+        durable waits. An observer can then no longer read them.
+      - Retention also ends beyond a sender's [share](../docs/cotal/storage.md#shares), in a space that has shares.
   - title: "Fixed names"
     at: "§8"
     reason: |

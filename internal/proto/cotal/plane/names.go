@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/room"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -75,7 +76,7 @@ func (s *Server) find(ctx context.Context, o api.Operation) (h wire.Holder, stat
 // alias returns the principal to activate for a name. A bare name gets an owner derived from it, and never means another owner's actor.
 func (s *Server) alias(ctx context.Context, w api.Who) (wire.Principal, error) {
 	who, err := s.parseName(w)
-	if who == self {
+	if who == self || who == room.Self {
 		return who, api.Errorf(api.BadRequest, "choose another name", "%s is the plane itself", who)
 	} else if slices.Contains(dependants(), who.Dot()) {
 		return who, api.Errorf(api.BadRequest, "choose another name", "%s is one of the services", who)

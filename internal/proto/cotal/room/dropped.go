@@ -121,7 +121,7 @@ func (k *Keeper) tell(ctx context.Context, gone holdings) error {
 	if len(gone) == 0 {
 		return nil
 	}
-	nc, err := k.dial(ctx, "operator", "DM", map[string]any{"owner": self.Owner, "actor": self.Actor})
+	nc, err := k.dial(ctx, "operator", "DM", map[string]any{"owner": Self.Owner, "actor": Self.Actor})
 	if err != nil {
 		return err
 	}
@@ -141,10 +141,10 @@ func (k *Keeper) tell(ctx context.Context, gone holdings) error {
 func (k *Keeper) notify(ctx context.Context, nc *nats.Conn, to, about, text string) error {
 	now := time.Now()
 	notice := wire.CotalMessage{ID: fmt.Sprint("dropped-", now.UnixNano()), TS: float64(now.UnixMilli()), Space: string(k.name),
-		From: wire.EndpointRef{ID: self.Dot(), Name: self.Actor}, To: to, Parts: []wire.Part{wire.TextPart(text)}}
+		From: wire.EndpointRef{ID: Self.Dot(), Name: Self.Actor}, To: to, Parts: []wire.Part{wire.TextPart(text)}}
 	subject, err := notice.Subject()
 	data, unfit := ep.Marshal(notice)
-	if err != nil || unfit != nil || to == self.Dot() { // a sender can name a recipient that cannot exist
+	if err != nil || unfit != nil || to == Self.Dot() { // a sender can name a recipient that cannot exist
 		return nil
 	}
 	once := nats.Header{nats.MsgIdHdr: {ep.Digest([]byte(to + " " + about))}}

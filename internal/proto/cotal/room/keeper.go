@@ -29,8 +29,8 @@ const busyPause = 100 * time.Millisecond
 // nobody is the lifecycle and the instance in the keeper's credentials, whose profiles demand them.
 const nobody = "00000000000000000000000000"
 
-// self is the principal of the keeper's connections and notices. It is not that of the services, so that it is in the way of no takeover.
-var self = wire.Principal{Owner: wire.OpenOwner, Actor: "plane"}
+// Self is the principal of the keeper's connections and notices. It is not that of the services, so that it is in the way of no takeover.
+var Self = wire.Principal{Owner: wire.OpenOwner, Actor: "plane"}
 
 // Config describes a keeper.
 type Config struct {

@@ -87,7 +87,7 @@ func uncopyable(all holdings) holdings {
 // trimInbox removes the oldest entries of INBOX, which grows while the services are down or behind. They then take those posts from CHAT, and
 // report a gap for any that it lacks too. INBOX denies a purge, but as a work queue it removes what is acknowledged.
 func (k *Keeper) trimInbox(ctx context.Context, excess int64) error {
-	nc, err := k.dial(ctx, "delivery", "INBOX", map[string]any{"actor": self.Actor, "instance": nobody, "epoch": "1"})
+	nc, err := k.dial(ctx, "delivery", "INBOX", map[string]any{"actor": Self.Actor, "instance": nobody, "epoch": "1"})
 	if err != nil {
 		return err
 	}

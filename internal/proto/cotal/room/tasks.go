@@ -176,7 +176,7 @@ func (k *Keeper) hold(ctx context.Context, role string) (*nats.Conn, error) {
 			return nil, err
 		}
 	}
-	holder := map[string]any{"owner": self.Owner, "actor": self.Actor, "uid": nobody, "messages": true, "role": role}
+	holder := map[string]any{"owner": Self.Owner, "actor": Self.Actor, "uid": nobody, "messages": true, "role": role}
 	return k.dial(ctx, "read-mediator", "TASK", map[string]any{"endpoint": ep.Delivery, "instance": nobody, "epoch": "1", "callers": []any{holder}})
 }
 
