@@ -13,6 +13,9 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
+// firstRenewal is early, because an update of the group may have made its leases shorter than the worker knows.
+const firstRenewal = 250 * time.Millisecond
+
 func leaseEnded(err error) bool {
 	return errors.Is(err, cbqs.LeaseStale) || errors.Is(err, cbqs.DeliveryTerminal)
 }
@@ -72,12 +75,13 @@ func (w *cbqsWorker) keep(running context.Context, d *cbqs.Delivery) error {
 	if !w.deferred {
 		return w.extend(running, d)
 	}
-	for {
+	for pause := min(firstRenewal, w.leaseTime()/3); ; pause = w.leaseTime() / 3 {
 		select {
 		case <-running.Done():
 			return nil
 		case <-w.h.Done():
-		case <-time.After(w.leaseTime() / 3):
+		case <-time.After(pause):
+			w.refreshGroup(running)
 		}
 		err := w.onLease(&cbqs.Hold{Lease: *d.Lease})
 		for w.lost(err) {
@@ -89,6 +93,15 @@ func (w *cbqsWorker) keep(running context.Context, d *cbqs.Delivery) error {
 		if leaseEnded(err) {
 			return err
 		}
+	}
+}
+
+// refreshGroup reads the group's configuration again. If that fails, the old one stays.
+func (w *cbqsWorker) refreshGroup(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, w.leaseTime()/3)
+	defer cancel()
+	if response, err := w.h.Do(ctx, &cbqs.GetGroup{LaneID: w.group.LaneID, GroupID: w.group.GroupID}); err == nil {
+		w.group = response.(*cbqs.Group).Config
 	}
 }
 
