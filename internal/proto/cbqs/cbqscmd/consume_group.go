@@ -392,11 +392,16 @@ func (w *cbqsWorker) settle(a cbqsAnswer, err error) error {
 }
 
 func (w *cbqsWorker) tooLate(sequence uint64, err error) {
+	w.failed++
+	if len(w.Command) > 0 && w.deferred && errors.Is(err, cbqs.DeliveryTerminal) { // the length of a lease does not limit such a job
+		w.h.note("record %d: the acknowledgement came too late; the record was given up, as at its deadline, or another worker has "+
+			"handled it: %v", sequence, err)
+		return
+	}
 	lasts := w.group.MaxVisibilityMS
 	if len(w.Command) == 0 || w.deferred { // such a lease is not extended
 		lasts = w.group.VisibilityTimeoutMS
 	}
-	w.failed++
 	w.h.note("record %d: the acknowledgement came too late; a lease of this group lasts at most %v: %v",
 		sequence, time.Duration(lasts)*time.Millisecond, err)
 }
