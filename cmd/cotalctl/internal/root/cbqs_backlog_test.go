@@ -117,7 +117,14 @@ func TestCBQSGroupReports(t *testing.T) {
 
 // foreignProvider serves a script as another implementation of CBQS, and returns the flags of a consumer there.
 func foreignProvider(t *testing.T, script clienttest.Script) []string {
-	s := clienttest.Serve(t, script)
+	s := clienttest.Serve(t, clienttest.Script(func(p *clienttest.Peer, r *cbqs.Request) {
+		switch r.Body.(type) {
+		case *cbqs.DeferAttempts, *cbqs.ListGivenUp, *cbqs.Redeliver:
+			p.Refuse(r, cbqs.UnknownMethod)
+		default:
+			script(p, r)
+		}
+	}))
 	s.Grant.Verbs = cbqs.VerbConsume | cbqs.VerbAcknowledge
 	dir := t.TempDir()
 	key, grant, ca := filepath.Join(dir, "key"), filepath.Join(dir, "grant"), filepath.Join(dir, "ca")

@@ -98,6 +98,25 @@ func (u *cbqsUser) start(command string, stdout io.Writer) *cbqsCommand {
 	return c
 }
 
+// work starts a worker of group 1 whose job is a shell script, in the user's folder.
+func (u *cbqsUser) work(flags, job string) *cbqsCommand {
+	args := append(u.args("consume --group 1 "+flags), "--", "sh", "-c", job)
+	c := &cbqsCommand{Cmd: exec.CommandContext(u.Context(), "cotalctl", args...), user: u}
+	c.Dir, c.Stderr = u.dir, &c.stderr
+	natstest.OK(u, c.Start())
+	return c
+}
+
+func (c *cbqsCommand) awaitNote(note string) {
+	c.user.Helper()
+	natstest.Await(c.user, func() string {
+		if notes := c.stderr.String(); !strings.Contains(notes, note) {
+			return fmt.Sprintf("%q in %q", note, notes)
+		}
+		return ""
+	})
+}
+
 func (c *cbqsCommand) exits(code int, notes ...string) {
 	c.user.Helper()
 	_ = c.Wait()
@@ -154,16 +173,19 @@ func (u *cbqsUser) lease(lane, group uint64, n int) (*client.Session, []cbqs.ID)
 func (u *cbqsUser) shows(group string, waiting, leased, resting int) {
 	u.Helper()
 	_, got, _ := strings.Cut(u.run(0, "group show "+group), "\nwaiting")
+	got, _, _ = strings.Cut(got, "\ngiven_up")
 	want := fmt.Sprint(waiting, " leased ", leased, " resting ", resting)
 	if got = strings.Join(strings.Fields(got), " "); got != want {
 		u.Errorf("group %s: got waiting %s, want waiting %s", group, got, want)
 	}
 }
 
+func (u *cbqsUser) givenUp() []uint64 { return u.printed(u.run(0, "group show 1 --given-up")) }
+
 // printed returns the sequences of the lines that consume has printed, sorted.
 func (u *cbqsUser) printed(stdout string) (sequences []uint64) {
 	for line := range strings.Lines(stdout) {
-		first, _, _ := strings.Cut(line, "\t")
+		first, _, _ := strings.Cut(strings.TrimSpace(line), "\t")
 		sequences = append(sequences, natstest.Must(strconv.ParseUint(first, 10, 64))(u))
 	}
 	slices.Sort(sequences)

@@ -257,7 +257,7 @@ func satisfiedReader(u *cbqsUser) {
 	u.shows("1", 2, 0, 0)
 }
 
-// oneAttempt loses the record in the pipe, because a lease is an attempt. So no more than one may be there.
+// oneAttempt keeps the records in the pipe, because their leases cost no attempt.
 func oneAttempt(u *cbqsUser) {
 	u.append(0, 50, 10)
 	u.run(0, "group create --max-attempts 1")
@@ -265,8 +265,8 @@ func oneAttempt(u *cbqsUser) {
 	u.hasOnce(reader.lines(20), 1, 20)
 	reader.awaitUnread()
 	reader.Close()
-	consumer.exits(1, "it does not deliver record 21 again", "may not have handled: 20; given back to the group: 0")
-	u.hasOnce(u.run(0, "consume --group 1 --idle 20ms"), 22, 50)
+	consumer.exits(1, "may not have handled: 20; given back to the group")
+	u.hasOnce(u.run(0, "consume --group 1 --idle 20ms"), 21, 50)
 }
 
 func interruptedConsumer(u *cbqsUser, records, size, taken int) {
