@@ -2,6 +2,7 @@ package danger_test
 
 import (
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -168,7 +169,10 @@ func TestAlike(t *testing.T) {
 		"timeout 5 ls":                            {"timeout", another},
 		"sh -c ls":                                {"", another},
 		"go test; ls":                             {"", notPlain},
-		"go test | cat":                           {"", notPlain},
+		"go test 2>&1 | tail -20":                 {"go test", ""},
+		"npx tsc --noEmit":                        {"npx tsc", ""},
+		"go test | tail a":                        {"", notPlain},
+		"go test | tee a":                         {"", notPlain},
 		"go test > a":                             {"", notPlain},
 		"go test &":                               {"", notPlain},
 		"go test *":                               {"", notPlain},
@@ -208,6 +212,7 @@ func TestLargeTextsAreBoundedAndDangerous(t *testing.T) {
 }
 
 func FuzzJudge(f *testing.F) {
+	quiet := regexp.MustCompile(`>&[12]|> ?/dev/null`)
 	for i, row := range commands(f) {
 		f.Add(unmark.Replace(row[1]), i%8 != 0)
 	}
@@ -225,7 +230,7 @@ func FuzzJudge(f *testing.F) {
 			t.Errorf("shows a mark in %q", shown.String())
 		case v.Alone == "" && (v.Dangerous() || v.Labels > 0 || !isShell || len(v.Words) == 0):
 			t.Errorf("a rule could answer: %+v", v)
-		case v.Alone == "" && !strings.ContainsAny(text, `'"\`) && strings.ContainsAny(text, "|&<>`("):
+		case v.Alone == "" && !strings.ContainsAny(text, `'"\`) && strings.ContainsAny(quiet.ReplaceAllString(v.Core, ""), "|&<>`("):
 			t.Errorf("a rule could answer more than one plain command: %+v", v)
 		}
 	})

@@ -23,7 +23,10 @@ func (j *judge) plain(file *syntax.File) {
 		return
 	}
 	t, words, at := tables(), s.words(call), s.place(call)
-	j.Words, j.Core, j.Alone = texts(words), j.text[at.start:at.end], ""
+	j.Words, j.Core, j.Alone = texts(words), j.text, ""
+	if whole := file.Stmts[0]; whole.Cmd != call || len(whole.Redirs) > 0 {
+		j.Core = j.text[:at.end]
+	}
 	j.launcher = launcherWords(words)
 	if runsAnother(words[j.launcher:]) {
 		j.Alone = "Runs another program"

@@ -50,6 +50,7 @@ func TestInbox(t *testing.T) {
 		"a rule ends with its maker": ruleOfALeaver, "what may leave the sandbox is approved alone": unconfined,
 		"an exact rule": exactRule, "a rule for further options": ruleForOptions, "rules without digests": oldRules,
 		"a danger that redaction removes": redactedDanger, "why a request can only be denied": denyOnly, "everyday requests": everyday,
+		"names in lists": namesInLists, "only routine work widens": onlyRoutineWidens,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -133,7 +133,8 @@ func (u user) waiting(session string) inbox.Request {
 	var key string
 	u.until(func(now inbox.Now) bool {
 		if now.Sessions != nil {
-			if i := slices.IndexFunc(now.Sessions.List, func(s inbox.Session) bool { return s.Title == session }); i >= 0 {
+			named := func(s inbox.Session) bool { return s.Title == session || strings.HasSuffix(s.Title, " ("+session+")") }
+			if i := slices.IndexFunc(now.Sessions.List, named); i >= 0 {
 				key = now.Sessions.List[i].Request
 			}
 		}

@@ -194,7 +194,8 @@ func (v *view) seesSession(s *session) bool {
 
 func (v *view) title(at ref, a about) string {
 	const idBytes = 4 // tells the sessions of one project apart; ids that sort by time differ at their ends
-	titled, located := a.title != "" && v.sees(at, a.titleBy), a.project != "" && v.sees(at, a.projectBy)
+	titled := a.title != "" && v.sees(at, a.titleBy)
+	located := a.project != "" && a.project != at.session && v.sees(at, a.projectBy)
 	switch {
 	case titled && located:
 		return a.project + ": " + a.title

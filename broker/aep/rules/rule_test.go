@@ -34,7 +34,9 @@ func TestNew(t *testing.T) {
 		"all of a shell":     {func(x *rules.Terms) { x.Command = "bash" }, false},
 		"a wrapper":          {func(x *rules.Terms) { x.Command = "nohup" }, false},
 		"a danger":           {func(x *rules.Terms) { x.Command, x.More = "rm a", false }, false},
-		"a pipe":             {func(x *rules.Terms) { x.Command, x.More = "ls | wc", false }, false},
+		"a pipe":             {func(x *rules.Terms) { x.Command, x.More = "ls | wc", false }, true},
+		"a widened list":     {func(x *rules.Terms) { x.Command = "cd a && go test" }, false},
+		"a redirect":         {func(x *rules.Terms) { x.Command, x.More = "ls > a", false }, false},
 	} {
 		edited := terms
 		c.edit(&edited)
@@ -57,7 +59,8 @@ func TestCovers(t *testing.T) {
 	for command, want := range map[string]bool{
 		"go test": true, "go  test ./... -run 'A|B'": true,
 		"go tests": false, "go vet": false, "./go test": false, "go": false, "go test; ls": false, "go test\nls": false, "go test && ls": false,
-		"go test | cat": false, "go test > a": false, "go test $(ls)": false, "go test `ls`": false, "go test $A": false, "A=1 go test": false,
+		"go test ./a 2>&1 | tail -5": true, "go test --force": false, "go test | tail a": false, "go test &>/dev/null ls": false,
+		"go test | sh": false, "go test > a": false, "go test $(ls)": false, "go test `ls`": false, "go test $A": false, "A=1 go test": false,
 		"go test -exec a": false, "go test ./db-prod": false, "go test ~/.ssh": false, "go test [REDACTED:secret]": false,
 		"go test '[REDACTED:pii]'": false, "go test \u202e": false,
 	} {
@@ -69,6 +72,24 @@ func TestCovers(t *testing.T) {
 	exact.More = false
 	folder.Scope, folder.Cwd, folder.Host = rules.Folder, "/a", "h"
 	party.Scope = rules.Party
+	for _, c := range []struct {
+		rule, command string
+		want          bool
+	}{
+		{"go test", "go test 2>&1", true},
+		{"go test 2>&1 | tail -5", "go test", true},
+		{"go test", "go test 2>&1 ./a", false},
+		{"go test", "go test 2>a", false},
+		{"cd a && go test", "cd a && go test", true},
+		{"cd a && go test", "cd b && go test", false},
+		{"cd a && go test", "go test", false},
+	} {
+		only := exact
+		only.Command = c.rule
+		if got := covers(only, c.command, func(*rules.Request) {}); got != c.want {
+			t.Errorf("the exact rule %q, for %q: got %t", c.rule, c.command, got)
+		}
+	}
 	for name, c := range map[string]struct {
 		terms rules.Terms
 		edit  func(*rules.Request)
