@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
@@ -24,11 +25,14 @@ type member struct {
 	name, team string
 	live       bool // whether it also subscribes; otherwise it has only its durable copies
 	plane      *api.Client
+	flood      *flood // nil in a month without one
 
 	fetched, failedAcks atomic.Int64
 
-	conn *cotal.Conn // nil while it is away
-	quit func()
+	conn    *cotal.Conn // nil while it is away
+	quit    func()
+	id      string
+	arrived time.Time
 
 	mu      sync.Mutex
 	owed    map[int]bool   // the confirmed posts that it has not got
@@ -36,11 +40,20 @@ type member struct {
 	notices map[string]int // by id, how many posts each notice of a gap admits
 }
 
-func newMember(m machine, name, team string, live bool) *member {
-	m.run("principal", "activate", name, "--channel", "all,"+team, "--call", "com.acme.ship", "--invite", name+".invite")
-	invitation := must.Get(api.ParseInvitation(string(must.Get(os.ReadFile(m.path(name + ".invite"))))))
-	return &member{name: name, team: team, live: live, plane: must.Get(api.Holder(invitation.Plane, invitation.Secret, nil)),
+func newMember(m machine, name, team string, live bool, grants ...string) *member {
+	m.run(append([]string{"principal", "activate", name, "--channel", "all," + team, "--call", "com.acme.ship", "--invite", name + ".invite"}, grants...)...)
+	return &member{name: name, team: team, live: live, plane: m.holder(name),
 		owed: map[int]bool{}, got: map[int]bool{}, notices: map[string]int{}}
+}
+
+// holder returns a client of the plane with the secret of an invitation.
+func (m machine) holder(name string) *api.Client {
+	invitation := must.Get(api.ParseInvitation(string(must.Get(os.ReadFile(m.path(name + ".invite"))))))
+	return must.Get(api.Holder(invitation.Plane, invitation.Secret, nil))
+}
+
+func (a *member) connect(t *testing.T) *cotal.Conn {
+	return natstest.Must(cotal.Connect("", cotal.Credentials(natstest.Must(a.fetch(t.Context()))(t)), cotal.Renewal(a.fetch)))(t)
 }
 
 func (a *member) fetch(ctx context.Context) ([]byte, error) {
@@ -54,7 +67,8 @@ func (a *member) fetch(ctx context.Context) ([]byte, error) {
 // arrive connects, and reads until the member leaves. The connection must last until then.
 func (a *member) arrive(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
-	conn := natstest.Must(cotal.Connect("", cotal.Credentials(natstest.Must(a.fetch(ctx))(t)), cotal.Renewal(a.fetch)))(t)
+	conn := a.connect(t)
+	a.id, a.arrived = conn.Self().ID, time.Now()
 	var reading sync.WaitGroup
 	a.conn, a.quit = conn, func() { cancel(); reading.Wait(); conn.Close() }
 	if a.live {
@@ -86,12 +100,15 @@ func (a *member) leave() {
 var gapCount = regexp.MustCompile(`up to ([\d,]+)`)
 
 func (a *member) note(t *testing.T, m *cotal.Message) {
+	if a.flood != nil && a.flood.note(a, m) {
+		return
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var number int
 	if count := gapCount.FindStringSubmatch(m.Text()); count != nil && m.From.ID == "local.manager" && strings.HasPrefix(m.ID, "gap-") {
 		a.notices[m.ID] = must.Get(strconv.Atoi(strings.ReplaceAll(count[1], ",", "")))
-	} else if _, err := fmt.Sscanf(m.Text(), "post %d", &number); err != nil || !a.reads(m.Channel) {
+	} else if _, err := fmt.Sscanf(m.Text(), "post %d", &number); err != nil || !a.reads(m.Channel) && m.To != a.id {
 		t.Errorf("%s has got a message that is not for it, in %q: %.80s", a.name, m.Channel, m.Text())
 	} else {
 		a.got[number] = true
@@ -123,14 +140,14 @@ func (a *member) tally() (got, missing, noticed int) {
 // behind says what a member still has to read, or returns "".
 func (a *member) behind(ctx context.Context) string {
 	_, missing, noticed := a.tally()
-	if missing > noticed {
+	if missing > noticed || missing > 0 && a.flood != nil { // a notice about the flood excuses nothing
 		return fmt.Sprintf("%s lacks %d confirmed posts, and has notices for %d", a.name, missing, noticed)
 	}
 	waiting, err := a.conn.Waiting(ctx)
 	if err != nil {
 		return fmt.Sprintf("%s cannot ask what waits: %v", a.name, err)
-	} else if waiting.Posts > 0 {
-		return fmt.Sprintf("%d copies wait for %s", waiting.Posts, a.name)
+	} else if waiting.Posts+waiting.Direct > 0 {
+		return fmt.Sprintf("%d copies and %d direct messages wait for %s", waiting.Posts, waiting.Direct, a.name)
 	}
 	return ""
 }

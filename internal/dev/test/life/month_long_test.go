@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -33,20 +34,36 @@ func TestMonth(t *testing.T) {
 		runOnTheClock(t)
 		return
 	}
-	clock := openClock(os.Getenv("LIFE_CLOCK"))
-	m := &month{machine: newMachine(t, filepath.Join(filepath.Dir(os.Args[0]), "cotalctl")), days: 30, shifts: 6, agents: 50, teams: 17,
-		posts: 100_000, padding: 200,
-		restarts: map[int]syscall.Signal{2: syscall.SIGTERM, 4: syscall.SIGKILL, 6: syscall.SIGKILL, 30: syscall.SIGKILL},
-		away: func(agent, day int) bool {
-			return agent == 40 && day >= 4 || agent < 40 && day > 1 && (day+1)/3%4 == agent/10
-		},
-		pass: func() { clock.jump(day / 6) }}
+	m := longMonth(t)
 	m.live()
 	early, full, late := m.medianMemory(7, 13), m.medianMemory(18, 23), m.medianMemory(24, 29)
 	t.Logf("memory of the space's process: %d MB on days 7 to 13, %d MB on days 18 to 23, %d MB on days 24 to 29", early>>10, full>>10, late>>10)
 	if chat := int(m.streamBytes()["CHAT_main"] >> 10); full > early*5/4+chat || late > full*11/10 {
 		t.Error("the memory keeps growing")
 	}
+}
+
+// TestFloodedMonth is TestMonth with one more member, which floods the space in the first shift of each day. The median delays of the others may
+// at most double meanwhile, so it needs a quiet machine. The flood may store up to 5 GiB.
+func TestFloodedMonth(t *testing.T) {
+	if os.Getenv("LIFE_CLOCK") == "" {
+		runOnTheClock(t)
+		return
+	}
+	m := longMonth(t)
+	m.flood = &flood{length: 15 * time.Second, quiet: 2 * time.Second, large: 256 << 10, worstRatio: 2}
+	m.live()
+}
+
+func longMonth(t *testing.T) *month {
+	clock := openClock(os.Getenv("LIFE_CLOCK"))
+	return &month{machine: newMachine(t, filepath.Join(filepath.Dir(os.Args[0]), "cotalctl")), days: 30, shifts: 6, agents: 50, teams: 17,
+		posts: 100_000, padding: 200,
+		restarts: map[int]syscall.Signal{2: syscall.SIGTERM, 4: syscall.SIGKILL, 6: syscall.SIGKILL, 30: syscall.SIGKILL},
+		away: func(agent, day int) bool {
+			return agent == 40 && day >= 4 || agent < 40 && day > 1 && (day+1)/3%4 == agent/10
+		},
+		pass: func() { clock.jump(day / 6) }}
 }
 
 func (m *month) medianMemory(first, last int) int {

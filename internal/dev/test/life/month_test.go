@@ -46,6 +46,7 @@ type month struct {
 	flags         []string               // of up
 	away          func(agent, day int) bool
 	pass          func() // lets the time of a shift pass
+	flood         *flood // nil if every member behaves
 
 	space, server *daemon
 	members       []*member
@@ -76,8 +77,12 @@ func (m *month) live() {
 	m.attend(func(int) bool { return true })
 	m.awaitRead()
 	m.finishAction(m.days)
-	m.checkMembers()
 	m.checkActions()
+	if m.flood != nil {
+		m.flood.check()
+		return
+	}
+	m.checkMembers()
 	m.checkStores()
 }
 
@@ -85,8 +90,13 @@ func (m *month) begin() {
 	m.flags, m.memory = append(m.flags, loopbackFlags(m.t)...), map[int][]int{}
 	m.space = m.up(m.flags...)
 	m.run("endpoint", "add", "com.acme.ship", "--action", "deploy", "--invite", "ship.invite")
+	var grants []string
+	if m.flood != nil {
+		grants = m.flood.begin(m)
+	}
 	for i := range m.agents {
-		a := newMember(m.machine, fmt.Sprint("agent", i), fmt.Sprint("team", i%m.teams), i%2 == 0)
+		a := newMember(m.machine, fmt.Sprint("agent", i), fmt.Sprint("team", i%m.teams), i%2 == 0, grants...)
+		a.flood = m.flood
 		m.members = append(m.members, a)
 		m.t.Cleanup(a.leave)
 	}
@@ -100,11 +110,16 @@ func (m *month) spend(day int) {
 	for shift := range m.shifts {
 		before := int(m.confirmed.Load())
 		count := m.posts*((day-1)*m.shifts+shift+1)/(m.days*m.shifts) - before
+		endFlood := func() {}
+		if m.flood != nil {
+			endFlood = m.flood.shift(shift, present)
+		}
 		wait := m.post(present, count)
 		if signal, restart := m.restarts[day]; restart && shift == 0 {
 			m.restart(signal, before+count/2)
 		}
 		wait()
+		endFlood()
 		m.awaitRead()
 		m.memory[day] = append(m.memory[day], m.space.memory())
 		if shift == 1 && day > 1 {
@@ -160,16 +175,24 @@ func (m *month) postOne(ctx context.Context, from *member) error {
 		cancel()
 		if err == nil {
 			m.confirmed.Add(1)
-			for _, a := range m.members {
-				if a.reads(channel) {
-					a.expect(number)
-				}
-			}
+			m.expect(from, channel, number)
 			return nil
 		} else if ctx.Err() != nil || from.conn.Err() != nil {
 			return err
 		}
 		time.Sleep(50 * time.Millisecond)
+	}
+}
+
+// expect records that the broker has confirmed a post.
+func (m *month) expect(from *member, channel string, number int) {
+	for _, a := range m.members {
+		if a.reads(channel) {
+			a.expect(number)
+		}
+	}
+	if m.flood != nil {
+		m.flood.notePost(from, channel)
 	}
 }
 
