@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"os"
 	"os/exec"
 	"strconv"
 	"time"
@@ -31,12 +32,13 @@ func (r *Runner) run(ctx context.Context, in request, ended <-chan struct{}) (js
 		deadline = strconv.FormatInt(in.Deadline, 10)
 	}
 	cmd.Env = append(cmd.Env, "COTAL_CALLER="+in.Caller, "COTAL_TARGET="+in.Target, "COTAL_KEY="+in.Key, "COTAL_DEADLINE="+deadline)
-	cmd.Stdin, cmd.Stdout = io.MultiReader(bytes.NewReader(in.Args), bytes.NewReader([]byte("\n"))), out
+	cmd.Stdin = io.MultiReader(bytes.NewReader(in.Args), bytes.NewReader([]byte("\n")))
 	if !r.admit() {
 		return nil, ep.Refuse(ep.Unavailable, "the instance is stopping")
 	}
 	defer r.running.Done()
-	if err := cmd.Start(); err != nil && life.Err() != nil {
+	awaitOutput, err := out.start(cmd)
+	if err != nil && life.Err() != nil {
 		return nil, late(ctx, ep.NotExecuted)
 	} else if err != nil {
 		return nil, r.notStarted(err)
@@ -57,6 +59,7 @@ func (r *Runner) run(ctx context.Context, in request, ended <-chan struct{}) (js
 	for graceful(ctx) && life.Err() == nil && groupRuns(cmd) {
 		_ = retry.Sleep(life, 20*time.Millisecond)
 	}
+	awaitOutput()
 	_ = Kill(cmd)
 	if ctx.Err() == nil {
 		return out.result(life, cmd)
@@ -82,6 +85,32 @@ type output struct {
 	data    []byte
 	written int
 	kill    func()
+}
+
+// start starts the process, and reads its output until await returns. A pipe of cmd itself would be closed soon after the process has ended,
+// which kills a child that prints while it cleans up.
+func (o *output) start(cmd *exec.Cmd) (await func(), err error) {
+	stdout, writeEnd, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	defer writeEnd.Close()
+	cmd.Stdout = writeEnd
+	if err := cmd.Start(); err != nil {
+		stdout.Close()
+		return nil, err
+	}
+	read := make(chan struct{})
+	go func() {
+		defer close(read)
+		defer stdout.Close()
+		_, _ = io.Copy(o, stdout) // it fails only if await gives up
+	}()
+	return func() {
+		held := time.AfterFunc(pipeWait, func() { stdout.Close() })
+		defer held.Stop()
+		<-read
+	}, nil
 }
 
 // Write implements io.Writer.
