@@ -83,7 +83,7 @@ func (c *Conn) limitDrops(l *link, connected <-chan struct{}) nats.ReconnectDela
 			c.end(fmt.Errorf("the connection is closed: %w", explain(*l.user.Load(), io.EOF)))
 			go nc.Close()
 		}
-		return reconnectWait + rand.N(reconnectWait/5)
+		return nc.Opts.ReconnectWait + rand.N(max(nc.Opts.ReconnectJitter, 1))
 	}
 }
 
