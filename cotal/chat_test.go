@@ -37,7 +37,7 @@ func TestChat(t *testing.T) {
 			{"owner local", chatLocal}, {"discarded", chatDiscarded}, {"replayed once", chatReplayedOnce}, {"empty id", chatEmptyID},
 			{"leave", chatLeave}, {"refusals", chatRefusals}, {"history", chatHistory}, {"replay", chatReplay}, {"mentions", chatMentions},
 			{"roster", chatRoster}, {"largest", chatLargest}, {"junk", chatJunk}, {"slow reader", chatSlow}, {"successor", chatSuccessor},
-			{"cut off", chatCutOff},
+			{"cut off", chatCutOff}, {"keep", chatKeep},
 		} {
 			t.Run(reads+"/"+c.name, func(t *testing.T) { c.run(newRoom(t, s, fmt.Sprint(reads, i), reads)) })
 		}
@@ -396,4 +396,27 @@ func TestChatWithoutServices(t *testing.T) {
 		cotaltest.Await(t, "the membership of "+r.name, func() bool { return joined[r].Durable() && joined[r].Err() == nil })
 	}
 	mediated.hear(readers[mediated], "^old", "direct")
+}
+
+// chatKeep shows that Keep is no answer. TestLongHeldWork of the commands waits out the broker's minute.
+func chatKeep(r *room) {
+	r.send(cotal.Role(r.name), "done", "kept")
+	bob := r.space.Connect(r.bob, cotal.NoTasks())
+	done := cotaltest.Must(bob.Task(r.Context(), 10*time.Second))(r)
+	cotaltest.OK(r, done.Keep())
+	cotaltest.OK(r, done.Ack())
+	cotaltest.OK(r, done.Keep())
+	kept := cotaltest.Must(bob.Task(r.Context(), 10*time.Second))(r)
+	cotaltest.OK(r, kept.Keep())
+	if m := cotaltest.Must(bob.Task(r.Context(), 0))(r); m != nil {
+		r.Errorf("the task %s has come again", m.Text())
+	}
+	cotaltest.OK(r, kept.Nak())
+	cotaltest.OK(r, kept.Keep())
+	bob.Close()
+
+	bob = r.space.Connect(r.bob)
+	cotaltest.OK(r, cotaltest.Must(r.next(bob))(r).Keep())
+	bob.Close()
+	r.hear(r.space.Connect(r.reader("c")), "kept")
 }

@@ -25,6 +25,7 @@ import (
 type doorway struct {
 	info  func(string) string
 	drop  atomic.Bool
+	away  atomic.Int64 // so many further dials fail
 	dials atomic.Int64
 	last  atomic.Pointer[net.Conn]
 }
@@ -37,6 +38,9 @@ type doorwayConn struct {
 func (c doorwayConn) Read(p []byte) (int, error) { return c.in.Read(p) }
 
 func (d *doorway) Dial(network, address string) (net.Conn, error) {
+	if d.away.Add(-1) >= 0 {
+		return nil, errors.New("the server is away")
+	}
 	conn, err := net.Dial(network, address)
 	if err != nil {
 		return nil, err
@@ -137,4 +141,47 @@ func TestEndOfCredentials(t *testing.T) {
 	cotaltest.OK(t, s.Retire("bob"))
 	<-bob.Done()
 	ends(t, "retired", bob.Err(), "unauthenticated not-executed")
+}
+
+func TestPatient(t *testing.T) {
+	t.Parallel()
+	const limit = 600
+	s := cotaltest.New(t, cotaltest.Options{})
+	file := s.Activate("alice", nil)
+	for _, c := range []struct {
+		name    string
+		options []cotal.Option
+		away    int64
+		drop    bool
+		want    string
+	}{
+		{"a short outage", nil, 10, false, "back"},
+		{"a long outage", nil, limit + 50, false, "ended"},
+		{"patient in a long outage", []cotal.Option{cotal.Patient()}, limit + 50, false, "back"},
+		{"patient with a server that hangs up", []cotal.Option{cotal.Patient()}, 0, true, "dropped"},
+	} {
+		d := new(doorway)
+		back := make(chan struct{}, 1)
+		conn := s.Connect(file, append(c.options, cotal.NATS(nats.SetCustomDialer(d), nats.ReconnectWait(time.Microsecond), nats.ReconnectJitter(0, 0),
+			nats.ReconnectHandler(func(*nats.Conn) { back <- struct{}{} })))...)
+		d.away.Store(c.away)
+		d.drop.Store(c.drop)
+		(*d.last.Load()).Close()
+		got := "still trying"
+		select {
+		case <-back:
+			got = "back"
+			cotaltest.OK(t, conn.SetStatus(t.Context(), cotal.Idle, ""))
+		case <-conn.Done():
+			got = "ended"
+			if errors.Is(conn.Err(), cotal.ErrDropped) {
+				got = "dropped"
+			}
+		case <-time.After(time.Minute):
+		}
+		if got != c.want {
+			t.Errorf("%s: got %s (%v), want %s", c.name, got, conn.Err(), c.want)
+		}
+		conn.Close()
+	}
 }

@@ -3,12 +3,24 @@
 package commit_test
 
 import (
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/cotal/creds"
+	"github.com/cotalctl/cotalctl/cotal/exchange"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -89,4 +101,98 @@ func testRequiredSignature(t *testing.T, s *cotaltest.Space) {
 	goal = w.submit("build", long)
 	equal(t, "ok", verdictOf(w.e.Resume(w.ctx, cotaltest.Must(goal.Waiting(w.ctx))(t), "unsigned")))
 	w.ends(goal, `succeeded "unsigned"`)
+}
+
+func TestResumeIsSigned(t *testing.T) {
+	inOneSpace(t, map[string]func(*testing.T, *cotaltest.Space){"by default": testPlaneSigns, "not as an approver": testPlaneIsNoApprover})
+}
+
+// wiretap dials connections, and records what they send.
+type wiretap struct {
+	net.Conn
+	sent *natstest.Log
+}
+
+func (w wiretap) Dial(network, address string) (net.Conn, error) {
+	conn, err := net.Dial(network, address)
+	return wiretap{conn, w.sent}, err
+}
+
+func (w wiretap) Write(p []byte) (int, error) {
+	_, _ = w.sent.Write(p)
+	return w.Conn.Write(p)
+}
+
+// holder is a caller whose action build waits at a checkpoint.
+type holder struct {
+	w     *world
+	file  []byte
+	sent  *natstest.Log
+	goal  *cotal.Submission
+	token string
+}
+
+func (w *world) holder(name string, opts ...cotal.Option) holder {
+	h := holder{w: w, sent: new(natstest.Log), file: w.Activate(w.name(name), map[string]any{"capabilities": []any{cotaltest.Grant(w.def)}})}
+	conn := w.Connect(h.file, append(opts, cotal.NATS(nats.SetCustomDialer(wiretap{sent: h.sent})))...)
+	e := cotaltest.Must(conn.Endpoint(w.renew(), w.def.Endpoint))(w.t)
+	h.goal = cotaltest.Must(e.Submit(w.ctx, "build", long))(w.t)
+	h.token = cotaltest.Must(h.goal.Waiting(w.ctx))(w.t)
+	return h
+}
+
+func (h holder) askSignature(token string) (signed ep.SignedResume, err error) {
+	file := cotaltest.Must(creds.Parse(h.file))(h.w.t)
+	in := api.Resumption{Endpoint: h.w.def.Endpoint, Token: token, AnswerID: "yes"}
+	err = exchange.Client{URL: file.Plane}.Call(h.w.ctx, exchange.Prover{User: file.Users[0], Now: time.Now}, string(api.SignResume), in, &signed)
+	return signed, err
+}
+
+// resume ends the action, and reports whether the request has named the key.
+func (h holder) resume(keyID string) bool {
+	h.w.t.Helper()
+	cotaltest.OK(h.w.t, h.goal.Resume(h.w.ctx, h.token, "yes"))
+	h.w.ends(h.goal, `succeeded "yes"`)
+	return strings.Contains(h.sent.String(), keyID)
+}
+
+func testPlaneSigns(t *testing.T, s *cotaltest.Space) {
+	w := newWorld(t, s)
+	w.serve(w.creds, handlers{"build": pause})
+	bob := w.holder("bob")
+	carol := w.holder("carol")
+	key := cotaltest.Must(bob.askSignature(bob.token))(t).Signer.KeyID
+	equal(t, true, strings.HasPrefix(key, ep.PlaneKeyPrefix))
+	for token, want := range map[string]ep.Code{bob.token: ep.PermissionDenied, "unknown": ep.PermissionDenied, "a.*": ep.BadRequest} {
+		equal(t, want, ep.CodeOf(second(carol.askSignature(token))))
+	}
+	equal(t, true, bob.resume(key))
+
+	released := httptest.NewServer(http.NotFoundHandler()) // a plane of an earlier release
+	defer released.Close()
+	equal(t, false, w.holder("dave", cotal.Plane(released.URL)).resume(key))
+
+	w.RevokeSigner(key)
+	equal(t, false, carol.resume(key))
+}
+
+func testPlaneIsNoApprover(t *testing.T, s *cotaltest.Space) {
+	w := newWorld(t, s, declare(func(d *ep.Declaration) { d.SignedResume = true }, "build"))
+	w.serve(w.creds, handlers{"build": pause})
+	bob := w.holder("bob")
+	equal(t, ep.FailedPrecondition, ep.CodeOf(second(bob.askSignature(bob.token))))
+	equal(t, denied, verdictOf(bob.goal.Resume(w.ctx, bob.token, "yes")))
+
+	// The services refuse such a signature too. The two anchors differ only in the form of their ids.
+	goal := w.submit("build", long)
+	resume := ep.SignedResume{Token: cotaltest.Must(goal.Waiting(w.ctx))(t), GoalID: goal.GoalID, AnswerID: "yes", Holder: w.alice.Self()}
+	for _, c := range []struct{ prefix, want string }{{ep.PlaneKeyPrefix, denied}, {"other-", "ok"}} {
+		key := cotaltest.Must(nkeys.CreateUser())(t)
+		public := cotaltest.Must(key.PublicKey())(t)
+		anchor := fmt.Sprintf(`{"keyId":%q,"publicKey":%q,"owner":"com.acme","roles":["resume"],"scope":{"resume":[%q]},
+			"validFrom":1577836800000,"validTo":7258118400000}`, c.prefix+public, public, w.def.Endpoint)
+		cotaltest.Must(api.AddSigner.Call(w.ctx, w.Operator(), json.RawMessage(anchor)))(t)
+		signed := cotaltest.Must(cotal.Issuer{Space: string(cotaltest.Name), KeyID: c.prefix + public, Key: key}.SignResume(resume, time.Hour))(t)
+		equal(t, c.want, verdictOf(w.e.Resume(w.ctx, resume.Token, "yes", signed)))
+	}
 }

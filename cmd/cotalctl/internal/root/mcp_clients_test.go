@@ -15,7 +15,7 @@ import (
 // TestMCPWithTypeScript lets the official TypeScript SDK drive two servers.
 func TestMCPWithTypeScript(t *testing.T) {
 	t.Parallel()
-	s, dir := newMCPSpace(t), t.TempDir()
+	s, dir := newMCPSpace(t, cotaltest.Options{}), t.TempDir()
 	for _, name := range []string{"alice", "bob"} {
 		writeCreds(t, dir, name+".creds", s.Activate(name, map[string]any{"allowSubscribe": []any{"team"}, "allowPublish": []any{"team"},
 			"role": name + "s", "capabilities": []any{cotaltest.Grant(echo, "say")}}))

@@ -37,8 +37,8 @@ type mcpRoom struct {
 var echo = ep.Definition{Endpoint: "com.acme.echo", Commands: []ep.CommandDefinition{
 	{Declaration: ep.Declaration{Name: "say"}}, {Declaration: ep.Declaration{Name: "fail"}}, {Declaration: ep.Declaration{Name: "secret"}}}}
 
-func newMCPSpace(t *testing.T) *cotaltest.Space {
-	s := cotaltest.New(t, cotaltest.Options{})
+func newMCPSpace(t *testing.T, options cotaltest.Options) *cotaltest.Space {
+	s := cotaltest.New(t, options)
 	s.Services()
 	service := cotaltest.Must(s.Connect(s.Endpoint(echo)).Serve(t.Context(), nil))(t)
 	for _, command := range echo.Commands {
@@ -58,7 +58,7 @@ func newMCPSpace(t *testing.T) *cotaltest.Space {
 
 func TestMCP(t *testing.T) {
 	t.Parallel()
-	s := newMCPSpace(t)
+	s := newMCPSpace(t, cotaltest.Options{NoShares: true}) // a backlog is larger than a sender's share
 	ann := s.Agent("ann", map[string]any{"allowPublish": []any{">"}})
 	for i, c := range []struct {
 		name, reads string
@@ -73,6 +73,10 @@ func TestMCP(t *testing.T) {
 		{"idle holder", "direct", mcpIdleHolder}, {"idle holder", "mediated", mcpIdleHolder},
 		{"long action", "direct", mcpLongAction}, {"abandoned action", "direct", mcpAbandonedAction},
 		{"abandoned submission", "direct", mcpAbandonedSubmission},
+		{"mentions", "direct", mcpMentions}, {"skipped rest", "direct", mcpSkippedRest}, {"flooding sender", "direct", mcpFloodingSender},
+		{"end of a task", "direct", mcpEndOfTask}, {"end of a task", "mediated", mcpEndOfTask},
+		{"hook", "direct", mcpHook}, {"hook's limit", "direct", mcpHookLimit}, {"hook with a task", "direct", mcpHookWithTask},
+		{"agent's pipe", "direct", agentPipe}, {"agent's pipe", "mediated", agentPipe},
 	} {
 		t.Run(c.name+"/"+c.reads, func(t *testing.T) {
 			t.Parallel()
@@ -117,6 +121,7 @@ func mcpTools(r *mcpRoom) {
 	r.contains(h.do("peers", "{}"), "You are @"+r.name+" in the space main", `read ["`+r.name+`"]`)
 	r.send(cotal.Role(r.name), "task")
 	h.hears("%" + r.name + " ann: task")
+	h.do("inbox", "{}") // the task is done
 	h.close()
 
 	r.send(cotal.Channel(r.name), "while away")
@@ -168,6 +173,7 @@ func mcpBadCalls(r *mcpRoom) {
 	for _, c := range [][3]string{
 		{"inbox", `{"wait_seconds": 51}`, "must be 0 to 50"}, {"inbox", `{"wait_seconds": -1}`, "wait_seconds"},
 		{"inbox", `{"wait_seconds": "1"}`, "wait_seconds"}, {"inbox", `{"wait": 1}`, "wait"},
+		{"inbox", `{"task": "drop"}`, "done, keep or return"}, {"inbox", `{"more": "unknown:1"}`, "from a recent answer"},
 		{"send", `{"text": "hi"}`, "to"}, {"send", `{"to": "ann", "text": "hi"}`, "#channel, @peer or %role"},
 		{"send", `{"to": "@ann", "text": ""}`, "needs a text"}, {"send", `{"to": "#a b", "text": "hi"}`, "channel"},
 		{"send", `{"to": "#other", "text": "hi"}`, "refused"}, {"send", `{"to": "@ann", "text": "` + strings.Repeat("x", 2<<20) + `"}`, "not executed"},
@@ -235,27 +241,6 @@ func mcpExpiry(r *mcpRoom) {
 	expired.hears("@" + late + " ann: meanwhile")
 }
 
-func mcpPieces(r *mcpRoom) {
-	var text strings.Builder
-	for i := 0; text.Len() < 200_000; i++ {
-		fmt.Fprint(&text, i, "語語語")
-	}
-	r.activate().send(cotal.Peer(r.name), text.String())
-	r.send(cotal.Peer(r.name), "next")
-	h, whole := r.start(), ""
-	lines := h.read(8)
-	for i, line := range lines[:7] {
-		_, piece, _ := strings.Cut(line, `" @`+r.name+" ann: ") // each piece names the real sender
-		piece, continued := strings.CutPrefix(piece, "(continued) ")
-		if whole += piece; continued != (i > 0) {
-			r.Errorf("piece %d begins with %.80q", i, line)
-		}
-	}
-	if whole != text.String() || !strings.HasSuffix(lines[7], "ann: next") {
-		r.Errorf("got %d bytes of %d, and then %.80q", len(whole), text.Len(), lines[7])
-	}
-}
-
 func mcpCode(r *mcpRoom) {
 	h := r.activate().start().connected()
 	r.send(cotal.Peer(r.name), "print(\"a\\n\")\nreturn")
@@ -263,7 +248,7 @@ func mcpCode(r *mcpRoom) {
 	for _, text := range []string{"before", strings.Repeat("x", 100_000), "after"} {
 		r.send(cotal.Channel(r.name), text)
 	}
-	r.contains(h.do("history", `{"channel": "`+r.name+`"}`), "The newest 3 of 3", "ann: before", "x (cut)", "ann: after")
+	r.contains(h.do("history", `{"channel": "`+r.name+`"}`), "The newest 3 of 3", "ann: before", `(98001 bytes) id=`, "ann: after")
 }
 
 func mcpEmptyID(r *mcpRoom) {
@@ -319,7 +304,7 @@ func mcpFlood(r *mcpRoom) {
 	for i := range sent {
 		r.send(cotal.Channel(r.name), strconv.Itoa(i))
 	}
-	r.contains(h.do("history", `{"channel": "`+r.name+`"}`), "The newest 50 of 1000", fmt.Sprintf("ann: %d\nEND", sent-1))
+	r.contains(h.do("history", `{"channel": "`+r.name+`"}`), "The newest 50 of 1000", fmt.Sprintf("ann: %d\nnote: these are the newest", sent-1))
 	read, dropped := 0, 0
 	for read+dropped < sent {
 		text := h.do("inbox", `{"wait_seconds": 25}`)

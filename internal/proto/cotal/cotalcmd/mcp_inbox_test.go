@@ -97,8 +97,9 @@ func TestInboxKeepsAPartlyReadTask(t *testing.T) {
 		if b.returnTasks(taskHold); len(b.unread) != 1 {
 			t.Error("the task is returned between its pieces")
 		}
-		if b.returnTasks(0); len(b.unread) != 0 {
-			t.Error("the task outlasts its connection")
+		b.leaveTask()
+		if len(b.unread) != 0 {
+			t.Error("the task outlasts its server")
 		}
 	})
 }

@@ -24,8 +24,10 @@ func TestHostCredentialsAreInTheLedger(t *testing.T) {
 	env := *r.config.Env
 	env.Notes = notes
 	space.UsePlane(&env, EnterHosts)
+	unledgered := false
 	mint := func(keyFile string, ttl time.Duration) *space.Minted {
-		return natstest.Must(space.Mint(&env, space.MintRequest{Dir: r.config.Space.Dir, Profile: "inspector", KeyFile: keyFile, TTL: ttl}))(t)
+		return natstest.Must(space.Mint(&env, space.MintRequest{Dir: r.config.Space.Dir, Profile: "inspector", KeyFile: keyFile, TTL: ttl,
+			Server: r.config.Space.Server, Unledgered: unledgered}))(t)
 	}
 	login := func(m *space.Minted) []nats.Option { return []nats.Option{nats.UserCredentialBytes(m.Text)} }
 	entry := func(m *space.Minted) cotal.Credential {
@@ -46,8 +48,13 @@ func TestHostCredentialsAreInTheLedger(t *testing.T) {
 	want(t, "the notes beside a plane", notes.String(), "")
 
 	natstest.OK(t, r.stop())
+	mint("", 3*time.Minute)
+	want(t, "the notes of a mint that takes the plane's place", notes.String(), "")
+	space.UsePlane(&env, nil)
+	unledgered = true
 	late := mint("", 3*time.Minute)
 	want(t, "a warning without a plane", strings.Contains(notes.String(), "enters it in the ledger later"), true)
+	unledgered = false
 	r.start(r.config)
 	natstest.Until(t, "the entry after the plane's start", func() bool { return entry(late).State == active })
 

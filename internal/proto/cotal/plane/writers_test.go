@@ -3,6 +3,13 @@
 package plane_test
 
 import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
 	"testing"
 
 	"github.com/nats-io/nats.go"
@@ -12,6 +19,7 @@ import (
 	. "github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // connected returns those of the principals for which the evictor finds a connection.
@@ -58,4 +66,60 @@ func TestRecordWriterPrincipals(t *testing.T) {
 			Await(t, "the end of a writer's connection", nc.IsClosed)
 		}
 	})
+}
+
+// TestServicePrincipals runs the services with the plane's logins, and asks the evictor who is connected.
+func TestServicePrincipals(t *testing.T) {
+	t.Parallel()
+	s := site{Space: New(t, Options{}), t: t}
+	s.Endpoint(ep.Definition{Endpoint: "com.acme.ci", Commands: []ep.CommandDefinition{{Declaration: ep.Declaration{Name: "deploy", Action: true}}}})
+	env := s.PlaneEnv()
+	env.Log = slog.New(slog.DiscardHandler)
+	var mu sync.Mutex
+	logins := map[string]duty.Login{}
+	connect := env.Connect
+	env.Connect = func(ctx context.Context, l duty.Login) (*nats.Conn, error) {
+		principal := "local.service_" + strings.ReplaceAll(l.Profile, "-", "_")
+		switch l.Profile {
+		case "supervisor":
+			principal = "local.manager"
+		case "record-writer":
+			principal = "local.records_" + l.Params["kind"].(string)
+		}
+		mu.Lock()
+		logins[principal] = l
+		mu.Unlock()
+		return connect(ctx, l)
+	}
+	stop := s.ServicesIn(env)
+	for _, name := range []string{"canonicalizer", "commit", "delivery", "read_mediator", "timer_writer"} {
+		Await(t, "the connection of "+name, func() bool { return s.connected("local.service_"+name) != nil })
+	}
+	stop()
+	logins["local.manager"] = duty.Login{Profile: "supervisor", Account: duty.InSpace}
+	principals := slices.Sorted(maps.Keys(logins))
+	Await(t, "the end of the services", func() bool { return s.connected(principals...) == nil })
+
+	by := Must(api.JoinServices.Call(t.Context(), s.Operator(), api.Done{}))(t).Incarnation
+	conns := map[*nats.Conn][]nats.Option{}
+	for _, principal := range principals {
+		expect(t, "before its login", s.connected(principal), nil)
+		_, options := Must(api.LoginService.Call(t.Context(), s.Operator(), api.ServiceLogin{By: by, Login: logins[principal]}))(t).Login()
+		options = append(options, nats.NoReconnect(), nats.Timeout(api.CallTime))
+		nc := Must(nats.Connect(s.URL, options...))(t)
+		t.Cleanup(nc.Close)
+		conns[nc] = options
+		expect(t, "after its login", s.connected(principal), []string{principal})
+	}
+	_, err := api.Activate.Call(t.Context(), s.Operator(), api.Activation{Operation: api.Operation{Who: api.Who{Name: "local.service_commit"}}})
+	expect(t, "an agent with the name of a service", codeOf(err), api.BadRequest)
+	bystander := s.Agent("local.service_other", nil).Self().ID
+
+	Must(api.Takeover.Call(t.Context(), s.Operator(), api.Operation{Who: api.Who{Name: "local.manager"}}))(t)
+	expect(t, "after the takeover", s.connected(append(principals, bystander)...), []string{bystander})
+	for nc, options := range conns {
+		Await(t, "the end of a service's connection", nc.IsClosed)
+		_, err := nats.Connect(s.URL, options...)
+		expect(t, "the old login is refused", errors.Is(err, nats.ErrAuthorization), true)
+	}
 }
