@@ -108,8 +108,11 @@ func widens(name []string) bool {
 }
 
 // Extends reports whether a rule for the first n of Words may approve the others. It must name the tool behind a launcher such as npx. And a
-// further word must not force, overwrite or confirm anything, or be another target.
+// further word must not force, overwrite or confirm anything, or be another target. After git checkout, any word could be a path.
 func (v *Verdict) Extends(n int) bool {
+	if n < len(v.Words) && slices.Equal(v.Words[:n], []string{"git", "checkout"}) {
+		return false
+	}
 	return n > v.launcher && !slices.ContainsFunc(v.Words[n:], func(word string) bool {
 		target := v.Targets && (!strings.HasPrefix(word, "-") || word == "--")
 		return target || tables().forcingWord.MatchString(word)

@@ -66,12 +66,13 @@ func (t *taskTable) tasks() {
 	t.gitReads = oneOf(`^%s$`, `status log diff show blame grep shortlog describe ls-files rev-parse add commit fetch (stash|worktree)_(list|show)`)
 	t.forcingWord = regexp.MustCompile(`(?i)^(-y|--?(force|yes|no-?input|confirm|auto-approve|amend|hard|output$|output=|overwrite|` +
 		`basetemp|empty|unsafe|push|update-head|refmap)[^ ]*|--?[\w.-]*(delete|destroy|drop|purge|prune|wipe|reset|flush|truncate|recreate)\S*|` +
-		`\+\S+:\S+)$`)
+		`\+\S+:\S+|--ame?n?|-o(=.*)?|--?(out|[\w.-]*(clear|clean|junit|report-?(file|path)|coverprofile|[mu]profile))\S*|` +
+		`--?[\w.-]*(dir|directory|log-?file)(=.*)?)$`)
 }
 
 func (t *taskTable) shapes() {
 	t.workPath = regexp.MustCompile(`^\.|/$|\*|\.([a-wyzA-Z]|[a-zA-Z]{2}\w*)$|^[A-Z]\w*file$|^(src|lib|app|apps|pkg|cmd|internal|packages|tests|spec|` +
-		`public|config|scripts|frontend|backend|migrations)(/|$)`)
+		`public|config|scripts|frontend|backend|migrations|components|pages|assets|static|templates)(/|$)|^(docs|README|LICENSE)$`)
 	t.dataFile = regexp.MustCompile(`\.(db|sqlite3?|duckdb|rdb)$|(^|/)(data|uploads|storage|backups?)/[^/]+\.(csv|tsv|jsonl?|parquet)$`)
 	t.scratchFile = regexp.MustCompile(`^/(dev|tmp)/|\.(gitkeep|keep)$|__init__\.py$`)
 	t.dumpFile = regexp.MustCompile(`(?i)\S*(backup|dump|restore|snapshot)[^\s|<>]*\.(sql|gz)\b|\s\.restore\b`)

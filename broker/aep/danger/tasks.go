@@ -31,7 +31,9 @@ func (j *judge) tasks(words []word) {
 	for i, w := range words {
 		option := strings.HasPrefix(w.text, "-")
 		afterOption := i > 0 && strings.HasPrefix(words[i-1].text, "-") && words[i-1].text != "-m"
-		if !option && !afterOption && !manyTasks && (t.checkers[program(w.text)] || t.namesFollow.MatchString(w.text)) {
+		service := i > 0 && flag("run exec")(words[i-1]) && flag("docker docker-compose podman kubectl")(words[0])
+		mayEnd := !option && !afterOption && !manyTasks && !service
+		if mayEnd && (t.checkers[program(w.text)] || t.namesFollow.MatchString(w.text)) {
 			break // the rest names tests, packages or things to show
 		}
 		script := i == 0 || t.scriptFile.MatchString(w.text) || words[i-1].text == "run"

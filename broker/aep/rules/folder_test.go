@@ -38,16 +38,16 @@ func TestFolderRuleStaysInItsFolder(t *testing.T) {
 	}{
 		{"/srv/shop", stays, []string{
 			"", ".", "./...", "./a/b", "./a/...", "a/b", "example.com/shop/...", "-run TestA/sub", "-run=TestA/sub", "-run 'A|B'", "-count=1 -v",
-			"v1..v2", "v1...v2", "HEAD~1", "a..b/c", "-C a", "-C=./a", "-o bin/x", "-coverpkg=./a,./b", "-tags a,b", "./süß/a",
-			"/srv/shop", "/srv/shop/", "/srv/shop/a/b", "/srv/shop/...", "-C /srv/shop/a", "-o=/srv/shop/x", "--out=/srv/shop/x",
+			"v1..v2", "v1...v2", "HEAD~1", "a..b/c", "-C a", "-C=./a", "-I bin/x", "-coverpkg=./a,./b", "-tags a,b", "./süß/a",
+			"/srv/shop", "/srv/shop/", "/srv/shop/a/b", "/srv/shop/...", "-C /srv/shop/a", "-I=/srv/shop/x", "--in=/srv/shop/x",
 		}},
 		{"/srv/shop", leaves, []string{
-			"-C /other", "-C/other", "-C=/other", "--dir=/other", "-vC/other", "-o /usr/local/bin/x", "-o=/x", "./... -o /x", "/", "//other",
+			"-C /other", "-C/other", "-C=/other", "--root=/other", "-vC/other", "-I /usr/local/bin/x", "-I=/x", "./... -I /x", "/", "//other",
 			"..", "../x", "../...", "./..", "a/../../x", "-C ..", "-C..", "-C../x", "-C=..", "'../x'", `"/other"`, `.''./x`, `\/other`,
-			"'~/x'", "-o=~/x", `'C:\x'`, "C:/x", `'-o=C:\x'`, `'..\x'`, `'\\host\share'`,
-			"/srv/shop2", "/srv/shop-old/a", "/srv/shop.bak", "-o=/srv/shopping/x", "/srv", "/srv/shop/..", "/srv/shop/../billing",
+			"'~/x'", "-I=~/x", `'C:\x'`, "C:/x", `'-I=C:\x'`, `'..\x'`, `'\\host\share'`,
+			"/srv/shop2", "/srv/shop-old/a", "/srv/shop.bak", "-I=/srv/shopping/x", "/srv", "/srv/shop/..", "/srv/shop/../billing",
 			"-coverpkg=./a,../b", "-coverpkg=/srv/shop/a,/other", "/srv/shop/a:/other", "OUT=/x", "@/other/args", "file:///other",
-			"-args '-o /x'", "-opt=-o=/x",
+			"-args '-I /x'", "-opt=-o=/x",
 		}},
 		{"/srv/shop", leaves, []string{"-j4C/other", "-4o../x", "-Wl,-L/other"}},
 		{"/srv/shop", never, []string{"$HOME/x", "{.,..}/x", ".?/x", "./... > /x"}},
@@ -57,7 +57,7 @@ func TestFolderRuleStaysInItsFolder(t *testing.T) {
 		{"~/shop", leaves, []string{"~", "~/x", "~ann/shop", "~/shop2", "~/shop/../x", "/shop"}},
 		{`C:\shop`, stays, []string{"./...", "./a"}},
 		{`C:\shop`, leaves, []string{`'.\a'`, `'C:\x'`, `'C:\shop2'`, `'D:\shop'`, `'C:\shop\..\x'`}},
-		{`C:\shop`, leaves, []string{`C:\x`, `..\x`, `-o=C:\x`, "D:x"}}, // PowerShell keeps a backslash without quotes
+		{`C:\shop`, leaves, []string{`C:\x`, `..\x`, `-I=C:\x`, "D:x"}}, // PowerShell keeps a backslash without quotes
 	} {
 		for _, arguments := range c.arguments {
 			got := coverage{covered(t, rules.Folder, c.cwd, arguments), covered(t, rules.Party, c.cwd, arguments)}

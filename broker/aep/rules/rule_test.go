@@ -60,6 +60,7 @@ func TestCovers(t *testing.T) {
 		"go test": true, "go  test ./... -run 'A|B'": true,
 		"go tests": false, "go vet": false, "./go test": false, "go": false, "go test; ls": false, "go test\nls": false, "go test && ls": false,
 		"go test ./a 2>&1 | tail -5": true, "go test --force": false, "go test | tail a": false, "go test &>/dev/null ls": false,
+		"go test -coverprofile main.go": false, "go test -o main.go": false, "go test -outputdir=src": false, "go test -cover": true,
 		"go test | sh": false, "go test > a": false, "go test $(ls)": false, "go test `ls`": false, "go test $A": false, "A=1 go test": false,
 		"go test -exec a": false, "go test ./db-prod": false, "go test ~/.ssh": false, "go test [REDACTED:secret]": false,
 		"go test '[REDACTED:pii]'": false, "go test \u202e": false,
