@@ -79,12 +79,8 @@ func (g *Group) Forget(n int) {
 	g.givenUp.forgetBelow(below)
 }
 
-// MissBelow gives up all records from the frontier to the floor. The caller knows that they were of the group's lane.
-func (g *Group) MissBelow(floor uint64) {
-	if floor <= g.frontier.Sequence {
-		return
-	}
-	missed := floor - g.frontier.Sequence
+// Miss gives up all records from the frontier to a floor above it. missed is how many of them were of the group's lane.
+func (g *Group) Miss(missed, floor uint64) {
 	g.changes = appendChange(g.nextChange(), tagForget, 0, missed)
 	g.givenUp.gone += missed
 	g.expired += missed

@@ -77,7 +77,9 @@ func (tr *comparison) forget(n int) {
 }
 
 func (tr *comparison) miss() {
-	tr.group.MissBelow(tr.at.Floor)
+	if next, _ := tr.group.Frontier(); next < tr.at.Floor {
+		tr.group.Miss(tr.at.Floor-next, tr.at.Floor)
+	}
 	m := &tr.model
 	if tr.at.Floor <= m.frontier {
 		return

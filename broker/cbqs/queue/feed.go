@@ -37,6 +37,7 @@ type feed struct {
 type plan struct {
 	read  *reader
 	sleep time.Duration
+	count bool // count the missed records
 	chain bool // wait for a new snapshot
 }
 
@@ -97,6 +98,8 @@ func (f *feed) step() error {
 	q.mu.Unlock()
 	if err != nil {
 		return err
+	} else if p.count {
+		return q.countMissed(f.life, f.id)
 	} else if p.read != nil {
 		return p.read.read(f.life, q.log)
 	}
@@ -202,7 +205,9 @@ func (f *feed) nextReader(at group.Moment) (*reader, plan, error) {
 		return f.seekAgain(retry)
 	}
 	f.again.ahead, f.again.from, f.sought = nil, store.Place{}, 0
-	f.q.noteMissed(f.group, at)
+	if _, behind := f.q.uncounted(f.group, at.Floor); behind {
+		return nil, plan{count: true}, nil
+	}
 	for len(f.fresh.ahead) > 0 && f.group.Skip(at, cycleOf(f.fresh.ahead[0])) {
 		f.fresh.pop()
 	}

@@ -21,6 +21,9 @@ func (q *Queue) listGivenUp(ctx context.Context, r *cbqs.ListGivenUp) (cbqs.Resp
 	var from store.Place
 	var last *group.Group
 	for read := 0; ; read += readBytes {
+		if err := q.countMissed(ctx, r.GroupID); err != nil {
+			return nil, err
+		}
 		if err := q.enter(ctx); err != nil {
 			return nil, err
 		}
@@ -63,16 +66,10 @@ func (q *Queue) skipExpired(g *group.Group, at group.Moment, records []store.Rec
 	if q.paused() != nil || q.qs.config.Store.TakesState() != nil {
 		return true
 	}
-	q.noteMissed(g, at)
-	return slices.ContainsFunc(records, func(r store.Record) bool { return !g.Skip(at, cycleOf(r)) })
-}
-
-// noteMissed counts the records that retention has removed before the group saw them. With several lanes, nothing tells whose they were.
-func (q *Queue) noteMissed(g *group.Group, at group.Moment) {
-	if next, _ := g.Frontier(); next < at.Floor && q.state.lastLane == 0 {
-		q.writeFloor() // or a restart could bring back records that the group has passed
-		g.MissBelow(at.Floor)
+	if _, behind := q.uncounted(g, at.Floor); behind { // the floor has just moved; the next request goes on
+		return true
 	}
+	return slices.ContainsFunc(records, func(r store.Record) bool { return !g.Skip(at, cycleOf(r)) })
 }
 
 func (q *Queue) redeliver(s *cbqs.Snapshot, r *cbqs.Redeliver) (cbqs.ResponseBody, error) {

@@ -81,6 +81,7 @@ func (q *Queue) upkeep() error {
 	if purgeable == q.purged {
 		return nil
 	}
+	q.countBeforePurge(ctx, purgeable)
 	err := q.log.Purge(ctx, purgeable)
 	if err == nil {
 		q.purged = purgeable

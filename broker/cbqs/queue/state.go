@@ -57,6 +57,8 @@ type streamState struct {
 	leased, tracked int
 	listing         map[*group.Group]int // the groups that list given-up records, with their runs
 	runs            int
+
+	counted map[uint64]store.Place // by group: it has no uncounted missed record before this place
 }
 
 func entry(tag byte, n uint64, body []byte) []byte {
@@ -66,7 +68,7 @@ func entry(tag byte, n uint64, body []byte) []byte {
 
 func readState(entries [][]byte) (*streamState, error) {
 	b := &streamState{floor: 1, lanes: map[uint64]struct{}{}, groups: map[uint64]*group.Group{}, busy: map[*group.Group]group.Counts{},
-		listing: map[*group.Group]int{}}
+		listing: map[*group.Group]int{}, counted: map[uint64]store.Place{}}
 	for i, e := range entries {
 		if !b.apply(e) {
 			return nil, fmt.Errorf("%w: entry %d of the journal", store.ErrDamaged, i)

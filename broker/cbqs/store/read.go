@@ -79,6 +79,30 @@ func (l *Log) readStored(ctx context.Context, lanes cbqs.Scope, from Place, floo
 	return runs, next, nil
 }
 
+// CountBelow counts the records of a lane from a place up to a floor, as far as they are not purged yet. It reads about maxBytes, and returns
+// a place before which the lane has no further record.
+func (l *Log) CountBelow(ctx context.Context, lane uint64, from Place, floor uint64, maxBytes int) (count uint64, next Place, err error) {
+	l.mu.Lock()
+	tail := l.tail
+	l.mu.Unlock()
+	runs, err := l.scanRuns(ctx, strconv.FormatUint(lane, 10), max(from.Stored, 1), maxBytes)
+	if err != nil || len(runs) == 0 {
+		return 0, tail.next().Place, err
+	}
+	for _, r := range runs {
+		if r.Stored > tail.Stored {
+			return count, tail.next().Place, nil
+		}
+		first := max(r.Sequence, from.Sequence)
+		count += max(min(r.end(), floor), first) - first
+		if r.end() > floor {
+			return count, Place{max(first, floor), r.Stored}, nil
+		}
+		next = Place{max(r.end(), first), r.Stored + 1}
+	}
+	return count, next, nil
+}
+
 // covers reports whether runs contain every record between the sequences from and upTo.
 func covers(runs []run, from, upTo uint64) bool {
 	for _, r := range runs {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -160,6 +161,7 @@ func TestCBQSGroupsAsTimePasses(t *testing.T) {
 		"a renewed grant":         renewedGrant,
 		"an expired grant":        expiredGrant,
 		"retention":               pastRetention,
+		"retention with lanes":    pastRetentionInLanes,
 		"a deadline during a job": pastDeadline,
 	} {
 		t.Run(name, func(t *testing.T) { test(newCBQSUser(t, space, broker)) })
@@ -220,6 +222,30 @@ func pastRetention(u *cbqsUser) {
 	u.hasGivenUp()
 	if got := u.run(0, "group redeliver 1", "cannot deliver again, as after their retention: 4\n"); got != "0\n" {
 		u.Errorf("redeliver has printed %q", got)
+	}
+}
+
+func pastRetentionInLanes(u *cbqsUser) {
+	u.run(0, "settings set --retention 1h --yes")
+	u.run(0, "lane create")
+	u.run(0, "lane create")
+	for lane := range 3 {
+		u.run(0, fmt.Sprint("group create --lane ", lane))
+	}
+	for range 3 {
+		u.append(0, 4, 50<<10)
+		u.append(1, 1, 10)
+	}
+	u.run(0, "consume --group 1 --lane 0 --count 2")
+	u.space.Advance(2 * time.Hour)
+	u.grantFor(30 * time.Minute)
+	u.append(1, 1, 10)
+	u.run(0, "consume --group 2 --lane 1 --count 1", "after their retention: 3\n")
+	for lane, want := range []int{10, 3, 0} {
+		got := u.run(0, fmt.Sprintf("group show %d --lane %d", lane+1, lane))
+		if !regexp.MustCompile(fmt.Sprintf(`(?m)^given_up +%d$`, want)).MatchString(got) {
+			u.Errorf("lane %d: want %d given up, got\n%s", lane, want, got)
+		}
 	}
 }
 
