@@ -40,6 +40,9 @@ type allowance struct {
 	messages, wanted int
 	bytes            int64
 	expires, used    time.Time
+
+	refusal string // the last answer, if it was one
+	refused time.Time
 }
 
 const allPosts = "posts"
@@ -96,7 +99,12 @@ func (c *Conn) renewAllowance(ctx context.Context, a *allowance, subject string,
 	a.wanted = max(min(2*a.wanted, mostWanted, int(freePostBytes/size)), 1)
 	for began := time.Now(); ; {
 		allowed, answered := c.askAllowance(ctx, ep.Want{Subject: subject, Messages: a.wanted, Bytes: size})
+		if answered {
+			a.refusal, a.refused = allowed.Refusal, time.Now()
+		}
 		switch {
+		case !answered && a.refusal != "" && time.Since(a.refused) < allowanceLife:
+			return declined(ep.ResourceExhausted, "%s", a.refusal)
 		case !answered:
 			a.set(mostWanted, max(size, freePostBytes), unaskedLife)
 			return nil

@@ -18,6 +18,7 @@ const (
 	defaultPerCaller   = 24
 	maxWaiting         = 1024                   // submissions that wait in one instance for a slot
 	peekPause          = 250 * time.Millisecond // how often an instance without a free slot looks for the work of other callers
+	crowdedPause       = 2 * time.Second        // how often the runs of a crowded queue ask whether their work has ended
 	pullWait           = 2 * time.Second
 	progressInterval   = 10 * time.Second // how often the broker is told that a delivery is still in progress
 	handInWait         = 2 * time.Second  // how long a stopping service may take to report its last outcomes
@@ -34,14 +35,15 @@ type journal struct {
 	loops   sync.WaitGroup
 	runs    sync.WaitGroup
 	changes changeListeners
-	peeked  time.Time // of the last pull for effects; only their loop uses it
+	peeked  time.Time     // of the last pull for effects; only their loop uses it
+	asking  chan struct{} // a lock: waiting runs ask one at a time, so that they do not delay the running ones
 
 	mu   sync.Mutex
 	held map[string]*run // keyed by the subject of its delivery
 }
 
 func newJournal(s *Service) *journal {
-	j := &journal{Service: s, slots: turns.New(defaultConcurrency, defaultPerCaller), held: map[string]*run{}}
+	j := &journal{Service: s, slots: turns.New(defaultConcurrency, defaultPerCaller), held: map[string]*run{}, asking: make(chan struct{}, 1)}
 	if s.Concurrency > 0 {
 		j.slots = turns.New(s.Concurrency, s.Concurrency)
 	}

@@ -111,7 +111,12 @@ func (r *run) start(m *store.Delivery) {
 	}
 	r.slot = r.slots.Ask(r.turnOf())
 	r.runs.Go(func() {
-		if r.awaitTurn() != nil {
+		if err := r.awaitTurn(); errors.Is(err, ErrEnded) {
+			r.freeSlot()
+			r.acknowledge(m.Reply)
+			r.drop(m)
+			return
+		} else if err != nil {
 			r.freeSlot()
 			r.drop(m)
 			r.later(m.Reply, 0)
@@ -181,7 +186,36 @@ func (r *run) awaitTurn() error {
 			r.later(r.delivery.Reply, 0)
 		}
 	}
-	return r.slot.Wait(r.intake)
+	for {
+		select {
+		case <-r.slot.Granted():
+			return r.intake.Err()
+		case <-r.intake.Done():
+			return r.intake.Err()
+		case <-time.After(crowdedPause):
+		}
+		if r.crowdsInVain() {
+			return ErrEnded
+		}
+	}
+}
+
+// crowdsInVain reports whether the queue is crowded, and the run's work has ended. Cancelled work no longer counts in its caller's share, so it
+// could fill the queue.
+func (r *run) crowdsInVain() bool {
+	if _, waiting, _ := r.slots.State(); waiting <= maxWaiting/2 || r.pooled() {
+		return false
+	}
+	select {
+	case r.asking <- struct{}{}:
+		defer func() { <-r.asking }()
+	case <-r.slot.Granted():
+		return false
+	}
+	ctx, cancel := context.WithTimeout(r.intake, crowdedPause)
+	defer cancel()
+	answer, err := r.settleOnce(ctx, r.step(ep.StepKeep)) // without a claim, it only reads
+	return err == nil && answer.Done()
 }
 
 // takeSlot waits for a slot after a checkpoint. It does not queue behind its caller's backlog.

@@ -84,8 +84,9 @@ func (c *canonicalizer) charge(ctx context.Context, s *submission) {
 	}
 	d := s.decision
 	c.shares.Charge(d.Caller.ID, fair.SubmissionCost+fair.Cost(int64(len(s.msg.Data))), c.Now())
+	c.callers.stored(d.Caller, len(s.msg.Data)+factBytes, c.Now()) // the journal keeps a rejected one too
 	if d.Decision == ep.Accepted {
-		c.callers.stored(d.Caller, 2*len(s.msg.Data)+factBytes, c.Now()) // the journal has the arguments too
+		c.callers.stored(d.Caller, len(s.msg.Data), c.Now())
 		q := c.callers.queueOf(queueKey{d.Caller, d.Pool()}, c.Now())
 		q.mu.Lock()
 		defer q.mu.Unlock()

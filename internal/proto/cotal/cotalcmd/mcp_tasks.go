@@ -148,7 +148,15 @@ func (b *inbox) keepOpen() {
 	for _, u := range b.unread {
 		if u.open && time.Since(u.kept) > keepEvery {
 			u.kept = time.Now()
-			go func(m *cotal.Message) { _ = m.Keep() }(u.Message) // if that fails, the message may come twice
+			go keepOrAck(u.Message)
 		}
+	}
+}
+
+// keepOrAck acknowledges a message that services of an earlier release cannot keep, or a second holder would work on it too. After any other
+// failure the message may come twice.
+func keepOrAck(m *cotal.Message) {
+	if ep.CodeOf(m.Keep()) == ep.BadRequest {
+		_ = m.Ack()
 	}
 }

@@ -173,6 +173,9 @@ func (s *mcpServer) read(c *toolCall, args inboxArgs) (string, error) {
 	if !slices.Contains([]string{"", "done", "keep", "return"}, args.Task) {
 		return "", errors.New("task must be done, keep or return")
 	}
+	if args.More != "" && args.Task != "" && args.Task != "keep" {
+		return "", errors.New("a call with more keeps the task; pass task in a call of its own")
+	}
 	if args.More != "" {
 		return s.inbox.long.rest(args.More)
 	}

@@ -168,6 +168,24 @@ func TestReserveOfAFullStore(t *testing.T) {
 	r.admitted(withCreds(ben))
 }
 
+func TestBoundFallsWithoutLoss(t *testing.T) {
+	r, ctx := newRigOn(t, "split", keydir.Limits{}, startSmallBroker), t.Context()
+	ann := r.agent("ann")
+	natstest.OK(t, r.room.Measure(ctx))
+	want(t, "the bound of a small store", r.room.Bound(), int64(4<<20))
+	direct, file := store.Stream(r.admitted(withCreds(ann)), "DM_main"), r.path(droppedName)
+	natstest.OK(t, r.stop())
+	for range 10 {
+		natstest.Must(direct.Append(ctx, "cotal.main.inst."+ann.Principal.Principal+"."+ann.Principal.Principal, make([]byte, 500<<10), nil))(t)
+	}
+	natstest.OK(t, os.WriteFile(file, []byte(`{"schema":"cotalctl/dropped/v1","bound":1073741824}`), 0o600)) // as on a larger store
+	r.start(r.config)
+	natstest.OK(t, r.room.Measure(ctx))
+	natstest.OK(t, r.room.Tidy(ctx))
+	want(t, "the bound in MiB", r.room.Bound()>>20, int64(7))
+	want(t, "dropped", len(r.room.Dropped()), 0)
+}
+
 func TestTrimKeepsUnreadMessages(t *testing.T) {
 	r, ctx := newRigOn(t, "split", keydir.Limits{MaxBytes: 1 << 20}, builtinBroker), t.Context()
 	sender := r.agent("sender")

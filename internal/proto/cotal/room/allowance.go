@@ -36,7 +36,8 @@ func (b bounds) overrun(used map[string]int64) bool {
 // queue is DM or TASK.
 type queue struct {
 	usage
-	tally tally // guarded by the lock of usage
+	tally  tally            // guarded by the lock of usage, as is pinned
+	pinned map[string]int64 // by sender, the bytes of read messages that stay behind an unread one
 
 	noting sync.Mutex
 	noted  holdings // the tasks that the subscription has seen
@@ -109,6 +110,12 @@ func (k *Keeper) Allow(ctx context.Context, want ep.Want) (ep.Allowance, error) 
 	if err != nil {
 		return ep.Allowance{}, err
 	}
+	if stream == "TASK" {
+		all = onlyReachable(all)
+	}
 	q.tally = newTally(all)
+	for sender, bytes := range q.pinned {
+		q.tally.add(route{sender: sender}, 0, bytes)
+	}
 	return q.tally.allow(b, r, want), nil
 }

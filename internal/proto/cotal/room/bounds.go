@@ -1,6 +1,7 @@
 package room
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -34,7 +35,7 @@ type bounds struct {
 type storage struct {
 	mu    sync.Mutex // held while they are asked, and while the reserve changes
 	due   time.Time
-	total atomic.Int64 // 0 if unknown
+	bound atomic.Int64 // the default that follows from it; 0 if unknown
 }
 
 // Bound returns the bytes that senders share in each stream, or 0 if the space has no shares.
@@ -52,10 +53,8 @@ func (k *Keeper) readBounds() error {
 	}
 	b := bounds{bytes: info.Limits.MaxBytes, shared: info.Shares, stated: info.Limits.MaxBytes != 0}
 	if b.shared && !b.stated {
-		b.bytes = usualBound
-		if total := k.storage.total.Load(); total > 0 {
-			b.bytes = min(max(total/storageShare, leastBound), usualBound)
-		}
+		b.bytes = cmp.Or(k.storage.bound.Load(), usualBound)
+		k.saveBound(k.storage.bound.Load())
 	}
 	k.bounds.Store(&b)
 	return nil
@@ -79,7 +78,7 @@ func (k *Keeper) Measure(ctx context.Context) error {
 	return nil
 }
 
-// askServers returns the least room among the servers that hold CHAT. It notes their storage, or the account's limit if that is lower.
+// askServers returns the least room among the servers that hold CHAT. The account's limit counts if it is lower.
 func (k *Keeper) askServers(ctx context.Context) (none space.Storage, err error) {
 	chat, err := k.info(ctx, "CHAT")
 	if err != nil {
@@ -109,8 +108,26 @@ func (k *Keeper) askServers(ctx context.Context) (none space.Storage, err error)
 		found.Total = min(found.Total, limit)
 		found.Free = min(found.Free, limit-int64(account.Store)/int64(replicas))
 	}
-	k.storage.total.Store(found.Total)
-	return found, nil
+	return found, k.deriveBound(ctx, found.Total)
+}
+
+// deriveBound sets the default bound. Storage can shrink without anybody's decision, as when a broker starts on a fuller disk. The bound then
+// falls only as far as it drops nothing.
+func (k *Keeper) deriveBound(ctx context.Context, storage int64) error {
+	former := k.storage.bound.Load()
+	bound := min(max(storage/storageShare, leastBound), usualBound)
+	for _, stream := range []string{"CHAT", "INBOX", "DM", "TASK"} {
+		if bound >= former {
+			break
+		}
+		info, err := k.info(ctx, stream)
+		if err != nil {
+			return err
+		}
+		bound = max(bound, min(int64(info.State.Bytes)*3/2, former))
+	}
+	k.storage.bound.Store(bound)
+	return nil
 }
 
 // TakeOverBound removes the broker's bound from CHAT, at which it would drop the oldest posts of all channels. A space has that bound until it

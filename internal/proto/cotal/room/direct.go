@@ -43,11 +43,13 @@ func (k *Keeper) unreadDirect(ctx context.Context) (holdings, error) {
 	}
 	readers, _, err := k.readers(ctx)
 	unread := holdings{}
+	k.direct.pinned = map[string]int64{}
 	for subject, messages := range k.direct.held {
 		r := readers[routeOf(subject).to]
 		messages = after(messages, r.read)
 		if n := min(len(messages), r.waiting); n > 0 { // one unacknowledged message keeps the floor from rising
 			unread[subject] = messages[:n]
+			k.direct.pinned[routeOf(subject).sender] += bytesOf(messages[n:])
 		}
 	}
 	return unread, err

@@ -35,11 +35,13 @@ const (
 type dropped struct {
 	mu      sync.Mutex
 	entries map[route]ep.Dropped
+	bound   int64 // the default bound that the file has
 	logged  time.Time
 }
 
 type droppedFile struct {
 	Schema  string       `json:"schema"`
+	Bound   int64        `json:"bound,omitzero"`
 	Dropped []ep.Dropped `json:"dropped"`
 }
 
@@ -57,6 +59,27 @@ func (k *Keeper) loadDropped() {
 	}
 	for _, d := range file.Dropped {
 		k.dropped.entries[route{d.Sender, d.To}] = d
+	}
+	if file.Bound >= leastBound {
+		k.dropped.bound = file.Bound
+		k.storage.bound.Store(file.Bound)
+	}
+}
+
+func (k *Keeper) saveBound(bound int64) {
+	k.dropped.mu.Lock()
+	defer k.dropped.mu.Unlock()
+	if k.dropped.bound != bound {
+		k.dropped.bound = bound
+		k.save()
+	}
+}
+
+// save writes the file. The caller holds the lock of k.dropped.
+func (k *Keeper) save() {
+	text, _ := json.Marshal(droppedFile{droppedSchema, k.dropped.bound, k.dropped.list()}) // cannot fail: strings and numbers
+	if err := files.Replace(k.File, text); err != nil {
+		k.Log.Error("the count of dropped messages is not saved", "error", err.Error())
 	}
 }
 
@@ -97,10 +120,7 @@ func (k *Keeper) record(gone holdings) {
 		d.entries[r] = ep.Dropped{Sender: r.sender, To: r.to, Messages: was.Messages + uint64(len(messages)),
 			Until: max(was.Until, messages[len(messages)-1].at)}
 	}
-	text, _ := json.Marshal(droppedFile{droppedSchema, d.list()}) // cannot fail: strings and numbers
-	if err := files.Replace(k.File, text); err != nil {
-		k.Log.Error("the count of dropped messages is not saved", "error", err.Error())
-	}
+	k.save()
 	if time.Since(d.logged) > time.Minute {
 		d.logged = time.Now()
 		k.Log.Warn("messages beyond their senders' shares are dropped", "senders", textfmt.Some(sorted.Keys(gone.bySender()), 3),

@@ -26,6 +26,8 @@ func TestMessages(t *testing.T) {
 	run(t, s, "direct messages", floodOfDirect)
 	run(t, s, "tasks", func(w *world) { floodOfTasks(w, "tester", "%tester") })
 	run(t, s, "tasks for nobody", func(w *world) { floodOfTasks(w, "writer", "%wrietr") })
+	run(t, s, "many small tasks", floodOfSmallTasks)
+	run(t, s, "a held message", heldMessageStays)
 	run(t, s, "allowance", refusedAtItsShare)
 	run(t, s, "backlog of tasks", taskPassesBacklog)
 	run(t, s, "huge headers", hugeHeaders)
@@ -90,6 +92,35 @@ func floodOfTasks(w *world, role, flooded string) {
 	bot.gets("Dropped:")
 	w.equal("dropped of ann", uint64(0), ann.dropped())
 	w.equal("tasks left after a purge", uint64(0), bot.retire().TasksLeft)
+}
+
+func floodOfSmallTasks(w *world) {
+	const count = 3000
+	bot := w.agent("bot", nil)
+	subject := bot.push(count, "%small", large[:1000], nil)
+	w.await("a record of each dropped task", func() bool { return bot.dropped() > 0 && w.state("TASK").Subjects[subject]+bot.dropped() == count })
+	if left := w.state("TASK").Bytes; left < bound/4 {
+		w.t.Errorf("only %d bytes are left", left)
+	}
+	w.equal("tasks left after a purge", uint64(0), bot.retire().TasksLeft)
+}
+
+// heldMessageStays has a reader that acknowledges all but the first message, so that none can be purged.
+func heldMessageStays(w *world) {
+	reader, bot := w.agent("reader", nil), w.agent("bot", nil)
+	bot.say(cotal.Peer(reader.id), "held")
+	var err error
+	for m := range reader.Messages(w.ctx) {
+		if m != nil && m.Text() != "held" {
+			natstest.OK(w.t, m.Ack())
+		}
+		if err = bot.Send(w.ctx, cotal.Peer(reader.id), large); err != nil {
+			break
+		}
+	}
+	w.equal("the end", ep.ResourceExhausted, ep.CodeOf(err))
+	w.equal("dropped", uint64(0), bot.dropped())
+	bot.retire()
 }
 
 func refusedAtItsShare(w *world) {

@@ -64,9 +64,14 @@ func (k *Keeper) Purge(ctx context.Context, who wire.Principal, upTo Frontier) (
 	if purged.Direct, err = k.purgeUpTo(ctx, "DM", mail); err != nil {
 		return purged, err
 	}
-	_, roles, err := k.tasksByRole(ctx)
+	all, roles, err := k.tasksByRole(ctx)
 	if err != nil {
 		return purged, err
+	}
+	for subject, tasks := range all {
+		if r := routeOf(subject); r.sender == who.Dot() && !reachable(r.to) {
+			purged.TasksLeft += uint64(len(tasks))
+		}
 	}
 	for _, role := range sorted.Keys(roles) {
 		subject := k.name.Subject("svc", role, who.Dot())

@@ -40,6 +40,10 @@ func TestBeyondCutsOnlyLargeSenders(t *testing.T) {
 			}
 		}
 		for subject, gone := range excess {
+			sender := routeOf(subject).sender
+			if kept := all.bySender()[sender] - excess.bySender()[sender]; kept+100 <= most-3 {
+				t.Fatalf("%s keeps only %d of the %d that it may", sender, kept, most)
+			}
 			if last := len(gone) - 1; gone[last] != all[subject][last] || bytesOf(all[subject]) <= most/3 {
 				t.Fatalf("%s loses %v of %v", subject, gone, all[subject])
 			}

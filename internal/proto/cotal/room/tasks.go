@@ -69,13 +69,22 @@ func (k *Keeper) waitingTasks(ctx context.Context) (holdings, error) {
 	return waiting, err
 }
 
+// reachable reports whether a durable can have the name of a %role. Nobody can read or remove the tasks of another, so they must not keep
+// those of other senders out.
+func reachable(role string) bool { return role != "" && wire.ValidateRole(role[1:]) == nil }
+
+func onlyReachable(tasks holdings) holdings {
+	maps.DeleteFunc(tasks, func(subject string, _ []message) bool { return !reachable(routeOf(subject).to) })
+	return tasks
+}
+
 func (k *Keeper) tasksByRole(ctx context.Context) (all holdings, byRole map[string]holdings, err error) {
 	k.tasks.mu.Lock()
 	defer k.tasks.mu.Unlock()
 	all, err = k.waitingTasks(ctx)
 	byRole = map[string]holdings{}
 	for to, subjects := range slice.Group(sorted.Keys(all), func(subject string) string { return routeOf(subject).to }) {
-		if to == "" || wire.ValidateRole(to[1:]) != nil { // no durable can have its name
+		if !reachable(to) {
 			continue
 		}
 		byRole[to[1:]] = holdings{}
@@ -92,7 +101,7 @@ func (k *Keeper) tidyTasks(ctx context.Context, b bounds) error {
 	if err != nil {
 		return err
 	}
-	if used := all.bySender(); b.overrun(used) {
+	if used := onlyReachable(all).bySender(); b.overrun(used) {
 		return k.dropTasks(ctx, b, used, roles)
 	}
 	maps.DeleteFunc(roles, func(_ string, waiting holdings) bool {
@@ -136,17 +145,26 @@ func (k *Keeper) takeTurns(ctx context.Context, role string) (turnMark, error) {
 	return mark, err
 }
 
-// dropTasks keeps the oldest tasks of a sender. used may be an estimate, so it goes by the sizes that it sees.
+// dropTasks keeps the oldest tasks of a sender. used may be an estimate, so it goes by the sizes that it sees. It can hold only so many, so of a
+// longer queue it drops the next ones, until the rest fits at their average size.
 func (k *Keeper) dropTasks(ctx context.Context, b bounds, used map[string]int64, roles map[string]holdings) (failures error) {
-	bytes, counts := map[string]int64{}, map[string]int{}
+	stored := map[string]int64{} // tasks, by sender
+	for _, waiting := range roles {
+		for subject, tasks := range waiting {
+			stored[routeOf(subject).sender] += int64(len(tasks))
+		}
+	}
+	bytes, kept := map[string]int64{}, map[string]int64{}
 	keep := func(m *store.Delivery) bool {
 		sender, size := routeOf(m.Subject).sender, int64(sizeOf(m.Msg))
-		beyond := bytes[sender]+size > b.share() || counts[m.Subject] >= window/2
-		if used[sender] > b.share() && beyond {
+		tooLarge := bytes[sender]+size > b.share()
+		tooMany := kept[sender] >= window/4 && bytes[sender]/kept[sender]*stored[sender] > b.share()
+		if used[sender] > b.share() && (tooLarge || tooMany) {
+			stored[sender]--
 			return false
 		}
 		bytes[sender] += size
-		counts[m.Subject]++
+		kept[sender]++
 		return true
 	}
 	for _, role := range sorted.Keys(roles) {

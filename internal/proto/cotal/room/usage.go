@@ -105,15 +105,37 @@ func (h holdings) beyond(most int64) holdings {
 	}
 	excess := holdings{}
 	for _, used := range subjects {
-		each := level(used, most)
+		each, spare := level(used, most), most
+		var cut []string
 		for subject, left := range used {
 			for n := 0; left > each; n++ {
 				left -= int64(h[subject][n].size)
 				excess[subject] = h[subject][:n+1]
 			}
+			if excess[subject] != nil {
+				cut = append(cut, subject)
+			}
+			spare -= left
 		}
+		excess.reprieve(cut, spare)
 	}
 	return excess
+}
+
+// reprieve takes the last message of subjects out again, the newest first, as far as they fit into spare. Whole messages go, so a cut
+// overshoots: with one message in each subject it would take all.
+func (h holdings) reprieve(subjects []string, spare int64) {
+	last := func(subject string) message { return h[subject][len(h[subject])-1] }
+	slices.SortFunc(subjects, func(a, b string) int { return cmp.Compare(last(b).seq, last(a).seq) })
+	for _, subject := range subjects {
+		if size := int64(last(subject).size); size <= spare {
+			spare -= size
+			h[subject] = h[subject][:len(h[subject])-1]
+		}
+		if len(h[subject]) == 0 {
+			delete(h, subject)
+		}
+	}
 }
 
 // usage is the keeper's copy of what a stream holds. It is read only when the stream is large or somebody asks, and then only what is new.

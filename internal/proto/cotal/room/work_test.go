@@ -20,6 +20,7 @@ func TestWork(t *testing.T) {
 	s := cotaltest.New(t, cotaltest.Options{})
 	s.ServicesIn(s.PlaneEnv())
 	run(t, s, "backlog of actions", actionPassesBacklog)
+	run(t, s, "cancelled actions", cancelledLeaveTheQueue)
 	run(t, s, "one handler", turnsAtOneHandler)
 	run(t, s, "submissions without an allowance", floodOfSubmissions)
 	run(t, s, "share of a pool", shareOfPool)
@@ -103,6 +104,22 @@ func actionPassesBacklog(w *world) {
 		running[id] = true
 	}
 	w.equal("different actions in two instances", 48, len(running))
+}
+
+func cancelledLeaveTheQueue(w *world) {
+	j := w.journal("cancels", ep.Policy{})
+	only := w.instance(j, 1)
+	bot := w.caller("bot", j)
+	bot.submit("action", "long")
+	only.next(1)
+	for n := range 530 {
+		natstest.OK(w.t, bot.submit("action", fmt.Sprint("bot", n)).Cancel(w.ctx, ep.Graceful))
+	}
+	effects := &store.Durable{Conn: w.Dial("inspector", "authority", nil), Stream: "EPF_main", Name: "eff_" + ep.Token(j.Definition.Endpoint)}
+	w.await("room for other callers", func() bool {
+		info := natstest.Must(effects.Info(w.ctx))(w.t)
+		return info.NumPending == 0 && info.NumAckPending <= 513
+	})
 }
 
 func turnsAtOneHandler(w *world) {
