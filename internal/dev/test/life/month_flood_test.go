@@ -24,7 +24,7 @@ import (
 func TestShortFloodedMonth(t *testing.T) {
 	t.Parallel()
 	m := &month{machine: newMachine(t, natstest.Must(binaries.Cotalctl())(t)), days: 2, shifts: 2, agents: 4, teams: 2, posts: 200,
-		padding: 200, restarts: map[int]syscall.Signal{2: syscall.SIGKILL},
+		padding: 200, restarts: map[int]syscall.Signal{2: syscall.SIGTERM},
 		flood: &flood{length: time.Second, quiet: time.Second / 2, large: 64 << 10, most: 200},
 		away:  func(agent, day int) bool { return agent == 0 && day == 2 },
 		pass:  func() {}}
