@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -63,6 +64,24 @@ type query struct {
 	Limit int    `json:"limit"`
 }
 
+// scan is a complete listing of all users' connections.
+type scan struct {
+	began    uint64
+	servers  []server
+	accounts []string
+	ask      query
+	conns    []Conn
+}
+
+// answers reports whether s can stand for a scan that was asked for before s began. So many evictions at once cost few scans.
+func (s *scan) answers(wanted scan) bool {
+	if s == nil || s.began < wanted.began || s.ask != wanted.ask || len(s.servers) != len(wanted.servers) {
+		return false
+	}
+	unasked := func(one server) bool { return !slices.Contains(s.servers, one) }
+	return slices.Equal(s.accounts, wanted.accounts) && !slices.ContainsFunc(wanted.servers, unasked)
+}
+
 // connections lists the connections of some accounts on the given servers, for one user name or for all. It requests a single
 // page: paging by offset skips connections when others close in between.
 func (e *Evictor) connections(ctx context.Context, servers []server, accounts []string, ask query) (conns []Conn, failure error) {
@@ -70,12 +89,23 @@ func (e *Evictor) connections(ctx context.Context, servers []server, accounts []
 		return nil, fmt.Errorf("%w: no server answered", ErrIncomplete)
 	}
 	if ask.User == "" {
+		own := scan{began: e.clock.Add(1), servers: servers, accounts: accounts, ask: ask}
 		select {
 		case e.scans <- struct{}{}:
 			defer func() { <-e.scans }()
 		case <-ctx.Done():
 			return nil, fmt.Errorf("%w: %w", ErrIncomplete, ctx.Err())
 		}
+		if latest := e.latest.Load(); latest.answers(own) {
+			return slices.Clone(latest.conns), nil
+		}
+		own.began = e.clock.Add(1)
+		defer func() {
+			if failure == nil {
+				own.conns = slices.Clone(conns)
+				e.latest.Store(&own)
+			}
+		}()
 	}
 	ask.Limit = math.MaxInt32
 	body, err := json.Marshal(ask)

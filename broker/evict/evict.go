@@ -59,6 +59,8 @@ type Evictor struct {
 	config    Config
 	listeners atomic.Pointer[map[connID]Conn] // cache of the last listing that included users and tags
 	scans     chan struct{}
+	clock     atomic.Uint64 // orders the requests for scans, and their starts
+	latest    atomic.Pointer[scan]
 	pause     func(context.Context, time.Duration) error
 }
 
