@@ -27,7 +27,7 @@ departures:
     basis: measurement
     reason: |
       In §9.2 each lease is an attempt, and an expired record is terminal and looks like a handled one. Readers that left a pipe early lost 92 of
-      400 records with two attempts. The broker answers [the tags 193 to 196](../docs/reference/cbqs.md#attempts), which list and redeliver such
+      400 records with two attempts. The broker answers [the tags 193 to 197](../docs/reference/cbqs.md#attempts), which list and redeliver such
       records, defer an attempt, and hold a lease beyond `max_visibility_ms`. A client that sends none gets the behaviour of §9.2.
   - title: "DeliveryTerminal comes before LeaseStale"
     at: "CIP-39 §9.2, §14"

@@ -12,6 +12,11 @@ type Hold struct{ Lease ID }
 
 func (r *Hold) codeRequest(c *coder) { c.id(&r.Lease) }
 
+// GiveBack says that a worker could not begin with a leased record. The lease ends, and costs no attempt.
+type GiveBack struct{ Lease ID }
+
+func (r *GiveBack) codeRequest(c *coder) { c.id(&r.Lease) }
+
 // Run is the sequences from First to Last.
 type Run struct {
 	First uint64 `json:"first"`

@@ -83,6 +83,7 @@ func samples() []sample {
 		request(&cbqs.Redeliver{LaneID: 3, GroupID: 4, Among: cbqs.Run{First: 5, Last: 6}}, 194, u64(3), u64(4), u64(5), u64(6)),
 		request(&cbqs.DeferAttempts{SubscriptionID: id(3)}, 195, id(3)),
 		request(&cbqs.Hold{Lease: id(3)}, 196, id(3)),
+		request(&cbqs.GiveBack{Lease: id(3)}, 197, id(3)),
 
 		{&cbqs.SessionChallenge{RequestID: id(1), SessionID: id(2), Challenge: id(3), ExpiresAtMS: 4}, lay(2, 1, id(1), id(2), id(3), u64(4))},
 		{&cbqs.SessionOpened{RequestID: id(1), SessionID: id(2), SnapshotHeight: 3}, lay(2, 2, id(1), id(2), u64(3))},
@@ -236,7 +237,7 @@ func TestRefusedBytes(t *testing.T) {
 		"server tag 7":           {server(2, 7, id(1)), cbqs.MalformedFrame},
 		"method 0":               {request(nil, 0), cbqs.UnknownMethod},
 		"method 20 with a body":  {request(nil, 20, "body"), cbqs.UnknownMethod},
-		"method 197":             {request(nil, 197), cbqs.UnknownMethod},
+		"method 198":             {request(nil, 198), cbqs.UnknownMethod},
 		"cause of 2048":          {cause(2048), 0},
 		"cause of 2049":          {cause(2049), cbqs.MalformedFrame},
 		"response 10":            {response(nil, 10), cbqs.MalformedFrame},

@@ -132,6 +132,7 @@ func TestVerbs(t *testing.T) {
 	needs[&cbqs.ListGivenUp{}] = cbqs.VerbConsume | cbqs.VerbGroupAdmin
 	needs[&cbqs.Redeliver{}] = cbqs.VerbGroupAdmin
 	needs[&cbqs.DeferAttempts{}] = cbqs.VerbAcknowledge
+	needs[&cbqs.GiveBack{}] = cbqs.VerbAcknowledge
 	needs[&cbqs.Hold{}] = cbqs.VerbAcknowledge
 	same(t, "requests", 31, len(needs))
 	g := grant()

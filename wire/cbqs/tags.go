@@ -55,6 +55,7 @@ var (
 		method[Redeliver, Redelivered](firstExtension+2, VerbGroupAdmin),
 		method[DeferAttempts, OK](firstExtension+3, VerbAcknowledge),
 		method[Hold, OK](firstExtension+4, VerbAcknowledge),
+		method[GiveBack, OK](firstExtension+5, VerbAcknowledge),
 	}
 )
 

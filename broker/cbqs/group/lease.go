@@ -153,6 +153,19 @@ func (g *Group) Hold(at Moment, l Lease) error {
 	return nil
 }
 
+// GiveBack ends a lease, and returns its attempt.
+func (g *Group) GiveBack(at Moment, l Lease) error {
+	c, err := g.current(at, l)
+	if err != nil {
+		return err
+	}
+	s := c.charged()
+	s.free++
+	s.deferred, s.dueMS = true, at.NowMS
+	g.change(s)
+	return nil
+}
+
 // Extend sets the lease's expiry to extendMS from now, which may be earlier than it was.
 func (g *Group) Extend(at Moment, l Lease, extendMS uint64) error {
 	c, err := g.current(at, l)

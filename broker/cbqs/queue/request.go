@@ -74,6 +74,8 @@ func (q *Queue) serve(g *cbqs.Grant, s *cbqs.Snapshot, request cbqs.RequestBody)
 		return okOr(q.onLease(g, r.Lease, nil, (*group.Group).Reject))
 	case *cbqs.Redeliver:
 		return q.redeliver(s, r)
+	case *cbqs.GiveBack:
+		return okOr(q.onLease(g, r.Lease, nil, (*group.Group).GiveBack))
 	case *cbqs.Hold:
 		return okOr(q.onLease(g, r.Lease, s.CheckAccount(), (*group.Group).Hold))
 	case *cbqs.Extend:

@@ -122,7 +122,7 @@ func (c *cbqsConsumeCmd) work(h *cbqsHolder) error {
 	w.reportGivenUp()
 	if w.failed > 0 {
 		return exit.Refused(fmt.Errorf("deliveries not acknowledged: %d", w.failed),
-			"each record comes again after the group's visibility time, while it has attempts left")
+			"a record that has attempts left comes again after the group's visibility time")
 	}
 	return nil
 }
@@ -295,8 +295,8 @@ func (w *cbqsWorker) handle(d *cbqs.Delivery) (fresh bool, err error) {
 		_, failure = w.h.app.Stdout.Write(w.format(w.h.app, d))
 	}
 	var answer cbqs.RequestBody = &cbqs.Ack{Lease: *d.Lease}
-	if failure != nil && w.deferred && len(w.Command) == 0 { // the output has failed, not the record
-		answer, w.ahead = &cbqs.Extend{Lease: *d.Lease}, 0
+	if failure != nil && w.deferred && !errors.As(failure, new(*exec.ExitError)) { // the output or the start has failed, not the record
+		answer, w.ahead = &cbqs.GiveBack{Lease: *d.Lease}, 0
 	} else if failure != nil {
 		answer, w.ahead = &cbqs.Nack{Lease: *d.Lease}, 0
 	} else if w.file {

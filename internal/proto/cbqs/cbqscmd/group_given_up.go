@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-var errNoGivenUp = exit.Failed(errors.New("the provider keeps no list of given-up records"), "only the broker of a current cotalctl does")
+var errNoGivenUp = exit.Failed(errors.New("the provider keeps no list of given-up records"), "ask the provider to upgrade its broker")
 
 // givenUp returns the first page from a sequence on, or nil if the provider does not know the request.
 func (h *cbqsHolder) givenUp(g cbqs.GroupConfig, from uint64) (*cbqs.GivenUp, error) {
