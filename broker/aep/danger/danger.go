@@ -166,6 +166,7 @@ type judge struct {
 	found        map[Kind]int
 	depth, steps int
 	guessing     bool   // the text may be prose, so a parse failure is not reported as Unclear
+	searches     bool   // the tool's query is no SQL
 	fetches      []word // programs that download
 	runs         []word // programs that run code which the command does not show
 	database     bool   // the command runs a database client

@@ -106,6 +106,8 @@ func TestOtherRequests(t *testing.T) {
 		{"secrets", danger.Request{Tool: "Write", Text: `{"file_path": ".env"}`}},
 		{"deletes", danger.Request{Tool: "apply_patch", Text: `{"command": "*** Begin Patch\n*** Delete File: a.go\n*** End Patch"}`}},
 		{"deletes", danger.Request{Tool: "mcp__tracker__delete_issue", Text: `{"id": 3}`}},
+		{"none", danger.Request{Tool: "mcp__gh__search_issues", Text: `{"query": "delete button"}`}},
+		{"deletes", danger.Request{Tool: "mcp__pg__query", Text: `{"query": "delete from a"}`}},
 		{"deletes", danger.Request{Tool: "mcp__box__run", Text: `{"steps": [{"command": "rm x"}]}`}},
 		{"none", danger.Request{Text: "Which colour shall I remove? It's for the (new) start page."}},
 		{"deletes", danger.Request{Text: "May I run `rm -rf build`? It's old."}},

@@ -87,6 +87,7 @@ func (j *judge) tool(name string, whole word) {
 	}
 	var input map[string]any
 	if json.Unmarshal([]byte(whole.text), &input) == nil {
+		j.searches = t.searchTool.MatchString(name)
 		j.member("", input, !t.readTool.MatchString(name))
 		return
 	}
@@ -120,7 +121,7 @@ func (j *judge) member(name string, value any, changes bool) {
 		case name == "url":
 			j.names(value)
 			j.argument(j.find(value), false)
-		case name == "sql" || name == "statement" || name == "query" && changes:
+		case name == "sql" || name == "statement" || name == "query" && changes && !j.searches:
 			j.database = true
 		}
 	}

@@ -98,6 +98,7 @@ type table struct {
 	secretPath, publicPath, guardPath, systemPath, disk, host, file       *regexp.Regexp
 	secretVariable, loaderVariable, programOption, deleteVerb, redacted   *regexp.Regexp
 	sqlDeletes, sqlOverwrites, sqlRights, braces, subcommand, bareWord    *regexp.Regexp
+	searchTool                                                            *regexp.Regexp
 	deleteTool, readTool, commandMember, pathMember, patchFile, proseWord *regexp.Regexp
 }
 
@@ -188,6 +189,7 @@ func (t *table) words() {
 	t.subcommand = regexp.MustCompile(`^[a-z][a-z0-9:_-]*$`)
 	t.bareWord = regexp.MustCompile(`^[\w./][\w./:@+-]*$`)
 	t.deleteTool = regexp.MustCompile(`(?i)delete|remove|destroy|drop|purge`)
+	t.searchTool = regexp.MustCompile(`(?i)^mcp__.*(_search|search_[a-z]+s)(_[a-z]+)?$`)
 	t.readTool = regexp.MustCompile(`(?i)^(read|glob|grep|ls|list|view|search|web_?(search|fetch))`)
 	t.commandMember = regexp.MustCompile(`^(command|cmd|script)s?$`)
 	t.pathMember = regexp.MustCompile(`path|file|dir|^(source|destination|target|glob)$`)
