@@ -11,6 +11,8 @@ func Kill(cmd *exec.Cmd) error { return cmd.Process.Kill() }
 
 const hasGroups = false
 
+func killAll(cmd *exec.Cmd) error { return Kill(cmd) }
+
 func terminate(cmd *exec.Cmd) error { return Kill(cmd) }
 
 func groupRuns(*exec.Cmd) bool { return false }

@@ -94,7 +94,7 @@ func (p *process) start(life context.Context, w *watchdog) (wait func(), err err
 		var reading sync.WaitGroup
 		reading.Go(func() { p.read(stdout); time.AfterFunc(pipeWait, p.kill) }) // a process that closed its output can no longer answer
 		_ = cmd.Wait()
-		_ = Kill(cmd)
+		_ = killAll(cmd)
 		forget()
 		held := time.AfterFunc(pipeWait, func() { stdout.Close() }) // a child that left the process group may keep the pipe open
 		reading.Wait()

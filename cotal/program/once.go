@@ -60,10 +60,11 @@ func (r *Runner) run(ctx context.Context, in request, ended <-chan struct{}) (js
 		_ = retry.Sleep(life, 20*time.Millisecond)
 	}
 	awaitOutput()
-	_ = Kill(cmd)
 	if ctx.Err() == nil {
+		_ = Kill(cmd)
 		return out.result(life, cmd)
 	}
+	_ = killAll(cmd)
 	return out.result(ctx, cmd)
 }
 

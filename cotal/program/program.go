@@ -58,7 +58,7 @@ func (c Config) Command(ctx context.Context, more ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, c.Args[0], append(c.Args[1:len(c.Args):len(c.Args)], more...)...)
 	cmd.Dir, cmd.Stderr, cmd.WaitDelay = c.Dir, c.Stderr, pipeWait
 	cmd.Env = append(cmd.Environ(), c.Env...)
-	cmd.Cancel = func() error { return Kill(cmd) }
+	cmd.Cancel = func() error { return killAll(cmd) }
 	ownGroup(cmd)
 	return cmd
 }

@@ -11,8 +11,17 @@ import (
 	"sync"
 )
 
-// watchScript reads lists of process groups. When its input ends, it kills those of the last list.
-const watchScript = `trap '' HUP INT TERM; while read -r line; do groups=$line; done; for g in $groups; do kill -s KILL -- "-$g"; done`
+// watchScript reads lists of process groups. When its input ends, it kills those of the last list, and the other groups of their sessions.
+const watchScript = `trap '' HUP INT TERM
+while read -r line; do groups=$line; done
+[ -n "$groups" ] || exit
+for g in $groups; do kill -s KILL -- "-$g"; done
+for file in /proc/[0-9]*/stat; do
+  read -r line <"$file" || continue
+  case $line in *") "*) set -- ${line##*") "} ;; *) continue ;; esac
+  [ $# -gt 20 ] && [ "$3" -gt 1 ] || continue
+  case " $groups " in *" $4 "*) kill -s KILL -- "-$3" ;; esac
+done`
 
 // watchdog kills the programs if this process dies without doing so. Their work runs again, and must not meet its first run. Only another
 // process can do that for a whole group.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"sync"
 	"syscall"
@@ -142,6 +143,15 @@ func TestServeEndsItsPrograms(t *testing.T) {
 		"graceful":          cancelled(`trap 'touch cleaned; exit 0' TERM; `+longWork, true),
 		"terminate":         cancelled(`trap 'touch cleaned; exit 0' TERM; `+longWork, false, "--terminate"),
 		"behind a wrapper":  cancelled(`(trap 'sleep 2; echo undone; touch cleaned' TERM; `+longWork+`); true`, true),
+		"killed with a further group": func(r *mcpRoom) {
+			script := longWork
+			if runtime.GOOS == "linux" {
+				script = "timeout 600 " + script
+			}
+			a := r.serveScript(script)
+			natstest.OK(r, a.serve.Process.Kill())
+			a.awaitNoProcess()
+		},
 		"grace ends": func(r *mcpRoom) {
 			a := r.serveScript(stubbornScript, "--grace", "2s")
 			a.cancel()
