@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -98,7 +99,12 @@ func (a *allowance) set(messages int, bytes int64, life time.Duration) {
 func (c *Conn) renewAllowance(ctx context.Context, a *allowance, subject string, size int64) error {
 	a.wanted = max(min(2*a.wanted, mostWanted, int(freePostBytes/size)), 1)
 	for began := time.Now(); ; {
-		allowed, answered := c.askAllowance(ctx, ep.Want{Subject: subject, Messages: a.wanted, Bytes: size})
+		want := ep.Want{Subject: subject, Messages: a.wanted, Bytes: size}
+		allowed, answered := c.askAllowance(ctx, want)
+		if !answered {
+			allowed, answered = c.askPlaneForRoom(ctx, want)
+		}
+		pause := min(time.Duration(allowed.PauseMs)*time.Millisecond, 2*patienceOf(ctx))
 		if answered {
 			a.refusal, a.refused = allowed.Refusal, time.Now()
 		}
@@ -109,12 +115,12 @@ func (c *Conn) renewAllowance(ctx context.Context, a *allowance, subject string,
 			a.set(mostWanted, max(size, freePostBytes), unaskedLife)
 			return nil
 		case allowed.Messages > 0:
-			if allowed.PauseMs > 0 && retry.Sleep(ctx, time.Duration(allowed.PauseMs)*time.Millisecond) != nil {
-				return declined(ep.ResourceExhausted, "%s sends far more than the others, and must wait", c.self.Principal().Actor)
+			if pause > 0 && retry.Sleep(ctx, pause) != nil {
+				return brokerError(ctx.Err(), ep.NotExecuted)
 			}
 			a.set(allowed.Messages, int64(allowed.Messages)*size, allowanceLife)
 			return nil
-		case time.Since(began) > refusalTime || patienceOf(ctx) < 2*refusalPause || retry.Sleep(ctx, refusalPause) != nil:
+		case time.Since(began) > refusalTime || patienceOf(ctx) < 2*refusalPause || retry.Sleep(ctx, max(pause, refusalPause)) != nil:
 			return declined(ep.ResourceExhausted, "%s", allowed.Refusal)
 		}
 	}
@@ -132,6 +138,17 @@ func (c *Conn) askAllowance(ctx context.Context, want ep.Want) (allowed ep.Allow
 	name, _ := ep.Marshal(want) // cannot fail: a validated subject and numbers
 	seq, err := c.readOne(ctx, ep.OfAllowance, string(name), &allowed)
 	return allowed, err == nil && seq != 0
+}
+
+// askPlaneForRoom is for a direct message or a task while the services are down. The plane would drop what is beyond a share.
+func (c *Conn) askPlaneForRoom(ctx context.Context, want ep.Want) (allowed ep.Allowance, answered bool) {
+	if subject, err := wire.ParseSubject(want.Subject); err != nil || subject.Kind == wire.KindChat {
+		return allowed, false
+	}
+	ctx, cancel := context.WithTimeout(ctx, patienceOf(ctx))
+	defer cancel()
+	err := c.root().askPlane(ctx, "/v1/room/allowance", want, &allowed)
+	return allowed, err == nil
 }
 
 // DroppedPosts lists the posts that the space has dropped from a channel or a pattern, because their

@@ -70,7 +70,8 @@ func (c plainCaller) expect(want session.Frame) {
 
 func TestPlainSession(t *testing.T) {
 	t.Parallel()
-	caller, accept := newRig(t, newSpace(t), "ann").openPlain()
+	rig := newRig(t, newSpace(t), "ann")
+	caller, accept := rig.openPlain()
 	server := accept() // the caller is silent for several beats
 	for i := range 10 * plainWindow {
 		cotaltest.OK(t, server.Wait(t.Context()))
@@ -93,4 +94,13 @@ func TestPlainSession(t *testing.T) {
 	caller.send(end(wire.EndClosed))
 	expect(t, server, end(wire.EndClosed))
 	cotaltest.Await(t, "the eviction of the caller", caller.nc.IsClosed)
+
+	caller, accept = rig.openPlain()
+	server = accept()
+	for i := range 100 * plainWindow {
+		caller.send(data(fmt.Sprint(i)))
+	}
+	for i := range plainWindow { // the start of a burst is not lost with its rest
+		expect(t, server, data(fmt.Sprint(i)))
+	}
 }

@@ -36,7 +36,8 @@ type Session struct {
 	confirmed uint64 // frames that the other side has taken
 	told      uint64 // frames taken by this side, as last reported to the peer
 	dropped   uint64 // bytes that a drop frame has yet to report
-	overflow  int    // messages that the connection had dropped at the last arrival
+	overflow  int    // dropped messages of the connection that have been counted
+	buffered  uint64 // messages that have arrived since it dropped a further one
 	reason    string
 	endTaken  bool
 }
@@ -212,12 +213,11 @@ func (s *Session) arrive(msg *nats.Msg) bool {
 	overflow, _ := msg.Sub.Dropped() // -1 once the connection is closed
 	var f Frame
 	s.mu.Lock()
-	flow, ok := s.flowOf(msg, uint64(max(overflow-s.overflow, 0)))
+	flow, ok := s.flowOf(msg, s.missedBefore(overflow))
 	if !ok {
 		s.mu.Unlock()
 		return false
 	}
-	s.overflow = max(s.overflow, overflow)
 	if s.reason == "" {
 		f = s.in.add(flow.sent, msg.Data)
 		s.confirmed = min(max(s.confirmed, flow.taken), s.sent.frames)
@@ -235,6 +235,23 @@ func (s *Session) arrive(msg *nats.Msg) bool {
 }
 
 // The methods below need the lock.
+
+// bufferSize has room for the frames and confirmations of a window.
+func (s *Session) bufferSize() uint64 { return 2*s.in.window + 16 }
+
+// missedBefore returns how many dropped messages to count before the one that arrives. They came after a whole buffer of others.
+func (s *Session) missedBefore(overflow int) uint64 {
+	if overflow <= s.overflow {
+		return 0
+	}
+	s.buffered++
+	if s.buffered < s.bufferSize() {
+		return 0
+	}
+	missed := overflow - s.overflow
+	s.overflow, s.buffered = overflow, 0
+	return uint64(missed)
+}
 
 func (s *Session) blocked() error {
 	if s.reason != "" {

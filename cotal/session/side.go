@@ -91,7 +91,7 @@ func (s *Session) connect() (err error) {
 		return err
 	}
 	s.subject = send
-	msgs := make(chan *nats.Msg, 2*s.in.window+16) // room for frames and confirmations; any overflow is reported as dropped
+	msgs := make(chan *nats.Msg, s.bufferSize()) // any overflow is reported as dropped
 	if _, err := s.nc.ChanSubscribe(hear, msgs); err != nil {
 		s.nc.Close()
 		return ep.Errorf(ep.Unavailable, ep.Executed, "%v", err)

@@ -29,6 +29,8 @@ const (
 	factsHalfLife = 24 * time.Hour
 	factBytes     = 2 << 10 // what the facts and records of a submission take besides its arguments
 
+	stepsOfWork = 3 // its claim and its result each cost about as much as the decision
+
 	recountTime = 250 * time.Millisecond
 )
 
@@ -83,7 +85,7 @@ func (c *canonicalizer) charge(ctx context.Context, s *submission) {
 		return
 	}
 	d := s.decision
-	c.shares.Charge(d.Caller.ID, fair.SubmissionCost+fair.Cost(int64(len(s.msg.Data))), c.Now())
+	c.shares.Charge(d.Caller.ID, stepsOfWork*time.Since(s.began), c.Now())
 	c.callers.stored(d.Caller, len(s.msg.Data)+factBytes, c.Now()) // the journal keeps a rejected one too
 	if d.Decision == ep.Accepted {
 		c.callers.stored(d.Caller, len(s.msg.Data), c.Now())

@@ -18,6 +18,7 @@ import (
 // submission is a message of the journal while it is being decided.
 type submission struct {
 	msg         *nats.Msg
+	began       time.Time
 	seq         uint64
 	address     ep.Address  // zero if the subject has no sender
 	command     *ep.Command // nil if the contract has none of that name
@@ -34,7 +35,7 @@ type submission struct {
 
 // newSubmission reads the sender from the subject. fault is the reason to quarantine a message without a valid sender.
 func newSubmission(msg *nats.Msg, contract *ep.Contract) (s *submission, fault *ep.Error) {
-	s = &submission{msg: msg}
+	s = &submission{msg: msg, began: time.Now()}
 	a, err := ep.ParseAddress(msg.Subject)
 	if err != nil || a.Rail != ep.Journal {
 		return s, ep.Refuse(ep.BadRequest, "%v", ep.ErrNoSender)

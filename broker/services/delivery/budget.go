@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/broker/services/internal/fair"
 	"github.com/cotalctl/cotalctl/cotal/backlog"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
@@ -151,7 +152,8 @@ func anyUntold(gaps map[string]duty.Gap) bool {
 
 // allowPosts holds a sender back until the fan-out has nearly caught up. Posts are copied in order, so a backlog delays those of everybody.
 func (s *service) allowPosts(ctx context.Context, _ ep.Caller, want ep.Want) (ep.Allowance, error) {
-	const lead, patience = 2 * fanOutBatch, 250 * time.Millisecond
+	const patience = 250 * time.Millisecond
+	lead := uint64(fanOutBatch / 2 / fair.Weight(want.Bytes))
 	frontier, err := backlog.Frontier(ctx, s.conn, s.Space)
 	for began := time.Now(); err == nil && s.reached.Load()+lead < frontier; {
 		if time.Since(began) > patience {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -60,6 +61,7 @@ func (s *service) lifecycles(ctx context.Context) (map[ep.Caller]*lifecycle, err
 // fanOut stores the copies of the next messages, and notes what a member misses. Each recipient gets its copies in order. The caller holds
 // the lock copying.
 func (s *service) fanOut(ctx context.Context, messages []ep.Stored) error {
+	began := time.Now()
 	last, lost := messages[len(messages)-1].Seq, holes(s.copied, messages)
 	posts, err := s.posts(ctx, messages)
 	if err != nil {
@@ -73,24 +75,26 @@ func (s *service) fanOut(ctx context.Context, messages []ep.Stored) error {
 	if err != nil {
 		return err
 	}
-	s.charge(posts, copies)
 	s.reportLost(lost)
 	if err := s.deliverAll(ctx, lifecycles, copies, lost); err != nil {
 		return err
 	}
+	s.charge(posts, copies, time.Since(began))
 	return s.advance(ctx, last)
 }
 
-// charge notes what posts cost, with their copies.
-func (s *service) charge(posts []*post, copies map[ep.Caller][]*post) {
-	costs := map[string]float64{}
+// charge divides the time of a batch among its senders, by their posts and copies.
+func (s *service) charge(posts []*post, copies map[ep.Caller][]*post, took time.Duration) {
+	weights, total := map[string]float64{}, 0.0
 	for _, list := range append(slices.Collect(maps.Values(copies)), posts) {
 		for _, p := range list {
-			costs[p.sender] += fair.Cost(int64(len(p.Data)))
+			weight := fair.Weight(int64(len(p.Data)))
+			weights[p.sender] += weight
+			total += weight
 		}
 	}
-	for sender, cost := range costs {
-		s.shares.Charge(sender, cost, s.Now())
+	for sender, weight := range weights {
+		s.shares.Charge(sender, time.Duration(float64(took)*weight/total), s.Now())
 	}
 }
 

@@ -3,6 +3,7 @@ package reads
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/broker/services/internal/fair"
@@ -12,6 +13,9 @@ import (
 
 // One allowance is for at most maxWanted messages, or for unbounded in a space without shares.
 const maxWanted, unbounded = 64, 10_000
+
+// directCost is about what the broker and a reader spend on a small direct message or task.
+const directCost = 500 * time.Microsecond
 
 // allowance tells the caller how much it may send.
 func (s *service) allowance(ctx context.Context, c *call) error {
@@ -25,9 +29,9 @@ func (s *service) allowance(ctx context.Context, c *call) error {
 		return c.page.addValue(c.who.Dash(), 1, ep.Allowance{Messages: unbounded})
 	}
 	want.Messages = min(want.Messages, maxWanted)
-	pause, near := shares.Pace(c.who.ID, s.Now())
-	if near {
-		want.Messages = 1
+	pause := shares.Pace(c.who.ID, s.Now())
+	if pause > 0 { // the further ahead it is, the less it gets
+		want.Messages = max(min(want.Messages, int(maxWanted/2*(fair.LongestPause-pause)/fair.LongestPause)), 1)
 	}
 	allowed, err := s.allow(ctx, c, want)
 	if err != nil {
@@ -49,9 +53,11 @@ func (s *service) allow(ctx context.Context, c *call, want ep.Want) (ep.Allowanc
 	if subject.Kind == wire.KindChat {
 		return shares.Pass(ctx, fair.Posts, c.who, want)
 	}
+	began := time.Now()
 	allowed, err := s.Plane.(duty.Rooms).Allow(ctx, want) // it is one, because it has named a bound
 	// No service sees these messages, so they are charged in advance.
-	shares.Charge(c.who.ID, float64(allowed.Messages)*fair.DirectCost*fair.Cost(want.Bytes), s.Now())
+	weight := float64(allowed.Messages) * fair.Weight(want.Bytes)
+	shares.Charge(c.who.ID, time.Since(began)+time.Duration(weight*float64(directCost)), s.Now())
 	return allowed, err
 }
 

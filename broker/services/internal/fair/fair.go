@@ -13,25 +13,21 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// The unit of cost is one small stored message. The figures are rough counts of the requests to the broker.
+// A sender's cost is the time that the services spend on it. So its pace follows the machine, and falls when that is busy. It floods if its
+// recent cost is above leastFlood, and floodRatio times the median of the others. That leaves it a burst, and then a tenth of the time.
 const (
-	DirectCost     = 3
-	SubmissionCost = 20
-	unitBytes      = 16 << 10
-)
-
-// A sender floods if its recent cost is above leastFlood, and floodRatio times the median of the others. That leaves it a burst of 15,000 units,
-// and then 1,000 a second.
-const (
-	leastFlood, floodRatio = 15_000, 4
+	leastFlood, floodRatio = float64(1500 * time.Millisecond), 4
 	costHalfLife           = 10 * time.Second
+	highestCost            = time.Second // of one step; a longer one has waited for the broker
 	activeTime             = time.Minute // for so long after its last message, a sender counts among the others
-	longestPause           = time.Second
 	boundLife              = 10 * time.Second
 )
 
-// Cost is what one message costs for its size.
-func Cost(bytes int64) float64 { return 1 + float64(bytes)/unitBytes }
+// LongestPause is the most that a sender waits for one allowance.
+const LongestPause = 2 * time.Second
+
+// Weight is the work for a message of some size, in small messages.
+func Weight(bytes int64) float64 { return 1 + float64(bytes)/(16<<10) }
 
 // Meter is a sum whose parts fade.
 type Meter struct {
@@ -99,23 +95,23 @@ func (s *Shares) Pass(ctx context.Context, name string, who ep.Caller, want ep.W
 }
 
 // Charge adds to the cost of a sender.
-func (s *Shares) Charge(sender string, cost float64, now time.Time) {
+func (s *Shares) Charge(sender string, cost time.Duration, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.costs[sender] = s.costs[sender].Plus(cost, now, costHalfLife)
+	s.costs[sender] = s.costs[sender].Plus(float64(min(cost, highestCost)), now, costHalfLife)
 	if now.Sub(s.pruned) > activeTime {
 		s.pruned = now
 		maps.DeleteFunc(s.costs, func(_ string, m Meter) bool { return now.Sub(m.at) > activeTime })
 	}
 }
 
-// Pace returns how long a sender must wait for its cost to fade, and whether it is near that limit. A sender that is alone never waits.
-func (s *Shares) Pace(sender string, now time.Time) (pause time.Duration, near bool) {
+// Pace returns how long a sender must wait for its cost to fade. A sender that is alone never waits.
+func (s *Shares) Pace(sender string, now time.Time) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	own := s.costs[sender].At(now, costHalfLife)
-	if own < leastFlood/2 {
-		return 0, false
+	if own < leastFlood {
+		return 0
 	}
 	var others []float64
 	for name, m := range s.costs {
@@ -124,10 +120,10 @@ func (s *Shares) Pace(sender string, now time.Time) (pause time.Duration, near b
 		}
 	}
 	if len(others) == 0 {
-		return 0, false
+		return 0
 	}
 	slices.Sort(others)
 	limit := max(leastFlood, floodRatio*others[(len(others)-1)/2])
-	pause = time.Duration(math.Log2(max(own/limit, 1)) * float64(costHalfLife))
-	return min(pause, longestPause), own > limit/2
+	pause := time.Duration(math.Log2(max(own/limit, 1)) * float64(costHalfLife))
+	return min(pause, LongestPause)
 }

@@ -92,7 +92,7 @@ func (seen postCounts) missing(ctx context.Context, conn *cotal.Conn, channel st
 	}
 	for _, d := range dropped {
 		if until := time.UnixMilli(d.Until); until.After(since) {
-			notes = append(notes, textfmt.Clean(fmt.Sprintf("the space has dropped %s of %s in %s, sent until %s, to keep room for the others",
+			notes = append(notes, textfmt.Clean(fmt.Sprintf("the space has dropped %s of %s in %s, sent until %s, because they were too many or too large",
 				textfmt.Count(d.Messages, "post"), wire.ShortID(d.Sender), strings.Replace(d.To, "#>", "several channels", 1), textfmt.Stamp(until))))
 		}
 	}

@@ -66,7 +66,7 @@ func (s *Server) answer(c *call, handle func(context.Context) error) (failure *a
 	ctx, cancel := context.WithTimeout(context.WithValue(s.life, callKey{}, c), api.CallTime)
 	defer cancel()
 	began, level, message, code := time.Now(), slog.LevelInfo, "answered", "ok"
-	if strings.HasPrefix(c.route, api.RoomRoutes) { // members' messages cause these
+	if strings.HasPrefix(c.route, api.RoomRoutes) || c.route == string(api.OwnAllowance) { // members' messages cause these
 		level = slog.LevelDebug
 	}
 	err := ctx.Err()

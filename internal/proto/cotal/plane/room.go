@@ -68,6 +68,21 @@ func (s *Server) serveRoom(mux *api.Mux, admit func(context.Context) error) {
 	api.RoomDropped.Handle(mux, behind(admit, func(context.Context, api.Done) ([]ep.Dropped, error) { return s.room.Dropped(), nil }))
 }
 
+func (s *Server) ownAllowance(ctx context.Context, want ep.Want) (none ep.Allowance, err error) {
+	const mostMessages, mostBytes = 64, 64 << 20
+	act, err := s.presenter(ctx)
+	if err != nil {
+		return none, err
+	}
+	subject, err := wire.ParseSubject(want.Subject)
+	if err != nil || subject.Kind == wire.KindChat || subject.Sender.Dot() != act.holder().Dot() {
+		return none, api.Errorf(api.PermissionDenied, "", "the subject must be that of a direct message or a task of the caller")
+	}
+	want.Messages = min(max(want.Messages, 1), mostMessages)
+	want.Bytes = min(max(want.Bytes, 0), mostBytes)
+	return s.room.Allow(ctx, want)
+}
+
 func (s *Server) showRoom(ctx context.Context, _ api.Done) (api.Room, error) {
 	return s.room.Report(ctx)
 }

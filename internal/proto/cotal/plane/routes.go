@@ -47,6 +47,7 @@ func (s *Server) routes() {
 	api.CloseSession.Handle(s.holders, s.closeOwnSession)
 	api.SessionEnd.Handle(s.holders, s.sessionEnd)
 
+	api.OwnAllowance.Handle(s.holders, s.ownAllowance)
 	api.SignResume.Handle(s.holders, s.signResume)
 	api.LoginRunRecords.Handle(s.holders, behind(s.fitForHolders, s.loginRunRecords))
 	api.LeaseRun.Handle(s.holders, behind(s.fitForHolders, s.leaseRun))

@@ -95,6 +95,8 @@ type Server struct {
 	callout         *service.Service
 	metrics         metrics
 
+	accepting atomic.Int64 // serving sides that wait for their callers
+
 	operator, holders *api.Mux
 	socket, port      net.Listener
 	webs              map[net.Listener]*http.Server

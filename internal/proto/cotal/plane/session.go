@@ -22,9 +22,13 @@ func (s *Server) openSession(ctx context.Context, grant json.RawMessage) (api.Be
 	if err != nil {
 		return api.Bearer{}, err
 	}
+	awaited := s.accepting.Load() > 0
 	access, err := s.plane.OpenSession(ctx, act.credential(), grant)
 	if err != nil {
 		return api.Bearer{}, err
+	}
+	if awaited || s.accepting.Load() > 0 {
+		time.Sleep(acceptPoll + headStart)
 	}
 	return s.release(ctx, access)
 }
@@ -37,8 +41,13 @@ func (s *Server) acceptSession(ctx context.Context, in api.SessionCall) (api.Bea
 	return s.awaitOpened(ctx, func() (cotal.Access, error) { return s.plane.AcceptSession(ctx, party.credential(), in.ID) })
 }
 
+// headStart lets the serving side subscribe first. A caller without the flow header cannot tell when it has, and would lose its first frames.
+const headStart = 150 * time.Millisecond
+
 // awaitOpened returns the login token for the serving half of a session. If the holder does not open the session in time, the code is not-found.
 func (s *Server) awaitOpened(ctx context.Context, accept func() (cotal.Access, error)) (api.Bearer, error) {
+	s.accepting.Add(1)
+	defer s.accepting.Add(-1)
 	for limit := time.Now().Add(acceptWait); ; time.Sleep(acceptPoll) {
 		access, err := accept()
 		switch {

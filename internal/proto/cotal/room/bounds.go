@@ -46,12 +46,20 @@ func (k *Keeper) Bound() int64 {
 	return 0
 }
 
-func (k *Keeper) readBounds() error {
+func (k *Keeper) readBounds(ctx context.Context) error {
 	info, err := k.Space.Dir.Space(k.Space.Name)
 	if err != nil {
 		return err
 	}
-	b := bounds{bytes: info.Limits.MaxBytes, shared: info.Shares, stated: info.Limits.MaxBytes != 0}
+	stated := info.Limits.MaxBytes
+	if stated != 0 { // the record also has one that the broker has refused
+		direct, err := k.info(ctx, "DM")
+		if err != nil {
+			return err
+		}
+		stated = max(direct.Config.MaxBytes, 0)
+	}
+	b := bounds{bytes: stated, shared: info.Shares, stated: stated != 0}
 	if b.shared && !b.stated {
 		b.bytes = cmp.Or(k.storage.bound.Load(), usualBound)
 		k.saveBound(k.storage.bound.Load())
@@ -65,13 +73,13 @@ func (k *Keeper) Measure(ctx context.Context) error {
 	k.storage.mu.Lock()
 	defer k.storage.mu.Unlock()
 	if time.Now().Before(k.storage.due) {
-		return k.readBounds()
+		return k.readBounds(ctx)
 	}
 	found, err := k.askServers(ctx)
 	if err != nil {
-		return errors.Join(err, k.readBounds())
+		return errors.Join(err, k.readBounds(ctx))
 	}
-	if err := errors.Join(k.readBounds(), k.fillReserve(ctx, found)); err != nil {
+	if err := errors.Join(k.readBounds(ctx), k.fillReserve(ctx, found)); err != nil {
 		return err
 	}
 	k.storage.due = time.Now().Add(min(time.Duration(found.Free/fillRate), longestTrust/time.Second) * time.Second)

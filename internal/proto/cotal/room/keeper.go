@@ -72,6 +72,7 @@ func Open(ctx context.Context, c Config) (_ *Keeper, err error) {
 			k.Close()
 		}
 	}()
+	k.bounds.Store(new(bounds))
 	k.loadDropped()
 	if k.admin, err = k.dial(ctx, "admin", "CHAT", nil); err != nil {
 		return nil, err
@@ -82,7 +83,8 @@ func Open(ctx context.Context, c Config) (_ *Keeper, err error) {
 	if _, err := k.admin.Subscribe(k.name.Subject("svc.>"), k.noteTask); err != nil {
 		return nil, err
 	}
-	return k, k.readBounds()
+	_ = k.readBounds(ctx) // a plane must start in order to revoke; Measure tries again
+	return k, nil
 }
 
 // Close closes the connections.

@@ -21,6 +21,7 @@ import (
 func TestMessages(t *testing.T) {
 	t.Parallel()
 	s := cotaltest.New(t, cotaltest.Options{MaxBytes: bound})
+	run(t, s, "allowance without the services", refusedAtItsShare)
 	run(t, s, "posts before the services start", func(w *world) { floodOfPosts(w, "early", func() { s.ServicesIn(s.PlaneEnv()) }) })
 	run(t, s, "posts", func(w *world) { floodOfPosts(w, "team", func() {}) })
 	run(t, s, "direct messages", floodOfDirect)

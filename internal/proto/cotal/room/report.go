@@ -15,7 +15,7 @@ import (
 
 // Report says who uses the room.
 func (k *Keeper) Report(ctx context.Context) (none api.Room, err error) {
-	if err := k.readBounds(); err != nil {
+	if err := k.readBounds(ctx); err != nil {
 		return none, err
 	}
 	b := k.bounds.Load()

@@ -16,6 +16,9 @@ const (
 	RoomDropped   Route[Done, []ep.Dropped]    = RoomRoutes + "dropped"
 )
 
+// OwnAllowance is for a member that the services do not answer.
+const OwnAllowance Route[ep.Want, ep.Allowance] = "/v1/room/allowance"
+
 // Routes of the operator.
 const (
 	ShowRoom Route[Done, Room]        = "/v1/room/show"
