@@ -14,14 +14,12 @@ import (
 )
 
 const (
-	defaultConcurrency = 32
-	defaultPerCaller   = 24
-	maxWaiting         = 1024                   // submissions that wait in one instance for a slot
-	peekPause          = 250 * time.Millisecond // how often an instance without a free slot looks for the work of other callers
-	crowdedPause       = 2 * time.Second        // how often the runs of a crowded queue ask whether their work has ended
-	pullWait           = 2 * time.Second
-	progressInterval   = 10 * time.Second // how often the broker is told that a delivery is still in progress
-	handInWait         = 2 * time.Second  // how long a stopping service may take to report its last outcomes
+	maxWaiting       = 1024                   // submissions that wait in one instance for a slot
+	peekPause        = 250 * time.Millisecond // how often an instance without a free slot looks for the work of other callers
+	crowdedPause     = 2 * time.Second        // how often the runs of a crowded queue ask whether their work has ended
+	pullWait         = 2 * time.Second
+	progressInterval = 10 * time.Second // how often the broker is told that a delivery is still in progress
+	handInWait       = 2 * time.Second  // how long a stopping service may take to report its last outcomes
 )
 
 // journal is the part of a [Service] that runs accepted submissions.
@@ -43,7 +41,7 @@ type journal struct {
 }
 
 func newJournal(s *Service) *journal {
-	j := &journal{Service: s, slots: turns.New(defaultConcurrency, defaultPerCaller), held: map[string]*run{}, asking: make(chan struct{}, 1)}
+	j := &journal{Service: s, slots: turns.New(turns.DefaultSlots, turns.DefaultEach), held: map[string]*run{}, asking: make(chan struct{}, 1)}
 	if s.Concurrency > 0 {
 		j.slots = turns.New(s.Concurrency, s.Concurrency)
 	}

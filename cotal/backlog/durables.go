@@ -77,16 +77,16 @@ func receipt(d *durable, m *store.Delivery) string {
 // Entry is the part of a receipt that stays the same when the item is delivered again.
 func Entry(receipt string) string { return receipt[:max(strings.LastIndexByte(receipt, '.'), 0)] }
 
-// ackSubject returns the acknowledgement subject for a receipt. It refuses a receipt from another queue.
-func (q *Queue) ackSubject(receipt string) (string, error) {
+// delivery returns the delivery of a receipt. It refuses a receipt from another queue.
+func (q *Queue) delivery(receipt string) (*store.Delivery, error) {
 	if parts := strings.Split(receipt, "."); len(parts) == 3 {
 		seq, errSeq := strconv.ParseUint(parts[1], 10, 63)
 		delivery, errDelivery := strconv.ParseUint(parts[2], 10, 63)
 		for _, d := range q.durables {
 			if d.Name == parts[0] && errSeq == nil && errDelivery == nil {
-				return d.AckSubject(seq, delivery), nil
+				return d.Delivered(seq, delivery), nil
 			}
 		}
 	}
-	return "", ep.Refuse(ep.BadRequest, "%.200q is not a receipt of this read", receipt)
+	return nil, ep.Refuse(ep.BadRequest, "%.200q is not a receipt of this read", receipt)
 }

@@ -174,17 +174,18 @@ func (q *Queue) hold(d *durable, batch []*store.Delivery) {
 
 // answer acknowledges, naks or terminates the message of each receipt, and returns once the broker has all those answers.
 func (q *Queue) answer(ctx context.Context, receipts map[string][]string) error {
-	var answers []*nats.Msg
+	var answers []func(context.Context) error
 	answered := map[string]bool{}
 	for answer, list := range receipts {
 		for _, receipt := range list {
-			subject, err := q.ackSubject(receipt)
+			m, err := q.delivery(receipt)
 			if err != nil {
 				return err
 			} else if len(answers) == maxAnswers {
 				return ep.Refuse(ep.BadRequest, "a query may have at most %d answers", maxAnswers)
 			}
-			answers, answered[Entry(receipt)] = append(answers, &nats.Msg{Subject: subject, Data: []byte(answer)}), true
+			answers = append(answers, func(ctx context.Context) error { return m.Answer(ctx, answer) })
+			answered[Entry(receipt)] = true
 		}
 	}
 	q.mu.Lock()
@@ -194,7 +195,7 @@ func (q *Queue) answer(ctx context.Context, receipts map[string][]string) error 
 		q.lent[Entry(receipt)] = loan{receipt, time.Now()}
 	}
 	q.mu.Unlock()
-	return store.Each(ctx, answers, func(ctx context.Context, msg *nats.Msg) error { return store.Request(ctx, q.conn, msg, nil) })
+	return store.Each(ctx, answers, func(ctx context.Context, send func(context.Context) error) error { return send(ctx) })
 }
 
 // release makes the broker redeliver unacknowledged messages: all of those in the lifecycle's own durables, and from a role's durable only
@@ -251,8 +252,8 @@ func (q *Queue) Close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, item := range q.held {
-		subject, _ := q.ackSubject(item.Receipt)       // cannot fail: this queue made the receipt
-		_ = q.conn.Publish(subject, []byte(store.Nak)) // if this is lost, the item is redelivered after ack_wait
+		m, _ := q.delivery(item.Receipt)               // cannot fail: this queue made the receipt
+		_ = q.conn.Publish(m.Reply, []byte(store.Nak)) // if this is lost, the item is redelivered after ack_wait
 	}
 	q.held = nil
 }

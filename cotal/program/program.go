@@ -111,8 +111,12 @@ func (r *Runner) Close() {
 	r.watchdog.close()
 }
 
-// Serve makes the program the handler of every command that the service's contract declares, and returns their names.
+// Serve makes the program the handler of every command that the service's contract declares, and returns their names. With a low Max, it
+// lowers the service's default concurrency too. Otherwise the service would claim work that only waits here, and a cancel could come too late.
 func (r *Runner) Serve(s *cotal.Service) (commands []string) {
+	if s.Concurrency == 0 && r.config.Max < turns.DefaultSlots {
+		s.Concurrency = r.config.Max
+	}
 	for _, name := range s.Contract.Names() {
 		if s.Contract.Commands[name].Cluster != "" {
 			s.Handle(name, r.Handle)

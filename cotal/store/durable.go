@@ -134,6 +134,12 @@ func (d *Durable) AckSubject(streamSeq, consumerSeq uint64) string {
 	return fmt.Sprintf("$JS.ACK.%s.%s.1.%d.%d.0.0", d.Stream, d.Name, streamSeq, consumerSeq)
 }
 
+// Delivered returns an earlier delivery without its message, so that it can be answered.
+func (d *Durable) Delivered(streamSeq, consumerSeq uint64) *Delivery {
+	return &Delivery{Msg: &nats.Msg{Reply: d.AckSubject(streamSeq, consumerSeq)}, Seq: streamSeq, ConsumerSeq: consumerSeq, conn: d.Conn,
+		info: d.api("INFO")}
+}
+
 // Answers to a delivery.
 const (
 	Ack        = "+ACK"

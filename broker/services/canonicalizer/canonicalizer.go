@@ -55,7 +55,7 @@ type canonicalizer struct {
 	pools        map[string]*pool
 	mediator     *admission.Mediator
 	goals        *goalindex.Index // nil without an action
-	shares       *fair.Shares
+	shares       duty.Shares
 	callers      callers
 }
 

@@ -13,16 +13,16 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Abandon cancels the unfinished work of a retired caller at one endpoint, and returns how much that was. of needs no id, and nc has the profile
-// commit. Work that has not begun never runs. A running action is cancelled gracefully, and other running work may finish.
-func Abandon(ctx context.Context, nc *nats.Conn, of ep.Work, now func() time.Time) (cancelled int, err error) {
+// Abandon cancels the unfinished work of a retired caller at one endpoint. of needs no id, and nc has the profile commit. What it counts as
+// cancelled never runs. What has begun may finish, but an action is cancelled gracefully when its run next renews its claim.
+func Abandon(ctx context.Context, nc *nats.Conn, of ep.Work, now func() time.Time) (cancelled, begun int, err error) {
 	e := &endpoint{Env: &duty.Env{Space: of.Space, Now: now}, name: of.Endpoint, facts: store.Stream(nc, of.Space.Stream("EPF")),
 		records: store.Bucket(nc, of.Space.Bucket("records"))}
 	of.ID = "*"
 	var running []*ep.Decision
 	for stored, err := range e.facts.List(ctx, of.Fact("dec"), 0) {
 		if err != nil {
-			return cancelled, err
+			return cancelled, begun, err
 		}
 		d, err := ep.ParseDecision(of.Space, of.Endpoint, stored.Key, stored.Data)
 		if err != nil || d.Decision != ep.Accepted { // no instance runs it
@@ -30,26 +30,28 @@ func Abandon(ctx context.Context, nc *nats.Conn, of ep.Work, now func() time.Tim
 		}
 		end, err := admission.EndOf(ctx, e.facts, of.Space, of.Endpoint, d)
 		if err != nil {
-			return cancelled, err
+			return cancelled, begun, err
 		} else if end != admission.NotEnded {
 			continue
 		}
 		switch ended, err := e.abandonQueued(ctx, d); {
 		case err != nil:
-			return cancelled, err
+			return cancelled, begun, err
 		case ended:
 			cancelled++
 		case d.Pool() == "" && isAction(d):
 			running = append(running, d)
+		default:
+			begun++
 		}
 	}
 	for _, d := range running { // last, because their handlers would turn to the queued work
 		if _, err := edit(ctx, e.records, e.claimKey(d), markCancelled); err != nil {
-			return cancelled, err
+			return cancelled, begun, err
 		}
-		cancelled++
+		begun++
 	}
-	return cancelled, nil
+	return cancelled, begun, nil
 }
 
 func markCancelled(c *ep.Claim) error {

@@ -33,7 +33,7 @@ type service struct {
 	holders  *store.Mirror[duty.Holder]
 	gaps     *store.Mirror[duty.Gap]
 	mappings *store.Cache[*ep.Mapping]
-	shares   *fair.Shares
+	shares   duty.Shares
 	reached  atomic.Uint64 // copied, for those who do not hold its lock
 
 	// routing is read-locked by a join or a leave, and write-locked while the fan-out chooses recipients. So no message is routed between

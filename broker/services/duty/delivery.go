@@ -28,7 +28,7 @@ type Delivery struct {
 	Settle func(ctx context.Context, from ep.Caller, step ep.Settle) (ep.Settled, error)
 
 	// Shares has what each sender costs the services.
-	Shares *fair.Shares
+	Shares Shares
 
 	// Serving ends when the services begin to stop. Calls that are only waiting then return, so that their callers move to the next copy.
 	Serving context.Context

@@ -10,6 +10,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/wake"
 )
 
+// DefaultSlots is how many handlers an instance runs at a time, and DefaultEach how many of them one caller gets.
+const DefaultSlots, DefaultEach = 32, 24
+
 // Slots gives a free slot to the caller that holds the fewest, and among those to the one that has waited longest for its turn. One caller's
 // requests are served in order. It is safe for concurrent use.
 type Slots struct {

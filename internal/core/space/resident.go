@@ -84,7 +84,11 @@ type Duty struct {
 	TTL      time.Duration // 0 means the profile's default
 	KeyParam string        // if set, the parameter that gets the user's public key
 	Fetched  bool          // see [keydir.Issued]
+	Marks    []string      // further tags
 }
+
+// PlaneMark is the tag of a credential that a plane signs for itself, with a profile that people can have too.
+const PlaneMark = "cotalctl.plane:yes"
 
 func (r *Resident) sign(ctx context.Context, d Duty, key string) (*mint.Credential, *mint.Issuer, error) {
 	p, err := FindProfile(r.Contract, d.Profile)
@@ -95,7 +99,7 @@ func (r *Resident) sign(ctx context.Context, d Duty, key string) (*mint.Credenti
 	if err != nil {
 		return nil, nil, err
 	}
-	o := credential.Order{Contract: r.Contract, Topology: r.Topology, Profile: p, Input: r.input(d.Values), TTL: d.TTL, Key: key}
+	o := credential.Order{Contract: r.Contract, Topology: r.Topology, Profile: p, Input: r.input(d.Values), TTL: d.TTL, Key: key, Marks: d.Marks}
 	if key == "" {
 		if o.Seed, o.Key, err = r.env.Minter().NewUserKey(); err != nil {
 			return nil, nil, err

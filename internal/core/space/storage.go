@@ -15,8 +15,8 @@ import (
 // Storage is the bytes that JetStream may keep in files.
 type Storage struct{ Total, Free int64 }
 
-// Storage returns the least storage among the named servers, as far as they answer.
-func (r *Resident) Storage(ctx context.Context, servers []string) (none Storage, err error) {
+// LeastStorage returns the least storage among the named servers, as far as they answer.
+func LeastStorage(ctx context.Context, r *Resident, servers []string) (none Storage, err error) {
 	nc, err := r.dialer(ctx).doctor("")
 	if err != nil {
 		return none, err

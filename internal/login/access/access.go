@@ -14,6 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/evict"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
 )
 
@@ -39,6 +40,7 @@ type Identity struct {
 	CID      uint64    `json:"cid,omitempty"`
 	IP       string    `json:"ip,omitempty"`
 	Since    time.Time `json:"since,omitzero"`
+	OfPlane  bool      `json:"-"`
 }
 
 // Problem is a finding, or something that a command could not check.
@@ -102,6 +104,7 @@ func (s *Session) connections(ctx context.Context, coverage *Coverage) []Identit
 func (s *Session) holderOf(c evict.Conn) Identity {
 	h := Identity{Kind: kindStatic, Account: s.accounts[c.Account], Profile: c.Tag("profile"), UserKey: c.UserKey,
 		Server: c.ServerName, ServerID: c.ServerID, CID: c.CID, IP: c.IP, Since: c.Start.UTC().Truncate(time.Second)}
+	h.OfPlane = slices.Contains(c.Tags, space.PlaneMark)
 	if p := s.Rules.Contract.Profiles[h.Profile]; p != nil {
 		h.Name = login.UserName(p, c.Tags)
 	} else if !nkeys.IsValidPublicAccountKey(c.Account) {
@@ -119,12 +122,12 @@ func (s *Session) holderOf(c evict.Conn) Identity {
 }
 
 // isService reports whether h is a service with its own credential, and so needs no row. That is so if no login rule grants its profile, or
-// if the profile is one of the plane's service profiles.
+// if the profile is one of the plane's service profiles, or the connection is the plane's own.
 func (s *Session) isService(h Identity) bool {
 	if h.Kind != kindStatic || s.Rules.Contract.Profiles[h.Profile] == nil {
 		return false
 	}
-	return s.Plane != nil && slices.Contains(s.Plane.ServiceProfiles(), h.Profile) ||
+	return h.OfPlane || s.Plane != nil && slices.Contains(s.Plane.ServiceProfiles(), h.Profile) ||
 		!slices.ContainsFunc(s.Rules.List, func(r *login.Rule) bool { return !r.Refuses && r.Profile.Name == h.Profile })
 }
 

@@ -46,7 +46,7 @@ func (m Meter) Plus(amount float64, now time.Time, halfLife time.Duration) Meter
 }
 
 // Gate says how many of the wanted messages one service has room for.
-type Gate func(ctx context.Context, who ep.Caller, want ep.Want) (ep.Allowance, error)
+type Gate = func(ctx context.Context, who ep.Caller, want ep.Want) (ep.Allowance, error)
 
 // Posts names the gate of the fan-out. Each other gate has the name of its endpoint.
 const Posts = "#"

@@ -239,7 +239,7 @@ func pastRetentionInLanes(u *cbqsUser) {
 	u.run(0, "consume --group 1 --lane 0 --count 2")
 	u.space.Advance(2 * time.Hour)
 	u.grantFor(30 * time.Minute)
-	u.append(1, 1, 10)
+	u.run(0, "append --lane 1 later")
 	u.run(0, "consume --group 2 --lane 1 --count 1", "after their retention: 3\n")
 	for lane, want := range []int{10, 3, 0} {
 		got := u.run(0, fmt.Sprintf("group show %d --lane %d", lane+1, lane))

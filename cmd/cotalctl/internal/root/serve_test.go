@@ -17,7 +17,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -27,6 +29,7 @@ type servedAction struct {
 	endpoint string
 	serve    *exec.Cmd
 	log      *natstest.Log
+	target   *cotal.Endpoint
 	goal     *cotal.Submission
 	alive    *os.File // a named pipe that each process of the script holds open
 }
@@ -43,8 +46,8 @@ func (r *mcpRoom) serveScript(script string, flags ...string) *servedAction {
 	a.alive = natstest.Must(os.OpenFile(pipe, os.O_RDONLY|syscall.O_NONBLOCK, 0))(r)
 	r.Cleanup(func() { a.alive.Close() })
 	a.startServe(script, flags...)
-	e := natstest.Must(r.space.Connect(caller).Endpoint(r.Context(), a.endpoint))(r)
-	a.goal = natstest.Must(e.Submit(r.Context(), "deploy", nil, cotal.ID("d1")))(r)
+	a.target = natstest.Must(r.space.Connect(caller).Endpoint(r.Context(), a.endpoint))(r)
+	a.goal = natstest.Must(a.target.Submit(r.Context(), "deploy", nil, cotal.ID("d1")))(r)
 	a.log.Await(r, "started")
 	return a
 }
@@ -151,6 +154,15 @@ func TestServeEndsItsPrograms(t *testing.T) {
 			a := r.serveScript(script)
 			natstest.OK(r, a.serve.Process.Kill())
 			a.awaitNoProcess()
+		},
+		"a purge reaches what waits": func(r *mcpRoom) {
+			a := r.serveScript(longWork, "--max", "1")
+			natstest.Must(a.target.Submit(r.Context(), "deploy", nil))(r)
+			effects := &store.Durable{Conn: r.space.Dial("inspector", "authority", nil), Stream: "EPF_main", Name: "eff_" + ep.Token(a.endpoint)}
+			natstest.Until(r, "the instance to offer the second", func() bool { return natstest.Must(effects.Info(r.Context()))(r).NumRedelivered > 0 })
+			natstest.OK(r, r.space.Retire(r.name))
+			purged := natstest.Must(api.Purge.Call(r.Context(), r.space.Operator(), api.Operation{Who: api.Who{Name: r.name}}))(r)
+			r.same("purged", purged, api.Purged{Submissions: 1, Begun: 1})
 		},
 		"grace ends": func(r *mcpRoom) {
 			a := r.serveScript(stubbornScript, "--grace", "2s")

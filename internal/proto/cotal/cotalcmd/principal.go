@@ -166,6 +166,9 @@ func (c *PrincipalRetireCmd) purge(a *app.App, retired api.Principal) error {
 	}
 	fmt.Fprintf(a.Stdout, "deleted %s and %s, and cancelled %s\n", textfmt.Count(purged.Direct, "direct message"),
 		textfmt.Count(purged.Tasks, "task"), textfmt.Count(purged.Submissions, "submission"))
+	if purged.Begun > 0 {
+		fmt.Fprintf(a.Stdout, "%s had begun, and may still finish; a running action is told to stop within 10 s\n", textfmt.Count(purged.Begun, "submission"))
+	}
 	if purged.TasksLeft > 0 {
 		return exit.Failed(fmt.Errorf("%s could not be deleted: a holder has taken it, or 1,000 others are ahead of it",
 			textfmt.Count(purged.TasksLeft, "task")), "run this again when the role has worked on")

@@ -32,6 +32,8 @@ type peers struct {
 	checked string // the name that was last found not to be retired; cached as long
 	active  string // its id, if the services have told that it is active
 	at      time.Time
+
+	noted string // the last note, which is not repeated
 }
 
 // A draft is a message for a channel, a peer or a role.
@@ -58,7 +60,8 @@ func (p *peers) post(d draft) (id string, warnings []*ep.Error, err error) {
 	if id, err = p.conn.Post(ctx, to, d.text, append(d.options, cotal.Mention(d.mentions...))...); err != nil {
 		return id, nil, err
 	}
-	if note != "" {
+	if note != "" && note != p.noted {
+		p.noted = note
 		fmt.Fprintln(p.app.Stderr, "cotalctl:", note)
 	}
 	return id, p.doubts(d.role, d.mentions), nil

@@ -106,17 +106,18 @@ func (s *Server) purge(ctx context.Context, in api.Operation) (none api.Purged, 
 	}
 	endpoints, err := s.showEndpoints(ctx, api.InstanceName{})
 	for _, e := range endpoints {
-		cancelled, failed := s.abandon(ctx, e.Endpoint, ep.Caller{ID: h.Dot(), UID: h.LifecycleUID})
+		cancelled, begun, failed := s.abandon(ctx, e.Endpoint, ep.Caller{ID: h.Dot(), UID: h.LifecycleUID})
 		purged.Submissions += cancelled
+		purged.Begun += begun
 		err = errors.Join(err, failed)
 	}
 	return purged, err
 }
 
-func (s *Server) abandon(ctx context.Context, endpoint string, caller ep.Caller) (int, error) {
+func (s *Server) abandon(ctx context.Context, endpoint string, caller ep.Caller) (cancelled, begun int, _ error) {
 	nc, err := s.connect(ctx, "commit", cotal.Params{"endpoint": endpoint})
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	defer nc.Close()
 	return commit.Abandon(ctx, nc, ep.Work{Space: ep.Space(s.space.Name), Endpoint: endpoint, Caller: caller}, s.config.Env.Now)

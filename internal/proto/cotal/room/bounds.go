@@ -103,7 +103,7 @@ func (k *Keeper) askServers(ctx context.Context) (none space.Storage, err error)
 	if err := store.Request(ctx, k.admin, &nats.Msg{Subject: "$JS.API.INFO"}, &account); err != nil {
 		return none, err
 	}
-	found, err := k.Space.Storage(ctx, servers)
+	found, err := space.LeastStorage(ctx, k.Space, servers)
 	if err != nil {
 		return none, err
 	}

@@ -99,7 +99,7 @@ func (k *Keeper) dial(ctx context.Context, profile, stream string, values map[st
 	if r := k.Space.Contract.Resources[stream]; r != nil {
 		home = r.Home
 	}
-	return k.Dial(ctx, space.Duty{Profile: profile, Account: k.Space.Topology.Account(stream, home), Values: values})
+	return k.Dial(ctx, space.Duty{Profile: profile, Account: k.Space.Topology.Account(stream, home), Values: values, Marks: []string{space.PlaneMark}})
 }
 
 // Tidy makes one round over the streams.

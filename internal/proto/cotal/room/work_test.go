@@ -181,7 +181,7 @@ func purgeOfRetired(w *world) {
 	if _, err := bot.purge(); err == nil {
 		w.t.Error("an active principal was purged")
 	}
-	w.equal("purged", api.Purged{Direct: 2, Tasks: 1, Submissions: 4}, bot.retire())
+	w.equal("purged", api.Purged{Direct: 2, Tasks: 1, Submissions: 3, Begun: 1}, bot.retire())
 	w.await("the running action to give up the handler", func() bool { return len(only.started) > 0 })
 	close(only.finish)
 	w.equal("started", map[string]bool{"ann-action": true, "ann-effect": true, "ann-job": true}, only.next(3))

@@ -54,6 +54,7 @@ type Purged struct {
 	Tasks       uint64 `json:"tasks"`
 	TasksLeft   uint64 `json:"tasksLeft"` // holders have them, or they are far back in their queue
 	Submissions int    `json:"submissions"`
+	Begun       int    `json:"begun"` // further submissions, which may finish
 }
 
 // Bound implements [duty.Rooms].
