@@ -20,7 +20,6 @@ func TestWork(t *testing.T) {
 	s := cotaltest.New(t, cotaltest.Options{})
 	s.ServicesIn(s.PlaneEnv())
 	run(t, s, "backlog of actions", actionPassesBacklog)
-	run(t, s, "cancelled actions", cancelledLeaveTheQueue)
 	run(t, s, "one handler", turnsAtOneHandler)
 	run(t, s, "submissions without an allowance", floodOfSubmissions)
 	run(t, s, "share of a pool", shareOfPool)
@@ -106,7 +105,12 @@ func actionPassesBacklog(w *world) {
 	w.equal("different actions in two instances", 48, len(running))
 }
 
-func cancelledLeaveTheQueue(w *world) {
+// TestCancelledActionsLeaveTheQueue has a space of its own, because beside other senders its caller would be slowed.
+func TestCancelledActionsLeaveTheQueue(t *testing.T) {
+	t.Parallel()
+	s := cotaltest.New(t, cotaltest.Options{})
+	s.ServicesIn(s.PlaneEnv())
+	w := &world{Space: s, t: t, ctx: t.Context()}
 	j := w.journal("cancels", ep.Policy{})
 	only := w.instance(j, 1)
 	bot := w.caller("bot", j)

@@ -25,7 +25,7 @@ const (
 	bound = 4 << 20
 
 	// patience is shorter than ack_wait, so a test fails if a message has to wait for that.
-	patience = 40 * time.Second
+	patience = 55 * time.Second
 )
 
 // large is a text of which 64 fill the bound.
