@@ -134,7 +134,7 @@ func TestVerbs(t *testing.T) {
 	needs[&cbqs.DeferAttempts{}] = cbqs.VerbAcknowledge
 	needs[&cbqs.GiveBack{}] = cbqs.VerbAcknowledge
 	needs[&cbqs.Hold{}] = cbqs.VerbAcknowledge
-	same(t, "requests", 31, len(needs))
+	same(t, "requests", 33, len(needs))
 	g := grant()
 	for body, verbs := range needs {
 		for bit := range 8 {

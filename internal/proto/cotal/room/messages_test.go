@@ -88,8 +88,7 @@ func floodOfTasks(w *world, role, flooded string) {
 	ann.say(cotal.Role(role), "before")
 	bot.overflow(flooded)
 	ann.say(cotal.Role(role), "after"+large)
-	holder.works("before")
-	holder.works("after" + large)
+	holder.works("before", "after"+large) // the second can pass the first while the plane holds that
 	bot.gets("Dropped:")
 	w.equal("dropped of ann", uint64(0), ann.dropped())
 	w.equal("tasks left after a purge", uint64(0), bot.retire().TasksLeft)

@@ -5,6 +5,7 @@ package room_test
 import (
 	"context"
 	"crypto/rand"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -149,8 +150,8 @@ func (a *agent) gets(texts ...string) {
 	a.w.t.Fatalf("%s has got only %v of %q", a.id, seen, texts)
 }
 
-// works finishes tasks up to the one with a text, and returns how many came before it.
-func (a *agent) works(text string) (before int) {
+// works finishes tasks until it has had each of the texts, and returns how many came before the last.
+func (a *agent) works(texts ...string) (before int) {
 	a.w.t.Helper()
 	for {
 		m := natstest.Must(a.Task(a.w.ctx, time.Second))(a.w.t)
@@ -158,7 +159,8 @@ func (a *agent) works(text string) (before int) {
 			continue
 		}
 		natstest.OK(a.w.t, m.Ack())
-		if m.Text() == text {
+		texts = slices.DeleteFunc(texts, func(text string) bool { return text == m.Text() })
+		if len(texts) == 0 {
 			return before
 		}
 		before++
