@@ -70,6 +70,9 @@ func (side Side) Open(ctx context.Context) (*Session, error) {
 		_ = s.closeAtPlane(ctx) // on failure the session expires
 		return nil, err
 	}
+	if side.Serving && s.nc.FlushWithContext(ctx) == nil {
+		s.askReason(ctx) // tells the plane that this side listens, so it lets the caller in
+	}
 	select {
 	case <-s.heard:
 	case <-s.ended: // Receive has the reason

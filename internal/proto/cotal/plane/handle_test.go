@@ -111,6 +111,45 @@ func (m misdirected) Authorize(route string, body []byte) (string, error) {
 	return m.Prover.Authorize(cmp.Or(m.route, route), []byte(cmp.Or(m.body, string(body))))
 }
 
+func TestCallerWaitsUntilTheServingSideListens(t *testing.T) {
+	const id = "A-session_0123456789abcdef"
+	r := newRig(t, "single")
+	ctx := t.Context()
+	ann := natstest.Must(r.exchanged(r.agent("ann").Secret, api.Login{}))(t)
+	instance, user := r.instance()
+	grant := r.issuer()(`"sessionId":%q,"nonce":%[1]q,"window":8,"holder":{"id":%q,"lifecycleUid":%q,"processEpoch":1},
+		"endpoint":"com.acme.ci","serving":{"instanceId":%q,"epoch":1},"subjects":{"in":"%s.in","out":"%[5]s.out"}`,
+		id, ann.Principal, ann.UID, instance, "cotal.main.eps.com_acme_ci."+id+".1")
+	var server api.Bearer
+	accepted := make(chan error, 1)
+	go func() {
+		own := exchange.Prover{User: user, Now: time.Now}
+		for {
+			err := exchange.Client{URL: r.URL()}.Call(ctx, own, string(api.AcceptSession), api.SessionCall{ID: id}, &server)
+			if ep.CodeOf(err) != ep.NotFound {
+				accepted <- err
+				return
+			}
+		}
+	}()
+	var serving *acceptance
+	natstest.Until(t, "the serving side to ask", func() bool {
+		found, asks := r.accepting.Load(id)
+		serving, _ = found.(*acceptance)
+		return asks
+	})
+	early := make(chan bool, 1)
+	go func() {
+		_, err := api.OpenSession.Call(ctx, r.presenting(ann), grant)
+		early <- err != nil || serving.over.Err() == nil
+	}()
+	natstest.OK(t, <-accepted)
+	r.admitted(withBearer(server))
+	natstest.Must(api.SessionEnd.Call(ctx, r.presenting(server), api.SessionCall{ID: id}))(t)
+	want(t, "the caller is still held back", serving.over.Err() == nil, false)
+	want(t, "the caller failed or came first", <-early, false)
+}
+
 func TestSessionOverTheExchange(t *testing.T) {
 	r, ctx, id := newRig(t, "single"), t.Context(), "A-session_0123456789abcdef"
 	ann, rail := natstest.Must(r.exchanged(r.agent("ann").Secret, api.Login{}))(t), "cotal.main.eps.com_acme_ci."+id+".1"

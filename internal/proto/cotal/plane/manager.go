@@ -75,7 +75,7 @@ func (s *Server) offerAttach(ctx context.Context, in api.Attachment) (none sessi
 }
 
 func (s *Server) acceptAttach(ctx context.Context, in api.ManagerSession) (api.Bearer, error) {
-	return s.awaitOpened(ctx, func() (cotal.Access, error) {
+	return s.awaitOpened(ctx, in.ID, func() (cotal.Access, error) {
 		return s.plane.AcceptSessionOf(ctx, cotal.Instance{Endpoint: ep.Manager, ID: in.By.Instance}, in.By.Epoch, in.ID)
 	})
 }
@@ -88,6 +88,5 @@ func (s *Server) closeAttach(ctx context.Context, in api.ManagerSession) (api.Do
 }
 
 func (s *Server) attachEnd(ctx context.Context, in api.ManagerSession) (api.Ending, error) {
-	reason, err := s.plane.SessionEnd(ctx, in.CredentialID, in.ID)
-	return api.Ending{Reason: reason}, err
+	return s.ending(ctx, in.CredentialID, in.ID)
 }

@@ -95,7 +95,7 @@ type Server struct {
 	callout         *service.Service
 	metrics         metrics
 
-	accepting atomic.Int64 // serving sides that wait for their callers
+	accepting sync.Map // an *acceptance for each session that a serving side has asked for
 
 	operator, holders *api.Mux
 	socket, port      net.Listener

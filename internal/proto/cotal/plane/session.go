@@ -22,13 +22,15 @@ func (s *Server) openSession(ctx context.Context, grant json.RawMessage) (api.Be
 	if err != nil {
 		return api.Bearer{}, err
 	}
-	awaited := s.accepting.Load() > 0
 	access, err := s.plane.OpenSession(ctx, act.credential(), grant)
 	if err != nil {
 		return api.Bearer{}, err
 	}
-	if awaited || s.accepting.Load() > 0 {
-		time.Sleep(acceptPoll + headStart)
+	if serving, accepts := s.accepting.Load(access.Params["sessionId"]); accepts {
+		select {
+		case <-serving.(*acceptance).over.Done():
+		case <-ctx.Done():
+		}
 	}
 	return s.release(ctx, access)
 }
@@ -38,16 +40,28 @@ func (s *Server) acceptSession(ctx context.Context, in api.SessionCall) (api.Bea
 	if err != nil {
 		return api.Bearer{}, err
 	}
-	return s.awaitOpened(ctx, func() (cotal.Access, error) { return s.plane.AcceptSession(ctx, party.credential(), in.ID) })
+	return s.awaitOpened(ctx, in.ID, func() (cotal.Access, error) { return s.plane.AcceptSession(ctx, party.credential(), in.ID) })
 }
 
-// headStart lets the serving side subscribe first. A caller without the flow header cannot tell when it has, and would lose its first frames.
-const headStart = 150 * time.Millisecond
+// acceptance is a serving side that has asked for a session, and does not listen yet. The caller's token is held back meanwhile, because a
+// caller without the flow header cannot tell when to send its first frame.
+type acceptance struct {
+	over context.Context
+	end  context.CancelFunc
+}
+
+// listenWait ends the acceptance of a serving side that does not say when it listens.
+const listenWait = 2 * time.Second
 
 // awaitOpened returns the login token for the serving half of a session. If the holder does not open the session in time, the code is not-found.
-func (s *Server) awaitOpened(ctx context.Context, accept func() (cotal.Access, error)) (api.Bearer, error) {
-	s.accepting.Add(1)
-	defer s.accepting.Add(-1)
+func (s *Server) awaitOpened(ctx context.Context, id string, accept func() (cotal.Access, error)) (api.Bearer, error) {
+	serving := new(acceptance)
+	serving.over, serving.end = context.WithCancel(s.life)
+	s.accepting.Store(id, serving)
+	defer time.AfterFunc(listenWait, func() {
+		serving.end()
+		s.accepting.CompareAndDelete(id, serving)
+	})
 	for limit := time.Now().Add(acceptWait); ; time.Sleep(acceptPoll) {
 		access, err := accept()
 		switch {
@@ -84,6 +98,14 @@ func (s *Server) sessionEnd(ctx context.Context, in api.SessionCall) (api.Ending
 	if err != nil {
 		return api.Ending{}, err
 	}
-	reason, err := s.plane.SessionEnd(ctx, party.CredentialID, in.ID)
+	return s.ending(ctx, party.CredentialID, in.ID)
+}
+
+// ending says why a session has ended, if it has. A serving side asks that as soon as it listens.
+func (s *Server) ending(ctx context.Context, credential, id string) (api.Ending, error) {
+	reason, err := s.plane.SessionEnd(ctx, credential, id)
+	if serving, accepts := s.accepting.Load(id); accepts && err == nil {
+		serving.(*acceptance).end()
+	}
 	return api.Ending{Reason: reason}, err
 }
