@@ -169,8 +169,11 @@ func (c *PrincipalRetireCmd) purge(a *app.App, retired api.Principal) error {
 	if purged.Begun > 0 {
 		fmt.Fprintf(a.Stdout, "%s had begun, and may still finish; a running action is told to stop within 10 s\n", textfmt.Count(purged.Begun, "submission"))
 	}
+	if purged.Unreadable > 0 {
+		fmt.Fprintf(a.Stdout, "kept %s for an invalid role, which nobody can read or delete\n", textfmt.Count(purged.Unreadable, "task"))
+	}
 	if purged.TasksLeft > 0 {
-		return exit.Failed(fmt.Errorf("%s could not be deleted: a holder has taken it, or 1,000 others are ahead of it",
+		return exit.Failed(fmt.Errorf("%s could not be deleted: a holder has taken it, or too many others are ahead of it",
 			textfmt.Count(purged.TasksLeft, "task")), "run this again when the role has worked on")
 	}
 	return nil

@@ -104,7 +104,7 @@ func (s *Server) purge(ctx context.Context, in api.Operation) (none api.Purged, 
 	if err != nil {
 		return none, err
 	}
-	endpoints, err := s.showEndpoints(ctx, api.InstanceName{})
+	endpoints, err := s.registrar.Heads(ctx) // also removed ones, which may be added again
 	for _, e := range endpoints {
 		cancelled, begun, failed := s.abandon(ctx, e.Endpoint, ep.Caller{ID: h.Dot(), UID: h.LifecycleUID})
 		purged.Submissions += cancelled

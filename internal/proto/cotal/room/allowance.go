@@ -85,7 +85,11 @@ func (t *tally) allow(b bounds, r route, want ep.Want) ep.Allowance {
 
 // Allow says how many direct messages or tasks a sender may add on a subject.
 func (k *Keeper) Allow(ctx context.Context, want ep.Want) (ep.Allowance, error) {
-	b, r := *k.bounds.Load(), routeOf(want.Subject)
+	b := *k.bounds.Load()
+	if !b.shared {
+		return ep.Allowance{Messages: want.Messages}, nil
+	}
+	r := routeOf(want.Subject)
 	stream, q, waiting := "DM", &k.direct, k.unreadDirect
 	if strings.HasPrefix(r.to, "%") {
 		stream, q, waiting = "TASK", &k.tasks, k.waitingTasks
@@ -96,7 +100,7 @@ func (k *Keeper) Allow(ctx context.Context, want ep.Want) (ep.Allowance, error) 
 	}
 	few := int(info.State.Msgs)+want.Messages <= window/4
 	small := int64(info.State.Bytes)+int64(want.Messages)*want.Bytes <= b.share()/4
-	if !b.shared || few && small {
+	if few && small {
 		return ep.Allowance{Messages: want.Messages}, nil
 	}
 	q.mu.Lock()

@@ -30,8 +30,16 @@ func TestMessages(t *testing.T) {
 	run(t, s, "many small tasks", floodOfSmallTasks)
 	run(t, s, "a held message", heldMessageStays)
 	run(t, s, "allowance", refusedAtItsShare)
-	run(t, s, "backlog of tasks", taskPassesBacklog)
+	run(t, s, "backlog of tasks", func(w *world) { taskPassesBacklog(w, "coder", 200, 200) })
 	run(t, s, "huge headers", hugeHeaders)
+}
+
+func TestLongQueues(t *testing.T) {
+	t.Parallel()
+	s := cotaltest.New(t, cotaltest.Options{})
+	s.ServicesIn(s.PlaneEnv())
+	run(t, s, "more than a durable lends", func(w *world) { taskPassesBacklog(w, "coder", 1500, 1500) })
+	run(t, s, "more than the plane holds", func(w *world) { taskPassesBacklog(w, "tester", 10_100, 5000) })
 }
 
 // overflow sends half as much again as the bound, and waits until each message is either stored or recorded as dropped.
@@ -141,8 +149,7 @@ func refusedAtItsShare(w *world) {
 	w.equal("dropped", uint64(0), bot.dropped())
 }
 
-func taskPassesBacklog(w *world) {
-	const role, backlog = "coder", 200
+func taskPassesBacklog(w *world, role string, backlog, kept int) {
 	ann, holder, bot := w.agent("ann", nil), w.agent("holder", params{"role": role}), w.agent("bot", nil)
 	subject := bot.push(backlog, "%"+role, "chore", nil)
 	ann.say(cotal.Role(role), "urgent")
@@ -152,7 +159,9 @@ func taskPassesBacklog(w *world) {
 	if before > 8 {
 		w.t.Errorf("%d tasks came first", before)
 	}
-	w.await("each task to be done or stored", func() bool { return before+int(w.state("TASK").Subjects[subject]) == backlog })
+	w.await("each task to be done or stored", func() bool { return before+int(w.state("TASK").Subjects[subject]) == kept })
+	w.await("a record of the others", func() bool { return int(bot.dropped()) == backlog-kept })
+	w.agent("late", params{"role": role}) // its durable is still accepted
 }
 
 // hugeHeader is the largest that a stream takes.

@@ -70,7 +70,7 @@ func (k *Keeper) Purge(ctx context.Context, who wire.Principal, upTo Frontier) (
 	}
 	for subject, tasks := range all {
 		if r := routeOf(subject); r.sender == who.Dot() && !reachable(r.to) {
-			purged.TasksLeft += uint64(len(tasks))
+			purged.Unreadable += uint64(len(tasks))
 		}
 	}
 	for _, role := range sorted.Keys(roles) {

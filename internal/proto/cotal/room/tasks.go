@@ -1,10 +1,10 @@
 package room
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -15,7 +15,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire"
-	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // TASK is a work queue. It allows no second consumer and denies a purge, so the keeper learns the sizes of tasks from a subscription, and
@@ -23,6 +22,9 @@ import (
 
 // longQueue is how many tasks of one sender may wait ahead of another's.
 const longQueue = 8
+
+// reach is how many tasks of a role the keeper can hold at once, and so reorder. The broker rewrites their list at each change.
+const reach = 10_000
 
 // turns remembers which queues are in turns already.
 type turns struct {
@@ -114,8 +116,8 @@ func (k *Keeper) tidyTasks(ctx context.Context, b bounds) error {
 		return nil
 	}
 	marks := map[string]turnMark{}
-	for role := range roles {
-		mark, failed := k.takeTurns(ctx, role)
+	for role, waiting := range roles {
+		mark, failed := k.takeTurns(ctx, role, waiting)
 		marks[role] = mark
 		err = errors.Join(err, failed)
 	}
@@ -124,7 +126,8 @@ func (k *Keeper) tidyTasks(ctx context.Context, b bounds) error {
 	return err
 }
 
-func (k *Keeper) takeTurns(ctx context.Context, role string) (turnMark, error) {
+// takeTurns reorders the queue of a role. If that is too long for it, each sender keeps an equal part of the places.
+func (k *Keeper) takeTurns(ctx context.Context, role string, waiting holdings) (turnMark, error) {
 	info, err := k.durable(k.inspector, role).Info(ctx)
 	if store.CodeOf(err) == store.CodeNoConsumer { // nobody has the role
 		return turnMark{}, nil
@@ -135,15 +138,24 @@ func (k *Keeper) takeTurns(ctx context.Context, role string) (turnMark, error) {
 	if mark == k.turns.marks[role] {
 		return mark, nil
 	}
-	_, err = k.sift(ctx, role, func(m *store.Delivery) bool {
+	places := math.MaxInt
+	if lengthOf(info) > reach {
+		places = max(reach/len(waiting), window)
+	}
+	seen := map[string]int{}
+	dropped, err := k.sift(ctx, role, func(m *store.Delivery) bool {
 		mark.delivered++
 		if m.Attempt == 1 && mark.pending > 0 {
 			mark.pending--
 		}
-		return true
+		seen[m.Subject]++
+		return seen[m.Subject] <= places
 	})
-	return mark, err
+	k.record(dropped)
+	return mark, errors.Join(err, k.tell(ctx, dropped))
 }
+
+func lengthOf(queue *nats.ConsumerInfo) int { return int(queue.NumPending) + queue.NumAckPending }
 
 // dropTasks keeps the oldest tasks of a sender. used may be an estimate, so it goes by the sizes that it sees. It can hold only so many, so of a
 // longer queue it drops the next ones, until the rest fits at their average size.
@@ -176,98 +188,4 @@ func (k *Keeper) dropTasks(ctx context.Context, b bounds, used map[string]int64,
 		failures = errors.Join(failures, err, k.tell(ctx, dropped))
 	}
 	return failures
-}
-
-func (k *Keeper) durable(nc *nats.Conn, role string) *store.Durable {
-	return &store.Durable{Conn: nc, Stream: k.name.Stream("TASK"), Name: "svc_" + role, Filter: k.name.Subject("svc", role, ">")}
-}
-
-// hold connects as a reader of a role. It creates the durable if nobody has had the role.
-func (k *Keeper) hold(ctx context.Context, role string) (*nats.Conn, error) {
-	if _, err := k.durable(k.inspector, role).Info(ctx); store.CodeOf(err) == store.CodeNoConsumer {
-		nc, err := k.dial(ctx, "provisioner", "TASK", map[string]any{"role": role})
-		if err != nil {
-			return nil, err
-		}
-		defer nc.Close()
-		if err := k.durable(nc, role).Ensure(ctx); err != nil {
-			return nil, err
-		}
-	}
-	holder := map[string]any{"owner": Self.Owner, "actor": Self.Actor, "uid": nobody, "messages": true, "role": role}
-	return k.dial(ctx, "read-mediator", "TASK", map[string]any{"endpoint": ep.Delivery, "instance": nobody, "epoch": "1", "callers": []any{holder}})
-}
-
-// sift takes the tasks of a role that no holder has. It acknowledges those that keep refuses, and returns them. It gives the others back in
-// turns, and the broker delivers them in that order. It ends early when it holds as many as the durable lends.
-func (k *Keeper) sift(ctx context.Context, role string, keep func(*store.Delivery) bool) (dropped holdings, err error) {
-	nc, err := k.hold(ctx, role)
-	if err != nil {
-		return nil, err
-	}
-	defer nc.Close()
-	tasks := k.durable(nc, role)
-	info, err := tasks.Info(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var kept []*store.Delivery
-	defer func() { err = errors.Join(err, k.giveBack(ctx, nc, append(kept, tasks.Drain()...))) }()
-	dropped = holdings{}
-	for left := int(info.NumPending) + info.NumAckPending; left > 0 && len(kept) < window; {
-		batch, err := tasks.Fetch(ctx, min(left, window-len(kept)), 0)
-		var refused []*store.Delivery
-		for _, m := range batch {
-			if err != nil || keep(m) {
-				kept = append(kept, m)
-			} else {
-				refused = append(refused, m)
-				dropped[m.Subject] = append(dropped[m.Subject], message{at: m.Time.UnixMilli()})
-			}
-			m.Data = nil // its size is still known
-		}
-		if err = cmp.Or(err, acknowledge(ctx, refused)); err != nil || len(batch) == 0 {
-			return dropped, err
-		}
-		left -= len(batch)
-	}
-	return dropped, nil
-}
-
-// giveBack returns tasks to their role, and corrects what the keeper knows of their sizes. If it fails, they return after ack_wait.
-func (k *Keeper) giveBack(ctx context.Context, nc *nats.Conn, tasks []*store.Delivery) error {
-	tasks = inTurns(tasks)
-	seen := holdings{}
-	for _, m := range tasks {
-		seen[m.Subject] = append(seen[m.Subject], message{size: sizeOf(m.Msg)})
-	}
-	k.tasks.noting.Lock()
-	for subject, noted := range k.tasks.noted {
-		if seen[subject] == nil {
-			seen[subject] = noted
-		}
-	}
-	k.tasks.noted = seen
-	k.tasks.noting.Unlock()
-	for i, m := range tasks {
-		if i == len(tasks)-1 {
-			return m.Answer(ctx, store.Nak)
-		}
-		if err := nc.Publish(m.Reply, []byte(store.Nak)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// inTurns orders tasks so that each sender has one before any has a second. The sender with the fewest begins.
-func inTurns(tasks []*store.Delivery) []*store.Delivery {
-	slices.SortFunc(tasks, func(a, b *store.Delivery) int { return cmp.Compare(a.Seq, b.Seq) })
-	round, count := map[*store.Delivery]int{}, map[string]int{}
-	for _, m := range tasks {
-		round[m] = count[m.Subject]
-		count[m.Subject]++
-	}
-	slices.SortStableFunc(tasks, func(a, b *store.Delivery) int { return cmp.Or(round[a]-round[b], count[a.Subject]-count[b.Subject]) })
-	return tasks
 }

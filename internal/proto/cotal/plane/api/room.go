@@ -52,7 +52,8 @@ type Sender struct {
 type Purged struct {
 	Direct      uint64 `json:"direct"`
 	Tasks       uint64 `json:"tasks"`
-	TasksLeft   uint64 `json:"tasksLeft"` // holders have them, or they are far back in their queue
+	TasksLeft   uint64 `json:"tasksLeft"`  // holders have them, or they are far back in their queue
+	Unreadable  uint64 `json:"unreadable"` // tasks whose role is no valid name; nobody can read or remove them
 	Submissions int    `json:"submissions"`
 	Begun       int    `json:"begun"` // further submissions, which may finish
 }
