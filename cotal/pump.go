@@ -30,14 +30,24 @@ func (r *receiver) start() {
 	if !r.conn.noTasks {
 		r.running.Go(func() { r.pump(ep.OfTasks, 1, answered) })
 	}
+	r.running.Go(func() {
+		<-answered
+		if r.abandoned.Load() {
+			r.giveBack(ep.OfTasks)
+		}
+	})
 }
 
 // Task takes the next task of the principal's role. It returns nil if none comes within wait, which may be 0 to 10 s. Let it return: a task
-// that arrives after the end of ctx is unavailable to the role for a minute. Without a role the code is [ep.PermissionDenied]. See [NoTasks].
+// that arrives after the end of ctx is unavailable to the role for a minute, or until [Conn.Close]. Without a role the code is
+// [ep.PermissionDenied]. See [NoTasks].
 func (c *Conn) Task(ctx context.Context, wait time.Duration) (*Message, error) {
 	r := c.messaging().receiver
 	r.pumps.Do(r.start)
 	page, err := c.readMessages(ctx, ep.Query{Of: ep.OfTasks, Max: 1, WaitMs: uint64(min(max(wait, 0), pollWait).Milliseconds())})
+	if err != nil && ep.CodeOf(err) != ep.PermissionDenied {
+		r.abandoned.Store(true)
+	}
 	if err != nil || len(page.Items) == 0 {
 		return nil, err
 	}
@@ -77,9 +87,17 @@ func (r *receiver) pump(of string, limit int, answered <-chan struct{}) {
 		failures, release = failures+1, release || of == ep.OfDirect // a lost answer may have contained items
 		_ = retry.Sleep(life, backoff(failures-1))
 	}
+	<-answered
+	if polled {
+		r.giveBack(of)
+	}
+}
+
+// giveBack ends the waiting requests of a connection that closes, and has what they took redelivered. If it fails, that takes ack_wait.
+func (r *receiver) giveBack(of string) {
 	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
 	defer cancel()
-	if <-answered; polled && r.conn.nc.IsConnected() {
+	if r.conn.nc.IsConnected() {
 		_, _ = r.conn.readMessages(ctx, ep.Query{Of: of, Release: true})
 	}
 }

@@ -124,7 +124,6 @@ func (s *mcpServer) use(ctx context.Context, conn *cotal.Conn, ready func()) err
 	s.inbox.returnTasks(0)
 	if conn.Err() == nil {
 		s.inbox.leaveTask()
-		s.withdraw(conn)
 	}
 	return conn.Err()
 }

@@ -42,16 +42,6 @@ func (s *mcpServer) watchTasks(ctx context.Context, conn *cotal.Conn) {
 	}
 }
 
-// withdraw ends a request for a task that still waits at the read mediator. It would keep the next task from the role for a minute.
-func (s *mcpServer) withdraw(conn *cotal.Conn) {
-	if s.roleless.Load() {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	_, _ = conn.Read(ctx, ep.Query{Of: ep.OfTasks, Release: true}) // if that fails, the broker takes the task back by itself
-}
-
 var errHasTask = errors.New("the inbox has a task already")
 
 // nextTask returns a task, or nil. The inbox has one at a time.
