@@ -176,7 +176,7 @@ func (f *flood) start() (end func()) {
 	var running sync.WaitGroup
 	for kind, once := range loops {
 		running.Go(func() {
-			for n := 0; ctx.Err() == nil && (n < f.most || f.most == 0); n++ {
+			for n := 0; ctx.Err() == nil && (n < f.most || f.most == 0 || !f.hasSent(kind)); n++ {
 				err := once(n)
 				f.count(kind, err)
 				if err != nil {
@@ -190,7 +190,18 @@ func (f *flood) start() (end func()) {
 		running.Wait()
 	}
 	f.month.t.Cleanup(end)
-	return end
+	return func() {
+		for kind := range loops {
+			natstest.Until(f.month.t, "the bot to send "+kind, func() bool { return f.hasSent(kind) })
+		}
+		end()
+	}
+}
+
+func (f *flood) hasSent(kind string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.sent[kind] > 0
 }
 
 func (f *flood) count(kind string, err error) {
@@ -318,7 +329,10 @@ func (f *flood) check() {
 	if len(f.sent) != 6 {
 		m.t.Error("the bot has not sent all six kinds")
 	}
-	m.t.Log(m.run("principal", "retire", "bot", "--purge"))
+	purged, err := m.command("principal", "retire", "bot", "--purge").CombinedOutput()
+	if err != nil && !strings.Contains(string(purged), "a holder has taken it") { // the others still work on its tasks
+		m.t.Errorf("the purge has failed: %v\n%s", err, purged)
+	}
 	for _, kind := range []string{"live posts", "durable posts", "direct messages", "actions", "tasks"} {
 		quiet, flooded := f.median(kind, "quiet"), f.median(kind, "flood")
 		ratio := float64(flooded) / float64(quiet)
@@ -330,17 +344,19 @@ func (f *flood) check() {
 	}
 }
 
+// awaitTasks also waits out ack_wait, in case a restart has lost a delivery.
 func (f *flood) awaitTasks() {
-	natstest.Await(f.month.t, func() string {
+	t := f.month.t
+	natstest.OK(t, retry.For(t.Context(), time.Minute+natstest.Patience, 50*time.Millisecond, func() (bool, error) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		for number, owed := range f.tasks {
 			if owed > 0 {
-				return fmt.Sprintf("nobody has got task %d", number)
+				return true, fmt.Errorf("nobody has got task %d", number)
 			}
 		}
-		return ""
-	})
+		return false, nil
+	}))
 }
 
 // checkHistory wants the 1,000 newest posts of each of the others (§8).
