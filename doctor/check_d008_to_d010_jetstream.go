@@ -27,18 +27,18 @@ func judgeLimits(j *judging) []Result {
 			return "", "", ""
 		}
 		var f verdict
-		f.room("store", js.MaxStore, js.ReservedStore, e.Storage, size, "max_file_store"+inBlock)
-		f.room("memory", js.MaxMemory, max(js.ReservedMemory, js.Memory), e.Memory, size, "max_memory_store"+inBlock)
+		f.room("store", js.MaxStore, js.ReservedStore, e.Storage, textfmt.Size, "max_file_store"+inBlock)
+		f.room("memory", js.MaxMemory, max(js.ReservedMemory, js.Memory), e.Memory, textfmt.Size, "max_memory_store"+inBlock)
 		if js.MaxMemory > 0 && js.Memory >= uint64(js.MaxMemory) {
-			f.fail("memory is full: "+size(js.MaxMemory), "raise max_memory_store"+inBlock+", or give its memory streams a max_bytes")
+			f.fail("memory is full: "+textfmt.Size(js.MaxMemory), "raise max_memory_store"+inBlock+", or give its memory streams a max_bytes")
 		}
 		f.most("max_ack_pending", int64(js.MostAckPending), int64(e.AckPending), "max_ack_pending", decimal)
 		f.most("duplicate window", int64(js.MostDuplicates), int64(e.Duplicates), "duplicate_window", period)
 		if js.MostHAAssets > 0 {
 			f.room("replicated streams and consumers", int64(js.MostHAAssets), uint64(max(js.HAAssets, 0)), int64(e.HAAssets), decimal, "max_ha_assets"+inLimits)
 		}
-		return f.row(fmt.Sprintf("store %s reserved of %s, memory %s of %s", size(clamp(js.ReservedStore)), bound(js.MaxStore),
-			size(clamp(max(js.ReservedMemory, js.Memory))), bound(js.MaxMemory)))
+		return f.row(fmt.Sprintf("store %s reserved of %s, memory %s of %s", textfmt.Size(clamp(js.ReservedStore)), bound(js.MaxStore),
+			textfmt.Size(clamp(max(js.ReservedMemory, js.Memory))), bound(js.MaxMemory)))
 	})
 }
 
@@ -50,7 +50,7 @@ func (e Expect) limits() string {
 		value int64
 		text  func(int64) string
 	}{
-		{"store", e.Storage, size}, {"memory", e.Memory, size},
+		{"store", e.Storage, textfmt.Size}, {"memory", e.Memory, textfmt.Size},
 		{"max_ack_pending", int64(e.AckPending), decimal}, {"duplicate window", int64(e.Duplicates), period},
 		{"replicated streams and consumers", int64(e.HAAssets), decimal},
 	} {
@@ -93,11 +93,12 @@ func judgeDisk(j *judging) []Result {
 		used := clamp(max(js.Store, js.ReservedStore))
 		switch {
 		case js.MaxStore < 0:
-			return size(used) + " without a limit", Pass, "set max_file_store below what the disk holds: a full disk stops JetStream on this server"
+			return textfmt.Size(used) + " without a limit", Pass, "set max_file_store below what the disk holds: a full disk stops JetStream on this server"
 		case js.MaxStore == 0 && used == 0:
 			return "no store", Pass, ""
 		}
-		got := fmt.Sprintf("%s in use, %s reserved, of %s", size(clamp(js.Store)), size(clamp(js.ReservedStore)), size(js.MaxStore))
+		got := fmt.Sprintf("%s in use, %s reserved, of %s",
+			textfmt.Size(clamp(js.Store)), textfmt.Size(clamp(js.ReservedStore)), textfmt.Size(js.MaxStore))
 		if float64(used) <= fullDisk*float64(js.MaxStore) {
 			return got, Pass, ""
 		}
@@ -148,7 +149,5 @@ func bound(n int64) string {
 	if n < 0 {
 		return "no limit"
 	}
-	return size(n)
+	return textfmt.Size(n)
 }
-
-func size(n int64) string { return textfmt.Size(n) }

@@ -176,7 +176,7 @@ func (j *judging) storageLimits(c *accountCase) (out []Result) {
 	for _, kind := range []string{"disk", "memory"} {
 		most := c.want.Limits[kind]
 		if left := most - used[kind]; most > 0 && left <= most/10 {
-			r := Result{Object: c.object(), Status: Pass, Got: fmt.Sprintf("%s: %s of %s in use", kind, size(used[kind]), size(most)),
+			r := Result{Object: c.object(), Status: Pass, Got: fmt.Sprintf("%s: %s of %s in use", kind, textfmt.Size(used[kind]), textfmt.Size(most)),
 				Want: "room for a message of max_payload", Hint: hintAccountFull}
 			if left < largest && left <= most/50 {
 				r.Status = Fail

@@ -63,7 +63,7 @@ func (s *Stream) fullness() (r Result, ok bool) {
 	r.Hint = "with discard: new it refuses messages at this limit: raise the limit, or remove messages"
 	mostBytes, mostMessages := resources.Number(s.Config["max_bytes"]), resources.Number(s.Config["max_msgs"])
 	if status, near := fill(clamp(s.Bytes), mostBytes, s.usualSize()); near {
-		r.Status, r.Got = status, fmt.Sprintf("%s of its max_bytes of %s in use", size(clamp(s.Bytes)), size(mostBytes))
+		r.Status, r.Got = status, fmt.Sprintf("%s of its max_bytes of %s in use", textfmt.Size(clamp(s.Bytes)), textfmt.Size(mostBytes))
 	}
 	if status, near := fill(clamp(s.Messages), mostMessages, 1); near && r.Status != Fail {
 		r.Status, r.Got = status, fmt.Sprintf("%d of its max_msgs of %d in use", s.Messages, mostMessages)
@@ -78,7 +78,8 @@ func (h *seenAccount) fullness(tier, kind string, used, limit, next int64) []Res
 	if !near {
 		return nil
 	}
-	return []Result{{Object: "account " + h.account, Status: status, Got: fmt.Sprintf("%s%s: %s of %s in use", kind, labeled(" of tier", tier), size(used), size(limit)),
+	return []Result{{Object: "account " + h.account, Status: status,
+		Got:  fmt.Sprintf("%s%s: %s of %s in use", kind, labeled(" of tier", tier), textfmt.Size(used), textfmt.Size(limit)),
 		Hint: hintAccountFull}}
 }
 

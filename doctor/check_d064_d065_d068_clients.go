@@ -46,10 +46,10 @@ func (l *Login) verdict(g Greeting) (got string, status Status, hint string) {
 			f.note(fmt.Sprintf("%d of %d streams%s in use", u.Streams, most, tier), "no further stream or bucket can be created: raise the account's max_streams")
 		}
 		if _, near := fill(clamp(u.ReservedStore), u.Limits.Store, 1); near {
-			f.note(fmt.Sprintf("%s of the %s of disk%s reserved", size(clamp(u.ReservedStore)), size(u.Limits.Store), tier), hintReserved)
+			f.note(fmt.Sprintf("%s of the %s of disk%s reserved", textfmt.Size(clamp(u.ReservedStore)), textfmt.Size(u.Limits.Store), tier), hintReserved)
 		}
 		if _, near := fill(clamp(u.ReservedMemory), u.Limits.Memory, 1); near {
-			f.note(fmt.Sprintf("%s of the %s of memory%s reserved", size(clamp(u.ReservedMemory)), size(u.Limits.Memory), tier), hintReserved)
+			f.note(fmt.Sprintf("%s of the %s of memory%s reserved", textfmt.Size(clamp(u.ReservedMemory)), textfmt.Size(u.Limits.Memory), tier), hintReserved)
 		}
 	}
 	return f.row("it answers, with " + textfmt.Count(int(streams), "stream") + labeled(" in domain", l.Domain))

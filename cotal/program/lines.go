@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"regexp"
 	"strconv"
 	"sync"
@@ -76,30 +75,22 @@ func (r *Runner) process(ctx context.Context) (*process, error) {
 
 func (p *process) start(life context.Context, w *watchdog) (wait func(), err error) {
 	cmd := p.config.Command(life)
-	stdout, writeEnd, err := os.Pipe() // not cmd.StdoutPipe: Wait would close that before the last answers are read
-	if err != nil {
+	if p.stdin, err = cmd.StdinPipe(); err != nil {
 		return nil, err
 	}
-	defer writeEnd.Close()
-	cmd.Stdout = writeEnd
-	if p.stdin, err = cmd.StdinPipe(); err == nil {
-		err = cmd.Start()
-	}
+	awaitOutput, err := startReading(cmd, func(stdout io.Reader) {
+		p.read(stdout)
+		time.AfterFunc(pipeWait, p.kill) // a process that closed its output can no longer answer
+	})
 	if err != nil {
-		stdout.Close()
 		return nil, err
 	}
 	forget := w.watch(cmd)
 	return func() {
-		var reading sync.WaitGroup
-		reading.Go(func() { p.read(stdout); time.AfterFunc(pipeWait, p.kill) }) // a process that closed its output can no longer answer
 		_ = cmd.Wait()
 		_ = killAll(cmd)
 		forget()
-		held := time.AfterFunc(pipeWait, func() { stdout.Close() }) // a child that left the process group may keep the pipe open
-		reading.Wait()
-		held.Stop()
-		stdout.Close()
+		awaitOutput()
 		p.config.Log.Info("ended", "state", cmd.ProcessState.String())
 		close(p.done)
 	}, nil

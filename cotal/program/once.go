@@ -37,7 +37,7 @@ func (r *Runner) run(ctx context.Context, in request, ended <-chan struct{}) (js
 		return nil, ep.Refuse(ep.Unavailable, "the instance is stopping")
 	}
 	defer r.running.Done()
-	awaitOutput, err := out.start(cmd)
+	awaitOutput, err := startReading(cmd, func(stdout io.Reader) { _, _ = io.Copy(out, stdout) }) // it fails only if the wait gives up
 	if err != nil && life.Err() != nil {
 		return nil, late(ctx, ep.NotExecuted)
 	} else if err != nil {
@@ -88,9 +88,9 @@ type output struct {
 	kill    func()
 }
 
-// start starts the process, and reads its output until await returns. A pipe of cmd itself would be closed soon after the process has ended,
+// startReading starts a process, and has its output read until await returns. A pipe of cmd itself would be closed soon after the process has ended,
 // which kills a child that prints while it cleans up.
-func (o *output) start(cmd *exec.Cmd) (await func(), err error) {
+func startReading(cmd *exec.Cmd, readAll func(io.Reader)) (await func(), err error) {
 	stdout, writeEnd, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -105,10 +105,10 @@ func (o *output) start(cmd *exec.Cmd) (await func(), err error) {
 	go func() {
 		defer close(read)
 		defer stdout.Close()
-		_, _ = io.Copy(o, stdout) // it fails only if await gives up
+		readAll(stdout)
 	}()
 	return func() {
-		held := time.AfterFunc(pipeWait, func() { stdout.Close() })
+		held := time.AfterFunc(pipeWait, func() { stdout.Close() }) // a child that left the process group may keep the pipe open
 		defer held.Stop()
 		<-read
 	}, nil

@@ -3,6 +3,8 @@ package danger
 import (
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
 // exceptions are forms in which a program does not do what its signs warn of. Each must match the whole command, because a further option
@@ -32,11 +34,7 @@ func excepted(words []word) bool {
 }
 
 func texts(words []word) []string {
-	all := make([]string, len(words))
-	for i, w := range words {
-		all[i] = w.text
-	}
-	return all
+	return slice.Map(words, func(w word) string { return w.text })
 }
 
 // launcherWords counts the words before a tool of the project, as in npx tsc or uv run pytest. It returns 0 for any other command. npx and its

@@ -137,7 +137,8 @@ func FuzzApply(f *testing.F) {
 	f.Add(g.Changes())
 	f.Fuzz(func(t *testing.T, changes []byte) {
 		if g := new(group.Group); g.Apply(changes) == nil {
-			if g.Sweep(group.Moment{NowMS: math.MaxUint64, Floor: math.MaxUint64}); g.Counts() != (group.Counts{}) {
+			g.Sweep(group.Moment{NowMS: math.MaxUint64, Floor: math.MaxUint64})
+			if g.Counts() != (group.Counts{}) {
 				t.Errorf("got %+v at the end of time, want no cycles", g.Counts())
 			}
 		}

@@ -342,7 +342,8 @@ func TestModel(t *testing.T) {
 		}
 	}
 	// Nine actions and a retry, and the refusals Backpressure, HolderInFlightLimitExceeded, LeaseStale, DeliveryTerminal, DelayTooLarge.
-	if t.Log(seen); len(seen) != 15 {
+	t.Log(seen)
+	if len(seen) != 15 {
 		t.Errorf("the runs had %d kinds of outcome, want 15", len(seen))
 	}
 }

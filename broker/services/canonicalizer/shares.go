@@ -71,11 +71,16 @@ func (all *callers) queueOf(key queueKey, now time.Time) *queue {
 	return all.queues[key]
 }
 
-// stored adds to the bytes of facts that a caller has recently caused, and returns them.
-func (all *callers) stored(who ep.Caller, more int, now time.Time) int64 {
+func (all *callers) addStored(who ep.Caller, more int, now time.Time) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	all.facts[who.ID] = all.facts[who.ID].Plus(float64(more), now, factsHalfLife)
+}
+
+// stored returns the bytes of facts that a caller has recently caused.
+func (all *callers) stored(who ep.Caller, now time.Time) int64 {
+	all.mu.Lock()
+	defer all.mu.Unlock()
 	return int64(all.facts[who.ID].At(now, factsHalfLife))
 }
 
@@ -86,9 +91,9 @@ func (c *canonicalizer) charge(ctx context.Context, s *submission) {
 	}
 	d := s.decision
 	c.shares.Charge(d.Caller.ID, stepsOfWork*time.Since(s.began), c.Now())
-	c.callers.stored(d.Caller, len(s.msg.Data)+factBytes, c.Now()) // the journal keeps a rejected one too
+	c.callers.addStored(d.Caller, len(s.msg.Data)+factBytes, c.Now()) // the journal keeps a rejected one too
 	if d.Decision == ep.Accepted {
-		c.callers.stored(d.Caller, len(s.msg.Data), c.Now())
+		c.callers.addStored(d.Caller, len(s.msg.Data), c.Now())
 		q := c.callers.queueOf(queueKey{d.Caller, d.Pool()}, c.Now())
 		q.mu.Lock()
 		defer q.mu.Unlock()
@@ -138,7 +143,7 @@ func (c *canonicalizer) places(ctx context.Context, key queueKey, limit int) (in
 // allowance says how many submissions a caller may add to a queue that has the given places for it.
 func (c *canonicalizer) allowance(ctx context.Context, key queueKey, limit int, bytes int64) (ep.Allowance, error) {
 	who := wire.ShortID(key.ID)
-	if stored := c.callers.stored(key.Caller, 0, c.Now()); stored > bytes {
+	if stored := c.callers.stored(key.Caller, c.Now()); stored > bytes {
 		return ep.Allowance{Refusal: fmt.Sprintf("%s has used up its share of the space: its recent submissions to %s take %s", who,
 			c.endpoint, textfmt.Size(stored))}, nil
 	}

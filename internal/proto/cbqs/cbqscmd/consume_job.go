@@ -39,13 +39,25 @@ func (w *cbqsWorker) begin(d *cbqs.Delivery) (bool, error) {
 		w.release(append(buffered(w.sub), *d.Lease))
 		return false, err
 	}
+	err := w.hold(w.h.app.Ctx, d)
+	if leaseEnded(err) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// hold renews a lease. It fails if the lease has ended, or if the worker cannot connect again.
+func (w *cbqsWorker) hold(ctx context.Context, d *cbqs.Delivery) error {
 	for {
 		err := w.onLease(&cbqs.Hold{Lease: *d.Lease})
-		if !w.lost(err) {
-			return !leaseEnded(err), nil
+		if leaseEnded(err) {
+			return err
 		}
-		if err := w.reconnect(w.h.app.Ctx, err); err != nil {
-			return false, err
+		if !w.lost(err) {
+			return nil
+		}
+		if err := w.reconnect(ctx, err); err != nil {
+			return err
 		}
 	}
 }
@@ -83,14 +95,7 @@ func (w *cbqsWorker) keep(running context.Context, d *cbqs.Delivery) error {
 		case <-time.After(pause):
 			w.refreshGroup(running)
 		}
-		err := w.onLease(&cbqs.Hold{Lease: *d.Lease})
-		for w.lost(err) {
-			if err := w.reconnect(running, err); err != nil {
-				return err
-			}
-			err = w.onLease(&cbqs.Hold{Lease: *d.Lease})
-		}
-		if leaseEnded(err) {
+		if err := w.hold(running, d); err != nil {
 			return err
 		}
 	}

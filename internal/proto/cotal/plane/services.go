@@ -55,7 +55,7 @@ func principalOf(profile, kind string) wire.Principal {
 }
 
 // dependants returns the principals of the services other than the manager.
-func dependants() (principals []string) {
+var dependants = sync.OnceValue(func() (principals []string) {
 	for _, profile := range ServiceProfiles() {
 		for _, kind := range records.Kinds() {
 			if p := principalOf(profile, kind); p != registration.Services {
@@ -64,7 +64,7 @@ func dependants() (principals []string) {
 		}
 	}
 	return principals
-}
+})
 
 // serveServices registers the routes of the services. admit authenticates each caller.
 func (s *Server) serveServices(mux *api.Mux, admit func(context.Context) error) {
