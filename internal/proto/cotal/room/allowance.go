@@ -23,9 +23,10 @@ const (
 func (b bounds) share() int64 { return b.bytes / 3 }
 
 // overrun reports whether a stream is nearly full, and a sender has more than an allowance gives. Clients of other makers and of earlier
-// releases ask for none.
-func (b bounds) overrun(used map[string]int64) bool {
-	var total, most int64
+// releases ask for none. stuck are further bytes, which nobody can remove.
+func (b bounds) overrun(used map[string]int64, stuck int64) bool {
+	var most int64
+	total := stuck
 	for _, bytes := range used {
 		total += bytes
 		most = max(most, bytes)

@@ -67,7 +67,7 @@ func (k *Keeper) tidyDirect(ctx context.Context, b bounds) error {
 	if err := k.purgeRead(ctx); err != nil || !b.shared {
 		return err
 	}
-	if err := k.refresh(ctx, &k.direct.usage, "DM"); err != nil || !b.overrun(k.direct.held.bySender()) {
+	if err := k.refresh(ctx, &k.direct.usage, "DM"); err != nil || !b.overrun(k.direct.held.bySender(), 0) {
 		return err
 	}
 	excess := k.direct.held.beyond(b.share())

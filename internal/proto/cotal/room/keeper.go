@@ -59,6 +59,7 @@ type Keeper struct {
 	tidying sync.Mutex // held during a round; it guards the next fields
 	stall   stall
 	turns   turns
+	narrow  sync.Once // warns of a durable that cannot be widened
 
 	arrived chan struct{}
 	watches map[string]*nats.Subscription // by subject; only Pause uses it

@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -28,10 +29,13 @@ func TestMessages(t *testing.T) {
 	run(t, s, "tasks", func(w *world) { floodOfTasks(w, "tester", "%tester") })
 	run(t, s, "tasks for nobody", func(w *world) { floodOfTasks(w, "writer", "%wrietr") })
 	run(t, s, "many small tasks", floodOfSmallTasks)
+	run(t, s, "large tasks before small ones", floodOfMixedTasks)
+	run(t, s, "a holder that leaves", closeWithdrawsRequest)
 	run(t, s, "a held message", heldMessageStays)
 	run(t, s, "allowance", refusedAtItsShare)
 	run(t, s, "backlog of tasks", func(w *world) { taskPassesBacklog(w, "coder", 200, 200) })
 	run(t, s, "huge headers", hugeHeaders)
+	run(t, s, "tasks for an invalid role", floodBesideStuckTasks) // last, because they stay
 }
 
 func TestLongQueues(t *testing.T) {
@@ -111,6 +115,39 @@ func floodOfSmallTasks(w *world) {
 		w.t.Errorf("only %d bytes are left", left)
 	}
 	w.equal("tasks left after a purge", uint64(0), bot.retire().TasksLeft)
+}
+
+func floodOfMixedTasks(w *world) {
+	bot := w.agent("bot", nil)
+	bot.push(250, "%mixed", large[:4000], nil)
+	subject := bot.push(3850, "%mixed", large[:300], nil)
+	w.await("a record of each dropped task", func() bool { return bot.dropped() > 0 && w.state("TASK").Subjects[subject]+bot.dropped() == 4100 })
+	if left := w.state("TASK").Bytes; left < bound/3-bound/50 {
+		w.t.Errorf("only %d bytes are left", left)
+	}
+	bot.retire()
+}
+
+func floodBesideStuckTasks(w *world) {
+	const count = 20
+	odd := w.agent("odd", nil)
+	for range count {
+		natstest.Must(store.Stream(odd.raw, "TASK_main").Append(w.ctx, "cotal.main.svc.c++."+odd.id, []byte(large), nil))(w.t)
+	}
+	w.agent("bot", nil).overflow("%valid")
+	w.equal("the purge", api.Purged{Unreadable: count}, odd.retire())
+}
+
+func closeWithdrawsRequest(w *world) {
+	const role = "porter"
+	leaver := w.agent("leaver", params{"role": role, "reads": "mediated"})
+	holder := w.agent("holder", params{"role": role})
+	go leaver.Task(w.ctx, 10*time.Second)
+	durable := &store.Durable{Conn: w.inspector, Stream: "TASK_main", Name: "svc_" + role}
+	w.await("its request", func() bool { return natstest.Must(durable.Info(w.ctx))(w.t).NumWaiting > 0 })
+	leaver.Close()
+	holder.say(cotal.Role(role), "next")
+	holder.works("next")
 }
 
 // heldMessageStays has a reader that acknowledges all but the first message, so that none can be purged.

@@ -62,7 +62,7 @@ func TestAllowancesLeaveRoom(t *testing.T) {
 			if got.Messages < 0 || got.Messages > want.Messages || (got.Messages == 0) != (got.Refusal != "") {
 				t.Fatalf("got %+v for %+v", got, want)
 			}
-			if waiting.bytes[r.sender] > b.share() || waiting.places[r] > window/2 || b.overrun(waiting.bytes) {
+			if waiting.bytes[r.sender] > b.share() || waiting.places[r] > window/2 || b.overrun(waiting.bytes, 0) {
 				t.Fatalf("%s may have %d bytes in %d messages, of which some could be dropped", r.sender, waiting.bytes[r.sender], waiting.places[r])
 			}
 		}

@@ -63,7 +63,11 @@ func (k *Keeper) sift(ctx context.Context, role string, keep func(*store.Deliver
 	if err != nil {
 		return nil, err
 	}
-	_ = k.widen(ctx, role, info) // an account's limit may forbid it
+	if err := k.widen(ctx, role, info); err != nil {
+		k.narrow.Do(func() {
+			k.Log.Warn("only the first 1,000 tasks of a role take turns", "role", role, "error", err, "hint", "allow a max_ack_pending of 10000")
+		})
+	}
 	most := reach
 	if lends := info.Config.MaxAckPending; lends > 0 {
 		most = min(most, lends)

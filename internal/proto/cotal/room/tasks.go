@@ -103,7 +103,13 @@ func (k *Keeper) tidyTasks(ctx context.Context, b bounds) error {
 	if err != nil {
 		return err
 	}
-	if used := onlyReachable(all).bySender(); b.overrun(used) {
+	var stuck int64
+	for subject, tasks := range all {
+		if b.stated && !reachable(routeOf(subject).to) { // the broker counts them
+			stuck += bytesOf(tasks)
+		}
+	}
+	if used := onlyReachable(all).bySender(); b.overrun(used, stuck) {
 		return k.dropTasks(ctx, b, used, roles)
 	}
 	maps.DeleteFunc(roles, func(_ string, waiting holdings) bool {
@@ -158,7 +164,7 @@ func (k *Keeper) takeTurns(ctx context.Context, role string, waiting holdings) (
 func lengthOf(queue *nats.ConsumerInfo) int { return int(queue.NumPending) + queue.NumAckPending }
 
 // dropTasks keeps the oldest tasks of a sender. used may be an estimate, so it goes by the sizes that it sees. It can hold only so many, so of a
-// longer queue it drops the next ones, until the rest fits at their average size.
+// longer queue it drops the next ones, until the rest fits by that estimate or at their average size.
 func (k *Keeper) dropTasks(ctx context.Context, b bounds, used map[string]int64, roles map[string]holdings) (failures error) {
 	stored := map[string]int64{} // tasks, by sender
 	for _, waiting := range roles {
@@ -167,12 +173,15 @@ func (k *Keeper) dropTasks(ctx context.Context, b bounds, used map[string]int64,
 		}
 	}
 	bytes, kept := map[string]int64{}, map[string]int64{}
+	left := maps.Clone(used)
 	keep := func(m *store.Delivery) bool {
-		sender, size := routeOf(m.Subject).sender, int64(sizeOf(m.Msg))
+		sender := routeOf(m.Subject).sender
+		size := int64(sizeOf(m.Msg))
 		tooLarge := bytes[sender]+size > b.share()
-		tooMany := kept[sender] >= window/4 && bytes[sender]/kept[sender]*stored[sender] > b.share()
+		tooMany := kept[sender] >= window/4 && left[sender] > b.share() && bytes[sender]/kept[sender]*stored[sender] > b.share()
 		if used[sender] > b.share() && (tooLarge || tooMany) {
 			stored[sender]--
+			left[sender] -= size
 			return false
 		}
 		bytes[sender] += size
