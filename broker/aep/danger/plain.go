@@ -22,7 +22,9 @@ func (j *judge) plain(file *syntax.File) {
 	if call == nil {
 		return
 	}
-	t, words, at := tables(), s.words(call), s.place(call)
+	t := tables()
+	words := s.words(call)
+	at := s.place(call)
 	j.Words, j.Core, j.Alone = texts(words), j.text, ""
 	if whole := file.Stmts[0]; whole.Cmd != call || len(whole.Redirs) > 0 {
 		j.Core = j.text[:at.end]
@@ -92,7 +94,9 @@ func (s source) core(stmt *syntax.Stmt) *syntax.CallExpr {
 
 // widens reports whether a program and its subcommand are known to destroy nothing, whatever files or names follow.
 func widens(name []string) bool {
-	t, first, last := tables(), program(name[0]), name[len(name)-1]
+	t := tables()
+	first := program(name[0])
+	last := name[len(name)-1]
 	module := len(name) == 3 && name[1] == "-m" && t.checkers[last]
 	switch {
 	case t.readers[first] || t.checkers[first] || module:

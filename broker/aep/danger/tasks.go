@@ -11,7 +11,8 @@ const mostTasks = 6
 
 // verbs finds subcommands that delete, such as rm or prune, for any program.
 func (j *judge) verbs(words []word) {
-	t, rest := tables(), operands(words[1:])
+	t := tables()
+	rest := operands(words[1:])
 	for _, w := range rest[:min(len(rest), mostTasks)] {
 		if t.deleteVerb.MatchString(w.text) {
 			j.add(Deletes, w)
@@ -98,7 +99,8 @@ func (j *judge) emptied(target word, words []word) {
 
 // replaced checks the last argument of a program that copies or edits.
 func (j *judge) replaced(name string, args []word) {
-	t, target := tables(), args[len(args)-1]
+	t := tables()
+	target := args[len(args)-1]
 	writes := name != "sed" || slices.ContainsFunc(args, flag("-i --in-place"))
 	keeps := name == "tee" && slices.ContainsFunc(args, flag("-a --append")) || name != "sed" && slices.ContainsFunc(args, flag("-n --no-clobber"))
 	if writes && !keeps && t.dataFile.MatchString(target.text) && !t.scratchFile.MatchString(target.text) {

@@ -103,7 +103,8 @@ func (c *canonicalizer) charge(ctx context.Context, s *submission) {
 
 // recall notes a goal that an earlier process may have accepted.
 func (c *canonicalizer) recall(goal ep.Work) {
-	q, end := c.callers.queueOf(queueKey{Caller: goal.Caller}, c.Now()), goal.Fact("goal", "result")
+	q := c.callers.queueOf(queueKey{Caller: goal.Caller}, c.Now())
+	end := goal.Fact("goal", "result")
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.ends) < mostOpen && !slices.Contains(q.ends, end) {

@@ -157,7 +157,7 @@ async function rule(s) {
   await button(page, 'Approve for longer').tap();
   await shows(page, /it would have answered \d of 1 request/);
   await page.getByLabel('Also with other arguments').check();
-  await shows(page, 'It also approves any further arguments');
+  await shows(page, 'It also approves further arguments');
   await button(page, 'Make the rule').tap();
   assert.equal(await behavior(first), 'allow');
   await heading(page, '1 rule').waitFor();
