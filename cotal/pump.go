@@ -32,7 +32,7 @@ func (r *receiver) start() {
 	}
 	r.running.Go(func() {
 		<-answered
-		if r.abandoned.Load() {
+		if r.asking.Load() > 0 {
 			r.giveBack(ep.OfTasks)
 		}
 	})
@@ -44,9 +44,10 @@ func (r *receiver) start() {
 func (c *Conn) Task(ctx context.Context, wait time.Duration) (*Message, error) {
 	r := c.messaging().receiver
 	r.pumps.Do(r.start)
+	r.asking.Add(1)
 	page, err := c.readMessages(ctx, ep.Query{Of: ep.OfTasks, Max: 1, WaitMs: uint64(min(max(wait, 0), pollWait).Milliseconds())})
-	if err != nil && ep.CodeOf(err) != ep.PermissionDenied {
-		r.abandoned.Store(true)
+	if err == nil || ep.CodeOf(err) == ep.PermissionDenied {
+		r.asking.Add(-1)
 	}
 	if err != nil || len(page.Items) == 0 {
 		return nil, err

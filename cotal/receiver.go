@@ -37,7 +37,7 @@ type receiver struct {
 	wake      chan struct{}        // signals a new backfill, or that the task is answered
 	later     chan answer          // verdicts to send in the background
 	task      atomic.Pointer[seen] // with [OneTask], the task that the reader has not answered
-	abandoned atomic.Bool          // a request of [Conn.Task] may still wait for a task
+	asking    atomic.Int64         // the requests of [Conn.Task] that may still wait for a task
 
 	mu           sync.Mutex
 	backfills    []*backfill

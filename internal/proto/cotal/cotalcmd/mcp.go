@@ -104,6 +104,7 @@ func (s *mcpServer) use(ctx context.Context, conn *cotal.Conn, ready func()) err
 		return err
 	}
 	defer unlock()
+	defer conn.Close() // under the lock, or it would give back what a successor has taken
 	s.agent.conn = conn
 	if err := s.agent.enter(); err != nil {
 		return err

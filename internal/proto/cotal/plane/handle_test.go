@@ -132,12 +132,8 @@ func TestCallerWaitsUntilTheServingSideListens(t *testing.T) {
 			}
 		}
 	}()
-	var serving *acceptance
-	natstest.Until(t, "the serving side to ask", func() bool {
-		found, asks := r.accepting.Load(id)
-		serving, _ = found.(*acceptance)
-		return asks
-	})
+	natstest.Until(t, "the serving side to ask", func() bool { return len(r.acceptances(id)) > 0 })
+	serving := r.acceptances(id)[0]
 	early := make(chan bool, 1)
 	go func() {
 		_, err := api.OpenSession.Call(ctx, r.presenting(ann), grant)

@@ -95,7 +95,7 @@ type Server struct {
 	callout         *service.Service
 	metrics         metrics
 
-	accepting sync.Map // an *acceptance for each session that a serving side has asked for
+	accepting sync.Map // the session's id for each *acceptance
 
 	operator, holders *api.Mux
 	socket, port      net.Listener

@@ -26,9 +26,10 @@ func (s *Server) openSession(ctx context.Context, grant json.RawMessage) (api.Be
 	if err != nil {
 		return api.Bearer{}, err
 	}
-	if serving, accepts := s.accepting.Load(access.Params["sessionId"]); accepts {
+	id, _ := access.Params["sessionId"].(string)
+	for _, serving := range s.acceptances(id) {
 		select {
-		case <-serving.(*acceptance).over.Done():
+		case <-serving.over.Done():
 		case <-ctx.Done():
 		}
 	}
@@ -50,6 +51,16 @@ type acceptance struct {
 	end  context.CancelFunc
 }
 
+// acceptances returns one for each recent attempt to accept a session.
+func (s *Server) acceptances(id string) (found []*acceptance) {
+	for serving, session := range s.accepting.Range {
+		if session == id {
+			found = append(found, serving.(*acceptance))
+		}
+	}
+	return found
+}
+
 // listenWait ends the acceptance of a serving side that does not say when it listens.
 const listenWait = 2 * time.Second
 
@@ -57,10 +68,10 @@ const listenWait = 2 * time.Second
 func (s *Server) awaitOpened(ctx context.Context, id string, accept func() (cotal.Access, error)) (api.Bearer, error) {
 	serving := new(acceptance)
 	serving.over, serving.end = context.WithCancel(s.life)
-	s.accepting.Store(id, serving)
+	s.accepting.Store(serving, id)
 	defer time.AfterFunc(listenWait, func() {
 		serving.end()
-		s.accepting.CompareAndDelete(id, serving)
+		s.accepting.Delete(serving)
 	})
 	for limit := time.Now().Add(acceptWait); ; time.Sleep(acceptPoll) {
 		access, err := accept()
@@ -104,8 +115,11 @@ func (s *Server) sessionEnd(ctx context.Context, in api.SessionCall) (api.Ending
 // ending says why a session has ended, if it has. A serving side asks that as soon as it listens.
 func (s *Server) ending(ctx context.Context, credential, id string) (api.Ending, error) {
 	reason, err := s.plane.SessionEnd(ctx, credential, id)
-	if serving, accepts := s.accepting.Load(id); accepts && err == nil {
-		serving.(*acceptance).end()
+	if err != nil {
+		return api.Ending{}, err
 	}
-	return api.Ending{Reason: reason}, err
+	for _, serving := range s.acceptances(id) {
+		serving.end()
+	}
+	return api.Ending{Reason: reason}, nil
 }
