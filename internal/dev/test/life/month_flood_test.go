@@ -185,16 +185,16 @@ func (f *flood) start() (end func()) {
 			}
 		})
 	}
-	end = func() {
+	stop := func() {
 		cancel()
 		running.Wait()
 	}
-	f.month.t.Cleanup(end)
+	f.month.t.Cleanup(stop)
 	return func() {
 		for kind := range loops {
 			natstest.Until(f.month.t, "the bot to send "+kind, func() bool { return f.hasSent(kind) })
 		}
-		end()
+		stop()
 	}
 }
 
