@@ -34,6 +34,11 @@ func (s *Server) startRoom(ctx context.Context) error {
 	return s.room.TakeOverBound(ctx)
 }
 
+// sweepStorage repeats startRoom, which may have failed to read the bounds.
+func (s *Server) sweepStorage(ctx context.Context) error {
+	return errors.Join(s.room.Measure(ctx), s.room.TakeOverBound(ctx))
+}
+
 // withRoom repeats a write that finds the store full, for as long as the plane can make room.
 func (s *Server) withRoom(ctx context.Context, write func() error) (err error) {
 	s.room.WithRoom(ctx, func() bool {

@@ -135,7 +135,7 @@ func Start(c Config) (*Server, error) {
 	s.sweep("operations", s.plane.Resume)
 	s.sweep("deferred", s.resumeDeferred)
 	s.sweep("hosts", s.enterLogged)
-	s.sweep("storage", s.room.Measure)
+	s.sweep("storage", s.sweepStorage)
 	s.sweepWith("direct", s.room.Tidy, s.room.Pause) // the metrics have this name from when it kept only direct messages
 	s.sweep("registrations", s.resumeRegistrations)
 	s.sweep("sessions", s.plane.SweepSessions)

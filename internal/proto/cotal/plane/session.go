@@ -51,7 +51,7 @@ type acceptance struct {
 	end  context.CancelFunc
 }
 
-// acceptances returns one for each recent attempt to accept a session.
+// acceptances returns the acceptances of a session. There are several if the serving side has repeated its request.
 func (s *Server) acceptances(id string) (found []*acceptance) {
 	for serving, session := range s.accepting.Range {
 		if session == id {

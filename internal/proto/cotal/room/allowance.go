@@ -23,7 +23,7 @@ const (
 func (b bounds) share() int64 { return b.bytes / 3 }
 
 // overrun reports whether a stream is nearly full, and a sender has more than an allowance gives. Clients of other makers and of earlier
-// releases ask for none. stuck are further bytes, which nobody can remove.
+// releases ask for none. stuck is the size of messages that are not in used, but fill the stream too.
 func (b bounds) overrun(used map[string]int64, stuck int64) bool {
 	var most int64
 	total := stuck

@@ -68,12 +68,8 @@ func (k *Keeper) readBounds(ctx context.Context) error {
 	return nil
 }
 
-// Measure follows the space's settings. When that is due, it also asks the servers for their room, and completes the reserve.
+// Measure reads the space's settings. When that is due, it also asks the servers for their room, and completes the reserve.
 func (k *Keeper) Measure(ctx context.Context) error {
-	return errors.Join(k.measure(ctx), k.TakeOverBound(ctx))
-}
-
-func (k *Keeper) measure(ctx context.Context) error {
 	k.storage.mu.Lock()
 	defer k.storage.mu.Unlock()
 	if time.Now().Before(k.storage.due) {

@@ -33,7 +33,8 @@ func (k *Keeper) hold(ctx context.Context, role string) (*nats.Conn, error) {
 	return k.dial(ctx, "read-mediator", "TASK", map[string]any{"endpoint": ep.Delivery, "instance": nobody, "epoch": "1", "callers": []any{holder}})
 }
 
-// widen makes a durable with the server's default lend as many tasks as the keeper can hold. No allowance lets a queue need that.
+// widen raises the max_ack_pending of a role's durable to reach, if more tasks wait than the server's default allows. It leaves any other
+// value alone, and updates queue.
 func (k *Keeper) widen(ctx context.Context, role string, queue *nats.ConsumerInfo) error {
 	if lengthOf(queue) <= window || queue.Config.MaxAckPending != window {
 		return nil

@@ -23,7 +23,8 @@ import (
 // longQueue is how many tasks of one sender may wait ahead of another's.
 const longQueue = 8
 
-// reach is how many tasks of a role the keeper can hold at once, and so reorder. The broker rewrites their list at each change.
+// reach is how many tasks of a role the keeper leaves unacknowledged at once, and so can reorder. It is limited because the server stores a
+// consumer's pending messages as one record.
 const reach = 10_000
 
 // turns remembers which queues are in turns already.
@@ -132,7 +133,7 @@ func (k *Keeper) tidyTasks(ctx context.Context, b bounds) error {
 	return err
 }
 
-// takeTurns reorders the queue of a role. If that is too long for it, each sender keeps an equal part of the places.
+// takeTurns reorders the queue of a role. If more than reach tasks wait, it drops what a sender has beyond an equal part of reach.
 func (k *Keeper) takeTurns(ctx context.Context, role string, waiting holdings) (turnMark, error) {
 	info, err := k.durable(k.inspector, role).Info(ctx)
 	if store.CodeOf(err) == store.CodeNoConsumer { // nobody has the role
@@ -163,8 +164,9 @@ func (k *Keeper) takeTurns(ctx context.Context, role string, waiting holdings) (
 
 func lengthOf(queue *nats.ConsumerInfo) int { return int(queue.NumPending) + queue.NumAckPending }
 
-// dropTasks keeps the oldest tasks of a sender. used may be an estimate, so it goes by the sizes that it sees. It can hold only so many, so of a
-// longer queue it drops the next ones, until the rest fits by that estimate or at their average size.
+// dropTasks drops what senders have beyond their share, and keeps their first tasks. used may be an estimate, so it adds up the real sizes.
+// A sift may end before a long queue does. So after window/4 tasks of a sender it drops the following ones, until that sender's rest fits,
+// either by the estimate or at the average size of the kept ones.
 func (k *Keeper) dropTasks(ctx context.Context, b bounds, used map[string]int64, roles map[string]holdings) (failures error) {
 	stored := map[string]int64{} // tasks, by sender
 	for _, waiting := range roles {
