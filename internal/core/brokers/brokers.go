@@ -117,7 +117,7 @@ func (s *Set) Complete(ctx context.Context, o Search) error {
 		if err := retry.Sleep(ctx, firstWait/2); err != nil {
 			return err
 		}
-		wait = min(4*wait, left)
+		wait = min(4*wait, max(left, firstWait)) // each count replaces the last, so a hurried one would lose servers that do answer
 		s.count(ctx, wait)
 	}
 }

@@ -282,8 +282,8 @@ func TestNscNamesTheServerThatLacksIt(t *testing.T) {
 	s.apply(0, nscWeb, "--yes", "applied on 3 of 3 servers")
 	s.apply(3, nscWeb, "--plan --servers 4", "only 3 of 4 servers answered")
 	last.Shutdown()
-	s.apply(3, nscWeb, "--plan --timeout 2s", "missing: "+last.Name(), "state how many there are now with --servers N")
-	s.apply(0, nscWeb, "--yes --timeout 2s --servers 2", "applied on 2 of 2 servers")
+	s.apply(3, nscWeb, "--plan", "missing: "+last.Name(), "state how many there are now with --servers N")
+	s.apply(0, nscWeb, "--yes --servers 2", "applied on 2 of 2 servers")
 	s.publishes(s.login("web.bob"), "a.bob", "a.alice")
 }
 
