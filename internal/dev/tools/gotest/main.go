@@ -60,7 +60,7 @@ func run(skipsFile, report string, args []string, stdout io.Writer) error {
 	for _, t := range r.failed {
 		fmt.Fprintln(failures, repeat(t, args))
 	}
-	fmt.Fprintf(stdout, "%d passed, %d failed, %d skipped\n", r.passed, len(r.failed), r.skipped)
+	fmt.Fprintf(stdout, "%s%d passed, %d failed, %d skipped\n", r.heads, r.passed, len(r.failed), r.skipped)
 	switch {
 	case len(r.failed) > 0:
 		return errors.New("some tests failed")

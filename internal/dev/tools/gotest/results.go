@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,6 +12,12 @@ import (
 	"slices"
 	"strings"
 )
+
+// crash matches the first line that a dying Go program prints.
+var crash = regexp.MustCompile(`(?m)^(panic|fatal error): `)
+
+// headLines is how much of a failure's output is repeated at the end. Its cause comes before the logs of the servers.
+const headLines = 12
 
 // test names a test or, without a name, its package.
 type test struct{ Package, Test string }
@@ -28,6 +36,7 @@ type results struct {
 
 	passed, skipped int
 	failed          []test // without those that only fail because a subtest does
+	heads           []byte // the first lines of each of them
 }
 
 // readSkips reads a list whose lines are regular expressions for whole names of tests, each with its reason after a #.
@@ -75,6 +84,9 @@ func (r *results) take(e event) {
 		}
 	case "pass", "skip", "fail":
 		r.end(e)
+		if e.Action != "fail" && crash.Match(r.output[e.test]) { // go test ascribes it to the test that has printed last
+			return
+		}
 		delete(r.output, e.test)
 	}
 }
@@ -108,6 +120,9 @@ func (r *results) fail(t test) {
 	}
 	if !slices.ContainsFunc(r.failed, t.contains) {
 		r.failed = append(r.failed, t)
+		if lines := slices.Collect(bytes.Lines(r.output[t])); len(lines) > headLines {
+			r.heads = fmt.Appendf(r.heads, "The output of %s began with:\n%s", cmp.Or(t.Test, t.Package), slices.Concat(lines[:headLines]...))
+		}
 	}
 }
 
