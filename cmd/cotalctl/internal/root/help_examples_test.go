@@ -48,6 +48,7 @@ func TestExamples(t *testing.T) {
 			"cotalctl cbqs group delete", "cotalctl cbqs settings show", "cotalctl cbqs settings set": // cbqs_holder.txtar runs them
 		case "cotalctl cbqs stream create", "cotalctl cbqs stream show", "cotalctl cbqs stream revoke", "cotalctl cbqs stream close",
 			"cotalctl cbqs stream topup", "cotalctl cbqs grant sign", "cotalctl cbqs grant show": // these need a chain; cbqs_owner.txtar runs them
+		case "cotalctl cbqs group redeliver": // cbqs_given_up.txtar runs it
 		case "cotalctl cbqs serve", "cotalctl cbqs creds": // cbqs_serve.txtar and cbqs_creds.txtar run them
 		case "cotalctl status", "cotalctl channel": // these need the services; cotal_verbs.txtar runs them
 		case "cotalctl state init", "cotalctl state keys", "cotalctl state run": // these need a git remote; state.txtar runs them

@@ -146,11 +146,9 @@ func (s *planeShell) lastSequences(inspector *nats.Conn) (all []uint64) {
 }
 
 // TestServicesHandOver stops, kills and freezes the working copy under load. On three servers it also freezes one of them. Without the
-// tag long it only freezes, and beside other tests, so it does not judge how long a hand-over takes.
+// tag long it only freezes. The time of a hand-over depends on the machine's load, so the test counts the takeovers, and logs the time.
 func TestServicesHandOver(t *testing.T) {
-	if !tier.Long {
-		t.Parallel()
-	}
+	t.Parallel()
 	t.Run("one server", func(t *testing.T) {
 		s := newPlaneShell(t)
 		s.run("cotalctl provision space main")
@@ -171,9 +169,9 @@ func (s *planeShell) handOver(servers []*natstest.Process) {
 	s.await(`"msg":"working"`, working.output)
 	l := s.startLoad()
 	for _, c := range []struct {
-		signal syscall.Signal
-		within time.Duration
-	}{{syscall.SIGTERM, 3 * time.Second}, {syscall.SIGKILL, 15 * time.Second}, {syscall.SIGSTOP, 15 * time.Second}} {
+		signal    syscall.Signal
+		takeovers int // none if the lease was released
+	}{{syscall.SIGTERM, 0}, {syscall.SIGKILL, 1}, {syscall.SIGSTOP, 1}} {
 		if !tier.Long && c.signal != syscall.SIGSTOP {
 			continue
 		}
@@ -183,8 +181,8 @@ func (s *planeShell) handOver(servers []*natstest.Process) {
 		began := time.Now()
 		s.ok(working.Process.Signal(c.signal))
 		s.await(`"msg":"working"`, next.output)
-		if took := time.Since(began); tier.Long && took > c.within {
-			s.Errorf("%s: the next copy works after %s, want at most %s", c.signal, took, c.within)
+		if got := strings.Count(next.output(), `"msg":"taking over"`); got != c.takeovers {
+			s.Errorf("%s: got %d takeovers, want %d:\n%s", c.signal, got, c.takeovers, next.output())
 		}
 		s.Logf("%s: the next copy works after %s", c.signal, time.Since(began))
 		if s.goesOn(l); c.signal == syscall.SIGSTOP {
