@@ -3,6 +3,7 @@ package audit
 import (
 	"slices"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
@@ -20,7 +21,7 @@ const maxPeers = 200
 type peer struct {
 	*owner
 	may      *subject.Permissions
-	subjects subject.Index
+	subjects []subject.Pattern
 	streams  map[string]bool
 }
 
@@ -45,9 +46,9 @@ func (all *peers) add(o *owner, u *inventory.User) {
 	p := &peer{owner: o, may: &u.May.Permissions, streams: map[string]bool{}}
 	for g := range p.may.Allows(subject.Pub, subject.Sub) {
 		if g.Pattern != ">" {
-			p.subjects.Add(g.Pattern, 0)
+			p.subjects = append(p.subjects, g.Pattern)
 		} else if g.Dir == subject.Sub && p.may.CanReach(g, subject.Inbox+".>") {
-			p.subjects.Add(subject.Inbox+".>", 0)
+			p.subjects = append(p.subjects, subject.Inbox+".>")
 		}
 		for _, use := range jsmodel.Uses(p.may, g, jsmodel.Query{Effects: jsmodel.AnyEffect, Stream: "*"}) {
 			p.streams[use.Stream] = true
@@ -58,6 +59,7 @@ func (all *peers) add(o *owner, u *inventory.User) {
 
 // expose notes for each finding whose data it reaches.
 func (all *peers) expose(found []Finding) {
+	indexes := map[string]*peerIndex{} // by account
 	for i := range found {
 		f := &found[i]
 		if f.Cause != f.Code || f.Severity == Note || f.who().ended || !slices.Contains(exposing, f.Code) {
@@ -69,35 +71,66 @@ func (all *peers) expose(found []Finding) {
 			f.exposes = len(others) > 1 || f.who().role
 			continue
 		}
-		reaches := own.reaching(f)
-		for _, o := range others[:min(len(others), maxPeers)] {
-			if o.Name != own.Name && !o.ended && reaches(all.named[o]) {
-				f.exposed = append(f.exposed, o)
+		if indexes[own.home] == nil {
+			indexes[own.home] = all.index(others[:min(len(others), maxPeers)])
+		}
+		for _, list := range indexes[own.home].reached(own.may, f) {
+			if list != nil && slices.ContainsFunc(list.users, func(o *owner) bool { return o.Name != own.Name }) {
+				f.exposed = append(f.exposed, list)
 			}
 		}
 		f.exposes = f.exposed != nil
 	}
 }
 
-// reaching returns a test for the users whose data a finding of p reaches. The entries of a nil user are not known.
-func (p *peer) reaching(f *Finding) func(*peer) bool {
-	uses := jsmodel.Uses(p.may, f.grant, jsmodel.Query{Effects: jsmodel.AnyEffect, Stream: "*"})
-	everyStream := slices.ContainsFunc(uses, func(u jsmodel.Use) bool { return u.Stream == "*" })
-	reached := f.grant.Wide()
-	if deeper, ok := subject.Closing(f.grant.Entry); ok && f.Code == "A005" {
-		reached = deeper.Pattern
-	}
-	return func(other *peer) bool {
-		switch {
-		case f.Code == checks.AllowAll || everyStream:
-			return true
-		case other == nil:
-			return false
-		case uses != nil:
-			return slices.ContainsFunc(uses, func(u jsmodel.Use) bool { return other.streams[u.Stream] })
+// userList is the users who have data in one place. All findings that reach the place share it, so it may include a finding's own user.
+type userList struct{ users []*owner }
+
+// peerIndex finds the users of one account by what their entries name.
+type peerIndex struct {
+	everybody userList
+	byStream  map[string]*userList
+	byPattern map[subject.Pattern]*userList // filled from subjects on demand
+	subjects  subject.Table[*owner]
+}
+
+func (all *peers) index(users []*owner) *peerIndex {
+	x := &peerIndex{byStream: map[string]*userList{}, byPattern: map[subject.Pattern]*userList{}}
+	x.everybody.users = slice.Filter(users, func(o *owner) bool { return !o.ended })
+	for _, o := range x.everybody.users {
+		p := all.named[o]
+		if p == nil { // its entries are not known
+			continue
 		}
-		return len(other.subjects.Overlapping(reached)) > 0
+		x.subjects.Add(o, p.subjects...)
+		for stream := range p.streams {
+			if x.byStream[stream] == nil {
+				x.byStream[stream] = &userList{}
+			}
+			x.byStream[stream].users = append(x.byStream[stream].users, o)
+		}
 	}
+	return x
+}
+
+// reached returns the users whose data a finding reaches. The list of a stream that nobody names is nil.
+func (x *peerIndex) reached(may *subject.Permissions, f *Finding) []*userList {
+	uses := jsmodel.Uses(may, f.grant, jsmodel.Query{Effects: jsmodel.AnyEffect, Stream: "*"})
+	everyStream := slices.ContainsFunc(uses, func(u jsmodel.Use) bool { return u.Stream == "*" })
+	switch {
+	case f.Code == checks.AllowAll || everyStream:
+		return []*userList{&x.everybody}
+	case uses != nil:
+		return slice.Map(uses, func(u jsmodel.Use) *userList { return x.byStream[u.Stream] })
+	}
+	pattern := f.grant.Wide()
+	if deeper, ok := subject.Closing(f.grant.Entry); ok && f.Code == "A005" {
+		pattern = deeper.Pattern
+	}
+	if x.byPattern[pattern] == nil {
+		x.byPattern[pattern] = &userList{x.subjects.Overlapping(pattern)}
+	}
+	return []*userList{x.byPattern[pattern]}
 }
 
 // The tiers of a report, in their order.
@@ -144,10 +177,18 @@ func (g *group) width() int {
 
 // exposed names the users whose data a group reaches.
 func (g *group) exposed() []string {
-	names := map[string]bool{}
+	readers := map[*userList][]string{}
 	for _, f := range g.roots {
-		for _, o := range f.exposed {
-			names[o.bareName()] = true
+		for _, list := range f.exposed {
+			readers[list] = append(readers[list], f.who().Name)
+		}
+	}
+	names := map[string]bool{}
+	for list, by := range readers {
+		for _, o := range list.users {
+			if slices.ContainsFunc(by, func(reader string) bool { return reader != o.Name }) {
+				names[o.bareName()] = true
+			}
 		}
 	}
 	return sorted.Keys(names)

@@ -59,9 +59,9 @@ type Finding struct {
 	residuals       []string // ids of the residuals, for A100
 	declaredBy      string   // the residual that lowers the finding to a note
 	writes          *deputy.Writes
-	ofAdmin         bool     // it is waived by [Report.AcceptAdmins]
-	exposes         bool     // it reaches the data of another user
-	exposed         []*owner // those users, as far as they are known
+	ofAdmin         bool        // it is waived by [Report.AcceptAdmins]
+	exposes         bool        // it reaches the data of another user
+	exposed         []*userList // those users, as far as they are known
 
 	// The remaining fields identify the finding in baselines and fingerprints.
 	read                     bool // File is an input file, not the file of a row

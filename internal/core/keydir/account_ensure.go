@@ -1,11 +1,14 @@
 package keydir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/files"
 )
 
 // EnsureAccount creates an account or updates its JWT to match the spec, keeping other writers' changes. A matching JWT is left alone. If
@@ -45,7 +48,8 @@ func (d *Dir) EnsureAccount(s AccountSpec) (*Account, Change, error) {
 
 // makeAccount makes an account that the directory does not have.
 func (d *Dir) makeAccount(s AccountSpec) (*Account, Change, error) {
-	if err := CheckTwins(d.path, s.Space, s.Account); err != nil { // the plan was checked without the lock
+	paths := cmp.Or(d.listed, new(files.Paths))
+	if err := claimAccounts(paths, d.path, s.Space, s.Account); err != nil { // the plan was checked without the lock
 		return nil, "", err
 	}
 	keys, fresh, err := d.drawAccountKeys(s)

@@ -58,6 +58,7 @@ type Dir struct {
 	loaded   [2]string         // the JWTs of operator and system
 	held     atomic.Bool       // see Lock
 	updating atomic.Bool       // see LockAccounts
+	listed   *files.Paths      // while updating, so that a folder is listed once for all new accounts
 	wider    map[string]string // see Widen
 	admitted *jwt.UserClaims   // see Admit
 	onWrite  func(rel string) error

@@ -64,7 +64,12 @@ func (d *Dir) LockAccounts(ctx context.Context) (unlock func(), err error) {
 		return nil, err
 	}
 	d.updating.Store(true)
-	return func() { d.updating.Store(false); release() }, nil
+	d.listed = new(files.Paths)
+	return func() {
+		d.listed = nil
+		d.updating.Store(false)
+		release()
+	}, nil
 }
 
 // AwaitAccounts is [Dir.LockAccounts]. It gives up only if one holder keeps the lock for longer than patience.

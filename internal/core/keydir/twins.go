@@ -12,7 +12,10 @@ import (
 // CheckTwins refuses a new space or account whose path differs only by case from another. accounts are ids, see [AccountID]. The directory
 // need not exist.
 func CheckTwins(dir, space string, accounts ...string) error {
-	var paths files.Paths
+	return claimAccounts(new(files.Paths), dir, space, accounts...)
+}
+
+func claimAccounts(paths *files.Paths, dir, space string, accounts ...string) error {
 	for _, id := range append([]string{""}, accounts...) {
 		if twins := paths.Claim(filepath.Join(dir, accountRel(space, id))); twins != nil {
 			return exit.Refused(fmt.Errorf("space %s: %s", space, twins), files.TwinHint)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -114,19 +115,50 @@ func (r *Report) assign(edit Edit, s *Side) {
 	}
 }
 
-// explained reports whether a line of its own group can account for a change. A move to another account is always shown.
-func (r *Report) explained(c Change, gained bool) bool {
-	g := r.groups[c.User]
-	opens := func(i apply.Item) bool {
-		if i.AboutStore() && i.Key != "" { // a line may imply a setting that it does not name
-			return strings.Contains(c.What, i.Key) || i.Key == "subjects" && i.Mark == apply.Add && c.Pattern != ""
+// reasons is what the lines of one group can account for.
+type reasons struct {
+	anyGain  bool
+	limit    bool     // a gain other than a subject
+	subjects bool     // a store takes further ones
+	settings []string // of a store; a line may imply a setting that it does not name
+}
+
+func reasonsOf(g *apply.Group) *reasons {
+	r := &reasons{}
+	for _, i := range g.Items {
+		switch {
+		case i.AboutStore() && i.Key != "":
+			r.settings = slice.AppendNew(r.settings, i.Key)
+			r.subjects = r.subjects || i.Key == "subjects" && i.Mark == apply.Add
+		case i.Key == "expires", strings.HasPrefix(i.Key, "max_"):
+			r.limit = true
+		case i.Key == contract.KeyWas:
+		case i.Mark == apply.Add, i.Key == "deny", i.Kind == apply.KindUser && i.Key != "":
+			r.anyGain = true
 		}
-		limit := i.Key == "expires" || strings.HasPrefix(i.Key, "max_")
-		if limit || i.Key == contract.KeyWas {
-			return limit && c.Kind != kindSubject
-		}
-		return i.Mark == apply.Add || i.Key == "deny" || i.Kind == apply.KindUser && i.Key != ""
 	}
-	moves := c.Kind == apply.KindAccount && g != nil && g.Kind == apply.KindProfile
-	return g != nil && !moves && (!gained || slices.ContainsFunc(g.Items, opens))
+	return r
+}
+
+func (r *reasons) explain(gain Change) bool {
+	bySetting := slices.ContainsFunc(r.settings, func(key string) bool { return strings.Contains(gain.What, key) })
+	bySubjects := r.subjects && gain.Pattern != ""
+	byLimit := r.limit && gain.Kind != kindSubject
+	return r.anyGain || bySetting || bySubjects || byLimit
+}
+
+// explainer returns a test of whether a line of its own group can account for a change. A move to another account is always shown.
+func (r *Report) explainer() func(c Change, gained bool) bool {
+	known := map[*apply.Group]*reasons{}
+	return func(c Change, gained bool) bool {
+		g := r.groups[c.User]
+		if g == nil {
+			return false
+		}
+		if known[g] == nil {
+			known[g] = reasonsOf(g)
+		}
+		moves := c.Kind == apply.KindAccount && g.Kind == apply.KindProfile
+		return !moves && (!gained || known[g].explain(c))
+	}
 }

@@ -100,13 +100,14 @@ type paragraph struct {
 
 func (r *Report) paragraphs(all bool) (out []*paragraph) {
 	lines := map[string][]string{}
+	explained := r.explainer()
 	for _, c := range r.Gained {
-		if all || !r.explained(c, true) {
+		if all || !explained(c, true) {
 			lines[c.User] = append(lines[c.User], "+"+c.String())
 		}
 	}
 	for _, c := range r.Lost {
-		if all || !r.explained(c, false) {
+		if all || !explained(c, false) {
 			lines[c.User] = append(lines[c.User], "-"+c.String())
 		}
 	}

@@ -21,13 +21,13 @@ func (r *Planner) NoteConnected(changed map[string]string, live func() ([]keydir
 		return nil
 	}
 	users, err := live()
-	userOf := func(i keydir.Issued) string { return i.User }
-	revoked := slice.Group(r.Revoke, userOf)
-	known := slice.Group(slices.Concat(r.Revoke, r.Issued, users), userOf)
+	revoked := r.revokeIndex.of(r.Revoke)
+	issued := r.issuedIndex.of(r.Issued)
 	for user, connections := range slice.Group(users, userOf) {
 		switch issuer := connections[0].Issuer; {
 		case revoked[user] != nil || slices.Contains(r.Dropped, issuer):
-			r.Plan.Disconnect = append(r.Plan.Disconnect, cmp.Or(known[user][0].Name, user))
+			known := slices.Concat(revoked[user], issued[user], connections)
+			r.Plan.Disconnect = append(r.Plan.Disconnect, cmp.Or(known[0].Name, user))
 		case changed[issuer] != "":
 			r.Plan.Reconnect[changed[issuer]]++
 		}
@@ -37,4 +37,19 @@ func (r *Planner) NoteConnected(changed map[string]string, live func() ([]keydir
 		return nil
 	}
 	return err
+}
+
+func userOf(i keydir.Issued) string { return i.User }
+
+// userIndex groups a list of credentials by the user's key, once for all accounts. The list may grow in between.
+type userIndex struct {
+	length int
+	byUser map[string][]keydir.Issued
+}
+
+func (x *userIndex) of(list []keydir.Issued) map[string][]keydir.Issued {
+	if len(list) != x.length {
+		*x = userIndex{len(list), slice.Group(list, userOf)}
+	}
+	return x.byUser
 }

@@ -56,6 +56,8 @@ type Planner struct {
 	due      []contract.User             // the user of each entry in Orders
 	files    map[string][]byte
 	written  []apply.Credential
+
+	revokeIndex, issuedIndex userIndex
 }
 
 // New starts a plan. old is nil if the policy was never applied.

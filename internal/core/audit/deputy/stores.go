@@ -89,6 +89,9 @@ func (all *Stores) Near(patterns ...subject.Pattern) []*Store {
 	return all.byCapture.Overlapping(patterns...)
 }
 
+// Declares reports whether any account has a stream of a name.
+func (all *Stores) Declares(stream string) bool { return all.byStream[stream] != nil }
+
 // Share is a subject that one account of a space exports to another.
 type Share struct {
 	Subject  subject.Pattern

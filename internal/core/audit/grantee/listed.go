@@ -68,8 +68,7 @@ func (c *Contract) ofOneStep(p subject.Pattern) bool {
 	stream := p.Tokens()[p.NumTokens()-1]
 	ofStream := p == jsmodel.UpdateStream.On(stream) || p == jsmodel.DeleteStream.On(stream)
 	if ofStream {
-		declared := cmp.Or(c.Space(c.Name).Stores, &deputy.Stores{}).All
-		ofStream = !slices.ContainsFunc(declared, func(s *deputy.Store) bool { return s.Stream == stream })
+		ofStream = !cmp.Or(c.Space(c.Name).Stores, &deputy.Stores{}).Declares(stream)
 	}
 	ofConsumer := subject.CoveredBy(p, []subject.Pattern{jsmodel.DeleteConsumer.On(), jsmodel.PauseConsumer.On(), jsmodel.ResetConsumer.On()})
 	return p.IsLiteral() && (ofStream || ofConsumer)
