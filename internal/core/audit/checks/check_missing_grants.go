@@ -77,7 +77,8 @@ func (s *Set) pullLacks(g subject.Grant) (lacks []string) {
 	if info := string(jsmodel.ConsumerInfo.On(stream, name)); !durable && subject.IsToken(stream) && subject.IsToken(name) && !s.publishes(info) {
 		lacks = append(lacks, "looking the consumer up needs "+info+": the client times out")
 	}
-	if !s.Responses && !s.publishes(acks, subject.LongAck+id+".>") {
+	sample := subject.Ack + id + ".1.1.1.1.1" // tried first, because acks overlaps the long form of every other consumer
+	if !s.Responses && !s.publishes(sample, acks, subject.LongAck+id+".>") {
 		lacks = append(lacks, "acknowledging needs "+acks+": messages come again, unless the consumer asks for no acknowledgement")
 	}
 	return lacks
