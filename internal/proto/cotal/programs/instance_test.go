@@ -166,12 +166,15 @@ func killBefore(t *testing.T, servers int, writes ...int) {
 	r := newRig(t, servers)
 	var all sync.WaitGroup
 	defer all.Wait()
+	places := make(chan struct{}, 2) // the cases share one plane, and more would use up their patience waiting for it
 	for _, n := range writes {
+		places <- struct{}{}
 		p, def := r.instance(fmt.Sprint("n", n), "crash", ep.Policy{MaxRestarts: 1, RestartWindowMs: 600_000}, "")
 		key, breaker := r.statusKey(def.Endpoint), cotaltest.NewBreaker()
 		breaker.KillBefore(n)
 		env := r.env(breaker.Option(), nats.NoReconnect())
 		all.Go(func() {
+			defer func() { <-places }()
 			t.Run(p.Name, func(t *testing.T) {
 				stop := r.ServicesIn(env, Manager([]Program{p}))
 				if n <= writesToEscalation {

@@ -41,8 +41,12 @@ type world struct {
 }
 
 func run(t *testing.T, s *cotaltest.Space, name string, test func(*world)) {
+	runWithin(t, s, patience, name, test)
+}
+
+func runWithin(t *testing.T, s *cotaltest.Space, limit time.Duration, name string, test func(*world)) {
 	t.Run(name, func(t *testing.T) {
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithTimeout(t.Context(), limit)
 		defer cancel()
 		test(&world{s, t, ctx, s.Dial("inspector", "space", nil)})
 	})
