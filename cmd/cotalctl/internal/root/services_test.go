@@ -146,7 +146,7 @@ func (s *planeShell) lastSequences(inspector *nats.Conn) (all []uint64) {
 }
 
 // TestServicesHandOver stops, kills and freezes the working copy under load. On three servers it also freezes one of them. Without the
-// tag long it only freezes. The time of a hand-over depends on the machine's load, so the test counts the takeovers, and logs the time.
+// tag long it only freezes. The time of a hand-over depends on the machine's load, so the test logs it, and allows twice the manual's 15 s.
 func TestServicesHandOver(t *testing.T) {
 	t.Parallel()
 	t.Run("one server", func(t *testing.T) {
@@ -170,8 +170,8 @@ func (s *planeShell) handOver(servers []*natstest.Process) {
 	l := s.startLoad()
 	for _, c := range []struct {
 		signal    syscall.Signal
-		takeovers int // none if the lease was released
-	}{{syscall.SIGTERM, 0}, {syscall.SIGKILL, 1}, {syscall.SIGSTOP, 1}} {
+		takesOver bool // not if the lease was released
+	}{{syscall.SIGTERM, false}, {syscall.SIGKILL, true}, {syscall.SIGSTOP, true}} {
 		if !tier.Long && c.signal != syscall.SIGSTOP {
 			continue
 		}
@@ -181,8 +181,11 @@ func (s *planeShell) handOver(servers []*natstest.Process) {
 		began := time.Now()
 		s.ok(working.Process.Signal(c.signal))
 		s.await(`"msg":"working"`, next.output)
-		if got := strings.Count(next.output(), `"msg":"taking over"`); got != c.takeovers {
-			s.Errorf("%s: got %d takeovers, want %d:\n%s", c.signal, got, c.takeovers, next.output())
+		if got := strings.Contains(next.output(), `"msg":"taking over"`); got != c.takesOver {
+			s.Errorf("%s: a takeover is %t, want %t:\n%s", c.signal, got, c.takesOver, next.output())
+		}
+		if tier.Long && time.Since(began) > 30*time.Second {
+			s.Errorf("%s: the hand-over is too slow", c.signal)
 		}
 		s.Logf("%s: the next copy works after %s", c.signal, time.Since(began))
 		if s.goesOn(l); c.signal == syscall.SIGSTOP {

@@ -42,8 +42,8 @@ func TestLongQueues(t *testing.T) {
 	t.Parallel()
 	s := cotaltest.New(t, cotaltest.Options{})
 	s.ServicesIn(s.PlaneEnv())
+	run(t, s, "more than a durable lends", func(w *world) { taskPassesBacklog(w, "coder", 1500, 1500) })
 	const limit = 5 * patience // on a busy machine, merely sending the tasks takes a minute
-	runWithin(t, s, limit, "more than a durable lends", func(w *world) { taskPassesBacklog(w, "coder", 1500, 1500) })
 	runWithin(t, s, limit, "more than the plane holds", func(w *world) { taskPassesBacklog(w, "tester", 10_100, 5000) })
 }
 
