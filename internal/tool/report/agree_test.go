@@ -61,12 +61,18 @@ func TestAgreesWithWhoCan(t *testing.T) {
 	}
 	for seed := range rounds {
 		random := rand.New(rand.NewPCG(seed, 1))
-		r := newEstate(t, []string{mirrored, ""}[seed%2]).write("server.conf", fmt.Sprintf(`jetstream {}
+		policy := []string{mirrored, ""}[seed%2]
+		inX := randomUsers(random, "x", 20)
+		inY := randomUsers(random, "y", 6)
+		if policy != "" { // asked about Y, who-can assumes the policy's stores there, behind another domain; the page has them only in X
+			inY = strings.ReplaceAll(inY, "$JS.hub.API.>", "$JS.API.>")
+		}
+		r := newEstate(t, policy).write("server.conf", fmt.Sprintf(`jetstream {}
 			accounts {
 				X: {jetstream: enabled, mappings: {"old.*": "new.$1"}, exports: [{stream: "a.>"}, {service: "$JS.API.STREAM.MSG.GET.*"}], users: [%s]}
 				Y: {users: [%s], imports: [{stream: {account: X, subject: "a.>"}, prefix: far},
 					{service: {account: X, subject: "$JS.API.STREAM.MSG.GET.*"}, to: "get.*"}]}
-			}`, randomUsers(random, "x", 20), randomUsers(random, "y", 6))).report(nil)
+			}`, inX, inY)).report(nil)
 		agree(t, r, seen)
 	}
 	e, _ := shop(t)

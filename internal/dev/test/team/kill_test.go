@@ -180,10 +180,10 @@ func TestLeaseRunsOut(t *testing.T) {
 }
 
 // afterTheLease runs a command that must wait for a lease which nobody renews.
-func (c *clone) afterTheLease(command string) {
+func (c *clone) afterTheLease(code int, command string) {
 	c.t.Helper()
 	began := time.Now()
-	c.sh(0, command, startsAgainNote)
+	c.sh(code, command, startsAgainNote)
 	if waited := time.Since(began); waited < time.Minute || waited > 2*time.Minute {
 		c.t.Errorf("%s took %v, want a little over a minute", command, waited)
 	}
@@ -196,7 +196,7 @@ func killedOnAnotherMachine(t *testing.T, m *team) {
 		t.Fatal("the job made no save")
 	}
 	h.verify("before the next run") // the server has not heard of it
-	m.clone().afterTheLease("cotalctl apply policy.yaml --yes")
+	m.clone().afterTheLease(0, "cotalctl apply policy.yaml --yes")
 	h.revoked("revoked")
 	h.verify("after the next run", "stays")
 }
@@ -223,7 +223,7 @@ func frozenPastItsLease(t *testing.T, m *team) {
 	natstest.OK(t, job.Process.Signal(syscall.SIGSTOP))
 
 	other.commit(policy("stays"))
-	other.afterTheLease("cotalctl apply policy.yaml --yes")
+	other.afterTheLease(3, "cotalctl apply policy.yaml --yes --timeout 5s") // it sees that the stuck push may undo its own
 	h.revoked("first", "second")
 	h.verify("while the job is frozen", "stays")
 	_, version := m.storedObject()
