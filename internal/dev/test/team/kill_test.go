@@ -180,12 +180,12 @@ func TestLeaseRunsOut(t *testing.T) {
 }
 
 // afterTheLease runs a command that must wait for a lease which nobody renews.
-func (c *clone) afterTheLease(code int, command string) {
+func (c *clone) afterTheLease(code int, within time.Duration, command string) {
 	c.t.Helper()
 	began := time.Now()
 	c.sh(code, command, startsAgainNote)
-	if waited := time.Since(began); waited < time.Minute || waited > 2*time.Minute {
-		c.t.Errorf("%s took %v, want a little over a minute", command, waited)
+	if waited := time.Since(began); waited < time.Minute || waited > within {
+		c.t.Errorf("%s took %v, want between a minute and %v", command, waited, within)
 	}
 }
 
@@ -196,7 +196,7 @@ func killedOnAnotherMachine(t *testing.T, m *team) {
 		t.Fatal("the job made no save")
 	}
 	h.verify("before the next run") // the server has not heard of it
-	m.clone().afterTheLease(0, "cotalctl apply policy.yaml --yes")
+	m.clone().afterTheLease(0, 2*time.Minute, "cotalctl apply policy.yaml --yes")
 	h.revoked("revoked")
 	h.verify("after the next run", "stays")
 }
@@ -223,7 +223,7 @@ func frozenPastItsLease(t *testing.T, m *team) {
 	natstest.OK(t, job.Process.Signal(syscall.SIGSTOP))
 
 	other.commit(policy("stays"))
-	other.afterTheLease(3, "cotalctl apply policy.yaml --yes --timeout 5s") // it sees that the stuck push may undo its own
+	other.afterTheLease(3, 3*time.Minute, "cotalctl apply policy.yaml --yes") // it also waits for the stuck push, which may undo its own
 	h.revoked("first", "second")
 	h.verify("while the job is frozen", "stays")
 	_, version := m.storedObject()
