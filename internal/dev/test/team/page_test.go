@@ -177,6 +177,18 @@ func (p teamPage) workflow(t *testing.T, m *team) {
 	}
 }
 
+// TestOwnWorkflows lints the workflows of this repository.
+func TestOwnWorkflows(t *testing.T) {
+	t.Parallel()
+	files := must.Get(filepath.Glob("../../../../.github/workflows/*"))
+	if len(files) == 0 {
+		t.Fatal("found no file in .github/workflows")
+	}
+	if out, err := exec.CommandContext(t.Context(), "actionlint", files...).CombinedOutput(); err != nil {
+		t.Errorf("actionlint: %v\n%s", err, out)
+	}
+}
+
 // move follows "Leave or move".
 func (p teamPage) move(t *testing.T, m *team, location string) {
 	c := m.clone()
