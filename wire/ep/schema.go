@@ -1,62 +1,52 @@
 package ep
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
 
-	"github.com/santhosh-tekuri/jsonschema/v6"
+	"github.com/cotalctl/cotalctl/wire/internal/jsonschema"
 )
 
 // Void is the schema for the input or output of a command that has no payload there.
 const Void = `{"type":"null"}`
 
-// maxPayloadDepth bounds how far a validation recurses.
-const maxPayloadDepth = 128
+// The budgets of §13.7 count work, not time, so that a permanent decision does not depend on the machine's load.
+const (
+	maxClusters     = 64
+	maxSchemaParts  = 4096    // objects and booleans in a schema and all that it refers to
+	maxSteps        = 500_000 // limit for one validation
+	maxPayloadDepth = 128     // bounds how far a validation recurses
+)
 
 // Schema is a compiled JSON Schema 2020-12.
 type Schema struct {
 	Document json.RawMessage // the root, in canonical form
 	compiled *jsonschema.Schema
-	meter    *meter
 	plain    *plain
 }
 
 // compile compiles a bundle's schema. A reference may only name another document of the bundle, by its digest.
 func compile(b bundle) (*Schema, error) {
-	c := jsonschema.NewCompiler()
-	c.DefaultDraft(jsonschema.Draft2020)
-	c.UseLoader(jsonschema.SchemeURLLoader{})
-	m, parts := newMeter(c), 0
-	var root any
+	documents := map[string]any{}
+	parts := 0
 	for digest, document := range b.documents {
-		value, err := jsonschema.UnmarshalJSON(bytes.NewReader(document))
-		if parts += countParts(value); parts > maxSchemaParts {
-			return nil, fmt.Errorf("a schema has more than %d objects and booleans", maxSchemaParts)
-		} else if err == nil {
-			err = c.AddResource(digest, value)
-		}
-		if err != nil {
+		var value any
+		if err := Unmarshal(document, &value); err != nil {
 			return nil, err
-		} else if digest == b.root {
-			root = value
 		}
+		documents[digest] = value
+		parts += jsonschema.Parts(value)
 	}
-	compiled, err := c.Compile(b.root)
-	if m.exceeded { // the library's error would quote the pattern first
-		return nil, errPatterns
-	} else if invalid, ok := errors.AsType[*jsonschema.SchemaValidationError](err); ok {
-		return nil, fmt.Errorf("it is not valid as a JSON Schema: %w", firstCause(invalid.Err))
-	} else if err != nil {
-		return nil, errors.New(oneLine(err))
+	if parts > maxSchemaParts {
+		return nil, fmt.Errorf("a schema has more than %d objects and booleans", maxSchemaParts)
 	}
-	if compiled.DraftVersion != 2020 {
-		return nil, fmt.Errorf("$schema must be draft 2020-12, not draft %d", compiled.DraftVersion)
+	compiled, err := jsonschema.Compile(b.root, documents, nil)
+	if err != nil {
+		return nil, oneLine(err)
 	}
-	m.attach()
-	return &Schema{b.documents[b.root], compiled, m, plainOf(root)}, nil
+	return &Schema{b.documents[b.root], compiled, plainOf(documents[b.root])}, nil
 }
 
 // Validate checks a payload. An absent one counts as null. A payload that takes too many steps to check is refused.
@@ -81,18 +71,10 @@ func (s *Schema) validate(payload []byte) error {
 	if deeper(value, maxPayloadDepth) {
 		return fmt.Errorf("it nests more than %d levels deep", maxPayloadDepth)
 	}
-	return firstCause(s.meter.validate(s.compiled, value))
-}
-
-// firstCause cuts the tree of a failed validation down to its first leaf.
-func firstCause(err error) error {
-	if failure, ok := errors.AsType[*jsonschema.ValidationError](err); ok {
-		for len(failure.Causes) > 0 {
-			failure = failure.Causes[0]
-		}
-		return errors.New(oneLine(failure))
+	if err := s.compiled.Validate(value, maxSteps); err != nil {
+		return oneLine(err)
 	}
-	return err
+	return nil
 }
 
 func deeper(value any, levels int) bool {
@@ -113,7 +95,7 @@ func deeper(value any, levels int) bool {
 	return false
 }
 
-// oneLine formats an error, without its location if that is the whole value.
-func oneLine(err error) string {
-	return strings.TrimPrefix(strings.Join(strings.Fields(Cut(err.Error(), 800)), " "), "at '': ")
+// oneLine shortens an error that may quote a schema.
+func oneLine(err error) error {
+	return errors.New(strings.Join(strings.Fields(Cut(err.Error(), 800)), " "))
 }

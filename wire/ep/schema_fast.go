@@ -2,7 +2,6 @@ package ep
 
 import (
 	"bytes"
-	"encoding/json"
 	"maps"
 	"math"
 	"slices"
@@ -15,7 +14,7 @@ import (
 )
 
 // plain is a fast path for schemas with only the most common keywords. It accepts a payload in one pass, whereas the validator builds a
-// tree and compares numbers as fractions. It never rejects: doubtful payloads go to the validator.
+// tree. It never rejects: doubtful payloads go to the validator.
 type plain struct {
 	kinds                string // first bytes of the tokens that it admits, 0 for a number
 	integer              bool
@@ -61,9 +60,8 @@ func plainOf(schema any) *plain {
 }
 
 func number(value any) (float64, bool) {
-	n, _ := value.(json.Number)
-	f, err := n.Float64()
-	return f, err == nil && f == math.Trunc(f) && math.Abs(f) <= MaxInteger && string(n) == strconv.FormatFloat(f, 'f', -1, 64)
+	f, ok := value.(float64)
+	return f, ok && f == math.Trunc(f) && math.Abs(f) <= MaxInteger
 }
 
 // take reads a keyword, and reports whether it is a plain one.

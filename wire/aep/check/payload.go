@@ -5,18 +5,20 @@ package check
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
-	"github.com/santhosh-tekuri/jsonschema/v6"
-	"github.com/santhosh-tekuri/jsonschema/v6/kind"
-
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/wire/aep"
 	"github.com/cotalctl/cotalctl/wire/aep/internal/schemas"
+	"github.com/cotalctl/cotalctl/wire/internal/jsonschema"
 )
 
 // Rule identifies a rule that an event can violate.
@@ -62,8 +64,10 @@ func Payload(e *aep.Event) error {
 	if e.Data == nil {
 		return nil
 	}
-	data, err := jsonschema.UnmarshalJSON(bytes.NewReader(e.Data))
-	if err != nil {
+	var data any
+	decoder := json.NewDecoder(bytes.NewReader(e.Data))
+	decoder.UseNumber() // a payload may have numbers of any size
+	if !json.Valid(e.Data) || decoder.Decode(&data) != nil {
 		return violation(Schema, "data is not JSON")
 	}
 	if object, _ := data.(map[string]any); e.Capture == aep.None && len(object) > 0 {
@@ -73,7 +77,7 @@ func Payload(e *aep.Event) error {
 	if field == nil || e.Capture == aep.None {
 		return nil
 	}
-	if fault, ok := errors.AsType[*jsonschema.ValidationError](compiled()[e.Type]().Validate(data)); ok {
+	if fault, ok := errors.AsType[*jsonschema.Fault](compiled()[e.Type]().Validate(data, math.MaxInt)); ok {
 		return violation(Schema, "%s", describe(fault))
 	}
 	return checkLevel(field, data, e.Capture, "data")
@@ -82,37 +86,47 @@ func Payload(e *aep.Event) error {
 var compiled = sync.OnceValue(func() map[string]func() *jsonschema.Schema {
 	all := map[string]func() *jsonschema.Schema{}
 	for eventType := range schemas.Payloads() {
-		all[eventType] = sync.OnceValue(func() *jsonschema.Schema {
-			// The schemas are embedded and tested; MustCompile panics if one failed to load.
-			document, _ := jsonschema.UnmarshalJSON(bytes.NewReader(schemas.Source(eventType)))
-			compiler := jsonschema.NewCompiler()
-			compiler.AssertFormat()
-			_ = compiler.AddResource("aep:///payload", document)
-			return compiler.MustCompile("aep:///payload")
-		})
+		all[eventType] = sync.OnceValue(func() *jsonschema.Schema { return compile(eventType) })
 	}
 	return all
 })
 
-// describe formats the first schema error by its path. The library's messages would quote values, and come in no fixed order.
-func describe(fault *jsonschema.ValidationError) string {
-	if len(fault.Causes) > 0 {
-		first := describe(fault.Causes[0])
-		for _, cause := range fault.Causes[1:] {
-			first = min(first, describe(cause))
-		}
-		return first
+// compile panics for a schema that is not valid. They are embedded, and tested.
+func compile(eventType string) *jsonschema.Schema {
+	const uri = "aep:///payload"
+	var document any
+	unread := json.Unmarshal(schemas.Source(eventType), &document)
+	schema, err := jsonschema.Compile(uri, map[string]any{uri: document}, map[string]func(string) bool{"date-time": isDateTime})
+	if err := cmp.Or(unread, err); err != nil {
+		panic(err)
 	}
-	place := strings.Join(append([]string{"data"}, fault.InstanceLocation...), ".")
-	switch k := fault.ErrorKind.(type) {
-	case *kind.Required:
-		return place + "." + k.Missing[0] + " is missing"
-	case *kind.Type:
-		return fmt.Sprintf("%s must have the type %s, not %s", place, strings.Join(k.Want, " or "), k.Got)
-	case *kind.Enum:
-		return fmt.Sprintf("%s must be one of %v", place, k.Want)
+	return schema
+}
+
+var dateTime = lazy.Regexp(`^(\d{4}-\d\d-\d\d[Tt]\d\d:\d\d):([0-5]\d|60)(?:\.\d+)?([Zz]|[+-](?:[01]\d|2[0-3]):[0-5]\d)$`)
+
+// isDateTime reports whether text is a time of RFC 3339. Package time knows no leap second, and accepts more forms.
+func isDateTime(text string) bool {
+	parts := dateTime().FindStringSubmatch(text)
+	if parts == nil {
+		return false
 	}
-	return fmt.Sprintf("%s violates the keyword %s of its schema", place, strings.Join(fault.ErrorKind.KeywordPath(), "."))
+	minute, err := time.Parse("2006-01-02T15:04Z07:00", strings.ToUpper(parts[1]+parts[3]))
+	return err == nil && (parts[2] != "60" || minute.UTC().Format("15:04") == "23:59")
+}
+
+// describe words a fault with the path that the specification would write.
+func describe(fault *jsonschema.Fault) string {
+	place := strings.Join(append([]string{"data"}, fault.Path()...), ".")
+	switch fault.Keyword {
+	case "required":
+		return place + "." + fault.Member + " is missing"
+	case "type":
+		return fmt.Sprintf("%s must have the type %s, not %s", place, strings.Join(jsonschema.Strings(fault.Want), " or "), fault.Got)
+	case "enum":
+		return fmt.Sprintf("%s must be one of %v", place, fault.Want)
+	}
+	return fmt.Sprintf("%s violates the keyword %s of its schema", place, fault.Keyword)
 }
 
 func checkLevel(field *schemas.Field, value any, level aep.Capture, place string) error {

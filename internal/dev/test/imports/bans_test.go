@@ -67,7 +67,7 @@ var bans = []ban{
 		why: "no other program handles seeds, and only commands start processes"},
 	{packages: "matrix internal/core/keydir internal/core/contract/describe", links: []string{compiler},
 		why: "they hand over values; what a row gives is for the compiler to say"},
-	{packages: "matrix wire/aep", links: []string{jsonschema}, why: "they check by hand, which is stricter and faster than a schema"},
+	{packages: "...", links: []string{jsonschema}, why: "it compiles five metaschemas at each start; only tests use it, as their oracle"},
 	{packages: "internal/core/mint/... internal/core/apply internal/tool/reference", links: []string{keydir},
 		why: "the result is a function of the arguments; where keys are kept is the caller's business"},
 	{packages: "internal/core/keydir", names: []string{"net/http"}, why: "it only asks whether the recorded broker still listens"},
