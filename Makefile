@@ -24,7 +24,7 @@ SETTINGS := $(filter COTALCTL_% NATS_% AEP_%,$(.VARIABLES))
 $(foreach name,$(SETTINGS),$(eval unexport $(name)))
 
 # The build tags of the tiers of tests; CONTRIBUTING.md says what each may do.
-TAGS := integration,long,clients,bench,mutants
+TAGS := integration,long,clients,bench,mutants,system
 ROOT := ./cmd/cotalctl/internal/root
 PAGE := internal/tool/report/testdata/browser
 
@@ -34,7 +34,7 @@ absolute = $(if $1,$(if $(filter /%,$(firstword $1)),,$(CURDIR)/)$1)
 packages = $(sort $(patsubst %/,./%,$(dir $(patsubst ./%,%,$1))))
 
 .DEFAULT_GOAL := build
-.PHONY: build env tour test test-integration test-race race-stores race-services soak soak-slow soak-long soak-seeds soak-load lint gofmt vet \
+.PHONY: build env tour test test-integration test-race race-stores race-services soak soak-slow soak-long soak-seeds soak-load lint gofmt plain vet \
 	staticcheck release installed fuzz bench mutants demo interop clients client-calls client-programs team browser browser-lint browser-tests conda \
 	openssh pictures fixtures drift api check clean always
 
@@ -93,9 +93,12 @@ soak-seeds:
 soak-load:
 	GO="$(GO)" .ci/soak-load $(ROUNDS) $(INTEGRATION)
 
-lint: gofmt vet staticcheck
+lint: gofmt plain vet staticcheck
 gofmt:
 	@out=$$(gofmt -l .); test -z "$$out" || { echo "gofmt: not formatted:" >&2; echo "$$out" >&2; exit 1; }
+# No statement hides in another, in the lines that are newer than the rule.
+plain:
+	$(GO) run ./internal/dev/tools/plain 5f3f41e4
 vet:
 	$(GO) vet -tags $(TAGS) ./...
 staticcheck:
