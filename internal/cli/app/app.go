@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime/debug"
 	"sync/atomic"
 	"time"
 
@@ -106,12 +105,4 @@ func (a *App) RefuseFlags(why, hint string, flags ...string) error {
 		return exit.Usage(fmt.Errorf("--%s %s", flag, why), hint)
 	}
 	return nil
-}
-
-// Version is the version that the tool was built as.
-func Version() string {
-	if info, ok := debug.ReadBuildInfo(); ok {
-		return info.Main.Version
-	}
-	return "unknown"
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/lategc"
+	"github.com/cotalctl/cotalctl/internal/base/version"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -214,7 +215,7 @@ func (c *AuditCmd) print(a *app.App, report *audit.Report) error {
 	if err != nil {
 		wd = "" // paths are then printed as given
 	}
-	render := audit.Render{Format: c.Output, Color: app.Colors(a.Stdout, os.Getenv), Version: app.Version(), Dir: wd, FailOn: c.FailOn,
+	render := audit.Render{Format: c.Output, Color: app.Colors(a.Stdout, os.Getenv), Version: version.Number, Dir: wd, FailOn: c.FailOn,
 		Notes: c.Notes, Verbose: c.Verbose, OmitSuppressed: c.OmitSuppressed}
 	if cut := report.Truncation(render); cut != "" {
 		fmt.Fprintf(a.Stderr, "cotalctl: %s\n", cut)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/cotalctl/cotalctl/internal/base/version"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 )
 
@@ -18,7 +19,7 @@ func (manCmd) Help() string {
 }
 
 func (manCmd) Run(a *app.App, parser *kong.Kong) error {
-	writeManual(a.Stdout, parser.Model.Node, app.Version())
+	writeManual(a.Stdout, parser.Model.Node, version.Number)
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/mod/module"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/version"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -33,7 +34,7 @@ type versionFlag bool
 
 // BeforeReset prints the version.
 func (versionFlag) BeforeReset(k *kong.Kong) error {
-	fmt.Fprintf(k.Stdout, "cotalctl %s\n", app.Version())
+	fmt.Fprintf(k.Stdout, "cotalctl %s\n", version.Number)
 	k.Exit(exit.CodeClean)
 	return nil
 }
@@ -60,7 +61,7 @@ var libraries = []string{"github.com/nats-io/nats-server/v2", "github.com/nats-i
 func (versionCmd) Help() string { return app.Examples("cotalctl version -o json") }
 
 func (c *versionCmd) Run(a *app.App) error {
-	doc := versionDocument{Schema: "cotalctl/version/v1", Version: app.Version(), Contracts: matrix.EmbeddedNames(), Libraries: map[string]string{}}
+	doc := versionDocument{Schema: "cotalctl/version/v1", Version: version.Number, Contracts: matrix.EmbeddedNames(), Libraries: map[string]string{}}
 	if info, ok := debug.ReadBuildInfo(); ok {
 		doc.Go = info.GoVersion
 		doc.Commit, doc.Modified = commitOf(info)

@@ -1,11 +1,10 @@
 // Command release writes an archive of cotalctl for each platform, and SHA256SUMS. It builds a clone of HEAD, so archives contain only
-// committed files and Go stamps the version and commit. Two runs with the same Go version give the same bytes.
+// committed files and Go stamps the commit. Two runs with the same Go version give the same bytes.
 package main
 
 import (
 	"bytes"
 	"crypto/sha256"
-	"debug/buildinfo"
 	"errors"
 	"flag"
 	"fmt"
@@ -17,6 +16,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/version"
 )
 
 const platforms = "linux/amd64,linux/arm64,darwin/amd64,darwin/arm64,windows/amd64,windows/arm64"
@@ -84,15 +85,11 @@ func archive(source, binary, target string, common []file, at time.Time) (name s
 	if err := build(source, binary, "GOOS="+system, "GOARCH="+machine); err != nil {
 		return "", nil, err
 	}
-	info, err := buildinfo.ReadFile(binary)
-	if err != nil {
-		return "", nil, err
-	}
 	program, err := os.ReadFile(binary)
 	if err != nil {
 		return "", nil, err
 	}
-	base := fmt.Sprintf("cotalctl_%s_%s_%s", strings.TrimPrefix(info.Main.Version, "v"), system, machine)
+	base := fmt.Sprintf("cotalctl_%s_%s_%s", version.Number, system, machine)
 	if system == "windows" {
 		data, err = zipped(base, append([]file{{"cotalctl.exe", 0o755, program}}, common...), at)
 		return base + ".zip", data, err

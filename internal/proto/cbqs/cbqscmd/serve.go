@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cbqs/keyfile"
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/version"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/cli/serve"
@@ -133,7 +134,7 @@ func (c *cbqsServeCmd) run(life context.Context, p *serve.Process, config cbqsd.
 // config reads the flags. It creates no files, so a wrong flag leaves nothing behind.
 func (c *cbqsServeCmd) config(a *app.App, p *serve.Process, trial bool) (config cbqsd.Config, err error) {
 	config = cbqsd.Config{Takeover: c.Takeover, Provider: c.Provider, ChainInstance: c.ChainInstance, BlockTime: c.BlockTime,
-		Version: app.Version(), Buffer: p.Buffer, Log: p.ForPeople(c.Verbose)}
+		Version: version.Number, Buffer: p.Buffer, Log: p.ForPeople(c.Verbose)}
 	config.Limits.Connections = c.Connections
 	var host string
 	if host, config.Listen, err = serve.WebAddress(&c.Listen, cbqsPort); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/base/version"
 	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/wire"
@@ -59,7 +60,7 @@ type (
 )
 
 func (s *mcpServer) tools() *mcp.Server {
-	server := mcp.NewServer(&mcp.Implementation{Name: "cotalctl", Version: app.Version()}, &mcp.ServerOptions{Instructions: mcpInstructions,
+	server := mcp.NewServer(&mcp.Implementation{Name: "cotalctl", Version: version.Number}, &mcp.ServerOptions{Instructions: mcpInstructions,
 		Capabilities: &mcp.ServerCapabilities{Tools: &mcp.ToolCapabilities{}, Experimental: map[string]any{"claude/channel": struct{}{}}},
 		// With a later version, Claude Code takes no channel notifications.
 		SupportedProtocolVersions: []string{"2025-11-25", "2025-06-18", "2025-03-26", "2024-11-05"}})
