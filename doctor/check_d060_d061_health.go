@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
@@ -40,7 +41,7 @@ func judgeHealth(j *judging) []Result {
 			switch {
 			case f.Account == "":
 				got, status, hint = f.ofServer()
-			case !j.counts(f.Account):
+			case f.stray(), !j.counts(f.Account):
 			case f.lagging():
 				behind++
 				got = textfmt.Count(behind, "replica") + " catching up"
@@ -121,6 +122,14 @@ func (f Fault) ofServer() (got string, status Status, hint string) {
 		return f.Text, Fail, hintWriteError
 	}
 	return f.Text, Fail, "see the log of this server"
+}
+
+// stray reports whether the server has taken a file such as the Finder's .DS_Store for the folder of an account or a stream.
+func (f Fault) stray() bool {
+	if f.Stream != "" {
+		return strings.Contains(f.Stream, ".") && source.Junk(f.Stream) // no stream's name has a dot
+	}
+	return strings.HasSuffix(f.Text, "could not be resolved") && source.Junk(f.Account)
 }
 
 // stopped reports whether the fault says that JetStream is configured, and does not run.

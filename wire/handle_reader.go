@@ -3,10 +3,11 @@ package wire
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
 // maxSafe is the largest integer of I-JSON.
@@ -111,13 +112,13 @@ func (r *handleReader) text(n *jsonNode, g tokenGrammar) string {
 	return n.text
 }
 
-var plainInt = regexp.MustCompile(`^(0|[1-9][0-9]{0,15})$`)
+var plainInt = lazy.Regexp(`^(0|[1-9][0-9]{0,15})$`)
 
 func (r *handleReader) integer(n *jsonNode) (v int64, ok bool) {
 	if !r.is(n, jsonNumber) {
 		return 0, false
 	}
-	if v, err := strconv.ParseInt(n.text, 10, 64); err == nil && plainInt.MatchString(n.text) && v <= maxSafe {
+	if v, err := strconv.ParseInt(n.text, 10, 64); err == nil && plainInt().MatchString(n.text) && v <= maxSafe {
 		return v, true
 	}
 	r.fail(n, "is not a plain integer", short(n.text), "0 to "+decimal(int64(maxSafe))+", without sign, fraction and exponent", "")

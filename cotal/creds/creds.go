@@ -10,12 +10,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
 // MaxBytes bounds a file.
@@ -66,9 +67,9 @@ func (u User) Inbox() string {
 }
 
 var (
-	blocks   = regexp.MustCompile(`(?m)^\s*-{3,}BEGIN (NATS USER JWT|USER NKEY SEED)-{3,}\s+([\w.=-]+)\s+-{3,}END`)
-	begins   = regexp.MustCompile(`(?m)^\s*-{3,}BEGIN (NATS USER JWT|USER NKEY SEED)`)
-	comments = regexp.MustCompile(`(?m)^# (server|plane|pin|epoch): *(\S+)`)
+	blocks   = lazy.Regexp(`(?m)^\s*-{3,}BEGIN (NATS USER JWT|USER NKEY SEED)-{3,}\s+([\w.=-]+)\s+-{3,}END`)
+	begins   = lazy.Regexp(`(?m)^\s*-{3,}BEGIN (NATS USER JWT|USER NKEY SEED)`)
+	comments = lazy.Regexp(`(?m)^# (server|plane|pin|epoch): *(\S+)`)
 )
 
 // Parse parses a credential file. Its errors never quote the file.
@@ -78,11 +79,11 @@ func Parse(text []byte) (File, error) {
 		return f, fmt.Errorf("a credential file may have at most %d bytes", MaxBytes)
 	}
 	text = bytes.TrimPrefix(text, []byte("\uFEFF"))
-	for _, line := range comments.FindAllSubmatch(text, -1) {
+	for _, line := range comments().FindAllSubmatch(text, -1) {
 		*map[string]*string{"server": &f.Server, "plane": &f.Plane, "pin": &f.Pin, "epoch": &f.Epoch}[string(line[1])] = string(line[2])
 	}
-	found := blocks.FindAllSubmatch(text, -1)
-	if begun := len(begins.FindAllIndex(text, -1)); begun > len(found) || len(found)%2 != 0 { // a truncated file would connect with only some of its users
+	found := blocks().FindAllSubmatch(text, -1)
+	if begun := len(begins().FindAllIndex(text, -1)); begun > len(found) || len(found)%2 != 0 { // a truncated file would connect with only some of its users
 		return f, errors.New("the file is cut off or damaged: each user JWT must be followed by its seed")
 	} else if begun == 0 {
 		return f, errors.New("this is not a credential file, which has each user JWT followed by its seed")

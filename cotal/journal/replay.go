@@ -43,7 +43,7 @@ func (r *Run) Replay(ctx context.Context, nc *nats.Conn, takeoverID string, each
 // replay reads the journal and calls then before deleting the durable, so that the previous driver has less time to append. The caller must
 // read the status first: a status that is read afterwards could count records that were appended after the replay.
 func (r *Run) replay(ctx context.Context, nc *nats.Conn, takeoverID string, status Status, each func(Record) error, then func(*replay) error) error {
-	if !idForm.MatchString(takeoverID) {
+	if !idForm().MatchString(takeoverID) {
 		return fmt.Errorf("%.80q is not a takeover id", takeoverID)
 	}
 	p := &replay{run: r, each: each, durable: &store.Durable{Conn: nc, Stream: r.stream(), Name: "wfj_" + r.ID() + "_" + takeoverID, Filter: r.subject()}}

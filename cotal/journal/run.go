@@ -11,12 +11,12 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"regexp"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -37,8 +37,8 @@ var (
 
 var (
 	// An id has no '_', which separates the run from the takeover in the name of the replay's durable.
-	idForm       = regexp.MustCompile(`^[A-Za-z0-9-]{1,64}$`)
-	endpointForm = regexp.MustCompile(`^[a-z0-9-]+(\.[a-z0-9-]+)*$`)
+	idForm       = lazy.Regexp(`^[A-Za-z0-9-]{1,64}$`)
+	endpointForm = lazy.Regexp(`^[a-z0-9-]+(\.[a-z0-9-]+)*$`)
 )
 
 // NewTakeoverID returns a new takeover id, for the service that issues a driver's lease and credential.
@@ -55,7 +55,7 @@ type Records struct {
 
 // Open returns the records of an endpoint. nc must have the profile run-records for that endpoint. Open does not contact the broker.
 func Open(nc *nats.Conn, space ep.Space, endpoint string) (*Records, error) {
-	if !endpointForm.MatchString(endpoint) {
+	if !endpointForm().MatchString(endpoint) {
 		return nil, fmt.Errorf("%.80q is not the name of an endpoint", endpoint)
 	}
 	return &Records{space, ep.Token(endpoint), store.Bucket(nc, space.Bucket("records"))}, nil
@@ -135,7 +135,7 @@ func (s *Records) start(ctx context.Context, id string, pins Pins) (*Run, error)
 
 // Resume reads a run's spec. It returns [ErrPins] if want has another language version, or if one of its non-zero values differs.
 func (s *Records) Resume(ctx context.Context, id string, want Pins) (*Run, error) {
-	if !idForm.MatchString(id) {
+	if !idForm().MatchString(id) {
 		return nil, fmt.Errorf("%.80q is not a run id", id)
 	}
 	spec, revision, err := get[runSpec](ctx, s, ep.Join("run", s.endpoint, id, "spec"))

@@ -7,11 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strconv"
 	"sync"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -273,13 +273,13 @@ func (p *process) answer(a answer) {
 	}
 }
 
-var leadingID = regexp.MustCompile(`^\s*\{\s*["']id["']\s*:\s*(\d{1,18})\b`)
+var leadingID = lazy.Regexp(`^\s*\{\s*["']id["']\s*:\s*(\d{1,18})\b`)
 
 // fail fails the request whose id starts the bad line. Without such an id it fails the waiting request, if there is only one.
 // The outcome is always unknown (§13.3): the line may have been a result, a refusal, or progress of work that is still running.
 func (p *process) fail(line []byte, failure *ep.Error) {
 	var id uint64
-	if found := leadingID.FindSubmatch(line[:min(len(line), 64)]); found != nil {
+	if found := leadingID().FindSubmatch(line[:min(len(line), 64)]); found != nil {
 		id, _ = strconv.ParseUint(string(found[1]), 10, 64) // cannot fail: 18 digits fit in a uint64
 	} else {
 		p.mu.Lock()

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -66,7 +67,7 @@ func (a *Archive) Close() (err error) {
 }
 
 func (a *Archive) open(name string) error {
-	if err := errors.Join(a.Close(), os.MkdirAll(a.Root, 0o700)); err != nil {
+	if err := errors.Join(a.Close(), files.MkdirAll(a.Root)); err != nil {
 		return err
 	}
 	root, err := os.OpenRoot(a.Root) // prevents symlinks from escaping Root

@@ -3,7 +3,6 @@ package canonicalizer
 import (
 	"bytes"
 	"encoding/json"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/services/admission"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -87,7 +87,7 @@ func (s *submission) measure() *ep.Error {
 	return nil
 }
 
-var stringOrNumber = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|[0-9][0-9.eE+-]*`)
+var stringOrNumber = lazy.Regexp(`"(?:[^"\\]|\\.)*"|[0-9][0-9.eE+-]*`)
 
 // rounds reports whether valid JSON contains an integer that canonicalization would round. Two different integers could then share a
 // fingerprint.
@@ -100,7 +100,7 @@ func rounds(data []byte) bool {
 			digits = 0
 		}
 	}
-	for at := stringOrNumber.FindIndex(data); at != nil; at = stringOrNumber.FindIndex(data) {
+	for at := stringOrNumber().FindIndex(data); at != nil; at = stringOrNumber().FindIndex(data) {
 		if token := data[at[0]:at[1]]; len(token) > exactDigits && !bytes.ContainsAny(token, `".eE`) {
 			if value, _ := strconv.ParseFloat(string(token), 64); strconv.FormatFloat(value, 'f', -1, 64) != string(token) {
 				return true
@@ -142,13 +142,13 @@ func (s *submission) check() (*ep.Request, *ep.Error) {
 
 // withoutArgs removes the value that a schema's message may quote. A rejection is kept, and must not hold the arguments (§13.4).
 func withoutArgs(refusal *ep.Error) *ep.Error {
-	if m := schemaMessage.FindStringSubmatch(refusal.Message); m != nil && !strings.HasPrefix(m[2], "missing propert") {
+	if m := schemaMessage().FindStringSubmatch(refusal.Message); m != nil && !strings.HasPrefix(m[2], "missing propert") {
 		refusal.Message = m[1] + "the value does not match the schema"
 	}
 	return refusal
 }
 
-var schemaMessage = regexp.MustCompile(`^(args: (?:at '[^']*': )?)(.*)`)
+var schemaMessage = lazy.Regexp(`^(args: (?:at '[^']*': )?)(.*)`)
 
 func (s *submission) work() ep.Work {
 	return ep.Work{Space: s.address.Space, Endpoint: s.address.Endpoint, Caller: s.address.Caller, ID: s.id}

@@ -3,7 +3,6 @@ package reads
 import (
 	"context"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -11,12 +10,13 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // namePattern is a key, or a subject below its prefix, with or without wildcards.
-var namePattern = regexp.MustCompile(`^(([\w=-]+|\*)\.)+([\w=-]+|\*|>)$`)
+var namePattern = lazy.Regexp(`^(([\w=-]+|\*)\.)+([\w=-]+|\*|>)$`)
 
 // source is a store that no profile may watch, so waiting reads must poll it.
 type source struct {
@@ -31,7 +31,7 @@ type source struct {
 // named reads one fact or record by name, or a page of those that match a pattern.
 func (s *service) named(ctx context.Context, c *call, from *source, may func(context.Context, *call) (bool, error)) error {
 	const maxName = 1024
-	if len(c.Name) > maxName || !namePattern.MatchString(c.Name) {
+	if len(c.Name) > maxName || !namePattern().MatchString(c.Name) {
 		return ep.Refuse(ep.BadRequest, "%.200q is not a valid name of a fact or record", c.Name)
 	}
 	if allowed, err := may(ctx, c); err != nil {

@@ -3,7 +3,6 @@ package cotaltest
 import (
 	"encoding/json"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/admission"
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -170,7 +170,7 @@ func (j *Journal) Rows(t testing.TB, pattern string) (rows []admission.Row) {
 	return rows
 }
 
-var varying = regexp.MustCompile(`"(ts|workExpiry|opId|fingerprint|outcomeDigest|sourceSeq|mappingRevision)":("[^"]*"|\d+)`)
+var varying = lazy.Regexp(`"(ts|workExpiry|opId|fingerprint|outcomeDigest|sourceSeq|mappingRevision)":("[^"]*"|\d+)`)
 
 // Stored returns everything that is stored about the submission w, by kind. Values that differ between runs are masked.
 func (j *Journal) Stored(t testing.TB, w ep.Work) map[string]string {
@@ -188,7 +188,7 @@ func (j *Journal) Stored(t testing.TB, w ep.Work) map[string]string {
 		if e, err := place.in.Get(t.Context(), place.key); errors.Is(err, store.ErrMarker) {
 			found[place.kind] = "marker"
 		} else if OK(t, err); e.Seq != 0 {
-			found[place.kind] = varying.ReplaceAllString(strings.ReplaceAll(string(e.Data), `"`+w.ID+`"`, `"ID"`), `"$1":_`)
+			found[place.kind] = varying().ReplaceAllString(strings.ReplaceAll(string(e.Data), `"`+w.ID+`"`, `"ID"`), `"$1":_`)
 		}
 	}
 	return found

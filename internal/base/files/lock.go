@@ -8,13 +8,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/gofrs/flock"
 
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
@@ -46,21 +46,32 @@ func Lock(ctx context.Context, path string) (unlock func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	_ = os.WriteFile(path, []byte(ThisProcess()), FileMode) // a full disk only leaves the holder unnamed
+	nameHolder(path, ThisProcess())
 	return sync.OnceFunc(func() {
-		_ = os.Truncate(path, 0)
+		nameHolder(path, "")
 		release()
 	}), nil
 }
 
+// nameHolder writes into a lock file. A failure, as on a full disk, only leaves the holder unnamed.
+func nameHolder(path, name string) {
+	f, err := reopen(path)
+	if err != nil {
+		return
+	}
+	defer f.Close()
+	_ = f.Truncate(holderAt)
+	_, _ = f.WriteAt([]byte(name), holderAt)
+}
+
 // commandWord matches the words of a command's name. Other arguments may be secrets.
-var commandWord = regexp.MustCompile(`^[a-z][a-z-]{1,15}$`)
+var commandWord = lazy.Regexp(`^[a-z][a-z-]{1,15}$`)
 
 // ThisProcess returns the command and process id, such as "cotalctl apply, process 42", for messages about who holds a lock.
 func ThisProcess() string {
 	words := []string{filepath.Base(os.Args[0])}
 	for _, arg := range os.Args[1:min(3, len(os.Args))] {
-		if !commandWord.MatchString(arg) {
+		if !commandWord().MatchString(arg) {
 			break
 		}
 		words = append(words, arg)
@@ -76,7 +87,7 @@ func Holder(path string) string {
 		return other
 	}
 	defer f.Close()
-	text, _ := io.ReadAll(io.LimitReader(f, most))
+	text, _ := io.ReadAll(io.NewSectionReader(f, holderAt, most))
 	if len(text) == 0 {
 		return other
 	}

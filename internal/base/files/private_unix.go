@@ -12,6 +12,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 )
 
+// create makes a new file.
+func create(path string, mode fs.FileMode) (*os.File, error) {
+	return os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+}
+
+// MkdirAll makes a folder and its missing parents, for this user alone.
+func MkdirAll(path string) error { return os.MkdirAll(path, DirMode) }
+
 // CheckPrivate refuses a file or directory that another user owns, or that group or world may access.
 func CheckPrivate(path string, info fs.FileInfo) error {
 	stat, ok := info.Sys().(*syscall.Stat_t)

@@ -56,16 +56,17 @@ func tempOf(path string) string {
 }
 
 func (f File) replace() error {
-	tmp, flags := tempOf(f.Path), 0
+	tmp := tempOf(f.Path)
+	open := reopen
 	if !f.Staged {
 		if err := Remove(tmp); err != nil {
 			return fmt.Errorf("cannot remove a leftover temporary file: %w", err)
 		}
-		flags = os.O_CREATE | os.O_EXCL
+		open = CreatePrivate
 	}
-	err := writeTo(tmp, flags, f.Data, true)
+	err := writeTo(tmp, open, f.Data, true)
 	if err == nil {
-		err = os.Rename(tmp, f.Path)
+		err = Rename(tmp, f.Path)
 	}
 	if err != nil && !f.Staged {
 		_ = os.Remove(tmp) // report the write error instead; the next run tries to remove the file again
@@ -86,7 +87,7 @@ func Stage(path string, data []byte) error {
 	if err := Remove(tempOf(path)); err != nil {
 		return fmt.Errorf("cannot remove a leftover temporary file: %w", err)
 	}
-	err := writeTo(tempOf(path), os.O_CREATE|os.O_EXCL, data, false)
+	err := writeTo(tempOf(path), CreatePrivate, data, false)
 	if err != nil {
 		_ = os.Remove(tempOf(path)) // the temporary file may contain part of a seed
 	}
@@ -98,12 +99,19 @@ func Leftover(path string) (string, bool) {
 	return tempOf(path), CheckPrivateFile(tempOf(path)) == nil
 }
 
-func writeTo(path string, flags int, data []byte, sync bool) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|flags, FileMode)
+// CreatePrivate makes a new file that only this user can open.
+func CreatePrivate(path string) (*os.File, error) { return create(path, FileMode) }
+
+// reopen does not empty the file, so that a kill cannot lose what was staged.
+func reopen(path string) (*os.File, error) { return os.OpenFile(path, os.O_WRONLY, 0) }
+
+func writeTo(path string, open func(string) (*os.File, error), data []byte, sync bool) error {
+	f, err := open(path)
 	if err != nil {
 		return err
 	}
-	if _, err = f.Write(data); err == nil && flags&os.O_EXCL == 0 {
+	_, err = f.Write(data)
+	if info, _ := f.Stat(); err == nil && (info == nil || info.Size() > int64(len(data))) {
 		err = f.Truncate(int64(len(data)))
 	}
 	if err == nil && sync {
@@ -128,7 +136,7 @@ func Create(path string, data []byte) error {
 	tmp := filepath.Join(filepath.Dir(path), TmpPrefix+filepath.Base(path)+"."+strconv.Itoa(os.Getpid())+TmpSuffix)
 	_ = os.Remove(tmp) // left by a killed process with the same pid
 	defer os.Remove(tmp)
-	err := writeTo(tmp, os.O_CREATE|os.O_EXCL, data, true)
+	err := writeTo(tmp, CreatePrivate, data, true)
 	if err == nil {
 		err = os.Link(tmp, path) // unlike a rename, a link fails if path exists
 	}
@@ -141,9 +149,14 @@ func Create(path string, data []byte) error {
 	return SyncDir(filepath.Dir(path))
 }
 
+// Rename is [os.Rename]. On Windows it waits up to 2 s for other processes to close the files, and so does [Remove].
+func Rename(from, to string) error {
+	return whenClosed(func() error { return os.Rename(from, to) })
+}
+
 // Remove deletes a file. A missing file is not an error.
 func Remove(path string) error {
-	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+	if err := whenClosed(func() error { return os.Remove(path) }); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
@@ -157,34 +170,39 @@ func WithoutPath(err error) error {
 	return err
 }
 
-// SyncDir makes a rename durable where the system can sync directories.
-func SyncDir(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return fmt.Errorf("sync: %w", err)
-	}
-	defer f.Close()
-	if err := f.Sync(); err != nil && !errors.Is(err, errors.ErrUnsupported) && !errors.Is(err, fs.ErrInvalid) {
-		return fmt.Errorf("sync: %w", err)
-	}
-	return nil
-}
-
 // Write is like [Replace], for a file of any mode whose content may be large. It returns the system's errors unchanged. A path must have
 // one writer at a time.
 func Write(path string, mode fs.FileMode, content io.Reader) error {
+	return write(path, mode, func(f *os.File) error {
+		_, err := io.Copy(f, content)
+		return err
+	})
+}
+
+// Rewrite is like [Write], for a file that exists. It keeps who may read the file.
+func Rewrite(path string, data []byte) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	return write(path, FileMode, func(f *os.File) error {
+		_, err := f.Write(data)
+		return cmp.Or(err, KeepOwner(f, info), f.Chmod(info.Mode()))
+	})
+}
+
+func write(path string, mode fs.FileMode, fill func(*os.File) error) error {
 	tmp := tempOf(path)
-	_ = os.Remove(tmp) // left by a killed run; if this fails, OpenFile reports it
-	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	_ = os.Remove(tmp) // left by a killed run; if this fails, create reports it
+	f, err := create(tmp, mode)
 	if err != nil {
 		return err
 	}
 	defer os.Remove(tmp)
-	_, err = io.Copy(f, content)
-	if err := cmp.Or(err, f.Sync(), f.Close()); err != nil {
+	if err := cmp.Or(fill(f), f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	if err := os.Rename(tmp, path); err != nil {
+	if err := Rename(tmp, path); err != nil {
 		return err
 	}
 	return SyncDir(filepath.Dir(path))

@@ -1,21 +1,22 @@
 package problem
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
 // keyMaterial matches a seed or a JWT, even a truncated one. It also matches a whole seed inside a longer word, and a lower-case seed, as
 // in a tag. A public key is too short to contain a seed.
-var keyMaterial = regexp.MustCompile(`\bS[OACNUX][A-Z2-7]{24,}|S[OACNUX][A-Z2-7]{56}|s[oacnux]a[a-z2-7]{55}|\beyJ[A-Za-z0-9_-]{8,}[A-Za-z0-9_.-]*`)
+var keyMaterial = lazy.Regexp(`\bS[OACNUX][A-Z2-7]{24,}|S[OACNUX][A-Z2-7]{56}|s[oacnux]a[a-z2-7]{55}|\beyJ[A-Za-z0-9_-]{8,}[A-Za-z0-9_.-]*`)
 
 // agentSecret matches the secret that a plane gives to a managed agent: a prefix, four fields and a MAC.
-var agentSecret = regexp.MustCompile(`\w+-secret:(?:\w+:){4}[0-9a-f]+`)
+var agentSecret = lazy.Regexp(`\w+-secret:(?:\w+:){4}[0-9a-f]+`)
 
 // A URL can carry a secret before the host, or as the content of a data: URL. A password may contain / and @, unless it looks like a port.
 var (
-	userInfo   = regexp.MustCompile(`(://)(?:[^\s/"'@:\[]*:\d*[^\s\d/"',@][^\s"',]*|[^\s/"'@]+)@`)
-	dataOfURLs = regexp.MustCompile(`(?i)(\bdata:[^\s,"']*,)[^\s"']+`)
+	userInfo   = lazy.Regexp(`(://)(?:[^\s/"'@:\[]*:\d*[^\s\d/"',@][^\s"',]*|[^\s/"'@]+)@`)
+	dataOfURLs = lazy.Regexp(`(?i)(\bdata:[^\s,"']*,)[^\s"']+`)
 )
 
 // Redact removes seeds, JWTs and URL secrets from a text that quotes user input. A key file that was passed by mistake must not be echoed.
@@ -23,9 +24,9 @@ func Redact(text string) string {
 	if !mayHoldKeys(text) {
 		return text
 	}
-	text = userInfo.ReplaceAllString(dataOfURLs.ReplaceAllString(text, "${1}[redacted]"), "$1")
-	text = agentSecret.ReplaceAllString(text, "[key material]")
-	return keyMaterial.ReplaceAllString(text, "[key material]")
+	text = userInfo().ReplaceAllString(dataOfURLs().ReplaceAllString(text, "${1}[redacted]"), "$1")
+	text = agentSecret().ReplaceAllString(text, "[key material]")
+	return keyMaterial().ReplaceAllString(text, "[key material]")
 }
 
 // mayHoldKeys quickly checks whether a text contains the start of any secret. Most texts do not, and can skip the slow regular expressions.

@@ -13,6 +13,9 @@ type Patience struct {
 	Least time.Duration                          // such a wait may last this long, even if the step's timeout is shorter
 	Most  time.Duration                          // the timeout that the user has given, or 0
 	Tell  func(what string, limit time.Duration) // shows the user a long wait; it must be safe for concurrent use
+	// Mention shows a wait of a lower layer, which knows less about it than the step that calls Tell.
+	Mention func(what string)
+	Quiet   time.Duration // how long a wait lasts before it is shown; 0 means a second
 }
 
 // Election covers an election of JetStream, which can take 20 s after a cluster's start.
@@ -37,19 +40,33 @@ func Given(ctx context.Context, usual time.Duration) time.Duration {
 	return cmp.Or(p.Most, usual)
 }
 
-// quiet is how long a wait lasts before the user is told.
-const quiet = 3 * time.Second
+func (p Patience) quiet() time.Duration { return cmp.Or(p.Quiet, time.Second) }
 
 // Announce tells the user what a step waits for, unless the step calls done soon.
 func Announce(ctx context.Context, what string, limit time.Duration) (done func()) {
 	p, _ := ctx.Value(patienceKey{}).(Patience)
-	if p.Tell == nil || limit <= quiet {
+	if p.Tell == nil || limit <= p.quiet() {
 		return func() {}
 	}
+	return after(p.quiet(), func() { p.Tell(what, limit) })
+}
+
+// Mention is [Announce] for the code that waits for a peer, whatever the step. So no wait is silent because its step has not thought of it.
+func Mention(ctx context.Context, what string) (done func()) {
+	p, _ := ctx.Value(patienceKey{}).(Patience)
+	if p.Mention == nil {
+		return func() {}
+	}
+	const behindAnnounce = 20 * time.Millisecond
+	return after(p.quiet()+behindAnnounce, func() { p.Mention(what) })
+}
+
+// after calls tell after a delay, but never once done has returned.
+func after(delay time.Duration, tell func()) (done func()) {
 	told := make(chan struct{})
-	timer := time.AfterFunc(quiet, func() {
+	timer := time.AfterFunc(delay, func() {
 		defer close(told)
-		p.Tell(what, limit)
+		tell()
 	})
 	return sync.OnceFunc(func() {
 		if !timer.Stop() {

@@ -4,11 +4,12 @@ package show
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
 // Path returns a path for a message: by its alias if it has one, else relative if it is below the working directory.
@@ -26,7 +27,7 @@ func Relative(path string) string {
 	return path
 }
 
-var plainWord = regexp.MustCompile(`^[\pL\pN_@%+=:,./-]+$`)
+var plainWord = lazy.Regexp(`^[\pL\pN_@%+=:,./-]+$`)
 
 // Arg is Path for a command that the user may paste: quoted where a shell would split or expand it.
 func Arg(path string) string {
@@ -34,7 +35,7 @@ func Arg(path string) string {
 	if path = Path(path); absolute && strings.HasPrefix(path, "-") {
 		path = "./" + path // so that no command takes it for a flag
 	}
-	if plainWord.MatchString(filepath.ToSlash(path)) {
+	if plainWord().MatchString(filepath.ToSlash(path)) {
 		return path
 	}
 	return Word(path)
@@ -43,7 +44,7 @@ func Arg(path string) string {
 // Word quotes any text where a shell would split or expand it.
 func Word[S ~string](text S) string {
 	switch word := string(text); {
-	case plainWord.MatchString(word):
+	case plainWord().MatchString(word):
 		return word
 	case !utf8.ValidString(word) || strings.ContainsFunc(word, unicode.IsControl):
 		quoted := strconv.Quote(word) // messages escape such bytes, and a shell reads escapes only inside $'…'

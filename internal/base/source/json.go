@@ -7,8 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
 // CheckJSON checks that text is one JSON value and has no duplicate keys, which parsers treat differently. Keys are compared ignoring case, as
@@ -28,7 +29,7 @@ var (
 	// jsonKinds maps JSON value types and Go kinds to the words used in messages. All other types are numbers.
 	jsonKinds = map[string]string{"object": "an object", "struct": "an object", "map": "an object", "array": "a list", "slice": "a list",
 		"string": "a string", "bool": "true or false"}
-	embeddedStruct = regexp.MustCompile(`\b[A-Z]\w*\.`)
+	embeddedStruct = lazy.Regexp(`\b[A-Z]\w*\.`)
 )
 
 // JSONReason describes an error of encoding/json without the names of Go types.
@@ -37,7 +38,7 @@ func JSONReason(err error) string {
 	if !ok {
 		return err.Error()
 	}
-	return strings.TrimPrefix(fmt.Sprintf("%s must be %[3]s, not %[2]s", strings.ToLower(embeddedStruct.ReplaceAllString(e.Field, "")),
+	return strings.TrimPrefix(fmt.Sprintf("%s must be %[3]s, not %[2]s", strings.ToLower(embeddedStruct().ReplaceAllString(e.Field, "")),
 		cmp.Or(jsonKinds[e.Value], "a "+e.Value), cmp.Or(jsonKinds[e.Type.Kind().String()], "a whole number")), " ")
 }
 

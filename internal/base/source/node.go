@@ -2,7 +2,6 @@ package source
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,6 +9,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 )
 
@@ -85,7 +85,7 @@ func (n Node) IsText() bool {
 func (n Node) IsBool() bool { return n.scalarOf("!!bool") }
 
 // IsInt reports whether the value is a decimal integer.
-func (n Node) IsInt() bool { return n.scalarOf("!!int") && decimal.MatchString(n.y.Value) }
+func (n Node) IsInt() bool { return n.scalarOf("!!int") && decimal().MatchString(n.y.Value) }
 
 func (n Node) scalarOf(tag string) bool {
 	return n.y != nil && n.y.Kind == yaml.ScalarNode && n.y.ShortTag() == tag
@@ -139,7 +139,7 @@ func (n Node) Bool() bool {
 	return n.y != nil && strings.EqualFold(n.y.Value, "true")
 }
 
-var decimal = regexp.MustCompile(`^-?(0|[1-9][0-9]{0,17})$`)
+var decimal = lazy.Regexp(`^-?(0|[1-9][0-9]{0,17})$`)
 
 // Int reads a decimal integer from low to high.
 func (n Node) Int(low, high int64) int64 {

@@ -30,7 +30,7 @@ func Save(path string, old, data []byte) error {
 		if !bytes.Equal(now, old) {
 			return ErrChanged
 		}
-		return os.Rename(staged, path)
+		return files.Rename(staged, path)
 	})
 }
 

@@ -4,6 +4,8 @@ import (
 	"io"
 	"os"
 	"strconv"
+
+	"golang.org/x/term"
 )
 
 // The size of a terminal that reports none.
@@ -15,7 +17,7 @@ const (
 // TerminalSize returns the size that the terminal reports, else COLUMNS and LINES, else the usual size.
 func TerminalSize(w io.Writer, env func(string) string) (columns, rows int) {
 	if f := FileOf(w); f != nil {
-		columns, rows = windowSize(f)
+		columns, rows, _ = term.GetSize(int(f.Fd()))
 	}
 	return firstAbove(columns, env("COLUMNS"), usualColumns), firstAbove(rows, env("LINES"), usualRows)
 }

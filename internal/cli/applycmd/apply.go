@@ -36,6 +36,7 @@ type ApplyCmd struct {
 	Previous bool     `help:"Return to the policy that the last change replaced."`
 	AsFound  []string `help:"Give a tightened profile back all of its at_most; repeatable." placeholder:"PROFILE"`
 	flags.EnvFlag
+	flags.PolicyFlag
 
 	DeleteConsumers bool     `help:"Delete consumers that deliver more than the policy grants, if its users may have made them."`
 	ForgetServer    []string `group:"Connection:" help:"No longer expect this server or cluster, which is gone for good; repeatable." placeholder:"NAME"`
@@ -67,6 +68,9 @@ func (ApplyCmd) Help() string {
 }
 
 func (c *ApplyCmd) Run(a *app.App) error {
+	if err := c.Fill(a, &c.File); err != nil {
+		return err
+	}
 	if err := c.OfferKeys(a, ""); err != nil {
 		return err
 	}

@@ -117,7 +117,9 @@ func (c *ApplyCmd) checkMeantDirectory(a *app.App, into target.Target, policy st
 
 func readPolicy(a *app.App, file string) (*policyfiles.Files, error) {
 	const hint = "apply takes a policy file; cotalctl init policy.yaml writes one"
-	if file == "" {
+	if file == "" && policyfiles.IsMain(flags.LocalPolicy) {
+		return nil, exit.Usage(errors.New(`expected "<file>"`), "cotalctl apply "+flags.LocalPolicy)
+	} else if file == "" {
 		return nil, exit.Usage(errors.New(`expected "<file>"`), hint)
 	}
 	files, err := policyfiles.ReadWith(a.Files.Read, file)

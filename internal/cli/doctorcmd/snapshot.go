@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
@@ -49,7 +50,7 @@ func readSnapshot(a *app.App, path string) (*doctor.Snapshot, error) {
 	return nil, &problem.Problem{Pos: source.At(show.Path(path), data, at), What: err.Error(), Hint: hintSnapshot}
 }
 
-var unknownField = regexp.MustCompile(`unknown field ("(?:[^"\\]|\\.)*")`)
+var unknownField = lazy.Regexp(`unknown field ("(?:[^"\\]|\\.)*")`)
 
 // snapshotOffset returns the byte offset of a parse error in a snapshot, if it is known.
 func snapshotOffset(data []byte, err error) (int, bool) {
@@ -63,7 +64,7 @@ func snapshotOffset(data []byte, err error) (int, bool) {
 	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
 		return len(data), true
 	}
-	m := unknownField.FindStringSubmatch(err.Error())
+	m := unknownField().FindStringSubmatch(err.Error())
 	if m == nil {
 		return 0, false
 	}

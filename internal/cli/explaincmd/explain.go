@@ -5,12 +5,12 @@ import (
 	"bufio"
 	"errors"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/docs"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
@@ -118,15 +118,15 @@ func (c *ExplainCmd) explainInput(a *app.App, pages manual.Manual) error {
 
 var (
 	// errorWord matches the errors that are a single word: timeout, TimeoutError, NATS_NO_RESPONDERS, 503, 10059.
-	errorWord = regexp.MustCompile(`(?i)time_?d?_?out|error$|exception|violation|responders|expired$|revoked$|^nats_|^eof$|^\d{3,5}$|[\s:={]`)
-	ruleCode  = regexp.MustCompile(`^[A-Za-z]\d+$`)
+	errorWord = lazy.Regexp(`(?i)time_?d?_?out|error$|exception|violation|responders|expired$|revoked$|^nats_|^eof$|^\d{3,5}$|[\s:={]`)
+	ruleCode  = lazy.Regexp(`^[A-Za-z]\d+$`)
 )
 
 // namesPages reports whether the words are meant as codes or page names, even if they are mistyped.
 func (c *ExplainCmd) namesPages(pages manual.Manual) bool {
-	return !slices.ContainsFunc(c.What, func(word string) bool { return pages.Cited(word) == nil && !ruleCode.MatchString(word) }) ||
-		len(c.What) == 1 && !errorWord.MatchString(c.What[0]) && !c.NamesServers() ||
-		ruleCode.MatchString(c.What[0]) && pages.Cited(c.What[0]) != nil
+	return !slices.ContainsFunc(c.What, func(word string) bool { return pages.Cited(word) == nil && !ruleCode().MatchString(word) }) ||
+		len(c.What) == 1 && !errorWord().MatchString(c.What[0]) && !c.NamesServers() ||
+		ruleCode().MatchString(c.What[0]) && pages.Cited(c.What[0]) != nil
 }
 
 // refuseFor returns a usage error if one of the flags was given. what names the mode that does not use them.

@@ -5,10 +5,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
@@ -28,7 +28,7 @@ func (c *ExplainCmd) namesUser() bool { return c.Creds != "" || c.User != "" }
 // asksAboutUser also counts the login that --server has.
 func (c *ExplainCmd) asksAboutUser() bool { return c.namesUser() || c.NamesServers() }
 
-var failureWords = regexp.MustCompile(`(?i) (time ?out|timed out|failed|error|unavailable|violation|denied|not found)( |$)|: `)
+var failureWords = lazy.Regexp(`(?i) (time ?out|timed out|failed|error|unavailable|violation|denied|not found)( |$)|: `)
 
 // callWords returns the words of a call, which may be quoted as one argument. It returns nil for anything else, including errors that start
 // like a call, such as "request timed out".
@@ -37,7 +37,7 @@ func (c *ExplainCmd) callWords() []string {
 	if len(words) == 1 {
 		words = strings.Fields(words[0])
 	}
-	if op, _ := calls.Split(words); op == "" || c.Tried != "" || !c.namesUser() && failureWords.MatchString(strings.Join(words, " ")) {
+	if op, _ := calls.Split(words); op == "" || c.Tried != "" || !c.namesUser() && failureWords().MatchString(strings.Join(words, " ")) {
 		return nil
 	}
 	return words

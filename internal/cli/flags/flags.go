@@ -2,6 +2,7 @@
 package flags
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -63,6 +65,25 @@ type ContractFlags struct {
 	Contract string `help:"Contract: an embedded name, a policy file or a directory. Default: the space's, else cotal-v0.5." placeholder:"NAME|FILE|DIR"`
 	Topology string `help:"Topology of the contract. Default: the space's, else the contract's." placeholder:"NAME"`
 	EnvFlag
+}
+
+// PolicyFlag is for a command that takes a policy as its argument, so that the spelling of the other commands works there too.
+type PolicyFlag struct {
+	Policy string `aliases:"contract" help:"The same as the argument. Also spelled --contract." placeholder:"FILE"`
+}
+
+// Fill sets the argument from the flag.
+func (f PolicyFlag) Fill(a *app.App, argument *string) error {
+	switch {
+	case !a.Given["policy"]:
+	case f.Policy == "":
+		return exit.Usage(errors.New("--policy is empty"), "name a file; is a shell variable not set?")
+	case *argument != "" && *argument != f.Policy:
+		return exit.Usage(fmt.Errorf("two policies are named, %s and %s", *argument, f.Policy), "give either the argument or --policy")
+	default:
+		*argument = f.Policy
+	}
+	return nil
 }
 
 // EnvFlag chooses an environment of a policy.

@@ -36,15 +36,22 @@ type MatrixCmd struct {
 type matrixCheckCmd struct {
 	Path string `arg:"" optional:"" help:"Contract: an embedded name, a policy file or a directory. Default: every embedded contract." placeholder:"NAME|FILE|DIR"`
 	Env  string `help:"Check only this environment of the policy. Default: all." placeholder:"NAME"`
+	flags.PolicyFlag
 }
 
 func (c *matrixCheckCmd) Run(a *app.App) error {
+	if err := c.Fill(a, &c.Path); err != nil {
+		return err
+	}
 	if files, err := policyfiles.Read(c.Path); err == nil && !slices.Contains(matrix.EmbeddedNames(), c.Path) {
 		return checkEnvironments(a, files.In(c.Env).Each())
 	}
 	names := []string{c.Path}
 	if c.Path == "" {
 		names = matrix.EmbeddedNames()
+	}
+	if c.Path == "" && policyfiles.IsMain(flags.LocalPolicy) {
+		defer fmt.Fprintf(a.Stderr, "cotalctl: warning: %[1]s was not checked; run cotalctl matrix check %[1]s\n", flags.LocalPolicy)
 	}
 	for _, name := range names {
 		ct, err := space.LoadIn(name, c.Env)

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
@@ -83,11 +84,11 @@ func (c *initCmd) Run(a *app.App) error {
 		return err
 	}
 	if err = staged.Write(); err == nil && u.aside != "" {
-		err = os.Rename(u.aside, u.aside+uploadedSuffix)
+		err = files.Rename(u.aside, u.aside+uploadedSuffix)
 		u.note = "delete " + show.Path(u.aside+uploadedSuffix) + " once the state works: it has secrets in the clear, and is now out of date"
 	}
 	if err == nil {
-		err = os.Rename(staged.Path, p.Path)
+		err = files.Rename(staged.Path, p.Path)
 	}
 	if err != nil {
 		return err

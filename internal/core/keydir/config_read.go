@@ -6,9 +6,10 @@ import (
 	"errors"
 	"io"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
 // ConfigHolds reports whether server.conf preloads the current JWT of each of a space's accounts.
@@ -103,8 +104,30 @@ func Relocate(config []byte, to string) []byte {
 	if from == "" {
 		return config
 	}
-	open := func(path string) []byte { return []byte(strings.TrimSuffix(quote(path), `"`)) }
-	return bytes.ReplaceAll(config, open(from), open(to))
+	return quotedText().ReplaceAllFunc(config, func(quoted []byte) []byte {
+		path, _ := strconv.Unquote(string(quoted))
+		rest, begins := strings.CutPrefix(path, from)
+		if inside := rest == "" || strings.HasPrefix(rest, separator(from)); !begins || !inside {
+			return quoted
+		}
+		return []byte(quote(to + strings.ReplaceAll(rest, separator(from), separator(to))))
+	})
+}
+
+var (
+	quotedText  = lazy.Regexp(`"(?:[^"\\\n]|\\.)*"`)
+	windowsRoot = lazy.Regexp(`^(?:[A-Za-z]:|\\)\\`)
+)
+
+// separator returns that of an absolute path, or "" for a relative one. Another system may have written the path.
+func separator(path string) string {
+	switch {
+	case strings.HasPrefix(path, "/"):
+		return "/"
+	case windowsRoot().MatchString(path):
+		return `\`
+	}
+	return ""
 }
 
 // writtenIn returns the directory that a server.conf was written for, or "".
@@ -115,10 +138,10 @@ func writtenIn(config io.Reader) string {
 			continue
 		}
 		operator, err := strconv.Unquote(value)
-		if err != nil || !filepath.IsAbs(operator) {
+		if err != nil || separator(operator) == "" {
 			return ""
 		}
-		return filepath.Dir(operator)
+		return operator[:max(1, strings.LastIndex(operator, separator(operator)))]
 	}
 	return ""
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -45,7 +44,7 @@ func Ensure(ctx context.Context, path string, o Options) (d *Dir, made bool, err
 		return nil, false, err
 	}
 	d.onWrite = o.OnWrite
-	if err := os.MkdirAll(d.path, files.DirMode); err != nil {
+	if err := files.MkdirAll(d.path); err != nil {
 		return nil, false, fmt.Errorf("directory: %w", err)
 	}
 	if err := d.checkRoot(); err != nil {

@@ -50,7 +50,7 @@ type stoppedError struct{ error }
 func (e *stoppedError) Unwrap() error { return e.error }
 
 func (d *Dir) mkdir(rel string) error {
-	if err := os.MkdirAll(d.join(rel), files.DirMode); err != nil {
+	if err := files.MkdirAll(d.join(rel)); err != nil {
 		return fmt.Errorf("directory: %w", err)
 	}
 	return nil

@@ -97,7 +97,7 @@ func (d *Dir) AppendLog(space string, now time.Time, entries ...LogEntry) error 
 // AppendLines adds encoded entries to the log in a folder.
 func AppendLines(folder string, lines []byte) error {
 	path := filepath.Join(folder, LogFile)
-	err := os.MkdirAll(folder, files.DirMode)
+	err := files.MkdirAll(folder)
 	if err == nil {
 		err = appendSynced(path, lines)
 	}

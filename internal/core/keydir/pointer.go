@@ -3,15 +3,15 @@ package keydir
 import (
 	"bytes"
 	"os"
-	"regexp"
 
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 )
 
 // maxPointer is far above the size of a pointer, in bytes. It spares reading a large file that is something else.
 const maxPointer = 64 << 10
 
-var pointerKey = regexp.MustCompile(`(?m)^state:`)
+var pointerKey = lazy.Regexp(`(?m)^state:`)
 
 // PointerText reads the file that stands in place of a directory which is kept in a shared state. It returns false for anything else. An empty
 // file counts as a damaged pointer.
@@ -23,5 +23,5 @@ func PointerText(path string) ([]byte, bool) {
 	if err == nil {
 		text, err = source.Text(path, text)
 	}
-	return text, err == nil && (pointerKey.Match(text) || len(bytes.TrimSpace(text)) == 0)
+	return text, err == nil && (pointerKey().Match(text) || len(bytes.TrimSpace(text)) == 0)
 }

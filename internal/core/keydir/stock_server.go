@@ -86,7 +86,7 @@ func (d *Dir) blockStockServer() error {
 	if isDir(path) {
 		return nil // left by a process that was killed while it had the lock
 	}
-	err := os.Rename(path, aside)
+	err := files.Rename(path, aside)
 	moved := err == nil
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("pid file: %w", err)
@@ -105,7 +105,7 @@ func (d *Dir) blockStockServer() error {
 		return os.Remove(aside)
 	}
 	c.file = pidFile
-	return errors.Join(d.claimed(c, nil), err, os.Remove(path), os.Rename(aside, path))
+	return errors.Join(d.claimed(c, nil), err, os.Remove(path), files.Rename(aside, path))
 }
 
 // unblockStockServer lets a stock server start again.

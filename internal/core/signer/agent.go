@@ -2,17 +2,20 @@ package signer
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"crypto/ed25519"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/crypto/ssh/agent"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 )
 
 // What OpenSSH's agent signs at most, in bytes, rounded down. A longer text for a PKCS#11 token ends the agent's helper process, after
@@ -35,14 +38,23 @@ func (e *AgentError) Error() string { return "key " + Fingerprint(e.Key) + ": " 
 
 func (e *AgentError) Unwrap() error { return e.Err }
 
+// waits has the patience of the process. A signature has no context of its own, because the JWT library asks for it.
+var waits atomic.Pointer[context.Context]
+
+// AnnounceWaits makes each later wait for the agent known, as [retry.Announce] does in ctx.
+func AnnounceWaits(ctx context.Context) { waits.Store(&ctx) }
+
 // inAgent calls use with a new connection to the agent.
 func inAgent(use func(agent.Agent) error) error {
 	const hint = "start it, and add the key with ssh-add"
-	socket := os.Getenv("SSH_AUTH_SOCK")
+	socket := cmp.Or(os.Getenv("SSH_AUTH_SOCK"), defaultAgent)
 	if socket == "" {
 		return exit.Failed(errors.New("there is no ssh-agent: SSH_AUTH_SOCK is not set"), hint)
 	}
-	conn, err := net.DialTimeout("unix", socket, patience)
+	if ctx := waits.Load(); ctx != nil {
+		defer retry.Announce(*ctx, "the ssh-agent, which may need a touch or a PIN", patience)()
+	}
+	conn, err := dialAgent(socket)
 	if err != nil {
 		return exit.Failed(fmt.Errorf("the ssh-agent of SSH_AUTH_SOCK does not answer: %w", err), hint)
 	}

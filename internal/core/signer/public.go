@@ -10,6 +10,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/source"
 )
 
 // Line returns a public key as a line of a .pub file.
@@ -32,10 +33,13 @@ func ParseLine(line string) (ed25519.PublicKey, error) {
 // ParseList reads a file of public keys, one in each line.
 func ParseList(file string, text []byte) (keys []ed25519.PublicKey, err error) {
 	const hint = "list keys as ssh-add -L prints them, and only such that serve nothing else"
+	if text, err = source.Text(file, text); text == nil { // a comment may have any encoding
+		return nil, exit.Usage(err, hint)
+	}
 	if bytes.Contains(text, []byte("PRIVATE KEY")) {
 		return nil, exit.Usage(fmt.Errorf("%s has a private key, not public ones", file), hint)
 	}
-	for n, line := range strings.Split(strings.TrimPrefix(string(text), "\ufeff"), "\n") {
+	for n, line := range strings.Split(string(text), "\n") {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}

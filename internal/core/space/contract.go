@@ -100,7 +100,7 @@ func CheckName(c *contract.Contract, name string) error {
 	if err := compile.CheckGrammar(g, name); err != nil {
 		return exit.Usage(fmt.Errorf("space name %q does not meet the rule for names: %s", name, err.Want), g.Hint)
 	}
-	if !plainName.MatchString(name) {
+	if !plainName().MatchString(name) {
 		return exit.Usage(fmt.Errorf("space name %q must start with a letter or digit, because it names a directory", name), "")
 	}
 	return nil

@@ -7,12 +7,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
@@ -153,11 +153,11 @@ func openRecorded(open func(string) (*keydir.Dir, error), dir, name string) (*ke
 }
 
 // plainName matches the space names that can be used as a folder name.
-var plainName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
+var plainName = lazy.Regexp(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
 
 // Recorded reads a space's record. If there is none, it returns a Record with an empty Contract and no error.
 func Recorded(dir, name string) (Record, error) {
-	if !plainName.MatchString(name) {
+	if !plainName().MatchString(name) {
 		return Record{Dir: dir, Space: name}, nil
 	}
 	d, err := OpenIfMade(dir)
@@ -169,7 +169,7 @@ func Recorded(dir, name string) (Record, error) {
 
 func recordIn(d *keydir.Dir, dir, name string) (Record, error) {
 	none := Record{Dir: dir, Space: name}
-	if !plainName.MatchString(name) {
+	if !plainName().MatchString(name) {
 		return none, nil
 	}
 	info, err := d.Space(name)

@@ -137,7 +137,7 @@ func (i *importer) copyContract(name, to string) (string, error) {
 			continue
 		}
 		at := filepath.Join(to, filepath.FromSlash(file))
-		if err := cmp.Or(os.MkdirAll(filepath.Dir(at), 0o700), files.Replace(at, data)); err != nil {
+		if err := cmp.Or(files.MkdirAll(filepath.Dir(at)), files.Replace(at, data)); err != nil {
 			return "", err
 		}
 		found = true

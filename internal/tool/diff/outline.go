@@ -3,10 +3,10 @@ package diff
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
@@ -86,12 +86,12 @@ func ownForms(forms, others []string) []string {
 	return out
 }
 
-var variablePart = regexp.MustCompile(`\{[^}]*\}|\*`)
+var variablePart = lazy.Regexp(`\{[^}]*\}|\*`)
 
 // keyings returns the variable parts (placeholders and "*") of each form, joined into one string, without duplicates.
 func keyings(forms []string) (out []string) {
 	for _, form := range forms {
-		out = append(out, strings.Join(variablePart.FindAllString(form, -1), ""))
+		out = append(out, strings.Join(variablePart().FindAllString(form, -1), ""))
 	}
 	slices.Sort(out)
 	return slices.Compact(out)

@@ -3,7 +3,6 @@ package explain
 import (
 	"cmp"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
@@ -60,7 +60,7 @@ func (u *User) policyMend(d *decision.Decision, call calls.Call, c change) strin
 			instead = lines(pasteable("Declare it in the policy, and add to profile "+u.Profile+":", added),
 				pasteable("A controller of streams of any name gets this instead, and can then read and delete every message:", []string{"manage: all"}))
 		}
-		return lines("The policy would refuse a line for this call: "+lineOfCopy.ReplaceAllString(why, ""), instead)
+		return lines("The policy would refuse a line for this call: "+lineOfCopy().ReplaceAllString(why, ""), instead)
 	}
 	return lines(advice, u.surplus(amended, call))
 }
@@ -88,7 +88,7 @@ func (u *User) legacyMend(call calls.Call, c change, amended *contract.Contract,
 	return ""
 }
 
-var lineOfCopy = regexp.MustCompile(` \((line |[^()]*:)\d+\)`)
+var lineOfCopy = lazy.Regexp(` \((line |[^()]*:)\d+\)`)
 
 // policyWith returns the policy with lines added to the user's profile, or nil if it is not known.
 func (u *User) policyWith(added []string) *policyfiles.Files {

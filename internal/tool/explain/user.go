@@ -7,13 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
@@ -149,7 +149,7 @@ func lines(all ...string) string {
 // LoggedAs reports whether a name in a server's log, such as ACCOUNT/user:NAME or ACCOUNT/jwt:KEY, means this user.
 func (u *User) LoggedAs(logged string) bool {
 	account, id := "", logged
-	if m := loggedName.FindStringSubmatch(logged); m != nil {
+	if m := loggedName().FindStringSubmatch(logged); m != nil {
 		account, id = m[1], m[2]
 	}
 	if u.JWT != nil {
@@ -158,7 +158,7 @@ func (u *User) LoggedAs(logged string) bool {
 	return id == cmp.Or(u.Login.ID.Text(), u.Called) && (account == "" || account == cmp.Or(u.Login.Account, "$G") || account == u.AccountName)
 }
 
-var loggedName = regexp.MustCompile(`^(?:(.*?)/)?(?:user|nkey|jwt):(.*)`)
+var loggedName = lazy.Regexp(`^(?:(.*?)/)?(?:user|nkey|jwt):(.*)`)
 
 // Logged returns the user that a name in a server's log refers to; without a name, every user matches. It returns nil unless
 // exactly one user matches.

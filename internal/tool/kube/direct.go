@@ -17,6 +17,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/person"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 )
 
 // direct returns a client that speaks HTTP itself. It needs no kubectl, and logs in once for all its requests.
@@ -92,6 +93,7 @@ type httpClient struct {
 }
 
 func (c *httpClient) send(ctx context.Context, method, path string, body []byte) ([]byte, error) {
+	defer retry.Mention(ctx, "the Kubernetes cluster")()
 	req, err := http.NewRequestWithContext(ctx, method, c.server+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, exit.Failed(errors.New("the address of the Kubernetes cluster is not a URL"), configHint)

@@ -11,14 +11,16 @@ import (
 	"net/http"
 	"net/url"
 	"os/exec"
-	"regexp"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/person"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
@@ -76,10 +78,11 @@ func (k *kubectl) send(ctx context.Context, method, path string, body []byte) ([
 const serverPrefix = "Error from server"
 
 // serverError is how kubectl prints a refusal. A message about one object begins with its kind.
-var serverError = regexp.MustCompile(`(?m)^` + serverPrefix + ` \((\w+)\): ((?:(\w+) ")?.*)`)
+var serverError = lazy.Regexp(`(?m)^` + serverPrefix + ` \((\w+)\): ((?:(\w+) ")?.*)`)
 
 // output runs kubectl or a plug-in. The person sees what it says meanwhile, which may be the way to log in.
 func output(ctx context.Context, cmd *exec.Cmd) ([]byte, error) {
+	defer retry.Mention(ctx, filepath.Base(cmd.Path))()
 	var said bytes.Buffer
 	cmd.Env = append(cmd.Environ(), "COTALCTL_IDENTITY=") // the key of a shared state is not for this program
 	cmd.Stderr, cmd.WaitDelay = io.MultiWriter(&said, withoutRefusals{person.Stderr(ctx)}), time.Second
@@ -90,7 +93,7 @@ func output(ctx context.Context, cmd *exec.Cmd) ([]byte, error) {
 	if _, failed := errors.AsType[*exec.ExitError](err); !failed {
 		return out, err
 	}
-	if m := serverError.FindStringSubmatch(said.String()); m != nil {
+	if m := serverError().FindStringSubmatch(said.String()); m != nil {
 		return nil, &refusal{status: m[1], reason: m[1], kind: m[3], message: m[2]}
 	}
 	text := strings.TrimSpace(said.String())

@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
 // Page is a whole page, or the section of a page that describes one rule.
@@ -21,12 +23,12 @@ type Page struct {
 }
 
 var (
-	ruleFile    = regexp.MustCompile(`^(?:invariants|doctor)/([A-Z][0-9]{3})\.md$`)
-	ruleSection = regexp.MustCompile(`(?m)^## ([A-Z][0-9]{3,4})$`)
-	ruleCode    = regexp.MustCompile(`^[A-Z][0-9]{3,4}$`)
-	heading     = regexp.MustCompile(`(?m)^# (.+)$`)
-	escape      = regexp.MustCompile(`\\([*_|])`)
-	decision    = regexp.MustCompile(`^(adr/[0-9]{4})-.*\.md$`)
+	ruleFile    = lazy.Regexp(`^(?:invariants|doctor)/([A-Z][0-9]{3})\.md$`)
+	ruleSection = lazy.Regexp(`(?m)^## ([A-Z][0-9]{3,4})$`)
+	ruleCode    = lazy.Regexp(`^[A-Z][0-9]{3,4}$`)
+	heading     = lazy.Regexp(`(?m)^# (.+)$`)
+	escape      = lazy.Regexp(`\\([*_|])`)
+	decision    = lazy.Regexp(`^(adr/[0-9]{4})-.*\.md$`)
 )
 
 // Manual is the documentation.
@@ -44,13 +46,14 @@ func Read(docs fs.FS) (Manual, error) {
 			return err
 		}
 		data, err := fs.ReadFile(docs, file)
+		text := strings.ReplaceAll(string(data), "\r\n", "\n") // the source may have been saved on Windows
 		if file == movedFile {
-			m.oldNames = string(data)
+			m.oldNames = text
 			return err
 		}
-		page := Page{Name: nameOf(file), file: file, text: string(data)}
+		page := Page{Name: nameOf(file), file: file, text: text}
 		page.Title = titleOf(page.text, page.Name)
-		if ruleFile.MatchString(file) {
+		if ruleFile().MatchString(file) {
 			rules = append(rules, page)
 			return err
 		}
@@ -97,7 +100,7 @@ func (m Manual) first(match func(Page) bool) *Page {
 // Cited is [Manual.Find] that also accepts citations: "docs/ci.md#baseline", a published URL or "ADR 8". A name with a heading and
 // without ".md", such as "plane#the-claim", stands for that section alone.
 func (m Manual) Cited(text string) *Page {
-	if number := citedDecision.FindStringSubmatch(text); number != nil {
+	if number := citedDecision().FindStringSubmatch(text); number != nil {
 		return m.Find(fmt.Sprintf("adr/%04s", number[1]))
 	}
 	file, anchor, _ := strings.Cut(strings.TrimPrefix(text, published), "#")
@@ -111,11 +114,11 @@ func (m Manual) Cited(text string) *Page {
 	return cmp.Or(m.moved(nameOf(file)+"#"+anchor), m.Find(nameOf(file)), m.Find(file+"/README"))
 }
 
-var citedDecision = regexp.MustCompile(`(?i)^adr[ /-]?([0-9]{1,4})$`)
+var citedDecision = lazy.Regexp(`(?i)^adr[ /-]?([0-9]{1,4})$`)
 
 // nameOf returns the page name for a file.
 func nameOf(file string) string {
-	for _, form := range []*regexp.Regexp{ruleFile, decision} {
+	for _, form := range []*regexp.Regexp{ruleFile(), decision()} {
 		if m := form.FindStringSubmatch(file); m != nil {
 			return m[1]
 		}
@@ -125,7 +128,7 @@ func nameOf(file string) string {
 
 // titleOf returns a page's first heading, or a script's first comment, without a leading code.
 func titleOf(text, name string) string {
-	m := heading.FindStringSubmatch(text)
+	m := heading().FindStringSubmatch(text)
 	if m == nil {
 		return name
 	}
@@ -133,12 +136,12 @@ func titleOf(text, name string) string {
 }
 
 // plain removes Markdown escapes from a line.
-func plain(line string) string { return escape.ReplaceAllString(line, "$1") }
+func plain(line string) string { return escape().ReplaceAllString(line, "$1") }
 
 // sections splits a page into one Page per rule. The line below a rule's heading becomes its title.
 func sections(p Page) []Page {
 	var out []Page
-	at := ruleSection.FindAllStringSubmatchIndex(p.text, -1)
+	at := ruleSection().FindAllStringSubmatchIndex(p.text, -1)
 	for i, m := range at {
 		end := len(p.text)
 		if i+1 < len(at) {

@@ -3,10 +3,10 @@ package manual
 import (
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
@@ -15,13 +15,13 @@ import (
 const movedFile = "moved.txt"
 
 var (
-	anyHeading  = regexp.MustCompile(`(?m)^(#+) (.*)$`)
-	notInAnchor = regexp.MustCompile(`[^\pL\pN _-]`)
+	anyHeading  = lazy.Regexp(`(?m)^(#+) (.*)$`)
+	notInAnchor = lazy.Regexp(`[^\pL\pN _-]`)
 )
 
 // Anchor returns the name by which a link refers to a heading.
 func Anchor(heading string) string {
-	return strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
+	return strings.ReplaceAll(notInAnchor().ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
 }
 
 // moved returns a page with the text that an old name had, or nil if the name is not an old one. A page whose headings are listed one by
@@ -71,9 +71,9 @@ func (m Manual) excerpt(old, place string) string {
 
 // under returns a heading with its text and subsections. Without such a heading it returns the whole text.
 func under(text, anchor string) string {
-	code := fence.FindAllStringIndex(text, -1)
+	code := fence().FindAllStringIndex(text, -1)
 	start, level := 0, 0
-	for _, h := range anyHeading.FindAllStringSubmatchIndex(text, -1) {
+	for _, h := range anyHeading().FindAllStringSubmatchIndex(text, -1) {
 		switch depth := h[3] - h[2]; {
 		case slices.ContainsFunc(code, func(c []int) bool { return c[0] < h[0] && h[0] < c[1] }): // a comment in an example
 		case depth <= level:

@@ -43,7 +43,7 @@ func (f recordFiles) path(suffix string) string { return filepath.Join(f.dir, "m
 
 // lock fails immediately if another command has the lock, because that command may run for minutes.
 func (f recordFiles) lock() (unlock func(), err error) {
-	if err := os.MkdirAll(filepath.Dir(f.path("")), 0o700); err != nil {
+	if err := files.MkdirAll(filepath.Dir(f.path(""))); err != nil {
 		return nil, err
 	}
 	if unlock, err = files.TryLock(f.path(".lock")); errors.Is(err, files.ErrLocked) {

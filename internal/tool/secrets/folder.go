@@ -151,7 +151,7 @@ func makeIgnored(folder string) error {
 	if _, err := os.Stat(folder); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := os.MkdirAll(folder, files.DirMode); err != nil {
+	if err := files.MkdirAll(folder); err != nil {
 		return err
 	}
 	return files.Replace(filepath.Join(folder, ".gitignore"), []byte("# These files have private keys.\n*\n"))

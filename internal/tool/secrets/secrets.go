@@ -8,11 +8,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
@@ -71,7 +71,7 @@ func parseNamespaces(values []string, policy *contract.Contract) (map[string]str
 		}
 		const hint = "write --secrets NAMESPACE for all users, and --secrets PROFILE=NAMESPACE for those that go elsewhere"
 		switch {
-		case !kube.Namespace.MatchString(namespace):
+		case !kube.Namespace().MatchString(namespace):
 			return nil, exit.Usage(fmt.Errorf("--secrets: %q is not the name of a namespace", namespace), hint)
 		case named && policy.Profiles[profile] == nil:
 			return nil, exit.Usage(fmt.Errorf("--secrets: the policy has no profile %q", profile), hint)
@@ -83,14 +83,14 @@ func parseNamespaces(values []string, policy *contract.Contract) (map[string]str
 	return out, nil
 }
 
-var unfit = regexp.MustCompile(`[^a-z0-9]+`)
+var unfit = lazy.Regexp(`[^a-z0-9]+`)
 
 // fitName returns name if Kubernetes takes it as a name and as a label. Otherwise it cleans it, and adds a hash that keeps it unique.
 func fitName(name string, most int) string {
-	if len(name) <= most && kube.Name.MatchString(name) {
+	if len(name) <= most && kube.Name().MatchString(name) {
 		return name
 	}
-	clean := strings.Trim(unfit.ReplaceAllString(strings.ToLower(name), "-"), "-")
+	clean := strings.Trim(unfit().ReplaceAllString(strings.ToLower(name), "-"), "-")
 	return fmt.Sprintf("%.*s-%.4x", most-9, clean, sha256.Sum256([]byte(name)))
 }
 

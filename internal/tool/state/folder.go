@@ -45,7 +45,7 @@ func (f *Folder) Path(part ...string) string {
 // Scratch returns a path whose content is not saved.
 func (f *Folder) Scratch() string { return filepath.Join(f.path, "scratch") }
 
-// tempDir prefers a file system in memory, so that no seed reaches a disk.
+// tempDir prefers a file system in memory, so that no seed reaches a disk. macOS and Windows have none.
 func tempDir() string {
 	for _, dir := range []string{os.Getenv("TMPDIR"), os.Getenv("XDG_RUNTIME_DIR"), "/dev/shm"} {
 		if info, err := os.Stat(dir); err == nil && info.IsDir() && filepath.IsAbs(dir) {
@@ -61,15 +61,16 @@ func newFolder() (f *Folder, err error) {
 	if f.unlock, err = files.TryLock(f.path + lockSuffix); err != nil {
 		return nil, fmt.Errorf("the state cannot be unpacked (TMPDIR says where): %w", err)
 	}
-	if err := os.MkdirAll(f.Path(), files.DirMode); err != nil {
+	if err := files.MkdirAll(f.Path()); err != nil {
 		return nil, errors.Join(err, f.remove())
 	}
 	return f, nil
 }
 
 func (f *Folder) remove() error {
-	defer f.unlock()
-	return errors.Join(os.RemoveAll(f.path), files.Remove(f.path+lockSuffix))
+	err := os.RemoveAll(f.path)
+	f.unlock() // Windows removes no open file
+	return errors.Join(err, files.Remove(f.path+lockSuffix))
 }
 
 // sweep removes the folders of this user's killed runs, and returns their names.
@@ -99,7 +100,7 @@ func (f *Folder) Import(from, part string, keep func(name string) bool) error {
 
 func (f *Folder) unpack(tree map[string][]byte) error {
 	for name, data := range tree {
-		if err := os.MkdirAll(f.Path(path.Dir(name)), files.DirMode); err != nil {
+		if err := files.MkdirAll(f.Path(path.Dir(name))); err != nil {
 			return err
 		}
 		if name == path.Join(Dir, keydir.ServerFile) {

@@ -23,7 +23,7 @@ func (p *Pointer) copyPath() string {
 // keepCopy ignores failures: the copy only helps while the store is away.
 func (p *Pointer) keepCopy(data []byte) {
 	at := p.copyPath()
-	if had, _ := source.ReadFileUpTo(at, maxObject); at != "" && !bytes.Equal(had, data) && os.MkdirAll(filepath.Dir(at), files.DirMode) == nil {
+	if had, _ := source.ReadFileUpTo(at, maxObject); at != "" && !bytes.Equal(had, data) && files.MkdirAll(filepath.Dir(at)) == nil {
 		_ = files.Replace(at, data)
 	}
 }

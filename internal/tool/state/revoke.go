@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"path"
 	"time"
 
@@ -144,7 +143,7 @@ func (s *Session) takeDenials(o *object) bool {
 	}
 	o.files = maps.Clone(o.files)
 	for name, text := range added {
-		if os.MkdirAll(s.Path(path.Dir(name)), files.DirMode) != nil || files.Replace(s.Path(name), text) != nil {
+		if files.MkdirAll(s.Path(path.Dir(name))) != nil || files.Replace(s.Path(name), text) != nil {
 			return false
 		}
 		o.files[name] = text

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -40,13 +39,13 @@ func (s *Session) RestoreSite() error {
 		local, err := readLinked(path)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
-			err = cmp.Or(os.MkdirAll(folder, files.DirMode), files.Replace(path, file.Text))
+			err = cmp.Or(files.MkdirAll(folder), files.Replace(path, file.Text))
 		case err != nil || bytes.Equal(local, file.Text):
 		case len(bytes.TrimSpace(local)) == 0:
-			err = rewrite(path, file.Text)
+			err = files.Rewrite(path, file.Text)
 		case slices.Contains(file.Versions, shortDigest(local)) && !s.keptByHand(name):
 			fmt.Fprintf(s.notes, "cotalctl: note: %s was an earlier version, and is replaced by that of the state\n", show.Path(path))
-			err = rewrite(path, file.Text)
+			err = files.Rewrite(path, file.Text)
 		}
 		if err != nil {
 			return err
@@ -60,22 +59,6 @@ func (s *Session) keptByHand(name string) bool {
 	folder, base := locate(s.sitePath(name))
 	_, untracked := git(s.ctx, folder, nil, "ls-files", "--error-unmatch", "--", base)
 	return untracked == nil || s.sitePath(name) == s.Pointer.ConfPath()
-}
-
-// rewrite replaces a file, and keeps the owner and the mode with which a server reads it.
-func rewrite(path string, text []byte) error {
-	info, err := os.Stat(path)
-	if err == nil {
-		err = files.Write(path, info.Mode(), bytes.NewReader(text))
-	}
-	if err != nil {
-		return err
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return cmp.Or(files.KeepOwner(f, info), f.Chmod(info.Mode()), f.Close())
 }
 
 // collectSite reads the files that apply's records name.

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/space/backup"
@@ -29,11 +29,11 @@ type store interface {
 }
 
 // sshUser matches a URL whose login is only a name. With other schemes a name alone can be a token.
-var sshUser = regexp.MustCompile(`^ssh://[\w.-]+@[^@]*$`)
+var sshUser = lazy.Regexp(`^ssh://[\w.-]+@[^@]*$`)
 
 // String returns the location, without the password that a git URL may have.
 func (p *Pointer) String() string {
-	if remote, ok := strings.CutPrefix(p.Location, "git:"); ok && strings.Contains(remote, "://") && !sshUser.MatchString(remote) {
+	if remote, ok := strings.CutPrefix(p.Location, "git:"); ok && strings.Contains(remote, "://") && !sshUser().MatchString(remote) {
 		return "git:" + connect.Redacted(remote)
 	}
 	return p.Location
@@ -50,7 +50,7 @@ func (p *Pointer) open(ctx context.Context) (_ store, limit int, err error) {
 		object, err := backup.OpenObject(at[2:])
 		return object, maxObject, err
 	case kind == "k8s" && strings.HasPrefix(at, "//"):
-		if namespace, name, _ := strings.Cut(at[2:], "/"); kube.Namespace.MatchString(namespace) && kube.Name.MatchString(name) {
+		if namespace, name, _ := strings.Cut(at[2:], "/"); kube.Namespace().MatchString(namespace) && kube.Name().MatchString(name) {
 			client, err := kube.Connect(ctx)
 			return &secret{client, kube.Metadata{Namespace: namespace, Name: name}}, kube.MaxData, err
 		}
@@ -58,7 +58,10 @@ func (p *Pointer) open(ctx context.Context) (_ store, limit int, err error) {
 	return nil, 0, exit.Usage(fmt.Errorf("%q is not the location of a state", p), "write git:REMOTE, s3://BUCKET/KEY or k8s://NAMESPACE/NAME")
 }
 
+const awaitedStore = "the store of the shared state"
+
 func get(ctx context.Context, from store) ([]byte, string, error) {
+	defer retry.Mention(ctx, awaitedStore)()
 	ctx, cancel := context.WithTimeout(ctx, storeTime)
 	defer cancel()
 	return from.Get(ctx, maxObject)
@@ -73,6 +76,7 @@ const saveTries = 3
 // swap is Put, but finds out what a failure means: the answer to a write that succeeded may have been lost, and a failure may pass. An
 // interrupt does not stop it, because the run's last save must still be made.
 func swap(ctx context.Context, to store, data []byte, version string) (string, error) {
+	defer retry.Mention(ctx, awaitedStore)()
 	ctx = context.WithoutCancel(ctx)
 	limited, cancel := context.WithTimeout(ctx, storeTime)
 	defer cancel()

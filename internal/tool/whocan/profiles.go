@@ -3,11 +3,11 @@ package whocan
 import (
 	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
@@ -74,7 +74,7 @@ type guess struct {
 func (x *search) try(g guess, kept map[string]bool) (holders []*Grantee, params map[string]string) {
 	params = map[string]string{}
 	changed := rewrite(g.sample.Values, func(path, text string) string {
-		name := listIndex.ReplaceAllString(path, "")
+		name := listIndex().ReplaceAllString(path, "")
 		if kept[name] {
 			return text
 		}
@@ -191,14 +191,14 @@ type marker struct {
 // markers is sorted by the length of text, longest first.
 type markers []marker
 
-var listIndex = regexp.MustCompile(`\.\d+`)
+var listIndex = lazy.Regexp(`\.\d+`)
 
 func markersOf(p *contract.Profile, in compile.Input) (m markers) {
 	rewrite(in.Values, func(path, value string) string {
 		if t := p.TypeOf(path); t != nil && t.Kind == contract.TypeScalar && path != compile.SpaceParam && subject.Pattern(value).IsLiteral() {
 			for _, text := range []string{value, t.Grammar.OneToken(value)} {
 				if !slices.ContainsFunc(m, func(old marker) bool { return old.text == text }) {
-					m = append(m, marker{listIndex.ReplaceAllString(path, ""), value, text, t.Grammar})
+					m = append(m, marker{listIndex().ReplaceAllString(path, ""), value, text, t.Grammar})
 				}
 			}
 		}

@@ -5,12 +5,12 @@ import (
 	"encoding/csv"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
@@ -201,7 +201,7 @@ func (l *Users) WriteCSV(w io.Writer) error {
 		record := []string{r.User, r.Account, r.Profile, expires, r.Refused, r.Login, writes, strings.Join(r.Denies, " "), reads, f.Code,
 			f.Severity, strings.Join(r.Files, " ")}
 		for i := range record {
-			record[i] = formula.ReplaceAllString(textfmt.Clean(record[i]), "$1'$2")
+			record[i] = formula().ReplaceAllString(textfmt.Clean(record[i]), "$1'$2")
 		}
 		records = append(records, record)
 	}
@@ -209,4 +209,4 @@ func (l *Users) WriteCSV(w io.Writer) error {
 }
 
 // formula matches text that a spreadsheet would evaluate, including after a semicolon, where some spreadsheets split cells.
-var formula = regexp.MustCompile(`(^|;)([ "]*[-=+@＝＋－＠])`)
+var formula = lazy.Regexp(`(^|;)([ "]*[-=+@＝＋－＠])`)

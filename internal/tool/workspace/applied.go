@@ -79,7 +79,7 @@ func (w *Workspace) Trace(policy, folder string) {
 		t.NscStore = Absolute(filepath.Dir(store.Dir))
 	}
 	text, _ := json.Marshal(t) // it has only texts
-	if old, _ := source.ReadFile(path); !slices.Equal(old, text) && os.MkdirAll(filepath.Dir(path), files.DirMode) == nil {
+	if old, _ := source.ReadFile(path); !slices.Equal(old, text) && files.MkdirAll(filepath.Dir(path)) == nil {
 		_ = files.Replace(path, text)
 	}
 }

@@ -74,7 +74,7 @@ func readConnection(name string) (Connection, error) {
 }
 
 func (c Connection) write(name string) error {
-	if err := os.MkdirAll(filepath.Dir(name), files.DirMode); err != nil {
+	if err := files.MkdirAll(filepath.Dir(name)); err != nil {
 		return err
 	}
 	if err := c.copyCA(name + caSuffix); err != nil {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -19,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal/claim"
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
@@ -161,7 +161,7 @@ type socket struct {
 	p *Process
 }
 
-var writes = regexp.MustCompile(`(?m)^H?PUB (?:\$KV\.\w+\.(\S+)|\$JS\.API\.CONSUMER\.((?:CREATE|DELETE)\.\w+)\S+|` +
+var writes = lazy.Regexp(`(?m)^H?PUB (?:\$KV\.\w+\.(\S+)|\$JS\.API\.CONSUMER\.((?:CREATE|DELETE)\.\w+)\S+|` +
 	`\S+\.(evict)-principal|\$SYS\.REQ\.\S*CLAIMS\.UPDATE)`)
 
 func (s socket) Write(b []byte) (int, error) {
@@ -171,7 +171,7 @@ func (s socket) Write(b []byte) (int, error) {
 	if before == nil {
 		return s.Conn.Write(b)
 	}
-	for _, m := range writes.FindAllStringSubmatch(string(b), -1) {
+	for _, m := range writes().FindAllStringSubmatch(string(b), -1) {
 		switch name := m[1] + m[2] + m[3]; {
 		case strings.Contains(m[0], ".cotal-ledger-scan"), strings.Contains(m[0], ".cotal-records-scan"): // a scan only reads
 		case name == "":

@@ -2,7 +2,6 @@ package planetest
 
 import (
 	"encoding/json"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -11,14 +10,15 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 var (
 	buckets      = []string{"auth", "records", "acl"}
 	streams      = []string{"CHAT", "DM", "DLV", "TASK"}
-	headRevision = regexp.MustCompile(`"headRevision":\d+`)
-	secretSalt   = regexp.MustCompile(`"secretSalt":"\w+"`)
+	headRevision = lazy.Regexp(`"headRevision":\d+`)
+	secretSalt   = lazy.Regexp(`"secretSalt":"\w+"`)
 )
 
 func bucket(resource string) string { return "cotal_" + resource + "_" + Space }
@@ -39,8 +39,8 @@ func (r *Rig) State(t testing.TB) State {
 		js, name := r.Admin(resource), bucket(resource)
 		for subject := range natstest.Must(js.StreamInfo("KV_"+name, &nats.StreamInfoRequest{SubjectsFilter: ">"}))(t).State.Subjects {
 			m, key := natstest.Must(js.GetLastMsg("KV_"+name, subject))(t), strings.TrimPrefix(subject, "$KV."+name+".")
-			s[key] = m.Header.Get("KV-Operation") + headRevision.ReplaceAllString(string(m.Data), `"headRevision":1`)
-			s[key] = secretSalt.ReplaceAllString(s[key], `"secretSalt":"random"`)
+			s[key] = m.Header.Get("KV-Operation") + headRevision().ReplaceAllString(string(m.Data), `"headRevision":1`)
+			s[key] = secretSalt().ReplaceAllString(s[key], `"secretSalt":"random"`)
 			if m.Header.Get("Nats-TTL") != "" {
 				s["TTL "+key] = "set"
 			}

@@ -158,7 +158,7 @@ func (r *batchRun) makeFolders(l *batchLine) error {
 		if r.Plan {
 			break
 		}
-		if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+		if err := files.MkdirAll(filepath.Dir(file)); err != nil {
 			return err
 		}
 	}

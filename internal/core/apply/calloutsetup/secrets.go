@@ -154,7 +154,7 @@ func (s *Secrets) Write() error {
 		return err
 	}
 	text, err := json.MarshalIndent(s.keys, "", "  ")
-	if err := errors.Join(err, s.err, os.MkdirAll(string(s.req.Out), 0o700)); err != nil {
+	if err := errors.Join(err, s.err, files.MkdirAll(string(s.req.Out))); err != nil {
 		return err
 	}
 	s.files[calloutkeys.KeysFile] = append(text, '\n')

@@ -64,7 +64,7 @@ func (r *rollout) lostListeners(e entry, p *contract.Profile) (notes []string) {
 func (r *rollout) keptComment(l *login) string {
 	if e, moved := r.inside[l.ID]; moved {
 		rest, _, _ := strings.Cut(r.conf.texts[e.span.File][e.span.End:], "\n")
-		if own := entryComment.FindString(rest); own != "" && strings.HasPrefix(rest[len(own):], " #") {
+		if own := entryComment().FindString(rest); own != "" && strings.HasPrefix(rest[len(own):], " #") {
 			return strings.TrimSpace(rest[len(own):])
 		}
 		return ""

@@ -94,7 +94,7 @@ func (r *rollout) reportStrays() error {
 	}
 	for _, e := range sorted.Values(r.strays) {
 		c := r.conf.sections[e.place]
-		m := entryComment.FindStringSubmatch(r.conf.texts[c.file][e.span.End:])
+		m := entryComment().FindStringSubmatch(r.conf.texts[c.file][e.span.End:])
 		if m == nil || c.revision == r.rec.Revision {
 			r.say(apply.Look, apply.Repair, e.id(), "was added by hand between the marks and is removed; to keep it, move it outside them")
 			continue

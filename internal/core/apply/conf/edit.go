@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
@@ -93,11 +93,11 @@ func (s *config) atEnd(lines []string) splice {
 }
 
 var (
-	restOfLine = regexp.MustCompile(`^[ \t]*(?:(?:#|//)[^\r\n]*)?\r?\n`)
-	afterEntry = regexp.MustCompile(`^([ \t]*,?)([ \t]*(?:(?:#|//)([^\r\n]*))?\r?\n)?`)
+	restOfLine = lazy.Regexp(`^[ \t]*(?:(?:#|//)[^\r\n]*)?\r?\n`)
+	afterEntry = lazy.Regexp(`^([ \t]*,?)([ \t]*(?:(?:#|//)([^\r\n]*))?\r?\n)?`)
 	// commentLine matches a line that has only a comment, and endOfGroup the start of a line that continues no run of entries.
-	commentLine = regexp.MustCompile(`^[ \t]*(?:#|//)([^\r\n]*)\r?\n$`)
-	endOfGroup  = regexp.MustCompile(`^[ \t]*(?:#|//|\]|\r?\n)`)
+	commentLine = lazy.Regexp(`^[ \t]*(?:#|//)([^\r\n]*)\r?\n$`)
+	endOfGroup  = lazy.Regexp(`^[ \t]*(?:#|//|\]|\r?\n)`)
 )
 
 // atTop inserts lines after the opening bracket of a list or block.
@@ -105,7 +105,7 @@ func (s *config) atTop(span *natsconf.Span, lines []string) splice {
 	text, at := s.texts[span.File], span.Start+1
 	line := text[lineStart(text, at):at]
 	indent := line[:len(line)-len(strings.TrimLeft(line, " \t"))] + "  "
-	if rest := restOfLine.FindString(text[at:]); rest != "" {
+	if rest := restOfLine().FindString(text[at:]); rest != "" {
 		return splice{span.File, at + len(rest), at + len(rest), joinLines(lines, indent, lineEnd(rest))}
 	}
 	return splice{span.File, at, at, lineEnd(text) + joinLines(lines, indent, lineEnd(text)) + indent}
@@ -115,15 +115,16 @@ func (s *config) atTop(span *natsconf.Span, lines []string) splice {
 // it: the one after it, and those directly above it unless they head several entries.
 func (s *config) cut(span *natsconf.Span) (_ splice, comment string) {
 	text := s.texts[span.File]
-	start, after := lineStart(text, span.From), afterEntry.FindStringSubmatch(text[span.End:])
+	start := lineStart(text, span.From)
+	after := afterEntry().FindStringSubmatch(text[span.End:])
 	if after[2] == "" || strings.TrimSpace(text[start:span.From]) != "" {
 		return splice{span.File, span.From, span.End + len(after[1]), ""}, ""
 	}
 	end, own := span.End+len(after[0]), after[3]
-	for start > 0 && endOfGroup.MatchString(text[end:]) {
+	for start > 0 && endOfGroup().MatchString(text[end:]) {
 		line := text[lineStart(text, start-1):start]
-		m := commentLine.FindStringSubmatch(line)
-		if m == nil || markLine.MatchString(line) || strings.Contains(line, "{") { // a brace suggests an entry that is commented out
+		m := commentLine().FindStringSubmatch(line)
+		if m == nil || markLine().MatchString(line) || strings.Contains(line, "{") { // a brace suggests an entry that is commented out
 			break
 		}
 		start, own = start-len(line), m[1]+" "+own

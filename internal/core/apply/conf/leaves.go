@@ -37,7 +37,7 @@ func (r *rollout) planLeaves() error {
 		if next, stays := after[e.id()]; (p.ConnTypes == nil || p.Leaf()) &&
 			(!stays || next.place != e.place || r.change.after.text(next.span) != r.conf.text(e.span)) {
 			name := e.id()
-			if m := entryComment.FindStringSubmatch(r.conf.texts[e.span.File][e.span.End:]); m != nil {
+			if m := entryComment().FindStringSubmatch(r.conf.texts[e.span.File][e.span.End:]); m != nil {
 				name = m[1]
 			}
 			r.markStale(e.id(), name, e.place.account)

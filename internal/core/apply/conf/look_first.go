@@ -72,7 +72,7 @@ func (r *rollout) addOwnLogin() (err error) {
 func (r *rollout) draftUnchanged() error {
 	for p, section := range r.conf.sections {
 		for line := range strings.Lines(section.text) {
-			if !markLine.MatchString(line) && !strings.Contains(line, r.toolKey(p.account).public) {
+			if !markLine().MatchString(line) && !strings.Contains(line, r.toolKey(p.account).public) {
 				r.draft.lines[p] = append(r.draft.lines[p], strings.TrimSpace(line))
 			}
 		}

@@ -55,7 +55,7 @@ func (r *rollout) markedPolicies() map[string]bool {
 	names := map[string]bool{}
 	for _, text := range r.conf.texts {
 		for line := range strings.Lines(text) {
-			if m := markLine.FindStringSubmatch(line); m != nil && m[3] != r.Policy.Name {
+			if m := markLine().FindStringSubmatch(line); m != nil && m[3] != r.Policy.Name {
 				names[m[3]] = true
 			}
 		}

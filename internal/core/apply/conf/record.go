@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
@@ -197,8 +197,8 @@ func (r *rollout) writeRecord() error {
 }
 
 var (
-	entryComment   = regexp.MustCompile(`^,? # (\w[\w.-]*) (nkey|password|own-key|adopted|replaced)(?: until (\S+))?`)
-	removedComment = regexp.MustCompile(`(?m)^\s*# (\w[\w.-]*) removed "([^"]*)"`)
+	entryComment   = lazy.Regexp(`^,? # (\w[\w.-]*) (nkey|password|own-key|adopted|replaced)(?: until (\S+))?`)
+	removedComment = lazy.Regexp(`(?m)^\s*# (\w[\w.-]*) removed "([^"]*)"`)
 )
 
 // catchUp rebuilds the record from the comments in the sections, if those are newer. That happens when the record was lost or another
@@ -216,11 +216,11 @@ func (r *rollout) catchUp() error {
 			continue
 		}
 		for _, e := range r.conf.entries(p) {
-			if m := entryComment.FindStringSubmatch(r.conf.texts[c.file][e.span.End:]); m != nil && c.holds(e.span) {
+			if m := entryComment().FindStringSubmatch(r.conf.texts[c.file][e.span.End:]); m != nil && c.holds(e.span) {
 				rec.recall(e, m[1], m[2], m[3])
 			}
 		}
-		for _, m := range removedComment.FindAllStringSubmatch(c.text, -1) {
+		for _, m := range removedComment().FindAllStringSubmatch(c.text, -1) {
 			rec.Logins[m[1]] = &login{User: m[1], Kind: removed, ID: m[2], Account: p.account}
 		}
 	}

@@ -2,11 +2,11 @@ package conf
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
@@ -17,7 +17,7 @@ const (
 	marksHint = "restore the file from a backup, or delete both marks and all between them: apply then writes them again"
 )
 
-var markLine = regexp.MustCompile(`^([ \t]*)# cotalctl (begin|end) (\S+)(?: revision (\d{1,9})\b| environment (\S+))?`)
+var markLine = lazy.Regexp(`^([ \t]*)# cotalctl (begin|end) (\S+)(?: revision (\d{1,9})\b| environment (\S+))?`)
 
 // section is the part of a file that one policy manages: the lines from its begin marker comment to its end marker comment.
 type section struct {
@@ -46,7 +46,7 @@ func readMarks(file, text string) (out []*section, err error) {
 	for line := range strings.Lines(text) {
 		start := end
 		end += len(line)
-		switch m := markLine.FindStringSubmatch(line); {
+		switch m := markLine().FindStringSubmatch(line); {
 		case m == nil:
 		case m[2] == "begin" && m[4] != "" && open == nil:
 			open = &section{policy: m[3], file: file, start: start, indent: m[1]}

@@ -73,7 +73,7 @@ func (r *rollout) replace(files []staged) error {
 // rename moves the staged files into place. If the first rename fails, it calls restore.
 func (r *rollout) rename(list []staged, restore func() error) error {
 	for i, file := range list {
-		if err := os.Rename(file.temporary, file.path); err != nil && i == 0 {
+		if err := files.Rename(file.temporary, file.path); err != nil && i == 0 {
 			return errors.Join(notWritten(file.path, err), restore())
 		} else if err != nil {
 			return exit.Failed(err, "run it again to write the remaining files")
@@ -105,8 +105,8 @@ func (r *rollout) stage(path string) (file staged, err error) {
 		return file, err
 	}
 	file.temporary = filepath.Join(filepath.Dir(file.path), "."+filepath.Base(file.path)+"."+r.Policy.Name+".tmp")
-	_ = os.Remove(file.temporary) // left by a killed run; if this fails, OpenFile reports it
-	f, err := os.OpenFile(file.temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	_ = os.Remove(file.temporary) // left by a killed run; if this fails, CreatePrivate reports it
+	f, err := files.CreatePrivate(file.temporary)
 	if err != nil {
 		return file, err
 	}

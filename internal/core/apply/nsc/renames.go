@@ -1,10 +1,10 @@
 package nsc
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
@@ -48,7 +48,7 @@ func identityOf(name, key string) [2]string {
 
 func (r *rollout) renameFiles() error {
 	for _, move := range r.moves {
-		if err := os.Rename(move[0], move[1]); err != nil {
+		if err := files.Rename(move[0], move[1]); err != nil {
 			return err
 		}
 	}

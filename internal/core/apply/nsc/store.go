@@ -8,13 +8,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
@@ -241,22 +242,22 @@ func (t Target) noSeed(what, otherwise string) error {
 }
 
 // writeFiles writes files, creating their directories, and reports the step.
-func writeFiles(req target.Request, step string, files map[string][]byte) error {
-	if len(files) == 0 {
+func writeFiles(req target.Request, step string, texts map[string][]byte) error {
+	if len(texts) == 0 {
 		return nil
 	}
-	for _, path := range sorted.Keys(files) {
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+	for _, path := range sorted.Keys(texts) {
+		if err := files.MkdirAll(filepath.Dir(path)); err != nil {
 			return err
 		}
 	}
-	if err := target.WriteFiles(req.Context, files); err != nil {
+	if err := target.WriteFiles(req.Context, texts); err != nil {
 		return err
 	}
 	return req.Step(step)
 }
 
-var publicKey = regexp.MustCompile(`\b[OAUX][A-Z2-7]{55}\b`)
+var publicKey = lazy.Regexp(`\b[OAUX][A-Z2-7]{55}\b`)
 
 // NamedKeys returns the public keys that the operator's JWTs and apply's records name. A key store may serve other operators too.
 func (t Target) NamedKeys() (map[string]bool, error) {
@@ -270,7 +271,7 @@ func (t Target) NamedKeys() (map[string]bool, error) {
 		if keydir.Payload(string(text), &claims) == nil {
 			text = claims
 		}
-		for _, key := range publicKey.FindAll(text, -1) {
+		for _, key := range publicKey().FindAll(text, -1) {
 			named[string(key)] = true
 		}
 		return err

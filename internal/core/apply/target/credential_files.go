@@ -56,7 +56,7 @@ func (o Out) Prepare() error {
 	if _, err := os.Stat(string(o)); errors.Is(err, fs.ErrNotExist) {
 		probe, keep = o.Path(".gitignore"), true
 	}
-	if err := os.MkdirAll(string(o), 0o700); err != nil {
+	if err := files.MkdirAll(string(o)); err != nil {
 		return err
 	}
 	if err := files.Replace(probe, []byte(ignored)); err != nil || keep {

@@ -45,7 +45,7 @@ func (s State) Write(req Request, name string, data []byte) error {
 	if old, err := s.Read(name); err == nil && old != nil && bytes.Equal(old, data) {
 		return nil
 	}
-	if err := os.MkdirAll(s.Path(""), 0o700); err != nil {
+	if err := files.MkdirAll(s.Path("")); err != nil {
 		return err
 	}
 	if err := files.Replace(s.Path(name), data); err != nil {
@@ -200,7 +200,7 @@ func Lock(req Request, home string) (unlock func(), err error) {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return nil, err
 	}
-	if err := os.MkdirAll(home, 0o700); err != nil {
+	if err := files.MkdirAll(home); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(req.Context, retry.Limit(req.Context, req.Timeout))

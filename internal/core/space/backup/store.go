@@ -61,7 +61,7 @@ func makeFolder(path string) error {
 	if err := makeFolder(parent); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(path, 0o700); err != nil {
+	if err := files.MkdirAll(path); err != nil {
 		return err
 	}
 	return files.SyncDir(parent)

@@ -9,12 +9,12 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"regexp"
 	"sync"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
@@ -203,7 +203,7 @@ type serverLog struct {
 }
 
 // brokenStore matches the log lines in which the server disables a store. The server has no API that reports this.
-var brokenStore = regexp.MustCompile(`^(?:Filestore|JetStream) .*?(?:[Cc]ritical write error: |will be DISABLED)`)
+var brokenStore = lazy.Regexp(`^(?:Filestore|JetStream) .*?(?:[Cc]ritical write error: |will be DISABLED)`)
 
 func (f *serverLog) Fatalf(format string, v ...any) {
 	err := fmt.Errorf("server: "+format, v...)
@@ -227,7 +227,7 @@ func (f *serverLog) Warnf(format string, v ...any) {
 }
 
 func (f *serverLog) Errorf(format string, v ...any) {
-	if line := fmt.Sprintf(format, v...); brokenStore.MatchString(line) {
+	if line := fmt.Sprintf(format, v...); brokenStore().MatchString(line) {
 		select {
 		case f.broken <- errors.New(line):
 		default:

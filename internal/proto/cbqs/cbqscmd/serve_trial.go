@@ -65,7 +65,7 @@ func checkTrialFlags(a *app.App, host string) error {
 
 // openTrial sets up the trial. It runs with the directory locked, so that two instances agree on one key, certificate and chain.
 func (s *setup) openTrial(config *cbqsd.Config) error {
-	if err := os.MkdirAll(trialFolder, 0o700); err != nil {
+	if err := files.MkdirAll(trialFolder); err != nil {
 		return err
 	}
 	key, err := keyfile.ReadKey(trialKey)

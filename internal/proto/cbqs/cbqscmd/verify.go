@@ -131,7 +131,7 @@ func (c *cbqsVerifyCmd) fetch(a *app.App, o evidence.Options) (path string, remo
 	}
 	if err = errors.Join(err, file.Close()); err == nil && c.Save != "" {
 		defer remove()
-		return c.Save, func() {}, os.Rename(file.Name(), c.Save)
+		return c.Save, func() {}, files.Rename(file.Name(), c.Save)
 	}
 	if err != nil {
 		remove()

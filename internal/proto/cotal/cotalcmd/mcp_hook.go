@@ -38,7 +38,7 @@ type toldMail struct {
 func mcpFile(name string) string {
 	home, err := os.UserHomeDir()
 	dir := filepath.Join(home, ".cache", "cotalctl")
-	if err != nil || os.MkdirAll(dir, 0o700) != nil {
+	if err != nil || files.MkdirAll(dir) != nil {
 		dir = os.TempDir()
 	}
 	return filepath.Join(dir, "mcp-"+name)

@@ -32,7 +32,7 @@ type Certificate struct {
 // Certify returns the certificate in a folder. It makes the key once, so that the pin stays, and the certificate for each new host.
 func Certify(folder, host string, now time.Time) (c Certificate, err error) {
 	c = Certificate{CertFile: filepath.Join(folder, "cert.pem"), KeyFile: filepath.Join(folder, "key.pem")}
-	if err := os.MkdirAll(folder, files.DirMode); err != nil {
+	if err := files.MkdirAll(folder); err != nil {
 		return c, err
 	}
 	pair, err := tls.LoadX509KeyPair(c.CertFile, c.KeyFile)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -79,7 +78,7 @@ func (s *Server) inTurn(ctx context.Context, edit func(context.Context) error) e
 }
 
 func (s *Server) writeFiles() (err error) {
-	if err := os.MkdirAll(s.path(""), 0o700); err != nil {
+	if err := files.MkdirAll(s.path("")); err != nil {
 		return err
 	}
 	if s.keys, err = loadKeys(s.path(exchangeName)); err != nil {

@@ -5,7 +5,6 @@ import (
 	"crypto/hmac"
 	"encoding/json"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/records"
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -241,7 +241,7 @@ func (s *Server) manage(ctx context.Context, in api.Management) (none api.Outcom
 	return none, api.Errorf(api.BadRequest, "", "the operation must be retire, or takeover or renew with an epoch")
 }
 
-var placeholder = regexp.MustCompile(`\{[^}]*\}`)
+var placeholder = lazy.Regexp(`\{[^}]*\}`)
 
 // storeFloors returns the stream configurations that the contract declares. The services need them, and have no copy of the contract.
 func (s *Server) storeFloors(context.Context, api.Done) (floors api.Floors, err error) {
@@ -270,7 +270,7 @@ func (s *Server) storeFloors(context.Context, api.Done) (floors api.Floors, err 
 	}
 	for _, kind := range sorted.Values(c.Kinds) {
 		if kind.NeverDeleted {
-			floors.NeverDeleted = append(floors.NeverDeleted, placeholder.ReplaceAllString(kind.Key.Source, "*"))
+			floors.NeverDeleted = append(floors.NeverDeleted, placeholder().ReplaceAllString(kind.Key.Source, "*"))
 		}
 	}
 	return floors, nil

@@ -8,13 +8,13 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/services/manager"
 	"github.com/cotalctl/cotalctl/broker/services/registration"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
@@ -32,7 +32,7 @@ const (
 	runSelf  = "self"  // runs directly: the program reads the credential file itself, like an agent
 )
 
-var validName = regexp.MustCompile(`^[A-Za-z0-9_]{1,64}$`).MatchString // a program's name is also its default actor
+var validName = lazy.Regexp(`^[A-Za-z0-9_]{1,64}$`) // a program's name is also its default actor
 
 // Program is an entry of the file.
 type Program struct {
@@ -71,7 +71,7 @@ func Load(ctx context.Context, path string) ([]Program, error) {
 
 func readProgram(f source.Field, dir string) Program {
 	p := Program{Program: manager.Program{Name: f.Name}, Dir: dir, Run: runSelf}
-	if !validName(f.Name) {
+	if !validName().MatchString(f.Name) {
 		f.Key.Reject("the program name "+quoted(f.Name)+" must be 1 to 64 characters from A-Z a-z 0-9 _", "")
 	}
 	var m source.Map

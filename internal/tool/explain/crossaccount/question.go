@@ -5,11 +5,11 @@ package crossaccount
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -101,10 +101,10 @@ func (q *Question) validate() error {
 	return nil
 }
 
-var notPlain = regexp.MustCompile(`[^\w-]+`)
+var notPlain = lazy.Regexp(`[^\w-]+`)
 
 // token replaces the characters that are unsafe in a subject token or a file name.
-func token(name string) string { return notPlain.ReplaceAllString(name, "_") }
+func token(name string) string { return notPlain().ReplaceAllString(name, "_") }
 
 // OnCallingSide reports whether the user may belong to the From side. It is false only if the files show otherwise.
 func (q *Question) OnCallingSide(u *inventory.User) bool {

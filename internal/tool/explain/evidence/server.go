@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
@@ -66,7 +66,7 @@ type Login struct {
 	Streams []string      // streams to ask about even if the login may not list them
 }
 
-var loginError = regexp.MustCompile(`(?i)authorization violation|authentication (expired|revoked)|maximum [a-z ]+ exceeded`)
+var loginError = lazy.Regexp(`(?i)authorization violation|authentication (expired|revoked)|maximum [a-z ]+ exceeded`)
 
 // Connect logs in, and asks the server about the login. Everything else is asked when a test needs it.
 func Connect(ctx context.Context, l Login) *Server {
@@ -80,7 +80,7 @@ func Connect(ctx context.Context, l Login) *Server {
 	nc, err := connect.To(ctx, l.Servers.URLs, l.Servers.Within(nats.NoReconnect(), connect.Quiet())...)
 	if err != nil {
 		s.took = time.Since(began)
-		if s.Refusal = loginError.FindString(err.Error()); s.Refusal == "" {
+		if s.Refusal = loginError().FindString(err.Error()); s.Refusal == "" {
 			s.Failure = err
 		}
 		return s
