@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/nats/whoami"
 )
 
@@ -59,6 +60,7 @@ type Options struct {
 //
 // Gather fails only if it learned nothing, because nc is not connected or ctx ended.
 func Gather(ctx context.Context, nc *nats.Conn, o Options) (*Snapshot, error) {
+	defer retry.Mention(ctx, "the servers to answer")()
 	if !nc.IsConnected() {
 		return nil, fmt.Errorf("gather: the connection must be CONNECTED, but is %s", strings.ToUpper(nc.Status().String()))
 	}

@@ -105,6 +105,7 @@ const maxAnswer = 4 << 10
 
 // do sends a request. It returns a *Refusal for any status other than 2xx.
 func (c *Client) do(ctx context.Context, method, path string, body []byte, header http.Header) (*http.Response, error) {
+	defer retry.Mention(ctx, "the AEP endpoint")()
 	request, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(c.URL, "/")+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err

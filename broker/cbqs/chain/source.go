@@ -15,6 +15,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -66,6 +67,7 @@ func openNode(location string) (Source, error) {
 }
 
 func (n node) Snapshot(ctx context.Context, stream cbqs.ID) (*cbqs.Snapshot, error) {
+	defer retry.Mention(ctx, "the chain's node at "+n.url.Host)()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, n.url.JoinPath("cbqs", "snapshot", stream.String()).String(), nil)
 	if err != nil {
 		return nil, err

@@ -19,6 +19,7 @@ import (
 
 	"github.com/coder/websocket"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/cbqs/dial"
 )
 
@@ -57,6 +58,7 @@ func Dial(ctx context.Context, endpoint string, o Options) (*Conn, error) {
 		tcp.Store(g)
 		return g, nil
 	}
+	defer retry.Mention(ctx, "a connection to the provider")()
 	web := o.Policy.Client()
 	defer web.CloseIdleConnections()
 	ws, response, err := websocket.Dial(ctx, endpoint, &websocket.DialOptions{HTTPClient: web})

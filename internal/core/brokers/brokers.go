@@ -89,6 +89,7 @@ type Search struct {
 
 // Complete links the other brokers, and asks again while a missing server may still answer.
 func (s *Set) Complete(ctx context.Context, o Search) error {
+	defer retry.Mention(ctx, "the servers to answer")()
 	began := time.Now()
 	had := s.Names()
 	for wait := firstWait; ; {

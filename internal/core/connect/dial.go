@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 )
 
@@ -24,13 +25,14 @@ const loginWait = 5 * time.Second
 // why the login was refused. To learn why, it may try a refusing address twice; a caller that must see each refusal behind a load balancer
 // gives nats.IgnoreDiscoveredServers.
 func To(ctx context.Context, servers string, options ...nats.Option) (*nats.Conn, error) {
-	return Through(ctx, func(dialer nats.Option) (*nats.Conn, error) {
+	return Through(ctx, servers, func(dialer nats.Option) (*nats.Conn, error) {
 		return nats.Connect(servers, slices.Concat([]nats.Option{nats.Timeout(loginWait)}, options, []nats.Option{dialer})...)
 	})
 }
 
 // Through is [To] for code that calls nats.Connect itself. open must put dialer after its other options.
-func Through[C interface{ Close() }](ctx context.Context, open func(dialer nats.Option) (C, error)) (C, error) {
+func Through[C interface{ Close() }](ctx context.Context, servers string, open func(dialer nats.Option) (C, error)) (C, error) {
+	defer retry.Mention(ctx, "a connection to "+Redacted(servers))()
 	return interruptible(ctx, func() (C, error) {
 		first := &attempt{}
 		conn, err := open(first.option)

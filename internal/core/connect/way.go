@@ -109,6 +109,7 @@ const greetAhead = 100 * time.Millisecond
 
 // FirstToGreet moves the URL of the first server that sends its INFO to the front. If none does before ctx ends, the order stays.
 func FirstToGreet(ctx context.Context, urls []string, options []nats.Option) []string {
+	defer retry.Mention(ctx, "a connection to "+Redacted(strings.Join(urls, ",")))()
 	o := nats.Options{Servers: urls}
 	for _, set := range options {
 		_ = set(&o) // the connect reports it

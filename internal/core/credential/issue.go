@@ -128,6 +128,7 @@ func (e Minter) IssueTime(after int64) (time.Time, error) {
 	}
 	wait := time.Unix(after+1, 0).Sub(now)
 	if wait <= longestWait {
+		defer retry.Mention(e.Context, "the clock to pass the last revocation")()
 		if err := retry.Sleep(e.Context, wait); err != nil {
 			return now, err
 		}

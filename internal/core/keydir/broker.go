@@ -43,6 +43,7 @@ type BrokerLock struct {
 // lock, or else the broker that already runs on the directory and answers. If another process may be using the stores and no broker is
 // found within wait, it returns ErrLocked. While the lock is held, a stock nats-server cannot write its pid file and so does not start.
 func (d *Dir) AcquireBroker(ctx context.Context, wait time.Duration) (*BrokerLock, *Running, error) {
+	defer retry.Mention(ctx, "the broker of the directory to start or stop")()
 	waiting, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	for {

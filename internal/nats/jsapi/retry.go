@@ -42,6 +42,7 @@ func mayFindPeers(err error, lasted time.Duration) bool {
 
 // Request sends m and returns the answer. If it gives up, the error is that of the last attempt. A refusal is an [*Error].
 func (c Client) Request(ctx context.Context, m *nats.Msg) ([]byte, error) {
+	defer retry.Mention(ctx, "JetStream to answer")()
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 )
 
 // Ping begins the subjects of the monitoring requests to all servers.
@@ -82,6 +84,7 @@ func Denied(err error, subject string) bool {
 // Broadcast sends one request and passes each answer to take, until take says that it has enough, take fails, or ctx ends. ctx must have a
 // deadline. If the server denies the subject, the error says so at once: see [Denied].
 func Broadcast(ctx context.Context, nc *nats.Conn, subject string, body []byte, take func(*nats.Msg) (enough bool, err error)) error {
+	defer retry.Mention(ctx, "the servers to answer")()
 	sub, err := nc.SubscribeSync(nc.NewInbox() + rand.Text()) // the library's inboxes are predictable
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -199,6 +200,7 @@ func OrBroker(ctx context.Context, urls, dir string) (string, error) {
 	if err != nil {
 		return "", exit.Usage(fmt.Errorf("no server is known without --server: %v", err), hint)
 	}
+	defer retry.Announce(ctx, "a broker to start on "+show.Path(dir), brokerWait)()
 	ctx, cancel := context.WithTimeout(ctx, brokerWait)
 	defer cancel()
 	for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {

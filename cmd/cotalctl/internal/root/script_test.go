@@ -14,6 +14,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
@@ -39,6 +40,7 @@ func (m isolated) Run() int {
 			os.Unsetenv(name)
 		}
 	}
+	os.Setenv(app.QuietVariable, "3s") // a busy machine makes any step slow
 	return m.M.Run()
 }
 
@@ -79,6 +81,7 @@ func scriptParams(t *testing.T, dir string) testscript.Params {
 			if !tier.Long {
 				env.Setenv("GOMAXPROCS", "1") // the scripts fill the cores, and each command's idle threads would only spin
 			}
+			env.Setenv(app.QuietVariable, "1m")
 			env.Setenv("U", "aaaaaaaaaaaaaaaaaaaaaaaaaa")
 			env.Setenv("OWNER", "u_aaaaaaaaaaaaaaaaaaaaaaaaaa")
 			return nil

@@ -64,6 +64,7 @@ func (r *rollout) reload() error {
 
 // await polls the servers at least once, until done or limit. It backs off, because each refused login adds a line to their logs.
 func (r *rollout) await(limit time.Duration, done func() bool) {
+	defer retry.Mention(r.Context, "the servers to load the configuration")()
 	ctx, cancel := context.WithTimeout(r.Context, limit)
 	defer cancel()
 	for pause := retry.NewBackoff(20*time.Millisecond, time.Second); ; {

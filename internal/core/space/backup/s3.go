@@ -18,6 +18,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 )
 
 const (
@@ -79,6 +80,7 @@ func checksum(data []byte) string {
 }
 
 func (b *bucket) put(ctx context.Context, key string, r io.Reader) error {
+	defer retry.Mention(ctx, b.String())()
 	var chunk bytes.Buffer
 	sum, err := readChunk(&chunk, r)
 	if err != nil {
@@ -124,6 +126,7 @@ func (b *bucket) putChunks(ctx context.Context, object, upload string, chunk *by
 }
 
 func (b *bucket) get(ctx context.Context, key string) (io.ReadCloser, error) {
+	defer retry.Mention(ctx, b.String())()
 	d := &download{bucket: b, key: key}
 	d.ctx, d.cancel = context.WithCancel(ctx)
 	if err := d.request(); err != nil {
@@ -183,6 +186,7 @@ func (d *download) Close() error {
 }
 
 func (b *bucket) list(ctx context.Context, folder string) (map[string]int64, error) {
+	defer retry.Mention(ctx, b.String())()
 	prefix, sizes := strings.TrimPrefix(b.object(folder)+"/", "/"), map[string]int64{}
 	for object := range b.core.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: prefix}) {
 		if object.Err != nil {
@@ -194,6 +198,7 @@ func (b *bucket) list(ctx context.Context, folder string) (map[string]int64, err
 }
 
 func (b *bucket) remove(ctx context.Context, key string) error {
+	defer retry.Mention(ctx, b.String())()
 	if err := b.explain(b.core.RemoveObject(ctx, b.name, b.object(key), minio.RemoveObjectOptions{})); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

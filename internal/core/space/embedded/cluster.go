@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
@@ -36,6 +36,7 @@ func StartCluster(ctx context.Context, dir *keydir.Dir, stores string, n int) (*
 			return nil, fmt.Errorf("server %s: %w", name, err)
 		}
 	}
+	defer retry.Mention(ctx, "the cluster to elect a leader")()
 	for !slices.ContainsFunc(c.nodes, c.leadsAll) {
 		if err := retry.Sleep(ctx, readyPoll); err != nil {
 			c.Shutdown()
@@ -51,7 +52,7 @@ func (c *Cluster) add(ctx context.Context, dir *keydir.Dir, o keydir.ServerOptio
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(o.Store, 0o700); err != nil {
+	if err := files.MkdirAll(o.Store); err != nil {
 		return err
 	}
 	opts := &server.Options{}

@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	yamledit "github.com/cotalctl/cotalctl/internal/base/yamledit"
@@ -66,6 +67,7 @@ func (f aepLoginsFlags) save(a *app.App, old, text []byte) error {
 		return exit.Failed(fmt.Errorf("%s: %w", show.Path(f.Logins), err), "the file was not changed: run the command again")
 	}
 	if dir, err := keydir.OpenRecords(f.Dir); err == nil && dir.Announced(a.Ctx) != nil {
+		defer retry.Mention(a.Ctx, "the endpoint to load the logins file")()
 		time.Sleep(3 * aepd.WatchInterval)
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
@@ -108,6 +109,7 @@ func (c *CallCmd) runOn(a *app.App, conn *cotal.Conn, chain ep.Chain, args any) 
 
 // lookUp returns the endpoint, with the rights of the chain's last handle if there is one.
 func (c *CallCmd) lookUp(ctx context.Context, conn *cotal.Conn, chain ep.Chain) (*cotal.Endpoint, error) {
+	defer retry.Mention(ctx, "the endpoint to describe itself")()
 	if len(chain) == 0 {
 		return conn.Endpoint(ctx, c.Endpoint)
 	}
@@ -224,6 +226,7 @@ func (c *CallCmd) callOptions(command *ep.Command) ([]cotal.CallOption, error) {
 }
 
 func (c *CallCmd) send(ctx context.Context, a *app.App, e *cotal.Endpoint, args any) error {
+	defer retry.Mention(ctx, "the endpoint to answer")()
 	command := e.Contract.Commands[c.Command]
 	options, err := c.callOptions(command)
 	if err != nil {

@@ -87,7 +87,7 @@ func (f clientFlags) connectWith(a *app.App, text []byte, more ...cotal.Option) 
 	if err != nil {
 		return nil, err
 	}
-	c, err := connect.Through(a.Ctx, func(dialer nats.Option) (*cotal.Conn, error) {
+	c, err := connect.Through(a.Ctx, servers.URLs, func(dialer nats.Option) (*cotal.Conn, error) {
 		return cotal.Connect(servers.URLs, append(slices.Clip(more), cotal.Credentials(text), f.renewal(a), cotal.NATS(servers.Within(dialer)...))...)
 	})
 	if failure, ok := errors.AsType[*cotal.Error](err); ok {

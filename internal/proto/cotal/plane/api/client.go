@@ -15,6 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/unixsock"
 )
@@ -103,6 +104,7 @@ func CheckURL(address string) error {
 // Call sends the request to the plane, without following redirects. Its errors have an exit code and a hint; an error from the plane wraps
 // an *Error.
 func (route Route[In, Out]) Call(ctx context.Context, c *Client, in In) (out Out, err error) {
+	defer retry.Mention(ctx, "the plane "+c.where)()
 	defer c.noteSlow()()
 	err = c.call(ctx, string(route), in, &out)
 	return out, err
