@@ -2,6 +2,7 @@ package explaincmd
 
 import (
 	"fmt"
+	"go/doc/comment"
 	"strings"
 	"text/tabwriter"
 
@@ -46,15 +47,9 @@ func (c *ExplainCmd) explainPages(a *app.App, pages manual.Manual) error {
 	case c.JSON():
 		return app.WriteJSON(a.Stdout, doc)
 	case len(c.What) == 0:
-		return printContents(a, pages)
+		return a.Page(contents(pages))
 	}
-	for i, page := range doc.Pages {
-		if i > 0 {
-			fmt.Fprintln(a.Stdout)
-		}
-		fmt.Fprint(a.Stdout, page.Text)
-	}
-	return nil
+	return a.Page(strings.Join(slice.Map(doc.Pages, func(page pageDocument) string { return page.Text }), "\n"))
 }
 
 // noPage returns the error for an unknown page, with a suggestion.
@@ -67,8 +62,32 @@ func noPage(pages manual.Manual, word string) error {
 	return exit.Usage(fmt.Errorf("%q is not a code or a page", word), strings.TrimSpace(hint+" cotalctl explain lists the pages"))
 }
 
-func printContents(a *app.App, pages manual.Manual) error {
-	w := tabwriter.NewWriter(a.Stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(w, "%s\nRead a page with: %sPAGE. The code of a check, such as A001 or D004, is a page too.\n", pages.Contents(), manual.Command)
-	return w.Flush()
+// contents fits the table of contents into two screens. So a chapter that has mostly pages in folders only names them.
+func contents(pages manual.Manual) string {
+	var out strings.Builder
+	w := tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0)
+	for _, chapter := range pages.Contents() {
+		names := slice.Map(chapter.Pages, func(page manual.Page) string { return page.Name })
+		if list := strings.Join(names, ", "); 2*strings.Count(list, "/") > len(names) {
+			fmt.Fprint(w, namesOnly(chapter.Title, list))
+			continue
+		}
+		fmt.Fprintln(w, chapter.Title)
+		for _, page := range chapter.Pages {
+			fmt.Fprintf(w, "  %s\t%s\n", page.Name, page.Title)
+		}
+	}
+	fmt.Fprintf(w, "Read a page with: %sPAGE. A code, such as A001, is a page too.\n", manual.Command)
+	_ = w.Flush() // a builder takes everything
+	return out.String()
+}
+
+// namesOnly wraps a list of pages. If all are in the chapter's own folder, it names that once.
+func namesOnly(title, list string) string {
+	if folder := strings.ToLower(title) + "/"; strings.Count(list, folder) > strings.Count(list, ",") {
+		title += ", as " + folder + "NAME"
+		list = strings.ReplaceAll(list, folder, "")
+	}
+	wrap := comment.Printer{TextPrefix: "  ", TextWidth: 78}
+	return strings.TrimLeft(string(wrap.Text(new(comment.Parser).Parse(title+": "+list))), " ")
 }

@@ -62,7 +62,7 @@ func TestMovedPlacesExist(t *testing.T) {
 			file, anchor, _ := strings.Cut(place, "#")
 			text, err := os.ReadFile(filepath.Join(docs, file))
 			named := func(m []string) bool { return manual.Anchor(m[1]) == anchor }
-			if err != nil || anchor != "" && !slices.ContainsFunc(heading.FindAllStringSubmatch(string(text), -1), named) {
+			if err != nil || anchor != "" && !slices.ContainsFunc(heading().FindAllStringSubmatch(string(text), -1), named) {
 				t.Errorf("%s: there is no %s", fields[0], place)
 			}
 		}
@@ -116,8 +116,10 @@ func TestContents(t *testing.T) {
 			want = append(want, page.Name)
 		}
 	}
-	for _, m := range regexp.MustCompile(`(?m)^  (\S+)\t.`).FindAllStringSubmatch(pages.Contents(), -1) {
-		got = append(got, m[1])
+	for _, chapter := range pages.Contents() {
+		for _, page := range chapter.Pages {
+			got = append(got, page.Name)
+		}
 	}
 	if diff := cmp.Diff(want, slices.Sorted(slices.Values(got))); diff != "" {
 		t.Errorf("docs/README.md (-pages +contents):\n%s", diff)

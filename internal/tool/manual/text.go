@@ -2,9 +2,10 @@ package manual
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
 // Command, followed by a page's name, prints that page.
@@ -14,9 +15,9 @@ const Command = "cotalctl explain "
 const published = "https://github.com/cotalctl/cotalctl/blob/main/"
 
 var (
-	link    = regexp.MustCompile(`!?\[([^\]]+)\]\(([^)\s]+)\)`)
-	fence   = regexp.MustCompile("(?ms)^ *```.*?^ *```$")
-	comment = regexp.MustCompile(`(?s)<!--.*?-->\n*`)
+	link    = lazy.Regexp(`!?\[([^\]]+)\]\(([^)\s]+)\)`)
+	fence   = lazy.Regexp("(?ms)^ *```.*?^ *```$")
+	comment = lazy.Regexp(`(?s)<!--.*?-->\n*`)
 )
 
 // Text renders a page for readers without a checkout. Links are reduced to their words and their targets are listed below the page, except
@@ -27,21 +28,21 @@ func (m Manual) Text(p *Page) string {
 	}
 	var also []string
 	follow := func(whole string) string {
-		parts := link.FindStringSubmatch(whole)
+		parts := link().FindStringSubmatch(whole)
 		words := strings.Join(strings.Fields(parts[1]), " ")
 		line := "- " + words + ": " + m.leads(p, parts[2]) + "\n"
-		if !strings.HasPrefix(parts[2], "#") && !ruleCode.MatchString(words) && !slices.Contains(also, line) {
+		if !strings.HasPrefix(parts[2], "#") && !ruleCode().MatchString(words) && !slices.Contains(also, line) {
 			also = append(also, line)
 		}
 		return parts[1]
 	}
 	prose := func(text string) string {
-		return escape.ReplaceAllString(link.ReplaceAllStringFunc(text, follow), "$1")
+		return escape().ReplaceAllString(link().ReplaceAllStringFunc(text, follow), "$1")
 	}
-	text := comment.ReplaceAllString(p.text, "")
+	text := comment().ReplaceAllString(p.text, "")
 	var out strings.Builder
 	done := 0
-	for _, code := range fence.FindAllStringIndex(text, -1) { // brackets in code are not links
+	for _, code := range fence().FindAllStringIndex(text, -1) { // brackets in code are not links
 		out.WriteString(prose(text[done:code[0]]) + text[code[0]:code[1]])
 		done = code[1]
 	}
@@ -53,21 +54,25 @@ func (m Manual) Text(p *Page) string {
 }
 
 // contentsLine matches a heading of the manual's first page, or a line of a table that begins with a link to a page.
-var contentsLine = regexp.MustCompile(`(?m)^## (.+)$|^\| \[[^\]]+\]\(([^)]+)\.md\) \| (.+) \|$`)
+var contentsLine = lazy.Regexp(`(?m)^## (.+)$|^\| \[[^\]]+\]\(([^)]+)\.md\) \| (.+) \|$`)
 
-// Contents returns the table of contents, as the first page of the manual has it. A tab separates each name from its description.
-func (m Manual) Contents() string {
-	var out strings.Builder
-	heading := ""
-	for _, line := range contentsLine.FindAllStringSubmatch(m.Find("README").text, -1) {
+// Chapter is a part of the table of contents.
+type Chapter struct {
+	Title string
+	Pages []Page // with what each covers as its title
+}
+
+// Contents returns the table of contents, as the first page of the manual has it.
+func (m Manual) Contents() (chapters []Chapter) {
+	for _, line := range contentsLine().FindAllStringSubmatch(m.Find("README").text, -1) {
 		if line[1] != "" {
-			heading = line[1] + "\n"
+			chapters = append(chapters, Chapter{Title: line[1]})
 			continue
 		}
-		out.WriteString(heading + "  " + line[2] + "\t" + line[3] + "\n")
-		heading = ""
+		last := &chapters[len(chapters)-1]
+		last.Pages = append(last.Pages, Page{Name: line[2], Title: line[3]})
 	}
-	return out.String()
+	return chapters
 }
 
 // leads returns the command or URL that shows the target of a link on page p.

@@ -31,13 +31,14 @@ import (
 //   - group is the heading under which cotalctl --help lists the command.
 //   - brief is the command's short description in that list. A group without descriptions is shown as a line or two of names.
 //   - next, on every command that runs, lists the commands that the end of its help suggests.
+//   - everyday lists the flags that its help shows first, where those of its examples are not the right ones.
 type cli struct {
 	Matrix    policycmd.MatrixCmd   `cmd:"" group:"Provision, check, mint" brief:"check or show a contract" help:"Check a policy or contract, or show its rows."`
 	Provision spacecmd.ProvisionCmd `cmd:"" group:"Provision, check, mint" brief:"create accounts and streams" help:"Create or verify a space, or what one principal or endpoint owns in it."`
-	Audit     auditcmd.AuditCmd     `cmd:"" group:"Provision, check, mint" brief:"find dangerous permissions" next:"explain,who-can,report" help:"Find what a policy, contract, credential or server configuration allows and should not."`
+	Audit     auditcmd.AuditCmd     `cmd:"" group:"Provision, check, mint" brief:"find dangerous permissions" next:"explain,who-can,report" everyday:"contract,verbose,output,fail-on,baseline,base" help:"Find what a policy, contract, credential or server configuration allows and should not."`
 	Broker    serve.BrokerCmd       `cmd:"" group:"Provision, check, mint" brief:"run or configure a server" help:"Run a broker on a space directory, or print its configuration."`
-	Doctor    doctorcmd.DoctorCmd   `cmd:"" group:"Provision, check, mint" brief:"check running servers" next:"explain,broker config" help:"Check that running servers can enforce a policy or contract."`
-	Mint      mintcmd.MintCmd       `cmd:"" group:"Provision, check, mint" brief:"make a credential" next:"explain,revoke" help:"Make a credential for a profile of a policy or contract."`
+	Doctor    doctorcmd.DoctorCmd   `cmd:"" group:"Provision, check, mint" brief:"check running servers" next:"explain,broker config" everyday:"server,creds,contract,servers,verbose,output" help:"Check that running servers can enforce a policy or contract."`
+	Mint      mintcmd.MintCmd       `cmd:"" group:"Provision, check, mint" brief:"make a credential" next:"explain,revoke" everyday:"out,set,ttl,server,space,dir" help:"Make a credential for a profile of a policy or contract."`
 	Fixtures  policycmd.FixturesCmd `cmd:"" group:"Provision, check, mint" brief:"verify sample credentials" help:"Verify or write the sample credentials of a contract, which are reproducible to the byte."`
 
 	Revoke  mintcmd.RevokeCmd   `cmd:"" group:"Manage users and spaces" brief:"revoke a user's credentials" next:"users,mint" help:"Revoke the credentials of a user, and disconnect it."`
@@ -48,17 +49,17 @@ type cli struct {
 	Space   spacecmd.SpaceCmd   `cmd:"" group:"Manage users and spaces" brief:"back up, restore or move" help:"Back up a space, restore it, or move it to another broker."`
 	State   statecmd.StateCmd   `cmd:"" group:"Manage users and spaces" brief:"share the keys in a team" help:"Share the keys and records with a team and its jobs, as one encrypted object."`
 
-	Init    policycmd.InitCmd    `cmd:"" group:"State a policy" brief:"write a first policy" next:"matrix check,apply,learn" help:"Write a policy file to start from, or a contract directory."`
-	Learn   learncmd.LearnCmd    `cmd:"" group:"State a policy" brief:"add what a program needs" next:"diff,apply" help:"Watch a program, or read a server's log, and write the policy lines that it needs."`
-	Apply   applycmd.ApplyCmd    `cmd:"" group:"State a policy" brief:"apply a policy" next:"mint,broker run,audit" help:"Apply a policy file, after showing the plan and asking for confirmation."`
-	Probe   probecmd.ProbeCmd    `cmd:"" group:"State a policy" brief:"test it on a real broker" next:"apply,explain" help:"Try what profiles may and may not do on a real broker, and compare with the prediction."`
-	Compile policycmd.CompileCmd `cmd:"" group:"State a policy" brief:"list a profile's permissions" next:"mint,probe" help:"Print the permissions of a profile, each with the rows that grant it."`
+	Init    policycmd.InitCmd    `cmd:"" group:"State a policy" brief:"write a first policy" next:"matrix check,apply,learn" everyday:"from,extends" help:"Write a policy file to start from, or a contract directory."`
+	Learn   learncmd.LearnCmd    `cmd:"" group:"State a policy" brief:"add what a program needs" next:"diff,apply" everyday:"profile,policy,server,coarse,check,yes" help:"Watch a program, or read a server's log, and write the policy lines that it needs."`
+	Apply   applycmd.ApplyCmd    `cmd:"" group:"State a policy" brief:"apply a policy" next:"mint,broker run,audit" everyday:"plan,yes,server,env,conf,nsc,dir" help:"Apply a policy file, after showing the plan and asking for confirmation."`
+	Probe   probecmd.ProbeCmd    `cmd:"" group:"State a policy" brief:"test it on a real broker" next:"apply,explain" everyday:"all,contract,verbose,live,output" help:"Try what profiles may and may not do on a real broker, and compare with the prediction."`
+	Compile policycmd.CompileCmd `cmd:"" group:"State a policy" brief:"list a profile's permissions" next:"mint,probe" everyday:"set,contract,output" help:"Print the permissions of a profile, each with the rows that grant it."`
 
-	Explain explaincmd.ExplainCmd `cmd:"" group:"See what is allowed" brief:"explain an error or a call" next:"learn,apply" help:"Explain an error, what a call needs, a credential, a rule or a page of the documentation."`
-	WhoCan  explaincmd.WhoCanCmd  `cmd:"" group:"See what is allowed" brief:"list who may use a subject" next:"explain,revoke" help:"List who can publish or subscribe to a subject, or read or write a stream or bucket."`
-	Users   explaincmd.UsersCmd   `cmd:"" group:"See what is allowed" brief:"list users and their expiry" next:"audit,mint,revoke" help:"List users with their expiry, what they write and read, and their worst finding."`
+	Explain explaincmd.ExplainCmd `cmd:"" group:"See what is allowed" brief:"explain an error or a call" next:"learn,apply" everyday:"creds,tried,contract,output" help:"Explain an error, what a call needs, a credential, a rule or a page of the documentation."`
+	WhoCan  explaincmd.WhoCanCmd  `cmd:"" group:"See what is allowed" brief:"list who may use a subject" next:"explain,revoke" everyday:"contract,verbose,at,output" help:"List who can publish or subscribe to a subject, or read or write a stream or bucket."`
+	Users   explaincmd.UsersCmd   `cmd:"" group:"See what is allowed" brief:"list users and their expiry" next:"audit,mint,revoke" everyday:"expires-within,contract,output" help:"List users with their expiry, what they write and read, and their worst finding."`
 	Diff    explaincmd.DiffCmd    `cmd:"" group:"See what is allowed" brief:"compare two versions" next:"apply,audit" help:"Show what access is gained and lost between two versions."`
-	Report  explaincmd.ReportCmd  `cmd:"" group:"See what is allowed" brief:"write it as one HTML page" next:"audit,diff" help:"Write one HTML page that shows who may do what, to share with reviewers."`
+	Report  explaincmd.ReportCmd  `cmd:"" group:"See what is allowed" brief:"write it as one HTML page" next:"audit,diff" everyday:"out,contract,since,title" help:"Write one HTML page that shows who may do what, to share with reviewers."`
 
 	Deprovision spacecmd.DeprovisionCmd `cmd:"" group:"Wire contracts" help:"Remove what one principal or endpoint owns in a space."`
 	Cutover     cutovercmd.CutoverCmd   `cmd:"" group:"Wire contracts" help:"Move from an old contract to its successor, and check what old credentials still reach."`

@@ -2,17 +2,13 @@ package root
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
 
-	"github.com/cotalctl/cotalctl/docs"
-	"github.com/cotalctl/cotalctl/internal/base/slice"
-	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
-	"github.com/cotalctl/cotalctl/internal/tool/manual"
 )
 
 type completionCmd struct {
@@ -77,7 +73,7 @@ func (c *completeCmd) Run(a *app.App, parser *kong.Kong) error {
 // candidate is a possible completion, with its help.
 type candidate struct{ text, help string }
 
-// complete returns the completions of the last word. It returns none for a word that the command tree cannot complete, such as a file name.
+// complete returns the completions of the last word. It returns none for a word that the shell completes itself, such as a file name.
 func complete(node *kong.Node, words []string) []candidate {
 	if len(words) == 0 {
 		words = []string{""}
@@ -86,82 +82,38 @@ func complete(node *kong.Node, words []string) []candidate {
 		words = words[1:]
 	}
 	last := words[len(words)-1]
-	arguments := 0
-	var open *kong.Flag // the flag that waits for its value
-	for _, word := range words[:len(words)-1] {
-		child := childNamed(node, word)
-		switch {
-		case word == "=": // bash makes three words of --flag=value
-		case open != nil:
-			open = nil
-		case strings.HasPrefix(word, "-"):
-			open = flagNamed(node, word)
-		case child != nil && arguments == 0:
-			node = child
-		default:
-			arguments++
-		}
-	}
+	t := readTyped(node, words[:len(words)-1])
 	name, value, assigned := strings.Cut(last, "=")
 	switch {
-	case open != nil:
-		return matching(values(open.Value), "", strings.TrimPrefix(last, "="))
+	case t.open != nil:
+		last = strings.TrimPrefix(last, "=")
+		return matching(t.names(t.open.Value, last), "", last)
 	case strings.HasPrefix(last, "--") && assigned:
-		if f := flagNamed(node, name); f != nil {
-			return matching(values(f.Value), name+"=", value)
+		if f := flagNamed(t.command, name); f != nil {
+			return matching(t.names(f.Value, value), name+"=", value)
 		}
 		return nil
 	case strings.HasPrefix(last, "-"):
-		return matching(flagCandidates(node), "", last)
-	case node.Name == "explain":
-		return matching(pageNames(), "", last)
+		return matching(flagCandidates(t.command), "", last)
 	}
 	var out []candidate
-	for _, child := range node.Children {
+	for _, child := range t.command.Children {
 		if !child.Hidden {
 			out = append(out, candidate{child.Name, child.Help})
 		}
 	}
-	if arguments < len(node.Positional) {
-		out = append(out, values(node.Positional[arguments])...)
-	}
-	return matching(out, "", last)
+	return matching(append(out, t.names(t.positional(len(t.arguments)), last)...), "", last)
 }
 
-// pageNames returns the names of the pages that the explain command can print.
-func pageNames() []candidate {
-	pages, _ := manual.Read(docs.Files) // completion cannot show errors; explain reports this one
-	out := make([]candidate, len(pages.Pages))
-	for i, page := range pages.Pages {
-		out[i] = candidate{page.Name, textfmt.Shorten(page.Title, app.ListedTitle)}
-	}
-	return out
-}
-
+// matching leaves out what a shell would split or expand, because bash puts a completion into the line as it is.
 func matching(all []candidate, before, begun string) []candidate {
 	var out []candidate
 	for _, c := range all {
-		if strings.HasPrefix(c.text, begun) {
+		if strings.HasPrefix(c.text, begun) && show.Word(c.text) == c.text {
 			out = append(out, candidate{before + c.text, c.help})
 		}
 	}
 	return out
-}
-
-func childNamed(node *kong.Node, name string) *kong.Node {
-	return slice.Find(node.Children, func(child *kong.Node) bool { return child.Name == name })
-}
-
-// flagNamed returns the flag that word names, or nil if there is none or it takes no value.
-func flagNamed(node *kong.Node, word string) *kong.Flag {
-	for _, group := range node.AllFlags(false) {
-		for _, f := range group {
-			if (word == "--"+f.Name || f.Short != 0 && word == "-"+string(f.Short)) && !f.IsBool() {
-				return f
-			}
-		}
-	}
-	return nil
 }
 
 func flagCandidates(node *kong.Node) []candidate {
@@ -169,16 +121,9 @@ func flagCandidates(node *kong.Node) []candidate {
 	for _, group := range node.AllFlags(true) {
 		for _, f := range group {
 			out = append(out, candidate{"--" + f.Name, f.Help})
-		}
-	}
-	return out
-}
-
-func values(v *kong.Value) []candidate {
-	var out []candidate
-	if v.Enum != "" {
-		for _, word := range slices.Sorted(maps.Keys(v.EnumMap())) {
-			out = append(out, candidate{text: word})
+			if slices.Contains(f.Aliases, policyFlag) {
+				out = append(out, candidate{"--" + policyFlag, f.Help})
+			}
 		}
 	}
 	return out

@@ -57,7 +57,7 @@ func TestSystemdUnits(t *testing.T) {
 }
 
 func parseCommandLine(t *testing.T, line string) error {
-	parser, err := kong.New(&cli{})
+	parser, err := kong.New(&cli{}, grammar()...)
 	natstest.OK(t, err)
 	_, err = parser.Parse(strings.Fields(line))
 	return err

@@ -1,9 +1,11 @@
 package root
 
 import (
+	"cmp"
 	"fmt"
 	"go/doc/comment"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -35,6 +37,7 @@ func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
 		printOverview(ctx.Stdout, ctx.Model.Node)
 		return nil
 	}
+	putEverydayFirst(command)
 	if err := kong.DefaultHelpPrinter(options, ctx); err != nil {
 		return err
 	}
@@ -43,6 +46,77 @@ func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
 	}
 	return nil
 }
+
+// mostEveryday is how many flags a help shows before the others.
+const mostEveryday = 7
+
+// putEverydayFirst regroups the flags of a command for its help. A command that only has subcommands gets their first example.
+func putEverydayFirst(command *kong.Node) {
+	for _, f := range command.AllFlags(false)[0] { // --help and --version
+		f.Hidden = true
+	}
+	if leaves := command.Leaves(true); len(leaves) > 0 && command.Detail == "" {
+		command.Detail = app.Examples(cmp.Or(slice.Map(leaves, exampleOf)...))
+	}
+	if len(slices.Concat(command.AllFlags(true)...)) <= mostEveryday {
+		return
+	}
+	first := everyday(command)
+	more := &kong.Group{Key: "more", Title: "More flags:"}
+	var ungrouped, grouped []*kong.Flag
+	for _, f := range command.Flags {
+		switch {
+		case slices.Contains(first, f):
+			f.Group = nil
+		case f.Group == nil:
+			f.Group = more
+			ungrouped = append(ungrouped, f)
+		default:
+			grouped = append(grouped, f)
+		}
+	}
+	command.Flags = slices.Concat(first, ungrouped, grouped)
+}
+
+// everyday returns the flags that a command's tag lists. Without the tag they are those that it requires, those of its examples, and
+// those that most commands share.
+func everyday(command *kong.Node) (first []*kong.Flag) {
+	add := func(f *kong.Flag) {
+		if f != nil && !f.Hidden && !slices.Contains(first, f) && len(first) < mostEveryday {
+			first = append(first, f)
+		}
+	}
+	if command.Tag.Has("everyday") {
+		for name := range strings.SplitSeq(command.Tag.Get("everyday"), ",") {
+			add(flagNamed(command, "--"+name))
+		}
+		return first
+	}
+	for _, f := range command.Flags {
+		if f.Required {
+			add(f)
+		}
+	}
+	for word := range strings.FieldsSeq(strings.Join(examplesOf(command), " ") + " --yes --plan --server --output --space --dir") {
+		add(flagNamed(command, word))
+	}
+	return first
+}
+
+// examplesOf returns the calls of a command that its help shows, each on one line.
+func examplesOf(command *kong.Node) (calls []string) {
+	for line := range strings.Lines(strings.ReplaceAll(command.Detail, "\\\n", "")) {
+		_, rest, found := strings.Cut(line, command.FullPath())
+		if found && strings.HasPrefix(line, " ") {
+			rest, _, _ = strings.Cut(rest, " #")
+			calls = append(calls, strings.Join(strings.Fields(command.FullPath()+strings.TrimRight(rest, " &)\n")), " "))
+		}
+	}
+	return calls
+}
+
+// exampleOf returns the first of them, or "".
+func exampleOf(command *kong.Node) string { return cmp.Or(examplesOf(command)...) }
 
 // nextInHelp returns the last line of a command's help, or "" for a command that only has subcommands.
 func nextInHelp(command *kong.Node) string {

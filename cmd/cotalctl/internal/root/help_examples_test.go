@@ -19,7 +19,7 @@ func TestExamples(t *testing.T) {
 	if _, err := exec.LookPath("bash"); err != nil {
 		t.Skip(err)
 	}
-	parser, err := kong.New(&cli{}, kong.Name("cotalctl"))
+	parser, err := kong.New(&cli{}, grammar()...)
 	natstest.OK(t, err)
 	dir := t.TempDir()
 	paste(t, dir, strings.TrimSuffix(strings.Join(app.ExampleStart, "\n"), "cotalctl broker run &"))

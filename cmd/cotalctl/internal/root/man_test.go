@@ -14,7 +14,7 @@ import (
 // TestManPage checks that the page has every command and flag, and that groff, if installed, has no warnings.
 func TestManPage(t *testing.T) {
 	t.Parallel()
-	parser, err := kong.New(&cli{}, kong.Name("cotalctl"))
+	parser, err := kong.New(&cli{}, grammar()...)
 	natstest.OK(t, err)
 	var out strings.Builder
 	writeManual(&out, parser.Model.Node, "v1.2.3")

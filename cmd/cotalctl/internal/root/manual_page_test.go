@@ -190,7 +190,7 @@ func selectLines(page *manualPage, command string, args []string) (_ *manualPage
 }
 
 func commandTree(t *testing.T) *kong.Node {
-	parser, err := kong.New(&cli{})
+	parser, err := kong.New(&cli{}, grammar()...)
 	if err != nil {
 		t.Fatal(err)
 	}

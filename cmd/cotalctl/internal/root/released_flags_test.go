@@ -22,7 +22,7 @@ const needs = "needs "
 
 // TestReleasedCommands checks that every command line of a released version still parses, with the same defaults and no new required flags.
 func TestReleasedCommands(t *testing.T) {
-	parser, err := kong.New(&cli{}, kong.Name("cotalctl"))
+	parser, err := kong.New(&cli{}, grammar()...)
 	natstest.OK(t, err)
 	now := map[string]bool{}
 	commandLines(parser.Model.Node, now)

@@ -5,7 +5,6 @@ package root
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"reflect"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	_ "github.com/cotalctl/cotalctl/internal/base/lategc"
 	"github.com/cotalctl/cotalctl/internal/base/person"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
@@ -34,21 +34,11 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		return a.Report(start(a))
 	}
 	exited := -1
-	parser, err := kong.New(&cli{},
-		kong.Name("cotalctl"),
-		kong.Help(printHelp),
-		kong.Writers(result, stderr),
-		kong.Exit(func(code int) { exited = code }),
-		kong.UsageOnError(),
-		otherCommands(args),
-		kong.KindMapper(reflect.String, kong.MapperFunc(flags.TextAsGiven)),
-		kong.NamedMapper("path", kong.MapperFunc(flags.PathAsGiven)),
-		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
-	)
+	parser, err := kong.New(&cli{}, grammar(kong.Writers(result, stderr), kong.Exit(func(code int) { exited = code }), otherCommands(args))...)
 	if err != nil {
 		return a.Report(err)
 	}
-	if args[0] == "help" {
+	if args[0] == "help" || args[0] == "-help" {
 		args = append(args[1:len(args):len(args)], "--help")
 	}
 	if i := slices.IndexFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-ERR ") }); i > 0 && args[0] == "explain" {
@@ -63,7 +53,12 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		return exited
 	}
 	if err != nil {
-		return a.Report(result.Complete(aepcmd.HookUsage(a, args, exit.Usage(err, "cotalctl --help, or cotalctl COMMAND --help"))))
+		err = readWhole(args).explain(err)
+	} else {
+		err = readTyped(parser.Model.Node, args).misread()
+	}
+	if err != nil {
+		return a.Report(result.Complete(aepcmd.HookUsage(a, args, err)))
 	}
 	flags.WarnRepeated(stderr, command.Path)
 	a.Given, a.Values = map[string]bool{}, map[string]string{}
@@ -85,11 +80,58 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		}
 	}
 	if err == nil {
-		a.SetPatience(func(note string) { fmt.Fprintln(app.Escaped{To: a.Stderr}, "cotalctl: note:", note) })
+		a.NoteWaits()
 		a.Ctx = person.With(a.Ctx, app.Escaped{To: a.Stderr})
 		name, _, _ := strings.Cut(command.Command(), " <")
 		a.Ctx = changelog.WithCommand(a.Ctx, state.Command(name))
 		err = command.Run(a)
 	}
-	return a.Report(result.Complete(err))
+	code := a.Report(result.Complete(err))
+	if code == exit.CodeFailed || code == exit.CodeUsage {
+		hintAtArguments(a, readTyped(parser.Model.Node, args))
+	}
+	return code
+}
+
+// hintAtArguments adds a hint to a failure if an argument looks like something else. The protocols' commands take any text.
+func hintAtArguments(a *app.App, t *typed) {
+	top := t.command
+	for top.Depth() > 0 {
+		top = top.Parent
+	}
+	if hint := t.forArguments(); hint != "" && top.Tag.Has("brief") {
+		app.PrintLines(a.Stderr, "cotalctl: hint: "+problem.Redact(hint))
+	}
+}
+
+// readWhole reads a line with all commands known, which a run otherwise spares itself.
+func readWhole(args []string) *typed {
+	return readTyped(kong.Must(&cli{}, grammar()...).Model.Node, args)
+}
+
+// grammar returns the options that make the command line of [cli].
+func grammar(more ...kong.Option) []kong.Option {
+	return append(more,
+		kong.Name("cotalctl"),
+		kong.Help(printHelp),
+		kong.PostBuild(spellPolicy),
+		kong.KindMapper(reflect.String, kong.MapperFunc(flags.TextAsGiven)),
+		kong.NamedMapper("path", kong.MapperFunc(flags.PathAsGiven)),
+		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
+	)
+}
+
+// policyFlag works in every command that takes a policy.
+const policyFlag = "policy"
+
+// spellPolicy makes policyFlag another name of each --contract that takes a file. It is no tag, because learn has both flags.
+func spellPolicy(parser *kong.Kong) error {
+	for _, command := range parser.Model.Leaves(false) {
+		f := flagNamed(command, "--contract")
+		if f != nil && strings.Contains(f.PlaceHolder, "FILE") && flagNamed(command, "--"+policyFlag) == nil {
+			f.Aliases = append(f.Aliases, policyFlag)
+			f.Help += " Also spelled --" + policyFlag + "."
+		}
+	}
+	return nil
 }

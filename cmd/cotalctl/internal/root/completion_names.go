@@ -1,0 +1,136 @@
+package root
+
+import (
+	"cmp"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/cotalctl/cotalctl/docs"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/manual"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+// names returns what a flag or an argument may be. It reads only local files, and so no shared state. A completion cannot show errors;
+// the command will.
+func (t *typed) names(v *kong.Value, begun string) []candidate {
+	var names []string
+	path := t.command.Path()
+	ofSpace := slices.Contains([]string{"provision space", "space backup", "space restore", "space move"}, path)
+	switch {
+	case v.Enum != "":
+		names = slices.Collect(maps.Keys(v.EnumMap()))
+	case v.Name == "what" && path == "explain":
+		return pageNames()
+	case v.Name == "profile", v.Name == "as-found":
+		names = t.profiles()
+	case v.Name == "user":
+		names = t.users()
+	case v.Name == "renew", v.Name == "name" && path == "log":
+		names = append(t.users(), t.profiles()...)
+	case v.Name == "space", v.Name == "name" && ofSpace:
+		names = t.spaces()
+	case v.Name == "env":
+		names = space.EnvironmentsOf(cmp.Or(t.policy(), flags.LocalPolicy))
+	case v.Name == "contract" && len(begun) > 2: // for less, the shell offers files
+		names = matrix.EmbeddedNames()
+	}
+	slices.Sort(names)
+	return slice.Map(slices.Compact(names), func(name string) candidate { return candidate{text: name} })
+}
+
+// pageNames returns the pages and the codes that the explain command can print.
+func pageNames() []candidate {
+	pages, _ := manual.Read(docs.Files)
+	return slice.Map(pages.Pages, func(page manual.Page) candidate {
+		return candidate{page.Name, textfmt.Shorten(page.Title, app.ListedTitle)}
+	})
+}
+
+func (t *typed) dir() string { return kong.ExpandPath(cmp.Or(t.values["dir"], localSpaceDir)) }
+
+// policy returns the policy or contract that the line names, or "".
+func (t *typed) policy() string {
+	return cmp.Or(t.values["contract"], t.values[policyFlag], firstThat(t.arguments, matrix.IsPolicyName))
+}
+
+func (t *typed) spaces() []string {
+	dir, err := keydir.OpenRecords(t.dir())
+	if err != nil {
+		return nil
+	}
+	names, _ := dir.Spaces()
+	return names
+}
+
+// chosenSpaces returns the space that the line names. Without one it returns the first few, because --space may still follow.
+func (t *typed) chosenSpaces() []string {
+	const most = 8
+	if name := t.values["space"]; name != "" {
+		return []string{name}
+	}
+	all := t.spaces()
+	return all[:min(most, len(all))]
+}
+
+// contracts returns those that the command may work on.
+func (t *typed) contracts() (found []*contract.Contract) {
+	choice := flags.ContractFlags{Contract: t.policy(), EnvFlag: flags.EnvFlag{Env: t.values["env"]}}.Choice()
+	names := t.chosenSpaces()
+	if choice.Contract == "" && len(names) == 0 && exists(flags.LocalPolicy) {
+		choice.Contract = flags.LocalPolicy
+	}
+	if choice.Contract != "" || len(names) == 0 {
+		if c, err := space.LoadIn(cmp.Or(choice.Contract, choice.Default), choice.Environment); err == nil {
+			found = append(found, c)
+		}
+		return found
+	}
+	for _, name := range names {
+		if c, _, _, err := choice.LoadFor(space.Place{Dir: t.dir(), Space: name, Notes: io.Discard}, space.MustExist); err == nil {
+			found = append(found, c)
+		}
+	}
+	return found
+}
+
+func (t *typed) profiles() (names []string) {
+	for _, c := range t.contracts() {
+		for name, profile := range c.Profiles {
+			if !profile.Builtin {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
+}
+
+// users returns those that the policy lists, and those with a credential on record.
+func (t *typed) users() (names []string) {
+	for _, c := range t.contracts() {
+		for _, user := range c.Users {
+			names = append(names, user.Name)
+		}
+	}
+	dir, err := keydir.OpenRecords(t.dir())
+	if err != nil {
+		return names
+	}
+	for _, name := range t.chosenSpaces() {
+		issued, _ := dir.Issued(name, time.Now())
+		for _, credential := range issued {
+			names = append(names, cmp.Or(credential.Name, credential.User))
+		}
+	}
+	return names
+}

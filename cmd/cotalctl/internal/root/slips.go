@@ -1,0 +1,259 @@
+package root
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+// explain turns the parser's error into one that leads to the right command.
+func (t *typed) explain(refusal error) error {
+	switch {
+	case len(t.command.Children) > 0:
+		return t.noCommand(refusal)
+	case t.unknown != "":
+		return exit.Usage(fmt.Errorf("unknown flag %s", t.unknown), cmp.Or(t.forFlag(), t.usage()))
+	}
+	return exit.Usage(refusal, cmp.Or(t.forArguments(), t.usage()))
+}
+
+// usage is the hint for a slip that nothing else explains.
+func (t *typed) usage() string {
+	path := t.command.Path()
+	hint := "the form is cotalctl " + t.command.Summary()
+	if example := exampleOf(t.command); example != "" {
+		hint += ", such as " + example
+	}
+	if other := homonyms[path]; other != "" && t.values["creds"] == "" {
+		return other + "; for this command, see cotalctl help " + path
+	}
+	return hint + "; cotalctl help " + path + " has more"
+}
+
+// homonyms are commands whose name means something else in other tools.
+var homonyms = map[string]string{
+	"serve":   "cotalctl broker run starts a NATS server",
+	"history": "cotalctl log shows who changed what",
+	"sign":    "cotalctl mint PROFILE -o FILE.creds signs a credential",
+}
+
+func (t *typed) noCommand(refusal error) error {
+	listed := slice.Filter(t.command.Children, func(child *kong.Node) bool { return !child.Hidden })
+	names := slice.Map(listed, func(child *kong.Node) string { return child.Name })
+	all := "cotalctl --help lists the commands"
+	if t.command.Parent != nil {
+		all = "the commands are " + strings.Join(slice.Map(listed, form), "; ")
+	}
+	named := firstThat(t.arguments, func(word string) bool { return slices.Contains(names, word) })
+	switch {
+	case t.unknown == "-v" && t.command.Parent == nil && len(t.arguments) == 0, t.unknown == "-V", t.unknown == "-version":
+		return exit.Usage(refusal, "cotalctl version prints the version")
+	case t.unknown != "" && named != "":
+		return exit.Usage(refusal, fmt.Sprintf("flags come after the command: %s %s", childNamed(t.command, named).FullPath(), t.unknown))
+	case len(t.arguments) == 0:
+		return exit.Usage(refusal, all)
+	}
+	word := t.arguments[0]
+	return exit.Usage(fmt.Errorf("%s has no command %q", t.command.FullPath(), word), cmp.Or(t.forCommand(word, names), all))
+}
+
+// form returns a command with the arguments that it needs.
+func form(command *kong.Node) string {
+	return "cotalctl " + strings.TrimSuffix(command.Summary(), " [flags]")
+}
+
+// forCommand guesses which command an unknown word stands for. names are those that could stand there.
+func (t *typed) forCommand(word string, names []string) string {
+	root := t.command
+	for root.Parent != nil {
+		root = root.Parent
+	}
+	var reordered, withoutParent []*kong.Node
+	for _, leaf := range root.Leaves(true) {
+		path := strings.Fields(leaf.Path())
+		complete := !slices.ContainsFunc(path, func(name string) bool { return !slices.Contains(t.words(), name) })
+		if complete && len(path) > 1 {
+			reordered = append(reordered, leaf)
+		}
+		if leaf.Name == word && strings.HasPrefix(leaf.Path(), t.command.Path()) || complete && leaf.Name != "help" {
+			withoutParent = append(withoutParent, leaf)
+		}
+	}
+	var misspelt []*kong.Node
+	if near := nearest(word, names); near != "" {
+		misspelt = append(misspelt, childNamed(t.command, near))
+	}
+	if t.command != root {
+		synonyms := slice.Filter(t.command.Children, func(child *kong.Node) bool { return means(word, cmp.Or(sameWord[child.Name], child.Name)) })
+		return cmp.Or(meant(synonyms), forPhrase(t.words(), word, 2), meant(misspelt), meant(reordered), t.forFile(word), meant(withoutParent))
+	}
+	words := strings.FieldsFunc(strings.Join(t.arguments, " "), func(r rune) bool { return strings.ContainsRune(" -_:", r) }) // add-user
+	return cmp.Or(meant(reordered), t.forFile(word), forPhrase(append(words, word), word, 2), t.forKnownVerb(word), meant(withoutParent),
+		meant(misspelt), forPhrase(t.arguments, "", 1))
+}
+
+// forKnownVerb explains a line whose first word is that of another tool.
+func (t *typed) forKnownVerb(word string) string {
+	if forPhrase([]string{word}, word, 1) == "" {
+		return ""
+	}
+	return forPhrase(t.arguments, "", 1)
+}
+
+// forFile is for a file in the place of a command.
+func (t *typed) forFile(word string) string {
+	switch {
+	case matrix.IsPolicyName(word) && t.command.Name != "callout":
+		return fmt.Sprintf("cotalctl apply %[1]s applies a policy, and cotalctl matrix check %[1]s only checks it", show.Arg(word))
+	case slices.Contains([]string{".creds", ".jwt", ".conf"}, filepath.Ext(word)):
+		return "cotalctl audit " + show.Arg(word) + " shows what it allows"
+	}
+	return ""
+}
+
+func meant(commands []*kong.Node) string {
+	if len(commands) == 0 {
+		return ""
+	}
+	return "did you mean " + strings.Join(slice.Map(commands, form), ", or ") + "?"
+}
+
+// nearest returns the name that word misspells or begins, or "".
+func nearest(word string, names []string) string {
+	word = strings.ToLower(word)
+	letters := func(text string) string { return string(slices.Sorted(slices.Values([]rune(text)))) }
+	swapped := firstThat(names, func(name string) bool { return letters(name) == letters(word) })
+	begun := firstThat(names, func(name string) bool { return len(word) > 2 && strings.HasPrefix(name, word) })
+	if swapped == "" && begun == "" && len(word) > 2 && source.Suggest(word, names) != "" {
+		return source.Nearest(word, names)[0]
+	}
+	return cmp.Or(swapped, begun)
+}
+
+// forFlag guesses what the unknown flag stands for.
+func (t *typed) forFlag() string {
+	name := strings.TrimLeft(t.unknown, "-")
+	use := func(flag string) string {
+		hint := "use " + t.command.FullPath() + " with --" + flag
+		if f := flagNamed(t.command, "--"+flag); !f.IsBool() {
+			hint += " " + cmp.Or(strings.ReplaceAll(f.Enum, ",", "|"), f.FormatPlaceHolder())
+		}
+		return hint
+	}
+	output := flagNamed(t.command, "--output")
+	isArgument := slices.ContainsFunc(t.command.Positional, func(p *kong.Value) bool { return p.Name == name })
+	same := firstThat(strings.Split(sameFlag[name], ","), t.has)
+	switch {
+	case flagNamed(t.command, t.unknown) != nil:
+		return "flags come after the command: " + t.command.FullPath() + " " + t.unknown
+	case t.has(name):
+		return use(name) + "; a long flag has two dashes"
+	case output != nil && output.EnumMap()[name]:
+		return "use " + t.command.FullPath() + " with -o " + name
+	case slices.Contains([]string{"user", "name", "username", "n"}, name) && t.has("set"):
+		return "the profile's parameters name the user: use " + t.command.FullPath() + " with --set user=NAME"
+	case strings.HasPrefix(name, "allow-") || strings.HasPrefix(name, "deny-"):
+		return "a user has the permissions of its profile: " + toApply
+	case (name == "policy" || name == "contract") && t.has("dir") && t.command.Name != "diff":
+		return t.takesNoPolicy()
+	case isArgument && len(t.arguments) <= len(t.command.Positional):
+		return "that is an argument: " + t.usage()
+	case same == "output" && name == "out":
+		return "the result goes to standard output, so write > FILE; for its format, " + use(same)
+	case same != "":
+		return use(same)
+	case slices.Contains([]string{"y", "yes", "force", "auto-approve"}, name):
+		return t.command.FullPath() + " does not ask, so leave that out"
+	}
+	listed := slices.Concat(t.command.AllFlags(true)...)
+	if near := nearest(name, append(slice.Map(listed, func(f *kong.Flag) string { return f.Name }), policyFlag)); t.has(near) {
+		return "did you mean --" + near + "? cotalctl help " + t.command.Path() + " lists the flags"
+	}
+	return ""
+}
+
+func (t *typed) takesNoPolicy() string {
+	return "this command works on what is applied, so name no policy: run cotalctl apply FILE first, and then " + form(t.command)
+}
+
+// forArguments looks for an argument that is the value of a flag, or a word of another tool.
+func (t *typed) forArguments() string {
+	for i, word := range t.arguments {
+		takesFiles := slices.Contains([]string{"file", "path", "paths", "before", "after", "what", "logins"}, t.positional(i).Name)
+		extra := t.positional(i).Name == ""
+		switch flag := firstThat(flagsFor(word), t.has); {
+		case t.positional(i).Name == "profile" && t.positional(i).IsCumulative() && flag == policyFlag:
+		case flag == "server" && t.positional(i).Name != "what":
+			return "give the URL as --server URL"
+		case takesFiles:
+		case flag == policyFlag && t.values["contract"] == "" && t.positional(0).Name != "file", flag != "" && flag != policyFlag && extra:
+			return fmt.Sprintf("write --%s %s", flag, show.Word(word))
+		case matrix.IsPolicyName(word) && !t.has(policyFlag) && t.has("dir") && (extra || t.positional(i).Name == "profile"):
+			return t.takesNoPolicy()
+		}
+	}
+	return cmp.Or(t.forVerb(), t.forName())
+}
+
+// flagsFor returns the flags of which a word looks like a value.
+func flagsFor(word string) []string {
+	scheme, _, isURL := strings.Cut(word, "://")
+	switch extension := filepath.Ext(word); {
+	case isURL && slices.Contains([]string{"nats", "tls", "ws", "wss"}, scheme), strings.HasPrefix(word, "localhost:"), strings.HasPrefix(word, "127."):
+		return []string{"server", "listen"}
+	case matrix.IsPolicyName(word), slices.Contains(matrix.EmbeddedNames(), word):
+		return []string{policyFlag}
+	case strings.Contains(word, "="):
+		return []string{"set"}
+	case extension == ".creds":
+		return []string{"creds", "out"}
+	case extension == ".conf":
+		return []string{"conf", "from"}
+	}
+	return nil
+}
+
+// forVerb is for a command without subcommands that was given one, as in users list.
+func (t *typed) forVerb() string {
+	if len(t.arguments) == 0 || exists(t.arguments[0]) {
+		return ""
+	}
+	switch first := t.arguments[0]; {
+	case first == "help":
+		return "cotalctl help " + t.command.Path() + " prints the help"
+	case t.command.Name == "users":
+		return forPhrase(t.words(), first, 2)
+	case t.command.Name == "explain" && len(t.arguments) == 1 && readWhole(t.arguments).command.Parent != nil:
+		return "cotalctl help " + first + " prints the help of that command"
+	case t.command.Name == "report" && filepath.Ext(first) == ".html":
+		return "write -o " + show.Arg(first)
+	case len(t.arguments) > len(t.command.Positional) && t.positional(len(t.arguments)).Name == "" && forPhrase(t.arguments[:1], first, 1) != "":
+		return fmt.Sprintf("leave out %q: %s", first, t.usage())
+	}
+	return ""
+}
+
+// forName is for one argument too many, which may name a user or a space.
+func (t *typed) forName() string {
+	last := len(t.arguments) - 1
+	switch {
+	case last < 0 || t.positional(last).Name != "":
+	case t.positional(0).Name == "profile":
+		return "the profile's parameters name the user, as in --set " + show.Word("user="+t.arguments[last])
+	case last == 0 && t.has("profile"):
+		return "write --profile " + show.Word(t.arguments[0])
+	case last == 0 && t.has("space"):
+		return "for a space, write --space " + show.Word(t.arguments[0]) + "; " + t.usage()
+	}
+	return ""
+}

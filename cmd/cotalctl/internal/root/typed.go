@@ -1,0 +1,106 @@
+package root
+
+import (
+	"cmp"
+	"errors"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+)
+
+// typed is a command line, read as far as it makes sense. Unlike the parser it never fails, so that it can say what was meant.
+type typed struct {
+	command   *kong.Node        // the last command that was named, or the root
+	arguments []string          // the words after it that are no flags, up to --
+	values    map[string]string // of the flags that were understood
+	unknown   string            // the first flag that was not, without its value
+	open      *kong.Flag        // the last word is this flag, without its value
+}
+
+func readTyped(root *kong.Node, args []string) *typed {
+	t := &typed{command: root, values: map[string]string{}}
+	for _, word := range args {
+		child := childNamed(t.command, word)
+		switch {
+		case word == "--":
+			return t
+		case word == "=": // for a completion, bash makes three words of --flag=value
+		case t.open != nil:
+			t.values[t.open.Name] = word
+			t.open = nil
+		case len(word) > 1 && word[0] == '-':
+			t.flag(word)
+		case child != nil && len(t.arguments) == 0:
+			t.command = child
+		case t.positional(len(t.arguments)).Passthrough:
+			return t
+		default:
+			t.arguments = append(t.arguments, word)
+		}
+	}
+	return t
+}
+
+func (t *typed) flag(word string) {
+	name, value, assigned := strings.Cut(word, "=")
+	f := flagNamed(t.command, name)
+	spelledOut := flagNamed(t.command, "-"+name) != nil || len(name) > 2 && sameFlag[name[1:]] != "" // as in Terraform's -out
+	if word[1] != '-' && len(word) > 2 && !spelledOut {
+		f = flagNamed(t.command, word[:2])
+		value = word[2:]
+		assigned = true
+	}
+	switch {
+	case f == nil:
+		t.unknown = cmp.Or(t.unknown, name)
+	case assigned || f.IsBool() || f.IsCounter():
+		t.values[f.Name] = value
+	default:
+		t.open = f
+	}
+}
+
+// positional returns what the command takes as its argument number i, or an empty value.
+func (t *typed) positional(i int) *kong.Value {
+	all := t.command.Positional
+	switch {
+	case i < len(all):
+		return all[i]
+	case len(all) > 0 && all[len(all)-1].IsCumulative():
+		return all[len(all)-1]
+	}
+	return &kong.Value{}
+}
+
+func (t *typed) has(flag string) bool { return flagNamed(t.command, "--"+flag) != nil }
+
+func (t *typed) words() []string { return append(strings.Fields(t.command.Path()), t.arguments...) }
+
+func childNamed(node *kong.Node, name string) *kong.Node {
+	return slice.Find(node.Children, func(child *kong.Node) bool { return child.Name == name })
+}
+
+// flagNamed returns the flag that word names, or nil.
+func flagNamed(node *kong.Node, word string) *kong.Flag {
+	long, isLong := strings.CutPrefix(word, "--")
+	return slice.Find(slices.Concat(node.AllFlags(false)...), func(f *kong.Flag) bool {
+		if isLong {
+			return long == f.Name || slices.Contains(f.Aliases, long)
+		}
+		return f.Short != 0 && word == "-"+string(f.Short)
+	})
+}
+
+// firstThat returns the first word that fits, or "".
+func firstThat(words []string, fits func(string) bool) string {
+	return cmp.Or(slice.Filter(words, fits)...)
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return !errors.Is(err, os.ErrNotExist)
+}
