@@ -112,10 +112,10 @@ func TestValidate(t *testing.T) {
 	for _, tt := range []struct{ name, schema, payload, want string }{
 		{"void, absent", Void, ``, ""},
 		{"void, null", Void, `null`, ""},
-		{"void, more", Void, `{}`, "want null"},
+		{"void, more", Void, `{}`, "must be null, not object"},
 		{"enum", `{"enum":[1,2]}`, `2`, ""},
 		{"not in the enum", `{"enum":[1,2]}`, `3`, "one of"},
-		{"not the const", `{"properties":{"a":{"const":1}}}`, `{"a":3}`, "'/a': value must be 1"},
+		{"not the const", `{"properties":{"a":{"const":1}}}`, `{"a":3}`, "'/a': it must be 1"},
 		{"a format only annotates", `{"format":"email"}`, `"x"`, ""},
 		{"of 2020-12", `{"prefixItems":[true],"unevaluatedItems":false}`, `[1,2]`, "/1"},
 		{"no backtracking", `{"pattern":"^(a+)+$"}`, `"` + strings.Repeat("a", 100) + `b"`, "pattern"},
@@ -124,7 +124,7 @@ func TestValidate(t *testing.T) {
 		{"doubling", doubling("allOf", `{}`), `1`, steps},
 		{"doubling failures", `{"not":{"$ref":"#/$defs/0"},` + doubling("anyOf", `false`)[20:], `1`, steps},
 		{"doubling with the payload", `{"items":{"$ref":"#"},"contains":{"$ref":"#"}}`, strings.Repeat("[", 60) + "1" + strings.Repeat("]", 60), steps},
-		{"a large enum for each item", `{"items":{"enum":[` + repeated(9000, `"e%d"`) + `]}}`, `[` + repeated(9000, `"%d"`) + `]`, steps},
+		{"a large enum for each item", `{"items":{"enum":[` + repeated(9000, `"e%d"`) + `]}}`, `[` + repeated(9000, `"e%d"`) + `]`, steps},
 		{"a large pattern on a long text", `{"pattern":"a{1000}b"}`, `"` + strings.Repeat("a", 100_000) + `"`, steps},
 	} {
 		c, _, err := withInput(tt.schema).Build()

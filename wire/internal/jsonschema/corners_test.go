@@ -1,0 +1,43 @@
+package jsonschema
+
+import (
+	"strings"
+	"testing"
+)
+
+// Spaces separate the documents of a bundle.
+func TestCornersAgainstTheLibrary(t *testing.T) {
+	for _, tt := range []struct{ name, bundle, payload string }{
+		{"a cycle below not", `{"not":{"$ref":"#"}}`, `1`},
+		{"two zeros", `{"uniqueItems":true}`, `[0,-0]`},
+		{"strings that join alike", `{"uniqueItems":true}`, `[["a;","b"],["a",";b"],"1",1,"null",null]`},
+		{"a branch that is never taken", `{"if":false,"then":{"$ref":"#/a"}}`, `1`},
+		{"an unused resource of another draft", `{"$defs":{"a":{"$id":"urn:x:a","$schema":"http://json-schema.org/draft-07/schema#"}}}`, `1`},
+		{"a used resource of another draft", `{"not":{"$id":"urn:x:a","$schema":"http://json-schema.org/draft-07/schema#"}}`, `1`},
+	} {
+		if got, want := compare(strings.Fields(tt.bundle)...).verdicts(tt.payload); got != want {
+			t.Errorf("%s: got %q, want %q", tt.name, got, want)
+		}
+	}
+}
+
+func TestKnownDifferencesFromTheLibrary(t *testing.T) {
+	const draft7 = `"$schema":"http://json-schema.org/draft-07/schema#"`
+	for _, tt := range []struct{ name, bundle, payload, ours, theirs string }{
+		{"the library overflows at a count of 2^63", `{"maxLength":9223372036854776000}`, `"a"`, accepted, refused},
+		{"the library forgets the dynamic scope in propertyNames",
+			`{"propertyNames":{"$id":"urn:x:a","$dynamicRef":"#n","$defs":{"a":{"$dynamicAnchor":"n"}}},"$defs":{"a":{"$dynamicAnchor":"n","not":{}}}}`,
+			`{"a":1}`, refused, accepted},
+		{"the library lets $recursiveRef lead to where a resource was entered",
+			`{"$ref":"sha256:1#/$defs/a"} {"$recursiveAnchor":true,"type":"null","$defs":{"a":{"items":{"$recursiveRef":"#"}}}}`, `[1]`, refused, accepted},
+		{"a metaschema in the bundle", `{"$schema":"sha256:1","$ref":"sha256:1"} {}`, `1`, badSchema, accepted},
+		{"the metaschema of one vocabulary", `{"$schema":"https://json-schema.org/draft/2020-12/meta/core"}`, `1`, badSchema, accepted},
+		{"a reference to a definition that is no schema", `{"$ref":"#/definitions/a","definitions":{"a":1}}`, `1`, badSchema, accepted},
+		{"an unused, malformed resource of draft 7", `{"$defs":{"a":{"$id":"urn:x:a",` + draft7 + `,"type":1}}}`, `1`, accepted, badSchema},
+		{"an $id that is only a query", `{"items":{"$id":"?a"}}`, `1`, badSchema, accepted},
+	} {
+		if ours, theirs := compare(strings.Fields(tt.bundle)...).verdicts(tt.payload); ours != tt.ours || theirs != tt.theirs {
+			t.Errorf("%s: got %q and from the library %q, want %q and %q", tt.name, ours, theirs, tt.ours, tt.theirs)
+		}
+	}
+}
