@@ -41,6 +41,9 @@ func workloads() []workload {
 		{"many choices of another type", often(`{"anyOf":[` + repeated(3000, `{"type":"null"}`) + `,true]}`), members},
 		{"many choices that evaluate nothing", often(`{"unevaluatedItems":true,"anyOf":[` + repeated(3000, `true`) + `]}`), numbers},
 		{"many items that do not fit", often(`{"contains":false,"minContains":0}`), numbers},
+		{"a long name in unique items", often(`{"uniqueItems":true}`), `[{"` + long + `":1},1]`},
+		{"long names that begin alike", often(`{"items":{"minProperties":1}}`), `[{` + repeated(9, `"`+long[:100_000]+`@i":1`) + `}]`},
+		{"a repeated dependency", often(`{"dependencies":{"a":[` + repeated(50_000, `"a"`) + `]}}`), `{"a":1}`},
 		{"a tiny divisor", often(`{"multipleOf":5e-324}`), `1e308`},
 	}
 }

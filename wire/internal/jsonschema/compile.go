@@ -18,7 +18,8 @@ type Schema struct {
 	format  func(string) bool
 	pattern *pattern
 
-	references           []reference
+	ref                  *Schema
+	references           []reference // the dynamic ones
 	allOf, anyOf, oneOf  []*Schema
 	not                  *Schema
 	condition, then, els *Schema
@@ -27,6 +28,7 @@ type Schema struct {
 	items, contains, unevaluatedItems *Schema
 
 	required              []string
+	dependencies          []dependent // the keyword of earlier drafts
 	dependents            []dependent
 	properties            map[string]*Schema
 	patternProperties     []patternProperty
@@ -192,9 +194,14 @@ func (c *compiler) members(s *Schema) {
 				s.properties[name] = c.schema(value)
 			case keyword == "patternProperties":
 				s.patternProperties = append(s.patternProperties, patternProperty{c.expression(name), c.schema(value)})
-			case keyword != "dependentSchemas" && is[[]any](value):
+			case keyword == "dependencies" && is[[]any](value):
+				required := slices.Compact(slices.Sorted(slices.Values(Strings(value)))) // a repeated name costs no step
+				s.dependencies = append(s.dependencies, dependent{member: name, required: required})
+			case keyword == "dependencies":
+				s.dependencies = append(s.dependencies, dependent{member: name, schema: c.schema(value)})
+			case keyword == "dependentRequired" && is[[]any](value):
 				s.dependents = append(s.dependents, dependent{member: name, required: Strings(value)})
-			case keyword != "dependentRequired":
+			case keyword == "dependentSchemas":
 				s.dependents = append(s.dependents, dependent{member: name, schema: c.schema(value)})
 			}
 		}
@@ -208,10 +215,13 @@ func (c *compiler) references(s *Schema) {
 			continue
 		}
 		target, fragment, err := c.resolve(uri, s.resource)
-		c.err = err
+		c.err = cmp.Or(c.err, err)
 		r := reference{target: c.schema(target)}
 		r.target.named = true
 		switch {
+		case keyword == "$ref":
+			s.ref = r.target
+			continue
 		case keyword == "$dynamicRef" && r.target.keywords["$dynamicAnchor"] == fragment:
 			r.anchor = fragment
 		case keyword == "$recursiveRef" && r.target.keywords[recursiveAnchor] == true:

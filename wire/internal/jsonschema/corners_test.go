@@ -9,6 +9,17 @@ import (
 func TestCornersAgainstTheLibrary(t *testing.T) {
 	for _, tt := range []struct{ name, bundle, payload string }{
 		{"a cycle below not", `{"not":{"$ref":"#"}}`, `1`},
+		{"$ref fails before the members", `{"not":{"$ref":"#/$defs/a","properties":{"a":{"minimum":0}}},"$defs":{"a":false}}`, `{"a":1}`},
+		{"dependencies fail before the members", `{"not":{"dependencies":{"a":["b"]},"properties":{"a":{"minimum":0}}}}`, `{"a":1}`},
+		{"members fail before their names", `{"not":{"propertyNames":{"minLength":1},"properties":{"a":false,"b":false}}}`, `{"a":1,"b":1}`},
+		{"items count as evaluated before $ref", `{"$ref":"#/$defs/a","items":{},"unevaluatedItems":{},"$defs":{"a":{"anyOf":[{},{"minimum":0}]}}}`, `[1]`},
+		{"a minimum of draft 4", `{"$ref":"#/definitions/a","definitions":{"a":{"minimum":0,"exclusiveMinimum":true}}}`, `0`},
+		{"a maximum of draft 4", `{"$ref":"#/definitions/a","definitions":{"a":{"maximum":0,"exclusiveMaximum":true}}}`, `0`},
+		{"an anchor in a list of items", `{"$ref":"#n","definitions":{"a":{"items":[{"$anchor":"n"}]}}}`, `1`},
+		{"a boolean in a broken document", `{"$ref":"sha256:1#/$defs/a"} {"$ref":"#/b","$defs":{"a":true}}`, `1`},
+		{"a $schema without a scheme", `{"$schema":"json-schema.org/schema"}`, `1`},
+		{"a vocabulary without a scheme", `{"$vocabulary":{"a":true}}`, `1`},
+		{"a bad escape in a pointer", `{"$ref":"#/$defs/~","$defs":{"~":true}}`, `1`},
 		{"two zeros", `{"uniqueItems":true}`, `[0,-0]`},
 		{"strings that join alike", `{"uniqueItems":true}`, `[["a;","b"],["a",";b"],"1",1,"null",null]`},
 		{"a branch that is never taken", `{"if":false,"then":{"$ref":"#/a"}}`, `1`},

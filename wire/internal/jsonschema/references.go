@@ -153,6 +153,9 @@ func (c *compiler) resolve(reference string, from *resource) (schema any, fragme
 	if !isSchema(schema) {
 		return nil, "", fmt.Errorf("the reference %.200q leads to no schema", reference)
 	}
+	if len(as[object](schema)) == 0 {
+		c.resource(in) // a schema with keywords does this itself
+	}
 	if c.resources[identity(as[object](schema))] != nil {
 		return schema, fragment, nil
 	}
@@ -165,7 +168,8 @@ func (c *compiler) resolve(reference string, from *resource) (schema any, fragme
 // follow returns the value at a JSON pointer, or nil, and the last resource on the way.
 func (c *compiler) follow(pointer string, in *resource) (any, *resource) {
 	tokens := strings.Split(pointer, "/")
-	if tokens[0] != "" {
+	badEscape := strings.Count(pointer, "~") != strings.Count(pointer, "~0")+strings.Count(pointer, "~1")
+	if tokens[0] != "" || badEscape {
 		return nil, in
 	}
 	value := in.root

@@ -34,6 +34,10 @@ func subschemas(keywords object) iter.Seq2[[]string, any] {
 			switch value := keywords[keyword]; {
 			case slices.Contains(ofOne, keyword):
 				more = more && yield([]string{keyword}, value)
+				if keyword != "items" {
+					break
+				}
+				fallthrough // earlier drafts allow a list
 			case slices.Contains(ofList, keyword):
 				for i, item := range as[[]any](value) {
 					more = more && yield([]string{keyword, strconv.Itoa(i)}, item)
@@ -92,12 +96,15 @@ func shapeOf(keyword string, value any) (want string, ok bool) {
 	case "$id":
 		_, fragment, _ := strings.Cut(as[string](value), "#")
 		return "a URI without a fragment", isURI(value) && fragment == ""
-	case "$schema", "$ref", "$dynamicRef":
+	case "$schema":
+		return "a URI with a scheme", isAbsolute(as[string](value))
+	case "$ref", "$dynamicRef":
 		return "a URI", isURI(value)
 	case "$anchor", "$dynamicAnchor":
 		return "a name that starts with a letter", anchorName().MatchString(as[string](value))
 	case "$vocabulary":
-		return "an object of booleans", isObjectOf(value, is[bool])
+		relative := slices.ContainsFunc(names(as[object](value)), func(name string) bool { return !isAbsolute(name) })
+		return "an object of URIs and booleans", isObjectOf(value, is[bool]) && !relative
 	case "$comment", "pattern":
 		return "a string", is[string](value)
 	case "$defs", "properties", "patternProperties", "dependentSchemas":
@@ -132,6 +139,11 @@ func isURI(value any) bool {
 	text, ok := value.(string)
 	_, err := url.Parse(text)
 	return ok && err == nil && !strings.Contains(text, `\`)
+}
+
+func isAbsolute(text string) bool {
+	uri, err := url.Parse(text)
+	return err == nil && uri.IsAbs()
 }
 
 func isNames(value any) bool {

@@ -9,7 +9,7 @@ import (
 
 // Validate returns nil, a *Fault or ErrBudget.
 func (s *Schema) Validate(value any, steps int) error {
-	v := &validation{left: steps, active: map[*Schema]*place{}}
+	v := &validation{left: steps, active: map[*Schema]*place{}, sorted: map[uintptr][]property{}, unique: map[*any]bool{}}
 	fault := v.inner(s, value)
 	switch {
 	case v.left < 0:
@@ -24,12 +24,21 @@ type validation struct {
 	left   int                // steps; below zero, every schema fails at once
 	scope  []*resource        // the entered resources that have dynamic anchors, outermost first
 	active map[*Schema]*place // where each named schema is being applied
+
+	// The length of a name costs no steps, so work that reads whole names is done once for each object or array.
+	sorted map[uintptr][]property
+	unique map[*any]bool
 }
 
 // place is one value inside the validated one.
 type place struct {
+	value   any
+	members []property // of an object, sorted
+}
+
+type property struct {
+	name  string
 	value any
-	names []string // of an object's members, sorted
 }
 
 // evaluated marks the members or items that a schema has looked at, in the order of their place. It is nil if no schema needs to know.
@@ -108,7 +117,15 @@ func (s *Schema) admitsType(value any) bool {
 	return len(s.types) == 0 || asInteger || slices.Contains(s.types, typeOf(value))
 }
 
+// keywords applies the keywords of a schema. Their order decides how many steps a failing "not", "if" or choice takes, so a change can
+// push a valid payload over the budget.
 func (v *validation) keywords(s *Schema, at *place, seen evaluated) *Fault {
+	for i := range min(len(seen), s.covers(at.value)) {
+		seen.mark(i)
+	}
+	if fault := v.apply(s.ref, at, seen); fault != nil {
+		return fault
+	}
 	if fault := v.byType(s, at, seen); fault != nil {
 		return fault
 	}
@@ -165,12 +182,19 @@ func (v *validation) text(s *Schema, text string) *Fault {
 	return s.between("minLength", "maxLength", utf8.RuneCountInString(text))
 }
 
+// number also knows the boolean exclusive bounds of draft 4, which may stand below an unchecked keyword.
 func (s *Schema) number(n float64) *Fault {
 	if bound, ok := s.keywords["minimum"].(float64); ok && n < bound {
 		return s.fault("minimum")
 	}
+	if s.keywords["exclusiveMinimum"] == true && s.keywords["minimum"] == n {
+		return &Fault{Keyword: "exclusiveMinimum", Want: n}
+	}
 	if bound, ok := s.keywords["maximum"].(float64); ok && n > bound {
 		return s.fault("maximum")
+	}
+	if s.keywords["exclusiveMaximum"] == true && s.keywords["maximum"] == n {
+		return &Fault{Keyword: "exclusiveMaximum", Want: n}
 	}
 	if bound, ok := s.keywords["exclusiveMinimum"].(float64); ok && n <= bound {
 		return s.fault("exclusiveMinimum")

@@ -1,20 +1,25 @@
 package jsonschema
 
-import "strconv"
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
 
 func (v *validation) object(s *Schema, at *place, seen evaluated) *Fault {
 	members := as[object](at.value)
-	if at.names == nil {
-		at.names = names(members)
-	}
+	at.members = v.sort(members)
 	if fault := s.between("minProperties", "maxProperties", len(members)); fault != nil {
 		return fault
 	}
 	if fault := lacking(members, s.required); fault != nil {
 		return fault
 	}
-	for i, name := range at.names {
-		covered, fault := v.member(s, name, members[name])
+	if fault := v.dependents(s.dependencies, at, seen); fault != nil {
+		return fault
+	}
+	for i, m := range at.members {
+		covered, fault := v.member(s, m.name, m.value)
 		if fault != nil {
 			return fault
 		}
@@ -22,7 +27,30 @@ func (v *validation) object(s *Schema, at *place, seen evaluated) *Fault {
 			seen.mark(i)
 		}
 	}
-	for _, d := range s.dependents {
+	for _, m := range at.members {
+		if s.propertyNames != nil && v.inner(s.propertyNames, m.name) != nil {
+			return &Fault{Keyword: "propertyNames", Member: m.name}
+		}
+	}
+	return v.dependents(s.dependents, at, seen)
+}
+
+func (v *validation) sort(members object) []property {
+	sorted, known := v.sorted[identity(members)]
+	if !known {
+		sorted = make([]property, 0, len(members))
+		for name, value := range members {
+			sorted = append(sorted, property{name, value})
+		}
+		slices.SortFunc(sorted, func(a, b property) int { return strings.Compare(a.name, b.name) })
+		v.sorted[identity(members)] = sorted
+	}
+	return sorted
+}
+
+func (v *validation) dependents(list []dependent, at *place, seen evaluated) *Fault {
+	members := as[object](at.value)
+	for _, d := range list {
 		if _, has := members[d.member]; !has {
 			continue
 		}
@@ -50,9 +78,6 @@ func (v *validation) member(s *Schema, name string, value any) (covered bool, fa
 	if v.left < 0 {
 		return false, &Fault{}
 	}
-	if s.propertyNames != nil && v.inner(s.propertyNames, name) != nil {
-		return false, &Fault{Keyword: "propertyNames", Member: name}
-	}
 	if declared := s.properties[name]; declared != nil {
 		covered = true
 		fault = v.inner(declared, value)
@@ -76,7 +101,7 @@ func (v *validation) array(s *Schema, items []any, seen evaluated) *Fault {
 	if fault := s.between("minItems", "maxItems", len(items)); fault != nil {
 		return fault
 	}
-	if s.keywords["uniqueItems"] == true && v.spend(total(items, entries)) && !allDiffer(items) {
+	if s.keywords["uniqueItems"] == true && v.spend(total(items, entries)) && !v.allDiffer(items) {
 		return s.fault("uniqueItems")
 	}
 	for i, item := range items {
@@ -90,9 +115,18 @@ func (v *validation) array(s *Schema, items []any, seen evaluated) *Fault {
 		if fault := v.inner(schema, item); fault != nil {
 			return fault.below(strconv.Itoa(i))
 		}
-		seen.mark(i)
 	}
 	return v.contains(s, items, seen)
+}
+
+func (v *validation) allDiffer(items []any) bool {
+	if len(items) < 2 {
+		return true
+	}
+	if _, known := v.unique[&items[0]]; !known {
+		v.unique[&items[0]] = allDiffer(items)
+	}
+	return v.unique[&items[0]]
 }
 
 func (v *validation) contains(s *Schema, items []any, seen evaluated) *Fault {
@@ -110,6 +144,17 @@ func (v *validation) contains(s *Schema, items []any, seen evaluated) *Fault {
 		return &Fault{Keyword: "minContains", Want: 1}
 	}
 	return s.between("minContains", "maxContains", count)
+}
+
+// covers returns how many of the first members or items the schema evaluates in any case.
+func (s *Schema) covers(value any) int {
+	switch {
+	case is[object](value) && s.additionalProperties != nil, is[[]any](value) && s.items != nil:
+		return entries(value)
+	case is[[]any](value):
+		return len(s.prefixItems)
+	}
+	return 0
 }
 
 // unevaluated returns the schema for the members or items of a value that no other keyword looks at, or nil.
@@ -146,5 +191,5 @@ func (p *place) entry(i int) (name string, value any) {
 	if items, ok := p.value.([]any); ok {
 		return strconv.Itoa(i), items[i]
 	}
-	return p.names[i], as[object](p.value)[p.names[i]]
+	return p.members[i].name, p.members[i].value
 }

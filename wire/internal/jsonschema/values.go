@@ -105,7 +105,8 @@ func appendKey(key []byte, value any) []byte {
 			key = appendKey(key, item)
 		}
 	case string:
-		key = strconv.AppendQuote(key, v)
+		key = strconv.AppendInt(key, int64(len(v)), 10)
+		key = append(append(key, '"'), v...)
 	case float64:
 		if v == 0 {
 			v = 0 // not -0
