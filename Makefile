@@ -34,9 +34,9 @@ absolute = $(if $1,$(if $(filter /%,$(firstword $1)),,$(CURDIR)/)$1)
 packages = $(sort $(patsubst %/,./%,$(dir $(patsubst ./%,%,$1))))
 
 .DEFAULT_GOAL := build
-.PHONY: build env tour test test-integration test-race race-stores race-services soak soak-slow soak-long soak-seeds soak-load lint gofmt plain vet \
-	staticcheck release installed fuzz bench mutants demo interop clients client-calls client-programs team browser browser-lint browser-tests conda \
-	openssh pictures fixtures drift api check clean always
+.PHONY: build env tour test test-integration test-commands test-packages test-race race-stores race-services soak soak-slow soak-long \
+	soak-flood soak-seeds soak-load lint gofmt plain vet staticcheck release installed fuzz bench mutants demo interop clients client-calls \
+	client-programs team browser browser-lint browser-tests conda openssh pictures fixtures drift api check clean always
 
 build:
 	$(GO) build -o "$(BIN)" ./cmd/cotalctl
@@ -53,11 +53,14 @@ tour: build
 test:
 	$(GOTEST) -timeout 60m ./...
 
-# Most of these tests wait, so more of them run at a time than two cores would allow. The longest package starts first.
+# Most of these tests wait, so more of them run at a time than two cores would allow.
 INTEGRATION = $(call packages,$(shell grep -rE '^//go:build .*integration' --include='*_test.go' --exclude-dir=interop . | \
 	grep -vE ':build .*(long|clients)' | cut -d: -f1))
-test-integration:
-	$(GOTEST) -tags integration -exec 'select-tests integration' -p 3 -parallel 4 -timeout 60m $(ROOT) $(filter-out $(ROOT),$(INTEGRATION))
+test-integration: test-commands test-packages
+test-commands:
+	$(GOTEST) -tags integration -exec 'select-tests integration' -parallel 4 -timeout 60m $(ROOT)
+test-packages:
+	@printf '%s\n' $(filter-out $(ROOT),$(INTEGRATION)) | xargs -P 2 -I {} test-package integration {} $(GOTEST) -parallel 4 -timeout 60m
 
 # The packages of the services and clients that start goroutines. The stores run their integration tests too, which are short.
 STORES     := ./broker/ledger ./broker/cbqs/store ./broker/aep/eventlog ./cotal/store
@@ -74,14 +77,18 @@ race-services:
 SEED   := $(shell date +%s)
 ROUNDS ?= 20
 soak:
-	$(MAKE) --keep-going soak-slow soak-long soak-seeds soak-load SEED=$(SEED)
+	$(MAKE) --keep-going soak-slow soak-long soak-flood soak-seeds soak-load SEED=$(SEED)
 
 soak-slow:
 	SLOW=1 .ci/run
 
 # The first three tiers at full size, with a fresh seed for the property tests. They include the life test and the month of a Cotal space.
 soak-long:
-	RAPID_SEED=$(SEED) $(GO) test -tags integration,long -count=1 -timeout 6h ./...
+	RAPID_SEED=$(SEED) $(GO) test -tags integration,long -count=1 -timeout 6h -skip '^TestFloodedMonth$$' ./...
+
+# It compares delays, so nothing else may run on the machine.
+soak-flood:
+	$(GO) test -tags integration,long -count=1 -timeout 6h -v -run '^TestFloodedMonth$$' ./internal/dev/test/life
 
 # Fresh estates, lives of a space, changes of a policy, and histories of writers.
 soak-seeds:
@@ -108,15 +115,15 @@ staticcheck:
 fuzz:
 	GO="$(GO)" .ci/fuzz $(FUZZTIME)
 
-# Runs the benchmarks that match BENCH, or all but the long ones, and fills their rows of the page. bin/bench.txt keeps the results.
-# With QUICK=1 each runs once at a small size, and the page is only checked. They measure with the garbage collector that users have.
+# Runs the benchmarks that match BENCH, or all but the long ones, and fills their rows of the pages. bin/bench.txt keeps the results.
+# With QUICK=1 each runs once at a small size, and the pages are only checked. They measure with the garbage collector that users have.
 BENCHMARK = GOGC= $(GO) test -tags integration,clients,bench -run '^$$' -timeout 90m $(if $(BENCH),-bench '$(BENCH)',-bench . -skip Long) \
 	$(if $(QUICK),-short -benchtime 1x,-benchtime 50ms)
 bench: $(PAGE)/node_modules openssh
 	@mkdir -p bin
 	{ $(BENCHMARK) ./internal/dev/test/bench ./internal/tool/report ./cotal/bench ./broker/aep/bench ./broker/cbqs/bench && \
 		cd interop && $(BENCHMARK) . || echo FAIL; } | tee bin/bench.txt
-	$(GO) run ./internal/dev/tools/bench $(if $(QUICK),-n) docs/reference/performance.md < bin/bench.txt
+	$(GO) run ./internal/dev/tools/bench $(if $(QUICK),-n) docs/reference/performance.md README.md < bin/bench.txt
 
 # Puts one fault at a time into what the contracts give and counts those that the audit finds; it fails where one survives.
 # It also adds stores, profiles and conditional rows to their text, and makes each Rego rule fire.

@@ -4,19 +4,19 @@ import (
 	"encoding/json"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
 // suiteFiles returns the official JSON Schema Test Suite, as far as a module in go.mod has a copy of it.
 func suiteFiles(t *testing.T) fs.FS {
-	out, err := exec.CommandContext(t.Context(), "go", "mod", "download", "-json", "github.com/google/jsonschema-go").Output()
+	out, err := binaries.Go("mod", "download", "-json", "github.com/google/jsonschema-go").Output()
 	if err != nil {
 		t.Fatalf("go mod download: %v\n%s", err, out)
 	}

@@ -35,6 +35,7 @@ func TestPlatforms(t *testing.T) {
 				t.Errorf("loaded %d packages, want more", len(pkgs))
 			}
 			for _, p := range pkgs {
+				_, _ = os.ReadDir(p.Dir) // so that Go's test cache sees a new file
 				for _, fault := range p.Errors {
 					t.Errorf("%s: %v", p.PkgPath, fault)
 				}

@@ -1,8 +1,8 @@
-// Command bench fills the tables of a Markdown page with the results of benchmarks, which it reads from the output of go test -bench.
+// Command bench fills the tables of Markdown pages with the results of benchmarks, which it reads from the output of go test -bench.
 // It leaves the rows of benchmarks that did not run. A missed target does not change the exit code, because a busy machine can cause it.
 // Run it in the root of the module.
 //
-// Usage: bench [-n] PAGE < RESULTS
+// Usage: bench [-n] PAGE... < RESULTS
 //
 // A comment before a table has a formula for each column but the first. A comment in a row names the results a, b and c:
 //
@@ -32,24 +32,38 @@ import (
 func main() {
 	dry := flag.Bool("n", false, "check that page and results agree, and write nothing")
 	flag.Parse()
-	if err := run(flag.Arg(0), *dry); err != nil {
+	if err := run(flag.Args(), *dry); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}
 }
 
-func run(path string, dry bool) error {
-	page, pageErr := os.ReadFile(path)
+// pageBreak joins the pages while they are filled, because a result needs a row on only one of them.
+const pageBreak = "\n\f\n"
+
+func run(paths []string, dry bool) error {
+	var pages []string
+	for _, path := range paths {
+		page, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		pages = append(pages, string(page))
+	}
 	output, outputErr := io.ReadAll(os.Stdin)
 	exists, sourceErr := declared(os.DirFS("."))
-	if err := errors.Join(pageErr, outputErr, sourceErr); err != nil {
+	if err := errors.Join(outputErr, sourceErr); err != nil {
 		return err
 	}
-	filled, err := fill(string(page), string(output), exists)
+	filled, err := fill(strings.Join(pages, pageBreak), string(output), exists)
 	if err != nil || dry {
 		return err
 	}
-	return os.WriteFile(path, []byte(filled), 0o644)
+	pages = strings.Split(filled, pageBreak)
+	for i, path := range paths {
+		err = errors.Join(err, os.WriteFile(path, []byte(pages[i]), 0o644))
+	}
+	return err
 }
 
 var declaration = regexp.MustCompile(`(?m)^func Benchmark(\w+)\(`)

@@ -51,7 +51,8 @@ func TestFill(t *testing.T) {
 // TestPageAndBenchmarksAgree checks the top-level names, which needs no run.
 func TestPageAndBenchmarksAgree(t *testing.T) {
 	const root = "../../../.."
-	page, exists := string(must.Get(os.ReadFile(root+"/docs/reference/performance.md"))), must.Get(declared(os.DirFS(root)))
+	page := string(must.Get(os.ReadFile(root+"/docs/reference/performance.md"))) + string(must.Get(os.ReadFile(root+"/README.md")))
+	exists := must.Get(declared(os.DirFS(root)))
 	for line := range strings.Lines(page) {
 		if m := rowLine.FindStringSubmatch(line); m != nil && !exists[top(strings.Fields(m[1])[0])] {
 			t.Errorf("there is no benchmark for the row %s", line)

@@ -53,7 +53,7 @@ func run(skipsFile, report string, args []string, stdout io.Writer) error {
 		return err
 	}
 	r := &results{out: stdout, mayskip: skips, output: map[test][]byte{}}
-	readErr := r.read(io.TeeReader(stream, events))
+	readErr := r.read(stream, events)
 	stream.Close() // after an error, go test must not wait for a reader
 	err = errors.Join(readErr, cmd.Wait())
 

@@ -57,15 +57,21 @@ func readSkips(path string) ([]*regexp.Regexp, error) {
 	return skips, nil
 }
 
-func (r *results) read(stream io.Reader) error {
+// read copies each event to kept in one write, because several runs may share that file.
+func (r *results) read(stream io.Reader, kept io.Writer) error {
 	events := json.NewDecoder(stream)
 	for {
-		var e event
-		err := events.Decode(&e)
+		var line json.RawMessage
+		err := events.Decode(&line)
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
 		if err != nil {
+			return err
+		}
+		var e event
+		_, err = kept.Write(append(line, '\n'))
+		if err := errors.Join(err, json.Unmarshal(line, &e)); err != nil {
 			return err
 		}
 		r.take(e)
