@@ -36,6 +36,10 @@ func ParseSet(p *contract.Profile, flags []string) (map[string]any, error) {
 	for _, f := range flags {
 		name, text, ok := strings.Cut(f, "=")
 		t := types[name]
+		if ok && t == nil && contract.IsName(name) {
+			probs = append(probs, &problem.Problem{What: "--set " + name + " names no parameter; the names are " + strings.Join(sorted.Keys(types), ", ")})
+			continue
+		}
 		if !ok || t == nil {
 			what := "--set"
 			if contract.IsName(name) {

@@ -6,8 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/signer"
 )
@@ -15,41 +13,10 @@ import (
 // QuietVariable says how long a wait may last without a note, for a job that takes any text on standard error for a failure.
 const QuietVariable = "COTALCTL_QUIET_WAIT"
 
-// betweenNotes is the least time between two notes of one kind, because many steps may wait at once.
-const betweenNotes = 10 * time.Second
-
-// NoteWaits lets the command outlast an election, unless the user gave --timeout, and prints a note about each long wait.
-func (a *App) NoteWaits() {
-	var mu sync.Mutex
-	var last time.Time
-	mentioned := map[string]bool{}
-	note := func(text string) {
-		last = time.Now()
-		fmt.Fprintln(Escaped{To: a.Stderr}, "cotalctl: note:", text)
-	}
-	tell := func(text string) {
-		mu.Lock()
-		defer mu.Unlock()
-		note(text)
-	}
-	a.setPatience(tell, func(what string) {
-		mu.Lock()
-		defer mu.Unlock()
-		if !mentioned[what] && time.Since(last) > time.Second { // otherwise a step above has said it better
-			mentioned[what] = true
-			note("waiting for " + what)
-		}
-	})
-}
-
-// SetPatience is NoteWaits for a service. tell gets a sentence about each step that waits long, but not about single requests.
-func (a *App) SetPatience(tell func(string)) { a.setPatience(tell, nil) }
-
-func (a *App) setPatience(tell, mention func(string)) {
-	notes := rate.Sometimes{Interval: betweenNotes}
-	p := retry.Patience{Mention: mention, Tell: func(what string, limit time.Duration) {
-		notes.Do(func() { tell(fmt.Sprintf("waiting up to %v for %s", limit, what)) })
-	}}
+// SetPatience lets the command outlast an election, unless the user gave --timeout. tell gets a sentence about each long wait.
+func (a *App) SetPatience(tell func(string)) {
+	notes := &waitNotes{tell: tell, mentioned: map[string]bool{}}
+	p := retry.Patience{Tell: notes.announce, Mention: notes.mention}
 	if quiet, err := time.ParseDuration(os.Getenv(QuietVariable)); err == nil && quiet > 0 {
 		p.Quiet = quiet
 	}
@@ -61,5 +28,35 @@ func (a *App) setPatience(tell, mention func(string)) {
 	a.Ctx = retry.WithPatience(a.Ctx, p)
 	if FileOf(a.Stderr) == os.Stderr {
 		signer.AnnounceWaits(a.Ctx)
+	}
+}
+
+// waitNotes keeps the notes few, because many steps may wait at once.
+type waitNotes struct {
+	tell func(string)
+
+	mu        sync.Mutex
+	announced time.Time
+	last      time.Time // of any note
+	mentioned map[string]bool
+}
+
+func (n *waitNotes) announce(what string, limit time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if time.Since(n.announced) > 10*time.Second {
+		n.announced = time.Now()
+		n.last = n.announced
+		n.tell(fmt.Sprintf("waiting up to %v for %s", limit, what))
+	}
+}
+
+func (n *waitNotes) mention(what string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !n.mentioned[what] && time.Since(n.last) > time.Second { // otherwise a step above has just said it better
+		n.mentioned[what] = true
+		n.last = time.Now()
+		n.tell("waiting for " + what)
 	}
 }

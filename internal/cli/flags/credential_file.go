@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
@@ -61,3 +62,12 @@ func CheckReplaceable(path string) error {
 
 // credsHead begins every .creds file.
 const credsHead = "-----BEGIN NATS USER JWT-----"
+
+// CheckFolderOf finds out whether a file can be made, before its credential goes on record.
+func CheckFolderOf(path string) error {
+	probe, err := os.CreateTemp(filepath.Dir(path), ".cotalctl-*.tmp")
+	if err != nil {
+		return exit.Failed(fmt.Errorf("cannot write %s: %v", show.Path(path), errors.Unwrap(err)), "name a file in a writable folder, or make the folder first")
+	}
+	return errors.Join(probe.Close(), os.Remove(probe.Name()))
+}

@@ -2,6 +2,7 @@
 package mintcmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -61,7 +62,7 @@ func (c *MintCmd) run(a *app.App) error {
 	if a.Given["key"] && c.Key == "" {
 		return exit.Usage(errors.New("--key needs a file"), "leave it out to mint a new user")
 	}
-	if err := flags.CheckCredsFile(c.Out); err != nil {
+	if err := cmp.Or(flags.CheckCredsFile(c.Out), flags.CheckFolderOf(c.Out)); err != nil {
 		return err
 	}
 	if err := c.checkContext(a); err != nil {

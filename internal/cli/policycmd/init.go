@@ -53,6 +53,9 @@ func (c *InitCmd) Run(a *app.App) error {
 		return err
 	}
 	app.PrintLines(a.Stdout, show.Path(c.Dir)+": "+what)
+	if next != "apply" && c.Extends == "" {
+		app.PrintLines(a.Stderr, "cotalctl: note: a contract is the long form, for a protocol; for a policy, run cotalctl init "+flags.LocalPolicy)
+	}
 	a.Next("edit it, then run cotalctl %s %s", next, show.Arg(c.Dir))
 	return nil
 }

@@ -170,6 +170,9 @@ func (c *matrixShowCmd) run(a *app.App) error {
 	if err != nil {
 		return err
 	}
+	if file := c.Unapplied(ct); file != "" && !ct.Policy {
+		defer fmt.Fprintf(a.Stderr, "cotalctl: note: this is %s; for your policy, add --policy %s\n", ct.Name, show.Arg(file))
+	}
 	if c.Profile != "" {
 		if _, err := space.FindProfile(ct, c.Profile); err != nil {
 			return err

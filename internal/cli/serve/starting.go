@@ -40,7 +40,7 @@ func AnnounceStart(dir string) (started func()) {
 
 // AwaitStart waits while the marker file is fresh. Without one, it waits until ready returns true, but for at most startGrace.
 func AwaitStart(a *app.App, dir string, ready func() bool) {
-	defer retry.Mention(a.Ctx, "the process that is starting on "+show.Path(dir))()
+	defer retry.Mention(a.Ctx, "a process that may be starting on "+show.Path(dir))()
 	for began := time.Now(); a.Ctx.Err() == nil && time.Since(began) < startWait; time.Sleep(StartPoll) {
 		if info, err := os.Stat(dir + StartSuffix); err == nil && time.Since(info.ModTime()) < startFresh {
 			continue

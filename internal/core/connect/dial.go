@@ -32,7 +32,7 @@ func To(ctx context.Context, servers string, options ...nats.Option) (*nats.Conn
 
 // Through is [To] for code that calls nats.Connect itself. open must put dialer after its other options.
 func Through[C interface{ Close() }](ctx context.Context, servers string, open func(dialer nats.Option) (C, error)) (C, error) {
-	defer retry.Mention(ctx, "a connection to "+Redacted(servers))()
+	defer retry.Mention(ctx, "a connection to "+cmp.Or(Redacted(servers), "the broker"))()
 	return interruptible(ctx, func() (C, error) {
 		first := &attempt{}
 		conn, err := open(first.option)

@@ -74,7 +74,7 @@ func (d *Dir) tryBroker(ctx context.Context) (*BrokerLock, *Running, error) {
 			return nil, r, nil
 		}
 		return nil, nil, exit.WithHint(fmt.Errorf("%s: %w: another process runs its broker at an unknown address", d.path, ErrLocked),
-			"wait for that command to finish, or name its broker with --server")
+			"wait for that command to finish, or name its broker with --server; if a broker hangs, restart it")
 	}
 	running, err := d.findStockServer(ctx)
 	if err == nil && running == nil {
@@ -184,6 +184,7 @@ func Awaited(ctx context.Context, d *Dir) bool {
 
 // askServer reads the INFO of the server at HOST:PORT, without sending a credential.
 func askServer(ctx context.Context, address string) (greeting.Info, error) {
+	defer retry.Mention(ctx, "the broker at "+address)()
 	ctx, cancel := context.WithTimeout(ctx, infoTimeout)
 	defer cancel()
 	return greeting.Way{}.Read(ctx, address)

@@ -32,7 +32,7 @@ func (t *typed) names(v *kong.Value, begun string) []candidate {
 		names = slices.Collect(maps.Keys(v.EnumMap()))
 	case v.Name == "what" && path == "explain":
 		return pageNames()
-	case v.Name == "profile", v.Name == "as-found":
+	case v.Name == "profile", v.Name == "as-found", v.Name == "name" && t.command.Name == "scoped":
 		names = t.profiles()
 	case v.Name == "user":
 		names = t.users()

@@ -13,7 +13,8 @@ var sameWord = map[string]string{
 	"update": "edit", "set": "edit", "patch": "edit", "grant": "edit", "allow": "edit", "deny": "edit",
 	"lint": "validate", "check": "validate", "verify": "validate", "vet": "validate", "fmt": "validate",
 	"deploy": "push", "sync": "push", "install": "push", "preview": "plan", "dry-run": "plan",
-	"start": "run", "serve": "run", "ping": "health", "healthcheck": "health", "diagnose": "health", "cluster-info": "health",
+	"down": "stop", "kill": "stop", "start": "run", "serve": "run",
+	"ping": "health", "healthcheck": "health", "diagnose": "health", "cluster-info": "health",
 	"reissue": "renew", "refresh": "renew", "undo": "rollback", "revert": "rollback", "adopt": "import", "pull": "import",
 	"cred": "credential", "jwt": "credential", "token": "credential", "role": "profile", "perm": "permission",
 	"space": "account", "namespace": "account", "workspace": "account", "broker": "server", "cluster": "server",
@@ -23,18 +24,22 @@ var sameWord = map[string]string{
 }
 
 const (
-	toMint   = "cotalctl mint PROFILE -o FILE.creds makes a user and its credential; add --set user=NAME if the profile has that parameter"
-	toApply  = "write it into the policy file, and run cotalctl apply policy.yaml"
-	toUsers  = "cotalctl users lists the users, and cotalctl explain FILE.creds describes one"
-	toRevoke = "cotalctl revoke NAME revokes a user; cotalctl users lists the names"
-	toCreate = "cotalctl apply policy.yaml makes the operator, accounts and keys of a policy, and cotalctl provision space NAME those of a contract"
-	toDoctor = "cotalctl doctor checks the running servers"
+	toMint    = "cotalctl mint PROFILE -o FILE.creds makes a user and its credential; add --set user=NAME if the profile has that parameter"
+	toApply   = "write it into the policy file, and run cotalctl apply policy.yaml"
+	toUsers   = "cotalctl users lists the users, and cotalctl explain FILE.creds describes one"
+	toRevoke  = "cotalctl revoke NAME revokes a user; cotalctl users lists the names"
+	toRenew   = "cotalctl mint PROFILE makes a new credential, and cotalctl apply policy.yaml --renew NAME that of a listed user"
+	toStop    = "press Ctrl-C where cotalctl broker run runs, or send it SIGTERM"
+	toCreate  = "cotalctl apply policy.yaml makes the operator, accounts and keys of a policy, and cotalctl provision space NAME those of a contract"
+	toPlan    = "cotalctl apply policy.yaml --plan shows what would change"
+	toDestroy = "no command removes a space; cotalctl revoke '*' locks its users out, and deleting .cotal after the broker has stopped ends a trial"
+	toDoctor  = "cotalctl doctor checks the running servers"
 )
 
 // phrases says what to type for words that another tool takes. The words may come in any order, and the first row that fits is used.
 var phrases = []struct{ words, hint string }{
 	{"can-i", "cotalctl who-can publish SUBJECT lists who may; also subscribe, read and write"},
-	{"plan", "cotalctl apply policy.yaml --plan shows what would change"},
+	{"plan", toPlan + "; to keep that, add -o json > FILE"},
 	{"revocation", toRevoke},
 	{"add user", toMint},
 	{"add credential", toMint},
@@ -54,9 +59,19 @@ var phrases = []struct{ words, hint string }{
 	{"add import", toApply},
 	{"add export", toApply},
 	{"delete stream", "take it out of the policy, and run cotalctl apply policy.yaml --delete NAME"},
+	{"delete account", toDestroy},
+	{"delete policy", toDestroy},
+	{"deprovision account", toDestroy},
+	{"destroy", toDestroy},
+	{"delete profile", "take it out of the policy, and run cotalctl apply policy.yaml"},
+	{"provision user", toMint},
+	{"provision policy", toCreate},
+	{"rotate user", toRenew},
+	{"rotate credential", toRenew},
+	{"list state", toUsers + "; cotalctl matrix show lists the profiles"},
 	{"edit", toApply},
 	{"renew key", "cotalctl rotate signing-key replaces a space's key, and cotalctl rotate operator the operator's"},
-	{"renew", "cotalctl mint again makes a new credential, and cotalctl apply policy.yaml --renew NAME that of a listed user"},
+	{"renew", toRenew},
 	{"rollback", "cotalctl apply --previous returns to the policy before the last change"},
 	{"list user", toUsers},
 	{"list credential", toUsers},
@@ -69,7 +84,8 @@ var phrases = []struct{ words, hint string }{
 	{"config", "cotalctl broker config prints the configuration for nats-server"},
 	{"context", "cotalctl without arguments describes this folder; --dir, --space and --context choose what a command works on"},
 	{"status server", toDoctor},
-	{"stop", "press Ctrl-C where cotalctl broker run runs, or send it SIGTERM"},
+	{"stop server", toStop},
+	{"stop", toStop},
 	{"run", "cotalctl broker run starts the built-in nats-server"},
 	{"push", "cotalctl apply policy.yaml --server URL updates the servers"},
 	{"import", "cotalctl init policy.yaml --from PATH describes a server configuration or an nsc store"},

@@ -55,6 +55,9 @@ func putEverydayFirst(command *kong.Node) {
 	for _, f := range command.AllFlags(false)[0] { // --help and --version
 		f.Hidden = true
 	}
+	for _, child := range command.Children {
+		child.Group = &kong.Group{Key: "commands", Title: "Commands:"} // not the heading of the overview
+	}
 	if leaves := command.Leaves(true); len(leaves) > 0 && command.Detail == "" {
 		command.Detail = app.Examples(cmp.Or(slice.Map(leaves, exampleOf)...))
 	}
@@ -79,7 +82,7 @@ func putEverydayFirst(command *kong.Node) {
 }
 
 // everyday returns the flags that a command's tag lists. Without the tag they are those that it requires, those of its examples, and
-// those that most commands share.
+// those that most commands share. If these are few, its first other flags follow.
 func everyday(command *kong.Node) (first []*kong.Flag) {
 	add := func(f *kong.Flag) {
 		if f != nil && !f.Hidden && !slices.Contains(first, f) && len(first) < mostEveryday {
@@ -100,16 +103,25 @@ func everyday(command *kong.Node) (first []*kong.Flag) {
 	for word := range strings.FieldsSeq(strings.Join(examplesOf(command), " ") + " --yes --plan --server --output --space --dir") {
 		add(flagNamed(command, word))
 	}
+	for _, f := range command.Flags {
+		if len(first) < mostEveryday/2 && f.Group == nil {
+			add(f)
+		}
+	}
 	return first
 }
 
 // examplesOf returns the calls of a command that its help shows, each on one line.
 func examplesOf(command *kong.Node) (calls []string) {
+	name := command.FullPath()
+	if command.Parent.DefaultCmd == command {
+		name = command.Parent.FullPath()
+	}
 	for line := range strings.Lines(strings.ReplaceAll(command.Detail, "\\\n", "")) {
-		_, rest, found := strings.Cut(line, command.FullPath())
+		_, rest, found := strings.Cut(line, name)
 		if found && strings.HasPrefix(line, " ") {
 			rest, _, _ = strings.Cut(rest, " #")
-			calls = append(calls, strings.Join(strings.Fields(command.FullPath()+strings.TrimRight(rest, " &)\n")), " "))
+			calls = append(calls, strings.Join(strings.Fields(name+strings.TrimRight(rest, " &)\n")), " "))
 		}
 	}
 	return calls

@@ -3,22 +3,24 @@ package root
 import (
 	"cmp"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/matrix"
 )
 
 // formats are what -o takes in other commands and tools.
-var formats = []string{"json", "yaml", "yml", "text", "table", "wide", "csv", "html", "markdown", "sarif", "junit"}
+var formats = []string{"json", "yaml", "yml", "text", "table", "wide", "csv", "html", "markdown", "md", "pdf", "xml", "sarif", "junit"}
 
 // misread refuses a line that parses, but would make a file or a space of a word that was meant otherwise.
 func (t *typed) misread() error {
 	if t.has("out") && slices.Contains([]string{"-out", "-output"}, t.unknown) {
 		return t.explain(nil)
 	}
-	return cmp.Or(t.formatAsFile(), t.wordAsName())
+	return cmp.Or(t.formatAsFile(), t.fileAsFolder(), t.wordAsName())
 }
 
 func (t *typed) formatAsFile() error {
@@ -26,35 +28,61 @@ func (t *typed) formatAsFile() error {
 	word := strings.ToLower(strings.TrimPrefix(name, "="))
 	switch {
 	case !given:
+	case exists(name) && (t.has("output") || word != "json"): // a script has chosen that name
 	case t.has("output") && word == "json":
 		return exit.Usage(fmt.Errorf("--out names a folder, not the format %s", word), "write -o json, or --out ./"+name+" for a folder of that name")
 	case flagNamed(t.command, "--out").Short == 0:
 	case slices.Contains(formats, word):
+		example := firstThat(examplesOf(t.command), func(call string) bool { return strings.Contains(call, " -o ") })
 		return exit.Usage(fmt.Errorf("in this command -o names the file to write, not the format %s", word),
-			fmt.Sprintf("name a file, as in %s; for a file of that name, write -o ./%s", cmp.Or(exampleOf(t.command), "-o FILE"), word))
+			fmt.Sprintf("name a file, as in %s; for a file of that name, write -o ./%s", cmp.Or(example, "-o FILE"), word))
 	case strings.HasPrefix(name, "="):
 		return exit.Usage(fmt.Errorf("the file would be named %q", name), "write -o FILE or --out=FILE")
 	}
 	return nil
 }
 
-// wordAsName is for the commands that make whatever their argument names.
+// fileAsFolder refuses to make a folder whose name is that of a file.
+func (t *typed) fileAsFolder() error {
+	var name, instead string
+	switch out := flagNamed(t.command, "--out"); {
+	case t.command.Name == "init" && !t.given("from") && !matrix.IsPolicyName(cmp.Or(t.arguments...)):
+		name = cmp.Or(t.arguments...)
+		instead = "a policy is YAML: cotalctl init policy.yaml; "
+	case t.command.Path() == "matrix export", t.command.Path() == "fixtures update":
+		name = cmp.Or(t.arguments...)
+	case t.command.Path() == "space backup":
+		name = t.values["to"]
+	case out != nil && out.PlaceHolder == "DIR":
+		name = t.values["out"]
+	}
+	if t.given("plan") {
+		instead = noSavedPlan + "; "
+	}
+	if !fileName().MatchString(name) || exists(name) || strings.Contains(name, "://") {
+		return nil
+	}
+	return exit.Usage(fmt.Errorf("%s would be a folder, not a file", name), instead+"for a folder of that name, write "+show.Word(name+"/"))
+}
+
+var fileName = lazy.Regexp(`[^/\\]\.(ya?ml|json|conf|toml|txt|md|csv|creds|tar|tgz|gz|zip)$|tfplan$`)
+
+// makers are the commands that make whatever their argument names.
+var makers = []string{"init", "provision space", "matrix export", "fixtures update", "space key", "cbqs key new"}
+
 func (t *typed) wordAsName() error {
-	makes := []string{"init", "provision space", "matrix export", "fixtures update", "space key", "cbqs key new"}
-	if len(t.arguments) == 0 || !slices.Contains(makes, t.command.Path()) {
+	if len(t.arguments) == 0 || !slices.Contains(makers, t.command.Path()) {
 		return nil
 	}
 	name := t.arguments[0]
 	anyway := "to use that name, put it last, after --"
-	otherFormat := slices.Contains([]string{".json", ".conf", ".toml", ".hcl", ".tf", ".txt"}, filepath.Ext(name))
 	switch {
+	case !slices.Contains([]string{"help", "list", "ls"}, name):
 	case exists(name) || slices.Contains(t.spaces(), name):
 	case name == "help":
 		return exit.Usage(fmt.Errorf("this would make something named %q", name), t.forVerb()+"; "+anyway)
-	case name == "list" || name == "ls":
+	default:
 		return exit.Usage(fmt.Errorf("this would make something named %q", name), forPhrase(t.words(), name, 1)+"; "+anyway)
-	case t.command.Name == "init" && otherFormat && t.values["from"] == "":
-		return exit.Usage(fmt.Errorf("this would make a contract directory named %q", name), "a policy is YAML: cotalctl init policy.yaml; "+anyway)
 	}
 	return nil
 }

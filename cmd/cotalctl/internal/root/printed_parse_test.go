@@ -194,6 +194,9 @@ func takeFlags(node *kong.Node, words []string, kind passageKind) (args, rest []
 // are only there for old scripts.
 func listedFlag(node *kong.Node, name string) *kong.Flag {
 	for _, flag := range slices.Concat(node.AllFlags(true)...) {
+		if name == "--"+policyFlag && slices.Contains(flag.Aliases, policyFlag) {
+			return flag
+		}
 		if name == "--"+flag.Name || name == "-"+string(flag.Short) || flag.Tag.Negatable != "" && name == "--no-"+flag.Name {
 			return flag
 		}

@@ -5,6 +5,7 @@ package root
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"reflect"
 	"slices"
@@ -80,28 +81,20 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		}
 	}
 	if err == nil {
-		a.NoteWaits()
+		a.SetPatience(func(note string) { fmt.Fprintln(app.Escaped{To: a.Stderr}, "cotalctl: note:", note) })
 		a.Ctx = person.With(a.Ctx, app.Escaped{To: a.Stderr})
 		name, _, _ := strings.Cut(command.Command(), " <")
 		a.Ctx = changelog.WithCommand(a.Ctx, state.Command(name))
 		err = command.Run(a)
 	}
 	code := a.Report(result.Complete(err))
-	if code == exit.CodeFailed || code == exit.CodeUsage {
-		hintAtArguments(a, readTyped(parser.Model.Node, args))
+	if code != exit.CodeFailed && code != exit.CodeUsage {
+		return code
 	}
-	return code
-}
-
-// hintAtArguments adds a hint to a failure if an argument looks like something else. The protocols' commands take any text.
-func hintAtArguments(a *app.App, t *typed) {
-	top := t.command
-	for top.Depth() > 0 {
-		top = top.Parent
-	}
-	if hint := t.forArguments(); hint != "" && top.Tag.Has("brief") {
+	if hint := readTyped(parser.Model.Node, args).forFailure(); hint != "" {
 		app.PrintLines(a.Stderr, "cotalctl: hint: "+problem.Redact(hint))
 	}
+	return code
 }
 
 // readWhole reads a line with all commands known, which a run otherwise spares itself.
@@ -124,11 +117,11 @@ func grammar(more ...kong.Option) []kong.Option {
 // policyFlag works in every command that takes a policy.
 const policyFlag = "policy"
 
-// spellPolicy makes policyFlag another name of each --contract that takes a file. It is no tag, because learn has both flags.
+// spellPolicy makes policyFlag another name of each --contract that takes a path. It is no tag, because learn has both flags.
 func spellPolicy(parser *kong.Kong) error {
 	for _, command := range parser.Model.Leaves(false) {
 		f := flagNamed(command, "--contract")
-		if f != nil && strings.Contains(f.PlaceHolder, "FILE") && flagNamed(command, "--"+policyFlag) == nil {
+		if f != nil && strings.Contains(f.PlaceHolder, "DIR") && flagNamed(command, "--"+policyFlag) == nil {
 			f.Aliases = append(f.Aliases, policyFlag)
 			f.Help += " Also spelled --" + policyFlag + "."
 		}

@@ -24,7 +24,21 @@ func (t *typed) explain(refusal error) error {
 	case t.unknown != "":
 		return exit.Usage(fmt.Errorf("unknown flag %s", t.unknown), cmp.Or(t.forFlag(), t.usage()))
 	}
-	return exit.Usage(refusal, cmp.Or(t.forArguments(), t.usage()))
+	return exit.Usage(refusal, cmp.Or(t.forArguments(), t.forFileAsFormat(), t.usage()))
+}
+
+// forFileAsFormat is for -o FILE in a command whose -o is a format.
+func (t *typed) forFileAsFormat() string {
+	file := t.values["output"]
+	format, isFile := strings.CutPrefix(filepath.Ext(file), ".")
+	if !isFile {
+		return ""
+	}
+	hint := "here -o is the format, and the result goes to standard output: write "
+	if flagNamed(t.command, "--output").EnumMap()[format] {
+		hint += "-o " + format + " "
+	}
+	return hint + "> " + show.Arg(file)
 }
 
 // usage is the hint for a slip that nothing else explains.
@@ -34,8 +48,8 @@ func (t *typed) usage() string {
 	if example := exampleOf(t.command); example != "" {
 		hint += ", such as " + example
 	}
-	if other := homonyms[path]; other != "" && t.values["creds"] == "" {
-		return other + "; for this command, see cotalctl help " + path
+	if other := homonyms[path]; other != "" && !t.given("creds", "key") {
+		hint = other + "; here " + hint
 	}
 	return hint + "; cotalctl help " + path + " has more"
 }
@@ -43,6 +57,7 @@ func (t *typed) usage() string {
 // homonyms are commands whose name means something else in other tools.
 var homonyms = map[string]string{
 	"serve":   "cotalctl broker run starts a NATS server",
+	"diff":    "diff compares two files or commits; " + toPlan + " against what is applied",
 	"history": "cotalctl log shows who changed what",
 	"sign":    "cotalctl mint PROFILE -o FILE.creds signs a credential",
 }
@@ -58,8 +73,8 @@ func (t *typed) noCommand(refusal error) error {
 	switch {
 	case t.unknown == "-v" && t.command.Parent == nil && len(t.arguments) == 0, t.unknown == "-V", t.unknown == "-version":
 		return exit.Usage(refusal, "cotalctl version prints the version")
-	case t.unknown != "" && named != "":
-		return exit.Usage(refusal, fmt.Sprintf("flags come after the command: %s %s", childNamed(t.command, named).FullPath(), t.unknown))
+	case t.early && named != "":
+		return exit.Usage(refusal, fmt.Sprintf("flags come after the command: put %s after %s", t.unknown, childNamed(t.command, named).FullPath()))
 	case len(t.arguments) == 0:
 		return exit.Usage(refusal, all)
 	}
@@ -155,7 +170,9 @@ func (t *typed) forFlag() string {
 	same := firstThat(strings.Split(sameFlag[name], ","), t.has)
 	switch {
 	case flagNamed(t.command, t.unknown) != nil:
-		return "flags come after the command: " + t.command.FullPath() + " " + t.unknown
+		return "flags come after the command: put " + t.unknown + " after " + t.command.FullPath()
+	case name == "out" && t.has("plan") && t.has("output"):
+		return noSavedPlan
 	case t.has(name):
 		return use(name) + "; a long flag has two dashes"
 	case output != nil && output.EnumMap()[name]:
@@ -166,6 +183,8 @@ func (t *typed) forFlag() string {
 		return "a user has the permissions of its profile: " + toApply
 	case (name == "policy" || name == "contract") && t.has("dir") && t.command.Name != "diff":
 		return t.takesNoPolicy()
+	case t.command.Path() == "broker run" && (name == "conf" || strings.HasPrefix(sameFlag[name], "conf")):
+		return "the built-in server runs on a space directory; for your own configuration, run nats-server -c FILE"
 	case isArgument && len(t.arguments) <= len(t.command.Positional):
 		return "that is an argument: " + t.usage()
 	case same == "output" && name == "out":
@@ -182,6 +201,8 @@ func (t *typed) forFlag() string {
 	return ""
 }
 
+const noSavedPlan = "a plan is not saved to be applied later; to keep a copy, write --plan -o json > FILE"
+
 func (t *typed) takesNoPolicy() string {
 	return "this command works on what is applied, so name no policy: run cotalctl apply FILE first, and then " + form(t.command)
 }
@@ -189,15 +210,16 @@ func (t *typed) takesNoPolicy() string {
 // forArguments looks for an argument that is the value of a flag, or a word of another tool.
 func (t *typed) forArguments() string {
 	for i, word := range t.arguments {
-		takesFiles := slices.Contains([]string{"file", "path", "paths", "before", "after", "what", "logins"}, t.positional(i).Name)
 		extra := t.positional(i).Name == ""
 		switch flag := firstThat(flagsFor(word), t.has); {
 		case t.positional(i).Name == "profile" && t.positional(i).IsCumulative() && flag == policyFlag:
 		case flag == "server" && t.positional(i).Name != "what":
 			return "give the URL as --server URL"
-		case takesFiles:
+		case takesFile(t.positional(i).Name):
 		case flag == policyFlag && t.values["contract"] == "" && t.positional(0).Name != "file", flag != "" && flag != policyFlag && extra:
 			return fmt.Sprintf("write --%s %s", flag, show.Word(word))
+		case t.tooMany() && t.has("space") && slices.Contains(t.spaces(), word):
+			return "write --space " + word
 		case matrix.IsPolicyName(word) && !t.has(policyFlag) && t.has("dir") && (extra || t.positional(i).Name == "profile"):
 			return t.takesNoPolicy()
 		}
@@ -237,7 +259,7 @@ func (t *typed) forVerb() string {
 		return "cotalctl help " + first + " prints the help of that command"
 	case t.command.Name == "report" && filepath.Ext(first) == ".html":
 		return "write -o " + show.Arg(first)
-	case len(t.arguments) > len(t.command.Positional) && t.positional(len(t.arguments)).Name == "" && forPhrase(t.arguments[:1], first, 1) != "":
+	case t.tooMany() && forPhrase(t.arguments[:1], first, 1) != "":
 		return fmt.Sprintf("leave out %q: %s", first, t.usage())
 	}
 	return ""
@@ -247,7 +269,7 @@ func (t *typed) forVerb() string {
 func (t *typed) forName() string {
 	last := len(t.arguments) - 1
 	switch {
-	case last < 0 || t.positional(last).Name != "":
+	case !t.tooMany():
 	case t.positional(0).Name == "profile":
 		return "the profile's parameters name the user, as in --set " + show.Word("user="+t.arguments[last])
 	case last == 0 && t.has("profile"):

@@ -18,6 +18,7 @@ type typed struct {
 	arguments []string          // the words after it that are no flags, up to --
 	values    map[string]string // of the flags that were understood
 	unknown   string            // the first flag that was not, without its value
+	early     bool              // such a flag stands before the first argument
 	open      *kong.Flag        // the last word is this flag, without its value
 }
 
@@ -25,6 +26,9 @@ func readTyped(root *kong.Node, args []string) *typed {
 	t := &typed{command: root, values: map[string]string{}}
 	for _, word := range args {
 		child := childNamed(t.command, word)
+		if child == nil && t.command.DefaultCmd != nil {
+			t.command = t.command.DefaultCmd
+		}
 		switch {
 		case word == "--":
 			return t
@@ -57,6 +61,7 @@ func (t *typed) flag(word string) {
 	switch {
 	case f == nil:
 		t.unknown = cmp.Or(t.unknown, name)
+		t.early = t.early || len(t.arguments) == 0
 	case assigned || f.IsBool() || f.IsCounter():
 		t.values[f.Name] = value
 	default:
@@ -76,7 +81,19 @@ func (t *typed) positional(i int) *kong.Value {
 	return &kong.Value{}
 }
 
+func (t *typed) tooMany() bool {
+	return len(t.arguments) > 0 && t.positional(len(t.arguments)-1).Name == ""
+}
+
 func (t *typed) has(flag string) bool { return flagNamed(t.command, "--"+flag) != nil }
+
+// given reports whether the line has one of the flags.
+func (t *typed) given(flags ...string) bool {
+	return slices.ContainsFunc(flags, func(name string) bool {
+		_, ok := t.values[name]
+		return ok
+	})
+}
 
 func (t *typed) words() []string { return append(strings.Fields(t.command.Path()), t.arguments...) }
 

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net/url"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -43,10 +41,10 @@ func (f IssueFlags) Operation(who api.Who) (o api.Operation, err error) {
 	case o.Creds && o.Secret && kong.ExpandPath(f.Out) == kong.ExpandPath(f.SecretOut+f.Invite):
 		return o, exit.Usage(fmt.Errorf("-o and %s name the same file", f.secretFlag()), "")
 	case o.Creds:
-		err = errors.Join(flags.CheckCredsFile(f.Out), checkFolderOf(f.Out))
+		err = errors.Join(flags.CheckCredsFile(f.Out), flags.CheckFolderOf(f.Out))
 	}
 	if err == nil && o.Secret {
-		err = errors.Join(checkSecretTarget(f.SecretOut+f.Invite, f.secretFlag()), checkFolderOf(f.SecretOut+f.Invite))
+		err = errors.Join(checkSecretTarget(f.SecretOut+f.Invite, f.secretFlag()), flags.CheckFolderOf(f.SecretOut+f.Invite))
 	}
 	return o, err
 }
@@ -56,14 +54,6 @@ func (f IssueFlags) secretFlag() string {
 		return "--invite"
 	}
 	return "--secret-out"
-}
-
-func checkFolderOf(path string) error {
-	probe, err := os.CreateTemp(filepath.Dir(path), ".cotalctl-*.tmp")
-	if err != nil {
-		return exit.Failed(fmt.Errorf("cannot write %s: %v", show.Path(path), errors.Unwrap(err)), "name a file in a writable folder")
-	}
-	return errors.Join(probe.Close(), os.Remove(probe.Name()))
 }
 
 func checkSecretTarget(path, flag string) error {

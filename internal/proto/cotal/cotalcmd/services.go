@@ -105,7 +105,7 @@ func (servicesSecretCmd) Help() string {
 }
 
 func (c *servicesSecretCmd) Run(a *app.App) error {
-	if err := errors.Join(checkSecretTarget(c.Out, "-o"), checkFolderOf(c.Out)); err != nil {
+	if err := errors.Join(checkSecretTarget(c.Out, "-o"), flags.CheckFolderOf(c.Out)); err != nil {
 		return err
 	}
 	secret, err := askPlane(a, c.PlaneFlags, api.ServicesSecret, api.Done{})

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
@@ -64,6 +65,7 @@ func (u *upstream) dial(ctx context.Context) (net.Conn, []byte, error) {
 }
 
 func (u *upstream) dialOne(ctx context.Context, address string) (net.Conn, []byte, error) {
+	defer retry.Mention(ctx, "a connection to "+address)()
 	ctx, cancel := context.WithTimeout(ctx, u.timeout)
 	defer cancel()
 	open := u.way.Open
