@@ -11,7 +11,7 @@ import (
 // KeepOwner gives a new file the access list of the old one, which must be in the same folder.
 func KeepOwner(f *os.File, old fs.FileInfo) error {
 	path := filepath.Join(filepath.Dir(f.Name()), old.Name())
-	descriptor, err := windows.GetNamedSecurityInfo(path, windows.SE_FILE_OBJECT, windows.DACL_SECURITY_INFORMATION)
+	descriptor, err := windows.GetNamedSecurityInfo(long(path), windows.SE_FILE_OBJECT, windows.DACL_SECURITY_INFORMATION)
 	if err != nil {
 		return err
 	}
@@ -24,5 +24,5 @@ func KeepOwner(f *os.File, old fs.FileInfo) error {
 	if control&windows.SE_DACL_PROTECTED != 0 {
 		inheritance = windows.PROTECTED_DACL_SECURITY_INFORMATION
 	}
-	return windows.SetNamedSecurityInfo(f.Name(), windows.SE_FILE_OBJECT, windows.DACL_SECURITY_INFORMATION|inheritance, nil, nil, list, nil)
+	return windows.SetNamedSecurityInfo(long(f.Name()), windows.SE_FILE_OBJECT, windows.DACL_SECURITY_INFORMATION|inheritance, nil, nil, list, nil)
 }

@@ -41,7 +41,7 @@ func create(path string, mode fs.FileMode) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	name, err := windows.UTF16PtrFromString(path)
+	name, err := windows.UTF16PtrFromString(long(path))
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func MkdirAll(path string) error {
 	if err != nil {
 		return err
 	}
-	name, err := windows.UTF16PtrFromString(path)
+	name, err := windows.UTF16PtrFromString(long(path))
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func CheckPrivate(path string, info fs.FileInfo) error {
 	if err != nil {
 		return err
 	}
-	descriptor, err := windows.GetNamedSecurityInfo(path, windows.SE_FILE_OBJECT, windows.OWNER_SECURITY_INFORMATION|windows.DACL_SECURITY_INFORMATION)
+	descriptor, err := windows.GetNamedSecurityInfo(long(path), windows.SE_FILE_OBJECT, windows.OWNER_SECURITY_INFORMATION|windows.DACL_SECURITY_INFORMATION)
 	if err != nil {
 		return fmt.Errorf("the access list of %s cannot be read: %w", path, err)
 	}

@@ -2,6 +2,8 @@ package files
 
 import (
 	"errors"
+	"path/filepath"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/windows"
@@ -24,4 +26,17 @@ func whenClosed(do func() error) error {
 		time.Sleep(pause)
 	}
 	return do()
+}
+
+// long returns a path in the form that lifts the limit on its length, as package os does for its own calls.
+func long(path string) string {
+	const limit, prefix = 248, `\\?\`
+	whole, err := filepath.Abs(path)
+	if err != nil || len(whole) < limit || strings.HasPrefix(whole, prefix) {
+		return path
+	}
+	if share, remote := strings.CutPrefix(whole, `\\`); remote {
+		return prefix + `UNC\` + share
+	}
+	return prefix + whole
 }

@@ -46,12 +46,16 @@ func (b *Backoff) Reset() { b.next = b.first }
 // For calls try until it succeeds or returns again == false. After the timeout it returns the last error. The pause between calls
 // doubles from 10 ms up to maxPause.
 func For(ctx context.Context, timeout, maxPause time.Duration, try func() (again bool, err error)) error {
-	defer Mention(ctx, "the servers to catch up")()
 	deadline := time.Now().Add(timeout)
+	repeated := false
 	for pause := NewBackoff(10*time.Millisecond, maxPause); ; {
 		again, err := try()
 		if err == nil || !again || !time.Now().Before(deadline) {
 			return err
+		}
+		if !repeated {
+			repeated = true
+			defer Mention(ctx, "the servers to catch up")()
 		}
 		if err := pause.Sleep(ctx); err != nil {
 			return err

@@ -1,12 +1,14 @@
 package explaincmd
 
 import (
+	"cmp"
 	"fmt"
 	"go/doc/comment"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
@@ -52,12 +54,17 @@ func (c *ExplainCmd) explainPages(a *app.App, pages manual.Manual) error {
 	return a.Page(strings.Join(slice.Map(doc.Pages, func(page pageDocument) string { return page.Text }), "\n"))
 }
 
+// shortCode matches the code of a check, also without its leading zeros.
+var shortCode = lazy.Regexp(`^\[?([A-Za-z])-?(\d{1,4})\]?$`)
+
 // noPage returns the error for an unknown page, with a suggestion.
 func noPage(pages manual.Manual, word string) error {
 	names := slice.Map(pages.Pages, func(page manual.Page) string { return page.Name })
-	hint := source.Suggest(word, names)
-	if hint == "" {
-		hint = source.Suggest(strings.ToUpper(word), names)
+	var hint string
+	if code := shortCode().FindStringSubmatch(word); code != nil {
+		hint = source.Suggest(fmt.Sprintf("%s%03s", strings.ToUpper(code[1]), code[2]), names)
+	} else if len(word) > len("aep") { // any shorter word is near a short name
+		hint = cmp.Or(source.Suggest(word, names), source.Suggest(strings.ToUpper(word), names))
 	}
 	return exit.Usage(fmt.Errorf("%q is not a code or a page", word), strings.TrimSpace(hint+" cotalctl explain lists the pages"))
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 	"github.com/cotalctl/cotalctl/internal/tool/whocan"
@@ -54,6 +55,7 @@ func (c *WhoCanCmd) run(a *app.App) error {
 	if s.Estate == nil && len(c.Paths) == 0 && c.Contract == "" && s.AnySpace && policyfiles.IsMain(flags.LocalPolicy) {
 		app.PrintLines(a.Stderr, "cotalctl: note: this is the answer for "+s.Contract.Name+"; to ask about "+flags.LocalPolicy+", name it")
 	}
+	c.noteStore(a, s.Contract)
 	holders, err := whocan.Can(s, q)
 	if err != nil {
 		return exit.Usage(err, "check the name, and the files that follow it")
@@ -63,6 +65,20 @@ func (c *WhoCanCmd) run(a *app.App) error {
 		holders.AddTopologies(s, q)
 	}
 	return cmp.Or(a.Print(c.JSON(), holders, func() { holders.Write(a.Screen(), c.Verbose) }), app.PartialAnswer(holders.Missing()))
+}
+
+// noteStore points out a subject that is also the name of a stream or bucket, because "nobody" would mislead.
+func (c *WhoCanCmd) noteStore(a *app.App, policy *contract.Contract) {
+	instead := map[string]string{"publish": "write", "subscribe": "read"}[c.Op]
+	if instead == "" || policy == nil {
+		return
+	}
+	for _, store := range policy.Resources {
+		if store.Name.String() == c.Thing {
+			fmt.Fprintf(a.Stderr, "cotalctl: note: this is the answer for a subject; for the store of that name, ask who-can %s %s\n", instead, c.Thing)
+			return
+		}
+	}
 }
 
 func (c *WhoCanCmd) open(a *app.App) (s *input.Input, notes []string, err error) {

@@ -2,7 +2,6 @@
 package mintcmd
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -62,10 +61,13 @@ func (c *MintCmd) run(a *app.App) error {
 	if a.Given["key"] && c.Key == "" {
 		return exit.Usage(errors.New("--key needs a file"), "leave it out to mint a new user")
 	}
-	if err := cmp.Or(flags.CheckCredsFile(c.Out), flags.CheckFolderOf(c.Out)); err != nil {
+	if err := flags.CheckCredsFile(c.Out); err != nil {
 		return err
 	}
 	if err := c.checkContext(a); err != nil {
+		return err
+	}
+	if err := flags.CheckFolderOf(c.Out); err != nil {
 		return err
 	}
 	servers, err := a.Work.Servers(a.Ctx, c.Ask(workspace.Named, c.Timeout))

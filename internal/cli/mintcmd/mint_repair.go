@@ -19,7 +19,10 @@ import (
 func (c *MintCmd) mintRepair(a *app.App) error {
 	err := a.RefuseFlags("cannot be used with --repair", "leave it out", "scoped", "key", "gate", "context-out", "servers", "cluster", "skip-doctor",
 		"set", "params")
-	if err := cmp.Or(err, flags.CheckCredsFile(c.Out), flags.CheckFolderOf(c.Out)); err != nil {
+	if err := cmp.Or(err, flags.CheckCredsFile(c.Out)); err != nil {
+		return err
+	}
+	if err := flags.CheckFolderOf(c.Out); err != nil {
 		return err
 	}
 	servers, err := a.Work.Servers(a.Ctx, c.Ask(workspace.Remembered, c.Timeout))

@@ -23,11 +23,20 @@ func dialAgent(address string) (io.ReadWriteCloser, error) {
 	if !strings.HasPrefix(strings.ToLower(address), pipes) {
 		return net.DialTimeout("unix", address, patience)
 	}
+	name, err := windows.UTF16PtrFromString(address)
+	if err != nil {
+		return nil, err
+	}
+	// Overlapped, so that Close ends a read. Anybody can make a pipe of this name, and so its owner may not act as this user.
+	const flags = windows.FILE_FLAG_OVERLAPPED | windows.SECURITY_SQOS_PRESENT | windows.SECURITY_IDENTIFICATION
 	const pause = 10 * time.Millisecond
 	for left := patience; ; left -= pause {
-		pipe, err := os.OpenFile(address, os.O_RDWR|windows.O_FILE_FLAG_OVERLAPPED, 0) // overlapped, so that Close ends a read
+		pipe, err := windows.CreateFile(name, windows.GENERIC_READ|windows.GENERIC_WRITE, 0, nil, windows.OPEN_EXISTING, flags, 0)
+		if err == nil {
+			return os.NewFile(uintptr(pipe), address), nil
+		}
 		if !errors.Is(err, windows.ERROR_PIPE_BUSY) || left <= 0 {
-			return pipe, err
+			return nil, &os.PathError{Op: "open", Path: address, Err: err}
 		}
 		time.Sleep(pause)
 	}

@@ -24,23 +24,29 @@ var sameWord = map[string]string{
 }
 
 const (
-	toMint    = "cotalctl mint PROFILE -o FILE.creds makes a user and its credential; add --set user=NAME if the profile has that parameter"
-	toApply   = "write it into the policy file, and run cotalctl apply policy.yaml"
-	toUsers   = "cotalctl users lists the users, and cotalctl explain FILE.creds describes one"
-	toRevoke  = "cotalctl revoke NAME revokes a user; cotalctl users lists the names"
-	toRenew   = "cotalctl mint PROFILE makes a new credential, and cotalctl apply policy.yaml --renew NAME that of a listed user"
-	toStop    = "press Ctrl-C where cotalctl broker run runs, or send it SIGTERM"
-	toCreate  = "cotalctl apply policy.yaml makes the operator, accounts and keys of a policy, and cotalctl provision space NAME those of a contract"
-	toPlan    = "cotalctl apply policy.yaml --plan shows what would change"
-	toDestroy = "no command removes a space; cotalctl revoke '*' locks its users out, and deleting .cotal after the broker has stopped ends a trial"
-	toDoctor  = "cotalctl doctor checks the running servers"
+	toMint        = "cotalctl mint PROFILE -o FILE.creds makes a user and its credential; add --set user=NAME if the profile has that parameter"
+	toApply       = "write it into the policy file, and run cotalctl apply policy.yaml"
+	toUsers       = "cotalctl users lists the users, and cotalctl explain FILE.creds describes one"
+	toRevoke      = "cotalctl revoke NAME revokes a user; cotalctl users lists the names"
+	toRenew       = "cotalctl mint PROFILE makes a new credential, and cotalctl apply policy.yaml --renew NAME that of a listed user"
+	toStop        = "press Ctrl-C where cotalctl broker run runs, or send it SIGTERM"
+	toRevocations = "cotalctl log lists the revocations among the changes"
+	toUnrevoke    = "a revoked credential stays revoked; " + toRenew
+	toAccept      = "--write-baseline FILE accepts today's findings for later runs with --baseline FILE; see cotalctl explain audit"
+	toCreate      = "cotalctl apply policy.yaml makes the operator, accounts and keys of a policy, and cotalctl provision space NAME those of a contract"
+	toPlan        = "cotalctl apply policy.yaml --plan shows what would change"
+	toDestroy     = "no command removes a space; cotalctl revoke '*' locks its users out, and deleting .cotal after the broker has stopped ends a trial"
+	toDoctor      = "cotalctl doctor checks the running servers"
 )
 
 // phrases says what to type for words that another tool takes. The words may come in any order, and the first row that fits is used.
 var phrases = []struct{ words, hint string }{
 	{"can-i", "cotalctl who-can publish SUBJECT lists who may; also subscribe, read and write"},
 	{"plan", toPlan + "; to keep that, add -o json > FILE"},
+	{"list revocation", toRevocations},
+	{"unrevoke", toUnrevoke},
 	{"revocation", toRevoke},
+	{"deprovision user", toRevoke},
 	{"add user", toMint},
 	{"add credential", toMint},
 	{"delete user", toRevoke},
@@ -124,6 +130,27 @@ func means(word, want string) bool {
 	word = strings.ToLower(word)
 	singular := strings.TrimSuffix(word, "s")
 	return slices.Contains([]string{word, singular, sameWord[word], sameWord[singular]}, want)
+}
+
+// flagHints answers a command and a flag that has no equal here.
+var flagHints = map[string]string{
+	"apply target":  "apply always takes the whole policy, and changes only what differs; --plan shows that first",
+	"apply n":       "the policy's own name is that of its space; --env NAME chooses an environment, and --plan changes nothing",
+	"apply space":   "the policy's own name is that of its space, so leave that out",
+	"apply destroy": toDestroy,
+	"apply prune":   "--delete NAME deletes a stream or bucket that the policy no longer has",
+	"audit ignore":  toAccept,
+	"audit skip":    toAccept,
+	"audit exclude": toAccept,
+	"audit strict":  "use cotalctl audit with --fail-on warning",
+	"init force":    "init overwrites nothing: remove the file first, or name another",
+	"mint all":      "list the users in the policy, and cotalctl apply policy.yaml writes all their credentials",
+	"revoke all":    "cotalctl revoke '*' revokes all users",
+	"revoke undo":   toUnrevoke,
+	"run d":         "the broker stays in the foreground: end the line with &",
+	"run detach":    "the broker stays in the foreground: end the line with &",
+	"run js":        "JetStream is always on, so leave that out",
+	"users revoked": toRevocations,
 }
 
 // sameFlag maps the flags of other tools to ours. The first one that a command has is meant.

@@ -9,7 +9,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/matrix"
+	"github.com/cotalctl/cotalctl/spaces"
 )
 
 // formats are what -o takes in other commands and tools.
@@ -20,7 +22,7 @@ func (t *typed) misread() error {
 	if t.has("out") && slices.Contains([]string{"-out", "-output"}, t.unknown) {
 		return t.explain(nil)
 	}
-	return cmp.Or(t.formatAsFile(), t.fileAsFolder(), t.wordAsName())
+	return cmp.Or(t.formatAsFile(), t.fileAsFolder(), t.wordAsName(), t.policyAsSpace())
 }
 
 func (t *typed) formatAsFile() error {
@@ -36,7 +38,7 @@ func (t *typed) formatAsFile() error {
 		example := firstThat(examplesOf(t.command), func(call string) bool { return strings.Contains(call, " -o ") })
 		return exit.Usage(fmt.Errorf("in this command -o names the file to write, not the format %s", word),
 			fmt.Sprintf("name a file, as in %s; for a file of that name, write -o ./%s", cmp.Or(example, "-o FILE"), word))
-	case strings.HasPrefix(name, "="):
+	case word == "stdout", strings.HasPrefix(name, "="):
 		return exit.Usage(fmt.Errorf("the file would be named %q", name), "write -o FILE or --out=FILE")
 	}
 	return nil
@@ -65,7 +67,7 @@ func (t *typed) fileAsFolder() error {
 	return exit.Usage(fmt.Errorf("%s would be a folder, not a file", name), instead+"for a folder of that name, write "+show.Word(name+"/"))
 }
 
-var fileName = lazy.Regexp(`[^/\\]\.(ya?ml|json|conf|toml|txt|md|csv|creds|tar|tgz|gz|zip)$|tfplan$`)
+var fileName = lazy.Regexp(`[^/\\]\.(ya?ml|json|conf|toml|txt|tar|tgz|gz|zip)$|tfplan$`)
 
 // makers are the commands that make whatever their argument names.
 var makers = []string{"init", "provision space", "matrix export", "fixtures update", "space key", "cbqs key new"}
@@ -85,4 +87,17 @@ func (t *typed) wordAsName() error {
 		return exit.Usage(fmt.Errorf("this would make something named %q", name), forPhrase(t.words(), name, 1)+"; "+anyway)
 	}
 	return nil
+}
+
+// policyAsSpace refuses to give the name of the folder's policy to a space of the default contract. The policy could then not be applied.
+func (t *typed) policyAsSpace() error {
+	if t.command.Path() != "provision space" || t.given("contract", "dir") || exists(localSpaceDir) {
+		return nil
+	}
+	policy, err := matrix.LoadFile(flags.LocalPolicy)
+	if err != nil || !slices.Contains(t.arguments, policy.Name) {
+		return nil
+	}
+	return exit.Usage(fmt.Errorf("%s is the name of the policy in %s, but this would make a space of %s", policy.Name, flags.LocalPolicy, spaces.DefaultContract),
+		"run cotalctl apply "+flags.LocalPolicy+", or add --contract "+spaces.DefaultContract)
 }

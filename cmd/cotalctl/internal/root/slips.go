@@ -3,6 +3,7 @@ package root
 import (
 	"cmp"
 	"fmt"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -10,9 +11,11 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -22,9 +25,9 @@ func (t *typed) explain(refusal error) error {
 	case len(t.command.Children) > 0:
 		return t.noCommand(refusal)
 	case t.unknown != "":
-		return exit.Usage(fmt.Errorf("unknown flag %s", t.unknown), cmp.Or(t.forFlag(), t.usage()))
+		return exit.Usage(fmt.Errorf("unknown flag %s", t.unknown), cmp.Or(t.forProgram(), t.forFlag(), t.usage()))
 	}
-	return exit.Usage(refusal, cmp.Or(t.forArguments(), t.forFileAsFormat(), t.usage()))
+	return exit.Usage(refusal, cmp.Or(t.forValues(), t.forArguments(), t.forFileAsFormat(), t.usage()))
 }
 
 // forFileAsFormat is for -o FILE in a command whose -o is a format.
@@ -110,11 +113,20 @@ func (t *typed) forCommand(word string, names []string) string {
 	}
 	if t.command != root {
 		synonyms := slice.Filter(t.command.Children, func(child *kong.Node) bool { return means(word, cmp.Or(sameWord[child.Name], child.Name)) })
-		return cmp.Or(meant(synonyms), forPhrase(t.words(), word, 2), meant(misspelt), meant(reordered), t.forFile(word), meant(withoutParent))
+		return cmp.Or(meant(synonyms), forPhrase(t.words(), word, 2), meant(misspelt), meant(reordered), t.forFile(word), meant(withoutParent),
+			t.forUserAsCommand(word))
 	}
 	words := strings.FieldsFunc(strings.Join(t.arguments, " "), func(r rune) bool { return strings.ContainsRune(" -_:", r) }) // add-user
 	return cmp.Or(meant(reordered), t.forFile(word), forPhrase(append(words, word), word, 2), t.forKnownVerb(word), meant(withoutParent),
 		meant(misspelt), forPhrase(t.arguments, "", 1))
+}
+
+// forUserAsCommand is for a line such as rotate web.alice.
+func (t *typed) forUserAsCommand(word string) string {
+	if !slices.Contains(append(t.users(), t.profiles()...), word) {
+		return ""
+	}
+	return forPhrase([]string{t.command.Name, "user"}, "", 2)
 }
 
 // forKnownVerb explains a line whose first word is that of another tool.
@@ -155,6 +167,18 @@ func nearest(word string, names []string) string {
 	return cmp.Or(swapped, begun)
 }
 
+// forProgram is for the words of a program that the command is to start.
+func (t *typed) forProgram() string {
+	starts := slices.Contains([]string{"learn", "serve", "cbqs consume"}, t.command.Path())
+	if !starts || t.early || len(t.arguments) == 0 || t.dashes {
+		return ""
+	}
+	if _, err := exec.LookPath(t.arguments[0]); err != nil {
+		return ""
+	}
+	return fmt.Sprintf("put -- before the program: %s FLAGS -- %s ARGUMENTS", t.command.FullPath(), show.Word(t.arguments[0]))
+}
+
 // forFlag guesses what the unknown flag stands for.
 func (t *typed) forFlag() string {
 	name := strings.TrimLeft(t.unknown, "-")
@@ -171,6 +195,10 @@ func (t *typed) forFlag() string {
 	switch {
 	case flagNamed(t.command, t.unknown) != nil:
 		return "flags come after the command: put " + t.unknown + " after " + t.command.FullPath()
+	case flagHints[t.command.Name+" "+name] != "":
+		return flagHints[t.command.Name+" "+name]
+	case t.takesPaths() && !t.has(name) && slices.Contains([]string{"conf", "config", "c", "f", "file", "nsc", "from", "path"}, name):
+		return "leave out " + t.unknown + ": " + t.command.FullPath() + " takes files as arguments"
 	case name == "out" && t.has("plan") && t.has("output"):
 		return noSavedPlan
 	case t.has(name):
@@ -178,14 +206,15 @@ func (t *typed) forFlag() string {
 	case output != nil && output.EnumMap()[name]:
 		return "use " + t.command.FullPath() + " with -o " + name
 	case slices.Contains([]string{"user", "name", "username", "n"}, name) && t.has("set"):
-		return "the profile's parameters name the user: use " + t.command.FullPath() + " with --set user=NAME"
+		return t.toNameUser("NAME")
 	case strings.HasPrefix(name, "allow-") || strings.HasPrefix(name, "deny-"):
 		return "a user has the permissions of its profile: " + toApply
 	case (name == "policy" || name == "contract") && t.has("dir") && t.command.Name != "diff":
 		return t.takesNoPolicy()
 	case t.command.Path() == "broker run" && (name == "conf" || strings.HasPrefix(sameFlag[name], "conf")):
 		return "the built-in server runs on a space directory; for your own configuration, run nats-server -c FILE"
-	case isArgument && len(t.arguments) <= len(t.command.Positional):
+	case (name == "n" || name == "name" || name == "u") && t.positional(0).Name != "" && len(t.arguments) == 1,
+		isArgument && len(t.arguments) <= len(t.command.Positional):
 		return "that is an argument: " + t.usage()
 	case same == "output" && name == "out":
 		return "the result goes to standard output, so write > FILE; for its format, " + use(same)
@@ -212,10 +241,15 @@ func (t *typed) forArguments() string {
 	for i, word := range t.arguments {
 		extra := t.positional(i).Name == ""
 		switch flag := firstThat(flagsFor(word), t.has); {
+		case t.positional(i).Name == "thing": // a subject
 		case t.positional(i).Name == "profile" && t.positional(i).IsCumulative() && flag == policyFlag:
 		case flag == "server" && t.positional(i).Name != "what":
 			return "give the URL as --server URL"
+		case t.isSwitch(word) && !exists(word) && (extra || t.command.Name == "apply"):
+			return "that is a flag: write --" + word
 		case takesFile(t.positional(i).Name):
+		case t.command.Path() == "provision space" && matrix.IsPolicyName(word):
+			return t.forFile(word)
 		case flag == policyFlag && t.values["contract"] == "" && t.positional(0).Name != "file", flag != "" && flag != policyFlag && extra:
 			return fmt.Sprintf("write --%s %s", flag, show.Word(word))
 		case t.tooMany() && t.has("space") && slices.Contains(t.spaces(), word):
@@ -224,14 +258,16 @@ func (t *typed) forArguments() string {
 			return t.takesNoPolicy()
 		}
 	}
-	return cmp.Or(t.forVerb(), t.forName())
+	return cmp.Or(t.forProgram(), t.forVerb(), t.forName())
 }
+
+var hostAndPort = lazy.Regexp(`^(localhost|\d+(\.\d+){3}):\d+$`)
 
 // flagsFor returns the flags of which a word looks like a value.
 func flagsFor(word string) []string {
 	scheme, _, isURL := strings.Cut(word, "://")
 	switch extension := filepath.Ext(word); {
-	case isURL && slices.Contains([]string{"nats", "tls", "ws", "wss"}, scheme), strings.HasPrefix(word, "localhost:"), strings.HasPrefix(word, "127."):
+	case isURL && slices.Contains([]string{"nats", "tls", "ws", "wss"}, scheme), hostAndPort().MatchString(word):
 		return []string{"server", "listen"}
 	case matrix.IsPolicyName(word), slices.Contains(matrix.EmbeddedNames(), word):
 		return []string{policyFlag}
@@ -253,7 +289,9 @@ func (t *typed) forVerb() string {
 	switch first := t.arguments[0]; {
 	case first == "help":
 		return "cotalctl help " + t.command.Path() + " prints the help"
-	case t.command.Name == "users":
+	case t.command.Name == "revoke" && means(first, "list"):
+		return toRevocations
+	case t.command.Name == "users", t.tooMany() && (means(first, "delete") || means(first, "list")):
 		return forPhrase(t.words(), first, 2)
 	case t.command.Name == "explain" && len(t.arguments) == 1 && readWhole(t.arguments).command.Parent != nil:
 		return "cotalctl help " + first + " prints the help of that command"
@@ -265,13 +303,34 @@ func (t *typed) forVerb() string {
 	return ""
 }
 
+// toNameUser says how a user of the line's profile gets a name.
+func (t *typed) toNameUser(name string) string {
+	parameter := "user"
+	for _, c := range t.contracts() {
+		profile := c.Profiles[cmp.Or(t.arguments...)]
+		if profile == nil {
+			continue
+		}
+		own := slice.Filter(profile.Params, func(p *contract.Param) bool { return p.Name != "space" && p.Default == nil && !p.Optional })
+		if len(own) == 0 {
+			return "profile " + profile.Name + " has no parameter for a name, so leave it out; a policy can list named users under users:"
+		}
+		parameter = own[0].Name
+	}
+	return "the profile's parameters name the user, as in --set " + show.Word(parameter+"="+name)
+}
+
 // forName is for one argument too many, which may name a user or a space.
 func (t *typed) forName() string {
 	last := len(t.arguments) - 1
 	switch {
 	case !t.tooMany():
+	case t.positional(0).Name == "profile" && slices.Contains(t.profiles(), t.arguments[last]):
+		return "name one profile in each run: " + t.usage()
 	case t.positional(0).Name == "profile":
-		return "the profile's parameters name the user, as in --set " + show.Word("user="+t.arguments[last])
+		return t.toNameUser(t.arguments[last])
+	case t.command.Path() == "broker config":
+		return "it prints a configuration for the space directory, and reads none; " + cmp.Or(t.forFile(t.arguments[last]), t.usage())
 	case last == 0 && t.has("profile"):
 		return "write --profile " + show.Word(t.arguments[0])
 	case last == 0 && t.has("space"):

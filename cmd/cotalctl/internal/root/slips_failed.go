@@ -25,14 +25,14 @@ func (t *typed) forFailure() string {
 	}
 	isPolicy := func(c *contract.Contract) bool { return c.Policy }
 	switch {
-	case top.Name == "status" && t.values["creds"] == "" && slices.ContainsFunc(t.contracts(), isPolicy):
+	case top.Name == "status" && !t.given("creds", "dir") && slices.ContainsFunc(t.contracts(), isPolicy):
 		return "status is for a Cotal space; " + toDoctor + ", and " + toPlan
 	case !top.Tag.Has("brief") && top.Name != "log":
 		return ""
 	case top.Name == "diff" && len(t.arguments) < 2 && t.values["env"] == "":
 		return homonyms["diff"]
 	}
-	hint := t.forArguments()
+	hint := cmp.Or(t.forValues(), t.forArguments())
 	for i, word := range t.arguments {
 		switch kind := t.positional(i).Name; {
 		case hint != "":
@@ -48,6 +48,31 @@ func (t *typed) forFailure() string {
 	}
 	return hint
 }
+
+// forValues looks for a flag whose value belongs to another flag, or is an argument.
+func (t *typed) forValues() string {
+	policy := cmp.Or(t.values["contract"], t.values[policyFlag])
+	if ofServer := slices.Contains([]string{".conf", ".creds", ".jwt"}, filepath.Ext(policy)); ofServer && t.takesPaths() {
+		return fmt.Sprintf("%[1]s is no policy: give it as an argument, as in cotalctl audit --contract none %[1]s", show.Arg(policy))
+	} else if ofServer {
+		return t.forFile(policy)
+	}
+	switch creds := t.values["creds"]; {
+	case filepath.Ext(creds) == ".json":
+		return t.forKindOfFile(creds)
+	case policyfiles.IsMain(t.values["conf"]):
+		return "--conf takes the configuration of nats-server, not the policy"
+	}
+	for _, name := range []string{"dir", "servers", "space", "context", "env"} {
+		value := t.values[name]
+		if flag := firstThat(flagsFor(value), t.has); flag != "" && flag != "set" && !exists(value+"/.") {
+			return fmt.Sprintf("the value of --%s looks like one for --%s", name, flag)
+		}
+	}
+	return ""
+}
+
+func (t *typed) takesPaths() bool { return t.positional(len(t.command.Positional)).Name == "paths" }
 
 func takesFile(argument string) bool {
 	return slices.Contains([]string{"file", "path", "paths", "before", "after", "what", "logins"}, argument)
@@ -126,6 +151,8 @@ func (t *typed) forProfile(word string) string {
 	elsewhere := t.policy() != "" || t.given("dir", "space") || len(t.spaces()) == 0 && exists(localSpaceDir)
 	switch {
 	case err != nil || applied || elsewhere || t.command.Name == "probe":
+		return ""
+	case local.Profiles[word] == nil && (!slices.Contains(t.spaces(), local.Name) || nearest(word, profiles) != ""):
 		return ""
 	case local.Profiles[word] == nil:
 		return "the argument is a profile, and its parameters name the user, as in " + t.command.FullPath() + " PROFILE --set user=NAME"

@@ -19,6 +19,7 @@ type typed struct {
 	values    map[string]string // of the flags that were understood
 	unknown   string            // the first flag that was not, without its value
 	early     bool              // such a flag stands before the first argument
+	dashes    bool              // the line has --
 	open      *kong.Flag        // the last word is this flag, without its value
 }
 
@@ -31,6 +32,7 @@ func readTyped(root *kong.Node, args []string) *typed {
 		}
 		switch {
 		case word == "--":
+			t.dashes = true
 			return t
 		case word == "=": // for a completion, bash makes three words of --flag=value
 		case t.open != nil:
@@ -52,9 +54,10 @@ func readTyped(root *kong.Node, args []string) *typed {
 func (t *typed) flag(word string) {
 	name, value, assigned := strings.Cut(word, "=")
 	f := flagNamed(t.command, name)
-	spelledOut := flagNamed(t.command, "-"+name) != nil || len(name) > 2 && sameFlag[name[1:]] != "" // as in Terraform's -out
+	spelledOut := flagNamed(t.command, "-"+name) != nil || len(name) > 2 && t.isForeign(name[1:]) // as in Terraform's -out
 	if word[1] != '-' && len(word) > 2 && !spelledOut {
 		f = flagNamed(t.command, word[:2])
+		name = word[:2] // the rest may be a password
 		value = word[2:]
 		assigned = true
 	}
@@ -67,6 +70,11 @@ func (t *typed) flag(word string) {
 	default:
 		t.open = f
 	}
+}
+
+// isForeign reports whether a name is that of a flag in other tools.
+func (t *typed) isForeign(name string) bool {
+	return sameFlag[name] != "" || flagHints[t.command.Name+" "+name] != "" || slices.Contains(formats, name)
 }
 
 // positional returns what the command takes as its argument number i, or an empty value.
@@ -86,6 +94,11 @@ func (t *typed) tooMany() bool {
 }
 
 func (t *typed) has(flag string) bool { return flagNamed(t.command, "--"+flag) != nil }
+
+// isSwitch reports whether the command has a flag of that name without a value.
+func (t *typed) isSwitch(name string) bool {
+	return name != "help" && t.has(name) && flagNamed(t.command, "--"+name).IsBool()
+}
 
 // given reports whether the line has one of the flags.
 func (t *typed) given(flags ...string) bool {

@@ -80,7 +80,7 @@ func checksum(data []byte) string {
 }
 
 func (b *bucket) put(ctx context.Context, key string, r io.Reader) error {
-	defer retry.Mention(ctx, b.String())()
+	defer retry.Mention(ctx, "the upload to "+b.String())()
 	var chunk bytes.Buffer
 	sum, err := readChunk(&chunk, r)
 	if err != nil {

@@ -226,7 +226,6 @@ func (c *CallCmd) callOptions(command *ep.Command) ([]cotal.CallOption, error) {
 }
 
 func (c *CallCmd) send(ctx context.Context, a *app.App, e *cotal.Endpoint, args any) error {
-	defer retry.Mention(ctx, "the endpoint to answer")()
 	command := e.Contract.Commands[c.Command]
 	options, err := c.callOptions(command)
 	if err != nil {
@@ -237,7 +236,9 @@ func (c *CallCmd) send(ctx context.Context, a *app.App, e *cotal.Endpoint, args 
 	case c.Attach:
 		return c.attach(ctx, a, e, args, options)
 	case c.All:
+		answered := retry.Mention(ctx, "all instances to answer")
 		gathered, err := e.Scatter(ctx, c.Command, args, options...)
+		answered()
 		if gathered != nil {
 			return c.printGathered(a, gathered, err)
 		}
@@ -245,7 +246,9 @@ func (c *CallCmd) send(ctx context.Context, a *app.App, e *cotal.Endpoint, args 
 	case command != nil && command.Class == wire.ClassJournal:
 		return c.submit(ctx, a, e, args, options)
 	default:
+		answered := retry.Mention(ctx, "the endpoint to answer")
 		err = e.Call(ctx, c.Command, args, &result, options...)
+		answered()
 	}
 	return c.end(a, result, err)
 }
@@ -259,7 +262,9 @@ func (c *CallCmd) submit(ctx context.Context, a *app.App, e *cotal.Endpoint, arg
 		submitting, cancel = context.WithDeadline(c.lasting, deadline)
 		defer cancel()
 	}
+	decided := retry.Mention(ctx, "the services to accept the call")
 	s, err := e.Submit(submitting, c.Command, args, append(options, cotal.ID(id))...)
+	decided()
 	if err == nil {
 		fmt.Fprintf(a.Stderr, "cotalctl: accepted with the id %s\n", id)
 		err = c.await(ctx, a, s, &result)

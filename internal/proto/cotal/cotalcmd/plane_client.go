@@ -23,7 +23,7 @@ func (f PlaneFlags) Client(a *app.App) (*api.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return api.Operator(dir.Path(), record.Space).Noting(a.Stderr), nil
+	return api.Operator(dir.Path(), record.Space), nil
 }
 
 // CheckGap fails after a revocation if the named user may have credentials that a restore has made the plane forget.

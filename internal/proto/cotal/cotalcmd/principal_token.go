@@ -70,7 +70,7 @@ func (f exchangeFlags) presenting(a *app.App, file string, text []byte) (*api.Cl
 	if err != nil {
 		return nil, err
 	}
-	return client.Noting(a.Stderr), nil
+	return client, nil
 }
 
 type principalTokenCmd struct {

@@ -75,7 +75,6 @@ func (c *servicesServeCmd) serve(a *app.App, p *serve.Process) error {
 	if err != nil {
 		return err
 	}
-	config.Plane.Noting(nil) // standard error is the log
 	if config.Services, err = c.services(a); err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ package api
 import (
 	"context"
 	"errors"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -13,6 +14,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 )
 
 const echo Route[Who, string] = "/echo"
@@ -80,31 +83,18 @@ func TestCheckURL(t *testing.T) {
 
 func TestSlowCallIsNoted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for took, want := range map[time.Duration]bool{slowAfter / 2: false, 2 * slowAfter: true} {
-			var notes strings.Builder
-			stop := Operator("D", "main").Noting(&notes).noteSlow()
-			<-time.After(took)
-			if stop(); strings.Contains(notes.String(), "waiting up to 130s") != want {
-				t.Errorf("after %s: got %q, want a note: %t", took, &notes, want)
+		for took, want := range map[time.Duration]bool{time.Second / 2: false, 2 * time.Second: true} {
+			var note string
+			ctx := retry.WithPatience(t.Context(), retry.Patience{Mention: func(what string) { note = what }})
+			client := Operator("D", "main")
+			client.transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
+				<-time.After(took)
+				return nil, net.ErrClosed
+			}
+			_, err := Route[int, int]("/slow").Call(ctx, client, 0)
+			if err == nil || strings.Contains(note, "the plane for space main") != want {
+				t.Errorf("after %s: got %q and %v, want a note: %t", took, note, err, want)
 			}
 		}
 	})
-}
-
-func TestAnotherProtocolIsNoPlane(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_ = Decode(r.Body, new(Who))
-		if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
-			defer conn.Close()
-			_, _ = conn.Write([]byte("INFO {}\r\n"))
-		}
-	}))
-	defer server.Close()
-	client, err := Holder(server.URL, "token", nil)
-	if err == nil {
-		_, err = echo.Call(t.Context(), client, Who{})
-	}
-	if !errors.Is(err, ErrNoPlane) {
-		t.Errorf("got %v, want ErrNoPlane", err)
-	}
 }
