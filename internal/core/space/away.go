@@ -93,6 +93,7 @@ func (s *Space) whileUnlocked(copyStreams func() error) error {
 	s.unlock = unlock
 	s.writer().Forget()
 	if s.req.Away {
+		release() // Windows removes no open file
 		failed = cmp.Or(failed, files.Remove(s.copyLock()))
 	}
 	return cmp.Or(failed, s.readRecord())
