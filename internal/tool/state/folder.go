@@ -107,12 +107,24 @@ func (f *Folder) unpack(tree map[string][]byte) error {
 			data = keydir.Relocate(data, f.Path(Dir))
 		}
 		if !strings.HasSuffix(name, "/") {
-			if err := os.WriteFile(f.Path(name), data, files.FileMode); err != nil {
+			if err := writePrivate(f.Path(name), data); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// writePrivate is [os.WriteFile], but on Windows a new file gets an access list of its own.
+func writePrivate(path string, data []byte) error {
+	file, err := files.CreatePrivate(path)
+	if errors.Is(err, fs.ErrExist) {
+		return os.WriteFile(path, data, files.FileMode)
+	} else if err != nil {
+		return err
+	}
+	_, err = file.Write(data)
+	return errors.Join(err, file.Close())
 }
 
 // readTree reads the files below root, and names them as if they were below part. It leaves out what belongs to one machine or one run.
