@@ -81,3 +81,29 @@ func TestCopyIsNotTheOriginals(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestRelocate(t *testing.T) {
+	config := func(operator, store string) string {
+		return "operator: " + strconv.Quote(operator) + "\njetstream {\n  store_dir: " + strconv.Quote(store) + "\n}\n"
+	}
+	unix := config("/state/operator.jwt", "/state/a/b")
+	windows := config(`C:\Zoë B\new\operator.jwt`, `C:\Zoë B\new\a\b`)
+	share := config(`\\host\share\operator.jwt`, `\\host\share\a\b`)
+	for _, c := range []struct{ name, text, to, want string }{
+		{"Unix to Unix", unix, "/x y", config("/x y/operator.jwt", "/x y/a/b")},
+		{"Unix to Windows", unix, `C:\Zoë B\new`, windows},
+		{"Windows to Unix", windows, "/state", unix},
+		{"a drive to a share", windows, `\\host\share`, share},
+		{"a share to Unix", share, "/state", unix},
+		{"the directory itself", config(`C:\d\operator.jwt`, `C:\d`), "/x", config("/x/operator.jwt", "/x")},
+		{"a folder that begins alike", config("/d/operator.jwt", "/data/a"), `C:\x`, config(`C:\x\operator.jwt`, "/data/a")},
+		{"another drive", config(`C:\d\operator.jwt`, `D:\d\a`), "/x", config("/x/operator.jwt", `D:\d\a`)},
+		{"a backslash in a Unix name", config(`/a\b/operator.jwt`, `/a\b/c\d`), "/x", config("/x/operator.jwt", `/x/c\d`)},
+		{"relative paths", config("d/operator.jwt", "d/a"), "/x", config("d/operator.jwt", "d/a")},
+		{"no operator", `pid_file: "/state/pid"`, "/x", `pid_file: "/state/pid"`},
+	} {
+		if diff := cmp.Diff(c.want, string(keydir.Relocate([]byte(c.text), c.to))); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", c.name, diff)
+		}
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -20,6 +21,7 @@ import (
 	"github.com/nats-io/nkeys"
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
+	"golang.org/x/text/encoding/unicode"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/signer"
@@ -37,6 +39,10 @@ func outcome(err error) string {
 	return ""
 }
 
+func utf16(order unicode.Endianness, text string) string {
+	return must.Get(unicode.UTF16(order, unicode.UseBOM).NewEncoder().String(text))
+}
+
 func TestParseList(t *testing.T) {
 	keys := sshagent.NewKeys(2)
 	public := keys.Public()
@@ -52,6 +58,12 @@ func TestParseList(t *testing.T) {
 	}{
 		{"two keys", a + "\n" + b + "\n", public, ""},
 		{"a byte order mark", "\ufeff" + a + "\r\n", public[:1], ""},
+		{"UTF-16, as PowerShell 5 writes it", utf16(unicode.LittleEndian, a+"\r\n"+b+" Zoë\r\n"), public, ""},
+		{"UTF-16, big-endian", utf16(unicode.BigEndian, a+"\n"), public[:1], ""},
+		{"a private key in UTF-16", utf16(unicode.LittleEndian, private), nil, "2 f has a private key, not public ones"},
+		{"a bad line in UTF-16", utf16(unicode.LittleEndian, a+"\r\nkey\r\n"), nil, "2 f:2: this is no public SSH key"},
+		{"only the mark of UTF-16", "\xff\xfe", nil, "2 f has no key"},
+		{"a comment in Latin-1", a + " Zo\xeb\n", public[:1], ""},
 		{"no last line end", a, public[:1], ""},
 		{"CRLF", a + "\r\n" + b + " nats 2\r\n", public, ""},
 		{"comments and blank lines", "# ours\n\n  " + a + " nats 1\n\t# " + b + "\n", public[:1], ""},
@@ -116,6 +128,9 @@ func (c customAgent) Sign(_ ssh.PublicKey, text []byte) (*ssh.Signature, error) 
 }
 
 func TestSign(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("without SSH_AUTH_SOCK it would ask the user's own agent; see TestAgentOnAPipe")
+	}
 	keys, text := sshagent.NewKeys(2), []byte("a JWT")
 	key := must.Get(signer.New(nkeys.PrefixByteOperator, keys.Public()[0]))
 	byOther := func(text []byte) ([]byte, error) { return ed25519.Sign(keys[1], text), nil }
