@@ -33,7 +33,7 @@ var gnuForms = []struct {
 	{"find -printf or -regextype", shellCall(`find`, shellWords+`-(printf|regextype)`)},
 	{"an option of GNU cp, mv, ln or install", shellCall(`cp|mv|ln|install`, `(-\w+ )*-\w*[DTtu]`)},
 	{"echo -e", shellCall(`echo`, `-n?e `)},
-	{"a long option", shellCall(`base64|cat|chmod|cp|cut|date|head|ln|ls|mkdir|mktemp|mv|rm|sed|tail|touch|tr|wc`, shellWords+`--\w`)},
+	{"a long option", shellCall(`base64|cat|chmod|cp|cut|date|head|ln|ls|mkdir|mktemp|mv|rm|sed|tail|touch|tr|wc`, `([^ ;|&)]+ )*--\w`)},
 	{"a GNU or Linux program", shellCall(`timeout|sha\d+sum|md5sum|tac|shuf|nproc|realpath|flock|setsid|stdbuf|numfmt`, ``)},
 	{"a builtin of bash 4", shellCall(`mapfile|readarray|coproc|(declare|local) -[Agln]|wait -n|shopt -s (globstar|lastpipe)`, ``)},
 	{"syntax of bash 4", regexp.MustCompile(`\$\{\w+(\^|,|@[QEUL]|\[-\d)| \|& | &>>|;;&|\[\[ -v |\$\{?(BASHPID|EPOCH)`)},
@@ -91,11 +91,11 @@ func shellLines(t *testing.T, path string) (lines []string) {
 	return lines
 }
 
-// TestQuickScriptsArePortable keeps "make test" and "make tour" working on a machine without GNU tools.
+// TestQuickScriptsArePortable keeps "make test", "make tour" and the live scripts working on a machine without GNU tools.
 func TestQuickScriptsArePortable(t *testing.T) {
 	dir := root(t)
-	for _, pattern := range []string{"testdata/script/*.txtar", "cmd/cotalctl/internal/root/*_test.go", "examples/tour.sh",
-		"examples/github/access.yml", ".pre-commit-hooks.yaml"} {
+	for _, pattern := range []string{"testdata/script/*.txtar", "testdata/script/live/*.txtar", "cmd/cotalctl/internal/root/*_test.go",
+		"examples/tour.sh", "examples/github/access.yml", ".pre-commit-hooks.yaml"} {
 		read := 0
 		for _, path := range must.Get(fs.Glob(os.DirFS(dir), pattern)) {
 			for _, line := range shellLines(t, filepath.Join(dir, path)) {
@@ -127,7 +127,7 @@ func TestGNUForms(t *testing.T) {
 		{`find . -type f -printf %s`, `find . -print`},
 		{`exec cp -rT a b`, `exec cp -Rp a b`},
 		{`echo -e a`, `echo a -e b`},
-		{`exec cp -R --parents a b`, `cp -- a b; cotalctl apply --yes`},
+		{`exec cp -R --parents a b`, `cp -- a b; cotalctl apply $(cat f) --yes`},
 		{`true && timeout 5 cotalctl doctor`, `cotalctl doctor --timeout 5s`},
 		{`  declare -A seen`, `declare -a seen`},
 		{`echo "${name,,}"`, `echo "${name:-a,b}"`},
