@@ -36,7 +36,7 @@ packages = $(sort $(patsubst %/,./%,$(dir $(patsubst ./%,%,$1))))
 .DEFAULT_GOAL := build
 .PHONY: build env tour test test-integration test-commands test-packages test-race race-stores race-services soak soak-slow soak-long \
 	soak-flood soak-seeds soak-load lint gofmt plain vet staticcheck release installed fuzz bench mutants demo interop clients client-calls \
-	client-programs team browser browser-lint browser-tests conda openssh pictures fixtures drift api check clean always
+	client-programs team browser browser-lint browser-tests conda openssh wine pictures fixtures drift api check clean always
 
 build:
 	$(GO) build -o "$(BIN)" ./cmd/cotalctl
@@ -182,6 +182,14 @@ browser-tests: $(PAGE)/node_modules
 team: conda openssh
 	$(GOTEST) -tags integration,clients$(TEAM:long=,long) -exec 'select-tests clients' -parallel 4 -timeout 60m \
 		./internal/dev/test/team ./internal/dev/test/signers
+
+# The Windows program under Wine: the README, a shared state, access lists and the agent's pipe. It needs Linux on amd64, and root.
+wine: build conda
+	@.ci/pinned wine
+	GOOS=windows $(GO) build -o bin/cotalctl.exe ./cmd/cotalctl
+	$(GO) mod download
+	GOOS=windows .ci/exec/in-wine --session $(GOTEST) -exec in-wine ./internal/base/files ./internal/core/signer
+	.ci/exec/in-wine --session $(GOTEST) -tags system -timeout 30m ./internal/dev/test/system -wine "$(CURDIR)/bin/cotalctl.exe"
 
 %/node_modules: always
 	@.ci/pinned npm $*

@@ -44,3 +44,17 @@ func TestLock(t *testing.T) {
 		must.Get(files.Lock(t.Context(), path))()
 	})
 }
+
+func TestHolder(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "lock")
+	must.OK(os.WriteFile(path, []byte(strings.Repeat("a killed holder ", 5)), 0o600))
+	unlock := must.Get(files.Lock(t.Context(), path))
+	want := "another command (" + files.ThisProcess() + ")"
+	if got := files.Holder(path); got != want {
+		t.Errorf("while it is held: got %q, want %q", got, want)
+	}
+	unlock()
+	if got, want := files.Holder(path), "another command"; got != want {
+		t.Errorf("afterwards: got %q, want %q", got, want)
+	}
+}

@@ -4,21 +4,14 @@ package root
 
 import (
 	"bytes"
-	"crypto/rand"
-	"fmt"
 	"io"
-	"net"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"filippo.io/age"
 	"github.com/google/go-cmp/cmp"
-	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/nats-io/nkeys"
@@ -28,52 +21,21 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space/backup"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seaweed"
 )
 
 // startSeaweed runs SeaweedFS on loopback with the bucket "backups", and points the variables of AWS at it alone.
 func startSeaweed(t *testing.T) (stop func()) {
-	program := natstest.Must(exec.LookPath("weed"))(t)
-	dir, secret, ports := t.TempDir(), rand.Text(), natstest.FreePorts(t, 8)
-	natstest.OK(t, os.WriteFile(filepath.Join(dir, "s3.json"), fmt.Appendf(nil,
-		`{"identities": [{"name": "test", "credentials": [{"accessKey": "test", "secretKey": %q}], "actions": ["Admin"]}]}`, secret), 0o600))
-	args := strings.Fields("server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -master.peers=none " +
-		"-master.volumeSizeLimitMB=64 -volume.max=32 -volume.minFreeSpace=0 -filer.localSocket=filer.sock " +
-		"-s3 -s3.config=s3.json -s3.iam=false -s3.port.iceberg=0 -s3.localSocket=s3.sock")
-	for i, name := range []string{"s3", "master", "volume", "filer"} {
-		args = append(args, fmt.Sprintf("-%s.port=%d", name, ports[2*i]), fmt.Sprintf("-%s.port.grpc=%d", name, ports[2*i+1]))
-		t.Cleanup(func() { os.Remove(fmt.Sprintf("/tmp/seaweedfs-%s-grpc-%d.sock", name, ports[2*i+1])) }) // SeaweedFS hard-codes these paths
-	}
-	var log bytes.Buffer
-	cmd := exec.Command(program, args...)
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, []string{"HOME=" + dir, "TMPDIR=" + dir}, &log, &log
-	natstest.OK(t, cmd.Start())
-	stop = func() { _, _ = cmd.Process.Kill(), cmd.Wait() }
-	t.Cleanup(func() {
-		if stop(); t.Failed() {
-			t.Logf("the end of the log of weed:\n%s", log.Bytes()[max(0, log.Len()-1000):])
-		}
-	})
-	address := fmt.Sprintf("127.0.0.1:%d", ports[0])
 	for _, pair := range os.Environ() {
 		if name, _, _ := strings.Cut(pair, "="); strings.HasPrefix(name, "AWS_") {
 			t.Setenv(name, "")
 		}
 	}
-	for name, value := range map[string]string{"AWS_ENDPOINT_URL": "http://" + address, "AWS_ACCESS_KEY_ID": "test",
-		"AWS_SECRET_ACCESS_KEY": secret, "AWS_CONFIG_FILE": os.DevNull, "AWS_SHARED_CREDENTIALS_FILE": os.DevNull} {
+	env, stop := seaweed.Start(t, "backups")
+	for _, pair := range append(env, "AWS_CONFIG_FILE="+os.DevNull, "AWS_SHARED_CREDENTIALS_FILE="+os.DevNull) {
+		name, value, _ := strings.Cut(pair, "=")
 		t.Setenv(name, value)
 	}
-	natstest.Await(t, func() string {
-		conn, err := net.Dial("tcp", address)
-		if err != nil {
-			return "the port of weed"
-		}
-		conn.Close()
-		return ""
-	})
-	client, err := minio.New(address, &minio.Options{Creds: credentials.NewStaticV4("test", secret, "")})
-	natstest.OK(t, err)
-	natstest.OK(t, client.MakeBucket(bounded(t), "backups", minio.MakeBucketOptions{}))
 	return stop
 }
 
