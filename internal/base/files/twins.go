@@ -81,11 +81,12 @@ func (p *Paths) claim(path string, last bool) *Twins {
 
 func (p *Paths) namesIn(folder string) Names {
 	if p.folders[folder] == nil {
-		p.folders[folder] = Names{}
 		entries, _ := os.ReadDir(folder) // it may not exist yet, or allow only writing
+		names := make(Names, len(entries))
 		for _, e := range entries {
-			p.folders[folder].Add(e.Name())
+			names.Add(e.Name())
 		}
+		p.folders[folder] = names
 	}
 	return p.folders[folder]
 }

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
-
-	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
 // Path returns a path for a message: by its alias if it has one, else relative if it is below the working directory.
@@ -27,7 +25,12 @@ func Relative(path string) string {
 	return path
 }
 
-var plainWord = lazy.Regexp(`^[\pL\pN_@%+=:,./-]+$`)
+// isPlain reports whether a shell passes a word on as it is.
+func isPlain(word string) bool {
+	return word != "" && !strings.ContainsFunc(word, func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsNumber(r) && !strings.ContainsRune("_@%+=:,./-", r)
+	})
+}
 
 // Arg is Path for a command that the user may paste: quoted where a shell would split or expand it.
 func Arg(path string) string {
@@ -35,7 +38,7 @@ func Arg(path string) string {
 	if path = Path(path); absolute && strings.HasPrefix(path, "-") {
 		path = "./" + path // so that no command takes it for a flag
 	}
-	if plainWord().MatchString(filepath.ToSlash(path)) {
+	if isPlain(filepath.ToSlash(path)) {
 		return path
 	}
 	return Word(path)
@@ -44,7 +47,7 @@ func Arg(path string) string {
 // Word quotes any text where a shell would split or expand it.
 func Word[S ~string](text S) string {
 	switch word := string(text); {
-	case plainWord().MatchString(word):
+	case isPlain(word):
 		return word
 	case !utf8.ValidString(word) || strings.ContainsFunc(word, unicode.IsControl):
 		quoted := strconv.Quote(word) // messages escape such bytes, and a shell reads escapes only inside $'…'

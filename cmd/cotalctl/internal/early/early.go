@@ -5,7 +5,9 @@ package early
 import (
 	"crypto/ed25519"
 	"os"
+	"path/filepath"
 	"runtime"
+	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/core/ahead"
 )
@@ -15,7 +17,27 @@ func init() {
 		return
 	}
 	go buildTables()
-	ahead.Start("cotal-v0.5")
+	if !hasPolicy(os.Args) {
+		ahead.Start("cotal-v0.5")
+	}
+}
+
+// hasPolicy guesses from one space of the directory whether the command works on a policy. A wrong guess costs only time.
+func hasPolicy(args []string) bool {
+	dir := ".cotal"
+	if i := slices.Index(args[:len(args)-1], "--dir"); i >= 0 {
+		dir = args[i+1]
+	}
+	spaces, err := os.Open(dir + "/spaces/.")
+	if err != nil {
+		return false
+	}
+	defer spaces.Close()
+	names, err := spaces.Readdirnames(1)
+	if err == nil {
+		_, err = os.Stat(filepath.Join(dir, "spaces", names[0], "policy.yaml"))
+	}
+	return err == nil
 }
 
 // buildTables makes Ed25519 compute the tables that the first signature and the first verification would wait for.

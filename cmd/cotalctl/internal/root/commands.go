@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/alecthomas/kong"
-
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/batchcmd"
 	"github.com/cotalctl/cotalctl/internal/cli/applycmd"
 	"github.com/cotalctl/cotalctl/internal/cli/auditcmd"
@@ -94,23 +92,23 @@ type cli struct {
 	Complete    completeCmd `cmd:"" hidden:"" help:"Print what the last of the words may become."`
 }
 
-// otherCommands makes the parser ignore all commands except the one in args, because parsing all tags takes a third of a short run.
-// It ignores none for an unknown command, or for help, man and complete.
-func otherCommands(args []string) kong.Option {
-	var others []string
-	named := false
-	for _, f := range reflect.VisibleFields(reflect.TypeFor[cli]()) {
-		_, command := f.Tag.Lookup("cmd")
-		switch {
-		case !command:
-		case len(args) > 0 && args[0] == strings.ToLower(strings.Replace(f.Name, "WhoCan", "who-can", 1)) && f.Tag.Get("name") == "":
-			named = true
-		default:
-			others = append(others, f.Name)
+// commandsFor returns a [cli] with only the command that args name, because parsing all tags takes a third of a short run. It has all
+// commands for an unknown one, and for help, man and complete.
+func commandsFor(args []string) any {
+	if len(args) == 0 || slices.Contains([]string{"help", "man", "complete"}, args[0]) {
+		return &cli{}
+	}
+	var command, flags []reflect.StructField
+	for f := range reflect.TypeFor[cli]().Fields() {
+		switch _, isCommand := f.Tag.Lookup("cmd"); {
+		case !isCommand:
+			flags = append(flags, f)
+		case args[0] == strings.ToLower(strings.Replace(f.Name, "WhoCan", "who-can", 1)):
+			command = append(command, f)
 		}
 	}
-	if !named || slices.Contains([]string{"help", "man", "complete"}, args[0]) {
-		return kong.IgnoreFields()
+	if command == nil {
+		return &cli{}
 	}
-	return kong.IgnoreFields(`^cli\.(` + strings.Join(others, "|") + `)$`)
+	return reflect.New(reflect.StructOf(append(command, flags...))).Interface()
 }

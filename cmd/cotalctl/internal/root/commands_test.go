@@ -11,7 +11,7 @@ import (
 func TestOtherCommands(t *testing.T) {
 	t.Parallel()
 	commands := func(args ...string) []*kong.Node {
-		parser, err := kong.New(&cli{}, otherCommands(args))
+		parser, err := kong.New(commandsFor(args))
 		natstest.OK(t, err)
 		return parser.Model.Children
 	}

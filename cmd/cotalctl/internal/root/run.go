@@ -35,7 +35,7 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		return a.Report(start(a))
 	}
 	exited := -1
-	parser, err := kong.New(&cli{}, grammar(kong.Writers(result, stderr), kong.Exit(func(code int) { exited = code }), otherCommands(args))...)
+	parser, err := kong.New(commandsFor(args), grammar(kong.Writers(result, stderr), kong.Exit(func(code int) { exited = code }))...)
 	if err != nil {
 		return a.Report(err)
 	}

@@ -15,9 +15,9 @@ type families struct {
 
 func (all *families) add(f *Family) {
 	if f.Dir == subject.Pub && strings.HasPrefix(string(f.Pattern), subject.DomainAPI) {
-		all.domains.add(f)
+		all.domains.add(&waiting{family: f, tokens: string(f.Pattern)})
 	} else {
-		all.index[f.Dir].add(f)
+		all.index[f.Dir].add(&waiting{family: f, tokens: string(f.Pattern)})
 	}
 }
 
@@ -51,7 +51,7 @@ func (s *selection) near(found []*Family, g subject.Grant) []*Family {
 	return found
 }
 
-// index is a trie of families, with one token per node.
+// index is a trie of families, with one token per node. A branch grows when it is first searched, because one user visits few of them.
 type index struct {
 	token string
 	all   []*index          // all children
@@ -59,21 +59,42 @@ type index struct {
 	star  *index
 	rest  []*Family // families that continue with ">"
 	ends  []*Family // families that end at this node
+
+	unsorted *waiting
 }
 
-func (x *index) add(f *Family) {
-	for token := range strings.SplitSeq(string(f.Pattern), ".") {
-		if token == ">" {
-			x.rest = append(x.rest, f)
-			return
+// waiting is a list of the families that have reached a node, each with the tokens that it has left.
+type waiting struct {
+	family *Family
+	tokens string
+	next   *waiting
+}
+
+func (x *index) add(w *waiting) {
+	w.next = x.unsorted
+	x.unsorted = w
+}
+
+// sort moves the waiting families one token further.
+func (x *index) sort() {
+	for x.unsorted != nil {
+		w := x.unsorted
+		x.unsorted = w.next
+		token, rest, _ := strings.Cut(w.tokens, ".")
+		switch {
+		case w.tokens == "":
+			x.ends = append(x.ends, w.family)
+		case token == ">":
+			x.rest = append(x.rest, w.family)
+		default:
+			next := x.after(token)
+			if next == nil {
+				next = x.grow(token)
+			}
+			w.tokens = rest
+			next.add(w)
 		}
-		next := x.after(token)
-		if next == nil {
-			next = x.grow(token)
-		}
-		x = next
 	}
-	x.ends = append(x.ends, f)
 }
 
 func (x *index) after(token string) *index {
@@ -109,7 +130,9 @@ func (x *index) grow(token string) *index {
 func (x *index) overlapping(found []*Family, pattern string) []*Family {
 	if x == nil {
 		return found
-	} else if pattern == "" {
+	}
+	x.sort()
+	if pattern == "" {
 		return append(found, x.ends...)
 	}
 	found = append(found, x.rest...)
