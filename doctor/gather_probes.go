@@ -58,11 +58,13 @@ type Tried struct {
 	Blind bool   `json:"blind"` // inconclusive: the server was unreachable or too slow
 }
 
+const refusedOnWindows = syscall.Errno(10061) // WSAECONNREFUSED
+
 // tried classifies the error of a probe. A timeout is inconclusive, and so is a credential that may not connect or run the probe.
 func tried(err error) Tried {
 	t := Tried{Error: Explain(err)}
 	for _, unseen := range []error{nats.ErrTimeout, nats.ErrNoServers, nats.ErrPermissionViolation, nats.ErrAuthorization, nats.ErrAuthExpired,
-		nats.ErrAuthRevoked, context.DeadlineExceeded, context.Canceled, syscall.ECONNREFUSED} {
+		nats.ErrAuthRevoked, context.DeadlineExceeded, context.Canceled, syscall.ECONNREFUSED, refusedOnWindows} {
 		t.Blind = t.Blind || errors.Is(err, unseen)
 	}
 	t.Blind = t.Blind || err != nil && natserr.TimedOut(err)

@@ -128,7 +128,7 @@ func (s *Space) Start(edit ...func(*Config)) *Instance {
 	for _, e := range edit {
 		e(&c)
 	}
-	started, err := cbqsd.Start(c)
+	started, err := cbqsd.Start(context.Background(), c)
 	natstest.OK(s.t, err)
 	s.t.Cleanup(started.Stop)
 	i := &Instance{started, s}

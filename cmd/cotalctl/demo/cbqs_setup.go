@@ -97,7 +97,7 @@ func (d *cbqsDemo) certify() (*tls.Config, error) {
 }
 
 func (d *cbqsDemo) startInstance(ctx context.Context, config cbqsd.Config, role cbqsd.Role) (*cbqsd.Instance, error) {
-	i, err := cbqsd.Start(config)
+	i, err := cbqsd.Start(context.Background(), config)
 	if err != nil {
 		return nil, err
 	}

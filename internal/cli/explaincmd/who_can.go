@@ -8,7 +8,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
-	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 	"github.com/cotalctl/cotalctl/internal/tool/whocan"
@@ -55,7 +54,7 @@ func (c *WhoCanCmd) run(a *app.App) error {
 	if s.Estate == nil && len(c.Paths) == 0 && c.Contract == "" && s.AnySpace && policyfiles.IsMain(flags.LocalPolicy) {
 		app.PrintLines(a.Stderr, "cotalctl: note: this is the answer for "+s.Contract.Name+"; to ask about "+flags.LocalPolicy+", name it")
 	}
-	c.noteStore(a, s.Contract)
+	c.noteStore(a, s)
 	holders, err := whocan.Can(s, q)
 	if err != nil {
 		return exit.Usage(err, "check the name, and the files that follow it")
@@ -68,12 +67,12 @@ func (c *WhoCanCmd) run(a *app.App) error {
 }
 
 // noteStore points out a subject that is also the name of a stream or bucket, because "nobody" would mislead.
-func (c *WhoCanCmd) noteStore(a *app.App, policy *contract.Contract) {
+func (c *WhoCanCmd) noteStore(a *app.App, s *input.Input) {
 	instead := map[string]string{"publish": "write", "subscribe": "read"}[c.Op]
-	if instead == "" || policy == nil {
+	if instead == "" || s.Contract == nil {
 		return
 	}
-	for _, store := range policy.Resources {
+	for _, store := range s.Contract.Resources {
 		if store.Name.String() == c.Thing {
 			fmt.Fprintf(a.Stderr, "cotalctl: note: this is the answer for a subject; for the store of that name, ask who-can %s %s\n", instead, c.Thing)
 			return

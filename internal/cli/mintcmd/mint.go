@@ -4,10 +4,15 @@ package mintcmd
 import (
 	"errors"
 	"fmt"
+	"sync"
 	"time"
+
+	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
@@ -79,6 +84,12 @@ func (c *MintCmd) run(a *app.App) error {
 	}
 	r := c.Request(servers, c.Dir, c.Space, c.WithIDs(c.Given(a)), a.Given["gate"])
 	r.Fit = c.FitFlags.Before(a, "", servers)
+	var unchecked string
+	var looking sync.WaitGroup
+	defer looking.Wait()
+	if servers.URLs == "" {
+		looking.Go(func() { unchecked = a.Work.Known(a.Ctx) }) // it may ask a broker, which need not delay the mint
+	}
 	m, err := space.Mint(a.Env(), r)
 	if err != nil {
 		return elsewhere(a, err, "list the user under users: in %s, and run %s")
@@ -87,7 +98,7 @@ func (c *MintCmd) run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	if err := files.Replace(c.Out, m.Text); err != nil {
+	if err := c.write(a, m.Text); err != nil {
 		return err
 	}
 	c.report(a, m)
@@ -97,10 +108,33 @@ func (c *MintCmd) run(a *app.App) error {
 		}
 	}
 	c.reportNext(a, m)
-	if servers.URLs == "" {
-		c.noteUnchecked(a)
+	looking.Wait()
+	if unchecked != "" {
+		app.PrintLines(a.Stderr, "cotalctl: note: the servers were not checked; to check them first, add --server "+show.Arg(unchecked))
 	}
 	return nil
+}
+
+// write writes a credential, and warns if it takes the place of another user's.
+func (c *MintCmd) write(a *app.App, text []byte) error {
+	old, _ := source.ReadFile(c.Out) // there may be none
+	if err := files.Replace(c.Out, text); err != nil {
+		return err
+	}
+	if was := userOf(old); was != "" && was != userOf(text) {
+		app.PrintLines(a.Stderr, fmt.Sprintf("cotalctl: warning: %s held the credential of %s; mint that again if it is in use", show.Path(c.Out), was))
+	}
+	return nil
+}
+
+// userOf returns the name in a credential, or "".
+func userOf(text []byte) string {
+	token, _ := jwt.ParseDecoratedJWT(text)
+	claims, err := jwt.DecodeUserClaims(token)
+	if err != nil {
+		return ""
+	}
+	return claims.Name
 }
 
 // Request returns what the flags ask for, in a space of dir. gated says whether --gate was given.

@@ -67,10 +67,3 @@ func (c *MintCmd) reportNext(a *app.App, m *space.Minted) {
 	}
 	a.Next("to see what it allows, run cotalctl explain %s%s", show.Arg(c.Out), a.Repeat("dir", "space"))
 }
-
-// noteUnchecked says that the directory's servers were not checked, if it knows any.
-func (c *MintCmd) noteUnchecked(a *app.App) {
-	if urls := a.Work.Known(a.Ctx); urls != "" {
-		app.PrintLines(a.Stderr, "cotalctl: note: the servers were not checked; to check them first, add --server "+show.Arg(urls))
-	}
-}

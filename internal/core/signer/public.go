@@ -8,9 +8,10 @@ import (
 	"strings"
 
 	"golang.org/x/crypto/ssh"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
-	"github.com/cotalctl/cotalctl/internal/base/source"
 )
 
 // Line returns a public key as a line of a .pub file.
@@ -33,8 +34,9 @@ func ParseLine(line string) (ed25519.PublicKey, error) {
 // ParseList reads a file of public keys, one in each line.
 func ParseList(file string, text []byte) (keys []ed25519.PublicKey, err error) {
 	const hint = "list keys as ssh-add -L prints them, and only such that serve nothing else"
-	if text, err = source.Text(file, text); text == nil { // a comment may have any encoding
-		return nil, exit.Usage(err, hint)
+	// PowerShell writes UTF-16. Without a byte order mark the bytes stay as they are, because a comment may have any encoding.
+	if text, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), text); err != nil {
+		return nil, exit.Usage(fmt.Errorf("%s: %w", file, err), hint)
 	}
 	if bytes.Contains(text, []byte("PRIVATE KEY")) {
 		return nil, exit.Usage(fmt.Errorf("%s has a private key, not public ones", file), hint)

@@ -37,7 +37,7 @@ func (t *typed) formatAsFile() error {
 	case slices.Contains(formats, word):
 		example := firstThat(examplesOf(t.command), func(call string) bool { return strings.Contains(call, " -o ") })
 		return exit.Usage(fmt.Errorf("in this command -o names the file to write, not the format %s", word),
-			fmt.Sprintf("name a file, as in %s; for a file of that name, write -o ./%s", cmp.Or(example, "-o FILE"), word))
+			fmt.Sprintf("its result has one format; name a file, as in %s; for a file of that name, write -o ./%s", cmp.Or(example, "-o FILE"), word))
 	case word == "stdout", strings.HasPrefix(name, "="):
 		return exit.Usage(fmt.Errorf("the file would be named %q", name), "write -o FILE or --out=FILE")
 	}

@@ -169,7 +169,10 @@ func nearest(word string, names []string) string {
 
 // forProgram is for the words of a program that the command is to start.
 func (t *typed) forProgram() string {
-	starts := slices.Contains([]string{"learn", "serve", "cbqs consume"}, t.command.Path())
+	starts := slices.Contains([]string{"learn", "serve", "cbqs consume", "state run"}, t.command.Path())
+	if t.command.Name == "learn" && !t.given("profile", "unused") && len(t.arguments) > 0 && slices.Contains(t.profiles(), t.arguments[0]) {
+		return "the form is cotalctl learn --server URL --profile " + t.arguments[0] + " -- PROGRAM"
+	}
 	if !starts || t.early || len(t.arguments) == 0 || t.dashes {
 		return ""
 	}

@@ -37,7 +37,7 @@ func TestEveryCommandSaysThatItWaits(t *testing.T) {
 				_ = cmd.Process.Kill()
 				_ = cmd.Wait()
 			}()
-			log.Await(t, "a connection to nats://"+silent.Addr().String())
+			log.Await(t, "waiting for a connection to ")
 		})
 	}
 }

@@ -116,7 +116,7 @@ var e, _ = nkeys.FromRawSeed(0, nil)
 
 // mains are the packages that are programs.
 var mains = []string{"cmd/cotalctl", "internal/dev/tools/apicheck", "internal/dev/tools/bench", "internal/dev/tools/conformance/gen",
-	"internal/dev/tools/gotest", "internal/dev/tools/mutants", "internal/dev/tools/release"}
+	"internal/dev/tools/gotest", "internal/dev/tools/mutants", "internal/dev/tools/plain", "internal/dev/tools/release"}
 
 // TestStyle bans init, dot imports, and os.Exit outside a program's main file, so that nothing runs before or instead of run.
 func TestStyle(t *testing.T) {

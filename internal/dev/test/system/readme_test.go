@@ -5,6 +5,7 @@ package system_test
 import (
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -101,14 +102,27 @@ func TestBackupAndRestore(t *testing.T) {
 	kill()
 	l.run(0, backup, "my backups") // it finds the files of the killed broker, and removes the first backup
 
-	const restore = "space restore shop --identity backup.key --yes --from"
-	l.run(0, restore, "my backups", "--dir", "new")
+	l.restore("new")
 
 	l.write("other.yaml", "policy: other\nprofiles:\n  web: {publish: clicks}\n")
 	l.run(0, "apply other.yaml --yes --dir running")
 	url, _ = l.serve("broker run --dir running")
-	l.run(0, restore, "my backups", "--dir", "running")
+	l.restore("running")
 	if got := natstest.Must(sessions(url).Get("alice.cart"))(t).Value(); string(got) != "3" {
 		t.Errorf("got %q, want 3", got)
+	}
+}
+
+// restore runs the command again after one known failure, as its hint says: on Windows, nats-server 2.15.3 at times cannot rename the
+// folder of a stream that it restores.
+func (l *laptop) restore(dir string) {
+	args := []string{"space", "restore", "shop", "--identity", "backup.key", "--yes", "--from", "my backups", "--dir", dir}
+	for left := 8; ; left-- {
+		out, err := l.command(slices.Concat(l.program, args)).CombinedOutput()
+		l.t.Logf("%s", out)
+		if left == 0 || !strings.Contains(string(out), `\__msgs__: `) {
+			natstest.OK(l.t, err)
+			return
+		}
 	}
 }

@@ -118,7 +118,7 @@ func (c *cbqsServeCmd) serveOnce(a *app.App, p *serve.Process, config cbqsd.Conf
 }
 
 func (c *cbqsServeCmd) run(life context.Context, p *serve.Process, config cbqsd.Config) error {
-	instance, err := cbqsd.Start(config)
+	instance, err := cbqsd.Start(life, config)
 	if err != nil {
 		return err
 	}

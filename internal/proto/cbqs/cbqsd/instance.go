@@ -81,7 +81,8 @@ type Instance struct {
 }
 
 // Start listens and returns. The instance then waits for the servers, becomes the writer or a standby, and serves until Stop.
-func Start(c Config) (*Instance, error) {
+// It takes only the values of ctx.
+func Start(ctx context.Context, c Config) (*Instance, error) {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
@@ -96,7 +97,7 @@ func Start(c Config) (*Instance, error) {
 	mux := http.NewServeMux()
 	mux.Handle("/", i.probes)
 	mux.HandleFunc("/ws", i.serveSocket)
-	life, stop := context.WithCancel(context.Background())
+	life, stop := context.WithCancel(context.WithoutCancel(ctx))
 	i.stop, i.stopWeb = stop, sync.OnceFunc(web.Serve(mux, i.log))
 	go func() {
 		defer close(i.done)

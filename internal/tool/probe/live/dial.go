@@ -16,6 +16,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/nats/raw"
 )
@@ -79,6 +80,7 @@ func (d Dialer) open(ctx context.Context, address string, o *nats.Options) (*raw
 	if err != nil {
 		return nil, err
 	}
+	defer retry.Mention(ctx, "a connection to "+address)()
 	socket, err := way.Open(ctx, address)
 	if err != nil {
 		return nil, err
