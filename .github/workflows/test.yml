@@ -3,10 +3,12 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *" # with the tests of .ci/slow
 permissions:
   contents: read
 concurrency:
-  group: test-${{ github.event.pull_request.number || github.sha }}
+  group: test-${{ github.event_name }}-${{ github.event.pull_request.number || github.sha }}
   cancel-in-progress: true
 defaults:
   run:
@@ -16,7 +18,7 @@ env:
 jobs:
   linux:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@v7
         with:
@@ -29,7 +31,11 @@ jobs:
       # Ubuntu restricts user namespaces, so the tests of make team could not start the loopback of theirs.
       - name: allow user namespaces
         run: sudo sysctl --ignore --write kernel.apparmor_restrict_unprivileged_userns=0
-      - run: bash .ci/run
+      - if: github.event_name != 'schedule'
+        run: bash .ci/run
+      # The job windows takes the place of the step wine, which needs root.
+      - if: github.event_name == 'schedule'
+        run: SLOW=1 bash .ci/run build test-commands test-packages interop clients team test-race mutants installed
       - if: failure()
         uses: actions/upload-artifact@v7
         with: {name: ci-logs, path: bin/ci, retention-days: 7}

@@ -6,5 +6,5 @@
 // TestTightening draws a user and its program, tightens the user and goes back. Servers that load the written files say what the user may
 // do. For a long run of both:
 //
-//	go test -v ./internal/dev/test/learned -cases 2000 -first-case 1
+//	go test -v -tags integration ./internal/dev/test/learned -cases 2000 -first-case 1
 package learned_test

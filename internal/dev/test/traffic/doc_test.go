@@ -34,7 +34,7 @@
 //
 // For example:
 //
-//	ESTATES=3000 go test -v -timeout 30m ./internal/dev/test/traffic
+//	ESTATES=3000 go test -v -tags integration -timeout 30m ./internal/dev/test/traffic
 //
 // # Import
 //
