@@ -62,7 +62,7 @@ func TestMovedPlacesExist(t *testing.T) {
 			file, anchor, _ := strings.Cut(place, "#")
 			text, err := os.ReadFile(filepath.Join(docs, file))
 			named := func(m []string) bool { return manual.Anchor(m[1]) == anchor }
-			if err != nil || anchor != "" && !slices.ContainsFunc(heading().FindAllStringSubmatch(string(text), -1), named) {
+			if err != nil || anchor != "" && !slices.ContainsFunc(heading.FindAllStringSubmatch(string(text), -1), named) {
 				t.Errorf("%s: there is no %s", fields[0], place)
 			}
 		}

@@ -9,9 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/show"
-	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/matrix"
-	"github.com/cotalctl/cotalctl/spaces"
 )
 
 // formats are what -o takes in other commands and tools.
@@ -22,7 +20,7 @@ func (t *typed) misread() error {
 	if t.has("out") && slices.Contains([]string{"-out", "-output"}, t.unknown) {
 		return t.explain(nil)
 	}
-	return cmp.Or(t.formatAsFile(), t.fileAsFolder(), t.wordAsName(), t.policyAsSpace())
+	return cmp.Or(t.formatAsFile(), t.fileAsFolder(), t.wordAsName())
 }
 
 func (t *typed) formatAsFile() error {
@@ -87,17 +85,4 @@ func (t *typed) wordAsName() error {
 		return exit.Usage(fmt.Errorf("this would make something named %q", name), forPhrase(t.words(), name, 1)+"; "+anyway)
 	}
 	return nil
-}
-
-// policyAsSpace refuses to give the name of the folder's policy to a space of the default contract. The policy could then not be applied.
-func (t *typed) policyAsSpace() error {
-	if t.command.Path() != "provision space" || t.given("contract", "dir") || exists(localSpaceDir) {
-		return nil
-	}
-	policy, err := matrix.LoadFile(flags.LocalPolicy)
-	if err != nil || !slices.Contains(t.arguments, policy.Name) {
-		return nil
-	}
-	return exit.Usage(fmt.Errorf("%s is the name of the policy in %s, but this would make a space of %s", policy.Name, flags.LocalPolicy, spaces.DefaultContract),
-		"run cotalctl apply "+flags.LocalPolicy+", or add --contract "+spaces.DefaultContract)
 }

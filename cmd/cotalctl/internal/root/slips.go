@@ -170,8 +170,11 @@ func nearest(word string, names []string) string {
 // forProgram is for the words of a program that the command is to start.
 func (t *typed) forProgram() string {
 	starts := slices.Contains([]string{"learn", "serve", "cbqs consume", "state run"}, t.command.Path())
-	if t.command.Name == "learn" && !t.given("profile", "unused") && len(t.arguments) > 0 && slices.Contains(t.profiles(), t.arguments[0]) {
-		return "the form is cotalctl learn --server URL --profile " + t.arguments[0] + " -- PROGRAM"
+	if t.command.Name == "learn" && !t.given("profile", "unused") {
+		profiles := t.profiles()
+		if name := firstThat(t.arguments, func(word string) bool { return slices.Contains(profiles, word) }); name != "" {
+			return "the form is cotalctl learn --server URL --profile " + name + " -- PROGRAM"
+		}
 	}
 	if !starts || t.early || len(t.arguments) == 0 || t.dashes {
 		return ""

@@ -83,6 +83,37 @@ func TestCheckURL(t *testing.T) {
 
 func TestSlowCallIsNoted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		for took, want := range map[time.Duration]bool{slowAfter / 2: false, 2 * slowAfter: true} {
+			var notes strings.Builder
+			stop := Operator("D", "main").Noting(&notes).noteSlow()
+			<-time.After(took)
+			if stop(); strings.Contains(notes.String(), "waiting up to 130s") != want {
+				t.Errorf("after %s: got %q, want a note: %t", took, &notes, want)
+			}
+		}
+	})
+}
+
+func TestAnotherProtocolIsNoPlane(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_ = Decode(r.Body, new(Who))
+		if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
+			defer conn.Close()
+			_, _ = conn.Write([]byte("INFO {}\r\n"))
+		}
+	}))
+	defer server.Close()
+	client, err := Holder(server.URL, "token", nil)
+	if err == nil {
+		_, err = echo.Call(t.Context(), client, Who{})
+	}
+	if !errors.Is(err, ErrNoPlane) {
+		t.Errorf("got %v, want ErrNoPlane", err)
+	}
+}
+
+func TestSlowCallIsMentioned(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for took, want := range map[time.Duration]bool{time.Second / 2: false, 2 * time.Second: true} {
 			var note string
 			ctx := retry.WithPatience(t.Context(), retry.Patience{Mention: func(what string) { note = what }})

@@ -28,6 +28,7 @@ const (
 	CallTime     = 2 * time.Minute
 	operatorWait = CallTime + 10*time.Second
 	holderWait   = time.Minute
+	slowAfter    = 10 * time.Second
 )
 
 // ErrNoPlane means that the request reached no plane, so nothing was done.
@@ -37,6 +38,30 @@ var ErrNoPlane = errors.New("no plane answers")
 type Client struct {
 	transport          *http.Transport
 	base, token, where string
+	notes              io.Writer
+}
+
+// Noting makes the client print a note to w when an answer is slow. It is released API; the commands get their note from the context.
+func (c *Client) Noting(w io.Writer) *Client {
+	c.notes = w
+	return c
+}
+
+// noteSlow prints a note after slowAfter. It prints nothing once stop has returned.
+func (c *Client) noteSlow() (stop func()) {
+	written := make(chan struct{})
+	timer := time.AfterFunc(slowAfter, func() {
+		defer close(written)
+		if c.notes != nil {
+			fmt.Fprintf(c.notes, "cotalctl: note: waiting up to %.0fs for the plane %s; it, its evictor or a server may be stalled. "+
+				"Interrupting does not cancel the request\n", c.transport.ResponseHeaderTimeout.Seconds(), c.where)
+		}
+	})
+	return func() {
+		if !timer.Stop() {
+			<-written
+		}
+	}
 }
 
 // Operator returns a client for the socket of a space.
@@ -80,6 +105,7 @@ func CheckURL(address string) error {
 // an *Error.
 func (route Route[In, Out]) Call(ctx context.Context, c *Client, in In) (out Out, err error) {
 	defer retry.Mention(ctx, "the plane "+c.where+"; interrupting does not cancel the request")()
+	defer c.noteSlow()()
 	err = c.call(ctx, string(route), in, &out)
 	return out, err
 }
