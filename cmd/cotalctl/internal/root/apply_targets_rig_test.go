@@ -221,7 +221,16 @@ func (c actingUser) create(stream, name, filter, fields string) (string, error) 
 }
 
 func (c actingUser) pull(consumer string, ack bool) (string, error) {
-	sub, err := c.send("$JS.API.CONSUMER.MSG.NEXT."+consumer, `{"batch":100,"no_wait":true}`)
+	got, err := c.next(consumer, ack, `{"batch":100,"no_wait":true}`)
+	if got != "" || err != nil {
+		return got, err
+	}
+	// The server answers that from a counter, which can lag behind a confirmed publish. With an expiry it reads the stream.
+	return c.next(consumer, ack, `{"batch":100,"no_wait":true,"expires":250000000}`)
+}
+
+func (c actingUser) next(consumer string, ack bool, request string) (string, error) {
+	sub, err := c.send("$JS.API.CONSUMER.MSG.NEXT."+consumer, request)
 	var subjects []string
 	for err == nil {
 		var m *nats.Msg
