@@ -95,6 +95,12 @@ func (v *vault) put(store, name string) {
 		"maximum messages per subject") {
 		v.t.Fatalf("%s: %v", row(store, name), err)
 	}
+	if store == "CHAT" { // INBOX has it as a source, and a late copy would look like somebody's change
+		natstest.Until(v.t, "the copy of the post", func() bool {
+			_, err := v.in("INBOX").GetLastMsg(v.s.Stream(v.t, "INBOX"), wire+"dinbox.post."+row(store, name))
+			return err == nil
+		})
+	}
 }
 
 // last returns the last message of the victim's row, or "" if there is none.
