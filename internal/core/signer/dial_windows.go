@@ -27,7 +27,7 @@ func dialAgent(address string) (io.ReadWriteCloser, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Overlapped, so that Close ends a read. Anybody can make a pipe of this name, and so its owner may not act as this user.
+	// Overlapped, so that Close ends a read. Anybody can create a pipe of this name, so the other flags forbid impersonation.
 	const flags = windows.FILE_FLAG_OVERLAPPED | windows.SECURITY_SQOS_PRESENT | windows.SECURITY_IDENTIFICATION
 	const pause = 10 * time.Millisecond
 	for left := patience; ; left -= pause {

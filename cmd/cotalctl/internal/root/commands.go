@@ -29,7 +29,7 @@ import (
 //   - group is the heading under which cotalctl --help lists the command.
 //   - brief is the command's short description in that list. A group without descriptions is shown as a line or two of names.
 //   - next, on every command that runs, lists the commands that the end of its help suggests.
-//   - everyday lists the flags that its help shows first, where those of its examples are not the right ones.
+//   - everyday lists the flags that its help shows first. Without this tag, [everyday] picks them.
 type cli struct {
 	Matrix    policycmd.MatrixCmd   `cmd:"" group:"Provision, check, mint" brief:"check or show a contract" help:"Check a policy or contract, or show its rows."`
 	Provision spacecmd.ProvisionCmd `cmd:"" group:"Provision, check, mint" brief:"create accounts and streams" help:"Create or verify a space, or what one principal or endpoint owns in it."`

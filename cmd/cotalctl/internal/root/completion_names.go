@@ -3,7 +3,6 @@ package root
 import (
 	"cmp"
 	"io"
-	"maps"
 	"slices"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/docs"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
@@ -21,15 +21,14 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// names returns what a flag or an argument may be. It reads only local files, and so no shared state. A completion cannot show errors;
-// the command will.
+// names returns the values to offer for a flag or an argument. It reads only local files, and ignores errors, which a completion cannot show.
 func (t *typed) names(v *kong.Value, begun string) []candidate {
 	var names []string
 	path := t.command.Path()
 	ofSpace := slices.Contains([]string{"provision space", "space backup", "space restore", "space move"}, path)
 	switch {
 	case v.Enum != "":
-		names = slices.Collect(maps.Keys(v.EnumMap()))
+		names = sorted.Keys(v.EnumMap())
 	case v.Name == "what" && path == "explain":
 		return pageNames()
 	case v.Name == "profile", v.Name == "as-found", v.Name == "name" && t.command.Name == "scoped":
@@ -45,8 +44,7 @@ func (t *typed) names(v *kong.Value, begun string) []candidate {
 	case v.Name == "contract" && len(begun) > 2: // for less, the shell offers files
 		names = matrix.EmbeddedNames()
 	}
-	slices.Sort(names)
-	return slice.Map(slices.Compact(names), func(name string) candidate { return candidate{text: name} })
+	return slice.Map(sorted.Set(names), func(name string) candidate { return candidate{text: name} })
 }
 
 // pageNames returns the pages and the codes that the explain command can print.
@@ -83,8 +81,8 @@ func (t *typed) chosenSpaces() []string {
 	return all[:min(most, len(all))]
 }
 
-// contracts returns those that the command may work on.
-func (t *typed) contracts() (found []*contract.Contract) {
+// loadContracts returns those that the command may work on.
+func (t *typed) loadContracts() (found []*contract.Contract) {
 	choice := flags.ContractFlags{Contract: t.policy(), EnvFlag: flags.EnvFlag{Env: t.values["env"]}}.Choice()
 	names := t.chosenSpaces()
 	if choice.Contract == "" && len(names) == 0 && exists(flags.LocalPolicy) {

@@ -112,15 +112,14 @@ var phrases = []struct{ words, hint string }{
 	{"doc", "cotalctl explain lists the pages of the manual"},
 }
 
-// forPhrase returns what to type for some words, or "". The phrase must have the word that was not understood.
-func forPhrase(words []string, unknown string, least int) string {
+// forPhrase returns the hint of the first phrase that words contain, or "". It skips phrases of fewer than least words.
+func forPhrase(words []string, least int) string {
 	for _, phrase := range phrases {
 		wanted := strings.Fields(phrase.words)
 		lacks := slices.ContainsFunc(wanted, func(want string) bool {
 			return !slices.ContainsFunc(words, func(word string) bool { return means(word, want) })
 		})
-		explains := len(wanted) > 1 || unknown == "" || means(unknown, wanted[0])
-		if !lacks && explains && len(wanted) >= least {
+		if !lacks && len(wanted) >= least {
 			return phrase.hint
 		}
 	}

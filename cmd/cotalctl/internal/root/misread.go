@@ -56,6 +56,9 @@ func (t *typed) fileAsFolder() error {
 	case out != nil && out.PlaceHolder == "DIR":
 		name = t.values["out"]
 	}
+	if name == "" { // most commands, which then need not compile the expression
+		return nil
+	}
 	if t.given("plan") {
 		instead = noSavedPlan + "; "
 	}
@@ -75,14 +78,13 @@ func (t *typed) wordAsName() error {
 		return nil
 	}
 	name := t.arguments[0]
-	anyway := "to use that name, put it last, after --"
-	switch {
-	case !slices.Contains([]string{"help", "list", "ls"}, name):
-	case exists(name) || slices.Contains(t.spaces(), name):
-	case name == "help":
-		return exit.Usage(fmt.Errorf("this would make something named %q", name), t.forVerb()+"; "+anyway)
-	default:
-		return exit.Usage(fmt.Errorf("this would make something named %q", name), forPhrase(t.words(), name, 1)+"; "+anyway)
+	isVerb := slices.Contains([]string{"help", "list", "ls"}, name)
+	if !isVerb || exists(name) || slices.Contains(t.spaces(), name) {
+		return nil
 	}
-	return nil
+	hint := cmp.Or(forPhrase(t.words(), 2), forPhrase([]string{name}, 1))
+	if name == "help" {
+		hint = t.forVerb()
+	}
+	return exit.Usage(fmt.Errorf("this would make something named %q", name), hint+"; to use that name, put it last, after --")
 }

@@ -53,10 +53,11 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		}
 		return exited
 	}
+	line := readTyped(parser.Model.Node, args)
 	if err != nil {
 		err = readWhole(args).explain(err)
 	} else {
-		err = readTyped(parser.Model.Node, args).misread()
+		err = line.misread()
 	}
 	if err != nil {
 		return a.Report(result.Complete(aepcmd.HookUsage(a, args, err)))
@@ -91,7 +92,7 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	if code != exit.CodeFailed && code != exit.CodeUsage {
 		return code
 	}
-	if hint := readTyped(parser.Model.Node, args).forFailure(); hint != "" {
+	if hint := line.forFailure(); hint != "" {
 		app.PrintLines(a.Stderr, "cotalctl: hint: "+problem.Redact(hint))
 	}
 	return code

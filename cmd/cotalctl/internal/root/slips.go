@@ -113,12 +113,12 @@ func (t *typed) forCommand(word string, names []string) string {
 	}
 	if t.command != root {
 		synonyms := slice.Filter(t.command.Children, func(child *kong.Node) bool { return means(word, cmp.Or(sameWord[child.Name], child.Name)) })
-		return cmp.Or(meant(synonyms), forPhrase(t.words(), word, 2), meant(misspelt), meant(reordered), t.forFile(word), meant(withoutParent),
+		return cmp.Or(meant(synonyms), forPhrase(t.words(), 2), meant(misspelt), meant(reordered), t.forFile(word), meant(withoutParent),
 			t.forUserAsCommand(word))
 	}
 	words := strings.FieldsFunc(strings.Join(t.arguments, " "), func(r rune) bool { return strings.ContainsRune(" -_:", r) }) // add-user
-	return cmp.Or(meant(reordered), t.forFile(word), forPhrase(append(words, word), word, 2), t.forKnownVerb(word), meant(withoutParent),
-		meant(misspelt), forPhrase(t.arguments, "", 1))
+	return cmp.Or(meant(reordered), t.forFile(word), forPhrase(append(words, word), 2), t.forKnownVerb(word), meant(withoutParent),
+		meant(misspelt), forPhrase(t.arguments, 1))
 }
 
 // forUserAsCommand is for a line such as rotate web.alice.
@@ -126,15 +126,15 @@ func (t *typed) forUserAsCommand(word string) string {
 	if !slices.Contains(append(t.users(), t.profiles()...), word) {
 		return ""
 	}
-	return forPhrase([]string{t.command.Name, "user"}, "", 2)
+	return forPhrase([]string{t.command.Name, "user"}, 2)
 }
 
 // forKnownVerb explains a line whose first word is that of another tool.
 func (t *typed) forKnownVerb(word string) string {
-	if forPhrase([]string{word}, word, 1) == "" {
+	if forPhrase([]string{word}, 1) == "" {
 		return ""
 	}
-	return forPhrase(t.arguments, "", 1)
+	return forPhrase(t.arguments, 1)
 }
 
 // forFile is for a file in the place of a command.
@@ -142,10 +142,15 @@ func (t *typed) forFile(word string) string {
 	switch {
 	case matrix.IsPolicyName(word) && t.command.Name != "callout":
 		return fmt.Sprintf("cotalctl apply %[1]s applies a policy, and cotalctl matrix check %[1]s only checks it", show.Arg(word))
-	case slices.Contains([]string{".creds", ".jwt", ".conf"}, filepath.Ext(word)):
+	case isAudited(word):
 		return "cotalctl audit " + show.Arg(word) + " shows what it allows"
 	}
 	return ""
+}
+
+// isAudited reports whether a file is named like a credential or a server configuration.
+func isAudited(file string) bool {
+	return slices.Contains([]string{".creds", ".jwt", ".conf"}, filepath.Ext(file))
 }
 
 func meant(commands []*kong.Node) string {
@@ -298,12 +303,12 @@ func (t *typed) forVerb() string {
 	case t.command.Name == "revoke" && means(first, "list"):
 		return toRevocations
 	case t.command.Name == "users", t.tooMany() && (means(first, "delete") || means(first, "list")):
-		return forPhrase(t.words(), first, 2)
+		return forPhrase(t.words(), 2)
 	case t.command.Name == "explain" && len(t.arguments) == 1 && readWhole(t.arguments).command.Parent != nil:
 		return "cotalctl help " + first + " prints the help of that command"
 	case t.command.Name == "report" && filepath.Ext(first) == ".html":
 		return "write -o " + show.Arg(first)
-	case t.tooMany() && forPhrase(t.arguments[:1], first, 1) != "":
+	case t.tooMany() && forPhrase(t.arguments[:1], 1) != "":
 		return fmt.Sprintf("leave out %q: %s", first, t.usage())
 	}
 	return ""

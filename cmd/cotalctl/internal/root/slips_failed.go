@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
@@ -52,14 +53,13 @@ func (t *typed) forFailure() string {
 // forValues looks for a flag whose value belongs to another flag, or is an argument.
 func (t *typed) forValues() string {
 	policy := cmp.Or(t.values["contract"], t.values[policyFlag])
-	if ofServer := slices.Contains([]string{".conf", ".creds", ".jwt"}, filepath.Ext(policy)); ofServer && t.takesPaths() {
+	switch {
+	case isAudited(policy) && t.takesPaths():
 		return fmt.Sprintf("%[1]s is no policy: give it as an argument, as in cotalctl audit --contract none %[1]s", show.Arg(policy))
-	} else if ofServer {
+	case isAudited(policy):
 		return t.forFile(policy)
-	}
-	switch creds := t.values["creds"]; {
-	case filepath.Ext(creds) == ".json":
-		return t.forKindOfFile(creds)
+	case filepath.Ext(t.values["creds"]) == ".json":
+		return t.forKindOfFile(t.values["creds"])
 	case policyfiles.IsMain(t.values["conf"]):
 		return "--conf takes the configuration of nats-server, not the policy"
 	}
@@ -165,7 +165,7 @@ func (t *typed) forProfile(word string) string {
 // forUser is for a part of a user's name.
 func (t *typed) forUser(word string) string {
 	const most = 3
-	users := slices.Compact(slices.Sorted(slices.Values(t.users())))
+	users := sorted.Set(t.users())
 	similar := slice.Filter(users, func(name string) bool { return slices.Contains(strings.Split(name, "."), word) })
 	if len(similar) == 0 || slices.Contains(users, word) {
 		return ""

@@ -6,10 +6,12 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // typed is a command line, read as far as it makes sense. Unlike the parser it never fails, so that it can say what was meant.
@@ -21,10 +23,13 @@ type typed struct {
 	early     bool              // such a flag stands before the first argument
 	dashes    bool              // the line has --
 	open      *kong.Flag        // the last word is this flag, without its value
+
+	contracts func() []*contract.Contract // loads them once, when the whole line is read
 }
 
 func readTyped(root *kong.Node, args []string) *typed {
 	t := &typed{command: root, values: map[string]string{}}
+	t.contracts = sync.OnceValue(t.loadContracts)
 	for _, word := range args {
 		child := childNamed(t.command, word)
 		if child == nil && t.command.DefaultCmd != nil {
