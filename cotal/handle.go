@@ -3,6 +3,7 @@ package cotal
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"slices"
 	"time"
 
@@ -11,7 +12,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/cotal/rail"
-	"github.com/cotalctl/cotalctl/internal/base/randid"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -60,7 +60,7 @@ func (i Issuer) sign(chain ep.Chain, parent *wire.Handle, t Terms) (ep.Chain, er
 		return nil, declined(ep.BadRequest, "the issuer has no key")
 	}
 	now := time.Now()
-	draft := ep.HandleDraft{ID: cmp.Or(t.ID, randid.New()), Space: i.Space, KeyID: i.KeyID, Holder: t.Holder, Grants: t.Grants,
+	draft := ep.HandleDraft{ID: cmp.Or(t.ID, rand.Text()), Space: i.Space, KeyID: i.KeyID, Holder: t.Holder, Grants: t.Grants,
 		IssuedAt: now.UnixMilli(), Expires: now.Add(t.For).UnixMilli(), Epoch: t.Epoch}
 	if parent != nil {
 		draft.ParentDigest, draft.IssuedAt, draft.Expires = parent.Digest, max(draft.IssuedAt, parent.Start()), min(draft.Expires, parent.Expires)

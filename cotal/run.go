@@ -3,6 +3,7 @@ package cotal
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"sync"
@@ -12,7 +13,6 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/internal/turns"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/cotal/store"
-	"github.com/cotalctl/cotalctl/internal/base/randid"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -62,8 +62,7 @@ func (j *journal) takeEffect(m *store.Delivery) {
 		return
 	}
 	r := j.newRun(d.Request, d.Caller, d.Fingerprint, d.SourceSeq)
-	r.template.Run = randid.New()
-	if d.ReadinessDeadlineMs != 0 {
+	if r.template.Run = rand.Text(); d.ReadinessDeadlineMs != 0 {
 		r.due = time.UnixMilli(d.TS + int64(d.ReadinessDeadlineMs))
 	}
 	r.start(m)

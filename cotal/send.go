@@ -2,6 +2,7 @@ package cotal
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"strings"
 	"time"
@@ -10,7 +11,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/cotal/store"
-	"github.com/cotalctl/cotalctl/internal/base/randid"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -98,7 +98,7 @@ func (c *Conn) Post(ctx context.Context, to Destination, text string, opts ...Se
 func (c *Conn) compose(to Destination, text string, opts []SendOption) (m wire.CotalMessage, stream, what string) {
 	ch := c.messaging()
 	ch.mu.Lock()
-	m = wire.CotalMessage{ID: randid.New(), TS: float64(time.Now().UnixMilli()), Space: string(c.space),
+	m = wire.CotalMessage{ID: rand.Text(), TS: float64(time.Now().UnixMilli()), Space: string(c.space),
 		From: wire.EndpointRef{ID: c.self.ID, Name: c.self.Principal().Actor, Role: ch.role}}
 	ch.mu.Unlock()
 	for _, opt := range opts {

@@ -3,6 +3,7 @@ package cotal
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"runtime"
 	"strings"
@@ -11,7 +12,6 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/internal/inbox"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/cotal/store"
-	"github.com/cotalctl/cotalctl/internal/base/randid"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -35,9 +35,7 @@ func (e *Endpoint) submit(ctx context.Context, command string, args any, opts []
 	} else if c.Class != wire.ClassJournal {
 		return nil, declined(ep.ClassMismatch, "%s is ephemeral: call it instead of submitting it", command)
 	}
-	call.Rail = ep.Journal
-	call.ID = cmp.Or(call.ID, call.GoalID, randid.New())
-	if c.Action {
+	if call.Rail, call.ID = ep.Journal, cmp.Or(call.ID, call.GoalID, rand.Text()); c.Action {
 		call.GoalID = cmp.Or(call.GoalID, call.ID)
 	}
 	call.Correlation = cmp.Or(call.Correlation, rail.CorrelationOf(ctx))

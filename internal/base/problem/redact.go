@@ -7,8 +7,8 @@ import (
 )
 
 // keyMaterial matches a seed or a JWT, even a truncated one. It also matches a whole seed inside a longer word, and a lower-case seed, as
-// in a tag. A public key is too short to contain a seed.
-var keyMaterial = lazy.Regexp(`\bS[OACNUX][A-Z2-7]{24,}|S[OACNUX][A-Z2-7]{56}|s[oacnux]a[a-z2-7]{55}|\beyJ[A-Za-z0-9_-]{8,}[A-Za-z0-9_.-]*`)
+// in a tag. A public key is too short to contain a seed. A word of 26 letters is left, because the random ids of messages have that form.
+var keyMaterial = lazy.Regexp(`\bS[OACNUX][A-Z2-7]{25,}|S[OACNUX][A-Z2-7]{56}|s[oacnux]a[a-z2-7]{55}|\beyJ[A-Za-z0-9_-]{8,}[A-Za-z0-9_.-]*`)
 
 // agentSecret matches the secret that a plane gives to a managed agent: a prefix, four fields and a MAC.
 var agentSecret = lazy.Regexp(`\w+-secret:(?:\w+:){4}[0-9a-f]+`)
@@ -56,6 +56,6 @@ func mayHoldKeys(text string) bool {
 
 // startsAsSeed reports whether a text starts with as many letters of a seed as keyMaterial needs. Fewer would let in words such as CONSUMER.
 func startsAsSeed(text string) bool {
-	const least = 24
+	const least = 25
 	return len(text) >= least && !strings.ContainsFunc(text[:least], func(c rune) bool { return (c < 'A' || c > 'Z') && (c < '2' || c > '7') })
 }

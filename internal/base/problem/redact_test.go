@@ -1,6 +1,7 @@
 package problem_test
 
 import (
+	"crypto/rand"
 	"strings"
 	"testing"
 
@@ -28,6 +29,16 @@ func TestRedact(t *testing.T) {
 		"user U" + strings.Repeat("A", 55) + " of nats://n1:1": "user U" + strings.Repeat("A", 55) + " of nats://n1:1",
 	} {
 		if diff := cmp.Diff(want, problem.Redact(text)); diff != "" {
+			t.Error(diff)
+		}
+	}
+}
+
+func TestRedactLeavesRandomIDs(t *testing.T) {
+	t.Parallel()
+	for _, kind := range "OACNUX" {
+		id := "S" + string(kind) + rand.Text()[2:]
+		if diff := cmp.Diff(id+" [key material]", problem.Redact(id+" "+id+"A")); diff != "" {
 			t.Error(diff)
 		}
 	}

@@ -3,6 +3,7 @@ package cotalcmd
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,7 +12,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
-	"github.com/cotalctl/cotalctl/internal/base/randid"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
@@ -254,8 +254,7 @@ func (c *CallCmd) send(ctx context.Context, a *app.App, e *cotal.Endpoint, args 
 }
 
 func (c *CallCmd) submit(ctx context.Context, a *app.App, e *cotal.Endpoint, args any, options []cotal.CallOption) error {
-	id := cmp.Or(c.ID, randid.New())
-	result := json.RawMessage("null")
+	id, result := cmp.Or(c.ID, rand.Text()), json.RawMessage("null")
 	submitting := ctx
 	if c.lasting != nil && ctx.Err() == nil {
 		var cancel context.CancelFunc
