@@ -15,7 +15,9 @@ type Patience struct {
 	Tell  func(what string, limit time.Duration) // shows the user a long wait; it must be safe for concurrent use
 	// Mention shows a wait of a lower layer, which knows less about it than the step that calls Tell.
 	Mention func(what string)
-	Quiet   time.Duration // how long a wait lasts before it is shown; 0 means a second
+	// Yield, if set, shows a wait at once, and keeps Mention silent until done is called.
+	Yield func(what string) (done func())
+	Quiet time.Duration // how long a wait lasts before it is shown; 0 means a second
 }
 
 // Election covers an election of JetStream, which can take 20 s after a cluster's start.
@@ -59,6 +61,15 @@ func Mention(ctx context.Context, what string) (done func()) {
 	}
 	const behindAnnounce = 20 * time.Millisecond
 	return after(p.quiet()+behindAnnounce, func() { p.Mention(what) })
+}
+
+// Yield is [Mention] for another program that may ask on the terminal, as git does for a password. A later note would land in its prompt.
+func Yield(ctx context.Context, what string) (done func()) {
+	p, _ := ctx.Value(patienceKey{}).(Patience)
+	if p.Yield == nil {
+		return Mention(ctx, what)
+	}
+	return p.Yield(what)
 }
 
 // after calls tell after a delay, but never once done has returned.

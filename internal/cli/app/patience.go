@@ -19,6 +19,8 @@ func (a *App) SetPatience(tell func(string)) {
 	p := retry.Patience{Tell: notes.announce, Mention: notes.mention}
 	if quiet, err := time.ParseDuration(os.Getenv(QuietVariable)); err == nil && quiet > 0 {
 		p.Quiet = quiet
+	} else if IsTerminal(a.Stderr) {
+		p.Yield = notes.yield
 	}
 	if !a.Given["timeout"] {
 		p.Least = retry.Election
@@ -39,6 +41,7 @@ type waitNotes struct {
 	announced time.Time
 	last      time.Time // of any note
 	mentioned map[string]bool
+	yielded   int // how many programs may be asking on the terminal
 }
 
 func (n *waitNotes) announce(what string, limit time.Duration) {
@@ -54,7 +57,25 @@ func (n *waitNotes) announce(what string, limit time.Duration) {
 func (n *waitNotes) mention(what string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if !n.mentioned[what] && time.Since(n.last) > time.Second { // otherwise a step above has just said it better
+	if n.yielded == 0 && time.Since(n.last) > time.Second { // otherwise a step above has just said it better
+		n.tellOnce(what)
+	}
+}
+
+func (n *waitNotes) yield(what string) (done func()) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.tellOnce(what)
+	n.yielded++
+	return func() {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.yielded--
+	}
+}
+
+func (n *waitNotes) tellOnce(what string) {
+	if !n.mentioned[what] {
 		n.mentioned[what] = true
 		n.last = time.Now()
 		n.tell("waiting for " + what)

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -82,7 +83,11 @@ var serverError = lazy.Regexp(`(?m)^` + serverPrefix + ` \((\w+)\): ((?:(\w+) ")
 
 // output runs kubectl or a plug-in. The person sees what it says meanwhile, which may be the way to log in.
 func output(ctx context.Context, cmd *exec.Cmd) ([]byte, error) {
-	defer retry.Mention(ctx, filepath.Base(cmd.Path))()
+	await := retry.Mention
+	if cmd.Stdin == os.Stdin {
+		await = retry.Yield
+	}
+	defer await(ctx, filepath.Base(cmd.Path))()
 	var said bytes.Buffer
 	cmd.Env = append(cmd.Environ(), "COTALCTL_IDENTITY=") // the key of a shared state is not for this program
 	cmd.Stderr, cmd.WaitDelay = io.MultiWriter(&said, withoutRefusals{person.Stderr(ctx)}), time.Second

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
@@ -87,6 +88,7 @@ func (b *branch) tip(ctx context.Context) (string, error) {
 }
 
 func (b *branch) Get(ctx context.Context, _ int64) ([]byte, string, error) {
+	defer retry.Yield(ctx, awaitedStore)()
 	for fetched := ""; ; { // a save between the two requests replaces the commit that the first has named
 		version, err := b.tip(ctx)
 		if err != nil {
@@ -117,6 +119,7 @@ func (b *branch) read(ctx context.Context, version string) ([]byte, error) {
 }
 
 func (b *branch) Put(ctx context.Context, data []byte, version string) (string, error) {
+	defer retry.Yield(ctx, awaitedStore)()
 	commit, err := b.put(ctx, data, version)
 	if err != nil {
 		return "", exit.Failed(fmt.Errorf("the state's branch cannot be written: %w", err), remoteHint)

@@ -10,6 +10,7 @@ import (
 	"os"
 	"strings"
 	"syscall"
+	"testing"
 
 	"golang.org/x/sys/unix"
 
@@ -71,3 +72,14 @@ func (c *clone) onTerminal(command string, answers ...string) sitting {
 
 // withoutTerminal returns a command that has none, even if the tests run on one.
 func withoutTerminal(command string) string { return "setsid --wait " + command }
+
+// The remote is reached through a program that asks as ssh does, and whose user takes longer than a wait stays quiet.
+func TestNoNoteLandsInAPrompt(t *testing.T) {
+	t.Parallel()
+	c := newTeam(t, "git").begin("alice")
+	write(t, c.path("ask"), `printf 'Password: ' >/dev/tty; sleep 2; echo >/dev/tty; exec git upload-pack "$@"`)
+	c.sh(0, "git config remote.origin.uploadpack 'sh "+c.path("ask")+"'")
+	const note = "cotalctl: note: waiting for the store of the shared state\n"
+	c.wantSitting(sitting{Screen: note + "Password: \n", Output: "alice"}, "cotalctl users 2>/dev/tty")
+	c.wantSitting(sitting{Screen: "Password: \n", Output: note}, "cotalctl users")
+}

@@ -21,6 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/hooks"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
@@ -90,6 +91,9 @@ func (c *aepHookCmd) post(a *app.App, body []byte, asks bool) ([]byte, error) {
 	wait := hooks.Patience
 	if asks {
 		wait = cmp.Or(c.Limit.Duration(), c.Agent.Limit())
+	}
+	if app.IsTerminal(a.Stderr) { // an agent would show the note as the reason of a failure
+		defer retry.Mention(a.Ctx, "the answer of the AEP endpoint")()
 	}
 	// Time out before the agent does: Gemini CLI treats a hook that times out as an approval.
 	ctx, cancel := context.WithTimeout(a.Ctx, wait-min(wait/5, time.Second))
