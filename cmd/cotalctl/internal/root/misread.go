@@ -9,6 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -87,4 +89,18 @@ func (t *typed) wordAsName() error {
 		hint = t.forVerb()
 	}
 	return exit.Usage(fmt.Errorf("this would make something named %q", name), hint+"; to use that name, put it last, after --")
+}
+
+// doubt returns a warning for a line that may be meant otherwise, but that scripts may rely on, or "".
+func (t *typed) doubt() string {
+	if t.command.Path() != "provision space" || t.policy() != "" || !exists(flags.LocalPolicy) {
+		return ""
+	}
+	name := cmp.Or(t.arguments...)
+	local, err := space.LoadIn(flags.LocalPolicy, "")
+	if err != nil || local.Name != name || slices.Contains(t.spaces(), name) {
+		return ""
+	}
+	return fmt.Sprintf("this makes a Cotal space, and does not read %[1]s; for the policy %[2]s, run cotalctl apply %[1]s with another --dir",
+		flags.LocalPolicy, name)
 }

@@ -63,6 +63,9 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		return a.Report(result.Complete(aepcmd.HookUsage(a, args, err)))
 	}
 	flags.WarnRepeated(stderr, command.Path)
+	if doubt := line.doubt(); doubt != "" {
+		app.PrintLines(stderr, "cotalctl: warning: "+doubt)
+	}
 	a.Given, a.Values = map[string]bool{}, map[string]string{}
 	for _, p := range command.Path {
 		switch {
