@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
 // Schema is a compiled schema. Several goroutines may use it at once.
@@ -131,7 +133,7 @@ func (c *compiler) resource(r *resource) {
 	if root := c.schema(r.root); root.keywords[recursiveAnchor] == true {
 		r.dynamic[recursiveAnchor] = root
 	}
-	for _, name := range names(r.anchors) {
+	for _, name := range sorted.Keys(r.anchors) {
 		if r.anchors[name]["$dynamicAnchor"] == name {
 			r.dynamic[name] = c.schema(r.anchors[name])
 		}
@@ -188,7 +190,7 @@ func (c *compiler) members(s *Schema) {
 	s.properties = map[string]*Schema{}
 	for _, keyword := range []string{"properties", "patternProperties", "dependentRequired", "dependentSchemas", "dependencies"} {
 		members := as[object](s.keywords[keyword])
-		for _, name := range names(members) {
+		for _, name := range sorted.Keys(members) {
 			switch value := members[name]; {
 			case keyword == "properties":
 				s.properties[name] = c.schema(value)

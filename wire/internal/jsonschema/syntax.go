@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
 // The keywords whose value is a schema, a list of them, or a map of them.
@@ -30,7 +31,7 @@ var anchorName = lazy.Regexp(`^[A-Za-z_][\w.-]*$`)
 func subschemas(keywords object) iter.Seq2[[]string, any] {
 	return func(yield func([]string, any) bool) {
 		more := true
-		for _, keyword := range names(keywords) {
+		for _, keyword := range sorted.Keys(keywords) {
 			switch value := keywords[keyword]; {
 			case slices.Contains(ofOne, keyword):
 				more = more && yield([]string{keyword}, value)
@@ -44,7 +45,7 @@ func subschemas(keywords object) iter.Seq2[[]string, any] {
 				}
 			case slices.Contains(ofMap, keyword):
 				members := as[object](value)
-				for _, name := range names(members) {
+				for _, name := range sorted.Keys(members) {
 					more = more && yield([]string{keyword, name}, members[name])
 				}
 			}
@@ -67,12 +68,12 @@ func (c *compiler) check(schema any, path []string) error {
 	if keywords == nil || c.resources[identity(keywords)].draft != thisDraft { // another draft is refused if it is used
 		return nil
 	}
-	for _, keyword := range names(keywords) {
+	for _, keyword := range sorted.Keys(keywords) {
 		if want, ok := shapeOf(keyword, keywords[keyword]); !ok {
 			return malformed(append(path, keyword), "it must be "+want)
 		}
 	}
-	for _, text := range append(Strings(keywords["pattern"]), names(as[object](keywords["patternProperties"]))...) {
+	for _, text := range append(Strings(keywords["pattern"]), sorted.Keys(as[object](keywords["patternProperties"]))...) {
 		if _, err := c.pattern(text); errors.Is(err, errPatterns) {
 			return err
 		} else if err != nil {
@@ -103,7 +104,7 @@ func shapeOf(keyword string, value any) (want string, ok bool) {
 	case "$anchor", "$dynamicAnchor":
 		return "a name that starts with a letter", anchorName().MatchString(as[string](value))
 	case "$vocabulary":
-		relative := slices.ContainsFunc(names(as[object](value)), func(name string) bool { return !isAbsolute(name) })
+		relative := slices.ContainsFunc(sorted.Keys(as[object](value)), func(name string) bool { return !isAbsolute(name) })
 		return "an object of URIs and booleans", isObjectOf(value, is[bool]) && !relative
 	case "$comment", "pattern":
 		return "a string", is[string](value)

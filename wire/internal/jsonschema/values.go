@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
 type object = map[string]any
@@ -22,8 +24,6 @@ func is[T any](value any) bool {
 	_, ok := value.(T)
 	return ok
 }
-
-func names[V any](members map[string]V) []string { return slices.Sorted(maps.Keys(members)) }
 
 // Strings returns the strings of a keyword that has one, or a list.
 func Strings(value any) (texts []string) {
@@ -96,7 +96,7 @@ func appendKey(key []byte, value any) []byte {
 	switch v := value.(type) {
 	case object:
 		key = append(key, '{')
-		for _, name := range names(v) {
+		for _, name := range sorted.Keys(v) {
 			key = appendKey(appendKey(key, name), v[name])
 		}
 	case []any:

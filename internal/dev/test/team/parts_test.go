@@ -23,6 +23,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seaweed"
 )
 
 // parts are the programs that all tests share. Each starts when a test first needs it.
@@ -100,18 +101,12 @@ func (s *s3Server) env() []string {
 }
 
 func startS3(t testing.TB) *s3Server {
-	dir, ports := scratch("s3"), natstest.FreePorts(t, 8)
-	s := &s3Server{address: fmt.Sprintf("127.0.0.1:%d", ports[0]), secret: rand.Text()}
-	write(t, filepath.Join(dir, "s3.json"),
-		fmt.Sprintf(`{"identities": [{"name": "test", "credentials": [{"accessKey": "test", "secretKey": %q}], "actions": ["Admin"]}]}`, s.secret))
-	args := strings.Fields("server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -master.peers=none " +
-		"-master.volumeSizeLimitMB=64 -volume.max=32 -volume.minFreeSpace=0 -filer.localSocket=filer.sock " +
-		"-s3 -s3.config=s3.json -s3.iam=false -s3.port.iceberg=0 -s3.localSocket=s3.sock")
-	for i, name := range []string{"s3", "master", "volume", "filer"} {
-		args = append(args, fmt.Sprintf("-%s.port=%d", name, ports[2*i]), fmt.Sprintf("-%s.port.grpc=%d", name, ports[2*i+1]))
-		parts.cleanup = append(parts.cleanup, fmt.Sprintf("/tmp/seaweedfs-%s-grpc-%d.sock", name, ports[2*i+1])) // SeaweedFS hard-codes these paths
-	}
-	startPart(dir, "weed", args...)
+	dir := scratch("s3")
+	secret := rand.Text()
+	setup := seaweed.Configure(t, dir, secret)
+	parts.cleanup = append(parts.cleanup, setup.Sockets...)
+	startPart(dir, "weed", setup.Args...)
+	s := &s3Server{address: setup.Address, secret: secret}
 	s.client = must.Get(minio.New(s.address, &minio.Options{Creds: credentials.NewStaticV4("test", s.secret, ""), MaxRetries: 1}))
 	awaitPart(t, filepath.Join(dir, "weed.log"), func() error {
 		_ = s.client.MakeBucket(context.Background(), "states", minio.MakeBucketOptions{}) // the write shows whether it exists
