@@ -98,6 +98,9 @@ func commandsFor(args []string) any {
 	if len(args) == 0 || slices.Contains([]string{"help", "man", "complete"}, args[0]) {
 		return &cli{}
 	}
+	if slices.Equal(args, []string{"--version"}) {
+		return commandsFor([]string{"version"})
+	}
 	var command, flags []reflect.StructField
 	for f := range reflect.TypeFor[cli]().Fields() {
 		switch _, isCommand := f.Tag.Lookup("cmd"); {
