@@ -143,7 +143,7 @@ func (d *dialer) Dial(network, address string) (net.Conn, error) {
 		answered()
 		return conn, nil
 	}
-	return &loginConn{Conn: conn, left: maxFirstLine, answered: answered}, nil
+	return &loginConn{Conn: conn, left: maxFirstLine, answered: answered, over: &d.over}, nil
 }
 
 // SkipTLSHandshake tells the client library that the handshake was done.

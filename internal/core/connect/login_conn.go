@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync/atomic"
 
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 )
@@ -14,17 +15,38 @@ const maxFirstLine = 1 << 20
 
 const ping, pong = "PING\r\n", "PONG\r\n"
 
-// loginConn guards nats.go against two things that can go wrong before a login ends: an endless first line, and a PING before the server's
-// verdict. It is not safe for concurrent reads.
+// loginConn guards nats.go against three things that can go wrong before a login ends: an endless first line, a PING before the server's
+// verdict, and a failed write that hides the verdict. It is not safe for concurrent reads.
 type loginConn struct {
 	net.Conn
-	left     int    // bytes left for the first line; 0 once it has ended
-	answered func() // called with the first bytes
-	decided  bool   // what follows the first line has been read
+	left     int                   // bytes left for the first line; 0 once it has ended
+	answered func()                // called with the first bytes
+	decided  bool                  // what follows the first line has been read
+	over     *atomic.Bool          // the first login has ended
+	hungUp   atomic.Pointer[error] // the failure of a write, which Read reports
+}
+
+// Write lets a login go on to read the verdict. A server hangs up as soon as it refuses a CONNECT, which may be before the client has
+// written the PING behind it.
+func (c *loginConn) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	if err == nil || c.over.Load() || !natserr.ClosedWhileWriting(err) {
+		return n, err
+	}
+	c.hungUp.CompareAndSwap(nil, new(err))
+	return len(p), nil
 }
 
 // Read implements net.Conn.
 func (c *loginConn) Read(p []byte) (int, error) {
+	n, err := c.read(p)
+	if hungUp := c.hungUp.Load(); err != nil && hungUp != nil {
+		return n, *hungUp
+	}
+	return n, err
+}
+
+func (c *loginConn) read(p []byte) (int, error) {
 	switch {
 	case c.left > 0:
 		return c.readFirstLine(p)

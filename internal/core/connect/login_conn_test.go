@@ -105,3 +105,43 @@ func TestPingBeforeTheVerdict(t *testing.T) {
 		})
 	}
 }
+
+// lateWriter is a client that is held up after its CONNECT, until the server has hung up.
+type lateWriter struct {
+	net.Conn
+	t       *testing.T
+	written int
+}
+
+func (w *lateWriter) Dial(network, address string) (_ net.Conn, err error) {
+	w.Conn, err = net.Dial(network, address)
+	return w, err
+}
+
+func (w *lateWriter) Write(p []byte) (n int, err error) {
+	const shortestLogin = 600 // more than the request of a WebSocket
+	if w.written < shortestLogin {
+		w.written += len(p)
+		return w.Conn.Write(p)
+	}
+	natstest.Until(w.t, "a failed write", func() bool {
+		n, err = w.Conn.Write(p)
+		return err != nil
+	})
+	return n, err
+}
+
+func TestRefusalBeforeTheLastWrite(t *testing.T) {
+	t.Parallel()
+	s := natstest.Start(t, func(o *server.Options) {
+		o.Websocket = server.WebsocketOpts{Host: "127.0.0.1", Port: -1, NoTLS: true}
+	})
+	refused := s.Account.User(t, jwt.Permissions{}, func(u *jwt.UserClaims) { u.Expires = 1 })
+	for _, url := range []string{s.URL(), s.WebsocketURL()} {
+		natstest.Must(connect.To(t.Context(), url, s.User(t, jwt.Permissions{}).Option()))(t).Close()
+		_, err := connect.To(t.Context(), url, refused.Option(), nats.SetCustomDialer(&lateWriter{t: t}), nats.Timeout(patience))
+		if !natserr.Is(err, nats.ErrAuthorization) {
+			t.Errorf("%s: got %v, want the server's refusal", url, err)
+		}
+	}
+}
