@@ -62,7 +62,7 @@ func (p *planner) streamAction(r *contract.Resource, declared resources.Config, 
 		if actual.Config["retention"] == "limits" && declared["retention"] == "interest" {
 			update := write
 			write = func(ctx context.Context) error {
-				if err := p.inheritReplicas(ctx, name); err != nil {
+				if err := p.inheritReplicas(ctx, name, declared); err != nil {
 					return err
 				}
 				return update(ctx)

@@ -13,8 +13,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
+// errOtherReplicas is for a consumer that is not ours to change.
+var errOtherReplicas = errors.New("with interest retention it needs as many as its stream, so change or delete it")
+
 // inheritReplicas gives each durable of a stream the stream's replicas. A cluster refuses interest retention until they all have them.
-func (p *planner) inheritReplicas(ctx context.Context, stream string) error {
+func (p *planner) inheritReplicas(ctx context.Context, stream string, next resources.Config) error {
 	s := p.space.Open()
 	defer s.Close()
 	durables, err := s.ConsumerInfos(ctx, p.account, stream)
@@ -26,11 +29,14 @@ func (p *planner) inheritReplicas(ctx context.Context, stream string) error {
 		return err
 	}
 	for _, d := range durables {
-		if resources.Number(d.Config[replicas]) == 0 {
+		own := resources.Number(d.Config[replicas])
+		if own == 0 {
 			continue
 		}
-		if err := p.inherit(ctx, stream, d, shape.Recognize(p.account, stream, d.Name)); err != nil {
-			return fmt.Errorf("replicas of durable %s: %w", d.Name, err)
+		err := p.inherit(ctx, stream, d, shape.Recognize(p.account, stream, d.Name))
+		fitsAsItIs := errors.Is(err, errOtherReplicas) && own == max(1, resources.Number(next[replicas]))
+		if err != nil && !fitsAsItIs {
+			return fmt.Errorf("replicas of consumer %s: %w", d.Name, err)
 		}
 	}
 	return nil
@@ -58,5 +64,5 @@ func (p *planner) inherit(ctx context.Context, stream string, d ConsumerInfo, de
 		delete(config, replicas)
 		return writeConsumer(ctx, c, "update", stream, d.Name, config)
 	}
-	return errors.New("the contract does not declare it, so delete it")
+	return errOtherReplicas
 }
