@@ -195,7 +195,7 @@ func (b backlog) narrowed(c *provision.ConsumerInfo, filters []subject.Pattern, 
 	if b.restores(c, interest) {
 		effect = apply.Note
 	}
-	if slices.Contains(b.history.Left, b.stream+"/"+c.Name) {
+	if b.history.hasLeft(b.stream + "/" + c.Name) {
 		if !interest {
 			return b.item(c.Name, apply.Note, lost, storedMessage, "the new filter passes over %s from the time without a reader")
 		}
@@ -219,6 +219,7 @@ func (b backlog) narrowed(c *provision.ConsumerInfo, filters []subject.Pattern, 
 		}
 		return items
 	case interest:
+		rest.Bound = rest.Bound || c.Unacked > 0
 		return b.item(c.Name, effect, rest, waitingMessage, "the narrower filter deletes %s, unless another consumer wants them")
 	default:
 		rest.Bound = rest.Bound || c.Unacked > 0
@@ -335,8 +336,11 @@ func (b backlog) ofMissing() (items []apply.Item) {
 		if b.made(line) != nil || line.Standing && b.store.Ownership == provision.Unmarked {
 			continue
 		}
-		items = append(items, b.item(line.Name, apply.Note, b.stored(line.Reach(), nil), storedMessage, "is new, and begins with %s")...)
-		if b.retention() == "interest" && !line.Standing {
+		comesLate := b.retention() == "interest" && !line.Standing
+		stored := b.stored(line.Reach(), nil)
+		stored.Bound = stored.Bound || comesLate
+		items = append(items, b.item(line.Name, apply.Note, stored, storedMessage, "is new, and begins with %s")...)
+		if comesLate {
 			items = append(items, apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: b.label + "/" + line.Name, Effect: apply.Note,
 				Text: "the stream keeps no message for it until its client creates it; with create: false, apply does that now"})
 		}
