@@ -70,7 +70,9 @@ func (s *Stores) implied(id string, actual resources.Config) bool {
 		return v.shape.ClientMade(resources.Existing{Account: declared.Account, Stream: declared.Config, Config: actual})
 	}
 	free := actual["deliver_subject"] == nil && actual.Metadata()[resources.PolicyMark] == nil
-	return s.madeUnmarked(id, actual) || free && (slices.Contains(s.history.Left, id) || slices.ContainsFunc(s.history.Versions, made))
+	accounts := s.history.leftIn(id) // in another account, the name may be a stranger's
+	returns := slices.ContainsFunc(s.shape.DurablesNamed(id), func(d resources.Consumer) bool { return slices.Contains(accounts, d.Account) })
+	return s.madeUnmarked(id, actual) || free && (returns || slices.ContainsFunc(s.history.Versions, made))
 }
 
 // readConsumers checks the consumers of the streams that the policy's users can or could read. The consumers in planned, by account and
@@ -128,7 +130,7 @@ func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 	}
 	ofLine := c.Config.Metadata()[resources.PolicyMark] == s.req.Policy.Name ||
 		c.store.Ownership.TookConsumers() && s.madeUnmarked(c.stream+"/"+c.name, c.Config) ||
-		slices.Contains(s.history.Left, c.stream+"/"+c.name) ||
+		s.history.hasLeft(c.stream+"/"+c.name) ||
 		slices.ContainsFunc(versions, hadLine)
 	ofLine = ofLine && (len(s.shape.Names(c.Existing)) > 0 || !s.keepsReader(c))
 	ours := ofLine || slices.Contains(s.req.Adopt, c.id()) || c.listedIn(s.history.Own) || s.shape.ToOwnInbox(c.Existing)
@@ -371,7 +373,7 @@ func (s *Stores) remember() error {
 			h.Own = append(h.Own, c.key())
 		}
 		if c.left {
-			h.Left = append(h.Left, c.stream+"/"+c.name)
+			h.Left = append(h.Left, c.stream+"/"+c.name+" "+c.Account)
 			h.Accounts = slice.AppendNew(h.Accounts, c.Account)
 		}
 	}

@@ -37,7 +37,10 @@ func (s State) LeftAccounts(old, next *contract.Contract) ([]string, error) {
 // LeftConsumers returns the consumers that are leftovers, as STREAM/NAME.
 func (s State) LeftConsumers() ([]string, error) {
 	h, err := s.storedHistory()
-	return h.Left, err
+	return slice.Map(h.Left, func(entry string) string {
+		id, _, _ := strings.Cut(entry, " ")
+		return id
+	}), err
 }
 
 // planLeftovers deletes the leftovers that the request names or that are in the way, and reports the others.
@@ -133,7 +136,7 @@ func (s *Stores) planLeftConsumer(c *consumer, blocks bool) bool {
 		if c.Stream["retention"] == "interest" {
 			item.Measured += ", and the stream keeps every new message for it"
 		}
-		s.leave(item, used || c.Stream["retention"] == "interest", !slices.Contains(s.history.Left, c.stream+"/"+c.name))
+		s.leave(item, used || c.Stream["retention"] == "interest", !s.history.hasLeft(c.stream+"/"+c.name))
 	}
 	return false
 }
