@@ -67,7 +67,7 @@ func (l changeLine) patterns() []string {
 func (l changeLine) reads() bool { return l.Op == "consume" || l.Op == "read" || l.Op == "kv read" }
 
 // provided reports whether apply creates the consumer of a consume line.
-func (l changeLine) provided() bool { return l.NoCreate || len(l.Filters) > 1 }
+func (l changeLine) provided() bool { return l.Op == "consume" && (l.NoCreate || len(l.Filters) > 1) }
 
 // consumer returns the name of a consume line's consumer, with placeholders.
 func (l changeLine) consumer(profile string) string {

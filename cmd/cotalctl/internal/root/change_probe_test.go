@@ -147,8 +147,9 @@ func (p *changeProbe) checkGranted(l *changeLogin, r changeRights) {
 		case !ok:
 			p.fail("control: a declared stream is missing", "%s finds no %s", l, line.stream())
 		case line.provided() && !p.made[s.id("")].stranger:
-			c, ok := s.consumer(line.consumer(r.profile.Name))
-			_, byClient := p.made[s.id(c.Name)] // apply widens no consumer that it did not make
+			name := line.consumer(r.profile.Name)
+			c, ok := s.consumer(name)
+			_, byClient := p.made[s.id(name)] // apply widens no consumer that it did not make
 			if !ok || slices.ContainsFunc(changeSubjectsIn(s.Config.Subjects...), func(subject string) bool {
 				return changeMatches(subject, line.patterns()...) && !changeAdmits(c, subject) && !byClient
 			}) {

@@ -67,6 +67,27 @@ func TestChange(t *testing.T) {
 	}
 }
 
+// TestRareHistories keeps the seeds that only a long run has drawn.
+func TestRareHistories(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		name, target string
+		play         func(*changeWorld, uint64)
+		seed         uint64
+	}{
+		{"interest retention beside a watcher", "conf", (*changeWorld).playRandom, 80123},
+		{"a stranger's consumer named like a leftover of another account", "conf", (*changeWorld).playRandom, 80147},
+		{"a narrower filter with unacknowledged messages", "dir", flowPlay, 80107},
+		{"a client's new consumer on an interest stream", "nsc", flowPlay, 80136},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			for _, failure := range changePlay(t, tt.target, map[string]int{}, func(w *changeWorld) { tt.play(w, tt.seed) }) {
+				t.Errorf("%s\n%s", failure.kind, failure.log)
+			}
+		})
+	}
+}
+
 func changeExplore(t *testing.T, target string, findings map[string]*changeFinding) {
 	counts, start := map[string]int{}, time.Now()
 	for seed := cmp.Or(*changeSeed, tier.Seed()); counts["changes"] < *changeCount; seed++ {

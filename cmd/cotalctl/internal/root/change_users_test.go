@@ -99,7 +99,9 @@ func (w *changeWorld) mint(m changeMint) {
 func (w *changeWorld) collectCredentials(p changePolicy) {
 	for _, file := range w.target.glob(filepath.Join(w.out(), "*.*.*")) {
 		parts, secret := strings.Split(filepath.Base(file), "."), w.target.read(file)
-		if len(parts) != 3 || slices.ContainsFunc(w.logins, func(l *changeLogin) bool { return l.secret == secret }) {
+		// A credential that returns to its tags within a second is the same as one that was replaced.
+		known := slices.ContainsFunc(w.logins, func(l *changeLogin) bool { return l.secret == secret && !l.replaced })
+		if len(parts) != 3 || known {
 			continue
 		}
 		u := &changeUser{profile: parts[0], name: parts[1], consumers: map[string]string{}}
