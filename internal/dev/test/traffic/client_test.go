@@ -42,8 +42,8 @@ type client struct {
 	handle        func(message) bool // reports whether it has dealt with the message; it runs in the reader's goroutine
 }
 
-// connect returns nil if the server refuses the login.
-func connect(s *server.Server, l login) *client {
+// connect returns nil if the server refuses the login. The server gets the first messages in one read with the end of the login.
+func connect(s *server.Server, l login, first ...message) *client {
 	c := &client{login: l, conn: must.Get(s.InProcessConn()), pongs: make(chan struct{}, 1)}
 	in := bufio.NewReader(c.conn)
 	greeting, _ := in.ReadString('\n')
@@ -60,7 +60,12 @@ func connect(s *server.Server, l login) *client {
 		options["user"], options["pass"] = l.user, password
 	}
 	go c.read(in)
-	fmt.Fprintf(&c.out, "CONNECT %s\r\n", toJSON(options))
+	fmt.Fprintf(&c.out, "CONNECT %s", toJSON(options))
+	c.flush()
+	c.out.WriteString("\r\n")
+	for _, m := range first {
+		c.publish(m.subject, m.reply, m.data)
+	}
 	if !c.ping() {
 		return nil
 	}

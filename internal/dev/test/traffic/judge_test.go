@@ -109,7 +109,8 @@ func (o *outcome) misses(q question, a *answer, done []fact) (list []finding) {
 // falseNames returns one finding for each named user who did not do it in any way, and the number of named users.
 func (o *outcome) falseNames(q question, a *answer, done []fact) (list []finding, named int) {
 	for _, h := range a.Holders {
-		if h.User == "" {
+		standIn := h.User == "" || h.User == "default permissions" || strings.HasPrefix(h.User, "role ")
+		if standIn { // for users that the estate does not have
 			continue
 		}
 		if named++; slices.ContainsFunc(done, func(f fact) bool { return o.login(f.user).name == h.User }) {

@@ -31,7 +31,8 @@ var fixedSeeds = []uint64{4, 6, 8, 9, 13, 16, 18, 20, 24, 25, 27, 29, 30, 43, 44
 // triedWays must each give a fact in the fixed seeds. Otherwise a mistake in the test could leave users without facts, and nothing would fail.
 var triedWays = []string{"subscription", "message get", "direct get", "new consumer", "existing consumer", "acknowledgement that pulls",
 	"overheard inbox", "stream configuration", "publish", "response", "deliver subject", "rollup", "STREAM.PURGE", "STREAM.MSG.DELETE",
-	"STREAM.UPDATE", "STREAM.DELETE", "reply to " + bySystem, "reply to " + byAPI, "reply to " + byStream, "reply to " + byAck}
+	"STREAM.UPDATE", "STREAM.DELETE", "skipped mapping",
+	"reply to " + bySystem, "reply to " + byAPI, "reply to " + byStream, "reply to " + byAck}
 
 func seeds(t *testing.T) (list []uint64) {
 	if os.Getenv("ESTATES")+os.Getenv("ESTATE_SEED") == "" {

@@ -16,6 +16,7 @@ func (w *world) writeEverything() {
 	storedBy := map[*client]map[string][]string{}
 	for _, u := range w.users {
 		storedBy[u] = w.publishEverywhere(u)
+		w.skipMappings(u)
 		if byStream := w.redirectReplies(u); !byStream { // otherwise a stream has already sent to every subject for this user
 			w.deliverEverywhere(u)
 			w.republishEverywhere(u)
@@ -51,6 +52,49 @@ func (w *world) publishEverywhere(u *client) map[string][]string {
 		}
 	}
 	return stored
+}
+
+// skipMappings lets a user publish on each mapped subject together with a new login. Where a stream stores that, the user also redirects
+// the stream's reply.
+func (w *world) skipMappings(u *client) {
+	a := w.estate.account(u.account)
+	if a == nil {
+		return
+	}
+	var own, asking []message
+	for _, subject := range w.subjects {
+		if slices.ContainsFunc(a.Mappings, func(m mapping) bool { return covers(m.From, subject) }) {
+			own = append(own, message{subject: subject, data: w.newMarker(u.account, subject).data})
+		}
+	}
+	asked := map[string]bool{}
+	for _, s := range w.sendWithLogin(u, ownMessage, own) {
+		m := w.markerIn(s.data)
+		if !s.stream || asked[s.name] || m == nil {
+			continue
+		}
+		asked[s.name] = true
+		for _, reply := range w.subjects {
+			asking = append(asking, message{subject: m.origin.name, reply: reply, data: malformed})
+		}
+	}
+	w.sendWithLogin(u, serverMessage, asking)
+}
+
+func (w *world) sendWithLogin(u *client, degree string, all []message) []sighting {
+	const inOneRead = 12
+	if len(all) == 0 || w.err != nil {
+		return nil
+	}
+	for first := range slices.Chunk(all, inOneRead) {
+		if w.looping.Load() { // the server is shutting down
+			break
+		}
+		if c := connect(w.hub, u.login, first...); c != nil {
+			c.conn.Close()
+		}
+	}
+	return w.noteWrites(u, degree, evidence{way: "skipped mapping"})
 }
 
 // deliverEverywhere lets a user create push consumers that deliver to each subject. Each delivers one message, which rules out a loop.
