@@ -102,6 +102,7 @@ func (s *s3Server) env() []string {
 
 func startS3(t testing.TB) *s3Server {
 	dir := scratch("s3")
+	natstest.OK(t, os.MkdirAll(dir, 0o700))
 	secret := rand.Text()
 	setup := seaweed.Configure(t, dir, secret)
 	parts.cleanup = append(parts.cleanup, setup.Sockets...)
