@@ -195,7 +195,7 @@ func (b backlog) narrowed(c *provision.ConsumerInfo, filters []subject.Pattern, 
 	if b.restores(c, interest) {
 		effect = apply.Note
 	}
-	if b.history.hasLeft(b.stream + "/" + c.Name) {
+	if b.history.hasLeft(b.stream+"/"+c.Name, b.account, c.Created) {
 		if !interest {
 			return b.item(c.Name, apply.Note, lost, storedMessage, "the new filter passes over %s from the time without a reader")
 		}

@@ -60,7 +60,8 @@ func (s *Stores) madeUnmarked(id string, actual resources.Config) bool {
 
 // implied reports whether a consumer without the mark is the policy's all the same, because one of its lines let a client make it. A push
 // consumer may deliver to anybody, and is left to --adopt.
-func (s *Stores) implied(id string, actual resources.Config) bool {
+func (s *Stores) implied(account, id string, info *provision.ConsumerInfo) bool {
+	actual := info.Config
 	stream, _, _ := strings.Cut(id, "/")
 	made := func(v *version) bool {
 		if v.shape == nil || !v.unchecked() || v.shape.Declares(stream) == nil {
@@ -70,8 +71,7 @@ func (s *Stores) implied(id string, actual resources.Config) bool {
 		return v.shape.ClientMade(resources.Existing{Account: declared.Account, Stream: declared.Config, Config: actual})
 	}
 	free := actual["deliver_subject"] == nil && actual.Metadata()[resources.PolicyMark] == nil
-	accounts := s.history.leftIn(id) // in another account, the name may be a stranger's
-	returns := slices.ContainsFunc(s.shape.DurablesNamed(id), func(d resources.Consumer) bool { return slices.Contains(accounts, d.Account) })
+	returns := s.history.hasLeft(id, account, info.Created)
 	return s.madeUnmarked(id, actual) || free && (returns || slices.ContainsFunc(s.history.Versions, made))
 }
 
@@ -130,7 +130,7 @@ func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 	}
 	ofLine := c.Config.Metadata()[resources.PolicyMark] == s.req.Policy.Name ||
 		c.store.Ownership.TookConsumers() && s.madeUnmarked(c.stream+"/"+c.name, c.Config) ||
-		s.history.hasLeft(c.stream+"/"+c.name) ||
+		s.history.hasLeft(c.stream+"/"+c.name, c.Account, c.info.Created) ||
 		slices.ContainsFunc(versions, hadLine)
 	ofLine = ofLine && (len(s.shape.Names(c.Existing)) > 0 || !s.keepsReader(c))
 	ours := ofLine || slices.Contains(s.req.Adopt, c.id()) || c.listedIn(s.history.Own) || s.shape.ToOwnInbox(c.Existing)
@@ -373,7 +373,7 @@ func (s *Stores) remember() error {
 			h.Own = append(h.Own, c.key())
 		}
 		if c.left {
-			h.Left = append(h.Left, c.stream+"/"+c.name+" "+c.Account)
+			h.Left = append(h.Left, c.stream+"/"+c.name+" "+c.Account+" "+c.info.Created)
 			h.Accounts = slice.AppendNew(h.Accounts, c.Account)
 		}
 	}

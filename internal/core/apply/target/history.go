@@ -31,24 +31,21 @@ type history struct {
 	Versions []*version `json:"versions"`           // replaced versions of the policy, the oldest first
 	Foreign  []string   `json:"foreign"`            // consumers that the policy declares, but that apply did not make
 	Own      []string   `json:"own"`                // the policy's own consumers that violate it, each with its filters
-	Left     []string   `json:"left,omitempty"`     // consumers whose line was removed, as "STREAM/NAME ACCOUNT"
+	Left     []string   `json:"left,omitempty"`     // consumers whose line was removed, as "STREAM/NAME ACCOUNT CREATED"
 	Accounts []string   `json:"accounts,omitempty"` // those with such consumers, or with removed stores
 
 	applied []byte // the policy as last applied
 }
 
-// leftIn returns the accounts in which the consumer STREAM/NAME has outlived its line.
-func (h *history) leftIn(id string) (accounts []string) {
-	for _, entry := range h.Left {
-		if left, account, _ := strings.Cut(entry, " "); left == id {
-			accounts = append(accounts, account)
-		}
-	}
-	return accounts
+// hasLeft reports whether the consumer STREAM/NAME has outlived its line. In another account the name may be a stranger's, so there the time
+// of its creation must show that the policy has only renamed the account.
+func (h *history) hasLeft(id, account, created string) bool {
+	return slices.ContainsFunc(h.Left, func(entry string) bool {
+		left, rest, _ := strings.Cut(entry, " ")
+		in, at, _ := strings.Cut(rest, " ")
+		return left == id && (rest == "" || in == account || at == created)
+	})
 }
-
-// hasLeft is for any account, because a policy may rename its first.
-func (h *history) hasLeft(id string) bool { return h.leftIn(id) != nil }
 
 // version is a replaced version of the policy.
 type version struct {

@@ -136,7 +136,7 @@ func (s *Stores) planLeftConsumer(c *consumer, blocks bool) bool {
 		if c.Stream["retention"] == "interest" {
 			item.Measured += ", and the stream keeps every new message for it"
 		}
-		s.leave(item, used || c.Stream["retention"] == "interest", !s.history.hasLeft(c.stream+"/"+c.name))
+		s.leave(item, used || c.Stream["retention"] == "interest", !s.history.hasLeft(c.stream+"/"+c.name, c.Account, c.info.Created))
 	}
 	return false
 }
