@@ -144,9 +144,18 @@ func BenchmarkDoctorStreams(b *testing.B) {
 	timing.Turns(b, 10, timing.Ways{"few": with(timing.Size(500, 5)), "many": with(timing.Size(5000, 50))})
 }
 
+// installed returns a copy of a program. On Linux, a file that the linker has just written can start a tenth slower than a copy.
+func installed(b *testing.B, program string) string {
+	path := filepath.Join(b.TempDir(), filepath.Base(program))
+	check(b, os.WriteFile(path, must(os.ReadFile(program))(b), 0o700))
+	return path
+}
+
 // BenchmarkMintCommand measures one process that makes one credential: of a space, of a policy, and with the stock nsc.
 func BenchmarkMintCommand(b *testing.B) {
 	built := build(b)
+	built.product = installed(b, built.product)
+	built.nsc = installed(b, built.nsc)
 	d := deploy(b, built, "nsc store", "APP")
 	d.write(b, "policy.yaml", "policy: shop\nprofiles: {web: {subscribe: \"in.{user}.>\"}}")
 	d.call(b, built.product, "provision", "space", "main", "--dir", "space", "--offline")
