@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
@@ -29,7 +30,9 @@ type Space struct {
 	// FixedLogin means that Connect ignores the rows that it is asked for, so that no message can be read.
 	FixedLogin bool
 	// MadeUnmarked reports whether the consumer STREAM/NAME is a policy's although it lacks the mark. It may be nil.
-	MadeUnmarked func(account, name string, actual *ConsumerInfo) bool
+	MadeUnmarked func(name string, actual resources.Config) bool
+	// Returns is MadeUnmarked for a consumer whose line was removed, and is now back. It may be nil.
+	Returns func(account, name, created string, actual resources.Config) bool
 	// Standstill is how long to wait for new replicas without progress. 0 means a minute, or the connect timeout if that is longer.
 	Standstill time.Duration
 	// Connect opens a connection to an account with a credential of a profile, compiled and minted for this one use.

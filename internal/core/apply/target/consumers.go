@@ -58,10 +58,8 @@ func (s *Stores) madeUnmarked(id string, actual resources.Config) bool {
 		slices.ContainsFunc(last.DurablesNamed(id), func(d resources.Consumer) bool { return len(resources.DiffConsumer(actual, d.Config)) == 0 })
 }
 
-// implied reports whether a consumer without the mark is the policy's all the same, because one of its lines let a client make it. A push
-// consumer may deliver to anybody, and is left to --adopt.
-func (s *Stores) implied(account, id string, info *provision.ConsumerInfo) bool {
-	actual := info.Config
+// implied reports whether a consumer without the mark is the policy's all the same, because one of its lines let a client make it.
+func (s *Stores) implied(id string, actual resources.Config) bool {
 	stream, _, _ := strings.Cut(id, "/")
 	made := func(v *version) bool {
 		if v.shape == nil || !v.unchecked() || v.shape.Declares(stream) == nil {
@@ -70,9 +68,16 @@ func (s *Stores) implied(account, id string, info *provision.ConsumerInfo) bool 
 		declared := v.shape.Declares(stream)
 		return v.shape.ClientMade(resources.Existing{Account: declared.Account, Stream: declared.Config, Config: actual})
 	}
-	free := actual["deliver_subject"] == nil && actual.Metadata()[resources.PolicyMark] == nil
-	returns := s.history.hasLeft(id, account, info.Created)
-	return s.madeUnmarked(id, actual) || free && (returns || slices.ContainsFunc(s.history.Versions, made))
+	return s.madeUnmarked(id, actual) || unclaimed(actual) && slices.ContainsFunc(s.history.Versions, made)
+}
+
+func (s *Stores) returns(account, id, created string, actual resources.Config) bool {
+	return unclaimed(actual) && s.history.hasLeft(id, account, created)
+}
+
+// unclaimed reports whether apply may take a consumer over. A push consumer may deliver to anybody, and is left to --adopt.
+func unclaimed(actual resources.Config) bool {
+	return actual["deliver_subject"] == nil && actual.Metadata()[resources.PolicyMark] == nil
 }
 
 // readConsumers checks the consumers of the streams that the policy's users can or could read. The consumers in planned, by account and

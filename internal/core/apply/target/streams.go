@@ -135,6 +135,7 @@ func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 		space.Replicas = max(space.Replicas, clusterReplicas)
 	}
 	space.Adopt, space.MadeUnmarked, space.Requests = s.req.Adopt, s.implied, provision.ConsumerRequests(s.req.DeleteConsumers)
+	space.Returns = s.returns
 	space.Label = s.shape.Label
 	s.session = space.Open()
 	ctx := s.req.Context
