@@ -8,13 +8,13 @@ import (
 	"os"
 	"slices"
 
-	"github.com/nats-io/jsm.go/natscontext"
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/cli/natsctx"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -89,7 +89,7 @@ func (c *DoctorCmd) selectedContext(a *app.App) string {
 	if _, err := keydir.Open(c.Dir); !errors.Is(err, keydir.ErrNotMade) { // other errors are reported when the directory is read
 		return ""
 	}
-	name := cmp.Or(os.Getenv("NATS_CONTEXT"), natscontext.SelectedContext())
+	name := cmp.Or(os.Getenv("NATS_CONTEXT"), natsctx.Selected())
 	if name != "" {
 		app.PrintLines(a.Stderr, fmt.Sprintf("cotalctl: note: there is no space directory %s: connecting with the context %s of the nats command",
 			show.Path(c.Dir), name))

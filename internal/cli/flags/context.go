@@ -10,44 +10,28 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nats-io/jsm.go/natscontext"
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/cli/natsctx"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 // readContext returns the URLs and TLS files of a context of the nats command.
 func readContext(name string) (workspace.Connection, error) {
-	settings, err := loadContext(name)
+	settings, err := natsctx.Load(name)
 	if err != nil {
 		return workspace.Connection{}, refusedContext(name, nil, err)
 	}
-	c := workspace.Connection{URL: connect.Redacted(settings.ServerURL()), First: settings.TLSHandshakeFirst()}
-	var badCert, badKey, badCA error
-	if settings.Certificate() != "" && settings.Key() != "" { // the nats command ignores one without the other
-		c.Cert, badCert = contextFile("cert", settings.Certificate())
-		c.Key, badKey = contextFile("key", settings.Key())
+	cert, key, badCert := settings.CertFiles()
+	ca, badCA := natsctx.File("ca", settings.CA)
+	if err := cmp.Or(badCert, badCA); err != nil {
+		return workspace.Connection{}, refusedContext(name, settings, err)
 	}
-	c.CA, badCA = contextFile("ca", settings.CA())
-	if err := cmp.Or(badCert, badKey, badCA); err != nil {
-		return c, refusedContext(name, settings, err)
-	}
-	return c, nil
-}
-
-// contextFile returns the path of a TLS file, which a context may also give as a file:// URL. Any other URL may hold a secret.
-func contextFile(field, value string) (string, error) {
-	u, err := url.Parse(value)
-	switch {
-	case err != nil || len(u.Scheme) < 2: // one letter is a drive
-		return workspace.Absolute(value), nil
-	case u.Scheme != "file":
-		return "", fmt.Errorf("%s: scheme %q not supported; name a file", field, u.Scheme)
-	}
-	return workspace.Absolute(strings.TrimPrefix(value[len("file:"):], "//")), nil
+	return workspace.Connection{URL: connect.Redacted(settings.URL), First: settings.TLSFirst,
+		Cert: workspace.Absolute(cert), Key: workspace.Absolute(key), CA: workspace.Absolute(ca)}, nil
 }
 
 // ContextLogin is a context of the nats command with its login and proxy, which only doctor and probe use.
@@ -56,17 +40,19 @@ type ContextLogin struct {
 	Options []nats.Option
 
 	name     string
-	settings *natscontext.Context
+	settings *natsctx.Context
 }
 
-// ReadContextLogin reads a context with the same package as the nats command. server and creds replace its own, unless they are "".
+// ReadContextLogin reads a context as the nats command does. server and creds replace its own, unless they are "".
 func ReadContextLogin(name, server, creds string) (*ContextLogin, error) {
-	settings, err := loadContext(name, natscontext.WithServerURL(server), natscontext.WithCreds(creds))
+	settings, err := natsctx.Load(name)
 	if err != nil {
 		return nil, refusedContext(name, nil, err)
 	}
-	l := &ContextLogin{URLs: settings.ServerURL(), name: name, settings: settings}
-	if l.Options, err = settings.NATSOptions(); err != nil {
+	settings.URL = cmp.Or(server, settings.URL)
+	settings.Creds = cmp.Or(creds, settings.Creds)
+	l := &ContextLogin{URLs: settings.URL, name: name, settings: settings}
+	if l.Options, err = settings.Options(); err != nil {
 		return nil, l.Refused(err)
 	}
 	if creds == "" {
@@ -83,16 +69,16 @@ func ReadContextLogin(name, server, creds string) (*ContextLogin, error) {
 // Anonymous reports whether the context has no login, apart from a client certificate.
 func (l *ContextLogin) Anonymous() bool {
 	s := l.settings
-	return s.User()+s.Token()+s.Creds()+s.NKey()+s.UserJWT() == "" && connect.Redacted(l.URLs) == l.URLs
+	return s.User+s.Token+s.Creds+s.NKey+s.JWT == "" && connect.Redacted(l.URLs) == l.URLs
 }
 
 // Secret returns the context's name and password or its token, as a URL would have them, or nil.
 func (l *ContextLogin) Secret() *url.Userinfo {
 	switch s := l.settings; {
-	case s.Password() != "":
-		return url.UserPassword(s.User(), s.Password())
-	case s.User()+s.Token() != "": // the nats command sends a name without a password as a token
-		return url.User(cmp.Or(s.Token(), s.User()))
+	case s.Password != "":
+		return url.UserPassword(s.User, s.Password)
+	case s.User+s.Token != "": // the nats command sends a name without a password as a token
+		return url.User(cmp.Or(s.Token, s.User))
 	}
 	return nil
 }
@@ -100,22 +86,14 @@ func (l *ContextLogin) Secret() *url.Userinfo {
 // Refused explains why the context failed to connect, with its secrets removed.
 func (l *ContextLogin) Refused(err error) error { return refusedContext(l.name, l.settings, err) }
 
-// loadContext loads a context by name or, as the nats command does, from an existing .json file.
-func loadContext(name string, opts ...natscontext.Option) (*natscontext.Context, error) {
-	if _, err := os.Stat(name); err == nil && strings.HasSuffix(name, ".json") {
-		return natscontext.NewFromFile(name, opts...)
-	}
-	return natscontext.New(name, true, opts...)
-}
-
 // refusedContext explains why a context failed to connect, with its secrets removed. read is nil if the context could not be loaded.
-func refusedContext(name string, read *natscontext.Context, err error) error {
+func refusedContext(name string, read *natsctx.Context, err error) error {
 	what := "context " + name
 	var file *fs.PathError
-	switch known := natscontext.KnownContexts(); {
-	case errors.Is(err, natscontext.ErrNotFound) && len(known) == 0:
+	switch known := natsctx.Names(); {
+	case errors.Is(err, natsctx.ErrNotFound) && len(known) == 0:
 		return exit.Failed(fmt.Errorf("%s: it does not exist, and there is no other context", what), "make it with nats context add, or set XDG_CONFIG_HOME as for the nats command")
-	case errors.Is(err, natscontext.ErrNotFound):
+	case errors.Is(err, natsctx.ErrNotFound):
 		return exit.Failed(fmt.Errorf("%s: it does not exist; the contexts are %s", what, strings.Join(known, ", ")), "")
 	case errors.As(err, &file):
 		err = exit.Failed(fmt.Errorf("%s: %w", what, file), "see what it names with nats context edit "+show.Word(name))
@@ -131,14 +109,14 @@ func refusedContext(name string, read *natscontext.Context, err error) error {
 
 // hideSecrets removes a context's secrets from an error text. The nats command reads a password such as "file:hunter2" as a file name,
 // which the error then quotes. References by file://, env://, nsc:// and op:// are not secret.
-func hideSecrets(c *natscontext.Context, text string) string {
-	for _, value := range []string{c.Password(), c.Token(), c.UserSeed(), c.UserJWT(), c.Creds(), c.NKey()} {
+func hideSecrets(c *natsctx.Context, text string) string {
+	for _, value := range []string{c.Password, c.Token, c.Seed, c.JWT, c.Creds, c.NKey} {
 		scheme, rest, ok := strings.Cut(value, ":")
 		if ok && len(scheme) > 1 && rest != "" && !strings.HasPrefix(rest, "//") {
 			text = strings.ReplaceAll(strings.ReplaceAll(text, value, scheme+":[redacted]"), os.ExpandEnv(value), scheme+":[redacted]")
 		}
 	}
-	for _, address := range append(strings.Split(c.ServerURL(), ","), c.SocksProxy()) {
+	for _, address := range append(strings.Split(c.URL, ","), c.Proxy) {
 		if u, err := url.Parse(address); err == nil && u.User != nil {
 			text = strings.ReplaceAll(text, u.User.String()+"@", "")
 		}

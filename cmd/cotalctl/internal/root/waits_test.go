@@ -45,7 +45,7 @@ func TestEveryCommandSaysThatItWaits(t *testing.T) {
 // TestStartDoesLittle counts what the packages allocate before main. Unlike time, that does not depend on the machine.
 func TestStartDoesLittle(t *testing.T) {
 	t.Parallel()
-	const mostOfOurs, mostInAll = 40_000, 3_000_000
+	const mostOfOurs, mostInAll = 40_000, 2_300_000
 	cmd := exec.Command(natstest.Must(binaries.Cotalctl())(t), "--version")
 	cmd.Env = append(cmd.Environ(), "GODEBUG=inittrace=1")
 	trace := string(natstest.Must(cmd.CombinedOutput())(t))

@@ -1,0 +1,176 @@
+package natsctx
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+
+	"github.com/nats-io/nats-server/v2/server/certstore"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+	"golang.org/x/net/proxy"
+)
+
+// Options returns the options with which the nats command connects. It follows the references, and may run nsc or op for that.
+func (c *Context) Options() (options []nats.Option, _ error) {
+	// Each gives nil if the context lacks the setting.
+	for _, setting := range []func() (nats.Option, error){c.login, c.token, c.certificate, c.authorities, c.dialer, c.windowsStore} {
+		option, err := setting()
+		if err != nil {
+			return nil, err
+		}
+		if option != nil {
+			options = append(options, option)
+		}
+	}
+	if c.InboxPrefix != "" {
+		options = append(options, nats.CustomInboxPrefix(c.InboxPrefix))
+	}
+	if c.TLSFirst {
+		options = append(options, nats.TLSHandshakeFirst())
+	}
+	return options, nil
+}
+
+// login returns the first login that the context has.
+func (c *Context) login() (nats.Option, error) {
+	switch {
+	case c.User != "":
+		password, err := secret("password", c.Password)
+		return nats.UserInfo(c.User, password), err
+	case c.Creds != "":
+		return c.creds()
+	case c.NKey != "":
+		return c.nkey()
+	case c.JWT != "":
+		token, badJWT := secret("user_jwt", c.JWT)
+		if c.Seed == "" { // a bearer token
+			return withJWT(token, func([]byte) ([]byte, error) { return nil, nil }), badJWT
+		}
+		seed, badSeed := secret("user_seed", c.Seed)
+		return nats.UserJWTAndSeed(token, seed), cmp.Or(badJWT, badSeed)
+	}
+	return nil, nil
+}
+
+func withJWT(token string, sign nats.SignatureHandler) nats.Option {
+	return nats.UserJWT(func() (string, error) { return token, nil }, sign)
+}
+
+func (c *Context) creds() (nats.Option, error) {
+	if path, err := File("creds", c.Creds); err == nil {
+		return nats.UserCredentials(path), nil
+	}
+	text, key, err := keyAt("creds", c.Creds)
+	if err != nil {
+		return nil, err
+	}
+	token, err := nkeys.ParseDecoratedJWT(text)
+	return withJWT(token, key.Sign), err
+}
+
+func (c *Context) nkey() (nats.Option, error) {
+	if path, err := File("nkey", c.NKey); err == nil {
+		return nats.NkeyOptionFromSeed(path)
+	}
+	_, key, err := keyAt("nkey", c.NKey)
+	if err != nil {
+		return nil, err
+	}
+	public, err := key.PublicKey()
+	return nats.Nkey(public, key.Sign), err
+}
+
+// keyAt returns the text that a reference points to, and the key in it.
+func keyAt(field, ref string) (text []byte, key nkeys.KeyPair, err error) {
+	if text, err = follow(ref); err == nil {
+		key, err = nkeys.ParseDecoratedNKey(text)
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", field, err)
+	}
+	return text, key, nil
+}
+
+func (c *Context) token() (nats.Option, error) {
+	if c.Token == "" {
+		return nil, nil
+	}
+	token, err := secret("token", c.Token)
+	return nats.Token(token), err
+}
+
+// CertFiles returns the paths of the client's certificate and key. The nats command ignores one without the other.
+func (c *Context) CertFiles() (cert, key string, _ error) {
+	if c.Cert == "" || c.Key == "" {
+		return "", "", nil
+	}
+	cert, badCert := File("cert", c.Cert)
+	key, badKey := File("key", c.Key)
+	return cert, key, cmp.Or(badCert, badKey)
+}
+
+func (c *Context) certificate() (nats.Option, error) {
+	cert, key, err := c.CertFiles()
+	if cert+key == "" {
+		return nil, err
+	}
+	return nats.ClientCert(cert, key), err
+}
+
+func (c *Context) authorities() (nats.Option, error) {
+	if c.CA == "" {
+		return nil, nil
+	}
+	path, err := File("ca", c.CA)
+	return nats.RootCAs(path), err
+}
+
+func (c *Context) dialer() (nats.Option, error) {
+	if c.Proxy == "" {
+		return nil, nil
+	}
+	address, err := url.Parse(c.Proxy)
+	if err != nil { // it would quote the proxy's password
+		return nil, errors.New("socks_proxy is not a URL such as socks5://HOST:PORT")
+	}
+	dialer, err := proxy.FromURL(address, proxy.Direct)
+	return nats.SetCustomDialer(dialer), err
+}
+
+// windowsStore takes the client's certificate from a store of Windows. On other systems it fails.
+func (c *Context) windowsStore() (nats.Option, error) {
+	if c.Store == "" {
+		return nil, nil
+	}
+	fullName := map[string]string{"user": "WindowsCurrentUser", "machine": "WindowsLocalMachine"}
+	store, badStore := certstore.ParseCertStore(cmp.Or(fullName[c.Store], c.Store))
+	by, badMatch := certstore.ParseCertMatchBy(c.StoreMatchBy)
+	if err := cmp.Or(badStore, badMatch); err != nil {
+		return nil, err
+	}
+	const skipExpired = true
+	config := &tls.Config{}
+	err := certstore.TLSConfig(store, by, c.StoreMatch, c.StoreCAs, skipExpired, config)
+	config.RootCAs = config.ClientCAs // certstore is made for a server
+	config.ClientCAs = nil
+	if err == nil && len(c.StoreCAs) == 0 && c.CA != "" {
+		config.RootCAs, err = systemRootsAnd(c.CA)
+	}
+	return nats.Secure(config), err
+}
+
+func systemRootsAnd(ca string) (*x509.CertPool, error) {
+	path, badRef := File("ca", ca)
+	text, badFile := os.ReadFile(path)
+	roots, badRoots := x509.SystemCertPool()
+	err := cmp.Or(badRef, badFile, badRoots)
+	if err == nil && !roots.AppendCertsFromPEM(text) {
+		err = fmt.Errorf("ca: %s has no certificate", path)
+	}
+	return roots, err
+}

@@ -1,0 +1,130 @@
+package natsctx
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+)
+
+var errScheme = errors.New("is not known; use a path, file://, env://, data:, nsc:// or op://")
+
+// scheme returns the scheme of a reference in lower case, or "" for a path or a plain value.
+func scheme(value string) string {
+	u, err := url.Parse(value)
+	if err != nil || len(u.Scheme) == 1 { // one letter is a drive
+		return ""
+	}
+	return u.Scheme
+}
+
+// after is [strings.TrimPrefix] in any case of letters.
+func after(prefix, value string) string {
+	if strings.EqualFold(value[:min(len(prefix), len(value))], prefix) {
+		return value[len(prefix):]
+	}
+	return value
+}
+
+// File returns the path in a field that must name a file. It does not quote another reference, which may hold a secret.
+func File(field, value string) (string, error) {
+	if s := scheme(value); s != "" && s != "file" {
+		return "", fmt.Errorf("%s: scheme %q not supported; name a file", field, s)
+	}
+	return expand(after("file://", value)), nil
+}
+
+// secret returns the text of a field, or the line that it refers to.
+func secret(field, value string) (string, error) {
+	text, err := follow(value)
+	switch {
+	case errors.Is(err, errScheme):
+		return value, nil
+	case err != nil:
+		return "", fmt.Errorf("%s: %w", field, err)
+	}
+	return strings.TrimRight(string(text), "\r\n"), nil
+}
+
+// follow returns what a reference points to.
+func follow(ref string) ([]byte, error) {
+	switch s := scheme(ref); s {
+	case "file":
+		return os.ReadFile(expand(after("file://", ref)))
+	case "env":
+		return variable(after("env://", ref))
+	case "data":
+		return decode(after("data:", ref))
+	case "op":
+		return output("op", "read", s+":"+after("op:", ref))
+	case "nsc":
+		return nscCreds(ref)
+	default:
+		return nil, fmt.Errorf("scheme %q %w", s, errScheme)
+	}
+}
+
+func variable(name string) ([]byte, error) {
+	switch value, set := os.LookupEnv(name); {
+	case !set:
+		return nil, fmt.Errorf("env: variable %q is not set", name)
+	case value == "":
+		return nil, fmt.Errorf("env: variable %q has no value", name)
+	default:
+		return []byte(value), nil
+	}
+}
+
+// decode reads a data URL (RFC 2397) after its scheme.
+func decode(data string) ([]byte, error) {
+	mediaType, encoded, whole := strings.Cut(data, ",")
+	parameters := slice.Map(strings.Split(mediaType, ";"), strings.TrimSpace)
+	if !whole || !slices.Contains(parameters, "base64") {
+		return nil, errors.New("a data URL needs the form data:;base64,TEXT")
+	}
+	return base64.StdEncoding.DecodeString(encoded)
+}
+
+// nscUser is the output of nsc generate profile.
+type nscUser struct {
+	Creds    string `json:"user_creds"` // a path
+	Operator struct{ Service []string }
+}
+
+func askNsc(ref string) (u nscUser, err error) {
+	text, err := output("nsc", "generate", "profile", "nsc://"+after("nsc://", ref))
+	if ended, ok := errors.AsType[*exec.ExitError](err); ok && len(ended.Stderr) > 0 {
+		err = fmt.Errorf("%w: %s", err, bytes.TrimSpace(ended.Stderr))
+	}
+	if err == nil && json.Unmarshal(text, &u) != nil {
+		err = errors.New("nsc generate printed no profile")
+	}
+	return u, err
+}
+
+func nscCreds(ref string) ([]byte, error) {
+	u, err := askNsc(ref)
+	if err != nil {
+		return nil, err
+	}
+	if u.Creds == "" {
+		return nil, errors.New("nsc names no credential; write nsc://OPERATOR/ACCOUNT/USER")
+	}
+	return os.ReadFile(u.Creds)
+}
+
+func output(program string, args ...string) ([]byte, error) {
+	text, err := exec.Command(program, args...).Output()
+	if err != nil {
+		return nil, fmt.Errorf("%s %s failed: %w", program, args[0], err)
+	}
+	return text, nil
+}
