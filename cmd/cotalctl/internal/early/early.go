@@ -16,6 +16,7 @@ func init() {
 	if runtime.GOMAXPROCS(0) == 1 || len(os.Args) < 2 || os.Args[1] != "mint" && os.Args[1] != "doctor" {
 		return
 	}
+	runtime.MemProfileRate = 0 // nobody can read this profile, and each sample loads pages of the function tables
 	go buildTables()
 	if !hasPolicy(os.Args) {
 		ahead.Start("cotal-v0.5")

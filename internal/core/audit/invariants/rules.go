@@ -3,9 +3,11 @@ package invariants
 import (
 	"cmp"
 	"fmt"
+	"sync"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
@@ -71,18 +73,42 @@ type Rules struct {
 // passes silently.
 func Resolve(c *grantee.Contract, space string, invariants ...*contract.Invariant) *Rules {
 	rules := &Rules{Space: c.Space(space), binding: map[*contract.Profile]*selection{}, bounds: map[boundsKey][]compile.Boundary{}}
-	for _, inv := range invariants {
-		if rules.Scope == nil || !inv.In(c.Placed.Name) {
-			continue
-		}
-		if r, err := resolve(rules.Space, inv); err != nil {
+	invariants = slice.Filter(invariants, func(inv *contract.Invariant) bool { return rules.Scope != nil && inv.In(c.Placed.Name) })
+	resolved, failures := resolveAll(rules.Space, invariants)
+	for i, inv := range invariants {
+		if err := failures[i]; err != nil {
 			c.Fail(&problem.Problem{Pos: inv.Pos, What: "invariant " + inv.Code + ": " + err.Error()})
 		} else {
-			rules.add(r)
+			rules.add(resolved[i])
 		}
 	}
 	rules.identities = rules.selection(func(r *Rule) bool { return len(r.Tokens) > 0 })
 	return rules
+}
+
+// resolveAll returns a rule or an error for each invariant. It uses two cores, because each mint of a contract waits for it.
+func resolveAll(space *grantee.Space, invariants []*contract.Invariant) ([]*Rule, []error) {
+	rules := make([]*Rule, len(invariants))
+	failures := make([]error, len(invariants))
+	queue := make(chan int, len(invariants))
+	for i := range invariants {
+		queue <- i
+	}
+	close(queue)
+	work := func(in *grantee.Space) {
+		for i := range queue {
+			rules[i], failures[i] = resolve(in, invariants[i])
+		}
+	}
+	var second sync.WaitGroup
+	if len(invariants) > 1 {
+		if scope, err := space.Scope.Fork(); err == nil {
+			second.Go(func() { work(&grantee.Space{Name: space.Name, Scope: scope}) })
+		}
+	}
+	work(space)
+	second.Wait()
+	return rules, failures
 }
 
 func resolve(space *grantee.Space, inv *contract.Invariant) (*Rule, error) {
