@@ -55,10 +55,15 @@ func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather 
 			}
 			state := stateOf(s, o.Servers)
 			unsure := trial && state == clusterElecting && took >= brief // the round timed out, so it may lack a leader's answer
-			if state == clusterSettled || unsure || time.Until(end) < settlePause+took || enough(s) {
-				if next.Active != o.Active && s.Interrupted == "" {
-					return gather(o)
-				}
+			last := unsure || time.Until(end) < settlePause+took || enough(s)
+			lacksProbes := next.Active != o.Active && s.Interrupted == ""
+			switch {
+			case last && lacksProbes:
+				return gather(o)
+			case state == clusterSettled && lacksProbes: // that round may meet a new election
+				next.Active = o.Active
+				continue
+			case last || state == clusterSettled:
 				return s, nil
 			}
 			next.Active = nil
