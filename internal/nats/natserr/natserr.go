@@ -118,7 +118,9 @@ func networkErrors() []explanation {
 
 // ClosedWhileWriting reports whether a server has closed a connection before it read all that the client sent.
 func ClosedWhileWriting(err error) bool {
-	return says("connection reset by peer")(err) || says("broken pipe")(err)
+	onUnix := says("connection reset by peer")(err) || says("broken pipe")(err)
+	onWindows := says("forcibly closed by the remote host")(err) || says("connection was aborted")(err)
+	return onUnix || onWindows
 }
 
 func closed(err error) bool {
