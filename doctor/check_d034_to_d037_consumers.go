@@ -110,7 +110,7 @@ func judgeUndeclaredConsumers(j *judging) []Result {
 				f.rows = append(f.rows, *excess)
 			case c.push() != "" || len(j.expect.Shape.Recognize(h.account, c.stream, c.Name)) > 0:
 			case j.expect.Shape.Unmanaged(h.account, c.stream):
-			case slices.Contains(j.expect.Leftovers, c.stream+"/"+c.Name):
+			case slices.Contains(j.expect.Leftovers, [2]string{h.account, c.stream + "/" + c.Name}):
 				f.rows = append(f.rows, Result{Object: c.object(), Status: Pass, Server: at(c.server), Got: "its line was removed from the policy",
 					Hint: "it keeps its position for a revert; to delete it, run " + j.provisioner() + " --delete " +
 						show.Arg(j.expect.Shape.Label(h.account, c.stream+"/"+c.Name))})

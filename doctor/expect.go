@@ -33,7 +33,7 @@ type Expect struct {
 	Shape        *resources.Space   // declared streams and consumers of the space
 	Recognized   []*resources.Space // without Shape: spaces whose streams are compared in whichever account they are seen
 	Keys         map[string]string  // public keys of the space's accounts, by their names in the topology
-	Leftovers    []string           // consumers that apply has kept after their line was removed, as STREAM/NAME
+	Leftovers    [][2]string        // consumers that apply has kept after their line was removed, each as account and STREAM/NAME
 	Scratch      string             // stream for the schedule probe, see [Scratch]
 	Proof        bool               // add a note if there may be more than one server (D040)
 	SingleServer bool               // fail if there may be more than one server (D040)

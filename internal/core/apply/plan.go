@@ -131,6 +131,8 @@ type Plan struct {
 	Leftovers []string `json:"leftovers,omitempty"`
 	// JustLeft are those of this change, and LeftInUse those whose deletion loses messages or positions.
 	JustLeft, LeftInUse []string `json:"-"`
+	// LeftConsumers are the consumers among the leftovers, each as its account and STREAM/NAME.
+	LeftConsumers [][2]string `json:"-"`
 
 	// Logins is what the log keeps beyond the items.
 	Logins Logins `json:"-"`

@@ -14,7 +14,7 @@ import (
 )
 
 // errOtherReplicas is for a consumer that is not ours to change.
-var errOtherReplicas = errors.New("with interest retention it needs as many as its stream, so change or delete it")
+var errOtherReplicas = errors.New("with interest retention it needs as many as its stream")
 
 // inheritReplicas gives each durable of a stream the stream's replicas. A cluster refuses interest retention until they all have them.
 func (p *planner) inheritReplicas(ctx context.Context, stream string, next resources.Config) error {
@@ -34,8 +34,11 @@ func (p *planner) inheritReplicas(ctx context.Context, stream string, next resou
 			continue
 		}
 		err := p.inherit(ctx, stream, d, shape.Recognize(p.account, stream, d.Name))
-		fitsAsItIs := errors.Is(err, errOtherReplicas) && own == max(1, resources.Number(next[replicas]))
-		if err != nil && !fitsAsItIs {
+		needed := max(1, resources.Number(next[replicas]))
+		switch foreign := errors.Is(err, errOtherReplicas); {
+		case foreign && own != needed:
+			return fmt.Errorf("replicas of consumer %s: %w, so set its %s to %d, or delete it", d.Name, err, replicas, needed)
+		case !foreign && err != nil:
 			return fmt.Errorf("replicas of consumer %s: %w", d.Name, err)
 		}
 	}

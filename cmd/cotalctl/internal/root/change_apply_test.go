@@ -59,7 +59,16 @@ func (r changeResult) onlyAboutStores(forced bool) bool {
 	reasons := slices.DeleteFunc(slices.Clone(r.Items), func(i changeItem) bool {
 		return !i.objects() || forced && (i.Effect == "revokes" || i.Effect == "deletes")
 	})
-	return len(reasons) > 0 && !slices.ContainsFunc(reasons, func(i changeItem) bool { return !i.aboutStore() || i.aboutRemovedLine() })
+	return len(reasons) > 0 && !slices.ContainsFunc(reasons, func(i changeItem) bool {
+		return !i.aboutStore() || i.aboutRemovedLine() || r.aboutClientsFilter(i)
+	})
+}
+
+// aboutClientsFilter reports whether the item is the harm of a filter that a client sets as soon as it has the new grants.
+func (r changeResult) aboutClientsFilter(harm changeItem) bool {
+	return harm.Effect == "deletes" && slices.ContainsFunc(r.Items, func(i changeItem) bool {
+		return i.Name == harm.Name && strings.Contains(i.Text, "until its client")
+	})
 }
 
 // aboutRemovedLine reports whether the item is the harm of removing a consume line. No run can apply the grants and leave that out.
@@ -229,6 +238,7 @@ func (w *changeWorld) applyOnce(p changePolicy, flags []string) changeResult {
 	if r.code == 0 || changed {
 		w.settled, w.forced = false, w.forced || forced
 		w.noteAttempt(p)
+		w.granted = append(w.granted, p.Profiles...)
 		w.collectCredentials(p)
 	}
 	switch {
@@ -276,6 +286,7 @@ func (w *changeWorld) checkSuccess(p changePolicy, r changeResult, state changeS
 		defer w.expireLeftBehind(state, admitted)
 	}
 	w.inForce, w.settled, w.forced = p, true, false
+	w.granted = slices.Clone(p.Profiles)
 	probe := changeProbe{changeWorld: w, policy: p, result: r, streams: state}
 	probe.subjects(admitted)
 	for _, leak := range probe.stores(admitted, true) {

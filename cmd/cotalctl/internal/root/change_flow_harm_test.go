@@ -106,6 +106,26 @@ func (o *flowOutcome) losesPosition() bool {
 	})
 }
 
+// sharesSubjects reports whether messages wait for two consumers of a stream with a common subject. No figure says if they are the same.
+func (o *flowOutcome) sharesSubjects(stream string) bool {
+	s, _ := changeFind(o.before, func(s changeStream) bool { return s.name() == stream })
+	var seen []string
+	for _, c := range s.consumers {
+		if c.NumPending == 0 && c.NumAckPending == 0 {
+			continue
+		}
+		filters := c.Config.FilterSubjects
+		if filters == nil {
+			filters = []string{cmp.Or(c.Config.FilterSubject, ">")}
+		}
+		if changeOverlap(seen, filters) {
+			return true
+		}
+		seen = append(seen, filters...)
+	}
+	return false
+}
+
 func (w *flowWorld) judge(c flowChange, o *flowOutcome) {
 	w.counts["changes"]++
 	w.counts["changes: "+c.kind]++
@@ -144,7 +164,8 @@ func (w *flowWorld) judge(c flowChange, o *flowOutcome) {
 	w.counts[flowNeedless+": "+why]++
 	reason, _ := changeFind(o.plan.Items, changeItem.needsForce)
 	w.target.Logf("seed %d: harmless, but refused: %s: %s: %s", w.seed, why, reason.Name, cmp.Or(reason.Measured, reason.Text))
-	if c.undoes {
+	onlyBound := strings.Contains(reason.Measured, "retention deletes up to") && o.sharesSubjects(reason.Name)
+	if c.undoes && !onlyBound {
 		w.fail("a harmless revert of a change without --force is refused: "+changeReason("error: "+reason.Text), "%s", c.kind)
 	}
 }

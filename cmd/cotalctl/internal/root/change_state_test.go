@@ -3,6 +3,7 @@
 package root
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -172,9 +173,7 @@ func (w *changeWorld) checkForeign(before, after map[string]string, flags []stri
 			what = made.style.String()
 		}
 		made.lent = made.lent || slices.ContainsFunc(w.inForce.Profiles, func(p changeProfile) bool {
-			return slices.ContainsFunc(p.Lines, func(l changeLine) bool {
-				return l.Op == "consume" && !l.provided() && l.Store+"/"+l.consumer(p.Name) == name
-			})
+			return slices.ContainsFunc(p.Lines, func(l changeLine) bool { return l.lends(p.Name, name) })
 		})
 		switch w.made[id] = made; {
 		case before[id] == after[id]:
@@ -182,6 +181,8 @@ func (w *changeWorld) checkForeign(before, after map[string]string, flags []stri
 		case slices.Contains(flags, changeAdopt+"="+strings.TrimPrefix(name, "KV_")), slices.Contains(flags, changeAdopt+"="+name):
 			w.counts["adopted"]++
 		case after[id] == "" && what != "stream" && (!made.style.Durable || made.lent) && slices.Contains(flags, changeDeleteConsumers):
+		case after[id] != "" && w.couldBeAClients(name, before[id]):
+			w.counts["taken over as a client's"]++
 		case after[id] == "":
 			w.fail("the stranger's "+what+" is deleted", "%s", name)
 		default:
@@ -189,6 +190,24 @@ func (w *changeWorld) checkForeign(before, after map[string]string, flags []stri
 		}
 		delete(w.made, id)
 	}
+}
+
+// couldBeAClients reports whether a line in force lets a client make this very pull consumer. A server does not say who has made one.
+func (w *changeWorld) couldBeAClients(name, config string) bool {
+	var c server.ConsumerConfig
+	if json.Unmarshal([]byte(config), &c) != nil || c.DeliverSubject != "" {
+		return false
+	}
+	return slices.ContainsFunc(w.granted, func(p changeProfile) bool {
+		return slices.ContainsFunc(p.Lines, func(l changeLine) bool {
+			return l.lends(p.Name, name) && server.SubjectMatchesFilter(cmp.Or(c.FilterSubject, ">"), l.patterns()[0])
+		})
+	})
+}
+
+// lends reports whether the line lets the clients of a profile make the consumer STREAM/NAME.
+func (l changeLine) lends(profile, name string) bool {
+	return l.Op == "consume" && !l.provided() && l.Store+"/"+l.consumer(profile) == name
 }
 
 // changeDifferences lists the keys in which two JSON objects differ.

@@ -77,6 +77,9 @@ func TestRareHistories(t *testing.T) {
 	}{
 		{"interest retention beside a watcher", "conf", (*changeWorld).playRandom, 80123},
 		{"a stranger's consumer named like a leftover of another account", "conf", (*changeWorld).playRandom, 80147},
+		{"a revocation beside another filter for a client's consumer", "nsc", (*changeWorld).playRandom, 90025},
+		{"a stranger's consumer that an earlier line describes", "nsc", (*changeWorld).playRandom, 90035},
+		{"interest retention beside overlapping consumers", "conf", flowPlay, 90029},
 		{"a narrower filter with unacknowledged messages", "dir", flowPlay, 80107},
 		{"a client's new consumer on an interest stream", "nsc", flowPlay, 80136},
 	} {

@@ -34,6 +34,8 @@ type changeWorld struct {
 	settled   bool         // no run has changed anything since that exit 0
 	forced    bool         // a run has had --force since that exit 0
 
+	granted []changeProfile // those in force, and those of the runs that have changed something since
+
 	skipPlan bool // saves time while another kind of failure is shrunk
 
 	steps    []changeStep

@@ -159,6 +159,7 @@ func (r *rollout) applyShownStores(url string) error {
 	})
 	r.plan.Add(news.Items...)
 	r.plan.Leftovers, r.plan.JustLeft, r.plan.LeftInUse = found.Leftovers, found.JustLeft, found.LeftInUse
+	r.plan.LeftConsumers = found.LeftConsumers
 	if refused := news.With(apply.Refused); len(refused) > 0 {
 		return exit.Refused(fmt.Errorf("%s cannot be applied", apply.Names(refused)), "the lines with ! say why")
 	}

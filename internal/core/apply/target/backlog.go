@@ -21,6 +21,7 @@ import (
 type backlog struct {
 	*Stores
 	store         *provision.Store
+	refused       bool // the change of the stream is, so it keeps its settings
 	account       string
 	stream, label string
 	existing      []*consumer
@@ -72,6 +73,7 @@ func (s *Stores) measureBacklogs(ctx context.Context) (items []apply.Item) {
 		at := [2]string{a.Account, a.Name}
 		b := backlog{Stores: s, store: a.Store, label: s.shape.Label(a.Account, a.Name), existing: existing[a.Store], before: before[at], after: after[at]}
 		b.reverted = reverted
+		b.refused = a.Action == provision.Refuse && a.Store.Actual != nil
 		b.account = a.Account
 		b.stream = a.Name
 		b.madeBy = map[string]*consumer{}
@@ -134,7 +136,13 @@ func reachOf(lines []apply.Consumer) []subject.Pattern {
 	return slices.Concat(slice.Map(lines, apply.Consumer.Reach)...)
 }
 
-func (b backlog) retention() any { return b.store.Next()["retention"] }
+// retention returns that of the stream after the run. A run that revokes a user applies the grants even beside a refused stream.
+func (b backlog) retention() any {
+	if b.refused {
+		return b.store.Actual["retention"]
+	}
+	return b.store.Next()["retention"]
+}
 
 // made returns the consumer of a line, or nil if nobody has created it yet.
 func (b backlog) made(line apply.Consumer) *consumer {
@@ -195,7 +203,7 @@ func (b backlog) narrowed(c *provision.ConsumerInfo, filters []subject.Pattern, 
 	if b.restores(c, interest) {
 		effect = apply.Note
 	}
-	if b.history.hasLeft(b.stream+"/"+c.Name, b.account, c.Created) {
+	if b.history.hasLeft(instance{b.account, b.stream + "/" + c.Name, c.Created}) {
 		if !interest {
 			return b.item(c.Name, apply.Note, lost, storedMessage, "the new filter passes over %s from the time without a reader")
 		}
@@ -209,7 +217,9 @@ func (b backlog) narrowed(c *provision.ConsumerInfo, filters []subject.Pattern, 
 		}
 		return b.blind == nil && inTime && !subject.AnyOverlap(line.Reach(), filters)
 	})
-	switch rest := b.unread(c, slices.Concat(reachOf(heirs), b.rewound, filters)); {
+	rest := b.unread(c, slices.Concat(reachOf(heirs), b.rewound, filters))
+	rest.Bound = rest.Bound || c.Unacked > 0
+	switch {
 	case rest.N == 0 && len(heirs) == 0: // see handedOver
 		return nil
 	case rest.N == 0:
@@ -219,10 +229,8 @@ func (b backlog) narrowed(c *provision.ConsumerInfo, filters []subject.Pattern, 
 		}
 		return items
 	case interest:
-		rest.Bound = rest.Bound || c.Unacked > 0
 		return b.item(c.Name, effect, rest, waitingMessage, "the narrower filter deletes %s, unless another consumer wants them")
 	default:
-		rest.Bound = rest.Bound || c.Unacked > 0
 		return b.item(c.Name, effect, rest, waitingMessage, "with the narrower filter, "+loseReader)
 	}
 }

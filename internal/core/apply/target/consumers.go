@@ -39,6 +39,10 @@ type consumer struct {
 
 func (c *consumer) id() string { return c.label + "/" + c.name }
 
+func (c *consumer) instance() instance {
+	return instance{c.Account, c.stream + "/" + c.name, c.info.Created}
+}
+
 // key identifies the consumer in the history. It includes the filters, because a client can change those only as its current grants allow.
 func (c *consumer) key() string { return fmt.Sprint(c.id(), c.Config.Filters()) }
 
@@ -72,7 +76,7 @@ func (s *Stores) implied(id string, actual resources.Config) bool {
 }
 
 func (s *Stores) returns(account, id, created string, actual resources.Config) bool {
-	return unclaimed(actual) && s.history.hasLeft(id, account, created)
+	return unclaimed(actual) && s.history.hasLeft(instance{account, id, created})
 }
 
 // unclaimed reports whether apply may take a consumer over. A push consumer may deliver to anybody, and is left to --adopt.
@@ -111,7 +115,7 @@ func (s *Stores) readConsumers(ctx context.Context, planned map[[2]string]*provi
 // mayHaveConsumers reports whether the policy's users can or could read a stream. The server makes those of MQTT for itself.
 func (s *Stores) mayHaveConsumers(account, stream string) bool {
 	read := func(v *version) bool { return v.shape != nil && s.shape.MayHaveRead(v.shape, stream) }
-	left := func(id string) bool { return strings.HasPrefix(id, stream+"/") }
+	left := func(c instance) bool { return strings.HasPrefix(c.ID, stream+"/") }
 	if s.shape.Declares(stream) != nil || slices.ContainsFunc(s.history.Left, left) {
 		return true
 	}
@@ -135,7 +139,7 @@ func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 	}
 	ofLine := c.Config.Metadata()[resources.PolicyMark] == s.req.Policy.Name ||
 		c.store.Ownership.TookConsumers() && s.madeUnmarked(c.stream+"/"+c.name, c.Config) ||
-		s.history.hasLeft(c.stream+"/"+c.name, c.Account, c.info.Created) ||
+		s.history.hasLeft(c.instance()) ||
 		slices.ContainsFunc(versions, hadLine)
 	ofLine = ofLine && (len(s.shape.Names(c.Existing)) > 0 || !s.keepsReader(c))
 	ours := ofLine || slices.Contains(s.req.Adopt, c.id()) || c.listedIn(s.history.Own) || s.shape.ToOwnInbox(c.Existing)
@@ -378,7 +382,7 @@ func (s *Stores) remember() error {
 			h.Own = append(h.Own, c.key())
 		}
 		if c.left {
-			h.Left = append(h.Left, c.stream+"/"+c.name+" "+c.Account+" "+c.info.Created)
+			h.Left = append(h.Left, c.instance())
 			h.Accounts = slice.AppendNew(h.Accounts, c.Account)
 		}
 	}

@@ -31,19 +31,24 @@ type history struct {
 	Versions []*version `json:"versions"`           // replaced versions of the policy, the oldest first
 	Foreign  []string   `json:"foreign"`            // consumers that the policy declares, but that apply did not make
 	Own      []string   `json:"own"`                // the policy's own consumers that violate it, each with its filters
-	Left     []string   `json:"left,omitempty"`     // consumers whose line was removed, as "STREAM/NAME ACCOUNT CREATED"
+	Left     []instance `json:"left,omitempty"`     // consumers whose line was removed
 	Accounts []string   `json:"accounts,omitempty"` // those with such consumers, or with removed stores
 
 	applied []byte // the policy as last applied
 }
 
-// hasLeft reports whether the consumer STREAM/NAME has outlived its line. In another account the name may be a stranger's, so there the time
-// of its creation must show that the policy has only renamed the account.
-func (h *history) hasLeft(id, account, created string) bool {
-	return slices.ContainsFunc(h.Left, func(entry string) bool {
-		left, rest, _ := strings.Cut(entry, " ")
-		in, at, _ := strings.Cut(rest, " ")
-		return left == id && (rest == "" || in == account || at == created)
+// instance tells a consumer from its namesakes.
+type instance struct {
+	Account string `json:"account"`
+	ID      string `json:"consumer"` // STREAM/NAME
+	Created string `json:"created"`
+}
+
+// hasLeft reports whether a consumer has outlived its line. In another account the name may be a stranger's, so there the time of its
+// creation must show that the policy has only renamed the account.
+func (h *history) hasLeft(c instance) bool {
+	return slices.ContainsFunc(h.Left, func(left instance) bool {
+		return left.ID == c.ID && (left.Account == c.Account || left.Created == c.Created)
 	})
 }
 

@@ -7,7 +7,7 @@ import (
 )
 
 func TestHasLeft(t *testing.T) {
-	h := &history{Left: []string{"S/c one 10:00", "S/bare"}}
+	h := &history{Left: []instance{{"one", "S/c", "10:00"}}}
 	for _, tt := range []struct {
 		name, id, account, created string
 		want                       bool
@@ -17,9 +17,8 @@ func TestHasLeft(t *testing.T) {
 		{"in a renamed account", "S/c", "two", "10:00", true},
 		{"a stranger's", "S/c", "two", "11:00", false},
 		{"another name", "S/d", "one", "10:00", false},
-		{"an entry without an account", "S/bare", "two", "11:00", true},
 	} {
-		if diff := cmp.Diff(tt.want, h.hasLeft(tt.id, tt.account, tt.created)); diff != "" {
+		if diff := cmp.Diff(tt.want, h.hasLeft(instance{tt.account, tt.id, tt.created})); diff != "" {
 			t.Errorf("%s: %s", tt.name, diff)
 		}
 	}

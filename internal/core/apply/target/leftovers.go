@@ -34,18 +34,18 @@ func (s State) LeftAccounts(old, next *contract.Contract) ([]string, error) {
 	}), nil
 }
 
-// LeftConsumers returns the consumers that are leftovers, as STREAM/NAME.
-func (s State) LeftConsumers() ([]string, error) {
+// LeftConsumers returns the consumers that are leftovers, each as its account and STREAM/NAME.
+func (s State) LeftConsumers() ([][2]string, error) {
 	h, err := s.storedHistory()
-	return slice.Map(h.Left, func(entry string) string {
-		id, _, _ := strings.Cut(entry, " ")
-		return id
-	}), err
+	return slice.Map(h.Left, instance.place), err
 }
+
+func (c instance) place() [2]string { return [2]string{c.Account, c.ID} }
 
 // planLeftovers deletes the leftovers that the request names or that are in the way, and reports the others.
 func (s *Stores) planLeftovers() {
 	s.Plan.Leftovers = nil
+	s.Plan.LeftConsumers = nil
 	found := map[string]bool{}
 	existing := slice.Group(s.consumers, func(c *consumer) *provision.Store { return c.store })
 	lines := sync.OnceValue(func() map[[2]string][]apply.Consumer { return s.linesOf(s.req.Policy, s.shape) })
@@ -136,7 +136,8 @@ func (s *Stores) planLeftConsumer(c *consumer, blocks bool) bool {
 		if c.Stream["retention"] == "interest" {
 			item.Measured += ", and the stream keeps every new message for it"
 		}
-		s.leave(item, used || c.Stream["retention"] == "interest", !s.history.hasLeft(c.stream+"/"+c.name, c.Account, c.info.Created))
+		s.leave(item, used || c.Stream["retention"] == "interest", !s.history.hasLeft(c.instance()))
+		s.Plan.LeftConsumers = append(s.Plan.LeftConsumers, c.instance().place())
 	}
 	return false
 }

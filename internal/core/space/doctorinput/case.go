@@ -177,7 +177,7 @@ func (c *Case) judge(s *doctor.Snapshot, of Applied, e doctor.Expect) (*doctor.R
 		e.Users = listedUsers(of.Plan.Listed)
 	}
 	if of.Plan != nil {
-		e.Leftovers = slices.Concat(e.Leftovers, of.Plan.Leftovers)
+		e.Leftovers = slices.Concat(e.Leftovers, of.Plan.LeftConsumers)
 	}
 	if of.Plan != nil && e.Shape == nil {
 		e.Served = slice.Map(of.Plan.Accounts, func(a apply.Served) doctor.ServedAccount { return doctor.ServedAccount(a) })
