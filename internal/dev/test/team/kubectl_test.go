@@ -25,6 +25,7 @@ const loginScript = `#!/bin/sh
 [ -z "$1" ] || case $KUBERNETES_EXEC_INFO in *'"server":"https://127.0.0.1:'*) ;; *) exit 1;; esac
 [ -z "$COTALCTL_IDENTITY" ] || exit 1
 [ -z "$LOGIN_SAYS" ] || echo "$LOGIN_SAYS" >&2
+[ -z "$LOGIN_AWAITS" ] || timeout 30 sh -c 'until grep -q "waiting for" "$LOGIN_AWAITS"; do sleep 0.1; done' || exit 1
 token=$(cat "${0%/*}/token") || exit 1
 printf '{"apiVersion": "client.authentication.k8s.io/v1", "kind": "ExecCredential", "status": {"token": "%s"}}' "$token"
 `
@@ -150,6 +151,7 @@ func TestLoginPluginIsHeard(t *testing.T) {
 	for _, command := range []string{"FOLDER/login", "./login"} { // kubectl runs the second one
 		login := c.withLogin(api.config("{"+loginEntry("command: "+command)+"}"), api.token).with("LOGIN_SAYS=Enter the code ABCD in your browser")
 		login.sh(0, listKeys+" 2>&1 > /dev/null", "^Enter the code ABCD in your browser$")
+		login.with("LOGIN_AWAITS="+c.path("notes")).sh(0, listKeys+` 2>"$LOGIN_AWAITS"`, "^age1") // a slow login is mentioned
 		login.sh(1, `rm "${KUBECONFIG%/*}/token"; `+listKeys, "^cat: .*token", "error: .*login")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"strings"
 	"syscall"
@@ -82,4 +83,20 @@ func TestNoNoteLandsInAPrompt(t *testing.T) {
 	const note = "cotalctl: note: waiting for the store of the shared state\n"
 	c.wantSitting(sitting{Screen: note + "Password: \n", Output: "alice"}, "cotalctl users 2>/dev/tty")
 	c.wantSitting(sitting{Screen: "Password: \n", Output: note}, "cotalctl users")
+}
+
+// A coding agent would show the note as the reason of a failure.
+func TestHookSaysThatItWaitsOnlyToAPerson(t *testing.T) {
+	t.Parallel()
+	c := newTeam(t, "git").begin("alice")
+	silent := must.Get(net.Listen("tcp", "127.0.0.1:0"))
+	defer silent.Close()
+	hook := "cotalctl aep hook codex --limit 4s --url http://" + silent.Addr().String()
+	const note = "waiting for the answer of the AEP endpoint"
+	if got := c.onTerminal(hook + " 2>/dev/tty"); got.Code != 1 || !strings.Contains(got.Screen, note) {
+		t.Errorf("on a terminal: got %+v, want the note and exit 1", got)
+	}
+	if got := c.onTerminal(hook); got.Code != 1 || strings.Contains(got.Screen+got.Output, note) {
+		t.Errorf("in a pipe: got %+v, want no note and exit 1", got)
+	}
 }
