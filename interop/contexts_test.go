@@ -250,6 +250,7 @@ func refusing(h *contextHome, s *contextServers) []contextCase {
 		{name: "no-seed", url: s.jwt, fields: f("user_seed", password, "user_jwt", s.user.JWT), refused: "seed"},
 		{name: "bad-jwt", url: s.jwt, fields: f("user_jwt", s.user.JWT[:60], "user_seed", s.user.Seed), refused: "the broker refuses the credential"},
 		{name: "scheme-in-password", url: s.passwords, fields: f("password", "env:"+password, "user", "ops"), refused: `password: env: variable "env:.redacted.`},
+		{name: "quote-in-token", url: s.token, fields: f("token", `env:"`+password), refused: `variable "env:.redacted.`},
 		{name: "file-in-password", url: s.passwords, fields: f("password", "file:"+password+" $x", "user", "ops"), refused: "file:.redacted."},
 		{name: "no-variable", url: s.passwords, fields: f("password", "env://NONE", "user", "ops"), refused: `variable "NONE" is not set`},
 		{name: "wrong-password", url: s.passwords, fields: f("password", token, "user", "ops"), refused: "the broker refuses the credential"},

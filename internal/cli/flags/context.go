@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/nats-io/nats.go"
@@ -26,7 +27,7 @@ func readContext(name string) (workspace.Connection, error) {
 		return workspace.Connection{}, refusedContext(name, nil, err)
 	}
 	cert, key, badCert := settings.CertFiles()
-	ca, badCA := natsctx.File("ca", settings.CA)
+	ca, badCA := natsctx.TLSFile("ca", settings.CA)
 	if err := cmp.Or(badCert, badCA); err != nil {
 		return workspace.Connection{}, refusedContext(name, settings, err)
 	}
@@ -113,6 +114,7 @@ func hideSecrets(c *natsctx.Context, text string) string {
 	for _, value := range []string{c.Password, c.Token, c.Seed, c.JWT, c.Creds, c.NKey} {
 		scheme, rest, ok := strings.Cut(value, ":")
 		if ok && len(scheme) > 1 && rest != "" && !strings.HasPrefix(rest, "//") {
+			text = strings.ReplaceAll(text, strconv.Quote(value), strconv.Quote(scheme+":[redacted]"))
 			text = strings.ReplaceAll(strings.ReplaceAll(text, value, scheme+":[redacted]"), os.ExpandEnv(value), scheme+":[redacted]")
 		}
 	}

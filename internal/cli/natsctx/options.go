@@ -62,7 +62,7 @@ func withJWT(token string, sign nats.SignatureHandler) nats.Option {
 }
 
 func (c *Context) creds() (nats.Option, error) {
-	if path, err := File("creds", c.Creds); err == nil {
+	if path, isFile := pathOf(c.Creds); isFile {
 		return nats.UserCredentials(path), nil
 	}
 	text, key, err := keyAt("creds", c.Creds)
@@ -74,7 +74,7 @@ func (c *Context) creds() (nats.Option, error) {
 }
 
 func (c *Context) nkey() (nats.Option, error) {
-	if path, err := File("nkey", c.NKey); err == nil {
+	if path, isFile := pathOf(c.NKey); isFile {
 		return nats.NkeyOptionFromSeed(path)
 	}
 	_, key, err := keyAt("nkey", c.NKey)
@@ -109,8 +109,8 @@ func (c *Context) CertFiles() (cert, key string, _ error) {
 	if c.Cert == "" || c.Key == "" {
 		return "", "", nil
 	}
-	cert, badCert := File("cert", c.Cert)
-	key, badKey := File("key", c.Key)
+	cert, badCert := TLSFile("cert", c.Cert)
+	key, badKey := TLSFile("key", c.Key)
 	return cert, key, cmp.Or(badCert, badKey)
 }
 
@@ -126,7 +126,7 @@ func (c *Context) authorities() (nats.Option, error) {
 	if c.CA == "" {
 		return nil, nil
 	}
-	path, err := File("ca", c.CA)
+	path, err := TLSFile("ca", c.CA)
 	return nats.RootCAs(path), err
 }
 
@@ -165,7 +165,7 @@ func (c *Context) windowsStore() (nats.Option, error) {
 }
 
 func systemRootsAnd(ca string) (*x509.CertPool, error) {
-	path, badRef := File("ca", ca)
+	path, badRef := TLSFile("ca", ca)
 	text, badFile := os.ReadFile(path)
 	roots, badRoots := x509.SystemCertPool()
 	err := cmp.Or(badRef, badFile, badRoots)

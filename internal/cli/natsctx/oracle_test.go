@@ -161,3 +161,11 @@ func TestNamesAsInTheLibrary(t *testing.T) {
 		t.Errorf("(-library +ours):\n%s", diff)
 	}
 }
+
+func TestTLSFilesOfEarlierVersions(t *testing.T) {
+	for _, value := range []string{"/a/ca.pem", "file:/a/ca.pem", "FILE:///a/ca.pem"} {
+		if diff := cmp.Diff("/a/ca.pem", natstest.Must(TLSFile("ca", value))(t)); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", value, diff)
+		}
+	}
+}

@@ -34,12 +34,19 @@ func after(prefix, value string) string {
 	return value
 }
 
-// File returns the path in a field that must name a file. It does not quote another reference, which may hold a secret.
-func File(field, value string) (string, error) {
-	if s := scheme(value); s != "" && s != "file" {
-		return "", fmt.Errorf("%s: scheme %q not supported; name a file", field, s)
+// pathOf returns the path of a value, and whether it names a file at all.
+func pathOf(value string) (string, bool) {
+	s := scheme(value)
+	return expand(after("file://", value)), s == "" || s == "file"
+}
+
+// TLSFile returns the path in a field that must name a file. It does not quote another reference, which may hold a secret.
+func TLSFile(field, value string) (string, error) {
+	path, isFile := pathOf(value)
+	if !isFile {
+		return "", fmt.Errorf("%s: scheme %q not supported; name a file", field, scheme(value))
 	}
-	return expand(after("file://", value)), nil
+	return after("file:", path), nil // unlike the nats command, version 0.4 takes file:/PATH
 }
 
 // secret returns the text of a field, or the line that it refers to.
@@ -58,7 +65,8 @@ func secret(field, value string) (string, error) {
 func follow(ref string) ([]byte, error) {
 	switch s := scheme(ref); s {
 	case "file":
-		return os.ReadFile(expand(after("file://", ref)))
+		path, _ := pathOf(ref)
+		return os.ReadFile(path)
 	case "env":
 		return variable(after("env://", ref))
 	case "data":
@@ -88,7 +96,7 @@ func decode(data string) ([]byte, error) {
 	mediaType, encoded, whole := strings.Cut(data, ",")
 	parameters := slice.Map(strings.Split(mediaType, ";"), strings.TrimSpace)
 	if !whole || !slices.Contains(parameters, "base64") {
-		return nil, errors.New("a data URL needs the form data:;base64,TEXT")
+		return nil, errors.New("a data URL needs the parameter base64, and then a comma")
 	}
 	return base64.StdEncoding.DecodeString(encoded)
 }
