@@ -131,6 +131,8 @@ type Plan struct {
 	Leftovers []string `json:"leftovers,omitempty"`
 	// JustLeft are those of this change, and LeftInUse those whose deletion loses messages or positions.
 	JustLeft, LeftInUse []string `json:"-"`
+	// GrantsNeedStores means that the new grants would lose messages without the changes of the stores.
+	GrantsNeedStores bool `json:"-"`
 	// LeftConsumers are the consumers among the leftovers, each as its account and STREAM/NAME.
 	LeftConsumers [][2]string `json:"-"`
 
@@ -293,7 +295,8 @@ func (p *Plan) Urgent() bool {
 func (p *Plan) LeaveStores(blocking ...Effect) {
 	blocks := func(i Item) bool { return slices.Contains(blocking, i.Effect) }
 	blocksRest := func(i Item) bool { return blocks(i) && (!i.AboutStore() || i.OfGrants) }
-	if !p.Urgent() || !slices.ContainsFunc(p.Items, blocks) || slices.ContainsFunc(p.Items, blocksRest) {
+	onlyStoresBlock := slices.ContainsFunc(p.Items, blocks) && !slices.ContainsFunc(p.Items, blocksRest)
+	if !p.Urgent() || !onlyStoresBlock || p.GrantsNeedStores {
 		return
 	}
 	for _, item := range p.Items {

@@ -62,6 +62,7 @@ func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather 
 				return gather(o)
 			case state == clusterSettled && lacksProbes: // that round may meet a new election
 				next.Active = o.Active
+				unfinished = nil
 				continue
 			case last || state == clusterSettled:
 				return s, nil

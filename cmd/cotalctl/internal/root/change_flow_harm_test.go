@@ -164,8 +164,11 @@ func (w *flowWorld) judge(c flowChange, o *flowOutcome) {
 	w.counts[flowNeedless+": "+why]++
 	reason, _ := changeFind(o.plan.Items, changeItem.needsForce)
 	w.target.Logf("seed %d: harmless, but refused: %s: %s: %s", w.seed, why, reason.Name, cmp.Or(reason.Measured, reason.Text))
-	onlyBound := strings.Contains(reason.Measured, "retention deletes up to") && o.sharesSubjects(reason.Name)
-	if c.undoes && !onlyBound {
+	avoidable := func(i changeItem) bool {
+		onlyBound := strings.Contains(i.Measured, "retention deletes up to") && o.sharesSubjects(i.Name)
+		return i.needsForce() && !onlyBound
+	}
+	if c.undoes && (!reason.needsForce() || slices.ContainsFunc(o.plan.Items, avoidable)) {
 		w.fail("a harmless revert of a change without --force is refused: "+changeReason("error: "+reason.Text), "%s", c.kind)
 	}
 }

@@ -181,7 +181,7 @@ func (w *changeWorld) checkForeign(before, after map[string]string, flags []stri
 		case slices.Contains(flags, changeAdopt+"="+strings.TrimPrefix(name, "KV_")), slices.Contains(flags, changeAdopt+"="+name):
 			w.counts["adopted"]++
 		case after[id] == "" && what != "stream" && (!made.style.Durable || made.lent) && slices.Contains(flags, changeDeleteConsumers):
-		case after[id] != "" && w.couldBeAClients(name, before[id]):
+		case after[id] != "" && w.attempted.provides(name) && w.couldBeAClients(name, before[id]):
 			w.counts["taken over as a client's"]++
 		case after[id] == "":
 			w.fail("the stranger's "+what+" is deleted", "%s", name)
@@ -202,6 +202,13 @@ func (w *changeWorld) couldBeAClients(name, config string) bool {
 		return slices.ContainsFunc(p.Lines, func(l changeLine) bool {
 			return l.lends(p.Name, name) && server.SubjectMatchesFilter(cmp.Or(c.FilterSubject, ">"), l.patterns()[0])
 		})
+	})
+}
+
+// provides reports whether apply makes the consumer STREAM/NAME.
+func (p changePolicy) provides(name string) bool {
+	return slices.ContainsFunc(p.Profiles, func(f changeProfile) bool {
+		return slices.ContainsFunc(f.Lines, func(l changeLine) bool { return l.provided() && l.Store+"/"+l.consumer(f.Name) == name })
 	})
 }
 

@@ -21,7 +21,7 @@ import (
 type backlog struct {
 	*Stores
 	store         *provision.Store
-	refused       bool // the change of the stream is, so it keeps its settings
+	unchanged     bool // the run leaves the settings of the stream as they are
 	account       string
 	stream, label string
 	existing      []*consumer
@@ -73,7 +73,7 @@ func (s *Stores) measureBacklogs(ctx context.Context) (items []apply.Item) {
 		at := [2]string{a.Account, a.Name}
 		b := backlog{Stores: s, store: a.Store, label: s.shape.Label(a.Account, a.Name), existing: existing[a.Store], before: before[at], after: after[at]}
 		b.reverted = reverted
-		b.refused = a.Action == provision.Refuse && a.Store.Actual != nil
+		b.unchanged = a.Action == provision.Refuse && a.Store.Actual != nil
 		b.account = a.Account
 		b.stream = a.Name
 		b.madeBy = map[string]*consumer{}
@@ -92,6 +92,7 @@ func (s *Stores) measureBacklogs(ctx context.Context) (items []apply.Item) {
 		}
 		if s.edited() {
 			items = slices.Concat(items, b.ofExisting(), b.ofMissing(), b.ofSessions(ctx))
+			s.Plan.GrantsNeedStores = s.Plan.GrantsNeedStores || b.needsRetention(refiltered[at])
 		}
 	}
 	return items
@@ -138,10 +139,27 @@ func reachOf(lines []apply.Consumer) []subject.Pattern {
 
 // retention returns that of the stream after the run. A run that revokes a user applies the grants even beside a refused stream.
 func (b backlog) retention() any {
-	if b.refused {
+	if b.unchanged {
 		return b.store.Actual["retention"]
 	}
 	return b.store.Next()["retention"]
+}
+
+// needsRetention reports whether the new grants would do more harm if the run skipped the change of the stream's retention.
+func (b backlog) needsRetention(refiltered []*provision.Durable) bool {
+	if b.store.Actual == nil || b.retention() == b.store.Actual["retention"] {
+		return false
+	}
+	harms := func(b backlog) int {
+		items := b.ofExisting()
+		for _, d := range refiltered {
+			items = append(items, b.ofNarrowing(d)...)
+		}
+		return len(slice.Filter(items, func(i apply.Item) bool { return i.OfGrants && i.Effect == apply.Deletes }))
+	}
+	skipped := b
+	skipped.unchanged = true
+	return harms(skipped) > harms(b)
 }
 
 // made returns the consumer of a line, or nil if nobody has created it yet.
