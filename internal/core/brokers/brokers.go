@@ -92,6 +92,7 @@ func (s *Set) Complete(ctx context.Context, o Search) error {
 	defer retry.Mention(ctx, "the servers to answer")()
 	began := time.Now()
 	had := s.Names()
+	forming := false // it stays true, because the others know a joining server before it answers
 	for wait := firstWait; ; {
 		if err := s.widen(ctx); err != nil {
 			return err
@@ -106,7 +107,8 @@ func (s *Set) Complete(ctx context.Context, o Search) error {
 			}
 		}
 		coverage := s.Roll().Call()
-		end, long := s.deadline(began, o)
+		forming = forming || census.Forming(s.links[0].Census.Servers, s.config.Roll.Stated.Servers)
+		end, long := s.deadline(began, o, forming)
 		left := time.Until(end) - firstWait
 		if left <= 0 || !slices.ContainsFunc(coverage.Gaps, func(g census.Gap) bool { return g.Kind != census.Unasked }) {
 			return ctx.Err()
@@ -117,6 +119,9 @@ func (s *Set) Complete(ctx context.Context, o Search) error {
 		}
 		if err := retry.Sleep(ctx, firstWait/2); err != nil {
 			return err
+		}
+		if !s.timedOut() { // a joining server can miss a question, and a long wait for its answer would leave no time to ask again
+			wait = firstWait
 		}
 		wait = min(4*wait, max(left, firstWait)) // each count replaces the last, so a hurried one would lose servers that do answer
 		s.count(ctx, wait)
@@ -136,13 +141,18 @@ func (s *Set) endsDisagree() bool {
 	return slices.ContainsFunc(s.Roll().Unasked(), func(l census.Leaf) bool { return slices.Contains(answered, l.Name) })
 }
 
+// timedOut reports whether the last count has waited in vain for a server that is connected to the others.
+func (s *Set) timedOut() bool {
+	return slices.ContainsFunc(s.links, func(l *accounts.Link) bool { return l.Census.TimedOut })
+}
+
 // deadline returns until when waiting can help.
-func (s *Set) deadline(began time.Time, o Search) (end time.Time, long bool) {
+func (s *Set) deadline(began time.Time, o Search, forming bool) (end time.Time, long bool) {
 	switch {
-	case slices.ContainsFunc(s.links, func(l *accounts.Link) bool { return l.Census.TimedOut }):
-		return o.Until.Add(-greetTime), true
-	case census.Forming(s.links[0].Census.Servers, s.config.Roll.Stated.Servers) && o.Forming.After(began):
+	case forming && o.Forming.After(began):
 		return o.Forming, true
+	case s.timedOut():
+		return o.Until.Add(-greetTime), true
 	}
 	return began.Add(min(grace, o.Until.Sub(began))), false
 }

@@ -3,6 +3,8 @@
 package brokers
 
 import (
+	"context"
+	"errors"
 	"io"
 	"net"
 	"slices"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
@@ -44,6 +47,36 @@ func TestDeadlineLeavesTimeToAnswer(t *testing.T) {
 		if took := time.Since(began); !answered() && took < firstWait {
 			t.Errorf("with %v to spare, the far server counts as silent after only %v", spare, took)
 		}
+	}
+}
+
+// A server that joins during a count hears only some of its questions. The search must ask again, and not spend its time on the others.
+func TestSearchOutlastsAMissedQuestion(t *testing.T) {
+	t.Parallel()
+	first := natstest.StartCluster(t, 2)[0]
+	user := first.System.User(t, jwt.Permissions{})
+	ctx, askedAgain := context.WithCancel(t.Context())
+	defer askedAgain()
+	const joinsAt = 4
+	counts := 0
+	joining := first.Connect(t, user)
+	natstest.Must(joining.Subscribe("$SYS.REQ.SERVER.PING.VARZ", func(m *nats.Msg) {
+		counts++
+		switch counts {
+		case joinsAt:
+			_ = m.Respond([]byte(`{"server": {"id": "n3", "name": "n3"}, "data": {}}`))
+		case joinsAt + 1:
+			askedAgain()
+		}
+	}))(t)
+	natstest.OK(t, joining.Flush())
+	nc := first.Connect(t, user)
+	config := Config{Timeout: natstest.Patience, Now: time.Now,
+		Roll: census.Roll{Stated: census.Stated{Servers: 3}, Forgets: strings.TrimSpace, Exempts: strings.TrimSpace}}
+	set := natstest.Must(Open(ctx, config, &accounts.Link{URL: first.ClientURL(), Doctor: nc, Pusher: nc}))(t)
+	err := set.Complete(ctx, Search{Until: time.Now().Add(time.Second), Forming: time.Now().Add(20 * time.Second)})
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("the search has ended with %v, and has not asked again", err)
 	}
 }
 
