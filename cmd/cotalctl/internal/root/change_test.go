@@ -80,6 +80,8 @@ func TestRareHistories(t *testing.T) {
 		{"a revocation beside another filter for a client's consumer", "nsc", (*changeWorld).playRandom, 90025},
 		{"a stranger's consumer that an earlier line describes", "nsc", (*changeWorld).playRandom, 90035},
 		{"interest retention beside overlapping consumers", "conf", flowPlay, 90029},
+		{"a second account after the first was renamed", "conf", (*changeWorld).playRandom, 110010},
+		{"a narrower line before its consumer exists", "dir", flowPlay, 110027},
 		{"a narrower filter with unacknowledged messages", "dir", flowPlay, 80107},
 		{"a client's new consumer on an interest stream", "nsc", flowPlay, 80136},
 	} {

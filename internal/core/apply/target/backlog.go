@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
@@ -358,6 +359,7 @@ func (b backlog) ofMissing() (items []apply.Item) {
 		}
 		items = append(items, ofGrants(b.item(line.Name, effect, b.stored(line.Reach(), readers), waitingMessage, "does not exist yet: "+loseReader)...)...)
 	}
+	items = append(items, b.ofMissingNarrowed()...)
 	for _, line := range b.added {
 		if b.made(line) != nil || line.Standing && b.store.Ownership == provision.Unmarked {
 			continue
@@ -372,4 +374,20 @@ func (b backlog) ofMissing() (items []apply.Item) {
 		}
 	}
 	return items
+}
+
+// ofMissingNarrowed is about the lines that stay, and lose subjects before anybody has created their consumer.
+func (b backlog) ofMissingNarrowed() (items []apply.Item) {
+	name := func(line apply.Consumer) string { return line.Name }
+	before := slice.Group(b.before, name)
+	after := slice.Group(b.after, name)
+	for _, consumer := range sorted.Keys(after) {
+		lost := b.stored(reachOf(before[consumer]), reachOf(after[consumer]))
+		if lost.N == 0 || b.made(after[consumer][0]) != nil {
+			continue
+		}
+		lost.Bound = true // another consumer may take some over
+		items = append(items, b.item(consumer, apply.Note, lost, waitingMessage, "does not exist yet: with the narrower filter, "+loseReader)...)
+	}
+	return ofGrants(items...)
 }
