@@ -180,6 +180,12 @@ func (w *flowWorld) checkMark(h flowHarm, plan changeResult) {
 	switch {
 	case slices.ContainsFunc(marks, changeItem.needsForce):
 		w.counts["messages "+h.kind+", marked as needing --force"]++
+		deletes := func(i changeItem) bool {
+			return i.needsForce() && strings.Contains(i.Measured, "narrower filter deletes")
+		}
+		h.givenUp = h.givenUp || slices.ContainsFunc(marks, deletes)
+	case h.kind == "lost" && h.givenUp:
+		w.counts["messages lost after the run that announced it"]++
 	case len(marks) > 0 && h.kind == "lost" && len(h.processed) == 0:
 		w.fail("a message that nobody has processed is lost without --force", "%d on %s, of %v", h.number, h.subject, h.names)
 	case len(marks) > 0:

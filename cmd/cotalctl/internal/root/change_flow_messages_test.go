@@ -27,6 +27,7 @@ type flowMessage struct {
 	processed       map[int]bool // by service
 	taken           map[int]bool // by service: it has got the message, and not acknowledged it
 	due             map[int]bool // by service, until it catches up: whether the message waits, if its line has gained the subject
+	givenUp         bool         // a forced run has announced its deletion, which a server may carry out later
 }
 
 // flowDelivery is a message that a service gets, or waits for.

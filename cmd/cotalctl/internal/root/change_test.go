@@ -82,6 +82,7 @@ func TestRareHistories(t *testing.T) {
 		{"interest retention beside overlapping consumers", "conf", flowPlay, 90029},
 		{"a second account after the first was renamed", "conf", (*changeWorld).playRandom, 110010},
 		{"a narrower line before its consumer exists", "dir", flowPlay, 110027},
+		{"a server deletes a message one run later", "nsc", flowPlay, 120015},
 		{"a narrower filter with unacknowledged messages", "dir", flowPlay, 80107},
 		{"a client's new consumer on an interest stream", "nsc", flowPlay, 80136},
 	} {
