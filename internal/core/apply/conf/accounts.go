@@ -42,7 +42,6 @@ func (r *rollout) keepLeftAccounts() error {
 // chooseAccounts maps each account of the policy to an account of the configuration. It never creates one: adding the first accounts block
 // would disable JetStream for all users outside it at the next restart.
 func (r *rollout) chooseAccounts() error {
-	r.followRename()
 	r.accounts = map[string]string{}
 	free, idle := r.conf.candidates(), found.Idle(r.Policy)
 	r.active = slices.DeleteFunc(slices.Clone(r.topology.Accounts), func(name string) bool { return idle[name] && r.rec.Accounts[name] == "" })
@@ -81,18 +80,6 @@ func (r *rollout) chooseAccounts() error {
 		free = slices.Delete(free, at, at+1)
 	}
 	return r.chooseSystemAccount()
-}
-
-// followRename gives the record the last applied name of a policy's only account. A run that only renames it changes no configuration, and
-// so leaves the earlier name in the record.
-func (r *rollout) followRename() {
-	recorded := slice.Filter(sorted.Keys(r.rec.Accounts), func(name string) bool { return name != contract.SystemAccount })
-	if r.old == nil || len(r.old.Topologies[0].Accounts) != 1 || len(recorded) != 1 {
-		return
-	}
-	account := r.rec.Accounts[recorded[0]]
-	delete(r.rec.Accounts, recorded[0])
-	r.rec.Accounts[r.old.Topologies[0].Accounts[0]] = account
 }
 
 // chooseSystemAccount adds the system account if the policy has users there, or had some: apply's own login then stays, with the

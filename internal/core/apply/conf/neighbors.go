@@ -25,7 +25,7 @@ func (r *rollout) planNeighbors() error {
 	if real, err := filepath.EvalSymlinks(r.Path); err == nil { // another team may name the file without the link
 		homes = slice.AppendNew(homes, Target{Path: real}.Home())
 	}
-	others, err := r.state.Neighbors(r.plan, homes, func(s target.State, _ *contract.Contract) (map[string]string, error) {
+	others, err := r.state.Neighbors(r.plan, homes, func(s target.State, applied *contract.Contract) (map[string]string, error) {
 		if !marked[s.Policy] {
 			return nil, nil // it is in another configuration of the folder
 		}
@@ -36,7 +36,8 @@ func (r *rollout) planNeighbors() error {
 			return nil, fmt.Errorf("%s cannot be read", show.Path(s.Path(recordFile)))
 		}
 		logins = append(logins, slice.Map(sorted.Values(rec.Logins), func(l *login) string { return l.ID })...)
-		return rec.Accounts, nil
+		err = rec.followRename(s, applied)
+		return rec.Accounts, err
 	})
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package conf
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -16,9 +17,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/found"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
@@ -137,7 +141,29 @@ func (r *rollout) readRecord() (err error) {
 	case err != nil || !r.rec.valid():
 		return exit.Failed(fmt.Errorf("%s is damaged", path), "restore it, or delete it: apply then reads the logins from the configuration")
 	}
-	return r.checkSameSite()
+	return cmp.Or(r.rec.followRename(r.state, r.old), r.checkSameSite())
+}
+
+// followRename gives an account of the record the name that it has in the applied policy, which may be nil. Up to version 0.4, a run that
+// only renamed the account left the old name there.
+func (rec *record) followRename(state target.State, applied *contract.Contract) error {
+	if applied == nil || state.Unfinished() { // the record may be ahead of the policy, and a move would look like a rename
+		return nil
+	}
+	roles := applied.Topologies[0].Accounts
+	idle := found.Idle(applied)
+	missing := slice.Filter(roles, func(role string) bool { return rec.Accounts[role] == "" && !idle[role] })
+	if len(missing) != 1 {
+		return nil
+	}
+	left, err := state.LeftAccounts(applied, applied)
+	known := slices.Concat(roles, left, []string{contract.SystemAccount})
+	stale := slice.Filter(sorted.Keys(rec.Accounts), func(role string) bool { return !slices.Contains(known, role) })
+	if len(stale) == 1 {
+		rec.Accounts[missing[0]] = rec.Accounts[stale[0]]
+		delete(rec.Accounts, stale[0])
+	}
+	return err
 }
 
 // AppliedTo returns the configuration in a folder that a policy was applied to. If that is not on record, it is the file that holds the

@@ -170,8 +170,12 @@ func (r *rollout) finishPlan() error {
 	diff := apply.Diff(r.old, r.Policy)
 	r.items = append(r.items, slices.DeleteFunc(slices.Clone(diff), apply.Item.AboutStore)...)
 	r.plan.Add(append(r.items, apply.Notes(r.old, r.Policy)...)...)
+	stays := sorted.Values(r.accounts)
+	emptied := slice.Filter(sorted.Values(r.rec.Accounts), func(account string) bool { return !slices.Contains(stays, account) })
 	switch {
 	case r.plan.Pending():
+	case r.change != nil && len(emptied) > 0:
+		r.warn(apply.Change, "apply's own login leaves "+apply.Names(emptied)+", where nothing of the policy is left")
 	case r.change != nil:
 		r.warn(apply.Change, "the lines between the marks are out of date and are rewritten")
 	case len(diff) > 0 || len(r.rec.Ended) > 0 || r.old == nil || len(r.old.Users) != len(r.Policy.Users):

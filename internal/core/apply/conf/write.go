@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 
@@ -26,10 +27,21 @@ func sameFile(a, b string) bool {
 // writeChange stages all files before it renames any, so that a full disk changes nothing.
 func (r *rollout) writeChange() error {
 	if r.change == nil {
-		return nil
+		return r.recordRename()
 	}
 	return r.withStaged(r.replace)
 }
+
+// recordRename writes the record if the policy has renamed an account, which changes no configuration.
+func (r *rollout) recordRename() error {
+	if maps.Equal(r.rec.Accounts, r.accounts) {
+		return nil
+	}
+	r.rec.Accounts = r.accounts
+	return target.InTurn(r.begin, r.writeRecord)
+}
+
+func (r *rollout) begin() error { return r.state.Begin(r.Request) }
 
 // withStaged stages all files of the change, and afterwards removes those that were not renamed.
 func (r *rollout) withStaged(then func([]staged) error) error {
@@ -56,8 +68,7 @@ func (r *rollout) replace(files []staged) error {
 	if err != nil {
 		return err
 	}
-	begin := func() error { return r.state.Begin(r.Request) }
-	if err := target.InTurn(r.step("staged"), begin, r.recordChange, r.beforeEffect); err != nil {
+	if err := target.InTurn(r.step("staged"), r.begin, r.recordChange, r.beforeEffect); err != nil {
 		return err
 	}
 	if err := r.conf.unchanged(); err != nil {
