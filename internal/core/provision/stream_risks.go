@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -150,15 +151,41 @@ func (p *planner) unwanted(ctx context.Context, info *streamInfo) Amount {
 	var wanted uint64
 	var counted subject.Table[string]
 	exact := err == nil
+	selected := p.selectedBy(ctx, info)
 	for _, c := range consumers {
 		if counted.Overlapping(c.Config.Filters()...) != nil { // it may wait for the same messages
 			exact = false
 			continue
 		}
 		counted.Add(c.Name, c.Config.Filters()...)
-		wanted += c.Pending + c.Unacked
+		wanted += c.Pending
+		if c.Unacked > 0 { // some may be of an earlier filter, and the stream does not keep those
+			others := info.State.Messages - min(selected(c.Config.Filters()), info.State.Messages)
+			wanted += c.Unacked - min(others, c.Unacked)
+			exact = exact && others == 0
+		}
 	}
 	return Amount{info.State.Messages - min(wanted, info.State.Messages), !exact}
+}
+
+// selectedBy returns a function that counts the messages of a stream that are known to match some filters.
+func (p *planner) selectedBy(ctx context.Context, info *streamInfo) func([]subject.Pattern) uint64 {
+	counts := sync.OnceValue(func() *subject.Table[uint64] {
+		table := &subject.Table[uint64]{}
+		for name, n := range p.session.Subjects(ctx, p.account, info.name()) {
+			table.Add(n, name)
+		}
+		return table
+	})
+	return func(filters []subject.Pattern) (sum uint64) {
+		if slices.Contains(filters, ">") {
+			return info.State.Messages
+		}
+		for _, n := range counts().Overlapping(filters...) {
+			sum += n
+		}
+		return sum
+	}
 }
 
 // MayHoldAfter is false if a stream is known to have no message of some subjects after a sequence.

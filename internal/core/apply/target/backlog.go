@@ -382,10 +382,10 @@ func (b backlog) ofMissingNarrowed() (items []apply.Item) {
 	before := slice.Group(b.before, name)
 	after := slice.Group(b.after, name)
 	for _, consumer := range sorted.Keys(after) {
-		lost := b.stored(reachOf(before[consumer]), reachOf(after[consumer]))
-		if lost.N == 0 || b.made(after[consumer][0]) != nil {
+		if b.made(after[consumer][0]) != nil {
 			continue
 		}
+		lost := b.stored(reachOf(before[consumer]), reachOf(after[consumer]))
 		lost.Bound = true // another consumer may take some over
 		items = append(items, b.item(consumer, apply.Note, lost, waitingMessage, "does not exist yet: with the narrower filter, "+loseReader)...)
 	}
