@@ -178,7 +178,7 @@ func (c call) servers(timeout time.Duration, changes bool) (connect.Servers, err
 	return c.Servers(c.env.Context, workspace.Ask{Sources: workspace.All, Timeout: cmp.Or(c.config.Timeout, timeout), Embeds: changes,
 		Connection: workspace.Connection{URL: c.config.Server, CA: c.config.TLSCA, Cert: c.config.TLSCert, Key: c.config.TLSKey, Servers: c.config.Servers},
 		Offline:    c.config.Offline && changes,
-		Contexts:   func(string) (workspace.Connection, error) { return workspace.Connection{}, nil }})
+		Contexts:   func(context.Context, string) (workspace.Connection, error) { return workspace.Connection{}, nil }})
 }
 
 // fit asks for the doctor's checks before a write. command goes into the log of the space.

@@ -60,7 +60,7 @@ func (c *DoctorCmd) login(a *app.App) (l login, err error) {
 	if c.Context != "" { // its own URLs may have a login
 		urls = c.Server
 	}
-	if l.context, err = flags.ReadContextLogin(name, urls, c.Creds); err != nil {
+	if l.context, err = flags.ReadContextLogin(a.Ctx, name, urls, c.Creds); err != nil {
 		return l, err
 	}
 	if d, _ := space.OpenIfMade(c.Dir); d != nil && l.context.Anonymous() && l.refusedWithout(a.Ctx) {

@@ -80,7 +80,7 @@ func (c *ExplainCmd) login(a *app.App) (l evidence.Login, err error) {
 	if l.Servers, err = a.Work.Servers(a.Ctx, c.Ask(workspace.Named, c.Timeout)); err != nil || c.Context == "" || c.Creds != "" {
 		return l, err
 	}
-	context, err := flags.ReadContextLogin(c.Context, c.Server, "")
+	context, err := flags.ReadContextLogin(a.Ctx, c.Context, c.Server, "")
 	if err != nil {
 		return l, err
 	}

@@ -2,6 +2,7 @@ package flags
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -21,8 +22,8 @@ import (
 )
 
 // readContext returns the URLs and TLS files of a context of the nats command.
-func readContext(name string) (workspace.Connection, error) {
-	settings, err := natsctx.Load(name)
+func readContext(ctx context.Context, name string) (workspace.Connection, error) {
+	settings, err := natsctx.Load(ctx, name)
 	if err != nil {
 		return workspace.Connection{}, refusedContext(name, nil, err)
 	}
@@ -45,15 +46,15 @@ type ContextLogin struct {
 }
 
 // ReadContextLogin reads a context as the nats command does. server and creds replace its own, unless they are "".
-func ReadContextLogin(name, server, creds string) (*ContextLogin, error) {
-	settings, err := natsctx.Load(name)
+func ReadContextLogin(ctx context.Context, name, server, creds string) (*ContextLogin, error) {
+	settings, err := natsctx.Load(ctx, name)
 	if err != nil {
 		return nil, refusedContext(name, nil, err)
 	}
 	settings.URL = cmp.Or(server, settings.URL)
 	settings.Creds = cmp.Or(creds, settings.Creds)
 	l := &ContextLogin{URLs: settings.URL, name: name, settings: settings}
-	if l.Options, err = settings.Options(); err != nil {
+	if l.Options, err = settings.Options(ctx); err != nil {
 		return nil, l.Refused(err)
 	}
 	if creds == "" {

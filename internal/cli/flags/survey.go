@@ -36,7 +36,7 @@ func (f SurveyFlags) Survey(a *app.App) (*inventory.Seen, error) {
 		return nil, err
 	}
 	if f.Context != "" && f.Creds == "" {
-		context, err := ReadContextLogin(f.Context, f.Server, "")
+		context, err := ReadContextLogin(a.Ctx, f.Context, f.Server, "")
 		if err != nil {
 			return nil, err
 		}

@@ -4,6 +4,7 @@ package natsctx
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"io/fs"
@@ -48,7 +49,7 @@ type Context struct {
 const extension = ".json"
 
 // Load reads a context by its name, or from an existing .json file.
-func Load(name string) (*Context, error) {
+func Load(ctx context.Context, name string) (*Context, error) {
 	text, err := read(name)
 	if err != nil {
 		return nil, err
@@ -62,7 +63,7 @@ func Load(name string) (*Context, error) {
 	}
 	var defaults nscUser
 	if c.Nsc != "" {
-		if defaults, err = askNsc(c.Nsc); err != nil {
+		if defaults, err = askNsc(ctx, c.Nsc); err != nil {
 			return nil, err
 		}
 	}
@@ -132,8 +133,10 @@ func home() string {
 }
 
 // expand fills in the environment's variables, and a leading ~.
-func expand(path string) string {
-	rest, atHome := strings.CutPrefix(os.ExpandEnv(path), "~")
+func expand(path string) string { return expandHome(os.ExpandEnv(path)) }
+
+func expandHome(path string) string {
+	rest, atHome := strings.CutPrefix(path, "~")
 	if atHome {
 		return cmp.Or(home(), "~") + rest
 	}

@@ -2,6 +2,7 @@ package natsctx
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -15,10 +16,13 @@ import (
 	"golang.org/x/net/proxy"
 )
 
-// Options returns the options with which the nats command connects. It follows the references, and may run nsc or op for that.
-func (c *Context) Options() (options []nats.Option, _ error) {
+// Options returns the options with which the nats command connects. It follows the references, and may run nsc or op for that. Like that
+// command, it expands each path a second time.
+func (c *Context) Options(ctx context.Context) (options []nats.Option, _ error) {
+	login := func() (nats.Option, error) { return c.login(ctx) }
+	token := func() (nats.Option, error) { return c.token(ctx) }
 	// Each gives nil if the context lacks the setting.
-	for _, setting := range []func() (nats.Option, error){c.login, c.token, c.certificate, c.authorities, c.dialer, c.windowsStore} {
+	for _, setting := range []func() (nats.Option, error){login, token, c.certificate, c.authorities, c.dialer, c.windowsStore} {
 		option, err := setting()
 		if err != nil {
 			return nil, err
@@ -37,21 +41,21 @@ func (c *Context) Options() (options []nats.Option, _ error) {
 }
 
 // login returns the first login that the context has.
-func (c *Context) login() (nats.Option, error) {
+func (c *Context) login(ctx context.Context) (nats.Option, error) {
 	switch {
 	case c.User != "":
-		password, err := secret("password", c.Password)
+		password, err := secret(ctx, "password", c.Password)
 		return nats.UserInfo(c.User, password), err
 	case c.Creds != "":
-		return c.creds()
+		return c.creds(ctx)
 	case c.NKey != "":
-		return c.nkey()
+		return c.nkey(ctx)
 	case c.JWT != "":
-		token, badJWT := secret("user_jwt", c.JWT)
+		token, badJWT := secret(ctx, "user_jwt", c.JWT)
 		if c.Seed == "" { // a bearer token
 			return withJWT(token, func([]byte) ([]byte, error) { return nil, nil }), badJWT
 		}
-		seed, badSeed := secret("user_seed", c.Seed)
+		seed, badSeed := secret(ctx, "user_seed", c.Seed)
 		return nats.UserJWTAndSeed(token, seed), cmp.Or(badJWT, badSeed)
 	}
 	return nil, nil
@@ -61,11 +65,11 @@ func withJWT(token string, sign nats.SignatureHandler) nats.Option {
 	return nats.UserJWT(func() (string, error) { return token, nil }, sign)
 }
 
-func (c *Context) creds() (nats.Option, error) {
+func (c *Context) creds(ctx context.Context) (nats.Option, error) {
 	if path, isFile := pathOf(c.Creds); isFile {
 		return nats.UserCredentials(path), nil
 	}
-	text, key, err := keyAt("creds", c.Creds)
+	text, key, err := keyAt(ctx, "creds", c.Creds)
 	if err != nil {
 		return nil, err
 	}
@@ -73,11 +77,11 @@ func (c *Context) creds() (nats.Option, error) {
 	return withJWT(token, key.Sign), err
 }
 
-func (c *Context) nkey() (nats.Option, error) {
+func (c *Context) nkey(ctx context.Context) (nats.Option, error) {
 	if path, isFile := pathOf(c.NKey); isFile {
 		return nats.NkeyOptionFromSeed(path)
 	}
-	_, key, err := keyAt("nkey", c.NKey)
+	_, key, err := keyAt(ctx, "nkey", c.NKey)
 	if err != nil {
 		return nil, err
 	}
@@ -86,8 +90,8 @@ func (c *Context) nkey() (nats.Option, error) {
 }
 
 // keyAt returns the text that a reference points to, and the key in it.
-func keyAt(field, ref string) (text []byte, key nkeys.KeyPair, err error) {
-	if text, err = follow(ref); err == nil {
+func keyAt(ctx context.Context, field, ref string) (text []byte, key nkeys.KeyPair, err error) {
+	if text, err = follow(ctx, ref); err == nil {
 		key, err = nkeys.ParseDecoratedNKey(text)
 	}
 	if err != nil {
@@ -96,11 +100,11 @@ func keyAt(field, ref string) (text []byte, key nkeys.KeyPair, err error) {
 	return text, key, nil
 }
 
-func (c *Context) token() (nats.Option, error) {
+func (c *Context) token(ctx context.Context) (nats.Option, error) {
 	if c.Token == "" {
 		return nil, nil
 	}
-	token, err := secret("token", c.Token)
+	token, err := secret(ctx, "token", c.Token)
 	return nats.Token(token), err
 }
 
@@ -119,7 +123,7 @@ func (c *Context) certificate() (nats.Option, error) {
 	if cert+key == "" {
 		return nil, err
 	}
-	return nats.ClientCert(cert, key), err
+	return nats.ClientCert(expand(cert), expand(key)), err
 }
 
 func (c *Context) authorities() (nats.Option, error) {
@@ -127,7 +131,7 @@ func (c *Context) authorities() (nats.Option, error) {
 		return nil, nil
 	}
 	path, err := TLSFile("ca", c.CA)
-	return nats.RootCAs(path), err
+	return nats.RootCAs(expand(path)), err
 }
 
 func (c *Context) dialer() (nats.Option, error) {
@@ -166,7 +170,7 @@ func (c *Context) windowsStore() (nats.Option, error) {
 
 func systemRootsAnd(ca string) (*x509.CertPool, error) {
 	path, badRef := TLSFile("ca", ca)
-	text, badFile := os.ReadFile(path)
+	text, badFile := os.ReadFile(expand(path))
 	roots, badRoots := x509.SystemCertPool()
 	err := cmp.Or(badRef, badFile, badRoots)
 	if err == nil && !roots.AppendCertsFromPEM(text) {

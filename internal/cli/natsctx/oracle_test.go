@@ -108,8 +108,8 @@ func TestOptionsAsInTheLibrary(t *testing.T) {
 				works[made != nil]++
 				want = []any{c.ServerURL(), c.Certificate(), made}
 			}
-			if c, err := Load("c.json"); err == nil {
-				got = []any{c.URL, c.Cert, effect(c.Options())}
+			if c, err := Load(t.Context(), "c.json"); err == nil {
+				got = []any{c.URL, c.Cert, effect(c.Options(t.Context()))}
 			}
 			if diff := cmp.Diff(want, got); diff != "" {
 				r.Fatalf("(-library +ours):\n%s", diff)
@@ -152,7 +152,7 @@ func TestNamesAsInTheLibrary(t *testing.T) {
 	}
 	for _, name := range append(names, "empty", "notes", "folder") {
 		_, want := natscontext.New(name, true)
-		if _, got := Load(name); (got == nil) != (want == nil) {
+		if _, got := Load(t.Context(), name); (got == nil) != (want == nil) {
 			t.Errorf("%s: got %v, want %v", name, got, want)
 		}
 	}
@@ -163,8 +163,12 @@ func TestNamesAsInTheLibrary(t *testing.T) {
 }
 
 func TestTLSFilesOfEarlierVersions(t *testing.T) {
-	for _, value := range []string{"/a/ca.pem", "file:/a/ca.pem", "FILE:///a/ca.pem"} {
-		if diff := cmp.Diff("/a/ca.pem", natstest.Must(TLSFile("ca", value))(t)); diff != "" {
+	t.Chdir(t.TempDir())
+	t.Setenv("CERTS", "/$a")
+	for _, value := range []string{"$CERTS/ca.pem", "file:$CERTS/ca.pem", "FILE://$CERTS/ca.pem"} {
+		write(t, "c.json", `{"ca": "`+value+`"}`)
+		c := natstest.Must(Load(t.Context(), "c.json"))(t)
+		if diff := cmp.Diff("/$a/ca.pem", natstest.Must(TLSFile("ca", c.CA))(t)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", value, diff)
 		}
 	}

@@ -2,6 +2,8 @@ package natsctx
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -11,8 +13,11 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
 var errScheme = errors.New("is not known; use a path, file://, env://, data:, nsc:// or op://")
@@ -42,16 +47,16 @@ func pathOf(value string) (string, bool) {
 
 // TLSFile returns the path in a field that must name a file. It does not quote another reference, which may hold a secret.
 func TLSFile(field, value string) (string, error) {
-	path, isFile := pathOf(value)
-	if !isFile {
+	if _, isFile := pathOf(value); !isFile {
 		return "", fmt.Errorf("%s: scheme %q not supported; name a file", field, scheme(value))
 	}
+	path := expandHome(after("file://", value))
 	return after("file:", path), nil // unlike the nats command, version 0.4 takes file:/PATH
 }
 
 // secret returns the text of a field, or the line that it refers to.
-func secret(field, value string) (string, error) {
-	text, err := follow(value)
+func secret(ctx context.Context, field, value string) (string, error) {
+	text, err := follow(ctx, value)
 	switch {
 	case errors.Is(err, errScheme):
 		return value, nil
@@ -62,7 +67,7 @@ func secret(field, value string) (string, error) {
 }
 
 // follow returns what a reference points to.
-func follow(ref string) ([]byte, error) {
+func follow(ctx context.Context, ref string) ([]byte, error) {
 	switch s := scheme(ref); s {
 	case "file":
 		path, _ := pathOf(ref)
@@ -72,9 +77,10 @@ func follow(ref string) ([]byte, error) {
 	case "data":
 		return decode(after("data:", ref))
 	case "op":
-		return output("op", "read", s+":"+after("op:", ref))
+		defer retry.Yield(ctx, "op read")() // it may ask for a password
+		return output(ctx, "op", "read", s+":"+after("op:", ref))
 	case "nsc":
-		return nscCreds(ref)
+		return nscCreds(ctx, ref)
 	default:
 		return nil, fmt.Errorf("scheme %q %w", s, errScheme)
 	}
@@ -107,19 +113,20 @@ type nscUser struct {
 	Operator struct{ Service []string }
 }
 
-func askNsc(ref string) (u nscUser, err error) {
-	text, err := output("nsc", "generate", "profile", "nsc://"+after("nsc://", ref))
+func askNsc(ctx context.Context, ref string) (u nscUser, err error) {
+	defer retry.Mention(ctx, "nsc generate")()
+	text, err := output(ctx, "nsc", "generate", "profile", "nsc://"+after("nsc://", ref))
 	if ended, ok := errors.AsType[*exec.ExitError](err); ok && len(ended.Stderr) > 0 {
 		err = fmt.Errorf("%w: %s", err, bytes.TrimSpace(ended.Stderr))
 	}
 	if err == nil && json.Unmarshal(text, &u) != nil {
-		err = errors.New("nsc generate printed no profile")
+		err = errors.New("nsc generate printed no profile; check that the nsc in your PATH is that of NATS")
 	}
 	return u, err
 }
 
-func nscCreds(ref string) ([]byte, error) {
-	u, err := askNsc(ref)
+func nscCreds(ctx context.Context, ref string) ([]byte, error) {
+	u, err := askNsc(ctx, ref)
 	if err != nil {
 		return nil, err
 	}
@@ -129,10 +136,13 @@ func nscCreds(ref string) ([]byte, error) {
 	return os.ReadFile(u.Creds)
 }
 
-func output(program string, args ...string) ([]byte, error) {
-	text, err := exec.Command(program, args...).Output()
-	if err != nil {
-		return nil, fmt.Errorf("%s %s failed: %w", program, args[0], err)
+func output(ctx context.Context, program string, args ...string) ([]byte, error) {
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.Env = append(cmd.Environ(), state.IdentityVariable+"=") // the key of a shared state is not for this program
+	cmd.WaitDelay = time.Second
+	text, err := cmd.Output()
+	if err != nil && !errors.Is(err, exec.ErrWaitDelay) { // a daemon that it has started may keep the pipe open
+		return nil, cmp.Or(ctx.Err(), fmt.Errorf("%s %s failed: %w", program, args[0], err))
 	}
 	return text, nil
 }

@@ -178,8 +178,8 @@ func (c *ProbeCmd) credsLogin(a *app.App) (probeLogin, error) {
 	return probeLogin{options: []nats.Option{nats.Nkey(public, pair.Sign)}, key: public}, err
 }
 
-func (c *ProbeCmd) contextLogin(*app.App) (probeLogin, error) {
-	named, err := flags.ReadContextLogin(c.Context, "", "")
+func (c *ProbeCmd) contextLogin(a *app.App) (probeLogin, error) {
+	named, err := flags.ReadContextLogin(a.Ctx, c.Context, "", "")
 	if err != nil {
 		return probeLogin{}, err
 	}

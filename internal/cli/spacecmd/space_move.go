@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
@@ -129,6 +130,7 @@ func (c *SpaceMoveCmd) request(a *app.App) (r move.Request, err error) {
 func (c *SpaceMoveCmd) runSwitch(ctx context.Context, a *app.App) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Wait.Duration())
 	defer cancel()
+	defer retry.Yield(ctx, "the command of --switch")()
 	shell, flag := "sh", "-c"
 	if runtime.GOOS == "windows" {
 		shell, flag = "cmd", "/C"

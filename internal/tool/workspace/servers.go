@@ -32,7 +32,7 @@ const (
 type Ask struct {
 	Connection
 	Context  string
-	Contexts func(name string) (Connection, error) // reads a context of the nats command
+	Contexts func(ctx context.Context, name string) (Connection, error) // reads a context of the nats command
 	Sources  Sources
 	Timeout  time.Duration
 	Offline  bool
@@ -46,7 +46,7 @@ func (w *Workspace) Servers(ctx context.Context, ask Ask) (connect.Servers, erro
 		return connect.Servers{}, exit.Usage(errors.New("--offline and --server cannot be used together"), "--context names servers too")
 	}
 	ask.CA, ask.Cert, ask.Key = w.Path(ask.CA), w.Path(ask.Cert), w.Path(ask.Key)
-	use, err := ask.with(ask.Connection, ask.Context)
+	use, err := ask.with(ctx, ask.Connection, ask.Context)
 	switch {
 	case err != nil:
 	case ask.Sources == All:
@@ -74,11 +74,11 @@ func (w *Workspace) Servers(ctx context.Context, ask Ask) (connect.Servers, erro
 }
 
 // with completes a connection from a context, if one is named.
-func (ask Ask) with(c Connection, context string) (Connection, error) {
-	if context == "" {
+func (ask Ask) with(ctx context.Context, c Connection, name string) (Connection, error) {
+	if name == "" {
 		return c, nil
 	}
-	named, err := ask.Contexts(context)
+	named, err := ask.Contexts(ctx, name)
 	return c.or(named), err
 }
 
@@ -125,7 +125,7 @@ func (w *Workspace) fromAll(ctx context.Context, ask Ask, use Connection) (_ Con
 	// set for another program.
 	heeds := w.State != nil || known.URL != "" || ask.Remember
 	if heeds && !ask.Offline && (use.URL != "" || !w.serving(ctx)) {
-		if use, err = ask.withEnvironment(use, known); err != nil {
+		if use, err = ask.withEnvironment(ctx, use, known); err != nil {
 			return use, err
 		}
 	}
@@ -138,13 +138,13 @@ func (w *Workspace) fromAll(ctx context.Context, ask Ask, use Connection) (_ Con
 	return use, nil
 }
 
-func (ask Ask) withEnvironment(use, known Connection) (Connection, error) {
+func (ask Ask) withEnvironment(ctx context.Context, use, known Connection) (Connection, error) {
 	use = use.or(Connection{CA: Absolute(os.Getenv("NATS_CA")), Cert: Absolute(os.Getenv("NATS_CERT")), Key: Absolute(os.Getenv("NATS_KEY"))})
 	use = use.or(known).or(Connection{URL: connect.Redacted(os.Getenv("NATS_URL"))})
 	if use.URL != "" {
 		return use, nil
 	}
-	return ask.with(use, os.Getenv("NATS_CONTEXT"))
+	return ask.with(ctx, use, os.Getenv("NATS_CONTEXT"))
 }
 
 // checkNoServer refuses a command that needs a URL. On a shared directory it would use a broker whose streams end with the run.

@@ -20,6 +20,7 @@ var runningJobs sync.Map
 // job is a command of scripts for a cotalctl that runs in the background:
 //
 //	job start NAME ARG…     run it until the script ends, with its output in NAME.out and NAME.err
+//	job exec NAME PROGRAM…  the same through another program, such as env: a job lacks the script's variables
 //	job await FILE REGEXP   wait until the file has a match; $MATCH is its last group
 //	job wait|stop NAME N    want the exit code N, for stop after SIGTERM
 func job(ts *testscript.TestScript, _ bool, args []string) {
@@ -27,6 +28,8 @@ func job(ts *testscript.TestScript, _ bool, args []string) {
 	switch args[0] {
 	case "start":
 		startJob(ts, path, exec.Command("cotalctl", args[2:]...))
+	case "exec":
+		startJob(ts, path, exec.Command(args[2], args[3:]...))
 	case "await":
 		pattern := regexp.MustCompile("(?m)" + args[2])
 		for began := time.Now(); ; time.Sleep(10 * time.Millisecond) {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/tool/diff"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -126,6 +127,7 @@ func readUnpacked(prefix, path, environment string, now time.Time) *diff.Side {
 
 // unpackTree writes the files of a tree as they are stored. Unlike a checkout or an archive it obeys no attributes and runs no filters.
 func unpackTree(ctx context.Context, tree, dir string) error {
+	defer retry.Mention(ctx, "git")()
 	list, err := gitOutput("ls-tree", "-r", "-z", "--full-tree", tree)
 	if err != nil {
 		return err
