@@ -57,17 +57,17 @@ func (r *rollout) chooseAccounts() error {
 			return exit.Refused(fmt.Errorf("policy %s was applied to account %s of %s: %w", r.Policy.Name, gone, r.Path, target.ErrAccountGone),
 				"put account "+gone+" back into the configuration of the servers, and restart them; or name another with --account and --force, which starts without its streams")
 		}
-		chosen := cmp.Or(was, name)
+		chosen := cmp.Or(was, r.beforeRename(name), name)
 		if i == 0 && r.Account != "" {
 			chosen = r.Account
 		} else if len(r.topology.Accounts) == 1 && len(free) == 1 {
 			chosen = free[0]
-		} else if was == "" && name == "main" && len(contract.AsFound(r.Policy)) > 0 && !slices.Contains(free, name) {
+		} else if was == "" && chosen == "main" && len(contract.AsFound(r.Policy)) > 0 && !slices.Contains(free, name) {
 			chosen = natsconf.GlobalAccount
 		}
 		at := slices.Index(free, chosen)
 		if at < 0 {
-			at = slices.IndexFunc(free, func(other string) bool { return strings.EqualFold(other, chosen) || found.AccountName(other) == chosen })
+			at = slices.IndexFunc(free, func(other string) bool { return standsFor(chosen, other) })
 		}
 		if at < 0 {
 			return r.noAccount(chosen)
@@ -80,6 +80,24 @@ func (r *rollout) chooseAccounts() error {
 		free = slices.Delete(free, at, at+1)
 	}
 	return r.chooseSystemAccount()
+}
+
+// standsFor reports whether a name in a policy is a spelling of an account of the configuration.
+func standsFor(name, account string) bool {
+	return strings.EqualFold(account, name) || found.AccountName(account) == name
+}
+
+// beforeRename returns the configuration's account if the policy goes back to a former name for it, or else "".
+func (r *rollout) beforeRename(name string) string {
+	account := r.rec.Former[name]
+	takes := func(other string) bool {
+		return other != name && standsFor(cmp.Or(r.rec.Accounts[other], other), account)
+	}
+	inUse := slices.Contains(sorted.Values(r.rec.Accounts), account) && slices.Contains(r.conf.candidates(), account)
+	if !inUse || slices.ContainsFunc(r.active, takes) {
+		return ""
+	}
+	return account
 }
 
 // chooseSystemAccount adds the system account if the policy has users there, or had some: apply's own login then stays, with the
@@ -99,8 +117,9 @@ func (r *rollout) chooseSystemAccount() error {
 
 // planMoves adds a plan item for each profile that moves to another account of the configuration.
 func (r *rollout) planMoves() error {
+	applied := r.rec.accountsOf(r.old)
 	was := func(name string) string {
-		return cmp.Or(r.rec.Accounts[name], r.accounts[name], r.accounts[r.active[0]])
+		return cmp.Or(applied[name], r.accounts[name], r.accounts[r.active[0]])
 	}
 	r.plan.Add(apply.Moves(r.old, r.Policy, was, func(name string) string { return r.accounts[name] })...)
 	return nil

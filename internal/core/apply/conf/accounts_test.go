@@ -3,68 +3,115 @@ package conf
 import (
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
-	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
 )
 
-const threeAccounts = "accounts {A: {users: [{user: app, password: pw}]}, B: {}, C: {}}\n"
+const (
+	threeAccounts = "accounts {A: {users: [{user: app, password: pw}]}, B: {}, C: {}}\n"
+	shopRecord    = "cotalctl/shop/" + recordFile
+)
 
-// A run that renames the policy's first account changes no configuration. Version 0.4 then left the old name in the record.
-func TestRenamedAccountKeepsItsPlace(t *testing.T) {
-	const record = "cotalctl/shop/" + recordFile
-	for _, further := range []string{"", ", b"} {
-		renamed := "accounts: [second" + further + "]\n" + alice
-		checks := map[string]func(*fixture){
-			"it needs no --account": func(f *fixture) { f.equal(f.plan(renamed).Pending(), false) },
-			"it cannot move":        func(f *fixture) { f.refused("is in account A", renamed, inAccount("C")) },
-			"a move needs --force": func(f *fixture) {
-				f.says(f.plan("accounts: [c, a]\n"+alice), "moves from account second to c")
-			},
-			"a neighbor sees it": func(f *fixture) {
-				for account, clashes := range map[string]bool{"A": true, "C": false} {
-					plan, err := f.try("policy: other\n"+web+"users: {web: [bob]}\n", inAccount(account), planOnly)
-					f.check(err)
-					f.equal(strings.Contains(fmt.Sprint(plan.Lines()), "shares the inbox"), clashes)
-				}
-			},
-		}
-		for name, check := range checks {
-			t.Run(name+further, func(t *testing.T) {
-				f := running(t, threeAccounts)
-				f.apply("accounts: [first"+further+"]\n"+alice, inAccount("A"))
-				stale := f.read(record)
-				f.apply(renamed, inAccount("A"))
-				check(f)
-				f.matches(f.read(record), `"second": "A"`)
-				f.check(target.State{Home: f.path("cotalctl"), Policy: "shop"}.Settle())
-				f.write(record, stale)
-				check(f)
-			})
-		}
-	}
-}
+func inAccounts(names string) string { return "accounts: [" + names + "]\n" + alice }
 
-// A killed move leaves the record ahead of the applied policy, which looks like a rename.
-func TestKilledMoveIsNoRename(t *testing.T) {
-	const before = "accounts: [a, b]\n" + alice
+// afterEachStep applies a policy to account A, and kills the run of the next one after each of its steps, and at last not at all.
+func afterEachStep(t *testing.T, before, next string, with option, check func(*fixture)) {
 	killed := errors.New("killed")
-	for last := 1; ; last++ {
+	err := killed
+	for last := 1; errors.Is(err, killed); last++ {
 		f := running(t, threeAccounts)
-		f.apply(before)
+		f.apply(before, inAccount("A"))
 		steps := 0
-		_, err := f.try("accounts: [c, b]\n"+alice, forced, atSteps(func(string) error {
+		_, err = f.try(next, with, atSteps(func(string) error {
 			steps++
 			if steps == last {
 				return killed
 			}
 			return nil
 		}))
-		f.matches(f.plan(before).Target, `^accounts A\b`)
-		if !errors.Is(err, killed) {
-			f.check(err)
-			return
+		check(f)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// plansInA wants the policy's first account to be A, without --account and --force.
+func (f *fixture) plansInA(policy string) {
+	f.Helper()
+	plan := f.plan(policy)
+	f.matches(plan.Target, `\bA(,| of)`)
+	f.equal(len(plan.With(apply.Widens)), 0)
+}
+
+// seesMove wants a move out of account A to need --force.
+func (f *fixture) seesMove() {
+	f.Helper()
+	plan, err := f.try(inAccounts("other, a"), inAccount("C"), planOnly)
+	f.check(err)
+	f.says(plan, `moves from account \w+ to other`)
+}
+
+// seesClash wants another policy to clash in account A alone.
+func (f *fixture) seesClash() {
+	f.Helper()
+	for account, clashes := range map[string]bool{"A": true, "C": false} {
+		plan, err := f.try("policy: other\n"+web+"users: {web: [bob]}\n", inAccount(account), planOnly)
+		f.check(err)
+		f.equal(strings.Contains(fmt.Sprint(plan.Lines()), "shares the inbox"), clashes)
+	}
+}
+
+func TestRenamedAccountKeepsItsPlace(t *testing.T) {
+	t.Parallel()
+	for _, names := range [][2]string{{"first", "second"}, {"first, b", "second, b"}, {"c, b", "a, b"}} {
+		before := inAccounts(names[0])
+		for _, andUsers := range []string{"alice", "alice, carol"} { // the first changes no configuration
+			next := strings.Replace(inAccounts(names[1]), "alice", andUsers, 1)
+			t.Run(names[1]+" with "+andUsers, func(t *testing.T) {
+				afterEachStep(t, before, next, inAccount("A"), func(f *fixture) {
+					f.plansInA(before)
+					f.seesMove()
+					f.seesClash()
+					f.apply(next, inAccount("A"))
+					f.plansInA(next)
+					f.refused("is in account A", next, inAccount("C"))
+				})
+			})
 		}
+	}
+}
+
+func TestKilledMoveIsNoRename(t *testing.T) {
+	t.Parallel()
+	afterEachStep(t, inAccounts("a, b"), inAccounts("c, b"), forced, func(f *fixture) {
+		f.matches(f.plan(inAccounts("a, b")).Target, `^accounts A\b`)
+	})
+}
+
+func TestFormerNameCanMeanAnotherAccount(t *testing.T) {
+	t.Parallel()
+	f := running(t, threeAccounts)
+	f.apply(inAccounts("c"), inAccount("A"))
+	f.apply(inAccounts("second"))
+	f.matches(f.plan(inAccounts("second, c")).Target, `^accounts C, A\b`)
+	f.says(f.plan(inAccounts("c, a")), "moves from account second to c")
+}
+
+func TestAccountThatIsNotOnRecord(t *testing.T) {
+	t.Parallel()
+	for _, further := range []string{"", ", b"} {
+		f := running(t, threeAccounts)
+		f.apply(inAccounts("first"+further), inAccount("A"))
+		stale := f.read(shopRecord)
+		f.apply(inAccounts("second"+further), inAccount("A"))
+		f.write(shopRecord, stale) // as version 0.4 leaves it
+		f.seesMove()
+		f.seesClash()
+		f.check(os.Remove(f.path(shopRecord)))
+		f.seesMove()
 	}
 }

@@ -111,7 +111,8 @@ func (s *config) refers(span *natsconf.Span, variable string) bool {
 // recordChange updates the record to match the edited configuration, and writes it.
 func (r *rollout) recordChange() error {
 	rec, c := r.rec, r.change
-	rec.Revision, rec.Digest, rec.Accounts, rec.Sections, rec.Files = c.revision, c.digest, r.accounts, map[string]string{}, nil
+	rec.setAccounts(r.accounts)
+	rec.Revision, rec.Digest, rec.Sections, rec.Files = c.revision, c.digest, map[string]string{}, nil
 	for p, section := range c.after.sections {
 		file, err := filepath.Rel(filepath.Dir(r.Path), section.file)
 		if err != nil {

@@ -36,8 +36,7 @@ func (r *rollout) planNeighbors() error {
 			return nil, fmt.Errorf("%s cannot be read", show.Path(s.Path(recordFile)))
 		}
 		logins = append(logins, slice.Map(sorted.Values(rec.Logins), func(l *login) string { return l.ID })...)
-		err = rec.followRename(s, applied)
-		return rec.Accounts, err
+		return rec.accountsOf(applied), nil
 	})
 	if err != nil {
 		return err
@@ -46,7 +45,8 @@ func (r *rollout) planNeighbors() error {
 		r.plan.Warn(apply.Note, apply.KindPolicy, r.Policy.Name, "it was not checked against policy "+name+", whose records are not in "+show.Path(r.Home()))
 	}
 	r.noteOverhearers(sorted.Set(logins))
-	clashes, err := apply.Clashes(apply.Placed{Policy: r.old, Accounts: r.rec.Accounts}, apply.Placed{Policy: r.Policy, Accounts: r.accounts}, others)
+	before := apply.Placed{Policy: r.old, Accounts: r.rec.accountsOf(r.old)}
+	clashes, err := apply.Clashes(before, apply.Placed{Policy: r.Policy, Accounts: r.accounts}, others)
 	r.items = append(r.items, clashes...)
 	return err
 }

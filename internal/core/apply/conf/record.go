@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,10 +18,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/show"
-	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
-	"github.com/cotalctl/cotalctl/internal/core/apply/found"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
@@ -69,6 +68,8 @@ type record struct {
 	Loaded  []string      `json:"loaded,omitempty"` // all accounts that the configuration had at the last change
 	Main    string        `json:"main,omitempty"`   // the name of the file that the last change was given
 	Stated  int           `json:"stated,omitempty"` // the size of a cluster that does not show it, as --servers has once given it
+
+	Former map[string]string `json:"former_accounts,omitempty"` // as Accounts, for the names that the policy no longer has
 
 	OwnHashes map[string]string `json:"own_hashes,omitempty"` // of the passwords of apply's own logins, by account; nil if those are nkeys
 }
@@ -125,6 +126,35 @@ func (rec *record) valid() bool {
 	return len(rec.Seed) == seedBytes && rec.Logins != nil && rec.Stale != nil && !slices.Contains(rec.Ended, nil)
 }
 
+// setAccounts replaces Accounts. It keeps the names that go, for an undo, and because the run may end before it has stored its policy.
+func (rec *record) setAccounts(accounts map[string]string) {
+	rec.Former = rec.accountsOf(nil)
+	maps.DeleteFunc(rec.Former, func(role, _ string) bool { return accounts[role] != "" })
+	rec.Accounts = accounts
+}
+
+// accountsOf returns the configuration's name for each account that is known of the applied policy, which may be nil, or of an earlier one.
+// The logins fill the gaps of a record that was lost, or in which version 0.4 has missed a rename.
+func (rec *record) accountsOf(applied *contract.Contract) map[string]string {
+	accounts := map[string]string{}
+	maps.Copy(accounts, rec.Former)
+	maps.Copy(accounts, rec.Accounts)
+	if applied == nil {
+		return accounts
+	}
+	topology := applied.Topologies[0]
+	fill := func(role, account string) { accounts[role] = cmp.Or(accounts[role], account) }
+	for _, l := range sorted.Values(rec.Logins) {
+		if p := applied.Profiles[l.profile()]; p != nil && l.Kind != removed {
+			fill(topology.Account(p.Name, p.Home), l.Account)
+		}
+	}
+	if len(topology.Accounts) == 1 && len(rec.Accounts) == 1 { // it may have no login
+		fill(topology.Accounts[0], sorted.Values(rec.Accounts)[0])
+	}
+	return accounts
+}
+
 func (r *rollout) readRecord() (err error) {
 	if r.stored, err = r.state.Read(recordFile); err != nil {
 		return err
@@ -141,29 +171,7 @@ func (r *rollout) readRecord() (err error) {
 	case err != nil || !r.rec.valid():
 		return exit.Failed(fmt.Errorf("%s is damaged", path), "restore it, or delete it: apply then reads the logins from the configuration")
 	}
-	return cmp.Or(r.rec.followRename(r.state, r.old), r.checkSameSite())
-}
-
-// followRename gives an account of the record the name that it has in the applied policy, which may be nil. Up to version 0.4, a run that
-// only renamed the account left the old name there.
-func (rec *record) followRename(state target.State, applied *contract.Contract) error {
-	if applied == nil || state.Unfinished() { // the record may be ahead of the policy, and a move would look like a rename
-		return nil
-	}
-	roles := applied.Topologies[0].Accounts
-	idle := found.Idle(applied)
-	missing := slice.Filter(roles, func(role string) bool { return rec.Accounts[role] == "" && !idle[role] })
-	if len(missing) != 1 {
-		return nil
-	}
-	left, err := state.LeftAccounts(applied, applied)
-	known := slices.Concat(roles, left, []string{contract.SystemAccount})
-	stale := slice.Filter(sorted.Keys(rec.Accounts), func(role string) bool { return !slices.Contains(known, role) })
-	if len(stale) == 1 {
-		rec.Accounts[missing[0]] = rec.Accounts[stale[0]]
-		delete(rec.Accounts, stale[0])
-	}
-	return err
+	return r.checkSameSite()
 }
 
 // AppliedTo returns the configuration in a folder that a policy was applied to. If that is not on record, it is the file that holds the

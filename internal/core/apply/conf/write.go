@@ -37,7 +37,7 @@ func (r *rollout) recordRename() error {
 	if maps.Equal(r.rec.Accounts, r.accounts) {
 		return nil
 	}
-	r.rec.Accounts = r.accounts
+	r.rec.setAccounts(r.accounts)
 	return target.InTurn(r.begin, r.writeRecord)
 }
 
