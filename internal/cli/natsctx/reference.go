@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/retry"
@@ -138,7 +139,8 @@ func nscCreds(ctx context.Context, ref string) ([]byte, error) {
 
 func output(ctx context.Context, program string, args ...string) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Env = append(cmd.Environ(), state.IdentityVariable+"=") // the key of a shared state is not for this program
+	cmd.Env = append(cmd.Environ(), state.IdentityVariable+"=")              // the key of a shared state is not for this program
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // so that it can restore the terminal
 	cmd.WaitDelay = time.Second
 	text, err := cmd.Output()
 	if err != nil && !errors.Is(err, exec.ErrWaitDelay) { // a daemon that it has started may keep the pipe open

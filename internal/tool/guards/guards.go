@@ -40,7 +40,10 @@ func Load(ctx context.Context, name, dir string, now time.Time) (*Base, error) {
 	info, err := os.Stat(name)
 	builtIn := slices.Contains(matrix.EmbeddedNames(), name)
 	isDir := err == nil && info.IsDir()
-	isRevision := !builtIn && gitrev.Exists(revision)
+	isRevision := !builtIn && gitrev.Exists(ctx, revision)
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
 	switch own, _ := os.Stat(dir); {
 	case isDir && isRevision: // the change under review could have added the directory
 		return nil, exit.Usage(fmt.Errorf("--base %s names both a directory and a revision", name), "write ./"+name+", or "+name+":"+dir)

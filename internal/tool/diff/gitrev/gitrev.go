@@ -23,12 +23,13 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-func gitOutput(args ...string) (string, error) {
-	out, err := exec.Command("git", args...).Output()
+func gitOutput(ctx context.Context, args ...string) (string, error) {
+	defer retry.Mention(ctx, "git")()
+	out, err := exec.CommandContext(ctx, "git", args...).Output()
 	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
 		err = fmt.Errorf("git says %q", bytes.TrimSpace(failed.Stderr))
 	}
-	return strings.TrimSuffix(string(out), "\n"), err
+	return strings.TrimSuffix(string(out), "\n"), cmp.Or(ctx.Err(), err)
 }
 
 // Read reads a path as it is in a revision. The whole tree is unpacked, because an include may name any file of it.
@@ -39,8 +40,8 @@ func Read(ctx context.Context, revision, path, environment string, now time.Time
 }
 
 // Exists reports whether the repository has a revision.
-func Exists(revision string) bool {
-	_, err := gitOutput("rev-parse", "--verify", "--end-of-options", revision+"^{tree}")
+func Exists(ctx context.Context, revision string) bool {
+	_, err := gitOutput(ctx, "rev-parse", "--verify", "--end-of-options", revision+"^{tree}")
 	return err == nil
 }
 
@@ -61,11 +62,11 @@ func within[T any](ctx context.Context, revision, path string, now time.Time, re
 	if revision == "" || strings.HasPrefix(revision, "-") {
 		return nil, exit.Usage(fmt.Errorf("the revision must be a branch, tag or commit, not %q", revision), "")
 	}
-	prefix, err := gitOutput("rev-parse", "--show-prefix")
+	prefix, err := gitOutput(ctx, "rev-parse", "--show-prefix")
 	if err != nil {
 		return nil, exit.Failed(err, "--git needs git, and a working directory inside the repository")
 	}
-	tree, err := gitOutput("rev-parse", "--verify", "--end-of-options", revision+"^{tree}")
+	tree, err := gitOutput(ctx, "rev-parse", "--verify", "--end-of-options", revision+"^{tree}")
 	if err != nil {
 		return nil, exit.Failed(fmt.Errorf("revision %q: %w", revision, err), "check its name; in a shallow clone, fetch it first")
 	}
@@ -127,8 +128,7 @@ func readUnpacked(prefix, path, environment string, now time.Time) *diff.Side {
 
 // unpackTree writes the files of a tree as they are stored. Unlike a checkout or an archive it obeys no attributes and runs no filters.
 func unpackTree(ctx context.Context, tree, dir string) error {
-	defer retry.Mention(ctx, "git")()
-	list, err := gitOutput("ls-tree", "-r", "-z", "--full-tree", tree)
+	list, err := gitOutput(ctx, "ls-tree", "-r", "-z", "--full-tree", tree)
 	if err != nil {
 		return err
 	}
@@ -159,6 +159,7 @@ func unpackTree(ctx context.Context, tree, dir string) error {
 }
 
 func unpackBlobs(ctx context.Context, root *os.Root, ids string, files []string) (err error) {
+	defer retry.Mention(ctx, "git")()
 	cmd := exec.CommandContext(ctx, "git", "cat-file", "--batch=%(objectsize)")
 	cmd.Stdin = strings.NewReader(ids)
 	pipe, err := cmd.StdoutPipe()
