@@ -268,7 +268,7 @@ func (w *flowWorld) checkDeletion(args []string, o *flowOutcome) {
 		return slices.Contains(args, s.name()) && !slices.Contains(w.policy.Accounts, s.account)
 	})
 	unexpected := func(i changeItem) bool {
-		ownLogin := emptiedAccount && strings.HasPrefix(i.Text, "the lines between the marks")
+		ownLogin := emptiedAccount && strings.HasPrefix(i.Text, "apply's own login leaves")
 		return i.Effect != "note" && !ownLogin
 	}
 	if plan.code != 0 || slices.ContainsFunc(plan.Items, unexpected) {

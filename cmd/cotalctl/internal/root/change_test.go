@@ -83,6 +83,8 @@ func TestRareHistories(t *testing.T) {
 		{"a second account after the first was renamed", "conf", (*changeWorld).playRandom, 110010},
 		{"a removed account without leftovers", "conf", (*changeWorld).playRandom, 130020},
 		{"interest retention beside an unacknowledged message of an old filter", "conf", (*changeWorld).playRandom, 130045},
+		{"a line moves before its consumer exists", "nsc", flowPlay, 150031},
+		{"the last leftover of an account is deleted", "conf", flowPlay, 150005},
 		{"a narrower line before its consumer exists", "dir", flowPlay, 110027},
 		{"a server deletes a message one run later", "nsc", flowPlay, 120015},
 		{"a narrower filter with unacknowledged messages", "dir", flowPlay, 80107},

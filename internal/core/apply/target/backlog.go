@@ -195,6 +195,7 @@ const (
 	storedMessage  = "stored message"
 	unackedMessage = "unacknowledged message"
 	loseReader     = "%s lose their reader"
+	leavesToHeir   = "leaves %s to a new consumer"
 )
 
 // ofNarrowing is about a consumer from which apply takes subjects.
@@ -242,7 +243,7 @@ func (b backlog) narrowed(c *provision.ConsumerInfo, filters []subject.Pattern, 
 	case rest.N == 0 && len(heirs) == 0: // see handedOver
 		return nil
 	case rest.N == 0:
-		items := b.item(c.Name, apply.Note, lost, waitingMessage, "leaves %s to a new consumer")
+		items := b.item(c.Name, apply.Note, lost, waitingMessage, leavesToHeir)
 		if b.retention() == "workqueue" {
 			items = append(items, b.twice(c, lost)...)
 		}
@@ -357,7 +358,12 @@ func (b backlog) ofMissing() (items []apply.Item) {
 		if (queue || b.moves(line)) && !b.asBefore() { // otherwise nobody may have needed the line
 			effect = apply.Deletes
 		}
-		items = append(items, ofGrants(b.item(line.Name, effect, b.stored(line.Reach(), readers), waitingMessage, "does not exist yet: "+loseReader)...)...)
+		lost := b.stored(line.Reach(), readers)
+		items = append(items, ofGrants(b.item(line.Name, effect, lost, waitingMessage, "does not exist yet: "+loseReader)...)...)
+		if lost.N == 0 && !queue {
+			all := b.stored(line.Reach(), nil)
+			items = append(items, ofGrants(b.item(line.Name, apply.Note, all, waitingMessage, "does not exist yet: "+leavesToHeir)...)...)
+		}
 	}
 	items = append(items, b.ofMissingNarrowed()...)
 	for _, line := range b.added {
