@@ -270,7 +270,7 @@ func changeReason(stderr string) string {
 func (w *changeWorld) checkPlan(p changePolicy) {
 	plan := w.run(p, "--plan")
 	work, found := changeFind(plan.Items, func(i changeItem) bool { return i.Effect != "note" })
-	if found && strings.HasPrefix(work.Text, "apply's own login leaves") { // the last run needed it to look for leftovers
+	if found && len(p.Accounts) < 2 && strings.HasPrefix(work.Text, "apply's own login leaves") { // the last run needed it to look for leftovers
 		w.counts["own logins that leave one run later"]++
 		found = false
 	}

@@ -42,6 +42,7 @@ func (r *rollout) keepLeftAccounts() error {
 // chooseAccounts maps each account of the policy to an account of the configuration. It never creates one: adding the first accounts block
 // would disable JetStream for all users outside it at the next restart.
 func (r *rollout) chooseAccounts() error {
+	r.followRename()
 	r.accounts = map[string]string{}
 	free, idle := r.conf.candidates(), found.Idle(r.Policy)
 	r.active = slices.DeleteFunc(slices.Clone(r.topology.Accounts), func(name string) bool { return idle[name] && r.rec.Accounts[name] == "" })
@@ -57,12 +58,14 @@ func (r *rollout) chooseAccounts() error {
 			return exit.Refused(fmt.Errorf("policy %s was applied to account %s of %s: %w", r.Policy.Name, gone, r.Path, target.ErrAccountGone),
 				"put account "+gone+" back into the configuration of the servers, and restart them; or name another with --account and --force, which starts without its streams")
 		}
-		chosen := cmp.Or(was, r.beforeRename(name), name)
+		chosen := cmp.Or(was, name)
 		if i == 0 && r.Account != "" {
 			chosen = r.Account
 		} else if len(r.topology.Accounts) == 1 && len(free) == 1 {
 			chosen = free[0]
-		} else if was == "" && chosen == "main" && len(contract.AsFound(r.Policy)) > 0 && !slices.Contains(free, name) {
+		} else if was == "" && i == 0 && r.undoesRename() {
+			chosen = r.rec.Former[name]
+		} else if was == "" && name == "main" && len(contract.AsFound(r.Policy)) > 0 && !slices.Contains(free, name) {
 			chosen = natsconf.GlobalAccount
 		}
 		at := slices.Index(free, chosen)
@@ -87,17 +90,33 @@ func standsFor(name, account string) bool {
 	return strings.EqualFold(account, name) || found.AccountName(account) == name
 }
 
-// beforeRename returns the configuration's account if the policy goes back to a former name for it, or else "".
-func (r *rollout) beforeRename(name string) string {
-	account := r.rec.Former[name]
-	takes := func(other string) bool {
-		return other != name && standsFor(cmp.Or(r.rec.Accounts[other], other), account)
+// followRename gives the record the name that the first account has in the applied policy. The two differ after a rename that was killed,
+// or made by version 0.4.
+func (r *rollout) followRename() {
+	if r.old == nil {
+		return
 	}
-	inUse := slices.Contains(sorted.Values(r.rec.Accounts), account) && slices.Contains(r.conf.candidates(), account)
-	if !inUse || slices.ContainsFunc(r.active, takes) {
-		return ""
+	roles := r.old.Topologies[0].Accounts
+	first := roles[0]
+	mayBeKilledMove := r.rec.Former[first] == "" && r.state.Unfinished() // of version 0.4; the logins are then ahead of the policy
+	if r.rec.Accounts[first] != "" || mayBeKilledMove {
+		return
 	}
-	return account
+	account := r.rec.accountsOf(r.old)[first]
+	renamed := maps.Clone(r.rec.Accounts)
+	maps.DeleteFunc(renamed, func(role, its string) bool { return its == account && !slices.Contains(roles, role) })
+	if len(renamed) < len(r.rec.Accounts) {
+		renamed[first] = account
+		r.rec.setAccounts(renamed)
+	}
+}
+
+// undoesRename reports whether the policy gives its first account a name that it has had before. Only that account's name is free.
+func (r *rollout) undoesRename() bool {
+	account := r.rec.Former[r.topology.Accounts[0]]
+	wasFirst := account != "" && r.old != nil && r.rec.Accounts[r.old.Topologies[0].Accounts[0]] == account
+	takes := func(other string) bool { return standsFor(cmp.Or(r.rec.Accounts[other], other), account) }
+	return wasFirst && !slices.ContainsFunc(r.topology.Accounts[1:], takes)
 }
 
 // chooseSystemAccount adds the system account if the policy has users there, or had some: apply's own login then stays, with the

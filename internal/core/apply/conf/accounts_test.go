@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 )
 
 const (
@@ -80,6 +81,10 @@ func TestRenamedAccountKeepsItsPlace(t *testing.T) {
 					f.plansInA(next)
 					f.refused("is in account A", next, inAccount("C"))
 				})
+				afterEachStep(t, before, next, inAccount("A"), func(f *fixture) {
+					f.apply(before)
+					f.refused("is in account A", before, inAccount("C"))
+				})
 			})
 		}
 	}
@@ -99,6 +104,12 @@ func TestFormerNameCanMeanAnotherAccount(t *testing.T) {
 	f.apply(inAccounts("second"))
 	f.matches(f.plan(inAccounts("second, c")).Target, `^accounts C, A\b`)
 	f.says(f.plan(inAccounts("c, a")), "moves from account second to c")
+	f.matches(f.plan(inAccounts("b, c")).Target, `^accounts B, C\b`)
+
+	older := f.read(shopRecord)
+	f.apply(inAccounts("c, b"), inAccount("C"), forced)
+	f.write(shopRecord, older)
+	f.matches(f.plan(inAccounts("c, b")).Target, `^accounts B, C\b`)
 }
 
 func TestAccountThatIsNotOnRecord(t *testing.T) {
@@ -111,6 +122,10 @@ func TestAccountThatIsNotOnRecord(t *testing.T) {
 		f.write(shopRecord, stale) // as version 0.4 leaves it
 		f.seesMove()
 		f.seesClash()
+		f.check(target.State{Home: f.path("cotalctl"), Policy: "shop"}.Settle()) // the command does this, not the target
+		f.plansInA(inAccounts("second, b"))
+		f.plansInA(inAccounts("first" + further))
+		f.refused("is in account A", inAccounts("second, b"), inAccount("C"))
 		f.check(os.Remove(f.path(shopRecord)))
 		f.seesMove()
 	}

@@ -243,6 +243,7 @@ func (r *rollout) catchUp() error {
 	}
 	r.warn(apply.Change, recordFile+" is missing or older than the configuration: the logins between the marks are kept")
 	rec := r.rec
+	rec.Former = nil // those names may have got another meaning since
 	rec.Revision, rec.Digest, rec.Sections, rec.Logins = r.conf.revision(), "", nil, map[string]*login{}
 	for _, p := range r.conf.places() {
 		c := r.conf.sections[p]

@@ -147,9 +147,15 @@ func (s State) Record(req Request) error {
 	return s.Write(req, appliedFile, req.Text)
 }
 
+// Unfinished reports whether a run has begun to change the policy, and none has finished since.
+func (s State) Unfinished() bool {
+	_, err := os.Lstat(s.Path(returningFile))
+	return err == nil
+}
+
 // Settle marks the run as finished, by removing returningFile.
 func (s State) Settle() error {
-	if _, err := os.Lstat(s.Path(returningFile)); err != nil {
+	if !s.Unfinished() {
 		return nil
 	}
 	return os.Remove(s.Path(returningFile))

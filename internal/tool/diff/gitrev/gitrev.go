@@ -25,7 +25,9 @@ import (
 
 func gitOutput(ctx context.Context, args ...string) (string, error) {
 	defer retry.Mention(ctx, "git")()
-	out, err := exec.CommandContext(ctx, "git", args...).Output()
+	cmd := exec.CommandContext(ctx, "git", args...)
+	cmd.WaitDelay = time.Second // after an interrupt, a child of git may keep the pipe open
+	out, err := cmd.Output()
 	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
 		err = fmt.Errorf("git says %q", bytes.TrimSpace(failed.Stderr))
 	}
