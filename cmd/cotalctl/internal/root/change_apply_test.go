@@ -60,14 +60,16 @@ func (r changeResult) onlyAboutStores(forced bool) bool {
 		return !i.objects() || forced && (i.Effect == "revokes" || i.Effect == "deletes")
 	})
 	return len(reasons) > 0 && !slices.ContainsFunc(reasons, func(i changeItem) bool {
-		return !i.aboutStore() || i.aboutRemovedLine() || r.aboutClientsFilter(i)
+		return !i.aboutStore() || i.aboutRemovedLine() || r.aboutGrants(i)
 	})
 }
 
-// aboutClientsFilter reports whether the item is the harm of a filter that a client sets as soon as it has the new grants.
-func (r changeResult) aboutClientsFilter(harm changeItem) bool {
+// aboutGrants reports whether the item is a harm that comes with the new grants: the consumer loses its line, or its client sets the filter.
+func (r changeResult) aboutGrants(harm changeItem) bool {
 	return harm.Effect == "deletes" && slices.ContainsFunc(r.Items, func(i changeItem) bool {
-		return i.Name == harm.Name && strings.Contains(i.Text, "until its client")
+		lineless := strings.HasPrefix(i.Text, "was removed from the policy") || strings.HasPrefix(i.Measured, "deleted, because another consumer")
+		handedOver := lineless && strings.HasPrefix(harm.Text, "the other consumer gets")
+		return i.Name == harm.Name && (handedOver || strings.Contains(i.Text, "until its client"))
 	})
 }
 

@@ -175,13 +175,14 @@ func (w *changeWorld) checkForeign(before, after map[string]string, flags []stri
 		made.lent = made.lent || slices.ContainsFunc(w.inForce.Profiles, func(p changeProfile) bool {
 			return slices.ContainsFunc(p.Lines, func(l changeLine) bool { return l.lends(p.Name, name) })
 		})
+		made.fitted = made.fitted || w.couldBeAClients(name, before[id])
 		switch w.made[id] = made; {
 		case before[id] == after[id]:
 			continue
 		case slices.Contains(flags, changeAdopt+"="+strings.TrimPrefix(name, "KV_")), slices.Contains(flags, changeAdopt+"="+name):
 			w.counts["adopted"]++
 		case after[id] == "" && what != "stream" && (!made.style.Durable || made.lent) && slices.Contains(flags, changeDeleteConsumers):
-		case after[id] != "" && w.attempted.provides(name) && w.couldBeAClients(name, before[id]):
+		case after[id] != "" && w.attempted.provides(name) && made.fitted:
 			w.counts["taken over as a client's"]++
 		case after[id] == "":
 			w.fail("the stranger's "+what+" is deleted", "%s", name)

@@ -203,7 +203,7 @@ func (t *changeTarget) mint(profile string, values changeValues) string {
 			account := natstest.Must(jwt.DecodeAccountClaims(t.read(file)))(t)
 			for key, scope := range account.SigningKeys {
 				if scope, ok := scope.(*jwt.UserScope); ok && scope.Role == "shop/"+profile {
-					return t.addUser(account, key, values)
+					return t.addUser(filepath.Join(filepath.Dir(file), "users"), account, key, values)
 				}
 			}
 		}
@@ -211,10 +211,11 @@ func (t *changeTarget) mint(profile string, values changeValues) string {
 	return ""
 }
 
-// addUser does what "nsc add user -K ROLE --tag NAME:VALUE" does.
-func (t *changeTarget) addUser(account *jwt.AccountClaims, key string, values changeValues) string {
-	return t.sign(account, key, func(c *jwt.UserClaims) {
-		c.Name = "added"
+// addUser does what "nsc add user -K ROLE --tag NAME:VALUE" does, which keeps the JWT in the account's folder of users.
+func (t *changeTarget) addUser(folder string, account *jwt.AccountClaims, key string, values changeValues) string {
+	user := fmt.Sprint("added", len(t.glob(filepath.Join(folder, "added*"))))
+	creds := t.sign(account, key, func(c *jwt.UserClaims) {
+		c.Name = user
 		c.SetScoped(true)
 		for name, all := range values {
 			for _, value := range all {
@@ -222,6 +223,10 @@ func (t *changeTarget) addUser(account *jwt.AccountClaims, key string, values ch
 			}
 		}
 	})
+	token := natstest.Must(jwt.ParseDecoratedJWT([]byte(creds)))(t)
+	natstest.OK(t, os.MkdirAll(folder, 0o700))
+	natstest.OK(t, os.WriteFile(filepath.Join(folder, user+".jwt"), []byte(token), 0o600))
+	return creds
 }
 
 // accountOf returns the server's account of a connection.

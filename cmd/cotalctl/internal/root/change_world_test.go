@@ -48,6 +48,7 @@ type changeMade struct {
 	stranger bool
 	style    changeStyle
 	lent     bool // it has a name or an inbox that a policy gave its clients, and the server does not say who created it
+	fitted   bool // it could have been a client's, under some policy since it was made
 }
 
 type changeFailure struct {
