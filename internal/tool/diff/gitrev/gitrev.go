@@ -44,7 +44,7 @@ func Read(ctx context.Context, revision, path, environment string, now time.Time
 // Exists reports whether the repository has a revision.
 func Exists(ctx context.Context, revision string) bool {
 	_, err := gitOutput(ctx, "rev-parse", "--verify", "--end-of-options", revision+"^{tree}")
-	return err == nil
+	return err == nil || errors.Is(err, exec.ErrWaitDelay) // git itself has succeeded
 }
 
 // Contract loads the contract in a directory as it is in a revision.
