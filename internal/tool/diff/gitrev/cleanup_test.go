@@ -21,14 +21,16 @@ func TestDiffLeavesNoRevision(t *testing.T) {
 	}
 	t.Chdir(t.TempDir())
 	t.Setenv("TMPDIR", t.TempDir())
-	_, errInit := gitOutput("init")
-	tree, errTree := gitOutput("write-tree")
+	_, errInit := gitOutput(t.Context(), "init")
+	tree, errTree := gitOutput(t.Context(), "write-tree")
 	_, errLeft := revisionDir(time.Now()) // simulates the leftover of a killed run
 	natstest.OK(t, errors.Join(errInit, errTree, errLeft))
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
 	for i, later := range []time.Duration{0, 2 * time.Hour} {
-		_, err := Read(ctx, tree, ".", "", time.Now().Add(later))
+		ctx, cancel := context.WithCancel(t.Context())
+		_, err := within(ctx, tree, ".", time.Now().Add(later), func(_, _ string) (*struct{}, error) {
+			cancel()
+			return nil, nil
+		})
 		if left, _ := os.ReadDir(os.TempDir()); len(left) != 1-i || !errors.Is(err, context.Canceled) {
 			t.Errorf("after %v: got %v and %v, want %d folders and a cancellation", later, left, err, 1-i)
 		}
