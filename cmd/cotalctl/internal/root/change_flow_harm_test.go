@@ -106,8 +106,9 @@ func (o *flowOutcome) losesPosition() bool {
 	})
 }
 
-// sharesSubjects reports whether messages wait for two consumers of a stream with a common subject. No figure says if they are the same.
-func (o *flowOutcome) sharesSubjects(stream string) bool {
+// unsureInterest reports whether no figure says for which messages of a stream its consumers wait: two have a common subject, or one with a
+// filter has unacknowledged messages.
+func (o *flowOutcome) unsureInterest(stream string) bool {
 	s, _ := changeFind(o.before, func(s changeStream) bool { return s.name() == stream })
 	var seen []string
 	for _, c := range s.consumers {
@@ -118,7 +119,7 @@ func (o *flowOutcome) sharesSubjects(stream string) bool {
 		if filters == nil {
 			filters = []string{cmp.Or(c.Config.FilterSubject, ">")}
 		}
-		if changeOverlap(seen, filters) {
+		if changeOverlap(seen, filters) || c.NumAckPending > 0 && filters[0] != ">" {
 			return true
 		}
 		seen = append(seen, filters...)
@@ -165,8 +166,9 @@ func (w *flowWorld) judge(c flowChange, o *flowOutcome) {
 	reason, _ := changeFind(o.plan.Items, changeItem.needsForce)
 	w.target.Logf("seed %d: harmless, but refused: %s: %s: %s", w.seed, why, reason.Name, cmp.Or(reason.Measured, reason.Text))
 	avoidable := func(i changeItem) bool {
-		onlyBound := strings.Contains(i.Measured, "retention deletes up to") && o.sharesSubjects(i.Name)
-		return i.needsForce() && !onlyBound
+		onlyBound := strings.Contains(i.Measured, "retention deletes up to") && o.unsureInterest(i.Name)
+		neverRisked := strings.HasPrefix(i.Text, "the narrower filter deletes") // the manual excepts interest streams
+		return i.needsForce() && !onlyBound && !neverRisked
 	}
 	if c.undoes && (!reason.needsForce() || slices.ContainsFunc(o.plan.Items, avoidable)) {
 		w.fail("a harmless revert of a change without --force is refused: "+changeReason("error: "+reason.Text), "%s", c.kind)
