@@ -89,13 +89,17 @@ func (g *gathering) run(ctx context.Context, idle time.Duration) error {
 		return err
 	}
 	defer end()
+	greeting := greetingOf(g.nc)
+	if !g.nc.IsConnected() { // nats.go then hides the greeting, which would look like a server without JetStream
+		return g.lost(nats.ErrDisconnected)
+	}
 	for _, r := range g.snap.rounds() {
 		if err := g.broadcast(r); err != nil {
 			return g.lost(err)
 		}
 	}
 	if g.o.Health != nil {
-		g.askHealth(ctx)
+		g.askHealth(ctx, greeting)
 	}
 	g.inspectAccounts(ctx)
 	g.dialNamed(ctx)

@@ -42,9 +42,9 @@ func greetingOf(nc *nats.Conn) Greeting {
 }
 
 // askHealth sends the first requests about health. Their answers decide which follow.
-func (g *gathering) askHealth(ctx context.Context) {
+func (g *gathering) askHealth(ctx context.Context, greeting Greeting) {
 	o := g.o.Health
-	g.snap.Health = &Health{Greeting: greetingOf(g.nc), Survey: o.Survey, Healthz: []*Round[Healthz]{}, Stores: []*Round[Storez]{},
+	g.snap.Health = &Health{Greeting: greeting, Survey: o.Survey, Healthz: []*Round[Healthz]{}, Stores: []*Round[Storez]{},
 		Loaded: []*Round[Accountz]{}}
 	if len(o.Accounts) == 0 {
 		g.askHealthz(ctx, `{"details":true}`)

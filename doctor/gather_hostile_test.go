@@ -55,6 +55,25 @@ func TestRepliesThatNeverEnd(t *testing.T) {
 	}
 }
 
+// nats.go hides the greeting once the connection is down, which must not look like a server without JetStream.
+func TestConnectionLostBeforeTheFirstRequest(t *testing.T) {
+	s := natstest.Start(t)
+	reconnects := func(o *nats.Options) error {
+		o.AllowReconnect = true
+		return nil
+	}
+	nc := s.Connect(t, s.System.User(t, jwt.Permissions{}), reconnects)
+	stopServer := func() time.Time { // Gather reads the clock before its requests
+		s.Shutdown()
+		natstest.Until(t, "the end of the connection", nc.IsReconnecting)
+		return time.Now()
+	}
+	snap := natstest.Must(doctor.Gather(t.Context(), nc, doctor.Options{Timeout: 100 * time.Millisecond, Health: &doctor.HealthOptions{}, Now: stopServer}))(t)
+	if diff := cmp.Diff([]any{1, true}, []any{doctor.Judge(snap, floors, doctor.Expect{}).ExitCode(), snap.Interrupted != ""}); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
 func TestConnectionLost(t *testing.T) {
 	s := natstest.Start(t)
 	nc := doctorUser(t, s)
