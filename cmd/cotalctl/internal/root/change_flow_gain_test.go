@@ -150,7 +150,10 @@ func (w *flowWorld) handoverFigure(i changeItem, o *flowOutcome) (words string, 
 	case flowShares:
 		n = flowCount(o.waiting, func(d flowDelivery) bool { return its(d) && (o.gotTwice(d) || w.inProgress(d) && w.handedOver(d, o)) })
 	case flowLeaves:
-		n = flowCount(o.waiting, func(d flowDelivery) bool { return its(d) && w.handedOver(d, o) })
+		n = flowCount(o.waiting, func(d flowDelivery) bool {
+			renamed := func(g flowDelivery) bool { return g.number == d.number && g.service == d.service && !its(g) }
+			return its(d) && (w.handedOver(d, o) || slices.ContainsFunc(o.got, renamed))
+		})
 	}
 	return words, n
 }

@@ -89,6 +89,7 @@ func TestRareHistories(t *testing.T) {
 		{"a revocation beside a removed line of a work queue", "dir", (*changeWorld).playRandom, 180026},
 		{"a stranger's consumer that fitted a line two policies ago", "dir", (*changeWorld).playRandom, 180033},
 		{"a merge of workers on an interest stream is reverted", "conf", flowPlay, 190026},
+		{"a profile is renamed before its consumer exists", "conf", flowPlay, 210091},
 		{"a narrower line before its consumer exists", "dir", flowPlay, 110027},
 		{"a server deletes a message one run later", "nsc", flowPlay, 120015},
 		{"a narrower filter with unacknowledged messages", "dir", flowPlay, 80107},
