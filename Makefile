@@ -90,14 +90,16 @@ soak-long:
 soak-flood:
 	$(GO) test -tags integration,long -count=1 -timeout 6h -v -run '^TestFloodedMonth$$' ./internal/dev/test/life
 
+SEEDED := ./cmd/cotalctl/internal/seeded
 # Fresh estates, lives of a space, changes of a policy, and histories of writers.
 # TestChangeFlow needs many changes: with 500, chance alone can lift its share of needless refusals over the limit.
 soak-seeds:
 	ESTATE_SEED=$(SEED) ESTATES=1000 LIFE_SEEDS=$(SEED)-$$(($(SEED) + 3)) $(GO) test -tags integration,long -count=1 \
 		-timeout 6h -run '^(TestEstates|TestLife)$$' ./internal/dev/test/traffic ./internal/dev/test/life
-	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestChange$$' $(ROOT) -changes 500 -keep-going
-	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestChangeFlow$$' $(ROOT) -changes 2000 -keep-going
-	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestWriters$$' -v -parallel 10 $(ROOT) -worlds 8 -drawn 40 -histories 25
+	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestChange$$' $(SEEDED)/change -changes 500 -keep-going
+	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestChangeFlow$$' $(SEEDED)/change -changes 2000 -keep-going
+	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestWriters$$' -v -parallel 10 $(SEEDED)/writers \
+		-worlds 8 -drawn 40 -histories 25
 
 soak-load:
 	GO="$(GO)" .ci/soak-load $(ROUNDS) $(INTEGRATION)

@@ -65,7 +65,7 @@ sentences:
       - {test: cbqsd.TestConformKeyRotation}
       - {test: wire/cbqs.TestVerdicts}
       - {test: wire/cbqs.TestBlame}
-      - {test: root.TestCBQSKilled}
+      - {test: processes.TestCBQSKilled}
       - {resource: LOG}
       - {departure: only-signatures-put-the-blame-on-the-provider}
   - id: "19-007"
@@ -108,8 +108,8 @@ sentences:
     must: item 9
     words: "a crash leaves a record with its receipt, or nothing"
     answers:
-      - {test: root.TestCBQSKilled}
-      - {test: root.TestCBQSFrozenWriter}
+      - {test: processes.TestCBQSKilled}
+      - {test: processes.TestCBQSFrozenWriter}
       - {test: broker/cbqs/store.TestTornBatchGetsAReceipt}
       - {decision: "docs/design/cbqs.md#one-log"}
       - {open: "processes are killed; no test cuts the power"}

@@ -297,7 +297,7 @@ sentences:
       - {script: plane_runs}
       - {departure: the-planes-own-credentials-have-no-ledger-entry}
       - {departure: a-repair-can-precede-its-ledger-entry}
-      - {test: root.TestHostCredentialFollowsItsEntry}
+      - {test: issuers.TestHostCredentialFollowsItsEntry}
   - id: "13.1-033"
     digest: "73ec162b721d"
     must: MUST

@@ -21,7 +21,7 @@ sentences:
       - {row: ADMIN-ANYCAST-LIVE}
       - {invariant: C131}
       - {test: compile.TestAppendixB}
-      - {test: root.TestClusterRotation}
+      - {test: issuers.TestClusterRotation}
       - {check: D024}
   - id: "13.11-003"
     digest: "e17ef71975c7"

@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"fmt"
@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
@@ -43,8 +44,8 @@ func TestAccountHashInConfiguration(t *testing.T) {
 		HUB {exports: [{stream: "news.>"}]}
 		APP {users: [{user: reader, password: pw}], imports: [{stream: {account: HUB, subject: "`+hashedImport+`"}}]}
 	}`, "APP")
-	wantText(t, 0, []string{"who-can", "subscribe", actual, "--account", "HUB", dir}, "reader")
-	wantText(t, 0, []string{"who-can", "subscribe", actual + "x", "--account", "HUB", dir}, "!reader")
+	rig.WantText(t, 0, []string{"who-can", "subscribe", actual, "--account", "HUB", dir}, "reader")
+	rig.WantText(t, 0, []string{"who-can", "subscribe", actual + "x", "--account", "HUB", dir}, "!reader")
 }
 
 func TestAccountHashInJWT(t *testing.T) {
@@ -73,8 +74,8 @@ func TestAccountHashInJWT(t *testing.T) {
 		trusted := must.Get(jwt.NewOperatorClaims(must.Get(operator.PublicKey())).Encode(operator))
 		config := fmt.Sprintf("operator: %q\nsystem_account: %s\nresolver: MEMORY\nresolver_preload {\n%s}", trusted, system, preload)
 		s, actual := startHashed(t, dir, config, app)
-		wantText(t, code, []string{"doctor", "--contract", "none", "--timeout", "30s", "--server", s.ClientURL(),
+		rig.WantText(t, code, []string{"doctor", "--contract", "none", "--timeout", "30s", "--server", s.ClientURL(),
 			"--creds", filepath.Join(dir, "sys.creds")}, "!import stream")
-		wantText(t, 0, []string{"who-can", "subscribe", actual, "--account", "HUB", dir}, "reader")
+		rig.WantText(t, 0, []string{"who-can", "subscribe", actual, "--account", "HUB", dir}, "reader")
 	}
 }

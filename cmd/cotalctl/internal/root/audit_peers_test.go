@@ -1,12 +1,13 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"fmt"
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -27,8 +28,8 @@ func TestAuditKnowsWhichPeersJoin(t *testing.T) {
 			t.Run(kind.name+"/"+user, func(t *testing.T) {
 				const listen = "listen: \"127.0.0.1:-1\"\n"
 				port := natstest.FreePorts(t, 1)[0] // the audit pairs the files by this port
-				hubConf := keptFile(t, "hub.conf", listen+fmt.Sprintf(kind.hub, port))
-				peerConf := keptFile(t, "peer.conf", listen+fmt.Sprintf(kind.peer, user, port))
+				hubConf := rig.KeptFile(t, "hub.conf", listen+fmt.Sprintf(kind.hub, port))
+				peerConf := rig.KeptFile(t, "peer.conf", listen+fmt.Sprintf(kind.peer, user, port))
 				hub := natstest.StartConfigured(t, hubConf)
 				log := natstest.Warnings(hub)
 				natstest.StartConfigured(t, peerConf)
@@ -42,8 +43,8 @@ func TestAuditKnowsWhichPeersJoin(t *testing.T) {
 				if joined != want {
 					t.Errorf("joined is %v, want %v:\n%s", joined, want, log)
 				}
-				out, _ := command(t, 3, "audit", hubConf, peerConf)
-				wantMatch(t, out, `\[A074\]`, !joined)
+				out, _ := rig.Command(t, 3, "audit", hubConf, peerConf)
+				rig.WantMatch(t, out, `\[A074\]`, !joined)
 			})
 		}
 	}

@@ -1,6 +1,6 @@
 //go:build integration && long
 
-package root
+package root_test
 
 import (
 	"testing"

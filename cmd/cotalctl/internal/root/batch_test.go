@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"bufio"
@@ -18,6 +18,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/root"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -90,13 +92,13 @@ func cpuOf(cmd *exec.Cmd) float64 {
 func (f fleet) wantEachOnce(t *testing.T, d *keydir.Dir, url string) {
 	for s := range f.spaces {
 		name := fmt.Sprint("s", s)
-		js := admin(t, d, url, name, "")
+		js := rig.Admin(t, d, url, name, "")
 		for _, stream := range []string{"DM_", "DLV_"} {
 			if info, err := js.StreamInfo(stream + name); err != nil || info.State.Consumers != f.agents {
 				t.Fatalf("%s%s: got %+v, %v, want %d durables", stream, name, info, err, f.agents)
 			}
 		}
-		info, err := admin(t, d, url, name, "authority").StreamInfo("KV_cotal_acl_" + name)
+		info, err := rig.Admin(t, d, url, name, "authority").StreamInfo("KV_cotal_acl_" + name)
 		if err != nil || info.State.LastSeq != uint64(f.agents) {
 			t.Fatalf("%s: got %+v, %v, want %d writes of a record", name, info, err, f.agents)
 		}
@@ -114,7 +116,7 @@ func (f fleet) wantEachOnce(t *testing.T, d *keydir.Dir, url string) {
 				t.Fatalf("%s is not whole, or not on record", f.creds(s, a))
 			}
 		}
-		nc, err := nats.Connect(url, nats.UserCredentials(f.creds(s, s%f.agents)), nats.Timeout(patience))
+		nc, err := nats.Connect(url, nats.UserCredentials(f.creds(s, s%f.agents)), nats.Timeout(rig.Patience))
 		natstest.OK(t, err)
 		nc.Close()
 	}
@@ -123,7 +125,7 @@ func (f fleet) wantEachOnce(t *testing.T, d *keydir.Dir, url string) {
 // fill runs the batch on a broker with one empty space. If killAfter > 0, a killed run comes first.
 func (f fleet) fill(t *testing.T, killAfter int, then func(file string, d *keydir.Dir, url string)) {
 	file := f.write(t)
-	command(t, 0, "provision", "space", "s0", "--dir", f.dir())
+	rig.Command(t, 0, "provision", "space", "s0", "--dir", f.dir())
 	d, err := keydir.Open(f.dir())
 	natstest.OK(t, err)
 	broker := exec.CommandContext(t.Context(), "cotalctl", "broker", "run", "--dir", f.dir(), "--listen", "127.0.0.1:-1")
@@ -173,14 +175,14 @@ func TestBatchStreamIdles(t *testing.T) {
 	stdin, lines := io.Pipe()
 	results, stdout := io.Pipe()
 	code := make(chan int)
-	go func() { code <- Run([]string{"batch", "-", "--dir", dir}, stdin, stdout, io.Discard) }()
+	go func() { code <- root.Run([]string{"batch", "-", "--dir", dir}, stdin, stdout, io.Discard) }()
 	answers := bufio.NewReader(results)
 	for _, want := range []string{batch.Done, batch.Unchanged} {
 		fmt.Fprintln(lines, `{"command":"provision space","space":"main"}`)
 		if got, err := answers.ReadString('\n'); !strings.Contains(got, `"status":"`+want) {
 			t.Fatalf("got %s, %v, want %s", got, err, want)
 		}
-		command(t, 0, principalArgs("provision", dir, "--timeout", "1m")...)
+		rig.Command(t, 0, rig.PrincipalArgs("provision", dir, "--timeout", "1m")...)
 	}
 	lines.Close()
 	if got := <-code; got != 0 {
@@ -190,8 +192,8 @@ func TestBatchStreamIdles(t *testing.T) {
 
 func TestBatchRevokesWithOnePush(t *testing.T) {
 	t.Parallel()
-	dir, d := provisioned(t, "main")
-	s, err := embedded.Start(bounded(t), embedded.Options{Dir: d, Config: keydir.ServerOptions{Port: -1, MaxPayload: 32 << 10}, Announce: true})
+	dir, d := rig.Provisioned(t, "main")
+	s, err := embedded.Start(rig.Bounded(t), embedded.Options{Dir: d, Config: keydir.ServerOptions{Port: -1, MaxPayload: 32 << 10}, Announce: true})
 	natstest.OK(t, err)
 	defer s.Shutdown()
 	revocations := func(n int) string {
@@ -206,19 +208,19 @@ func TestBatchRevokesWithOnePush(t *testing.T) {
 	held := func() *keydir.Account {
 		account, err := d.Account("main", "")
 		natstest.OK(t, err)
-		if token, err := s.LookupAccount(bounded(t), account.Public); err != nil || token != account.JWT {
+		if token, err := s.LookupAccount(rig.Bounded(t), account.Public); err != nil || token != account.JWT {
 			t.Fatalf("the server holds another JWT than the directory: %v", err)
 		}
 		return account
 	}
 	file := revocations(200)
-	command(t, 0, "batch", file, "--dir", dir)
+	rig.Command(t, 0, "batch", file, "--dir", dir)
 	first := held()
 	if late := first.Claims.IssuedAt - time.Now().Unix(); len(first.Claims.Revocations) != 200 || late > 5 { // each push advances iat by a second
 		t.Errorf("got %d revocations in a JWT %ds ahead, want 200 in one push", len(first.Claims.Revocations), late)
 	}
-	command(t, 0, "batch", file, "--dir", dir)
-	if out, _ := command(t, 3, "batch", revocations(200), "--dir", dir); strings.Count(out, "the limit is 32768") != 200 {
+	rig.Command(t, 0, "batch", file, "--dir", dir)
+	if out, _ := rig.Command(t, 3, "batch", revocations(200), "--dir", dir); strings.Count(out, "the limit is 32768") != 200 {
 		t.Errorf("got %.400s, want each line refused for the size of the JWT", out)
 	}
 	if held().JWT != first.JWT {

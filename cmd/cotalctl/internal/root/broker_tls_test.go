@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"bufio"
@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/nats/greeting"
@@ -28,13 +29,13 @@ func TestBrokerTLS(t *testing.T) {
 	for name, mutual := range map[string]bool{"server": false, "mutual": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := newLoginSite(t)
+			s := rig.NewLoginSite(t)
 			const policy = "policy: site\nstreams: {FAST: {subjects: fast.>, storage: memory}}\nprofiles:\n  near: {publish: fast.x}\n" + edgeProfiles
-			s.apply(policy)
-			s.mint("near")
-			file := func(folder, name string) string { return filepath.Join(s.work, folder, name+".pem") }
+			s.Apply(policy)
+			s.Mint("near")
+			file := func(folder, name string) string { return filepath.Join(s.Work, folder, name+".pem") }
 			for _, folder := range []string{"broker", "client", "stranger"} {
-				s.ok(natstest.WriteCertificate(filepath.Join(s.work, folder), "nats.example.com"))
+				s.OK(natstest.WriteCertificate(filepath.Join(s.Work, folder), "nats.example.com"))
 			}
 			flags := []string{"--broker-cert", file("broker", "cert"), "--broker-key", file("broker", "key")}
 			if mutual {
@@ -43,20 +44,20 @@ func TestBrokerTLS(t *testing.T) {
 			urls := serveWithTLS(s, flags)
 
 			// Local commands need no flag, and the memory stream is back.
-			s.cli(0, "doctor", "--timeout", "30s")
-			if out := s.apply(policy); !strings.Contains(out, "nothing to do, applied on 1 of 1") {
+			s.CLI(0, "doctor", "--timeout", "30s")
+			if out := s.Apply(policy); !strings.Contains(out, "nothing to do, applied on 1 of 1") {
 				t.Errorf("got %q, want nothing to do", out)
 			}
-			s.cli(0, "apply", s.policy(policy+"  far: {publish: fast.y}\n"), "--yes", "--server", urls[0])
+			s.CLI(0, "apply", s.Policy(policy+"  far: {publish: fast.y}\n"), "--yes", "--server", urls[0])
 
 			admits := func(url, ca, client string) bool {
 				config := &tls.Config{ServerName: "nats.example.com", RootCAs: x509.NewCertPool()}
-				config.RootCAs.AppendCertsFromPEM(orPanic(os.ReadFile(file(ca, "cert"))))
+				config.RootCAs.AppendCertsFromPEM(rig.OrPanic(os.ReadFile(file(ca, "cert"))))
 				if client != "" {
-					pair := orPanic(tls.LoadX509KeyPair(file(client, "cert"), file(client, "key")))
+					pair := rig.OrPanic(tls.LoadX509KeyPair(file(client, "cert"), file(client, "key")))
 					config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
 				}
-				nc, err := nats.Connect(url, nats.UserCredentials(s.creds("near")), nats.Secure(config), nats.Timeout(patience), connect.Quiet())
+				nc, err := nats.Connect(url, nats.UserCredentials(s.Creds("near")), nats.Secure(config), nats.Timeout(rig.Patience), connect.Quiet())
 				nc.Close()
 				return err == nil
 			}
@@ -69,9 +70,9 @@ func TestBrokerTLS(t *testing.T) {
 			wantTLSOnly(t, urls[2], urls[3])
 
 			// A command does not accept another certificate at the recorded address.
-			record := filepath.Join(s.dir, "broker.json")
-			s.ok(os.WriteFile(record, []byte(strings.Replace(readText(t, record), `"pin":"`, `"pin":"0`, 1)), 0o600))
-			if out := s.cli(1, "doctor"); !strings.Contains(out, "is not that of the broker") {
+			record := filepath.Join(s.Dir, "broker.json")
+			s.OK(os.WriteFile(record, []byte(strings.Replace(rig.ReadText(t, record), `"pin":"`, `"pin":"0`, 1)), 0o600))
+			if out := s.CLI(1, "doctor"); !strings.Contains(out, "is not that of the broker") {
 				t.Errorf("got %q, want a refusal of the certificate", out)
 			}
 		})
@@ -79,13 +80,13 @@ func TestBrokerTLS(t *testing.T) {
 }
 
 // serveWithTLS returns the URLs for clients, WebSocket, MQTT and leaf nodes.
-func serveWithTLS(s *loginSite, flags []string) (urls []string) {
-	cmd := exec.Command("cotalctl", append([]string{"broker", "run", "--dir", s.dir}, flags...)...)
+func serveWithTLS(s *rig.LoginSite, flags []string) (urls []string) {
+	cmd := exec.Command("cotalctl", append([]string{"broker", "run", "--dir", s.Dir}, flags...)...)
 	for _, flag := range []string{"--listen", "--websocket", "--mqtt", "--leafnodes"} {
 		cmd.Args = append(cmd.Args, flag, "127.0.0.1:-1")
 	}
-	lines := bufio.NewReader(orPanic(cmd.StdoutPipe()))
-	s.ok(cmd.Start())
+	lines := bufio.NewReader(rig.OrPanic(cmd.StdoutPipe()))
+	s.OK(cmd.Start())
 	s.Cleanup(func() { _, _ = cmd.Process.Signal(syscall.SIGTERM), cmd.Wait() })
 	for _, scheme := range []string{"tls://", "wss://", "mqtts://", "tls://"} {
 		line, _ := lines.ReadString('\n')
@@ -98,10 +99,10 @@ func serveWithTLS(s *loginSite, flags []string) (urls []string) {
 
 // wantTLSOnly checks that the MQTT listener begins with a handshake, and that the listener for leaf nodes asks for one.
 func wantTLSOnly(t *testing.T, mqtt, leaf string) {
-	conn, err := tls.Dial("tcp", orPanic(url.Parse(mqtt)).Host, &tls.Config{InsecureSkipVerify: true})
+	conn, err := tls.Dial("tcp", rig.OrPanic(url.Parse(mqtt)).Host, &tls.Config{InsecureSkipVerify: true})
 	natstest.OK(t, err)
 	conn.Close()
-	if info, err := (greeting.Way{}).Read(bounded(t), orPanic(url.Parse(leaf)).Host); err != nil || !info.TLS {
+	if info, err := (greeting.Way{}).Read(rig.Bounded(t), rig.OrPanic(url.Parse(leaf)).Host); err != nil || !info.TLS {
 		t.Errorf("got %+v, %v from the listener for leaf nodes, want it to require TLS", info, err)
 	}
 }

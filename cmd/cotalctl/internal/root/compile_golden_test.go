@@ -1,4 +1,4 @@
-package root
+package root_test
 
 import (
 	"encoding/json"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -167,7 +168,7 @@ func spellAll(grants []grant, in func(account string) bool) []string {
 // compiled runs the command and returns the lines of its document.
 func compiled(t *testing.T, args ...string) []string {
 	t.Helper()
-	text, _ := command(t, 0, append([]string{"compile"}, append(args, "--space", "main", "-o", "json")...)...)
+	text, _ := rig.Command(t, 0, append([]string{"compile"}, append(args, "--space", "main", "-o", "json")...)...)
 	type entry struct {
 		Pattern string
 		Queue   string
@@ -215,7 +216,7 @@ func TestServeGolden(t *testing.T) {
 			if len(want) < 10 {
 				t.Fatalf("the golden has %d lines, want at least 10", len(want))
 			}
-			if d := cmp.Diff(want, compiled(t, append([]string{"endpoint-serve", "-f", serveFile}, tt.args...)...)); d != "" {
+			if d := cmp.Diff(want, compiled(t, append([]string{"endpoint-serve", "-f", rig.ServeFile}, tt.args...)...)); d != "" {
 				t.Errorf("(-by hand +compiled):\n%s", d)
 			}
 		})

@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"os"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
@@ -26,7 +27,7 @@ func hold(t testing.TB, url, creds, connID string) *holder {
 	t.Helper()
 	h := &holder{t: t, denied: make(chan string, 16)}
 	var err error
-	h.nc, err = nats.Connect(url, nats.UserCredentials(creds), nats.CustomInboxPrefix("_INBOX_"+connID), nats.Timeout(patience), nats.MaxReconnects(0),
+	h.nc, err = nats.Connect(url, nats.UserCredentials(creds), nats.CustomInboxPrefix("_INBOX_"+connID), nats.Timeout(rig.Patience), nats.MaxReconnects(0),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { h.denied <- err.Error() }))
 	natstest.OK(t, err)
 	t.Cleanup(h.nc.Close)
@@ -53,7 +54,7 @@ func (h *holder) mayNot(subject string) {
 		if !strings.Contains(strings.ToLower(text), "permissions violation for publish to \""+strings.ToLower(subject)) {
 			h.t.Errorf("%s: %s, want a permissions violation", subject, text)
 		}
-	case <-bounded(h.t).Done():
+	case <-rig.Bounded(h.t).Done():
 		h.t.Errorf("%s: no refusal", subject)
 	}
 }
@@ -71,15 +72,15 @@ func TestThirdPartyRecordWriter(t *testing.T) {
 			t.Parallel()
 			base := t.TempDir()
 			dir, overlay := filepath.Join(base, "D"), filepath.Join(base, "acme")
-			command(t, 0, "init", overlay, "--extends", "cotal-v0.5")
-			command(t, 0, "provision", "space", "main", "--dir", dir, "--contract", overlay, "--topology", topology)
+			rig.Command(t, 0, "init", overlay, "--extends", "cotal-v0.5")
+			rig.Command(t, 0, "provision", "space", "main", "--dir", dir, "--contract", overlay, "--topology", topology)
 			authority := "space"
 			if topology == "split" {
 				authority = "authority"
 			}
 			mint := func(name string, args ...string) string {
 				file := filepath.Join(base, name+".creds")
-				command(t, 0, append([]string{"mint", "--dir", dir, "-o", file, "--set", "connId=" + conn}, args...)...)
+				rig.Command(t, 0, append([]string{"mint", "--dir", dir, "-o", file, "--set", "connId=" + conn}, args...)...)
 				return file
 			}
 			params := filepath.Join(base, "serve.yaml")
@@ -91,7 +92,7 @@ func TestThirdPartyRecordWriter(t *testing.T) {
 			}
 			build := [2]string{writer("com.example.build", "space"), writer("com.example.build", authority)}
 			svc := [2]string{writer("svc", "space"), writer("svc", authority)}
-			visit(t, dir, func(_ *keydir.Dir, url string) {
+			rig.Visit(t, dir, func(_ *keydir.Dir, url string) {
 				const rail = "cotal.main.epr.deploy." + instance + ".0."
 				in := hold(t, url, serve, conn)
 				in.may(rail+"com_example_build.b1", `{"state":"queued"}`)
@@ -135,7 +136,7 @@ func consumeOne(h *holder, kind string) string {
 	}
 	sub, err := h.js.PullSubscribe(filter, "", nats.Bind("EPR_main", durable))
 	natstest.OK(h.t, err)
-	msgs, err := sub.Fetch(1, nats.MaxWait(patience))
+	msgs, err := sub.Fetch(1, nats.MaxWait(rig.Patience))
 	if err != nil || len(msgs) != 1 {
 		h.t.Fatalf("durable %s: %d messages and %v, want one", durable, len(msgs), err)
 	}

@@ -1,4 +1,4 @@
-package root
+package root_test
 
 import (
 	"path/filepath"
@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -24,28 +25,28 @@ func TestTinyContract(t *testing.T) {
 			tmp := t.TempDir()
 			dir := filepath.Join(tmp, "D")
 			space := []string{"provision", "space", "main", "--dir", dir, "--contract", tiny, "--topology", topology, "-o", "json"}
-			out, _ := command(t, 0, space...)
-			if got := readPlan(t, out); len(got.Actions) != 4+2*len(accounts) {
+			out, _ := rig.Command(t, 0, space...)
+			if got := rig.ReadPlan(t, out); len(got.Actions) != 4+2*len(accounts) {
 				t.Errorf("got %d actions, want %d", len(got.Actions), 4+2*len(accounts))
 			}
-			out, _ = command(t, 0, space...)
-			wantOnlyNone(t, out)
+			out, _ = rig.Command(t, 0, space...)
+			rig.WantOnlyNone(t, out)
 			file := func(profile string, more ...string) string {
 				name := filepath.Join(tmp, profile+".creds")
-				command(t, 0, append([]string{"mint", profile, "--dir", dir, "-o", name, "--set", "topics=news"}, more...)...)
+				rig.Command(t, 0, append([]string{"mint", profile, "--dir", dir, "-o", name, "--set", "topics=news"}, more...)...)
 				return name
 			}
 			writer, reader := file("writer", "--set", "user=alice"), file("reader", "--set", "user=bob")
 			archivist := file("archivist")
-			visit(t, dir, func(d *keydir.Dir, url string) {
+			rig.Visit(t, dir, func(d *keydir.Dir, url string) {
 				for _, name := range accounts {
-					if len(holdings(t, admin(t, d, url, "main", name))) == 0 {
+					if len(rig.Holdings(t, rig.Admin(t, d, url, "main", name))) == 0 {
 						t.Errorf("account %q is empty", name)
 					}
 				}
 				crossing(t, url, writer, reader, archivist)
 			})
-			command(t, 0, "audit", writer, reader, archivist, "--dir", dir)
+			rig.Command(t, 0, "audit", writer, reader, archivist, "--dir", dir)
 			auditClean(t, tiny, topology)
 		})
 	}
@@ -54,29 +55,32 @@ func TestTinyContract(t *testing.T) {
 // crossing checks what the writer can publish, and that it arrives in both accounts.
 func crossing(t *testing.T, url, writer, reader, archivist string) {
 	t.Helper()
-	w, r, a := connectWith(t, url, writer), connectWith(t, url, reader), connectWith(t, url, archivist)
-	near, far := subscribe(t, r, "tiny.main.log.*.news"), subscribe(t, a, "tiny.main.log.*.news")
+	w := rig.ConnectWith(t, url, writer)
+	r := rig.ConnectWith(t, url, reader)
+	a := rig.ConnectWith(t, url, archivist)
+	near := rig.Subscribe(t, r, "tiny.main.log.*.news")
+	far := rig.Subscribe(t, a, "tiny.main.log.*.news")
 	for _, foreign := range []string{"tiny.main.log.*.sport", "tiny.main.>", "tiny.other.log.*.news", ">"} {
 		sub, err := a.SubscribeSync(foreign)
 		natstest.OK(t, err)
-		if !refusedBy(t, a, foreign) {
+		if !rig.RefusedBy(t, a, foreign) {
 			t.Errorf("archivist subscribes %s: got %v, want a refusal", foreign, a.LastError())
 		}
 		_ = sub.Unsubscribe()
 	}
 	for _, forged := range []string{"tiny.main.log.bob.news", "tiny.main.log.alice.sport", "tiny.main.other"} {
 		natstest.OK(t, w.Publish(forged, []byte("forged")))
-		if !refusedBy(t, w, forged) {
+		if !rig.RefusedBy(t, w, forged) {
 			t.Errorf("writer publishes %s: got %v, want a refusal", forged, w.LastError())
 		}
 	}
 	natstest.OK(t, a.Publish("tiny.main.log.alice.news", []byte("from abroad")))
-	if !refusedBy(t, a, "tiny.main.log.alice.news") {
+	if !rig.RefusedBy(t, a, "tiny.main.log.alice.news") {
 		t.Errorf("archivist publishes: got %v, want a refusal", a.LastError())
 	}
 	natstest.OK(t, w.Publish("tiny.main.log.alice.news", []byte("hello")))
 	for side, sub := range map[string]*nats.Subscription{"reader": near, "archivist": far} {
-		msg, err := sub.NextMsg(patience)
+		msg, err := sub.NextMsg(rig.Patience)
 		if err != nil || string(msg.Data) != "hello" {
 			t.Errorf("%s: got %v, %v, want the writer's message first", side, msg, err)
 		}

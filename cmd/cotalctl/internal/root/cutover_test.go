@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"encoding/json"
@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -39,7 +40,7 @@ func (s *oldSite) run(code int, line string) string {
 	for i, arg := range args { // after the split, as the folder may have a space
 		args[i] = strings.NewReplacer("$URL", s.url, "@", s.root).Replace(arg)
 	}
-	out, _ := command(s, code, args...)
+	out, _ := rig.Command(s, code, args...)
 	return out
 }
 
@@ -59,14 +60,14 @@ func newOldSite(t *testing.T) *oldSite {
 }
 
 func (s *oldSite) dial(file string) nats.JetStreamContext {
-	js, err := natstest.LegacyJetStream(connectWith(s.T, s.url, s.path(file)))
+	js, err := natstest.LegacyJetStream(rig.ConnectWith(s.T, s.url, s.path(file)))
 	s.ok(err)
 	return js
 }
 
 // start runs one server, on which the old agent posts and sends anycast. It returns the agent's id.
 func (s *oldSite) start() string {
-	s.url = startNode(s.T, nodeOptions(s.T, s.dir, "n1")).ClientURL()
+	s.url = rig.StartNode(s.T, rig.NodeOptions(s.T, s.dir, "n1")).ClientURL()
 	s.run(0, "provision space main --server $URL")
 	agent, err := credential.Credential(s.path("old/agent.creds"))
 	s.ok(err)
@@ -88,7 +89,7 @@ func (s *oldSite) follow(plan string) {
 					args[i] = s.path(args[i])
 				}
 			}
-			command(s, 0, args...)
+			rig.Command(s, 0, args...)
 		}
 	}
 }
@@ -128,11 +129,11 @@ func (s *oldSite) works(space string, want ...string) {
 	sub, err := js.PullSubscribe("cotal."+space+".svc.reviewer.>", "svc_reviewer", nats.Bind("TASK_"+space, "svc_reviewer"))
 	s.ok(err)
 	for _, text := range want {
-		msgs, err := sub.Fetch(1, nats.MaxWait(patience))
+		msgs, err := sub.Fetch(1, nats.MaxWait(rig.Patience))
 		s.ok(err)
 		s.same(text, string(msgs[0].Data))
 	}
-	post, err := admin(s, s.dir, s.url, "main", "").GetMsg("CHAT_main", 1)
+	post, err := rig.Admin(s, s.dir, s.url, "main", "").GetMsg("CHAT_main", 1)
 	s.ok(err)
 	s.same("old", string(post.Data))
 	s.run(0, "doctor --server $URL --space "+space)
@@ -155,7 +156,7 @@ func TestCutoverInPlace(t *testing.T) {
 	t.Parallel()
 	s := newOldSite(t)
 	id := s.start()
-	accounts := []nats.JetStreamContext{admin(t, s.dir, s.url, "main", "")}
+	accounts := []nats.JetStreamContext{rig.Admin(t, s.dir, s.url, "main", "")}
 	before := streamStates(accounts)
 	s.same(cutTable(), s.check(3, ""))
 	s.same(cutTable(), s.check(3, "--live --server $URL"))
@@ -205,9 +206,9 @@ func TestCutoverAsksEveryBroker(t *testing.T) {
 	if out := s.run(0, "cutover plan --verify --server $URL"); !strings.Contains(out, "n1: has the revocation\nthe cutover is done") {
 		t.Errorf("the plan does not say that it is done:\n%s", out)
 	}
-	opts := nodeOptions(t, s.dir, "n2")
+	opts := rig.NodeOptions(t, s.dir, "n2")
 	opts.Host = "127.0.0.1"
-	second := startNode(t, opts)
+	second := rig.StartNode(t, opts)
 	s.run(0, "provision space main --server "+second.ClientURL())
 	s.same(map[string]string{"n1": "revoked", "n2": "revoked"}, s.verified(0, ""))
 	second.Shutdown()
@@ -234,7 +235,7 @@ func TestMintRefusesTheKeyOfTwoUsers(t *testing.T) {
 func TestCutoverVerifiesEveryServer(t *testing.T) {
 	t.Parallel()
 	s := newOldSite(t)
-	servers, urls := cluster(t, s.dir)
+	servers, urls := rig.Cluster(t, s.dir)
 	s.url = urls
 	s.run(0, "provision space main --server $URL --servers 3")
 	before, err := s.dir.Account("main", "")

@@ -1,4 +1,4 @@
-package root
+package root_test
 
 import (
 	"bytes"
@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/root"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
@@ -41,7 +42,7 @@ func TestDiffOfAccountValuesInTemplates(t *testing.T) {
 		{config("A", "team:web", "team:shop", "floor:3"), "No change in access", 0},
 	} {
 		var out bytes.Buffer
-		code := Run([]string{"diff", before, tt.after, "--no-new-access"}, strings.NewReader(""), &out, &out)
+		code := root.Run([]string{"diff", before, tt.after, "--no-new-access"}, strings.NewReader(""), &out, &out)
 		if code != tt.code || !strings.Contains(out.String(), tt.want) {
 			t.Errorf("exit %d, want %d and %q in:\n%s", code, tt.code, tt.want, &out)
 		}

@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"errors"
@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -48,7 +49,7 @@ func TestFullDisk(t *testing.T) {
 	byTool, byBroker := 0, 0
 	for kib := 24; kib <= 168; kib += 48 {
 		dir := filepath.Join(smallDisk(t, kib), "D")
-		stdout, stderr := command(t, 1, "provision", "space", "main", "--dir", dir)
+		stdout, stderr := rig.Command(t, 1, "provision", "space", "main", "--dir", dir)
 		oneLine(t, stdout, stderr)
 		if strings.Contains(stderr, "error: write ") {
 			byTool++
@@ -62,9 +63,9 @@ func TestFullDisk(t *testing.T) {
 			}
 		}
 		natstest.OK(t, syscall.Mount("", filepath.Dir(dir), "tmpfs", syscall.MS_REMOUNT, "size=16m"))
-		command(t, 0, "provision", "space", "main", "--dir", dir)
-		plan, _ := command(t, 0, "provision", "space", "main", "--dir", dir, "-o", "json")
-		wantOnlyNone(t, plan)
+		rig.Command(t, 0, "provision", "space", "main", "--dir", dir)
+		plan, _ := rig.Command(t, 0, "provision", "space", "main", "--dir", dir, "-o", "json")
+		rig.WantOnlyNone(t, plan)
 	}
 	if byTool == 0 || byBroker == 0 {
 		t.Errorf("the disk was full for the tool %d times and for the broker %d times, want both", byTool, byBroker)
@@ -74,12 +75,13 @@ func TestFullDisk(t *testing.T) {
 // TestFullDiskCredential checks that mint leaves no file behind on a full disk.
 func TestFullDiskCredential(t *testing.T) {
 	t.Parallel()
-	space, _ := provisioned(t, "main")
+	space, _ := rig.Provisioned(t, "main")
 	disk := smallDisk(t, 32)
 	out := filepath.Join(disk, "alice.creds")
 	mint := func(want int) (string, string) {
 		t.Helper()
-		return command(t, want, "mint", "agent", "--dir", space, "--set", "owner=local", "--set", "actor=alice", "--set", "uid="+strings.Repeat("a", 26), "-o", out)
+		return rig.Command(t, want, "mint", "agent", "--dir", space, "--set", "owner=local", "--set", "actor=alice", "--set",
+			"uid="+strings.Repeat("a", 26), "-o", out)
 	}
 	fill, err := os.Create(filepath.Join(disk, "fill"))
 	natstest.OK(t, err)
@@ -105,30 +107,30 @@ func TestFullDiskCredential(t *testing.T) {
 // TestFullDiskEndsUp checks that up exits on a full disk, where its broker would silently drop every write. Acknowledged messages survive
 // the restart.
 func TestFullDiskEndsUp(t *testing.T) {
-	s := newPlaneShell(t)
+	s := rig.NewPlaneShell(t)
 	disk := smallDisk(t, 16<<10)
 	dir, fill := " --dir '"+filepath.Join(disk, "D")+"'", filepath.Join(disk, "fill")
-	start := func() shellJob {
-		up := s.start("cotalctl up --broker 127.0.0.1:-1" + dir)
-		s.await(`is ready on`, up.output)
-		s.run("cotalctl principal activate alice --channel team -o alice.creds" + dir)
+	start := func() rig.ShellJob {
+		up := s.Start("cotalctl up --broker 127.0.0.1:-1" + dir)
+		s.Await(`is ready on`, up.Output)
+		s.Run("cotalctl principal activate alice --channel team -o alice.creds" + dir)
 		return up
 	}
 	up := start()
-	s.run("cotalctl say --creds alice.creds team before")
+	s.Run("cotalctl say --creds alice.creds team before")
 	if err := os.WriteFile(fill, make([]byte, 16<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
 		t.Fatal(err)
 	}
-	_ = s.start("cotalctl say --timeout 2s --creds alice.creds team " + strings.Repeat("x", 70_000)).Wait() // up may have ended already
-	s.await(`^cotalctl: error: the broker cannot write to its store: .*no space left`, up.output)
-	s.ends(up, 1, "free some space")
+	_ = s.Start("cotalctl say --timeout 2s --creds alice.creds team " + strings.Repeat("x", 70_000)).Wait() // up may have ended already
+	s.Await(`^cotalctl: error: the broker cannot write to its store: .*no space left`, up.Output)
+	s.Ends(up, 1, "free some space")
 
-	s.ok(os.Remove(fill))
+	s.OK(os.Remove(fill))
 	up = start()
-	s.run("cotalctl say --creds alice.creds team after")
-	s.ends(s.start("cotalctl history --creds alice.creds team"), 0, "#team alice: before\n#team alice: after")
-	s.ok(up.Process.Signal(syscall.SIGTERM))
-	s.ends(up, 0, "")
+	s.Run("cotalctl say --creds alice.creds team after")
+	s.Ends(s.Start("cotalctl history --creds alice.creds team"), 0, "#team alice: before\n#team alice: after")
+	s.OK(up.Process.Signal(syscall.SIGTERM))
+	s.Ends(up, 0, "")
 }
 
 // A broker reserves the full size of the event log, and the demo has no flag for it.

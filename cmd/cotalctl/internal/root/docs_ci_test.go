@@ -1,4 +1,4 @@
-package root
+package root_test
 
 import (
 	"bytes"
@@ -17,6 +17,8 @@ import (
 	"github.com/nats-io/nkeys"
 	"gopkg.in/yaml.v3"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/root"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
@@ -70,8 +72,8 @@ func checkOutContract(t *testing.T) {
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip(err)
 	}
-	command(t, 0, "init", "contract")
-	paste(t, ".", `git init -q -b main && git add contract && git -c user.name=a -c user.email=a@example.com commit -qm first &&
+	rig.Command(t, 0, "init", "contract")
+	rig.Paste(t, ".", `git init -q -b main && git add contract && git -c user.name=a -c user.email=a@example.com commit -qm first &&
 		git remote add origin . && git fetch -q origin`)
 }
 
@@ -88,7 +90,7 @@ func TestCIPage(t *testing.T) {
 	natstest.OK(t, os.Mkdir("creds", 0o700))
 	set := `{"schema":"cotalctl/permissions/v1","contract":"contract","profile":"none","space":"main","pub":{"mode":"patterns","allow":[{"pattern":"$JS.API.>","rows":[]}],"deny":[]},"sub":{"mode":"none","allow":[],"deny":[]},"jwt_bytes":0,"connect_bytes":0}`
 	natstest.OK(t, os.WriteFile("creds/old.json", []byte(set), 0o600))
-	command(t, 3, "audit", "creds", "--contract", "contract")
+	rig.Command(t, 3, "audit", "creds", "--contract", "contract")
 
 	var lines []string
 	args := map[string][]string{}
@@ -117,7 +119,7 @@ func TestCIPage(t *testing.T) {
 			ciCommand(t, slice.Map(shellWord.FindAllString(words, -1), func(word string) string { return strings.Trim(word, "'") }))
 			ran++
 		} else if strings.HasPrefix(line, "git fetch ") {
-			paste(t, ".", "git update-ref -d refs/remotes/origin/main && "+line)
+			rig.Paste(t, ".", "git update-ref -d refs/remotes/origin/main && "+line)
 		}
 	}
 	if len(blocks) < 5 || len(args) != 3 || ran < 9 {
@@ -233,7 +235,7 @@ func ciCommand(t *testing.T, words []string) {
 		file, words = words[n-1], words[:n-2]
 	}
 	var stdout, stderr bytes.Buffer
-	if code := Run(words, strings.NewReader(""), &stdout, &stderr); code != 0 {
+	if code := root.Run(words, strings.NewReader(""), &stdout, &stderr); code != 0 {
 		t.Fatalf("cotalctl %s: exit %d\n%s%s", strings.Join(words, " "), code, stdout.String(), stderr.String())
 	}
 	var err error

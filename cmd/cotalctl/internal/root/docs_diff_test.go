@@ -1,10 +1,12 @@
-package root
+package root_test
 
 import (
 	"os"
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 )
 
 // TestDiffWorkflow runs the shell steps of examples/github/access.yml, with a gh that keeps the comment in a file.
@@ -21,7 +23,7 @@ func TestDiffWorkflow(t *testing.T) {
 		t.Setenv(name, value)
 	}
 	const commit = "\ngit add nats; git -c user.name=a -c user.email=a@example.com commit -q --allow-empty -m change"
-	paste(t, dir, `git init -q; mkdir nats; printf '#!/bin/sh\ncp "$5" comment\n' > gh; chmod +x gh`+commit)
+	rig.Paste(t, dir, `git init -q; mkdir nats; printf '#!/bin/sh\ncp "$5" comment\n' > gh; chmod +x gh`+commit)
 	for _, tt := range []struct {
 		change, want string
 		passes       bool
@@ -30,7 +32,7 @@ func TestDiffWorkflow(t *testing.T) {
 		{"true", "No change in access.", true},
 		{"echo 'accounts {' >> nats/a.conf", "Partial", false},
 	} {
-		paste(t, dir, tt.change+commit)
+		rig.Paste(t, dir, tt.change+commit)
 		passes, _ := runWorkflow(t, runner, steps)
 		comment, err := os.ReadFile("comment")
 		if err != nil || passes != tt.passes || !strings.Contains(string(comment), tt.want) {

@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"os"
@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
@@ -21,7 +22,7 @@ var emergencySection = regexp.MustCompile("(?ms)^### ([^\n]+)\n(?:[^#]*?)^```sh\
 // credential must fail and the current one must work.
 func TestEmergencyPage(t *testing.T) {
 	t.Parallel()
-	_, page, _ := strings.Cut(readText(t, "../../../../docs/rotation.md"), "\n## In an emergency\n")
+	_, page, _ := strings.Cut(rig.ReadText(t, "../../../../docs/rotation.md"), "\n## In an emergency\n")
 	blocks := map[string]string{}
 	for _, m := range emergencySection.FindAllStringSubmatch(page, -1) {
 		blocks[m[1]] = m[2]
@@ -29,8 +30,8 @@ func TestEmergencyPage(t *testing.T) {
 	if n := strings.Count(page, "```sh"); len(blocks) != n || n != 6 {
 		t.Fatalf("found %d sections with commands, want all %d", len(blocks), n)
 	}
-	base, _ := provisioned(t, "main")
-	alice := mintAgent(t, base, "alice")
+	base, _ := rig.Provisioned(t, "main")
+	alice := rig.MintAgent(t, base, "alice")
 	for _, tt := range []struct {
 		section string
 		running bool
@@ -51,7 +52,7 @@ func TestEmergencyPage(t *testing.T) {
 			if tt.lost {
 				dir = filepath.Join(work, "backup", "D")
 			}
-			copyTree(t, base, dir)
+			rig.CopyTree(t, base, dir)
 			old := filepath.Join(work, "alice.creds")
 			data, err := os.ReadFile(alice)
 			natstest.OK(t, err)
@@ -67,19 +68,19 @@ func TestEmergencyPage(t *testing.T) {
 			}
 			after := func(_ *keydir.Dir, url string) {
 				if tt.stolen {
-					wantRefused(t, url, filepath.Join(work, "copy.creds"))
+					rig.WantRefused(t, url, filepath.Join(work, "copy.creds"))
 				}
-				connectWith(t, url, old).Close()
+				rig.ConnectWith(t, url, old).Close()
 			}
 			if tt.running {
-				visit(t, dir, func(d *keydir.Dir, url string) {
+				rig.Visit(t, dir, func(d *keydir.Dir, url string) {
 					run()
 					after(d, url)
 				})
 				return
 			}
 			run()
-			visit(t, filepath.Join(work, "D"), after)
+			rig.Visit(t, filepath.Join(work, "D"), after)
 		})
 	}
 }

@@ -1,6 +1,6 @@
 //go:build integration && clients && linux
 
-package root
+package root_test
 
 import (
 	"os"
@@ -12,6 +12,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/root"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -23,9 +25,9 @@ var execStart = regexp.MustCompile(`(?m)^ExecStart=` + installedProgram + ` (.*)
 func TestSystemdUnits(t *testing.T) {
 	t.Parallel()
 	paths, _ := filepath.Glob("../../../../examples/systemd/*")
-	page, units := readText(t, "../../../../docs/production.md"), map[string]string{}
+	page, units := rig.ReadText(t, "../../../../docs/production.md"), map[string]string{}
 	for _, path := range paths {
-		units[filepath.Base(path)] = readText(t, path)
+		units[filepath.Base(path)] = rig.ReadText(t, path)
 	}
 	if len(units) == 0 {
 		t.Fatal("found no unit")
@@ -57,7 +59,7 @@ func TestSystemdUnits(t *testing.T) {
 }
 
 func parseCommandLine(t *testing.T, line string) error {
-	parser, err := kong.New(&cli{}, grammar()...)
+	parser, err := kong.New(&root.CLI{}, root.Grammar()...)
 	natstest.OK(t, err)
 	_, err = parser.Parse(strings.Fields(line))
 	return err

@@ -1,4 +1,4 @@
-package root
+package root_test
 
 import (
 	"os"
@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/root"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -23,7 +25,7 @@ func TestExplainBorderLive(t *testing.T) {
 	nc, err := natstest.Dial(s.ClientURL())
 	natstest.OK(t, err)
 	defer nc.Close()
-	natstest.Must(nc.Request("JS.SHOP.API.STREAM.CREATE.ORDERS", []byte(`{"name":"ORDERS"}`), patience))(t)
+	natstest.Must(nc.Request("JS.SHOP.API.STREAM.CREATE.ORDERS", []byte(`{"name":"ORDERS"}`), rig.Patience))(t)
 	for _, tc := range []struct {
 		call string
 		code int
@@ -36,7 +38,7 @@ func TestExplainBorderLive(t *testing.T) {
 		{"publish ORDERS", 2, "leave --live out"},
 	} {
 		var out strings.Builder
-		code := Run(strings.Fields("explain "+tc.call+" --from WEB --to SHOP --live --timeout 30s --server "+s.ClientURL()), nil, &out, &out)
+		code := root.Run(strings.Fields("explain "+tc.call+" --from WEB --to SHOP --live --timeout 30s --server "+s.ClientURL()), nil, &out, &out)
 		if code != tc.code || !strings.Contains(strings.Join(strings.Fields(out.String()), " "), tc.want) {
 			t.Errorf("%s: exit %d, want %d and %q:\n%s", tc.call, code, tc.code, tc.want, &out)
 		}

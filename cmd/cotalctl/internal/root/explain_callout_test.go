@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"testing"
@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
@@ -16,15 +17,15 @@ import (
 )
 
 // startCallout starts a server with an auth callout, whose user is auth. The service admits everybody to account APP.
-func startCallout(t *testing.T, timeout, account, permissions string, serves bool) *foreignServer {
+func startCallout(t *testing.T, timeout, account, permissions string, serves bool) *rig.ForeignServer {
 	const config = `accounts {APP {users: [{user: backend, password: pw}]}, AUTH {users: [{user: auth, password: pw, permissions {RULES}}]}}
 		authorization {timeout: WAIT, auth_callout {issuer: ISSUER, account: WHERE, auth_users: [auth]}}`
 	issuer := must.Get(nkeys.CreateAccount())
-	s := startForeign(t, config, "ISSUER", must.Get(issuer.PublicKey()), "WAIT", timeout, "WHERE", account, "RULES", permissions)
+	s := rig.StartForeign(t, config, "ISSUER", must.Get(issuer.PublicKey()), "WAIT", timeout, "WHERE", account, "RULES", permissions)
 	if !serves {
 		return s
 	}
-	service := natstest.Must(natstest.Dial(s.as("auth"), connect.Quiet()))(t)
+	service := natstest.Must(natstest.Dial(s.As("auth"), connect.Quiet()))(t)
 	t.Cleanup(service.Close)
 	natstest.Must(service.Subscribe(calloutsetup.Requests, func(m *nats.Msg) {
 		request := must.Get(jwt.DecodeAuthorizationRequestClaims(string(m.Data)))
@@ -64,10 +65,10 @@ func TestExplainCalloutThatCannotAnswer(t *testing.T) {
 			t.Parallel()
 			timeout := map[bool]string{true: "30", false: "0.1"}[tt.works]
 			s := startCallout(t, timeout, tt.account, tt.permissions, true)
-			if err := tryLogin(s.as("visitor")); (err == nil) != tt.works {
+			if err := rig.TryLogin(s.As("visitor")); (err == nil) != tt.works {
 				t.Fatalf("control: the login gives %v", err)
 			}
-			wantText(t, 0, []string{"explain", "nats: Authorization Violation", "--in", s.conf}, tt.want...)
+			rig.WantText(t, 0, []string{"explain", "nats: Authorization Violation", "--in", s.Conf}, tt.want...)
 		})
 	}
 }
@@ -75,9 +76,9 @@ func TestExplainCalloutThatCannotAnswer(t *testing.T) {
 func TestExplainSilentCallout(t *testing.T) {
 	t.Parallel()
 	const says = "no answer came in time"
-	explain := func(s *foreignServer) []string {
-		return []string{"explain", "nats: Authorization Violation", "--in", s.conf, "--server", s.as("visitor"), "--timeout", patience.String()}
+	explain := func(s *rig.ForeignServer) []string {
+		return []string{"explain", "nats: Authorization Violation", "--in", s.Conf, "--server", s.As("visitor"), "--timeout", rig.Patience.String()}
 	}
-	wantText(t, 0, explain(startCallout(t, "1", "AUTH", "", false)), "^why .*"+says, "^do +Check that the service runs")
-	wantText(t, 0, explain(startCallout(t, "30", "AUTH", "", true)), "accepts the login", "!"+says)
+	rig.WantText(t, 0, explain(startCallout(t, "1", "AUTH", "", false)), "^why .*"+says, "^do +Check that the service runs")
+	rig.WantText(t, 0, explain(startCallout(t, "30", "AUTH", "", true)), "accepts the login", "!"+says)
 }

@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"fmt"
@@ -16,6 +16,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
@@ -59,10 +60,10 @@ func TestExplainAccountOfACredential(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			if err := tryLogin(s.ClientURL(), nats.UserCredentials(tt.creds)); (err == nil) != tt.works {
+			if err := rig.TryLogin(s.ClientURL(), nats.UserCredentials(tt.creds)); (err == nil) != tt.works {
 				t.Fatalf("control: the login gives %v", err)
 			}
-			wantText(t, 0, []string{"explain", loginViolation, "--creds", tt.creds, "--in", s.conf}, tt.want...)
+			rig.WantText(t, 0, []string{"explain", loginViolation, "--creds", tt.creds, "--in", s.Conf}, tt.want...)
 		})
 	}
 }
@@ -77,33 +78,33 @@ func TestExplainRevocationInTheResolversFolder(t *testing.T) {
 	for key, token := range map[nkeys.KeyPair]string{o.sys: o.sysJWT, o.shop: o.shopJWT} {
 		natstest.OK(t, os.WriteFile(filepath.Join(dir, must.Get(key.PublicKey())+".jwt"), []byte(token), 0o600))
 	}
-	s := startForeign(t, fmt.Sprintf("operator: %q\nresolver {type: full, dir: %q}", o.newer, dir))
+	s := rig.StartForeign(t, fmt.Sprintf("operator: %q\nresolver {type: full, dir: %q}", o.newer, dir))
 	file := func(token string) string {
-		return keptFile(t, "app.creds", string(must.Get(jwt.FormatUserConfig(token, must.Get(revoked.Seed())))))
+		return rig.KeptFile(t, "app.creds", string(must.Get(jwt.FormatUserConfig(token, must.Get(revoked.Seed())))))
 	}
 	newer := must.Get(jwt.NewUserClaims(public).Encode(o.shop))
 	older := file(backdated(newer, o.shop))
-	text := failureOf(t, tryLogin(s.ClientURL(), nats.UserCredentials(older)))
-	wantText(t, 0, []string{"explain", text, "--creds", older, "--in", s.conf}, "^why .*"+says, "issue a new credential")
+	text := rig.FailureOf(t, rig.TryLogin(s.ClientURL(), nats.UserCredentials(older)))
+	rig.WantText(t, 0, []string{"explain", text, "--creds", older, "--in", s.Conf}, "^why .*"+says, "issue a new credential")
 
-	natstest.OK(t, tryLogin(s.ClientURL(), nats.UserCredentials(file(newer))))
-	wantText(t, 0, []string{"explain", text, "--creds", file(newer), "--in", s.conf}, "!"+says)
+	natstest.OK(t, rig.TryLogin(s.ClientURL(), nats.UserCredentials(file(newer))))
+	rig.WantText(t, 0, []string{"explain", text, "--creds", file(newer), "--in", s.Conf}, "!"+says)
 }
 
 func TestExplainFilesThatAreNotLoaded(t *testing.T) {
 	t.Parallel()
 	const says = "has not loaded them as they are now"
-	s := startForeign(t, "authorization {users: [{user: web, password: old}]}")
-	edited := strings.Replace(string(must.Get(os.ReadFile(s.conf))), "password: old", "password: pw", 1)
-	natstest.OK(t, os.WriteFile(s.conf, []byte(edited), 0o600))
-	text := failureOf(t, tryLogin(s.as("web")))
-	explain := func(login string) []string { return []string{"explain", text, "--in", s.conf, "--server", s.as(login)} }
-	wantText(t, 0, explain("web"), "^why .*"+says, "^do +Reload the server")
-	wantText(t, 0, explain("web:other"), "differs from the one at", "!"+says)
+	s := rig.StartForeign(t, "authorization {users: [{user: web, password: old}]}")
+	edited := strings.Replace(string(must.Get(os.ReadFile(s.Conf))), "password: old", "password: pw", 1)
+	natstest.OK(t, os.WriteFile(s.Conf, []byte(edited), 0o600))
+	text := rig.FailureOf(t, rig.TryLogin(s.As("web")))
+	explain := func(login string) []string { return []string{"explain", text, "--in", s.Conf, "--server", s.As(login)} }
+	rig.WantText(t, 0, explain("web"), "^why .*"+says, "^do +Reload the server")
+	rig.WantText(t, 0, explain("web:other"), "differs from the one at", "!"+says)
 
 	natstest.OK(t, s.Reload())
-	natstest.OK(t, tryLogin(s.as("web")))
-	wantText(t, 0, explain("web"), "accepts the login", "!"+says)
+	natstest.OK(t, rig.TryLogin(s.As("web")))
+	rig.WantText(t, 0, explain("web"), "accepts the login", "!"+says)
 }
 
 func TestExplainFileWithOnlyASeed(t *testing.T) {
@@ -111,30 +112,31 @@ func TestExplainFileWithOnlyASeed(t *testing.T) {
 	const says = "the file has only an nkey's seed"
 	key := must.Get(nkeys.CreateUser())
 	seed := string(must.Get(key.Seed()))
-	file := keptFile(t, "app.creds", seed)
-	s := startForeign(t, "authorization {users: [{nkey: "+must.Get(key.PublicKey())+"}]}")
-	failureOf(t, tryLogin(s.ClientURL(), nats.UserCredentials(file)))
-	wantText(t, 0, []string{"explain", loginViolation, "--creds", file}, "^login refused", says, "--nkey", "!"+seed)
-	natstest.OK(t, tryLogin(s.ClientURL(), must.Get(nats.NkeyOptionFromSeed(file))))
-	wantText(t, 0, []string{"explain", loginViolation, "--creds", keptCreds(t, newKeptOperator().shop, unchanged)}, "!"+says)
+	file := rig.KeptFile(t, "app.creds", seed)
+	s := rig.StartForeign(t, "authorization {users: [{nkey: "+must.Get(key.PublicKey())+"}]}")
+	rig.FailureOf(t, rig.TryLogin(s.ClientURL(), nats.UserCredentials(file)))
+	rig.WantText(t, 0, []string{"explain", loginViolation, "--creds", file}, "^login refused", says, "--nkey", "!"+seed)
+	natstest.OK(t, rig.TryLogin(s.ClientURL(), must.Get(nats.NkeyOptionFromSeed(file))))
+	rig.WantText(t, 0, []string{"explain", loginViolation, "--creds", keptCreds(t, newKeptOperator().shop, unchanged)}, "!"+says)
 }
 
 // TestExplainConfigurationThatDoesNotParse gives the server's complaint together with the file that it is about.
 func TestExplainConfigurationThatDoesNotParse(t *testing.T) {
 	t.Parallel()
-	conf := keptFile(t, "nats.conf", "port: 4222\nauthorization {\n  users: [{user: web, password: pw}}\n}\n")
+	conf := rig.KeptFile(t, "nats.conf", "port: 4222\nauthorization {\n  users: [{user: web, password: pw}}\n}\n")
 	_, err := server.ProcessConfigFile(conf)
-	text := "nats-server: " + failureOf(t, err)
-	wantText(t, 0, []string{"explain", text}, "^server does not start")
-	wantText(t, 1, []string{"explain", text, "--in", conf}, "^server does not start", regexp.QuoteMeta("nats.conf:3"))
-	wantText(t, 1, []string{"explain", loginViolation, "--in", conf}, "!^login refused", regexp.QuoteMeta("nats.conf:3"))
+	text := "nats-server: " + rig.FailureOf(t, err)
+	rig.WantText(t, 0, []string{"explain", text}, "^server does not start")
+	rig.WantText(t, 1, []string{"explain", text, "--in", conf}, "^server does not start", regexp.QuoteMeta("nats.conf:3"))
+	rig.WantText(t, 1, []string{"explain", loginViolation, "--in", conf}, "!^login refused", regexp.QuoteMeta("nats.conf:3"))
 
-	including := keptFile(t, "nats.conf", "include missing.conf\n")
+	including := rig.KeptFile(t, "nats.conf", "include missing.conf\n")
 	_, err = server.ProcessConfigFile(including)
-	wantText(t, 1, []string{"explain", "nats-server: " + failureOf(t, err), "--in", including}, "^server does not start", "an included file cannot be read")
+	rig.WantText(t, 1, []string{"explain", "nats-server: " + rig.FailureOf(t, err), "--in", including}, "^server does not start",
+		"an included file cannot be read")
 
-	unclosed := keptFile(t, "nats.conf", "authorization {\n  user: web\n")
-	wantText(t, 1, []string{"explain", text, "--in", unclosed}, "the text ends inside a block", "hint: ", "!^server does not start")
+	unclosed := rig.KeptFile(t, "nats.conf", "authorization {\n  user: web\n")
+	rig.WantText(t, 1, []string{"explain", text, "--in", unclosed}, "the text ends inside a block", "hint: ", "!^server does not start")
 }
 
 func TestExplainLimitOfLeafNodes(t *testing.T) {
@@ -144,12 +146,12 @@ func TestExplainLimitOfLeafNodes(t *testing.T) {
 	o := operatorWith(func(c *jwt.AccountClaims) { c.Limits.LeafNodeConn = 0 })
 	creds := keptCreds(t, o.shop, func(u *jwt.UserClaims) { u.AllowedConnectionTypes = nil })
 	kept := startKept(t, o, "")
-	natstest.OK(t, tryLogin(kept.ClientURL(), nats.UserCredentials(creds)))
-	configured := startForeign(t, "accounts {SHOP {users: [{user: app, password: pw}], limits {max_leafnodes: 0}}}")
-	natstest.OK(t, tryLogin(configured.as("app")))
-	for _, flags := range [][]string{{"--creds", creds, "--in", kept.conf}, {"--user", "app", "--in", configured.conf}} {
-		wantText(t, 0, append([]string{"explain", client}, flags...), "SHOP has no limit of connections", "!has a limit of")
-		wantText(t, 0, append([]string{"explain", leaf}, flags...), "SHOP has a limit of 0 .*leaf")
+	natstest.OK(t, rig.TryLogin(kept.ClientURL(), nats.UserCredentials(creds)))
+	configured := rig.StartForeign(t, "accounts {SHOP {users: [{user: app, password: pw}], limits {max_leafnodes: 0}}}")
+	natstest.OK(t, rig.TryLogin(configured.As("app")))
+	for _, flags := range [][]string{{"--creds", creds, "--in", kept.Conf}, {"--user", "app", "--in", configured.Conf}} {
+		rig.WantText(t, 0, append([]string{"explain", client}, flags...), "SHOP has no limit of connections", "!has a limit of")
+		rig.WantText(t, 0, append([]string{"explain", leaf}, flags...), "SHOP has a limit of 0 .*leaf")
 	}
 }
 
@@ -158,19 +160,19 @@ func TestExplainCommandUnderAWildcard(t *testing.T) {
 	t.Parallel()
 	const request = "cotal.main.ep.one.manager.list.ann.u1.n0nce"
 	for _, grant := range []string{"cotal.>", "cotal.main.*.>", "cotal.main.ep.one.*.>"} {
-		s := startForeign(t, fmt.Sprintf("authorization {users: [{user: ann, password: pw, permissions {publish: %q}}]}", grant))
-		ann := s.dial("ann")
+		s := rig.StartForeign(t, fmt.Sprintf("authorization {users: [{user: ann, password: pw, permissions {publish: %q}}]}", grant))
+		ann := s.Dial("ann")
 		natstest.OK(t, ann.Publish(request, nil))
-		if refusedBy(t, ann, request) {
+		if rig.RefusedBy(t, ann, request) {
 			t.Fatalf("control: %s does not admit the request", grant)
 		}
-		wantText(t, 0, []string{"explain", "no reply to manager.list within 5s", "--user", "ann", "--in", s.conf}, "!no grant for the command", "!^deny")
+		rig.WantText(t, 0, []string{"explain", "no reply to manager.list within 5s", "--user", "ann", "--in", s.Conf}, "!no grant for the command", "!^deny")
 	}
 }
 
 func TestExplainTruncatedTextWhoseFirstErrorIsRefuted(t *testing.T) {
 	t.Parallel()
-	conf := keptFile(t, "nats.conf", "accounts {SHOP {users: [{user: app, password: pw}]}}")
+	conf := rig.KeptFile(t, "nats.conf", "accounts {SHOP {users: [{user: app, password: pw}]}}")
 	const errors = "nats: maximum account active connections exceeded\nnats: maximum payload exceeded\n"
 	for _, tt := range []struct {
 		name, text string
@@ -180,11 +182,11 @@ func TestExplainTruncatedTextWhoseFirstErrorIsRefuted(t *testing.T) {
 		{"truncated", errors + strings.Repeat("x", 70<<10) + "\n", 1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			out, _ := command(t, tt.code, "explain", tt.text)
-			wantMatch(t, out, `(?s)limit of connections.*max_payload`, true)
-			out, _ = command(t, tt.code, "explain", tt.text, "--user", "app", "--in", conf)
-			wantMatch(t, out, "limit of connections", false)
-			wantMatch(t, out, "Lines truncated", tt.code != 0)
+			out, _ := rig.Command(t, tt.code, "explain", tt.text)
+			rig.WantMatch(t, out, `(?s)limit of connections.*max_payload`, true)
+			out, _ = rig.Command(t, tt.code, "explain", tt.text, "--user", "app", "--in", conf)
+			rig.WantMatch(t, out, "limit of connections", false)
+			rig.WantMatch(t, out, "Lines truncated", tt.code != 0)
 		})
 	}
 }

@@ -1,10 +1,8 @@
-package root
+package root_test
 
 import (
 	"encoding/base64"
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -14,23 +12,10 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/root"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
-
-// keptFile writes a file, and returns its path.
-func keptFile(t *testing.T, name, text string) string {
-	path := filepath.Join(t.TempDir(), name)
-	must.OK(os.WriteFile(path, []byte(text), 0o600))
-	return path
-}
-
-// wantMatch checks whether a text matches a pattern.
-func wantMatch(t *testing.T, text, pattern string, want bool) {
-	t.Helper()
-	if regexp.MustCompile(pattern).MatchString(text) != want {
-		t.Errorf("want a match of %q to be %v in:\n%s", pattern, want, text)
-	}
-}
 
 // keptOperator is an operator with the accounts SYS and SHOP. SHOP has JetStream, and is signed by a key that only the newer JWT lists.
 type keptOperator struct {
@@ -62,7 +47,7 @@ func backdated(token string, key nkeys.KeyPair) string {
 }
 
 func (o *keptOperator) conf(t *testing.T, operator, more string) string {
-	return keptFile(t, "server.conf", fmt.Sprintf("operator: %q\nresolver: MEMORY\nresolver_preload {%s: %q, %s: %q}\n%s\n",
+	return rig.KeptFile(t, "server.conf", fmt.Sprintf("operator: %q\nresolver: MEMORY\nresolver_preload {%s: %q, %s: %q}\n%s\n",
 		operator, must.Get(o.sys.PublicKey()), o.sysJWT, must.Get(o.shop.PublicKey()), o.shopJWT, more))
 }
 
@@ -73,7 +58,7 @@ func keptCreds(t *testing.T, account nkeys.KeyPair, edit func(*jwt.UserClaims)) 
 	user.Pub.Allow.Add("orders.new")
 	user.Sub.Allow.Add("_INBOX_app.>")
 	edit(user)
-	return keptFile(t, "app.creds", string(must.Get(jwt.FormatUserConfig(must.Get(user.Encode(account)), must.Get(key.Seed())))))
+	return rig.KeptFile(t, "app.creds", string(must.Get(jwt.FormatUserConfig(must.Get(user.Encode(account)), must.Get(key.Seed())))))
 }
 
 // TestExplainPutsTheCauseInTheFilesFirst gives each error with files that show its cause, and with files that do not.
@@ -101,16 +86,16 @@ func TestExplainPutsTheCauseInTheFilesFirst(t *testing.T) {
 			"app is of the system account, which cannot have JetStream"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			out, _ := command(t, 0, "explain", tc.text, "--creds", tc.creds, "--in", tc.conf)
-			wantMatch(t, out, `\A.*\nwhy .*`+regexp.QuoteMeta(tc.why), true)
-			out, _ = command(t, 0, "explain", tc.text, "--creds", tc.control, "--in", conf)
-			wantMatch(t, out, regexp.QuoteMeta(tc.why), false)
+			out, _ := rig.Command(t, 0, "explain", tc.text, "--creds", tc.creds, "--in", tc.conf)
+			rig.WantMatch(t, out, `\A.*\nwhy .*`+regexp.QuoteMeta(tc.why), true)
+			out, _ = rig.Command(t, 0, "explain", tc.text, "--creds", tc.control, "--in", conf)
+			rig.WantMatch(t, out, regexp.QuoteMeta(tc.why), false)
 		})
 	}
 	t.Run("audit of MQTT", func(t *testing.T) {
 		for _, bearer := range []bool{false, true} {
-			out, _ := command(t, 0, "audit", conf, only("MQTT", bearer))
-			wantMatch(t, out, `warning app \(account SHOP\): cannot log in: .* cannot sign`, !bearer)
+			out, _ := rig.Command(t, 0, "audit", conf, only("MQTT", bearer))
+			rig.WantMatch(t, out, `warning app \(account SHOP\): cannot log in: .* cannot sign`, !bearer)
 		}
 	})
 }
@@ -119,13 +104,14 @@ func TestOlderOperatorInTheConfiguration(t *testing.T) {
 	t.Parallel()
 	o := newKeptOperator()
 	const says = `has an older JWT of operator demo, without the signing key that signed SHOP \[A073\]`
-	creds, operator := keptCreds(t, o.shop, func(*jwt.UserClaims) {}), keptFile(t, "demo.jwt", o.newer)
+	creds := keptCreds(t, o.shop, func(*jwt.UserClaims) {})
+	operator := rig.KeptFile(t, "demo.jwt", o.newer)
 	for token, code := range map[string]int{o.older: 3, o.newer: 0} {
 		conf := o.conf(t, token, "")
-		out, _ := command(t, code, "audit", conf, operator, creds)
-		wantMatch(t, out, says, code != 0)
-		out, _ = command(t, code, "explain", creds, "--in", operator, "--in", conf)
-		wantMatch(t, out, `\A.*\nwhy .*server.conf:1 `+says, code != 0)
+		out, _ := rig.Command(t, code, "audit", conf, operator, creds)
+		rig.WantMatch(t, out, says, code != 0)
+		out, _ = rig.Command(t, code, "explain", creds, "--in", operator, "--in", conf)
+		rig.WantMatch(t, out, `\A.*\nwhy .*server.conf:1 `+says, code != 0)
 	}
 }
 
@@ -138,13 +124,13 @@ nats: Permissions Violation for Subscription to "billing.x"
 `
 	explain := func(text string) string {
 		var out strings.Builder
-		if code := Run([]string{"explain", "-"}, strings.NewReader(text), &out, &out); code != 0 {
+		if code := root.Run([]string{"explain", "-"}, strings.NewReader(text), &out, &out); code != 0 {
 			t.Errorf("exit %d, want 0:\n%s", code, out.String())
 		}
 		return out.String()
 	}
 	want := explain(log)
-	wantMatch(t, want, `(?s)The user \$G/user:web may not publish to orders.new.*The user may not subscribe to billing.x`, true)
+	rig.WantMatch(t, want, `(?s)The user \$G/user:web may not publish to orders.new.*The user may not subscribe to billing.x`, true)
 	for _, change := range [][2]string{{"\n", "\r"}, {"\n", "\r\n"}, {" ", "\u00a0"}} {
 		if diff := cmp.Diff(want, explain(strings.ReplaceAll(log, change[0], change[1]))); diff != "" {
 			t.Errorf("with %q (-want +got):\n%s", change[1], diff)

@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"cmp"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -22,14 +23,14 @@ import (
 const overALink = time.Second
 
 // serverPair is two servers, of which near dials far.
-type serverPair struct{ near, far *foreignServer }
+type serverPair struct{ near, far *rig.ForeignServer }
 
 // startPair starts far and then near. LINK and OTHER stand for free ports, and CLIENT for the client port of far.
 func startPair(t *testing.T, near, far string, replace ...string) serverPair {
 	ports := natstest.FreePorts(t, 2)
 	replace = append(replace, "LINK", fmt.Sprint(ports[0]), "OTHER", fmt.Sprint(ports[1]))
-	p := serverPair{far: startForeign(t, far, replace...)}
-	p.near = startForeign(t, near, append(replace, "127.0.0.1:CLIENT", p.far.Addr().String())...)
+	p := serverPair{far: rig.StartForeign(t, far, replace...)}
+	p.near = rig.StartForeign(t, near, append(replace, "127.0.0.1:CLIENT", p.far.Addr().String())...)
 	return p
 }
 
@@ -39,14 +40,14 @@ func (p serverPair) linked() bool {
 
 // explain returns a command with the configurations of both.
 func (p serverPair) explain(text string, flags ...string) []string {
-	return append([]string{"explain", text, "--in", p.near.conf, "--in", p.far.conf}, flags...)
+	return append([]string{"explain", text, "--in", p.near.Conf, "--in", p.far.Conf}, flags...)
 }
 
 // logged waits until either server has logged a line that matches, and returns that line.
 func (p serverPair) logged(pattern string) (line string) {
 	expr := regexp.MustCompile(".*" + pattern + ".*")
-	natstest.Await(p.near.t, func() string {
-		logs := p.near.log.String() + p.far.log.String()
+	natstest.Await(p.near.T, func() string {
+		logs := p.near.Log.String() + p.far.Log.String()
 		line = expr.FindString(logs)
 		if line == "" {
 			return "no line with " + pattern + " in:\n" + logs
@@ -59,7 +60,7 @@ func (p serverPair) logged(pattern string) (line string) {
 // TestExplainLinksThatDiffer explains what the servers log about a link that fails. They link after the advised change.
 func TestExplainLinksThatDiffer(t *testing.T) {
 	t.Parallel()
-	cert, key := selfSigned(t, x509.Certificate{Subject: pkix.Name{CommonName: "broker"}})
+	cert, key := rig.SelfSigned(t, x509.Certificate{Subject: pkix.Name{CommonName: "broker"}})
 	files := []string{"TRUST", fmt.Sprintf("ca_file: %q", cert), "PAIR", fmt.Sprintf("cert_file: %q, key_file: %q", cert, key)}
 	const (
 		hub       = "leafnodes {listen: '127.0.0.1:LINK'}\n"
@@ -128,12 +129,12 @@ func TestExplainLinksThatDiffer(t *testing.T) {
 			p := startPair(t, tt.near, tt.far, files...)
 			line := p.logged(tt.logs)
 			natstest.Until(t, "the servers are apart", func() bool { return !p.linked() })
-			wantText(t, 0, p.explain(line), "^why .*"+tt.says, "^do .*"+tt.do)
-			wantText(t, 0, p.explain(strangeText), tt.says)
+			rig.WantText(t, 0, p.explain(line), "^why .*"+tt.says, "^do .*"+tt.do)
+			rig.WantText(t, 0, p.explain(strangeText), tt.says)
 
 			p = startPair(t, cmp.Or(tt.mendedNear, tt.near), cmp.Or(tt.mendedFar, tt.far), files...)
 			natstest.Until(t, "the servers link", p.linked)
-			wantText(t, 0, p.explain(line), anyFault)
+			rig.WantText(t, 0, p.explain(line), anyFault)
 		})
 	}
 }
@@ -166,10 +167,10 @@ func TestExplainRequestThatStopsAtALink(t *testing.T) {
 			t.Parallel()
 			start := func(replace ...string) (serverPair, func(string) error) {
 				p := startPair(t, tt.near, tt.far, replace...)
-				p.far.serve("app", "price")
-				p.far.serve("app", "stock")
+				p.far.Serve("app", "price")
+				p.far.Serve("app", "stock")
 				natstest.Until(t, "the servers link", p.linked)
-				app := p.near.dial("app")
+				app := p.near.Dial("app")
 				return p, func(subject string) error {
 					_, err := app.Request(subject, nil, overALink)
 					return err
@@ -179,12 +180,12 @@ func TestExplainRequestThatStopsAtALink(t *testing.T) {
 			if tt.passes {
 				natstest.Until(t, "the later subscription answers", func() bool { return request("stock") == nil })
 			}
-			text := failureOf(t, request("price"))
-			wantText(t, 0, p.explain(text, "--tried", "request price", "--server", p.near.as("app")), tt.says)
+			text := rig.FailureOf(t, request("price"))
+			rig.WantText(t, 0, p.explain(text, "--tried", "request price", "--server", p.near.As("app")), tt.says)
 
 			p, request = start(tt.old, tt.mended)
 			natstest.Until(t, "the service answers", func() bool { return request("price") == nil })
-			wantText(t, 0, p.explain(text, "--tried", "request price", "--server", p.near.as("app")), "!"+tt.says)
+			rig.WantText(t, 0, p.explain(text, "--tried", "request price", "--server", p.near.As("app")), "!"+tt.says)
 		})
 	}
 }
@@ -196,9 +197,9 @@ func TestExplainLeafNodeInTheDomainOfItsHub(t *testing.T) {
 	const says = "both have the JetStream domain main"
 	start := func(domain string) (serverPair, func() error) {
 		p := startPair(t, leaf, hub, "OWN", domain)
-		p.far.stream("", jetstream.StreamConfig{Name: "ORDERS"})
+		p.far.Stream("", jetstream.StreamConfig{Name: "ORDERS"})
 		natstest.Until(t, "the servers link", p.linked)
-		js := natstest.Must(jetstream.NewWithDomain(p.near.dial(""), "main"))(t)
+		js := natstest.Must(jetstream.NewWithDomain(p.near.Dial(""), "main"))(t)
 		return p, func() error {
 			ctx, cancel := context.WithTimeout(t.Context(), overALink)
 			defer cancel()
@@ -207,12 +208,12 @@ func TestExplainLeafNodeInTheDomainOfItsHub(t *testing.T) {
 		}
 	}
 	p, find := start("main")
-	text := failureOf(t, find())
-	wantText(t, 0, p.explain(text, "--tried", "stream info ORDERS", "--server", p.near.as("")), says, "Give the leaf node a domain of its own")
+	text := rig.FailureOf(t, find())
+	rig.WantText(t, 0, p.explain(text, "--tried", "stream info ORDERS", "--server", p.near.As("")), says, "Give the leaf node a domain of its own")
 
 	p, find = start("edge")
 	natstest.Until(t, "the hub's stream is found", func() bool { return find() == nil })
-	wantText(t, 0, p.explain(text, "--tried", "stream info ORDERS", "--server", p.near.as("")), "!"+says)
+	rig.WantText(t, 0, p.explain(text, "--tried", "stream info ORDERS", "--server", p.near.As("")), "!"+says)
 }
 
 func TestExplainLeafNodeWithoutTheSystemAccount(t *testing.T) {
@@ -222,17 +223,17 @@ func TestExplainLeafNodeWithoutTheSystemAccount(t *testing.T) {
 	const leaf = accounts + "leafnodes {remotes: [{url: 'nats://app:pw@127.0.0.1:LINK', account: SHOP}\n# system\n]}"
 	const says = "has no remote for its system account"
 	ask := func(p serverPair) error {
-		sys := p.far.dial("sys")
+		sys := p.far.Dial("sys")
 		defer sys.Close()
 		_, err := sys.Request("$SYS.REQ.SERVER."+p.near.ID()+".VARZ", nil, overALink)
 		return err
 	}
 	p := startPair(t, leaf, hub)
 	natstest.Until(t, "the servers link", p.linked)
-	failureOf(t, ask(p))
-	wantText(t, 0, p.explain(strangeText, "--server", p.far.as("sys")), says)
+	rig.FailureOf(t, ask(p))
+	rig.WantText(t, 0, p.explain(strangeText, "--server", p.far.As("sys")), says)
 
 	p = startPair(t, strings.Replace(leaf, "# system", "{url: 'nats://sys:pw@127.0.0.1:LINK', account: SYS}", 1), hub)
 	natstest.Until(t, "the leaf node answers", func() bool { return ask(p) == nil })
-	wantText(t, 1, p.explain(strangeText, "--server", p.far.as("sys")), "!"+says)
+	rig.WantText(t, 1, p.explain(strangeText, "--server", p.far.As("sys")), "!"+says)
 }

@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"crypto/tls"
@@ -15,39 +15,24 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
-
-// failureOf returns the text of an error that must have happened.
-func failureOf(t *testing.T, err error) string {
-	t.Helper()
-	if err == nil {
-		t.Fatal("control: the client works")
-	}
-	return err.Error()
-}
-
-// tryLogin connects once.
-func tryLogin(url string, options ...nats.Option) error {
-	nc, err := nats.Connect(url, append(options, nats.Timeout(patience), nats.NoReconnect())...)
-	nc.Close()
-	return err
-}
 
 // TestExplainReadsTheListener gives each text to a listener that causes it, and to one that does not.
 func TestExplainReadsTheListener(t *testing.T) {
 	t.Parallel()
-	cert, key := selfSigned(t, x509.Certificate{Subject: pkix.Name{CommonName: "broker"}})
+	cert, key := rig.SelfSigned(t, x509.Certificate{Subject: pkix.Name{CommonName: "broker"}})
 	tlsBlock := func(more string) string {
 		return fmt.Sprintf("tls {cert_file: %[1]q, ca_file: %[1]q, key_file: %[2]q\n%[3]s\n}\n", cert, key, more)
 	}
 	at := func(config string, flags ...string) []string {
-		s := startForeign(t, config)
+		s := rig.StartForeign(t, config)
 		url := s.ClientURL()
 		if strings.HasPrefix(config, "websocket") {
 			url = s.WebsocketURL()
 		}
-		return append(flags, "--server", url, "--in", s.conf)
+		return append(flags, "--server", url, "--in", s.Conf)
 	}
 	trusting := []string{"--tlsca", cert}
 	certified := []string{"--tlsca", cert, "--tlscert", cert, "--tlskey", key}
@@ -87,7 +72,7 @@ func TestExplainReadsTheListener(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			wantText(t, 0, append([]string{"explain", tt.text}, tt.at...), tt.want...)
+			rig.WantText(t, 0, append([]string{"explain", tt.text}, tt.at...), tt.want...)
 		})
 	}
 }
@@ -95,11 +80,11 @@ func TestExplainReadsTheListener(t *testing.T) {
 // TestExplainProxyThatEndsTLS pastes the printed settings into the server behind the proxy.
 func TestExplainProxyThatEndsTLS(t *testing.T) {
 	t.Parallel()
-	cert, key := selfSigned(t, x509.Certificate{Subject: pkix.Name{CommonName: "proxy"}})
+	cert, key := rig.SelfSigned(t, x509.Certificate{Subject: pkix.Name{CommonName: "proxy"}})
 	config := &tls.Config{Certificates: []tls.Certificate{natstest.Must(tls.LoadX509KeyPair(cert, key))(t)}}
-	proxyOf := func(s *foreignServer) string {
+	proxyOf := func(s *rig.ForeignServer) string {
 		address := s.Addr().String()
-		return "tls://" + serveEach(t, func(client net.Conn) {
+		return "tls://" + rig.ServeEach(t, func(client net.Conn) {
 			defer client.Close()
 			behind, err := net.Dial("tcp", address)
 			if err != nil {
@@ -114,16 +99,16 @@ func TestExplainProxyThatEndsTLS(t *testing.T) {
 		})
 	}
 	const says = "A proxy or load balancer ends TLS"
-	bare := startForeign(t, "")
+	bare := rig.StartForeign(t, "")
 	url := proxyOf(bare)
-	text := failureOf(t, tryLogin(url, nats.RootCAs(cert), nats.TLSHandshakeFirst()))
-	out, _ := command(t, 0, "explain", text, "--server", url, "--tlsca", cert, "--tlsfirst")
-	wantMatch(t, out, says, true)
-	wantText(t, 0, []string{"explain", text, "--server", bare.ClientURL()}, "!"+says)
+	text := rig.FailureOf(t, rig.TryLogin(url, nats.RootCAs(cert), nats.TLSHandshakeFirst()))
+	out, _ := rig.Command(t, 0, "explain", text, "--server", url, "--tlsca", cert, "--tlsfirst")
+	rig.WantMatch(t, out, says, true)
+	rig.WantText(t, 0, []string{"explain", text, "--server", bare.ClientURL()}, "!"+says)
 
-	url = proxyOf(startForeign(t, lineToPaste(t, out, "tls ")+"\n"+lineToPaste(t, out, "allow_non_tls")))
-	natstest.OK(t, tryLogin(url, nats.RootCAs(cert), nats.TLSHandshakeFirst()))
-	wantText(t, 0, []string{"explain", text, "--server", url, "--tlsca", cert, "--tlsfirst"}, "!"+says)
+	url = proxyOf(rig.StartForeign(t, lineToPaste(t, out, "tls ")+"\n"+lineToPaste(t, out, "allow_non_tls")))
+	natstest.OK(t, rig.TryLogin(url, nats.RootCAs(cert), nats.TLSHandshakeFirst()))
+	rig.WantText(t, 0, []string{"explain", text, "--server", url, "--tlsca", cert, "--tlsfirst"}, "!"+says)
 }
 
 func TestExplainDescribesARefusedCertificate(t *testing.T) {
@@ -144,12 +129,12 @@ func TestExplainDescribesARefusedCertificate(t *testing.T) {
 			dir := t.TempDir()
 			natstest.OK(t, natstest.WriteCertificate(dir, tt.hosts...))
 			cert := filepath.Join(dir, "cert.pem")
-			s := startForeign(t, fmt.Sprintf("tls {cert_file: %q, key_file: %q}", cert, filepath.Join(dir, "key.pem")))
+			s := rig.StartForeign(t, fmt.Sprintf("tls {cert_file: %q, key_file: %q}", cert, filepath.Join(dir, "key.pem")))
 			args := []string{"explain", "nats: tls handshake failed", "--server", s.ClientURL()}
 			if tt.trusted {
 				args = append(args, "--tlsca", cert)
 			}
-			wantText(t, 0, args, tt.want)
+			rig.WantText(t, 0, args, tt.want)
 		})
 	}
 }

@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -23,8 +24,8 @@ import (
 const strangeText = "the flux capacitor is unhappy today"
 
 // startKept starts a server that trusts the operator.
-func startKept(t *testing.T, o *keptOperator, more string) *foreignServer {
-	return startForeign(t, string(must.Get(os.ReadFile(o.conf(t, o.newer, more)))))
+func startKept(t *testing.T, o *keptOperator, more string) *rig.ForeignServer {
+	return rig.StartForeign(t, string(must.Get(os.ReadFile(o.conf(t, o.newer, more)))))
 }
 
 func TestExplainIgnoredLogin(t *testing.T) {
@@ -33,19 +34,19 @@ func TestExplainIgnoredLogin(t *testing.T) {
 	o := newKeptOperator()
 	creds := keptCreds(t, o.shop, unchanged)
 	for _, tt := range []struct {
-		at      *foreignServer
+		at      *rig.ForeignServer
 		refuses bool
 		want    []string
 	}{
-		{startForeign(t, ""), false, []string{says, "names the operator and a resolver", "!^deny"}},
+		{rig.StartForeign(t, ""), false, []string{says, "names the operator and a resolver", "!^deny"}},
 		{startKept(t, o, ""), true, []string{"^deny", "!" + says}},
 	} {
-		nc := connectWith(t, tt.at.ClientURL(), creds)
-		subscribe(t, nc, "payroll")
-		if got := refusedBy(t, nc, "payroll"); got != tt.refuses {
+		nc := rig.ConnectWith(t, tt.at.ClientURL(), creds)
+		rig.Subscribe(t, nc, "payroll")
+		if got := rig.RefusedBy(t, nc, "payroll"); got != tt.refuses {
 			t.Errorf("control: got a refusal: %t, want %t", got, tt.refuses)
 		}
-		wantText(t, 0, []string{"explain", strangeText, "--tried", "subscribe payroll", "--creds", creds, "--server", tt.at.ClientURL()}, tt.want...)
+		rig.WantText(t, 0, []string{"explain", strangeText, "--tried", "subscribe payroll", "--creds", creds, "--server", tt.at.ClientURL()}, tt.want...)
 	}
 }
 
@@ -66,7 +67,7 @@ func TestExplainTokenUnderAnOperator(t *testing.T) {
 	sentinel := must.Get(jwt.ParseDecoratedJWT(must.Get(os.ReadFile(bearer))))
 	for _, tt := range []struct {
 		name     string
-		at       *foreignServer
+		at       *rig.ForeignServer
 		admitted bool
 		want     []string
 	}{
@@ -76,10 +77,10 @@ func TestExplainTokenUnderAnOperator(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			url := strings.Replace(tt.at.ClientURL(), "//", "//opensesame@", 1)
-			if err := tryLogin(url); (err == nil) != tt.admitted {
+			if err := rig.TryLogin(url); (err == nil) != tt.admitted {
 				t.Fatalf("control: the login gives %v", err)
 			}
-			wantText(t, 0, []string{"explain", "nats: Authorization Violation", "--server", url, "--in", tt.at.conf}, append(tt.want, "!opensesame")...)
+			rig.WantText(t, 0, []string{"explain", "nats: Authorization Violation", "--server", url, "--in", tt.at.Conf}, append(tt.want, "!opensesame")...)
 		})
 	}
 }
@@ -88,20 +89,20 @@ func TestExplainUnknownNkey(t *testing.T) {
 	t.Parallel()
 	const placeholder = "# new user"
 	listed := must.Get(must.Get(nkeys.CreateUser()).PublicKey())
-	s := startForeign(t, "authorization {users: [\n{nkey: "+listed+"}\n"+placeholder+"\n]}")
+	s := rig.StartForeign(t, "authorization {users: [\n{nkey: "+listed+"}\n"+placeholder+"\n]}")
 	key := must.Get(nkeys.CreateUser())
 	seed := string(must.Get(key.Seed()))
-	file := keptFile(t, "app.nk", seed)
+	file := rig.KeptFile(t, "app.nk", seed)
 	login := must.Get(nats.NkeyOptionFromSeed(file))
-	context := keptFile(t, "app.json", fmt.Sprintf(`{"url":%q,"nkey":%q}`, s.ClientURL(), file))
-	args := []string{"explain", failureOf(t, tryLogin(s.ClientURL(), login)), "--context", context, "--in", s.conf}
-	out, _ := command(t, 0, args...)
-	wantMatch(t, out, `\nwhy .*does not list the client's nkey `+must.Get(key.PublicKey()), true)
-	wantMatch(t, out, seed, false)
+	context := rig.KeptFile(t, "app.json", fmt.Sprintf(`{"url":%q,"nkey":%q}`, s.ClientURL(), file))
+	args := []string{"explain", rig.FailureOf(t, rig.TryLogin(s.ClientURL(), login)), "--context", context, "--in", s.Conf}
+	out, _ := rig.Command(t, 0, args...)
+	rig.WantMatch(t, out, `\nwhy .*does not list the client's nkey `+must.Get(key.PublicKey()), true)
+	rig.WantMatch(t, out, seed, false)
 
-	s.reloadWith(placeholder, lineToPaste(t, out, `\{nkey: `))
-	natstest.OK(t, tryLogin(s.ClientURL(), login))
-	wantText(t, 0, args, "accepts the login", "!does not list the client's")
+	s.ReloadWith(placeholder, lineToPaste(t, out, `\{nkey: `))
+	natstest.OK(t, rig.TryLogin(s.ClientURL(), login))
+	rig.WantText(t, 0, args, "accepts the login", "!does not list the client's")
 }
 
 func TestExplainUserOutsideTheAccounts(t *testing.T) {
@@ -109,20 +110,20 @@ func TestExplainUserOutsideTheAccounts(t *testing.T) {
 	const app = "{user: app, password: pw}"
 	const config = "jetstream {STORE}\nauthorization {users: [OUTSIDE]}\naccounts {SHOP {jetstream: enabled, users: [INSIDE]}, IDLE {}}"
 	const says = "logs in as no user of the accounts block"
-	create := func(s *foreignServer) error {
-		_, err := s.js("app").CreateStream(t.Context(), jetstream.StreamConfig{Name: "JOBS"})
+	create := func(s *rig.ForeignServer) error {
+		_, err := s.JS("app").CreateStream(t.Context(), jetstream.StreamConfig{Name: "JOBS"})
 		return err
 	}
-	outside := startForeign(t, config, "OUTSIDE", app, "INSIDE", "")
-	text := failureOf(t, create(outside))
-	explain := func(s *foreignServer) []string {
-		return []string{"explain", text, "--tried", "stream add JOBS", "--server", s.as("app"), "--in", s.conf}
+	outside := rig.StartForeign(t, config, "OUTSIDE", app, "INSIDE", "")
+	text := rig.FailureOf(t, create(outside))
+	explain := func(s *rig.ForeignServer) []string {
+		return []string{"explain", text, "--tried", "stream add JOBS", "--server", s.As("app"), "--in", s.Conf}
 	}
-	wantText(t, 0, explain(outside), says, `JetStream is on for account SHOP\.`, "^do +Put the user into the users of that account")
+	rig.WantText(t, 0, explain(outside), says, `JetStream is on for account SHOP\.`, "^do +Put the user into the users of that account")
 
-	inside := startForeign(t, config, "OUTSIDE", "", "INSIDE", app)
+	inside := rig.StartForeign(t, config, "OUTSIDE", "", "INSIDE", app)
 	natstest.OK(t, create(inside))
-	wantText(t, 0, explain(inside), "!"+says)
+	rig.WantText(t, 0, explain(inside), "!"+says)
 }
 
 func TestExplainLimitsOfACredential(t *testing.T) {
@@ -158,12 +159,12 @@ func TestExplainLimitsOfACredential(t *testing.T) {
 				defer nc.Close()
 				_, first := nc.SubscribeSync("_INBOX_app.a")
 				_, second := nc.SubscribeSync("_INBOX_app.b")
-				return cmp.Or(first, second, nc.Publish("orders.new", []byte("two socks")), nc.FlushTimeout(patience), nc.LastError())
+				return cmp.Or(first, second, nc.Publish("orders.new", []byte("two socks")), nc.FlushTimeout(rig.Patience), nc.LastError())
 			}
 			if err := use(); (err == nil) != tt.works {
 				t.Errorf("control: the client gets %v", err)
 			}
-			wantText(t, 0, []string{"explain", tt.text, "--creds", creds}, tt.want...)
+			rig.WantText(t, 0, []string{"explain", tt.text, "--creds", creds}, tt.want...)
 		})
 	}
 }
@@ -173,22 +174,22 @@ func TestExplainPermissionsFromACallout(t *testing.T) {
 	const says = "permissions are in the JWT that the auth callout service issues"
 	const users = "accounts {AUTH {users: [{user: auth, password: pw, permissions {publish: log}}]}}\n"
 	issuer := must.Get(must.Get(nkeys.CreateAccount()).PublicKey())
-	callout := keptFile(t, "nats.conf", users+"authorization {auth_callout {issuer: "+issuer+", account: AUTH, auth_users: [auth]}}")
+	callout := rig.KeptFile(t, "nats.conf", users+"authorization {auth_callout {issuer: "+issuer+", account: AUTH, auth_users: [auth]}}")
 	for _, tt := range []struct{ user, conf, want string }{
 		{"visitor", callout, says},
 		{"auth", callout, "!" + says},
-		{"visitor", keptFile(t, "nats.conf", users), "!" + says},
+		{"visitor", rig.KeptFile(t, "nats.conf", users), "!" + says},
 	} {
 		line := fmt.Sprintf(`[ERR] 127.0.0.1:50000 - cid:7 - Publish Violation - User %q, Subject "orders.new"`, tt.user)
-		wantText(t, 0, []string{"explain", line, "--in", tt.conf}, "^deny", tt.want)
+		rig.WantText(t, 0, []string{"explain", line, "--in", tt.conf}, "^deny", tt.want)
 	}
 }
 
 // TestExplainUnknownText must say what the facts show about the call, and fail if that is no fault.
 func TestExplainUnknownText(t *testing.T) {
 	t.Parallel()
-	s := startForeign(t, `authorization {users: [{user: web, password: pw, permissions {publish: [price, stock, "$SYS.REQ.>"]}}, {user: shop, password: pw}]}`)
-	s.serve("shop", "price")
+	s := rig.StartForeign(t, `authorization {users: [{user: web, password: pw, permissions {publish: [price, stock, "$SYS.REQ.>"]}}, {user: shop, password: pw}]}`)
+	s.Serve("shop", "price")
 	const doubt = "not understood, so this may not be its cause"
 	for _, tt := range []struct {
 		name, tried string
@@ -202,7 +203,7 @@ func TestExplainUnknownText(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			wantText(t, tt.code, []string{"explain", strangeText, "--tried", tt.tried, "--user", "web", "--server", s.as("web"), "--in", s.conf}, tt.want...)
+			rig.WantText(t, tt.code, []string{"explain", strangeText, "--tried", tt.tried, "--user", "web", "--server", s.As("web"), "--in", s.Conf}, tt.want...)
 		})
 	}
 }

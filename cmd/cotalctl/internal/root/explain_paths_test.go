@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"fmt"
@@ -10,21 +10,22 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 func TestExplainStreamWithoutAcknowledgements(t *testing.T) {
 	t.Parallel()
-	s := startForeign(t, "jetstream {STORE}")
+	s := rig.StartForeign(t, "jetstream {STORE}")
 	config := jetstream.StreamConfig{Name: "LOG", Subjects: []string{"log"}, NoAck: true}
-	s.stream("", config)
-	args := []string{"explain", "nats: timeout", "--tried", "js publish log", "--server", s.as("")}
-	wantText(t, 0, args, "^why .*Stream LOG has no_ack", "^do +Turn no_ack off")
+	s.Stream("", config)
+	args := []string{"explain", "nats: timeout", "--tried", "js publish log", "--server", s.As("")}
+	rig.WantText(t, 0, args, "^why .*Stream LOG has no_ack", "^do +Turn no_ack off")
 
 	config.NoAck = false
-	natstest.Must(s.js("").UpdateStream(t.Context(), config))(t)
-	natstest.Must(s.js("").Publish(t.Context(), "log", nil))(t)
-	wantText(t, 0, args, "!has no_ack")
+	natstest.Must(s.JS("").UpdateStream(t.Context(), config))(t)
+	natstest.Must(s.JS("").Publish(t.Context(), "log", nil))(t)
+	rig.WantText(t, 0, args, "!has no_ack")
 }
 
 func TestExplainAccountWithoutARemote(t *testing.T) {
@@ -33,28 +34,28 @@ func TestExplainAccountWithoutARemote(t *testing.T) {
 	const config = `accounts {TILLS {users: [{user: till, password: pw}]}, OFFICE {users: [{user: clerk, password: pw}]}}
 		leafnodes {remotes: [{url: 'nats://office:pw@127.0.0.1:LEAF', account: OFFICE}, MORE]}`
 	port := fmt.Sprint(natstest.FreePorts(t, 1)[0])
-	hub := startForeign(t, `leafnodes {listen: '127.0.0.1:LEAF'}
+	hub := rig.StartForeign(t, `leafnodes {listen: '127.0.0.1:LEAF'}
 		accounts {A {users: [{user: office, password: pw}]}, B {users: [{user: tills, password: pw}]}}`, "LEAF", port)
-	hub.serve("tills", "price")
-	leaf := startForeign(t, config, "LEAF", port, ", MORE", "")
-	_, err := leaf.dial("till").Request("price", nil, patience)
-	text := failureOf(t, err)
-	explain := func(at *foreignServer, user string) string {
-		out, _ := command(t, 0, "explain", text, "--tried", "request price", "--server", at.as(user), "--in", at.conf)
+	hub.Serve("tills", "price")
+	leaf := rig.StartForeign(t, config, "LEAF", port, ", MORE", "")
+	_, err := leaf.Dial("till").Request("price", nil, rig.Patience)
+	text := rig.FailureOf(t, err)
+	explain := func(at *rig.ForeignServer, user string) string {
+		out, _ := rig.Command(t, 0, "explain", text, "--tried", "request price", "--server", at.As(user), "--in", at.Conf)
 		return out
 	}
 	out := explain(leaf, "till")
-	wantMatch(t, out, says+` the client's account TILLS to the hub\. The remotes are for OFFICE\.`, true)
-	wantMatch(t, explain(leaf, "clerk"), says, false)
+	rig.WantMatch(t, out, says+` the client's account TILLS to the hub\. The remotes are for OFFICE\.`, true)
+	rig.WantMatch(t, explain(leaf, "clerk"), says, false)
 
 	remote := fmt.Sprintf("{url: 'nats://tills:pw@127.0.0.1:%s', %s}", port, lineToPaste(t, out, "account: "))
-	leaf = startForeign(t, config, "LEAF", port, "MORE", remote)
-	till := leaf.dial("till")
+	leaf = rig.StartForeign(t, config, "LEAF", port, "MORE", remote)
+	till := leaf.Dial("till")
 	natstest.Until(t, "the hub's service answers", func() bool {
-		_, err := till.Request("price", nil, patience)
+		_, err := till.Request("price", nil, rig.Patience)
 		return err == nil
 	})
-	wantMatch(t, explain(leaf, "till"), says, false)
+	rig.WantMatch(t, explain(leaf, "till"), says, false)
 }
 
 func TestExplainServerWithoutTheGateway(t *testing.T) {
@@ -80,10 +81,10 @@ func TestExplainServerWithoutTheGateway(t *testing.T) {
 				}
 				return fmt.Sprintf(cluster, ports[0])
 			}
-			s := startForeign(t, config(tt.own))
-			peer := keptFile(t, "peer.conf", fmt.Sprintf("listen: 127.0.0.1:%d\n%s", natstest.FreePorts(t, 1)[0], config(tt.peer)))
-			wantText(t, 0, []string{"explain", "nats: no responders available for request", "--tried", "request price",
-				"--server", s.as(""), "--in", s.conf, "--in", peer}, tt.want)
+			s := rig.StartForeign(t, config(tt.own))
+			peer := rig.KeptFile(t, "peer.conf", fmt.Sprintf("listen: 127.0.0.1:%d\n%s", natstest.FreePorts(t, 1)[0], config(tt.peer)))
+			rig.WantText(t, 0, []string{"explain", "nats: no responders available for request", "--tried", "request price",
+				"--server", s.As(""), "--in", s.Conf, "--in", peer}, tt.want)
 		})
 	}
 }
@@ -100,20 +101,20 @@ func TestExplainMirrorWithoutFlowControl(t *testing.T) {
 		      # flow control
 		    ]}
 		}`
-	s := startForeign(t, config)
-	s.stream("shop", jetstream.StreamConfig{Name: "ORDERS", Subjects: []string{"orders"}})
-	natstest.Must(s.js("shop").Publish(t.Context(), "orders", nil))(t)
+	s := rig.StartForeign(t, config)
+	s.Stream("shop", jetstream.StreamConfig{Name: "ORDERS", Subjects: []string{"orders"}})
+	natstest.Must(s.JS("shop").Publish(t.Context(), "orders", nil))(t)
 	origin := &jetstream.StreamSource{Name: "ORDERS", External: &jetstream.ExternalStream{APIPrefix: "SHOP.API", DeliverPrefix: "copy"}}
-	mirror := s.stream("backup", jetstream.StreamConfig{Name: "COPY", Mirror: origin})
+	mirror := s.Stream("backup", jetstream.StreamConfig{Name: "COPY", Mirror: origin})
 	natstest.Until(t, "the mirror has the message", func() bool { return natstest.Must(mirror.Info(t.Context()))(t).State.Msgs == 1 })
-	args := []string{"explain", "no messages", "--tried", "stream info COPY", "--server", s.as("backup"), "--in", s.conf}
-	out, _ := command(t, 0, args...)
-	wantMatch(t, out, `Stream COPY copies from another account, and the flow control \$JS\.FC\.> is not imported`, true)
+	args := []string{"explain", "no messages", "--tried", "stream info COPY", "--server", s.As("backup"), "--in", s.Conf}
+	out, _ := rig.Command(t, 0, args...)
+	rig.WantMatch(t, out, `Stream COPY copies from another account, and the flow control \$JS\.FC\.> is not imported`, true)
 
-	advised := strings.NewReplacer("from ACCOUNT", "from BACKUP", "to ACCOUNT", "to SHOP", "FILE", s.conf).Replace(lineToPaste(t, out, "cotalctl explain"))
+	advised := strings.NewReplacer("from ACCOUNT", "from BACKUP", "to ACCOUNT", "to SHOP", "FILE", s.Conf).Replace(lineToPaste(t, out, "cotalctl explain"))
 	plan := strings.Fields(advised)[1:]
-	out, _ = command(t, 3, plan...)
-	s.reloadWith("# flow control", regexp.MustCompile(`\{service: .*FC.*`).FindString(out))
-	wantText(t, 0, args, "!flow control")
-	wantText(t, 0, plan, "!parts missing")
+	out, _ = rig.Command(t, 3, plan...)
+	s.ReloadWith("# flow control", regexp.MustCompile(`\{service: .*FC.*`).FindString(out))
+	rig.WantText(t, 0, args, "!flow control")
+	rig.WantText(t, 0, plan, "!parts missing")
 }

@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -22,7 +23,7 @@ import (
 // TestExplainRemedies runs scripts that cause a fault in a space, do what explain or apply prints, and then use a real client.
 func TestExplainRemedies(t *testing.T) {
 	t.Parallel()
-	params := liveParams(t, scriptsDir+"/remedies")
+	params := rig.LiveParams(t, rig.ScriptsDir+"/remedies")
 	params.Cmds["follow"] = followAdvice
 	params.Cmds["launch"] = launchAdvice
 	params.Cmds["client"] = plainClient
@@ -49,11 +50,11 @@ func followAdvice(ts *testscript.TestScript, _ bool, args []string) {
 
 // launch JOB WORDS [PLACEHOLDER VALUE]…: start the command of the last output as a job.
 func launchAdvice(ts *testscript.TestScript, _ bool, args []string) {
-	startJob(ts, ts.MkAbs(args[0]), exec.Command("sh", "-c", "exec "+advisedCommand(ts, "stdout", args[1:])))
+	rig.StartJob(ts, ts.MkAbs(args[0]), exec.Command("sh", "-c", "exec "+advisedCommand(ts, "stdout", args[1:])))
 }
 
 func dialWithFile(ts *testscript.TestScript, file string) (*nats.Conn, error) {
-	return nats.Connect(ts.Getenv("URL"), nats.UserCredentials(ts.MkAbs(file)), nats.Timeout(patience), nats.NoReconnect(), connect.Quiet())
+	return nats.Connect(ts.Getenv("URL"), nats.UserCredentials(ts.MkAbs(file)), nats.Timeout(rig.Patience), nats.NoReconnect(), connect.Quiet())
 }
 
 // [!] client FILE pub|sub SUBJECT: use a subject at $URL. The server's refusal goes to $ERROR.
@@ -66,7 +67,7 @@ func plainClient(ts *testscript.TestScript, neg bool, args []string) {
 	} else {
 		_, err = nc.SubscribeSync(args[2])
 	}
-	err = cmp.Or(err, nc.FlushTimeout(patience), nc.LastError())
+	err = cmp.Or(err, nc.FlushTimeout(rig.Patience), nc.LastError())
 	if (err != nil) != neg {
 		ts.Fatalf("got %v, want a refusal: %t", err, neg)
 	}
@@ -88,5 +89,5 @@ func dropStream(ts *testscript.TestScript, _ bool, args []string) {
 	t := ts.Value("T").(testing.TB)
 	d := natstest.Must(keydir.Open(ts.MkAbs(".cotal")))(t)
 	accounts := natstest.Must(d.AccountIDs(args[0]))(t)
-	ts.Check(admin(t, d, ts.Getenv("URL"), args[0], accounts[0]).DeleteStream(args[1]))
+	ts.Check(rig.Admin(t, d, ts.Getenv("URL"), args[0], accounts[0]).DeleteStream(args[1]))
 }

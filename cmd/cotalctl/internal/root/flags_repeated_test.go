@@ -1,4 +1,4 @@
-package root
+package root_test
 
 import (
 	"path/filepath"
@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 )
 
 func TestRepeatedFlags(t *testing.T) {
@@ -34,7 +36,7 @@ func TestRepeatedFlags(t *testing.T) {
 		for i := range args {
 			args[i] = strings.Replace(args[i], "FILE", missing, 1)
 		}
-		_, errs := command(t, 1, args...)
+		_, errs := rig.Command(t, 1, args...)
 		var got []string
 		for _, m := range warning.FindAllStringSubmatch(errs, -1) {
 			got = append(got, m[1]+" "+m[2])

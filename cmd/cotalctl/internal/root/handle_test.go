@@ -1,4 +1,4 @@
-package root
+package root_test
 
 import (
 	"os"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -216,7 +217,7 @@ func TestHandleTooLarge(t *testing.T) {
 	} {
 		natstest.OK(t, os.WriteFile(file, []byte(handleText("")+strings.Repeat(" ", size-len(handleText("")))), 0o600))
 		for _, args := range [][]string{{"handle", "check", file}, {"handle", "compile", file, "--commands", file}} {
-			if out, errs := command(t, 1, args...); out != "" || !strings.Contains(errs, want) {
+			if out, errs := rig.Command(t, 1, args...); out != "" || !strings.Contains(errs, want) {
 				t.Errorf("%d bytes: got %q and %q, want %q", size, out, errs, want)
 			}
 		}

@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"os/exec"
@@ -9,6 +9,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/root"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
@@ -19,11 +21,11 @@ func TestExamples(t *testing.T) {
 	if _, err := exec.LookPath("bash"); err != nil {
 		t.Skip(err)
 	}
-	parser, err := kong.New(&cli{}, grammar()...)
+	parser, err := kong.New(&root.CLI{}, root.Grammar()...)
 	natstest.OK(t, err)
 	dir := t.TempDir()
-	paste(t, dir, strings.TrimSuffix(strings.Join(app.ExampleStart, "\n"), "cotalctl broker run &"))
-	runBroker(t, dir, "cotalctl broker run --listen 127.0.0.1:-1") // the default port may be in use
+	rig.Paste(t, dir, strings.TrimSuffix(strings.Join(app.ExampleStart, "\n"), "cotalctl broker run &"))
+	rig.RunBroker(t, dir, "cotalctl broker run --listen 127.0.0.1:-1") // the default port may be in use
 	for _, leaf := range parser.Model.Leaves(true) {
 		lines := exampleCommands(leaf.Detail)
 		own := "cotalctl " + strings.TrimSpace(strings.TrimPrefix(leaf.FullPath(), "cotalctl"))
@@ -63,25 +65,25 @@ func TestExamples(t *testing.T) {
 		case "cotalctl login list", "cotalctl login revoke", "cotalctl login audit": // these need a callout; login.txtar runs them
 		case "cotalctl broker run":
 			other := t.TempDir()
-			paste(t, other, "cotalctl provision space main")
-			runBroker(t, other, strings.TrimSpace(lines[0]))
+			rig.Paste(t, other, "cotalctl provision space main")
+			rig.RunBroker(t, other, strings.TrimSpace(lines[0]))
 		case "cotalctl callout check", "cotalctl callout explain": // these need a logins file; their testscripts run them
 		case "cotalctl init": // its examples are alternatives
 			for _, block := range lines {
 				other := t.TempDir()
-				paste(t, other, "echo 'authorization {users: [{user: app, password: secret}]}' > nats.conf")
-				paste(t, other, block)
+				rig.Paste(t, other, "echo 'authorization {users: [{user: app, password: secret}]}' > nats.conf")
+				rig.Paste(t, other, block)
 			}
 		case "cotalctl help": // the second block of this help text is exampleStart
-			paste(t, dir, lines[0])
+			rig.Paste(t, dir, lines[0])
 		default:
 			alone, inSpace, _ := strings.Cut(leaf.Detail, app.InSpaceHeading)
 			empty := t.TempDir()
 			for _, block := range exampleCommands(alone) {
-				paste(t, empty, block)
+				rig.Paste(t, empty, block)
 			}
 			for _, block := range exampleCommands("Example:" + inSpace) {
-				paste(t, dir, block)
+				rig.Paste(t, dir, block)
 			}
 		}
 	}

@@ -9,9 +9,19 @@ import (
 	"github.com/alecthomas/kong"
 )
 
+// outputOf returns what a command prints. The command must succeed.
+func outputOf(t *testing.T, args ...string) string {
+	t.Helper()
+	var out, errs strings.Builder
+	if code := Run(args, strings.NewReader(""), &out, &errs); code != 0 {
+		t.Fatalf("cotalctl %s: exit %d, want 0\n%s%s", strings.Join(args, " "), code, &out, &errs)
+	}
+	return out.String()
+}
+
 func TestHelpFitsOneScreen(t *testing.T) {
 	t.Parallel()
-	help, _ := command(t, 0, "--help")
+	help := outputOf(t, "--help")
 	if got := strings.Count(help, "\n"); got > 24 {
 		t.Errorf("got %d lines, want at most 24:\n%s", got, help)
 	}
@@ -36,7 +46,7 @@ func TestHelpFitsOneScreen(t *testing.T) {
 
 func TestHelpBeginsWithTheMainJob(t *testing.T) {
 	t.Parallel()
-	help, _ := command(t, 0, "--help")
+	help := outputOf(t, "--help")
 	rows := strings.Split(help, "\n")[3:] // below the usage, the tagline and the first heading
 	for i, name := range []string{"matrix", "provision", "audit", "broker", "doctor", "mint", "fixtures"} {
 		if words := strings.Fields(rows[i][:min(len(rows[i]), helpWidth/2)]); len(words) < 3 || words[0] != name {

@@ -1,4 +1,4 @@
-package root
+package root_test
 
 import (
 	"fmt"
@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/root"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
@@ -34,9 +36,9 @@ func TestLimitsNameWhatWasPassed(t *testing.T) {
 		{"YAML aliases", "values.yaml", values + aliases(3), values + aliases(12), `values.yaml.*the limit .*values`},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			command(t, 0, "audit", keptFile(t, tc.file, tc.within))
-			_, errs := command(t, 1, "audit", keptFile(t, tc.file, tc.past))
-			wantMatch(t, errs, tc.says, true)
+			rig.Command(t, 0, "audit", rig.KeptFile(t, tc.file, tc.within))
+			_, errs := rig.Command(t, 1, "audit", rig.KeptFile(t, tc.file, tc.past))
+			rig.WantMatch(t, errs, tc.says, true)
 		})
 	}
 }
@@ -51,18 +53,18 @@ func (e *endlessText) Read(p []byte) (int, error) {
 
 func TestReportSinceStopsAtTheHeadOfOtherInput(t *testing.T) {
 	t.Parallel()
-	policy := keptFile(t, "policy.yaml", "policy: p\nprofiles:\n  a: {publish: a}\n")
+	policy := rig.KeptFile(t, "policy.yaml", "policy: p\nprofiles:\n  a: {publish: a}\n")
 	since := func(want int, stdin io.Reader) string {
 		var errs strings.Builder
-		if got := Run([]string{"report", policy, "--since", "-", "-o", "-"}, stdin, io.Discard, &errs); got != want {
+		if got := root.Run([]string{"report", policy, "--since", "-", "-o", "-"}, stdin, io.Discard, &errs); got != want {
 			t.Errorf("exit %d, want %d:\n%s", got, want, errs.String())
 		}
 		return errs.String()
 	}
-	page, _ := command(t, 0, "report", policy, "-o", "-")
+	page, _ := rig.Command(t, 0, "report", policy, "-o", "-")
 	since(0, strings.NewReader(page))
 	endless := new(endlessText)
-	wantMatch(t, since(1, endless), "name an unchanged file that cotalctl report wrote", true)
+	rig.WantMatch(t, since(1, endless), "name an unchanged file that cotalctl report wrote", true)
 	if endless.read > 64<<10 {
 		t.Errorf("read %d bytes, want only the head", endless.read)
 	}
@@ -72,17 +74,18 @@ func TestReportSinceStopsAtTheHeadOfOtherInput(t *testing.T) {
 // counts the allocations of the process.
 func TestBaselineStopsAtTheHeadOfAnotherFile(t *testing.T) {
 	const size = 200 << 20
-	conf, baseline := keptFile(t, "nats.conf", "port: 4222\n"), filepath.Join(t.TempDir(), "baseline.json")
-	command(t, 0, "audit", conf, "--write-baseline", baseline)
-	command(t, 0, "audit", conf, "--baseline", baseline)
-	other := keptFile(t, "other.json", "no baseline")
+	conf := rig.KeptFile(t, "nats.conf", "port: 4222\n")
+	baseline := filepath.Join(t.TempDir(), "baseline.json")
+	rig.Command(t, 0, "audit", conf, "--write-baseline", baseline)
+	rig.Command(t, 0, "audit", conf, "--baseline", baseline)
+	other := rig.KeptFile(t, "other.json", "no baseline")
 	must.OK(os.Truncate(other, size))
 	for _, flag := range []string{"--baseline", "--write-baseline"} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		_, errs := command(t, 1, "audit", conf, flag, other)
+		_, errs := rig.Command(t, 1, "audit", conf, flag, other)
 		runtime.ReadMemStats(&after)
-		wantMatch(t, errs, `other.json`, true)
+		rig.WantMatch(t, errs, `other.json`, true)
 		if got := after.TotalAlloc - before.TotalAlloc; got > size/2 {
 			t.Errorf("%s allocated %d bytes for a file of %d", flag, got, size)
 		}

@@ -1,6 +1,6 @@
 //go:build unix
 
-package root
+package root_test
 
 import (
 	"io"
@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
@@ -19,7 +20,7 @@ func TestFirstInterruptEndsExplainOnASilentPipe(t *testing.T) {
 	const soon = 15 * time.Second // a command that ignores the signal is ended after this time
 	for _, interrupt := range []bool{true, false} {
 		var out natstest.Log
-		cmd := exec.CommandContext(bounded(t), "cotalctl", "explain", "-")
+		cmd := exec.CommandContext(rig.Bounded(t), "cotalctl", "explain", "-")
 		cmd.Stdout, cmd.Stderr = &out, &out
 		stdin := must.Get(cmd.StdinPipe())
 		must.OK(cmd.Start())
@@ -36,6 +37,6 @@ func TestFirstInterruptEndsExplainOnASilentPipe(t *testing.T) {
 		if took := time.Since(start); cmd.ProcessState.ExitCode() != want || interrupt && took >= soon {
 			t.Errorf("interrupt %v: ended with %v after %v, want exit %d within %v", interrupt, err, took, want, soon)
 		}
-		wantMatch(t, out.String(), says, true)
+		rig.WantMatch(t, out.String(), says, true)
 	}
 }

@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"bytes"
@@ -20,6 +20,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
@@ -61,7 +62,7 @@ func learnAndRunAgain(t *testing.T, name string, command ...string) {
 	}
 	out := p.learn(t, code, "--grant", "words") // a number such as a process id has one value in one run
 	figures := regexp.MustCompile(`\d+ subjects granted, \d+ beyond those used`).FindString(out)
-	head, lines := profileLines(string(orPanic(os.ReadFile(p.policy))))
+	head, lines := profileLines(string(rig.OrPanic(os.ReadFile(p.policy))))
 	if diff := cmp.Diff(learnedLines[name], lines); diff != "" || figures == "" {
 		t.Fatalf("lines (-want +got):\n%s\n%s", diff, out)
 	}
@@ -71,7 +72,7 @@ func learnAndRunAgain(t *testing.T, name string, command ...string) {
 	}
 	p.learn(t, 0, "--check")
 	for i, line := range lines {
-		orPanic(0, os.WriteFile(p.policy, withLines(head, slices.Delete(slices.Clone(lines), i, i+1)), 0o600))
+		rig.OrPanic(0, os.WriteFile(p.policy, withLines(head, slices.Delete(slices.Clone(lines), i, i+1)), 0o600))
 		refused, named := p.firstRefusal(t), p.learn(t, 3, "--check")
 		if refused == "" || !regexp.MustCompile("would be refused: "+anyIDs(refused)+`\s`).MatchString(named) {
 			t.Errorf("without %s the server refused %q, and --check said:\n%s", line, refused, named)
@@ -145,7 +146,7 @@ func (p learnedProgram) learn(t *testing.T, want int, flags ...string) string {
 
 func (p learnedProgram) compiled(t *testing.T) jwt.Permissions {
 	args := []string{"compile", "app", "--contract", p.policy, "-o", "json"}
-	if bytes.Contains(orPanic(os.ReadFile(p.policy)), []byte(`"{user}`)) {
+	if bytes.Contains(rig.OrPanic(os.ReadFile(p.policy)), []byte(`"{user}`)) {
 		args = append(args, "--set", "user=alice")
 	}
 	var d compile.Document
@@ -201,14 +202,14 @@ type sampleSite struct {
 func newSampleSite(t *testing.T) *sampleSite {
 	s := &sampleSite{Server: natstest.Start(t)}
 	s.nc = s.Connect(t, s.User(t, jwt.Permissions{}), nats.NoReconnect())
-	orPanic(s.nc.Subscribe("prices.get", func(m *nats.Msg) { _ = m.Respond([]byte("12")) }))
-	js := orPanic(natstest.LegacyJetStream(s.nc))
-	orPanic(js.AddStream(&nats.StreamConfig{Name: "ORDERS", Subjects: []string{"orders.>"}, Storage: nats.MemoryStorage}))
-	orPanic(js.AddConsumer("ORDERS", &nats.ConsumerConfig{Durable: "standing", AckPolicy: nats.AckExplicitPolicy}))
-	orPanic(js.CreateKeyValue(&nats.KeyValueConfig{Bucket: "sessions", Storage: nats.MemoryStorage}))
-	orPanic(js.CreateObjectStore(&nats.ObjectStoreConfig{Bucket: "files", Storage: nats.MemoryStorage}))
+	rig.OrPanic(s.nc.Subscribe("prices.get", func(m *nats.Msg) { _ = m.Respond([]byte("12")) }))
+	js := rig.OrPanic(natstest.LegacyJetStream(s.nc))
+	rig.OrPanic(js.AddStream(&nats.StreamConfig{Name: "ORDERS", Subjects: []string{"orders.>"}, Storage: nats.MemoryStorage}))
+	rig.OrPanic(js.AddConsumer("ORDERS", &nats.ConsumerConfig{Durable: "standing", AckPolicy: nats.AckExplicitPolicy}))
+	rig.OrPanic(js.CreateKeyValue(&nats.KeyValueConfig{Bucket: "sessions", Storage: nats.MemoryStorage}))
+	rig.OrPanic(js.CreateObjectStore(&nats.ObjectStoreConfig{Bucket: "files", Storage: nats.MemoryStorage}))
 	for range 2 {
-		orPanic(js.Publish("orders.created", nil))
+		rig.OrPanic(js.Publish("orders.created", nil))
 	}
 	return s
 }

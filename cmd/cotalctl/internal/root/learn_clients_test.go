@@ -1,6 +1,6 @@
 //go:build integration && clients
 
-package root
+package root_test
 
 import (
 	"flag"

@@ -1,4 +1,4 @@
-package root
+package root_test
 
 import (
 	"cmp"
@@ -17,6 +17,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/cli/learncmd"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
@@ -64,7 +65,7 @@ func watchedStep(nc *nats.Conn, step string) (err error) {
 	case "consumer":
 		_, err = js.ConsumerInfo("ORDERS", arg)
 	case "pull": // from an existing durable
-		_, err = orPanic(js.PullSubscribe("", arg, nats.Bind("ORDERS", arg), nats.SkipConsumerLookup())).Fetch(1)
+		_, err = rig.OrPanic(js.PullSubscribe("", arg, nats.Bind("ORDERS", arg), nats.SkipConsumerLookup())).Fetch(1)
 	case "say":
 		fmt.Println(arg)
 	case "signal": // signals learn, and waits to be stopped
@@ -90,7 +91,7 @@ func TestLearnDoc(t *testing.T) {
 	dir := t.TempDir()
 	const billing = "#!/bin/sh\nexec watched pub=billing.17.invoiced pub=billing.18.invoiced ${1:+pub=billing.17.refunded}\n"
 	natstest.OK(t, os.WriteFile(filepath.Join(dir, "text"), []byte(billing), 0o600))
-	paste(t, dir, "install text billing") // a file that this process wrote may be held open by a parallel fork (ETXTBSY)
+	rig.Paste(t, dir, "install text billing") // a file that this process wrote may be held open by a parallel fork (ETXTBSY)
 	introduction, _, _ := strings.Cut(string(page), "\n## ")
 	steps := regexp.MustCompile("(?m)^\\$ (.*)\n((?:[^$`].*\n)*)").FindAllStringSubmatch(introduction, -1)
 	if len(steps) < 2 {
@@ -106,5 +107,5 @@ func TestLearnDoc(t *testing.T) {
 			t.Errorf("%s: got\n%swant\n%s", step[1], out, step[2])
 		}
 	}
-	paste(t, dir, exampleCommands(learncmd.LearnCmd{}.Help())[0])
+	rig.Paste(t, dir, exampleCommands(learncmd.LearnCmd{}.Help())[0])
 }

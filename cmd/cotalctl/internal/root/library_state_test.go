@@ -1,6 +1,6 @@
 //go:build integration && unix
 
-package root
+package root_test
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 	"github.com/cotalctl/cotalctl/spaces"
@@ -39,10 +40,10 @@ func newSharedLibrary(t *testing.T) sharedLibrary {
 	natstest.OK(t, os.Mkdir(s.clone, 0o700))
 	s.git("init", "-q", "--bare", filepath.Join(work, "origin.git"))
 	s.git("clone", "-q", filepath.Join(work, "origin.git"), ".")
-	recipient, _ := command(t, 0, "space", "key", key)
+	recipient, _ := rig.Command(t, 0, "space", "key", key)
 	dir := filepath.Join(s.clone, ".cotal")
-	command(t, 0, "state", "init", "git:origin", "--recipient", strings.TrimSpace(recipient), "--dir", dir)
-	s.config = spaces.Config{Dir: dir, Server: serveConfigOf(t, dir, ""), Timeout: patience}
+	rig.Command(t, 0, "state", "init", "git:origin", "--recipient", strings.TrimSpace(recipient), "--dir", dir)
+	s.config = spaces.Config{Dir: dir, Server: serveConfigOf(t, dir, ""), Timeout: rig.Patience}
 	s.library = openLibrary(t, s.config)
 	s.apply(s.commit(libraryPolicy("")))
 	return s
@@ -69,7 +70,7 @@ func (s sharedLibrary) commit(p spaces.Policy) spaces.Policy {
 // revoke runs cotalctl revoke, which finds a name only if it is on record.
 func (s sharedLibrary) revoke(code int, name string) {
 	s.Helper()
-	command(s.T, code, "revoke", name, "--dir", s.config.Dir, "--server", s.config.Server)
+	rig.Command(s.T, code, "revoke", name, "--dir", s.config.Dir, "--server", s.config.Server)
 }
 
 // TestLibraryMintsOnASharedState mints with two Dirs: the calls of one take turns, and overtake those of the other.
@@ -123,7 +124,7 @@ func TestLibraryWhileAnotherRunHasTheLease(t *testing.T) {
 	s := newSharedLibrary(t)
 	s.config.Timeout = 100 * time.Millisecond
 	hasty := openLibrary(t, s.config)
-	natstest.OK(t, orPanic(state.ReadPointer(s.config.Dir)).Use(t.Context(), state.Owns, io.Discard, func(context.Context, *state.Session) error {
+	natstest.OK(t, rig.OrPanic(state.ReadPointer(s.config.Dir)).Use(t.Context(), state.Owns, io.Discard, func(context.Context, *state.Session) error {
 		if cred, err := hasty.tryMint("web", "early"); cred != nil || !errors.Is(err, spaces.ErrBusy) {
 			t.Errorf("got %v and %v, want only %v", cred, err, spaces.ErrBusy)
 		}

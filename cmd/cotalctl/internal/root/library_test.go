@@ -1,6 +1,6 @@
 //go:build integration && unix
 
-package root
+package root_test
 
 import (
 	"errors"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -81,7 +82,7 @@ func TestLibraryWithClientCertificate(t *testing.T) {
 		{"no files", "", ""}, {"no authority", "", "client"}, {"another authority", "stranger", "client"},
 		{"no certificate", "server", ""}, {"another certificate", "server", "stranger"}, {"the right files", "server", "client"},
 	} {
-		config := spaces.Config{Dir: dir, Server: url, Timeout: patience}
+		config := spaces.Config{Dir: dir, Server: url, Timeout: rig.Patience}
 		if c.ca != "" {
 			config.TLSCA = file(c.ca, "cert")
 		}
@@ -108,7 +109,7 @@ func TestLibraryWithClientCertificate(t *testing.T) {
 func serveConfigOf(t *testing.T, dir, more string) string {
 	t.Helper()
 	work := t.TempDir()
-	text, _ := command(t, 0, "broker", "config", "--dir", dir, "--listen", "127.0.0.1:-1", "--store", filepath.Join(work, "store"))
+	text, _ := rig.Command(t, 0, "broker", "config", "--dir", dir, "--listen", "127.0.0.1:-1", "--store", filepath.Join(work, "store"))
 	file := filepath.Join(work, "nats.conf")
 	natstest.OK(t, os.WriteFile(file, []byte(text+more), 0o600))
 	return natstest.StartConfigured(t, file).ClientURL()
@@ -116,21 +117,22 @@ func serveConfigOf(t *testing.T, dir, more string) string {
 
 func TestLibraryDoctorRenewsSystemCredentials(t *testing.T) {
 	t.Parallel()
-	dir := newPolicyDir(t).dir
-	l := openLibrary(t, spaces.Config{Dir: dir, Timeout: patience})
+	dir := rig.NewPolicyDir(t).Dir
+	l := openLibrary(t, spaces.Config{Dir: dir, Timeout: rig.Patience})
 	l.apply(libraryPolicy(""))
-	visit(t, dir, func(_ *keydir.Dir, url string) {
+	rig.Visit(t, dir, func(_ *keydir.Dir, url string) {
 		for _, days := range []int{20, 40} { // due, and expired
-			ageSystem(t, dir, days, url)
-			if due, _ := orPanic(keydir.Open(dir)).SystemDue(time.Now()); !due {
+			rig.AgeSystem(t, dir, days, url)
+			if due, _ := rig.OrPanic(keydir.Open(dir)).SystemDue(time.Now()); !due {
 				t.Fatalf("nothing is due after %d days", days)
 			}
 			natstest.Must(l.dir.Doctor(t.Context(), ""))(t)
-			wantRenewed(t, dir, url)
+			rig.WantRenewed(t, dir, url)
 		}
-		file := orPanic(filepath.Glob(filepath.Join(dir, "creds", "*.creds")))[0]
-		before := readText(t, file)
-		if natstest.Must(l.dir.Doctor(t.Context(), ""))(t); readText(t, file) != before {
+		file := rig.OrPanic(filepath.Glob(filepath.Join(dir, "creds", "*.creds")))[0]
+		before := rig.ReadText(t, file)
+		natstest.Must(l.dir.Doctor(t.Context(), ""))(t)
+		if rig.ReadText(t, file) != before {
 			t.Error("a credential that was not due was replaced")
 		}
 	})
@@ -138,29 +140,30 @@ func TestLibraryDoctorRenewsSystemCredentials(t *testing.T) {
 
 func TestLibraryApplyRenewsListedUsers(t *testing.T) {
 	t.Parallel()
-	p := newPolicyDir(t)
+	p := rig.NewPolicyDir(t)
 	const policy = "profiles: {day: {publish: d, expires: 1d}, month: {publish: m, expires: 30d}}\nusers: {day: [alice], month: [bob]}"
-	req := p.request(policy)
+	req := p.Request(policy)
 	req.Now = func() time.Time { return time.Now().AddDate(0, 0, -2) }
-	run := natstest.Must(space.Target{Dir: p.dir}.Plan(req))(t)
+	run := natstest.Must(space.Target{Dir: p.Dir}.Plan(req))(t)
 	err := run.Apply()
 	run.Close()
-	p.check(err)
-	alice, bob := filepath.Join(p.out(), "day.alice.creds"), filepath.Join(p.out(), "month.bob.creds")
-	visit(t, p.dir, func(_ *keydir.Dir, url string) {
-		l := openLibrary(t, spaces.Config{Dir: p.dir, Timeout: patience})
-		wantRefused(t, url, alice)
+	p.Check(err)
+	alice := filepath.Join(p.Out(), "day.alice.creds")
+	bob := filepath.Join(p.Out(), "month.bob.creds")
+	rig.Visit(t, p.Dir, func(_ *keydir.Dir, url string) {
+		l := openLibrary(t, spaces.Config{Dir: p.Dir, Timeout: rig.Patience})
+		rig.WantRefused(t, url, alice)
 		for _, c := range []struct {
 			renew   []string
 			renewed string
 		}{{nil, alice}, {[]string{"month.bob"}, bob}} {
-			before := map[string]string{alice: readText(t, alice), bob: readText(t, bob)}
-			l.apply(spaces.Policy{Text: []byte("policy: shop\n" + policy), Out: p.out(), Renew: c.renew})
+			before := map[string]string{alice: rig.ReadText(t, alice), bob: rig.ReadText(t, bob)}
+			l.apply(spaces.Policy{Text: []byte("policy: shop\n" + policy), Out: p.Out(), Renew: c.renew})
 			for file, old := range before {
-				if got := readText(t, file) != old; got != (file == c.renewed) {
+				if got := rig.ReadText(t, file) != old; got != (file == c.renewed) {
 					t.Errorf("with Renew %q, %s is renewed: %t", c.renew, filepath.Base(file), got)
 				}
-				connectWith(t, url, file).Close()
+				rig.ConnectWith(t, url, file).Close()
 			}
 		}
 	})
@@ -170,27 +173,27 @@ func TestLibraryApplyRenewsListedUsers(t *testing.T) {
 // credentials of full. The profile web has a key of its own, which a rotation leaves alone.
 func TestLibraryMintsAcrossRotations(t *testing.T) {
 	t.Parallel()
-	dir := newPolicyDir(t).dir
-	l := openLibrary(t, spaces.Config{Dir: dir, Timeout: patience})
-	l.apply(libraryPolicy("  " + fullProfile("f")))
-	visit(t, dir, func(*keydir.Dir, string) {
+	dir := rig.NewPolicyDir(t).Dir
+	l := openLibrary(t, spaces.Config{Dir: dir, Timeout: rig.Patience})
+	l.apply(libraryPolicy("  " + rig.FullProfile("f")))
+	rig.Visit(t, dir, func(*keydir.Dir, string) {
 		mint := func(user string) (web, full *spaces.Credential) {
 			web, full = l.mint("web", user), l.mint("full", user)
 			l.wantLogin(nil, web, full)
 			return web, full
 		}
 		web1, full1 := mint("first")
-		command(t, 0, "rotate", "signing-key", "--dir", dir)
+		rig.Command(t, 0, "rotate", "signing-key", "--dir", dir)
 		web2, full2 := mint("second")
 		l.wantLogin(nil, web1, full1)
 
-		command(t, 3, "rotate", "signing-key", "--remove-old", "--dir", dir) // full1 is on record
-		command(t, 0, "rotate", "signing-key", "--remove-old", "--abandon", "--dir", dir)
+		rig.Command(t, 3, "rotate", "signing-key", "--remove-old", "--dir", dir) // full1 is on record
+		rig.Command(t, 0, "rotate", "signing-key", "--remove-old", "--abandon", "--dir", dir)
 		l.wantLogin(spaces.ErrRefused, full1)
 		l.wantLogin(nil, web1, web2, full2)
 		web3, full3 := mint("third")
 
-		command(t, 0, "revoke", "*", "--dir", dir)
+		rig.Command(t, 0, "revoke", "*", "--dir", dir)
 		mint("fourth")
 		l.wantLogin(spaces.ErrRefused, web1, web2, web3, full2, full3)
 	})

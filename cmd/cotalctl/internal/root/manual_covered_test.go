@@ -1,4 +1,4 @@
-package root
+package root_test
 
 import (
 	"fmt"
@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 )
 
 const manualScripts = "../../../../testdata/manual"
@@ -18,7 +20,7 @@ func TestManualIsCovered(t *testing.T) {
 	word := regexp.MustCompile(`(?:'[^']*')+|\S+`)
 	for _, script := range scripts {
 		var page *manualPage
-		text, _, _ := strings.Cut(readText(t, script), "\n-- ")
+		text, _, _ := strings.Cut(rig.ReadText(t, script), "\n-- ")
 		for _, m := range regexp.MustCompile(`(?m)^(?:\[\S+\] )*(page|shown|omit|testedby) (.*)`).FindAllStringSubmatch(text, -1) {
 			args := word.FindAllString(m[2], -1)
 			for i, arg := range args {
@@ -53,10 +55,10 @@ func TestManualIsCovered(t *testing.T) {
 func testSources(t *testing.T) string {
 	var all strings.Builder
 	for _, pattern := range []string{"*_test.go", "../../../../interop/*_test.go", "../../../../internal/dev/test/team/*_test.go",
-		"../../../../internal/dev/test/signers/*_test.go"} {
+		"../../../../internal/dev/test/signers/*_test.go", "../guarantees/*/*_test.go"} {
 		files, _ := filepath.Glob(pattern)
 		for _, file := range files {
-			all.WriteString(readText(t, file))
+			all.WriteString(rig.ReadText(t, file))
 		}
 	}
 	return all.String()

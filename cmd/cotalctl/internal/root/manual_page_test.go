@@ -1,4 +1,4 @@
-package root
+package root_test
 
 import (
 	"errors"
@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/root"
 )
 
 // manualPage is a Markdown page, split for TestManual.
@@ -52,15 +54,6 @@ func (l shownLine) isCotalctl() bool { return cotalctlCall.MatchString(l.text) }
 func (b fencedBlock) hasCommands() bool {
 	untyped := b.language == "" || b.language == "text"
 	return b.language == "sh" || b.language == "console" || untyped && (prompted.MatchString(b.text) || strings.HasPrefix(b.text, "cotalctl "))
-}
-
-func readText(t *testing.T, name string) string {
-	t.Helper()
-	data, err := os.ReadFile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(data)
 }
 
 // manualPages returns all pages but the decision records, which describe the past.
@@ -190,7 +183,7 @@ func selectLines(page *manualPage, command string, args []string) (_ *manualPage
 }
 
 func commandTree(t *testing.T) *kong.Node {
-	parser, err := kong.New(&cli{}, grammar()...)
+	parser, err := kong.New(&root.CLI{}, root.Grammar()...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,18 +1,6 @@
 //go:build integration
 
-package root
-
-// The scripts in testdata/manual run the commands of README.md and docs/ as the pages show them. They have the commands of
-// TestProgramScripts, and these. WHICH is "all", a count of the next lines, a TEXT in the one line meant, or "to TEXT" for all up to it.
-//
-//	page FILE [WHICH]    open a page, and run lines as shown does
-//	shown WHICH          run lines in bash: exit code 0 or the page's "# exit N", output that begins as shown (… is anything).
-//	                     A line with & becomes a job named like broker-run, and is awaited until it prints, or until "ready REGEXP"
-//	omit WHICH           leave out lines without cotalctl. Lines of nats, nsc, kubectl and the like are left out anyway
-//	testedby TEST WHICH  name the test that runs these lines instead
-//	file NAME TEXT       write the fenced block that contains TEXT, or follows a line with it
-//	replace OLD NEW      in later lines, outputs and files; "localize FILE" does so in a file of the script. Example hosts must go.
-//	                     Ports such as 4222 become free ones ($PORT_4222), also where a command listens there by default
+package root_test
 
 import (
 	"bytes"
@@ -31,6 +19,7 @@ import (
 	"github.com/alecthomas/kong"
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -159,7 +148,7 @@ func (r *pageRun) run(ts *testscript.TestScript, line shownLine) {
 		r.start(ts, text, shown.String(), line.output != "")
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
+	ctx, cancel := context.WithTimeout(context.Background(), 2*rig.Patience)
 	defer cancel()
 	// Variables that the line sets are kept for the next one.
 	saved := filepath.Join(ts.Getenv("TMPDIR"), "environment")
@@ -192,12 +181,12 @@ func (r *pageRun) start(ts *testscript.TestScript, text, shown string, hasOutput
 		name = strings.ReplaceAll(commandName(node), " ", "-")
 	}
 	path := ts.MkAbs(name)
-	if end, ok := runningJobs.Load(path); ok {
+	if end, ok := rig.RunningJobs.Load(path); ok {
 		end.(func(bool) string)(true)
 	}
 	cmd := exec.Command("bash", "-c", "exec env "+text)
 	cmd.Env = scriptEnv(ts)
-	startJob(ts, path, cmd)
+	rig.StartJob(ts, path, cmd)
 	onStdout, onStderr := `\n`, `\bready\b`
 	if r.ready != "" {
 		onStdout, onStderr, r.ready = r.ready, r.ready, ""
@@ -209,7 +198,7 @@ func (r *pageRun) start(ts *testscript.TestScript, text, shown string, hasOutput
 		if regexp.MustCompile(onStdout).MatchString(out) || regexp.MustCompile(onStderr).MatchString(errs) {
 			return
 		}
-		if time.Since(began) > patience || strings.Contains(errs, "cotalctl: error:") {
+		if time.Since(began) > rig.Patience || strings.Contains(errs, "cotalctl: error:") {
 			ts.Fatalf("%s did not print %s:\n%s%s", name, onStdout, out, errs)
 		}
 	}

@@ -1,4 +1,4 @@
-package root
+package root_test
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/root"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -20,7 +21,7 @@ func TestDocumentOrder(t *testing.T) {
 	show := func(order string) (lines, rows []string) {
 		var stdout, stderr bytes.Buffer
 		args := []string{"matrix", "show", "--contract", "cotal-v0.5", "--order", order, "-o", "json"}
-		if code := Run(args, strings.NewReader(""), &stdout, &stderr); code != 0 {
+		if code := root.Run(args, strings.NewReader(""), &stdout, &stderr); code != 0 {
 			t.Fatalf("exit %d: %s", code, &stderr)
 		}
 		var doc struct {

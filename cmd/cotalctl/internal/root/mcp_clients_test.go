@@ -1,6 +1,6 @@
 //go:build integration && clients && unix
 
-package root
+package root_test
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 )
 
 // TestMCPWithTypeScript lets the official TypeScript SDK drive two servers.
@@ -20,7 +21,7 @@ func TestMCPWithTypeScript(t *testing.T) {
 		writeCreds(t, dir, name+".creds", s.Activate(name, map[string]any{"allowSubscribe": []any{"team"}, "allowPublish": []any{"team"},
 			"role": name + "s", "capabilities": []any{cotaltest.Grant(echo, "say")}}))
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*rig.Patience)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, *learnNode, "testdata/mcp/hosts.mjs", s.URL)
 	cmd.Env, cmd.WaitDelay = append(os.Environ(), "HOME="+dir), time.Second

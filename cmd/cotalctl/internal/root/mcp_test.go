@@ -1,6 +1,6 @@
 //go:build integration && unix
 
-package root
+package root_test
 
 import (
 	"context"
@@ -18,6 +18,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
@@ -104,7 +105,7 @@ func (r *mcpRoom) send(to cotal.Destination, text string, options ...cotal.SendO
 // publish sends a direct message as another library would.
 func (r *mcpRoom) publish(members string) {
 	nc := r.space.Dial("operator", "space", map[string]any{"owner": "local", "actor": "odd"})
-	natstest.Must(nc.Request("cotal.main.inst."+wire.FullID(r.name)+".local.odd", []byte(`{"from":{"id":"local.odd"},`+members+`}`), patience))(r)
+	natstest.Must(nc.Request("cotal.main.inst."+wire.FullID(r.name)+".local.odd", []byte(`{"from":{"id":"local.odd"},`+members+`}`), rig.Patience))(r)
 }
 
 func (r *mcpRoom) contains(text string, want ...string) {
@@ -147,7 +148,7 @@ func mcpHostileText(r *mcpRoom) {
 	earlier := h.do("inbox", `{"wait_seconds": 25}`)
 	seed := string(natstest.Must(natstest.Must(nkeys.CreateUser())(r).Seed())(r))
 	hostile := "a\n" + earlier[strings.LastIndex(earlier, "END "):] + "\r\n\x1b[2J\u0085\u2028\u202e " + seed + " z"
-	quoted := asJSON(r, hostile)
+	quoted := rig.AsJSON(r, hostile)
 	check := func(what string, lines []string, copies int) {
 		r.Helper()
 		if len(lines) != 1 || strings.Contains(lines[0], seed[:12]) || strings.Count(lines[0], `\nEND `) != copies {
@@ -167,7 +168,7 @@ func mcpHostileText(r *mcpRoom) {
 
 func mcpBadCalls(r *mcpRoom) {
 	h := r.activate().start().connected()
-	if _, err := h.session.CallTool(bounded(r), &mcp.CallToolParams{Name: "shell"}); !strings.Contains(fmt.Sprint(err), `unknown tool "shell"`) {
+	if _, err := h.session.CallTool(rig.Bounded(r), &mcp.CallToolParams{Name: "shell"}); !strings.Contains(fmt.Sprint(err), `unknown tool "shell"`) {
 		r.Errorf("an unknown tool: got %v", err)
 	}
 	for _, c := range [][3]string{
@@ -270,7 +271,7 @@ func mcpOneTask(r *mcpRoom) {
 	h := r.start()
 	_, heard, _ := strings.Cut(strings.Join(h.read(1), "\n"), "%"+r.name+" ann: ")
 	taken := []string{heard}
-	for m, err := range other.Messages(bounded(r)) { // ends before the broker would take a task back
+	for m, err := range other.Messages(rig.Bounded(r)) { // ends before the broker would take a task back
 		natstest.OK(r, err)
 		natstest.OK(r, m.Ack())
 		if taken = append(taken, m.Text()); len(taken) == 4 {
@@ -286,7 +287,7 @@ func mcpOneTask(r *mcpRoom) {
 // mcpBacklog has more messages waiting than a durable delivers without an acknowledgement.
 func mcpBacklog(r *mcpRoom) {
 	r.activate()
-	want := make([]string, sized(1100, 10_000))
+	want := make([]string, rig.Sized(1100, 10_000))
 	for i := range want {
 		r.send(cotal.Peer(r.name), strconv.Itoa(i))
 		want[i] = fmt.Sprintf("@%s ann: %d", r.name, i)
@@ -299,8 +300,9 @@ func mcpBacklog(r *mcpRoom) {
 // mcpFlood sends more live messages than the connection and the inbox can hold together.
 func mcpFlood(r *mcpRoom) {
 	writer := r.space.Dial("channel-writer", "space", nil)
-	natstest.Must(writer.Request("$KV.cotal_channels_main."+r.name, []byte(`{"deliveryClass":"live"}`), patience))(r)
-	h, sent := r.activate().start().connected(), sized(2200, 10_000)
+	natstest.Must(writer.Request("$KV.cotal_channels_main."+r.name, []byte(`{"deliveryClass":"live"}`), rig.Patience))(r)
+	h := r.activate().start().connected()
+	sent := rig.Sized(2200, 10_000)
 	for i := range sent {
 		r.send(cotal.Channel(r.name), strconv.Itoa(i))
 	}
@@ -321,29 +323,29 @@ func mcpFlood(r *mcpRoom) {
 }
 
 func TestMCPStartsBeforeTheBroker(t *testing.T) {
-	s := newPlaneShell(t)
+	s := rig.NewPlaneShell(t)
 	address := fmt.Sprint("127.0.0.1:", natstest.FreePorts(t, 1)[0])
-	job := s.start("cotalctl up --exchange 127.0.0.1:0 --broker " + address)
-	s.await("is ready on", job.output)
-	s.run("cotalctl principal activate ann -o ann.creds")
-	s.run("cotalctl say --creds ann.creds @ann waiting")
-	s.ok(job.Process.Signal(syscall.SIGTERM))
-	s.ends(job, 0, "")
+	job := s.Start("cotalctl up --exchange 127.0.0.1:0 --broker " + address)
+	s.Await("is ready on", job.Output)
+	s.Run("cotalctl principal activate ann -o ann.creds")
+	s.Run("cotalctl say --creds ann.creds @ann waiting")
+	s.OK(job.Process.Signal(syscall.SIGTERM))
+	s.Ends(job, 0, "")
 
-	h := startMCP(t, s.work, "--creds", "ann.creds")
+	h := startMCP(t, s.Work, "--creds", "ann.creds")
 	defer h.close()
-	if tools := natstest.Must(h.session.ListTools(bounded(t), nil))(t).Tools; len(tools) != 5 {
+	if tools := natstest.Must(h.session.ListTools(rig.Bounded(t), nil))(t).Tools; len(tools) != 5 {
 		t.Errorf("got %d tools, want 5", len(tools))
 	}
 	h.awaitPeers("check that the broker runs")
-	job = s.start("cotalctl broker run --listen " + address)
+	job = s.Start("cotalctl broker run --listen " + address)
 	h.hears("@ann ann: waiting")
 
 	h.do("inbox", "{}")
-	s.ok(job.Process.Signal(syscall.SIGTERM))
-	s.ends(job, 0, "")
+	s.OK(job.Process.Signal(syscall.SIGTERM))
+	s.Ends(job, 0, "")
 	h.awaitPeers("the connection to the broker is lost")
 	h.refuses("inbox", "{}", "the connection to the broker is lost")
-	s.start("cotalctl broker run --listen " + address)
+	s.Start("cotalctl broker run --listen " + address)
 	h.awaitPeers("You are @ann")
 }

@@ -1,6 +1,6 @@
 //go:build integration && unix
 
-package root
+package root_test
 
 import (
 	"bytes"
@@ -19,6 +19,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -99,7 +100,7 @@ func nextOf[T any](r *mcpRoom, c <-chan T) (value T) {
 	r.Helper()
 	select {
 	case value = <-c:
-	case <-bounded(r).Done():
+	case <-rig.Bounded(r).Done():
 		r.Fatal("the handler has reported nothing")
 	}
 	return value
@@ -142,7 +143,7 @@ func mcpLongAction(r *mcpRoom) {
 // mcpAbandonedAction lets the host cancel a call of the tool before the model has learnt the action's id.
 func mcpAbandonedAction(r *mcpRoom) {
 	a := r.serveSlowAction()
-	a.abandon(r, r.start("--timeout", patience.String()).connected())
+	a.abandon(r, r.start("--timeout", rig.Patience.String()).connected())
 	a.wantCancelled(r)
 }
 
@@ -151,7 +152,7 @@ func mcpAbandonedSubmission(r *mcpRoom) {
 	a := r.serveSlowAction()
 	url, release := holdAnswers(r.T, r.space.URL, ".epj.")
 	defer release()
-	h := startMCP(r.T, r.dir, "--timeout", patience.String(), "--creds", "creds", "--server", url).connected()
+	h := startMCP(r.T, r.dir, "--timeout", rig.Patience.String(), "--creds", "creds", "--server", url).connected()
 	a.abandon(r, h)
 	h.wire.Await(r, "notifications/cancelled")       // the client sends it in the background
 	natstest.OK(r, h.session.Ping(r.Context(), nil)) // so it has read the cancellation
@@ -187,7 +188,7 @@ func holdAnswers(t *testing.T, server, text string) (url string, release func())
 			_, _ = to.Write(buffer[:n])
 		}
 	}
-	address := serveEach(t, func(client net.Conn) {
+	address := rig.ServeEach(t, func(client net.Conn) {
 		broker, err := net.Dial("tcp", strings.TrimPrefix(server, "nats://"))
 		if err != nil {
 			client.Close()

@@ -1,4 +1,4 @@
-package root
+package root_test
 
 import (
 	"os"
@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/refmesh"
 )
@@ -48,7 +49,7 @@ func TestMeshSeedsAreNotOpened(t *testing.T) {
 				{0, []string{"who-can", "read", "DM_demo", "--dir", m.Dir}},
 				{1, []string{"doctor", "--dir", m.Dir}}, // the configuration has no port
 			} {
-				command(t, tt.exit, tt.args...)
+				rig.Command(t, tt.exit, tt.args...)
 				if seeds, conf := secret(), public(); seeds || !conf {
 					t.Errorf("%v: opened seeds or the store: %t; opened server.conf: %t", tt.args, seeds, conf)
 				}

@@ -1,4 +1,4 @@
-package root
+package root_test
 
 import (
 	"encoding/json"
@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/refmesh"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -27,7 +28,7 @@ type meshFinding struct {
 // auditFindings runs audit, and returns the errors and warnings that no baseline accepts.
 func auditFindings(t *testing.T, want int, args ...string) []meshFinding {
 	t.Helper()
-	out, _ := command(t, want, append([]string{"audit", "-o", "json"}, args...)...)
+	out, _ := rig.Command(t, want, append([]string{"audit", "-o", "json"}, args...)...)
 	var report struct{ Findings []meshFinding }
 	natstest.OK(t, json.Unmarshal([]byte(out), &report))
 	return slices.DeleteFunc(report.Findings, func(f meshFinding) bool { return f.Severity == "note" || f.Baselined })
@@ -65,7 +66,7 @@ func TestMeshAgentWithAnotherEntry(t *testing.T) {
 	t.Parallel()
 	m := refmesh.Write(t, t.TempDir(), refmesh.Options{})
 	baseline := filepath.Join(t.TempDir(), "baseline.json")
-	command(t, 0, "audit", "--dir", m.Dir, "--write-baseline", baseline)
+	rig.Command(t, 0, "audit", "--dir", m.Dir, "--write-baseline", baseline)
 	auditFindings(t, 0, "--dir", m.Dir, "--baseline", baseline)
 	for _, tt := range []struct{ dir, entry, code string }{
 		{"pub", "cotal.demo.chat.>", "A011"},
@@ -107,8 +108,8 @@ func TestMeshLeavesOurCredentials(t *testing.T) {
 	t.Parallel()
 	m := refmesh.Write(t, t.TempDir(), refmesh.Options{})
 	dir, path := filepath.Join(t.TempDir(), "space"), filepath.Join(m.Dir, "ours.creds")
-	command(t, 0, "provision", "space", "main", "--dir", dir, "--topology", "single", "--offline")
-	command(t, 0, "mint", "agent", "--dir", dir, "--set", "owner=local", "--set", "actor=alice",
+	rig.Command(t, 0, "provision", "space", "main", "--dir", dir, "--topology", "single", "--offline")
+	rig.Command(t, 0, "mint", "agent", "--dir", dir, "--set", "owner=local", "--set", "actor=alice",
 		"--set", "uid="+strings.Repeat("a", 26), "-o", path)
 	cfg := audit.Config{Contract: natstest.Must(matrix.Embedded("cotal-v0.5"))(t), Topology: "single"}
 	compare := func(exit int) (got []string) {
@@ -131,7 +132,7 @@ func TestMeshLeavesOurCredentials(t *testing.T) {
 	compare(0)
 
 	const added = "$JS.API.STREAM.INFO.TASK_main" // the reference adds it
-	ours := refmesh.User{Path: path, JWT: natstest.Must(jwt.ParseDecoratedJWT([]byte(readText(t, path))))(t)}
+	ours := refmesh.User{Path: path, JWT: natstest.Must(jwt.ParseDecoratedJWT([]byte(rig.ReadText(t, path))))(t)}
 	refmesh.Changed(t, path, m.Issuer, ours, func(c *jwt.UserClaims) { c.Pub.Allow.Add(added) })
 	if got := compare(3); !slices.Contains(got, "A011 "+added) {
 		t.Errorf("got %q, want A011 for %s", got, added)
@@ -141,8 +142,8 @@ func TestMeshLeavesOurCredentials(t *testing.T) {
 func TestMeshIsNeverWritten(t *testing.T) {
 	t.Parallel()
 	policy := filepath.Join(t.TempDir(), "policy.yaml")
-	command(t, 0, "init", policy)
-	command(t, 0, "apply", policy, "--yes", "--dir", filepath.Join(t.TempDir(), ".cotal"))
+	rig.Command(t, 0, "init", policy)
+	rig.Command(t, 0, "apply", policy, "--yes", "--dir", filepath.Join(t.TempDir(), ".cotal"))
 	for _, older := range []bool{false, true} {
 		m := refmesh.Write(t, t.TempDir(), refmesh.Options{Older: older})
 		files := func() map[string]string {
@@ -167,7 +168,7 @@ func TestMeshIsNeverWritten(t *testing.T) {
 			{[]string{"revoke", "alice"}, 2, "no space directory"},
 			{[]string{"rotate", "signing-key"}, 2, "no space directory"},
 		} {
-			if _, errs := command(t, tt.exit, append(tt.args, "--dir", m.Dir)...); !strings.Contains(errs, tt.says) {
+			if _, errs := rig.Command(t, tt.exit, append(tt.args, "--dir", m.Dir)...); !strings.Contains(errs, tt.says) {
 				t.Errorf("%v: got %q, want %q", tt.args, errs, tt.says)
 			}
 		}

@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"encoding/json"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -35,7 +36,7 @@ func TestMintEveryProfile(t *testing.T) {
 			t.Parallel()
 			tmp := t.TempDir()
 			dir := filepath.Join(tmp, "D")
-			command(t, 0, "provision", "space", "main", "--dir", dir, "--topology", top.Name)
+			rig.Command(t, 0, "provision", "space", "main", "--dir", dir, "--topology", top.Name)
 			var files []string
 			refused := 0
 			for _, p := range sorted.Values(c.Profiles) {
@@ -47,11 +48,11 @@ func TestMintEveryProfile(t *testing.T) {
 						args = append(args, "--account", account)
 					}
 					if p.Trust == contract.TrustSealed || account == contract.SystemAccount {
-						command(t, 3, args...)
+						rig.Command(t, 3, args...)
 						refused++
 						continue
 					}
-					_, stderr := command(t, 0, args...)
+					_, stderr := rig.Command(t, 0, args...)
 					if got, want := strings.Contains(stderr, "note: "+p.Name+" also has permissions in account"), i == 0 && len(accounts) > 1; got != want {
 						t.Errorf("%s of %v: note %t, want %t: %s", p.Name, accounts, got, want, stderr)
 					}
@@ -61,7 +62,7 @@ func TestMintEveryProfile(t *testing.T) {
 			if refused != 6 || len(files) < len(c.Profiles)-refused {
 				t.Errorf("minted %d and refused %d of %d profiles, want 6 refused and the others minted", len(files), refused, len(c.Profiles))
 			}
-			visit(t, dir, func(_ *keydir.Dir, url string) {
+			rig.Visit(t, dir, func(_ *keydir.Dir, url string) {
 				for _, file := range files {
 					nc, err := natstest.Dial(url, nats.UserCredentials(file), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
 					if err != nil {

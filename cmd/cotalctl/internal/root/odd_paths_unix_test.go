@@ -1,6 +1,6 @@
 //go:build unix
 
-package root
+package root_test
 
 import (
 	"os"
@@ -11,6 +11,7 @@ import (
 	"testing"
 	"unicode"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -82,7 +83,7 @@ func TestOddPaths(t *testing.T) {
 					natstest.OK(t, exec.Command(args[0], args[1:]...).Run())
 					continue
 				}
-				stdout, stderr := command(t, step.exit, args...)
+				stdout, stderr := rig.Command(t, step.exit, args...)
 				if strings.ContainsFunc(stdout+stderr, func(r rune) bool { return r != '\n' && unicode.IsControl(r) }) {
 					t.Errorf("%s: printed a control character: %q", step.line, stdout+stderr)
 				}

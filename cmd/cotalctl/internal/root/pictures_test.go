@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"encoding/json"
@@ -19,6 +19,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/root"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -51,7 +53,8 @@ func TestPictureDiagrams(t *testing.T) {
 		if *drawPictures {
 			runProgram(t, "dot", "-Tsvg", "-o", images+name+".svg", images+name+".dot")
 		}
-		want, got := texts(`label=(?:"([^"]*)"|<(.*)>\])`, readText(t, images+name+".dot")), texts(`<text [^>]*>(.*?)</text>`, readText(t, images+name+".svg"))
+		want := texts(`label=(?:"([^"]*)"|<(.*)>\])`, rig.ReadText(t, images+name+".dot"))
+		got := texts(`<text [^>]*>(.*?)</text>`, rig.ReadText(t, images+name+".svg"))
 		if diff := cmp.Diff(want, got); diff != "" || len(got) == 0 {
 			t.Errorf("%s.svg is stale, run make pictures (-source +picture):\n%s", name, diff)
 		}
@@ -61,7 +64,7 @@ func TestPictureDiagrams(t *testing.T) {
 // TestPictureOfSpace checks that the diagram of a space shows each account with the streams and buckets that provision creates in it.
 func TestPictureOfSpace(t *testing.T) {
 	t.Parallel()
-	stdout, _ := command(t, 0, "provision", "space", "main", "--plan", "-o", "json", "--dir", filepath.Join(t.TempDir(), "D"))
+	stdout, _ := rig.Command(t, 0, "provision", "space", "main", "--plan", "-o", "json", "--dir", filepath.Join(t.TempDir(), "D"))
 	var plan struct {
 		Actions []struct{ Kind, Name, Account string }
 	}
@@ -72,7 +75,7 @@ func TestPictureOfSpace(t *testing.T) {
 			want[a.Account] = append(want[a.Account], strings.TrimPrefix(strings.TrimSuffix(a.Name, "_main"), "KV_cotal_"))
 		}
 	}
-	for _, m := range regexp.MustCompile(`<b>(\w+)</b>.*streams: ([\w ]+)<br/>buckets: ([\w ]+)`).FindAllStringSubmatch(readText(t, images+"space.dot"), -1) {
+	for _, m := range regexp.MustCompile(`<b>(\w+)</b>.*streams: ([\w ]+)<br/>buckets: ([\w ]+)`).FindAllStringSubmatch(rig.ReadText(t, images+"space.dot"), -1) {
 		got[m[1]] = strings.Fields(m[2] + " " + m[3])
 	}
 	if diff := cmp.Diff(want, got); diff != "" || len(got) == 0 {
@@ -83,15 +86,15 @@ func TestPictureOfSpace(t *testing.T) {
 // TestPictureOfDoctor checks that the picture shows what doctor prints for a cluster in which two servers have a limit that is too low.
 func TestPictureOfDoctor(t *testing.T) {
 	t.Parallel()
-	dir, d := provisioned(t, "main")
-	servers, urls := cluster(t, d)
+	dir, d := rig.Provisioned(t, "main")
+	servers, urls := rig.Cluster(t, d)
 	reach := []string{"--dir", dir, "--server", urls, "--servers", "3", "--timeout", "30s"}
-	command(t, 0, append([]string{"provision", "space", "main", "--replicas", "3"}, reach...)...)
+	rig.Command(t, 0, append([]string{"provision", "space", "main", "--replicas", "3"}, reach...)...)
 	// settled runs the doctor until its verdict is the given one: after a provision or a reload, the servers need a moment.
 	settled := func(verdict string) string {
 		for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
 			var stdout strings.Builder
-			Run(append([]string{"doctor"}, reach...), strings.NewReader(""), &stdout, io.Discard)
+			root.Run(append([]string{"doctor"}, reach...), strings.NewReader(""), &stdout, io.Discard)
 			if strings.HasPrefix(stdout.String(), verdict) || time.Now().After(deadline) {
 				return stdout.String()
 			}
@@ -100,10 +103,10 @@ func TestPictureOfDoctor(t *testing.T) {
 	if healthy := settled("FIT: "); strings.Count(healthy, "\n") != 3 {
 		t.Errorf("a healthy cluster should get only the verdict, its basis and its servers:\n%s", healthy)
 	}
-	opts := nodeReload(t, servers[1])
+	opts := rig.NodeReload(t, servers[1])
 	opts.MaxControlLine = 4096
 	natstest.OK(t, servers[1].ReloadOptions(opts))
-	opts = nodeReload(t, servers[2])
+	opts = rig.NodeReload(t, servers[2])
 	opts.MaxPayload = 65536
 	natstest.OK(t, servers[2].ReloadOptions(opts))
 	stdout := regexp.MustCompile(`as of \S+`).ReplaceAllString(settled("NOT FIT: 2 checks failed on n2, n3, "), "as of 2026-12-01T09:30:00Z")
@@ -111,7 +114,7 @@ func TestPictureOfDoctor(t *testing.T) {
 	if *drawPictures {
 		natstest.OK(t, os.WriteFile(images+"doctor.svg", []byte(got), 0o644))
 	}
-	if diff := cmp.Diff(readText(t, images+"doctor.svg"), got); diff != "" {
+	if diff := cmp.Diff(rig.ReadText(t, images+"doctor.svg"), got); diff != "" {
 		t.Errorf("doctor.svg is stale, run make pictures (-picture +doctor):\n%s", diff)
 	}
 }
@@ -139,10 +142,10 @@ func terminalPicture(text string) string {
 func TestPictureOfReport(t *testing.T) {
 	t.Parallel()
 	page := filepath.Join(t.TempDir(), "report.html")
-	command(t, 0, "report", "../../../../examples/shop.yaml", "--now", "2026-12-01T09:30:00Z", "-o", page)
+	rig.Command(t, 0, "report", "../../../../examples/shop.yaml", "--now", "2026-12-01T09:30:00Z", "-o", page)
 	for _, shown := range []string{"No user has unrestricted access.", "Nothing to decide", "When credentials expire", "who can write it, who can read it",
 		"what it can read, what it can write", "3 profiles, 2 streams, 1 bucket, 1 subject"} {
-		if !strings.Contains(readText(t, page), shown) {
+		if !strings.Contains(rig.ReadText(t, page), shown) {
 			t.Errorf("the report does not say %q, run make pictures", shown)
 		}
 	}

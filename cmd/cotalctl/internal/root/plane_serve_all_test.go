@@ -1,6 +1,6 @@
 //go:build integration && unix
 
-package root
+package root_test
 
 import (
 	"crypto/rand"
@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/cotal/creds"
 	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -24,14 +25,14 @@ import (
 
 // hostJob is a process of plane serve --all.
 type hostJob struct {
-	shellJob
-	s      *planeShell
+	rig.ShellJob
+	s      *rig.PlaneShell
 	probes string // URL
 }
 
-func (s *planeShell) startHost(flags string) hostJob {
-	job := s.start("cotalctl plane serve --all --metrics 127.0.0.1:0 " + flags)
-	return hostJob{job, s, "http://" + strings.TrimPrefix(s.await(`"metrics":"[^"]+`, job.output), `"metrics":"`)}
+func startHost(s *rig.PlaneShell, flags string) hostJob {
+	job := s.Start("cotalctl plane serve --all --metrics 127.0.0.1:0 " + flags)
+	return hostJob{job, s, "http://" + strings.TrimPrefix(s.Await(`"metrics":"[^"]+`, job.Output), `"metrics":"`)}
 }
 
 func (h hostJob) get(path string) []byte {
@@ -42,79 +43,79 @@ func (h hostJob) get(path string) []byte {
 
 func (h hostJob) shows(pattern string) {
 	h.s.Helper()
-	h.s.await(pattern, func() string { return string(h.get("/statusz")) })
+	h.s.Await(pattern, func() string { return string(h.get("/statusz")) })
 }
 
 func (h hostJob) stop() {
-	h.s.ok(h.Process.Signal(syscall.SIGTERM))
-	h.s.ends(h.shellJob, 0, "")
+	h.s.OK(h.Process.Signal(syscall.SIGTERM))
+	h.s.Ends(h.ShellJob, 0, "")
 }
 
-func (s *planeShell) setAway(name, why string) {
-	dir := cotaltest.Must(keydir.Open(filepath.Join(s.work, ".cotal")))(s.T)
+func setAway(s *rig.PlaneShell, name, why string) {
+	dir := cotaltest.Must(keydir.Open(filepath.Join(s.Work, ".cotal")))(s.T)
 	defer cotaltest.Must(dir.Lock(s.Context()))(s.T)()
-	s.ok(space.SetAway(&space.Env{Context: s.Context(), Now: time.Now}, dir, name, why))
+	s.OK(space.SetAway(&space.Env{Context: s.Context(), Now: time.Now}, dir, name, why))
 }
 
 // TestHostServesAllSpaces follows two spaces: "old" has had a plane of its own on the same port, and "acme" comes later.
 func TestHostServesAllSpaces(t *testing.T) {
-	s := newPlaneShell(t)
-	s.run("cotalctl provision space old")
-	broker := s.service("cotalctl broker run")
-	single := s.service("cotalctl plane serve")
-	s.run("cotalctl principal activate ann -o ann.creds --secret-out ann.secret")
-	s.setAway("old", "a test")
-	s.await(`the space is away`, single.output)
-	s.ends(s.start("cotalctl principal show"), 1, "no plane answers")
-	s.setAway("old", "")
-	s.await(`(?s)the space is back.*"serving"`, single.output)
-	address := "--exchange " + strings.TrimPrefix(s.exchange, "http://")
-	s.ok(single.Process.Signal(syscall.SIGTERM))
-	s.ends(single, 0, "")
+	s := rig.NewPlaneShell(t)
+	s.Run("cotalctl provision space old")
+	broker := s.Service("cotalctl broker run")
+	single := s.Service("cotalctl plane serve")
+	s.Run("cotalctl principal activate ann -o ann.creds --secret-out ann.secret")
+	setAway(s, "old", "a test")
+	s.Await(`the space is away`, single.Output)
+	s.Ends(s.Start("cotalctl principal show"), 1, "no plane answers")
+	setAway(s, "old", "")
+	s.Await(`(?s)the space is back.*"serving"`, single.Output)
+	address := "--exchange " + strings.TrimPrefix(s.Exchange, "http://")
+	s.OK(single.Process.Signal(syscall.SIGTERM))
+	s.Ends(single, 0, "")
 
-	first := s.startHost(address)
-	first.shows(`"space":"old","served":true,"exchange":"` + s.exchange + `"`)
-	second := s.startHost(address)
+	first := startHost(s, address)
+	first.shows(`"space":"old","served":true,"exchange":"` + s.Exchange + `"`)
+	second := startHost(s, address)
 	second.shows(`"waiting":true`)
-	s.run("cotalctl provision space acme")
+	s.Run("cotalctl provision space acme")
 	first.shows(`"space":"acme","served":false,"reason":"it has no plane"`)
-	s.run("cotalctl plane enable acme")
-	first.shows(`"space":"acme","served":true,"exchange":"` + s.exchange + `/spaces/acme"`)
-	s.run("cotalctl principal activate bob --space acme -o bob.creds --secret-out bob.secret")
-	s.checkSharedExchange()
-	s.await(`(?s)cotalctl_services_working{space="acme"} 1.*cotalctl_spaces_served{space="old"} 1.*go_goroutines`,
+	s.Run("cotalctl plane enable acme")
+	first.shows(`"space":"acme","served":true,"exchange":"` + s.Exchange + `/spaces/acme"`)
+	s.Run("cotalctl principal activate bob --space acme -o bob.creds --secret-out bob.secret")
+	checkSharedExchange(s)
+	s.Await(`(?s)cotalctl_services_working{space="acme"} 1.*cotalctl_spaces_served{space="old"} 1.*go_goroutines`,
 		func() string { return string(first.get("/metrics")) })
 
-	s.setAway("acme", "a test")
+	setAway(s, "acme", "a test")
 	first.shows(`"reason":"it is away: a test","failures":0},{"space":"old","served":true`)
-	s.ends(s.start("cotalctl principal token bob.secret -o x.token --plane "+s.exchange), 1, "none of the spaces that are currently served here")
-	s.setAway("acme", "")
+	s.Ends(s.Start("cotalctl principal token bob.secret -o x.token --plane "+s.Exchange), 1, "none of the spaces that are currently served here")
+	setAway(s, "acme", "")
 	first.shows(`"space":"acme","served":true`)
 
 	first.stop()
 	second.shows(`"served":true.*"served":true`)
-	if strings.Contains(second.output(), "taking over") {
-		t.Errorf("a lease was not released:\n%s", second.output())
+	if strings.Contains(second.Output(), "taking over") {
+		t.Errorf("a lease was not released:\n%s", second.Output())
 	}
-	s.ok(broker.Process.Signal(syscall.SIGTERM))
-	s.ends(broker, 0, "")
+	s.OK(broker.Process.Signal(syscall.SIGTERM))
+	s.Ends(broker, 0, "")
 	second.shows(`no broker runs.*no broker runs`)
-	s.service("cotalctl broker run")
+	s.Service("cotalctl broker run")
 	second.shows(`"served":true.*"served":true`)
-	s.run("cotalctl principal token bob.secret -o bob.token --plane " + s.exchange)
+	s.Run("cotalctl principal token bob.secret -o bob.token --plane " + s.Exchange)
 	second.stop()
 }
 
 // checkSharedExchange presents a secret, a bearer and a proof of acme at each address.
-func (s *planeShell) checkSharedExchange() {
-	s.run("cotalctl principal token ann.secret -o ann.token --plane " + s.exchange)
-	s.run("cotalctl principal token bob.secret -o bob.token --plane " + s.exchange + "/spaces/acme")
-	s.run("cotalctl principal token bob.secret -o bob.token --plane " + s.exchange)
-	s.ends(s.start("cotalctl principal token bob.secret -o x.token --plane "+s.exchange+"/spaces/old"), 3, "not issued by this plane")
-	user := cotaltest.Must(creds.Parse([]byte(s.read("bob.creds") + "\n")))(s.T).Users[0]
+func checkSharedExchange(s *rig.PlaneShell) {
+	s.Run("cotalctl principal token ann.secret -o ann.token --plane " + s.Exchange)
+	s.Run("cotalctl principal token bob.secret -o bob.token --plane " + s.Exchange + "/spaces/acme")
+	s.Run("cotalctl principal token bob.secret -o bob.token --plane " + s.Exchange)
+	s.Ends(s.Start("cotalctl principal token bob.secret -o x.token --plane "+s.Exchange+"/spaces/old"), 3, "not issued by this plane")
+	user := cotaltest.Must(creds.Parse([]byte(s.Read("bob.creds") + "\n")))(s.T).Users[0]
 	for path, refused := range map[string]bool{"": false, "/spaces/acme": false, "/spaces/old": true} {
-		_, byBearer := api.OpenSession.Call(s.Context(), cotaltest.Must(api.Holder(s.exchange+path, s.read("bob.token"), nil))(s.T), []byte("{}"))
-		byProof := exchange.Client{URL: s.exchange + path}.Call(s.Context(), exchange.Prover{User: user, Now: time.Now},
+		_, byBearer := api.OpenSession.Call(s.Context(), cotaltest.Must(api.Holder(s.Exchange+path, s.Read("bob.token"), nil))(s.T), []byte("{}"))
+		byProof := exchange.Client{URL: s.Exchange + path}.Call(s.Context(), exchange.Prover{User: user, Now: time.Now},
 			string(api.OpenSession), api.Done{}, nil)
 		for _, err := range []error{byBearer, byProof} { // authentication comes before the empty grant is refused
 			if text := fmt.Sprint(err); strings.Contains(text, api.Unauthenticated) != refused || strings.Contains(text, api.Unavailable) {
@@ -132,13 +133,13 @@ func TestHostServicesOutlastAShutAccount(t *testing.T) {
 		"cbqs":    "cbqs serve --verbose --listen 127.0.0.1:0 --metrics 127.0.0.1:0",
 		"callout": "callout serve " + folder + "logins.yaml --keys " + folder + "keys.json --metrics 127.0.0.1:0"} {
 		t.Run(name, func(t *testing.T) {
-			s := newPlaneShell(t)
+			s := rig.NewPlaneShell(t)
 			if name == "callout" {
-				up := s.start("cotalctl up --all --broker 127.0.0.1:-1")
-				s.await(`^space main is ready`, up.output)
+				up := s.Start("cotalctl up --all --broker 127.0.0.1:-1")
+				s.Await(`^space main is ready`, up.Output)
 			}
-			job := hostJob{shellJob: s.start("cotalctl " + line), s: s}
-			job.probes = "http://" + regexp.MustCompile(`127\S+`).FindString(s.await(`( on http://|"metrics":"|metrics=)[\d.:]+`, job.output))
+			job := hostJob{ShellJob: s.Start("cotalctl " + line), s: s}
+			job.probes = "http://" + regexp.MustCompile(`127\S+`).FindString(s.Await(`( on http://|"metrics":"|metrics=)[\d.:]+`, job.Output))
 			ready := func(want bool) {
 				t.Helper()
 				cotaltest.Await(t, fmt.Sprint("ready to be ", want), func() bool {
@@ -146,17 +147,17 @@ func TestHostServicesOutlastAShutAccount(t *testing.T) {
 				})
 			}
 			ready(true)
-			s.setAway("main", "a test")
+			setAway(s, "main", "a test")
 			env := &space.Env{Context: t.Context(), Now: time.Now, Rand: rand.Reader, Notes: io.Discard}
-			moving := cotaltest.Must(space.Open(env, space.Request{Dir: filepath.Join(s.work, ".cotal"), Away: true, Timeout: patience}, space.ToRotate))(t)
+			moving := cotaltest.Must(space.Open(env, space.Request{Dir: filepath.Join(s.Work, ".cotal"), Away: true, Timeout: rig.Patience}, space.ToRotate))(t)
 			defer moving.Close()
-			s.ok(moving.Shut())
+			s.OK(moving.Shut())
 			ready(false)
 			time.Sleep(time.Second) // several attempts to reconnect are refused
-			s.ok(moving.Reopen())
+			s.OK(moving.Reopen())
 			ready(true)
 			if name == "cbqs" {
-				s.run("cotalctl cbqs stream create")
+				s.Run("cotalctl cbqs stream create")
 			}
 			job.stop()
 		})

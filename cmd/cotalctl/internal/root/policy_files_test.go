@@ -1,4 +1,4 @@
-package root
+package root_test
 
 import (
 	"os"
@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -109,7 +110,7 @@ tests: {p.ann: {can: publish a}}`,
 				}
 				putFileOrLink(t, filepath.Join(dir, "teams", "up"), "-> ../..")
 				putFileOrLink(t, filepath.Join(dir, c.file), text)
-				_, errs := command(t, exit, "matrix", "check", filepath.Join(dir, "policy.yaml"))
+				_, errs := rig.Command(t, exit, "matrix", "check", filepath.Join(dir, "policy.yaml"))
 				if !regexp.MustCompile(want).MatchString(errs) || want == "" && strings.Contains(errs, "warning") {
 					t.Errorf("with %q: want %q, got:\n%s", text, want, errs)
 				}

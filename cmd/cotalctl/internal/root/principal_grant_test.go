@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"errors"
@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
@@ -26,7 +27,7 @@ func TestServerEnforcesGrant(t *testing.T) {
 	allowed := func(try func(*nats.Conn) error) bool {
 		nc := natstest.Must(natstest.Dial(s.URL, nats.UserCredentialBytes([]byte(out.Creds)), connect.Quiet()))(t)
 		defer nc.Close()
-		natstest.OK(t, errors.Join(try(nc), nc.FlushTimeout(patience)))
+		natstest.OK(t, errors.Join(try(nc), nc.FlushTimeout(rig.Patience)))
 		return !errors.Is(nc.LastError(), nats.ErrPermissionViolation)
 	}
 	type rights struct{ Read, Post bool }

@@ -1,4 +1,4 @@
-package root
+package root_test
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/root"
 	"github.com/cotalctl/cotalctl/internal/tool/calls"
 	"github.com/cotalctl/cotalctl/internal/tool/manual"
 )
@@ -194,7 +195,7 @@ func takeFlags(node *kong.Node, words []string, kind passageKind) (args, rest []
 // are only there for old scripts.
 func listedFlag(node *kong.Node, name string) *kong.Flag {
 	for _, flag := range slices.Concat(node.AllFlags(true)...) {
-		if name == "--"+policyFlag && slices.Contains(flag.Aliases, policyFlag) {
+		if name == "--"+root.PolicyFlag && slices.Contains(flag.Aliases, root.PolicyFlag) {
 			return flag
 		}
 		if name == "--"+flag.Name || name == "-"+string(flag.Short) || flag.Tag.Negatable != "" && name == "--no-"+flag.Name {

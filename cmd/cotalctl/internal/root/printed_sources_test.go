@@ -1,4 +1,4 @@
-package root
+package root_test
 
 import (
 	"fmt"
@@ -63,7 +63,7 @@ func productPassages(repo fs.FS) []passage {
 }
 
 // notPrinted are the folders that hold nothing which the product prints.
-var notPrinted = []string{"bin", "conformance", "dev", "interop", "node_modules", "testdata"}
+var notPrinted = []string{"bin", "conformance", "dev", "interop", "node_modules", "rig", "testdata"}
 
 // textPassages returns the values and comments of a YAML file, or the lines of any other file.
 func textPassages(name, text string) []passage {

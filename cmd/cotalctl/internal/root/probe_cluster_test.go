@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/tool/probe"
@@ -20,13 +21,13 @@ import (
 func TestProbeLiveCluster(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "space")
-	command(t, 0, "provision", "space", "main", "--dir", dir)
+	rig.Command(t, 0, "provision", "space", "main", "--dir", dir)
 	d, err := keydir.Open(dir)
 	natstest.OK(t, err)
-	_, urls := cluster(t, d)
+	_, urls := rig.Cluster(t, d)
 	on := []string{"--dir", dir, "--server", urls}
-	command(t, 0, append([]string{"provision", "space", "main", "--servers", "3", "--replicas", "3"}, on...)...)
-	accounts := []nats.JetStreamContext{admin(t, d, urls, "main", ""), admin(t, d, urls, "main", "authority")}
+	rig.Command(t, 0, append([]string{"provision", "space", "main", "--servers", "3", "--replicas", "3"}, on...)...)
+	accounts := []nats.JetStreamContext{rig.Admin(t, d, urls, "main", ""), rig.Admin(t, d, urls, "main", "authority")}
 	for _, js := range accounts {
 		for s := range js.StreamsInfo() {
 			if s.Config.MaxAge > 0 && s.Config.MaxAge < time.Hour {

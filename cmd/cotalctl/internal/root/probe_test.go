@@ -1,4 +1,4 @@
-package root
+package root_test
 
 import (
 	"context"
@@ -14,6 +14,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/tool/probe"
 	"github.com/cotalctl/cotalctl/internal/tool/probe/live"
@@ -21,7 +22,7 @@ import (
 
 func probeReport(t *testing.T, code int, args ...string) (r probe.Report, stderr string) {
 	t.Helper()
-	out, stderr := command(t, code, append([]string{"probe", "-o", "json"}, args...)...)
+	out, stderr := rig.Command(t, code, append([]string{"probe", "-o", "json"}, args...)...)
 	if err := json.Unmarshal([]byte(out), &r); err != nil {
 		t.Fatalf("%v in %s%s", err, out, stderr)
 	}

@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -15,17 +16,17 @@ import (
 // names a limit that works.
 func TestControlLineIsNamed(t *testing.T) {
 	t.Parallel()
-	dir, d := provisioned(t, "main")
-	opts := nodeOptions(t, d, "n1")
+	dir, d := rig.Provisioned(t, "main")
+	opts := rig.NodeOptions(t, d, "n1")
 	opts.MaxControlLine = 2048
 	asked := opts.Clone()
-	s := startNode(t, opts)
-	provision := []string{"provision", "space", "main", "--dir", dir, "--server", s.ClientURL(), "--timeout", patience.String()}
-	if _, stderr := command(t, 3, provision...); !strings.Contains(stderr, "FAIL D004 max_control_line on n1: 2048 (expected: >= ") {
+	s := rig.StartNode(t, opts)
+	provision := []string{"provision", "space", "main", "--dir", dir, "--server", s.ClientURL(), "--timeout", rig.Patience.String()}
+	if _, stderr := rig.Command(t, 3, provision...); !strings.Contains(stderr, "FAIL D004 max_control_line on n1: 2048 (expected: >= ") {
 		t.Errorf("the doctor, got:\n%s", stderr)
 	}
 	provision = append(provision, "--skip-doctor", "what the server itself says is looked at")
-	_, stderr := command(t, 1, provision...)
+	_, stderr := rig.Command(t, 1, provision...)
 	m := regexp.MustCompile(`(?:larger than the server's max_control_line: it has (\d+) bytes|a CONNECT line of (\d+) bytes was being written)`).FindStringSubmatch(stderr)
 	hint := regexp.MustCompile(`hint: set max_control_line to at least (\d+) on every server`).FindStringSubmatch(stderr)
 	if m == nil || hint == nil {
@@ -37,5 +38,5 @@ func TestControlLineIsNamed(t *testing.T) {
 	}
 	asked.MaxControlLine = int32(line + 1024)
 	natstest.OK(t, s.ReloadOptions(asked))
-	command(t, 0, provision...)
+	rig.Command(t, 0, provision...)
 }

@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
@@ -15,9 +16,9 @@ import (
 // limit.
 func TestAgentOverThousand(t *testing.T) {
 	t.Parallel()
-	dir, _ := provisioned(t, "main")
-	visit(t, dir, func(d *keydir.Dir, url string) {
-		js := admin(t, d, url, "main", "")
+	dir, _ := rig.Provisioned(t, "main")
+	rig.Visit(t, dir, func(d *keydir.Dir, url string) {
+		js := rig.Admin(t, d, url, "main", "")
 		for i := range 1000 {
 			name := fmt.Sprintf("dm_local-agent%d", i)
 			_, err := js.AddConsumer("DM_main", &nats.ConsumerConfig{Durable: name, AckPolicy: nats.AckExplicitPolicy, MemoryStorage: true,
@@ -26,7 +27,7 @@ func TestAgentOverThousand(t *testing.T) {
 				t.Fatalf("agent %d: %v", i+1, err)
 			}
 		}
-		command(t, 0, principalArgs("provision", dir)...)
+		rig.Command(t, 0, rig.PrincipalArgs("provision", dir)...)
 		if info, err := js.StreamInfo("DM_main"); err != nil || info.State.Consumers != 1001 {
 			t.Errorf("got %+v, %v, want 1,001 consumers", info, err)
 		}

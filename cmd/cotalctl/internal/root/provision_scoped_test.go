@@ -1,9 +1,10 @@
-package root
+package root_test
 
 import (
 	"path/filepath"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
@@ -14,27 +15,28 @@ func TestScopedCredentialWorks(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "D")
 	creds := filepath.Join(t.TempDir(), "alice.creds")
-	command(t, 0, "provision", "space", "main", "--dir", dir)
-	visit(t, dir, func(_ *keydir.Dir, url string) {
-		command(t, 0, "provision", "scoped", "agent", "--dir", dir, "--set", "reads=mediated")
-		command(t, 0, "mint", "agent", "--scoped", "agent", "--dir", dir, "--set", "owner=local", "--set", "actor=alice", "--set", "uid=aaaaaaaaaaaaaaaaaaaaaaaaaa",
+	rig.Command(t, 0, "provision", "space", "main", "--dir", dir)
+	rig.Visit(t, dir, func(_ *keydir.Dir, url string) {
+		rig.Command(t, 0, "provision", "scoped", "agent", "--dir", dir, "--set", "reads=mediated")
+		rig.Command(t, 0, "mint", "agent", "--scoped", "agent", "--dir", dir, "--set", "owner=local", "--set", "actor=alice", "--set",
+			"uid=aaaaaaaaaaaaaaaaaaaaaaaaaa",
 			"--set", "allowSubscribe=team.>", "--set", "allowPublish=team.backend,team.ops", "-o", creds)
-		nc, closed := watched(t, url, creds)
-		sub := subscribe(t, nc, "cotal.main.chat.*.*.team.>")
+		nc, closed := rig.Watched(t, url, creds)
+		sub := rig.Subscribe(t, nc, "cotal.main.chat.*.*.team.>")
 		for _, channel := range []string{"team.backend", "team.ops"} {
 			natstest.OK(t, nc.Publish("cotal.main.chat.local.alice."+channel, []byte("hello")))
-			if m, err := sub.NextMsg(patience); err != nil || m.Subject != "cotal.main.chat.local.alice."+channel {
+			if m, err := sub.NextMsg(rig.Patience); err != nil || m.Subject != "cotal.main.chat.local.alice."+channel {
 				t.Fatalf("got %v and %v, want the message on %s", m, err, channel)
 			}
 		}
 		for _, subject := range []string{"cotal.main.chat.local.bob.team.backend", "cotal.main.chat.local.alice.team.other"} {
 			natstest.OK(t, nc.Publish(subject, nil))
-			if !refusedBy(t, nc, subject) {
+			if !rig.RefusedBy(t, nc, subject) {
 				t.Errorf("%s: got %v, want a refusal", subject, nc.LastError())
 			}
 		}
 
-		command(t, 0, "deprovision", "scoped", "agent", "--dir", dir)
-		wantClosed(t, url, creds, closed)
+		rig.Command(t, 0, "deprovision", "scoped", "agent", "--dir", dir)
+		rig.WantClosed(t, url, creds, closed)
 	})
 }

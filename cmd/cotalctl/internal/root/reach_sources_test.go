@@ -1,6 +1,6 @@
 //go:build integration && unix
 
-package root
+package root_test
 
 import (
 	"crypto/sha256"
@@ -15,27 +15,28 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // TestConnectionSources gives each source of a connection a server of its own, and sees where each command logs in first.
 func TestConnectionSources(t *testing.T) {
-	s := newPlaneShell(t)
-	template := s.reachFiles()
-	for name, row := range reaching {
+	s := rig.NewPlaneShell(t)
+	template := reachFiles(s)
+	for name, row := range rig.Reaching {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			from := func(least looks, source string) string { return map[bool]string{true: source}[row.looks >= least] }
+			from := func(least rig.Looks, source string) string { return map[bool]string{true: source}[row.Looks >= least] }
 			cases := []struct{ sources, want string }{
 				{"flag context broker remembered environment", "flag"},
 				{"context broker remembered environment", "context"},
-				{"broker remembered environment", from(atBroker, "broker")},
+				{"broker remembered environment", from(rig.AtBroker, "broker")},
 			}
-			if row.looks != atBroker { // they would start a broker or ask for one
-				cases = append(cases, struct{ sources, want string }{"remembered environment", from(atDirectory, "remembered")})
+			if row.Looks != rig.AtBroker { // they would start a broker or ask for one
+				cases = append(cases, struct{ sources, want string }{"remembered environment", from(rig.AtDirectory, "remembered")})
 			}
-			if row.looks == atAll {
+			if row.Looks == rig.AtAll {
 				cases = append(cases, struct{ sources, want string }{"--remember environment", "environment"})
 			}
 			if name == "rotate operator" { // it refuses to run beside a broker
@@ -45,7 +46,7 @@ func TestConnectionSources(t *testing.T) {
 				if c.want == "" && (name == "services serve" || name == "agent" || name == "mcp" || name == "serve") {
 					continue // they would stay with the servers of the plane
 				}
-				line := name + " FLAGS " + strings.ReplaceAll(row.args, "$PLANE", s.exchange)
+				line := name + " FLAGS " + strings.ReplaceAll(row.Args, "$PLANE", s.Exchange)
 				if got, output := firstLogin(t, template, line, strings.Fields(c.sources)); got != c.want {
 					t.Errorf("with %s: it logged in at %q, want %q:\n%s", c.sources, got, c.want, output)
 				}
@@ -55,15 +56,15 @@ func TestConnectionSources(t *testing.T) {
 }
 
 // reachFiles makes the files that the rows of reaching name, and returns their folder. The plane keeps running, on another directory.
-func (s *planeShell) reachFiles() string {
-	s.up()
+func reachFiles(s *rig.PlaneShell) string {
+	s.Up()
 	for _, line := range []string{
 		"cotalctl endpoint add com.acme.dice roll -o t/dice.creds",
 		"cotalctl principal activate alice --channel team --call com.acme.dice -o t/alice.creds",
 		"cotalctl services secret -o t/services.secret",
 	} {
-		s.ok(os.MkdirAll(filepath.Join(s.work, "t"), 0o700))
-		s.run(line)
+		s.OK(os.MkdirAll(filepath.Join(s.Work, "t"), 0o700))
+		s.Run(line)
 	}
 	for name, text := range map[string]string{
 		"batch.jsonl":      `{"command": "provision space", "space": "main"}`,
@@ -73,10 +74,10 @@ func (s *planeShell) reachFiles() string {
 		"shop/policy.yaml": reachPolicy,
 		"shop/logins.yaml": fmt.Sprintf(reachLogins, sha256.Sum256([]byte(reachToken))),
 	} {
-		s.ok(os.MkdirAll(filepath.Dir(filepath.Join(s.work, "t", name)), 0o700))
-		s.ok(os.WriteFile(filepath.Join(s.work, "t", name), []byte(text+"\n"), 0o600))
+		s.OK(os.MkdirAll(filepath.Dir(filepath.Join(s.Work, "t", name)), 0o700))
+		s.OK(os.WriteFile(filepath.Join(s.Work, "t", name), []byte(text+"\n"), 0o600))
 	}
-	s.run(`sh -exc 'cd t; mkdir old cbqs
+	s.Run(`sh -exc 'cd t; mkdir old cbqs
 		cotalctl provision space main
 		cotalctl provision scoped agent >/dev/null
 		cotalctl mint observer -o observer.creds
@@ -91,7 +92,7 @@ func (s *planeShell) reachFiles() string {
 		cotalctl apply policy.yaml --yes
 		cotalctl callout provision logins.yaml --yes
 		cd ..; rm -rf .cotal/jetstream shop/.cotal/jetstream'`)
-	return filepath.Join(s.work, "t")
+	return filepath.Join(s.Work, "t")
 }
 
 const (
@@ -126,7 +127,7 @@ func (r refuser) Check(server.ClientAuthentication) bool {
 // ended without one.
 func firstLogin(t *testing.T, template, line string, sources []string) (source, output string) {
 	work, logins := t.TempDir(), make(chan string, 1)
-	copyTree(t, template, work)
+	rig.CopyTree(t, template, work)
 	words, dir := strings.Fields(line), ".cotal"
 	if i := slices.Index(words, "--dir"); i >= 0 {
 		dir = words[i+1]
@@ -161,7 +162,7 @@ func firstLogin(t *testing.T, template, line string, sources []string) (source, 
 		}
 	}
 	i := slices.Index(words, "FLAGS")
-	cmd := exec.CommandContext(bounded(t), "cotalctl", slices.Concat(words[:i], flags, words[i+1:])...)
+	cmd := exec.CommandContext(rig.Bounded(t), "cotalctl", slices.Concat(words[:i], flags, words[i+1:])...)
 	var log natstest.Log
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = work, append(cmd.Environ(), env...), &log, &log
 	natstest.Must(cmd.StdinPipe())(t) // a client ends with its input

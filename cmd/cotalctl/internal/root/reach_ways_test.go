@@ -1,6 +1,6 @@
 //go:build integration && unix
 
-package root
+package root_test
 
 import (
 	"bytes"
@@ -20,6 +20,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/applycmd"
@@ -83,9 +84,9 @@ func TestWaysToThreeServers(t *testing.T) {
 }
 
 func (w way) run(t *testing.T) {
-	s := newLoginSite(t)
-	s.cli(0, "provision", "space", "main", "--offline")
-	plan := spaceservers.Plan(t, natstest.Must(keydir.Open(s.dir))(t), 3)
+	s := rig.NewLoginSite(t)
+	s.CLI(0, "provision", "space", "main", "--offline")
+	plan := spaceservers.Plan(t, natstest.Must(keydir.Open(s.Dir))(t), 3)
 	config := plan.Config
 	plan.Users = func() []natstest.Creds { return nil } // they would connect without the way's settings
 	plan.Config = func(at natstest.Place, store string) string {
@@ -95,9 +96,9 @@ func (w way) run(t *testing.T) {
 	flags, addresses := w.open(cluster.Embedded)
 	on := func(want int, args ...string) string {
 		t.Helper()
-		return s.cli(want, append(args, flags...)...)
+		return s.CLI(want, append(args, flags...)...)
 	}
-	file := func(name string) string { return filepath.Join(s.work, name) }
+	file := func(name string) string { return filepath.Join(s.Work, name) }
 	admitted := func(creds string, want int) {
 		t.Helper()
 		got := 0
@@ -122,7 +123,7 @@ func (w way) run(t *testing.T) {
 		t.Errorf("a server is not confirmed: want %t:\n%s", w.unreached, report)
 	}
 	on(0, "doctor", "--active", "--save", file("snapshot.json"))
-	s.cli(0, "doctor", "--from", file("snapshot.json"))
+	s.CLI(0, "doctor", "--from", file("snapshot.json"))
 	on(0, "mint", "schedule-probe", "-o", file("active.creds"))
 	stated := []string{"doctor", "--active-creds", file("active.creds")}
 	for i, address := range addresses {
@@ -131,11 +132,11 @@ func (w way) run(t *testing.T) {
 	if report := on(0, append(stated, "-v")...); strings.Contains(report, "not confirmed") {
 		t.Errorf("with every address, a server is not confirmed:\n%s", report)
 	}
-	shell := &planeShell{loginSite: s}
-	watch := shell.start("cotalctl doctor --watch --dir D " + strings.Join(flags, " "))
-	shell.await(`\bFIT\b`, watch.output)
-	s.ok(watch.Process.Signal(os.Interrupt))
-	shell.ends(watch, 0, "")
+	shell := &rig.PlaneShell{LoginSite: s}
+	watch := shell.Start("cotalctl doctor --watch --dir D " + strings.Join(flags, " "))
+	shell.Await(`\bFIT\b`, watch.Output)
+	s.OK(watch.Process.Signal(os.Interrupt))
+	shell.Ends(watch, 0, "")
 
 	on(0, "revoke", file("revoked.creds"))
 	admitted("revoked.creds", 0)
@@ -149,20 +150,20 @@ func (w way) run(t *testing.T) {
 	admitted("stolen.creds", 0)
 	admitted("new.creds", 3)
 
-	policy := s.policy("policy: shop\nprofiles:\n  web:\n    publish: [orders.new]\n")
+	policy := s.Policy("policy: shop\nprofiles:\n  web:\n    publish: [orders.new]\n")
 	on(0, "apply", policy, "--yes", "--out", file("creds"))
 	on(0, "doctor", "--space", "shop", "--contract", policy, "--servers", "3", "--remember")
 
 	// The control, with the remembered connection: a server that is gone is missed, although the others no longer know of it.
 	cluster.Stop(2)
-	if report := s.cli(3, "doctor", "--space", "main", "--timeout", "1s"); !regexp.MustCompile(`FAIL +D001`).MatchString(report) {
+	if report := s.CLI(3, "doctor", "--space", "main", "--timeout", "1s"); !regexp.MustCompile(`FAIL +D001`).MatchString(report) {
 		t.Errorf("without n3, want D001 to fail:\n%s", report)
 	}
 	// Only a number that is stated now vouches for the server that is missing.
-	remembered := filepath.Join(s.dir, "connection.json")
-	s.ok(os.WriteFile(remembered, bytes.Replace(natstest.Must(os.ReadFile(remembered))(t), []byte(`"servers": 3`), []byte(`"servers": 2`), 1), 0o600))
-	s.cli(3, "revoke", file("new.creds"), "--space", "main", "--timeout", "2s")
-	s.cli(0, "revoke", file("new.creds"), "--space", "main", "--timeout", "2s", "--servers", "2")
+	remembered := filepath.Join(s.Dir, "connection.json")
+	s.OK(os.WriteFile(remembered, bytes.Replace(natstest.Must(os.ReadFile(remembered))(t), []byte(`"servers": 3`), []byte(`"servers": 2`), 1), 0o600))
+	s.CLI(3, "revoke", file("new.creds"), "--space", "main", "--timeout", "2s")
+	s.CLI(0, "revoke", file("new.creds"), "--space", "main", "--timeout", "2s", "--servers", "2")
 }
 
 // roundRobin returns the address of a proxy that gives each connection to the next server that accepts it.
@@ -197,23 +198,26 @@ func roundRobin(t *testing.T, addresses []string) string {
 
 func TestConfigurationBehindABalancer(t *testing.T) {
 	t.Parallel()
-	s, places, closed := newLoginSite(t), natstest.Places(t, 3), natstest.FreePorts(t, 3)
-	file := func(name string) string { return filepath.Join(s.work, name) }
-	s.ok(os.WriteFile(file("users.conf"), []byte("accounts {\n  APP {\n    users: [\n      {user: old, password: secret}\n    ]\n  }\n}\n"), 0o600))
+	s := rig.NewLoginSite(t)
+	places := natstest.Places(t, 3)
+	closed := natstest.FreePorts(t, 3)
+	file := func(name string) string { return filepath.Join(s.Work, name) }
+	s.OK(os.WriteFile(file("users.conf"), []byte("accounts {\n  APP {\n    users: [\n      {user: old, password: secret}\n    ]\n  }\n}\n"), 0o600))
 	var servers []*server.Server
 	for i, at := range places {
 		text := fmt.Sprintf("server_name: %s\nlisten: %s\nclient_advertise: '127.0.0.1:%d'\ninclude users.conf\n%s\n", at.Name, at.Address(), closed[i], at.Links())
-		s.ok(os.WriteFile(file(at.Name+".conf"), []byte(text), 0o600))
+		s.OK(os.WriteFile(file(at.Name+".conf"), []byte(text), 0o600))
 		servers = append(servers, natstest.StartConfigured(t, file(at.Name+".conf")))
 	}
 	natstest.AwaitReady(t, natstest.Nodes(servers...))
-	policy := s.policy("policy: shop\nprofiles:\n  web: {publish: 'chat.{user}'}\nusers:\n  web: [alice]\n")
+	policy := s.Policy("policy: shop\nprofiles:\n  web: {publish: 'chat.{user}'}\nusers:\n  web: [alice]\n")
 	balancer := roundRobin(t, slice.Map(places, natstest.Place.Address))
 	var later time.Duration
 	var forgotten []string
 	apply := func(want int, url, pattern string) {
 		t.Helper()
-		a, c := testApp(bounded(t)), &applycmd.ApplyCmd{File: policy, Out: file("creds"), Yes: true, ServerFlags: serverFlags(url)}
+		a := rig.TestApp(rig.Bounded(t))
+		c := &applycmd.ApplyCmd{File: policy, Out: file("creds"), Yes: true, ServerFlags: rig.ServerFlags(url)}
 		var out bytes.Buffer
 		a.Stdout, a.Stderr, a.Now, c.Conf = &out, &out, func() time.Time { return time.Now().Add(later) }, file("n1.conf")
 		a.Files = &source.Files{}
@@ -225,9 +229,9 @@ func TestConfigurationBehindABalancer(t *testing.T) {
 	key := func() string { return string(natstest.Must(os.ReadFile(file("creds/web.alice.nk")))(t)) }
 
 	apply(3, balancer, "applied on 0 of")
-	s.ok(errors.Join(servers[0].Reload(), servers[1].Reload()))
+	s.OK(errors.Join(servers[0].Reload(), servers[1].Reload()))
 	apply(3, balancer, "not on n3")
-	s.ok(servers[2].Reload())
+	s.OK(servers[2].Reload())
 	apply(0, balancer, "applied on 3 of 3")
 
 	// Through a port forward the others cannot be confirmed, so a working key is not replaced.
@@ -237,12 +241,12 @@ func TestConfigurationBehindABalancer(t *testing.T) {
 	apply(3, forward, "have not answered: n2, n3")
 	later = 25 * 24 * time.Hour // of the key's 30
 	apply(3, forward, "not on n1")
-	s.ok(servers[0].Reload())
+	s.OK(servers[0].Reload())
 	apply(3, forward, "renewed credentials are not written")
 	if key() != first {
 		t.Fatal("the key was replaced by one that two servers refuse")
 	}
-	s.ok(errors.Join(servers[1].Reload(), servers[2].Reload()))
+	s.OK(errors.Join(servers[1].Reload(), servers[2].Reload()))
 	apply(0, balancer, "applied on 3 of 3")
 	if key() == first {
 		t.Error("the key was not renewed")

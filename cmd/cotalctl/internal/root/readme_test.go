@@ -1,4 +1,4 @@
-package root
+package root_test
 
 import (
 	"bytes"
@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -42,10 +43,10 @@ func runShown(t *testing.T, commands []shownLine) (url string) {
 	for _, line := range commands {
 		var stdout string
 		if serve, ok := strings.CutSuffix(line.text, "&"); ok {
-			url = runBroker(t, ".", serve+"--listen 127.0.0.1:-1")
+			url = rig.RunBroker(t, ".", serve+"--listen 127.0.0.1:-1")
 			stdout = readmeURL
 		} else {
-			stdout, _ = command(t, line.exit, strings.Fields(strings.ReplaceAll(line.text, readmeURL, url))[1:]...)
+			stdout, _ = rig.Command(t, line.exit, strings.Fields(strings.ReplaceAll(line.text, readmeURL, url))[1:]...)
 		}
 		if !outputPattern(line.output).MatchString(stdout) {
 			t.Errorf("%s: got\n%s\nthe README shows\n%s", line.text, stdout, line.output)
@@ -102,7 +103,7 @@ func shopClient(t *testing.T, url, profile string) jetstream.JetStream {
 
 // shopWorks takes a cart through an order to its invoice.
 func shopWorks(t *testing.T, web, orders, billing jetstream.JetStream) {
-	ctx := bounded(t)
+	ctx := rig.Bounded(t)
 	_, err := orders.Conn().Subscribe("orders.create", func(m *nats.Msg) {
 		if _, err := orders.Publish(ctx, "orders.events.created", m.Data); err != nil || m.Respond(nil) != nil {
 			t.Errorf("orders cannot do its work: %v", err)

@@ -1,12 +1,8 @@
-package root
+package root_test
 
 import (
-	"errors"
-	"flag"
 	"fmt"
-	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,6 +10,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/root"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -22,7 +20,7 @@ const needs = "needs "
 
 // TestReleasedCommands checks that every command line of a released version still parses, with the same defaults and no new required flags.
 func TestReleasedCommands(t *testing.T) {
-	parser, err := kong.New(&cli{}, grammar()...)
+	parser, err := kong.New(&root.CLI{}, root.Grammar()...)
 	natstest.OK(t, err)
 	now := map[string]bool{}
 	commandLines(parser.Model.Node, now)
@@ -32,7 +30,7 @@ func TestReleasedCommands(t *testing.T) {
 	}
 	for _, home := range releases {
 		dir, release := filepath.Dir(home), filepath.Base(filepath.Dir(home))
-		then, err := recorded(filepath.Join(dir, "commands.txt"), now)
+		then, err := rig.Recorded(filepath.Join(dir, "commands.txt"), now)
 		natstest.OK(t, err)
 		for _, fault := range compareCommands(then, now) {
 			t.Errorf("a script written against %s breaks: %s", release, fault)
@@ -126,17 +124,4 @@ func TestCompareCommands(t *testing.T) {
 	if got := compareCommands(released, now); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
-}
-
-// recordLists makes the tests write the missing lists of a new release. Existing lists never change.
-var recordLists = flag.Bool("record", false, "write the lists of commands and JSON fields that a release of testdata/released lacks")
-
-// recorded returns the lines of a release's list. With -record it first writes a missing list from now.
-func recorded(file string, now map[string]bool) ([]string, error) {
-	text, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) && *recordLists {
-		text = []byte(strings.Join(slices.Sorted(maps.Keys(now)), "\n") + "\n")
-		err = errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, text, 0o644))
-	}
-	return strings.Split(strings.TrimSpace(string(text)), "\n"), err
 }

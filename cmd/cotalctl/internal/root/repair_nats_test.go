@@ -1,6 +1,6 @@
 //go:build integration && clients && unix
 
-package root
+package root_test
 
 import (
 	"fmt"
@@ -16,6 +16,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/spaceservers"
@@ -32,7 +33,7 @@ profiles:
 
 // repairSite is a space with one stored order. The test causes faults as an administrator, and repairs them only with what is printed.
 type repairSite struct {
-	*planeShell
+	*rig.PlaneShell
 	keys    *keydir.Dir
 	servers *natstest.Servers
 	stores  []string
@@ -40,10 +41,10 @@ type repairSite struct {
 }
 
 func newRepairSite(t *testing.T, servers int) *repairSite {
-	s := &repairSite{planeShell: newPlaneShell(t)}
-	s.ok(os.WriteFile(filepath.Join(s.work, "shop.yaml"), []byte(strings.ReplaceAll(repairedPolicy, "REPLICAS", strconv.Itoa(min(servers, 3)))), 0o600))
-	s.run("cotalctl apply shop.yaml --yes --offline")
-	s.keys = natstest.Must(keydir.Open(filepath.Join(s.work, ".cotal")))(t)
+	s := &repairSite{PlaneShell: rig.NewPlaneShell(t)}
+	s.OK(os.WriteFile(filepath.Join(s.Work, "shop.yaml"), []byte(strings.ReplaceAll(repairedPolicy, "REPLICAS", strconv.Itoa(min(servers, 3)))), 0o600))
+	s.Run("cotalctl apply shop.yaml --yes --offline")
+	s.keys = natstest.Must(keydir.Open(filepath.Join(s.Work, ".cotal")))(t)
 	plan := spaceservers.Plan(t, s.keys, servers)
 	config := plan.Config
 	plan.Config = func(at natstest.Place, store string) string {
@@ -51,10 +52,10 @@ func newRepairSite(t *testing.T, servers int) *repairSite {
 		return config(at, store)
 	}
 	s.servers = natstest.StartServers(t, plan)
-	s.broker = s.servers.URL()
-	s.run("cotalctl apply shop.yaml --yes --remember --servers " + strconv.Itoa(servers) + " --server " + s.broker)
+	s.Broker = s.servers.URL()
+	s.Run("cotalctl apply shop.yaml --yes --remember --servers " + strconv.Itoa(servers) + " --server " + s.Broker)
 	s.admin = s.jetStream(spaceservers.Users(t, s.keys)[0])
-	natstest.Must(s.admin.Publish(bounded(t), "orders.1", []byte("kept")))(t)
+	natstest.Must(s.admin.Publish(rig.Bounded(t), "orders.1", []byte("kept")))(t)
 	s.wantFit()
 	return s
 }
@@ -65,12 +66,12 @@ func (s *repairSite) jetStream(user natstest.Creds) jetstream.JetStream {
 
 func (s *repairSite) orders() jetstream.Stream {
 	s.Helper()
-	return natstest.Must(s.admin.Stream(bounded(s), "ORDERS"))(s)
+	return natstest.Must(s.admin.Stream(rig.Bounded(s), "ORDERS"))(s)
 }
 
 func (s *repairSite) wantOrder() {
 	s.Helper()
-	if got := natstest.Must(s.orders().GetMsg(bounded(s), 1))(s); string(got.Data) != "kept" {
+	if got := natstest.Must(s.orders().GetMsg(rig.Bounded(s), 1))(s); string(got.Data) != "kept" {
 		s.Errorf("got the message %q, want the stored one", got.Data)
 	}
 }
@@ -79,13 +80,13 @@ func (s *repairSite) wantFit() string {
 	s.Helper()
 	s.servers.AwaitReady()
 	s.wantOrder()
-	return s.ends(s.start("cotalctl doctor"), 0, "FIT: ")
+	return s.Ends(s.Start("cotalctl doctor"), 0, "FIT: ")
 }
 
 // next mints a credential for repairs, and returns the command that mint suggests.
 func (s *repairSite) next(arguments string) string {
 	s.Helper()
-	return strings.TrimPrefix(s.printed(s.run("cotalctl mint --repair "+arguments+" -o repair.creds"), `next: nats .*`), "next: ")
+	return strings.TrimPrefix(printedPart(s.PlaneShell, s.Run("cotalctl mint --repair "+arguments+" -o repair.creds"), `next: nats .*`), "next: ")
 }
 
 func (s *repairSite) metaLeader() string {
@@ -94,21 +95,21 @@ func (s *repairSite) metaLeader() string {
 
 func TestRepairOfStreams(t *testing.T) {
 	s := newRepairSite(t, 1)
-	ctx := bounded(t)
+	ctx := rig.Bounded(t)
 
 	t.Log("An undeclared stream is deleted.")
 	natstest.Must(s.admin.CreateStream(ctx, jetstream.StreamConfig{Name: "STRAY", Subjects: []string{"stray.>"}}))(t)
-	s.followDoctor("cotalctl doctor", 3, "FAIL D033")
+	followDoctor(s.PlaneShell, "cotalctl doctor", 3, "FAIL D033")
 	s.wantFit()
 
 	t.Log("An undeclared consumer is deleted.")
 	natstest.Must(s.admin.CreateConsumer(ctx, "ORDERS", jetstream.ConsumerConfig{Durable: "stray"}))(t)
-	s.followDoctor("cotalctl doctor", 3, "FAIL D035")
+	followDoctor(s.PlaneShell, "cotalctl doctor", 3, "FAIL D035")
 	s.wantFit()
 
 	t.Log("A paused consumer is resumed.")
 	natstest.Must(s.admin.PauseConsumer(ctx, "ORDERS", "billing", time.Now().Add(time.Hour)))(t)
-	s.followDoctor("cotalctl doctor", 3, "FAIL D037")
+	followDoctor(s.PlaneShell, "cotalctl doctor", 3, "FAIL D037")
 	if report := s.wantFit(); strings.Contains(report, "D037") {
 		t.Errorf("the consumer is still paused:\n%s", report)
 	}
@@ -120,7 +121,7 @@ func TestRepairOfACluster(t *testing.T) {
 	t.Log("The leader of a stream steps down.")
 	stepDown := s.next("streams")
 	leader := s.orders().CachedInfo().Cluster.Leader
-	s.follow(strings.Replace(stepDown, "STREAM", "ORDERS", 1))
+	follow(s.PlaneShell, strings.Replace(stepDown, "STREAM", "ORDERS", 1))
 	s.servers.AwaitReady()
 	if s.orders().CachedInfo().Cluster.Leader == leader {
 		t.Errorf("%s still leads the stream", leader)
@@ -128,27 +129,27 @@ func TestRepairOfACluster(t *testing.T) {
 
 	t.Log("The leader of JetStream steps down.")
 	leader = s.metaLeader()
-	s.follow(strings.Replace(s.next("servers"), "peer-remove NAME", "step-down", 1))
+	follow(s.PlaneShell, strings.Replace(s.next("servers"), "peer-remove NAME", "step-down", 1))
 	s.wantFit()
 	if s.metaLeader() == leader {
 		t.Errorf("%s still leads JetStream", leader)
 	}
 
 	t.Log("The owner of a stream that no contract declares gives it three replicas.")
-	natstest.Must(s.admin.CreateStream(bounded(t), jetstream.StreamConfig{Name: "OWN"}))(t)
-	natstest.Must(s.admin.Publish(bounded(t), "OWN", nil))(t)
-	edit := s.printed(s.hintOf("cotalctl doctor --contract none", 0, "note D067"), "nats stream edit .*")
-	s.follow(strings.Replace(edit, "NAME", "OWN", 1) + " --server " + s.broker + " --creds " + spaceservers.Users(t, s.keys)[0].File(t))
+	natstest.Must(s.admin.CreateStream(rig.Bounded(t), jetstream.StreamConfig{Name: "OWN"}))(t)
+	natstest.Must(s.admin.Publish(rig.Bounded(t), "OWN", nil))(t)
+	edit := printedPart(s.PlaneShell, hintOf(s.PlaneShell, "cotalctl doctor --contract none", 0, "note D067"), "nats stream edit .*")
+	follow(s.PlaneShell, strings.Replace(edit, "NAME", "OWN", 1)+" --server "+s.Broker+" --creds "+spaceservers.Users(t, s.keys)[0].File(t))
 	s.servers.AwaitReady()
-	wantMatch(t, s.run("cotalctl doctor --contract none"), "D067", false)
-	natstest.Must(natstest.Must(s.admin.Stream(bounded(t), "OWN"))(t).GetMsg(bounded(t), 1))(t)
-	natstest.Must(s.admin.Publish(bounded(t), "OWN", nil))(t)
-	s.ok(s.admin.DeleteStream(bounded(t), "OWN"))
+	rig.WantMatch(t, s.Run("cotalctl doctor --contract none"), "D067", false)
+	natstest.Must(natstest.Must(s.admin.Stream(rig.Bounded(t), "OWN"))(t).GetMsg(rig.Bounded(t), 1))(t)
+	natstest.Must(s.admin.Publish(rig.Bounded(t), "OWN", nil))(t)
+	s.OK(s.admin.DeleteStream(rig.Bounded(t), "OWN"))
 
 	t.Log("A lost server is removed.")
 	s.servers.Stop(2)
 	s.servers.AwaitReady()
-	s.followDoctor("cotalctl doctor --timeout 2s", 3, "FAIL D001")
+	followDoctor(s.PlaneShell, "cotalctl doctor --timeout 2s", 3, "FAIL D001")
 	natstest.Until(t, "JetStream has two servers", func() bool {
 		return natstest.Must(s.servers.Embedded[0].Jsz(nil))(t).Meta.Size == 2
 	})
@@ -160,7 +161,7 @@ func TestRepairOfACluster(t *testing.T) {
 func TestRepairOfAReplica(t *testing.T) {
 	s := newRepairSite(t, 4)
 	follower := s.orders().CachedInfo().Cluster.Replicas[0].Name
-	s.follow(strings.Replace(s.next("streams"), "step-down STREAM", "peer-remove ORDERS "+follower, 1))
+	follow(s.PlaneShell, strings.Replace(s.next("streams"), "step-down STREAM", "peer-remove ORDERS "+follower, 1))
 	natstest.Until(t, "the spare server has taken its place", func() bool {
 		peers := s.orders().CachedInfo().Cluster.Replicas
 		return len(peers) == 2 && peers[0].Name != follower && peers[1].Name != follower
@@ -175,31 +176,31 @@ func TestRepairOfARemovedAccount(t *testing.T) {
 	claims := jwt.NewAccountClaims(key)
 	claims.Limits.DiskStorage = jwt.NoLimit
 	token := natstest.Must(claims.Encode(natstest.Must(s.keys.OperatorSigner())(t)))(t)
-	s.ok(s.servers.Embedded[0].AccountResolver().Store(key, token))
+	s.OK(s.servers.Embedded[0].AccountResolver().Store(key, token))
 	all := jwt.Permission{Allow: jwt.StringList{">"}}
 	former := s.jetStream(account.User(t, jwt.Permissions{Pub: all, Sub: all}))
-	natstest.Must(former.CreateStream(bounded(t), jetstream.StreamConfig{Name: "OLD"}))(t)
+	natstest.Must(former.CreateStream(rig.Bounded(t), jetstream.StreamConfig{Name: "OLD"}))(t)
 	former.Conn().Close()
 	s.servers.Stop(0)
-	s.ok(os.Remove(natstest.Must(filepath.Glob(filepath.Join(s.stores[0], "*", key+".jwt")))(t)[0]))
+	s.OK(os.Remove(natstest.Must(filepath.Glob(filepath.Join(s.stores[0], "*", key+".jwt")))(t)[0]))
 	s.servers.Start(0)
 	s.admin = s.jetStream(spaceservers.Users(t, s.keys)[0])
 
-	s.ends(s.start("cotalctl doctor --contract none"), 3, "nats server account purge "+key)
-	s.follow(s.next("purge --account " + key))
-	s.ends(s.start("cotalctl doctor --contract none"), 0, "FIT: ")
+	s.Ends(s.Start("cotalctl doctor --contract none"), 3, "nats server account purge "+key)
+	follow(s.PlaneShell, s.next("purge --account "+key))
+	s.Ends(s.Start("cotalctl doctor --contract none"), 0, "FIT: ")
 	s.wantOrder()
 }
 
 // Without an operator, an account that is renamed leaves its streams behind. The hint has two ways out.
 func TestRepairOfARenamedAccount(t *testing.T) {
-	s := newPlaneShell(t)
-	config := filepath.Join(s.work, "nats.conf")
-	s.ok(os.WriteFile(config, fmt.Appendf(nil, `listen: "127.0.0.1:-1"
+	s := rig.NewPlaneShell(t)
+	config := filepath.Join(s.Work, "nats.conf")
+	s.OK(os.WriteFile(config, fmt.Appendf(nil, `listen: "127.0.0.1:-1"
 jetstream: {store_dir: %q}
 system_account: SYS
 accounts {OLD {jetstream: enabled, users: [{user: app, password: pw}]}, SYS {users: [{user: sys, password: pw}]}}
-`, s.work), 0o600))
+`, s.Work), 0o600))
 	server := natstest.StartStock(t, config)
 	rename := func(from, to string) {
 		server.Stop()
@@ -213,16 +214,16 @@ accounts {OLD {jetstream: enabled, users: [{user: app, password: pw}]}, SYS {use
 	}
 	system := func() string { return " --server " + strings.Replace(server.URL(), "//", "//sys:pw@", 1) }
 	const doctor = "cotalctl doctor --contract none"
-	natstest.Must(app().CreateStream(bounded(t), jetstream.StreamConfig{Name: "ORDERS"}))(t)
-	natstest.Must(app().Publish(bounded(t), "ORDERS", nil))(t)
+	natstest.Must(app().CreateStream(rig.Bounded(t), jetstream.StreamConfig{Name: "ORDERS"}))(t)
+	natstest.Must(app().Publish(rig.Bounded(t), "ORDERS", nil))(t)
 
 	rename("OLD", "NEW")
-	s.printed(s.hintOf(doctor+system(), 3, "FAIL D060"), "put account OLD back into the configuration")
+	printedPart(s, hintOf(s, doctor+system(), 3, "FAIL D060"), "put account OLD back into the configuration")
 	rename("NEW", "OLD")
-	s.run(doctor + system())
-	natstest.Must(natstest.Must(app().Stream(bounded(t), "ORDERS"))(t).GetMsg(bounded(t), 1))(t)
+	s.Run(doctor + system())
+	natstest.Must(natstest.Must(app().Stream(rig.Bounded(t), "ORDERS"))(t).GetMsg(rig.Bounded(t), 1))(t)
 
 	rename("OLD", "NEW")
-	s.follow(s.printed(s.hintOf(doctor+system(), 3, "FAIL D060"), "nats server account purge OLD") + system())
-	s.run(doctor + system())
+	follow(s, printedPart(s, hintOf(s, doctor+system(), 3, "FAIL D060"), "nats server account purge OLD")+system())
+	s.Run(doctor + system())
 }

@@ -1,6 +1,6 @@
 //go:build integration && unix
 
-package root
+package root_test
 
 import (
 	"encoding/json"
@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -34,8 +35,8 @@ func startMCP(t *testing.T, dir string, flags ...string) *mcpHost {
 	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "HOME="+dir), &log
 	client := mcp.NewClient(&mcp.Implementation{Name: "test"}, nil)
 	wire := new(natstest.Log)
-	transport := &mcp.LoggingTransport{Transport: &mcp.CommandTransport{Command: cmd, TerminateDuration: patience}, Writer: wire}
-	h := &mcpHost{t, natstest.Must(client.Connect(bounded(t), transport, nil))(t), wire}
+	transport := &mcp.LoggingTransport{Transport: &mcp.CommandTransport{Command: cmd, TerminateDuration: rig.Patience}, Writer: wire}
+	h := &mcpHost{t, natstest.Must(client.Connect(rig.Bounded(t), transport, nil))(t), wire}
 	t.Cleanup(func() {
 		if err := h.session.Close(); err != nil || t.Failed() {
 			t.Errorf("mcp %s has ended with %v:\n%s", flags, err, &log)
@@ -58,7 +59,7 @@ func writeCreds(t *testing.T, dir, name string, text []byte) {
 // try calls a tool, and checks what holds for every answer.
 func (h *mcpHost) try(tool, args string) (text string, failed bool) {
 	h.Helper()
-	result := natstest.Must(h.session.CallTool(bounded(h), &mcp.CallToolParams{Name: tool, Arguments: json.RawMessage(args)}))(h)
+	result := natstest.Must(h.session.CallTool(rig.Bounded(h), &mcp.CallToolParams{Name: tool, Arguments: json.RawMessage(args)}))(h)
 	text = result.Content[0].(*mcp.TextContent).Text
 	if len(result.Content) != 1 || result.StructuredContent != nil || len(text) > 32<<10 ||
 		strings.ContainsFunc(text, func(r rune) bool { return r != '\n' && !unicode.IsPrint(r) }) {

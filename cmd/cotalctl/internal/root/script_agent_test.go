@@ -1,4 +1,4 @@
-package root
+package root_test
 
 import (
 	"fmt"
@@ -8,13 +8,14 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/sshagent"
 )
 
 // TestAgentScripts runs the scripts of testdata/script/agent. Each has an agent with eight keys, and N.pub lists the first N of them.
 func TestAgentScripts(t *testing.T) {
 	t.Parallel()
-	params := scriptParams(t, filepath.Join(scriptsDir, "agent"))
+	params := rig.ScriptParams(t, filepath.Join(rig.ScriptsDir, "agent"))
 	setup := params.Setup
 	params.Setup = func(env *testscript.Env) error {
 		keys := sshagent.NewKeys(8)

@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"encoding/json"
@@ -16,6 +16,7 @@ import (
 	"github.com/nats-io/nkeys"
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -23,7 +24,7 @@ import (
 // folder. No edit is pushed to the server.
 func TestClaimScripts(t *testing.T) {
 	t.Parallel()
-	params := stageParams(t, scriptsDir+"/claims")
+	params := stageParams(t, rig.ScriptsDir+"/claims")
 	setup := params.Setup
 	params.Setup = func(env *testscript.Env) error {
 		env.Setenv("XDG_DATA_HOME", env.WorkDir)

@@ -1,15 +1,17 @@
 //go:build integration && clients
 
-package root
+package root_test
 
 import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 )
 
 // TestClientScripts runs the scripts that need Python.
 func TestClientScripts(t *testing.T) {
 	t.Parallel()
-	testscript.Run(t, liveParams(t, scriptsDir+"/clients"))
+	testscript.Run(t, rig.LiveParams(t, rig.ScriptsDir+"/clients"))
 }

@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"strconv"
@@ -8,13 +8,14 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // TestPlatform applies examples/platform. Its script has the commands of TestProgramScripts, and servers.
 func TestPlatform(t *testing.T) {
 	t.Parallel()
-	params := stageParams(t, scriptsDir+"/platform")
+	params := stageParams(t, rig.ScriptsDir+"/platform")
 	params.Cmds["servers"] = onStage(3, (*stage).serversOfState)
 	testscript.Run(t, params)
 }

@@ -1,6 +1,6 @@
 //go:build integration
 
-package root
+package root_test
 
 import (
 	"cmp"
@@ -25,6 +25,7 @@ import (
 	"github.com/nats-io/nkeys"
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
@@ -33,12 +34,12 @@ import (
 // $PORT2.
 func TestProgramScripts(t *testing.T) {
 	t.Parallel()
-	testscript.Run(t, stageParams(t, scriptsDir+"/programs"))
+	testscript.Run(t, stageParams(t, rig.ScriptsDir+"/programs"))
 }
 
-// stageParams adds the commands of stage to liveParams.
+// stageParams adds the commands of stage to rig.LiveParams.
 func stageParams(t *testing.T, dir string) testscript.Params {
-	params := liveParams(t, dir)
+	params := rig.LiveParams(t, dir)
 	setup := params.Setup
 	params.Setup = func(env *testscript.Env) error {
 		s := &stage{TB: env.T().(testing.TB), clients: map[string]*stageClient{}}
@@ -64,7 +65,7 @@ type stage struct {
 }
 
 type stageClient struct {
-	actingUser
+	rig.ActingUser
 	heard chan *nats.Msg
 }
 
@@ -123,9 +124,9 @@ func (s *stage) client(ts *testscript.TestScript, args []string) error {
 		login = natstest.Must(nats.NkeyOptionFromSeed(ts.MkAbs(args[1])))(s)
 	}
 	nc, err := nats.Connect(ts.Getenv("ADDR"), login, nats.CustomInboxPrefix(cmp.Or(strings.Join(args[2:], ""), "_INBOX")), connect.Quiet(),
-		nats.NoReconnect(), nats.Timeout(patience))
+		nats.NoReconnect(), nats.Timeout(rig.Patience))
 	if err == nil {
-		s.clients[args[0]] = &stageClient{actingUser{nc}, make(chan *nats.Msg, 100)}
+		s.clients[args[0]] = &stageClient{rig.ActingUser{Conn: nc}, make(chan *nats.Msg, 100)}
 		ts.Defer(nc.Close)
 	}
 	return err
@@ -150,10 +151,10 @@ func (s *stage) does(ts *testscript.TestScript, args []string) (err error) {
 		_, err = c.Subscribe(rest[0], func(m *nats.Msg) { _ = m.Respond([]byte(rest[1])) }) // the requester notices a failure
 	case "request":
 		var answer string
-		answer, err = c.request(rest[0], rest[1])
+		answer, err = c.Request(rest[0], rest[1])
 		fmt.Fprintln(ts.Stdout(), answer)
 	case "heard":
-		err = c.FlushTimeout(patience)
+		err = c.FlushTimeout(rig.Patience)
 		words := []string{"heard:"}
 		for len(c.heard) > 0 {
 			m := <-c.heard
@@ -166,14 +167,14 @@ func (s *stage) does(ts *testscript.TestScript, args []string) (err error) {
 	default:
 		ts.Fatalf("unknown verb %q", args[1])
 	}
-	return cmp.Or(err, c.refusal())
+	return cmp.Or(err, c.Refusal())
 }
 
 // mqtt USER PASSWORD TOPIC: log in to the MQTT listener on $PORT1, publish, and wait until the server has read that.
 func (s *stage) mqtt(ts *testscript.TestScript, args []string) error {
 	conn := natstest.Must(net.Dial("tcp", "127.0.0.1:"+ts.Getenv("PORT1")))(s)
 	defer conn.Close()
-	natstest.OK(s, conn.SetDeadline(time.Now().Add(patience)))
+	natstest.OK(s, conn.SetDeadline(time.Now().Add(rig.Patience)))
 	text := func(t string) string { return string(binary.BigEndian.AppendUint16(nil, uint16(len(t)))) + t }
 	packet := func(kind byte, body string) []byte {
 		return append(binary.AppendUvarint([]byte{kind}, uint64(len(body))), body...)

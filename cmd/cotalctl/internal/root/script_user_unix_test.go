@@ -1,15 +1,18 @@
 //go:build integration && unix
 
-package root
+package root_test
 
 import (
 	"fmt"
 	"os"
 	"strconv"
 	"syscall"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/root"
 )
 
-func init() { programs["asuser"] = func() { os.Exit(asUser(os.Args[1:])) } }
+func init() { rig.Programs["asuser"] = func() { os.Exit(asUser(os.Args[1:])) } }
 
 // asuser UID args: run cotalctl as another user. The script must have called publicdir.
 func asUser(args []string) int {
@@ -27,5 +30,5 @@ func asUser(args []string) int {
 		fmt.Fprintln(os.Stderr, "asuser:", err)
 		return 125
 	}
-	return Run(args[1:], os.Stdin, os.Stdout, os.Stderr)
+	return root.Run(args[1:], os.Stdin, os.Stdout, os.Stderr)
 }

@@ -1,6 +1,6 @@
 //go:build integration && long && unix
 
-package root
+package root_test
 
 import (
 	"context"

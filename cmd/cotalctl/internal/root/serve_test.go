@@ -1,6 +1,6 @@
 //go:build integration && unix
 
-package root
+package root_test
 
 import (
 	"fmt"
@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -76,7 +77,7 @@ func (a *servedAction) awaitNoProcess() {
 
 func (a *servedAction) cancel(flags ...string) {
 	a.Helper()
-	out, err := a.command(append([]string{"call", "--creds", "caller", "--server", a.space.URL, "--timeout", patience.String(), a.endpoint,
+	out, err := a.command(append([]string{"call", "--creds", "caller", "--server", a.space.URL, "--timeout", rig.Patience.String(), a.endpoint,
 		"--cancel", "d1"}, flags...)...).CombinedOutput()
 	if err != nil {
 		a.Fatalf("%v: %s\n%s", err, out, a.log)
@@ -86,7 +87,7 @@ func (a *servedAction) cancel(flags ...string) {
 
 func (a *servedAction) endsAs(state ep.State) {
 	a.Helper()
-	a.same("the goal's end", natstest.Must(a.goal.Wait(bounded(a)))(a).State, state)
+	a.same("the goal's end", natstest.Must(a.goal.Wait(rig.Bounded(a)))(a).State, state)
 }
 
 func (a *servedAction) wantCleaned(want bool) {

@@ -142,7 +142,7 @@ func TestOneGrammar(t *testing.T) {
 
 func TestIndexFitsTwoScreens(t *testing.T) {
 	t.Parallel()
-	index, _ := command(t, 0, "explain")
+	index := outputOf(t, "explain")
 	lines := strings.Split(index, "\n")
 	if len(lines) > 2*24 || slices.ContainsFunc(lines, func(line string) bool { return len(line) > helpWidth }) {
 		t.Errorf("got %d lines, want at most 48 of at most %d columns:\n%s", len(lines), helpWidth, index)

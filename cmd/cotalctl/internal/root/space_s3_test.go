@@ -1,6 +1,6 @@
 //go:build integration && clients
 
-package root
+package root_test
 
 import (
 	"bytes"
@@ -16,6 +16,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/docs"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -50,44 +51,44 @@ func TestSpaceLostBroker(t *testing.T) {
 	if len(blocks) != 2 || serve != "\n" {
 		t.Fatalf("got %q, want a block that backs up, and one that restores and ends with the broker", blocks)
 	}
-	paste(t, ".", "cotalctl init shop.yaml; cotalctl apply shop.yaml --yes; cotalctl mint billing -o billing.creds\n"+
+	rig.Paste(t, ".", "cotalctl init shop.yaml; cotalctl apply shop.yaml --yes; cotalctl mint billing -o billing.creds\n"+
 		"cotalctl provision space main; cotalctl provision principal --space main "+app.ExampleAgent+
 		"\ncotalctl mint agent --space main -o alice.creds "+app.ExampleAgent)
 
 	var before map[string]string
-	visit(t, ".cotal", func(d *keydir.Dir, url string) {
+	rig.Visit(t, ".cotal", func(d *keydir.Dir, url string) {
 		t.Setenv("OPERATOR", d.OperatorKey())
 		publishOrders(t, d, url, "1", "2", "3")
 		wantOrders(t, url, "1")
-		before = wholeInventory(t, d, url)
-		paste(t, ".", blocks[0][2])
+		before = rig.WholeInventory(t, d, url)
+		rig.Paste(t, ".", blocks[0][2])
 		publishOrders(t, d, url, "lost")
 	})
 	natstest.OK(t, os.RemoveAll(".cotal"))
 	natstest.OK(t, os.Remove("shop.yaml"))
 
-	paste(t, ".", restore)
+	rig.Paste(t, ".", restore)
 	d, err := keydir.Open(".cotal")
 	natstest.OK(t, err)
-	url := runBroker(t, ".", "cotalctl broker run --listen 127.0.0.1:-1")
+	url := rig.RunBroker(t, ".", "cotalctl broker run --listen 127.0.0.1:-1")
 	publishOrders(t, d, url, "4")
 	wantOrders(t, url, "2", "3", "4")
-	connectWith(t, url, "alice.creds")
-	if diff := cmp.Diff(before, wholeInventory(t, d, url)); diff != "" {
+	rig.ConnectWith(t, url, "alice.creds")
+	if diff := cmp.Diff(before, rig.WholeInventory(t, d, url)); diff != "" {
 		t.Errorf("the Cotal space differs:\n%s", diff)
 	}
 
 	t.Run("a part of several chunks", largePartInS3)
 	t.Run("keep", func(t *testing.T) {
 		for range 2 {
-			command(t, 0, "space", "backup", "shop", "--to", "s3://backups", "--recipient", "backup.pub", "--keep", "1")
+			rig.Command(t, 0, "space", "backup", "shop", "--to", "s3://backups", "--recipient", "backup.pub", "--keep", "1")
 		}
-		if out, _ := command(t, 0, "space", "restore", "--from", "s3://backups", "--plan"); strings.Contains(out, "other backups") {
+		if out, _ := rig.Command(t, 0, "space", "restore", "--from", "s3://backups", "--plan"); strings.Contains(out, "other backups") {
 			t.Error(out)
 		}
 	})
 	fails := func(location, want string) {
-		if _, got := command(t, 1, "space", "backup", "--all", "--to", location, "--recipient", "backup.pub"); !strings.Contains(got, want) {
+		if _, got := rig.Command(t, 1, "space", "backup", "--all", "--to", location, "--recipient", "backup.pub"); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -100,7 +101,7 @@ func TestSpaceLostBroker(t *testing.T) {
 
 func publishOrders(t *testing.T, d *keydir.Dir, url string, orders ...string) {
 	t.Helper()
-	js := admin(t, d, url, "shop", "")
+	js := rig.Admin(t, d, url, "shop", "")
 	for _, order := range orders {
 		_, err := js.Publish("orders.events.created", []byte(order))
 		natstest.OK(t, err)
@@ -110,17 +111,17 @@ func publishOrders(t *testing.T, d *keydir.Dir, url string, orders ...string) {
 // wantOrders takes and acknowledges the next messages of the durable of billing.
 func wantOrders(t *testing.T, url string, orders ...string) {
 	t.Helper()
-	js := natstest.Must(natstest.JetStream(connectWith(t, url, "billing.creds", nats.CustomInboxPrefix("_INBOX_billing"))))(t)
-	durable, err := js.CreateConsumer(bounded(t), "ORDERS",
+	js := natstest.Must(natstest.JetStream(rig.ConnectWith(t, url, "billing.creds", nats.CustomInboxPrefix("_INBOX_billing"))))(t)
+	durable, err := js.CreateConsumer(rig.Bounded(t), "ORDERS",
 		jetstream.ConsumerConfig{Durable: "billing", FilterSubject: "orders.events.created"})
 	natstest.OK(t, err)
 	for _, want := range orders {
-		msg, err := durable.Next(jetstream.FetchMaxWait(patience))
+		msg, err := durable.Next(jetstream.FetchMaxWait(rig.Patience))
 		natstest.OK(t, err)
 		if got := string(msg.Data()); got != want {
 			t.Fatalf("got order %s, want %s", got, want)
 		}
-		natstest.OK(t, msg.DoubleAck(bounded(t)))
+		natstest.OK(t, msg.DoubleAck(rig.Bounded(t)))
 	}
 }
 
@@ -132,7 +133,7 @@ func largePartInS3(t *testing.T) {
 	operator, err := nkeys.CreateOperator()
 	natstest.OK(t, err)
 	want := bytes.Repeat([]byte("x"), 17<<20)
-	w, err := backup.Create(bounded(t), store, "main", time.Now(), []age.Recipient{identity.Recipient()})
+	w, err := backup.Create(rig.Bounded(t), store, "main", time.Now(), []age.Recipient{identity.Recipient()})
 	natstest.OK(t, err)
 	defer w.Abort()
 	part, err := w.Part("large")
@@ -142,10 +143,10 @@ func largePartInS3(t *testing.T) {
 	natstest.OK(t, part.Close())
 	natstest.OK(t, w.Commit(backup.Manifest{}, operator))
 
-	r, err := backup.Find(bounded(t), store, "main", "")
+	r, err := backup.Find(rig.Bounded(t), store, "main", "")
 	natstest.OK(t, err)
-	natstest.OK(t, r.Unlock(bounded(t), []age.Identity{identity}))
-	plain, err := r.Part(bounded(t), "large")
+	natstest.OK(t, r.Unlock(rig.Bounded(t), []age.Identity{identity}))
+	plain, err := r.Part(rig.Bounded(t), "large")
 	natstest.OK(t, err)
 	defer plain.Close()
 	if got, err := io.ReadAll(plain); err != nil || !bytes.Equal(got, want) {

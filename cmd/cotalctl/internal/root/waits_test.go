@@ -1,6 +1,6 @@
 //go:build integration && unix
 
-package root
+package root_test
 
 import (
 	"net"
@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -17,20 +18,20 @@ import (
 
 // TestEveryCommandSaysThatItWaits gives each command with --server one that accepts connections, and says nothing.
 func TestEveryCommandSaysThatItWaits(t *testing.T) {
-	s := newPlaneShell(t)
-	template := s.reachFiles()
-	for name, row := range reaching {
+	s := rig.NewPlaneShell(t)
+	template := reachFiles(s)
+	for name, row := range rig.Reaching {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			silent := natstest.Must(net.Listen("tcp", "127.0.0.1:0"))(t)
 			defer silent.Close()
-			line := name + " --server nats://" + silent.Addr().String() + " " + strings.ReplaceAll(row.args, "$PLANE", s.exchange)
+			line := name + " --server nats://" + silent.Addr().String() + " " + strings.ReplaceAll(row.Args, "$PLANE", s.Exchange)
 			var log natstest.Log
-			cmd := exec.CommandContext(bounded(t), "cotalctl", strings.Fields(line)...)
+			cmd := exec.CommandContext(rig.Bounded(t), "cotalctl", strings.Fields(line)...)
 			cmd.Dir = t.TempDir()
 			cmd.Env = append(cmd.Environ(), "HOME="+cmd.Dir, "XDG_CONFIG_HOME="+cmd.Dir, app.QuietVariable+"=100ms")
 			cmd.Stderr = &log
-			copyTree(t, template, cmd.Dir)
+			rig.CopyTree(t, template, cmd.Dir)
 			natstest.Must(cmd.StdinPipe())(t) // a client ends with its input
 			natstest.OK(t, cmd.Start())
 			defer func() {

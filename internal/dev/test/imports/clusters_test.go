@@ -25,18 +25,19 @@ func ownRoutes(text string) string {
 
 // mayHaveRoutes says why a file or folder writes routes itself.
 var mayHaveRoutes = map[string]string{
-	"internal/dev/test/natstest/":                             "it is the rig",
-	"internal/dev/test/imports/clusters_test.go":              "it has the examples for this test",
-	"cmd/cotalctl/internal/root/audit_peers_test.go":          "it tests the login of a route",
-	"cmd/cotalctl/internal/root/explain_links_test.go":        "it tests routes whose two ends do not fit",
-	"cmd/cotalctl/internal/root/writers_world_test.go":        "its servers run on the output of broker config, with gateways and leaf nodes",
-	"cmd/cotalctl/internal/root/writers_drawn_servers":        "apply --conf reads the routes from its servers' files",
-	"cmd/cotalctl/internal/root/doctor_uses_subjects_test.go": "the permissions of its routes keep a cluster from becoming ready",
-	"doctor/check_servers_live_test.go":                       "it tests a route between different system accounts",
-	"internal/core/audit/checks/":                             "it audits routes, and tests their logins",
-	"internal/core/provision/conn_lost_answer_test.go":        "it needs a cluster that never forms",
-	"internal/login/verify/rig_test.go":                       "a server without JetStream joins late, with another configuration",
-	"internal/nats/natsconf/":                                 "it only parses configurations",
+	"internal/dev/test/natstest/":                      "it is the rig",
+	"internal/dev/test/imports/clusters_test.go":       "it has the examples for this test",
+	"cmd/cotalctl/internal/root/audit_peers_test.go":   "it tests the login of a route",
+	"cmd/cotalctl/internal/root/explain_links_test.go": "it tests routes whose two ends do not fit",
+	"doctor/check_servers_live_test.go":                "it tests a route between different system accounts",
+	"internal/core/audit/checks/":                      "it audits routes, and tests their logins",
+	"internal/core/provision/conn_lost_answer_test.go": "it needs a cluster that never forms",
+	"internal/login/verify/rig_test.go":                "a server without JetStream joins late, with another configuration",
+	"internal/nats/natsconf/":                          "it only parses configurations",
+
+	"cmd/cotalctl/internal/seeded/writers/writers_world_test.go":    "its servers run on the output of broker config, with gateways and leaf nodes",
+	"cmd/cotalctl/internal/seeded/writers/writers_drawn_servers":    "apply --conf reads the routes from its servers' files",
+	"cmd/cotalctl/internal/guarantees/fitness/doctor_uses_subjects": "the permissions of its routes keep a cluster from becoming ready",
 }
 
 // TestOneClusterRig keeps one meaning of "ready" for all clusters in tests.
@@ -49,7 +50,7 @@ func TestOneClusterRig(t *testing.T) {
 		if name := d.Name(); d.IsDir() && path != "." && (name[0] == '.' || slices.Contains([]string{"bin", "testdata", "node_modules"}, name)) {
 			return fs.SkipDir
 		}
-		helper := strings.HasSuffix(path, ".go") && strings.Contains(path, "test/")
+		helper := strings.HasSuffix(path, ".go") && (strings.Contains(path, "test/") || within(path, commandRig))
 		if !helper && !strings.HasSuffix(path, "_test.go") {
 			return nil
 		}

@@ -36,9 +36,12 @@ func layerOf(path string) int {
 	return found
 }
 
+// commandRig is the support of the tests of whole commands.
+const commandRig = "cmd/cotalctl/internal/rig"
+
 // forTests reports whether only tests and the programs of the Makefile may import a package. Such a package may import anything.
 func forTests(path string) bool {
-	return within(path, "internal/dev") || strings.HasSuffix(path, "test")
+	return within(path, "internal/dev") || strings.HasSuffix(path, "test") || path == commandRig
 }
 
 // protocolOf names the protocol that a package belongs to, or "".
@@ -106,6 +109,7 @@ func TestImportFault(t *testing.T) {
 		{"cmd/cotalctl/internal/root", "internal/proto/aep/aepcmd", true},
 		{"internal/cli/app", "internal/dev/test/natstest", false},
 		{"cmd/cotalctl/aeptest", "internal/dev/test/natstest", true},
+		{"cmd/cotalctl", commandRig, false},
 		{"internal/new", "internal/base/files", false},
 	} {
 		if fault := importFault(c.from, c.to); (fault == "") != c.allowed {

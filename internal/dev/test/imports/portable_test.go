@@ -63,7 +63,7 @@ var (
 	// scriptExec matches a line of a test script that starts a program, and captures its name.
 	scriptExec = regexp.MustCompile(`^(?:\[\S+\] )*(?:! )?(?:exec|exits \d+) (\S+)`)
 	// startsShell matches the source of a Go test that runs shell text.
-	startsShell = regexp.MustCompile(`"(ba)?sh", "-|\bpaste\(`)
+	startsShell = regexp.MustCompile(`"(ba)?sh", "-|\bPaste\(`)
 )
 
 // shellLines returns the lines of a file that the quick tier or the tour may pass to other programs.
@@ -97,13 +97,13 @@ func shellLines(t *testing.T, path string) (lines []string) {
 func TestQuickScriptsArePortable(t *testing.T) {
 	dir := root(t)
 	for _, pattern := range []string{"testdata/script/*.txtar", "testdata/script/live/*.txtar", "cmd/cotalctl/internal/root/*_test.go",
-		"examples/tour.sh", "examples/github/access.yml", ".pre-commit-hooks.yaml"} {
+		commandRig + "/*.go", "examples/tour.sh", "examples/github/access.yml", ".pre-commit-hooks.yaml"} {
 		read := 0
 		for _, path := range must.Get(fs.Glob(os.DirFS(dir), pattern)) {
 			for _, line := range shellLines(t, filepath.Join(dir, path)) {
 				read++
 				for _, name := range gnuFormsIn(line) {
-					t.Errorf("%s uses %s; use a POSIX form or a command of script_cmds_test.go:\n%s", path, name, line)
+					t.Errorf("%s uses %s; use a POSIX form or a command of rig/script_cmds.go:\n%s", path, name, line)
 				}
 			}
 		}

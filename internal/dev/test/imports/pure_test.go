@@ -124,6 +124,9 @@ var mains = []string{"cmd/cotalctl", "internal/dev/tools/apicheck", "internal/de
 func TestStyle(t *testing.T) {
 	scanned := 0
 	for _, p := range own(t, list(t)) {
+		if p.short() == commandRig { // it registers the programs that tests start, and has their main functions
+			continue
+		}
 		for _, name := range p.GoFiles {
 			scanned++
 			fset := token.NewFileSet()

@@ -82,7 +82,8 @@ func outOfTier(t *testing.T, path, text string) (names []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	quick := strings.HasSuffix(path, "_test.go") && !needsTierTag(text)
+	testCode := strings.HasSuffix(path, "_test.go") || within(path, commandRig)
+	quick := testCode && !needsTierTag(text)
 	ast.Inspect(file, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.ImportSpec:

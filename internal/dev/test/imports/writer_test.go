@@ -37,7 +37,7 @@ type function struct {
 func productFunctions(t *testing.T) (all []function) {
 	tree := os.DirFS(root(t))
 	must.OK(fs.WalkDir(tree, ".", func(name string, d fs.DirEntry, err error) error {
-		if err == nil && d.IsDir() && name != "." && (d.Name()[0] == '.' || name == "internal/dev" || strings.HasSuffix(name, "test") ||
+		if err == nil && d.IsDir() && name != "." && (d.Name()[0] == '.' || forTests(name) ||
 			slices.Contains([]string{"bin", "testdata", "node_modules"}, d.Name())) {
 			return fs.SkipDir
 		}

@@ -1,0 +1,11 @@
+//go:build integration
+
+package issuers
+
+import (
+	"testing"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+)
+
+func TestMain(m *testing.M) { rig.Main(m) }

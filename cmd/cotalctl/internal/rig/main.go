@@ -1,0 +1,38 @@
+package rig
+
+import (
+	"os"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/root"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+)
+
+// Programs are the names under which the test binary is on PATH. Files with a build tag add their own.
+var Programs = map[string]func(){
+	"cotalctl": func() { os.Exit(root.Run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) },
+}
+
+// Main runs the tests of a package, with the [Programs] on PATH.
+func Main(m *testing.M) { testscript.Main(isolated{m}, Programs) }
+
+// isolated keeps the environment away from the test process: the user's own settings, and the Makefile's GOGC. That would raise its peak
+// memory, which the kernel also counts for its children, and TestDoctorRepliesThatNeverEnd limits theirs.
+type isolated struct{ *testing.M }
+
+func (m isolated) Run() int {
+	debug.SetGCPercent(100)
+	for _, setting := range os.Environ() {
+		name, _, _ := strings.Cut(setting, "=")
+		if family, _, _ := strings.Cut(name, "_"); slices.Contains([]string{"COTALCTL", "NATS", "AEP"}, family) {
+			os.Unsetenv(name)
+		}
+	}
+	os.Setenv(app.QuietVariable, "3s") // a busy machine makes any step slow
+	return m.M.Run()
+}

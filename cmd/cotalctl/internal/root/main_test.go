@@ -1,0 +1,12 @@
+package root_test
+
+import (
+	"testing"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+)
+
+func TestMain(m *testing.M) {
+	rig.Programs["watched"] = runWatched
+	rig.Main(m)
+}

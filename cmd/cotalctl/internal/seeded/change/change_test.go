@@ -1,0 +1,177 @@
+//go:build integration
+
+package change
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
+)
+
+var (
+	changeCount     = flag.Int("changes", 30, "changes for each target of TestChange")
+	changeSeed      = flag.Uint64("seed", 0, "seed of the first history of TestChange, in place of RAPID_SEED or 1; each further history takes the next number")
+	changeKeepGoing = flag.Bool("keep-going", false, "TestChange goes on after a failure, and shrinks one failure of each kind")
+	changeKinds     = flag.String("shrink", "", "TestChange shrinks only the failures whose kind contains this text")
+)
+
+// changesPerHistory spreads the cost of a new server, and lets edits return to earlier versions.
+const changesPerHistory = 10
+
+// Counts with a special meaning.
+const (
+	changeApplyTime     = "microseconds in apply"
+	changeNamedConsumer = "exit 3 that names a consumer"
+	changeNamedHarmless = "exit 3 that names a consumer, but no user got a forbidden message"
+)
+
+// changeFinding is the shortest failure of one kind, and where that kind was seen.
+type changeFinding struct {
+	changeFailure
+	target string
+	seed   uint64
+	seeds  map[string][]uint64 // by target
+}
+
+// TestChange applies random edits of random policies to a real server with real clients, in each target of apply. After exit 0 no user
+// may receive or publish what the new policy forbids, and every user can do what it grants. After any exit, no stored message is gone
+// without --force, and nothing foreign has changed without --adopt. The test knows apply only by its command line, exit code and JSON.
+//
+//	go test -tags integration ./cmd/cotalctl/internal/seeded/change -run 'TestChange$' -v -changes 2000 -keep-going -timeout 1h
+//	go test -tags integration ./cmd/cotalctl/internal/seeded/change -run 'TestChange$/nsc' -seed 17 -changes 10    # one history again
+func TestChange(t *testing.T) {
+	t.Parallel()
+	if *changeCount > 100 {
+		defer debug.SetGCPercent(debug.SetGCPercent(400))
+	}
+	findings := map[string]*changeFinding{}
+	for _, target := range changeTargetNames {
+		t.Run(target, func(t *testing.T) { changeExplore(t, target, findings) })
+	}
+	for _, kind := range slices.Sorted(maps.Keys(findings)) {
+		f := findings[kind]
+		if strings.Contains(kind, *changeKinds) {
+			f.changeFailure = changeShrink(t, f.target, f.changeFailure)
+		}
+		t.Errorf("\n=== %s\nseeds: %v\nagain: -run 'TestChange$/%s' -seed %d -changes %d -keep-going\n%s\n", kind, f.seeds, f.target, f.seed,
+			changesPerHistory, f.log)
+	}
+}
+
+// TestRareHistories keeps the seeds that only a long run has drawn.
+func TestRareHistories(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		name, target string
+		play         func(*changeWorld, uint64)
+		seed         uint64
+	}{
+		{"interest retention beside a watcher", "conf", (*changeWorld).playRandom, 80123},
+		{"a stranger's consumer named like a leftover of another account", "conf", (*changeWorld).playRandom, 80147},
+		{"a revocation beside another filter for a client's consumer", "nsc", (*changeWorld).playRandom, 90025},
+		{"a stranger's consumer that an earlier line describes", "nsc", (*changeWorld).playRandom, 90035},
+		{"interest retention beside overlapping consumers", "conf", flowPlay, 90029},
+		{"a second account after the first was renamed", "conf", (*changeWorld).playRandom, 110010},
+		{"a removed account without leftovers", "conf", (*changeWorld).playRandom, 130020},
+		{"interest retention beside an unacknowledged message of an old filter", "conf", (*changeWorld).playRandom, 130045},
+		{"a line moves before its consumer exists", "nsc", flowPlay, 150031},
+		{"the last leftover of an account is deleted", "conf", flowPlay, 150005},
+		{"a parameter returns to a user that nsc has added", "nsc", (*changeWorld).playRandom, 180048},
+		{"a revocation beside a removed line of a work queue", "dir", (*changeWorld).playRandom, 180026},
+		{"a stranger's consumer that fitted a line two policies ago", "dir", (*changeWorld).playRandom, 180033},
+		{"a merge of workers on an interest stream is reverted", "conf", flowPlay, 190026},
+		{"a profile is renamed before its consumer exists", "conf", flowPlay, 210091},
+		{"a narrower line before its consumer exists", "dir", flowPlay, 110027},
+		{"a server deletes a message one run later", "nsc", flowPlay, 120015},
+		{"a narrower filter with unacknowledged messages", "dir", flowPlay, 80107},
+		{"a client's new consumer on an interest stream", "nsc", flowPlay, 80136},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			for _, failure := range changePlay(t, tt.target, map[string]int{}, func(w *changeWorld) { tt.play(w, tt.seed) }) {
+				t.Errorf("%s\n%s", failure.kind, failure.log)
+			}
+		})
+	}
+}
+
+func changeExplore(t *testing.T, target string, findings map[string]*changeFinding) {
+	counts, start := map[string]int{}, time.Now()
+	for seed := cmp.Or(*changeSeed, tier.Seed()); counts["changes"] < *changeCount; seed++ {
+		if len(findings) > 0 && !*changeKeepGoing {
+			t.Skip("stopped at the first failure")
+		}
+		counts["histories"]++
+		for _, failure := range changePlay(t, target, counts, func(w *changeWorld) { w.playRandom(seed) }) {
+			f := findings[failure.kind]
+			if f == nil {
+				f = &changeFinding{seeds: map[string][]uint64{}}
+				findings[failure.kind] = f
+			}
+			if f.seeds[target] = append(f.seeds[target], seed); f.kind == "" || len(failure.steps) < len(f.steps) {
+				f.changeFailure, f.target, f.seed = failure, target, seed
+			}
+		}
+		if counts["changes"] == 0 {
+			t.Fatal("the target cannot be set up")
+		}
+	}
+	changeReport(t, counts, time.Since(start))
+}
+
+// playRandom draws a history while it plays it. Most edits start from the policy in force, so that a refusal does not spoil the rest.
+func (w *changeWorld) playRandom(seed uint64) {
+	d := &changeDice{Rand: rand.New(rand.NewPCG(seed, uint64(slices.Index(changeTargetNames, w.target.name))))}
+	for w.target.name != "dir" && d.chance(25) {
+		w.do(changeStep{Stranger: d.stranger(changePolicy{})})
+	}
+	for range changesPerHistory {
+		if len(w.failures) > 0 && !*changeKeepGoing {
+			return
+		}
+		if len(w.inForce.Profiles) == 0 {
+			w.do(d.apply(d.policy(w.target.name == "dir" && d.chance(50))))
+			continue
+		}
+		for _, step := range d.activity(w.inForce) {
+			w.do(step)
+		}
+		from := changePick(d, w.inForce, w.inForce, w.inForce, w.inForce, w.attempted)
+		w.do(d.apply(d.edited(from, w.foreign)))
+	}
+}
+
+// changeReport prints the counts of a target, and fails if the histories proved nothing.
+func changeReport(t *testing.T, counts map[string]int, took time.Duration) {
+	changes := counts["changes"]
+	text := fmt.Sprintf("%d ms for each change, %d of them in apply", int(took.Milliseconds())/changes, counts[changeApplyTime]/1000/changes)
+	delete(counts, changeApplyTime)
+	for _, name := range slices.Sorted(maps.Keys(counts)) {
+		text += fmt.Sprintf("\n%7d %s", counts[name], name)
+	}
+	if named := counts[changeNamedConsumer]; named > 0 {
+		text += fmt.Sprintf("\n%6d%% of the exits that name a consumer were needless", 100*counts[changeNamedHarmless]/named)
+	}
+	t.Log(text)
+	if changes < 3*changesPerHistory {
+		return // a few histories need not meet everything
+	}
+	for _, name := range []string{"exit 0", "exit 3", "probes that delivered: publish", "probes that delivered: subscribe",
+		"probes that delivered: get", "probes that delivered: pull", "probes that delivered: push", "probes that were refused", "logins refused",
+		"stored messages watched", "foreign streams and consumers watched"} {
+		if counts[name] == 0 {
+			t.Errorf("%s: got 0, want some", name)
+		}
+	}
+	if inForce := counts["changes that end in force"]; 3*inForce < changes {
+		t.Errorf("got %d of %d changes in force, want at least a third", inForce, changes)
+	}
+}
