@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/guarantee"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 	"github.com/cotalctl/cotalctl/internal/tool/whocan"
@@ -53,6 +54,23 @@ func randomUsers(r *rand.Rand, prefix string, n int) string {
 	return b.String()
 }
 
+// overheardInDomain matches a known gap. Account Y has no JetStream, but a user of it reaches another domain. Asked about Y, who-can assumes
+// the policy's streams there, and names those who overhear that user. The page has the streams only in X, and names none of them.
+const overheardInDomain = `^\{Y subject [^}]*\}, direction 1, .* the page has &\{Thing:0 Means:0 .* who-can \[\{Kind:shared inbox `
+
+func TestAgreesOnAnotherDomain(t *testing.T) {
+	t.Parallel()
+	r := newEstate(t, mirrored).write("server.conf", `jetstream {}
+		accounts {
+			X: {jetstream: enabled}
+			Y: {users: [
+				{user: reader, password: secret, permissions: {publish: "$JS.hub.API.>", subscribe: "_INBOX.>"}}
+				{user: writer, password: secret, permissions: {publish: b.x, subscribe: "_INBOX.>"}}
+			]}
+		}`).report(nil)
+	agree(r, map[access]int{}, guarantee.KnownGap(t, overheardInDomain).Violated)
+}
+
 func TestAgreesWithWhoCan(t *testing.T) {
 	t.Parallel()
 	rounds, seen := uint64(60), map[access]int{}
@@ -64,19 +82,21 @@ func TestAgreesWithWhoCan(t *testing.T) {
 		policy := []string{mirrored, ""}[seed%2]
 		inX := randomUsers(random, "x", 20)
 		inY := randomUsers(random, "y", 6)
-		if policy != "" { // asked about Y, who-can assumes the policy's stores there, behind another domain; the page has them only in X
-			inY = strings.ReplaceAll(inY, "$JS.hub.API.>", "$JS.API.>")
-		}
 		r := newEstate(t, policy).write("server.conf", fmt.Sprintf(`jetstream {}
 			accounts {
 				X: {jetstream: enabled, mappings: {"old.*": "new.$1"}, exports: [{stream: "a.>"}, {service: "$JS.API.STREAM.MSG.GET.*"}], users: [%s]}
 				Y: {users: [%s], imports: [{stream: {account: X, subject: "a.>"}, prefix: far},
 					{service: {account: X, subject: "$JS.API.STREAM.MSG.GET.*"}, to: "get.*"}]}
 			}`, inX, inY)).report(nil)
-		agree(t, r, seen)
+		differs := t.Fatalf
+		if seed == 34 || seed == 50 {
+			differs = guarantee.KnownGap(t, overheardInDomain).Violated
+		}
+		agree(r, seen, differs)
 	}
 	e, _ := shop(t)
-	if agree(t, e.report(nil), seen); len(seen) != 3 {
+	agree(e.report(nil), seen, t.Fatalf)
+	if len(seen) != 3 {
 		t.Errorf("not every kind of access was compared: %v", seen)
 	}
 }
@@ -84,7 +104,7 @@ func TestAgreesWithWhoCan(t *testing.T) {
 type access struct{ some, direct bool }
 
 // agree asks who-can about every row, and compares the answer for each user with the data in the page.
-func agree(t *testing.T, r *Report, seen map[access]int) {
+func agree(r *Report, seen map[access]int, differs func(format string, args ...any)) {
 	d := must.Get(Read(must.Get(r.HTML())))
 	for i, thing := range d.Things {
 		for dir := range direction(2) {
@@ -97,8 +117,10 @@ func agree(t *testing.T, r *Report, seen map[access]int) {
 				got, want := access{line.Means != 0, line.Means&(itself|whocan.Deletes|whocan.Changes) != 0}, accessOf(ways[m.Name], dir)
 				whole := slices.ContainsFunc(ways[m.Name], func(w whocan.Way) bool { return w.Only == "" })
 				overstated := line.Means&whocan.Direct != 0 && line.Parts == nil && !whole && len(ways[m.Name]) == 1
-				if seen[want]++; got != want || overstated {
-					t.Fatalf("%v, direction %d, %s with %+v: the page has %+v, who-can %+v", d.idOf(i), dir, m.Name, m.group.Rights, line, ways[m.Name])
+				seen[want]++
+				if got != want || overstated {
+					differs("%v, direction %d, %s with %+v: the page has %+v, who-can %+v",
+						d.idOf(i), dir, m.Name, m.group.Rights, line, ways[m.Name])
 				}
 			}
 		}
