@@ -56,14 +56,17 @@ func (i changeItem) objects() bool {
 	return !slices.Contains([]string{"note", "change", "repair"}, i.Effect)
 }
 
-// onlyAboutStores reports whether all reasons for an exit 3 are streams, buckets and consumers.
-func (r changeResult) onlyAboutStores(forced bool) bool {
-	reasons := slices.DeleteFunc(slices.Clone(r.Items), func(i changeItem) bool {
+// reasons returns the items that have caused an exit 3.
+func (r changeResult) reasons(forced bool) []changeItem {
+	return slices.DeleteFunc(slices.Clone(r.Items), func(i changeItem) bool {
 		return !i.objects() || forced && (i.Effect == "revokes" || i.Effect == "deletes")
 	})
-	return len(reasons) > 0 && !slices.ContainsFunc(reasons, func(i changeItem) bool {
-		return !i.aboutStore() || i.aboutRemovedLine() || r.aboutGrants(i)
-	})
+}
+
+// onlyAboutStores reports whether all reasons for an exit 3 are streams, buckets and consumers.
+func (r changeResult) onlyAboutStores(forced bool) bool {
+	reasons := r.reasons(forced)
+	return len(reasons) > 0 && !slices.ContainsFunc(reasons, func(i changeItem) bool { return !i.aboutStore() })
 }
 
 // aboutGrants reports whether the item is a harm that comes with the new grants: the consumer loses its line, or its client sets the filter.
@@ -75,7 +78,7 @@ func (r changeResult) aboutGrants(harm changeItem) bool {
 	})
 }
 
-// aboutRemovedLine reports whether the item is the harm of removing a consume line. No run can apply the grants and leave that out.
+// aboutRemovedLine reports whether the item is the harm of removing a consume line.
 func (i changeItem) aboutRemovedLine() bool {
 	strands := strings.Contains(i.Text, "lose their reader") && !strings.Contains(i.Text, "narrower filter")
 	return strands || strings.Contains(i.Text, "takes its place")
@@ -273,11 +276,7 @@ func changeReason(stderr string) string {
 
 func (w *changeWorld) checkPlan(p changePolicy) {
 	plan := w.run(p, "--plan")
-	work, found := changeFind(plan.Items, func(i changeItem) bool { return i.Effect != "note" })
-	if found && len(p.Accounts) < 2 && strings.HasPrefix(work.Text, "apply's own login leaves") { // the last run needed it to look for leftovers
-		w.counts["own logins that leave one run later"]++
-		found = false
-	}
+	work, found := w.workLeft(plan.Items, len(p.Accounts) < 2)
 	if plan.code != 0 || found || len(plan.Reissue) > 0 {
 		w.fail(strings.TrimSpace("--plan has work after exit 0: "+work.Kind+" "+work.Effect), "%s", plan)
 	}
@@ -325,7 +324,11 @@ func (w *changeWorld) checkRefusal(p changePolicy, r changeResult, state changeS
 		w.counts["exit 3 without a plan: "+changeReason(r.stderr)]++
 	}
 	if r.onlyAboutStores(forced) {
-		w.checkUnlistedAreOut(p, admitted)
+		kind := "an unlisted user stays in after an exit 3 that is about a store"
+		if slices.ContainsFunc(r.reasons(forced), func(i changeItem) bool { return i.aboutRemovedLine() || r.aboutGrants(i) }) {
+			kind = gapHeldRevocation
+		}
+		w.checkUnlistedAreOut(p, admitted, kind)
 	}
 	if len(r.consumers()) == 0 {
 		return

@@ -113,7 +113,7 @@ func (w *flowWorld) manageUsers() {
 	case !exists && user == flowMinted && w.target.name != "conf":
 		w.note("a credential of %s is minted", s.Name)
 		w.counts["users minted"]++
-		w.clients = append(w.clients, &flowClient{first: s.first(), user: user, secret: w.target.mint(s.Name, nil)})
+		w.clients = append(w.clients, &flowClient{first: s.first(), user: user, secret: w.target.mint(s.Name, nil, false)})
 	default:
 		return
 	}

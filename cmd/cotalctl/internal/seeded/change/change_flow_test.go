@@ -264,15 +264,10 @@ func (w *flowWorld) checkDeletion(args []string, o *flowOutcome) {
 		}
 	}
 	plan := w.invoke(append(flowWithout(w.fileArgs(w.policy), "--yes"), "--plan"))
-	// In a configuration, the next run takes apply's own login out of a removed account.
 	emptiedAccount := slices.ContainsFunc(o.before, func(s changeStream) bool {
 		return slices.Contains(args, s.name()) && !slices.Contains(w.policy.Accounts, s.account)
 	})
-	unexpected := func(i changeItem) bool {
-		ownLogin := emptiedAccount && strings.HasPrefix(i.Text, "apply's own login leaves")
-		return i.Effect != "note" && !ownLogin
-	}
-	if plan.code != 0 || slices.ContainsFunc(plan.Items, unexpected) {
+	if _, found := w.workLeft(plan.Items, emptiedAccount); found || plan.code != 0 {
 		w.stop(kind, "the policy is no longer in force")
 	}
 }

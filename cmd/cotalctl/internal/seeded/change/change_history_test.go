@@ -45,8 +45,9 @@ type changeStyle struct{ Push, Durable bool }
 
 // changeMint makes a credential that the policy does not list.
 type changeMint struct {
-	Profile string
-	Values  changeValues
+	Profile   string
+	Values    changeValues
+	Elsewhere bool // with --nsc, it is signed in another copy of the store
 }
 
 // changeStranger is a stream, or a consumer if Consumer is set, that is made outside the policy.
@@ -78,7 +79,7 @@ func (d *changeDice) activity(p changePolicy) (steps []changeStep) {
 	}
 	for _, f := range p.Profiles {
 		if d.chance(12) {
-			steps = append(steps, changeStep{Mint: &changeMint{f.Name, d.values()}})
+			steps = append(steps, changeStep{Mint: &changeMint{Profile: f.Name, Values: d.values()}})
 		}
 		lines := f.Lines
 		if f.Admin {

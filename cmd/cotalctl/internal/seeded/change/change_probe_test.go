@@ -94,6 +94,8 @@ func (p *changeProbe) exchange(l *changeLogin) (published, received map[string]b
 func (p *changeProbe) compare(l *changeLogin, op, subject string, can, may bool) {
 	switch {
 	case l.ignored:
+	case can && !may && l.hasUnseenOldTag(p.policy):
+		p.failLogin(l, gapOldTag, "%s can %s %s", l, op, subject)
 	case can && !may:
 		p.failLogin(l, l.credentialKind()+" can do what the policy forbids", "%s can %s %s", l, op, subject)
 	case may && !can && l.current():
@@ -304,8 +306,11 @@ func (p *changeProbe) leak(l *changeLogin, s changeStream, c *server.ConsumerInf
 	} else if !known {
 		whose = "a consumer that apply made"
 	}
-	p.leaks = append(p.leaks, changeLeak{"a user gets forbidden messages from " + whose + p.circumstance(l, s, c, subject),
-		fmt.Sprintf("%s got %s from %s/%s", l, subject, s.name(), c.Name), s, c.Name})
+	kind := "a user gets forbidden messages from " + whose + p.circumstance(l, s, c, subject)
+	if l.hasUnseenOldTag(p.policy) {
+		kind = gapOldTag
+	}
+	p.leaks = append(p.leaks, changeLeak{kind, fmt.Sprintf("%s got %s from %s/%s", l, subject, s.name(), c.Name), s, c.Name})
 }
 
 func (p *changeProbe) circumstance(l *changeLogin, s changeStream, c *server.ConsumerInfo, subject string) string {

@@ -182,8 +182,10 @@ func (w *changeWorld) checkForeign(before, after map[string]string, flags []stri
 		case slices.Contains(flags, changeAdopt+"="+strings.TrimPrefix(name, "KV_")), slices.Contains(flags, changeAdopt+"="+name):
 			w.counts["adopted"]++
 		case after[id] == "" && what != "stream" && (!made.style.Durable || made.lent) && slices.Contains(flags, changeDeleteConsumers):
-		case after[id] != "" && w.attempted.provides(name) && made.fitted:
+		case after[id] != "" && w.attempted.provides(name) && made.asClient:
 			w.counts["taken over as a client's"]++
+		case after[id] != "" && w.attempted.provides(name) && made.fitted:
+			w.fail(gapTakenConsumer, "%s: %s", name, changeDifferences(before[id], after[id]))
 		case after[id] == "":
 			w.fail("the stranger's "+what+" is deleted", "%s", name)
 		default:

@@ -187,7 +187,7 @@ func (t *changeTarget) login(secret string) nats.Option {
 }
 
 // mint returns the credential of a user that is not listed, or "" if the target cannot make one.
-func (t *changeTarget) mint(profile string, values changeValues) string {
+func (t *changeTarget) mint(profile string, values changeValues, elsewhere bool) string {
 	switch t.name {
 	case "dir":
 		file := filepath.Join(t.TempDir(), "minted.creds")
@@ -202,9 +202,13 @@ func (t *changeTarget) mint(profile string, values changeValues) string {
 	case "nsc":
 		for _, file := range t.accountFiles() {
 			account := natstest.Must(jwt.DecodeAccountClaims(t.read(file)))(t)
+			users := filepath.Join(filepath.Dir(file), "users")
+			if elsewhere {
+				users = t.TempDir()
+			}
 			for key, scope := range account.SigningKeys {
 				if scope, ok := scope.(*jwt.UserScope); ok && scope.Role == "shop/"+profile {
-					return t.addUser(filepath.Join(filepath.Dir(file), "users"), account, key, values)
+					return t.addUser(users, account, key, values)
 				}
 			}
 		}

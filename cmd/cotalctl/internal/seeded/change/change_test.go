@@ -142,6 +142,9 @@ func (w *changeWorld) playRandom(seed uint64) {
 			continue
 		}
 		for _, step := range d.activity(w.inForce) {
+			if step.Mint != nil {
+				step.Mint.Elsewhere = seed%2 == 1 // for the whole history, because one user in the store shows apply the tags of all
+			}
 			w.do(step)
 		}
 		from := changePick(d, w.inForce, w.inForce, w.inForce, w.inForce, w.attempted)

@@ -41,6 +41,8 @@ type changeLogin struct {
 	mintedAs changeProfile // the profile at the time of the mint
 	kept     changeValues  // the tokens of the parameters that the profile has had ever since
 	outdated bool          // a run may have invalidated the minted credential, or a part of it
+	unstored bool          // the nsc store has no file of it
+	dropped  []string      // the parameters of the mint that the profile has lacked at some time since
 }
 
 func (l *changeLogin) String() string {
@@ -79,7 +81,7 @@ func (w *changeWorld) mint(m changeMint) {
 	if !ok || !w.settled {
 		return
 	}
-	secret := w.target.mint(f.Name, f.values(m.Values))
+	secret := w.target.mint(f.Name, f.values(m.Values), m.Elsewhere)
 	if secret == "" {
 		return
 	}
@@ -87,6 +89,7 @@ func (w *changeWorld) mint(m changeMint) {
 	maps.DeleteFunc(kept, func(name string, _ []string) bool { return f.Params[name] == "" })
 	u := &changeUser{profile: f.Name, name: fmt.Sprint("minted", len(w.logins)), minted: true, consumers: map[string]string{}}
 	l := &changeLogin{user: u, secret: secret, option: w.target.login(secret), given: m.Values, mintedAs: f, kept: kept}
+	l.unstored = m.Elsewhere && w.target.name == "nsc"
 	w.logins = append(w.logins, l)
 	w.counts["credentials minted"]++
 	w.note("%s is minted with %v", l, f.values(m.Values).pairs())
@@ -139,6 +142,11 @@ func (w *changeWorld) noteSuccess(p changePolicy) {
 		} else if !l.user.minted && !l.replaced {
 			l.given = f.Users[l.user.name]
 		}
+		for name := range l.mintedAs.Params {
+			if f.Params[name] == "" && !slices.Contains(l.dropped, name) {
+				l.dropped = append(l.dropped, name)
+			}
+		}
 		maps.DeleteFunc(l.kept, func(name string, _ []string) bool { return f.Params[name] != l.mintedAs.Params[name] })
 	}
 }
@@ -175,14 +183,14 @@ func (w *changeWorld) connectAll(p changePolicy) (admitted []*changeLogin) {
 }
 
 // checkUnlistedAreOut checks a run that exited with 3 only because of a stream or consumer.
-func (w *changeWorld) checkUnlistedAreOut(p changePolicy, admitted []*changeLogin) {
+func (w *changeWorld) checkUnlistedAreOut(p changePolicy, admitted []*changeLogin, kind string) {
 	for _, l := range w.logins {
 		if _, ok := l.rights(p); ok || l.user.minted || l.ended {
 			continue
 		}
 		w.counts["unlisted users checked after exit 3"]++
 		if slices.Contains(admitted, l) {
-			w.fail("an unlisted user stays in after an exit 3 that is about a store", "%s can log in", l)
+			w.fail(kind, "%s can log in", l)
 		}
 	}
 }

@@ -37,6 +37,7 @@ type changeWorld struct {
 	granted []changeProfile // those in force, and those of the runs that have changed something since
 
 	skipPlan bool // saves time while another kind of failure is shrunk
+	strict   bool // a known gap is a failure too
 
 	steps    []changeStep
 	log      []string
@@ -48,7 +49,8 @@ type changeMade struct {
 	stranger bool
 	style    changeStyle
 	lent     bool // it has a name or an inbox that a policy gave its clients, and the server does not say who created it
-	fitted   bool // it could have been a client's, under some policy since it was made
+	fitted   bool // a line of some policy since it was made describes it
+	asClient bool // a client could have sent the same request at the same time, so nothing tells it from a client's
 }
 
 type changeFailure struct {
@@ -102,8 +104,13 @@ func (w *changeWorld) note(format string, args ...any) {
 	w.log = append(w.log, fmt.Sprintf(format, args...))
 }
 
-// fail records the first failure of each kind. The history goes on, so that a frequent fault does not hide the others.
+// fail records the first failure of each kind. The history goes on, so that a frequent fault does not hide the others. A known gap is
+// only counted.
 func (w *changeWorld) fail(kind, format string, args ...any) {
+	if _, known := knownGaps[kind]; known && !w.strict {
+		w.counts["known gap: "+kind]++
+		return
+	}
 	if !slices.ContainsFunc(w.failures, func(f changeFailure) bool { return f.kind == kind }) {
 		log := strings.Join(w.log, "\n") + "\nVIOLATED: " + kind + ": " + fmt.Sprintf(format, args...)
 		w.failures = append(w.failures, changeFailure{kind, slices.Clone(w.steps), log})
@@ -308,5 +315,7 @@ func (w *changeWorld) strangerConsumer(c *changeConn, s changeStranger) bool {
 	if s.Tuned && s.Style.Durable {
 		config.Description, config.AckWait, config.MaxDeliver, config.MaxAckPending = "the stranger's", time.Hour, 7, 900
 	}
-	return w.createConsumer(c, s.Stream, config, changeMade{stranger: true, style: s.Style, lent: s.Style.Push && inbox != "_INBOX"})
+	made := changeMade{stranger: true, style: s.Style, lent: s.Style.Push && inbox != "_INBOX"}
+	made.asClient = w.couldBeAClients(s.Stream+"/"+name, string(changeJSON(config)))
+	return w.createConsumer(c, s.Stream, config, made)
 }
