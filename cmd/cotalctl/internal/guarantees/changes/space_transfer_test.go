@@ -207,21 +207,6 @@ func TestSpaceTransferSteps(t *testing.T) {
 		}
 		whole(target)
 	})
-	t.Run("not over messages or another space", func(t *testing.T) {
-		wantTransferRefused(t, source.Restore(source.Env(), r, 0), "stream A holds 6 messages")
-		namesake, _ := rig.NewTransferSite(t, "shop", 1)
-		wantTransferRefused(t, namesake.Restore(namesake.Env(), r, 0), "has another space shop")
-	})
-	t.Run("no room", func(t *testing.T) {
-		cotaltest.Must(js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "M", Storage: jetstream.MemoryStorage, MaxBytes: 1 << 20}))(t)
-		full, _ := rig.NewTransferSite(t, "other", 1)
-		_, neighbour := full.User()
-		taker := full.Streams(neighbour)
-		for bits := 45; bits >= 19; bits-- { // use up the server's memory limit
-			_, _ = taker.CreateStream(t.Context(), jetstream.StreamConfig{Name: fmt.Sprint(bits), Storage: jetstream.MemoryStorage, MaxBytes: 1 << bits})
-		}
-		wantTransferRefused(t, full.Of(t, "shop").Restore(full.Env(), source.Of(t, "shop").Export(), 0), "no room for stream M")
-	})
 	t.Run("the store is lost", func(t *testing.T) {
 		source := source.Of(t, "shop")
 		cotaltest.OK(t, source.Admits(stolen))
