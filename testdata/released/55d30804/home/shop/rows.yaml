@@ -1,0 +1,3 @@
+- {id: EVENT-POST, profile: writer, each: [topics as topic], publish: "{P}.events.{user}.{topic}"}
+- {id: EVENT-CONSUME, profile: reader, consume: {durable: eventsD, verbs: [create, info, next, ack]}}
+- {id: ALARM-RAISE, profile: writer, publish: "{P}.alarm.{user}"}
