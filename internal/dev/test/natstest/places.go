@@ -39,6 +39,12 @@ func Places(t testing.TB, n int) []Place {
 	return layOut(t, []Cluster{{Name: "test", Size: n}})
 }
 
+// Regions lays out several clusters that are joined by gateways.
+func Regions(t testing.TB, clusters ...Cluster) []Place {
+	t.Helper()
+	return layOut(t, clusters)
+}
+
 // layOut joins several clusters by gateways, and names their servers after them: east1, east2.
 func layOut(t testing.TB, clusters []Cluster) (places []Place) {
 	t.Helper()
