@@ -82,6 +82,7 @@ func TestSchemaProfile(t *testing.T) {
 		{"a metaschema", withInput(`{"$ref":"https://json-schema.org/draft/2020-12/schema"}`), "outside the bundle"},
 		{"a missing member", withInput(ref(`{"type":"array"}`)), "missing"},
 		{"its own draft", withInput(`{"$schema":"https://json-schema.org/draft/2020-12/schema"}`), ""},
+		{"a dialect without properties", withInput(`{"$schema":"https://json-schema.org/draft/2020-12/meta/core","properties":1}`), ""},
 		{"another draft", withInput(`{"$schema":"http://json-schema.org/draft-07/schema#"}`), "2020-12"},
 		{"no schema", withInput(`{"properties":{"a":{"items":{"type":"dice"}}}}`), "not valid"},
 		{"32 levels", nested(32), ""},

@@ -11,6 +11,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/cotalctl/cotalctl/wire/internal/jsonschema"
 )
 
 // plain is a fast path for schemas with only the most common keywords. It accepts a payload in one pass, whereas the validator builds a
@@ -40,6 +42,9 @@ func plainOf(schema any) *plain {
 	if schema == nil || schema == true {
 		return nil
 	} else if !ok {
+		return new(plain)
+	}
+	if uri, stated := keywords["$schema"].(string); stated && !jsonschema.NamesDraft(uri) { // its keywords may mean nothing, and be malformed
 		return new(plain)
 	}
 	p := anything()

@@ -66,6 +66,7 @@ type compiler struct {
 	opened       map[string]*resource
 	resources    map[uintptr]*resource // by the identity of each indexed schema
 	compiled     map[uintptr]*Schema
+	dialects     map[string]dialect // by the URI of a metaschema; without a draft while it is being read
 	patterns     map[string]*pattern
 	instructions int
 	err          error // the first one
@@ -75,7 +76,7 @@ type compiler struct {
 // is an annotation.
 func Compile(root string, documents map[string]any, formats map[string]func(string) bool) (*Schema, error) {
 	c := &compiler{documents: documents, formats: formats, opened: map[string]*resource{}, resources: map[uintptr]*resource{},
-		compiled: map[uintptr]*Schema{}, patterns: map[string]*pattern{}}
+		compiled: map[uintptr]*Schema{}, dialects: map[string]dialect{}, patterns: map[string]*pattern{}}
 	r, err := c.open(root)
 	if err != nil {
 		return nil, err
@@ -96,7 +97,8 @@ func (c *compiler) schema(value any) *Schema {
 	if s := c.compiled[identity(keywords)]; s != nil {
 		return s
 	}
-	s := &Schema{keywords: keywords, resource: c.resources[identity(keywords)]}
+	in := c.resources[identity(keywords)]
+	s := &Schema{keywords: in.known(keywords), weight: weightOf(keywords), resource: in}
 	c.compiled[identity(keywords)] = s
 	c.resource(s.resource)
 	c.assertions(s)
@@ -143,13 +145,18 @@ func (c *compiler) resource(r *resource) {
 	}
 }
 
-func (c *compiler) assertions(s *Schema) {
-	for keyword, value := range s.keywords {
-		s.weight += 1 + entries(value)
+// weightOf counts unknown keywords too.
+func weightOf(keywords object) (weight int) {
+	for keyword, value := range keywords {
+		weight += 1 + entries(value)
 		if keyword == "enum" || keyword == "const" || keyword == "dependentRequired" {
-			s.weight += total(value, entries)
+			weight += total(value, entries)
 		}
 	}
+	return weight
+}
+
+func (c *compiler) assertions(s *Schema) {
 	s.types = slices.DeleteFunc(Strings(s.keywords["type"]), unknownType)
 	s.types = slices.Compact(slices.Sorted(slices.Values(s.types)))
 	s.format = c.formats[as[string](s.keywords["format"])]

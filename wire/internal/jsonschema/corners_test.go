@@ -20,6 +20,11 @@ func TestCornersAgainstTheLibrary(t *testing.T) {
 		{"a $schema without a scheme", `{"$schema":"json-schema.org/schema"}`, `1`},
 		{"a vocabulary without a scheme", `{"$vocabulary":{"a":true}}`, `1`},
 		{"a bad escape in a pointer", `{"$ref":"#/$defs/~","$defs":{"~":true}}`, `1`},
+		{"a metaschema in the bundle", `{"$schema":"sha256:1","$ref":"sha256:1"} {}`, `1`},
+		{"a metaschema of another draft", `{"$schema":"sha256:1"} {"$schema":"http://json-schema.org/draft-07/schema#"}`, `1`},
+		{"a cycle of metaschemas", `{"$schema":"sha256:1"} {"$schema":"sha256:0"}`, `1`},
+		{"the metaschema of one vocabulary", `{"$schema":"https://json-schema.org/draft/2020-12/meta/core","type":"null"}`, `1`},
+		{"an $id that is only a query", `{"items":{"$id":"?a"}}`, `1`},
 		{"two zeros", `{"uniqueItems":true}`, `[0,-0]`},
 		{"strings that join alike", `{"uniqueItems":true}`, `[["a;","b"],["a",";b"],"1",1,"null",null]`},
 		{"a branch that is never taken", `{"if":false,"then":{"$ref":"#/a"}}`, `1`},
@@ -41,11 +46,8 @@ func TestKnownDifferencesFromTheLibrary(t *testing.T) {
 			`{"a":1}`, refused, accepted},
 		{"the library lets $recursiveRef lead to where a resource was entered",
 			`{"$ref":"sha256:1#/$defs/a"} {"$recursiveAnchor":true,"type":"null","$defs":{"a":{"items":{"$recursiveRef":"#"}}}}`, `[1]`, refused, accepted},
-		{"a metaschema in the bundle", `{"$schema":"sha256:1","$ref":"sha256:1"} {}`, `1`, badSchema, accepted},
-		{"the metaschema of one vocabulary", `{"$schema":"https://json-schema.org/draft/2020-12/meta/core"}`, `1`, badSchema, accepted},
 		{"a reference to a definition that is no schema", `{"$ref":"#/definitions/a","definitions":{"a":1}}`, `1`, badSchema, accepted},
 		{"an unused, malformed resource of draft 7", `{"$defs":{"a":{"$id":"urn:x:a",` + draft7 + `,"type":1}}}`, `1`, accepted, badSchema},
-		{"an $id that is only a query", `{"items":{"$id":"?a"}}`, `1`, badSchema, accepted},
 	} {
 		if ours, theirs := compare(strings.Fields(tt.bundle)...).verdicts(tt.payload); ours != tt.ours || theirs != tt.theirs {
 			t.Errorf("%s: got %q and from the library %q, want %q and %q", tt.name, ours, theirs, tt.ours, tt.theirs)

@@ -24,10 +24,12 @@ var (
 		"@A": strings.Fields(`"m" "n" "o"`),
 		"@I": strings.Fields(`"urn:x:a" "urn:x:b#" "http://x.invalid/a/b" "http://x.invalid/c" "c" "../c" "" "#"`),
 		"@D": strings.Fields(`"https://json-schema.org/draft/2020-12/schema" "http://json-schema.org/schema#"`),
+		"@M": strings.Fields(`"sha256:2" "sha256:2#" "sha256:2" "https://json-schema.org/draft/2020-12/meta/applicator"`),
+		"@W": strings.Fields(`applicator applicator validation validation unevaluated core`),
 		"@O": strings.Fields(`"http://json-schema.org/draft-07/schema#" "https://json-schema.org/draft/2019-09/schema" "urn:x:draft"`),
 		"@R": strings.Fields(`"#" "#n" "#n" "#/$defs/a" "#/$defs/a" "#/%24defs/~0~1" "#/definitions/a" "sha256:1" "sha256:1#n" "sha256:1#/$defs/a"`),
 		"@U": strings.Fields(`"#m" "#o" "" "c" "urn:x:a" "urn:x:b#n" "http://x.invalid/c" "#/allOf/0" "#/properties/a" "#/not" "#/unknown"
-			"sha256:2" "#/$defs" "#/~" "%" "a\\b" "https://json-schema.org/draft/2020-12/schema"`),
+			"sha256:9" "#/$defs" "#/~" "%" "a\\b" "https://json-schema.org/draft/2020-12/schema"`),
 	}
 	scalars    = strings.Fields(`null @B @N @N @C @X @X [] {}`)
 	containers = strings.Fields(`[@V] [@V,@V] [@C,@V,@C] {@K:@V} {"a":@V,"b":@V} {"a":@V,"b":@V,"c":@V}`)
@@ -42,7 +44,7 @@ var (
 		"patternProperties":{@P:@S} "patternProperties":{"a":@S,".":@S} "additionalProperties":@S "propertyNames":@S
 		"unevaluatedProperties":@S "unevaluatedProperties":false "dependentSchemas":{@K:@S} "dependencies":{@K:@S}`)
 	rarities = strings.Fields(`"$id":@I "$id":@I,"$schema":@D "$id":@I,"$dynamicAnchor":"n" "$anchor":@A "$dynamicAnchor":@A "$schema":@D
-		"$schema":@O "$ref":@U "$dynamicRef":@U "$recursiveRef":"#" "$vocabulary":{"urn:x:v":@B} "$comment":@X "title":@V "default":@V
+		"$schema":@O "$schema":@M "$ref":@U "$dynamicRef":@U "$recursiveRef":"#" "$vocabulary":{"urn:x:v":@B} "$comment":@X "title":@V "default":@V
 		"unknown":{"type":@T} "additionalItems":@S "contentSchema":@S "contentEncoding":"base64" "items":[@S] "pattern":"(" "enum":[]
 		"type":[@T,@T] "required":[@K,@K] "multipleOf":@N "minimum":@N,"exclusiveMinimum":@B "maximum":@N,"exclusiveMaximum":@B`)
 	templates = slices.Concat(assertions, applicators, rarities)
@@ -91,7 +93,16 @@ func (d drawer) keywords(depth int) string {
 func (d drawer) document(depth int) string {
 	anchor := d.pick([]string{"$anchor", "$dynamicAnchor", "$dynamicAnchor"})
 	targets := `"$defs":{"a":@S,"~/":{` + d.keywords(0) + `,"` + anchor + `":"n"}},"definitions":{"a":@S}`
+	if d.IntN(4) == 0 {
+		targets += `,"$schema":@M`
+	}
 	return encode(decode("{" + d.keywords(depth) + "," + d.fill(targets, depth) + "}"))
+}
+
+func (d drawer) metaschema() string {
+	const name = `"https://json-schema.org/draft/2020-12/vocab/@W"`
+	listed := name + ":true," + name + ":true," + d.pick([]string{name, name, `"urn:x:v"`}) + ":@B"
+	return encode(decode(d.fill(`{"$schema":@D,"$vocabulary":{`+listed+`}}`, 0)))
 }
 
 func TestVerdictsAndStepsAgainstTheLibrary(t *testing.T) {
@@ -101,7 +112,7 @@ func TestVerdictsAndStepsAgainstTheLibrary(t *testing.T) {
 		seed := rapid.SliceOfN(rapid.Byte(), 32, 32).Draw(t, "seed")
 		d := drawer{rand.New(rand.NewChaCha8([32]byte(seed)))}
 		for range bundlesPerCheck {
-			c := compare(d.document(1+d.IntN(3)), d.document(1))
+			c := compare(d.document(1+d.IntN(3)), d.document(1), d.metaschema())
 			for range payloadsPerBundle {
 				payload := d.fill("@V", 2)
 				got, want := c.verdicts(payload)

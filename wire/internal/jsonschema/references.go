@@ -9,23 +9,11 @@ import (
 	"strings"
 )
 
-const thisDraft = 2020
-
-// drafts has the values of $schema, without their scheme.
-var drafts = map[string]int{
-	"json-schema.org/schema":               thisDraft,
-	"json-schema.org/draft/2020-12/schema": thisDraft,
-	"json-schema.org/draft/2019-09/schema": 2019,
-	"json-schema.org/draft-07/schema":      7,
-	"json-schema.org/draft-06/schema":      6,
-	"json-schema.org/draft-04/schema":      4,
-}
-
 // resource is a document, or a part of it that has an $id.
 type resource struct {
+	dialect
 	uri      string
 	root     any
-	draft    int
 	document map[string]*resource // the resources of its document, by URI; those of other documents cannot be named
 	anchors  map[string]object
 	dynamic  map[string]*Schema // nil until a schema of the resource is compiled
@@ -43,11 +31,11 @@ func (c *compiler) open(uri string) (*resource, error) {
 	if !ok {
 		return nil, fmt.Errorf("%.100s is outside the bundle", uri)
 	}
-	draft, err := draftOf(as[object](root), thisDraft)
-	if err != nil {
+	d, err := c.dialectOf(as[object](root), dialect{draft: thisDraft})
+	if err := cmp.Or(err, d.supported()); err != nil {
 		return nil, err
 	}
-	r := &resource{uri: uri, root: root, draft: draft, document: map[string]*resource{}, anchors: map[string]object{}}
+	r := &resource{uri: uri, root: root, dialect: d, document: map[string]*resource{}, anchors: map[string]object{}}
 	if err := c.index(root, r); err != nil {
 		return nil, err
 	}
@@ -59,25 +47,13 @@ func (c *compiler) open(uri string) (*resource, error) {
 	return r, c.check(root, nil)
 }
 
-func draftOf(keywords object, inherited int) (int, error) {
-	uri, stated := keywords["$schema"].(string)
-	if !stated {
-		return inherited, nil
-	}
-	name := strings.TrimPrefix(strings.TrimPrefix(uri, "http://"), "https://")
-	if draft := drafts[strings.TrimSuffix(name, "#")]; draft != 0 {
-		return draft, nil
-	}
-	return 0, fmt.Errorf("$schema must be draft 2020-12, not %.100q", uri)
-}
-
 // index finds the resources and anchors in a schema.
 func (c *compiler) index(schema any, in *resource) error {
 	keywords := as[object](schema)
 	if keywords == nil || c.resources[identity(keywords)] != nil {
 		return nil
 	}
-	in, err := in.enter(keywords)
+	in, err := c.enter(keywords, in)
 	if err != nil {
 		return err
 	}
@@ -97,28 +73,28 @@ func (c *compiler) index(schema any, in *resource) error {
 }
 
 // enter returns the resource of a schema inside r: a new one if it has an $id, else r. Only then does its $schema count.
-func (r *resource) enter(keywords object) (*resource, error) {
-	draft, err := draftOf(keywords, r.draft)
+func (c *compiler) enter(keywords object, r *resource) (*resource, error) {
+	d, err := c.dialectOf(keywords, r.dialect)
 	id, _, _ := strings.Cut(as[string](keywords["$id"]), "#")
 	if id == "" || err != nil {
 		return r, err
 	}
-	blindToID := draft == 4 || draft < 2019 && keywords["$ref"] != nil
+	blindToID := d.draft == 4 || d.draft < 2019 && keywords["$ref"] != nil
 	if blindToID {
-		draft = r.draft
+		d = r.dialect
 	}
 	uri, err := r.absolute(id)
-	if err != nil {
+	if err := cmp.Or(err, d.supported()); err != nil {
 		return nil, err
 	}
 	if r.document[uri] != nil {
 		return nil, fmt.Errorf("two schemas have the $id %.100s", uri)
 	}
-	r.document[uri] = &resource{uri: uri, root: keywords, draft: draft, document: r.document, anchors: map[string]object{}}
+	r.document[uri] = &resource{uri: uri, root: keywords, dialect: d, document: r.document, anchors: map[string]object{}}
 	return r.document[uri], nil
 }
 
-// absolute resolves a URI without a fragment. A digest has no folder, so each relative URI names the document itself.
+// absolute resolves a URI without a fragment. A digest has no folder, so of a relative URI only the query counts there.
 func (r *resource) absolute(uri string) (string, error) {
 	base, badBase := url.Parse(r.uri)
 	reference, err := url.Parse(uri)
@@ -126,7 +102,8 @@ func (r *resource) absolute(uri string) (string, error) {
 		return "", err
 	}
 	if base.Opaque != "" && !reference.IsAbs() {
-		return r.uri, nil
+		base.RawQuery = base.ResolveReference(reference).RawQuery
+		return base.String(), nil
 	}
 	return base.ResolveReference(reference).String(), nil
 }

@@ -68,6 +68,7 @@ func (c *compiler) check(schema any, path []string) error {
 	if keywords == nil || c.resources[identity(keywords)].draft != thisDraft { // another draft is refused if it is used
 		return nil
 	}
+	keywords = c.resources[identity(keywords)].known(keywords)
 	for _, keyword := range sorted.Keys(keywords) {
 		if want, ok := shapeOf(keyword, keywords[keyword]); !ok {
 			return malformed(append(path, keyword), "it must be "+want)
