@@ -55,6 +55,11 @@ func (p *Plane) ShutOut(ctx context.Context, principal string, creds []Credentia
 		}
 		r.creds = append(r.creds, found...)
 	}
+	for _, c := range r.creds {
+		if c.Holder == principal && c.Endpoint == "" {
+			r.also.lifecycle = c.UID
+		}
+	}
 	if err := p.revokeKeys(ctx, r.creds); err != nil {
 		return explain(err)
 	}

@@ -142,10 +142,10 @@ func (o *operation) familyRevocation(g rows.Gate, creds []rows.Cred) revocation 
 		r.sessionState = rows.Retired
 	}
 	if g.Coordinates == nil {
-		r.also = eviction{principal: o.holder().Dot()}
+		r.also = eviction{principal: o.holder().Dot(), lifecycle: o.holder().LifecycleUID}
 	} else if g.Generation > 0 {
 		// The principal may also be an agent, or serve other instances. Those connections stay valid.
-		r.also = eviction{g.Principal, []string{"instance:" + o.Instance, "profile:endpoint-serve"}}
+		r.also = eviction{principal: g.Principal, only: []string{"instance:" + o.Instance, "profile:endpoint-serve"}}
 	}
 	return r
 }

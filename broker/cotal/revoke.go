@@ -65,6 +65,7 @@ type revocation struct {
 type eviction struct {
 	principal string
 	only      []string
+	lifecycle string // the one that ends or is taken over, if the eviction is of the whole principal
 }
 
 // revoke is the only function that revokes credentials. In order, it ends sessions, revokes entries and keys, evicts connections, and marks the
@@ -151,7 +152,7 @@ func (r revocation) evictions() (all []eviction) {
 	for _, group := range slices.Sorted(maps.Keys(ids)) {
 		fields := strings.Fields(group)
 		for some := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(ids[group]))), idsPerRequest) {
-			all = append(all, eviction{fields[0], slices.Concat(fields[1:], some)})
+			all = append(all, eviction{principal: fields[0], only: slices.Concat(fields[1:], some)})
 		}
 	}
 	return all
@@ -176,7 +177,7 @@ func (p *Plane) evict(ctx context.Context, all []eviction) error {
 	own := len(all)
 	for _, e := range all {
 		for _, dependant := range p.config.Dependants[e.principal] {
-			all = append(slices.Clip(all), eviction{dependant, e.only})
+			all = append(slices.Clip(all), eviction{principal: dependant, only: e.only, lifecycle: e.lifecycle})
 		}
 	}
 	g.SetLimit(parallel + len(all) - own) // each eviction waits for seconds, and a failover of the services waits for all
@@ -185,13 +186,24 @@ func (p *Plane) evict(ctx context.Context, all []eviction) error {
 			if err := p.checkClaim(); err != nil {
 				return err
 			}
-			if _, err := p.config.Evictor.Evict(ctx, e.principal, e.only...); err != nil {
+			if _, err := p.config.Evictor.Evict(ctx, e.principal, p.tagsToEvict(e)...); err != nil {
 				return refuse(Unavailable, "evict %s: %w", e.principal, err).hint(hintEviction)
 			}
 			return nil
 		})
 	}
 	return g.Wait()
+}
+
+// tagsToEvict limits the eviction of a dependant's name to one lifecycle, because an agent may have that name too. The other of the two would
+// keep reconnecting, and the eviction would never end.
+func (p *Plane) tagsToEvict(e eviction) []string {
+	for _, dependants := range p.config.Dependants {
+		if e.lifecycle != "" && slices.Contains(dependants, e.principal) {
+			return []string{"uid:" + e.lifecycle}
+		}
+	}
+	return e.only
 }
 
 const hintEviction = "the evictor and every server must answer; if a client keeps reconnecting, revoke its key with cotalctl revoke"

@@ -227,11 +227,21 @@ make_cbqs() {
   stop
 }
 
+# Agents with names that later releases keep for the plane and the services.
+make_names() {
+  local actor
+  start 'is ready' cotalctl up --broker 127.0.0.1:24222
+  for actor in ann plane service_delivery; do
+    cotalctl principal activate "local.$actor" --channel team --secret-out "$actor.secret"
+  done
+  stop
+}
+
 make_more() {
   local url='nats://127\.0\.0\.1:[0-9]+' name
   servers=()
   make_shipped
-  for name in baseline space own agent guest sites team callout conf plane full cbqs; do
+  for name in baseline space own agent guest sites team callout conf plane full cbqs names; do
     mkdir "$home/$name" && cd "$home/$name"
     "make_$name"
     cd "$home"

@@ -76,12 +76,11 @@ func (s *Server) find(ctx context.Context, o api.Operation) (h wire.Holder, stat
 // alias returns the principal to activate for a name. A bare name gets an owner derived from it, and never means another owner's actor.
 func (s *Server) alias(ctx context.Context, w api.Who) (wire.Principal, error) {
 	who, err := s.parseName(w)
-	if who == self || who == room.Self {
-		return who, api.Errorf(api.BadRequest, "choose another name", "%s is the plane itself", who)
-	} else if slices.Contains(dependants(), who.Dot()) {
-		return who, api.Errorf(api.BadRequest, "choose another name", "%s is one of the services", who)
-	} else if err != nil || who.Owner != "" {
+	if err != nil {
 		return who, err
+	}
+	if who.Owner != "" {
+		return who, s.checkReserved(ctx, who)
 	}
 	known, err := s.plane.Aliases(ctx, who)
 	who.Owner = wire.DeriveOwner("", who.Actor)
@@ -90,6 +89,26 @@ func (s *Server) alias(ctx context.Context, w api.Who) (wire.Principal, error) {
 			"the name %s is already used by %s", w.Name, known[0])
 	}
 	return who, err
+}
+
+// checkReserved refuses the names under which the plane and the services act. An agent that got such a name before it was reserved keeps
+// it: evictions tell the two apart by their lifecycles.
+func (s *Server) checkReserved(ctx context.Context, who wire.Principal) error {
+	var refusal error
+	switch {
+	case who == self, who == room.Self:
+		refusal = api.Errorf(api.BadRequest, "choose another name", "%s is the plane itself", who)
+	case slices.Contains(dependants(), who.Dot()):
+		refusal = api.Errorf(api.BadRequest, "choose another name", "%s is one of the services", who)
+	}
+	if refusal == nil || who == self {
+		return refusal
+	}
+	agents, err := s.plane.Aliases(ctx, who)
+	if err != nil || len(agents) > 0 {
+		return err
+	}
+	return refusal
 }
 
 func (s *Server) show(ctx context.Context, w api.Who) (_ []api.Principal, err error) {
