@@ -23,6 +23,12 @@ func closeFor(p *contract.Profile, grants []Grant) ([]Grant, error) {
 	return grants, err
 }
 
+// fixedUnderCeiling reports whether a profile has a ceiling and no placeholder, so that its template has no tags.
+func fixedUnderCeiling(p *contract.Profile) bool {
+	isPlaceholder := func(param *contract.Param) bool { return param.Name != SpaceParam }
+	return contract.CeilingOf(p) != nil && !slices.ContainsFunc(p.Params, isPlaceholder)
+}
+
 // underCeiling cuts each allow down to what the profile's at_most allows too. The denies of at_most are rows already.
 //
 // The server matches the text of a subscription against the allow list, so intersecting the patterns is exact for a final "*" too. Such an

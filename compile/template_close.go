@@ -5,13 +5,12 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
-	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // close is [Close] for templates. Each closing deny must be safe for every value that the users' tags can have.
 func (t *templater) close(grants []Grant) ([]Grant, error) {
-	if contract.CeilingOf(t.profile) != nil { // it has no tags
+	if fixedUnderCeiling(t.profile) {
 		return closeFor(t.profile, grants)
 	}
 	out, err := addClosing(grants, t.soundClosing)

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
-	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -150,7 +149,7 @@ func expandEntry(entry string, tags []string, userKey string, deny bool) ([]stri
 
 // Same returns an error unless the template gives a user with these tags the same permissions as compiling s directly, without [Smallest].
 func (t *Template) Same(s *Scope, tags []string, userKey string) error {
-	if contract.CeilingOf(s.profile) != nil { // it has no tags, so both are compiled in the same way
+	if fixedUnderCeiling(s.profile) { // both are compiled in the same way
 		return nil
 	}
 	set, err := t.Expand(tags, userKey)
@@ -165,7 +164,7 @@ func (t *Template) Same(s *Scope, tags []string, userKey string) error {
 		return err
 	}
 	flat := &PermissionSet{}
-	flat.Pub, flat.Sub = Minimize(grants)
+	flat.Pub, flat.Sub = Minimize(underCeiling(s.profile, grants))
 	var probs problem.Problems
 	name := [4]string{"publish allow", "publish deny", "subscribe allow", "subscribe deny"}
 	got, want := set.lists(), flat.lists()

@@ -28,9 +28,11 @@ func (pr *policyProfile) applyCeiling(c *contract.Contract) {
 	if pr.ceiling == nil {
 		return
 	}
-	for _, name := range sorted.Keys(pr.params) {
-		pr.params[name].at.Reject("a profile with at_most cannot have the placeholder {"+name+"}",
-			"at_most is what one login had: write the value, or remove at_most")
+	if !pr.ceiling.TakesPlaceholders() {
+		for _, name := range sorted.Keys(pr.params) {
+			pr.params[name].at.Reject("a profile whose at_most allows only some subjects cannot have the placeholder {"+name+"}",
+				"at_most is what one login had: write the value, or remove at_most")
+		}
 	}
 	p := c.Profiles[pr.name]
 	contract.SetCeiling(p, pr.ceiling)

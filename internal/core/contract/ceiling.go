@@ -26,6 +26,14 @@ type Ceiling struct {
 	Returned bool // the profile has exactly this access, see [WithReturned]
 }
 
+// TakesPlaceholders reports whether a profile under the ceiling may have placeholders. An allow list could keep a line for one value and cut
+// it for another, so that a sample user or a template would no longer stand for all users.
+func (c *Ceiling) TakesPlaceholders() bool {
+	allowsAll := func(l subject.List) bool { return l.Open() || slices.Equal(l.Allow, []subject.Entry{{Pattern: ">"}}) }
+	may := c.Permissions()
+	return allowsAll(may.Pub) && allowsAll(may.Sub)
+}
+
 // CeilingOf returns what at_most states, or nil. p may be nil.
 func CeilingOf(p *Profile) *Ceiling {
 	if p == nil {

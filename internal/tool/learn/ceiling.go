@@ -44,7 +44,7 @@ func (l *learner) tighten() error {
 		}
 		p.ceiling = contract.CeilingOf(l.policy.profile(p.Profile))
 		if p.ceiling != nil {
-			p.Values = nil // its profile has no placeholders, so the values stay as words
+			p.Values = l.valuesUnderCeiling(p)
 		} else if l.Coarse {
 			return NoCeiling(p.Profile)
 		}
@@ -55,6 +55,37 @@ func (l *learner) tighten() error {
 	}
 	l.programs = kept
 	return nil
+}
+
+// valuesUnderCeiling returns the values that may become placeholders. The others stay as words.
+func (l *learner) valuesUnderCeiling(p *program) Values {
+	kept := Values{}
+	for _, name := range sorted.Keys(p.Values) {
+		if why := l.whyNoPlaceholder(p, name); why != "" {
+			l.note("--set %s makes no placeholder in %s, because %s", name, p.Profile, why)
+			continue
+		}
+		kept[name] = p.Values[name]
+	}
+	return kept
+}
+
+func (l *learner) whyNoPlaceholder(p *program, name string) string {
+	named := p.Profile + "." + p.Values[name] // a user's name fills the placeholder
+	listed := slices.ContainsFunc(l.policy.Contract.Users, func(u contract.User) bool { return u.Name == named })
+	switch {
+	case l.policy.profile(p.Profile).TypeOf(name) != nil:
+		return ""
+	case l.Coarse:
+		return "--coarse grants whole families"
+	case l.old.found[p.Profile] == nil:
+		return "it is tightened already, and a new parameter would replace its credentials"
+	case !p.ceiling.TakesPlaceholders():
+		return "its at_most allows only some subjects"
+	case !listed || cmp.Or(p.user, named) != named:
+		return "the value is not the name of its user"
+	}
+	return ""
 }
 
 // NoCeiling is the error for Options.Coarse on a profile that could gain access by it.

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
@@ -47,14 +48,39 @@ func (l *learner) hasHost(word string) bool {
 	return host != "" && strings.Contains(dashed(word), dashed(host))
 }
 
-// askHost asks about each word that has the name of the machine.
+var (
+	number       = lazy.Regexp(`[0-9]+`)
+	serialSuffix = lazy.Regexp(`[-_][0-9]{3,}$|[0-9]{5,}$`)
+)
+
+// isSerial reports whether a word ends in a long number, or has digits in many places, as the name of a pod does. That is only a guess
+// that it names one process, so it needs [Options.AnyWord].
+func (l *learner) isSerial(word string) bool {
+	if !l.AnyWord || l.onlyWords {
+		return false
+	}
+	scattered := len(word) >= 10 && len(number().FindAllString(word, 4)) == 4
+	return scattered || serialSuffix().MatchString(word)
+}
+
+// askHost asks about each word that has the name of the machine, or a serial number.
 func (l *learner) askHost(p *program) {
 	for _, n := range p.open() {
 		tokens := strings.Split(n.Subject, ".")
 		for i, token := range tokens {
-			named := p.variable(n, tokens, i) && l.hasHost(token)
-			if named && l.confirm(p, Words, "uses the word %s, which has the name of this host. Grant any word in its place?", token) {
-				p.widen(n, withStar(n.Subject, i), "* was "+token+", which has the name of the host")
+			var sign string
+			switch {
+			case !p.variable(n, tokens, i):
+				continue
+			case l.hasHost(token):
+				sign = "the name of this host"
+			case l.isSerial(token) && n.Kind != record.Reply:
+				sign = "a serial number"
+			default:
+				continue
+			}
+			if l.confirm(p, Words, "uses the word %s, which has %s. Grant any word in its place?", token, sign) {
+				p.widen(n, withStar(n.Subject, i), "* was "+token+", which has "+sign)
 				n.differs = true
 			}
 		}
@@ -110,7 +136,7 @@ func (l *learner) openEnds(p *program) {
 // group with a fixed name.
 func (l *learner) queues(p *program, subj string) (names []string) {
 	for _, n := range slice.Filter(p.needs, func(n *need) bool { return n.Kind == record.Subscribe && n.Subject == subj }) {
-		varies := func(word string) bool { return record.Classify(word) != "" || l.hasHost(word) }
+		varies := func(word string) bool { return record.Classify(word) != "" || l.hasHost(word) || l.isSerial(word) }
 		if n.Queue == "" || !writable(n.Queue) || strings.ContainsAny(n.Queue, "*>") || slices.ContainsFunc(strings.Split(n.Queue, "."), varies) {
 			return nil
 		}
