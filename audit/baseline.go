@@ -170,8 +170,19 @@ func (r *Report) markKnown(b *Baseline) (left []int) {
 			changed = append(changed, f)
 		}
 	}
+	takeMilder := func(f *Finding) bool {
+		return take(f, func(e baselineEntry) bool { return rank(e.Severity) <= rank(f.Severity) && f.within(&e) })
+	}
+	var unmatched []*Finding
 	for _, f := range changed {
-		take(f, func(e baselineEntry) bool { return rank(e.Severity) <= rank(f.Severity) && f.within(&e) })
+		if !takeMilder(f) {
+			unmatched = append(unmatched, f)
+		}
+	}
+	for _, f := range unmatched {
+		if former := f.withFormerNames(); former != nil && takeMilder(former) {
+			f.Baselined = former.Baselined
+		}
 	}
 	for _, f := range changed {
 		f.Baselined = f.Baselined || abridged[f.owner] && f.followsFromRawGrant()

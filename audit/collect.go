@@ -30,6 +30,8 @@ type owner struct {
 	follows            string // copied from verdict.follows
 	abridged           bool   // the report omits consequences of the owner's findings
 
+	formerNames func() *strings.Replacer // only for the second sample user; see [formerNames]
+
 	home                 string // identifies a user's account
 	role, callout        bool   // it stands for a role's users; it answers an auth callout
 	mayAdminister, admin bool   // see [mayAdminister] and [peers.presumeAdmins]

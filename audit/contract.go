@@ -92,6 +92,7 @@ func (r *run) samples(first *contract.Topology, cache *sampleCache) {
 	profiles := slices.DeleteFunc(sorted.Values(r.Contract.Profiles), func(p *contract.Profile) bool {
 		return p.Builtin && r.Contract.Policy // the author of a policy cannot change it
 	})
+	c, space := r.cfg.Contract, r.Contract.SampleSpace
 	const ahead = 64
 	users := make(chan [][]compile.Sample, ahead)
 	go func() {
@@ -101,11 +102,14 @@ func (r *run) samples(first *contract.Topology, cache *sampleCache) {
 	}()
 	for _, profile := range profiles {
 		for n, samples := range <-users {
+			former := sync.OnceValue(func() *strings.Replacer { return formerNames(c, profile, space, samples) })
 			for u, h := range r.Contract.CompileAll(profile, samples) {
 				o := r.ownerOf(u, h)
 				o.repeat = n > 0
 				all = append(all, h)
-				if !o.repeat {
+				if o.repeat {
+					o.formerNames = former
+				} else {
 					ofFirstUser = append(ofFirstUser, h)
 				}
 				r.record(o, u, r.judge(h), grantee.Mask{})
