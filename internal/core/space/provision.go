@@ -82,8 +82,10 @@ func (s *Space) Provision() (*Change, error) {
 // refuseRisks refuses the risky actions of a plan if apply manages the space. They must be made with apply, which requires --force.
 func (s *Space) refuseRisks(plan *provision.Plan) {
 	for i, a := range plan.Actions {
-		if len(a.Risks) > 0 && s.applied() {
-			plan.Actions[i].Action, plan.Actions[i].Reason = provision.Refuse, a.Risks[0].Text+": make this change with cotalctl apply"
+		harm := slices.IndexFunc(a.Risks, func(r provision.Risk) bool { return !r.Harmless })
+		if harm >= 0 && s.applied() {
+			plan.Actions[i].Action = provision.Refuse
+			plan.Actions[i].Reason = a.Risks[harm].Text + ": make this change with cotalctl apply"
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -17,17 +18,25 @@ import (
 // formats are what -o takes in other commands and tools.
 var formats = []string{"json", "yaml", "yml", "text", "table", "wide", "csv", "html", "markdown", "md", "pdf", "xml", "sarif", "junit"}
 
-// misread refuses a line that parses, but would make a file or a space of a word that was meant otherwise.
+// misread refuses a line that parses, but would put a part of a flag into the name of a file.
 func (t *typed) misread() error {
 	if t.has("out") && slices.Contains([]string{"-out", "-output"}, t.unknown) {
 		return t.explain(nil)
 	}
+	if name := t.values["out"]; strings.HasPrefix(name, "=") && !exists(name) {
+		return exit.Usage(fmt.Errorf("the file would be named %q", name), "write -o FILE or --out=FILE")
+	}
+	return nil
+}
+
+// oddName describes a word that becomes a file or a space, but was probably meant otherwise. It is only for a warning.
+func (t *typed) oddName() error {
 	return cmp.Or(t.formatAsFile(), t.fileAsFolder(), t.wordAsName())
 }
 
 func (t *typed) formatAsFile() error {
 	name, given := t.values["out"]
-	word := strings.ToLower(strings.TrimPrefix(name, "="))
+	word := strings.ToLower(name)
 	switch {
 	case !given:
 	case exists(name) && (t.has("output") || word != "json"): // a script has chosen that name
@@ -38,13 +47,13 @@ func (t *typed) formatAsFile() error {
 		example := firstThat(examplesOf(t.command), func(call string) bool { return strings.Contains(call, " -o ") })
 		return exit.Usage(fmt.Errorf("in this command -o names the file to write, not the format %s", word),
 			fmt.Sprintf("its result has one format; name a file, as in %s; for a file of that name, write -o ./%s", cmp.Or(example, "-o FILE"), word))
-	case word == "stdout", strings.HasPrefix(name, "="):
-		return exit.Usage(fmt.Errorf("the file would be named %q", name), "write -o FILE or --out=FILE")
+	case word == "stdout":
+		return exit.Usage(fmt.Errorf("the file will be named %q", name), "write -o FILE or --out=FILE")
 	}
 	return nil
 }
 
-// fileAsFolder refuses to make a folder whose name is that of a file.
+// fileAsFolder notices a new folder whose name is that of a file.
 func (t *typed) fileAsFolder() error {
 	var name, instead string
 	switch out := flagNamed(t.command, "--out"); {
@@ -67,7 +76,7 @@ func (t *typed) fileAsFolder() error {
 	if !fileName().MatchString(name) || exists(name) || strings.Contains(name, "://") {
 		return nil
 	}
-	return exit.Usage(fmt.Errorf("%s would be a folder, not a file", name), instead+"for a folder of that name, write "+show.Word(name+"/"))
+	return exit.Usage(fmt.Errorf("%s will be a folder, not a file", name), instead+"for a folder of that name, write "+show.Word(name+"/"))
 }
 
 var fileName = lazy.Regexp(`[^/\\]\.(ya?ml|json|conf|toml|txt|tar|tgz|gz|zip)$|tfplan$`)
@@ -88,11 +97,14 @@ func (t *typed) wordAsName() error {
 	if name == "help" {
 		hint = t.forVerb()
 	}
-	return exit.Usage(fmt.Errorf("this would make something named %q", name), hint+"; to use that name, put it last, after --")
+	return exit.Usage(fmt.Errorf("this makes something named %q", name), hint+"; if you mean that name, put it last, after --")
 }
 
 // doubt returns a warning for a line that may be meant otherwise, but that scripts may rely on, or "".
 func (t *typed) doubt() string {
+	if odd := t.oddName(); odd != nil {
+		return problem.Redact(odd.Error() + "; " + exit.Advice(odd))
+	}
 	if t.command.Path() != "provision space" || t.policy() != "" || !exists(flags.LocalPolicy) {
 		return ""
 	}

@@ -1,6 +1,7 @@
 package root
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -12,13 +13,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
-// hintFor returns the hint for a line that is refused before its command runs, or "".
+// hintFor returns the hint for a line that is refused or doubted before its command runs, or "".
 func hintFor(parser *kong.Kong, args []string) string {
 	line := readTyped(parser.Model.Node, args)
 	if _, err := parser.Parse(args); err != nil {
 		return show.HintOf(line.explain(err))
 	}
-	return show.HintOf(line.misread())
+	return show.HintOf(cmp.Or(line.misread(), line.oddName()))
 }
 
 func TestSlips(t *testing.T) {
@@ -118,8 +119,9 @@ func TestOneGrammar(t *testing.T) {
 		}
 		for _, spelling := range []string{"-o json", "-ojson", "-o=json", "-o yaml"} {
 			namesFile := flagNamed(leaf, "-o") != nil && flagNamed(leaf, "-o").Enum == ""
-			if err := readTyped(root, strings.Fields(leaf.Path()+" "+spelling)).misread(); (err != nil) != namesFile {
-				t.Errorf("%s %s: got %v, want it refused: %t", leaf.Path(), spelling, err, namesFile)
+			line := readTyped(root, strings.Fields(leaf.Path()+" "+spelling))
+			if err := cmp.Or(line.misread(), line.oddName()); (err != nil) != namesFile {
+				t.Errorf("%s %s: got %v, want an objection: %t", leaf.Path(), spelling, err, namesFile)
 			}
 		}
 		if listed := leaf.Tag.Get("everyday"); listed != "" && len(everyday(leaf)) != 1+strings.Count(listed, ",") {
