@@ -143,6 +143,7 @@ func judgeStoreUses(j *judging) []Result {
 			if use.Kind == resources.Consumes {
 				j.heldQueue(&found, u, use, h)
 				j.takenName(&found, u, use, h)
+				j.narrowerNamesake(&found, u, use, h)
 			}
 			j.storeLimits(&found, u, use, h)
 		}
@@ -221,6 +222,24 @@ func (j *judging) takenName(found *obstacles, u *resources.Uses, use resources.S
 			r.Hint = "unless the line only protects another program's consumer, give the profile a subscribe line for that subject"
 		}
 		found.add(u, r)
+	}
+}
+
+// narrowerNamesake finds another program's consumer that stands where apply would create one, and lacks some subjects that the line's filter
+// names. Neither apply nor a client will widen it.
+func (j *judging) narrowerNamesake(found *obstacles, u *resources.Uses, use resources.StoreUse, h *seenAccount) {
+	notByClient := j.expect.Used.DurablesNamed(use.Stream.Name+"/"+use.Consumer) != nil
+	if !notByClient || slices.Contains(use.Subjects, ">") {
+		return
+	}
+	for _, c := range h.streams[use.Stream.Name].consumers {
+		if c.Name != use.Consumer || c.Config.Metadata()[resources.PolicyMark] != nil {
+			continue
+		}
+		if missed := resources.Uncovered(use.Subjects, c.Config.Filters()); missed != "" {
+			found.add(u, Result{Object: c.object() + h.of, Status: Fail, Got: "it does not deliver all of " + string(missed),
+				Hint: "give the consume line the filter of this consumer, or apply the policy with --adopt " + c.stream + "/" + c.Name})
+		}
 	}
 }
 
