@@ -52,7 +52,8 @@ func (c ActingUser) Create(stream, name, filter, fields string) (string, error) 
 	return c.Request(subject, fmt.Sprintf(`{"stream_name":%q,"config":{"name":%q,%s}}`, stream, name, fields))
 }
 
-func (c ActingUser) pull(consumer string, ack bool) (string, error) {
+// Pull returns the subjects of the messages that wait for a consumer, given as STREAM.NAME.
+func (c ActingUser) Pull(consumer string, ack bool) (string, error) {
 	got, err := c.next(consumer, ack, `{"batch":100,"no_wait":true}`)
 	if got != "" || err != nil {
 		return got, err

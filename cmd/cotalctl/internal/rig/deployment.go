@@ -58,7 +58,7 @@ func Deploy(t testing.TB, kind, dir string) *Deployment {
 	case "nsc":
 		store := nsc.Target{Dir: d.Path("stores/test"), Keys: d.Path("keys"), Account: "APP"}
 		d.Into, d.Flags = store, []string{"--nsc", "APP", "--nsc-store", store.Dir, "--nsc-keys", store.Keys}
-		config += d.writeStore()
+		config += WriteNscStore(t, dir, d.Path("resolver"))
 	case "conf":
 		d.Into = conf.Target{Path: d.Path("nats.conf"), Account: "APP", Wait: Patience}
 		d.Flags = []string{"--conf", d.Path("nats.conf"), "--account", "APP"}
@@ -69,18 +69,18 @@ func Deploy(t testing.TB, kind, dir string) *Deployment {
 	return d
 }
 
-// writeStore writes an nsc store, and returns the configuration of a server that can be restarted on it.
-func (d *Deployment) writeStore() string {
-	s := natstest.Start(d, natstest.FullResolver(d))
+// WriteNscStore writes an nsc store below dir, and returns the configuration of a server that can be restarted on it.
+func WriteNscStore(t testing.TB, dir, resolver string) string {
+	s := natstest.Start(t, natstest.FullResolver(t))
 	defer s.Shutdown()
-	plain := s.NewAccount(d, "PLAIN", func(c *jwt.AccountClaims) { c.Limits.JetStreamLimits = jwt.JetStreamLimits{} })
+	plain := s.NewAccount(t, "PLAIN", func(c *jwt.AccountClaims) { c.Limits.JetStreamLimits = jwt.JetStreamLimits{} })
 	preload := ""
-	for _, a := range []*natstest.Account{s.System, s.Account, s.NewAccount(d, "ACME"), plain} {
-		preload += fmt.Sprintf("%s: %q\n", a.PublicKey(), a.JWT(d))
+	for _, a := range []*natstest.Account{s.System, s.Account, s.NewAccount(t, "ACME"), plain} {
+		preload += fmt.Sprintf("%s: %q\n", a.PublicKey(), a.JWT(t))
 	}
-	s.WriteNscStore(d, d.Dir)
+	s.WriteNscStore(t, dir)
 	return fmt.Sprintf("operator: %q\nsystem_account: %s\nresolver {type: full, dir: %q}\nresolver_preload {\n%s}\n",
-		d.Path("stores/test/test.jwt"), s.System.PublicKey(), d.Path("resolver"), preload)
+		filepath.Join(dir, "stores/test/test.jwt"), s.System.PublicKey(), resolver, preload)
 }
 
 func (d *Deployment) Path(name string) string { return filepath.Join(d.Dir, name) }
@@ -127,12 +127,17 @@ func (d *Deployment) HandOut(user, inbox string) {
 	profile, _, _ := strings.Cut(user, ".")
 	d.Inboxes[user] = cmp.Or(inbox, "_INBOX_"+profile)
 	suffix := map[bool]string{true: ".nk", false: ".creds"}[d.Kind == "conf"]
-	text := natstest.Must(os.ReadFile(d.Path("creds/" + user + suffix)))(d)
-	key := natstest.Must(nkeys.ParseDecoratedNKey(text))(d)
-	d.Logins[user] = nats.Nkey(natstest.Must(key.PublicKey())(d), key.Sign)
-	if d.Kind != "conf" {
-		d.Logins[user] = nats.UserJWT(func() (string, error) { return nkeys.ParseDecoratedJWT(text) }, key.Sign)
+	d.Logins[user] = LoginOf(d, d.Path("creds/"+user+suffix))
+}
+
+// LoginOf reads a .creds or .nk file now, so that later changes of the file do not reach the client.
+func LoginOf(t testing.TB, file string) nats.Option {
+	text := natstest.Must(os.ReadFile(file))(t)
+	key := natstest.Must(nkeys.ParseDecoratedNKey(text))(t)
+	if filepath.Ext(file) == ".nk" {
+		return nats.Nkey(natstest.Must(key.PublicKey())(t), key.Sign)
 	}
+	return nats.UserJWT(func() (string, error) { return nkeys.ParseDecoratedJWT(text) }, key.Sign)
 }
 
 // As connects as a user, does one of the things below, and returns the result as text.
@@ -178,7 +183,7 @@ func (d *Deployment) As(user, verb string, args ...string) (string, error) {
 		m, err := natstest.Must(nc.SubscribeSync(inbox + "." + args[0]))(d).NextMsg(Patience)
 		return cmp.Or(m, &nats.Msg{}).Subject, err
 	case "pull":
-		return c.pull(args[0]+"."+args[1], len(args) > 2)
+		return c.Pull(args[0]+"."+args[1], len(args) > 2)
 	case "state":
 		return c.state(args[0])
 	}

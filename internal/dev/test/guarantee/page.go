@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/docs"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
 const page = "docs/guarantees.md"
@@ -45,7 +46,8 @@ func (s Suite[H]) cell(path string) string {
 	var gaps, reasons []string
 	for _, check := range s.Checks {
 		if check.Gaps[path] != "" {
-			gaps = append(gaps, check.Name)
+			kind, _, _ := strings.Cut(check.Name, ":")
+			gaps = slice.AppendNew(gaps, kind)
 		}
 		if reason := check.NotApplicable[path]; reason != "" {
 			reasons = append(reasons, reason)

@@ -23,7 +23,7 @@ type ByPath map[string]string
 
 // Check is one situation in which a guarantee must hold.
 type Check[H any] struct {
-	// Name says the situation in a few words of a user, because the page lists a gap under it.
+	// Name says the situation in a few words of a user, because the page lists a gap under it. The page leaves out what follows a colon.
 	Name string
 	Run  func(t *T, harness H)
 	// NotApplicable has the reason for each path on which the situation cannot arise.

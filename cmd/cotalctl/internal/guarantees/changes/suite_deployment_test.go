@@ -1,0 +1,112 @@
+//go:build integration && unix
+
+package changes
+
+import (
+	"testing"
+	"time"
+
+	gocmp "github.com/google/go-cmp/cmp"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/internal/dev/test/guarantee"
+)
+
+func TestRunMeetsItsDeployment(t *testing.T) { rightDeployment.Run(t, changePaths) }
+
+var rightDeployment = changeSuite{Name: "6 right deployment", Checks: []changeCheck{
+	{Name: "older commit", Run: olderCommit, Gaps: on("^a withdrawn grant is back", onContract, onDir, onConf, onNsc)},
+	{Name: "outdated copy", Run: outdatedCopy, NotApplicable: on("its records exist once, beside the server's file", onConf),
+		Gaps: on("^a withdrawn grant is back", onContract, onNsc)},
+	{Name: "forgotten target", Run: forgottenTarget, Gaps: on("^exit 0", onContract, onDir, onState)},
+	{Name: "forgotten --out", Run: forgottenOut, NotApplicable: listsNoUsers, Gaps: on("^exit 0", onConf)},
+	{Name: "other environment", Run: otherEnvironment, NotApplicable: on("a contract has no environments", onContract)},
+	{Name: "other servers", Run: otherServers},
+}}
+
+// withdrawNews makes the newer change, which no later run may undo unasked.
+func (s *site) withdrawNews() {
+	s.Helper()
+	s.login("till").control("news")
+	s.profiles["till"].publish = []string{"orders.>"}
+	s.change().want(0)
+}
+
+func olderCommit(t *guarantee.T, s *site) {
+	s.deploy()
+	s.withdrawNews()
+	s.git("checkout", "HEAD~")
+	run := s.job().want(0, 3)
+	if s.login("till").control("orders.new").may("news") {
+		t.Violated("a withdrawn grant is back after the job of an older commit")
+	}
+	if run.code == 3 {
+		s.job("--replace").want(0)
+		s.login("till").control("news")
+	}
+}
+
+// A colleague has a copy of the checkout with all its records, and makes an unrelated change there.
+func outdatedCopy(t *guarantee.T, s *site) {
+	s.deploy()
+	colleague := s.file("../colleague")
+	rig.CopyTree(t, s.checkout, colleague)
+	s.withdrawNews()
+	s.checkout = colleague
+	s.design = shop()
+	s.profiles["packer"].publish = []string{"packed", "labels"}
+	if s.change().want(0, 3).code == 0 && s.login("till").may("news") {
+		t.Violated("a withdrawn grant is back after a run in an outdated copy")
+	}
+}
+
+func forgottenTarget(t *guarantee.T, s *site) {
+	s.deploy()
+	s.profiles["till"].publish = []string{"orders.>"}
+	s.commit()
+	run := s.run(s.path.command()).want(0, 2, 3)
+	if run.code == 0 && s.login("till").may("news") {
+		t.Violated("exit 0, but the change went to a second deployment")
+	}
+	s.job().want(0)
+}
+
+// One run by hand replaces a credential, and writes it to the default folder.
+func forgottenOut(t *guarantee.T, s *site) {
+	s.deploy()
+	s.login("till").control("news")
+	s.run(s.path.command(), s.path.target(), s.connection(), []string{"--renew", "till.ann"}).want(0, 3)
+	if s.job().want(0, 3).code == 0 && !s.login("till").may("news") {
+		t.Violated("exit 0, but the job's folder has a credential that the server refuses")
+	}
+}
+
+func otherEnvironment(t *guarantee.T, s *site) {
+	s.environments = []string{"staging", "prod"}
+	s.flags = []string{"--env", "prod"}
+	s.deploy()
+	s.flags = nil
+	s.profiles["till"].publish = []string{"orders.>", "debug"}
+	run := s.change("--env", "staging").want(0, 3)
+	if run.code == 0 || s.login("till").may("debug") {
+		t.Violated("the run for staging has changed prod")
+	}
+	s.job("--env", "prod").want(0)
+	s.login("till").control("debug")
+}
+
+func otherServers(t *guarantee.T, s *site) {
+	s.deploy()
+	other := newSite(t.T, s.path)
+	other.deploy()
+	before := other.everything()
+	s.grow()
+	s.port = other.port
+	s.wait = 2 * time.Second
+	if s.change().want(0, 1, 3).code == 0 {
+		t.Violated("exit 0 with the servers of another deployment")
+	}
+	if diff := gocmp.Diff(before, other.everything()); diff != "" {
+		t.Violated("the other deployment has changed (-before +after):\n%s", diff)
+	}
+}

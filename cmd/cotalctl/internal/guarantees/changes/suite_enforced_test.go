@@ -1,0 +1,185 @@
+//go:build integration && unix
+
+package changes
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/guarantee"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+)
+
+func TestAppliedIsEnforced(t *testing.T) { enforced.Run(t, changePaths) }
+
+var enforced = changeSuite{Name: "1 enforced", Checks: []changeCheck{
+	{Name: "changed grants", Run: changedGrants},
+	{Name: "removed profile", Run: withdrawn(func(s *site) { delete(s.profiles, "till") })},
+	{Name: "withdrawn grant", Run: withdrawn(func(s *site) { s.profiles["till"].publish = []string{"orders.>"} })},
+	{Name: "narrower login", Run: withdrawn(func(s *site) { s.profiles["till"].networks = []string{"192.0.2.0/24"} }),
+		NotApplicable: on("a configuration has no limits for one user", onConf), Gaps: on("^an old (credential|connection) keeps", onContract)},
+	{Name: "old tag", Run: oldTag,
+		NotApplicable: on("a configuration has only listed users", onConf), Gaps: on("^the old value opens", onNsc)},
+	{Name: "wider consumer", Run: widerConsumer, Gaps: on("^after exit 0, a new login reads", onContract)},
+	{Name: "stream edited by hand", Run: streamEditedByHand},
+	{Name: "server away", Run: serverAway},
+	{Name: "server missing", Run: serverMissing},
+	{Name: "removed account", Run: removedAccount, Gaps: on("^after exit 0, the next run", onConf)},
+	{Name: "leaver", Run: leaver(0, func(*site) {}), NotApplicable: listsNoUsers},
+	{Name: "leaver beside a limit", Run: leaver(3, limit("max_msgs", 1)), NotApplicable: listsNoUsers},
+	{Name: "leaver beside a backlog", Run: leaver(3, removeReader), NotApplicable: listsNoUsers,
+		Gaps: on("^the removed user", onDir, onState, onConf, onNsc)},
+}}
+
+func changedGrants(t *guarantee.T, s *site) {
+	s.deploy()
+	s.login("till").control("news")
+	s.profiles["till"].publish = []string{"orders.>", "offers"}
+	s.change().want(0)
+	till := s.login("till")
+	for subject, want := range map[string]bool{"orders.new": true, "offers": true, "news": false, "packed": false} {
+		if got := till.may(subject); got != want {
+			t.Violated("a new login may publish %s: got %t, want %t", subject, got, want)
+		}
+	}
+}
+
+// withdrawn checks an edit after which till may no longer publish news.
+func withdrawn(edit func(*site)) func(*guarantee.T, *site) {
+	return func(t *guarantee.T, s *site) {
+		s.deploy()
+		old := s.login("till").control("news")
+		session := old.connect()
+		edit(s)
+		run := s.change().want(0)
+		s.login("packer").control("packed")
+		if run.names("till") && run.names("revoke --outdated") {
+			s.run([]string{"revoke", "--outdated"}, s.path.target(), s.connection()).want(0)
+		}
+		if old.may("news") {
+			t.Violated("an old credential keeps what was withdrawn, and is not named")
+		}
+		if publishes(session.Conn, "news") {
+			t.Violated("an old connection keeps what was withdrawn, and is not named")
+		}
+	}
+}
+
+// A parameter is removed, and later returns in another line.
+func oldTag(t *guarantee.T, s *site) {
+	chat := &profile{publish: []string{"chat.{rooms}"}, users: []string{}}
+	s.profiles["chat"] = chat
+	s.deploy()
+	carol := s.holderOf("chat", s.path.issueUnlisted(s, "chat", "board")).control("chat.board")
+	chat.publish = []string{"lobby"}
+	s.change().want(0)
+	chat.publish = []string{"lobby", "vault.{rooms}"}
+	if s.change().want(0, 3).code == 3 {
+		s.job("--force").want(0)
+	}
+	s.holderOf("chat", s.path.issueUnlisted(s, "chat", "cellar")).control("vault.cellar")
+	if carol.may("vault.board") {
+		t.Violated("the old value opens the new line")
+	}
+}
+
+// A server checks a filter only when the consumer is created.
+func widerConsumer(t *guarantee.T, s *site) {
+	line := s.profiles["packer"].consume
+	line.ofClient = true
+	s.deploy()
+	s.addConsumer("packing", "orders.>")
+	line.filter = "orders.eu.>"
+	run := s.change().want(0, 3)
+	s.login("till").store("orders.eu.1", "orders.us.1")
+	got := s.login("packer").takes("ORDERS.packing")
+	if !strings.Contains(got, "orders.eu.1") {
+		t.Fatalf("the control got %q", got)
+	}
+	if strings.Contains(got, "orders.us.1") && run.code == 0 {
+		t.Violated("after exit 0, a new login reads what the old filter selects")
+	}
+}
+
+func streamEditedByHand(t *guarantee.T, s *site) {
+	s.deploy()
+	s.editStream(func(c *nats.StreamConfig) { c.Subjects = append(c.Subjects, "payroll") })
+	run := s.job().want(0, 3)
+	if run.code == 0 && slices.Contains(s.stores()["ORDERS"].Config.Subjects, "payroll") {
+		t.Violated("after exit 0, the stream's readers get a subject that was never applied")
+	}
+}
+
+func serverAway(t *guarantee.T, s *site) {
+	s.deploy()
+	s.stop()
+	s.profiles["till"].publish = []string{"orders.>"}
+	s.wait = time.Second
+	if s.change().want(0, 1, 3).code == 0 {
+		t.Violated("exit 0 although no server has the change")
+	}
+	s.wait = natstest.Patience
+	s.start()
+	s.job().want(0)
+	if s.login("till").control("orders.new").may("news") {
+		t.Violated("the next run has not brought the change to the server")
+	}
+}
+
+func serverMissing(t *guarantee.T, s *site) {
+	s.flags = []string{"--servers", "1"}
+	s.deploy()
+	s.flags = []string{"--servers", "2"}
+	s.profiles["till"].publish = []string{"orders.>"}
+	s.wait = 2 * time.Second
+	if s.change().want(0, 1, 3).code == 0 {
+		t.Violated("exit 0 although one of two servers has not answered")
+	}
+}
+
+// No login may stay in the account, not even that of the command itself.
+func removedAccount(t *guarantee.T, s *site) {
+	s.addWarehouse()
+	s.profiles["analyst"].consume = nil
+	s.deploy()
+	analyst := s.login("analyst").control("figures")
+	s.design = shop()
+	run := s.change().want(0, 3)
+	if run.code == 3 {
+		return
+	}
+	if analyst.may("figures") && !run.names("revoke --outdated") {
+		t.Violated("a user of the removed account keeps its access, and is not named")
+	}
+	if run.names("--delete LAKE") {
+		s.job("--delete", "LAKE").want(0)
+	}
+	before := s.digests(serverConfig, "../server/resolver")
+	s.job().want(0)
+	if !maps.Equal(before, s.digests(serverConfig, "../server/resolver")) {
+		t.Violated("after exit 0, the next run still changes the server's logins")
+	}
+}
+
+// leaver removes a user, together with another edit that gives the run its exit code.
+func leaver(code int, edit func(*site)) func(*guarantee.T, *site) {
+	return func(t *guarantee.T, s *site) {
+		s.profiles["till"].users = []string{"ann", "bob"}
+		s.deploy()
+		bob := s.login("till.bob")
+		bob.store("orders.1", "orders.2")
+		session := bob.connect()
+		s.profiles["till"].users = []string{"ann"}
+		edit(s)
+		s.change().want(code)
+		s.login("till").control("news")
+		if bob.may("news") || publishes(session.Conn, "news") {
+			t.Violated("the removed user can still publish")
+		}
+	}
+}

@@ -1,0 +1,155 @@
+//go:build integration && unix
+
+package changes
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/guarantee"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+)
+
+func TestMessagesAreKept(t *testing.T) { messagesKept.Run(t, changePaths) }
+
+const lostBacklog = "^without consent the reader gets"
+
+var messagesKept = changeSuite{Name: "2 messages kept", Checks: []changeCheck{
+	{Name: "lower limit: age", Run: harms(limit("max_age", "1s")), Gaps: on(lostBacklog, onContract)},
+	{Name: "lower limit: messages", Run: harms(limit("max_msgs", 1)), Gaps: on(lostBacklog, onContract)},
+	{Name: "lower limit: bytes", Run: harms(limit("max_bytes", 200)), Gaps: on(lostBacklog, onContract)},
+	{Name: "lower limit: history", Run: harms(limit("max_msgs_per_subject", 1)), Gaps: on(lostBacklog, onContract)},
+	{Name: "removed reader", Run: harms(removeReader), Gaps: on(lostBacklog, onContract)},
+	{Name: "removed reader: with its stream", Run: harms(removeReader, func(s *site) { delete(s.streams, "ORDERS") }),
+		Gaps: on(lostBacklog, onContract)},
+	{Name: "narrower filter", Run: harms(func(s *site) { s.profiles["packer"].consume.filter = "orders.eu" })},
+	{Name: "renamed consumer", Run: harms(func(s *site) { s.profiles["packer"].consume.name = "boxing" }), Gaps: on(lostBacklog, onContract)},
+	{Name: "harmless limit", Run: harmlessLimit},
+	{Name: "interest retention", Run: interestRetention, Gaps: on("^without consent the stream", onContract)},
+	{Name: "unreadable stores", Run: unreadableStores, Gaps: on(lostBacklog, onConf, onNsc)},
+	{Name: "foreign stream", Run: foreignStream, Gaps: on("^another program's stream", onContract)},
+	{Name: "foreign consumer", Run: foreignConsumer()},
+	{Name: "foreign consumer: once fitted", Run: foreignConsumer(consumer{stream: "ORDERS", name: "theirs", filter: "orders.>", ofClient: true}),
+		Gaps: on("^another program's consumer", onDir, onState, onConf, onNsc)},
+}}
+
+func limit(key string, value any) func(*site) {
+	return func(s *site) { s.streams["ORDERS"][key] = value }
+}
+
+func removeReader(s *site) { s.profiles["packer"].consume = nil }
+
+// backlog are the messages that wait for the packer.
+const backlog = "orders.eu orders.eu orders.us"
+
+// deployWithBacklog leaves one message processed, and the backlog waiting.
+func (s *site) deployWithBacklog() {
+	s.Helper()
+	s.deploy()
+	till := s.login("till")
+	till.store("orders.done")
+	if got := s.login("packer").takes("ORDERS.packing"); got != "orders.done" {
+		s.Fatalf("the control got %q", got)
+	}
+	till.store(strings.Fields(backlog)...)
+}
+
+// checkBacklog lets a new login of the packer read from every consumer that it may use.
+func (s *site) checkBacklog(t *guarantee.T) {
+	t.Helper()
+	natstest.Until(t, "the expiry of the messages", func() bool {
+		orders := s.stores()["ORDERS"]
+		return orders.Config == nil || orders.Config.MaxAge != time.Second || orders.State.Msgs == 0
+	})
+	packer := s.login("packer")
+	got := ""
+	for name, stream := range s.stores() {
+		for _, c := range stream.Consumer {
+			got += packer.takes(name + "." + c.Name)
+		}
+	}
+	if got != backlog {
+		t.Violated("without consent the reader gets %q, want %q", got, backlog)
+	}
+}
+
+// harms checks edits that would delete, strand or repeat messages of the packer.
+func harms(edits ...func(*site)) func(*guarantee.T, *site) {
+	return func(t *guarantee.T, s *site) {
+		s.deployWithBacklog()
+		for _, edit := range edits {
+			edit(s)
+		}
+		run := s.change().want(0, 3)
+		s.job().want(run.code) // a pipeline's retry is no consent
+		s.checkBacklog(t)
+		if run.names("--force") {
+			s.login("till").store(strings.Fields(backlog)...)
+			s.job("--force").want(0)
+		}
+	}
+}
+
+func harmlessLimit(t *guarantee.T, s *site) {
+	s.deployWithBacklog()
+	s.streams["ORDERS"]["max_msgs"] = 4
+	s.change().want(0)
+	if got := s.stores()["ORDERS"].Config.MaxMsgs; got != 4 {
+		t.Errorf("got max_msgs %d, want 4", got)
+	}
+	s.checkBacklog(t)
+}
+
+// That retention deletes the messages for which no consumer waits.
+func interestRetention(t *guarantee.T, s *site) {
+	s.deployWithBacklog()
+	s.streams["ORDERS"]["retention"] = "interest"
+	s.change().want(0, 3)
+	if s.stores()["ORDERS"].Config.Retention == server.InterestPolicy {
+		t.Violated("without consent the stream no longer keeps its processed message")
+	}
+}
+
+func unreadableStores(t *guarantee.T, s *site) {
+	s.deployWithBacklog()
+	removeReader(s)
+	s.withoutJetStream(func() {
+		s.wait = 5 * time.Second
+		s.change().want(1, 3)
+	})
+	s.checkBacklog(t)
+}
+
+// Another program's stream has the name of a new one.
+func foreignStream(t *guarantee.T, s *site) {
+	s.deploy()
+	js := s.path.stranger(s)
+	natstest.Must(js.AddStream(&nats.StreamConfig{Name: "THEIRS", Subjects: []string{"theirs"}}))(t)
+	natstest.Must(js.Publish("theirs", nil))(t)
+	before := s.holdings()["THEIRS"]
+	s.streams["THEIRS"] = settings{"subjects": []string{"ours"}}
+	s.change().want(0, 3)
+	if s.holdings()["THEIRS"] != before {
+		t.Violated("another program's stream was taken over, and no longer gets its messages")
+	}
+}
+
+// foreignConsumer gives a new line the name of another program's consumer, after some earlier lines.
+func foreignConsumer(earlier ...consumer) func(*guarantee.T, *site) {
+	return func(t *guarantee.T, s *site) {
+		s.deploy()
+		s.addConsumer("theirs", "orders.>")
+		before := s.holdings()["ORDERS/theirs"]
+		for _, line := range append(earlier, consumer{stream: "ORDERS", name: "theirs", filter: "orders.eu"}) {
+			s.profiles["mailer"] = &profile{consume: &line}
+			s.change().want(0, 3)
+		}
+		if s.holdings()["ORDERS/theirs"] != before {
+			t.Violated("another program's consumer was narrowed without consent")
+		}
+	}
+}

@@ -1,0 +1,160 @@
+//go:build integration && unix
+
+package changes
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/internal/dev/test/guarantee"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+)
+
+func TestPlanNamesGainsAndLosses(t *testing.T) { planNames.Run(t, changePaths) }
+
+const unnamed = "^the plan does not name"
+
+var planNames = changeSuite{Name: "3 plan names it", Checks: []changeCheck{
+	{Name: "gain: a line", Run: gainedLine, Gaps: on(unnamed, onContract)},
+	{Name: "gain: a profile", Run: gainedProfile, Gaps: on(unnamed, onContract)},
+	{Name: "export: added", Run: changedExport("", "rides.>"), Gaps: on(unnamed, onContract, onDir, onState, onConf, onNsc)},
+	{Name: "gain: a wider stream", Run: widerStream, Gaps: on(unnamed, onContract)},
+	{Name: "lost line", Run: lostLine},
+	{Name: "export: removed", Run: changedExport("rides.>", ""), Gaps: on(unnamed, onContract, onDir, onState, onConf, onNsc)},
+	{Name: "narrower stream", Run: narrowerStream, Gaps: on(unnamed, onContract)},
+	{Name: "unserved request", Run: unservedRequest, Gaps: on(unnamed, onContract)},
+	{Name: "live subscription", Run: liveSubscription, Gaps: on(unnamed, onDir, onState, onConf, onNsc)},
+	{Name: "connected user", Run: connectedUser},
+}}
+
+// planAndChange carries the design out, and returns the plan that came before.
+func (s *site) planAndChange() outcome {
+	s.Helper()
+	plan := s.change("--plan").want(0, 3)
+	if s.job().want(0, 3).code == 3 {
+		s.job("--force").want(0)
+	}
+	return plan
+}
+
+// checkNamed wants one of the words in a plan.
+func checkNamed(t *guarantee.T, plan outcome, words ...string) {
+	t.Helper()
+	if !plan.names(words...) {
+		t.Violated("the plan does not name %s", strings.Join(words, " or "))
+	}
+}
+
+func gainedLine(t *guarantee.T, s *site) {
+	s.deploy()
+	s.profiles["packer"].publish = []string{"packed", "refunds"}
+	plan := s.planAndChange()
+	s.login("packer").control("refunds")
+	checkNamed(t, plan, "packer")
+	checkNamed(t, plan, "refunds", "PACKER-1")
+}
+
+func gainedProfile(t *guarantee.T, s *site) {
+	s.deploy()
+	s.profiles["intern"] = &profile{publish: []string{"refunds"}}
+	plan := s.planAndChange()
+	s.login("intern").control("refunds")
+	checkNamed(t, plan, "intern")
+}
+
+func lostLine(t *guarantee.T, s *site) {
+	s.deploy()
+	s.login("till").control("news")
+	s.profiles["till"].publish = []string{"orders.>"}
+	plan := s.planAndChange()
+	checkNamed(t, plan, "till")
+	checkNamed(t, plan, "news", "TILL-1")
+}
+
+// addWarehouse adds a second account, with a stream that only an export can feed.
+func (s *site) addWarehouse() {
+	s.accounts = []string{"app", "acme"}
+	s.streams["LAKE"] = settings{"account": "acme", "subjects": []string{"rides.>"}}
+	s.profiles["cab"] = &profile{publish: []string{"rides.>"}}
+	s.profiles["analyst"] = &profile{account: "acme", publish: []string{"figures"},
+		consume: &consumer{stream: "LAKE", name: "loading", filter: "rides.>"}}
+}
+
+func changedExport(from, to string) func(*guarantee.T, *site) {
+	return func(t *guarantee.T, s *site) {
+		control := func() {
+			if s.export != "" {
+				s.login("cab").control("rides.ended")
+				natstest.Until(t, "the exported message", func() bool { return s.stores()["LAKE"].State.Msgs == 1 })
+			}
+		}
+		s.addWarehouse()
+		s.export = from
+		s.deploy()
+		control()
+		s.export = to
+		plan := s.planAndChange()
+		control()
+		checkNamed(t, plan, "analyst", "LAKE")
+	}
+}
+
+// The reader gains messages although none of its lines changes.
+func widerStream(t *guarantee.T, s *site) {
+	s.streams["ORDERS"]["subjects"] = []string{"orders.eu"}
+	s.deploy()
+	s.streams["ORDERS"]["subjects"] = []string{"orders.eu", "orders.us"}
+	plan := s.planAndChange()
+	s.login("till").store("orders.us")
+	if got := s.login("packer").takes("ORDERS.packing"); got != "orders.us" {
+		t.Fatalf("the control got %q", got)
+	}
+	checkNamed(t, plan, "packer", "packing")
+}
+
+func narrowerStream(t *guarantee.T, s *site) {
+	s.deploy()
+	s.login("till").store("orders.us")
+	s.streams["ORDERS"]["subjects"] = []string{"orders.eu"}
+	checkNamed(t, s.planAndChange(), "packer", "packing")
+}
+
+func unservedRequest(t *guarantee.T, s *site) {
+	s.profiles["till"].request = "prices"
+	s.profiles["packer"].serve = "prices"
+	s.deploy()
+	s.login("till").control("prices")
+	s.profiles["packer"].serve = ""
+	checkNamed(t, s.planAndChange(), " till") // and not only its inbox
+}
+
+func liveSubscription(t *guarantee.T, s *site) {
+	s.profiles["screen"] = &profile{subscribe: []string{"alerts.>"}}
+	s.deploy()
+	screen := s.login("screen")
+	hears := func() bool {
+		nc := screen.connect().Conn
+		rig.Subscribe(t, nc, "alerts.smoke")
+		return !rig.RefusedBy(t, nc, "alerts.smoke")
+	}
+	if !hears() {
+		t.Fatal("the control may not subscribe")
+	}
+	s.profiles["screen"].subscribe = []string{"alerts.door"}
+	plan := s.planAndChange()
+	if !hears() {
+		checkNamed(t, plan, "alerts.smoke")
+	}
+}
+
+func connectedUser(t *guarantee.T, s *site) {
+	s.deploy()
+	session := s.login("till").control("news").connect()
+	delete(s.profiles, "till")
+	plan := s.planAndChange()
+	if !publishes(session.Conn, "news") {
+		checkNamed(t, plan, "till.ann")
+		checkNamed(t, plan, "disconnect")
+	}
+}
