@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -134,7 +135,7 @@ func TestHoldersAreDisjoint(t *testing.T) {
 			if t.Failed() {
 				return
 			}
-			rapid.Check(t, func(rt *rapid.T) {
+			seeded.Check(t, func(rt *rapid.T) {
 				one := drawIdentity(rt)
 				two := one
 				a.differ(rt, &one, &two)
@@ -166,7 +167,7 @@ func TestOneHolderOverlapsItself(t *testing.T) {
 	c := embedded(t)
 	topology, _ := c.Topology("single")
 	entries := 0
-	rapid.Check(t, func(rt *rapid.T) {
+	seeded.Check(t, func(rt *rapid.T) {
 		one := drawIdentity(rt)
 		two := one
 		two.connID = near(rt, one.connID, wordChars+"-", 22)

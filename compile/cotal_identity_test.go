@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 )
 
 // identity has one value for each kind of name, each at its grammar's maximum length.
@@ -163,7 +164,7 @@ func (id identity) completions(other identity) []any {
 func TestIdentitiesAreOfMaximumLength(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)
-	rapid.Check(t, func(rt *rapid.T) {
+	seeded.Check(t, func(rt *rapid.T) {
 		id := drawIdentity(rt)
 		for grammar, name := range map[string]string{"space": id.space, "owner": id.owner, "actor": id.actor, "uid": id.uid,
 			"role": id.role, "connId": id.connID, "endpoint": id.endpoint,

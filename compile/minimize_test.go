@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -86,7 +87,7 @@ func compiled(l List) subject.List {
 func TestMinimizeDecidesAlike(t *testing.T) {
 	subjects, subs := universe([]string{"a", "b"}, 4), universe([]string{"a", "b", "*", ">"}, 3)
 	operations, dropped := 0, 0
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		grants := drawGrants(t)
 		pub, sub := Minimize(grants)
 		before, after := raw(grants), subject.Permissions{Pub: compiled(pub), Sub: compiled(sub)}
@@ -133,7 +134,7 @@ func drawAllows(t *rapid.T) []Grant {
 func TestClosingHoldsArity(t *testing.T) {
 	subjects, subs := universe([]string{"a", "b"}, 4), universe([]string{"a", "b", "*", ">"}, 4)
 	deliveries, refusedSets, closed := 0, 0, 0
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		for range 10 {
 			grants := drawAllows(t)
 			out, err := Close(grants)
@@ -193,7 +194,7 @@ func TestLongListsMinimizeAlike(t *testing.T) {
 		pub.Allow, pub.Deny = slices.DeleteFunc(pub.Allow, padded), slices.DeleteFunc(pub.Deny, padded)
 		return pub, sub
 	}
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		grants := append(drawGrants(t), drawGrants(t)...)
 		for i := range grants {
 			grants[i].Entry.Pattern = "own." + grants[i].Entry.Pattern

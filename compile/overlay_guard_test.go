@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -113,7 +114,7 @@ func TestGuardProperty(t *testing.T) {
 			t.Fatalf("pub %s: got %v, want it to pass: %t", text, problem, want)
 		}
 	}
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		texts := closed
 		if rapid.Bool().Draw(t, "open") {
 			texts = open

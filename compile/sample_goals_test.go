@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -204,7 +205,7 @@ func TestSamplesReachWhatInputsReach(t *testing.T) {
 	t.Parallel()
 	all := paramShapes()
 	for name, denies := range map[string]int{"allows": 0, "one deny": 1, "two denies": 2} {
-		t.Run(name, rapid.MakeCheck(func(t *rapid.T) {
+		t.Run(name, seeded.MakeCheck(func(t *rapid.T) {
 			var shapes []paramShape
 			for _, name := range rapid.SliceOfNDistinct(rapid.SampledFrom(sorted.Keys(all)), 1, 2, rapid.ID).Draw(t, "shapes") {
 				shapes = append(shapes, all[name])

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -149,7 +150,7 @@ func TestSampleTextFitsDeclared(t *testing.T) {
 // TestSampleTextFits checks on random expressions that every sample fits, and that samples differ as long as the expression allows.
 func TestSampleTextFits(t *testing.T) {
 	texts := 0
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		source := drawExpression(t, 3)
 		g := &contract.Grammar{Token: regexp.MustCompile("^(?:" + source + ")$"), Source: source}
 		for n := range 20 {

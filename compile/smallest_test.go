@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -62,7 +63,7 @@ func spelled(texts []string) []string {
 func checkUntil(t *testing.T, enough func() bool, property func(*rapid.T)) {
 	t.Helper()
 	for round := range 50 {
-		rapid.Check(t, func(t *rapid.T) {
+		seeded.Check(t, func(t *rapid.T) {
 			for range round { // with RAPID_SEED, every round would otherwise draw the same cases
 				rapid.Uint64().Draw(t, "skipped")
 			}

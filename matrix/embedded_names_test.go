@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -171,7 +172,7 @@ func TestThirdPartyTokens(t *testing.T) {
 		labels := rapid.SliceOfN(rapid.StringMatching(g.Source), 2, 4).Draw(t, "labels")
 		return strings.Join(labels, ".")
 	}).Filter(func(name string) bool { return fitsDotted(g, name) })
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		a, b := name.Draw(t, "a"), name.Draw(t, "b")
 		if rapid.Bool().Draw(t, "near") { // same letters, split into other labels
 			b = strings.Replace(strings.Replace(a, ".", "-", 1), "-", ".", rapid.IntRange(0, 1).Draw(t, "cut"))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 	"github.com/cotalctl/cotalctl/spaces"
 )
 
@@ -41,7 +42,7 @@ func TestToken(t *testing.T) {
 func TestDifferentIDsGetDifferentTokens(t *testing.T) {
 	valid := regexp.MustCompile(`^[a-z0-9]+(_[a-z0-9]+)*$`)
 	parts := []string{"a", "A", "_", "|", "7c", "5f", "h", "x", ".", "*", ">", " ", "\x00", "\x07", "c", "\xff", strings.Repeat("a", 45)}
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		start := strings.Join(rapid.SliceOfN(rapid.SampledFrom(parts), 0, 4).Draw(t, "start"), "")
 		var ids []string
 		for _, first := range parts {

@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -194,7 +195,7 @@ func narrowed(t *rapid.T, from []wire.HandleGrant) []wire.HandleGrant {
 // instance only narrows.
 func TestContainmentIsAnOrder(t *testing.T) {
 	checked, chains, wide := 0, 0, 0
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		a := drawGrants.Draw(t, "a")
 		b := narrowed(t, a)
 		c := narrowed(t, b)

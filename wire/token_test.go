@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -40,13 +41,13 @@ func TestGrammarsAreTheContracts(t *testing.T) {
 				same(t, near)
 			}
 		}
-		rapid.Check(t, func(t *rapid.T) { same(t, rapid.StringMatching(`[a-cA-C0-9_.-]{0,70}`).Draw(t, "text")) })
+		seeded.Check(t, func(t *rapid.T) { same(t, rapid.StringMatching(`[a-cA-C0-9_.-]{0,70}`).Draw(t, "text")) })
 	}
 	if agreed < 10000 || accepted < 1000 {
 		t.Errorf("%d texts, %d accepted, want thousands", agreed, accepted)
 	}
 	topics := 0
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		text := rapid.StringMatching(`ev(\.[a-cA-C0-9_-]{1,3}){0,9}(\.>)?`).Draw(t, "subtree")
 		if !subtreeGrammar.fits(text) {
 			t.Fatalf("%q is refused", text)

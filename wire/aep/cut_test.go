@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 	"github.com/cotalctl/cotalctl/wire/aep"
 	"github.com/cotalctl/cotalctl/wire/aep/check"
 	"github.com/cotalctl/cotalctl/wire/aep/internal/schemas"
@@ -137,7 +138,7 @@ func TestLoweringKeepsItsPromises(t *testing.T) {
 			}
 		}
 	}
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		start := rapid.IntRange(0, 10).Draw(t, "start")
 		for i := start; i < len(types); i += 11 {
 			lower(t, types[i])

@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -193,7 +194,7 @@ func FuzzDecode(f *testing.F) {
 
 func TestRoundTrip(t *testing.T) {
 	ids := rapid.Map(rapid.Byte(), id)
-	rapid.Check(t, func(r *rapid.T) {
+	seeded.Check(t, func(r *rapid.T) {
 		lanes := cbqs.ScopeOf(rapid.SliceOfN(rapid.Uint64(), 1, 9).Draw(r, "lanes")...)
 		n, payload := rapid.Uint64().Draw(r, "n"), rapid.SliceOfN(rapid.Byte(), 1, 40).Draw(r, "payload")
 		for _, v := range []any{

@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/danger"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/broker/aep/rules"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -61,7 +62,7 @@ func (o original) approvedBy(t *rapid.T, rule rules.Rule) bool {
 
 func TestExactRuleApprovesOnlyItsRequest(t *testing.T) {
 	made, shownAlike := 0, 0
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		pick := func(name string, texts []string) string { return rapid.SampledFrom(texts).Draw(t, name) }
 		rows := append([][]string{rapid.SampledFrom(alikePrograms).Draw(t, "programs")},
 			rapid.SliceOfN(rapid.SampledFrom(alikeArguments), 1, 2).Draw(t, "arguments")...)

@@ -7,11 +7,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go"
 	"pgregory.net/rapid"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 )
 
 // TestBudgetLeavesRoom lets one sender flood members that are all away.
 func TestBudgetLeavesRoom(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		b := budget{bound: rapid.Int64Range(4<<20, 16<<20).Draw(t, "bound"), members: rapid.Int64Range(1, 50).Draw(t, "members"),
 			shared: true, tight: true, piles: map[string]*pile{}, senders: map[string]int64{}}
 		readers := rapid.Int64Range(1, b.members).Draw(t, "readers")

@@ -6,6 +6,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 )
 
 func granted(t *Ticket) bool {
@@ -53,7 +55,7 @@ func TestBacklogIsNotStarved(t *testing.T) {
 }
 
 func TestSlotsKeepTheirLimits(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		total, each := rapid.IntRange(1, 5).Draw(t, "total"), rapid.IntRange(1, 5).Draw(t, "each")
 		slots := New(total, each)
 		var open []*Ticket

@@ -22,6 +22,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 )
 
 // The oracle of these tests is the library of the nats command. The module interop connects with both programs, also through TLS and a proxy.
@@ -95,7 +96,7 @@ func TestOptionsAsInTheLibrary(t *testing.T) {
 		"key": {"word"}, "ca": {"", "word", "env://word"}, "tls_first": {true, false, nil}, "inbox_prefix": {"in", "in.*"},
 		"socks_proxy": {"socks5://127.0.0.1:1"}, "windows_cert_store": {"", "user"}, "unknown": {1}}
 	works := map[bool]int{}
-	rapid.Check(t, func(r *rapid.T) {
+	seeded.Check(t, func(r *rapid.T) {
 		for range 10 {
 			fields := map[string]any{}
 			for _, name := range rapid.Permutation(sorted.Keys(values)).Draw(r, "fields")[:rapid.IntRange(1, 6).Draw(r, "count")] {

@@ -8,13 +8,15 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 	"pgregory.net/rapid"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 )
 
 // Another program's additions to an account survive, even if the clocks differ and the directory's commands run offline or are killed
 // before they push.
 func TestNothingAddedIsLost(t *testing.T) {
 	all := newWriters(t)
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		w := all.fresh(t)
 		own, want := newWritten(), jwt.NewAccountClaims(w.keys[0])
 		want.Mappings = jwt.Mapping{}

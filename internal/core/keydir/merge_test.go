@@ -12,6 +12,8 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 	"pgregory.net/rapid"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 )
 
 // writers simulates a directory and another program that take turns writing one account.
@@ -168,7 +170,7 @@ func toggle(set map[string]bool, name string) {
 // command changes nothing.
 func TestWritersDoNotMeet(t *testing.T) {
 	all := newWriters(t)
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		w := all.fresh(t)
 		own, others := newWritten(), newWritten()
 		declare := func(c *jwt.AccountClaims) {
@@ -247,7 +249,7 @@ func TestWritersDoNotMeet(t *testing.T) {
 // Without another writer, the next JWT is exactly the directory's claims, byte for byte.
 func TestAloneNothingIsMerged(t *testing.T) {
 	all := newWriters(t)
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		w := all.fresh(t)
 		for range rapid.IntRange(1, 3).Draw(t, "runs") {
 			own := newWritten()

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 )
 
 // TestSameBytesAsUpstream compares with jwt/v2 over generated sets. jwt/v2 reads the clock, so both run in a bubble with a frozen clock.
@@ -22,7 +23,7 @@ func TestSameBytesAsUpstream(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cases := 0
 			issuer := newIssuer(t, seed, account)
-			rapid.Check(t, func(rt *rapid.T) {
+			seeded.Check(t, func(rt *rapid.T) {
 				r := genRequest(rt)
 				r.Scoped = account == other && rapid.Bool().Draw(rt, "scoped")
 				var got *Credential

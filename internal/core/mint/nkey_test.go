@@ -5,11 +5,13 @@ import (
 
 	"github.com/nats-io/nkeys"
 	"pgregory.net/rapid"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 )
 
 func TestUserPublicAsNkeys(t *testing.T) {
 	n := 0
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		key := rapid.SliceOfN(rapid.Byte(), 32, 32).Draw(t, "key")
 		want, err := nkeys.Encode(nkeys.PrefixByteUser, key)
 		if err != nil {

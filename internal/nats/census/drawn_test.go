@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 )
 
 // deployment is clusters that gateways join, and leaf nodes of the first server. Runs connect to that server.
@@ -113,7 +114,7 @@ func (d deployment) roll(m Memory, away []string) Roll {
 
 // After one run that has seen all servers, a run has a gap exactly if some are away. Runs with a gap do not wear that memory down.
 func TestNoServerIsMissed(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		d, servers := drawDeployment(t)
 		var memory Memory
 		run := func(away ...string) {

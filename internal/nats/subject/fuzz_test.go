@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"pgregory.net/rapid"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -126,7 +127,7 @@ func TestWitnessOutsideProperties(t *testing.T) {
 	t.Parallel()
 	lits := words(7, "a", "b", "z")
 	outcomes := map[bool]int{}
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		p := patterns().Draw(t, "p")
 		set := rapid.SliceOfN(patterns(), 0, 12).Draw(t, "set")
 		want := slices.ContainsFunc(lits, func(s string) bool {

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 )
 
 // In these templates, @S is a schema, @V a value, and each other letter one of its words.
@@ -108,7 +110,7 @@ func (d drawer) metaschema() string {
 func TestVerdictsAndStepsAgainstTheLibrary(t *testing.T) {
 	const bundlesPerCheck, payloadsPerBundle = 8, 12
 	counts, cases := map[string]int{}, 0
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		seed := rapid.SliceOfN(rapid.Byte(), 32, 32).Draw(t, "seed")
 		d := drawer{rand.New(rand.NewChaCha8([32]byte(seed)))}
 		for range bundlesPerCheck {

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/cotalctl/cotalctl/broker/aep/internal/change"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 )
 
 type (
@@ -119,7 +120,7 @@ func TestDiffWithoutGapsRebuildsBothTexts(t *testing.T) {
 		rapid.SampledFrom([]string{"", " ", "+a", "-a", "@@ -1,1 +1,1 @@", `\ No newline at end of file`, "a\r", "=",
 			"~/a", "[REDACTED:pii]"}))
 	lines, whole := rapid.SliceOfN(line, 0, 6), 0
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		var before, after []string
 		for range rapid.IntRange(1, 3).Draw(t, "places") {
 			shared := lines.Draw(t, "shared")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 )
 
 // hintFor returns the hint for a line that is refused or doubted before its command runs, or "".
@@ -90,7 +91,7 @@ func TestEveryRefusedLineGetsAHint(t *testing.T) {
 	word := rapid.OneOf(rapid.SampledFrom(odd), rapid.SampledFrom(sorted.Keys(sameWord)),
 		rapid.Map(rapid.SampledFrom(sorted.Keys(sameFlag)), func(name string) string { return "--" + name }))
 	leaves := parser.Model.Leaves(true)
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		path := strings.Fields(leaves[rapid.IntRange(0, len(leaves)-1).Draw(t, "command")].Path())
 		args := append(path[:rapid.IntRange(0, len(path)).Draw(t, "kept")], rapid.SliceOfN(word, 1, 4).Draw(t, "words")...)
 		if _, err := parser.Parse(args); hintFor(parser, args) == "" && err != nil {

@@ -9,6 +9,7 @@ import (
 	natsserver "github.com/nats-io/nats-server/v2/server"
 	"pgregory.net/rapid"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
@@ -63,7 +64,7 @@ func drawConfig(t *rapid.T, users int) string {
 // The server's own parser checks the edited text.
 func TestInsertionKeepsEveryUser(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		passwords := func(text string) map[string]string {
 			opts, out := &natsserver.Options{}, map[string]string{}
 			if err := opts.ProcessConfigString(text); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -251,7 +252,7 @@ func TestRecognizeAny(t *testing.T) {
 	top, _ := c.Topology("split")
 	consumers := slices.DeleteFunc(sorted.Values(c.Consumers), func(d *contract.Consumer) bool { return d.Standing })
 	tried := map[string]int{}
-	rapid.Check(t, func(rt *rapid.T) {
+	seeded.Check(t, func(rt *rapid.T) {
 		for _, d := range consumers {
 			want, name := map[string]string{}, ""
 			for _, part := range d.Name.Parts {

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -81,7 +82,7 @@ func TestGained(t *testing.T) {
 func TestGainedAgainstDecisions(t *testing.T) {
 	subjects, texts := words(3, "a", "b"), words(3, "a", "b", "*", ">")
 	found := 0
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		mutant, whole := drawSet(t, "mutant"), drawSet(t, "whole")
 		m, w := permissions(mutant), permissions(whole)
 		g, more := gained(mutant, whole)

@@ -6,11 +6,12 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 func TestLevelIsTheHighestThatFits(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		used := rapid.MapOf(rapid.StringMatching("[a-h]"), rapid.Int64Range(0, 1000)).Draw(t, "used")
 		room := rapid.Int64Range(0, 4000).Draw(t, "room")
 		cutTo := func(most int64) (sum int64) {
@@ -27,7 +28,7 @@ func TestLevelIsTheHighestThatFits(t *testing.T) {
 }
 
 func TestBeyondCutsOnlyLargeSenders(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		all := holdings{}
 		for i, subject := range rapid.SliceOf(rapid.StringMatching(`cotal\.main\.chat\.local\.[abc]\.[xyz]`)).Draw(t, "subjects") {
 			all[subject] = append(all[subject], message{seq: uint64(i + 1), size: rapid.Int32Range(1, 100).Draw(t, "size")})
@@ -53,7 +54,7 @@ func TestBeyondCutsOnlyLargeSenders(t *testing.T) {
 
 // TestAllowancesLeaveRoom lets three senders take all that they are allowed, in any order.
 func TestAllowancesLeaveRoom(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		b, waiting := bounds{bytes: rapid.Int64Range(1<<20, 64<<20).Draw(t, "bound")}, newTally(nil)
 		for range 100 {
 			r := route{fmt.Sprint("local.s", rapid.IntRange(1, 3).Draw(t, "sender")), "%role"}

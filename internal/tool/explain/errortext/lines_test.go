@@ -7,6 +7,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
 )
 
 // drawLine returns a line that is, or nearly is, a violation in a server's log or from a Go client.
@@ -28,7 +30,7 @@ func drawLine(t *rapid.T) string {
 
 func TestPlainViolationAgreesWithTheExpressions(t *testing.T) {
 	plain := 0
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		for range 10 {
 			text := drawLine(t)
 			lower := strings.ToLower(text)
@@ -47,7 +49,7 @@ func TestPlainViolationAgreesWithTheExpressions(t *testing.T) {
 }
 
 func TestRepeatedLinesCountAsIfEachWereParsed(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seeded.Check(t, func(t *rapid.T) {
 		texts := rapid.SliceOfN(rapid.Custom(drawLine), 1, 200).Draw(t, "lines")
 		var together, singly log
 		together.addAll(texts)
