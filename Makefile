@@ -34,12 +34,13 @@ absolute = $(if $1,$(if $(filter /%,$(firstword $1)),,$(CURDIR)/)$1)
 packages = $(sort $(patsubst %/,./%,$(dir $(patsubst ./%,%,$1))))
 
 .DEFAULT_GOAL := build
-.PHONY: build env tour test test-integration test-commands test-packages test-race race-stores race-services soak soak-slow soak-long \
+.PHONY: build env tour test test-rest test-integration test-commands test-guarantees test-packages \
+	test-race race-stores race-services soak soak-slow soak-long \
 	soak-flood soak-seeds soak-load lint gofmt plain vet staticcheck release installed fuzz bench mutants demo interop clients client-calls \
 	client-programs team browser browser-lint browser-tests conda openssh wine pictures fixtures drift api check clean always
 
 build:
-	$(GO) build -o "$(BIN)" ./cmd/cotalctl
+	@GO="$(GO)" bash .ci/build "$(BIN)"
 
 # eval "$(make -s env)" gives a shell these settings, so that plain go shares its builds and results with make.
 env:
@@ -50,17 +51,27 @@ env:
 tour: build
 	@bash examples/tour.sh "$(call absolute,$(BIN))"
 
+# The quick tier. Building a package's test program costs more than running it, so make test has only the packages of the main job, and the
+# scripts of all commands. make test-rest has the others: protocols, logins, and the tools for review.
+MAIN := $(patsubst %,./%/...,audit cmd compile docs doctor matrix profiles spaces internal/base internal/cli internal/core internal/nats)
 test:
-	$(GOTEST) -timeout 60m ./...
+	$(GOTEST) -timeout 60m $(MAIN)
+test-rest:
+	@$(GOTEST) -timeout 60m $(filter-out $(shell $(GO) list -find $(MAIN)),$(shell $(GO) list -find ./...))
 
 # Most of these tests wait, so more of them run at a time than two cores would allow.
 INTEGRATION = $(call packages,$(shell grep -rE '^//go:build .*integration' --include='*_test.go' --exclude-dir=interop . | \
 	grep -vE ':build .*(long|clients)' | cut -d: -f1))
-test-integration: test-commands test-packages
+COMMANDS    = $(filter ./cmd/%,$(INTEGRATION))
+GUARANTEES := ./cmd/cotalctl/internal/guarantees/%
+UNCACHED   := -tags integration -exec 'select-tests integration' -parallel 4 -timeout 60m
+test-integration: test-commands test-guarantees test-packages
 test-commands:
-	$(GOTEST) -tags integration -exec 'select-tests integration' -parallel 4 -timeout 60m $(ROOT)
+	$(GOTEST) $(UNCACHED) -p 1 $(filter-out $(GUARANTEES),$(COMMANDS))
+test-guarantees:
+	$(GOTEST) $(UNCACHED) -p 2 $(filter $(GUARANTEES),$(COMMANDS))
 test-packages:
-	@printf '%s\n' $(filter-out $(ROOT),$(INTEGRATION)) | xargs -P 2 -I {} test-package integration {} $(GOTEST) -parallel 4 -timeout 60m
+	@printf '%s\n' $(filter-out ./cmd/%,$(INTEGRATION)) | xargs -P 2 -I {} test-package integration {} $(GOTEST) -parallel 4 -timeout 60m
 
 # The packages of the services and clients that start goroutines. The stores run their integration tests too, which are short.
 STORES     := ./broker/ledger ./broker/cbqs/store ./broker/aep/eventlog ./cotal/store
@@ -219,7 +230,7 @@ drift:
 api:
 	GO="$(GO)" .ci/api
 
-check: lint test drift
+check: lint test test-rest drift
 
 clean:
 	rm -rf bin dist interop/bin $(JS)/node_modules $(FOREIGN)/node_modules $(MCP)/node_modules $(PAGE)/node_modules

@@ -8,7 +8,13 @@ defaults:
   run:
     shell: bash
 jobs:
+  test:
+    uses: ./.github/workflows/test.yml
+    with: {slow: true}
+    permissions:
+      contents: read
   release:
+    needs: test
     runs-on: ubuntu-latest
     timeout-minutes: 90
     permissions:
@@ -40,7 +46,6 @@ jobs:
             exit 1
           fi
           echo "Before you upgrade, follow [the steps for your version]($files/docs/upgrade.md)." >> "$RUNNER_TEMP/notes.md"
-      - run: make test
       - run: make release
       - name: verify the checksums
         working-directory: dist

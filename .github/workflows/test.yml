@@ -5,10 +5,13 @@ on:
   pull_request:
   schedule:
     - cron: "17 2 * * *" # with the tests of .ci/slow
+  workflow_call:
+    inputs:
+      slow: {type: boolean, required: true, description: Also run the tests of .ci/slow.}
 permissions:
   contents: read
 concurrency:
-  group: test-${{ github.event_name }}-${{ github.event.pull_request.number || github.sha }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.event.pull_request.number || github.sha }}
   cancel-in-progress: true
 defaults:
   run:
@@ -31,11 +34,13 @@ jobs:
       # Ubuntu restricts user namespaces, so the tests of make team could not start the loopback of theirs.
       - name: allow user namespaces
         run: sudo sysctl --ignore --write kernel.apparmor_restrict_unprivileged_userns=0
-      - if: github.event_name != 'schedule'
+      - if: github.event_name != 'schedule' && !inputs.slow
         run: bash .ci/run
       # The job windows takes the place of the step wine, which needs root.
-      - if: github.event_name == 'schedule'
-        run: SLOW=1 bash .ci/run build test-commands test-packages interop clients team test-race mutants installed
+      - if: github.event_name == 'schedule' || inputs.slow
+        run: >-
+          SLOW=1 bash .ci/run build drift test test-rest test-commands test-guarantees test-packages tour demo interop clients team
+          test-race mutants installed api lint
       - if: failure()
         uses: actions/upload-artifact@v7
         with: {name: ci-logs, path: bin/ci, retention-days: 7}
@@ -47,7 +52,7 @@ jobs:
       - uses: actions/checkout@v7
         with: {persist-credentials: false}
       - uses: ./.github/actions/go
-      - run: make tour test
+      - run: make tour test test-rest
       - name: test the built program
         if: ${{ !cancelled() }}
         run: |
