@@ -26,7 +26,7 @@ import (
 type lineAgent struct {
 	ShellJob
 	s      *PlaneShell
-	input  io.Writer
+	Input  io.Writer
 	orders int
 }
 
@@ -44,7 +44,7 @@ func (s *PlaneShell) LineAgent(flags string) *lineAgent {
 	defer log.Close()
 	cmd := exec.CommandContext(s.Context(), "cotalctl", append([]string{"agent", "--lines", "--plane", s.Exchange}, strings.Fields(flags)...)...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = s.Work, log, log
-	a := &lineAgent{ShellJob: ShellJob{cmd, func() string { return s.Read(filepath.Base(log.Name())) }}, s: s, input: natstest.Must(cmd.StdinPipe())(s.T)}
+	a := &lineAgent{ShellJob: ShellJob{cmd, func() string { return s.Read(filepath.Base(log.Name())) }}, s: s, Input: natstest.Must(cmd.StdinPipe())(s.T)}
 	s.OK(cmd.Start())
 	s.Cleanup(func() { _ = cmd.Wait() })
 	s.Await(`"event": "ready"`, a.Output)
@@ -65,7 +65,7 @@ func (a *lineAgent) Lines(event string) (found []AgentLine) {
 func (a *lineAgent) try(members string) (answer AgentLine) {
 	a.s.Helper()
 	a.orders++
-	natstest.Must(fmt.Fprintf(a.input, `{"tag": "t%d", %s}`+"\n", a.orders, members))(a.s.T)
+	natstest.Must(fmt.Fprintf(a.Input, `{"tag": "t%d", %s}`+"\n", a.orders, members))(a.s.T)
 	a.s.OK(json.Unmarshal([]byte(a.s.Await(fmt.Sprintf(`^.*"tag": "t%d".*}$`, a.orders), a.Output)), &answer))
 	return answer
 }

@@ -59,6 +59,12 @@ func (s *Server) logIn(c Creds) (*nats.Conn, error) {
 func (p *Process) status() (*status, error)          { return p.place.status() }
 func (p *Process) logIn(c Creds) (*nats.Conn, error) { return p.place.logIn(c) }
 
+// Jsz returns the streams and consumers of a server of StartFleet or StartServers.
+func (p *Process) Jsz() (*server.JSInfo, error) {
+	jsz := new(server.JSInfo)
+	return jsz, p.place.page("jsz?consumers=true", jsz)
+}
+
 func (p Place) status() (*status, error) {
 	st := new(status)
 	return st, errors.Join(p.page("healthz", &st.healthz), p.page("varz", &st.varz), p.page("routez", &st.routez),

@@ -1,0 +1,87 @@
+//go:build integration && unix
+
+package processes
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+)
+
+// balancer passes each new connection to one server. A connection stays with its server until either end closes it.
+type balancer struct {
+	url string
+
+	mu     sync.Mutex
+	target *natstest.Process
+	open   map[*natstest.Process]int
+}
+
+func startBalancer(t *testing.T, target *natstest.Process) *balancer {
+	listener := natstest.Must(net.Listen("tcp", freeAddress(t)))(t)
+	t.Cleanup(func() { listener.Close() })
+	b := &balancer{url: "nats://" + listener.Addr().String(), target: target, open: map[*natstest.Process]int{}}
+	go func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			go b.relay(conn)
+		}
+	}()
+	return b
+}
+
+func freeAddress(t *testing.T) string { return fmt.Sprint("127.0.0.1:", natstest.FreePorts(t, 1)[0]) }
+
+func (b *balancer) relay(conn net.Conn) {
+	defer conn.Close()
+	target := b.assign()
+	defer b.release(target)
+	upstream, err := net.Dial("tcp", strings.TrimPrefix(target.URL(), "nats://"))
+	if err != nil {
+		return
+	}
+	go func() {
+		_, _ = io.Copy(upstream, conn) // either end may hang up
+		upstream.Close()
+	}()
+	_, _ = io.Copy(conn, upstream)
+}
+
+func (b *balancer) assign() *natstest.Process {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.open[b.target]++
+	return b.target
+}
+
+func (b *balancer) release(target *natstest.Process) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.open[target]--
+}
+
+func (b *balancer) switchTo(target *natstest.Process) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.target = target
+}
+
+// leftBehind counts the connections that are still open to an earlier target.
+func (b *balancer) leftBehind() (count int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for target, n := range b.open {
+		if target != b.target {
+			count += n
+		}
+	}
+	return count
+}
