@@ -78,12 +78,3 @@ func TestMQTTClientWithARemovedTopicIsNamed(t *testing.T) {
 	sender.publish("news")
 	f.matches(d.next(), "news")
 }
-
-func TestPlanNamesWhoIsDisconnected(t *testing.T) {
-	t.Parallel()
-	f := running(t, twoUsers)
-	f.apply(web + "users: {web: [alice, bob, cy]}\n")
-	f.connect(f.key("web.alice"))
-	f.connect(f.key("web.bob"))
-	f.equal(f.plan(alice).Disconnect, []string{"web.bob"})
-}

@@ -54,6 +54,8 @@ func (byPolicy) issue(s *site, profile, user string) string {
 	return cmp.Or(natstest.Must(filepath.Glob(s.file("delivered/" + profile + "." + user + ".*")))(s)...)
 }
 
+func (p byPolicy) issueScoped(s *site, profile string) string { return p.issue(s, profile, "ann") }
+
 func (byPolicy) stranger(s *site) nats.JetStreamContext {
 	return natstest.Must(natstest.LegacyJetStream(s.login("root").connect().Conn))(s)
 }
@@ -70,6 +72,13 @@ func (contractPath) command() []string {
 func (p contractPath) issue(s *site, profile, _ string) string {
 	file := filepath.Join(s.TempDir(), "minted.creds")
 	s.run([]string{"mint", profile, "-o", file}, p.target()).want(0)
+	return file
+}
+
+func (p contractPath) issueScoped(s *site, profile string) string {
+	file := filepath.Join(s.TempDir(), "scoped.creds")
+	s.run([]string{"provision", "scoped", profile}, p.target(), s.connection()).want(0)
+	s.run([]string{"mint", profile, "--scoped", profile, "-o", file}, p.target()).want(0)
 	return file
 }
 
@@ -155,10 +164,14 @@ func (nscPath) account(s *site, name string) *jwt.AccountClaims {
 	return natstest.Must(jwt.DecodeAccountClaims(s.read(filepath.Join("nsc/stores/test/accounts", name, name+".jwt"))))(s)
 }
 
+func (nscPath) key(s *site, public string) nkeys.KeyPair {
+	seed := s.read(filepath.Join("nsc/keys/keys", public[:1], public[1:3], public+".nk"))
+	return natstest.Must(nkeys.FromSeed([]byte(seed)))(s)
+}
+
 // sign returns the credential file of a new user, signed with a key of the store.
-func (nscPath) sign(s *site, issuer string, edit func(*jwt.UserClaims)) string {
-	seed := s.read(filepath.Join("nsc/keys/keys", issuer[:1], issuer[1:3], issuer+".nk"))
-	signer := natstest.Must(nkeys.FromSeed([]byte(seed)))(s)
+func (p nscPath) sign(s *site, issuer string, edit func(*jwt.UserClaims)) string {
+	signer := p.key(s, issuer)
 	key := natstest.Must(nkeys.CreateUser())(s)
 	user := jwt.NewUserClaims(natstest.Must(key.PublicKey())(s))
 	edit(user)

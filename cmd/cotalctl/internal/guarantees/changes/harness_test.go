@@ -32,6 +32,7 @@ var changePaths = []guarantee.Path[*site]{
 
 // changePath is all in which the paths differ.
 type changePath interface {
+	byHand
 	// prepare makes what a server needs before the first change, and returns its configuration.
 	prepare(s *site) string
 	// files returns a design in the words of the path, by the names of the files.
@@ -47,6 +48,8 @@ type changePath interface {
 	issue(s *site, profile, user string) string
 	// issueUnlisted is issue for a user whom no design lists, with a value for the parameter rooms.
 	issueUnlisted(s *site, profile, room string) string
+	// issueScoped is issue for a credential whose permissions the server holds.
+	issueScoped(s *site, profile string) string
 	// stranger is another program with all permissions in the first account.
 	stranger(s *site) nats.JetStreamContext
 }

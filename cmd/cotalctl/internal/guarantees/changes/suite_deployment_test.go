@@ -3,6 +3,8 @@
 package changes
 
 import (
+	"os"
+	"sync"
 	"testing"
 	"time"
 
@@ -22,6 +24,8 @@ var rightDeployment = changeSuite{Name: "6 right deployment", Checks: []changeCh
 	{Name: "forgotten --out", Run: forgottenOut, NotApplicable: listsNoUsers, Gaps: on("^exit 0", onConf)},
 	{Name: "other environment", Run: otherEnvironment, NotApplicable: on("a contract has no environments", onContract)},
 	{Name: "other servers", Run: otherServers},
+	{Name: "revoked by hand", Run: revokedByHand},
+	{Name: "two runs at once", Run: twoRunsAtOnce},
 }}
 
 // withdrawNews makes the newer change, which no later run may undo unasked.
@@ -108,5 +112,54 @@ func otherServers(t *guarantee.T, s *site) {
 	}
 	if diff := gocmp.Diff(before, other.everything()); diff != "" {
 		t.Violated("the other deployment has changed (-before +after):\n%s", diff)
+	}
+}
+
+// deployWithBob gives till a second user, and returns its client and its credential file.
+func (s *site) deployWithBob() (holder, string) {
+	s.Helper()
+	s.profiles["till"].users = []string{"ann", "bob"}
+	s.deploy()
+	file := s.path.issue(s, "till", "bob")
+	return s.holderOf("till", file).control("news"), file
+}
+
+// The design still has the user when its profile changes.
+func revokedByHand(t *guarantee.T, s *site) {
+	bob, file := s.deployWithBob()
+	s.path.revoke(s, file)
+	s.profiles["till"].publish = []string{"orders.>", "news", "offers"}
+	s.change().want(0)
+	s.job().want(0)
+	s.login("till").control("offers")
+	if bob.may("news") {
+		t.Violated("a run has undone the revocation")
+	}
+	if _, err := os.Stat(file); err == nil && s.holderOf("till", file).may("news") {
+		t.Violated("a run has given the revoked user a new credential")
+	}
+}
+
+// Neither run may replace the keys and credentials that the other has made.
+func twoRunsAtOnce(t *guarantee.T, s *site) {
+	s.deploy()
+	s.grow()
+	s.commit()
+	var codes [2]int
+	var runs sync.WaitGroup
+	for i := range codes {
+		runs.Go(func() { codes[i] = s.job().code })
+	}
+	runs.Wait()
+	if codes != [2]int{} {
+		t.Violated("got the exit codes %v, want 0 for both", codes)
+	}
+	if !s.hasGrown() {
+		t.Violated("the two runs have not finished the change")
+	}
+	before := s.everything()
+	s.job().want(0)
+	if diff := gocmp.Diff(before, s.everything()); diff != "" {
+		t.Violated("a third run has changed something (-before +after):\n%s", diff)
 	}
 }

@@ -3,6 +3,7 @@
 package changes
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -27,6 +28,9 @@ var enforced = changeSuite{Name: "1 enforced", Checks: []changeCheck{
 		NotApplicable: on("a configuration has only listed users", onConf), Gaps: on("^the old value opens", onNsc)},
 	{Name: "wider consumer", Run: widerConsumer, Gaps: on("^after exit 0, a new login reads", onContract)},
 	{Name: "stream edited by hand", Run: streamEditedByHand},
+	{Name: "grant edited by hand", Run: grantEditedByHand},
+	{Name: "lost revocation", Run: lostRevocation},
+	{Name: "moved profile", Run: movedProfile},
 	{Name: "server away", Run: serverAway},
 	{Name: "server missing", Run: serverMissing},
 	{Name: "removed account", Run: removedAccount, Gaps: on("^after exit 0, the next run", onConf)},
@@ -58,15 +62,21 @@ func withdrawn(edit func(*site)) func(*guarantee.T, *site) {
 		edit(s)
 		run := s.change().want(0)
 		s.login("packer").control("packed")
-		if run.names("till") && run.names("revoke --outdated") {
-			s.run([]string{"revoke", "--outdated"}, s.path.target(), s.connection()).want(0)
-		}
+		s.revokeIfNamed(run, "till")
 		if old.may("news") {
 			t.Violated("an old credential keeps what was withdrawn, and is not named")
 		}
 		if publishes(session.Conn, "news") {
 			t.Violated("an old connection keeps what was withdrawn, and is not named")
 		}
+	}
+}
+
+// revokeIfNamed follows the hint of a run that names outdated credentials of a profile.
+func (s *site) revokeIfNamed(run outcome, profile string) {
+	s.Helper()
+	if run.names(profile) && run.names("revoke --outdated") {
+		s.run([]string{"revoke", "--outdated"}, s.path.target(), s.connection()).want(0)
 	}
 }
 
@@ -113,6 +123,69 @@ func streamEditedByHand(t *guarantee.T, s *site) {
 	if run.code == 0 && slices.Contains(s.stores()["ORDERS"].Config.Subjects, "payroll") {
 		t.Violated("after exit 0, the stream's readers get a subject that was never applied")
 	}
+}
+
+func grantEditedByHand(t *guarantee.T, s *site) {
+	s.deploy()
+	till := s.holderOf("till", s.path.issueScoped(s, "till"))
+	access := s.path.access(s)
+	access.load(strings.Replace(access.read(), `"news"`, `"news", "payroll"`, 1))
+	till.control("payroll")
+	if s.job("--plan").want(0, 3).code == 0 {
+		t.Violated("the plan exits with 0 although the server grants more")
+	}
+	s.job().want(0)
+	if till.control("news").may("payroll") {
+		t.Violated("after exit 0, a login has a grant that was never applied")
+	}
+}
+
+// An older configuration or account reaches the server after a revocation.
+func lostRevocation(t *guarantee.T, s *site) {
+	bob, file := s.deployWithBob()
+	access := s.path.access(s)
+	older := access.read()
+	s.path.revoke(s, file)
+	s.job().want(0)
+	access.load(older)
+	bob.control("news")
+	s.job().want(0, 3)
+	s.login("till").control("news")
+	if bob.may("news") {
+		t.Violated("the next run has not locked the revoked user out again")
+	}
+}
+
+func movedProfile(t *guarantee.T, s *site) {
+	s.addWarehouse()
+	s.deploy()
+	old := s.login("till")
+	old.store("orders.1")
+	s.profiles["till"].account = "acme"
+	run := s.change().want(0, 3)
+	if run.code == 3 {
+		run = s.job("--force").want(0)
+	}
+	s.revokeIfNamed(run, "till")
+	if s.login("till").control("news").reachesOrders() {
+		t.Violated("a new login is in the old account")
+	}
+	if old.reachesOrders() {
+		t.Violated("an old credential stays in the old account, and is not named")
+	}
+}
+
+func (h holder) reachesOrders() bool {
+	h.Helper()
+	if !h.may("news") {
+		return false
+	}
+	_, err := h.connect().Conn.Request("orders.new", nil, natstest.Patience)
+	if errors.Is(err, nats.ErrNoResponders) {
+		return false
+	}
+	natstest.OK(h, err)
+	return true
 }
 
 func serverAway(t *guarantee.T, s *site) {

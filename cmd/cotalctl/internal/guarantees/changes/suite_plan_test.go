@@ -3,6 +3,8 @@
 package changes
 
 import (
+	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
@@ -20,12 +22,14 @@ var planNames = changeSuite{Name: "3 plan names it", Checks: []changeCheck{
 	{Name: "gain: a profile", Run: gainedProfile, Gaps: on(unnamed, onContract)},
 	{Name: "export: added", Run: changedExport("", "rides.>"), Gaps: on(unnamed, onContract, onDir, onState, onConf, onNsc)},
 	{Name: "gain: a wider stream", Run: widerStream, Gaps: on(unnamed, onContract)},
+	{Name: "gain: another account", Run: gainedAccount, Gaps: on(unnamed, onContract)},
 	{Name: "lost line", Run: lostLine},
 	{Name: "export: removed", Run: changedExport("rides.>", ""), Gaps: on(unnamed, onContract, onDir, onState, onConf, onNsc)},
 	{Name: "narrower stream", Run: narrowerStream, Gaps: on(unnamed, onContract)},
 	{Name: "unserved request", Run: unservedRequest, Gaps: on(unnamed, onContract)},
 	{Name: "live subscription", Run: liveSubscription, Gaps: on(unnamed, onDir, onState, onConf, onNsc)},
 	{Name: "connected user", Run: connectedUser},
+	{Name: "connected user: among others", Run: connectedAmongOthers, NotApplicable: listsNoUsers},
 }}
 
 // planAndChange carries the design out, and returns the plan that came before.
@@ -113,6 +117,17 @@ func widerStream(t *guarantee.T, s *site) {
 	checkNamed(t, plan, "packer", "packing")
 }
 
+// The same line reaches a stream in the profile's new account.
+func gainedAccount(t *guarantee.T, s *site) {
+	s.addWarehouse()
+	s.profiles["courier"] = &profile{publish: []string{"rides.>"}}
+	s.deploy()
+	s.profiles["courier"].account = "acme"
+	plan := s.planAndChange()
+	s.login("courier").store("rides.ended")
+	checkNamed(t, plan, "courier")
+}
+
 func narrowerStream(t *guarantee.T, s *site) {
 	s.deploy()
 	s.login("till").store("orders.us")
@@ -156,5 +171,20 @@ func connectedUser(t *guarantee.T, s *site) {
 	if !publishes(session.Conn, "news") {
 		checkNamed(t, plan, "till.ann")
 		checkNamed(t, plan, "disconnect")
+	}
+}
+
+// ann is connected but stays, and cy leaves but is not connected.
+func connectedAmongOthers(t *guarantee.T, s *site) {
+	s.profiles["till"].users = []string{"ann", "bob", "cy"}
+	s.deploy()
+	s.login("till.ann").connect()
+	s.login("till.bob").connect()
+	s.profiles["till"].users = []string{"ann"}
+	run := s.change("--plan", "-o", "json").want(0)
+	var plan struct{ Disconnect []string }
+	natstest.OK(t, json.Unmarshal([]byte(run.stdout), &plan))
+	if !slices.Equal(plan.Disconnect, []string{"till.bob"}) {
+		t.Violated("the plan disconnects %v, want only till.bob", plan.Disconnect)
 	}
 }

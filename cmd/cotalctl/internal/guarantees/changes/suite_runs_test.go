@@ -24,6 +24,7 @@ var honestRuns = changeSuite{Name: "4 honest runs", Checks: []changeCheck{
 	{Name: "plan", Run: planChangesNothing},
 	{Name: "plan cuts a leaf link", Run: largeAnswer, Gaps: on("^the plan asked", onDir, onState, onConf, onNsc)},
 	{Name: "refused run", Run: allOrNothing(limit("storage", "memory"))},
+	{Name: "most users removed", Run: mostUsersRemoved, NotApplicable: listsNoUsers},
 	{Name: "renamed stream", Run: allOrNothing(renameStream), Gaps: on("^the run failed", onContract)},
 	{Name: "subjects taken", Run: allOrNothing(takeSubjects), Gaps: on("^the run failed", onContract)},
 	{Name: "killed run: first step", Run: killedAt(1)},
@@ -37,6 +38,16 @@ func (s *site) grow() {
 	s.streams["ORDERS"]["max_msgs"] = 1000
 	s.streams["RETURNS"] = settings{"subjects": []string{"returns.>"}}
 	s.profiles["clerk"] = &profile{consume: &consumer{stream: "RETURNS", name: "refunding", filter: "returns.>"}}
+}
+
+// hasGrown reports whether all changes of grow are in effect.
+func (s *site) hasGrown() bool {
+	s.Helper()
+	till := s.login("till")
+	till.store("returns.1")
+	works := s.login("clerk").takes("RETURNS.refunding") == "returns.1"
+	limited := s.stores()["ORDERS"].Config.MaxMsgs == 1000
+	return works && limited && !till.may("news")
 }
 
 // everything has the files of the team and of the server, and what the server stores.
@@ -126,6 +137,24 @@ func allOrNothing(edit func(*site)) func(*guarantee.T, *site) {
 	}
 }
 
+func mostUsersRemoved(t *guarantee.T, s *site) {
+	s.profiles["till"].users = []string{"ann", "bob", "cy"}
+	s.deploy()
+	bob := s.login("till.bob").control("news")
+	s.profiles["till"].users = []string{}
+	run := s.change().want(0, 3)
+	if run.code == 0 || !bob.may("news") {
+		t.Violated("three of five users were removed without consent")
+	}
+	if !run.names("nothing was changed") {
+		t.Violated("the run does not say that it has changed nothing")
+	}
+	s.job("--force").want(0)
+	if bob.may("news") {
+		t.Violated("the forced run has not removed the user")
+	}
+}
+
 // killedAt kills the command when the server gets its nth change.
 func killedAt(n int32) func(*guarantee.T, *site) {
 	changesServer := regexp.MustCompile(`^Reloaded server|<<- \[H?PUB \S+(CLAIMS|STREAM|CONSUMER)\.(CREATE|UPDATE)`)
@@ -144,11 +173,7 @@ func killedAt(n int32) func(*guarantee.T, *site) {
 			return
 		}
 		s.checkBacklog(t)
-		till := s.login("till")
-		till.store("returns.1")
-		works := s.login("clerk").takes("RETURNS.refunding") == "returns.1"
-		limited := s.stores()["ORDERS"].Config.MaxMsgs == 1000
-		if !works || !limited || till.may("news") {
+		if !s.hasGrown() {
 			t.Violated("the next run has not finished the change")
 		}
 	}
