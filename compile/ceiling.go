@@ -17,13 +17,14 @@ import (
 // deeper subjects are no gain, and the audit reports them.
 func closeFor(p *contract.Profile, grants []Grant) ([]Grant, error) {
 	grants, err := closeInPlace(grants)
-	if contract.CeilingOf(p) != nil {
+	if fixedUnderCeiling(p) {
 		return grants, nil
 	}
 	return grants, err
 }
 
-// fixedUnderCeiling reports whether a profile has a ceiling and no placeholder, so that its template has no tags.
+// fixedUnderCeiling reports whether a profile has a ceiling and no placeholder. With placeholders, its ceiling has only denies, and it
+// is compiled like any other profile; see [contract.Ceiling.TakesPlaceholders].
 func fixedUnderCeiling(p *contract.Profile) bool {
 	isPlaceholder := func(param *contract.Param) bool { return param.Name != SpaceParam }
 	return contract.CeilingOf(p) != nil && !slices.ContainsFunc(p.Params, isPlaceholder)
@@ -34,11 +35,10 @@ func fixedUnderCeiling(p *contract.Profile) bool {
 // The server matches the text of a subscription against the allow list, so intersecting the patterns is exact for a final "*" too. Such an
 // entry of the ceiling gets no closing deny: it could block another entry, and the login had none.
 func underCeiling(p *contract.Profile, grants []Grant) []Grant {
-	ceiling := contract.CeilingOf(p)
-	if ceiling == nil {
+	if !fixedUnderCeiling(p) {
 		return grants
 	}
-	may := ceiling.Permissions()
+	may := contract.CeilingOf(p).Permissions()
 	var out []Grant
 	for _, g := range grants {
 		switch {

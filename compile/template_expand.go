@@ -164,7 +164,7 @@ func (t *Template) Same(s *Scope, tags []string, userKey string) error {
 		return err
 	}
 	flat := &PermissionSet{}
-	flat.Pub, flat.Sub = Minimize(underCeiling(s.profile, grants))
+	flat.Pub, flat.Sub = Minimize(grants)
 	var probs problem.Problems
 	name := [4]string{"publish allow", "publish deny", "subscribe allow", "subscribe deny"}
 	got, want := set.lists(), flat.lists()

@@ -59,6 +59,7 @@ type Risk struct {
 	Harmless bool    // the figures show that nothing is lost
 	Widens   bool    // true if the step grants more access; false if it can lose messages
 	Messages *uint64 // the number of messages at stake, or nil
+	AskedFor bool    // the policy turns on a flag that no server turns off
 }
 
 // Plan is what would change, in the order in which it would be applied.

@@ -48,8 +48,8 @@ func (p *planner) risks(ctx context.Context, s *Store, info *streamInfo) (out []
 		switch back := (resources.Change{Field: c.Field, Old: c.New, New: c.Old}); {
 		case resources.Irreversible(c): // it is refused
 		case resources.Irreversible(back) && !seals:
-			askedFor := s.Ownership != Adopted // an adopted store also gets defaults that no line states
-			out = append(out, Risk{Text: "the new " + c.Field + " cannot be undone", Harmless: askedFor})
+			askedFor := c.New == true && s.Ownership != Adopted // an adopted store also gets defaults that no line states
+			out = append(out, Risk{Text: "the new " + c.Field + " cannot be undone", Harmless: askedFor, AskedFor: askedFor})
 		case c.Field == contract.KeyTransform && s.Messages > 0:
 			out = append(out, Risk{Text: "its stored messages keep their subjects, so a filter for the new ones passes them over", Harmless: true})
 		case lowers && s.Messages > 0:

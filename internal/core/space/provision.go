@@ -82,7 +82,7 @@ func (s *Space) Provision() (*Change, error) {
 // refuseRisks refuses the risky actions of a plan if apply manages the space. They must be made with apply, which requires --force.
 func (s *Space) refuseRisks(plan *provision.Plan) {
 	for i, a := range plan.Actions {
-		harm := slices.IndexFunc(a.Risks, func(r provision.Risk) bool { return !r.Harmless })
+		harm := slices.IndexFunc(a.Risks, func(r provision.Risk) bool { return !r.AskedFor })
 		if harm >= 0 && s.applied() {
 			plan.Actions[i].Action = provision.Refuse
 			plan.Actions[i].Reason = a.Risks[harm].Text + ": make this change with cotalctl apply"

@@ -20,7 +20,7 @@ type T struct {
 func KnownGap(t *testing.T, pattern string) *T {
 	judged := &T{T: t, gap: regexp.MustCompile(pattern)}
 	t.Cleanup(func() {
-		if !judged.seen.Load() && !t.Failed() {
+		if !judged.seen.Load() && !t.Failed() && !t.Skipped() {
 			t.Errorf("the known gap %q did not show: if it is closed, remove it from this test and from %s", pattern, page)
 		}
 	})

@@ -92,7 +92,7 @@ func (s *Server) alias(ctx context.Context, w api.Who) (wire.Principal, error) {
 }
 
 // checkReserved refuses the names under which the plane and the services act. An agent that got such a name before it was reserved keeps
-// it: evictions tell the two apart by their lifecycles.
+// it until it is retired.
 func (s *Server) checkReserved(ctx context.Context, who wire.Principal) error {
 	var refusal error
 	switch {
@@ -104,11 +104,11 @@ func (s *Server) checkReserved(ctx context.Context, who wire.Principal) error {
 	if refusal == nil || who == self {
 		return refusal
 	}
-	agents, err := s.plane.Aliases(ctx, who)
-	if err != nil || len(agents) > 0 {
-		return err
+	status, err := s.plane.Show(ctx, who)
+	if cotal.CodeOf(err) == cotal.NotFound || err == nil && status.State != active {
+		return refusal
 	}
-	return refusal
+	return err
 }
 
 func (s *Server) show(ctx context.Context, w api.Who) (_ []api.Principal, err error) {
