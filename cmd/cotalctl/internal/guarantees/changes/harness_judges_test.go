@@ -161,8 +161,8 @@ func (h holder) takes(consumer string) string {
 	c := h.connect()
 	defer c.Close()
 	subjects, err := c.Pull(consumer, true)
-	if err != nil {
-		h.Logf("pull from %s: %v", consumer, err)
+	if !errors.Is(err, nats.ErrPermissionViolation) && !errors.Is(err, nats.ErrNoResponders) {
+		natstest.OK(h, err)
 	}
 	return subjects
 }

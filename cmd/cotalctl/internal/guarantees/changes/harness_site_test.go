@@ -28,6 +28,9 @@ import (
 // serverConfig is the server's configuration, as seen from the checkout.
 const serverConfig = "../server/nats.conf"
 
+// shortWait is for a command that may use its whole timeout. It is still enough for an answer on a busy machine.
+const shortWait = 10 * time.Second
+
 // site is a team's checkout and its server. A check edits the design, and then calls change.
 type site struct {
 	*testing.T
@@ -153,7 +156,7 @@ func (s *site) connection() []string { return append(s.path.patience(s.wait), "-
 
 func (s *site) doctor() outcome {
 	s.Helper()
-	return s.run([]string{"doctor"}, s.path.doctor(s))
+	return s.run([]string{"doctor", "--timeout", shortWait.String()}, s.path.doctor(s))
 }
 
 // digests has a checksum for each file below some folders of the checkout.

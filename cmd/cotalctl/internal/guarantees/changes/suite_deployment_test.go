@@ -6,7 +6,6 @@ import (
 	"os"
 	"sync"
 	"testing"
-	"time"
 
 	gocmp "github.com/google/go-cmp/cmp"
 
@@ -106,9 +105,10 @@ func otherServers(t *guarantee.T, s *site) {
 	before := other.everything()
 	s.grow()
 	s.port = other.port
-	s.wait = 2 * time.Second
-	if s.change().want(0, 1, 3).code == 0 {
-		t.Violated("exit 0 with the servers of another deployment")
+	s.wait = shortWait
+	run := s.change().want(0, 1, 3)
+	if run.code == 0 || !run.names("refuses the credential", "applied on 0 of 1") {
+		t.Violated("the run does not say that the server has not taken the change")
 	}
 	if diff := gocmp.Diff(before, other.everything()); diff != "" {
 		t.Violated("the other deployment has changed (-before +after):\n%s", diff)

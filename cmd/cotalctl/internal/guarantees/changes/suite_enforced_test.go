@@ -209,8 +209,8 @@ func serverMissing(t *guarantee.T, s *site) {
 	s.deploy()
 	s.flags = []string{"--servers", "2"}
 	s.profiles["till"].publish = []string{"orders.>"}
-	s.wait = 2 * time.Second
-	if s.change().want(0, 1, 3).code == 0 {
+	s.wait = shortWait
+	if s.change().want(0, 3).code == 0 {
 		t.Violated("exit 0 although one of two servers has not answered")
 	}
 }
@@ -222,10 +222,7 @@ func removedAccount(t *guarantee.T, s *site) {
 	s.deploy()
 	analyst := s.login("analyst").control("figures")
 	s.design = shop()
-	run := s.change().want(0, 3)
-	if run.code == 3 {
-		return
-	}
+	run := s.change().want(0)
 	if analyst.may("figures") && !run.names("revoke --outdated") {
 		t.Violated("a user of the removed account keeps its access, and is not named")
 	}

@@ -48,7 +48,7 @@ func (s *site) checkNotFit(t *guarantee.T) {
 	if s.works() {
 		t.Fatal("the damage has no effect")
 	}
-	if s.doctor().want(0, 1, 3).code == 0 {
+	if s.doctor().want(0, 3).code == 0 {
 		t.Violated("FIT, although no order reaches the packer")
 	}
 }

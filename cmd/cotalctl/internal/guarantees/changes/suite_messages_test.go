@@ -118,7 +118,7 @@ func unreadableStores(t *guarantee.T, s *site) {
 	s.deployWithBacklog()
 	removeReader(s)
 	s.withoutJetStream(func() {
-		s.wait = 5 * time.Second
+		s.wait = shortWait
 		s.change().want(1, 3)
 	})
 	s.checkBacklog(t)

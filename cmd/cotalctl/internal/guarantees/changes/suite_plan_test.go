@@ -17,6 +17,8 @@ func TestPlanNamesGainsAndLosses(t *testing.T) { planNames.Run(t, changePaths) }
 
 const unnamed = "^the plan does not name"
 
+var keepsCredentials = on("a minted credential keeps its rows until it is revoked", onContract)
+
 var planNames = changeSuite{Name: "3 plan names it", Checks: []changeCheck{
 	{Name: "gain: a line", Run: gainedLine, Gaps: on(unnamed, onContract)},
 	{Name: "gain: a profile", Run: gainedProfile, Gaps: on(unnamed, onContract)},
@@ -27,8 +29,8 @@ var planNames = changeSuite{Name: "3 plan names it", Checks: []changeCheck{
 	{Name: "export: removed", Run: changedExport("rides.>", ""), Gaps: on(unnamed, onContract, onDir, onState, onConf, onNsc)},
 	{Name: "narrower stream", Run: narrowerStream, Gaps: on(unnamed, onContract)},
 	{Name: "unserved request", Run: unservedRequest, Gaps: on(unnamed, onContract)},
-	{Name: "live subscription", Run: liveSubscription, Gaps: on(unnamed, onDir, onState, onConf, onNsc)},
-	{Name: "connected user", Run: connectedUser},
+	{Name: "live subscription", Run: liveSubscription, NotApplicable: keepsCredentials, Gaps: on(unnamed, onDir, onState, onConf, onNsc)},
+	{Name: "connected user", Run: connectedUser, NotApplicable: keepsCredentials},
 	{Name: "connected user: among others", Run: connectedAmongOthers, NotApplicable: listsNoUsers},
 }}
 
@@ -158,9 +160,10 @@ func liveSubscription(t *guarantee.T, s *site) {
 	}
 	s.profiles["screen"].subscribe = []string{"alerts.door"}
 	plan := s.planAndChange()
-	if !hears() {
-		checkNamed(t, plan, "alerts.smoke")
+	if hears() {
+		t.Fatal("the change has not ended the subscription")
 	}
+	checkNamed(t, plan, "alerts.smoke")
 }
 
 func connectedUser(t *guarantee.T, s *site) {
@@ -168,10 +171,11 @@ func connectedUser(t *guarantee.T, s *site) {
 	session := s.login("till").control("news").connect()
 	delete(s.profiles, "till")
 	plan := s.planAndChange()
-	if !publishes(session.Conn, "news") {
-		checkNamed(t, plan, "till.ann")
-		checkNamed(t, plan, "disconnect")
+	if publishes(session.Conn, "news") {
+		t.Fatal("the change has not ended the connection")
 	}
+	checkNamed(t, plan, "till.ann")
+	checkNamed(t, plan, "disconnect")
 }
 
 // ann is connected but stays, and cy leaves but is not connected.
