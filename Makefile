@@ -52,12 +52,15 @@ tour: build
 	@bash examples/tour.sh "$(call absolute,$(BIN))"
 
 # The quick tier. Building a package's test program costs more than running it, so make test has only the packages of the main job, and the
-# scripts of all commands. make test-rest has the others: protocols, logins, and the tools for review.
-MAIN := $(patsubst %,./%/...,audit cmd compile docs doctor matrix profiles spaces internal/base internal/cli internal/core internal/nats)
+# scripts of all commands. make test-rest has the others: protocols, logins, the targets of apply, and the tools for review.
+below = $(shell $(GO) list -e -find $(patsubst %,./%/...,$1))
+MAIN  = $(filter-out $(call below,internal/core/apply), \
+	$(call below,audit cmd compile docs doctor matrix profiles internal/base internal/cli internal/core internal/nats))
 test:
-	$(GOTEST) -timeout 60m $(MAIN)
+	@echo 'testing the packages of the main job; make test-rest tests the others'
+	@$(GOTEST) -timeout 60m $(MAIN)
 test-rest:
-	@$(GOTEST) -timeout 60m $(filter-out $(shell $(GO) list -find $(MAIN)),$(shell $(GO) list -find ./...))
+	@$(GOTEST) -timeout 60m $(filter-out $(MAIN),$(call below,.))
 
 # Most of these tests wait, so more of them run at a time than two cores would allow.
 INTEGRATION = $(call packages,$(shell grep -rE '^//go:build .*integration' --include='*_test.go' --exclude-dir=interop . | \
