@@ -308,7 +308,7 @@ func TestStateKeysReplacesTheRecipients(t *testing.T) {
 		c.with(newIdentity).refuses(1, "cotalctl state keys --recipient ~/new.pub", wrong)
 
 		c.refuses(3, "cotalctl state keys --recipient ~/new.pub", "error: your own key is not among the recipients; nothing was changed$")
-		c.sh(0, "git diff --exit-code; cotalctl state keys", `\A`+oldKey+`\n\z`)
+		c.sh(0, "git diff --exit-code; COTALCTL_QUIET_WAIT=1m cotalctl state keys", `\A`+oldKey+`\n\z`)
 
 		c.sh(0, "cotalctl state keys --recipient ~/new.pub --recipient "+oldKey+"; git diff --exit-code")
 		c.with(newIdentity).sh(0, "cotalctl state keys --recipient ~/new.pub; git commit -qam keys; git push -q", `commit and push \.cotal now`)

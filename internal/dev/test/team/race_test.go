@@ -257,7 +257,7 @@ func TestRevokeBesideEachSaveOfAnApply(t *testing.T) {
 	}).sh(0, applyWithOut)
 	h.revoked("leaves", "u0", "u1", "u2")
 	for range 2 { // the entries wait with their denials, until an apply writes them
-		c.sh(0, "cotalctl log | grep -c '^- credential of web.u'", `\A3\n`)
+		c.sh(0, "COTALCTL_QUIET_WAIT=1m cotalctl log | grep -c '^- credential of web.u'", `\A3\n`)
 		c.sh(0, applyWithOut)
 	}
 	h.verify("at the end", "stays")
