@@ -15,6 +15,7 @@ import (
 
 // Programs are the names under which the test binary is on PATH. Files with a build tag add their own.
 var Programs = map[string]func(){
+	"watched":  runWatched,
 	"cotalctl": func() { os.Exit(root.Run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) },
 }
 

@@ -7,6 +7,5 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	rig.Programs["watched"] = runWatched
 	rig.Main(m)
 }
