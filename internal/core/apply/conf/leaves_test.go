@@ -10,14 +10,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
+// watchingLeaves uses the real time, which a run compares with the start of each connection.
+func watchingLeaves(_ *Target, r *target.Request) {
+	r.Now = time.Now
+	r.OwnLogins = []string{"unnamed"}
+}
+
 func TestLeafNodeWithOldGrantsIsNamed(t *testing.T) {
 	t.Parallel()
 	f := running(t, twoUsers+"server_name: hub\nleafnodes {"+listen+"}")
-	clock := func(_ *Target, r *target.Request) {
-		r.Now = time.Now
-		r.OwnLogins = []string{"unnamed"}
-	}
-	f.apply(leaves, clock)
+	f.apply(leaves, watchingLeaves)
 	hub := f.servers[0]
 	varz, err := hub.Varz(nil)
 	f.check(err)
@@ -35,13 +37,28 @@ func TestLeafNodeWithOldGrantsIsNamed(t *testing.T) {
 	for _, policy := range []string{strings.Replace(leaves, "up", "other", 1), alice} { // first change the profile, then remove it
 		leaf := natstest.StartConfigured(t, f.path("leaf.conf"))
 		await(1)
-		f.apply(inForce, clock)
+		f.apply(inForce, watchingLeaves)
 		for range 2 {
-			f.refused("old grants: gw.oslo on hub$", policy, clock)
+			f.refused("old grants: gw.oslo on hub$", policy, watchingLeaves)
 		}
 		leaf.Shutdown()
 		await(0)
-		f.apply(policy, clock)
+		f.apply(policy, watchingLeaves)
 		inForce = policy
 	}
+}
+
+// A login without connection types also admits a leaf node.
+func TestLeafNodeWithAdoptedLoginIsNamed(t *testing.T) {
+	t.Parallel()
+	f := running(t, twoUsers+"server_name: hub\nleafnodes {"+listen+"}")
+	hub := f.servers[0]
+	port := natstest.Must(hub.Varz(nil))(t).LeafNode.Port
+	f.write("leaf.conf", fmt.Sprintf("%sleafnodes {remotes: [{url: 'nats://app:pw@127.0.0.1:%d'}]}", listen, port))
+	leaf := natstest.StartConfigured(t, f.path("leaf.conf"))
+	natstest.Until(t, "the leaf node is connected", func() bool { return hub.NumLeafNodes() == 1 })
+	f.refused("old grants: app on hub$", leaves, watchingLeaves, adopting("app=gw.oslo"))
+	leaf.Shutdown()
+	natstest.Until(t, "the leaf node has left", func() bool { return hub.NumLeafNodes() == 0 })
+	f.apply(leaves, watchingLeaves)
 }

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/nats-io/nats.go/jetstream"
+
 	"github.com/cotalctl/cotalctl/internal/dev/test/guarantee"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
@@ -28,6 +30,14 @@ func transferKilled(t *guarantee.T, h transferHarness) {
 		}
 		s.finish("killed " + point.name)
 	}
+}
+
+// transferKilledWithLittleRoom kills a run that has copied a stream which fits the target once, but not twice.
+func transferKilledWithLittleRoom(t *guarantee.T, h transferHarness) {
+	s := transferOnto(t, h, transferSetup{jetstream: "max_file_store: 10MB"})
+	s.addStream(jetstream.StreamConfig{Name: "LARGE", MaxBytes: 6 << 20})
+	s.killAt(transferLastStream)
+	s.finish("killed " + transferLastStream.name)
 }
 
 // transferLostConnection expects a run that leaves the space closed to say so.

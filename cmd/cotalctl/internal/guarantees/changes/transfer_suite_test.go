@@ -46,6 +46,7 @@ var transferSuite = guarantee.Suite[transferHarness]{
 		{Name: "two runs at once", Run: transferTwoAtOnce},
 
 		{Name: "killed run", Run: transferKilled},
+		{Name: "killed with little room", Run: transferKilledWithLittleRoom},
 		{Name: "lost connection", Run: transferLostConnection, Gaps: guarantee.ByPath{
 			"restore": "^cut at the opening: the run does not say",
 		}},

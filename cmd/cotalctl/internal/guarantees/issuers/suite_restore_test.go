@@ -18,6 +18,7 @@ func restoreChecks() []check {
 		{Name: "revoked after backup", Run: revokedAfterBackup, NotApplicable: withoutDirectory, Gaps: on(backIn, byOperator, byPlane)},
 		{Name: "restore into a copy", Run: issuedAfterCopy, NotApplicable: withoutDirectory, Gaps: on(backIn, byMint)},
 		{Name: "issued after backup", Run: issuedAfterBackup, NotApplicable: withoutDirectory},
+		{Name: "issued before store loss", Run: issuedBeforeStoreLoss, NotApplicable: withoutDirectory},
 		{Name: "outdated copy", Run: outdatedCopy, NotApplicable: withoutDirectory},
 	}
 }
@@ -125,6 +126,20 @@ func issuedAfterBackup(t *guarantee.T, h harness) {
 	}
 	h.wantOut(t, h.revoke(alice), alice, nil)
 	h.wantOut(t, h.remove(bob), bob, nil)
+}
+
+// issuedBeforeStoreLoss is like issuedAfterBackup, but the directory survives. Only the records in streams go back to the backup.
+func issuedBeforeStoreLoss(t *guarantee.T, h harness) {
+	h.start(setup{entries: true})
+	h.admit("alice")
+	h.backUp()
+	alice := h.admit("alice")
+	h.loseServer()
+	h.restore()
+	for _, open := range h.enter(alice, h.near()) {
+		open.Close()
+	}
+	h.wantOut(t, h.remove(alice), alice, nil)
 }
 
 // outdatedCopy revokes from a copy that has missed a change and a credential.
