@@ -18,6 +18,7 @@ import (
 )
 
 func TestHandlerFailures(t *testing.T) {
+	const maxPayload = 16 << 10 // on a busy machine, sealing the default megabyte outlasts the login
 	bothModes(t, func(t *testing.T, r *rig) {
 		s := r.serve(callout.Config{Timeout: time.Hour, Handler: func(ctx context.Context, q *jwt.AuthorizationRequest) (callout.Grant, error) {
 			grant, err := r.admit(ctx, q)
@@ -31,7 +32,7 @@ func TestHandlerFailures(t *testing.T) {
 			case "nothing":
 				grant.JWT = ""
 			case "huge":
-				grant.JWT = strings.Repeat("x", 1<<20)
+				grant.JWT = strings.Repeat("x", maxPayload)
 			case "stuck":
 				<-t.Context().Done()
 			}
@@ -43,7 +44,7 @@ func TestHandlerFailures(t *testing.T) {
 			r.expect("good", "")
 		}
 		r.drain(s)
-	})
+	}, func(o *server.Options) { o.MaxPayload = maxPayload })
 }
 
 func TestBounds(t *testing.T) {
