@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -41,6 +43,18 @@ func (s *site) withoutJetStream(meanwhile func()) {
 	restart(with, without)
 	meanwhile()
 	restart(without, with)
+}
+
+// restartWithMemoryResolver moves the server's accounts into its configuration, where the last of two equal keys counts.
+func (s *site) restartWithMemoryResolver() {
+	s.stop()
+	preload := ""
+	for _, file := range natstest.Must(filepath.Glob(s.file("../server/resolver/*.jwt")))(s) {
+		account := strings.TrimSuffix(filepath.Base(file), ".jwt")
+		preload += fmt.Sprintf("%s: %q\n", account, natstest.Must(os.ReadFile(file))(s))
+	}
+	s.write(serverConfig, s.read(serverConfig)+"\nresolver: MEMORY\nresolver_preload: {\n"+preload+"}\n")
+	s.start()
 }
 
 // stores returns the server's own view of the streams of all accounts.

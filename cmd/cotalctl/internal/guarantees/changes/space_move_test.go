@@ -250,6 +250,22 @@ func TestSpaceMoveUndo(t *testing.T) {
 	}
 }
 
+// TestSpaceMoveRepeatsRelease kills a move that has marked the space as away, but has not recorded that step.
+func TestSpaceMoveRepeatsRelease(t *testing.T) {
+	const beforeRecordOfRelease = 4
+	s := newMoveSite(t)
+	s.Run("cotalctl mint inspector -o any.creds")
+	rig.Child(t, "move", s.Work, beforeRecordOfRelease)
+	away := natstest.Must(s.trustDir(rig.MoveFrom).Space("main"))(t).Away
+	if away == "" || s.next() != "release" {
+		t.Fatalf("got the mark %q and the step %q, want a mark and release", away, s.next())
+	}
+	s.Run(s.moveLine(rig.MoveFrom, rig.MoveTo))
+	if got := s.admitting("any.creds"); got != rig.MoveTo {
+		t.Errorf("the brokers of %q take clients, want that of %s", got, rig.MoveTo)
+	}
+}
+
 // TestSpaceMoveWithoutRoom checks that a target without room is refused before anything changes, so that another target still works.
 func TestSpaceMoveWithoutRoom(t *testing.T) {
 	s := newMoveSite(t)

@@ -18,6 +18,8 @@ import (
 
 func TestAppliedIsEnforced(t *testing.T) { enforced.Run(t, changePaths) }
 
+var hasNoResolver = on("a configuration has no resolver", onConf)
+
 var enforced = changeSuite{Name: "1 enforced", Checks: []changeCheck{
 	{Name: "changed grants", Run: changedGrants},
 	{Name: "removed profile", Run: withdrawn(func(s *site) { delete(s.profiles, "till") })},
@@ -33,6 +35,8 @@ var enforced = changeSuite{Name: "1 enforced", Checks: []changeCheck{
 	{Name: "moved profile", Run: movedProfile},
 	{Name: "server away", Run: serverAway},
 	{Name: "server missing", Run: serverMissing},
+	{Name: "no push: one account", Run: serverTakesNoPush("till", "news"), NotApplicable: hasNoResolver},
+	{Name: "no push: the other", Run: serverTakesNoPush("analyst", "figures"), NotApplicable: hasNoResolver},
 	{Name: "removed account", Run: removedAccount, Gaps: on("^after exit 0, the next run", onConf)},
 	{Name: "leaver", Run: leaver(0, func(*site) {}), NotApplicable: listsNoUsers},
 	{Name: "leaver beside a limit", Run: leaver(3, limit("max_msgs", 1)), NotApplicable: listsNoUsers},
@@ -212,6 +216,22 @@ func serverMissing(t *guarantee.T, s *site) {
 	s.wait = shortWait
 	if s.change().want(0, 3).code == 0 {
 		t.Violated("exit 0 although one of two servers has not answered")
+	}
+}
+
+// serverTakesNoPush withdraws a grant in one of two accounts. The server is up to date with the other.
+func serverTakesNoPush(profile, subject string) func(*guarantee.T, *site) {
+	return func(t *guarantee.T, s *site) {
+		s.addWarehouse()
+		s.deploy()
+		s.restartWithMemoryResolver()
+		s.login(profile).control(subject)
+		s.profiles[profile].publish = []string{"orders.>"}
+		s.wait = shortWait
+		run := s.change().want(0, 1, 3)
+		if run.code == 0 && s.login(profile).may(subject) {
+			t.Violated("after exit 0, a new login has the withdrawn grant")
+		}
 	}
 }
 

@@ -24,6 +24,7 @@ var planNames = changeSuite{Name: "3 plan names it", Checks: []changeCheck{
 	{Name: "gain: a profile", Run: gainedProfile, Gaps: on(unnamed, onContract)},
 	{Name: "export: added", Run: changedExport("", "rides.>"), Gaps: on(unnamed, onContract, onDir, onState, onConf, onNsc)},
 	{Name: "gain: a wider stream", Run: widerStream, Gaps: on(unnamed, onContract)},
+	{Name: "gain: a wider republish", Run: widerRepublish, NotApplicable: on("a contract may not republish", onContract)},
 	{Name: "gain: another account", Run: gainedAccount, Gaps: on(unnamed, onContract)},
 	{Name: "lost line", Run: lostLine},
 	{Name: "export: removed", Run: changedExport("rides.>", ""), Gaps: on(unnamed, onContract, onDir, onState, onConf, onNsc)},
@@ -117,6 +118,22 @@ func widerStream(t *guarantee.T, s *site) {
 		t.Fatalf("the control got %q", got)
 	}
 	checkNamed(t, plan, "packer", "packing")
+}
+
+// A subscriber gains messages because a stream that republishes everything stores more.
+func widerRepublish(t *guarantee.T, s *site) {
+	s.streams["ORDERS"]["republish"] = settings{"src": "orders.>", "dest": "feed.>"}
+	s.streams["ORDERS"]["subjects"] = []string{"orders.eu"}
+	s.profiles["screen"] = &profile{subscribe: []string{"feed.>"}}
+	s.deploy()
+	s.streams["ORDERS"]["subjects"] = []string{"orders.eu", "orders.us"}
+	plan := s.planAndChange()
+	screen := s.login("screen").connect().Conn
+	feed := natstest.Must(screen.SubscribeSync("feed.us"))(t)
+	natstest.OK(t, screen.FlushTimeout(natstest.Patience))
+	s.login("till").store("orders.us")
+	natstest.Must(feed.NextMsg(natstest.Patience))(t)
+	checkNamed(t, plan, "screen")
 }
 
 // The same line reaches a stream in the profile's new account.
