@@ -3,67 +3,111 @@
 package imports_test
 
 import (
+	"go/ast"
+	"go/build/constraint"
+	"go/parser"
+	"go/token"
 	"io/fs"
 	"os"
-	"path"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
-	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/google/go-cmp/cmp"
 )
 
-// testFiles returns the text of each test file, by its path in the repository.
-func testFiles(t *testing.T) map[string]string {
-	repository := os.DirFS(root(t))
-	texts := map[string]string{}
-	must.OK(fs.WalkDir(repository, ".", func(name string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
+var (
+	tierTags = []string{"integration", "long", "clients", "bench", "mutants", "system"}
+	// slowRig matches the functions that start clusters or child servers, and the quoted paths of the packages that start whole spaces.
+	slowRig        = regexp.MustCompile(`^(Start(Cluster|Supercluster|Fleet|Processes|Servers|Stock)|".*/(cotal|aep|cbqs)test")$`)
+	shortCondition = regexp.MustCompile(`(?m)^(\[\S+\] )*\[!?short\]`)
+)
+
+// TestTiers keeps "go test ./..." quick: what is slow needs a build tag, and -short only makes benchmarks smaller.
+func TestTiers(t *testing.T) {
+	tree, read := os.DirFS(root(t)), 0
+	err := fs.WalkDir(tree, ".", func(path string, d fs.DirEntry, err error) error {
+		if err != nil {
 			return err
-		case entry.IsDir() && (name == ".git" || name == "bin" || entry.Name() == "testdata"):
+		}
+		if name := d.Name(); d.IsDir() && path != "." && (name[0] == '.' || slices.Contains([]string{"bin", "interop", "node_modules"}, name)) {
 			return fs.SkipDir
-		case strings.HasSuffix(name, "_test.go"):
-			texts[name] = string(must.Get(fs.ReadFile(repository, name)))
 		}
+		script := strings.HasPrefix(path, "testdata/") && filepath.Ext(path) == ".txtar"
+		if !script && (filepath.Ext(path) != ".go" || strings.Contains(path, "testdata/")) {
+			return nil
+		}
+		text, err := fs.ReadFile(tree, path)
+		if read++; !script {
+			for _, name := range outOfTier(t, path, string(text)) {
+				t.Errorf("%s uses %s: see the tiers under Tests in CONTRIBUTING.md", path, name)
+			}
+		} else if shortCondition.Match(text) {
+			t.Errorf("%s uses [short]: move it to testdata/script/live, or use [long]", path)
+		}
+		return err
+	})
+	if err != nil || read < 500 {
+		t.Errorf("read %d files, want more: %v", read, err)
+	}
+}
+
+func TestOutOfTier(t *testing.T) {
+	const source = "package p\nimport \"m/aeptest\"\nfunc f() { natstest.StartCluster(); natstest.Start(); testing.Short() }"
+	all, short := []string{`"m/aeptest"`, "StartCluster", "testing.Short"}, []string{"testing.Short"}
+	for tags, want := range map[string][]string{
+		"": all, "unix": all, "!unix": all, "!long": all, "integration || linux": all, "integration": short, "unix && clients": short,
+		"bench": nil,
+	} {
+		text := source
+		if tags != "" {
+			text = "//go:build " + tags + "\n\n" + source
+		}
+		if diff := cmp.Diff(want, outOfTier(t, "p_test.go", text)); diff != "" {
+			t.Errorf("with %q (-want +got):\n%s", tags, diff)
+		}
+	}
+}
+
+// outOfTier returns what a Go file uses although its tier may not.
+func outOfTier(t *testing.T, path, text string) (names []string) {
+	t.Helper()
+	const released = "cmd/cotalctl/cbqstest/cbqstest.go" // other modules rely on its skip
+	if strings.HasPrefix(text, "//go:build bench") || strings.HasPrefix(path, "internal/dev/test/timing/") || path == released {
 		return nil
-	}))
-	return texts
-}
-
-func TestPropertiesSeeTheirSeed(t *testing.T) {
-	check := regexp.MustCompile(`(rapid|seeded)\.(Make)?Check\(`)
-	found := 0
-	for name, text := range testFiles(t) {
-		for _, call := range check.FindAllStringSubmatch(text, -1) {
-			found++
-			if call[1] == "rapid" {
-				t.Errorf("%s: call the package seeded, or a new RAPID_SEED gets a cached result", name)
+	}
+	file, err := parser.ParseFile(token.NewFileSet(), path, text, parser.SkipObjectResolution)
+	if err != nil {
+		t.Fatal(err)
+	}
+	testCode := strings.HasSuffix(path, "_test.go") || within(path, commandRig)
+	quick := testCode && !needsTierTag(text)
+	ast.Inspect(file, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.ImportSpec:
+			if quick && slowRig.MatchString(n.Path.Value) {
+				names = append(names, n.Path.Value)
+			}
+		case *ast.Ident:
+			if quick && slowRig.MatchString(n.Name) {
+				names = append(names, n.Name)
+			}
+		case *ast.SelectorExpr:
+			if x, ok := n.X.(*ast.Ident); ok && x.Name == "testing" && n.Sel.Name == "Short" {
+				names = append(names, "testing.Short")
 			}
 		}
-	}
-	if found == 0 {
-		t.Error("found no property")
-	}
+		return true
+	})
+	return slices.Compact(names)
 }
 
-func TestScriptsAndCellsAreNotSlow(t *testing.T) {
-	slow := string(must.Get(fs.ReadFile(os.DirFS(root(t)), ".ci/slow")))
-	test := regexp.MustCompile(`(?ms)^func (Test\w+)\((?:[^\n]*\}$|.*?^\}$)`)
-	runsThem := regexp.MustCompile(`\.Run\(t, `) // testscript.Run and Suite.Run
-	found := 0
-	for name, text := range testFiles(t) {
-		for _, match := range test.FindAllStringSubmatch(text, -1) {
-			if !strings.HasPrefix(name, "cmd/") || !runsThem.MatchString(match[0]) {
-				continue
-			}
-			found++
-			if regexp.MustCompile(`(?m)^` + path.Dir(name) + ` .*\b` + match[1] + `\b`).MatchString(slow) {
-				t.Errorf(".ci/slow has %s, but every script and every cell of a guarantee must run in CI", match[1])
-			}
-		}
-	}
-	if found == 0 {
-		t.Error("found neither scripts nor suites")
-	}
+// needsTierTag reports whether the first line of a file keeps it out of a build without the tag of a tier.
+func needsTierTag(text string) bool {
+	line, _, _ := strings.Cut(text, "\n")
+	expr, err := constraint.Parse(line)
+	return err == nil && !expr.Eval(func(tag string) bool { return !slices.Contains(tierTags, tag) }) &&
+		!expr.Eval(func(string) bool { return false })
 }
