@@ -89,7 +89,8 @@ func TestRevocationsGo(t *testing.T) {
 	if err := d.RecordRevoked("main", []string{jwt.All}, nil, at); err != nil {
 		t.Fatal(err)
 	}
-	revoke(old, jwt.All, user("hour", time.Hour), user("days", time.Hour, 48*time.Hour), user("unknown"), user("for ever", time.Hour, 0))
+	revoke(old, jwt.All, user("hour", time.Hour), user("days", time.Hour, 48*time.Hour, time.Hour), user("unknown"),
+		user("for ever", time.Hour, 0))
 	for i, step := range []struct {
 		after time.Duration
 		want  string

@@ -94,6 +94,9 @@ func (w *world) session(t testing.TB, c *contract.Contract) *provision.Session {
 		t.Fatalf("no topology %q", w.topology)
 	}
 	sp := &provision.Space{Contract: c, Topology: top, Name: "main", Replicas: w.replicas, Standstill: w.standstill}
+	if c.Policy {
+		sp.Requests = provision.ConsumerRequests(false) // as apply does
+	}
 	sp.Connect = func(_ context.Context, account, profile string, in compile.Input) (*provision.Conn, error) {
 		return w.connect(c, top, account, profile, in)
 	}

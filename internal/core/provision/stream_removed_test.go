@@ -1,0 +1,41 @@
+package provision_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+// Consent to delete an empty stream does not cover a message that arrives after the plan.
+func TestStreamFilledAfterThePlanStays(t *testing.T) {
+	t.Parallel()
+	const text = "policy: main\nstreams: {NEW: {subjects: a}}\nprofiles: {p: {publish: a}}"
+	policy := natstest.Must(matrix.ParsePolicy("policy.yaml", []byte(text)))(t)
+	topology, _ := policy.Topology("")
+	w := newWorld(t, topology.Name)
+	js := w.admin(t, "main")
+	natstest.Must(js.AddStream(&nats.StreamConfig{Name: "OLD"}))(t)
+	empty := provision.Action{Name: "OLD", Account: "main", Store: &provision.Store{}}
+	session := w.session(t, policy)
+	natstest.Must(session.Plan(bounded(t), nil))(t)
+	plan := provision.Plan{Actions: []provision.Action{session.DeleteRemoved(empty)}}
+
+	natstest.Must(js.Publish("OLD", nil))(t)
+	err := plan.Apply(bounded(t), func(provision.Action) {})
+	if err == nil || !strings.Contains(err.Error(), "since the plan") {
+		t.Fatalf("got %v, want a refusal because of the new message", err)
+	}
+	natstest.Must(js.GetMsg("OLD", 1))(t)
+
+	natstest.OK(t, js.PurgeStream("OLD"))
+	natstest.OK(t, plan.Apply(bounded(t), func(provision.Action) {}))
+	if _, err := js.StreamInfo("OLD"); !errors.Is(err, nats.ErrStreamNotFound) {
+		t.Errorf("got %v, want the empty stream deleted", err)
+	}
+}
