@@ -63,7 +63,7 @@ func (s *Session) DeleteRemoved(of Action) Action {
 		return s.once(ctx, a.Account, a.Needs, func(c *Conn) error {
 			now, err := c.stream(ctx, a.Name)
 			switch {
-			case now == nil:
+			case err != nil, now == nil:
 			case of.Store.Messages == 0 && now.State.Messages > 0:
 				err = errors.New("it has got messages since the plan was made")
 			default:
