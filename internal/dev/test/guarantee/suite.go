@@ -21,6 +21,15 @@ type Path[H any] struct {
 // ByPath has a text for some paths, by their names.
 type ByPath map[string]string
 
+// On gives some paths the same reason or gap.
+func On(text string, paths ...string) ByPath {
+	all := ByPath{}
+	for _, path := range paths {
+		all[path] = text
+	}
+	return all
+}
+
 // Check is one situation in which a guarantee must hold.
 type Check[H any] struct {
 	// Name says the situation in a few words of a user, because the page lists a gap under it. The page leaves out what follows a colon.

@@ -58,16 +58,7 @@ func pathTo(name string, path changePath) guarantee.Path[*site] {
 	return guarantee.Path[*site]{Name: name, Open: func(t *testing.T) *site { return newSite(t, path) }}
 }
 
-// on gives some paths the same reason or gap.
-func on(text string, paths ...string) guarantee.ByPath {
-	all := guarantee.ByPath{}
-	for _, path := range paths {
-		all[path] = text
-	}
-	return all
-}
-
-var listsNoUsers = on("a contract lists no users", onContract)
+var listsNoUsers = guarantee.On("a contract lists no users", onContract)
 
 type (
 	changeSuite = guarantee.Suite[*site]

@@ -18,17 +18,17 @@ import (
 
 func TestAppliedIsEnforced(t *testing.T) { enforced.Run(t, changePaths) }
 
-var hasNoResolver = on("a configuration has no resolver", onConf)
+var hasNoResolver = guarantee.On("a configuration has no resolver", onConf)
 
 var enforced = changeSuite{Name: "1 enforced", Checks: []changeCheck{
 	{Name: "changed grants", Run: changedGrants},
 	{Name: "removed profile", Run: withdrawn(func(s *site) { delete(s.profiles, "till") })},
 	{Name: "withdrawn grant", Run: withdrawn(func(s *site) { s.profiles["till"].publish = []string{"orders.>"} })},
 	{Name: "narrower login", Run: withdrawn(func(s *site) { s.profiles["till"].networks = []string{"192.0.2.0/24"} }),
-		NotApplicable: on("a configuration has no limits for one user", onConf), Gaps: on("^an old (credential|connection) keeps", onContract)},
+		NotApplicable: guarantee.On("a configuration has no limits for one user", onConf), Gaps: guarantee.On("^an old (credential|connection) keeps", onContract)},
 	{Name: "old tag", Run: oldTag,
-		NotApplicable: on("a configuration has only listed users", onConf), Gaps: on("^the old value opens", onNsc)},
-	{Name: "wider consumer", Run: widerConsumer, Gaps: on("^after exit 0, a new login reads", onContract)},
+		NotApplicable: guarantee.On("a configuration has only listed users", onConf), Gaps: guarantee.On("^the old value opens", onNsc)},
+	{Name: "wider consumer", Run: widerConsumer, Gaps: guarantee.On("^after exit 0, a new login reads", onContract)},
 	{Name: "stream edited by hand", Run: streamEditedByHand},
 	{Name: "grant edited by hand", Run: grantEditedByHand},
 	{Name: "lost revocation", Run: lostRevocation},
@@ -37,11 +37,11 @@ var enforced = changeSuite{Name: "1 enforced", Checks: []changeCheck{
 	{Name: "server missing", Run: serverMissing},
 	{Name: "no push: one account", Run: serverTakesNoPush("till", "news"), NotApplicable: hasNoResolver},
 	{Name: "no push: the other", Run: serverTakesNoPush("analyst", "figures"), NotApplicable: hasNoResolver},
-	{Name: "removed account", Run: removedAccount, Gaps: on("^after exit 0, the next run", onConf)},
+	{Name: "removed account", Run: removedAccount, Gaps: guarantee.On("^after exit 0, the next run", onConf)},
 	{Name: "leaver", Run: leaver(0, func(*site) {}), NotApplicable: listsNoUsers},
 	{Name: "leaver beside a limit", Run: leaver(3, limit("max_msgs", 1)), NotApplicable: listsNoUsers},
 	{Name: "leaver beside a backlog", Run: leaver(3, removeReader), NotApplicable: listsNoUsers,
-		Gaps: on("^the removed user", onDir, onState, onConf, onNsc)},
+		Gaps: guarantee.On("^the removed user", onDir, onState, onConf, onNsc)},
 }}
 
 func changedGrants(t *guarantee.T, s *site) {

@@ -19,22 +19,22 @@ func TestMessagesAreKept(t *testing.T) { messagesKept.Run(t, changePaths) }
 const lostBacklog = "^without consent the reader gets"
 
 var messagesKept = changeSuite{Name: "2 messages kept", Checks: []changeCheck{
-	{Name: "lower limit: age", Run: harms(limit("max_age", "1s")), Gaps: on(lostBacklog, onContract)},
-	{Name: "lower limit: messages", Run: harms(limit("max_msgs", 1)), Gaps: on(lostBacklog, onContract)},
-	{Name: "lower limit: bytes", Run: harms(limit("max_bytes", 200)), Gaps: on(lostBacklog, onContract)},
-	{Name: "lower limit: history", Run: harms(limit("max_msgs_per_subject", 1)), Gaps: on(lostBacklog, onContract)},
-	{Name: "removed reader", Run: harms(removeReader), Gaps: on(lostBacklog, onContract)},
+	{Name: "lower limit: age", Run: harms(limit("max_age", "1s")), Gaps: guarantee.On(lostBacklog, onContract)},
+	{Name: "lower limit: messages", Run: harms(limit("max_msgs", 1)), Gaps: guarantee.On(lostBacklog, onContract)},
+	{Name: "lower limit: bytes", Run: harms(limit("max_bytes", 200)), Gaps: guarantee.On(lostBacklog, onContract)},
+	{Name: "lower limit: history", Run: harms(limit("max_msgs_per_subject", 1)), Gaps: guarantee.On(lostBacklog, onContract)},
+	{Name: "removed reader", Run: harms(removeReader), Gaps: guarantee.On(lostBacklog, onContract)},
 	{Name: "removed reader: with its stream", Run: harms(removeReader, func(s *site) { delete(s.streams, "ORDERS") }),
-		Gaps: on(lostBacklog, onContract)},
+		Gaps: guarantee.On(lostBacklog, onContract)},
 	{Name: "narrower filter", Run: harms(func(s *site) { s.profiles["packer"].consume.filter = "orders.eu" })},
-	{Name: "renamed consumer", Run: harms(func(s *site) { s.profiles["packer"].consume.name = "boxing" }), Gaps: on(lostBacklog, onContract)},
+	{Name: "renamed consumer", Run: harms(func(s *site) { s.profiles["packer"].consume.name = "boxing" }), Gaps: guarantee.On(lostBacklog, onContract)},
 	{Name: "harmless limit", Run: harmlessLimit},
-	{Name: "interest retention", Run: interestRetention, Gaps: on("^without consent the stream", onContract)},
-	{Name: "unreadable stores", Run: unreadableStores, Gaps: on(lostBacklog, onConf, onNsc)},
-	{Name: "foreign stream", Run: foreignStream, Gaps: on("^another program's stream", onContract)},
+	{Name: "interest retention", Run: interestRetention, Gaps: guarantee.On("^without consent the stream", onContract)},
+	{Name: "unreadable stores", Run: unreadableStores, Gaps: guarantee.On(lostBacklog, onConf, onNsc)},
+	{Name: "foreign stream", Run: foreignStream, Gaps: guarantee.On("^another program's stream", onContract)},
 	{Name: "foreign consumer", Run: foreignConsumer()},
 	{Name: "foreign consumer: once fitted", Run: foreignConsumer(consumer{stream: "ORDERS", name: "theirs", filter: "orders.>", ofClient: true}),
-		Gaps: on("^another program's consumer", onDir, onState, onConf, onNsc)},
+		Gaps: guarantee.On("^another program's consumer", onDir, onState, onConf, onNsc)},
 }}
 
 func limit(key string, value any) func(*site) {

@@ -17,20 +17,20 @@ func TestPlanNamesGainsAndLosses(t *testing.T) { planNames.Run(t, changePaths) }
 
 const unnamed = "^the plan does not name"
 
-var keepsCredentials = on("a minted credential keeps its rows until it is revoked", onContract)
+var keepsCredentials = guarantee.On("a minted credential keeps its rows until it is revoked", onContract)
 
 var planNames = changeSuite{Name: "3 plan names it", Checks: []changeCheck{
-	{Name: "gain: a line", Run: gainedLine, Gaps: on(unnamed, onContract)},
-	{Name: "gain: a profile", Run: gainedProfile, Gaps: on(unnamed, onContract)},
-	{Name: "export: added", Run: changedExport("", "rides.>"), Gaps: on(unnamed, onContract, onDir, onState, onConf, onNsc)},
-	{Name: "gain: a wider stream", Run: widerStream, Gaps: on(unnamed, onContract)},
-	{Name: "gain: a wider republish", Run: widerRepublish, NotApplicable: on("a contract may not republish", onContract)},
-	{Name: "gain: another account", Run: gainedAccount, Gaps: on(unnamed, onContract)},
+	{Name: "gain: a line", Run: gainedLine, Gaps: guarantee.On(unnamed, onContract)},
+	{Name: "gain: a profile", Run: gainedProfile, Gaps: guarantee.On(unnamed, onContract)},
+	{Name: "export: added", Run: changedExport("", "rides.>"), Gaps: guarantee.On(unnamed, onContract, onDir, onState, onConf, onNsc)},
+	{Name: "gain: a wider stream", Run: widerStream, Gaps: guarantee.On(unnamed, onContract)},
+	{Name: "gain: a wider republish", Run: widerRepublish, NotApplicable: guarantee.On("a contract may not republish", onContract)},
+	{Name: "gain: another account", Run: gainedAccount, Gaps: guarantee.On(unnamed, onContract)},
 	{Name: "lost line", Run: lostLine},
-	{Name: "export: removed", Run: changedExport("rides.>", ""), Gaps: on(unnamed, onContract, onDir, onState, onConf, onNsc)},
-	{Name: "narrower stream", Run: narrowerStream, Gaps: on(unnamed, onContract)},
-	{Name: "unserved request", Run: unservedRequest, Gaps: on(unnamed, onContract)},
-	{Name: "live subscription", Run: liveSubscription, NotApplicable: keepsCredentials, Gaps: on(unnamed, onDir, onState, onConf, onNsc)},
+	{Name: "export: removed", Run: changedExport("rides.>", ""), Gaps: guarantee.On(unnamed, onContract, onDir, onState, onConf, onNsc)},
+	{Name: "narrower stream", Run: narrowerStream, Gaps: guarantee.On(unnamed, onContract)},
+	{Name: "unserved request", Run: unservedRequest, Gaps: guarantee.On(unnamed, onContract)},
+	{Name: "live subscription", Run: liveSubscription, NotApplicable: keepsCredentials, Gaps: guarantee.On(unnamed, onDir, onState, onConf, onNsc)},
 	{Name: "connected user", Run: connectedUser, NotApplicable: keepsCredentials},
 	{Name: "connected user: among others", Run: connectedAmongOthers, NotApplicable: listsNoUsers},
 }}

@@ -115,9 +115,5 @@ const (
 
 // on gives several paths the same text.
 func on(paths, text string) guarantee.ByPath {
-	texts := guarantee.ByPath{}
-	for path := range strings.FieldsSeq(paths) {
-		texts[path] = text
-	}
-	return texts
+	return guarantee.On(text, strings.Fields(paths)...)
 }

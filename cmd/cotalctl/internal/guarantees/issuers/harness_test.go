@@ -83,20 +83,11 @@ func pathOf(name string, open func(*site) issuer) guarantee.Path[harness] {
 	}}
 }
 
-// on gives some paths the same reason or gap.
-func on(text string, names ...string) guarantee.ByPath {
-	texts := guarantee.ByPath{}
-	for _, name := range names {
-		texts[name] = text
-	}
-	return texts
-}
-
 var (
-	withoutProcess   = on("no process issues logins", byMint, byList)
-	withoutDirectory = on("it has no space directory", byConf)
-	withoutMatrix    = on("it needs a policy", byList, byConf)
-	withoutOwnRules  = on("it has no logins file to edit", byMint, byList, byPlane)
+	withoutProcess   = guarantee.On("no process issues logins", byMint, byList)
+	withoutDirectory = guarantee.On("it has no space directory", byConf)
+	withoutMatrix    = guarantee.On("it needs a policy", byList, byConf)
+	withoutOwnRules  = guarantee.On("it has no logins file to edit", byMint, byList, byPlane)
 )
 
 // start is the first step of each check.

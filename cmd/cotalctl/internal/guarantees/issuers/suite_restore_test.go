@@ -15,8 +15,8 @@ func restoreChecks() []check {
 	const backIn = "^after exit 0, alice (stays connected|logs in) at n1$"
 	return []check{
 		{Name: "revoked before backup", Run: revokedBeforeBackup, NotApplicable: withoutDirectory},
-		{Name: "revoked after backup", Run: revokedAfterBackup, NotApplicable: withoutDirectory, Gaps: on(backIn, byOperator, byPlane)},
-		{Name: "restore into a copy", Run: issuedAfterCopy, NotApplicable: withoutDirectory, Gaps: on(backIn, byMint)},
+		{Name: "revoked after backup", Run: revokedAfterBackup, NotApplicable: withoutDirectory, Gaps: guarantee.On(backIn, byOperator, byPlane)},
+		{Name: "restore into a copy", Run: issuedAfterCopy, NotApplicable: withoutDirectory, Gaps: guarantee.On(backIn, byMint)},
 		{Name: "issued after backup", Run: issuedAfterBackup, NotApplicable: withoutDirectory},
 		{Name: "issued before store loss", Run: issuedBeforeStoreLoss, NotApplicable: withoutDirectory},
 		{Name: "outdated copy", Run: outdatedCopy, NotApplicable: withoutDirectory},

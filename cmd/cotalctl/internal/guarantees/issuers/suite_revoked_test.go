@@ -25,11 +25,11 @@ func revokedSuite(shape topology) suite {
 	cutOff := check{Name: "server cut off", Run: serverCutOff(setup{topology: shape})}
 	switch shape {
 	case withGateways:
-		healthy.Gaps = on(`^(alice|bob) stays connected at west1, and the failed run`, byOperator, byConf, byPlane)
+		healthy.Gaps = guarantee.On(`^(alice|bob) stays connected at west1, and the failed run`, byOperator, byConf, byPlane)
 	case withLeaf:
-		healthy.Gaps = on(`^(alice|bob) stays connected at edge, and the failed run`, byOperator, byConf)
-		cutOff.Gaps = on(`^after exit 0, (alice|bob) (stays connected|logs in) at edge$`, byOperator, byConf)
-		healthy.NotApplicable = on("Cotal admits no leaf node", byPlane)
+		healthy.Gaps = guarantee.On(`^(alice|bob) stays connected at edge, and the failed run`, byOperator, byConf)
+		cutOff.Gaps = guarantee.On(`^after exit 0, (alice|bob) (stays connected|logs in) at edge$`, byOperator, byConf)
+		healthy.NotApplicable = guarantee.On("Cotal admits no leaf node", byPlane)
 		cutOff.NotApplicable = healthy.NotApplicable
 	}
 	checks := []check{healthy, cutOff}
@@ -45,11 +45,11 @@ func anyTopologyChecks() []check {
 		{Name: "connected user", Run: restartAfterRevocation(setup{})},
 		{Name: "required entry", Run: restartAfterRevocation(setup{entries: true}), NotApplicable: withoutOwnRules},
 		{Name: "real user id", Run: absentUser(setup{provider: true}, realID),
-			Gaps: on("^after exit 0, dora@example.com logs in at n1$", byOperator, byConf)},
+			Gaps: guarantee.On("^after exit 0, dora@example.com logs in at n1$", byOperator, byConf)},
 		{Name: "never connected", Run: absentUser(setup{tokensOnly: true}, "alice")},
 		{Name: "misspelt name", Run: misspeltName(setup{})},
 		{Name: "misspelt entry", Run: misspeltName(setup{entries: true}), NotApplicable: withoutOwnRules},
-		{Name: "also minted", Run: alsoMinted, NotApplicable: on("mint cannot issue its users", byConf, byPlane)},
+		{Name: "also minted", Run: alsoMinted, NotApplicable: guarantee.On("mint cannot issue its users", byConf, byPlane)},
 		{Name: "old replica", Run: oldReplica, NotApplicable: withoutProcess},
 		{Name: "issuer down", Run: revokeWhileIssuerIsDown, NotApplicable: withoutProcess},
 		{Name: "several at once", Run: severalAtOnce},
