@@ -140,7 +140,7 @@ func TestServicesFormerSpace(t *testing.T) {
 	if sp.Contract, err = matrix.Embedded("cotal-v0.5"); err != nil {
 		t.Fatal(err)
 	}
-	if n := sp.Plan(t).Drift(); n != 0 {
+	if n := sp.Plan(t).Pending(); n != 0 {
 		t.Errorf("%d actions are planned, want none", n)
 	}
 	sp.Provision(t, "principal", agentOf("ann"))

@@ -47,7 +47,8 @@ type Change struct {
 	Name   string
 	Detail string // what differs, or why it is refused; may be ""
 
-	NeedsForce bool // without [Policy.Force], Apply refuses it
+	NeedsForce bool   // it is refused without Force
+	Consent    string // if so, the word with which ForceOnly agrees to it
 }
 
 // Policy is a policy to apply.
@@ -65,6 +66,8 @@ type Policy struct {
 	Renew []string
 	// Force also makes changes that can lose messages, widen access in ways that the plan cannot show, or revoke most users.
 	Force bool
+	// ForceOnly agrees only to the changes with these words; see [Change.Consent].
+	ForceOnly []string
 	// Replace is for a shared state, which otherwise takes only a policy that is committed to git in File, and no older than its own.
 	Replace bool
 	// PlanOnly changes nothing. The error is [ErrRefused] if the space has drifted from the policy as last applied.
@@ -121,6 +124,7 @@ func (p Policy) read() (*policyfiles.Files, error) {
 func (p Policy) load(req *target.Request, files *policyfiles.Files) (err error) {
 	req.Text = policyfiles.Text(files)
 	req.Renew, req.Force = p.Renew, p.Force
+	req.ForceOnly = p.ForceOnly
 	req.Policy, err = matrix.LoadPolicy(files)
 	return err
 }
@@ -154,9 +158,12 @@ func resultOfApply(plan *apply.Plan) *Result {
 	if plan == nil {
 		return nil
 	}
-	r := &Result{Space: plan.Policy, Servers: plan.Servers}
-	parts := slice.Group(slice.Filter(plan.Items, func(i apply.Item) bool { return i.Part }), func(i apply.Item) string { return i.Kind + i.Name })
-	for _, item := range plan.Items {
+	return &Result{Space: plan.Policy, Servers: plan.Servers, Changes: changesOf(plan.Items)}
+}
+
+func changesOf(items []apply.Item) (changes []Change) {
+	parts := slice.Group(slice.Filter(items, func(i apply.Item) bool { return i.Part }), func(i apply.Item) string { return i.Kind + i.Name })
+	for _, item := range items {
 		action := provision.Update
 		switch {
 		case item.Part:
@@ -173,10 +180,10 @@ func resultOfApply(plan *apply.Plan) *Result {
 		case item.Mark != apply.Look:
 			item.Text = item.Mark + " " + item.Text
 		}
-		r.Changes = append(r.Changes, Change{Action: action, Kind: item.Kind, Name: item.Name, Detail: cmp.Or(item.Measured, item.Text),
-			NeedsForce: item.NeedsForce()})
+		changes = append(changes, Change{Action: action, Kind: item.Kind, Name: item.Name, Detail: cmp.Or(item.Measured, item.Text),
+			NeedsForce: item.NeedsForce(), Consent: item.Consent})
 	}
-	return r
+	return changes
 }
 
 // Provisioning says how to provision a space. A zero field keeps what the space has, or takes the default.
@@ -186,6 +193,9 @@ type Provisioning struct {
 	Replicas int               // of every stream and bucket, 1 to 5
 	Settings map[string]string // the contract's settings, such as "deployment"; they count only when the space is new
 	PlanOnly bool              // change nothing; the error is [ErrRefused] if an existing part differs from the contract
+
+	Force     bool     // also make changes that delete, strand or repeat stored messages
+	ForceOnly []string // agree only to the changes with these words; see [Change.Consent]
 }
 
 // Provision creates the accounts, streams and buckets of a contract, or repairs them, like cotalctl provision space. The servers must pass
@@ -207,7 +217,9 @@ func (d *Dir) Provision(ctx context.Context, name string, p Provisioning) (*Resu
 		req.Choice = space.Choice{Contract: p.Contract, Topology: p.Topology, Default: DefaultContract}
 		req.Replicas, req.Settings, req.Fit = p.Replicas, p.Settings, new(c.fit("provision space", servers))
 		space.UseAgent(c.env, c.offer)
-		_, err = c.changer(p.PlanOnly, &result).Provision(c.env, c.Workspace, req, false)
+		changer := c.changer(p.PlanOnly, &result)
+		changer.Consent = apply.Consent{Force: p.Force, Only: p.ForceOnly}
+		_, err = changer.Provision(c.env, c.Workspace, req, false)
 		return err
 	})
 	return result.ended(p.PlanOnly, err)
@@ -249,6 +261,10 @@ func (c call) changer(planOnly bool, result **Result) jobs.Changer {
 			} else if detail != "" {
 				r.Changes = append(r.Changes, Change{Action: "note", Kind: a.Kind, Name: a.Name, Detail: detail})
 			}
+		}
+		r.Changes = append(r.Changes, changesOf(o.Items)...)
+		for _, stale := range o.Reissue {
+			r.Changes = append(r.Changes, Change{Action: "note", Kind: apply.KindProfile, Name: stale.Profile, Detail: stale.Reason})
 		}
 		if earlier := *result; earlier != nil && r.Changes == nil { // an attempt that was overtaken has done the work
 			r.Changes = earlier.Changes

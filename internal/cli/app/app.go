@@ -32,6 +32,7 @@ type App struct {
 	Rand   io.Reader
 	Agent  keydir.Offer      // see flags.AgentFlags
 	Files  *source.Files     // reads the files named on the command line
+	Args   []string          // as they were typed
 	Given  map[string]bool   // given flags by name, and given arguments as <name>
 	Values map[string]string // values of the given string flags
 	Plane  Plane
@@ -63,7 +64,7 @@ type Plane interface {
 
 // New returns the environment of one run, and handles signals until Close.
 func New(args []string, stdin io.Reader, stdout, stderr io.Writer) *App {
-	a := &App{Stdin: stdin, Stdout: stdout, Stderr: stderr, Now: time.Now, Rand: rand.Reader, Signals: stopSignals(args),
+	a := &App{Args: args, Stdin: stdin, Stdout: stdout, Stderr: stderr, Now: time.Now, Rand: rand.Reader, Signals: stopSignals(args),
 		Files: &source.Files{Stdin: stdin, Waiting: waiting(stderr), Settle: settle}}
 	a.Resume()
 	return a

@@ -35,6 +35,7 @@ type ApplyCmd struct {
 	Verbose  bool     `short:"v" help:"Also list the subjects behind the lines of the plan."`
 	Previous bool     `help:"Return to the policy that the last change replaced."`
 	AsFound  []string `help:"Give a tightened profile back all of its at_most; repeatable." placeholder:"PROFILE"`
+	flags.ConsentFlag
 	flags.EnvFlag
 	flags.PolicyFlag
 
@@ -113,6 +114,9 @@ func (c *ApplyCmd) run(a *app.App) error {
 	err = c.stillAdmitted(a, job.Revokes, err)
 	if plan != nil && c.JSON() {
 		return errors.Join(err, app.WriteJSON(a.Stdout, plan))
+	}
+	if plan != nil && job.Verdict.Reason == apply.Harmful {
+		c.Offer(a, plan.Items)
 	}
 	if plan != nil && len(plan.Leftovers) > 0 && (err == nil || plan.Applied) {
 		c.offerDeletion(a, plan)

@@ -46,6 +46,7 @@ func (c *ApplyCmd) load(a *app.App, into target.Target, servers connect.Servers)
 		return req, err
 	}
 	req.Returning, req.Renew, req.Force, req.Creds = c.Previous, c.Renew, c.Force, c.Creds
+	req.ForceOnly = c.ForceOnly
 	file := c.File
 	if a.Given["as-found"] && len(c.AsFound) == 0 {
 		return req, exit.Usage(errors.New("--as-found is empty"), "give it a profile; is a shell variable not set?")

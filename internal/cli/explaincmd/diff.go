@@ -21,14 +21,15 @@ import (
 )
 
 type DiffCmd struct {
-	Before      string   `arg:"" help:"A credential, compiled set, policy, contract, server configuration, directory or nsc store."`
-	After       string   `arg:"" optional:"" help:"The version to compare it with."`
-	Path        string   `arg:"" optional:"" help:"With --git: the file or directory to compare."`
-	Git         bool     `help:"Take the first two arguments as git revisions."`
-	Env         []string `help:"Compare only this environment of a policy; with two, the first with the second. Default: each with itself." placeholder:"NAME"`
-	NoNewAccess bool     `help:"Exit 3 if any access is gained."`
-	Verbose     bool     `short:"v" help:"For policies, also list the subjects behind their lines."`
-	View        string   `enum:"auto,access,outline" default:"auto" help:"What to compare: access, or outline for the subjects and stores of two contracts. Default: chosen by the input."`
+	Before       string   `arg:"" help:"A credential, compiled set, policy, contract, server configuration, directory or nsc store."`
+	After        string   `arg:"" optional:"" help:"The version to compare it with."`
+	Path         string   `arg:"" optional:"" help:"With --git: the file or directory to compare."`
+	Git          bool     `help:"Take the first two arguments as git revisions."`
+	Env          []string `help:"Compare only this environment of a policy; with two, the first with the second. Default: each with itself." placeholder:"NAME"`
+	NoNewAccess  bool     `help:"Exit 3 if any access is gained."`
+	NoLostAccess bool     `help:"Exit 3 if any access is lost."`
+	Verbose      bool     `short:"v" help:"For policies, also list the subjects behind their lines."`
+	View         string   `enum:"auto,access,outline" default:"auto" help:"What to compare: access, or outline for the subjects and stores of two contracts. Default: chosen by the input."`
 	flags.DirFlag
 	Output string `short:"o" enum:"text,json,markdown" default:"text" help:"Output format: text, json, or markdown for an outline."`
 }
@@ -82,7 +83,7 @@ func (c *DiffCmd) run(a *app.App) error {
 	if report.Partial {
 		return exit.Failed(fmt.Errorf("the comparison is incomplete: %d listed as unknown", len(report.Unknown)), "fix what is listed as unknown")
 	}
-	return app.FindingsIf(c.NoNewAccess && len(report.Gained) > 0)
+	return app.FindingsIf(c.NoNewAccess && len(report.Gained) > 0 || c.NoLostAccess && report.Loses())
 }
 
 // compare compares the environments that --env names. Without it, each environment of one version is compared with the same of the other.

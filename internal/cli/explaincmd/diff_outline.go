@@ -22,12 +22,15 @@ func (c *DiffCmd) wantsOutline() bool {
 		_, err := os.Stat(name)
 		return err != nil && slices.Contains(matrix.EmbeddedNames(), name)
 	}
-	return !c.NoNewAccess && !c.Git && c.Before != c.After && embedded(c.Before) && embedded(c.After)
+	return !c.NoNewAccess && !c.NoLostAccess && !c.Git && c.Before != c.After && embedded(c.Before) && embedded(c.After)
 }
 
 func (c *DiffCmd) outline(a *app.App) error {
 	if c.NoNewAccess {
 		return exit.Usage(errors.New("--no-new-access needs --view access"), "an outline does not compare access")
+	}
+	if c.NoLostAccess {
+		return exit.Usage(errors.New("--no-lost-access needs --view access"), "an outline does not compare access")
 	}
 	sides, err := c.readChosen(a)
 	if err != nil {

@@ -3,7 +3,6 @@ package flags
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -30,7 +29,7 @@ type planDocument jobs.Outcome
 // Changer returns how the flags let a change go, and prints its outcome.
 func (f PlanFlags) Changer(a *app.App) jobs.Changer {
 	return jobs.Changer{Context: a.Ctx, PlanOnly: f.Plan, Offline: a.Given["offline"],
-		Show: func(o jobs.Outcome) error { return f.print(a.Stdout, planDocument(o)) }}
+		Show: func(o jobs.Outcome) error { return f.print(a, planDocument(o)) }}
 }
 
 // Finish is [jobs.Changer.Repair] for the results of a function that plans.
@@ -49,7 +48,8 @@ func (f PlanFlags) CarryOut(a *app.App, change *space.Change, err error) error {
 	return f.Changer(a).CarryOut(change)
 }
 
-func (f PlanFlags) print(w io.Writer, plan planDocument) error {
+func (f PlanFlags) print(a *app.App, plan planDocument) error {
+	w := a.Stdout
 	if f.JSON() {
 		return app.WriteJSON(w, plan)
 	}
@@ -63,6 +63,8 @@ func (f PlanFlags) print(w io.Writer, plan planDocument) error {
 	if err := tw.Flush(); err != nil {
 		return err
 	}
+	apply.Write(a.Screen(), apply.Describe(plan.Items).Lines()...)
+	apply.Write(a.Screen(), (&apply.Plan{Reissue: plan.Reissue}).Users()...)
 	of := "system account"
 	if plan.Space != "" {
 		of = "space " + plan.Space

@@ -15,6 +15,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
@@ -161,7 +163,11 @@ func ProvisionQuietly(a *app.App, request space.Request) error {
 	if err != nil {
 		return err
 	}
-	return change.Apply()
+	err = change.Drive(apply.Flags{}, true, func() error { return nil })
+	if words := apply.Words(change.Verdict.Items); len(words) > 0 {
+		return exit.Refused(errors.New(err.Error()), "if you intend that, first run cotalctl provision space "+change.Plan.Space+a.Reach()+flags.ForceOnly(words))
+	}
+	return err
 }
 
 // Wait limits each wait of one component for another. It is long because they share a machine, which may be busy.

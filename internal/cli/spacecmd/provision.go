@@ -6,6 +6,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
@@ -25,6 +26,8 @@ type ProvisionSpaceCmd struct {
 	CutFrom    string `help:"Move the space from this contract to that of --contract. This cannot be undone. See cotalctl cutover plan." placeholder:"CONTRACT"`
 	Adopt      bool   `help:"Only make an outdated copy of the space directory the current one, because the newer copy is lost."`
 	Shares     string `help:"Bound Cotal's messages, and charge them to their senders. Default: unchanged, and on for a new space." placeholder:"on|off"`
+	Force      bool   `help:"Also make changes that delete, strand or repeat stored messages."`
+	flags.ConsentFlag
 	flags.LimitFlags
 	flags.DirFlag
 	flags.ContractFlags
@@ -64,11 +67,21 @@ func (c *ProvisionSpaceCmd) run(a *app.App) error {
 		return err
 	}
 	req.Creds, req.Fit = c.Creds, new(c.FitFlags.Before(a, "provision space", servers))
-	change, err := c.Changer(a).Provision(a.Env(), a.Work, space.Under(operator, req), c.Adopt)
+	changer := c.Changer(a)
+	changer.Consent = c.Consent()
+	change, err := changer.Provision(a.Env(), a.Work, space.Under(operator, req), c.Adopt)
+	if change != nil && change.Verdict.Reason == apply.Harmful && !c.JSON() {
+		c.Offer(a, change.Verdict.Items)
+	}
 	if err == nil && !c.Adopt && !c.Plan && change.Plan.Pending() > 0 {
 		a.NextOnServers(c.Name, change.Told())
 	}
 	return err
+}
+
+// Consent returns the harm that the flags agree to.
+func (c *ProvisionSpaceCmd) Consent() apply.Consent {
+	return apply.Consent{Force: c.Force, Only: c.ForceOnly}
 }
 
 // Fill adds to a request what the flags say about the space itself.

@@ -1,12 +1,17 @@
 package accounts
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/nats/census"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // LiveUser is a user that is connected to an account.
@@ -16,6 +21,8 @@ type LiveUser struct {
 	Client            string // the name of the connection
 	Tags              []string
 	IssuedAt, Expires int64 // Unix seconds; 0: not known, or none
+
+	Subscriptions []subject.Entry // only from [Link.Subscribers]
 }
 
 // LiveUsers returns an account's connected users, once for each connection.
@@ -23,16 +30,42 @@ func (l *Link) LiveUsers(ctx context.Context, account string) ([]LiveUser, error
 	ctx, cancel := context.WithTimeout(ctx, l.Doctor.Opts.Timeout)
 	defer cancel()
 	all, err := l.Connections(ctx, account, false)
-	var out []LiveUser
+	return usersOf(all), err
+}
+
+// bytesPerSubscription is a generous size of one in a list of connections.
+const bytesPerSubscription = 512
+
+// Subscribers is [Link.LiveUsers] with the subscriptions. It fails if their list might be too large for a leaf node connection.
+func (l *Link) Subscribers(ctx context.Context, account string) ([]LiveUser, error) {
+	if l.Doctor == nil {
+		return nil, errors.New("there is no login with which to list the connections")
+	}
+	if l.Census != nil && slices.ContainsFunc(l.Census.Servers, l.Census.Far) {
+		all, err := l.Connections(ctx, account, false)
+		size := 0
+		for _, c := range all {
+			size += c.Subscribed * bytesPerSubscription
+		}
+		if err != nil || size > l.MaxPayload()/2 {
+			return nil, cmp.Or(err, jsapi.ErrManySubjects)
+		}
+	}
+	all, err := l.Connections(ctx, account, true)
+	return usersOf(all), err
+}
+
+func usersOf(all []census.Connection) (out []LiveUser) {
 	for _, c := range all {
 		user := LiveUser{User: c.User, Issuer: c.Issuer, Name: c.Name, Tags: c.Tags}
 		if u, err := jwt.DecodeUserClaims(c.JWT); err == nil {
 			user = LiveUser{User: u.Subject, Issuer: u.Issuer, Name: u.Name, Tags: u.Tags, IssuedAt: u.IssuedAt, Expires: u.Expires}
 		}
 		user.Client = c.Client
+		user.Subscriptions = c.Entries()
 		out = append(out, user)
 	}
-	return out, err
+	return out
 }
 
 // Connections lists an account's connections on all servers. The connection's timeout applies to each page.

@@ -210,3 +210,30 @@ func filterText(filter *contract.Template) string {
 	}
 	return filter.Source
 }
+
+// Newcomers returns a note for each existing profile that gets new users, with the lines that they get. old may be nil.
+func Newcomers(old, next *contract.Contract) (notes []Item) {
+	if old == nil {
+		return nil
+	}
+	known := contract.Renamed(old, next).Profiles
+	joined := map[string]bool{}
+	for _, item := range UserDiff(old, next) {
+		if _, profile := item.Owner(); item.Mark == Add && known[profile] != nil {
+			joined[profile] = true
+		}
+	}
+	lines := map[string][]string{}
+	for _, s := range next.Statements {
+		grants := s.Section == "profiles" && s.Key != "" && s.Key != contract.KeyWas
+		if grants && joined[s.Name] {
+			line := s.Key + " " + s.Value
+			lines[s.Name] = append(lines[s.Name], line+glosses[line])
+		}
+	}
+	for _, profile := range sorted.Keys(lines) {
+		text := "a new user gets: " + strings.Join(sorted.Set(lines[profile]), "; ")
+		notes = append(notes, Item{Mark: Look, Kind: KindProfile, Name: profile, Text: text, Effect: Note})
+	}
+	return notes
+}

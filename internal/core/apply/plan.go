@@ -1,5 +1,6 @@
 // Package apply holds the part of applying a policy that is the same for every target: the checks that a policy must pass (check.go), the
-// difference between two versions (diff.go), and the plan that the user confirms (plan.go). It reads no files and connects to nothing.
+// difference between two versions (diff.go), the plan that the user confirms (plan.go), and what becomes of it
+// (decide.go). It reads no files and connects to nothing.
 package apply
 
 import (
@@ -50,7 +51,7 @@ const (
 	Revokes Effect = "revokes" // more than half of the users are removed, or a user permanently loses a password
 	Unmet   Effect = "unmet"   // apply cannot change it, and the policy is not fully enforced until it is fixed
 	Drift   Effect = "drift"   // a user differs from what the policy has as found; apply does not change it
-	Refused Effect = "refused" // the change is impossible; see LeaveStores
+	Refused Effect = "refused" // the change is impossible; see [Decide]
 )
 
 // Item is one line of a plan.
@@ -67,6 +68,10 @@ type Item struct {
 	Set      string  `json:"set,omitempty"`      // the set through which the profile has the line
 	Stranger bool    `json:"stranger,omitempty"` // the user belongs to no profile
 	Reaches  string  `json:"reaches,omitempty"`  // the profiles that get messages through a stream or export, joined by commas
+	Stops    string  `json:"stops,omitempty"`    // the profiles for which something stops although their lines stay, joined by commas
+	Consent  string  `json:"consent,omitempty"`  // the word with which --force-only agrees to this harm
+	Cause    string  `json:"-"`                  // what in the change does a harm, as far as Text does not say it
+	Readers  string  `json:"-"`                  // the profiles that had the consumer, joined by commas
 	Ends     bool    `json:"-"`                  // true if the item removes a profile
 	Absent   bool    `json:"-"`                  // true if the item is a store with manage: false that does not exist
 	OfGrants bool    `json:"-"`                  // new grants do this to a consumer, so it happens even if the stores are left as they are
@@ -87,6 +92,27 @@ func (i Item) NeedsForce() bool {
 // AboutStore reports whether an item concerns a stream, bucket, object store or consumer.
 func (i Item) AboutStore() bool {
 	return slices.Contains([]string{KindStream, KindBucket, KindObjects, KindConsumer}, i.Kind)
+}
+
+// Phase is a part of a run. A run can stop after each.
+type Phase int
+
+// The phases, from the most urgent on.
+const (
+	RevokePhase Phase = iota + 1
+	GrantPhase
+	StorePhase
+)
+
+// Phase returns the part of the run that does what the item says.
+func (i Item) Phase() Phase {
+	switch {
+	case i.Ends || i.Kind == KindUser && i.Mark == Remove || i.Effect == Revokes:
+		return RevokePhase
+	case i.AboutStore() && !i.OfGrants:
+		return StorePhase
+	}
+	return GrantPhase
 }
 
 // Reissue names a profile whose credentials must be minted and handed out again.
@@ -127,6 +153,8 @@ type Plan struct {
 
 	// Disconnect names the connected users whose credential stops working.
 	Disconnect []string `json:"disconnect,omitempty"`
+	// Removed names the users and profiles that were removed although the rest of the plan was refused.
+	Removed []string `json:"removed,omitempty"`
 	// Leftovers are the stores and consumers that were removed from the policy and still exist, as --delete takes them.
 	Leftovers []string `json:"leftovers,omitempty"`
 	// JustLeft are those of this change, and LeftInUse those whose deletion loses messages or positions.
@@ -254,6 +282,7 @@ func (p *Plan) With(effects ...Effect) []string {
 func (i Item) Same(other Item) bool {
 	i.Messages, other.Messages = nil, nil
 	i.Measured, other.Measured = "", ""
+	i.Consent = other.Consent
 	return i == other
 }
 
@@ -288,22 +317,6 @@ func (p *Plan) Urgent() bool {
 	return p.AtLimit || p.Revokes() || slices.ContainsFunc(p.Items, func(i Item) bool {
 		return i.Effect == Repair && !i.AboutStore() || i.Work() && i.Kind == KindUser && i.Text != ""
 	})
-}
-
-// LeaveStores removes the changes of stores and consumers from an urgent plan, if they are the only items with a blocking effect. The rest
-// can then be applied. It removes all of these changes, because they depend on each other.
-func (p *Plan) LeaveStores(blocking ...Effect) {
-	blocks := func(i Item) bool { return slices.Contains(blocking, i.Effect) }
-	blocksRest := func(i Item) bool { return blocks(i) && (!i.AboutStore() || i.OfGrants) }
-	onlyStoresBlock := slices.ContainsFunc(p.Items, blocks) && !slices.ContainsFunc(p.Items, blocksRest)
-	if !p.Urgent() || !onlyStoresBlock || p.GrantsNeedStores {
-		return
-	}
-	for _, item := range p.Items {
-		if item.Work() && item.AboutStore() && !item.OfGrants && !slices.Contains(p.Undone, item.Name) {
-			p.Undone = append(p.Undone, item.Name)
-		}
-	}
 }
 
 // Same reports whether a plan makes the changes that were confirmed. It ignores counts of messages and connected users, consumers made by

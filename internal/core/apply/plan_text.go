@@ -31,7 +31,7 @@ func (p *Plan) Lines() []string {
 		out = append(out, "skipped, so that the rest can be applied: "+strings.Join(p.Undone, ", "))
 		out = append(out, p.keptRoutes()...)
 	}
-	out = slices.Concat(out, p.users(), p.outside())
+	out = slices.Concat(out, p.Users(), p.outside())
 	if n := p.AsFound; n != nil {
 		out = append(out, fmt.Sprintf("%d of %s as found", n.Users, textfmt.Count(n.Of, "user")))
 	}
@@ -81,8 +81,8 @@ func (p *Plan) Files(dir string) []string {
 	return []string{line, fmt.Sprintf("each client must set its inbox prefix, such as %s for %s", first.Inbox, first.User)}
 }
 
-// users says who needs a new credential, who is disconnected and who reconnects.
-func (p *Plan) users() []string {
+// Users says who needs a new credential, who is disconnected and who reconnects.
+func (p *Plan) Users() []string {
 	var out []string
 	for _, r := range p.Reissue {
 		verb := "must be handed out again"
@@ -93,6 +93,7 @@ func (p *Plan) users() []string {
 	}
 	if len(p.Disconnect) > 0 {
 		out = append(out, "disconnects "+textfmt.Some(p.Disconnect, mostName))
+		out = append(out, "a revert does not bring a revoked credential back: such a client needs a new one")
 	}
 	users := 0
 	for _, n := range p.Reconnect {

@@ -48,8 +48,8 @@ func About(runs []Entry, name string) (kept []Entry) {
 		return i.AboutStore() && (store == name || i.Name == name)
 	}
 	concerns := func(i apply.Item) bool {
-		if i.AboutStore() || i.Reaches != "" || ofStore(i) {
-			return ofStore(i) || slices.ContainsFunc(strings.Split(i.Reaches, ","), isProfile)
+		if i.AboutStore() || i.Reaches+i.Stops != "" || ofStore(i) {
+			return ofStore(i) || slices.ContainsFunc(strings.Split(i.Reaches+i.Stops, ","), isProfile)
 		}
 		return i.Kind == apply.KindUser && (isNamed(i.Name) || isNamed(profileOf(i.Name))) ||
 			i.Kind == apply.KindProfile && isProfile(i.Name)

@@ -90,6 +90,18 @@ func Remove(f *Files, section, name string) (*Files, error) {
 	return f.removeAt(f.placesOf(section, name), section, name)
 }
 
+// RemoveUser takes a name out of the users of a profile.
+func RemoveUser(f *Files, profile, name string) (*Files, error) {
+	return Edit(f, []string{"users", profile}, func(data []byte, path []string) ([]byte, error) {
+		users := File{}.with(data).Root.Child(path...)
+		if users.IsMap() {
+			return yamledit.Delete(data, append(path, name))
+		}
+		others := slice.Filter(slice.Map(users.OneOrMore(), source.Node.Text), func(other string) bool { return other != name })
+		return yamledit.Set(data, path, "["+strings.Join(slice.Map(others, yamledit.Scalar), ", ")+"]")
+	})
+}
+
 // Replace gives a name of a section a value in flow style, which is then all that the policy says of it.
 func Replace(f *Files, section, name, value string) (*Files, error) {
 	places := f.placesOf(section, name)

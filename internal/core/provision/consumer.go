@@ -31,7 +31,10 @@ func (p *planner) consumers(ctx context.Context, declared []*contract.Consumer) 
 }
 
 // mutable lists the consumer settings that an update may repair. A difference in any other setting makes it a different consumer.
-var mutable = []string{"ack_wait", "max_deliver", "max_ack_pending", "max_waiting", "inactive_threshold", "num_replicas", "description", "backoff"}
+var mutable = []string{"ack_wait", "max_deliver", "max_ack_pending", "inactive_threshold", "num_replicas", "description", "backoff"}
+
+// Mutable reports whether provisioning changes a setting of an existing consumer.
+func Mutable(setting string) bool { return slices.Contains(mutable, setting) }
 
 // durable plans one durable consumer. If it is declared as "after-frontier", it starts at the stream sequence frontier+1.
 func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.Scope, frontier uint64) error {
@@ -73,6 +76,10 @@ func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.
 		verb = "update"
 		decideConsumer(&a, resources.DiffConsumer(actual.Config, declared))
 	}
+	a.Durable = cmp.Or(a.Durable, &Durable{Declared: declared, Actual: actual, Next: declared})
+	if flaw := consumerFlaw(declared, p.store(stream).Next()); flaw != "" && (a.Action == Create || a.Action == Update) {
+		a.refuse("the server does not accept a consumer with " + flaw)
+	}
 	p.actions = append(p.actions, a)
 	return nil
 }
@@ -108,7 +115,7 @@ func decideConsumer(a *Action, changes []resources.Change) {
 	a.Action = None
 	for _, c := range changes {
 		a.Diff = append(a.Diff, c.String())
-		if !slices.Contains(mutable, c.Field) {
+		if !Mutable(c.Field) {
 			a.Action, a.Reason = Refuse, c.Field+" of a durable cannot be changed in place: that would make it a different consumer"
 		} else if a.Action != Refuse {
 			a.Action = Update
@@ -193,6 +200,10 @@ func (s *Session) ConsumerInfos(ctx context.Context, account, stream string) ([]
 	if err != nil {
 		return nil, err
 	}
+	return c.consumers(ctx, stream)
+}
+
+func (c *Conn) consumers(ctx context.Context, stream string) ([]ConsumerInfo, error) {
 	// A cluster sorts its pages by the name that the client gave. Consumers without one come in a new order each time, so one pass over the
 	// pages can miss a third of them. The API has no list of one moment: a deletion between two pages can hide another consumer.
 	const mostPasses = 40

@@ -72,11 +72,12 @@ func (c *ConsumerInfo) Settled() bool {
 	return c.Config.Metadata()[narrowedMark] != nil && c.Redelivers() == nil
 }
 
-// Durable describes a consumer in the plan of a policy.
+// Durable describes a consumer in the plan of a space.
 type Durable struct {
 	Ownership Ownership        // Owned, Adopted or Unmarked
 	Declared  resources.Config // of an existing consumer, only the filters and the stated settings in it apply
 	Actual    *ConsumerInfo    // nil if it does not exist
+	Next      resources.Config // all settings of an existing one after the run
 	Narrows   bool
 	Widens    bool
 	Rewinds   bool // the update fetches the stored messages of the new subjects
@@ -104,7 +105,7 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 		label = p.space.Label(a.Account, a.Name)
 	}
 	switch {
-	case marked || store.Ownership.TookConsumers() && p.space.MadeUnmarked != nil && p.space.MadeUnmarked(a.Name, actual.Config):
+	case marked || store.Ownership.TookConsumers() && p.space.MadeUnmarked != nil && p.space.MadeUnmarked(a.Name, actual):
 	case store.Ownership.TookConsumers() && p.space.Returns != nil && p.space.Returns(a.Account, a.Name, actual.Created, actual.Config):
 	case slices.Contains(p.space.Adopt, label):
 		d.Ownership = Adopted
@@ -126,13 +127,7 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 		a.Reason = fmt.Sprintf("its max_deliver of %d is below the number of values of its backoff: state both in the policy", most)
 		return
 	}
-	was := resources.Number(actual.Config["max_deliver"])
-	is := resources.Number(next["max_deliver"])
-	if lowers := is > 0 && (was <= 0 || is < was); lowers && actual.Unacked > 0 {
-		const text = "with the lower max_deliver it can give up on "
-		a.Risks = append(a.Risks, Risk{Text: text + "unacknowledged messages", Messages: &actual.Unacked,
-			Measured: text + Amount{actual.Unacked, true}.Of("unacknowledged message")})
-	}
+	d.Next = next
 	d.Widens = gained != ""
 	d.Rewinds = d.Widens && retention == "workqueue" && actual.canRewind()
 	if d.Rewinds {
@@ -144,9 +139,6 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 	}
 	if d.Narrows, d.rank = lost != "", 2; d.Narrows == (retention == "workqueue") {
 		d.rank = 1
-	}
-	if gained != "" && d.Ownership == Adopted {
-		a.Risks = append(a.Risks, Risk{Text: "its present readers would also get " + string(gained), Widens: true})
 	}
 	needs := a.Needs
 	a.apply = func(ctx context.Context) error { return p.refilter(ctx, stream, d, needs) }

@@ -80,5 +80,10 @@ func (e *APIError) Hint() string {
 	return ""
 }
 
-// NoRoom reports whether a server has refused a stream because it cannot reserve its size.
-func NoRoom(err error) bool { return jsapi.CodeOf(err) == jsapi.CodeNoStorage }
+// NoRoom reports whether a stream was refused because no server can reserve its size.
+func NoRoom(err error) bool {
+	if refused, ok := errors.AsType[*RefusedError](err); ok {
+		return refused.Actions[0].noRoom
+	}
+	return jsapi.CodeOf(err) == jsapi.CodeNoStorage
+}

@@ -40,26 +40,16 @@ type Action struct {
 	Action  string   `json:"action"`
 	Diff    []string `json:"diff"`
 	Reason  string   `json:"reason,omitempty"` // why the action is refused, and what to do
-	Store   *Store   `json:"-"`                // set for streams in the plan of a policy
-	Durable *Durable `json:"-"`                // set for consumers in the plan of a policy
-	Risks   []Risk   `json:"-"`                // set only in the plan of a policy
+	Store   *Store   `json:"-"`                // set for streams
+	Durable *Durable `json:"-"`                // set for the consumers that are created with a space
 	Needs   []string `json:"-"`                // the JetStream requests that only this step needs
 
 	Changes []resources.Change `json:"-"` // set for streams that exist
 
 	apply  func(context.Context) error
 	onDisk bool    // it is about a stream that has, or will have, a folder in the store of a server
+	noRoom bool    // it is refused for its size
 	growth *growth // set if replicas must catch up after apply
-}
-
-// Risk is harm that a step can do, and that the user must agree to.
-type Risk struct {
-	Text     string
-	Measured string  // Text with figures, or ""
-	Harmless bool    // the figures show that nothing is lost
-	Widens   bool    // true if the step grants more access; false if it can lose messages
-	Messages *uint64 // the number of messages at stake, or nil
-	AskedFor bool    // the policy turns on a flag that no server turns off
 }
 
 // Plan is what would change, in the order in which it would be applied.
@@ -67,6 +57,10 @@ type Plan struct {
 	Schema  string   `json:"schema"`
 	Space   string   `json:"space"`
 	Actions []Action `json:"actions"`
+
+	// Others are the streams that a contract does not declare, and Listed the accounts of which the plan has all streams.
+	Others []Action `json:"-"`
+	Listed []string `json:"-"`
 }
 
 // Refused returns the refused actions.
@@ -85,16 +79,10 @@ func (p *Plan) Pending() int {
 	return n
 }
 
-// Drift counts the updates that would bring the broker back to the contract and its parameters. A plan cannot tell whether a record was
+// Repairs reports whether the action would bring the broker back to the contract and its parameters. A plan cannot tell whether a record was
 // edited or its holder's parameters changed, so both count.
-func (p *Plan) Drift() int {
-	n := 0
-	for _, a := range p.Actions {
-		if a.Action == Update && a.Kind != KindConfig && a.Kind != KindContract { // these change only the directory
-			n++
-		}
-	}
-	return n
+func (a Action) Repairs() bool {
+	return a.Action == Update && a.Kind != KindConfig && a.Kind != KindContract // these change only the directory
 }
 
 // RefusedError reports that a plan has refused actions. None of the plan was applied.
@@ -160,4 +148,9 @@ func (p *Plan) Apply(ctx context.Context, after func(Action)) error {
 		after(a)
 	}
 	return awaitReplicas(ctx, growing, done, after)
+}
+
+func (a *Action) refuse(why string) {
+	a.Action = Refuse
+	a.Reason = why
 }

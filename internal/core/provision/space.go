@@ -25,16 +25,23 @@ type Space struct {
 	Adopt    []string                          // policy only: existing streams, and consumers as STREAM/NAME, to take over
 	Label    func(account, name string) string // how Adopt calls a consumer; nil means by its name
 	Single   bool                              // policy only: use one replica, whatever is declared
-	Servers  int                               // policy only: number of servers; 0 if unknown
+	Servers  int                               // number of servers; 0 if unknown
 	Requests []string                          // policy only: further JetStream API requests that the provisioner may send; see [ConsumerRequests]
 	// FixedLogin means that Connect ignores the rows that it is asked for, so that no message can be read.
 	FixedLogin bool
 	// MadeUnmarked reports whether the consumer STREAM/NAME is a policy's although it lacks the mark. It may be nil.
-	MadeUnmarked func(name string, actual resources.Config) bool
+	MadeUnmarked func(name string, actual *ConsumerInfo) bool
 	// Returns is MadeUnmarked for a consumer whose line was removed, and is now back. It may be nil.
 	Returns func(account, name, created string, actual resources.Config) bool
 	// Standstill is how long to wait for new replicas without progress. 0 means a minute, or the connect timeout if that is longer.
 	Standstill time.Duration
+	Capacities []Capacity // of all servers with JetStream; nil if they are not known
+	// Earlier are the accounts in which a contract that is being replaced has stores. A plan lists all streams there.
+	Earlier []string
+	// Observe connects to an account with a login that may send just some JetStream requests. A contract's own profiles cannot see what
+	// it does not declare. If it is nil, a policy's provisioner sends them.
+	Observe func(ctx context.Context, account string, requests ...string) (*Conn, error)
+
 	// Connect opens a connection to an account with a credential of a profile, compiled and minted for this one use.
 	// The caller of Connect closes it.
 	Connect func(ctx context.Context, account, profile string, in compile.Input) (*Conn, error)
@@ -64,7 +71,8 @@ type planner struct {
 	actions []Action
 
 	resources []*contract.Resource // those of the account, sorted by id
-	stores    map[string]*Store    // policy only: by stream
+	stores    map[string]*Store    // by stream
+	listed    bool                 // the actions have all streams of the account
 }
 
 // turnTo makes p.conn fit for the name of an [Action], unless it is nil.
@@ -177,13 +185,15 @@ func (s *Session) Plan(ctx context.Context, fresh []string) (*Plan, error) {
 	plan := &Plan{Schema: PlanSchema, Space: s.space.Name, Actions: []Action{}}
 	stores := slice.Group(sorted.Values(s.space.Contract.Resources), func(r *contract.Resource) string { return scope.Account(r.ID) })
 	consumers := slice.Group(sorted.Values(s.space.Contract.Consumers), func(d *contract.Consumer) string { return scope.Account(d.Resource) })
-	for _, account := range s.space.Topology.Accounts {
+	for _, account := range slice.AppendNew(slices.Clone(s.space.Topology.Accounts), s.space.Earlier...) {
 		p := &planner{space: s.space, session: s, scope: scope, account: account, resources: stores[account]}
-		if p.resources == nil && !s.space.Contract.Policy {
+		p.listed = slices.Contains(fresh, account)
+		provisions := p.resources != nil || s.space.Contract.Policy
+		if !provisions && !slices.Contains(s.space.Earlier, account) {
 			continue // nothing to provision, so no credential is needed
 		}
 		p.lazy = func(ctx context.Context, name string) (*Conn, error) { return s.conn(ctx, account, name) }
-		if !slices.Contains(fresh, account) {
+		if provisions && !p.listed {
 			if p.conn, err = s.conn(ctx, account, ""); err != nil {
 				return nil, err
 			}
@@ -197,10 +207,24 @@ func (s *Session) Plan(ctx context.Context, fresh []string) (*Plan, error) {
 		if err := p.records(ctx); err != nil {
 			return nil, err
 		}
-		plan.Actions = append(plan.Actions, p.actions...)
+		p.addTo(plan)
 	}
 	RefuseTwins(plan)
+	refuseExcess(plan, s.space.Capacities)
 	return plan, nil
+}
+
+func (p *planner) addTo(plan *Plan) {
+	if p.listed {
+		plan.Listed = append(plan.Listed, p.account)
+	}
+	for _, a := range p.actions {
+		if a.Store != nil && a.Store.Ownership == Undeclared && !p.space.Contract.Policy {
+			plan.Others = append(plan.Others, a)
+		} else {
+			plan.Actions = append(plan.Actions, a)
+		}
+	}
 }
 
 // records plans the initial entries of buckets. An entry that exists is left alone: from then on it belongs to its writers.

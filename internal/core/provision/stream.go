@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
@@ -21,7 +22,33 @@ func (p *planner) streams(ctx context.Context) error {
 			return fmt.Errorf("%s: resource %s: %w", r.Pos, r.ID, err)
 		}
 	}
+	if err := p.listOthers(ctx); err != nil {
+		return err
+	}
+	p.indexStores()
+	p.handOverSubjects()
 	return nil
+}
+
+// listOthers adds the streams that a contract does not declare, if a change may concern them.
+func (p *planner) listOthers(ctx context.Context) error {
+	changes := slices.ContainsFunc(p.actions, func(a Action) bool { return a.Action != None })
+	if p.listed || p.space.Observe == nil || !changes && p.space.Earlier == nil {
+		return nil
+	}
+	c, err := p.session.observer(ctx, p.account)
+	if err != nil {
+		return err
+	}
+	existing, err := c.streams(ctx)
+	for _, a := range p.actions {
+		delete(existing, a.Name)
+	}
+	for _, name := range sorted.Keys(existing) {
+		p.leave(name, Undeclared, existing[name])
+	}
+	p.listed = true
+	return err
 }
 
 func (p *planner) resource(ctx context.Context, r *contract.Resource) error {
@@ -76,6 +103,12 @@ func (p *planner) streamAction(r *contract.Resource, declared resources.Config, 
 		}
 	}
 	a.apply = write
+	a.Store = storeOf(actual, Owned)
+	a.Store.Declared = declared
+	a.Store.Changes = a.Changes
+	if why := p.whyRefused(a.Store); why != "" && a.Action != None {
+		a.refuse(why)
+	}
 	return a
 }
 
@@ -142,18 +175,21 @@ func onlyReplicas(changes []resources.Change) bool {
 type streamInfo struct {
 	Config  resources.Config `json:"config"`
 	Cluster *peers           `json:"cluster"` // nil on a standalone server
-	State   struct {
-		Consumers int64     `json:"consumer_count"`
-		Messages  uint64    `json:"messages"`
-		Last      uint64    `json:"last_seq"`
-		First     uint64    `json:"first_seq"`
-		Bytes     uint64    `json:"bytes"`
-		Subjects  uint64    `json:"num_subjects"`
-		Deleted   uint64    `json:"num_deleted"` // between First and Last
-		Oldest    time.Time `json:"first_ts"`
-		Newest    time.Time `json:"last_ts"`
-	} `json:"state"`
-	Now time.Time `json:"ts"` // by the server's clock
+	State   State            `json:"state"`
+	Now     time.Time        `json:"ts"` // by the server's clock
+}
+
+// State is what a stream holds.
+type State struct {
+	Consumers int64     `json:"consumer_count"`
+	Messages  uint64    `json:"messages"`
+	Last      uint64    `json:"last_seq"`
+	First     uint64    `json:"first_seq"`
+	Bytes     uint64    `json:"bytes"`
+	Subjects  uint64    `json:"num_subjects"`
+	Gaps      uint64    `json:"num_deleted"` // between First and Last
+	Oldest    time.Time `json:"first_ts"`
+	Newest    time.Time `json:"last_ts"`
 }
 
 func (s *streamInfo) name() string { return fmt.Sprint(s.Config["name"]) }

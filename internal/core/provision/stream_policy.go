@@ -16,7 +16,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
-	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // Ownership says whether a policy may change a stream or consumer.
@@ -37,18 +36,24 @@ const (
 // TookConsumers reports whether earlier runs would have created the policy's consumers on a stream with this ownership.
 func (o Ownership) TookConsumers() bool { return o == Owned || o == Unmanaged || o == Dropped }
 
-// Store describes a stream in the plan of a policy.
+// Store describes a stream in a plan.
 type Store struct {
 	Ownership Ownership
-	Messages  uint64
-	Consumers int64
-	Newest    time.Time        // of the last message
-	Last      uint64           // its sequence
-	Actual    resources.Config // nil if the stream does not exist
-	Declared  resources.Config // nil if the stream is left alone
-	Changes   []resources.Change
-	Rollups   bool               // true if the stream is left alone and allows rollups, which the policy forbids
-	Routes    []resources.Change // those of a stream that is left alone, if the policy does not describe them
+	State
+	Now      time.Time        // when the server reported that
+	Actual   resources.Config // nil if the stream does not exist
+	Declared resources.Config // nil if the stream is left alone
+	Changes  []resources.Change
+	Rollups  bool               // true if the stream is left alone and allows rollups, which the policy forbids
+	Routes   []resources.Change // those of a stream that is left alone, if the policy does not describe them
+}
+
+// storeOf takes nil for a stream that does not exist.
+func storeOf(info *streamInfo, owner Ownership) *Store {
+	if info == nil {
+		return &Store{Ownership: owner}
+	}
+	return &Store{Ownership: owner, State: info.State, Now: info.Now, Actual: info.Config}
 }
 
 var routeKeys = []string{contract.KeyRepublish, contract.KeyTransform}
@@ -103,7 +108,7 @@ func (p *planner) policyResources(ctx context.Context) error {
 			return fmt.Errorf("%s: resource %s: %w", r.Pos, r.ID, err)
 		}
 		name := config["name"].(string)
-		p.policyResource(ctx, r, config, existing[name])
+		p.policyResource(r, config, existing[name])
 		declared[name] = config
 	}
 	for _, name := range sorted.Keys(existing) {
@@ -113,43 +118,21 @@ func (p *planner) policyResources(ctx context.Context) error {
 			p.leave(name, Undeclared, info)
 		}
 	}
+	p.listed = true
+	p.indexStores()
+	p.releaseSubjects(declared)
+	p.handOverSubjects()
+	return nil
+}
+
+func (p *planner) indexStores() {
 	p.stores = map[string]*Store{}
 	for _, a := range p.actions {
 		p.stores[a.Name] = a.Store
 	}
-	p.releaseSubjects(declared)
-	p.refuseOverlaps(declared)
-	// Updates come before creates: a new stream may take over subjects that an existing one gives up.
-	slices.SortStableFunc(p.actions, func(a, b Action) int { return cmp.Compare(b.Action, a.Action) })
-	p.orderUpdates(declared)
-	return nil
 }
 
-// orderUpdates moves a stream that gives up a subject ahead of the stream that takes it. It refuses a cycle.
-func (p *planner) orderUpdates(declared map[string]resources.Config) {
-	var holding subject.Table[string]
-	waiting := map[string]bool{}
-	for _, a := range p.actions {
-		if waiting[a.Name] = a.Action == Update; waiting[a.Name] {
-			holding.Add(a.Name, a.Store.Actual.Patterns("subjects")...)
-		}
-	}
-	for rest := p.actions; len(rest) > 0 && rest[0].Action == Update; rest = rest[1:] {
-		next := slices.IndexFunc(rest, func(a Action) bool {
-			return a.Action == Update && !slices.ContainsFunc(holding.Overlapping(declared[a.Name].Patterns("subjects")...), func(other string) bool {
-				return other != a.Name && waiting[other]
-			})
-		})
-		if next < 0 {
-			rest[0].Action, rest[0].Reason = Refuse, "these streams swap subjects: apply the change in two steps, and first remove the subjects from one stream"
-			return
-		}
-		rest[0], rest[next] = rest[next], rest[0]
-		delete(waiting, rest[0].Name)
-	}
-}
-
-func (p *planner) policyResource(ctx context.Context, r *contract.Resource, declared resources.Config, actual *streamInfo) {
+func (p *planner) policyResource(r *contract.Resource, declared resources.Config, actual *streamInfo) {
 	name := declared["name"].(string)
 	switch {
 	case r.Domain != "":
@@ -161,26 +144,14 @@ func (p *planner) policyResource(ctx context.Context, r *contract.Resource, decl
 	case actual != nil && !p.marked(actual) && !slices.Contains(p.space.Adopt, name):
 		p.leave(name, Unmarked, actual).compare(declared)
 	default:
-		store := p.complete(r, declared, actual)
+		p.complete(r, declared, actual)
 		a := p.streamAction(r, declared, actual)
-		a.Store, a.Risks = store, p.risks(ctx, store, actual)
-		if conflict := jsmodel.Conflict(declared); conflict != "" && a.Action != None {
-			a.Action, a.Reason = Refuse, "the server does not accept a stream with "+conflict
-		} else if actual == nil && declared["sealed"] == true {
-			a.Action, a.Reason = Refuse, "the server seals only a stream that exists: apply it without sealed first"
-		} else if store.Actual["sealed"] == true && declared["sealed"] != true {
-			a.Action, a.Reason = Refuse, "it is sealed, which cannot be undone: give it sealed: true in the policy"
+		if actual != nil && !p.marked(actual) {
+			a.Store.Ownership = Adopted
 		}
-		if lost := store.unstated(); lost != "" {
-			a.Action, a.Reason = Refuse, "adopting it would remove its "+lost+", which the policy does not state: "+
-				"state it, give it manage: false, or remove that on the server first"
-		}
-		if p.space.Servers != 1 && store.changes("placement") && (store.changes(replicas) || store.changes("retention")) {
-			a.Action, a.Reason = Refuse, "the server cannot move a stream while its replicas or retention change: apply the new placement in a run of its own"
-		}
-		want, have := resources.Number(declared[replicas]), int64(p.space.Servers)
-		if have > 0 && want > have && want > resources.Number(store.Actual[replicas]) {
-			a.Action, a.Reason = Refuse, fmt.Sprintf("%d replicas need as many servers, but there are %d: lower replicas, or add servers", want, have)
+		if lost := a.Store.unstated(); lost != "" {
+			a.refuse("adopting it would remove its " + lost + ", which the policy does not state: " +
+				"state it, give it manage: false, or remove that on the server first")
 		}
 		p.actions = append(p.actions, a)
 	}
@@ -188,7 +159,7 @@ func (p *planner) policyResource(ctx context.Context, r *contract.Resource, decl
 
 // complete adds PolicyMark to a declared configuration. It keeps the existing stream's metadata and the settings that a policy leaves
 // to the operator, and its replicas unless declared.
-func (p *planner) complete(r *contract.Resource, declared resources.Config, actual *streamInfo) *Store {
+func (p *planner) complete(r *contract.Resource, declared resources.Config, actual *streamInfo) {
 	metadata := map[string]any{}
 	if actual != nil {
 		maps.Copy(metadata, actual.Config.Metadata())
@@ -202,7 +173,7 @@ func (p *planner) complete(r *contract.Resource, declared resources.Config, actu
 		declared[replicas] = json.Number(fmt.Sprint(stated))
 	}
 	if actual == nil {
-		return &Store{Declared: declared}
+		return
 	}
 	if r.Config[replicas] == nil {
 		declared[replicas] = actual.Config[replicas]
@@ -212,12 +183,6 @@ func (p *planner) complete(r *contract.Resource, declared resources.Config, actu
 			declared[field] = value
 		}
 	}
-	store := &Store{Messages: actual.State.Messages, Consumers: actual.State.Consumers, Newest: actual.State.Newest, Actual: actual.Config,
-		Last: actual.State.Last, Declared: declared, Changes: resources.Diff(actual.Config, declared)}
-	if !p.marked(actual) {
-		store.Ownership = Adopted
-	}
-	return store
 }
 
 func (p *planner) marked(info *streamInfo) bool {
@@ -226,35 +191,15 @@ func (p *planner) marked(info *streamInfo) bool {
 
 // leave adds to the plan a stream that provisioning will not change.
 func (p *planner) leave(name string, why Ownership, info *streamInfo) *Store {
-	store := &Store{Ownership: why}
-	if info != nil {
-		store.Messages, store.Consumers, store.Actual = info.State.Messages, info.State.Consumers, info.Config
-		store.Newest, store.Last = info.State.Newest, info.State.Last
-	}
+	store := storeOf(info, why)
 	p.actions = append(p.actions, Action{Kind: KindStream, Name: name, Account: p.account, Action: None, Diff: []string{"left alone"},
 		Store: store, onDisk: store.Actual["storage"] == "file"})
 	return store
 }
 
-// store returns the plan's Store for a stream. Only a policy's plan has these; for any other contract, every stream counts as Owned.
+// store returns the plan's Store for a stream. In the plan of a lifecycle, every stream counts as Owned.
 func (p *planner) store(stream string) *Store {
 	return cmp.Or(p.stores[stream], &Store{Ownership: Owned})
-}
-
-// refuseOverlaps refuses declared subjects that an unchanged stream already captures. Otherwise the server would refuse them mid-run.
-func (p *planner) refuseOverlaps(declared map[string]resources.Config) {
-	var unchanged subject.Table[string]
-	for _, a := range p.actions {
-		if a.apply == nil {
-			unchanged.Add(a.Name, a.Store.Actual.Patterns("subjects")...)
-		}
-	}
-	for i := range p.actions {
-		a := &p.actions[i]
-		if others := unchanged.Overlapping(declared[a.Name].Patterns("subjects")...); a.Action != None && others != nil {
-			a.Action, a.Reason = Refuse, "its subjects overlap those of stream "+others[len(others)-1]+": change or remove that one first"
-		}
-	}
 }
 
 // streams reads every stream of the account, by name. It returns none if c is nil, which means that the account does not exist yet.

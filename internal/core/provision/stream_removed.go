@@ -13,9 +13,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// Parked begins the subject of a removed stream that has given up all of its own. A server would use the stream's name instead.
-const Parked = "_cotalctl_removed."
-
 // releaseSubjects lets each stream that was removed from the policy give up the subjects that a declared one needs. It keeps its messages,
 // but loses a republish that the policy gave it, because the policy no longer says who gets those.
 func (p *planner) releaseSubjects(declared map[string]resources.Config) {
@@ -40,11 +37,10 @@ func (p *planner) releaseSubjects(declared map[string]resources.Config) {
 		if inTheWay {
 			kept := slices.DeleteFunc(held, func(s subject.Pattern) bool { return needed.Overlapping(s) != nil })
 			if len(kept) == 0 {
-				kept = []subject.Pattern{subject.Pattern(Parked + a.Name)}
+				kept = []subject.Pattern{subject.Pattern(resources.Parked + a.Name)}
 			}
 			next["subjects"] = slice.Map(kept, func(s subject.Pattern) any { return string(s) })
 		}
-		declared[name] = next
 		needs := []string{"STREAM.UPDATE." + name}
 		a.Action = Update
 		a.Store.Declared = next

@@ -49,7 +49,7 @@ func TestReplicas(t *testing.T) {
 
 	w.standstill = 0
 	p = w.plan(t, c)
-	if p.Drift() != 2 || !strings.Contains(lines(p)[0], "update stream LOG_main; current replicas: ") {
+	if p.Pending() != 2 || !strings.Contains(lines(p)[0], "update stream LOG_main; current replicas: ") {
 		t.Errorf("after it, got %v, want two streams to wait for", lines(p))
 	}
 	if err := p.Apply(t.Context(), nil); err != nil {

@@ -1,6 +1,7 @@
 package space
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -214,11 +215,14 @@ func (r *Rollout) planStores() (err error) {
 			return err
 		}
 	}
+	if len(r.req.Delete) == 0 { // a deletion makes room
+		sp.Capacities = s.servers.capacities()
+	}
 	if err = r.stores.Compare(sp, s.storelessAccounts()); err == nil && !r.stores.Exist() {
 		s.info.Replicas = sp.Replicas
 	}
 	r.judgeStores(err)
-	return r.stores.Refuse(err)
+	return cmp.Or(r.stores.Refuse(err), r.stores.AssessUnseen(r.req.Offline))
 }
 
 // planRecord plans changes that affect only the directory.

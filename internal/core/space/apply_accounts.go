@@ -107,6 +107,7 @@ func (r *Rollout) heldClaims(acc *accountState) []*jwt.AccountClaims {
 // planScopes finds the keys whose scope changes, and counts their connected users.
 func (r *Rollout) planScopes(acc *accountState, held []*jwt.AccountClaims) error {
 	changed := map[string]string{} // profiles, by key
+	scopes := map[string]jwtplan.Rescoped{}
 	for _, k := range r.s.partsOf(acc.name).scoped {
 		had := jwtplan.ScopeIn(acc.had.Claims, k.Key)
 		if had == nil {
@@ -117,10 +118,14 @@ func (r *Rollout) planScopes(acc *accountState, held []*jwt.AccountClaims) error
 			return err
 		}
 		r.planner.NoteScope(k.Profile, had, next)
-		if slices.ContainsFunc(held, func(c *jwt.AccountClaims) bool { return len(jwtplan.ScopeEdits(next, jwtplan.ScopeIn(c, k.Key))) > 0 }) {
-			changed[k.Key] = k.Profile
+		for _, claims := range held {
+			if inForce := jwtplan.ScopeIn(claims, k.Key); len(jwtplan.ScopeEdits(next, inForce)) > 0 {
+				changed[k.Key] = k.Profile
+				scopes[k.Key] = jwtplan.Rescoped{Profile: k.Profile, Had: inForce, Has: next}
+			}
 		}
 	}
+	r.planner.NoteSubscriptions(r.s.servers.set.Links(), r.s.accountLabel(acc.name), acc.had.Claims, scopes)
 	if len(r.s.servers.examined()) == 0 {
 		return nil
 	}

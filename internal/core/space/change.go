@@ -1,6 +1,14 @@
 package space
 
-import "github.com/cotalctl/cotalctl/internal/core/provision"
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+)
 
 // Change is the plan of a command and the function that applies it.
 type Change struct {
@@ -10,6 +18,52 @@ type Change struct {
 	Told func() []string
 	// Missed returns why a server may lack the applied change. It may be nil.
 	Missed func() error
+	// Assessed has what the steps do to access and to messages. Only provision space sets it.
+	Assessed *apply.Plan
+	Verdict  apply.Verdict // set by Drive
+}
+
+// Drive takes the change through [rollout.Drive]. show is called if it is only planned or is refused. If the change repairs what differs
+// from a contract, that refuses a plan.
+func (c *Change) Drive(flags apply.Flags, repairs bool, show func() error) (err error) {
+	c.Assessed = cmp.Or(c.Assessed, apply.NewPlan(c.Plan.Space, ""))
+	c.Assessed.NameHarms()
+	whole := *c.Assessed
+	for _, a := range c.Plan.Actions {
+		step := apply.Item{Mark: apply.Look, Kind: a.Kind, Name: a.Name, Effect: apply.Change}
+		switch {
+		case a.Action == provision.None:
+			continue
+		case a.Action == provision.Refuse:
+			step.Effect = apply.Refused
+		case repairs && a.Repairs():
+			step.Effect = apply.Repair
+		}
+		whole.Items = append(whole.Items, step)
+	}
+	flags.Yes = true
+	flags.Whole = true
+	change := rollout.Change{Plan: &whole, Execute: c.Apply}
+	change.Show = func(v apply.Verdict) error {
+		if v.Through > 0 {
+			return nil
+		}
+		return cmp.Or(show(), c.refusal(v))
+	}
+	c.Verdict, err = rollout.Drive(change, flags)
+	return err
+}
+
+// refusal words a verdict in the terms of the steps, if it is about those.
+func (c *Change) refusal(v apply.Verdict) error {
+	switch v.Reason {
+	case apply.Impossible:
+		return exit.Refused(&provision.RefusedError{Actions: c.Plan.Refused()}, "fix the cause shown on each refused line, then run it again")
+	case apply.Drifted:
+		return exit.Refused(fmt.Errorf("%d of %d differ from the contract or from what the flags ask for", len(v.Items), len(c.Plan.Actions)),
+			"run it without --plan to change them")
+	}
+	return nil
 }
 
 func newPlan(space string, actions ...provision.Action) *provision.Plan {

@@ -46,11 +46,11 @@ func (s *Space) cutAt(old Record) (int64, error) {
 const InTheWay = "of the old contract: run cotalctl cutover delete first"
 
 // cutRefusals returns a refusal for each old durable that blocks an in-place cutover.
-func (s *Space) cutRefusals() ([]provision.Action, error) {
-	if s.req.CutFrom == "" {
+func (p *spacePlanner) cutRefusals() ([]provision.Action, error) {
+	if p.req.CutFrom == "" {
 		return nil, nil
 	}
-	actions, err := s.oldDurables(s.contract.Cutover)
+	actions, err := p.oldDurables(p.contract.Cutover)
 	for i := range actions {
 		actions[i].Action, actions[i].Reason = provision.Refuse, InTheWay
 	}

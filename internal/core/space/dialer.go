@@ -1,6 +1,7 @@
 package space
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,17 +9,20 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // dialer connects to a space's broker with the tool's own credentials.
@@ -62,6 +66,37 @@ func (d *dialer) connect(ctx context.Context, account, profile string, in compil
 	if requests, _ := connect.Hears(claims.Sub, claims.Subject); !requests { // the server would carry out requests, and each would time out
 		return nil, exit.Failed(fmt.Errorf("profile %s cannot receive replies", profile), connect.InboxHint)
 	}
+	return d.login(ctx, cred)
+}
+
+// observer is the profile of [dialer.observe]. Its key exists only in memory.
+var observer = contract.Profile{Name: "cotalctl-plan", Trust: contract.TrustSinglePurpose,
+	Lifetime: contract.Lifetime{Class: contract.LifetimeOneShot, Default: time.Minute}}
+
+// observe implements [provision.Space.Observe].
+func (d *dialer) observe(ctx context.Context, account string, requests ...string) (*provision.Conn, error) {
+	key, err := d.env.signingKey(d.dir, d.space, keydir.AccountID(d.topology.Accounts, account))
+	if err != nil {
+		return nil, err
+	}
+	seed, public, errKey := d.env.Minter().NewUserKey()
+	now, errTime := d.env.Minter().IssueTime(key.account.Claims.Revocations[jwt.All])
+	if err := cmp.Or(errKey, errTime); err != nil {
+		return nil, err
+	}
+	allow := func(prefix string, tails ...string) compile.List {
+		entry := func(tail string) compile.Entry { return compile.Entry{Pattern: prefix + tail} }
+		return compile.List{Mode: compile.ModePatterns, Allow: slice.Map(tails, entry)}
+	}
+	set := &compile.PermissionSet{Profile: observer.Name, Pub: allow(subject.API, requests...), Sub: allow(connect.OwnInbox(public), ".>")}
+	cred, err := key.issuer.Mint(mint.Request{Set: set, Profile: &observer, Name: observer.Name, UserSeed: seed, Now: now})
+	if err != nil {
+		return nil, err
+	}
+	return d.login(ctx, cred)
+}
+
+func (d *dialer) login(ctx context.Context, cred *mint.Credential) (*provision.Conn, error) {
 	opts, err := connect.User(cred)
 	if err != nil {
 		return nil, err

@@ -205,10 +205,12 @@ type survey struct {
 	// The snapshot stays in functions, so that packages that import this one do not compile its generic types.
 	judge  func(doctor.Floors) *doctor.Report           // checks the answers against minimum requirements, without their health
 	faults func(keys map[string]string) []doctor.Result // the failed storeChecks of the accounts, which are given by name
+
+	capacities []provision.Capacity
 }
 
 func newSurvey(snapshot *doctor.Snapshot, expect doctor.Expect) *survey {
-	s := &survey{}
+	s := &survey{capacities: capacitiesOf(snapshot)}
 	s.judge = func(f doctor.Floors) *doctor.Report {
 		settings := *snapshot
 		settings.Health = nil

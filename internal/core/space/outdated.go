@@ -3,7 +3,6 @@ package space
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
@@ -153,29 +153,13 @@ func lostBy(was, next *contract.Contract, rec Record, i keydir.Issued) string {
 	return strings.Join(lost, ", ")
 }
 
-// grantsUnder returns a user's grants by account. It leaves out the parameters that the profile does not have.
+// grantsUnder is [assess.Grants] for the name of a topology.
 func grantsUnder(c *contract.Contract, topology, profile string, in compile.Input) (map[string][]compile.Grant, error) {
 	t, ok := c.Topology(topology)
 	if !ok {
 		return nil, fmt.Errorf("%s has no topology %q", c.Name, topology)
 	}
-	p := c.Profiles[profile]
-	in.Values = maps.Clone(in.Values)
-	maps.DeleteFunc(in.Values, func(name string, _ any) bool {
-		implied := name == compile.SpaceParam || p.Family != nil && name == p.Family.Param
-		return !implied && !slices.ContainsFunc(p.Params, func(has *contract.Param) bool { return has.Name == name })
-	})
-	scope, err := compile.NewScope(c, t, p, in)
-	if err != nil {
-		return nil, err
-	}
-	grants := map[string][]compile.Grant{}
-	for _, account := range compile.Accounts(c, t, p) {
-		if grants[account], err = compile.Resolve(scope, account); err != nil {
-			return nil, err
-		}
-	}
-	return grants, nil
+	return assess.Grants(c, t, profile, in)
 }
 
 // storedValues returns parameters in the form in which records keep them.

@@ -14,23 +14,23 @@ import (
 
 // refuseShortRetention refuses an update that would keep fewer messages than an invariant of the contract requires. The audit reports
 // that too, but cannot bring the messages back.
-func (s *Space) refuseShortRetention(plan *provision.Plan) error {
-	for _, inv := range s.contract.Invariants {
-		if inv.Severity != "error" || !inv.In(s.topology.Name) {
+func (p *spacePlanner) refuseShortRetention(plan *provision.Plan) error {
+	for _, inv := range p.contract.Invariants {
+		if inv.Severity != "error" || !inv.In(p.topology.Name) {
 			continue
 		}
 		for _, id := range inv.On {
-			waived := slices.ContainsFunc(s.contract.Waivers, func(w *contract.Waiver) bool {
-				return w.Code == inv.Code && w.About == id && !w.Expired(s.env.Now())
+			waived := slices.ContainsFunc(p.contract.Waivers, func(w *contract.Waiver) bool {
+				return w.Code == inv.Code && w.About == id && !w.Expired(p.env.Now())
 			})
 			for _, key := range sorted.Keys(inv.Settings) {
 				required, stated := inv.Settings[key].(int64)
-				limit, _ := s.contract.Resources[id].Config[key].(int64)
+				limit, _ := p.contract.Resources[id].Config[key].(int64)
 				if !stated || !jsmodel.Stream.Of(key).Drops || !keepsLess(limit, required) || waived {
 					continue
 				}
 				why := fmt.Sprintf("%s would drop messages that invariant %s (%s) keeps: change the invariant too, if that is intended", key, inv.Code, inv.Pos)
-				if err := s.refuseUpdate(plan, id, key, why); err != nil {
+				if err := p.refuseUpdate(plan, id, key, why); err != nil {
 					return err
 				}
 			}
@@ -42,8 +42,8 @@ func (s *Space) refuseShortRetention(plan *provision.Plan) error {
 func keepsLess(limit, than int64) bool { return limit > 0 && (than <= 0 || limit < than) }
 
 // refuseUpdate refuses the action that lowers a limit of a store, if the plan has one.
-func (s *Space) refuseUpdate(plan *provision.Plan, store, key, why string) error {
-	scope, err := compile.NewScope(s.contract, s.topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: s.name}})
+func (p *spacePlanner) refuseUpdate(plan *provision.Plan, store, key, why string) error {
+	scope, err := compile.NewScope(p.contract, p.topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: p.name}})
 	if err != nil {
 		return err
 	}

@@ -115,21 +115,21 @@ var schemaLine = lazy.Regexp(`\A# yaml-language-server: .*\n`)
 
 // contractActions shows how the contract that is being provisioned differs from the stored one, and which credentials keep what it no longer
 // grants.
-func (s *Space) contractActions() ([]provision.Action, error) {
-	stored, err := s.recorded.version()
-	if err != nil || s.version == "" && stored == "" {
+func (p *spacePlanner) contractActions() ([]provision.Action, error) {
+	stored, err := p.recorded.version()
+	if err != nil || p.version == "" && stored == "" {
 		return nil, err
 	}
-	stored = versionOr(stored, s.recorded.Contract)
-	next, texts := s.nextVersion()
+	stored = versionOr(stored, p.recorded.Contract)
+	next, texts := p.nextVersion()
 	if stored == "" {
-		return nil, s.noteUnversioned()
+		return nil, p.noteUnversioned()
 	}
 	var actions []provision.Action
-	onlyExtends := builtIn(stored) && s.contract.Base != nil && s.contract.Base.Name == stored
+	onlyExtends := builtIn(stored) && p.contract.Base != nil && p.contract.Base.Name == stored
 	if stored != next && !onlyExtends {
-		was, _ := contractTexts(s.recorded.earlier(stored).Contract)
-		changed := provision.Action{Kind: provision.KindContract, Name: s.contract.Name, Action: provision.Update, Diff: []string{}}
+		was, _ := contractTexts(p.recorded.earlier(stored).Contract)
+		changed := provision.Action{Kind: provision.KindContract, Name: p.contract.Name, Action: provision.Update, Diff: []string{}}
 		for _, name := range sorted.Set(sorted.Keys(was), sorted.Keys(texts)) {
 			switch before, after := was[name], texts[name]; {
 			case before == nil:
@@ -140,28 +140,28 @@ func (s *Space) contractActions() ([]provision.Action, error) {
 				changed.Diff = append(changed.Diff, name+": changed")
 			}
 		}
-		changed.Diff = append(changed.Diff, s.leftBehind(stored)...)
-		if s.info.Plane {
+		changed.Diff = append(changed.Diff, p.leftBehind(stored)...)
+		if p.info.Plane {
 			changed.Diff = append(changed.Diff, "restart the plane, which issues credentials under the version that it started with")
 		}
 		actions = append(actions, changed)
 	}
-	all, err := outdated(s.dir, s.recorded, s.contract, next, s.env.Now())
+	all, err := outdated(p.dir, p.recorded, p.contract, next, p.env.Now())
 	if len(all) == 0 {
 		return actions, err
 	}
 	lines := slice.Map(all, Outdated.String)
 	return append(actions, provision.Action{Kind: provision.KindCredential, Name: "outdated", Action: provision.None,
-		Diff: append(lines, "to end them now: "+RevokeOutdated(s.name))}), err
+		Diff: append(lines, "to end them now: "+RevokeOutdated(p.name))}), err
 }
 
 // leftBehind returns a line of the plan for each store that only an earlier version declares.
-func (s *Space) leftBehind(version string) []string {
-	was, placed, err := Choice{}.Load(s.recorded.earlier(version))
+func (p *spacePlanner) leftBehind(version string) []string {
+	was, placed, err := Choice{}.Load(p.recorded.earlier(version))
 	if err != nil {
 		return nil // the outdated credentials say that it cannot be read
 	}
-	return slice.Map(s.strandedStores(was, placed), func(store string) string { return "no longer uses the " + store + ", which keeps its messages" })
+	return slice.Map(p.strandedStores(was, placed), func(store string) string { return "no longer uses the " + store + ", which keeps its messages" })
 }
 
 // strandedStores names the stores of an earlier contract that the space's contract does not have under the same name in the same account.
@@ -188,16 +188,16 @@ func storesOf(c *contract.Contract, t *contract.Topology, space string) (stores 
 }
 
 // noteUnversioned says that the credentials of an earlier release cannot be compared with the contract that is stored first.
-func (s *Space) noteUnversioned() error {
-	if !s.provisioned() {
+func (p *spacePlanner) noteUnversioned() error {
+	if !p.provisioned() {
 		return nil
 	}
-	issued, err := s.dir.Issued(s.name, s.env.Now())
+	issued, err := p.dir.Issued(p.name, p.env.Now())
 	if err == nil {
-		issued, err = stillValid(s.dir, s.name, issued)
+		issued, err = stillValid(p.dir, p.name, issued)
 	}
 	if len(issued) > 0 {
-		fmt.Fprintf(s.env.Notes, "cotalctl: note: %s of an earlier release will count as minted under this contract; cotalctl audit finds "+
+		fmt.Fprintf(p.env.Notes, "cotalctl: note: %s of an earlier release will count as minted under this contract; cotalctl audit finds "+
 			"the files that have more\n", textfmt.Count(len(issued), "valid credential"))
 	}
 	return err

@@ -81,17 +81,17 @@ func (s *Space) shares(old Record) (bool, error) {
 }
 
 // sharesActions plans to give an existing space its shares, or to take them away.
-func (s *Space) sharesActions() []provision.Action {
-	if !s.provisioned() || s.info.Shares == s.recorded.Shares {
+func (p *spacePlanner) sharesActions() []provision.Action {
+	if !p.provisioned() || p.info.Shares == p.recorded.Shares {
 		return nil
 	}
 	bound := "1 GiB, or to an eighth of the servers' storage if that is less"
-	if s.info.Limits.MaxBytes != 0 {
-		bound = textfmt.Size(s.info.Limits.MaxBytes)
+	if p.info.Limits.MaxBytes != 0 {
+		bound = textfmt.Size(p.info.Limits.MaxBytes)
 	}
 	diff := []string{"off -> on", "the plane bounds each stream of messages to " + bound,
 		"it drops messages of the largest senders from a stream that is too large already; cotalctl status shows the sizes"}
-	if !s.info.Shares {
+	if !p.info.Shares {
 		diff = []string{"on -> off", "one member can fill the space"}
 	}
 	return []provision.Action{{Kind: provision.KindConfig, Name: "shares", Action: provision.Update, Diff: diff}}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 	"github.com/cotalctl/cotalctl/internal/nats/whoami"
 )
@@ -117,11 +118,20 @@ type Connection struct {
 	Client        string        `json:"name"` // for a leaf node, the name of its server
 	IP            string
 	Tags          []string
+	Subscribed    int      `json:"subscriptions"`
 	Subjects      []string `json:"subscriptions_list"`
 	Subscriptions []struct {
 		Subject string
 		Queue   string `json:"qgroup"`
 	} `json:"subscriptions_list_detail"`
+}
+
+// Entries returns the Subscriptions.
+func (c Connection) Entries() (all []subject.Entry) {
+	for _, s := range c.Subscriptions {
+		all = append(all, subject.Entry{Pattern: subject.Pattern(s.Subject), Queue: s.Queue})
+	}
+	return all
 }
 
 // LeafNode is the [Connection.Kind] of either end of a leaf node connection.

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
@@ -61,7 +62,9 @@ func (r *Report) describe(old, renamed, next *Side) {
 		}
 		plan := apply.NewPlan(is.Name, "")
 		plan.Add(slices.Concat(apply.Diff(was, is), apply.UserDiff(was, is))...)
-		plan.Add(apply.Gains(plan.Items, was, is)...)
+		if len(plan.Items) > 0 {
+			plan.Add(slices.Concat(apply.Newcomers(was, is), flows(was, is))...)
+		}
 		if was != nil && len(was.Users) > 0 && is.Users == nil {
 			plan.Warn(apply.Note, apply.KindPolicy, is.Name, "without the key users, apply revokes none of them; to do that, write users: {}")
 		}
@@ -86,6 +89,22 @@ func (r *Report) describe(old, renamed, next *Side) {
 			g.Remark = " (new access)"
 		}
 	}
+}
+
+// flows returns none for a policy that does not compile, which the report has as unknown.
+func flows(old, next *contract.Contract) (items []apply.Item) {
+	if change, err := assess.BetweenPolicies(old, next); err == nil {
+		items, _ = change.Flows()
+	}
+	return items
+}
+
+// Loses reports whether anybody loses access, or messages that its lines still ask for.
+func (r *Report) Loses() bool {
+	stops := func(e Edit) bool {
+		return slices.ContainsFunc(e.Items, func(i apply.Item) bool { return i.Stops != "" })
+	}
+	return len(r.Lost) > 0 || slices.ContainsFunc(r.Edits, stops)
 }
 
 func (r *Report) assign(edit Edit, s *Side) {

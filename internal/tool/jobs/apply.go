@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/internal/tool/secrets"
@@ -62,6 +64,9 @@ func (a *Apply) Run(req *target.Request) (*apply.Plan, error) {
 			return nil, err
 		}
 	}
+	if err := checkLeftOut(into, req.Policy); err != nil {
+		return nil, err
+	}
 	err := rollout.Check(req, a.Adopt)
 	if err == nil {
 		err = a.share(req)
@@ -88,7 +93,21 @@ func (a *Apply) Run(req *target.Request) (*apply.Plan, error) {
 	}
 	plan, err := run.Run(*req)
 	a.Revokes = run.Revokes
+	a.Verdict = run.Verdict
 	return plan, cmp.Or(err, a.handOut(delivery, *req, string(asked)))
+}
+
+// checkLeftOut refuses a policy from which an included file has dropped out by a slip.
+func checkLeftOut(into target.Target, policy *contract.Contract) error {
+	text, _ := target.State{Home: into.Home(), Policy: policy.Name}.AppliedText() // the plan reports the error
+	files := policyfiles.Of(policy)
+	if !policyfiles.IsStored(text) || bytes.Equal(text, policyfiles.Text(files)) {
+		return nil
+	}
+	if err := policyfiles.CheckLeftOut(policyfiles.Parse(policy.Name, text), files); err != nil {
+		return exit.Refused(err, "")
+	}
+	return nil
 }
 
 // withSecrets adds the delivery of Secrets to the target.

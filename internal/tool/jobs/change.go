@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/effect"
-	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/signer"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -22,6 +22,10 @@ type Outcome struct {
 	*provision.Plan
 	Applied bool     `json:"applied"`
 	Servers []string `json:"servers"` // servers that got the change; empty if only the directory changed
+
+	// What provision space does to access and to messages, as in the plan of apply.
+	Items   []apply.Item    `json:"items,omitempty"`
+	Reissue []apply.Reissue `json:"reissue,omitempty"`
 }
 
 // Changer says how far a change of a space may go.
@@ -29,19 +33,22 @@ type Changer struct {
 	Context  context.Context
 	PlanOnly bool
 	Offline  bool
+	Consent  apply.Consent
 	Show     func(Outcome) error // is called once, unless applying fails
 }
 
-// CarryOut applies a change, unless only the plan is wanted or an action is refused.
-func (c Changer) CarryOut(change *space.Change) error {
-	refused := change.Plan.Refused()
-	if c.PlanOnly || len(refused) > 0 {
-		if err := c.Show(Outcome{change.Plan, false, []string{}}); err != nil || len(refused) == 0 {
-			return err
-		}
-		return exit.Refused(&provision.RefusedError{Actions: refused}, "fix the cause shown on each refused line, then run it again")
+// CarryOut applies a change, unless only the plan is wanted or it is refused.
+func (c Changer) CarryOut(change *space.Change) error { return c.drive(change, false) }
+
+// Repair is CarryOut for a change that repairs drift from the contract. If only the plan is wanted, drift is a refusal.
+func (c Changer) Repair(change *space.Change) error { return c.drive(change, true) }
+
+func (c Changer) drive(change *space.Change, repairs bool) error {
+	show := func(applied bool, servers ...string) error {
+		return c.Show(Outcome{change.Plan, applied, append([]string{}, servers...), change.Assessed.Items, change.Assessed.Reissue})
 	}
-	if err := change.Apply(); err != nil {
+	err := change.Drive(apply.Flags{Plan: c.PlanOnly, Consent: c.Consent}, repairs, func() error { return show(false) })
+	if err != nil || c.PlanOnly {
 		return err
 	}
 	if c.Offline && change.Plan.Pending() > 0 { // the output is this run's only effect
@@ -49,23 +56,10 @@ func (c Changer) CarryOut(change *space.Change) error {
 			return err
 		}
 	}
-	err := c.Show(Outcome{change.Plan, true, append([]string{}, change.Told()...)})
-	if err != nil || change.Missed == nil {
+	if err := show(true, change.Told()...); err != nil || change.Missed == nil {
 		return err
 	}
 	return change.Missed()
-}
-
-// Repair is CarryOut for a change that repairs drift from the contract. If only the plan is wanted, drift is a refusal.
-func (c Changer) Repair(change *space.Change) error {
-	if err := c.CarryOut(change); err != nil || !c.PlanOnly {
-		return err
-	}
-	if drift := change.Plan.Drift(); drift > 0 {
-		return exit.Refused(fmt.Errorf("%d of %d differ from the contract or from what the flags ask for", drift, len(change.Plan.Actions)),
-			"run it without --plan to change them")
-	}
-	return nil
 }
 
 // Provision creates or repairs a space. With adopt it only makes an outdated copy of the directory the current one.

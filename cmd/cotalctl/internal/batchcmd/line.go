@@ -37,7 +37,7 @@ var batchCommands = map[string]func(l *batchLine) (cmd any, keys map[string]any)
 	"provision space": func(*batchLine) (any, map[string]any) {
 		c := &spacecmd.ProvisionSpaceCmd{}
 		return c, map[string]any{"contract": &c.Contract, "topology": &c.Topology, "deployment": &c.Deployment, "replicas": &c.Replicas,
-			"max-bytes": &c.MaxBytes, "max-age": &c.MaxAge, "shares": &c.Shares}
+			"max-bytes": &c.MaxBytes, "max-age": &c.MaxAge, "shares": &c.Shares, "force": &c.Force}
 	},
 	"provision principal": func(l *batchLine) (any, map[string]any) { return holderCmd{space.Principal}, l.paramKeys() },
 	"provision endpoint":  func(l *batchLine) (any, map[string]any) { return holderCmd{space.Endpoint}, l.paramKeys() },

@@ -36,7 +36,14 @@ func (r *batchRun) request(name string) space.Request {
 
 // carryOut applies a line's change in the same way as the command does outside a batch.
 func (r *batchRun) carryOut(l *batchLine, change *space.Change, err error) (changed bool, _ error) {
-	if err = (flags.PlanFlags{Plan: r.Plan}).Finish(r.app, change, err); err != nil {
+	changer := flags.PlanFlags{Plan: r.Plan}.Changer(r.app)
+	if c, ok := l.cmd.(*spacecmd.ProvisionSpaceCmd); ok {
+		changer.Consent = c.Consent()
+	}
+	if err == nil {
+		err = changer.Repair(change)
+	}
+	if err != nil {
 		return false, err
 	}
 	if !r.Plan {

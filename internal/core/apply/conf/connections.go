@@ -2,6 +2,7 @@ package conf
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -22,7 +24,7 @@ func (r *rollout) connectionsOn(s server, nc *nats.Conn, subscriptions bool) ([]
 	// After a reload, such a request may get only the first of its answers. So it names the server.
 	one := census.Audience{Conn: nc, Servers: map[string]string{s.id: s.name}, Wait: r.Timeout}
 	return one.Connections(r.Context, census.OwnConnections,
-		map[string]any{"server_name": s.name, "exact_match": true, "auth": true, "subscriptions": subscriptions})
+		map[string]any{"server_name": s.name, "exact_match": true, "auth": true, "subscriptions_detail": subscriptions})
 }
 
 // connections lists those of an account, on the servers that let apply ask.
@@ -58,6 +60,48 @@ func (r *rollout) planDisconnects() error {
 	}
 	r.plan.Disconnect = sorted.Set(r.plan.Disconnect)
 	return nil
+}
+
+// planSubscriptions names the live subscriptions that the reload ends.
+func (r *rollout) planSubscriptions() error {
+	if r.change == nil || len(r.servers) == 0 {
+		return nil
+	}
+	narrowed := r.narrowedLogins()
+	for _, account := range sorted.Keys(narrowed) {
+		all, unseen := r.connections(account, true)
+		if unseen == nil && !slices.ContainsFunc(all, func(c census.Connection) bool { return c.User == r.toolKey(account).public }) {
+			unseen = errors.New("apply has no login yet that can list the connections")
+		}
+		var clients []assess.Client
+		for _, c := range all {
+			if client, concerned := narrowed[account][c.User]; concerned && c.Kind != census.LeafNode {
+				client.Subscriptions = c.Entries()
+				clients = append(clients, client)
+			}
+		}
+		r.plan.Add(assess.Subscriptions(account, clients, unseen)...)
+	}
+	return nil
+}
+
+// narrowedLogins returns the logins that may lose a subscription, by account and id. One that moves to another account is disconnected.
+func (r *rollout) narrowedLogins() map[string]map[string]assess.Client {
+	found := map[string]map[string]assess.Client{}
+	for _, l := range r.rec.Logins {
+		for _, id := range []string{l.ID, cmp.Or(l.Old, &oldKey{}).ID} {
+			e := cmp.Or(r.inside[id], r.outside[id])
+			if e.Node == nil || e.place.account != l.Account || !assess.MayNarrow(r.permissionsOf(e).Sub, l.subscribes) {
+				continue
+			}
+			if found[l.Account] == nil {
+				found[l.Account] = map[string]assess.Client{}
+			}
+			profile, _, _ := strings.Cut(l.User, ".")
+			found[l.Account][id] = assess.Client{User: l.User, Profile: profile, Had: r.permissionsOf(e).Sub, Has: l.subscribes}
+		}
+	}
+	return found
 }
 
 // A server delivers an MQTT topic with QoS 1 or 2 by a consumer of this stream. A reload checks only the subject that the consumer
@@ -97,9 +141,9 @@ func (r *rollout) checkSessionsIn(role string) error {
 	logins := slice.Group(sorted.Values(r.rec.Logins), func(l *login) string { return l.ID })
 	receivers := map[string]*login{} // by the subject of the delivery
 	for _, c := range all {
-		for _, to := range c.Subjects {
-			if of := logins[c.User]; of != nil && strings.HasPrefix(to, mqttDelivery) {
-				receivers[to] = of[0]
+		for _, to := range c.Subscriptions {
+			if of := logins[c.User]; of != nil && strings.HasPrefix(to.Subject, mqttDelivery) {
+				receivers[to.Subject] = of[0]
 			}
 		}
 	}

@@ -100,8 +100,8 @@ func (t Target) start(req target.Request) *rollout {
 func (r *rollout) makePlan() error {
 	return target.InTurn(r.read, r.readRecord, r.catchUp, r.keepLeftAccounts, r.chooseAccounts, r.planMoves, r.checkAccounts, r.review,
 		r.planNeighbors, r.findServers, r.planReturns, r.planRenames, r.planUsers, r.chooseOwnLogin, r.reportStrays, r.draftLogins,
-		r.draftExports, r.planFiles, r.planChange, r.planLeaves, r.planImporters, r.planStores, r.planNeeds, r.planDisconnects, r.checkSessions,
-		r.listOutsiders, r.finishPlan)
+		r.draftExports, r.planFiles, r.planChange, r.planLeaves, r.planImporters, r.planStores, r.assessUnseen, r.planNeeds, r.planDisconnects,
+		r.planSubscriptions, r.checkSessions, r.listOutsiders, r.finishPlan)
 }
 
 func (r *rollout) lock() error {

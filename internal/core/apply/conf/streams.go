@@ -42,7 +42,8 @@ func (r *rollout) compareStores(url string) error {
 	switch {
 	case !errors.Is(err, nats.ErrNoResponders):
 		return err
-	case len(r.Policy.Resources) == 0: // only an earlier policy had stores, and they were never made
+	case len(r.Policy.Resources) == 0: // only an earlier policy had stores, and they may never have been made
+		r.stores.Unseen = r.topology.Accounts
 		return r.stores.Compare(space, r.topology.Accounts)
 	}
 	return fmt.Errorf("JetStream is not enabled on the server: %w", err)
@@ -109,6 +110,10 @@ func (r *rollout) planStores() (err error) {
 		r.warn(apply.Note, "streams and buckets are compared and created once a server has loaded this configuration")
 	}
 	return nil
+}
+
+func (r *rollout) assessUnseen() error {
+	return r.stores.AssessUnseen(len(r.servers) == 0 && !r.unreached)
 }
 
 // storesFailed wraps a stream or bucket error with the names of the servers that have already loaded the logins.

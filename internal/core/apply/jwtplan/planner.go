@@ -32,6 +32,9 @@ type Planner struct {
 	Usable        func(keydir.ScopedKey) (bool, error) // false if the key's seed is lost for good
 	NewKey        func(profile string) (string, error) // returns the public key
 
+	// FormerTags names the tags that each signing key has stopped using. It is for a target whose keys sign users that are not on record.
+	FormerTags map[string][]string
+
 	// For PlanUsers.
 	Roster   *keydir.Roster
 	Accounts map[string]*Account // keyed by the account's public key
@@ -51,6 +54,7 @@ type Planner struct {
 
 	keys     map[string]keydir.ScopedKey // by name
 	recorded map[string]bool             // the public keys in keys
+	kept     map[string]bool             // those of them that an earlier run has made
 	edited   map[[2]string]bool          // the kinds and names in Diff
 	renamed  map[string]bool             // the new names of listed users
 	due      []contract.User             // the user of each entry in Orders
@@ -67,7 +71,7 @@ func New(req target.Request, plan *apply.Plan, old *contract.Contract) *Planner 
 	r := &Planner{Req: req, Plan: plan, Topology: topology, Old: contract.Renamed(old, req.Policy), Diff: apply.Diff(old, req.Policy),
 		Roster: &keydir.Roster{}, Accounts: map[string]*Account{}, Altered: map[string]bool{}, Unfiled: map[string]bool{},
 		files: map[string][]byte{}, keys: map[string]keydir.ScopedKey{}, recorded: map[string]bool{}, edited: map[[2]string]bool{},
-		renamed: map[string]bool{}}
+		renamed: map[string]bool{}, kept: map[string]bool{}}
 	r.Renames = contract.RenamesOf(old, req.Policy)
 	plan.Logins.Renamed = r.Renames
 	for _, item := range r.Diff {

@@ -2,6 +2,7 @@ package jwtplan
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
@@ -108,6 +109,7 @@ func (r *Planner) reviewKey(k keydir.ScopedKey, users []keydir.Issued) error {
 		return nil
 	}
 	r.AddKeys(k)
+	r.kept[k.Key] = true
 	if added := apply.NewParams(r.Old, r.Req.Policy, k.Profile); added != "" {
 		r.Reissue(users, false, "the profile has the new parameter "+added)
 	} else if !slices.EqualFunc(was.Tags, is.Tags, func(a, b *compile.Tag) bool { return a.Name == b.Name }) {
@@ -127,20 +129,45 @@ func (r *Planner) Revived(profile string, users []keydir.Issued) string {
 		return ""
 	}
 	names := strings.Split(apply.NewParams(r.Old, r.Req.Policy, profile), ", ")
-	for _, tag := range is.Tags {
-		if tag.Param == "" && !slices.ContainsFunc(was.Tags, func(t *compile.Tag) bool { return t.Name == tag.Name }) {
-			names = append(names, tag.Name)
-		}
-	}
-	for _, name := range names {
+	for _, name := range append(names, newTags(was, is)...) {
 		has := func(tag string) bool { return strings.HasPrefix(strings.ToLower(tag), strings.ToLower(name)+":") }
-		if slices.ContainsFunc(users, func(i keydir.Issued) bool { return slices.ContainsFunc(i.Tags, has) }) {
+		former := slices.Contains(r.FormerTags[r.keys[profile].Key], strings.ToLower(name))
+		if former || slices.ContainsFunc(users, func(i keydir.Issued) bool { return slices.ContainsFunc(i.Tags, has) }) {
 			r.Plan.Warn(apply.Widens, apply.KindProfile, profile,
 				"old credentials still carry a value for "+name+", which would fill the new lines: the profile gets a new key")
 			return "it carries an old value for " + name
 		}
 	}
 	return ""
+}
+
+// RememberTags returns FormerTags with those that this run takes out of use. A dropped key keeps its entry, since the run may be killed.
+func (r *Planner) RememberTags() map[string][]string {
+	all := map[string][]string{}
+	for _, key := range r.Dropped {
+		all[key] = r.FormerTags[key]
+	}
+	for _, k := range r.Keys() {
+		all[k.Key] = r.FormerTags[k.Key]
+		if !r.kept[k.Key] || !r.Edited(apply.KindProfile, k.Profile) {
+			continue
+		}
+		is, _ := Template(r.Req.Policy, k) // it compiles, or the key would not have been kept
+		lost := strings.Fields(strings.ReplaceAll(apply.NewParams(r.Req.Policy, r.Old, k.Profile), ",", ""))
+		all[k.Key] = sorted.Set(all[k.Key], slice.Map(append(lost, newTags(is, r.OldTemplate(k))...), strings.ToLower))
+	}
+	maps.DeleteFunc(all, func(_ string, tags []string) bool { return len(tags) == 0 })
+	return all
+}
+
+// newTags names the tags that only a later template has, apart from those of parameters.
+func newTags(was, is *compile.Template) (names []string) {
+	for _, tag := range is.Tags {
+		if tag.Param == "" && !slices.ContainsFunc(was.Tags, func(t *compile.Tag) bool { return t.Name == tag.Name }) {
+			names = append(names, tag.Name)
+		}
+	}
+	return names
 }
 
 // OldTemplate returns the permission template of a scoped key under the last applied policy, or nil.

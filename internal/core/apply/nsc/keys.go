@@ -27,6 +27,7 @@ func (r *rollout) planKeys() error {
 		r.MaxJWT = min(l.MaxPayload(), cmp.Or(r.MaxJWT, jwt.MaxTokenSize))
 	}
 	r.NewKey = r.newKey
+	r.FormerTags = r.rec.FormerTags
 	r.Usable = func(k keydir.ScopedKey) (bool, error) { // a seed that is missing here may be in a colleague's key store
 		return !r.Req.Force || !slices.Contains(r.Req.Renew, k.Profile) || r.store.firstWithSeed(k.Key) != "", nil
 	}
@@ -107,6 +108,7 @@ func (r *rollout) dropStrays(a *account) error {
 // planScopes adds the scoped keys to a.part, and reports how the scopes in the store and on the servers differ from them.
 func (r *rollout) planScopes(a *account) error {
 	changed := map[string]string{} // profile names, by signing key
+	scopes := map[string]jwtplan.Rescoped{}
 	for _, k := range r.Keys() {
 		if k.Account != a.role {
 			continue
@@ -129,6 +131,7 @@ func (r *rollout) planScopes(a *account) error {
 				continue
 			}
 			changed[k.Key] = k.Profile
+			scopes[k.Key] = jwtplan.Rescoped{Profile: k.Profile, Had: found, Has: next}
 			applied := jwtplan.Scope(r.Old, r.OldTemplate(k), k, next.Role) // the old template exists, or the key would have been replaced
 			r.NoteScope(k.Profile, applied, next)
 			if v.IssuedAt >= a.stored.IssuedAt { // an older version is not drift: that server is only behind
@@ -136,6 +139,7 @@ func (r *rollout) planScopes(a *account) error {
 			}
 		}
 	}
+	r.NoteSubscriptions(r.servers.Links(), a.name, a.stored.AccountClaims, scopes)
 	return r.NoteConnected(changed, func() ([]keydir.Issued, error) {
 		live, _ := r.connected(a)
 		return live, nil

@@ -19,14 +19,15 @@ const (
 
 // record is what apply stores about a policy between runs. It holds no secret, because nsc stores are often under version control.
 type record struct {
-	Schema     string            `json:"schema"`
-	Accounts   []string          `json:"accounts"` // names in the store
-	Keys       map[string]string `json:"keys"`     // signing keys, by profile
-	Drawn      map[string]string `json:"drawn"`    // new signing keys that have not signed a user yet, by profile
-	Seeds      []string          `json:"seeds"`    // keys whose seed apply put into the key store
-	Filed      map[string]string `json:"filed"`    // digest of each user's JWT, once it is known to be in the store
-	Unfinished bool              `json:"unfinished"`
-	Servers    census.Memory     `json:"servers,omitzero"`
+	Schema     string              `json:"schema"`
+	Accounts   []string            `json:"accounts"` // names in the store
+	Keys       map[string]string   `json:"keys"`     // signing keys, by profile
+	Drawn      map[string]string   `json:"drawn"`    // new signing keys that have not signed a user yet, by profile
+	Seeds      []string            `json:"seeds"`    // keys whose seed apply put into the key store
+	Filed      map[string]string   `json:"filed"`    // digest of each user's JWT, once it is known to be in the store
+	Unfinished bool                `json:"unfinished"`
+	Servers    census.Memory       `json:"servers,omitzero"`
+	FormerTags map[string][]string `json:"former_tags,omitempty"` // see [jwtplan.Planner]
 	keydir.Roster
 }
 

@@ -86,7 +86,7 @@ func (t Target) newRollout(req target.Request) (_ target.Rollout, err error) {
 		return nil
 	}
 	if err := target.InTurn(read, r.checkRecord, r.readAccounts, r.planRenames, r.connect, r.planKeys, r.repairRoster, r.planAdoptions, r.planUsers,
-		r.planAccounts, r.planNeighbors, r.planStores, r.planRecord, r.listOutsiders, r.nameTarget); err != nil {
+		r.planAccounts, r.planNeighbors, r.planStores, r.assessUnseen, r.planRecord, r.listOutsiders, r.nameTarget); err != nil {
 		r.Close()
 		return nil, err
 	}
@@ -182,6 +182,7 @@ func (r *rollout) begin() error {
 		delete(r.rec.Filed, o.Name)
 	}
 	r.rec.Unfinished = true
+	r.rec.FormerTags = r.RememberTags()
 	if err := r.state.Begin(r.Req); err != nil {
 		return err
 	}

@@ -44,8 +44,11 @@ func (r *rollout) planStores() (err error) {
 				return nil
 			}
 			return r.missing
-		case !known || key == "" || !a.stored.Limits.IsJSEnabled() || !r.stores.Concern(role):
+		case !known || !a.stored.Limits.IsJSEnabled() || !r.stores.Concern(role):
 			unasked = append(unasked, role)
+		case key == "":
+			unasked = append(unasked, role)
+			r.stores.Unseen = append(r.stores.Unseen, role)
 		}
 	}
 	if r.servers == nil {
@@ -53,6 +56,8 @@ func (r *rollout) planStores() (err error) {
 	}
 	return r.compareStores(unasked)
 }
+
+func (r *rollout) assessUnseen() error { return r.stores.AssessUnseen(r.servers == nil) }
 
 // compareStores compares streams and buckets. It defers a failure to Conclude, so that an unavailable stream cannot block a revocation.
 func (r *rollout) compareStores(unasked []string) error {

@@ -47,7 +47,7 @@ func (c Callout) attempt(req calloutsetup.Request, confirmed *calloutsetup.Plan)
 	case confirmed == nil:
 		c.Print(plan.Lines()...)
 	case !slices.Equal(plan.Changes, confirmed.Changes):
-		return plan, planChanged()
+		return plan, apply.Verdict{Reason: apply.Outdated}.Err(apply.NothingChanged)
 	}
 	if plan.Pending() && req.PlanOnly {
 		return plan, nil

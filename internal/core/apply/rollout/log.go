@@ -32,6 +32,8 @@ type logger struct {
 
 func (l *logger) origin() changelog.Origin {
 	switch {
+	case l.req.Interim:
+		return changelog.OriginOfFile(l.req.Context, "apply (only the removals)", "", nil)
 	case l.req.Returning:
 		return changelog.OriginOfFile(l.req.Context, "apply --previous", "", nil)
 	case l.req.Kept != "" && !bytes.Equal(l.req.KeptText, l.req.Text):
@@ -45,9 +47,9 @@ func (l *logger) origin() changelog.Origin {
 // done returns the items that say what the run does.
 func (l *logger) done() []apply.Item {
 	return slice.Filter(l.plan.Items, func(i apply.Item) bool {
-		skipped := len(l.plan.Undone) > 0 && i.AboutStore() && !i.OfGrants
+		skipped := len(l.plan.Undone) > 0 && i.Phase() == apply.StorePhase
 		measured := i.Kind == apply.KindConsumer && i.Messages != nil && i.Text != target.Left
-		consequence := i.OfGrants || i.Reaches != "" || measured
+		consequence := i.OfGrants || i.Reaches+i.Stops != "" || measured
 		return !skipped && (i.Work() || i.Key != "" || consequence)
 	})
 }

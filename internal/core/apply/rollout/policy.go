@@ -3,7 +3,6 @@ package rollout
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -28,6 +27,8 @@ type Policy struct {
 
 	// Revokes is set if the run stopped before it applied anything, and would have revoked credentials.
 	Revokes bool
+	// Verdict is that on the last plan.
+	Verdict apply.Verdict
 }
 
 // Check returns why a policy must not be applied: it must compile, and pass its tests and its audit. It adds to the request the streams
@@ -55,7 +56,11 @@ func Check(req *target.Request, adopt []string) (err error) {
 func (p *Policy) Run(req target.Request) (*apply.Plan, error) {
 	return run(p.Options, func(planOnly bool, confirmed *apply.Plan) (*apply.Plan, error) {
 		req.PlanOnly = planOnly
-		return p.attempt(req, confirmed)
+		plan, err := p.attempt(req, confirmed)
+		if err != nil && plan != nil && p.Verdict.Through == apply.RevokePhase {
+			err = p.removeLeavers(req, plan)
+		}
+		return plan, err
 	})
 }
 
@@ -75,30 +80,46 @@ func (p *Policy) attempt(req target.Request, confirmed *apply.Plan) (*apply.Plan
 	plan := rollout.Plan()
 	log.plan = plan
 	excuseRevert(plan, log.state, req.Policy)
-	if p.Yes && !req.Force && !p.Plan {
-		plan.LeaveStores(apply.Refused, apply.Deletes, apply.Widens, apply.Revokes)
-	} else if !p.Plan {
-		plan.LeaveStores(apply.Refused)
-	}
-	if confirmed == nil {
-		p.Print(plan.Lines()...)
-		if p.Detail != nil && plan.Pending() {
-			p.Detail()
+	p.Revokes = plan.Revokes()
+	change := Change{Plan: plan}
+	change.Show = func(v apply.Verdict) error {
+		if confirmed == nil {
+			p.show(plan, v)
 		}
+		return nil
 	}
-	if err := p.refusal(plan, confirmed, req); err != nil || plan.Pending() && req.PlanOnly {
-		p.Revokes = plan.Revokes()
-		if err == nil && p.Plan {
-			err = drifted(plan)
-		}
+	change.Execute = func() error {
+		p.Revokes = false
+		err := p.carryOut(rollout, req, log.state)
+		log.end(err)
+		return err
+	}
+	p.Verdict, err = Drive(change, p.flags(req, confirmed))
+	if err != nil || p.Verdict.Ask {
 		return plan, err
 	}
-	p.Revokes = false
-	err = p.carryOut(rollout, req, log.state)
-	if !p.Plan {
-		log.end(err)
+	if p.Plan && !plan.Pending() { // it still checks the servers
+		err = p.carryOut(rollout, req, log.state)
 	}
 	return plan, cmp.Or(err, drifted(plan))
+}
+
+func (p *Policy) flags(req target.Request, confirmed *apply.Plan) apply.Flags {
+	flags := apply.Flags{Plan: p.Plan, Yes: p.Yes, Consent: apply.Consent{Force: req.Force, Only: req.ForceOnly}, Confirmed: confirmed}
+	if req.Kept != "" && !req.Returning && len(req.Delete) > 0 {
+		flags.Finishes = req.Delete
+	}
+	return flags
+}
+
+func (p *Policy) show(plan *apply.Plan, v apply.Verdict) {
+	p.Print(plan.Lines()...)
+	if p.Detail != nil && plan.Pending() {
+		p.Detail()
+	}
+	if v.Ask && v.Through == apply.RevokePhase {
+		p.Print("only the removal of users can be applied")
+	}
 }
 
 // carryOut applies a plan, if it has any work, and prints the outcome.
@@ -119,7 +140,7 @@ func (p *Policy) carryOut(rollout target.Rollout, req target.Request, state targ
 	}
 	shown := slices.Clone(plan.Items)
 	err := rollout.Conclude()
-	if err == nil && !p.Plan {
+	if err == nil && !p.Plan && !req.KeepsPrevious() {
 		err = state.Settle()
 	}
 	p.Print(plan.LinesSince(shown)...)
@@ -159,51 +180,6 @@ func checkStillKept(req target.Request) error {
 			"run it again")
 	}
 	return err
-}
-
-// refusal returns the reason why the plan must not be applied (exit code 3), or nil.
-func (p *Policy) refusal(plan, confirmed *apply.Plan, req target.Request) error {
-	const force = "add --force if you intend that"
-	refused, repairs, deletes, widens := plan.With(apply.Refused), plan.With(apply.Repair), plan.With(apply.Deletes), plan.With(apply.Widens)
-	unasked := harmsBeside(plan, req)
-	switch {
-	case confirmed != nil && !plan.Same(confirmed):
-		return planChanged()
-	case len(plan.Undone) > 0:
-	case len(refused) > 0:
-		return exit.Refused(fmt.Errorf("%s cannot be applied; nothing was changed", apply.Names(refused)), "the lines with ! say why")
-	case p.Plan && len(repairs) > 0:
-		return exit.Refused(fmt.Errorf("changed since the last apply: %s", apply.Names(repairs)), "run it without --plan to repair that")
-	case !p.Plan && !req.Force && plan.CanWait() && len(plan.Obstacles()) > 0:
-		return exit.Refused(fmt.Errorf("%w; nothing was changed", apply.InTheWay(plan.Obstacles())), apply.InTheWayHint)
-	case p.Plan || !p.Yes:
-	case len(unasked) > 0:
-		return exit.Refused(fmt.Errorf("this run would also harm %s, which --delete does not name; nothing was changed", apply.Names(unasked)),
-			"settle that first, with an apply without --delete")
-	case req.Force:
-	case slices.ContainsFunc(plan.Items, func(i apply.Item) bool { return i.Effect == apply.Revokes && i.Kind == apply.KindUser }):
-		return exit.Refused(errors.New("an adopted login would be deleted with its password; nothing was changed"),
-			"move its line outside the marks to keep it, or add --force")
-	case len(plan.With(apply.Revokes)) > 0:
-		return exit.Refused(errors.New("more than half of the users would be revoked; nothing was changed"), force)
-	case len(widens) > 0:
-		return exit.Refused(fmt.Errorf("the change widens access through %s; nothing was changed", apply.Names(widens)), force)
-	case len(deletes) > 0:
-		return exit.Refused(fmt.Errorf("the change of %s loses or repeats messages, or cannot be undone; nothing was changed", apply.Names(deletes)), force)
-	}
-	return nil
-}
-
-// harmsBeside names what a run would harm although it is only meant to finish a removal. apply prints that command with --force, and it
-// may be pasted much later.
-func harmsBeside(plan *apply.Plan, req target.Request) []string {
-	finishes := req.Kept != "" && !req.Returning && len(req.Delete) > 0
-	if !finishes {
-		return nil
-	}
-	return slices.DeleteFunc(plan.With(apply.Deletes, apply.Widens, apply.Revokes), func(name string) bool {
-		return slices.Contains(req.Delete, name)
-	})
 }
 
 // DropsUsers reports whether the new policy lacks a user that the last applied one lists. It needs no plan.

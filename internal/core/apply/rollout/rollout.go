@@ -1,11 +1,9 @@
-// Package rollout takes a change through its steps on any target: plan, show, confirm, apply, conclude. policy.go does that for apply,
-// and callout.go for callout provision.
+// Package rollout takes a change through its steps on any target: plan, decide, show, confirm, execute. [Drive] does that for contracts and
+// policies. policy.go adds what only apply has, and callout.go is for callout provision.
 package rollout
 
 import (
-	"errors"
-
-	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
 )
 
 // Options say how far a run may go, and how it talks to the user.
@@ -37,6 +35,26 @@ func run[P plan](o Options, attempt func(planOnly bool, confirmed P) (P, error))
 	return attempt(false, first)
 }
 
-func planChanged() error {
-	return exit.Refused(errors.New("the plan changed while waiting for your confirmation; nothing was changed"), "run it again to see the new plan")
+// Change is an assessed plan, and the target's own way to carry it out.
+type Change struct {
+	Plan    *apply.Plan
+	Show    func(apply.Verdict) error // is called before anything changes
+	Execute func() error
+}
+
+// Drive decides about a change, and executes it if at least its grants may run. A verdict to ask, or to run only the revocations, is for
+// the caller, who must first unlock the target.
+func Drive(c Change, flags apply.Flags) (apply.Verdict, error) {
+	c.Plan.NameHarms()
+	v := apply.Decide(c.Plan, flags)
+	if v.Through == apply.GrantPhase {
+		c.Plan.SkipStores()
+	}
+	if err := c.Show(v); err != nil || v.Ask {
+		return v, err
+	}
+	if v.Through < apply.GrantPhase {
+		return v, v.Err(apply.NothingChanged)
+	}
+	return v, c.Execute()
 }

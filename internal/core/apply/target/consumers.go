@@ -14,6 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
+	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -28,6 +30,7 @@ type consumer struct {
 	label        string     // of its stream, see [resources.Space.Label]
 	named        bool       // a line of the policy names it
 	ours         bool       // apply or a user of the policy made it
+	older        bool       // see [Stores.olderThanLine]
 	left         bool       // its line was removed from the policy
 	planned      bool       // the plan decides its filters
 	deleted      bool       // a step of the plan deletes it
@@ -38,6 +41,8 @@ type consumer struct {
 }
 
 func (c *consumer) id() string { return c.label + "/" + c.name }
+
+func (c *consumer) place() travel.Place { return travel.Place{Account: c.Account, Stream: c.stream} }
 
 func (c *consumer) instance() instance {
 	return instance{c.Account, c.stream + "/" + c.name, c.info.Created}
@@ -63,16 +68,43 @@ func (s *Stores) madeUnmarked(id string, actual resources.Config) bool {
 }
 
 // implied reports whether a consumer without the mark is the policy's all the same, because one of its lines let a client make it.
-func (s *Stores) implied(id string, actual resources.Config) bool {
+func (s *Stores) implied(id string, info *provision.ConsumerInfo) bool {
+	actual := info.Config
 	stream, _, _ := strings.Cut(id, "/")
 	made := func(v *version) bool {
 		if v.shape == nil || !v.unchecked() || v.shape.Declares(stream) == nil {
 			return false
 		}
 		declared := v.shape.Declares(stream)
-		return v.shape.ClientMade(resources.Existing{Account: declared.Account, Stream: declared.Config, Config: actual})
+		c := resources.Existing{Account: declared.Account, Stream: declared.Config, Config: actual}
+		return v.shape.ClientMade(c) && !s.olderThanLine(c, info)
 	}
 	return s.madeUnmarked(id, actual) || unclaimed(actual) && slices.ContainsFunc(s.history.Versions, made)
+}
+
+// olderThanLine reports whether a consumer was there before any line had its name, so that no user of such a line has made it. That does
+// not hold for an adopted login, which brings its consumers along.
+func (s *Stores) olderThanLine(c resources.Existing, info *provision.ConsumerInfo) bool {
+	self := instance{c.Account, fmt.Sprint(c.Stream["name"], "/", info.Name), info.Created}
+	if c.Config.Metadata()[resources.PolicyMark] != nil || s.history.hasLeft(self) {
+		return false
+	}
+	if slices.ContainsFunc(s.history.Older, func(i instance) bool { return i.ID == self.ID && i.Created == self.Created }) {
+		return true
+	}
+	created, err := time.Parse(time.RFC3339, info.Created)
+	made := s.req.Now().Add(created.Sub(info.Now)) // by this clock, and rather too late
+	for _, v := range slice.Filter(s.history.Versions, (*version).unchecked) {
+		mayHaveMade := len(v.Adopted) > 0 || v.shape != nil && (len(v.shape.Names(c)) > 0 || v.shape.UsedWhole(c))
+		if err != nil || mayHaveMade {
+			return false
+		}
+		if v.present && !s.Plan.Applied || made.Before(v.Until) {
+			s.history.Older = append(s.history.Older, self)
+			return true
+		}
+	}
+	return false
 }
 
 func (s *Stores) returns(account, id, created string, actual resources.Config) bool {
@@ -89,11 +121,13 @@ func unclaimed(actual resources.Config) bool {
 func (s *Stores) readConsumers(ctx context.Context, planned map[[2]string]*provision.Durable) {
 	s.Plan.Items = slices.DeleteFunc(s.Plan.Items, func(i apply.Item) bool { return i.Effect == apply.Unmet && i.Kind == apply.KindConsumer })
 	s.consumers, s.blind = nil, nil
+	s.listed = map[travel.Place]bool{}
 	for _, a := range s.steps.Actions {
 		if a.Store == nil || a.Store.Actual == nil || !s.mayHaveConsumers(a.Account, a.Name) {
 			continue
 		}
 		found, err := s.session.ConsumerInfos(ctx, a.Account, a.Name)
+		s.listed[travel.Place{Account: a.Account, Stream: a.Name}] = err == nil
 		if err != nil { // a busy or broken consumer must not block the removal of grants
 			s.blind = errors.Join(s.blind, err)
 			s.Plan.Warn(apply.Unmet, apply.KindConsumer, a.Name, "its consumers cannot be checked: "+err.Error())
@@ -134,14 +168,15 @@ func (s *Stores) awaitConsumers(ctx context.Context, planned map[[2]string]*prov
 // judge finds out whether a consumer violates the policy, and whether apply may delete it.
 func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 	versions := slice.Filter(s.history.Versions, func(v *version) bool { return v.unchecked() || c.listedIn(v.Suspects) })
+	c.older = s.olderThanLine(c.Existing, &c.info)
 	hadLine := func(v *version) bool { // it may have been wider than that line
-		return v.shape != nil && (v.shape.ClientMade(c.Existing) || c.listedIn(s.history.Own) && len(v.shape.Names(c.Existing)) > 0)
+		return v.shape != nil && (v.shape.ClientMade(c.Existing) && !c.older || c.listedIn(s.history.Own) && len(v.shape.Names(c.Existing)) > 0)
 	}
 	ofLine := c.Config.Metadata()[resources.PolicyMark] == s.req.Policy.Name ||
 		c.store.Ownership.TookConsumers() && s.madeUnmarked(c.stream+"/"+c.name, c.Config) ||
 		s.history.hasLeft(c.instance()) ||
 		slices.ContainsFunc(versions, hadLine)
-	ofLine = ofLine && (len(s.shape.Names(c.Existing)) > 0 || !s.keepsReader(c))
+	ofLine = ofLine && (len(s.shape.Names(c.Existing)) > 0 || !s.change.KeepsReader(c.place(), c.name))
 	ours := ofLine || slices.Contains(s.req.Adopt, c.id()) || c.listedIn(s.history.Own) || s.shape.ToOwnInbox(c.Existing)
 	c.Pulled = c.info.Pulls > 0 && (ours || !c.Durable())
 	excess, under := s.excess(c.Existing, versions)
@@ -155,7 +190,8 @@ func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 		unbounded.Stream = resources.Config{"name": c.stream}
 		unbounded.Pulled = c.Pulled && c.info.Pending+c.info.Unacked > 0 // no more of those subjects will come
 		if wider, widerUnder := s.excess(unbounded, versions); wider != "" && holdsOthers() {
-			excess, under = wider, widerUnder
+			excess = c.formerlyStored(wider, widerUnder)
+			under = widerUnder
 		}
 	}
 	if excess != "" {
@@ -177,11 +213,20 @@ func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 	c.deletable = c.ours && !(c.named && (lines[0].Standing || onlyRedelivers))
 }
 
-// keepsReader reports whether a profile has lost the line for a consumer by going back, and so may still use it.
-func (s *Stores) keepsReader(c *consumer) bool {
-	return slices.ContainsFunc(s.appliedLines()[[2]string{c.Account, c.stream}], func(line apply.Consumer) bool {
-		return line.Names(c.name) && s.shape.KeepsReading(line.Profile, c.stream)
-	})
+// formerlyStored replaces ">" by the subject of a removed stream, if an earlier version gives it just one.
+func (c *consumer) formerlyStored(p subject.Pattern, versions []*version) subject.Pattern {
+	if p != ">" || c.store.Ownership != provision.Dropped {
+		return p
+	}
+	for _, v := range versions {
+		if v.shape == nil || v.shape.Declares(c.stream) == nil {
+			continue
+		}
+		if subjects := v.shape.Declares(c.stream).Config.Patterns("subjects"); len(subjects) == 1 {
+			return subjects[0]
+		}
+	}
+	return p
 }
 
 // excess returns subjects that a consumer delivers although the policy does not grant them, and the earlier versions that may have.
@@ -211,7 +256,7 @@ func (c *consumer) deletion(why string) apply.Item {
 	item := apply.Item{Mark: apply.Remove, Kind: apply.KindConsumer, Name: c.id(), Effect: apply.Change, Text: "deleted, because it " + why}
 	if n := c.loses(); n > 0 {
 		item.Effect, item.Messages, item.Text = apply.Deletes, &n, item.Text+"; that can delete messages"
-		item.Measured = item.Text + " (" + provision.Amount{N: n, Bound: true}.Of("message") + ")"
+		item.Measured = item.Text + " (" + assess.Amount{N: n, Bound: true}.Of("message") + ")"
 	} else if c.named && c.Stream["retention"] != "workqueue" && c.info.Delivered.Count > 0 {
 		item.Measured = item.Text + "; its client begins anew, and gets processed messages again"
 	}
@@ -223,10 +268,7 @@ func (s *Stores) report(deleting bool) {
 	var items []apply.Item
 	for _, c := range s.consumers {
 		item := apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: c.id(), Effect: apply.Unmet, Text: "this consumer " + c.excess}
-		starved := string(c.Starved(c.store.Actual))
 		switch {
-		case c.excess == "" && !c.left && starved != "" && !strings.HasPrefix(starved, provision.Parked):
-			item.Effect, item.Text = apply.Note, "its stream will no longer store all of "+starved
 		case c.excess == "" && c.asBefore != "":
 			item.Effect = apply.Note
 			item.Text = "it may be another program's: as before, a user with at_most can get " + c.asBefore + " from it"
@@ -250,42 +292,45 @@ func (s *Stores) report(deleting bool) {
 	s.Plan.Add(items...)
 }
 
-// checkWorkQueues refuses a step that would give two consumers of a work queue the same subject, which the server would refuse in the
-// middle of the run. If the other consumer is left over, and the request allows it, a step that deletes it goes first.
-func (s *Stores) checkWorkQueues() {
+// checkCrowds refuses the steps for which a stream has no room. If a leftover of a work queue has their subjects, and the request allows
+// it, a step that deletes that one goes first.
+func (s *Stores) checkCrowds() {
+	existing := slice.Group(s.consumers, (*consumer).place)
 	var steps []provision.Action
-	queues := map[[2]string][]*consumer{} // the consumers of each work queue, as the steps so far leave them
 	for _, a := range s.steps.Actions {
-		stream, name, _ := strings.Cut(a.Name, "/")
-		queue := [2]string{a.Account, stream}
-		if a.Store != nil && a.Store.Next()["retention"] == "workqueue" {
-			queues[queue] = slices.DeleteFunc(append([]*consumer{}, s.consumers...), func(c *consumer) bool { return c.store != a.Store })
-		}
-		if a.Durable != nil && a.Action != provision.None && queues[queue] != nil {
-			left := []*consumer{{stream: stream, name: name, info: provision.ConsumerInfo{Config: a.Durable.Declared}}}
-			for _, c := range queues[queue] {
-				leftOver := c.deletable && (c.excess != "" || !c.named)
-				switch {
-				case c.name == name:
-				case !subject.AnyOverlap(c.info.Config.Filters(), a.Durable.Declared.Filters()):
-					left = append(left, c)
-				case leftOver && s.req.DeleteConsumers:
-					steps, c.excess, c.deletable = append(steps, s.session.DeleteConsumer(c.Account, stream, c.name)), "", false
-					s.Plan.Add(c.deletion("has the subjects of " + name))
-				default:
-					a.Action, a.Reason = provision.Refuse, "a work queue gives each subject to one consumer, and its filter overlaps that of "+c.name
-					if left = append(left, c); leftOver {
-						a.Reason += "; --delete-consumers deletes that one"
-					} else {
-						a.Reason += "; change that one first, in a separate run"
-					}
-				}
-			}
-			queues[queue] = left
+		if s.req.DeleteConsumers && a.Durable != nil && a.Action != provision.None {
+			stream, name, _ := strings.Cut(a.Name, "/")
+			steps = append(steps, s.makeWay(name, a.Durable, existing[travel.Place{Account: a.Account, Stream: stream}])...)
 		}
 		steps = append(steps, a)
 	}
 	s.steps.Actions = steps
+	byStore := slice.Group(s.consumers, func(c *consumer) *provision.Store { return c.store })
+	infos := func(store *provision.Store) []*provision.ConsumerInfo {
+		return slice.Map(byStore[store], func(c *consumer) *provision.ConsumerInfo { return &c.info })
+	}
+	provision.RefuseCrowded(s.steps, infos, func(other *provision.ConsumerInfo) string {
+		if slices.ContainsFunc(s.consumers, func(c *consumer) bool { return &c.info == other && c.dispensable() }) {
+			return "--delete-consumers deletes that one"
+		}
+		return "change that one first, in a separate run"
+	})
+}
+
+func (c *consumer) dispensable() bool { return c.deletable && (c.excess != "" || !c.named) }
+
+// makeWay returns the steps that delete the dispensable consumers of a work queue whose subjects a durable needs.
+func (s *Stores) makeWay(name string, d *provision.Durable, others []*consumer) (steps []provision.Action) {
+	for _, c := range others {
+		inTheWay := c.name != name && c.Stream["retention"] == "workqueue" && subject.AnyOverlap(c.info.Config.Filters(), d.Declared.Filters())
+		if inTheWay && c.dispensable() {
+			steps = append(steps, s.session.DeleteConsumer(c.Account, c.stream, c.name))
+			s.Plan.Add(c.deletion("has the subjects of " + name))
+			c.excess = ""
+			c.deletable = false
+		}
+	}
+	return steps
 }
 
 // checkTwins refuses to create a consumer whose name differs only by case from one that its stream has.
@@ -295,25 +340,6 @@ func (s *Stores) checkTwins() {
 		existing = append(existing, provision.Action{Kind: provision.KindConsumer, Account: c.Account, Name: c.stream + "/" + c.name})
 	}
 	provision.RefuseTwins(s.steps, existing...)
-}
-
-// checkLimits refuses to create a consumer that its stream has no room for.
-func (s *Stores) checkLimits() {
-	room := map[[2]string]int64{}
-	for i, a := range s.steps.Actions {
-		stream, _, _ := strings.Cut(a.Name, "/")
-		key := [2]string{a.Account, stream}
-		switch left, limited := room[key]; {
-		case a.Store != nil && resources.Number(a.Store.Next()["max_consumers"]) > 0:
-			room[key] = resources.Number(a.Store.Next()["max_consumers"]) - a.Store.Consumers
-		case limited && a.Action == provision.Delete:
-			room[key]++
-		case limited && a.Action == provision.Create && left > 0:
-			room[key]--
-		case limited && a.Action == provision.Create:
-			s.steps.Actions[i].Action, s.steps.Actions[i].Reason = provision.Refuse, "its stream is at max_consumers: raise that, or delete a consumer"
-		}
-	}
 }
 
 // deleteExcess deletes the deletable consumers that violate the policy. It skips a deletion that loses messages, unless the plan showed it.
@@ -380,6 +406,9 @@ func (s *Stores) remember() error {
 	for _, c := range s.consumers {
 		if c.excess != "" && c.deletable {
 			h.Own = append(h.Own, c.key())
+		}
+		if c.older && c.named {
+			h.Older = append(h.Older, c.instance())
 		}
 		if c.left {
 			h.Left = append(h.Left, c.instance())

@@ -4,10 +4,9 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
-	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -16,12 +15,11 @@ import (
 // planReturns narrows apply's own consumers whose line now has fewer subjects and leaves them to their client. Otherwise a second filter,
 // with which apply takes a consumer over, could not be taken back. It adds the steps to planned, and reports whether there are any.
 func (s *Stores) planReturns(planned map[[2]string]*provision.Durable) (found bool) {
-	lines := sync.OnceValue(func() map[[2]string][]apply.Consumer { return s.linesOf(s.req.Policy, s.shape) })
 	for _, c := range s.consumers {
 		if c.planned || !c.named || c.Config.Metadata()[resources.PolicyMark] != s.req.Policy.Name {
 			continue
 		}
-		filter := c.narrowerIn(lines()[[2]string{c.Account, c.stream}])
+		filter := c.narrowerIn(s.change.Next.Lines(c.place()))
 		if filter == "" {
 			continue
 		}
@@ -39,14 +37,14 @@ func (s *Stores) planReturns(planned map[[2]string]*provision.Durable) (found bo
 
 // narrowerIn returns the one filter that the consumer's line has, if that is a part of its present ones, or if an earlier run has set it
 // and left its marks or settings. Otherwise it returns "".
-func (c *consumer) narrowerIn(lines []apply.Consumer) subject.Pattern {
-	own := slice.Filter(lines, func(line apply.Consumer) bool { return line.Name == c.name })
+func (c *consumer) narrowerIn(lines []assess.Line) subject.Pattern {
+	own := slice.Filter(lines, func(line assess.Line) bool { return line.Name == c.name })
 	if len(own) == 0 || len(own[0].Filters) > 1 || strings.Contains(cmp.Or(own[0].Filters...), "{") {
 		return ""
 	}
 	filter := own[0].Reach()[0]
 	present := c.Config.Filters()
-	due := resources.Uncovered(present, reachOf(own)) != "" || c.info.Settled() && filter != ">"
+	due := resources.Uncovered(present, assess.Reach(own)) != "" || c.info.Settled() && filter != ">"
 	stated := len(resources.Stated(c.Config)) > 0
 	narrower := subject.CoveredBy(filter, present)
 	if stated && !narrower && len(present) == 1 { // its client sets the wider filter

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
@@ -32,6 +33,7 @@ type history struct {
 	Foreign  []string   `json:"foreign"`            // consumers that the policy declares, but that apply did not make
 	Own      []string   `json:"own"`                // the policy's own consumers that violate it, each with its filters
 	Left     []instance `json:"left,omitempty"`     // consumers whose line was removed
+	Older    []instance `json:"older,omitempty"`    // consumers that were there before their line
 	Accounts []string   `json:"accounts,omitempty"` // those with such consumers, or with removed stores
 
 	applied []byte // the policy as last applied
@@ -61,7 +63,11 @@ type version struct {
 	// Adopted are the profiles that have taken over logins since.
 	Adopted []string `json:"adopted,omitempty"`
 
-	shape *resources.Space // nil if Text is nil
+	// Until is when a run began to replace it.
+	Until time.Time `json:"until,omitzero"`
+
+	present bool             // this run is that one
+	shape   *resources.Space // nil if Text is nil
 }
 
 func (v *version) unchecked() bool { return v.Suspects == nil }
@@ -86,7 +92,7 @@ func (s State) readHistory(req Request) (*history, error) {
 	}
 	current := slice.Find(h.Versions, func(v *version) bool { return v.unchecked() && bytes.Equal(v.Text, h.applied) })
 	if current == nil && (!bytes.Equal(h.applied, req.Text) || len(req.AdoptLogins) > 0) {
-		current = &version{Text: h.applied}
+		current = &version{Text: h.applied, Until: req.Now().UTC(), present: true}
 		h.Versions = append(h.Versions, current)
 	}
 	if len(req.AdoptLogins) > 0 {
@@ -108,7 +114,7 @@ func (s State) damagedHistory() error {
 }
 
 func (s State) writeHistory(req Request, h *history) error {
-	if len(h.Versions)+len(h.Foreign)+len(h.Own)+len(h.Accounts) == 0 {
+	if len(h.Versions)+len(h.Foreign)+len(h.Own)+len(h.Older)+len(h.Accounts) == 0 {
 		return os.RemoveAll(s.Path(historyFile))
 	}
 	return s.WriteJSON(req, historyFile, h)

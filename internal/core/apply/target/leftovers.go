@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
@@ -20,6 +20,8 @@ import (
 
 // Left is the text of the item about a leftover.
 const Left = "was removed from the policy, but is not deleted"
+
+const waitingMessage = "waiting message"
 
 // LeftAccounts returns the accounts that next no longer has, and in which the policy may have leftovers. old may be nil.
 func (s State) LeftAccounts(old, next *contract.Contract) ([]string, error) {
@@ -48,7 +50,6 @@ func (s *Stores) planLeftovers() {
 	s.Plan.LeftConsumers = nil
 	found := map[string]bool{}
 	existing := slice.Group(s.consumers, func(c *consumer) *provision.Store { return c.store })
-	lines := sync.OnceValue(func() map[[2]string][]apply.Consumer { return s.linesOf(s.req.Policy, s.shape) })
 	var steps []provision.Action
 	for _, a := range s.steps.Actions {
 		steps = append(steps, a)
@@ -65,7 +66,7 @@ func (s *Stores) planLeftovers() {
 		for _, c := range existing[a.Store] {
 			found[c.id()] = true
 			blocks := c.left && c.Stream["retention"] == "workqueue" &&
-				subject.AnyOverlap(c.Config.Filters(), reachOf(lines()[[2]string{a.Account, a.Name}]))
+				subject.AnyOverlap(c.Config.Filters(), assess.Reach(s.change.Next.Lines(c.place())))
 			c.deleted = deleted || s.planLeftConsumer(c, blocks)
 			if c.deleted && !deleted {
 				steps = append(steps, s.session.DeleteConsumer(c.Account, c.stream, c.name))
@@ -98,7 +99,7 @@ func (s *Stores) planLeftStore(a provision.Action, consumers []*consumer) bool {
 	store := a.Store
 	item := apply.Item{Mark: apply.Look, Effect: apply.Note, Text: Left, Messages: &store.Messages}
 	item.Kind, item.Name = apply.StoreName(a.Name)
-	holds := provision.Amount{N: store.Messages}.Of("message") + " and " + textfmt.Count(int(store.Consumers), "consumer")
+	holds := assess.Amount{N: store.Messages}.Of("message") + " and " + textfmt.Count(int(store.Consumers), "consumer")
 	used := store.Messages > 0 || store.Consumers > int64(len(slice.Filter(consumers, func(c *consumer) bool { return c.left })))
 	if !slices.Contains(s.req.Delete, item.Name) {
 		item.Measured = Left + " (it holds " + holds + ")"
@@ -111,7 +112,7 @@ func (s *Stores) planLeftStore(a provision.Action, consumers []*consumer) bool {
 
 // planLeftConsumer reports whether the consumer is to be deleted. blocks means that it keeps another from reading a work queue.
 func (s *Stores) planLeftConsumer(c *consumer, blocks bool) bool {
-	waiting := provision.Amount{N: c.info.Waiting(c.store)}
+	waiting := assess.Amount{N: c.info.Waiting(c.store)}
 	item := apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: c.id(), Effect: apply.Note, Text: Left, Messages: &waiting.N}
 	used := c.loses() > 0 || c.Stream["retention"] != "workqueue" && c.info.Delivered.Count > 0 && c.store.Messages > 0
 	asked := slices.Contains(s.req.Delete, c.id()) || c.left && s.req.DeleteConsumers && slices.Contains(s.req.Adopt, c.id())

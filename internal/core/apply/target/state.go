@@ -96,7 +96,7 @@ func (s State) Begin(req Request) error {
 	switch {
 	case err != nil || bytes.Equal(h.applied, req.Text) && len(req.AdoptLogins) == 0:
 		return err
-	case bytes.Equal(h.applied, req.Text):
+	case bytes.Equal(h.applied, req.Text), req.KeepsPrevious():
 	case h.applied != nil && req.Returning:
 		err = s.Write(req, returningFile, req.Text)
 	case req.Before != nil:
@@ -138,7 +138,7 @@ func (s State) Record(req Request) error {
 	if err == nil && !req.Returning && (old == nil || req.Before != nil) { // this run, or a killed one, has described the logins that it takes over
 		previous, err = s.Read(returningFile)
 	}
-	if err == nil && previous != nil && !bytes.Equal(old, req.Text) {
+	if err == nil && previous != nil && !bytes.Equal(old, req.Text) && !req.KeepsPrevious() {
 		err = s.Write(req, previousFile, previous)
 	}
 	if err != nil {
@@ -146,6 +146,9 @@ func (s State) Record(req Request) error {
 	}
 	return s.Write(req, appliedFile, req.Text)
 }
+
+// KeepsPrevious reports whether the run stands in for a refused --previous, which must still lead to the same policy.
+func (r Request) KeepsPrevious() bool { return r.Interim && r.Returning }
 
 // Unfinished reports whether a run has begun to change the policy, and none has finished since.
 func (s State) Unfinished() bool {

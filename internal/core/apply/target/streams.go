@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
@@ -15,6 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
+	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
@@ -62,6 +63,7 @@ func Adopted(policy *contract.Contract, names []string, deleting bool) (adopted 
 type Stores struct {
 	Plan     *apply.Plan
 	Fleeting func(provision.Action) bool // reports a store in the memory of a broker that ends with this run; may be nil
+	Unseen   []string                    // accounts that Compare is not to ask, although they may have stores
 
 	req        Request
 	state      State
@@ -70,43 +72,41 @@ type Stores struct {
 	old, shape *resources.Space        // of that policy and of the new one
 	diff       map[string][]apply.Item // by name
 
-	appliedLines func() map[[2]string][]apply.Consumer // see linesOf
+	change assess.Change // without a snapshot
 
 	session   *provision.Session
 	steps     *provision.Plan
 	consumers []*consumer
-	blind     error // why the consumers of some stream could not be read
-	compared  bool  // the plan has the result of an earlier Compare
+	listed    map[travel.Place]bool // the streams whose consumers were read
+	blind     error                 // why the consumers of some stream could not be read
+	compared  bool                  // the plan has the result of an earlier Compare
 }
-
-const uncounted = "messages may wait for its consumers: with --offline, nobody counts them"
 
 // NewStores reads the history of a policy. old is the policy as last applied, or nil.
 func NewStores(req Request, state State, plan *apply.Plan, old *contract.Contract) (s *Stores, err error) {
 	diff := apply.Diff(old, req.Policy)
-	plan.Add(apply.Gains(diff, old, req.Policy)...)
-	for _, item := range diff {
-		if req.Offline && item.Mark == apply.Remove && item.Key == "consume" {
-			plan.Warn(apply.Note, item.Kind, item.Name, uncounted)
-		}
-	}
+	plan.Add(apply.Newcomers(old, req.Policy)...)
 	s = &Stores{Plan: plan, req: req, state: state, diff: slice.Group(diff, func(i apply.Item) string { return i.Name })}
 	s.applied = contract.Renamed(old, req.Policy)
 	plan.Tightens = len(req.Renew) == 0 && apply.Tightens(s.applied, req.Policy)
-	var errs [3]error
-	s.history, errs[0] = state.readHistory(req)
-	s.old, errs[1] = declare(s.applied)
-	s.shape, errs[2] = declare(req.Policy)
-	s.appliedLines = sync.OnceValue(func() map[[2]string][]apply.Consumer { return s.linesOf(s.applied, s.old) })
-	if err = cmp.Or(errs[:]...); err == nil && s.load() != nil {
-		err = state.damagedHistory()
+	if s.history, err = state.readHistory(req); err != nil {
+		return s, err
 	}
-	return s, err
-}
-
-// edited reports whether the run replaces a policy by another text.
-func (s *Stores) edited() bool {
-	return s.applied != nil && !bytes.Equal(s.history.applied, s.req.Text)
+	if s.change, err = assess.BetweenPolicies(old, req.Policy); err != nil {
+		return s, err
+	}
+	s.shape = s.change.Next.Shape
+	if old != nil {
+		s.old = s.change.Old.Shape
+		s.change.Edited = !bytes.Equal(s.history.applied, req.Text)
+	}
+	if s.change.Edited {
+		s.change.Reverts = s.revertedAt()
+	}
+	if s.load() != nil {
+		return s, state.damagedHistory()
+	}
+	return s, nil
 }
 
 // Concern reports whether an account may contain the policy's streams or buckets, or consumers made under an earlier version of it.
@@ -114,7 +114,7 @@ func (s *Stores) edited() bool {
 func (s *Stores) Concern(account string) bool {
 	had := func(v *version) bool { return v.shape != nil && v.shape.HasStreams(account, s.isFirst(account)) }
 	return HasStores(s.req.Policy, account) || slices.Contains(s.history.Accounts, account) ||
-		slices.ContainsFunc(s.history.Versions, had) || s.readAnywhere(account) || len(s.narrowedTopics(account)) > 0
+		slices.ContainsFunc(s.history.Versions, had) || s.readAnywhere(account) || s.change.NarrowsTopics(account)
 }
 
 // readAnywhere reports whether the policy's users may have made consumers on any stream of an account.
@@ -157,17 +157,16 @@ func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 	if s.planReturns(planned) {
 		s.readConsumers(ctx, planned)
 	}
-	if s.Exist() { // a space directory can read its own stores
-		s.Plan.Items = slices.DeleteFunc(s.Plan.Items, func(i apply.Item) bool { return i.Text == uncounted })
+	moment := assess.Planned
+	if s.compared {
+		moment = assess.Granted
 	}
-	s.Plan.Add(s.measureBacklogs(ctx)...)
-	if err := s.measureRoutes(); err != nil {
+	if err := Assess(ctx, s.Plan, s.observed(ctx, moment), s.session); err != nil {
 		return err
 	}
 	s.planLeftovers()
 	s.checkTwins()
-	s.checkWorkQueues()
-	s.checkLimits()
+	s.checkCrowds()
 	s.report(s.req.DeleteConsumers)
 	s.describe()
 	s.compared = true
@@ -282,16 +281,6 @@ func (s *Stores) settleConsumers() (err error) {
 		return err
 	}
 	return s.remember()
-}
-
-// noteLatecomers reports the messages that lose their reader, although the plan has seen none.
-func (s *Stores) noteLatecomers() {
-	for _, item := range apply.Since(s.Plan.Items, s.measureBacklogs(s.req.Context)) {
-		if item.OfGrants {
-			item.Effect = apply.Note
-			s.Plan.Add(item)
-		}
-	}
 }
 
 // Close ends the connections. s may be nil.

@@ -23,11 +23,8 @@ func (s *Stores) describe() {
 		if a.Store != nil {
 			item.Kind, item.Name = apply.StoreName(label)
 		}
-		for _, risk := range a.Risks {
-			s.Plan.Add(risky(item, risk))
-		}
 		asDeclared := a.Action == provision.None && a.Store != nil && a.Store.Ownership == provision.Owned
-		if asDeclared && s.edited() { // the server has the new settings already
+		if asDeclared && s.change.Edited { // the server has the new settings already
 			s.addEdits(item)
 		}
 		switch {
@@ -55,7 +52,7 @@ func (s *Stores) describe() {
 			if a.Store.Rollups {
 				s.Plan.Warn(apply.Unmet, item.Kind, item.Name, "allows rollups, so a user who may write one subject can erase all its messages")
 			}
-		case a.Store != nil && s.edited() && s.old.Declares(a.Name) == nil:
+		case a.Store != nil && s.change.Edited && s.old.Declares(a.Name) == nil:
 			s.Plan.Warn(apply.Change, item.Kind, item.Name, "returns to the policy with what it holds")
 		case a.Reason != "":
 			s.Plan.Warn(apply.Note, item.Kind, item.Name, a.Reason)
@@ -73,25 +70,6 @@ func (s *Stores) describeRoutes(item apply.Item, store *provision.Store) {
 		}
 		s.Plan.Warn(effect, item.Kind, item.Name, "the tests and who-can follow the policy, but the server differs ("+c.String()+"): make the two agree")
 	}
-}
-
-// bucketKeys gives settings the names that a policy has for them in a bucket.
-var bucketKeys = strings.NewReplacer("max_age", "ttl", "max_msgs_per_subject", "history")
-
-func risky(item apply.Item, risk provision.Risk) apply.Item {
-	item.Text, item.Measured, item.Messages = risk.Text, risk.Measured, risk.Messages
-	if item.Kind != apply.KindStream {
-		item.Measured = bucketKeys.Replace(item.Measured)
-	}
-	switch {
-	case risk.Harmless:
-		item.Effect = apply.Note
-	case risk.Widens:
-		item.Effect = apply.Widens
-	default:
-		item.Effect = apply.Deletes
-	}
-	return item
 }
 
 // describeRemoved is about a store that the policy has made and no longer declares.
@@ -117,7 +95,7 @@ func givenUp(store *provision.Store) string {
 	var lost []string
 	for _, p := range store.Actual.Patterns("subjects") {
 		switch kept := store.Declared.Patterns("subjects"); {
-		case subject.CoveredBy(p, kept), strings.HasPrefix(string(p), provision.Parked):
+		case subject.CoveredBy(p, kept), strings.HasPrefix(string(p), resources.Parked):
 		case subject.AnyOverlap([]subject.Pattern{p}, kept):
 			lost = append(lost, "a part of "+string(p))
 		default:
@@ -170,7 +148,7 @@ func (s *Stores) describeUpdate(item apply.Item, a provision.Action, before reso
 	for _, c := range a.Store.Changes {
 		drifted := slices.ContainsFunc(drift, func(d resources.Change) bool { return d.Field == c.Field })
 		switch {
-		case c.Field == "metadata", c.Field == "subjects" && strings.Contains(c.String(), provision.Parked) && edited:
+		case c.Field == "metadata", c.Field == "subjects" && strings.Contains(c.String(), resources.Parked) && edited:
 		case before != nil && drifted && !(edited && c.Field == "num_replicas"): // if the policy stated no replica count, any count was valid
 			s.Plan.Warn(apply.Repair, item.Kind, item.Name, "differs from the policy as last applied: "+c.String())
 		case a.Store.Ownership == provision.Adopted:

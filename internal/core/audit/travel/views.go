@@ -33,6 +33,16 @@ func (v View) Path() (kinds []Kind) {
 	return kinds
 }
 
+// NearestStream returns the last stream that messages leave on their way from an origin, or the zero Place.
+func (v View) NearestStream() Place {
+	for _, h := range v.path {
+		if h.from.Stream != "" {
+			return h.from
+		}
+	}
+	return Place{}
+}
+
 // repeats reports whether a message cannot take a hop because it has passed that link before. A stream makes a new message, which may
 // pass the earlier links again, and a leaf node only refuses to send a message straight back.
 func (v View) repeats(h *hop) bool {
@@ -126,10 +136,21 @@ func (m *Map) PastMappings(account string, may *subject.Permissions) []View {
 // Around returns the places that the messages on some subjects of a place come from, and, marked as Passing, all others that they reach.
 // The subscribe list of each view has their subjects there. The first view is the place itself.
 func (m *Map) Around(at Place, subjects []subject.Pattern) []View {
+	own := receiving(at, subjects)
+	return append([]View{own}, m.hearing(own)...)
+}
+
+// Origins is [Map.Around] without the views that are Passing.
+func (m *Map) Origins(at Place, subjects ...subject.Pattern) []View {
+	own := []View{receiving(at, subjects)}
+	return append(own, m.walk(own, subject.Sub, false)...)
+}
+
+func receiving(at Place, subjects []subject.Pattern) View {
 	own := View{Place: at, May: &subject.Permissions{Pub: subject.List{AllowNone: true},
 		Sub: subject.List{Allow: entries(subjects), AllowNone: len(subjects) == 0}}}
 	closeDepth(&own.May.Sub)
-	return append([]View{own}, m.hearing(own)...)
+	return own
 }
 
 // Onward returns a place, and those that the messages on some of its subjects go on to. The publish list of each view has their subjects.

@@ -134,22 +134,8 @@ func (c Existing) parts(filter subject.Pattern) []subject.Pattern {
 	if len(stored) == 0 || c.Stream["sources"] != nil || c.Stream["subject_transform"] != nil {
 		return []subject.Pattern{filter}
 	}
+	stored = slices.DeleteFunc(stored, func(p subject.Pattern) bool { return strings.HasPrefix(string(p), Parked) }) // nobody publishes that
 	return subject.Common([]subject.Pattern{filter}, stored...)
-}
-
-// Starved returns subjects in the consumer's filter that the stream captured under the configuration before, but no longer does, or "".
-func (c Existing) Starved(before Config) subject.Pattern {
-	captures := func(stream Config) Config { // the plan measures a transform by itself
-		return Config{"subjects": stream["subjects"], "sources": stream["sources"]}
-	}
-	before = captures(before)
-	c.Stream = captures(c.Stream)
-	for _, filter := range c.Config.Filters() {
-		if lost := Uncovered(Existing{Stream: before}.parts(filter), c.parts(filter)); lost != "" {
-			return lost
-		}
-	}
-	return ""
 }
 
 // outside reports whether part has a subject that none of the policy lines for a consumer grants.
@@ -333,3 +319,6 @@ func (s *Space) ToOwnInbox(c Existing) bool {
 		return r.account == c.Account && r.inbox != subject.Inbox+".>" && r.matching([]string{r.inbox}, c.deliverTo(), nil, true) != nil
 	})
 }
+
+// Parked begins the subject of a removed stream that has given up all of its own. A server would use the stream's name instead.
+const Parked = "_cotalctl_removed."

@@ -213,3 +213,8 @@ func (r *reader) match(template, tokens []string, known values, guess bool) (fou
 	}
 	return found
 }
+
+// UsedWhole reports whether a profile has use for the stream of a consumer, and so could make any.
+func (s *Space) UsedWhole(c Existing) bool {
+	return slices.ContainsFunc(s.mayRead(c.stream()), func(profile string) bool { return s.KeepsReading(profile, c.stream()) })
+}

@@ -27,7 +27,7 @@ var enforced = changeSuite{Name: "1 enforced", Checks: []changeCheck{
 	{Name: "narrower login", Run: withdrawn(func(s *site) { s.profiles["till"].networks = []string{"192.0.2.0/24"} }),
 		NotApplicable: guarantee.On("a configuration has no limits for one user", onConf), Gaps: guarantee.On("^an old (credential|connection) keeps", onContract)},
 	{Name: "old tag", Run: oldTag,
-		NotApplicable: guarantee.On("a configuration has only listed users", onConf), Gaps: guarantee.On("^the old value opens", onNsc)},
+		NotApplicable: guarantee.On("a configuration has only listed users", onConf)},
 	{Name: "wider consumer", Run: widerConsumer, Gaps: guarantee.On("^after exit 0, a new login reads", onContract)},
 	{Name: "stream edited by hand", Run: streamEditedByHand},
 	{Name: "grant edited by hand", Run: grantEditedByHand},
@@ -40,8 +40,7 @@ var enforced = changeSuite{Name: "1 enforced", Checks: []changeCheck{
 	{Name: "removed account", Run: removedAccount, Gaps: guarantee.On("^after exit 0, the next run", onConf)},
 	{Name: "leaver", Run: leaver(0, func(*site) {}), NotApplicable: listsNoUsers},
 	{Name: "leaver beside a limit", Run: leaver(3, limit("max_msgs", 1)), NotApplicable: listsNoUsers},
-	{Name: "leaver beside a backlog", Run: leaver(3, removeReader), NotApplicable: listsNoUsers,
-		Gaps: guarantee.On("^the removed user", onDir, onState, onConf, onNsc)},
+	{Name: "leaver beside a backlog", Run: leaver(3, removeReader), NotApplicable: listsNoUsers},
 }}
 
 func changedGrants(t *guarantee.T, s *site) {

@@ -16,25 +16,21 @@ import (
 
 func TestMessagesAreKept(t *testing.T) { messagesKept.Run(t, changePaths) }
 
-const lostBacklog = "^without consent the reader gets"
-
 var messagesKept = changeSuite{Name: "2 messages kept", Checks: []changeCheck{
-	{Name: "lower limit: age", Run: harms(limit("max_age", "1s")), Gaps: guarantee.On(lostBacklog, onContract)},
-	{Name: "lower limit: messages", Run: harms(limit("max_msgs", 1)), Gaps: guarantee.On(lostBacklog, onContract)},
-	{Name: "lower limit: bytes", Run: harms(limit("max_bytes", 200)), Gaps: guarantee.On(lostBacklog, onContract)},
-	{Name: "lower limit: history", Run: harms(limit("max_msgs_per_subject", 1)), Gaps: guarantee.On(lostBacklog, onContract)},
-	{Name: "removed reader", Run: harms(removeReader), Gaps: guarantee.On(lostBacklog, onContract)},
-	{Name: "removed reader: with its stream", Run: harms(removeReader, func(s *site) { delete(s.streams, "ORDERS") }),
-		Gaps: guarantee.On(lostBacklog, onContract)},
+	{Name: "lower limit: age", Run: harms(limit("max_age", "1s"))},
+	{Name: "lower limit: messages", Run: harms(limit("max_msgs", 1))},
+	{Name: "lower limit: bytes", Run: harms(limit("max_bytes", 200))},
+	{Name: "lower limit: history", Run: harms(limit("max_msgs_per_subject", 1))},
+	{Name: "removed reader", Run: harms(removeReader)},
+	{Name: "removed reader: with its stream", Run: harms(removeReader, func(s *site) { delete(s.streams, "ORDERS") })},
 	{Name: "narrower filter", Run: harms(func(s *site) { s.profiles["packer"].consume.filter = "orders.eu" })},
-	{Name: "renamed consumer", Run: harms(func(s *site) { s.profiles["packer"].consume.name = "boxing" }), Gaps: guarantee.On(lostBacklog, onContract)},
+	{Name: "renamed consumer", Run: harms(func(s *site) { s.profiles["packer"].consume.name = "boxing" })},
 	{Name: "harmless limit", Run: harmlessLimit},
-	{Name: "interest retention", Run: interestRetention, Gaps: guarantee.On("^without consent the stream", onContract)},
-	{Name: "unreadable stores", Run: unreadableStores, Gaps: guarantee.On(lostBacklog, onConf, onNsc)},
-	{Name: "foreign stream", Run: foreignStream, Gaps: guarantee.On("^another program's stream", onContract)},
+	{Name: "interest retention", Run: interestRetention},
+	{Name: "unreadable stores", Run: unreadableStores},
+	{Name: "foreign stream", Run: foreignStream},
 	{Name: "foreign consumer", Run: foreignConsumer()},
-	{Name: "foreign consumer: once fitted", Run: foreignConsumer(consumer{stream: "ORDERS", name: "theirs", filter: "orders.>", ofClient: true}),
-		Gaps: guarantee.On("^another program's consumer", onDir, onState, onConf, onNsc)},
+	{Name: "foreign consumer: once fitted", Run: foreignConsumer(consumer{stream: "ORDERS", name: "theirs", filter: "orders.>", ofClient: true})},
 }}
 
 func limit(key string, value any) func(*site) {

@@ -15,22 +15,20 @@ import (
 
 func TestPlanNamesGainsAndLosses(t *testing.T) { planNames.Run(t, changePaths) }
 
-const unnamed = "^the plan does not name"
-
 var keepsCredentials = guarantee.On("a minted credential keeps its rows until it is revoked", onContract)
 
 var planNames = changeSuite{Name: "3 plan names it", Checks: []changeCheck{
-	{Name: "gain: a line", Run: gainedLine, Gaps: guarantee.On(unnamed, onContract)},
-	{Name: "gain: a profile", Run: gainedProfile, Gaps: guarantee.On(unnamed, onContract)},
-	{Name: "export: added", Run: changedExport("", "rides.>"), Gaps: guarantee.On(unnamed, onContract, onDir, onState, onConf, onNsc)},
-	{Name: "gain: a wider stream", Run: widerStream, Gaps: guarantee.On(unnamed, onContract)},
+	{Name: "gain: a line", Run: gainedLine},
+	{Name: "gain: a profile", Run: gainedProfile},
+	{Name: "export: added", Run: changedExport("", "rides.>")},
+	{Name: "gain: a wider stream", Run: widerStream},
 	{Name: "gain: a wider republish", Run: widerRepublish, NotApplicable: guarantee.On("a contract may not republish", onContract)},
-	{Name: "gain: another account", Run: gainedAccount, Gaps: guarantee.On(unnamed, onContract)},
+	{Name: "gain: another account", Run: gainedAccount},
 	{Name: "lost line", Run: lostLine},
-	{Name: "export: removed", Run: changedExport("rides.>", ""), Gaps: guarantee.On(unnamed, onContract, onDir, onState, onConf, onNsc)},
-	{Name: "narrower stream", Run: narrowerStream, Gaps: guarantee.On(unnamed, onContract)},
-	{Name: "unserved request", Run: unservedRequest, Gaps: guarantee.On(unnamed, onContract)},
-	{Name: "live subscription", Run: liveSubscription, NotApplicable: keepsCredentials, Gaps: guarantee.On(unnamed, onDir, onState, onConf, onNsc)},
+	{Name: "export: removed", Run: changedExport("rides.>", "")},
+	{Name: "narrower stream", Run: narrowerStream},
+	{Name: "unserved request", Run: unservedRequest},
+	{Name: "live subscription", Run: liveSubscription, NotApplicable: keepsCredentials},
 	{Name: "connected user", Run: connectedUser, NotApplicable: keepsCredentials},
 	{Name: "connected user: among others", Run: connectedAmongOthers, NotApplicable: listsNoUsers},
 }}

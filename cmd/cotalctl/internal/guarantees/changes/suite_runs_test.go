@@ -22,11 +22,11 @@ func TestRunsSayWhatTheyDid(t *testing.T) { honestRuns.Run(t, changePaths) }
 
 var honestRuns = changeSuite{Name: "4 honest runs", Checks: []changeCheck{
 	{Name: "plan", Run: planChangesNothing},
-	{Name: "plan cuts a leaf link", Run: largeAnswer, Gaps: guarantee.On("^the plan asked", onDir, onState, onConf, onNsc)},
+	{Name: "plan cuts a leaf link", Run: largeAnswer},
 	{Name: "refused run", Run: allOrNothing(limit("storage", "memory"))},
 	{Name: "most users removed", Run: mostUsersRemoved, NotApplicable: listsNoUsers},
-	{Name: "renamed stream", Run: allOrNothing(renameStream), Gaps: guarantee.On("^the run failed", onContract)},
-	{Name: "subjects taken", Run: allOrNothing(takeSubjects), Gaps: guarantee.On("^the run failed", onContract)},
+	{Name: "renamed stream", Run: allOrNothing(renameStream)},
+	{Name: "subjects taken", Run: allOrNothing(takeSubjects)},
 	{Name: "killed run: first step", Run: killedAt(1)},
 	{Name: "killed run: second step", Run: killedAt(2)},
 	{Name: "killed run: third step", Run: killedAt(3)},

@@ -1,0 +1,77 @@
+// Package assess says what a change of a policy or contract does: who gains, what stops, and which messages come to harm. It reads no
+// file and asks no server. What its [Snapshot] does not know counts as at risk.
+//
+// flows.go compares the ways that new messages take, and backlog.go those of the stored ones. limits.go is about the settings of a
+// store, clients.go about who is connected, and rows.go about the grants of a contract.
+package assess
+
+import (
+	"slices"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+)
+
+// Change is a step from one version to the next, on the servers as they were seen.
+type Change struct {
+	Old, Next *Version // Old is nil before the first run
+	Edited    bool     // the two may differ
+	Snapshot
+	Moment Moment
+
+	// Reverts is when the change was made that this one takes back. It is zero if it takes none back.
+	Reverts time.Time
+}
+
+// Moment says how far a run had come when its snapshot was taken.
+type Moment int
+
+// The moments.
+const (
+	Planned Moment = iota // nothing has changed
+	Granted               // the new grants are in force
+	Done                  // so are the changes of the stores
+)
+
+// Harms is what a change does to stored messages.
+type Harms struct {
+	Items []apply.Item
+	// GrantsNeedStores means that the new grants would do further harm if the stores were left as they are.
+	GrantsNeedStores bool
+	// Open are the questions whose answers would turn an upper bound into a figure.
+	Open []Question
+}
+
+// Harms measures the messages that are deleted, stranded or repeated.
+func (c Change) Harms() Harms {
+	asked := &inquiry{answers: c.Answers}
+	h := Harms{Items: c.harms(asked)}
+	if c.Edited && slices.ContainsFunc(c.Stores, (*Store).Changing) {
+		c.Stores = slice.Map(c.Stores, (*Store).untouched)
+		h.GrantsNeedStores = len(apply.Since(ofGrantsAlone(h.Items), ofGrantsAlone(c.harms(asked)))) > 0
+	}
+	h.Open = asked.open
+	return h
+}
+
+func ofGrantsAlone(items []apply.Item) []apply.Item {
+	return slice.Filter(items, func(i apply.Item) bool { return i.NeedsForce() && i.Phase() == apply.GrantPhase })
+}
+
+func (c Change) harms(asked *inquiry) (items []apply.Item) {
+	for _, s := range c.Stores {
+		if s.Actual == nil && s.Declared == nil || !c.Edited && !s.Changing() {
+			continue
+		}
+		held := newContents(s, asked)
+		if c.Moment != Done {
+			items = append(items, held.ofSettings(c.Next.Policy)...)
+		}
+		items = append(items, newBacklog(&c, held).items()...)
+	}
+	if c.Edited && c.Moment != Done {
+		items = slices.Concat(items, c.uncounted(), c.ofSessions())
+	}
+	return items
+}

@@ -1,0 +1,226 @@
+package assess
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+const (
+	loseReader   = "%s lose their reader"
+	leavesToHeir = "leaves %s to a new consumer"
+)
+
+// lost is about the messages that a delivery had, and has no longer.
+func (b *backlog) lost(d delivery) {
+	switch c := d.consumer; {
+	case c == nil:
+		b.lostBeforeMade(d)
+		return
+	case b.change.ends(b.Place, d):
+		b.abandoned(d)
+		b.handedOver(d, nil)
+	case d.step != nil && d.step.Narrows:
+		b.narrowed(d, d.step.Declared.Filters(), apply.Deletes)
+		b.handedOver(d, d.step.Declared.Filters())
+	case b.change.clientDecides(d):
+		b.narrowed(d, Reach(d.is), harmIf(b.retention() == interest))
+	case len(d.is) > 0 && d.is[0].ofHolders():
+		b.outdated(d)
+	}
+	losesUser := len(d.is) > 0 && b.usedBefore[d.name] && !b.usedAfter[d.name] && b.change.Next.Users != nil
+	if losesUser {
+		b.found.count(d, apply.Note, b.unread(d.consumer.ConsumerInfo, nil), waitingMessage, loseReader+" until it has a user again")
+	}
+	if d.step != nil && triesLess(d.consumer.Config, d.step.Next) {
+		b.found.count(d, apply.Deletes, Amount{d.consumer.Unacked, true}, unackedMessage, "with the lower max_deliver it can give up on %s")
+	}
+}
+
+func triesLess(actual, next resources.Config) bool {
+	was := resources.Number(actual["max_deliver"])
+	is := resources.Number(next["max_deliver"])
+	return is > 0 && (was <= 0 || is < was)
+}
+
+// lostBeforeMade is about lines that end or lose subjects before anybody has created their consumer.
+func (b *backlog) lostBeforeMade(d delivery) {
+	const unmade = "does not exist yet: "
+	d.step = nil // the grants do it
+	if len(d.is) > 0 {
+		lost := b.stored(Reach(d.was), Reach(d.is))
+		lost.Bound = true // another consumer may take some over
+		b.found.count(d, apply.Note, lost, waitingMessage, unmade+"with the narrower filter, "+loseReader)
+	}
+	if !b.change.ends(b.Place, d) {
+		return
+	}
+	queue := b.retention() == workQueue
+	heirs := b.added
+	if queue {
+		heirs = slice.Filter(b.after, func(l Line) bool { return l.Name != d.name })
+	}
+	needed := queue || slices.ContainsFunc(d.was, b.moves) // otherwise nobody may have used the line
+	lost := b.stored(Reach(d.was), Reach(heirs))
+	b.found.count(d, harmIf(needed && !b.asBefore()), lost, waitingMessage, unmade+loseReader)
+	if lost.N == 0 && !queue {
+		b.found.count(d, apply.Note, b.stored(Reach(d.was), nil), waitingMessage, unmade+leavesToHeir)
+	}
+}
+
+// moves reports whether the profile of a removed line gets another one.
+func (b *backlog) moves(line Line) bool {
+	return slices.ContainsFunc(b.change.Next.Statements, func(s contract.Statement) bool {
+		return s.Name == line.Profile && s.Key == "consume" && !slices.Contains(b.change.Old.Statements, s)
+	})
+}
+
+// abandoned is about a consumer that loses its readers.
+func (b *backlog) abandoned(d delivery) {
+	c := d.consumer.ConsumerInfo
+	used := d.consumer.Ours || b.usedBefore[d.name] // otherwise the line may only have protected another program's durable
+	effect := harmIf(used && !b.restores(c, false))
+	heirs := slice.Filter(b.added, func(heir Line) bool { return b.inherits(heir, d) })
+	stranded := b.unread(c, append(Reach(slice.Filter(heirs, Line.takesOver)), b.rewound...))
+	stranded.Bound = stranded.Bound || d.was[0].ofHolders() && len(heirs)+len(naming(b.after, d.name)) > 0
+	b.found.count(d, effect, stranded, waitingMessage, loseReader)
+	if len(heirs) == 0 {
+		return
+	}
+	heir := heirs[0]
+	if heir.ofHolders() {
+		b.found.say(d, apply.Note, "stays, and a new credential reads nothing until its holder is provisioned again and has "+heir.Name)
+	}
+	switch {
+	case b.retention() == workQueue:
+		b.twice(d, b.stored(Reach(heirs), nil))
+	case heir.start != contract.StartNew:
+		b.found.count(d, effect, b.repeated(c, heir), "processed message", heir.Name+" takes its place and gets %s again; "+b.toKeep(d.was[0], heir))
+	}
+}
+
+// inherits reports whether a new line takes the place of a delivery.
+func (b *backlog) inherits(heir Line, d delivery) bool {
+	replaces := func(line Line) bool {
+		renamed := b.change.Next.Profiles[line.Profile] == nil && b.change.Old.Profiles[heir.Profile] == nil
+		return renamed || line.Profile == heir.Profile
+	}
+	return subject.AnyOverlap(heir.Reach(), d.consumer.Config.Filters()) && (b.retention() == workQueue || slices.ContainsFunc(d.was, replaces))
+}
+
+// repeated counts the messages that a consumer has processed, and that its heir gets too.
+func (b *backlog) repeated(c *provision.ConsumerInfo, heir Line) Amount {
+	made := b.made[heir.Name]
+	caughtUp := made != nil && !heir.ofHolders() && made.AckFloor.Seq >= c.AckFloor.Seq
+	if c.Delivered.Count == 0 || caughtUp {
+		return Amount{}
+	}
+	again := b.stored(c.Config.Filters(), nil)
+	again.N -= min(again.N, c.Pending+c.Unacked)
+	again.Bound = true // it may have skipped some under an earlier filter
+	return again
+}
+
+// toKeep says how a new line can go on with the consumer of an old one.
+func (b *backlog) toKeep(old, heir Line) string {
+	word, _, _ := strings.Cut(old.Name, "__")
+	switch {
+	case !b.change.Old.Policy:
+		return "to keep the position, keep the name"
+	case word == apply.FirstName(b.change.Old.Contract, old.Profile) && word != heir.Profile:
+		return "to keep the position, give profile " + heir.Profile + " was: " + word + ", or its line consumer: " + old.Name
+	}
+	return "to keep the position, write consumer: " + old.Name
+}
+
+// narrowed is about a consumer that gets other filters. A new consumer for just the other subjects takes their messages over.
+func (b *backlog) narrowed(d delivery, filters []subject.Pattern, effect apply.Effect) {
+	c := d.consumer.ConsumerInfo
+	lost := b.unread(c, filters)
+	onlyUnacked := c.Pending == 0 && b.retention() == limits // those come again under any filter
+	if lost.N == 0 || onlyUnacked || lost.Bound && !b.mayWait(c, filters) {
+		return
+	}
+	deletes := b.retention() == interest
+	if b.restores(c, deletes) {
+		effect = apply.Note
+	}
+	heirs := slice.Filter(b.added, func(l Line) bool { return b.comesInTime(l) && !subject.AnyOverlap(l.Reach(), filters) })
+	rest := b.unread(c, slices.Concat(Reach(heirs), b.rewound, filters))
+	rest.Bound = rest.Bound || c.Unacked > 0
+	switch {
+	case d.consumer.Left && deletes:
+		lost.Bound = true // another consumer may want some
+		b.found.count(d, effect, lost, "message", "the new filter deletes %s from the time without a reader")
+	case d.consumer.Left:
+		b.found.count(d, apply.Note, lost, storedMessage, "the new filter passes over %s from the time without a reader")
+	case rest.N == 0 && len(heirs) > 0:
+		b.found.count(d, apply.Note, lost, waitingMessage, leavesToHeir)
+		if b.retention() == workQueue {
+			b.twice(d, lost)
+		}
+	case deletes:
+		b.found.count(d, effect, rest, waitingMessage, "the narrower filter deletes %s, unless another consumer wants them")
+	default:
+		b.found.count(d, effect, rest, waitingMessage, "with the narrower filter, "+loseReader)
+	}
+}
+
+// comesInTime reports whether the consumer of a new line gets all stored messages of its subjects.
+func (b *backlog) comesInTime(line Line) bool {
+	if !b.ConsumersKnown || !b.change.Edited {
+		return false
+	}
+	if made := b.made[line.Name]; made != nil {
+		return made.Pending >= b.stored(line.Reach(), nil).N
+	}
+	return b.Steps[line.Name] != nil || b.retention() != interest
+}
+
+// handedOver is about the messages of a consumer that another one goes back for. kept are the filters that stay with the first.
+func (b *backlog) handedOver(d delivery, kept []subject.Pattern) {
+	taken := b.unread(d.consumer.ConsumerInfo, kept)
+	rest := b.unread(d.consumer.ConsumerInfo, slices.Concat(kept, b.rewound))
+	taken.N -= min(taken.N, rest.N)
+	taken.Bound = taken.Bound || rest.Bound
+	b.found.count(d, apply.Note, taken, waitingMessage, "leaves %s to another consumer")
+	b.twice(d, taken)
+}
+
+// twice is about the messages that move to another consumer while a worker may be processing them.
+func (b *backlog) twice(d delivery, moved Amount) {
+	held := Amount{N: min(moved.N, d.consumer.Unacked), Bound: true}
+	b.found.count(d, b.inFlight(), held, unackedMessage, "the other consumer gets %s again")
+}
+
+// inFlight is the effect of repeating unacknowledged messages. Those come and go, so they must not stop a run that has begun.
+func (b *backlog) inFlight() apply.Effect { return harmIf(b.change.Moment == Planned) }
+
+// outdated is about a holder's consumer whose declaration changes.
+func (b *backlog) outdated(d delivery) {
+	differing := func(v *Version) (fields []string) {
+		for _, declared := range v.Shape.Recognize(b.Account, b.Stream, d.name) {
+			fields = slice.AppendNew(fields, slice.Map(declared.Diff(d.consumer.Config), func(c resources.Change) string { return c.Field })...)
+		}
+		return fields
+	}
+	if !b.change.Edited {
+		return
+	}
+	known := differing(b.change.Old)
+	for _, field := range differing(b.change.Next) {
+		switch {
+		case slices.Contains(known, field):
+		case provision.Mutable(field):
+			b.found.say(d, apply.Note, "keeps its old "+field+" until its holder is provisioned again")
+		default:
+			b.found.say(d, apply.Note, "keeps its old "+field+" and goes on delivering by that, and its holder cannot be provisioned again")
+		}
+	}
+}

@@ -1,0 +1,237 @@
+package assess
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
+	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// comparison finds the flows that only one side of a change has. A flow leads from a sender, over exports, streams and their routes, to
+// a receiver. What a profile gains or loses by its own lines needs no note.
+type comparison struct {
+	Change
+	before, after *side
+	notes         map[note][]string // the profiles that each is about
+}
+
+// note is an item whose text may end in some profiles.
+type note struct {
+	kind, name, text string
+	gain             bool
+}
+
+// Flows returns who gets other messages although its own lines stay, and what is left without a sender or a receiver.
+func (c Change) Flows() ([]apply.Item, error) {
+	if !c.Edited && !slices.ContainsFunc(c.Stores, (*Store).Changing) {
+		return nil, nil
+	}
+	before, after, err := c.sides()
+	if err != nil {
+		return nil, err
+	}
+	x := &comparison{c, before, after, map[note][]string{}}
+	for _, e := range after.receivers.all {
+		x.gained(e)
+		x.unfed(e)
+	}
+	for _, e := range before.receivers.all {
+		x.stopped(e)
+		x.unheard(e)
+	}
+	x.services(after, before, "can now")
+	x.services(before, after, "can no longer")
+	items := x.ofConsumers()
+	if before.Cut || after.Cut {
+		x.notes[note{kind: c.Next.kind(), name: c.Next.Name, text: "not all gains and losses are known: " + travel.WhyCut}] = nil
+	}
+	return append(items, x.items()...), nil
+}
+
+func (x *comparison) items() (items []apply.Item) {
+	for n, profiles := range x.notes {
+		profiles = slice.Filter(sorted.Set(profiles), func(name string) bool { return name != "" })
+		item := apply.Item{Mark: apply.Look, Kind: n.kind, Name: n.name, Text: n.text, Effect: apply.Note}
+		if strings.HasSuffix(n.text, " ") {
+			item.Text += cmp.Or(textfmt.Some(profiles, mostNames), "it")
+		}
+		if n.gain {
+			item.Reaches = strings.Join(profiles, ",")
+		} else {
+			item.Stops = strings.Join(profiles, ",")
+		}
+		items = append(items, item)
+	}
+	slices.SortFunc(items, func(a, b apply.Item) int { return cmp.Compare(a.String(), b.String()) })
+	return items
+}
+
+// say adds a profile to a note about a stream, or about the whole version if the place is an account.
+func (x *comparison) say(about travel.Place, gain bool, text, profile string) {
+	n := note{x.Next.kind(), x.Next.Name, text, gain}
+	if about.Stream != "" {
+		n.kind, n.name = apply.StoreName(x.Next.Shape.Label(about.Account, about.Stream))
+	}
+	x.notes[n] = append(x.notes[n], profile)
+}
+
+// tell adds a note about one profile.
+func (x *comparison) tell(profile, text string) {
+	x.notes[note{kind: apply.KindProfile, name: profile, text: text}] = []string{profile}
+}
+
+// reaches says that a flow begins or ends for a receiver.
+func (x *comparison) reaches(e end, f flow, gain bool, verb string) {
+	ownSetting := e.profile == "" && !f.takes(travel.Import, travel.Service, travel.Republish)
+	request := e.Stream == "" && f.takes(travel.Service) // see services
+	if ownSetting || request {
+		return
+	}
+	about := e.Place
+	if e.Stream == "" {
+		about = f.NearestStream()
+	}
+	x.say(about, gain, f.describe(e.Account)+" "+verb+" ", e.profile)
+}
+
+// describe names the messages for a receiver in an account.
+func (f flow) describe(account string) string {
+	text := "messages of " + cmp.Or(f.Stream, string(f.subject))
+	if f.part {
+		text = "some " + text
+	}
+	if f.Account != account {
+		text += " from account " + f.Account
+	}
+	return text
+}
+
+// gained is about a receiver after the change. Even a new line does not show what comes to it under another subject.
+func (x *comparison) gained(e end) {
+	origins := x.after.Origins(e.Place, e.subject)
+	if len(origins) == 1 {
+		return
+	}
+	newStream := e.Stream != "" && x.before.Streams[e.Place] == nil
+	for _, f := range x.after.only(origins, x.before.Origins(e.Place, e.subject)) {
+		if !newStream || f.takes(travel.Import, travel.Service) {
+			x.reaches(e, f, true, "can now reach")
+		}
+	}
+	for _, f := range x.after.only(origins, x.before.Origins(e.Place, x.before.own[owner{e.Place, e.profile, subject.Sub}]...)) {
+		if f.takes(travel.Republish, travel.Transform) {
+			x.reaches(e, f, true, "can now reach")
+		}
+	}
+}
+
+// stopped is about a receiver before the change. A reader loses nothing that it gets from another stream now.
+func (x *comparison) stopped(e end) {
+	kept := x.after.shared(e, subject.Sub)
+	origins := x.before.Origins(e.Place, kept...)
+	if len(origins) == 1 {
+		return
+	}
+	now := x.after.Origins(e.Place, kept...)
+	if e.Stream != "" && x.before.only(origins, now) != nil {
+		for _, other := range x.after.reading[e.profile] {
+			now = append(now, x.after.Origins(other.Place, other.subject)...)
+		}
+	}
+	for _, f := range x.before.only(origins, now) {
+		x.reaches(e, f, false, "no longer reach")
+	}
+	if e.Stream == "" || e.profile == "" || x.after.Streams[e.Place] == nil {
+		return
+	}
+	for _, source := range x.before.Streams[e.Place].Config.Sources {
+		same := func(other *server.StreamSource) bool { return other.Name == source.Name }
+		if !slices.ContainsFunc(x.after.Streams[e.Place].Config.Sources, same) {
+			x.say(e.Place, true, "the copies from "+source.Name+" stay, and can still reach ", e.profile)
+		}
+	}
+}
+
+// unfed is about a receiver that loses its last sender.
+func (x *comparison) unfed(e end) {
+	if e.answers || x.before.shared(e, subject.Sub) == nil {
+		return
+	}
+	origins := x.after.Origins(e.Place, e.subject)
+	if x.after.sending(origins) != nil {
+		return
+	}
+	for _, lost := range x.before.sending(origins) {
+		text := "no profile writes " + string(lost.subject) + " any more"
+		if e.Stream == "" {
+			x.tell(e.profile, text)
+		} else {
+			x.say(e.Place, false, text, e.profile)
+		}
+	}
+}
+
+// sending returns the senders at some origins, each with the part of its subject that gets through.
+func (s *side) sending(origins []travel.View) (found []end) {
+	for _, v := range origins {
+		for _, passes := range patterns(v.May.Sub.Allow) {
+			for _, e := range s.senders.at(v.Place, passes) {
+				e.subject, _ = subject.Intersect(e.subject, passes)
+				found = append(found, e)
+			}
+		}
+	}
+	return found
+}
+
+// unheard is about the senders to a receiver of before, if nobody takes its place. Only a service takes that of a service, and only a
+// store that of a store.
+func (x *comparison) unheard(e end) {
+	isStore := e.profile == ""
+	replaces := func(other end) bool { return (other.answers || !e.answers) && (other.profile == "" || !isStore) }
+	stays := slices.Contains(x.after.receivers.at(e.Place, e.subject), e)
+	if stays || e.Stream != "" && !isStore {
+		return
+	}
+	verb := "receives "
+	if e.answers {
+		verb = "serves "
+	} else if isStore {
+		verb = "stores "
+	}
+	arrives := func(v travel.View) bool {
+		return slices.ContainsFunc(x.after.receivers.at(v.Place, patterns(v.May.Pub.Allow)...), replaces)
+	}
+	for _, sender := range x.before.sending(x.before.Origins(e.Place, e.subject)) {
+		for _, sent := range x.after.shared(sender, subject.Pub) {
+			if !slices.ContainsFunc(x.after.Onward(sender.Place, []subject.Pattern{sent}), arrives) {
+				x.tell(sender.profile, "nobody "+verb+string(sent)+" any more")
+			}
+		}
+	}
+}
+
+// services names who can ask the services that only one side exports. Users outside the version may serve those.
+func (x *comparison) services(has, lacks *side, verb string) {
+	way := func(s deputy.Share) deputy.Share { return deputy.Share{Service: s.Service, From: s.From, To: s.To} }
+	others := slice.Group(lacks.shares, way)
+	for _, share := range slice.Filter(has.shares, func(s deputy.Share) bool { return s.Service }) {
+		covered := slice.Map(others[way(share)], func(s deputy.Share) subject.Pattern { return s.Subject })
+		for _, e := range x.after.senders.at(travel.Place{Account: share.To}, share.Subject) {
+			if resources.Uncovered(subject.Common(has.shared(e, subject.Pub), share.Subject), covered) != "" {
+				x.say(travel.Place{}, has == x.after, fmt.Sprintf("%s of account %s %s be requested by ", share.Subject, share.From, verb), e.profile)
+			}
+		}
+	}
+}

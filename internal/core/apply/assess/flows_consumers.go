@@ -1,0 +1,94 @@
+package assess
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
+)
+
+// ofConsumers is about the durables that stop getting new messages. If a changed route does that, the messages are still accepted, and
+// so pass their consumer unnoticed. That is a harm.
+func (x *comparison) ofConsumers() (items []apply.Item) {
+	routes := map[travel.Place]string{}
+	for _, s := range x.Stores {
+		if route := s.newRoutes(); route != "" {
+			routes[s.Place] = route
+		}
+	}
+	for _, s := range slice.Filter(x.Stores, func(s *Store) bool { return !s.Deleted }) {
+		var found findings
+		for _, c := range s.Consumers {
+			if c.Config["durable_name"] != nil {
+				d := delivery{name: c.Name, consumer: &c, was: naming(x.Old.Lines(s.Place), c.Name), is: naming(x.Next.Lines(s.Place), c.Name)}
+				x.ofConsumer(&found, s, d, routes)
+			}
+		}
+		for _, item := range found.items(s.Label) {
+			item.OfGrants = false
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
+// newRoutes describes the routes that an existing stream gets or loses, or returns "".
+func (s *Store) newRoutes() (text string) {
+	for _, key := range []string{contract.KeyRepublish, contract.KeyTransform} {
+		if s.Actual != nil && !reflect.DeepEqual(jsmodel.Pruned(s.Actual[key]), jsmodel.Pruned(s.Next()[key])) {
+			text += fmt.Sprint(key, s.Next()[key])
+		}
+	}
+	return text
+}
+
+func (x *comparison) ofConsumer(found *findings, s *Store, d delivery, routes map[travel.Place]string) {
+	filters := d.consumer.Config.Filters()
+	origins := x.before.Origins(s.Place, filters...)
+	rerouted := len(routes) > 0 && (x.before.Cut || slices.ContainsFunc(origins, func(v travel.View) bool { return routes[v.Place] != "" }))
+	sameLines := slices.Equal(Reach(d.was), Reach(d.is))
+	remedy := ""
+	switch {
+	case s.retention() == interest: // the stream changes before the filter does
+		remedy = "; the stream keeps only what a consumer wants, so widen or remove the filter in an earlier run"
+	case len(d.is) > 0 && x.Next.Policy && (d.is[0].Standing || !sameLines):
+		filters = append(filters, Reach(d.is)...)
+	}
+	now := x.after.Origins(s.Place, filters...)
+	lost := x.before.only(origins, now)
+	switch {
+	case rerouted:
+		if what := x.misrouted(lost, now, routes); what != "" {
+			found.say(d, apply.Deletes, "with the changed route, it no longer gets "+what+remedy)
+		}
+	case len(lost) == 0 || d.consumer.Left:
+	case len(d.was)+len(d.is) == 0:
+		found.say(d, apply.Note, lost[0].describe(s.Account)+" no longer reach it")
+	case len(d.is) > 0 && d.is[0].ofHolders() && !sameLines:
+		found.say(d, apply.Note, "messages of its old filter no longer reach it")
+	}
+}
+
+// misrouted describes what a consumer loses by new routes, or returns "". now are its origins, the first of which is its own stream.
+func (x *comparison) misrouted(lost []flow, now []travel.View, routes map[travel.Place]string) string {
+	if len(lost) > 0 {
+		return "messages such as " + lost[0].witness
+	}
+	selects := resources.Uncovered(x.after.Holds(now[0].Place), patterns(now[0].May.Sub.Allow)) != ""
+	for _, v := range now {
+		if selects && strings.Contains(strings.ToLower(routes[v.Place]), "{{partition") { // nobody knows what that selects
+			return "the messages that " + v.Stream + " puts into another partition"
+		}
+	}
+	if x.before.Cut || x.after.Cut {
+		return "some messages, perhaps: " + travel.WhyCut
+	}
+	return ""
+}

@@ -1,0 +1,139 @@
+package assess
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// Line lets a profile read from a durable consumer.
+type Line struct {
+	apply.Consumer
+
+	// The rest is for a row of a contract.
+	names *regexp.Regexp
+	when  []string
+	start contract.Start
+}
+
+// Names reports whether some user's consumer has the name.
+func (l Line) Names(name string) bool {
+	if l.names != nil {
+		return l.names.MatchString(name)
+	}
+	return l.Consumer.Names(name)
+}
+
+// ofHolders reports whether the line is a row for consumers that are provisioned later, one holder at a time.
+func (l Line) ofHolders() bool { return l.names != nil && !l.Standing }
+
+// takesOver reports whether the line's consumer is sure to begin with the oldest message.
+func (l Line) takesOver() bool {
+	return !l.ofHolders() && cmp.Or(l.start, contract.StartAll) == contract.StartAll
+}
+
+// serves reports whether every user of another line has this one too.
+func (l Line) serves(other Line) bool {
+	further := func(condition string) bool { return !slices.Contains(other.when, condition) }
+	return l.Profile == other.Profile && l.Name == other.Name && !slices.ContainsFunc(l.when, further)
+}
+
+// Lines returns the lines for the consumers of a stream. v may be nil.
+func (v *Version) Lines(stream travel.Place) []Line {
+	if v == nil {
+		return nil
+	}
+	return v.lines()[stream]
+}
+
+func (v *Version) readLines() map[travel.Place][]Line {
+	places := v.Places()
+	place := func(l Line) travel.Place { return places[l.Resource] }
+	if !v.Policy {
+		return slice.Group(v.readingRows(), place)
+	}
+	named := slice.Filter(apply.Consumers(v.Contract), func(c apply.Consumer) bool { return c.Name != "" })
+	return slice.Group(slice.Map(named, func(c apply.Consumer) Line { return Line{Consumer: c} }), place)
+}
+
+// readingRows returns the rows with which a profile gets messages of a durable, and can acknowledge them where that is needed.
+func (v *Version) readingRows() (lines []Line) {
+	key := func(s site) [3]string {
+		return [3]string{s.profile.Name, s.consumer().Resource, s.consumer().Name.Source}
+	}
+	sites := slice.Filter(v.sites(), func(s site) bool { return s.Op.Kind == contract.OpConsume })
+	alike := slice.Group(sites, key)
+	for _, s := range sites {
+		d := s.consumer()
+		needsAck := d.Config["ack_policy"] != nil && d.Config["ack_policy"] != "none"
+		works := grantsVerb(alike[key(s)], "next") && (!needsAck || grantsVerb(alike[key(s)], "ack"))
+		if !works || d.Ephemeral || d.Name.IsZero() || !slices.Contains(s.Op.Verbs, "next") {
+			continue
+		}
+		forms := s.forms(d.Name)
+		line := Line{names: anyOf(forms), start: d.Start, when: slice.Map(s.When, func(c contract.Cond) string { return fmt.Sprint(c) })}
+		line.Consumer = apply.Consumer{Profile: s.profile.Name, Resource: d.Resource, Name: d.Name.Source, Standing: d.Standing,
+			Filters: slice.Map(s.filters(), func(p subject.Pattern) string { return string(p) })}
+		if len(forms) == 1 && len(forms[0]) == 1 {
+			line.Name = cmp.Or(forms[0][0].Text, line.Name)
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+func grantsVerb(rows []site, verb string) bool {
+	with := slice.Filter(rows, func(s site) bool { return slices.Contains(s.Op.Verbs, verb) })
+	return len(with) > 0 && !slices.ContainsFunc(with, func(s site) bool { return s.Deny })
+}
+
+func anyOf(forms [][]compile.Segment) *regexp.Regexp {
+	expression := func(g compile.Segment) string {
+		if g.Name != "" {
+			return ".+"
+		}
+		return regexp.QuoteMeta(g.Text)
+	}
+	each := slice.Map(forms, func(form []compile.Segment) string { return strings.Join(slice.Map(form, expression), "") })
+	return regexp.MustCompile("^(?:" + strings.Join(each, "|") + ")$")
+}
+
+// Reach returns the subjects that some lines can select.
+func Reach(lines []Line) []subject.Pattern { return slices.Concat(slice.Map(lines, Line.Reach)...) }
+
+func byName(lines []Line) map[string][]Line {
+	return slice.Group(lines, func(l Line) string { return l.Name })
+}
+
+func naming(lines []Line, consumer string) []Line {
+	return slice.Filter(lines, func(l Line) bool { return l.Names(consumer) })
+}
+
+// usedBy returns the names of the consumers that listed users have by some lines.
+func (v *Version) usedBy(lines []Line) map[string]bool {
+	names := map[string]bool{}
+	for _, line := range lines {
+		for _, u := range v.users()[line.Profile] {
+			names[line.NameFor(u.Values)] = true
+		}
+	}
+	return names
+}
+
+// KeepsReader reports whether a profile has lost its line for a consumer by going back to wider grants, and so may still use it.
+func (c Change) KeepsReader(stream travel.Place, consumer string) bool {
+	return c.keepReading(stream, naming(c.Old.Lines(stream), consumer))
+}
+
+func (c Change) keepReading(stream travel.Place, lines []Line) bool {
+	return slices.ContainsFunc(lines, func(l Line) bool { return c.Next.Shape.KeepsReading(l.Profile, stream.Stream) })
+}

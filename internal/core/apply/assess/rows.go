@@ -1,0 +1,162 @@
+package assess
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/describe"
+)
+
+// KeyRow is the key of an item about a row of a contract.
+const KeyRow = "row"
+
+// Rows returns what each profile of a contract gains and loses. It compiles the sample users of both versions under both, so a row counts
+// if an edit anywhere changes what it grants.
+func (c Change) Rows() (items []apply.Item) {
+	if !c.Edited {
+		return nil
+	}
+	for _, name := range sorted.Set(contract.DeclaredProfiles(c.Old.Contract), contract.DeclaredProfiles(c.Next.Contract)) {
+		item := apply.Item{Kind: apply.KindProfile, Name: name, Effect: apply.Change}
+		was := c.Old.termsOf(name)
+		is := c.Next.termsOf(name)
+		switch {
+		case was == nil:
+			item.Mark = apply.Add
+			items = append(items, item)
+		case is == nil:
+			item.Mark = apply.Remove
+			items = append(items, item)
+		}
+		item.Mark = apply.Look
+		for _, item.Key = range sorted.Set(sorted.Keys(was), sorted.Keys(is)) {
+			if was != nil && is != nil && was[item.Key] != is[item.Key] {
+				item.Text = item.Key + " " + cmp.Or(was[item.Key], "none") + " → " + cmp.Or(is[item.Key], "none")
+				items = append(items, item)
+			}
+		}
+		items = append(items, c.rowsOf(name)...)
+	}
+	return items
+}
+
+// termsOf returns what a profile states beside its rows, or nil if there is no such profile.
+func (v *Version) termsOf(name string) map[string]string {
+	p := v.Profiles[name]
+	if p == nil {
+		return nil
+	}
+	terms := map[string]string{
+		"account":           v.account(v.topology.Account(p.Name, p.Home)),
+		"trust":             p.Trust,
+		"lifetime":          fmt.Sprintf("%s, %v, at most %v", p.Lifetime.Class, p.Lifetime.Default, max(p.Lifetime.Default, p.Lifetime.Max)),
+		"connection types":  strings.Join(p.ConnectionTypes(), ", "),
+		"source_networks":   strings.Join(p.SourceNetworks, ", "),
+		"max_subscriptions": strings.TrimPrefix(fmt.Sprint(p.Subs), "0"),
+		"max_payload":       strings.TrimPrefix(fmt.Sprint(p.MaxPayload), "0"),
+	}
+	for _, param := range describe.Params(v.Contract, p) {
+		terms["parameter "+param.Name] = strings.TrimSpace(param.Shape + " " + param.Default)
+	}
+	return terms
+}
+
+func (c Change) rowsOf(profile string) (items []apply.Item) {
+	named := map[[2]string]bool{}
+	add := func(mark string, grants []compile.Grant) {
+		for _, g := range grants {
+			if key := [2]string{mark, g.Row.ID}; !named[key] {
+				named[key] = true
+				items = append(items, apply.Item{Mark: mark, Kind: apply.KindProfile, Name: profile, Effect: apply.Change, Key: KeyRow,
+					Text: c.rowText(profile, g)})
+			}
+		}
+	}
+	for _, in := range c.samples(profile) {
+		had, errOld := Grants(c.Old.Contract, c.Old.topology, profile, in)
+		has, errNext := Grants(c.Next.Contract, c.Next.topology, profile, in)
+		if errOld == nil && errNext == nil { // otherwise its parameters differ
+			add(apply.Remove, Beyond(had, has))
+			add(apply.Add, Beyond(has, had))
+		}
+	}
+	return items
+}
+
+func (c Change) samples(profile string) (inputs []compile.Input) {
+	for _, v := range []*Version{c.Old, c.Next} {
+		if v.Profiles[profile] == nil {
+			continue
+		}
+		for _, s := range compile.Samples(v.Contract, v.Profiles[profile], v.space, 0) {
+			if !slices.ContainsFunc(inputs, func(in compile.Input) bool { return reflect.DeepEqual(in, s.Input) }) {
+				inputs = append(inputs, s.Input)
+			}
+		}
+	}
+	return inputs
+}
+
+// rowText has an example of the difference, if the profile has the row in both versions.
+func (c Change) rowText(profile string, g compile.Grant) string {
+	text := KeyRow + " " + g.Row.ID + ": "
+	if g.Deny {
+		text += "deny "
+	}
+	text += string(g.Row.Op.Kind) + " " + describe.Target(&g.Row.Op)
+	holds := func(v *Version) bool {
+		return v.Profiles[profile] != nil && slices.ContainsFunc(v.Rows, func(r *contract.Row) bool { return r.ID == g.Row.ID && r.Holds(profile) })
+	}
+	if holds(c.Old) && holds(c.Next) && string(g.Entry.Pattern) != g.Row.Op.Subject.Source {
+		text += fmt.Sprintf(" (as in %s %s)", g.Dir, g.Entry)
+	}
+	return text
+}
+
+// Beyond returns the allows and denies that a user has in one version, and that nothing covers in the other.
+func Beyond(one, other map[string][]compile.Grant) (found []compile.Grant) {
+	same := func(a, b compile.Grant) bool { return a.Entry == b.Entry && a.Dir == b.Dir && a.Deny == b.Deny }
+	for _, account := range sorted.Keys(one) {
+		if slices.EqualFunc(one[account], other[account], same) {
+			continue
+		}
+		for i, g := range one[account] {
+			if _, differs := apply.Uncovered(other[account], one[account][i:i+1], g.Deny); differs {
+				found = append(found, g)
+			}
+		}
+	}
+	return found
+}
+
+// Grants returns a user's grants by account, or none if there is no such profile. It leaves out the parameters that the profile lacks.
+func Grants(c *contract.Contract, t *contract.Topology, profile string, in compile.Input) (map[string][]compile.Grant, error) {
+	p := c.Profiles[profile]
+	if p == nil {
+		return nil, nil
+	}
+	in.Values = maps.Clone(in.Values)
+	maps.DeleteFunc(in.Values, func(name string, _ any) bool {
+		implied := name == compile.SpaceParam || p.Family != nil && name == p.Family.Param
+		return !implied && !slices.ContainsFunc(p.Params, func(has *contract.Param) bool { return has.Name == name })
+	})
+	scope, err := compile.NewScope(c, t, p, in)
+	if err != nil {
+		return nil, err
+	}
+	grants := map[string][]compile.Grant{}
+	for _, account := range compile.Accounts(c, t, p) {
+		if grants[account], err = compile.Resolve(scope, account); err != nil {
+			return nil, err
+		}
+	}
+	return grants, nil
+}

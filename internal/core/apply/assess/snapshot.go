@@ -1,0 +1,129 @@
+package assess
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// Snapshot is what was seen on the servers, with the steps that are planned there. The zero value has seen nothing.
+type Snapshot struct {
+	Stores []*Store
+	// Listed are the accounts whose stores are all in Stores.
+	Listed []string
+	// Offline means that the user has chosen to ask no server. What is not known is then only noted.
+	Offline bool
+	Answers map[Question]Answer
+}
+
+// Store is a stream, as it is and as its step leaves it.
+type Store struct {
+	travel.Place
+	*provision.Store
+	Label   string   // see [resources.Space.Label]
+	Deleted bool     // the run deletes it
+	Asked   []string // settings that a flag states, which is consent enough
+
+	Consumers []Consumer
+	// ConsumersKnown is false if they were not listed, or some did not answer.
+	ConsumersKnown bool
+	// Steps create and update its consumers, by name.
+	Steps map[string]*provision.Durable
+}
+
+// Consumer is a consumer on a server.
+type Consumer struct {
+	*provision.ConsumerInfo
+	Ours bool // cotalctl or one of its users has made it
+	Left bool // it has lost its line in an earlier run
+}
+
+// StoresOf returns the stores of a plan, with the steps that the servers can take. Their consumers are not known yet.
+func StoresOf(plan *provision.Plan, shape *resources.Space) (all []*Store) {
+	byPlace := map[travel.Place]*Store{}
+	for _, a := range slices.Concat(plan.Others, plan.Actions) {
+		stream, consumer, _ := strings.Cut(a.Name, "/")
+		at := travel.Place{Account: a.Account, Stream: stream}
+		switch {
+		case a.Store != nil:
+			s := &Store{Place: at, Store: a.Store, Label: shape.Label(a.Account, stream), ConsumersKnown: a.Store.Consumers == 0}
+			if a.Action == provision.Refuse {
+				s = s.untouched()
+			}
+			s.Steps = map[string]*provision.Durable{}
+			byPlace[at] = s
+			all = append(all, s)
+		case a.Durable != nil && (a.Action == provision.Create || a.Action == provision.Update):
+			byPlace[at].Steps[consumer] = a.Durable
+		}
+	}
+	return all
+}
+
+// Changing reports whether the run has a step for the existing stream, or for a consumer.
+func (s *Store) Changing() bool { return len(s.Changes)+len(s.Steps) > 0 || s.Deleted }
+
+// untouched returns the store without its steps.
+func (s *Store) untouched() *Store {
+	same := *s
+	same.Store = new(*s.Store)
+	same.Declared = nil
+	same.Changes = nil
+	same.Steps = nil
+	same.Deleted = false
+	return &same
+}
+
+func (s *Store) retention() any { return s.Next()["retention"] }
+
+// The values of a stream's retention.
+const (
+	limits    = "limits"
+	interest  = "interest"
+	workQueue = "workqueue"
+)
+
+// Question asks for a figure of a stream that is too costly to put into every snapshot.
+type Question struct {
+	travel.Place
+	About    Topic
+	Since    time.Time // for FirstSince
+	After    uint64    // for HoldsAfter, a sequence
+	Subjects string    // for HoldsAfter, patterns with spaces between them
+}
+
+// Topic is what a [Question] is about.
+type Topic int
+
+// The topics. Answers about Counts can make other questions needless.
+const (
+	Counts     Topic = iota // how many messages there are of each subject
+	FirstSince              // which message is the first since a time
+	HoldsAfter              // whether some subjects have a message after a sequence
+)
+
+// Answer has the field that fits its question. The zero value says that it is not known.
+type Answer struct {
+	Counts map[subject.Pattern]uint64
+	First  uint64
+	None   bool
+}
+
+// inquiry collects the questions that have no answer yet.
+type inquiry struct {
+	answers map[Question]Answer
+	open    []Question
+}
+
+func (i *inquiry) ask(q Question) Answer {
+	answer, given := i.answers[q]
+	if !given {
+		i.open = append(i.open, q)
+	}
+	return answer
+}

@@ -1,0 +1,122 @@
+package target
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
+	"github.com/cotalctl/cotalctl/internal/core/changelog"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+)
+
+// Assess adds to a plan what a change does. It asks the servers for the figures that the snapshot lacks and that matter.
+func Assess(ctx context.Context, plan *apply.Plan, change assess.Change, session *provision.Session) error {
+	harms := measure(ctx, change, session)
+	flows, err := change.Flows()
+	plan.Add(append(harms.Items, flows...)...)
+	plan.GrantsNeedStores = harms.GrantsNeedStores
+	return err
+}
+
+func measure(ctx context.Context, change assess.Change, session *provision.Session) assess.Harms {
+	change.Answers = map[assess.Question]assess.Answer{}
+	for {
+		harms := change.Harms()
+		if len(harms.Open) == 0 {
+			return harms
+		}
+		first := slices.Min(slice.Map(harms.Open, func(q assess.Question) assess.Topic { return q.About }))
+		for _, q := range harms.Open {
+			if _, known := change.Answers[q]; !known && q.About == first {
+				change.Answers[q] = answer(ctx, q, session)
+			}
+		}
+	}
+}
+
+func answer(ctx context.Context, q assess.Question, session *provision.Session) (a assess.Answer) {
+	switch q.About {
+	case assess.Counts:
+		a.Counts = session.Subjects(ctx, q.Account, q.Stream)
+	case assess.FirstSince:
+		a.First = session.FirstSince(ctx, q.Account, q.Stream, q.Since)
+	case assess.HoldsAfter:
+		a.None = session.HoldsNoneAfter(ctx, q.Account, q.Stream, q.After, strings.Fields(q.Subjects))
+	}
+	return a
+}
+
+// ObserveConsumers lists the consumers of a store, unless they are known. If that fails, they stay unknown.
+func ObserveConsumers(ctx context.Context, store *assess.Store, session *provision.Session) {
+	if store.ConsumersKnown {
+		return
+	}
+	found, err := session.ObserveConsumers(ctx, store.Account, store.Stream)
+	store.ConsumersKnown = err == nil
+	store.Consumers = slice.Map(found, func(c provision.ConsumerInfo) assess.Consumer { return assess.Consumer{ConsumerInfo: &c, Ours: true} })
+}
+
+// observed returns the change, with the stores and consumers as they were last read.
+func (s *Stores) observed(ctx context.Context, moment assess.Moment) assess.Change {
+	change := s.change
+	change.Moment = moment
+	change.Stores = assess.StoresOf(s.steps, s.shape)
+	change.Offline = s.req.Offline
+	if !s.req.Offline || s.Exist() { // a space directory can read its own stores
+		change.Listed = slice.Filter(s.steps.Listed, func(account string) bool { return !slices.Contains(s.Unseen, account) })
+	}
+	existing := slice.Group(s.consumers, (*consumer).place)
+	for _, store := range change.Stores {
+		_, name := apply.StoreName(store.Stream)
+		store.Deleted = store.Ownership == provision.Dropped && slices.Contains(s.req.Delete, name)
+		store.ConsumersKnown = store.ConsumersKnown || s.listed[store.Place]
+		for _, c := range existing[store.Place] {
+			store.Consumers = append(store.Consumers, assess.Consumer{ConsumerInfo: &c.info, Ours: c.ours || c.older, Left: s.history.hasLeft(c.instance())})
+		}
+		if store.Stream == assess.MQTTQueue && moment != assess.Done && change.NarrowsTopics(store.Account) {
+			ObserveConsumers(ctx, store, s.session)
+		}
+	}
+	return change
+}
+
+// AssessUnseen assesses the change without any store, unless Compare has succeeded. offline means that there is no server to ask.
+func (s *Stores) AssessUnseen(offline bool) error {
+	if s.compared {
+		return nil
+	}
+	change := s.change
+	change.Offline = offline
+	return Assess(s.req.Context, s.Plan, change, nil)
+}
+
+// noteLatecomers reports the messages that lose their reader, although the plan has seen none.
+func (s *Stores) noteLatecomers() {
+	harms := measure(s.req.Context, s.observed(s.req.Context, assess.Done), s.session)
+	for _, item := range apply.Since(s.Plan.Items, harms.Items) {
+		item.Effect = apply.Note
+		s.Plan.Add(item)
+	}
+}
+
+// revertedAt returns when the change was made that this run takes back. It is zero if it takes none back, or the log does not tell.
+func (s *Stores) revertedAt() (at time.Time) {
+	if !s.state.Reverts(s.req.Policy) {
+		return at
+	}
+	log, _ := changelog.Read(s.state.Path(""))
+	for _, e := range slices.Backward(log.Entries) {
+		switch e.Policy {
+		case "":
+		case changelog.Text(s.history.applied):
+			at = e.At()
+		default:
+			return at
+		}
+	}
+	return time.Time{}
+}

@@ -1,0 +1,105 @@
+package provision
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// This file reads the figures with which a change is assessed.
+
+// observer returns a connection that may list the streams and consumers of an account.
+func (s *Session) observer(ctx context.Context, account string) (_ *Conn, err error) {
+	if s.space.Observe == nil {
+		return s.conn(ctx, account, "")
+	}
+	key := "/" + account
+	if c := s.conns[key]; c == nil || c.nc.IsClosed() {
+		s.conns[key], err = s.space.Observe(ctx, account, append(ConsumerRequests(false), "STREAM.LIST")...)
+	}
+	return s.conns[key], err
+}
+
+// ObserveConsumers is [Session.ConsumerInfos] for any stream of an account, declared or not.
+func (s *Session) ObserveConsumers(ctx context.Context, account, stream string) ([]ConsumerInfo, error) {
+	c, err := s.observer(ctx, account)
+	if err != nil {
+		return nil, err
+	}
+	return c.consumers(ctx, stream)
+}
+
+// Subjects returns how many messages a stream holds of each subject. It returns nil after an error, or if they are too many to ask for.
+func (s *Session) Subjects(ctx context.Context, account, stream string) map[subject.Pattern]uint64 {
+	c, err := s.observer(ctx, account)
+	if err != nil {
+		return nil
+	}
+	info, err := c.lister(stream).FewSubjects(ctx, ">")
+	if err != nil {
+		return nil
+	}
+	counts := map[subject.Pattern]uint64{}
+	for name, n := range info.State.Subjects {
+		counts[subject.Pattern(name)] = n
+	}
+	return counts
+}
+
+func (c *Conn) lister(stream string) jsapi.Lister {
+	return jsapi.Lister{Conn: c.nc, Info: func(ctx context.Context, body, answer any) error {
+		return c.api(ctx, "STREAM.INFO."+stream, body, answer)
+	}}
+}
+
+// finder returns the sequence of the first message that fits a request.
+type finder func(request map[string]any) (uint64, error)
+
+// search calls do, unless the messages of a stream cannot be read, or one might be too large for a leaf node connection on the way.
+func (s *Session) search(ctx context.Context, account, stream string, do func(finder)) {
+	requests := []string{"STREAM.MSG.GET." + stream, "STREAM.INFO." + stream}
+	with := func(c *Conn) error {
+		if c.lister(stream).CanGet(ctx) {
+			do(func(request map[string]any) (uint64, error) {
+				var found struct{ Message struct{ Seq uint64 } }
+				err := c.api(ctx, requests[0], request, &found)
+				return found.Message.Seq, err
+			})
+		}
+		return nil
+	}
+	switch {
+	case s.space.FixedLogin:
+	case s.space.Observe == nil:
+		_ = s.once(ctx, account, requests, with) // without a connection, nothing is known
+	default:
+		if c, err := s.space.Observe(ctx, account, requests...); err == nil {
+			defer c.Close()
+			_ = with(c) // it does not fail
+		}
+	}
+}
+
+// FirstSince returns the sequence of a stream's first message since a time, or 0 if that is not known.
+func (s *Session) FirstSince(ctx context.Context, account, stream string, since time.Time) (first uint64) {
+	s.search(ctx, account, stream, func(find finder) { first, _ = find(map[string]any{"start_time": since}) })
+	return first
+}
+
+// HoldsNoneAfter reports whether a stream is known to have no message of some subjects after a sequence.
+func (s *Session) HoldsNoneAfter(ctx context.Context, account, stream string, seq uint64, subjects []string) (none bool) {
+	const mostRequests = 64
+	if len(subjects) > mostRequests {
+		return false
+	}
+	s.search(ctx, account, stream, func(find finder) {
+		none = !slices.ContainsFunc(subjects, func(p string) bool {
+			_, err := find(map[string]any{"seq": seq + 1, "next_by_subj": p})
+			return jsapi.CodeOf(err) != jsapi.CodeNoMessage
+		})
+	})
+	return none
+}

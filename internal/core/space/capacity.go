@@ -1,0 +1,27 @@
+package space
+
+import (
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+)
+
+func capacitiesOf(snapshot *doctor.Snapshot) (all []provision.Capacity) {
+	for _, a := range snapshot.Varz.Answers {
+		if a.Data == nil || a.Data.JetStream == nil {
+			continue
+		}
+		js := a.Data.JetStream
+		unreserved := map[string]int64{"file": room(js.MaxStore, 0, js.ReservedStore), "memory": room(js.MaxMemory, 0, js.ReservedMemory)}
+		all = append(all, provision.Capacity{Server: a.Server.Name, Unreserved: unreserved, MostDuplicates: js.MostDuplicates,
+			MostAckPending: int64(js.MostAckPending), MostBatch: int64(js.MostBatch)})
+	}
+	return all
+}
+
+// capacities returns those of the servers that the doctor has asked for this change, or nil. The figures of a batch are out of date.
+func (v *servers) capacities() []provision.Capacity {
+	if v.fitness == nil || v.fitness.survey == nil || v.env.batch != nil {
+		return nil
+	}
+	return v.fitness.survey.capacities
+}

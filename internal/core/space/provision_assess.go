@@ -1,0 +1,162 @@
+package space
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+)
+
+// assessStores finds what the change does to messages. A new space has none.
+func (p *spacePlanner) assessStores() error {
+	change := p.versions
+	if !p.provisioned() || !change.Edited && p.plan.Pending() == 0 {
+		return nil
+	}
+	if !change.Edited {
+		same, err := assess.NewVersion(p.contract, p.topology, p.name, p.info.Replicas)
+		if err != nil {
+			return err
+		}
+		change = assess.Change{Old: same, Next: same}
+	}
+	change.Snapshot = assess.Snapshot{Stores: assess.StoresOf(p.plan, change.Next.Shape), Listed: p.plan.Listed}
+	declared := sorted.Values(change.Old.Places())
+	consumers := map[*provision.Store][]*provision.ConsumerInfo{}
+	for _, store := range change.Stores {
+		known := slices.Contains(declared, store.Place)
+		if !known && store.Actual != nil && store.Declared != nil {
+			store.Ownership = provision.Adopted
+		}
+		if known && change.Edited || store.Changing() {
+			target.ObserveConsumers(p.env.Context, store, p.session)
+		}
+		store.Asked = p.statedLimits(change.Next.Shape.Declares(store.Stream))
+		consumers[store.Store] = slice.Map(store.Consumers, func(c assess.Consumer) *provision.ConsumerInfo { return c.ConsumerInfo })
+	}
+	provision.RefuseCrowded(p.plan, func(s *provision.Store) []*provision.ConsumerInfo { return consumers[s] },
+		func(*provision.ConsumerInfo) string { return "keep that name, or delete that consumer first" })
+	err := target.Assess(p.env.Context, p.assessed, change, p.session)
+	if p.applied() {
+		p.leaveHarmToApply()
+	}
+	return err
+}
+
+// statedLimits returns the settings of a stream that come from --max-age and --max-bytes. declared may be nil.
+func (p *spacePlanner) statedLimits(declared *resources.Stream) (keys []string) {
+	if declared == nil {
+		return nil
+	}
+	limited := Limited(p.contract, p.info).Resources[declared.ID]
+	for key, value := range map[string]int64{"max_age": int64(p.info.Limits.MaxAge), "max_bytes": p.info.Limits.MaxBytes} {
+		if adjustable(limited) && value != 0 && limited.Config[key] == value {
+			keys = append(keys, key)
+		}
+	}
+	return sorted.Set(keys)
+}
+
+// leaveHarmToApply refuses the harmful steps in a space that apply manages.
+func (p *spacePlanner) leaveHarmToApply() {
+	for at, harm := range p.assessed.Items {
+		for i, a := range p.plan.Actions {
+			if _, name := apply.StoreName(a.Name); harm.NeedsForce() && a.Action == provision.Update && name == harm.Name {
+				p.plan.Actions[i].Action = provision.Refuse
+				p.plan.Actions[i].Reason = harm.Text + ": make this change with cotalctl apply"
+				p.assessed.Items[at].Effect = apply.Note
+			}
+		}
+	}
+}
+
+// assessGrants finds what a new version of the contract does to its users.
+func (p *spacePlanner) assessGrants() error {
+	stored, err := p.recorded.version()
+	if err == nil && p.version != "" && p.version != stored {
+		p.auditInvariants()
+	}
+	rows := p.versions.Rows()
+	if err != nil || len(rows) == 0 {
+		return err
+	}
+	p.assessed.Add(rows...)
+	return cmp.Or(p.noteReissues(slice.Group(rows, func(i apply.Item) string { return i.Name })), p.noteScopedUsers())
+}
+
+// auditInvariants reports the invariants that the contract breaks. The space works all the same, as far as nobody needs such a credential.
+func (p *spacePlanner) auditInvariants() {
+	if len(p.contract.Invariants) == 0 {
+		return
+	}
+	warn := func(text string) { p.assessed.Warn(apply.Note, provision.KindContract, p.contract.Name, text) }
+	report, err := audit.Contract(audit.Config{Contract: p.contract, Topology: p.topology.Name, Space: p.name, Now: p.env.Now(), NoDeputies: true})
+	if err != nil {
+		first, _, _ := strings.Cut(err.Error(), "\n")
+		warn("not all of it compiles, so mint may fail: " + first)
+	}
+	own := slice.Group(p.contract.Invariants, func(inv *contract.Invariant) string { return inv.Code })
+	breaks := func(f audit.Finding) bool { return f.Severity == audit.Error && f.Counts() && own[f.Code] != nil }
+	broken := slice.Filter(cmp.Or(report, &audit.Report{}).Findings, breaks)
+	for _, found := range sorted.Values(slice.Group(broken, func(f audit.Finding) string { return f.Subject })) {
+		codes := slice.AppendNew(nil, slice.Map(found, func(f audit.Finding) string { return f.Code })...)
+		text := fmt.Sprintf("%s breaks invariant %s: %s", found[0].Subject, apply.Names(codes), found[0].Message)
+		if len(found[0].Rows) > 0 {
+			text += "; mint refuses a credential with row " + apply.Names(found[0].Rows)
+		}
+		warn(text)
+	}
+}
+
+// noteReissues counts the credentials that the new version would mint differently. edits are by profile.
+func (p *spacePlanner) noteReissues(edits map[string][]apply.Item) error {
+	issued, err := p.dir.Issued(p.name, p.env.Now())
+	if err == nil {
+		issued, err = stillValid(p.dir, p.name, issued)
+	}
+	byProfile := slice.Group(issued, func(i keydir.Issued) string { return i.Profile })
+	old := p.versions.Old.Contract
+	for _, profile := range sorted.Keys(edits) {
+		newTerms := slices.ContainsFunc(edits[profile], func(i apply.Item) bool { return i.Key != assess.KeyRow })
+		stale := slice.Filter(byProfile[profile], func(i keydir.Issued) bool {
+			follows := slices.ContainsFunc(p.info.Scoped, func(k keydir.ScopedKey) bool { return k.Key == i.Issuer })
+			return !follows && (newTerms || lostBy(old, p.contract, p.recorded, i) != "" || lostBy(p.contract, old, p.recorded, i) != "")
+		})
+		if len(stale) == 0 || p.contract.Profiles[profile] == nil {
+			continue
+		}
+		names := sorted.Set(slice.Map(stale, func(i keydir.Issued) string { return printedName(old, i) }))
+		p.assessed.Reissue = append(p.assessed.Reissue, apply.Reissue{Profile: profile, Credentials: len(stale),
+			Reason: "a credential keeps what it was minted with, so mint again for " + apply.Names(names)})
+	}
+	return err
+}
+
+// noteScopedUsers names the live subscriptions that end. Only the users of a scoped key follow a contract at once.
+func (p *spacePlanner) noteScopedUsers() error {
+	for _, acc := range slice.Filter(p.accounts.accounts, func(acc accountState) bool { return acc.had != nil }) {
+		scopes := map[string]jwtplan.Rescoped{}
+		for _, k := range p.accounts.partsOf(acc.name).scoped {
+			next, err := p.scopeOf(k)
+			if err != nil {
+				return err
+			}
+			scopes[k.Key] = jwtplan.Rescoped{Profile: k.Profile, Had: jwtplan.ScopeIn(acc.had.Claims, k.Key), Has: next}
+		}
+		clients, unseen := jwtplan.Subscribers(p.env.Context, p.servers.set.Links(), acc.had.Claims, scopes, nil)
+		p.assessed.Add(assess.Subscriptions(p.accountLabel(acc.name), clients, unseen)...)
+	}
+	return nil
+}

@@ -1,0 +1,104 @@
+package jsapi
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"math"
+
+	"github.com/nats-io/nats.go"
+)
+
+// ErrManySubjects means that a list of subjects was not asked for, because it might be too large.
+var ErrManySubjects = errors.New("the list of subjects might be too large for a leaf node connection")
+
+// Lister asks for the subjects of one stream. A server sends up to 100,000 in one answer, and knows no smaller page. But a leaf node closes
+// its connection, for all its clients, if a message above max_payload arrives over it.
+type Lister struct {
+	Conn *nats.Conn
+	Info func(ctx context.Context, body, answer any) error // sends STREAM.INFO for the stream
+}
+
+// usualPayload is a server's default for max_payload, which one on the way may have.
+const usualPayload = 1 << 20
+
+// subjectsPage is an answer to STREAM.INFO.
+type subjectsPage struct {
+	nats.StreamInfo
+	Total int
+}
+
+// page asks for the subjects from an offset on. Past the end, only their number is sent.
+func (l Lister) page(ctx context.Context, filter string, offset int) (page subjectsPage, err error) {
+	err = l.Info(ctx, map[string]any{"subjects_filter": filter, "offset": offset}, &page)
+	return page, err
+}
+
+func (l Lister) limit() uint64 { return uint64(min(l.Conn.MaxPayload(), usualPayload)) }
+
+// near reports whether the stream is on the server or in the cluster of the connection.
+func (l Lister) near(info nats.StreamInfo) bool {
+	c := info.Cluster
+	return c != nil && c.Name == l.Conn.ConnectedClusterName() && (c.Name != "" || c.Leader == l.Conn.ConnectedServerName())
+}
+
+// CanGet reports whether the answer to STREAM.MSG.GET, which has the message in base64, is sure to pass on the way.
+func (l Lister) CanGet(ctx context.Context) bool {
+	var info nats.StreamInfo
+	if l.Info(ctx, nil, &info) != nil {
+		return false
+	}
+	largest := info.State.Bytes
+	if info.Config.MaxMsgSize > 0 {
+		largest = min(largest, uint64(info.Config.MaxMsgSize))
+	}
+	return l.near(info) || largest < l.limit()/2
+}
+
+// Subjects returns the state of the stream, with the number of messages of each subject that matches a filter. If the answer comes from
+// another cluster, it is [Lister.FewSubjects].
+func (l Lister) Subjects(ctx context.Context, filter string) (info nats.StreamInfo, err error) {
+	if err := l.Info(ctx, nil, &info); err != nil {
+		return info, err
+	}
+	if !l.near(info) {
+		return l.FewSubjects(ctx, filter)
+	}
+	return l.all(ctx, filter)
+}
+
+// FewSubjects returns the state without subjects, and [ErrManySubjects], if they might not fit. It does so even for a near stream, since a
+// server copies each answer into an advisory, to which somebody behind a leaf node may subscribe.
+//
+// It asks for a longer and longer tail of the list, and goes on only while twice the size that this suggests would fit.
+func (l Lister) FewSubjects(ctx context.Context, filter string) (nats.StreamInfo, error) {
+	const mostEscaped = 6 // bytes of JSON for one of a subject
+	head, err := l.page(ctx, filter, math.MaxInt32)
+	if err != nil {
+		return head.StreamInfo, err
+	}
+	room := l.limit() / 2
+	for n := 1; mostEscaped*head.State.Bytes > room && n < head.Total; n *= 2 {
+		tail, err := l.page(ctx, filter, head.Total-n)
+		text, _ := json.Marshal(tail.State.Subjects) // texts and numbers
+		if err != nil || uint64(len(text))*uint64(head.Total)/uint64(n) > room {
+			return head.StreamInfo, cmp.Or(err, ErrManySubjects)
+		}
+	}
+	return l.all(ctx, filter)
+}
+
+func (l Lister) all(ctx context.Context, filter string) (nats.StreamInfo, error) {
+	all := map[string]uint64{}
+	for offset := 0; ; {
+		page, err := l.page(ctx, filter, offset)
+		maps.Copy(all, page.State.Subjects)
+		offset += len(page.State.Subjects)
+		if err != nil || len(page.State.Subjects) == 0 || offset >= page.Total {
+			page.State.Subjects = all
+			return page.StreamInfo, err
+		}
+	}
+}
