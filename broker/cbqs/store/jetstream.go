@@ -176,3 +176,16 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	}
 	return nil
 }
+
+// walk counts the messages of each subject that matches a filter, by reading them one at a time.
+func (s *Store) walk(ctx context.Context, filter string) (map[string]uint64, error) {
+	counts := map[string]uint64{}
+	for next := uint64(1); ; {
+		m, err := s.get(ctx, jsapi.Query{Seq: next, NextFor: filter})
+		if m == nil {
+			return counts, err
+		}
+		counts[m.subject]++
+		next = m.stored + 1
+	}
+}

@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -144,11 +144,14 @@ func (s *Store) work(f func()) {
 
 // Streams returns the streams that have a journal, sorted.
 func (s *Store) Streams(ctx context.Context) ([]cbqs.ID, error) {
-	var info *jetstream.StreamInfo
-	err := s.retry(ctx, func(ctx context.Context) (err error) {
-		info, err = s.info(ctx, jetstream.WithSubjectFilter(s.prefix+"state.*"))
-		return err
-	})
+	lister := jsapi.Lister{Conn: s.conn, Info: func(ctx context.Context, body, answer any) error {
+		client := jsapi.Client{Send: s.conn.RequestMsgWithContext, Wait: requestWait}
+		return s.retry(ctx, func(ctx context.Context) error { return client.Call(ctx, "STREAM.INFO."+s.name, body, answer) })
+	}}
+	info, err := lister.Subjects(ctx, s.prefix+"state.*")
+	if errors.Is(err, jsapi.ErrManySubjects) {
+		info.State.Subjects, err = s.walk(ctx, s.prefix+"state.*")
+	}
 	if err != nil {
 		return nil, err
 	}

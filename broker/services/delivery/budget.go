@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -13,6 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/backlog"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -138,8 +141,12 @@ func (s *service) measure(ctx context.Context, adding amount, gaps map[string]du
 	if !b.tight && !outdated {
 		return nil
 	}
-	request.Data = []byte(`{"subjects_filter":">"}`)
-	if err := store.Request(ctx, s.conn, request, &info); err != nil {
+	lister := jsapi.NewLister(s.conn, s.Space.Stream("DLV"), store.Request)
+	info, err := lister.Subjects(ctx, ">")
+	if errors.Is(err, jsapi.ErrManySubjects) { // the pile of any other member counts from its next copy on
+		info.State.Subjects, err = lister.InParts(ctx, sorted.Keys(b.piles))
+	}
+	if err != nil {
 		return err
 	}
 	b.settle(info.State)

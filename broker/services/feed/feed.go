@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/backlog"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -142,9 +143,10 @@ func (f *feed) put(ctx context.Context, id string, row *Row) error {
 
 // findStale adds the keys left by an earlier copy of the services to f.written, so that write replaces or deletes them.
 func (f *feed) findStale(ctx context.Context) error {
-	var info nats.StreamInfo
-	request := &nats.Msg{Subject: "$JS.API.STREAM.INFO." + f.rows.Name, Data: []byte(`{"subjects_filter":">"}`)}
-	if err := store.Request(ctx, f.rows.Conn, request, &info); err != nil {
+	info, err := jsapi.NewLister(f.rows.Conn, f.rows.Name, store.Request).Subjects(ctx, ">")
+	if errors.Is(err, jsapi.ErrManySubjects) {
+		f.Log.Warn("the membership feed may keep rows of an earlier process", "service", "feed", "error", err)
+	} else if err != nil {
 		return fmt.Errorf("%s: %w", f.rows.Name, err)
 	}
 	for subject := range info.State.Subjects {

@@ -21,6 +21,17 @@ type Lister struct {
 	Info func(ctx context.Context, body, answer any) error // sends STREAM.INFO for the stream
 }
 
+// NewLister returns the Lister of a stream. request sends one request and decodes its answer.
+func NewLister(nc *nats.Conn, stream string, request func(context.Context, *nats.Conn, *nats.Msg, any) error) Lister {
+	return Lister{Conn: nc, Info: func(ctx context.Context, body, answer any) error {
+		m := &nats.Msg{Subject: "$JS.API.STREAM.INFO." + stream}
+		if body != nil {
+			m.Data, _ = json.Marshal(body) // a text and a number
+		}
+		return request(ctx, nc, m, answer)
+	}}
+}
+
 // usualPayload is a server's default for max_payload, which one on the way may have.
 const usualPayload = 1 << 20
 
@@ -50,11 +61,7 @@ func (l Lister) CanGet(ctx context.Context) bool {
 	if l.Info(ctx, nil, &info) != nil {
 		return false
 	}
-	largest := info.State.Bytes
-	if info.Config.MaxMsgSize > 0 {
-		largest = min(largest, uint64(info.Config.MaxMsgSize))
-	}
-	return l.near(info) || largest < l.limit()/2
+	return l.near(info) || info.State.Bytes < l.limit()/2
 }
 
 // Subjects returns the state of the stream, with the number of messages of each subject that matches a filter. If the answer comes from
@@ -72,22 +79,50 @@ func (l Lister) Subjects(ctx context.Context, filter string) (info nats.StreamIn
 // FewSubjects returns the state without subjects, and [ErrManySubjects], if they might not fit. It does so even for a near stream, since a
 // server copies each answer into an advisory, to which somebody behind a leaf node may subscribe.
 //
-// It asks for a longer and longer tail of the list, and goes on only while twice the size that this suggests would fit.
+// It asks for a longer and longer tail of the list, and goes on only while twice the size that this suggests would fit. From another
+// cluster, each tail has only as many more as fit if all are of the longest kind.
 func (l Lister) FewSubjects(ctx context.Context, filter string) (nats.StreamInfo, error) {
-	const mostEscaped = 6 // bytes of JSON for one of a subject
+	const (
+		mostEscaped = 6    // bytes of JSON for one of a subject
+		longest     = 4096 // by the default of max_control_line
+	)
 	head, err := l.page(ctx, filter, math.MaxInt32)
 	if err != nil {
 		return head.StreamInfo, err
 	}
 	room := l.limit() / 2
-	for n := 1; mostEscaped*head.State.Bytes > room && n < head.Total; n *= 2 {
+	for n := 1; mostEscaped*head.State.Bytes > room && n < head.Total; {
 		tail, err := l.page(ctx, filter, head.Total-n)
 		text, _ := json.Marshal(tail.State.Subjects) // texts and numbers
 		if err != nil || uint64(len(text))*uint64(head.Total)/uint64(n) > room {
 			return head.StreamInfo, cmp.Or(err, ErrManySubjects)
 		}
+		more := n
+		if !l.near(head.StreamInfo) {
+			more = min(n, max(1, int(room)/longest))
+		}
+		n += more
 	}
 	return l.all(ctx, filter)
+}
+
+// Lacks reports whether the stream is known to have no subject that matches a filter.
+func (l Lister) Lacks(ctx context.Context, filter string) bool {
+	head, err := l.page(ctx, filter, math.MaxInt32)
+	return err == nil && head.Total == 0
+}
+
+// InParts is [Lister.FewSubjects] for each of some filters, for a caller whose whole list is too large.
+func (l Lister) InParts(ctx context.Context, filters []string) (map[string]uint64, error) {
+	all := map[string]uint64{}
+	for _, filter := range filters {
+		part, err := l.FewSubjects(ctx, filter)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(all, part.State.Subjects)
+	}
+	return all, nil
 }
 
 func (l Lister) all(ctx context.Context, filter string) (nats.StreamInfo, error) {

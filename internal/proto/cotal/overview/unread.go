@@ -4,10 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/cotalctl/cotalctl/broker/services/duty"
-	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/room"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -46,9 +43,8 @@ func (o *Operator) waiting(ctx context.Context, stream, prefix string) (map[stri
 
 // tasks counts by subject, because a role that nobody has had has no durable.
 func (o *Operator) tasks(ctx context.Context, s *Status) error {
-	var info nats.StreamInfo
-	request := &nats.Msg{Subject: "$JS.API.STREAM.INFO." + o.space.Stream("TASK"), Data: []byte(`{"subjects_filter":">"}`)}
-	if err := store.Request(ctx, o.messages, request, &info); err != nil {
+	info, err := room.CountTasks(ctx, o.messages, o.space.Stream("TASK"))
+	if err != nil {
 		return err
 	}
 	byRole := map[string]uint64{}

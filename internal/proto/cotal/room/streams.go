@@ -3,35 +3,39 @@ package room
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
-
-// subjectsPage is how many subjects a server lists in one answer.
-const subjectsPage = 100_000
 
 func (k *Keeper) info(ctx context.Context, stream string) (info nats.StreamInfo, err error) {
 	err = store.Request(ctx, k.inspector, &nats.Msg{Subject: "$JS.API.STREAM.INFO." + k.name.Stream(stream)}, &info)
 	return info, err
 }
 
-// countSubjects returns the state of a stream, with the number of messages of each subject that matches filter.
+// countSubjects is [jsapi.Lister.Subjects].
 func countSubjects(ctx context.Context, nc *nats.Conn, stream, filter string) (nats.StreamInfo, error) {
-	all := map[string]uint64{}
-	for offset := 0; ; offset += subjectsPage {
-		var info nats.StreamInfo
-		body, _ := json.Marshal(map[string]any{"subjects_filter": filter, "offset": offset}) // cannot fail: a string and a number
-		err := store.Request(ctx, nc, &nats.Msg{Subject: "$JS.API.STREAM.INFO." + stream, Data: body}, &info)
-		maps.Copy(all, info.State.Subjects)
-		if err != nil || len(info.State.Subjects) < subjectsPage {
-			info.State.Subjects = all
-			return info, err
-		}
+	return jsapi.NewLister(nc, stream, store.Request).Subjects(ctx, filter)
+}
+
+// CountTasks is countSubjects for the stream of tasks. If their list is too large, it asks for those of each role that has a durable.
+func CountTasks(ctx context.Context, nc *nats.Conn, stream string) (nats.StreamInfo, error) {
+	info, err := countSubjects(ctx, nc, stream, ">")
+	if !errors.Is(err, jsapi.ErrManySubjects) {
+		return info, err
 	}
+	durables, _, err := Consumers(ctx, nc, stream)
+	if err == nil {
+		filters := slice.Map(durables, func(c nats.ConsumerInfo) string { return c.Config.FilterSubject })
+		info.State.Subjects, err = jsapi.NewLister(nc, stream, store.Request).InParts(ctx, filters)
+	}
+	return info, err
 }
 
 // Consumers lists the consumers of a stream. complete is false if the server of one has not answered.

@@ -53,7 +53,10 @@ func (k *Keeper) noteTask(m *nats.Msg) {
 // waitingTasks returns the stored tasks. Those that the keeper has not seen share the bytes that the others leave unexplained. The caller
 // holds the lock of k.tasks.
 func (k *Keeper) waitingTasks(ctx context.Context) (holdings, error) {
-	info, err := countSubjects(ctx, k.inspector, k.name.Stream("TASK"), ">")
+	info, err := CountTasks(ctx, k.inspector, k.name.Stream("TASK"))
+	if err != nil {
+		return nil, err
+	}
 	q := &k.tasks
 	q.noting.Lock()
 	defer q.noting.Unlock()
@@ -69,7 +72,7 @@ func (k *Keeper) waitingTasks(ctx context.Context) (holdings, error) {
 		seen := q.noted[subject]
 		waiting[subject] = append(slices.Repeat(guess, int(count)-len(seen)), seen...)
 	}
-	return waiting, err
+	return waiting, nil
 }
 
 // reachable reports whether a durable can have the name of a %role. Nobody can read or remove the tasks of another, so they must not keep

@@ -16,6 +16,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -149,10 +150,11 @@ type usage struct {
 // refresh brings a usage of CHAT or DM up to date. The caller holds its lock.
 func (k *Keeper) refresh(ctx context.Context, u *usage, stream string) error {
 	info, err := countSubjects(ctx, k.inspector, k.name.Stream(stream), ">")
-	if err != nil {
+	unlisted := errors.Is(err, jsapi.ErrManySubjects) // nothing tells what was removed, so all is read again
+	if err != nil && !unlisted {
 		return err
 	}
-	if u.held == nil || !info.Created.Equal(u.created) || info.State.LastSeq < u.scanned {
+	if unlisted || u.held == nil || !info.Created.Equal(u.created) || info.State.LastSeq < u.scanned {
 		u.held, u.scanned, u.created = holdings{}, 0, info.Created
 	}
 	if u.scanned < info.State.LastSeq {
@@ -160,7 +162,9 @@ func (k *Keeper) refresh(ctx context.Context, u *usage, stream string) error {
 			return err
 		}
 	}
-	u.held.keepNewest(info.State.Subjects)
+	if !unlisted {
+		u.held.keepNewest(info.State.Subjects)
+	}
 	return nil
 }
 
