@@ -46,6 +46,8 @@ type Varz struct {
 	Loaded        time.Time `json:"config_load_time,omitzero"` // when the server last read its configuration and certificates
 
 	MaxSubscriptions int `json:"max_subscriptions,omitempty"` // of one connection; 0 is no limit
+
+	Tags []string `json:"tags,omitempty"` // by which streams are placed
 }
 
 // Remote is a cluster that a gateway is configured to connect to.
@@ -126,6 +128,7 @@ type varzData struct {
 	MaxPayload     int             `json:"max_payload"`
 	Connections    int             `json:"connections"`
 	MaxConnections int             `json:"max_connections"`
+	Tags           []string        `json:"tags"`
 	MaxSubs        int             `json:"max_subscriptions"`
 	SlowConsumers  int64           `json:"slow_consumers"`
 	AuthTimeout    float64         `json:"auth_timeout"`
@@ -231,7 +234,7 @@ func (v *Varz) decode(s Server, data []byte) string {
 		Gateway: d.Gateway.Name, GatewayURLs: append([]Remote{}, d.Gateway.Gateways...),
 		LeafPort: d.Leaf.Port, MQTTPort: d.MQTT.Port, Between: d.between(), TLS: d.certificates(), JetStream: d.JetStream.read(s.Name),
 		Connections: d.Connections, MaxConnections: d.MaxConnections, SlowConsumers: d.SlowConsumers,
-		Leafs: d.Leafs, WebSocketPort: &d.Websocket.Port, Loaded: d.Loaded.UTC(), MaxSubscriptions: d.MaxSubs,
+		Leafs: d.Leafs, WebSocketPort: &d.Websocket.Port, Loaded: d.Loaded.UTC(), MaxSubscriptions: d.MaxSubs, Tags: d.Tags,
 	}
 	if v.FeatureFlags == nil {
 		v.FeatureFlags = map[string]bool{}

@@ -12,8 +12,8 @@ func capacitiesOf(snapshot *doctor.Snapshot) (all []provision.Capacity) {
 		}
 		js := a.Data.JetStream
 		unreserved := map[string]int64{"file": room(js.MaxStore, 0, js.ReservedStore), "memory": room(js.MaxMemory, 0, js.ReservedMemory)}
-		all = append(all, provision.Capacity{Server: a.Server.Name, Unreserved: unreserved, MostDuplicates: js.MostDuplicates,
-			MostAckPending: int64(js.MostAckPending), MostBatch: int64(js.MostBatch)})
+		all = append(all, provision.Capacity{Server: a.Server.Name, Clustered: js.Meta != nil, Cluster: a.Server.Cluster, Tags: a.Data.Tags,
+			Unreserved: unreserved, MostDuplicates: js.MostDuplicates, MostAckPending: int64(js.MostAckPending), MostBatch: int64(js.MostBatch)})
 	}
 	return all
 }

@@ -1,13 +1,16 @@
 package space
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
 // checkMovable keeps a stale directory from beginning a move, which it could not finish.
@@ -55,7 +58,14 @@ func (s *Space) FitsOn(to Request, streams Inventory) (map[string]string, error)
 		i.note.Before = &rec.SpaceInfo // the space exists there, so its streams have already reserved storage
 	}
 	accounts := func() error { _, err := i.compareAccounts(); return err }
-	if err := target.InTurn(i.setReplicas, i.openDir, accounts, i.checkSentinel, i.connect, i.checkServers); err != nil {
+	unserved := func() error {
+		sameBroker := slices.ContainsFunc(sorted.Keys(s.Servers()), func(id string) bool { return there.Servers()[id] != "" })
+		if i.note.Before != nil || sameBroker { // the move drops an old copy, and refuses the other case
+			return nil
+		}
+		return i.checkAccounts()
+	}
+	if err := target.InTurn(i.setReplicas, i.openDir, accounts, i.checkSentinel, i.connect, unserved, i.checkServers); err != nil {
 		return nil, err
 	}
 	return there.Servers(), nil
@@ -78,4 +88,28 @@ func (s *Space) Drop() error {
 		note = &keydir.Restoring{Mark: s.info.Away, Stage: keydir.RestoreProven, Seeds: sorted.Keys(bundle.Seeds)}
 	}
 	return s.giveUp(note)
+}
+
+// ErrStreamsLost says that the servers may lack streams that an import has restored. Repeating the import restores them.
+var ErrStreamsLost = errors.New("the servers have lost restored streams")
+
+// ReopenIfWhole is [Space.Reopen], unless the servers do not have as many streams as the import has finished.
+func (s *Space) ReopenIfWhole() error {
+	note, err := s.dir.Restoring(s.name)
+	if err != nil {
+		return err
+	}
+	held := 0
+	err = s.eachAccount(snapshot.Reading(), nil, func(_ *keydir.Account, c *snapshot.Client) error {
+		names, err := c.Names(s.env.Context)
+		held += len(names)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if note != nil && (note.Refilling || held < len(sorted.Set(note.Done))) {
+		return ErrStreamsLost
+	}
+	return s.Reopen()
 }

@@ -48,8 +48,8 @@ func Import(env *Env, req ImportRequest, r *backup.Reader) (*Change, func(), err
 	s.name = r.Manifest.Space
 	s.req.Away = true // checkDirectory checks the mark
 	i := &importer{Space: s, want: req, backup: r}
-	if err := target.InTurn(i.read, i.loadContract, i.setReplicas, i.checkDirMade, s.openDir, i.checkDirectory, i.connect,
-		i.checkAccounts, i.checkServers); err != nil {
+	if err := target.InTurn(i.read, i.loadContract, i.setReplicas, i.checkDirMade, i.checkEmbedded, s.openDir, i.checkDirectory,
+		i.connect, i.checkAccounts, i.checkServers); err != nil {
 		s.Close()
 		return nil, nil, err
 	}
@@ -173,8 +173,10 @@ func (i *importer) checkDirMade() error {
 	return nil
 }
 
+// checkEmbedded refuses replicas without a cluster. It can tell that for a new directory before that is made.
 func (i *importer) checkEmbedded() error {
-	if i.servers.broker == nil || i.info.Replicas <= 1 {
+	embedded := i.servers.broker != nil || i.req.Server == "" && isVacant(i.req.Dir)
+	if !embedded || i.info.Replicas <= 1 {
 		return nil
 	}
 	return exit.Usage(fmt.Errorf("space %s needs %d replicas, but no server runs on %s", i.name, i.info.Replicas, show.Path(i.req.Dir)),

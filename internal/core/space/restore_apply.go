@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -22,12 +23,64 @@ import (
 func (i *importer) apply() error {
 	steps := []func() error{i.mark, i.unpack, i.clear, func() error { return i.whileUnlocked(i.fill) }}
 	if i.note.Stage >= keydir.RestoreProven {
-		steps = nil
+		steps = []func() error{i.refill}
 	}
-	if !i.want.StayShut {
-		steps = append(steps, i.settleCredentials, i.Reopen)
+	if err := target.InTurn(steps...); err != nil || i.want.StayShut {
+		return err
 	}
-	return target.InTurn(steps...)
+	err := target.InTurn(i.settleCredentials, i.Reopen)
+	if err != nil {
+		fmt.Fprintln(i.env.Notes, "cotalctl: note: the streams are restored, but clients may be unable to connect until you run this again")
+	}
+	return err
+}
+
+// refill restores the streams that the servers have lost since an earlier run has proved them.
+func (i *importer) refill() error {
+	lost, err := i.lostParts()
+	if err != nil || len(lost) == 0 {
+		return err
+	}
+	if err := i.Shut(); err != nil {
+		return err
+	}
+	if lost, err = i.lostParts(); err != nil { // a client may have made one meanwhile
+		return err
+	}
+	fmt.Fprintf(i.env.Notes, "cotalctl: warning: the servers have lost %s since the last run; what clients have added there is not restored\n",
+		textfmt.Count(len(lost), "stream"))
+	i.note.Refilling = true
+	i.note.Done = slices.DeleteFunc(i.note.Done, func(part string) bool { return slices.Contains(lost, part) })
+	if err := i.reach(keydir.RestoreProven); err != nil {
+		return err
+	}
+	if err := i.deleteStreams(true, func(account, name string) bool { return slices.Contains(lost, i.partOf(account, name)) }); err != nil {
+		return err
+	}
+	return i.whileUnlocked(i.fill)
+}
+
+// lostParts returns those whose stream is gone, or was left unfinished by a killed refill. It fails for one that was made anew.
+func (i *importer) lostParts() (lost []string, err error) {
+	err = i.eachAccount(snapshot.Reading(), nil, func(a *keydir.Account, c *snapshot.Client) error {
+		for n, want := range i.Streams[a.Name] {
+			part := streamPart(a.Name, n)
+			switch got, err := c.Info(i.env.Context, want.Name); {
+			case snapshot.Gone(err) || !slices.Contains(i.note.Done, part):
+				lost = append(lost, part)
+			case err != nil:
+				return err
+			case got.State.LastSeq < want.State.LastSeq && want.Settings().Storage != "memory":
+				return exit.Refused(fmt.Errorf("stream %s has lost the restored messages", want.Name), "delete it, and run this again")
+			}
+		}
+		return nil
+	})
+	return lost, err
+}
+
+func (i *importer) partOf(account, stream string) string {
+	return streamPart(account, slices.IndexFunc(i.Streams[account], func(s snapshot.Stream) bool { return s.Name == stream }))
 }
 
 func (i *importer) reach(stage int) error {
@@ -106,10 +159,7 @@ func (i *importer) clear() error {
 	if err := i.reach(keydir.RestoreStreams); err != nil {
 		return err
 	}
-	return i.deleteStreams(i.again, func(account, name string) bool {
-		n := slices.IndexFunc(i.Streams[account], func(s snapshot.Stream) bool { return s.Name == name })
-		return !slices.Contains(i.note.Done, streamPart(account, n))
-	})
+	return i.deleteStreams(i.again, func(account, name string) bool { return !slices.Contains(i.note.Done, i.partOf(account, name)) })
 }
 
 func (s *Space) deleteStreams(cutOff bool, chosen func(account, name string) bool) error {
@@ -137,9 +187,13 @@ func restoreRound(s snapshot.Stream) int {
 // fill restores the streams, and verifies those that an earlier run restored.
 func (i *importer) fill() error {
 	done := slices.Clone(i.note.Done)
+	proven := i.note.Stage >= keydir.RestoreProven // clients may have changed those since
 	var mu sync.Mutex
 	err := i.inRounds(i.Streams, snapshot.Restoring(), restoreRound, func(ctx context.Context, c *snapshot.Client, name string, stream *snapshot.Stream) error {
 		if slices.Contains(done, name) {
+			if proven {
+				return nil
+			}
 			if got, err := c.Inspect(ctx, stream.Name); err == nil && stream.Kept().In(got) == nil {
 				return nil
 			}
@@ -166,6 +220,7 @@ func (i *importer) fill() error {
 	if err != nil {
 		return exit.Failed(err, "the space stays closed to clients: run the command again to continue, or abandon the restore with --undo")
 	}
+	i.note.Refilling = false
 	return i.reach(keydir.RestoreProven)
 }
 

@@ -2,6 +2,7 @@ package space
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -17,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
@@ -208,7 +210,7 @@ func (i *importer) checkEmpty() error {
 
 // checkServers fails if the servers cannot read the snapshots, are too few, or lack room.
 func (i *importer) checkServers() error {
-	if i.dir == nil || i.note.Stage >= keydir.RestoreProven {
+	if i.dir == nil {
 		return nil
 	}
 	var found *doctor.Snapshot
@@ -244,7 +246,27 @@ func (i *importer) checkServers() error {
 	if i.again { // some streams already use their room; the server rejects one that does not fit
 		return nil
 	}
-	return place(streams, free, i.note.Before == nil)
+	return cmp.Or(place(streams, free, i.note.Before == nil), checkFit(streams, capacitiesOf(found)))
+}
+
+// checkFit fails if the servers would refuse the settings of a stream or of one of its durables.
+func checkFit(streams []snapshot.Stream, servers []provision.Capacity) error {
+	for _, s := range streams {
+		configs := map[string]json.RawMessage{"stream " + s.Name: s.Config}
+		for _, d := range s.Durables {
+			configs["consumer "+s.Name+"/"+d.Name] = d.Config
+		}
+		for _, name := range sorted.Keys(configs) {
+			config, err := resources.Decode(configs[name])
+			if err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+			if why := provision.WhyUnfit(config, servers); why != "" {
+				return exit.Refused(fmt.Errorf("%s: %s", name, why), "configure the servers like those that the space comes from")
+			}
+		}
+	}
+	return nil
 }
 
 func need(s snapshot.Stream) int64 {

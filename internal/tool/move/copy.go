@@ -2,11 +2,13 @@ package move
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -43,6 +45,23 @@ func (m *Move) copy() error {
 			return err
 		}
 	}
+	return m.restore(r)
+}
+
+// refill restores the streams that the target has lost since they were compared.
+func (m *Move) refill() error {
+	store, err := backup.Open(m.folder())
+	if err != nil {
+		return err
+	}
+	r, err := m.readCopy(store)
+	if err != nil {
+		return exit.Failed(fmt.Errorf("the target may have lost streams, and their copy cannot be read: %w", err), "put "+show.Path(m.folder())+" back")
+	}
+	return m.restore(r)
+}
+
+func (m *Move) restore(r *backup.Reader) error {
 	change, unlock, err := space.Import(m.env, space.ImportRequest{Request: m.To, Mark: movingFrom(m.From.Dir), StayShut: true}, r)
 	if err != nil {
 		return err

@@ -8,7 +8,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/guarantee"
 )
 
-const transferUnforeseen = "(?s)^the plan passes, but the run fails: .*"
 
 var transferSuite = guarantee.Suite[transferHarness]{
 	Name: "4 honest runs",
@@ -21,25 +20,15 @@ var transferSuite = guarantee.Suite[transferHarness]{
 		{Name: "too many replicas", Run: transferTooManyReplicas},
 		{Name: "replicas of a durable", Run: transferDurableReplicas},
 		{Name: "unfit server", Run: transferUnfitServer},
-		{Name: "placement", Run: transferPlacement, Gaps: guarantee.ByPath{
-			"restore": transferUnforeseen + "no suitable peers for placement",
-			"move":    transferUnforeseen + "no suitable peers for placement",
-		}},
-		{Name: "server limits", Run: transferServerLimits, Gaps: guarantee.ByPath{
-			"restore": transferUnforeseen + "duplicates window",
-			"move":    transferUnforeseen + "duplicates window",
-		}},
-		{Name: "new directory", Run: transferNewDirectory, Gaps: guarantee.ByPath{
-			"restore": transferUnforeseen + "needs 3 replicas, but no server runs",
-		}},
+		{Name: "placement", Run: transferPlacement},
+		{Name: "server limits", Run: transferServerLimits},
+		{Name: "new directory", Run: transferNewDirectory},
 		{Name: "second MQTT callout", Run: transferSecondSentinel},
 		{Name: "wrong URL", Run: transferWrongURL, NotApplicable: guarantee.ByPath{"restore": "it does not redirect clients"}},
 
 		{Name: "name is taken", Run: transferNameIsTaken},
 		{Name: "target has messages", Run: transferOverMessages},
-		{Name: "account already served", Run: transferAccountIsServed, Gaps: guarantee.ByPath{
-			"move": transferUnforeseen + "is on the servers but not in",
-		}},
+		{Name: "account already served", Run: transferAccountIsServed},
 		{Name: "outdated directory", Run: transferOutdatedDirectory},
 		{Name: "late message", Run: transferLateMessage, NotApplicable: guarantee.ByPath{"move": "it refuses a target with the space"}},
 		{Name: "repeated run", Run: transferRepeated},
@@ -47,13 +36,8 @@ var transferSuite = guarantee.Suite[transferHarness]{
 
 		{Name: "killed run", Run: transferKilled},
 		{Name: "killed with little room", Run: transferKilledWithLittleRoom},
-		{Name: "lost connection", Run: transferLostConnection, Gaps: guarantee.ByPath{
-			"restore": "^cut at the opening: the run does not say",
-		}},
-		{Name: "store lost midway", Run: transferLostStore, Gaps: guarantee.ByPath{
-			"restore": "^exit 0 after a loss (after the copy|at the opening): .*stream not found",
-			"move":    "^exit 0 after a loss at the opening: .*stream not found",
-		}},
+		{Name: "lost connection", Run: transferLostConnection},
+		{Name: "store lost midway", Run: transferLostStore},
 		{Name: "undo", Run: transferUndo},
 		{Name: "killed when open", Run: transferKilledWhenOpen},
 	},
