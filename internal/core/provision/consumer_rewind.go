@@ -10,6 +10,7 @@ import (
 	"golang.org/x/mod/semver"
 
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -74,7 +75,9 @@ func awaitConsumer(ctx context.Context, c *Conn, stream, name string, patience t
 // rewind sends a paused consumer back to the oldest message, if its queue holds any of its new subjects. It returns the consumer's state.
 func (p *planner) rewind(ctx context.Context, c *Conn, stream string, d *Durable) (*ConsumerInfo, error) {
 	name := d.Actual.Name
-	if d.gainsFrom(p.session.Subjects(ctx, p.account, stream)) {
+	gained := slice.Filter(d.Declared.Filters(), func(f subject.Pattern) bool { return !subject.CoveredBy(f, d.Actual.Config.Filters()) })
+	none := p.session.HoldsNone(ctx, p.account, stream, slice.Map(gained, func(f subject.Pattern) string { return string(f) }))
+	if !none && d.gainsFrom(p.session.Subjects(ctx, p.account, stream)) {
 		err := awaitConsumer(ctx, c, stream, name, ackPatience, func(now *ConsumerInfo) bool { return now.Unacked == 0 })
 		if err == nil || errors.Is(err, errNotYet) {
 			err = c.api(ctx, resetRequest(stream, name), map[string]int{"seq": 1}, nil)

@@ -49,6 +49,12 @@ func (s *Session) Subjects(ctx context.Context, account, stream string) map[subj
 	return counts
 }
 
+// HoldsNone reports whether a stream is known to have no message of some subjects.
+func (s *Session) HoldsNone(ctx context.Context, account, stream string, subjects []string) bool {
+	c, err := s.observer(ctx, account)
+	return err == nil && !slices.ContainsFunc(subjects, func(p string) bool { return !c.lister(stream).Lacks(ctx, p) })
+}
+
 func (c *Conn) lister(stream string) jsapi.Lister {
 	return jsapi.Lister{Conn: c.nc, Info: func(ctx context.Context, body, answer any) error {
 		return c.api(ctx, "STREAM.INFO."+stream, body, answer)

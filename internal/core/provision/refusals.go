@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -54,11 +55,20 @@ func streamFlaw(c resources.Config) string {
 		return "a max_age or duplicate_window below " + shortestAge.String()
 	case below("subject_delete_marker_ttl", time.Second):
 		return "a subject_delete_marker_ttl below 1s"
+	case c["duplicate_window"] == json.Number("0") && c["mirror"] == nil && c["sources"] == nil:
+		return "duplicate_window: 0s; state one"
+	case c["no_ack"] != true && slices.ContainsFunc(c.Patterns("subjects"), answersForServer):
+		return "subjects that overlap those of the server's own requests, unless it has no_ack"
 	case resources.Number(c["max_msg_size"]) > math.MaxInt32:
 		return "a max_msg_size of 2 GiB or more"
 	}
 	return cmp.Or(textFlaw(c), overlapWithin(c.Patterns("subjects")),
 		zeroFlaw(c, "max_msgs", "max_bytes", "max_msg_size", "max_consumers", "max_msgs_per_subject"))
+}
+
+func answersForServer(p subject.Pattern) bool {
+	own := []subject.Pattern{"$JS.>", "$JSC.>", "$NRG.>", "$SYS.>"}
+	return subject.Common(own, p) != nil && !subject.CoveredBy(p, []subject.Pattern{"$JS.EVENT.>", "$SYS.ACCOUNT.>"})
 }
 
 func textFlaw(c resources.Config) string {
@@ -95,10 +105,18 @@ func consumerFlaw(c, stream resources.Config) string {
 	switch {
 	case stream["retention"] == "workqueue" && (c["ack_policy"] != "explicit" || c["deliver_policy"] != "all"):
 		return "anything but ack: explicit and start: all on a work queue"
+	case c["ack_wait"] == json.Number("0") && c["ack_policy"] != "none":
+		return "ack_wait: 0s; state one"
 	case stream != nil && (own > all || own > 0 && own < all && stream["retention"] != "limits"):
 		return fmt.Sprintf("%d replicas on this stream, which has %d", own, all)
 	}
 	return cmp.Or(textFlaw(c), zeroFlaw(c, "max_deliver"))
+}
+
+// HolderFlaw says why a server would refuse each consumer that provisioning makes for a holder from a declaration, or returns "".
+func HolderFlaw(c *contract.Contract, d *contract.Consumer) string {
+	config := resources.Config{"ack_policy": d.Config["ack_policy"], "deliver_policy": string(cmp.Or(d.Start, contract.StartAll))}
+	return consumerFlaw(config, resources.Config{"retention": c.Resources[d.Resource].Config["retention"]})
 }
 
 // handOverSubjects orders the steps of the streams so that no two have the same subject at any time. It refuses those for which no order does.
@@ -116,14 +134,12 @@ func (p *planner) handOverSubjects() {
 		if others != nil {
 			a.refuse("its subjects overlap those of stream " + others[0] + ": " + p.overlapRemedy())
 		}
-		if origin := p.largerOrigin(a.Store.Declared); origin != "" {
-			a.refuse("its max_msg_size is below that of stream " + origin + ", which it copies")
-		}
 	}
 	if p.space.Contract.Policy || slices.ContainsFunc(p.actions, func(a Action) bool { return a.Store.changes("subjects") }) {
 		slices.SortStableFunc(p.actions, func(a, b Action) int { return cmp.Compare(b.Action, a.Action) }) // updates before creates
 		p.orderUpdates()
 	}
+	p.refuseSmallCopies()
 }
 
 func (p *planner) overlapRemedy() string {
@@ -133,18 +149,23 @@ func (p *planner) overlapRemedy() string {
 	return "a stream cannot be renamed, and its messages do not move, so keep that name or choose other subjects"
 }
 
-// largerOrigin returns a stream that another copies although it takes larger messages, or "".
-func (p *planner) largerOrigin(c resources.Config) string {
-	size := resources.Number(c["max_msg_size"])
-	sources, _ := c["sources"].([]any)
-	for _, origin := range append([]any{c["mirror"]}, sources...) {
-		config, _ := origin.(map[string]any)
-		name, _ := config["name"].(string)
-		if size > 0 && size < resources.Number(p.store(name).Next()["max_msg_size"]) {
-			return name
+// refuseSmallCopies refuses a stream that copies one which takes larger messages at that step.
+func (p *planner) refuseSmallCopies() {
+	sizes := map[any]int64{}
+	for _, a := range p.actions {
+		sizes[a.Name] = resources.Number(a.Store.Actual["max_msg_size"])
+	}
+	for i, a := range p.actions {
+		size := resources.Number(a.Store.Next()["max_msg_size"])
+		sizes[a.Name] = size
+		sources, _ := a.Store.Declared["sources"].([]any)
+		for _, origin := range append([]any{a.Store.Declared["mirror"]}, sources...) {
+			config, _ := origin.(map[string]any)
+			if a.Action != None && size > 0 && size < sizes[config["name"]] {
+				p.actions[i].refuse(fmt.Sprint("its max_msg_size is below that of stream ", config["name"], ", which it copies: lower that one first"))
+			}
 		}
 	}
-	return ""
 }
 
 // orderUpdates moves a stream that gives up a subject ahead of the stream that takes it. It refuses a cycle.

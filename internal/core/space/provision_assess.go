@@ -23,6 +23,7 @@ import (
 func (p *spacePlanner) assessStores() error {
 	change := p.versions
 	if !p.provisioned() || !change.Edited && p.plan.Pending() == 0 {
+		p.refuseCrowded(nil)
 		return nil
 	}
 	if !change.Edited {
@@ -46,8 +47,8 @@ func (p *spacePlanner) assessStores() error {
 		store.Asked = p.statedLimits(change.Next.Shape.Declares(store.Stream))
 		consumers[store.Store] = slice.Map(store.Consumers, func(c assess.Consumer) *provision.ConsumerInfo { return c.ConsumerInfo })
 	}
-	provision.RefuseCrowded(p.plan, func(s *provision.Store) []*provision.ConsumerInfo { return consumers[s] },
-		func(*provision.ConsumerInfo) string { return "keep that name, or delete that consumer first" })
+	p.refuseCrowded(consumers)
+	change.Revertible = p.applied()
 	err := target.Assess(p.env.Context, p.assessed, change, p.session)
 	if p.applied() {
 		p.leaveHarmToApply()
@@ -55,13 +56,18 @@ func (p *spacePlanner) assessStores() error {
 	return err
 }
 
-// statedLimits returns the settings of a stream that come from --max-age and --max-bytes. declared may be nil.
+func (p *spacePlanner) refuseCrowded(consumers map[*provision.Store][]*provision.ConsumerInfo) {
+	existing := func(s *provision.Store) []*provision.ConsumerInfo { return consumers[s] }
+	provision.RefuseCrowded(p.plan, existing, func(*provision.ConsumerInfo) string { return "keep that name, or delete that consumer first" })
+}
+
+// statedLimits returns the settings of a stream that this run states with --max-age and --max-bytes. declared may be nil.
 func (p *spacePlanner) statedLimits(declared *resources.Stream) (keys []string) {
 	if declared == nil {
 		return nil
 	}
 	limited := Limited(p.contract, p.info).Resources[declared.ID]
-	for key, value := range map[string]int64{"max_age": int64(p.info.Limits.MaxAge), "max_bytes": p.info.Limits.MaxBytes} {
+	for key, value := range map[string]int64{"max_age": int64(p.req.Limits.MaxAge), "max_bytes": p.req.Limits.MaxBytes} {
 		if adjustable(limited) && value != 0 && limited.Config[key] == value {
 			keys = append(keys, key)
 		}
@@ -87,6 +93,7 @@ func (p *spacePlanner) assessGrants() error {
 	stored, err := p.recorded.version()
 	if err == nil && p.version != "" && p.version != stored {
 		p.auditInvariants()
+		p.checkLifecycles()
 	}
 	rows := p.versions.Rows()
 	if err != nil || len(rows) == 0 {
@@ -94,6 +101,18 @@ func (p *spacePlanner) assessGrants() error {
 	}
 	p.assessed.Add(rows...)
 	return cmp.Or(p.noteReissues(slice.Group(rows, func(i apply.Item) string { return i.Name })), p.noteScopedUsers())
+}
+
+// checkLifecycles reports the durables that could be provisioned for no holder.
+func (p *spacePlanner) checkLifecycles() {
+	for _, l := range p.contract.Lifecycles {
+		for _, d := range l.Durables {
+			if flaw := provision.HolderFlaw(p.contract, p.contract.Consumers[d.Consumer]); flaw != "" {
+				p.assessed.Warn(apply.Note, provision.KindContract, p.contract.Name,
+					"provision "+l.Name+" will fail for consumer "+d.Consumer+": the server does not accept "+flaw)
+			}
+		}
+	}
 }
 
 // auditInvariants reports the invariants that the contract breaks. The space works all the same, as far as nobody needs such a credential.

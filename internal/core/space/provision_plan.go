@@ -59,8 +59,8 @@ func (p *spacePlanner) readVersions() error {
 	}
 	was, placed, err := Choice{}.Load(p.recorded.earlier(stored))
 	if err != nil {
-		p.assessed.Warn(apply.Deletes, provision.KindContract, p.contract.Name,
-			"the version in force cannot be read, so waiting messages may lose their reader unnoticed")
+		p.assessed.Add(apply.Item{Mark: apply.Look, Kind: provision.KindContract, Name: p.contract.Name, Effect: apply.Deletes, Cause: p.version,
+			Text: "the version in force cannot be read, so waiting messages may lose their reader unnoticed"})
 		return nil
 	}
 	old, errOld := assess.NewVersion(was, placed, p.name, p.recorded.Replicas)

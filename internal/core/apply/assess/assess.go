@@ -19,6 +19,8 @@ type Change struct {
 	Edited    bool     // the two may differ
 	Snapshot
 	Moment Moment
+	// Revertible means that the command promises a way back, so that a setting which cannot be undone is a harm.
+	Revertible bool
 
 	// Reverts is when the change was made that this one takes back. It is zero if it takes none back.
 	Reverts time.Time
@@ -66,7 +68,7 @@ func (c Change) harms(asked *inquiry) (items []apply.Item) {
 		}
 		held := newContents(s, asked)
 		if c.Moment != Done {
-			items = append(items, held.ofSettings(c.Next.Policy)...)
+			items = append(items, held.ofSettings(c.Revertible)...)
 		}
 		items = append(items, newBacklog(&c, held).items()...)
 	}

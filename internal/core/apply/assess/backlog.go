@@ -2,6 +2,7 @@ package assess
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -19,6 +20,7 @@ type delivery struct {
 	consumer *Consumer // nil if it does not exist
 	was, is  []Line
 	step     *provision.Durable // nil if the run leaves the consumer alone
+	beside   string             // what else in the change decides how much it loses
 }
 
 // backlog compares the deliveries of one stream. A message that waits on a lost one is stranded, unless a gained one takes it over. One
@@ -50,7 +52,9 @@ func (b *backlog) items() []apply.Item {
 			b.rewound = append(b.rewound, d.step.Declared.Filters()...)
 		}
 	}
+	heirs := fmt.Sprint(Reach(b.added), b.rewound)
 	for _, d := range deliveries {
+		d.beside = heirs
 		b.lost(d)
 		b.gained(d)
 	}
@@ -70,7 +74,7 @@ func (b *backlog) deliveries() (all []delivery) {
 		}
 	}
 	for _, c := range consumers {
-		d := delivery{c.Name, &c, naming(b.before, c.Name), naming(b.after, c.Name), steps[c.Name]}
+		d := delivery{name: c.Name, consumer: &c, was: naming(b.before, c.Name), is: naming(b.after, c.Name), step: steps[c.Name]}
 		if losesHolders(d.was, d.is) {
 			d.is = nil
 		}
@@ -135,7 +139,7 @@ func (c *Change) uncounted() (items []apply.Item) {
 		}
 		var found findings
 		for _, d := range ofLines(c.Old.Lines(at), c.Next.Lines(at)) {
-			mayDelete := len(d.was) > 0 && c.clientDecides(d) && declared.Config["retention"] != limits
+			mayDelete := len(d.was) > 0 && c.clientDecides(d) && !c.keepsAll(at, cmp.Or(seen[at]...))
 			if c.ends(at, d) || mayDelete {
 				found.say(d, c.unknown(remote), "messages may wait for it and lose their reader: "+c.whyUnknown())
 			}
@@ -143,6 +147,17 @@ func (c *Change) uncounted() (items []apply.Item) {
 		items = append(items, found.items(c.Old.Shape.Label(declared.Account, at.Stream))...)
 	}
 	return items
+}
+
+// keepsAll reports whether a stream is known to keep its messages whatever its consumers do. seen may be nil.
+func (c *Change) keepsAll(at travel.Place, seen *Store) bool {
+	if seen != nil && seen.Actual != nil {
+		return seen.retention() == limits
+	}
+	return !slices.ContainsFunc([]*Version{c.Old, c.Next}, func(v *Version) bool {
+		declared := v.Shape.Declares(at.Stream)
+		return declared == nil || v.Resources[declared.ID].Unmanaged || declared.Config["retention"] != limits
+	})
 }
 
 // knowsBacklog takes a store of the snapshot, or nil for one that it lacks.

@@ -38,14 +38,22 @@ func (b *backlog) lost(d delivery) {
 	if losesUser {
 		b.found.count(d, apply.Note, b.unread(d.consumer.ConsumerInfo, nil), waitingMessage, loseReader+" until it has a user again")
 	}
-	if d.step != nil && triesLess(d.consumer.Config, d.step.Next) {
+	if d.lowers("max_deliver") {
 		b.found.count(d, apply.Deletes, Amount{d.consumer.Unacked, true}, unackedMessage, "with the lower max_deliver it can give up on %s")
+	}
+	if d.lowers("inactive_threshold") {
+		deletes := b.retention() == interest && b.unread(d.consumer.ConsumerInfo, nil).N > 0
+		b.found.say(d, harmIf(deletes), "with the lower inactive_threshold the server deletes it once it is idle, with its position")
 	}
 }
 
-func triesLess(actual, next resources.Config) bool {
-	was := resources.Number(actual["max_deliver"])
-	is := resources.Number(next["max_deliver"])
+// lowers reports whether a step gives the consumer a lower limit.
+func (d delivery) lowers(limit string) bool {
+	if d.step == nil {
+		return false
+	}
+	was := resources.Number(d.consumer.Config[limit])
+	is := resources.Number(d.step.Next[limit])
 	return is > 0 && (was <= 0 || is < was)
 }
 

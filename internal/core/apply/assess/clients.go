@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
@@ -73,7 +74,7 @@ func withheld(sub subject.Entry, had, has subject.List) subject.Pattern {
 }
 
 func listed(users map[string][]string, of string) string {
-	each := slice.Map(sorted.Keys(users), func(s string) string { return s + of + apply.Names(sorted.Set(users[s])) })
+	each := slice.Map(sorted.Keys(users), func(s string) string { return s + of + textfmt.Some(sorted.Set(users[s]), mostNames) })
 	if more := len(each) - mostNames; more > 0 {
 		each = append(each[:mostNames], fmt.Sprint("and ", more, " more"))
 	}

@@ -68,6 +68,9 @@ func (s contents) stored(filters, others []subject.Pattern) (n Amount) {
 		return n
 	}
 	if s.subjects() == nil {
+		if s.ask(Question{Place: s.Place, About: Holds, Subjects: spaced(s.families(filters, others))}).None {
+			return n
+		}
 		return Amount{N: s.Messages, Bound: true}
 	}
 	for _, h := range s.subjects().Overlapping(filters...) {
@@ -81,7 +84,7 @@ func (s contents) stored(filters, others []subject.Pattern) (n Amount) {
 // families returns few patterns that match all the messages that stored counts, and nothing that the others match.
 func (s contents) families(filters, others []subject.Pattern) []subject.Pattern {
 	if s.subjects() == nil {
-		return filters
+		return slice.Filter(filters, func(p subject.Pattern) bool { return !subject.CoveredBy(p, others) })
 	}
 	found := map[subject.Pattern]bool{}
 	for _, h := range s.subjects().Overlapping(filters...) {
@@ -112,6 +115,9 @@ func (s contents) unread(c *provision.ConsumerInfo, others []subject.Pattern) Am
 
 // mayWait is false if it is known that no message waits for a consumer, apart from those that some filters select.
 func (s contents) mayWait(c *provision.ConsumerInfo, others []subject.Pattern) bool {
-	families := slice.Map(s.families(c.Config.Filters(), others), func(p subject.Pattern) string { return string(p) })
-	return !s.ask(Question{Place: s.Place, About: HoldsAfter, After: c.AckFloor.Seq, Subjects: strings.Join(families, " ")}).None
+	return !s.ask(Question{Place: s.Place, About: HoldsAfter, After: c.AckFloor.Seq, Subjects: spaced(s.families(c.Config.Filters(), others))}).None
+}
+
+func spaced(patterns []subject.Pattern) string {
+	return strings.Join(slice.Map(patterns, func(p subject.Pattern) string { return string(p) }), " ")
 }

@@ -21,13 +21,16 @@ type end struct {
 // ends finds ends by their place and subject.
 type ends struct {
 	all     []end
+	has     map[end]bool
 	byPlace map[travel.Place]*subject.Table[end]
 }
 
 func (e *ends) add(one end) {
 	if e.byPlace == nil {
 		e.byPlace = map[travel.Place]*subject.Table[end]{}
+		e.has = map[end]bool{}
 	}
+	e.has[one] = true
 	if e.byPlace[one.Place] == nil {
 		e.byPlace[one.Place] = &subject.Table[end]{}
 	}
@@ -114,14 +117,19 @@ func (s *side) addEnds(v, next *Version) {
 func (v *Version) denies(sites []site) map[owner][]subject.Pattern {
 	denied := map[owner][]subject.Pattern{}
 	for _, row := range sites {
-		plain := row.Op.Kind == contract.OpPublish || row.Op.Kind == contract.OpSubscribe
+		plain := slices.Contains([]contract.OpKind{contract.OpPublish, contract.OpSubscribe, contract.OpAPI}, row.Op.Kind)
 		if !row.Deny || !plain || len(row.When) > 0 {
 			continue
 		}
 		at, _ := row.ends(nil)
+		prefix := ""
+		if row.Op.Kind == contract.OpAPI {
+			at.dir = subject.Pub
+			prefix = subject.API
+		}
 		for _, form := range row.forms(row.Op.Subject) {
 			if len(form) == 1 && form[0].Name == "" {
-				denied[at] = append(denied[at], subject.Pattern(form[0].Text))
+				denied[at] = append(denied[at], subject.Pattern(prefix+form[0].Text))
 			}
 		}
 	}

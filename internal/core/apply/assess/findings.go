@@ -58,7 +58,7 @@ func (d delivery) fate(effect apply.Effect, noun, text string) fate {
 		f.line = lines[0].Name
 	}
 	f.readers = strings.Join(sorted.Set(slice.Map(d.was, func(l Line) string { return l.Profile })), ",")
-	f.cause = fmt.Sprint(f.line, Reach(d.is))
+	f.cause = fmt.Sprint(f.line, Reach(d.is), d.beside)
 	if d.step != nil {
 		f.cause += fmt.Sprint(d.step.Next["max_deliver"])
 	}

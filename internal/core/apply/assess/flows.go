@@ -23,7 +23,8 @@ import (
 type comparison struct {
 	Change
 	before, after *side
-	notes         map[note][]string // the profiles that each is about
+	notes         map[note][]string         // the profiles that each is about
+	silent        map[end][]subject.Pattern // see unwritten
 }
 
 // note is an item whose text may end in some profiles.
@@ -41,7 +42,7 @@ func (c Change) Flows() ([]apply.Item, error) {
 	if err != nil {
 		return nil, err
 	}
-	x := &comparison{c, before, after, map[note][]string{}}
+	x := &comparison{c, before, after, map[note][]string{}, map[end][]subject.Pattern{}}
 	for _, e := range after.receivers.all {
 		x.gained(e)
 		x.unfed(e)
@@ -168,18 +169,27 @@ func (x *comparison) unfed(e end) {
 	if e.answers || x.before.shared(e, subject.Sub) == nil {
 		return
 	}
-	origins := x.after.Origins(e.Place, e.subject)
-	if x.after.sending(origins) != nil {
-		return
-	}
-	for _, lost := range x.before.sending(origins) {
-		text := "no profile writes " + string(lost.subject) + " any more"
+	for _, lost := range x.unwritten(end{Place: e.Place, subject: e.subject}) {
+		text := "no profile writes " + string(lost) + " any more"
 		if e.Stream == "" {
 			x.tell(e.profile, text)
 		} else {
 			x.say(e.Place, false, text, e.profile)
 		}
 	}
+}
+
+// unwritten returns what was sent to a subject of a place, if nothing is any more. Many profiles may ask for the same.
+func (x *comparison) unwritten(e end) []subject.Pattern {
+	lost, known := x.silent[e]
+	if known {
+		return lost
+	}
+	if origins := x.after.Origins(e.Place, e.subject); x.after.sending(origins) == nil {
+		lost = slice.AppendNew(nil, slice.Map(x.before.sending(origins), func(sender end) subject.Pattern { return sender.subject })...)
+	}
+	x.silent[e] = lost
+	return lost
 }
 
 // sending returns the senders at some origins, each with the part of its subject that gets through.
@@ -200,8 +210,7 @@ func (s *side) sending(origins []travel.View) (found []end) {
 func (x *comparison) unheard(e end) {
 	isStore := e.profile == ""
 	replaces := func(other end) bool { return (other.answers || !e.answers) && (other.profile == "" || !isStore) }
-	stays := slices.Contains(x.after.receivers.at(e.Place, e.subject), e)
-	if stays || e.Stream != "" && !isStore {
+	if x.after.receivers.has[e] || e.Stream != "" && !isStore {
 		return
 	}
 	verb := "receives "
@@ -210,16 +219,31 @@ func (x *comparison) unheard(e end) {
 	} else if isStore {
 		verb = "stores "
 	}
-	arrives := func(v travel.View) bool {
-		return slices.ContainsFunc(x.after.receivers.at(v.Place, patterns(v.May.Pub.Allow)...), replaces)
-	}
 	for _, sender := range x.before.sending(x.before.Origins(e.Place, e.subject)) {
 		for _, sent := range x.after.shared(sender, subject.Pub) {
-			if !slices.ContainsFunc(x.after.Onward(sender.Place, []subject.Pattern{sent}), arrives) {
+			switch arriving := x.after.arriving(sender.Place, sent, replaces); {
+			case arriving == nil:
 				x.tell(sender.profile, "nobody "+verb+string(sent)+" any more")
+			case !subject.CoveredBy(sent, arriving):
+				x.tell(sender.profile, "nobody "+verb+"a part of "+string(sent)+" any more")
 			}
 		}
 	}
+}
+
+// arriving returns the parts of a subject that get from a place to some of the receivers.
+func (s *side) arriving(from travel.Place, sent subject.Pattern, counts func(end) bool) (parts []subject.Pattern) {
+	for _, there := range s.Onward(from, []subject.Pattern{sent}) {
+		for _, e := range slice.Filter(s.receivers.at(there.Place, patterns(there.May.Pub.Allow)...), counts) {
+			for _, origin := range slice.Filter(s.Origins(e.Place, e.subject), func(v travel.View) bool { return v.Place == from }) {
+				parts = slice.AppendNew(parts, subject.Common(patterns(origin.May.Sub.Allow), sent)...)
+			}
+			if slices.Contains(parts, sent) {
+				return parts
+			}
+		}
+	}
+	return parts
 }
 
 // services names who can ask the services that only one side exports. Users outside the version may serve those.

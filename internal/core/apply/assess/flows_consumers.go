@@ -2,15 +2,18 @@ package assess
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 )
 
@@ -25,6 +28,14 @@ func (x *comparison) ofConsumers() (items []apply.Item) {
 	}
 	for _, s := range slice.Filter(x.Stores, func(s *Store) bool { return !s.Deleted }) {
 		var found findings
+		origins := x.before.Origins(s.Place, everything...)
+		changed := x.changedRoutes(origins, routes)
+		if changed == "" && x.before.only(origins, x.after.Origins(s.Place, everything...)) == nil {
+			continue
+		}
+		if changed != "" && !s.ConsumersKnown && s.Ownership != provision.Undeclared {
+			found.say(delivery{name: "*", beside: changed}, x.unknown(false), "the changed route may take messages from consumers that could not be listed")
+		}
 		for _, c := range s.Consumers {
 			if c.Config["durable_name"] != nil {
 				d := delivery{name: c.Name, consumer: &c, was: naming(x.Old.Lines(s.Place), c.Name), is: naming(x.Next.Lines(s.Place), c.Name)}
@@ -37,6 +48,14 @@ func (x *comparison) ofConsumers() (items []apply.Item) {
 		}
 	}
 	return items
+}
+
+// changedRoutes describes those that messages pass on their way from some origins.
+func (x *comparison) changedRoutes(origins []travel.View, routes map[travel.Place]string) string {
+	if x.before.Cut {
+		return strings.Join(slices.Sorted(maps.Values(routes)), "")
+	}
+	return strings.Join(sorted.Set(slice.Map(origins, func(v travel.View) string { return routes[v.Place] })), "")
 }
 
 // newRoutes describes the routes that an existing stream gets or loses, or returns "".
@@ -52,7 +71,7 @@ func (s *Store) newRoutes() (text string) {
 func (x *comparison) ofConsumer(found *findings, s *Store, d delivery, routes map[travel.Place]string) {
 	filters := d.consumer.Config.Filters()
 	origins := x.before.Origins(s.Place, filters...)
-	rerouted := len(routes) > 0 && (x.before.Cut || slices.ContainsFunc(origins, func(v travel.View) bool { return routes[v.Place] != "" }))
+	d.beside = x.changedRoutes(origins, routes)
 	sameLines := slices.Equal(Reach(d.was), Reach(d.is))
 	remedy := ""
 	switch {
@@ -64,7 +83,7 @@ func (x *comparison) ofConsumer(found *findings, s *Store, d delivery, routes ma
 	now := x.after.Origins(s.Place, filters...)
 	lost := x.before.only(origins, now)
 	switch {
-	case rerouted:
+	case d.beside != "":
 		if what := x.misrouted(lost, now, routes); what != "" {
 			found.say(d, apply.Deletes, "with the changed route, it no longer gets "+what+remedy)
 		}

@@ -17,19 +17,18 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// ofSettings is about the new settings of a stream that lose messages or cannot be undone, and the lower limits that it is within. Only
-// a policy promises a way back.
-func (s contents) ofSettings(policy bool) (items []apply.Item) {
+// ofSettings is about the new settings of a stream that lose messages or cannot be undone, and the lower limits that it is within.
+func (s contents) ofSettings(revertible bool) (items []apply.Item) {
 	seals := slices.ContainsFunc(s.Changes, func(c resources.Change) bool { return c.Field == "sealed" && c.New != nil })
 	for _, c := range s.Changes {
 		lowers := jsmodel.Stream.Of(c.Field).Drops && resources.Weakens(c) || c.Field == "retention" && c.New != limits
 		switch back := (resources.Change{Field: c.Field, Old: c.New, New: c.Old}); {
 		case c.Field == "sealed":
-			item := s.item(policy, c, "sealing cannot be undone: the stream will never store or remove a message again")
+			item := s.item(revertible, c, "sealing cannot be undone: the stream will never store or remove a message again")
 			items = append(items, s.measured(item, item.Text, ""))
 		case resources.Irreversible(back) && !seals:
 			askedFor := c.New == true && s.Ownership != provision.Adopted // an adopted store also gets defaults that no line states
-			items = append(items, s.item(policy && !askedFor, c, "the new "+c.Field+" cannot be undone"))
+			items = append(items, s.item(revertible && !askedFor, c, "the new "+c.Field+" cannot be undone"))
 		case c.Field == contract.KeyTransform && s.Messages > 0:
 			items = append(items, s.item(false, c, "its stored messages keep their subjects, so a filter for the new ones passes them over"))
 		case lowers && s.Messages > 0:

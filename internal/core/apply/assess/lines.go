@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -72,6 +73,8 @@ func (v *Version) readingRows() (lines []Line) {
 	}
 	sites := slice.Filter(v.sites(), func(s site) bool { return s.Op.Kind == contract.OpConsume })
 	alike := slice.Group(sites, key)
+	denied := v.denies(v.sites())
+	places := v.Places()
 	for _, s := range sites {
 		d := s.consumer()
 		needsAck := d.Config["ack_policy"] != nil && d.Config["ack_policy"] != "none"
@@ -86,7 +89,11 @@ func (v *Version) readingRows() (lines []Line) {
 		if len(forms) == 1 && len(forms[0]) == 1 {
 			line.Name = cmp.Or(forms[0][0].Text, line.Name)
 		}
-		lines = append(lines, line)
+		at := places[d.Resource]
+		pull := resources.ForAnyUser(subject.Pattern(subject.API + "CONSUMER.MSG.NEXT." + at.Stream + "." + line.Name))
+		if !subject.CoveredBy(pull, denied[owner{travel.Place{Account: at.Account}, line.Profile, subject.Pub}]) {
+			lines = append(lines, line)
+		}
 	}
 	return lines
 }

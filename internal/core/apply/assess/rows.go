@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -83,12 +84,18 @@ func (c Change) rowsOf(profile string) (items []apply.Item) {
 	for _, in := range c.samples(profile) {
 		had, errOld := Grants(c.Old.Contract, c.Old.topology, profile, in)
 		has, errNext := Grants(c.Next.Contract, c.Next.topology, profile, in)
-		if errOld == nil && errNext == nil { // otherwise its parameters differ
-			add(apply.Remove, Beyond(had, has))
-			add(apply.Add, Beyond(has, had))
-		}
+		alike := errOld == nil && errNext == nil // otherwise its parameters differ, and only the text of a row tells
+		add(apply.Remove, slice.Filter(Beyond(had, has), func(g compile.Grant) bool { return alike || !c.Next.states(profile, g.Row) }))
+		add(apply.Add, slice.Filter(Beyond(has, had), func(g compile.Grant) bool { return alike || !c.Old.states(profile, g.Row) }))
 	}
 	return items
+}
+
+// states reports whether a profile has a row that is written like one of another version.
+func (v *Version) states(profile string, row *contract.Row) bool {
+	return slices.ContainsFunc(v.Rows, func(r *contract.Row) bool {
+		return r.ID == row.ID && r.Holds(profile) && describe.LongForm(v.Contract, r) == describe.LongForm(v.Contract, row)
+	})
 }
 
 func (c Change) samples(profile string) (inputs []compile.Input) {

@@ -94,7 +94,7 @@ type Question struct {
 	About    Topic
 	Since    time.Time // for FirstSince
 	After    uint64    // for HoldsAfter, a sequence
-	Subjects string    // for HoldsAfter, patterns with spaces between them
+	Subjects string    // for Holds and HoldsAfter, patterns with spaces between them
 }
 
 // Topic is what a [Question] is about.
@@ -103,6 +103,7 @@ type Topic int
 // The topics. Answers about Counts can make other questions needless.
 const (
 	Counts     Topic = iota // how many messages there are of each subject
+	Holds                   // whether some subjects have a message
 	FirstSince              // which message is the first since a time
 	HoldsAfter              // whether some subjects have a message after a sequence
 )

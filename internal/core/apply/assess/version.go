@@ -54,10 +54,12 @@ func Between(old, next *Version) Change {
 func BetweenPolicies(old, next *contract.Contract) (Change, error) {
 	is, err := NewVersion(next, next.Topologies[0], next.Name, 1)
 	if err != nil || old == nil {
-		return Change{Next: is}, err
+		return Change{Next: is, Revertible: true}, err
 	}
 	was, err := NewVersion(contract.Renamed(old, next), old.Topologies[0], old.Name, 1)
-	return Between(was, is), err
+	change := Between(was, is)
+	change.Revertible = true
+	return change, err
 }
 
 // account returns the run's name for an account of the version.

@@ -57,7 +57,13 @@ func (r *rollout) planStores() (err error) {
 	return r.compareStores(unasked)
 }
 
-func (r *rollout) assessUnseen() error { return r.stores.AssessUnseen(r.servers == nil) }
+// assessUnseen leaves out a plan that is refused for an account, since no store was looked at.
+func (r *rollout) assessUnseen() error {
+	if slices.ContainsFunc(r.Plan().Items, func(i apply.Item) bool { return i.Effect == apply.Refused && !i.AboutStore() }) {
+		return nil
+	}
+	return r.stores.AssessUnseen(r.servers == nil)
+}
 
 // compareStores compares streams and buckets. It defers a failure to Conclude, so that an unavailable stream cannot block a revocation.
 func (r *rollout) compareStores(unasked []string) error {

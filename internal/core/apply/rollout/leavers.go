@@ -27,6 +27,7 @@ func (p *Policy) removeLeavers(req target.Request, refused *apply.Plan) error {
 	run.Detail = nil
 	if err == nil && len(names) > 0 {
 		p.Print("", "That is refused, but those who leave need not wait for it.")
+		interim.KeptText = p.inForce
 		interim.ForceOnly = apply.Words(slice.Filter(refused.Items, func(i apply.Item) bool { return i.Phase() == apply.RevokePhase }))
 		plan, err = run.attempt(interim, nil)
 	}
@@ -49,7 +50,8 @@ func (p *Policy) removeLeavers(req target.Request, refused *apply.Plan) error {
 	return p.Verdict.Err(done)
 }
 
-// withoutLeavers returns the request for that run, and who leaves. A profile whose backlog is among the harms stays, with its users.
+// withoutLeavers returns the request for that run, and who leaves. A profile whose backlog is among the harms stays, with its users. So
+// does a user who comes back in another profile, and would be left without a login.
 func withoutLeavers(req target.Request, state target.State, harms []apply.Item) (_ target.Request, names []string, err error) {
 	old, err := state.Applied()
 	if old == nil {
@@ -68,7 +70,6 @@ func withoutLeavers(req target.Request, state target.State, harms []apply.Item) 
 		return req, nil, yamledit.ErrLayout
 	}
 	req.Kept, _ = state.Current()
-	req.KeptText = policyfiles.Text(policyfiles.Of(old))
 	req.Text = policyfiles.Text(files)
 	req.Interim = true
 	req.Force = false
@@ -92,15 +93,24 @@ func leaversOf(old, next *contract.Contract, harms []apply.Item) (gone leavers) 
 		harmed := func(i apply.Item) bool { return slices.Contains(strings.Split(i.Readers, ","), profile) }
 		return removed(profile) && slices.ContainsFunc(harms, harmed) || contract.FoundProfile(next, profile) != nil
 	}
-	handsOver := handingOver(old, next)
-	gone.profiles = slice.Filter(contract.DeclaredProfiles(old), func(name string) bool { return removed(name) && !waits(name) && !handsOver[name] })
+	needed := handingOver(old, next)
 	listed := slice.Group(next.Users, func(u contract.User) string { return u.Name })
-	gone.users = slice.Filter(old.Users, func(u contract.User) bool {
-		unlisted := removed(u.Profile) || next.Users != nil && listed[renames.Of(u.Name)] == nil
-		return unlisted && !waits(u.Profile)
-	})
+	known := slice.Group(old.Users, func(u contract.User) string { return renames.Of(u.Name) })
+	arriving := slice.Group(slice.Filter(next.Users, func(u contract.User) bool { return known[u.Name] == nil }), shortName)
+	for _, u := range old.Users {
+		switch unlisted := removed(u.Profile) || next.Users != nil && listed[renames.Of(u.Name)] == nil; {
+		case !unlisted || waits(u.Profile):
+		case arriving[shortName(u)] != nil:
+			needed[u.Profile] = true
+		default:
+			gone.users = append(gone.users, u)
+		}
+	}
+	gone.profiles = slice.Filter(contract.DeclaredProfiles(old), func(name string) bool { return removed(name) && !waits(name) && !needed[name] })
 	return gone
 }
+
+func shortName(u contract.User) string { return strings.TrimPrefix(u.Name, u.Profile+".") }
 
 // handingOver returns the profiles that read a stream on which next has new lines. Their removal may do harm without those.
 func handingOver(old, next *contract.Contract) map[string]bool {
@@ -129,7 +139,7 @@ func (gone leavers) removeFrom(old, next *contract.Contract) (files *policyfiles
 	for _, profile := range sorted.Keys(byProfile) {
 		for _, u := range byProfile[profile] {
 			if err == nil && !slices.Contains(gone.profiles, profile) {
-				files, err = policyfiles.RemoveUser(files, profile, strings.TrimPrefix(u.Name, profile+"."))
+				files, err = policyfiles.RemoveUser(files, profile, shortName(u))
 			}
 		}
 	}

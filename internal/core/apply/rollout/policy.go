@@ -29,6 +29,8 @@ type Policy struct {
 	Revokes bool
 	// Verdict is that on the last plan.
 	Verdict apply.Verdict
+
+	inForce []byte // the policy that a plan started from, of which only the revocations may run
 }
 
 // Check returns why a policy must not be applied: it must compile, and pass its tests and its audit. It adds to the request the streams
@@ -79,7 +81,7 @@ func (p *Policy) attempt(req target.Request, confirmed *apply.Plan) (*apply.Plan
 	}
 	plan := rollout.Plan()
 	log.plan = plan
-	excuseRevert(plan, log.state, req.Policy)
+	excuseSlips(plan, log.state, req)
 	p.Revokes = plan.Revokes()
 	change := Change{Plan: plan}
 	change.Show = func(v apply.Verdict) error {
@@ -95,6 +97,9 @@ func (p *Policy) attempt(req target.Request, confirmed *apply.Plan) (*apply.Plan
 		return err
 	}
 	p.Verdict, err = Drive(change, p.flags(req, confirmed))
+	if p.Verdict.Through == apply.RevokePhase {
+		p.inForce, _ = log.state.AppliedText() // the plan has read it
+	}
 	if err != nil || p.Verdict.Ask {
 		return plan, err
 	}
@@ -150,10 +155,11 @@ func (p *Policy) carryOut(rollout target.Rollout, req target.Request, state targ
 	return err
 }
 
-// excuseRevert drops the guards against slips, such as removing most users, if a run goes back to the previous policy.
-func excuseRevert(plan *apply.Plan, state target.State, next *contract.Contract) {
+// excuseSlips drops the guards against slips, such as removing most users, if a run goes back to the previous policy, or is a part of a
+// plan that has passed them.
+func excuseSlips(plan *apply.Plan, state target.State, req target.Request) {
 	for at, item := range plan.Items {
-		if item.Slip && state.Reverts(next) {
+		if item.Slip && (req.Interim || state.Reverts(req.Policy)) {
 			plan.Items[at].Effect = apply.Note
 		}
 	}
