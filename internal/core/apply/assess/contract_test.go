@@ -1,0 +1,153 @@
+package assess_test
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+// edits are passages of the tiny contract, with their changes marked.
+type edits []string
+
+func tiny(t *testing.T, all edits) *assess.Version {
+	t.Helper()
+	files := fstest.MapFS{}
+	used := map[string]bool{}
+	for _, name := range []string{"contract.yaml", "resources.yaml", "rows.yaml", "invariants.yaml", "profiles/profiles.yaml"} {
+		text := string(must.Get(os.ReadFile(filepath.FromSlash("../../../../testdata/tiny/" + name))))
+		for _, edit := range all {
+			old, next := versions(edit)
+			used[edit] = used[edit] || strings.Contains(text, old)
+			text = strings.ReplaceAll(text, old, next)
+		}
+		files["tiny/"+name] = &fstest.MapFile{Data: []byte(text)}
+	}
+	if unused := slice.Filter(all, func(edit string) bool { return !used[edit] }); len(unused) > 0 {
+		t.Fatalf("the contract lacks %q", unused)
+	}
+	c, err := matrix.Load(files, "tiny")
+	if err != nil {
+		t.Fatal(err)
+	}
+	topology, _ := c.Topology("parted")
+	return must.Get(assess.NewVersion(c, topology, "main", 1))
+}
+
+func (e edits) change(t *testing.T) assess.Change { return assess.Between(tiny(t, nil), tiny(t, e)) }
+
+func withoutRow(id string) string { return "«|# »- {id: " + id + "," }
+func withRow(row string) string {
+	return "«|- {id: NEW, " + row + ", class: direct, cite: \"§2\"}\n»- {id: INBOX,"
+}
+
+const newTitle = "title: «Tiny|Small»"
+
+func TestRows(t *testing.T) {
+	const guest = "«|guest: {account: main, trust: untrusted, lifetime: {class: standing, default: 1h}, " +
+		"params: {connId: {grammar: connId, default: user-key}}}\n»pusher:\n"
+	for _, c := range []struct {
+		name  string
+		edits edits
+		want  []string
+	}{
+		{"no grant changes", edits{newTitle}, nil},
+		{"added", edits{withRow("profile: writer, subscribe: news")}, []string{"+ writer row NEW: subscribe news"}},
+		{"added within another", edits{withRow(`profile: writer, subscribe: "_INBOX_{connId}.x"`)}, nil},
+		{"added to another topology", edits{withRow("profile: writer, subscribe: news, topologies: [joint]")}, nil},
+		{"removed", edits{withoutRow("LOG-TAIL")}, []string{"- reader row LOG-TAIL: subscribe {P}.log.*.{topic}"}},
+		{"renamed", edits{"id: «LOG-TAIL|LOG-LIVE»"}, nil},
+		{"moved", edits{"LOG-TAIL, profile: «reader|writer»"},
+			[]string{"- reader row LOG-TAIL: subscribe {P}.log.*.{topic}", "+ writer row LOG-TAIL: subscribe {P}.log.*.{topic}"}},
+		{"widened", edits{`publish: "{P}.log.«{user}|*».{topic}"`}, []string{"+ writer row LOG-WRITE: publish {P}.log.*.{topic}"}},
+		{"verb removed", edits{"[info, next«, ack|»]"}, []string{"- reader row LOG-BIND: consume info,next,ack logD"}},
+		{"deny removed", edits{withoutRow("LOG-DENY-CREATE")}, []string{"- reader row LOG-DENY-CREATE: deny api CONSUMER.{tail}"}},
+		{"changed by a resource", edits{`name: "«index|search»"`},
+			[]string{"- keeper row KEEP-INDEX: consume create,info indexD", "+ keeper row KEEP-INDEX: consume create,info indexD"}},
+		{"lifetime", edits{"max: «30d|2d»"},
+			[]string{"! reader lifetime standing, 24h0m0s, at most 720h0m0s → standing, 24h0m0s, at most 48h0m0s"}},
+		{"new profile", edits{guest}, []string{"+ guest ", "+ guest row INBOX: subscribe _INBOX_{connId}.>"}},
+	} {
+		t.Run(c.name, func(t *testing.T) { equal(t, c.want, slice.Map(c.edits.change(t).Rows(), rowOf)) })
+	}
+}
+
+// rowOf leaves out the example, which has the values of a sample user.
+func rowOf(i apply.Item) string {
+	text, _, _ := strings.Cut(i.Text, " (as in ")
+	return i.Mark + " " + i.Name + " " + text
+}
+
+func TestRowsBesideARenamedParameter(t *testing.T) {
+	change := edits{"params: {«topics|themes»:", "archivist, each: [«topics|themes» as",
+		withRow("profile: archivist, subscribe: news")}.change(t)
+	added := slice.Filter(change.Rows(), func(i apply.Item) bool { return strings.HasPrefix(i.Text, "row NEW") })
+	equal(t, []string{"+ archivist row NEW: subscribe news"}, slice.Map(added, rowOf))
+}
+
+// annHas is a log of ten messages, of which some wait for the durable of the user ann.
+func annHas(waiting uint64) func(*assess.Change) {
+	return func(c *assess.Change) {
+		observed(counts{"tiny.main.log.bob.news": 10}, durable{name: "log_ann", done: 10 - waiting, pending: waiting})(c)
+		config := maps.Clone(c.Old.Shape.Recognize("main", "LOG_main", "log_ann")[0].Config)
+		c.Stores[0].Consumers[0].Config = config
+		c.Stores[0].Steps = nil
+	}
+}
+
+func TestHarmsOfAContract(t *testing.T) {
+	const ann = " LOG_main/log_ann: "
+	stranded := lines{"deletes" + ann + "4 waiting messages lose their reader"}
+	behind := seen{annHas(4)}
+	for _, c := range []struct {
+		name, edit string
+		seen       seen
+		want       lines
+	}{
+		{"no grant changes", newTitle, behind, nil},
+		{"row removed", withoutRow("LOG-BIND"), behind, stranded},
+		{"row removed, none waits", withoutRow("LOG-BIND"), seen{annHas(0)}, nil},
+		{"row removed, unseen", withoutRow("LOG-BIND"), nil,
+			lines{"deletes LOG_main/log_{user}: messages may wait for it and lose their reader: they could not be counted"}},
+		{"another row removed, unseen", withoutRow("LOG-TAIL"), nil, nil},
+		{"row renamed", "id: «LOG-BIND|LOG-READ»", behind, nil},
+		{"row given to another profile", "LOG-BIND, profile: «reader|writer»", behind,
+			lines{"deletes" + ann + "up to 4 waiting messages lose their reader"}},
+		{"cannot pull", "[info, «next, |»ack]", behind, stranded},
+		{"cannot acknowledge", "[info, next«, ack|»]", behind, stranded},
+		{"cannot inspect", "[«info, |»next, ack]", behind, nil},
+		{"pulling is denied", withRow(`profile: reader, effect: deny, api: "CONSUMER.MSG.NEXT.{LOG}.>"`), behind, stranded},
+		{"stream renamed", `name: "«LOG|JOURNAL»_{space}"`, behind, stranded},
+		{"a setting that can change", "ack_wait: «60s|30s», start: after", behind,
+			lines{"note" + ann + "keeps its old ack_wait until its holder is provisioned again"}},
+		{"a setting that cannot", "ack: «explicit|all», ack_wait: 60s, start: after", behind,
+			lines{"note" + ann + "keeps its old ack_policy and goes on delivering by that, and its holder cannot be provisioned again"}},
+		{"shorter age", "retention: limits«|, max_age: 1h»", behind,
+			lines{"deletes LOG_main: the new max_age deletes 10 messages (it holds 10 messages, the oldest from 4h ago)"}},
+	} {
+		t.Run(c.name, func(t *testing.T) { c.want.check(t, harms(c.seen.of(edits{c.edit}.change(t)))) })
+	}
+}
+
+func TestFlowsOfAContract(t *testing.T) {
+	for _, c := range []struct {
+		name, edit string
+		want       lines
+	}{
+		{"no grant changes", newTitle, nil},
+		{"one of several receivers goes", withoutRow("LOG-TAIL"), nil},
+		{"the stream gets other subjects", `subjects: ["{P}.«log|journal».>"]`, lines{
+			"note LOG_main: messages of tiny.main.log.> no longer reach reader [stops reader]",
+			"note writer: nobody stores tiny.main.log.*.> any more [stops writer]"}},
+	} {
+		t.Run(c.name, func(t *testing.T) { c.want.check(t, flows(edits{c.edit}.change(t))) })
+	}
+}
