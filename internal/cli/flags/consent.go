@@ -34,11 +34,9 @@ func (f ConsentFlag) Offer(a *app.App, items []apply.Item) {
 func quoted(args []string) (text string) {
 	for i, arg := range args {
 		flag, _, joined := strings.Cut(arg, "=")
-		isURL := strings.Contains(arg, "://") || flag == "--server" || i > 0 && slices.Contains([]string{"--server", "-s"}, args[i-1])
+		isURL := strings.Contains(arg, "://") || flag == "--server" || i > 0 && args[i-1] == "--server"
 		switch {
 		case !strings.Contains(arg, "@"):
-		case strings.HasPrefix(arg, "-s"):
-			arg = "--server=URL"
 		case isURL && joined && strings.HasPrefix(flag, "--"):
 			arg = flag + "=URL"
 		case isURL:

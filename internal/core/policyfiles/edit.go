@@ -85,9 +85,28 @@ func Apply(f *Files, changes ...yamledit.Change) (_ *Files, err error) {
 	return f, nil
 }
 
-// Remove deletes a name from a section, also where the chosen environment has it.
-func Remove(f *Files, section, name string) (*Files, error) {
-	return f.removeAt(f.placesOf(section, name), section, name)
+// Remove deletes a name from a section, also where the chosen environment has it. The last test of a file takes its section along, which may
+// not be empty.
+func Remove(f *Files, section, name string) (_ *Files, err error) {
+	for _, at := range f.placesOf(section, name) {
+		path := []string{section, name}
+		parent := f.list[at.file].Root.Child(at.prefix...)
+		if section == "tests" && len(parent.Child(section).Fields()) == 1 {
+			path = path[:1]
+		}
+		if f, err = f.editAt(at, path, deleteKey); err != nil {
+			return nil, err
+		}
+	}
+	return f, nil
+}
+
+// deleteKey is [yamledit.Delete], but leaves a file that loads if the key was all that it had.
+func deleteKey(data []byte, path []string) ([]byte, error) {
+	if len(path) == 1 && len(File{}.with(data).Root.Fields()) == 1 {
+		return []byte("profiles: {}\n"), nil
+	}
+	return yamledit.Delete(data, path)
 }
 
 // RemoveUser takes a name out of the users of a profile.

@@ -57,6 +57,9 @@ func (p *spacePlanner) assessStores() error {
 }
 
 func (p *spacePlanner) refuseCrowded(consumers map[*provision.Store][]*provision.ConsumerInfo) {
+	if p.req.CutFrom != "" { // see cutRefusals
+		return
+	}
 	existing := func(s *provision.Store) []*provision.ConsumerInfo { return consumers[s] }
 	provision.RefuseCrowded(p.plan, existing, func(*provision.ConsumerInfo) string { return "keep that name, or delete that consumer first" })
 }

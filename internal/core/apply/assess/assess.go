@@ -67,10 +67,12 @@ func (c Change) harms(asked *inquiry) (items []apply.Item) {
 			continue
 		}
 		held := newContents(s, asked)
+		var settings []apply.Item
 		if c.Moment != Done {
-			items = append(items, held.ofSettings(c.Revertible)...)
+			settings = held.ofSettings(c.Revertible)
 		}
-		items = append(items, newBacklog(&c, held).items()...)
+		shrinks := slices.ContainsFunc(settings, apply.Item.NeedsForce)
+		items = append(items, append(settings, newBacklog(&c, held).items(shrinks)...)...)
 	}
 	if c.Edited && c.Moment != Done {
 		items = slices.Concat(items, c.uncounted(), c.ofSessions())

@@ -45,7 +45,8 @@ func newBacklog(c *Change, s contents) *backlog {
 	return b
 }
 
-func (b *backlog) items() []apply.Item {
+// items has only bounds if the stream shrinks in the same run.
+func (b *backlog) items(shrinks bool) []apply.Item {
 	deliveries := b.deliveries()
 	for _, d := range deliveries {
 		if d.step != nil && d.step.Rewinds {
@@ -57,6 +58,9 @@ func (b *backlog) items() []apply.Item {
 		d.beside = heirs
 		b.lost(d)
 		b.gained(d)
+	}
+	for i := range b.found {
+		b.found[i].amount.Bound = b.found[i].amount.Bound || shrinks
 	}
 	return b.found.items(b.Label)
 }
