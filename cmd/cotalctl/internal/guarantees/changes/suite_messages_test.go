@@ -3,6 +3,7 @@
 package changes
 
 import (
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/guarantee"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
@@ -25,6 +27,7 @@ var messagesKept = changeSuite{Name: "2 messages kept", Checks: []changeCheck{
 	{Name: "removed reader: with its stream", Run: harms(removeReader, func(s *site) { delete(s.streams, "ORDERS") })},
 	{Name: "narrower filter", Run: harms(func(s *site) { s.profiles["packer"].consume.filter = "orders.eu" })},
 	{Name: "renamed consumer", Run: harms(func(s *site) { s.profiles["packer"].consume.name = "boxing" })},
+	{Name: "consent to one harm", Run: scopedConsent},
 	{Name: "harmless limit", Run: harmlessLimit},
 	{Name: "interest retention", Run: interestRetention},
 	{Name: "unreadable stores", Run: unreadableStores},
@@ -87,6 +90,35 @@ func harms(edits ...func(*site)) func(*guarantee.T, *site) {
 			s.login("till").store(strings.Fields(backlog)...)
 			s.job("--force").want(0)
 		}
+	}
+}
+
+// The word for one limit agrees neither to another value of it nor to a second harm. It stays good while more messages arrive.
+func scopedConsent(t *guarantee.T, s *site) {
+	s.deployWithBacklog()
+	s.streams["ORDERS"]["max_msgs"] = 2
+	printed := rig.PrintedValues(t, s.change().want(3).stdout, `^  cotalctl (.* --force-only ORDERS:\w+)$`)
+	agreed := strings.Fields(printed[0])
+	before := s.holdings()
+	checkRefused := func(harm string) {
+		s.commit()
+		if s.run(agreed).code != 3 || !maps.Equal(before, s.holdings()) {
+			t.Violated("the consent to max_msgs 2 also covers %s", harm)
+		}
+	}
+	s.streams["ORDERS"]["max_msgs"] = 1
+	checkRefused("max_msgs 1")
+
+	s.streams["ORDERS"]["max_msgs"] = 2
+	s.profiles["packer"].consume.filter = "orders.eu"
+	checkRefused("a narrower filter")
+
+	s.profiles["packer"].consume.filter = "orders.>"
+	s.commit()
+	s.login("till").store("orders.late")
+	s.run(agreed).want(0)
+	if got := s.login("packer").takes("ORDERS.packing"); got != "orders.us orders.late" {
+		t.Errorf("after the printed command the reader gets %q, want the last two messages", got)
 	}
 }
 

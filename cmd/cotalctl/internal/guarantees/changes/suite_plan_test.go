@@ -27,6 +27,9 @@ var planNames = changeSuite{Name: "3 plan names it", Checks: []changeCheck{
 	{Name: "lost line", Run: lostLine},
 	{Name: "export: removed", Run: changedExport("rides.>", "")},
 	{Name: "narrower stream", Run: narrowerStream},
+	{Name: "unfed store", Run: unfedStore},
+	{Name: "recreated consumer", Run: recreatedConsumer},
+	{Name: "renamed stream", Run: renamedBesideWorker, NotApplicable: guarantee.On("a contract cannot rename a stream", onContract)},
 	{Name: "unserved request", Run: unservedRequest},
 	{Name: "live subscription", Run: liveSubscription, NotApplicable: keepsCredentials},
 	{Name: "connected user", Run: connectedUser, NotApplicable: keepsCredentials},
@@ -150,6 +153,47 @@ func narrowerStream(t *guarantee.T, s *site) {
 	s.login("till").store("orders.us")
 	s.streams["ORDERS"]["subjects"] = []string{"orders.eu"}
 	checkNamed(t, s.planAndChange(), "packer", "packing")
+}
+
+// Only the loss of the last writer leaves the stream without messages.
+func unfedStore(t *guarantee.T, s *site) {
+	s.profiles["kiosk"] = &profile{publish: []string{"orders.>", "news"}}
+	s.deploy()
+	s.profiles["kiosk"].publish = []string{"news"}
+	if s.change("--plan").want(0).names("no profile writes") {
+		t.Error("the plan raises an alarm although till still writes")
+	}
+	s.profiles["till"].publish = []string{"news"}
+	plan := s.change("--plan").want(0)
+	checkNamed(t, plan, "ORDERS")
+	checkNamed(t, plan, "no profile writes orders.> any more")
+}
+
+// A consumer that was deleted by hand comes back without its position.
+func recreatedConsumer(t *guarantee.T, s *site) {
+	s.deployWithBacklog()
+	natstest.OK(t, s.path.stranger(s).DeleteConsumer("ORDERS", "packing"))
+	run := s.job().want(0)
+	if got := s.login("packer").takes("ORDERS.packing"); got != "orders.done "+backlog {
+		t.Fatalf("the control got %q", got)
+	}
+	checkNamed(t, run, "is created anew, and begins with 4 stored messages, processed or not")
+}
+
+// A worker waits at the old stream, which has nothing left for it. So the plan has no loss to name.
+func renamedBesideWorker(t *guarantee.T, s *site) {
+	s.deployWithBacklog()
+	s.checkBacklog(t)
+	worker := s.login("packer").connect().Conn
+	inbox := natstest.Must(worker.SubscribeSync(worker.NewInbox()))(t)
+	natstest.OK(t, worker.PublishRequest("$JS.API.CONSUMER.MSG.NEXT.ORDERS.packing", inbox.Subject, nil))
+	natstest.Until(t, "the waiting pull", func() bool { return s.stores()["ORDERS"].Consumer[0].NumWaiting == 1 })
+	renameStream(s)
+	if s.change().want(0).names("still delivers", "no longer reach", "any more") {
+		t.Error("the plan raises an alarm")
+	}
+	s.login("till").store(strings.Fields(backlog)...)
+	s.checkBacklog(t)
 }
 
 func unservedRequest(t *guarantee.T, s *site) {
