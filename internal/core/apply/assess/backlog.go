@@ -2,6 +2,7 @@ package assess
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -53,9 +55,9 @@ func (b *backlog) items(shrinks bool) []apply.Item {
 			b.rewound = append(b.rewound, d.step.Declared.Filters()...)
 		}
 	}
-	heirs := fmt.Sprint(Reach(b.added), b.rewound)
+	readers := fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, Reach(b.after))))
 	for _, d := range deliveries {
-		d.beside = heirs
+		d.beside = readers
 		b.lost(d)
 		b.gained(d)
 	}
@@ -143,8 +145,8 @@ func (c *Change) uncounted() (items []apply.Item) {
 		}
 		var found findings
 		for _, d := range ofLines(c.Old.Lines(at), c.Next.Lines(at)) {
-			mayDelete := len(d.was) > 0 && c.clientDecides(d) && !c.keepsAll(at, cmp.Or(seen[at]...))
-			if c.ends(at, d) || mayDelete {
+			deletes := len(d.was) > 0 && c.clientDecides(d) && c.mayDelete(d, at, cmp.Or(seen[at]...))
+			if c.ends(at, d) || deletes {
 				found.say(d, c.unknown(remote), "messages may wait for it and lose their reader: "+c.whyUnknown())
 			}
 		}
@@ -153,14 +155,18 @@ func (c *Change) uncounted() (items []apply.Item) {
 	return items
 }
 
-// keepsAll reports whether a stream is known to keep its messages whatever its consumers do. seen may be nil.
-func (c *Change) keepsAll(at travel.Place, seen *Store) bool {
-	if seen != nil && seen.Actual != nil {
-		return seen.retention() == limits
+// mayDelete reports whether the new filters of a delivery can make its stream drop messages. seen may be nil.
+func (c *Change) mayDelete(d delivery, at travel.Place, seen *Store) bool {
+	drops := func(retention any) bool {
+		return retention == interest && resources.Uncovered(Reach(d.was), Reach(d.is)) != "" ||
+			retention == workQueue && resources.Uncovered(Reach(d.is), Reach(d.was)) != ""
 	}
-	return !slices.ContainsFunc([]*Version{c.Old, c.Next}, func(v *Version) bool {
+	if seen != nil && seen.Actual != nil {
+		return drops(seen.retention())
+	}
+	return slices.ContainsFunc([]*Version{c.Old, c.Next}, func(v *Version) bool {
 		declared := v.Shape.Declares(at.Stream)
-		return declared == nil || v.Resources[declared.ID].Unmanaged || declared.Config["retention"] != limits
+		return declared == nil || v.Resources[declared.ID].Unmanaged || drops(declared.Config["retention"])
 	})
 }
 

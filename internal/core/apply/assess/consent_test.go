@@ -62,6 +62,8 @@ func TestScopeOfConsent(t *testing.T) {
 			withStream(limits, "w: {consume: {stream: S, create: false, filter: «s.>|s.c»}}"), false},
 		{"the new reader of most messages is dropped", withStream(queue, removed+"«|, v: {consume: {stream: S, filter: s.b}}»"),
 			withStream(queue, removed), false},
+		{"the refused run has applied the grants", withStream(limits, narrowed+"«|, v: {consume: {stream: S, filter: s.c}}»"),
+			withStream(limits, "w: {consume: {stream: S, create: false, filter: s.a}}, v: {consume: {stream: S, filter: s.c}}"), true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			consent := apply.Consent{Only: apply.Words(planOf(t, c.agreed, seen{allWait}))}

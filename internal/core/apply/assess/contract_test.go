@@ -138,12 +138,17 @@ func TestHarmsOfAContract(t *testing.T) {
 }
 
 func TestFlowsOfAContract(t *testing.T) {
+	const unwritten = ": no profile writes tiny.main.log.*.> any more"
 	for _, c := range []struct {
 		name, edit string
 		want       lines
 	}{
 		{"no grant changes", newTitle, nil},
 		{"one of several receivers goes", withoutRow("LOG-TAIL"), nil},
+		{"the share goes", withoutRow("LOG-SHARE"),
+			lines{"note tiny: messages of tiny.main.log.*.> from account main no longer reach archivist [stops archivist]"}},
+		{"the writer goes", withoutRow("LOG-WRITE"), lines{"note LOG_main" + unwritten + " [stops reader]",
+			"note reader" + unwritten + " [stops reader]", "note archivist" + unwritten + " [stops archivist]"}},
 		{"the stream gets other subjects", `subjects: ["{P}.«log|journal».>"]`, lines{
 			"note LOG_main: messages of tiny.main.log.> no longer reach reader [stops reader]",
 			"note writer: nobody stores tiny.main.log.*.> any more [stops writer]"}},

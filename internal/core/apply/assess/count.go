@@ -105,7 +105,8 @@ func (s contents) families(filters, others []subject.Pattern) []subject.Pattern 
 
 // unread counts the messages that wait for a consumer, and that none of some filters selects.
 func (s contents) unread(c *provision.ConsumerInfo, others []subject.Pattern) Amount {
-	waiting, filters := c.Waiting(s.Store.Store), c.Config.Filters()
+	waiting := c.Waiting(s.Store.Store)
+	filters := c.Config.Filters()
 	if waiting == 0 || !subject.AnyOverlap(filters, others) {
 		return Amount{N: waiting, Bound: waiting > c.Pending+c.Unacked}
 	}

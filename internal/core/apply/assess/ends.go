@@ -51,7 +51,7 @@ type side struct {
 	*travel.Map
 	shares             []deputy.Share
 	senders, receivers ends
-	own                map[owner][]subject.Pattern
+	own, denied        map[owner][]subject.Pattern
 	reading            map[string][]end // the ends in streams, by profile
 }
 
@@ -87,7 +87,7 @@ func (s *side) add(e end, dir subject.Dir) {
 func (s *side) addEnds(v, next *Version) {
 	places := v.Places()
 	sites := v.sites()
-	denied := v.denies(sites)
+	s.denied = v.denies(sites)
 	vague := map[string]bool{}
 	for name := range v.Profiles {
 		vague[name] = v.AdminRow(name) != nil || next.AdminRow(name) != nil || contract.FoundProfile(next.Contract, name) != nil
@@ -97,11 +97,14 @@ func (s *side) addEnds(v, next *Version) {
 			continue
 		}
 		e := end{profile: row.profile.Name, answers: row.Short == "serve" || row.Short == "" && row.Op.Kind == contract.OpServe}
+		if inbox := row.profile.Inbox.Source; inbox != "" && strings.HasPrefix(row.Op.Subject.Source, inbox+".") {
+			continue
+		}
 		at, subjects := row.ends(places)
 		e.Place = at.Place
 		for _, e.subject = range subjects {
 			isInbox := strings.HasPrefix(string(e.subject), subject.Inbox) || e.answers && at.dir == subject.Pub
-			if !isInbox && !subject.CoveredBy(e.subject, denied[at]) {
+			if !isInbox && !subject.CoveredBy(e.subject, s.denied[at]) {
 				s.add(e, at.dir)
 			}
 		}

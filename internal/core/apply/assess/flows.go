@@ -49,7 +49,15 @@ func (c Change) Flows() ([]apply.Item, error) {
 	}
 	for _, e := range before.receivers.all {
 		x.stopped(e)
-		x.unheard(e)
+		if !after.receivers.has[e] {
+			x.unheard(e)
+		}
+		at := owner{e.Place, e.profile, subject.Sub}
+		for _, e.subject = range subject.Common(after.denied[at], e.subject) {
+			if !subject.CoveredBy(e.subject, before.denied[at]) {
+				x.unheard(e)
+			}
+		}
 	}
 	x.services(after, before, "can now")
 	x.services(before, after, "can no longer")
@@ -158,10 +166,19 @@ func (x *comparison) stopped(e end) {
 	}
 	for _, source := range x.before.Streams[e.Place].Config.Sources {
 		same := func(other *server.StreamSource) bool { return other.Name == source.Name }
-		if !slices.ContainsFunc(x.after.Streams[e.Place].Config.Sources, same) {
+		read := slices.ContainsFunc(origins, func(v travel.View) bool {
+			return v.Stream == source.Name && x.before.mayHold(v)
+		})
+		if read && !slices.ContainsFunc(x.after.Streams[e.Place].Config.Sources, same) {
 			x.say(e.Place, true, "the copies from "+source.Name+" stay, and can still reach ", e.profile)
 		}
 	}
+}
+
+// mayHold reports whether the stream of a view can have messages of its subjects.
+func (s *side) mayHold(v travel.View) bool {
+	stream := s.Streams[v.Place]
+	return stream == nil || stream.Unsure || subject.AnyOverlap(s.Holds(v.Place), patterns(v.May.Sub.Allow))
 }
 
 // unfed is about a receiver that loses its last sender.
@@ -209,8 +226,11 @@ func (s *side) sending(origins []travel.View) (found []end) {
 // store that of a store.
 func (x *comparison) unheard(e end) {
 	isStore := e.profile == ""
-	replaces := func(other end) bool { return (other.answers || !e.answers) && (other.profile == "" || !isStore) }
-	if x.after.receivers.has[e] || e.Stream != "" && !isStore {
+	replaces := func(other end) bool {
+		denied := subject.CoveredBy(e.subject, x.after.denied[owner{other.Place, other.profile, subject.Sub}])
+		return !denied && (other.answers || !e.answers) && (other.profile == "" || !isStore)
+	}
+	if e.Stream != "" && !isStore {
 		return
 	}
 	verb := "receives "

@@ -10,6 +10,7 @@ func TestLastSenderOrReceiver(t *testing.T) {
 		{"the service goes", policy("web: {request: calc.add}«, calc: {serve: calc.add}|»"), nil, unserved},
 		{"it serves less", policy("web: {request: [calc.add, calc.sub]}, calc: {serve: «calc.>|calc.sub»}"), nil, unserved},
 		{"a subscriber cannot answer", policy("web: {request: calc.add}, calc: {«serve|subscribe»: calc.add}"), nil, unserved},
+		{"it is denied", policy("web: {request: calc.add}, calc: {serve: calc.>«|, deny: calc.add»}"), nil, unserved},
 		{"it serves a part", policy("web: {request: calc.>}, calc: {serve: «calc.>|calc.add»}"), nil,
 			lines{"note web: nobody serves a part of calc.> any more [stops web]"}},
 		{"it serves more", policy("web: {request: calc.add}, calc: {serve: «calc.add|calc.>»}"), nil, nil},
@@ -99,6 +100,7 @@ func TestWaysIntoAStream(t *testing.T) {
 			lines{"note S: messages of t can now reach w [reaches w]"}},
 		{"source removed", policy("S: {subjects: s.a«, sources: [T]|»}, T: {subjects: t}", "w: {consume: S}"), nil, lines{
 			"note S: messages of t no longer reach w [stops w]", "note S: the copies from T stay, and can still reach w [reaches w]"}},
+		{"source removed outside the filter", policy("S: {subjects: s.a«, sources: [T]|»}, T: {subjects: t}", onlyA), nil, nil},
 		{"a mirror follows its origin", policy(more+", T: {mirror: S}", "w: {consume: T}"), nil,
 			lines{"note T: messages of s.b can now reach w [reaches w]"}},
 		{"a profile's own new line", policy("S: {subjects: s.a}", "w: {publish: x«|, consume: S»}"), nil, nil},

@@ -40,6 +40,7 @@ func TestUnknownIsAtRisk(t *testing.T) {
 		{"a client widens on a work queue", withStream(queue, clientWidens), nil, atRisk},
 		{"a client narrows where messages stay", withStream(limits, clientNarrows), nil, nil},
 		{"a client narrows on an unmanaged stream", withStream("manage: false", clientNarrows), nil, atRisk},
+		{"a client widens on an interest stream", withStream(interest, clientWidens), nil, nil},
 		{"the run is over", plain, seen{at(assess.Done)}, nil},
 		{"subjects are not counted", withStream(limits, narrowed), seen{someWait, uncounted}, bound},
 		{"not counted, but none is stored", withStream(limits, narrowed),

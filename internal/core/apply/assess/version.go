@@ -128,6 +128,9 @@ func (s site) reach(templates ...contract.Template) (all []subject.Pattern) {
 
 // forAnyUser has a wildcard for each token with a hole, and ends at one that can be several tokens.
 func forAnyUser(form []compile.Segment) subject.Pattern {
+	if len(form) > 0 && strings.HasPrefix(form[0].Text, subject.Inbox) { // as a wildcard it would seem to hear everything
+		return subject.Inbox + ".>"
+	}
 	text := ""
 	for _, g := range form {
 		switch {
