@@ -31,7 +31,7 @@ func (s *config) candidates() (names []string) {
 }
 
 // keepLeftAccounts keeps apply's login in the accounts that were removed from the policy, as long as it has stores there.
-func (r *rollout) keepLeftAccounts() error {
+func (r *planner) keepLeftAccounts() error {
 	left, err := r.state.LeftAccounts(r.old, r.Policy)
 	exists := func(role string) bool { return r.rec.Accounts[role] != "" && r.conf.block(r.rec.Accounts[role]) != nil }
 	r.Policy = contract.WithEmptyAccounts(r.Policy, slice.Filter(left, exists))
@@ -41,7 +41,7 @@ func (r *rollout) keepLeftAccounts() error {
 
 // chooseAccounts maps each account of the policy to an account of the configuration. It never creates one: adding the first accounts block
 // would disable JetStream for all users outside it at the next restart.
-func (r *rollout) chooseAccounts() error {
+func (r *planner) chooseAccounts() error {
 	r.followRename()
 	r.accounts = map[string]string{}
 	free, idle := r.conf.candidates(), found.Idle(r.Policy)
@@ -92,7 +92,7 @@ func standsFor(name, account string) bool {
 
 // followRename gives the record the name that the first account has in the applied policy. The two differ after a rename that was killed,
 // or made by version 0.4.
-func (r *rollout) followRename() {
+func (r *planner) followRename() {
 	if r.old == nil {
 		return
 	}
@@ -112,7 +112,7 @@ func (r *rollout) followRename() {
 }
 
 // undoesRename reports whether the policy gives its first account a name that it has had before. Only that account's name is free.
-func (r *rollout) undoesRename() bool {
+func (r *planner) undoesRename() bool {
 	account := r.rec.Former[r.topology.Accounts[0]]
 	wasFirst := account != "" && r.old != nil && r.rec.Accounts[r.old.Topologies[0].Accounts[0]] == account
 	takes := func(other string) bool { return standsFor(cmp.Or(r.rec.Accounts[other], other), account) }
@@ -121,7 +121,7 @@ func (r *rollout) undoesRename() bool {
 
 // chooseSystemAccount adds the system account if the policy has users there, or had some: apply's own login then stays, with the
 // variables that they used.
-func (r *rollout) chooseSystemAccount() error {
+func (r *planner) chooseSystemAccount() error {
 	u, listed := apply.SystemUser(r.Policy)
 	name := r.conf.SystemAccount()
 	if listed && r.conf.block(name) == nil {
@@ -135,7 +135,7 @@ func (r *rollout) chooseSystemAccount() error {
 }
 
 // planMoves adds a plan item for each profile that moves to another account of the configuration.
-func (r *rollout) planMoves() error {
+func (r *planner) planMoves() error {
 	applied := r.rec.accountsOf(r.old)
 	was := func(name string) string {
 		return cmp.Or(applied[name], r.accounts[name], r.accounts[r.active[0]])
@@ -145,7 +145,7 @@ func (r *rollout) planMoves() error {
 }
 
 // appliedAccount returns the configuration's account that an earlier run used for a policy account, if it still exists.
-func (r *rollout) appliedAccount(name string) string {
+func (r *planner) appliedAccount(name string) string {
 	if was := r.rec.Accounts[name]; was != "" && r.conf.block(was) != nil {
 		return was
 	}
@@ -156,7 +156,7 @@ func (r *rollout) appliedAccount(name string) string {
 	return ""
 }
 
-func (r *rollout) noAccount(name string) error {
+func (r *planner) noAccount(name string) error {
 	at, known := cmp.Or(r.conf.Root.Get("accounts"), r.conf.Root).At, strings.Join(r.conf.candidates(), ", ")
 	switch {
 	case name == r.Account:
@@ -169,7 +169,7 @@ func (r *rollout) noAccount(name string) error {
 }
 
 // checkAccounts refuses an account in which the server would not enforce the policy. It also refuses to lock out anonymous clients.
-func (r *rollout) checkAccounts() error {
+func (r *planner) checkAccounts() error {
 	callout := r.conf.callout()
 	delegated := callout.Get("allowed_accounts").Items()
 	for _, account := range sorted.Values(r.accounts) {

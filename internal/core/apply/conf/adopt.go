@@ -15,7 +15,7 @@ import (
 )
 
 // adopt gives u, a user of the policy, the login with this id that already exists in the configuration.
-func (r *rollout) adopt(u contract.User, id string) error {
+func (r *planner) adopt(u contract.User, id string) error {
 	e := r.adoptable(id)
 	switch {
 	case e.Node == nil:
@@ -44,10 +44,10 @@ func (r *rollout) adopt(u contract.User, id string) error {
 }
 
 // adoptable returns the configuration's login with this id, unless a user of the policy has it. In that case the result's Node is nil.
-func (r *rollout) adoptable(id string) entry { return cmp.Or(r.outside[id], r.strays[id]) }
+func (r *planner) adoptable(id string) entry { return cmp.Or(r.outside[id], r.strays[id]) }
 
 // lostListeners names the listeners of the server on which a login is accepted now, but not with the profile.
-func (r *rollout) lostListeners(e entry, p *contract.Profile) (notes []string) {
+func (r *planner) lostListeners(e entry, p *contract.Profile) (notes []string) {
 	allowed := texts(e.Get("allowed_connection_types"))
 	for _, via := range []struct{ kind, listener, name string }{{contract.ViaStandard, "", "the client port"}, {contract.ViaMQTT, "mqtt", "MQTT"},
 		{contract.ViaWebSocket, "websocket", "WebSocket"}, {contract.ViaLeaf, "leafnodes port", "the port for leaf nodes"},
@@ -61,7 +61,7 @@ func (r *rollout) lostListeners(e entry, p *contract.Profile) (notes []string) {
 }
 
 // keptComment returns the comment that an adopted login had, to follow apply's own.
-func (r *rollout) keptComment(l *login) string {
+func (r *planner) keptComment(l *login) string {
 	if e, moved := r.inside[l.ID]; moved {
 		rest, _, _ := strings.Cut(r.conf.texts[e.span.File][e.span.End:], "\n")
 		if own := entryComment().FindString(rest); own != "" && strings.HasPrefix(rest[len(own):], " #") {
@@ -76,7 +76,7 @@ func (r *rollout) keptComment(l *login) string {
 }
 
 // listOutsiders adds the other logins of the accounts in which the policy has profiles.
-func (r *rollout) listOutsiders() error {
+func (r *planner) listOutsiders() error {
 	r.plan.Outside = []apply.Outsider{}
 	used := map[string]bool{}
 	for _, p := range apply.Profiles(r.Policy) {
@@ -92,7 +92,7 @@ func (r *rollout) listOutsiders() error {
 }
 
 // permissionsOf returns a login's own permissions, or else its account's defaults.
-func (r *rollout) permissionsOf(e entry) jwt.Permissions {
+func (r *planner) permissionsOf(e entry) jwt.Permissions {
 	n := cmp.Or(e.Get("permissions"), r.conf.block(e.place.account).Get("default_permissions"))
 	return jwt.Permissions{Pub: readDirection(n.Get("publish")), Sub: readDirection(n.Get("subscribe")),
 		Resp: natsconf.User{Permissions: n}.Responses()}
@@ -103,7 +103,7 @@ var identityKeys = []string{"user", "username", "pass", "password", "nkey", "pro
 
 // adoptedIdentity returns the identity fields of an adopted entry as written, so that a password can stay a variable. If the entry is
 // outside the policy's marker comments, it is scheduled to move between them.
-func (r *rollout) adoptedIdentity(l *login) (string, error) {
+func (r *planner) adoptedIdentity(l *login) (string, error) {
 	e, moved := r.inside[l.ID]
 	if !moved {
 		e = r.outside[l.ID]
@@ -125,7 +125,7 @@ func (r *rollout) adoptedIdentity(l *login) (string, error) {
 	return r.identityOf(e), nil
 }
 
-func (r *rollout) identityOf(e entry) string {
+func (r *planner) identityOf(e entry) string {
 	var fields []string
 	for _, field := range e.span.Children {
 		if slices.Contains(identityKeys, strings.ToLower(field.Key)) {

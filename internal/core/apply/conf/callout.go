@@ -23,7 +23,7 @@ const calloutAccount = "CALLOUT"
 
 // calloutRollout is a run of callout provision against a configuration.
 type calloutRollout struct {
-	*rollout
+	*planner
 	want    calloutsetup.Request
 	result  *calloutsetup.Plan
 	secrets *calloutsetup.Secrets
@@ -33,8 +33,9 @@ type calloutRollout struct {
 
 // PlanCallout implements calloutsetup.Target.
 func (t Target) PlanCallout(req calloutsetup.Request) (calloutsetup.Rollout, error) {
-	r := &calloutRollout{want: req, result: calloutsetup.NewPlan(req.Space, t.Path), rollout: &rollout{Target: t, Request: req.Request,
-		state: target.State{Home: t.Home(), Policy: req.Policy.Name}, topology: req.Topology, unlock: func() {}}}
+	run := &rollout{Target: t, Request: req.Request, state: target.State{Home: t.Home(), Policy: req.Policy.Name}, topology: req.Topology,
+		unlock: func() {}}
+	r := &calloutRollout{want: req, result: calloutsetup.NewPlan(req.Space, t.Path), planner: &planner{rollout: run}}
 	r.PlanOnly = r.PlanOnly || !req.Write // without --write, not even a lock file is created beside the configuration
 	if err := target.InTurn(r.lock, r.read, r.readRecord, r.checkSite, r.findExempt, r.planKeys, r.planEdits); err != nil {
 		r.Close()

@@ -21,7 +21,7 @@ type change struct {
 	order  []string
 }
 
-func (r *rollout) changeTo(revision int, kept map[place][]string) (c change, err error) {
+func (r *planner) changeTo(revision int, kept map[place][]string) (c change, err error) {
 	if c.draft, c.digest, err = r.withOwnLogins(revision, kept); err == nil {
 		c.texts, err = r.conf.edit(c.draft)
 	}
@@ -29,7 +29,7 @@ func (r *rollout) changeTo(revision int, kept map[place][]string) (c change, err
 }
 
 // planChange edits the configuration in memory if it differs from the draft, and checks that nothing else has changed.
-func (r *rollout) planChange() error {
+func (r *planner) planChange() error {
 	kept := r.keptVariables()
 	r.rec.Deletes = r.rec.Deletes || r.DeleteConsumers
 	if c, err := r.changeTo(r.rec.Revision, kept); err != nil || len(c.texts) == 0 && !r.drifted && c.digest == r.rec.Digest {
@@ -67,7 +67,7 @@ func (r *rollout) planChange() error {
 
 // keptVariables returns the variables that apply's own login mentions only so that they stay in use. That login is the first entry of a
 // section.
-func (r *rollout) keptVariables() map[place][]string {
+func (r *planner) keptVariables() map[place][]string {
 	kept := map[place][]string{}
 	for p, c := range r.conf.sections {
 		entries := r.conf.entries(p)
@@ -92,7 +92,7 @@ func (s *config) defines(variable string) bool {
 }
 
 // keep adds each named variable to kept, under every list in which a replaced entry used it. It reports whether it added any.
-func (r *rollout) keep(kept map[place][]string, names []string) (added bool) {
+func (r *planner) keep(kept map[place][]string, names []string) (added bool) {
 	for _, name := range names {
 		for _, e := range slices.Concat(r.draft.cuts, sorted.Values(r.inside)) {
 			if variable := "$" + name; r.conf.refers(e.span, variable) && !slices.Contains(kept[e.place], variable) {

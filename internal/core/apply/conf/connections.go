@@ -46,7 +46,7 @@ func (r *rollout) connections(account string, subscriptions bool) (all []census.
 }
 
 // planDisconnects names the connected users whose login is removed.
-func (r *rollout) planDisconnects() error {
+func (r *planner) planDisconnects() error {
 	ending := append(slice.Map(r.rec.Leaving, func(l login) *login { return &l }), r.rec.Ended...)
 	ending = slice.Filter(ending, func(l *login) bool { return r.inside[l.ID].Node != nil && !r.draft.frees(l.ID) })
 	for account, logins := range slice.Group(ending, func(l *login) string { return l.Account }) {
@@ -63,7 +63,7 @@ func (r *rollout) planDisconnects() error {
 }
 
 // planSubscriptions names the live subscriptions that the reload ends.
-func (r *rollout) planSubscriptions() error {
+func (r *planner) planSubscriptions() error {
 	if r.change == nil || len(r.servers) == 0 {
 		return nil
 	}
@@ -86,7 +86,7 @@ func (r *rollout) planSubscriptions() error {
 }
 
 // narrowedLogins returns the logins that may lose a subscription, by account and id. One that moves to another account is disconnected.
-func (r *rollout) narrowedLogins() map[string]map[string]assess.Client {
+func (r *planner) narrowedLogins() map[string]map[string]assess.Client {
 	found := map[string]map[string]assess.Client{}
 	for _, l := range r.rec.Logins {
 		for _, id := range []string{l.ID, cmp.Or(l.Old, &oldKey{}).ID} {

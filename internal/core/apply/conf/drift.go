@@ -14,7 +14,7 @@ import (
 )
 
 // review compares the policy's sections with what apply last wrote, and notes the logins that were edited or deleted by hand.
-func (r *rollout) review() error {
+func (r *planner) review() error {
 	r.inside, r.outside = r.conf.logins()
 	r.strays = map[string]entry{}
 	r.restoreLeaving()
@@ -44,7 +44,7 @@ func (r *rollout) review() error {
 	return nil
 }
 
-func (r *rollout) reviewLogin(l *login) {
+func (r *planner) reviewLogin(l *login) {
 	c := r.conf.sections[place{l.Account, usersKey}]
 	written := c != nil && c.revision >= l.Since
 	e, present := r.inside[l.ID]
@@ -75,7 +75,7 @@ func (r *rollout) reviewLogin(l *login) {
 }
 
 // restoreLeaving puts logins back on record if a killed run removed them from the record but not from the configuration.
-func (r *rollout) restoreLeaving() {
+func (r *planner) restoreLeaving() {
 	for _, l := range r.rec.Leaving {
 		if e, ok := r.inside[l.ID]; ok && r.conf.sections[e.place].revision < r.rec.Revision {
 			r.rec.Logins[l.User] = &l
@@ -86,7 +86,7 @@ func (r *rollout) restoreLeaving() {
 }
 
 // reportStrays reports the logins in the policy's sections that belong to none of its users. The run will remove them.
-func (r *rollout) reportStrays() error {
+func (r *planner) reportStrays() error {
 	for _, l := range r.rec.Logins {
 		if l.Kind == adopted || l.Kind == ownKey {
 			delete(r.strays, l.ID)
@@ -109,7 +109,7 @@ func (r *rollout) reportStrays() error {
 }
 
 // reportEdits reports how a hand-edited entry's permissions differ from those in the last applied policy, if that policy is known.
-func (r *rollout) reportEdits(l *login, e entry) {
+func (r *planner) reportEdits(l *login, e entry) {
 	if r.old == nil || r.old.Profiles[l.profile()] == nil {
 		return
 	}

@@ -26,7 +26,7 @@ func (s *config) takesLeaves() bool {
 }
 
 // planLeaves forgets the stale leaf logins that no connection uses any more, and records those that this run changes or revokes.
-func (r *rollout) planLeaves() error {
+func (r *planner) planLeaves() error {
 	r.lingering = r.checkLeaves()
 	if r.change == nil || !r.conf.takesLeaves() {
 		return nil
@@ -51,7 +51,7 @@ func (r *rollout) planLeaves() error {
 	return nil
 }
 
-func (r *rollout) markStale(id, user, account string) {
+func (r *planner) markStale(id, user, account string) {
 	r.rec.Stale[id] = staleLeaf{user, account, r.Now()}
 	r.say(apply.Look, apply.Note, user, "a leaf node with this login keeps its old grants until it reconnects")
 }

@@ -30,7 +30,7 @@ var limits = map[string]func(*contract.Profile) bool{
 }
 
 // position returns the position of a key path in the policy file, or of its nearest existing parent.
-func (r *rollout) position(keys ...string) problem.Pos {
+func (r *planner) position(keys ...string) problem.Pos {
 	file := r.Policy.Name
 	if profiles := apply.Profiles(r.Policy); len(profiles) > 0 {
 		file = profiles[0].Pos.File
@@ -47,7 +47,7 @@ func (r *rollout) position(keys ...string) problem.Pos {
 }
 
 // checkLimits refuses each unenforceable limit that is not named in --without.
-func (r *rollout) checkLimits() error {
+func (r *planner) checkLimits() error {
 	known := append(sorted.Keys(limits), expiresKey, accountsKey)
 	for _, key := range r.Without {
 		if !slices.Contains(known, key) {
@@ -87,7 +87,7 @@ func (r *rollout) checkLimits() error {
 }
 
 // served returns an account with its limits, which no server reports.
-func (r *rollout) served(role, account string) apply.Served {
+func (r *planner) served(role, account string) apply.Served {
 	served := apply.Served{Name: role, Key: account, Limits: map[string]int64{}}
 	block := r.conf.Root.Get("accounts").Entry(account)
 	for name, n := range map[string]*natsconf.Node{
@@ -104,7 +104,7 @@ func (r *rollout) served(role, account string) apply.Served {
 }
 
 // checkMQTT reports settings under which a server cannot create its streams for MQTT.
-func (r *rollout) checkMQTT(role, account string) {
+func (r *planner) checkMQTT(role, account string) {
 	p, root := target.MQTTProfile(r.Policy, role), r.conf.Root
 	onHub := root.Get("leafnodes", "remotes") != nil // the streams may be there
 	if p == nil || root.Get("mqtt") == nil || onHub {

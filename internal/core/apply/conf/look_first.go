@@ -40,7 +40,7 @@ func (r *rollout) lookFirst() error {
 	obstacles := next.plan.Obstacles()
 	shown := r.plan
 	r.stores.Close()
-	*r = *next
+	*r = *next.rollout
 	r.plan = shown
 	r.stores.Plan = shown
 	if len(obstacles) == 0 {
@@ -69,7 +69,7 @@ func (r *rollout) addOwnLogin() (err error) {
 }
 
 // draftUnchanged drafts the lines that are between the marks, without apply's own logins.
-func (r *rollout) draftUnchanged() error {
+func (r *planner) draftUnchanged() error {
 	for p, section := range r.conf.sections {
 		for line := range strings.Lines(section.text) {
 			if !markLine().MatchString(line) && !strings.Contains(line, r.toolKey(p.account).public) {

@@ -18,7 +18,7 @@ import (
 )
 
 // planNeighbors compares the policy with the others in the configuration.
-func (r *rollout) planNeighbors() error {
+func (r *planner) planNeighbors() error {
 	var logins []string
 	marked := r.markedPolicies()
 	homes := []string{r.Home()}
@@ -52,7 +52,7 @@ func (r *rollout) planNeighbors() error {
 }
 
 // markedPolicies returns the other policies that have a section in the configuration.
-func (r *rollout) markedPolicies() map[string]bool {
+func (r *planner) markedPolicies() map[string]bool {
 	names := map[string]bool{}
 	for _, text := range r.conf.texts {
 		for line := range strings.Lines(text) {
@@ -66,7 +66,7 @@ func (r *rollout) markedPolicies() map[string]bool {
 
 // noteOverhearers names the logins that have the inbox of a profile, and of which there is no record here. compared has the ids of the
 // others, sorted.
-func (r *rollout) noteOverhearers(compared []string) {
+func (r *planner) noteOverhearers(compared []string) {
 	profiles := map[[2]string]string{} // by account and inbox
 	for _, p := range apply.Profiles(r.Policy) {
 		if family := p.InboxFamily(); family != subject.Inbox+".>" {

@@ -30,7 +30,7 @@ func (k userKey) password() string {
 }
 
 // chooseOwnLogin decides on the kind of login in the first run, and keeps it, so that apply can ask servers that have not reloaded yet.
-func (r *rollout) chooseOwnLogin() error {
+func (r *planner) chooseOwnLogin() error {
 	isKey := func(e entry) bool { return e.Get("nkey") != nil }
 	hadKeys := slices.ContainsFunc(slices.Concat(sorted.Values(r.inside), sorted.Values(r.outside)), isKey)
 	addsKeys := slices.ContainsFunc(sorted.Values(r.rec.Logins), func(l *login) bool { return l.Kind == madeKey || l.Kind == ownKey })
@@ -55,7 +55,7 @@ func (r *rollout) chooseOwnLogin() error {
 }
 
 // announceOwnLogin adds the login to the plan of a policy that describes everybody, where no other login is new.
-func (r *rollout) announceOwnLogin() {
+func (r *planner) announceOwnLogin() {
 	if len(contract.AsFound(r.Policy)) == 0 {
 		return
 	}
@@ -76,7 +76,7 @@ func (r *rollout) ownOption(account string) nats.Option {
 }
 
 // ownEntry renders the login. It mentions the variables that would otherwise fall out of use.
-func (r *rollout) ownEntry(account string, tool *contract.Profile, perms jwt.Permissions, variables []string) string {
+func (r *planner) ownEntry(account string, tool *contract.Profile, perms jwt.Permissions, variables []string) string {
 	field, secret, note := "nkey", "", inventory.OwnLoginNote
 	if r.rec.OwnHashes != nil {
 		field, secret = "user", ", password: "+natsconf.Literal(r.rec.OwnHashes[account])

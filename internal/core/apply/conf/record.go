@@ -155,7 +155,7 @@ func (rec *record) accountsOf(applied *contract.Contract) map[string]string {
 	return accounts
 }
 
-func (r *rollout) readRecord() (err error) {
+func (r *planner) readRecord() (err error) {
 	if r.stored, err = r.state.Read(recordFile); err != nil {
 		return err
 	}
@@ -209,7 +209,7 @@ func (t Target) Files() (all []string) {
 }
 
 // checkSameSite refuses a policy that was applied to another configuration in this folder, because both would get the same logins.
-func (r *rollout) checkSameSite() error {
+func (r *planner) checkSameSite() error {
 	for _, name := range r.rec.Files {
 		path := filepath.Join(filepath.Dir(r.Path), name)
 		if slices.ContainsFunc(sorted.Keys(r.conf.texts), func(file string) bool { return sameFile(file, path) }) {
@@ -237,7 +237,7 @@ var (
 
 // catchUp rebuilds the record from the comments in the sections, if those are newer. That happens when the record was lost or another
 // machine ran apply.
-func (r *rollout) catchUp() error {
+func (r *planner) catchUp() error {
 	if r.conf.revision() <= r.rec.Revision {
 		return nil
 	}

@@ -21,7 +21,7 @@ type release struct {
 
 // planReturns gives the users that are as found again what they had. An adopted login moves out of the marks with its secret. One that
 // apply has made since stays between them.
-func (r *rollout) planReturns() error {
+func (r *planner) planReturns() error {
 	byName, byID := map[string]*login{}, map[string]*login{}
 	for _, l := range sorted.Values(r.rec.Logins) {
 		if l.Kind != removed {
@@ -61,7 +61,7 @@ func (r *rollout) planReturns() error {
 	return nil
 }
 
-func (r *rollout) release(l *login, p *contract.Profile) error {
+func (r *planner) release(l *login, p *contract.Profile) error {
 	delete(r.rec.Logins, l.User)
 	e, inside := r.inside[l.ID]
 	if !inside { // the run that adopted it was killed

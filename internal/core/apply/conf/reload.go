@@ -85,7 +85,7 @@ func (r *rollout) serverThat(fits func(server) bool) string {
 
 // planImporters finds the accounts that need a second reload. A server does not serve the service imports of an account that a reload has
 // added, and does not show that either. Without a record of the accounts, one with other users is taken to be loaded.
-func (r *rollout) planImporters() error {
+func (r *planner) planImporters() error {
 	if r.change == nil {
 		return nil
 	}
@@ -106,7 +106,7 @@ func (r *rollout) planImporters() error {
 // reloadTime is what a server gets for loading a file that it has just accepted. Nothing shows the end of that.
 const reloadTime = 300 * time.Millisecond
 
-// reloadAgain gives the local server the second reload of [rollout.planImporters].
+// reloadAgain gives the local server the second reload of [planner.planImporters].
 func (r *rollout) reloadAgain() error {
 	if len(r.importers) == 0 || len(r.servers) == 0 {
 		return nil

@@ -72,12 +72,12 @@ func comment(user, kind string, expires int64) string {
 	return " # " + user + " " + kind + " until " + date(expires)
 }
 
-func (r *rollout) addLine(account, key, line string) {
+func (r *planner) addLine(account, key, line string) {
 	p := place{r.accounts[account], key}
 	r.draft.lines[p] = append(r.draft.lines[p], line)
 }
 
-func (r *rollout) draftLogins() error {
+func (r *planner) draftLogins() error {
 	for _, l := range sorted.Values(r.rec.Logins) {
 		if l.Kind == removed {
 			r.addLine(r.active[0], usersKey, fmt.Sprintf("# %s removed %q", l.User, l.ID))
@@ -88,7 +88,7 @@ func (r *rollout) draftLogins() error {
 	return nil
 }
 
-func (r *rollout) draftLogin(l *login, p *contract.Profile) error {
+func (r *planner) draftLogin(l *login, p *contract.Profile) error {
 	account := r.topology.Account(p.Name, p.Home)
 	if l.Account != r.accounts[account] {
 		l.Account, l.Since = r.accounts[account], r.rec.Revision+1
@@ -124,7 +124,7 @@ func (r *rollout) draftLogin(l *login, p *contract.Profile) error {
 }
 
 // identity returns the fields of an entry that identify the user: nkey, or user and password.
-func (r *rollout) identity(l *login) (string, error) {
+func (r *planner) identity(l *login) (string, error) {
 	switch e, taken := r.outside[l.ID]; {
 	case l.Kind == adopted:
 		return r.adoptedIdentity(l)
@@ -141,7 +141,7 @@ func (r *rollout) identity(l *login) (string, error) {
 }
 
 // draftExports adds each export to the draft, limited to the accounts that import it, together with the matching imports.
-func (r *rollout) draftExports() error {
+func (r *planner) draftExports() error {
 	for _, row := range r.Policy.Rows {
 		op := row.Op
 		if op.Kind != contract.OpShare {
@@ -161,7 +161,7 @@ func (r *rollout) draftExports() error {
 	return nil
 }
 
-func (r *rollout) checkExport(row *contract.Row) error {
+func (r *planner) checkExport(row *contract.Row) error {
 	op := row.Op
 	for _, name := range append([]string{op.From}, op.To...) {
 		account := r.accounts[name]
@@ -191,7 +191,7 @@ func (r *rollout) proofSubject(digest string) string {
 
 // withOwnLogins adds apply's own logins to the draft. Their permissions contain the digest, which covers the revision, so that apply can
 // tell whether a server has loaded a hand edit or its repair. kept lists the variables that each list must keep using.
-func (r *rollout) withOwnLogins(revision int, kept map[place][]string) (d draft, digest string, err error) {
+func (r *planner) withOwnLogins(revision int, kept map[place][]string) (d draft, digest string, err error) {
 	d = draft{revision, contract.EnvironmentOf(r.Policy), maps.Clone(r.draft.lines), r.draft.cuts, r.draft.releases}
 	all := []string{strconv.Itoa(revision)}
 	for _, account := range append(slices.Clip(r.topology.Accounts), contract.SystemAccount) {

@@ -24,7 +24,7 @@ const (
 	passwordBytes = 18 // 144 bits cannot be guessed, so the lowest cost of bcrypt is enough, and keeps logins fast
 )
 
-func (r *rollout) random(n int) ([]byte, error) {
+func (r *planner) random(n int) ([]byte, error) {
 	data := make([]byte, n)
 	_, err := io.ReadFull(r.Rand, data)
 	return data, err
@@ -43,7 +43,7 @@ func keyFrom(raw [seedBytes]byte) userKey {
 	return userKey{pair, public, string(seed)}
 }
 
-func (r *rollout) newSecret(l *login) error {
+func (r *planner) newSecret(l *login) error {
 	raw, err := r.random(seedBytes)
 	if err != nil {
 		return err
@@ -92,7 +92,7 @@ func (r *rollout) undelivered() []*login {
 }
 
 // planFiles checks the secret files to be written. It refuses to overwrite a file unless it holds a secret of the same user.
-func (r *rollout) planFiles() error {
+func (r *planner) planFiles() error {
 	if r.Checking {
 		return nil
 	}

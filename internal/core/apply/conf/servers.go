@@ -78,7 +78,7 @@ func (r *rollout) urls() []string {
 const noAnswer = "no server answers, so it is unknown whether the policy is applied"
 
 // findServers looks for running servers. Finding none is acceptable only for a single server that no earlier run has reached.
-func (r *rollout) findServers() error {
+func (r *planner) findServers() error {
 	switch err := r.askServers(); {
 	case err != nil || r.Offline:
 		return err
@@ -92,7 +92,7 @@ func (r *rollout) findServers() error {
 }
 
 // askServers asks the servers which version they have loaded. It is not an error if nothing listens on the configuration's own port.
-func (r *rollout) askServers() error {
+func (r *planner) askServers() error {
 	if r.addresses = r.urls(); r.Offline || len(r.addresses) == 0 {
 		return nil
 	}

@@ -59,7 +59,7 @@ func (s *config) hasJetStream(account string) bool {
 }
 
 // planNeeds lets apply's own login send the requests that single steps of the plan need.
-func (r *rollout) planNeeds() error {
+func (r *planner) planNeeds() error {
 	if r.needs = r.stores.Needs(); len(r.needs) == 0 {
 		return nil
 	}
@@ -68,7 +68,7 @@ func (r *rollout) planNeeds() error {
 }
 
 // checkJetStream refuses a policy that has streams or buckets in an account without JetStream.
-func (r *rollout) checkJetStream() error {
+func (r *planner) checkJetStream() error {
 	for _, name := range r.topology.Accounts {
 		account := r.accounts[name]
 		if account != "" && account != natsconf.GlobalAccount && target.HasStores(r.Policy, name) && !r.conf.hasJetStream(account) {
@@ -81,7 +81,7 @@ func (r *rollout) checkJetStream() error {
 
 // planStores compares streams and buckets with a server. If none accepts apply's login yet, it shows only the policy's changes. A JetStream
 // failure must not block the removal of grants, so it fails the run only after the reload.
-func (r *rollout) planStores() (err error) {
+func (r *planner) planStores() (err error) {
 	r.plan.Add(r.items...)
 	if r.stores, err = target.NewStores(r.Request, r.state, r.plan, r.old); err != nil {
 		return err
@@ -112,7 +112,7 @@ func (r *rollout) planStores() (err error) {
 	return nil
 }
 
-func (r *rollout) assessUnseen() error {
+func (r *planner) assessUnseen() error {
 	return r.stores.AssessUnseen(len(r.servers) == 0 && !r.unreached)
 }
 

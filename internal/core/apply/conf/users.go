@@ -24,7 +24,7 @@ func lists(c *contract.Contract, user string) bool {
 }
 
 // planRenames gives the logins of renamed profiles their new names. One that was removed by hand stays so under both.
-func (r *rollout) planRenames() error {
+func (r *planner) planRenames() error {
 	renames := contract.RenamesOf(r.old, r.Policy)
 	r.plan.Logins.Renamed = renames
 	for _, old := range sorted.Values(r.rec.Logins) {
@@ -48,7 +48,7 @@ func (r *rollout) planRenames() error {
 }
 
 // planUsers brings the logins of the record in line with the users that the policy lists.
-func (r *rollout) planUsers() error {
+func (r *planner) planUsers() error {
 	adoptions, err := apply.Adoptions(r.Policy, r.Target.AdoptLogins)
 	if err != nil {
 		return err
@@ -84,7 +84,7 @@ func (r *rollout) planUsers() error {
 }
 
 // listed returns the policy's users. A login in a configuration never expires.
-func (r *rollout) listed() []apply.Listed {
+func (r *planner) listed() []apply.Listed {
 	return slice.Map(r.Policy.Users, func(u contract.User) apply.Listed {
 		return apply.Listed{Name: u.Name, Profile: u.Profile, IssuedAt: r.now, Expires: credential.Never, Revoked: r.rec.Logins[u.Name].Kind == removed}
 	})
@@ -92,7 +92,7 @@ func (r *rollout) listed() []apply.Listed {
 
 // removeUnlisted revokes the logins of users that the policy no longer lists. Users removed by hand stay on record, so that an older version
 // of the policy cannot readmit them.
-func (r *rollout) removeUnlisted() {
+func (r *planner) removeUnlisted() {
 	listed, before, gone := map[string]bool{}, 0, 0
 	for _, u := range r.Policy.Users {
 		listed[u.Name] = true
@@ -125,7 +125,7 @@ func (r *rollout) removeUnlisted() {
 	}
 }
 
-func (r *rollout) end(l *login) {
+func (r *planner) end(l *login) {
 	if l.Kind == adopted && r.inside[l.ID].Get("password") != nil && r.outside[l.ID].Node == nil {
 		r.say(apply.Look, apply.Revokes, l.User, "the adopted login "+l.ID+" is deleted with its password, and no later run restores it; "+
 			"to keep it, first move its line outside the marks")
@@ -137,7 +137,7 @@ func (r *rollout) end(l *login) {
 }
 
 // kindOf returns the kind of login that a listed user gets.
-func (r *rollout) kindOf(u contract.User) string {
+func (r *planner) kindOf(u contract.User) string {
 	switch {
 	case r.Policy.Profiles[u.Profile].Bearer():
 		return madePassword
@@ -148,7 +148,7 @@ func (r *rollout) kindOf(u contract.User) string {
 }
 
 // planUser plans the login of one listed user. l is the user's current login, or nil.
-func (r *rollout) planUser(u contract.User, l *login) error {
+func (r *planner) planUser(u contract.User, l *login) error {
 	var reason string
 	switch named, all := slices.Contains(r.Renew, u.Name), slices.Contains(r.Renew, u.Profile); {
 	case l == nil:
@@ -184,7 +184,7 @@ func (r *rollout) planUser(u contract.User, l *login) error {
 	return r.create(u)
 }
 
-func (r *rollout) create(u contract.User) error {
+func (r *planner) create(u contract.User) error {
 	l := &login{User: u.Name, Kind: r.kindOf(u), ID: u.Key, Since: r.rec.Revision + 1}
 	r.rec.Logins[u.Name] = l
 	switch {
@@ -209,7 +209,7 @@ func (r *rollout) lifetime(l *login) int64 {
 
 // planExpiry renews a key in two runs: the first adds a new key and announces when the old one expires, and a later run removes it. A
 // user name has only one password, so passwords are replaced only by --renew.
-func (r *rollout) planExpiry(l *login) error {
+func (r *planner) planExpiry(l *login) error {
 	life := r.lifetime(l)
 	switch {
 	case l.Old == nil, l.Old.Ends == 0 && (l.Secret != "" || len(r.servers) == 0):
