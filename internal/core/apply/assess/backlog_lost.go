@@ -1,10 +1,12 @@
 package assess
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
@@ -95,6 +97,9 @@ func (b *backlog) abandoned(d delivery) {
 	used := d.consumer.Ours || b.usedBefore[d.name] // otherwise the line may only have protected another program's durable
 	effect := harmIf(used && !b.restores(c, false))
 	heirs := slice.Filter(b.added, func(heir Line) bool { return b.inherits(heir, d) })
+	if len(heirs) > 0 && heirs[0].ofHolders() && b.hasTwin(c, heirs[0]) {
+		return
+	}
 	stranded := b.unread(c, append(Reach(slice.Filter(heirs, Line.takesOver)), b.rewound...))
 	stranded.Bound = stranded.Bound || d.was[0].ofHolders() && len(heirs)+len(naming(b.after, d.name)) > 0
 	b.found.count(d, effect, stranded, waitingMessage, loseReader)
@@ -111,6 +116,14 @@ func (b *backlog) abandoned(d delivery) {
 	case heir.start != contract.StartNew:
 		b.found.count(d, effect, b.repeated(c, heir), "processed message", heir.Name+" takes its place and gets %s again; "+b.toKeep(d.was[0], heir))
 	}
+}
+
+// hasTwin reports whether the holder of a consumer has one of a new line already, which waits for the same messages.
+func (b *backlog) hasTwin(c *provision.ConsumerInfo, heir Line) bool {
+	return slices.ContainsFunc(b.Consumers, func(other Consumer) bool {
+		level := other.Pending == c.Pending && other.Unacked+c.Unacked == 0 && other.Name != c.Name
+		return level && slices.Equal(other.Config.Filters(), c.Config.Filters()) && heir.Names(other.Name)
+	})
 }
 
 // inherits reports whether a new line takes the place of a delivery.
@@ -231,4 +244,24 @@ func (b *backlog) outdated(d delivery) {
 			b.found.say(d, apply.Note, "keeps its old "+field+" and goes on delivering by that, and its holder cannot be provisioned again")
 		}
 	}
+}
+
+// displaced is about the stores of a contract that get another name or account. Their rows follow, and find an empty store.
+func (c *Change) displaced() (items []apply.Item) {
+	if c.Next.Policy {
+		return nil
+	}
+	was := c.Old.Places()
+	is := c.Next.Places()
+	for _, id := range sorted.Keys(is) {
+		old := slice.Find(c.Stores, func(s *Store) bool { return s.Place == was[id] })
+		if old == nil || old.Messages == 0 || is[id] == was[id] {
+			continue
+		}
+		_, successor := apply.StoreName(is[id].Stream)
+		f := fate{ofGrants: true, effect: apply.Deletes, noun: storedMessage, cause: fmt.Sprint(is[id]),
+			text: loseReader + ": new credentials use " + successor + " in account " + is[id].Account + ", and messages do not move"}
+		items = append(items, finding{fate: f, amount: Amount{N: old.Messages}}.item(apply.StoreName(old.Label)))
+	}
+	return items
 }

@@ -31,8 +31,13 @@ func (s contents) ofSettings(revertible bool) (items []apply.Item) {
 			items = append(items, s.item(revertible && !askedFor, c, "the new "+c.Field+" cannot be undone"))
 		case c.Field == contract.KeyTransform && s.Messages > 0:
 			items = append(items, s.item(false, c, "its stored messages keep their subjects, so a filter for the new ones passes them over"))
+		case c.Field == "discard" && c.Old == "new":
+			items = append(items, s.ofDiscard()...)
+		case lowers && s.Next()["discard"] == "new" && s.exceeds(c.Field):
+			item := s.item(revertible, c, "the new "+c.Field+" deletes nothing, but it refuses new messages until it is below that")
+			items = append(items, s.measured(item, item.Text, ""))
 		case lowers && s.Messages > 0:
-			items = append(items, s.ofLimit(c))
+			items = append(items, s.ofLimit(c, "the new "+c.Field))
 		case c.Field == "subjects" && s.Ownership == provision.Adopted:
 			if lost := resources.Uncovered(s.Actual.Patterns(c.Field), s.Declared.Patterns(c.Field)); lost != "" {
 				items = append(items, s.item(true, c, "would no longer store all of "+string(lost)))
@@ -67,8 +72,24 @@ func (s contents) measured(item apply.Item, text, detail string) apply.Item {
 	return item
 }
 
+// exceeds reports whether the stream will be above a limit on its size, which only discard: old enforces on stored messages.
+func (s contents) exceeds(field string) bool {
+	limit := resources.Number(s.Next()[field])
+	return limit > 0 && map[string]uint64{"max_msgs": s.Messages, "max_bytes": s.Bytes}[field] > uint64(limit)
+}
+
+// ofDiscard is about the limits that a stream was above already, and that it now enforces.
+func (s contents) ofDiscard() (items []apply.Item) {
+	for _, field := range []string{"max_bytes", "max_msgs"} {
+		if c := (resources.Change{Field: field, Old: s.Actual[field], New: s.Next()[field]}); s.exceeds(field) && !resources.Weakens(c) {
+			items = append(items, s.ofLimit(c, "with discard: old, its "+field))
+		}
+	}
+	return items
+}
+
 // ofLimit measures what a lower limit deletes. Where the server does not tell, all messages are at stake.
-func (s contents) ofLimit(c resources.Change) apply.Item {
+func (s contents) ofLimit(c resources.Change, setting string) apply.Item {
 	limit := uint64(max(0, resources.Number(c.New)))
 	lost := Amount{s.Messages, true}
 	var about, detail string
@@ -88,7 +109,6 @@ func (s contents) ofLimit(c resources.Change) apply.Item {
 	case "retention":
 		lost = s.unwanted()
 	}
-	setting := "the new " + c.Field
 	if lost.N == 0 {
 		item := s.item(false, c, setting+" deletes nothing now")
 		return s.measured(item, item.Text, detail)
