@@ -112,6 +112,7 @@ soak-seeds:
 		-timeout 6h -run '^(TestEstates|TestLife)$$' ./internal/dev/test/traffic ./internal/dev/test/life
 	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestChange$$' $(SEEDED)/change -changes 500 -keep-going
 	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestChangeFlow$$' $(SEEDED)/change -changes 2000 -keep-going
+	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestChangeContract$$' $(SEEDED)/change -changes 1000 -keep-going
 	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestWriters$$' -v -parallel 10 $(SEEDED)/writers \
 		-worlds 8 -drawn 40 -histories 25
 

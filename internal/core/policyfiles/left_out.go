@@ -18,7 +18,7 @@ import (
 // mostSearched bounds the entries of the policy's folder that [CheckLeftOut] looks at.
 const mostSearched = 20 * maxFiles
 
-// CheckLeftOut fails if a file of the applied policy is still in the folder, also under another ending or in another subfolder, but is no
+// CheckLeftOut fails if a file of the applied policy is still in the folder, also under the other ending or in another subfolder, but is no
 // longer included. That would remove what only this file declares.
 func CheckLeftOut(applied, next *Files) error {
 	included := slice.Group(next.list, func(f File) string { return f.Name })
@@ -37,7 +37,7 @@ func CheckLeftOut(applied, next *Files) error {
 			return fs.SkipAll
 		case unreadable != nil, entry.IsDir() && name != "." && (entry.Name()[0] == '.' || holdsPolicy(root, name, main)):
 			return fs.SkipDir
-		case !entry.Type().IsRegular() || included[name] != nil || source.Junk(entry.Name()):
+		case !entry.Type().IsRegular() || included[name] != nil || source.Junk(entry.Name()) || !IsYAML(name):
 			return nil
 		}
 		return next.checkNotOneOf(lost, File{Name: name, Path: filepath.Join(root, filepath.FromSlash(name))})
@@ -51,13 +51,9 @@ func holdsPolicy(root, folder, main string) bool {
 
 // checkNotOneOf fails if a file that is left out is one of the lost ones: it has the same text, or the same stem and some of its names.
 func (f *Files) checkNotOneOf(lost []File, file File) error {
-	sameStem := func(was File) bool { return stem(was.Name) == stem(file.Name) }
-	if !IsYAML(file.Name) && !slices.ContainsFunc(lost, sameStem) {
-		return nil
-	}
 	data, _ := source.ReadFile(file.Path) // without a text it is none of them
 	for _, was := range lost {
-		if !sameStem(was) && !bytes.Equal(Plain(data), was.Data) {
+		if stem(was.Name) != stem(file.Name) && !bytes.Equal(Plain(data), was.Data) {
 			continue
 		}
 		file = file.with(data)
