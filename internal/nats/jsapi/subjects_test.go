@@ -212,3 +212,20 @@ func TestMissingStreamIsNoEmptyList(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
+
+func TestLacks(t *testing.T) {
+	l := newLink(t)
+	l.store(longSubjects, batch{"one", 1, 0}, batch{"purged", 1, 0})
+	natstest.OK(t, l.js.PurgeStream("S", &nats.StreamPurgeRequest{Subject: "s.purged.0"}))
+	for filter, want := range map[string]bool{">": false, "s.one.*": false, "s.one.0": false, "s.one.1": true, "s.purged.*": true} {
+		if got := l.far.Lacks(t.Context(), filter); got != want {
+			t.Errorf("%s: got %v, want %v", filter, got, want)
+		}
+	}
+	natstest.OK(t, l.far.Info(t.Context(), nil, nil))
+
+	natstest.OK(t, l.js.DeleteStream("S"))
+	if l.far.Lacks(t.Context(), "s.one.1") {
+		t.Error("an error counts as an empty list")
+	}
+}

@@ -125,7 +125,8 @@ func TestHarmsOfAContract(t *testing.T) {
 		{"cannot acknowledge", "[info, next«, ack|»]", behind, stranded},
 		{"cannot inspect", "[«info, |»next, ack]", behind, nil},
 		{"pulling is denied", withRow(`profile: reader, effect: deny, api: "CONSUMER.MSG.NEXT.{LOG}.>"`), behind, stranded},
-		{"stream renamed", `name: "«LOG|JOURNAL»_{space}"`, behind, stranded},
+		{"stream renamed", `name: "«LOG|JOURNAL»_{space}"`, behind, lines{stranded[0], "deletes LOG_main: " +
+			"10 stored messages lose their reader: new credentials use JOURNAL_main in account main, and messages do not move"}},
 		{"a setting that can change", "ack_wait: «60s|30s», start: after", behind,
 			lines{"note" + ann + "keeps its old ack_wait until its holder is provisioned again"}},
 		{"a setting that cannot", "ack: «explicit|all», ack_wait: 60s, start: after", behind,
@@ -154,5 +155,53 @@ func TestFlowsOfAContract(t *testing.T) {
 			"note writer: nobody stores tiny.main.log.*.> any more [stops writer]"}},
 	} {
 		t.Run(c.name, func(t *testing.T) { c.want.check(t, flows(edits{c.edit}.change(t))) })
+	}
+}
+
+func TestRenamedBucket(t *testing.T) {
+	const renamed = `name: "«tiny|small»_{space}"`
+	for _, c := range []struct {
+		name, edit string
+		keys       counts
+		want       lines
+	}{
+		{"with keys", renamed, counts{"$KV.tiny_main.a": 1, "$KV.tiny_main.b": 1}, lines{"deletes tiny_main: " +
+			"2 stored messages lose their reader: new credentials use small_main in account store, and messages do not move"}},
+		{"empty", renamed, nil, nil},
+		{"another edit", newTitle, counts{"$KV.tiny_main.a": 1}, nil},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			change := seen{observed(nil)}.of(edits{c.edit}.change(t))
+			bucket := slice.Find(change.Stores, func(s *assess.Store) bool { return s.Stream == "KV_tiny_main" })
+			bucket.State = stateOf(c.keys)
+			c.want.check(t, harms(change))
+		})
+	}
+}
+
+func TestInactiveThreshold(t *testing.T) {
+	const text = " LOG_main/index: with the lower inactive_threshold the server deletes it once it is idle, with its position"
+	for _, c := range []struct {
+		name, retention, was string
+		waiting              uint64
+		want                 lines
+	}{
+		{"the stream keeps the messages", "limits", "", 4, lines{"note" + text}},
+		{"they go with the consumer", "interest", "", 4, lines{"deletes" + text}},
+		{"none waits", "interest", "", 0, lines{"note" + text}},
+		{"lower", "interest", ", inactive_threshold: 2h", 4, lines{"deletes" + text}},
+		{"the same", "interest", ", inactive_threshold: 1h", 4, nil},
+		{"higher", "interest", ", inactive_threshold: 1m", 4, nil},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			with := func(setting string) *assess.Version {
+				return tiny(t, edits{"retention: «limits|" + c.retention + "»", "start: all«|" + setting + "»"})
+			}
+			index := durable{name: "index", filters: "tiny.main.log.>", done: 10 - c.waiting, pending: c.waiting}
+			change := assess.Between(with(c.was), with(", inactive_threshold: 1h"))
+			observed(counts{"tiny.main.log.bob.news": 10}, index)(&change)
+			change.Stores[0].Consumers[0].Config = change.Old.Shape.Durables[0].Config
+			c.want.check(t, harms(change))
+		})
 	}
 }

@@ -89,3 +89,30 @@ func TestLastingSettings(t *testing.T) {
 		{"transform of an empty stream", transform, seen{observed(nil)}, nil},
 	})
 }
+
+// With discard: new, a server keeps the messages that are above a limit on the size.
+func TestDiscard(t *testing.T) {
+	const (
+		holds   = " (it holds 10 messages)"
+		refuses = " deletes nothing, but it refuses new messages until it is below that" + holds
+	)
+	full := seen{observed(ten)}
+	staysNew := func(limit string) string { return withStream("discard: new«|, "+limit+"»", "") }
+	turnsOld := func(limit string) string { return withStream("discard: «new|old», "+limit, "") }
+	noWayBack := func(c *assess.Change) { c.Revertible = false }
+	runCases(t, harms, []policyCase{
+		{"new, above the count", staysNew("max_msgs: 9"), full, lines{"deletes S: the new max_msgs" + refuses}},
+		{"new, above the size", staysNew("max_bytes: 999"), full, lines{"deletes S: the new max_bytes" + refuses}},
+		{"new, within", staysNew("max_msgs: 11"), full, lines{"note S: the new max_msgs deletes nothing now" + holds}},
+		{"new, no way back is promised", staysNew("max_msgs: 9"), seen{observed(ten), noWayBack}, lines{"note S: the new max_msgs" + refuses}},
+		{"new, history", staysNew("max_msgs_per_subject: 2"), full, lines{"deletes S: the new max_msgs_per_subject deletes 6 messages" + holds}},
+		{"old, above the count", turnsOld("max_msgs: 8"), full, lines{"deletes S: with discard: old, its max_msgs deletes 2 messages" + holds}},
+		{"old, above the size", turnsOld("max_bytes: 750"), full,
+			lines{"deletes S: with discard: old, its max_bytes deletes about 3 messages (it holds 10 messages in 1000 B)"}},
+		{"old, within", turnsOld("max_msgs: 10"), full, nil},
+		{"old, raised enough", turnsOld("max_msgs: «5|10»"), full, nil},
+		{"old, raised too little", turnsOld("max_msgs: «5|8»"), full,
+			lines{"deletes S: with discard: old, its max_msgs deletes 2 messages" + holds}},
+		{"old, lowered", turnsOld("max_msgs: «9|8»"), full, lines{"deletes S: the new max_msgs deletes 2 messages" + holds}},
+	})
+}
