@@ -112,8 +112,8 @@ func TestDefaultPatienceCoversAnElection(t *testing.T) {
 func TestTooManyReplicasAreNoElection(t *testing.T) {
 	t.Parallel()
 	dir, url, _ := unsettledSpace(t)
-	_, said := rig.Command(t, 1, "provision", "space", "main", "--dir", dir, "--server", url, "--replicas", "5", "--timeout", "1h")
-	if !strings.Contains(said, "ask for fewer with --replicas") {
+	_, said := rig.Command(t, 3, "provision", "space", "main", "--dir", dir, "--server", url, "--replicas", "5", "--timeout", "1h")
+	if !strings.Contains(said, "5 replicas need as many servers, but there are 3: lower ") {
 		t.Errorf("got %q, want the hint about replicas", said)
 	}
 }
