@@ -3,6 +3,7 @@ package space
 import (
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 )
 
 func capacitiesOf(snapshot *doctor.Snapshot) (all []provision.Capacity) {
@@ -24,4 +25,13 @@ func (v *servers) capacities() []provision.Capacity {
 		return nil
 	}
 	return v.fitness.survey.capacities
+}
+
+// capacityOf returns nil if the broker does not tell.
+func capacityOf(broker *embedded.Server) []provision.Capacity {
+	disk, memory, err := broker.Rooms()
+	if err != nil {
+		return nil
+	}
+	return []provision.Capacity{{Unreserved: map[string]int64{"file": disk.Max - disk.Reserved, "memory": memory.Max - memory.Reserved}}}
 }

@@ -101,6 +101,9 @@ func (p *spacePlanner) observed() *provision.Space {
 	if p.servers.dialer != nil {
 		sp.Observe = p.servers.observe
 	}
+	if p.versions.Edited && p.servers.broker != nil {
+		sp.Capacities = capacityOf(p.servers.broker)
+	}
 	if p.versions.Edited {
 		sp.Earlier = sorted.Set(slice.Map(sorted.Values(p.versions.Old.Places()), func(at travel.Place) string { return at.Account }))
 	}
