@@ -177,15 +177,17 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	return nil
 }
 
-// walk counts the messages of each subject that matches a filter, by reading them one at a time.
+// walk counts the messages of each subject that matches a filter, by reading them.
 func (s *Store) walk(ctx context.Context, filter string) (map[string]uint64, error) {
 	counts := map[string]uint64{}
 	for next := uint64(1); ; {
-		m, err := s.get(ctx, jsapi.Query{Seq: next, NextFor: filter})
-		if m == nil {
+		batch, err := s.scan(ctx, filter, next, maxReadBytes)
+		if err != nil || len(batch) == 0 {
 			return counts, err
 		}
-		counts[m.subject]++
-		next = m.stored + 1
+		for _, m := range batch {
+			counts[m.subject]++
+			next = m.stored + 1
+		}
 	}
 }

@@ -144,7 +144,7 @@ func (s *Store) work(f func()) {
 
 // Streams returns the streams that have a journal, sorted.
 func (s *Store) Streams(ctx context.Context) ([]cbqs.ID, error) {
-	lister := jsapi.Lister{Conn: s.conn, Info: func(ctx context.Context, body, answer any) error {
+	lister := jsapi.Lister{Conn: s.conn, Short: true, Info: func(ctx context.Context, body, answer any) error {
 		client := jsapi.Client{Send: s.conn.RequestMsgWithContext, Wait: requestWait}
 		return s.retry(ctx, func(ctx context.Context) error { return client.Call(ctx, "STREAM.INFO."+s.name, body, answer) })
 	}}

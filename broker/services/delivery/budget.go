@@ -142,6 +142,7 @@ func (s *service) measure(ctx context.Context, adding amount, gaps map[string]du
 		return nil
 	}
 	lister := jsapi.NewLister(s.conn, s.Space.Stream("DLV"), store.Request)
+	lister.Short = true
 	info, err := lister.Subjects(ctx, ">")
 	if errors.Is(err, jsapi.ErrManySubjects) { // the pile of any other member counts from its next copy on
 		info.State.Subjects, err = lister.InParts(ctx, sorted.Keys(b.piles))

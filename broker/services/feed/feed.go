@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -44,6 +45,8 @@ type feed struct {
 	classes  backlog.Classes // cleared for each full rewrite
 	written  map[string]*Row // nil for a key that is deleted
 	blind    bool            // the evictor failed in the last round, and the warning was logged
+
+	unlisted sync.Once // warns that findStale has no list
 }
 
 // Start begins to write the feed.
@@ -145,7 +148,9 @@ func (f *feed) put(ctx context.Context, id string, row *Row) error {
 func (f *feed) findStale(ctx context.Context) error {
 	info, err := jsapi.NewLister(f.rows.Conn, f.rows.Name, store.Request).Subjects(ctx, ">")
 	if errors.Is(err, jsapi.ErrManySubjects) {
-		f.Log.Warn("the membership feed may keep rows of an earlier process", "service", "feed", "error", err)
+		f.unlisted.Do(func() {
+			f.Log.Warn("the membership feed may keep rows of an earlier process", "service", "feed", "error", err)
+		})
 	} else if err != nil {
 		return fmt.Errorf("%s: %w", f.rows.Name, err)
 	}

@@ -17,8 +17,6 @@ const (
 
 // Restoring records the progress of a restore. It is written before SpaceInfo.Away is set, and is valid only while Away equals Mark.
 type Restoring struct {
-	Refilling bool `json:"refilling,omitempty"` // streams were lost after RestoreProven, and have left Done
-
 	Backup string   `json:"backup"`
 	Mark   string   `json:"mark"`
 	Stage  int      `json:"stage"`

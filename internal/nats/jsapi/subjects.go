@@ -7,8 +7,10 @@ import (
 	"errors"
 	"maps"
 	"math"
+	"strings"
 
 	"github.com/nats-io/nats.go"
+	"golang.org/x/sync/errgroup"
 )
 
 // ErrManySubjects means that a list of subjects was not asked for, because it might be too large.
@@ -19,6 +21,8 @@ var ErrManySubjects = errors.New("the list of subjects might be too large for a 
 type Lister struct {
 	Conn *nats.Conn
 	Info func(ctx context.Context, body, answer any) error // sends STREAM.INFO for the stream
+	// Short says that the caller alone makes the subjects, and none is above 256 bytes. That saves most requests.
+	Short bool
 }
 
 // NewLister returns the Lister of a stream. request sends one request and decodes its answer.
@@ -82,16 +86,18 @@ func (l Lister) Subjects(ctx context.Context, filter string) (info nats.StreamIn
 // It asks for a longer and longer tail of the list, and goes on only while twice the size that this suggests would fit. From another
 // cluster, each tail has only as many more as fit if all are of the longest kind.
 func (l Lister) FewSubjects(ctx context.Context, filter string) (nats.StreamInfo, error) {
-	const (
-		mostEscaped = 6    // bytes of JSON for one of a subject
-		longest     = 4096 // by the default of max_control_line
-	)
+	const mostEscaped = 6 // bytes of JSON for one of a subject
+	longest := 4096       // by the default of max_control_line
+	if l.Short {
+		longest = 256
+	}
 	head, err := l.page(ctx, filter, math.MaxInt32)
 	if err != nil {
 		return head.StreamInfo, err
 	}
 	room := l.limit() / 2
-	for n := 1; mostEscaped*head.State.Bytes > room && n < head.Total; {
+	safe := max(1, int(room)/longest)
+	for n := safe; mostEscaped*head.State.Bytes > room && n < head.Total; {
 		tail, err := l.page(ctx, filter, head.Total-n)
 		text, _ := json.Marshal(tail.State.Subjects) // texts and numbers
 		if err != nil || uint64(len(text))*uint64(head.Total)/uint64(n) > room {
@@ -99,7 +105,7 @@ func (l Lister) FewSubjects(ctx context.Context, filter string) (nats.StreamInfo
 		}
 		more := n
 		if !l.near(head.StreamInfo) {
-			more = min(n, max(1, int(room)/longest))
+			more = safe
 		}
 		n += more
 	}
@@ -112,17 +118,30 @@ func (l Lister) Lacks(ctx context.Context, filter string) bool {
 	return err == nil && head.Total == 0
 }
 
-// InParts is [Lister.FewSubjects] for each of some filters, for a caller whose whole list is too large.
+// InParts is [Lister.FewSubjects] for each of some filters, for a caller whose whole list is too large. It leaves out a part that is too.
 func (l Lister) InParts(ctx context.Context, filters []string) (map[string]uint64, error) {
-	all := map[string]uint64{}
-	for _, filter := range filters {
-		part, err := l.FewSubjects(ctx, filter)
-		if err != nil {
-			return nil, err
+	const atOnce = 32
+	parts := make([]nats.StreamInfo, len(filters))
+	var group errgroup.Group
+	group.SetLimit(atOnce)
+	for i, filter := range filters {
+		ask := l.all
+		if strings.ContainsAny(filter, "*>") {
+			ask = l.FewSubjects
 		}
+		group.Go(func() (err error) {
+			if parts[i], err = ask(ctx, filter); errors.Is(err, ErrManySubjects) {
+				return nil
+			}
+			return err
+		})
+	}
+	err := group.Wait()
+	all := map[string]uint64{}
+	for _, part := range parts {
 		maps.Copy(all, part.State.Subjects)
 	}
-	return all, nil
+	return all, err
 }
 
 func (l Lister) all(ctx context.Context, filter string) (nats.StreamInfo, error) {

@@ -48,9 +48,14 @@ func (o *Operator) tasks(ctx context.Context, s *Status) error {
 		return err
 	}
 	byRole := map[string]uint64{}
+	rest := info.State.Msgs
 	for subject, count := range info.State.Subjects {
 		role, _, _ := strings.Cut(strings.TrimPrefix(subject, o.space.Subject("svc", "")), ".")
 		byRole[role] += count
+		rest -= min(rest, count)
+	}
+	if rest > 0 && uint64(len(info.State.Subjects)) < info.State.NumSubjects {
+		byRole["(not listed)"] = rest
 	}
 	for role, count := range byRole {
 		s.Tasks = append(s.Tasks, Tasks{role, count})

@@ -24,8 +24,9 @@ func countSubjects(ctx context.Context, nc *nats.Conn, stream, filter string) (n
 	return jsapi.NewLister(nc, stream, store.Request).Subjects(ctx, filter)
 }
 
-// CountTasks is countSubjects for the stream of tasks. If their list is too large, it asks for those of each role that has a durable.
-func CountTasks(ctx context.Context, nc *nats.Conn, stream string) (nats.StreamInfo, error) {
+// CountTasks is countSubjects for the stream of tasks. If their list is too large, it asks for those of each role that has a durable, and
+// for some known subjects. The counts can then add up to less than the stream holds.
+func CountTasks(ctx context.Context, nc *nats.Conn, stream string, known ...string) (nats.StreamInfo, error) {
 	info, err := countSubjects(ctx, nc, stream, ">")
 	if !errors.Is(err, jsapi.ErrManySubjects) {
 		return info, err
@@ -33,7 +34,7 @@ func CountTasks(ctx context.Context, nc *nats.Conn, stream string) (nats.StreamI
 	durables, _, err := Consumers(ctx, nc, stream)
 	if err == nil {
 		filters := slice.Map(durables, func(c nats.ConsumerInfo) string { return c.Config.FilterSubject })
-		info.State.Subjects, err = jsapi.NewLister(nc, stream, store.Request).InParts(ctx, filters)
+		info.State.Subjects, err = jsapi.NewLister(nc, stream, store.Request).InParts(ctx, append(filters, known...))
 	}
 	return info, err
 }

@@ -53,11 +53,14 @@ func (k *Keeper) noteTask(m *nats.Msg) {
 // waitingTasks returns the stored tasks. Those that the keeper has not seen share the bytes that the others leave unexplained. The caller
 // holds the lock of k.tasks.
 func (k *Keeper) waitingTasks(ctx context.Context) (holdings, error) {
-	info, err := CountTasks(ctx, k.inspector, k.name.Stream("TASK"))
+	q := &k.tasks
+	q.noting.Lock()
+	known := slices.Collect(maps.Keys(q.noted))
+	q.noting.Unlock()
+	info, err := CountTasks(ctx, k.inspector, k.name.Stream("TASK"), known...)
 	if err != nil {
 		return nil, err
 	}
-	q := &k.tasks
 	q.noting.Lock()
 	defer q.noting.Unlock()
 	q.noted.keepNewest(info.State.Subjects)

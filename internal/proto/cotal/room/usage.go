@@ -150,11 +150,11 @@ type usage struct {
 // refresh brings a usage of CHAT or DM up to date. The caller holds its lock.
 func (k *Keeper) refresh(ctx context.Context, u *usage, stream string) error {
 	info, err := countSubjects(ctx, k.inspector, k.name.Stream(stream), ">")
-	unlisted := errors.Is(err, jsapi.ErrManySubjects) // nothing tells what was removed, so all is read again
+	unlisted := errors.Is(err, jsapi.ErrManySubjects)
 	if err != nil && !unlisted {
 		return err
 	}
-	if unlisted || u.held == nil || !info.Created.Equal(u.created) || info.State.LastSeq < u.scanned {
+	if u.held == nil || !info.Created.Equal(u.created) || info.State.LastSeq < u.scanned {
 		u.held, u.scanned, u.created = holdings{}, 0, info.Created
 	}
 	if u.scanned < info.State.LastSeq {
@@ -164,8 +164,18 @@ func (k *Keeper) refresh(ctx context.Context, u *usage, stream string) error {
 	}
 	if !unlisted {
 		u.held.keepNewest(info.State.Subjects)
+		return nil
 	}
-	return nil
+	var known uint64
+	for _, messages := range u.held {
+		known += uint64(len(messages))
+	}
+	if known <= info.State.Msgs {
+		return nil
+	}
+	u.held = holdings{} // nothing tells which were removed
+	u.scanned = 0
+	return k.scan(ctx, u, stream, info.State.LastSeq)
 }
 
 // keepNewest forgets what the stream has removed. Limits and purges remove the oldest messages of a subject.
