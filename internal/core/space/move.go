@@ -1,7 +1,6 @@
 package space
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -10,7 +9,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
 // checkMovable keeps a stale directory from beginning a move, which it could not finish.
@@ -88,28 +86,4 @@ func (s *Space) Drop() error {
 		note = &keydir.Restoring{Mark: s.info.Away, Stage: keydir.RestoreProven, Seeds: sorted.Keys(bundle.Seeds)}
 	}
 	return s.giveUp(note)
-}
-
-// ErrStreamsLost says that the servers may lack streams that an import has restored. Repeating the import restores them.
-var ErrStreamsLost = errors.New("the servers have lost restored streams")
-
-// ReopenIfWhole is [Space.Reopen], unless the servers do not have as many streams as the import has finished.
-func (s *Space) ReopenIfWhole() error {
-	note, err := s.dir.Restoring(s.name)
-	if err != nil {
-		return err
-	}
-	held := 0
-	err = s.eachAccount(snapshot.Reading(), nil, func(_ *keydir.Account, c *snapshot.Client) error {
-		names, err := c.Names(s.env.Context)
-		held += len(names)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	if note != nil && (note.Refilling || held < len(sorted.Set(note.Done))) {
-		return ErrStreamsLost
-	}
-	return s.Reopen()
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -33,50 +32,6 @@ func (i *importer) apply() error {
 		fmt.Fprintln(i.env.Notes, "cotalctl: note: the streams are restored, but clients may be unable to connect until you run this again")
 	}
 	return err
-}
-
-// refill restores the streams that the servers have lost since an earlier run has proved them.
-func (i *importer) refill() error {
-	lost, err := i.lostParts()
-	if err != nil || len(lost) == 0 {
-		return err
-	}
-	if err := i.Shut(); err != nil {
-		return err
-	}
-	if lost, err = i.lostParts(); err != nil { // a client may have made one meanwhile
-		return err
-	}
-	fmt.Fprintf(i.env.Notes, "cotalctl: warning: the servers have lost %s since the last run; what clients have added there is not restored\n",
-		textfmt.Count(len(lost), "stream"))
-	i.note.Refilling = true
-	i.note.Done = slices.DeleteFunc(i.note.Done, func(part string) bool { return slices.Contains(lost, part) })
-	if err := i.reach(keydir.RestoreProven); err != nil {
-		return err
-	}
-	if err := i.deleteStreams(true, func(account, name string) bool { return slices.Contains(lost, i.partOf(account, name)) }); err != nil {
-		return err
-	}
-	return i.whileUnlocked(i.fill)
-}
-
-// lostParts returns those whose stream is gone, or was left unfinished by a killed refill. It fails for one that was made anew.
-func (i *importer) lostParts() (lost []string, err error) {
-	err = i.eachAccount(snapshot.Reading(), nil, func(a *keydir.Account, c *snapshot.Client) error {
-		for n, want := range i.Streams[a.Name] {
-			part := streamPart(a.Name, n)
-			switch got, err := c.Info(i.env.Context, want.Name); {
-			case snapshot.Gone(err) || !slices.Contains(i.note.Done, part):
-				lost = append(lost, part)
-			case err != nil:
-				return err
-			case got.State.LastSeq < want.State.LastSeq && want.Settings().Storage != "memory":
-				return exit.Refused(fmt.Errorf("stream %s has lost the restored messages", want.Name), "delete it, and run this again")
-			}
-		}
-		return nil
-	})
-	return lost, err
 }
 
 func (i *importer) partOf(account, stream string) string {
@@ -217,10 +172,11 @@ func (i *importer) fill() error {
 		i.note.Done = append(i.note.Done, name)
 		return i.reach(keydir.RestoreStreams)
 	})
-	if err != nil {
+	if err != nil && i.note.Stage == keydir.RestoreOpening {
+		return exit.Failed(err, "the space stays closed to clients: run the command again to continue")
+	} else if err != nil {
 		return exit.Failed(err, "the space stays closed to clients: run the command again to continue, or abandon the restore with --undo")
 	}
-	i.note.Refilling = false
 	return i.reach(keydir.RestoreProven)
 }
 

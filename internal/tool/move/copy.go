@@ -2,17 +2,17 @@ package move
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
-	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/backup"
+	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
 // folder returns the folder for the move's backup. Its name is not a valid space name, so it cannot clash with other backups under --via.
@@ -54,9 +54,28 @@ func (m *Move) refill() error {
 	if err != nil {
 		return err
 	}
-	r, err := m.readCopy(store)
+	r, err := backup.Find(m.env.Context, store, m.name, "")
 	if err != nil {
-		return exit.Failed(fmt.Errorf("the target may have lost streams, and their copy cannot be read: %w", err), "put "+show.Path(m.folder())+" back")
+		m.note("the copy is gone, so the target is not checked again; compare it before you drop the source")
+		return nil
+	}
+	var held space.Inventory
+	unread := m.on(m.To, func(s *space.Space) (err error) {
+		held, err = s.Inventory()
+		return err
+	})
+	whole := unread == nil
+	for _, account := range r.Manifest.Accounts {
+		for _, copied := range account.Streams {
+			has := func(s snapshot.Stream) bool { return s.Name == copied.Name && s.State.LastSeq >= copied.LastSeq }
+			whole = whole && slices.ContainsFunc(held[account.Name], has)
+		}
+	}
+	if whole {
+		return nil
+	}
+	if r, err = m.readCopy(store); err != nil {
+		return err
 	}
 	return m.restore(r)
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
-	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
@@ -125,11 +124,10 @@ func (m *Move) open() error {
 	if err != nil || found.Away != movingFrom(m.From.Dir) {
 		return err
 	}
-	err = m.on(m.To, (*space.Space).ReopenIfWhole)
-	if errors.Is(err, space.ErrStreamsLost) {
-		err = target.InTurn(m.refill, func() error { return m.on(m.To, (*space.Space).Reopen) })
+	if err := m.refill(); err != nil {
+		return err
 	}
-	if err != nil {
+	if err := m.on(m.To, (*space.Space).Reopen); err != nil {
 		return err
 	}
 	if !m.shutAt.IsZero() {
