@@ -111,7 +111,7 @@ func (c *ApplyCmd) run(a *app.App) error {
 	if plan != nil && !c.Plan && (err == nil || plan.Applied) {
 		a.Work.Trace(plan.Policy, filepath.Dir(c.File))
 	}
-	err = c.stillAdmitted(a, job.Revokes, err)
+	err = c.stillAdmitted(a, job.Revokes, plan, err)
 	if plan != nil && c.JSON() {
 		return errors.Join(err, app.WriteJSON(a.Stdout, plan))
 	}
@@ -193,7 +193,7 @@ func (c *ApplyCmd) noServer(a *app.App) string {
 }
 
 // stillAdmitted returns err. If err stops a run that would have revoked users, it warns that they can still log in, and says what to do.
-func (c *ApplyCmd) stillAdmitted(a *app.App, revokes bool, err error) error {
+func (c *ApplyCmd) stillAdmitted(a *app.App, revokes bool, plan *apply.Plan, err error) error {
 	if err == nil || c.Plan || !revokes || jobs.CodeOf(err) != exit.CodeFindings {
 		return err
 	}
@@ -201,7 +201,11 @@ func (c *ApplyCmd) stillAdmitted(a *app.App, revokes bool, err error) error {
 	if a.Work.Nsc != "" || a.Work.Conf != "" {
 		how = "cotalctl revoke needs a space directory, so to revoke one now, apply the last policy with only that user removed"
 	}
-	fmt.Fprintln(a.Stderr, "cotalctl: warning: the credentials that this run would revoke are still valid; "+how)
+	except := ""
+	if plan != nil && len(plan.Removed) > 0 {
+		except = "except for " + apply.Names(plan.Removed) + ", "
+	}
+	fmt.Fprintln(a.Stderr, "cotalctl: warning: "+except+"the credentials that this run would revoke are still valid; "+how)
 	return err
 }
 

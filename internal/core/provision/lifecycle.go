@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -40,6 +41,7 @@ func (s *Session) PlanLifecycle(ctx context.Context, name string, in compile.Inp
 		}
 		plan.Actions = append(plan.Actions, a)
 	}
+	known := slices.ContainsFunc(plan.Actions, func(a Action) bool { return a.Action != Create })
 	err = l.durables(func(d *contract.LifecycleDurable, c *contract.Consumer, scope *compile.Scope) error {
 		p := &planner{space: s.space, scope: scope, account: scope.Account(c.Resource)}
 		if p.conn, err = l.conn(ctx, p.account); err != nil {
@@ -49,6 +51,9 @@ func (s *Session) PlanLifecycle(ctx context.Context, name string, in compile.Inp
 		if err := p.durable(ctx, c, scope, frontiers[c.Resource]); err != nil {
 			return err
 		}
+		if a := &p.actions[0]; known && a.Action == Create && p.conn.holdsAfter(a.Name, frontiers[c.Resource]) {
+			a.Diff = append(a.Diff, "begins where its holder began, so messages that an earlier consumer has processed come again")
+		}
 		plan.Actions = append(plan.Actions, p.actions...)
 		return nil
 	})
@@ -56,6 +61,13 @@ func (s *Session) PlanLifecycle(ctx context.Context, name string, in compile.Inp
 		return nil, err
 	}
 	return plan, l.refuseFull(ctx, plan.Actions)
+}
+
+// holdsAfter reports whether the stream of a STREAM/NAME was read for its frontier, and keeps processed messages after that.
+func (c *Conn) holdsAfter(consumer string, frontier uint64) bool {
+	stream, _, _ := strings.Cut(consumer, "/")
+	info := c.streamsRead[stream]
+	return info != nil && info.Config["retention"] == "limits" && info.State.Last > frontier
 }
 
 // durables calls do for each of the holder's durables, in declaration order, with its filter set. It rejects duplicate names, because the

@@ -2,6 +2,7 @@ package assess
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -40,22 +41,29 @@ func (b *backlog) lost(d delivery) {
 	if losesUser {
 		b.found.count(d, apply.Note, b.unread(d.consumer.ConsumerInfo, nil), waitingMessage, loseReader+" until it has a user again")
 	}
-	if d.lowers("max_deliver") {
-		b.found.count(d, apply.Deletes, Amount{d.consumer.Unacked, true}, unackedMessage, "with the lower max_deliver it can give up on %s")
-	}
-	if d.lowers("inactive_threshold") {
-		deletes := b.retention() == interest && b.unread(d.consumer.ConsumerInfo, nil).N > 0
-		b.found.say(d, harmIf(deletes), "with the lower inactive_threshold the server deletes it once it is idle, with its position")
+	if d.step != nil {
+		for _, change := range resources.Diff(d.consumer.Config, d.step.Next) {
+			b.retuned(d, change)
+		}
 	}
 }
 
-// lowers reports whether a step gives the consumer a lower limit.
-func (d delivery) lowers(limit string) bool {
-	if d.step == nil {
-		return false
+// retuned is about a new setting of a consumer, whether this run sets it or the next provisioning of its holder.
+func (b *backlog) retuned(d delivery, change resources.Change) {
+	d.beside += change.String()
+	switch c := d.consumer; {
+	case !lowers(change):
+	case change.Field == "max_deliver":
+		b.found.count(d, apply.Deletes, Amount{c.Unacked, true}, unackedMessage, "with the lower max_deliver it can give up on %s")
+	case change.Field == "inactive_threshold":
+		used := b.Messages > 0 && c.Delivered.Count+c.Pending > 0
+		b.found.say(d, harmIf(used), "with the lower inactive_threshold the server deletes it once it is idle, and its reader loses its position")
 	}
-	was := resources.Number(d.consumer.Config[limit])
-	is := resources.Number(d.step.Next[limit])
+}
+
+func lowers(limit resources.Change) bool {
+	was := resources.Number(limit.Old)
+	is := resources.Number(limit.New)
 	return is > 0 && (was <= 0 || is < was)
 }
 
@@ -225,23 +233,27 @@ func (b *backlog) inFlight() apply.Effect { return harmIf(b.change.Moment == Pla
 
 // outdated is about a holder's consumer whose declaration changes.
 func (b *backlog) outdated(d delivery) {
-	differing := func(v *Version) (fields []string) {
+	differing := func(v *Version) map[string]resources.Change {
+		changes := map[string]resources.Change{}
 		for _, declared := range v.Shape.Recognize(b.Account, b.Stream, d.name) {
-			fields = slice.AppendNew(fields, slice.Map(declared.Diff(d.consumer.Config), func(c resources.Change) string { return c.Field })...)
+			for _, change := range declared.Diff(d.consumer.Config) {
+				changes[change.Field] = change
+			}
 		}
-		return fields
+		return changes
 	}
 	if !b.change.Edited {
 		return
 	}
 	known := differing(b.change.Old)
-	for _, field := range differing(b.change.Next) {
-		switch {
-		case slices.Contains(known, field):
+	for _, change := range sorted.Values(differing(b.change.Next)) {
+		switch field := change.Field; {
+		case reflect.DeepEqual(known[field], change):
 		case provision.Mutable(field):
 			b.found.say(d, apply.Note, "keeps its old "+field+" until its holder is provisioned again")
+			b.retuned(d, change)
 		default:
-			b.found.say(d, apply.Note, "keeps its old "+field+" and goes on delivering by that, and its holder cannot be provisioned again")
+			b.found.say(d, apply.Note, "keeps its old "+field+" and goes on delivering by that, and provisioning fails for whoever uses it")
 		}
 	}
 }

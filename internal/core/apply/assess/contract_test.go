@@ -82,7 +82,7 @@ func TestRows(t *testing.T) {
 
 // rowOf leaves out the example, which has the values of a sample user.
 func rowOf(i apply.Item) string {
-	text, _, _ := strings.Cut(i.Text, " (as in ")
+	text, _, _ := strings.Cut(i.Text, " (differs in ")
 	return i.Mark + " " + i.Name + " " + text
 }
 
@@ -130,7 +130,7 @@ func TestHarmsOfAContract(t *testing.T) {
 		{"a setting that can change", "ack_wait: «60s|30s», start: after", behind,
 			lines{"note" + ann + "keeps its old ack_wait until its holder is provisioned again"}},
 		{"a setting that cannot", "ack: «explicit|all», ack_wait: 60s, start: after", behind,
-			lines{"note" + ann + "keeps its old ack_policy and goes on delivering by that, and its holder cannot be provisioned again"}},
+			lines{"note" + ann + "keeps its old ack_policy and goes on delivering by that, and provisioning fails for whoever uses it"}},
 		{"shorter age", "retention: limits«|, max_age: 1h»", behind,
 			lines{"deletes LOG_main: the new max_age deletes 10 messages (it holds 10 messages, the oldest from 4h ago)"}},
 	} {

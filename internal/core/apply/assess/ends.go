@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -158,6 +159,21 @@ func (s site) ends(places map[string]travel.Place) (at owner, subjects []subject
 		if s.version.Policy || slices.Contains(op.Verbs, "next") {
 			return at, s.filters()
 		}
+	case contract.OpRead:
+		at.Place = places[op.Resource]
+		if op.Key == nil {
+			return at, everything
+		}
+	case contract.OpAPI:
+		if s.Short != "" {
+			break
+		}
+		for _, id := range sorted.Keys(places) {
+			if s.readsWhole(id, places[id].Stream) {
+				at.Place = places[id]
+				return at, everything
+			}
+		}
 	case contract.OpKV:
 		at.Place = places[op.Resource]
 		for _, key := range s.reach(*op.Key) {
@@ -169,4 +185,10 @@ func (s site) ends(places map[string]travel.Place) (at owner, subjects []subject
 		}
 	}
 	return at, subjects
+}
+
+// readsWhole reports whether a row of a contract has a raw request for any message of a store.
+func (s site) readsWhole(id, stream string) bool {
+	request := strings.Replace(s.Op.Subject.Source, "{"+id+"}", stream, 1)
+	return slices.Contains([]string{"CONSUMER.MSG.NEXT." + stream + ".>", "STREAM.MSG.GET." + stream, "DIRECT.GET." + stream}, request)
 }

@@ -59,9 +59,6 @@ func (d delivery) fate(effect apply.Effect, noun, text string) fate {
 	}
 	f.readers = strings.Join(sorted.Set(slice.Map(d.was, func(l Line) string { return l.Profile })), ",")
 	f.cause = fmt.Sprint(f.line, Reach(d.is), d.beside)
-	if d.step != nil {
-		f.cause += fmt.Sprint(d.step.Next["max_deliver"])
-	}
 	return f
 }
 

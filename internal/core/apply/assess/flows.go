@@ -126,7 +126,7 @@ func (f flow) describe(account string) string {
 	return text
 }
 
-// gained is about a receiver after the change. Even a new line does not show what comes to it under another subject.
+// gained is about a receiver after the change. Even a new line does not show what comes to it under another subject, or from another stream.
 func (x *comparison) gained(e end) {
 	origins := x.after.Origins(e.Place, e.subject)
 	if len(origins) == 1 {
@@ -139,7 +139,7 @@ func (x *comparison) gained(e end) {
 		}
 	}
 	for _, f := range x.after.only(origins, x.before.Origins(e.Place, x.before.own[owner{e.Place, e.profile, subject.Sub}]...)) {
-		if f.takes(travel.Republish, travel.Transform) {
+		if f.takes(travel.Republish, travel.Transform, travel.Source) {
 			x.reaches(e, f, true, "can now reach")
 		}
 	}

@@ -173,10 +173,10 @@ func (s contents) unwanted() Amount {
 		}
 		counted.Add(c.Name, c.Config.Filters()...)
 		wanted += c.Pending
-		if c.Unacked > 0 { // some may be of an earlier filter, and the stream does not keep those
+		exact = exact && s.outside(c.Config.Filters()) == 0 // a server may keep the others for a while
+		if c.Unacked > 0 {                                  // some may be of an earlier filter, and the stream does not keep those
 			others := s.outside(c.Config.Filters())
 			wanted += c.Unacked - min(others, c.Unacked)
-			exact = exact && others == 0
 		}
 	}
 	return Amount{s.Messages - min(wanted, s.Messages), !exact}

@@ -2,6 +2,7 @@ package assess
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"reflect"
@@ -14,6 +15,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/describe"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // KeyRow is the key of an item about a row of a contract.
@@ -45,6 +48,36 @@ func (c Change) Rows() (items []apply.Item) {
 			}
 		}
 		items = append(items, c.rowsOf(name)...)
+	}
+	return append(items, c.declarations()...)
+}
+
+// declarations is about the consumers that are made later, for one holder at a time. No step shows their new settings.
+func (c Change) declarations() (items []apply.Item) {
+	places := c.Next.Places()
+	settings := func(d *contract.Consumer) resources.Config {
+		text, _ := json.Marshal(d.Config) // plain values
+		config, _ := resources.Decode(text)
+		all := resources.Config{"start": string(d.Start), "filter": cmp.Or(d.Filter, &contract.Template{}).Source}
+		maps.Copy(all, config)
+		delete(all, "deliver_policy") // start says the same
+		return all
+	}
+	for _, d := range sorted.Values(c.Next.Consumers) {
+		was := c.Old.Consumers[d.ID]
+		if was == nil || d.Standing {
+			continue
+		}
+		lines := byName(c.Next.Lines(places[d.Resource]))[d.Name.Source]
+		readers := sorted.Set(slice.Map(lines, func(l Line) string { return l.Profile }))
+		for _, change := range resources.Diff(settings(was), settings(d)) {
+			text := change.String() + ", for those that are provisioned from now on"
+			if len(readers) > 0 {
+				text += "; read by " + apply.Names(readers)
+			}
+			items = append(items, apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: places[d.Resource].Stream + "/" + d.Name.Source,
+				Effect: apply.Note, Text: text})
+		}
 	}
 	return items
 }
@@ -85,8 +118,8 @@ func (c Change) rowsOf(profile string) (items []apply.Item) {
 		had, errOld := Grants(c.Old.Contract, c.Old.topology, profile, in)
 		has, errNext := Grants(c.Next.Contract, c.Next.topology, profile, in)
 		alike := errOld == nil && errNext == nil // otherwise its parameters differ, and only the text of a row tells
-		add(apply.Remove, slice.Filter(Beyond(had, has), func(g compile.Grant) bool { return alike || !c.Next.states(profile, g.Row) }))
-		add(apply.Add, slice.Filter(Beyond(has, had), func(g compile.Grant) bool { return alike || !c.Old.states(profile, g.Row) }))
+		add(apply.Remove, slice.Filter(beyond(had, has), func(g compile.Grant) bool { return alike || !c.Next.states(profile, g.Row) }))
+		add(apply.Add, slice.Filter(beyond(has, had), func(g compile.Grant) bool { return alike || !c.Old.states(profile, g.Row) }))
 	}
 	return items
 }
@@ -122,21 +155,33 @@ func (c Change) rowText(profile string, g compile.Grant) string {
 	holds := func(v *Version) bool {
 		return v.Profiles[profile] != nil && slices.ContainsFunc(v.Rows, func(r *contract.Row) bool { return r.ID == g.Row.ID && r.Holds(profile) })
 	}
+	if g.Stored != nil {
+		return fmt.Sprintf("%s (differs in that it delivers %s)", text, g.Stored[0])
+	}
 	if holds(c.Old) && holds(c.Next) && string(g.Entry.Pattern) != g.Row.Op.Subject.Source {
-		text += fmt.Sprintf(" (as in %s %s)", g.Dir, g.Entry)
+		text += fmt.Sprintf(" (differs in %s %s)", g.Dir, g.Entry)
 	}
 	return text
 }
 
-// Beyond returns the allows and denies that a user has in one version, and that nothing covers in the other.
-func Beyond(one, other map[string][]compile.Grant) (found []compile.Grant) {
-	same := func(a, b compile.Grant) bool { return a.Entry == b.Entry && a.Dir == b.Dir && a.Deny == b.Deny }
+// beyond returns the allows and denies that a user has in one version, and that nothing covers in the other. It also returns those that
+// only pull other stored messages, and these alone keep a subject in Stored.
+func beyond(one, other map[string][]compile.Grant) (found []compile.Grant) {
+	same := func(a, b compile.Grant) bool {
+		return a.Entry == b.Entry && a.Dir == b.Dir && a.Deny == b.Deny && slices.Equal(a.Stored, b.Stored)
+	}
 	for _, account := range sorted.Keys(one) {
 		if slices.EqualFunc(one[account], other[account], same) {
 			continue
 		}
+		allows := slice.Filter(other[account], func(g compile.Grant) bool { return !g.Deny })
+		pulled := slices.Concat(slice.Map(allows, func(g compile.Grant) []subject.Pattern { return g.Stored })...)
 		for i, g := range one[account] {
 			if _, differs := apply.Uncovered(other[account], one[account][i:i+1], g.Deny); differs {
+				g.Stored = nil
+				found = append(found, g)
+			} else if further := resources.Uncovered(g.Stored, pulled); further != "" && !g.Deny {
+				g.Stored = []subject.Pattern{further}
 				found = append(found, g)
 			}
 		}

@@ -40,7 +40,11 @@ func (p *Policy) removeLeavers(req target.Request, refused *apply.Plan) error {
 	if !plan.Applied {
 		return fmt.Errorf("the change was refused, and the removal of %s has failed: %w", apply.Names(names), err)
 	}
-	p.Revokes = len(refused.Reissue) > 0 || len(req.Renew) > 0 || DropsUsers(p.Target, req)
+	rest := *refused
+	renames := refused.Logins.Renamed
+	gone := slice.Group(names, renames.Of)
+	rest.Items = slice.Filter(rest.Items, func(i apply.Item) bool { return gone[i.Name] == nil && !slices.Contains(names, i.Name) })
+	p.Revokes = rest.Revokes()
 	refused.Removed = names
 	refused.Written = plan.Written
 	done := "only the removal of " + apply.Names(names) + " was applied"

@@ -88,7 +88,7 @@ func (s *Stores) observed(ctx context.Context, moment assess.Moment) assess.Chan
 
 // AssessUnseen assesses the change without any store, unless Compare has succeeded. offline means that there is no server to ask.
 func (s *Stores) AssessUnseen(offline bool) error {
-	if s.compared {
+	if s.compared || s.req.Interim {
 		return nil
 	}
 	change := s.change

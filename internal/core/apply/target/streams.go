@@ -131,6 +131,10 @@ func (s *Stores) isFirst(account string) bool {
 // Compare adds to the plan how the servers differ from the policy. The accounts in fresh are not asked, and count as empty.
 func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 	s.Close()
+	if s.req.Interim { // the refused plan has assessed its removals
+		s.steps = &provision.Plan{}
+		return nil
+	}
 	if space.Servers >= clusterReplicas {
 		space.Replicas = max(space.Replicas, clusterReplicas)
 	}
@@ -237,6 +241,9 @@ func (s *Stores) Apply() error {
 func (s *Stores) Conclude() error {
 	if len(s.Plan.Undone) > 0 {
 		hint := "the lines with ! say why; correct the policy, or add --force if you intend the change"
+		if s.Plan.With(apply.Refused) != nil {
+			hint = "the lines with ! say why; correct the policy"
+		}
 		if s.Plan.AtLimit {
 			hint = "the account's limits are applied too; run apply again when it is below them"
 		}
@@ -266,7 +273,7 @@ func (s *Stores) Conclude() error {
 
 // settleConsumers checks the consumers again after a change, deletes those that violate the policy if asked to, and updates the history.
 func (s *Stores) settleConsumers() (err error) {
-	if s.steps == nil || s.req.PlanOnly {
+	if s.steps == nil || s.req.PlanOnly || s.req.Interim {
 		return nil
 	}
 	if s.Plan.Applied {

@@ -8,7 +8,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/guarantee"
 )
 
-
 var transferSuite = guarantee.Suite[transferHarness]{
 	Name: "4 honest runs",
 	Checks: []guarantee.Check[transferHarness]{
