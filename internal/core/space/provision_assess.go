@@ -3,6 +3,7 @@ package space
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -103,7 +104,7 @@ func (p *spacePlanner) assessGrants() error {
 		return err
 	}
 	p.assessed.Add(rows...)
-	return cmp.Or(p.noteReissues(slice.Group(rows, func(i apply.Item) string { return i.Name })), p.noteScopedUsers())
+	return cmp.Or(p.noteReissues(sorted.Set(slice.Map(rows, func(i apply.Item) string { return i.Name }))), p.noteScopedUsers())
 }
 
 // checkLifecycles reports the durables that could be provisioned for no holder.
@@ -142,19 +143,20 @@ func (p *spacePlanner) auditInvariants() {
 	}
 }
 
-// noteReissues counts the credentials that the new version would mint differently. edits are by profile.
-func (p *spacePlanner) noteReissues(edits map[string][]apply.Item) error {
+// noteReissues counts the credentials of edited profiles that the new version would mint differently.
+func (p *spacePlanner) noteReissues(edited []string) error {
 	issued, err := p.dir.Issued(p.name, p.env.Now())
 	if err == nil {
 		issued, err = stillValid(p.dir, p.name, issued)
 	}
 	byProfile := slice.Group(issued, func(i keydir.Issued) string { return i.Profile })
 	old := p.versions.Old.Contract
-	for _, profile := range sorted.Keys(edits) {
-		newTerms := slices.ContainsFunc(edits[profile], func(i apply.Item) bool { return i.Key != assess.KeyRow })
+	versions := &memo[string, *assess.Version]{}
+	for _, profile := range edited {
 		stale := slice.Filter(byProfile[profile], func(i keydir.Issued) bool {
 			follows := slices.ContainsFunc(p.info.Scoped, func(k keydir.ScopedKey) bool { return k.Key == i.Issuer })
-			return !follows && (newTerms || lostBy(old, p.contract, p.recorded, i) != "" || lostBy(p.contract, old, p.recorded, i) != "")
+			was, unread := versions.get(i.Contract, func() (*assess.Version, error) { return p.mintedUnder(i.Contract) })
+			return !follows && (unread != nil || p.mintsOtherwise(was, i))
 		})
 		if len(stale) == 0 || p.contract.Profiles[profile] == nil {
 			continue
@@ -164,6 +166,24 @@ func (p *spacePlanner) noteReissues(edits map[string][]apply.Item) error {
 			Reason: "a credential keeps what it was minted with, so mint again for " + apply.Names(names)})
 	}
 	return err
+}
+
+// mintedUnder loads the version in the record of a credential. That of an earlier release has none.
+func (p *spacePlanner) mintedUnder(version string) (*assess.Version, error) {
+	inForce, _ := p.recorded.version() // readVersions has read it
+	if version == "" || version == inForce {
+		return p.versions.Old, nil
+	}
+	was, placed, err := Choice{}.Load(p.recorded.earlier(version))
+	if err != nil {
+		return nil, err
+	}
+	return assess.NewVersion(was, placed, p.name, p.recorded.Replicas)
+}
+
+func (p *spacePlanner) mintsOtherwise(was *assess.Version, i keydir.Issued) bool {
+	sameTerms := maps.Equal(was.Terms(i.Profile), p.versions.Next.Terms(i.Profile))
+	return !sameTerms || lostBy(was.Contract, p.contract, p.recorded, i) != "" || lostBy(p.contract, was.Contract, p.recorded, i) != ""
 }
 
 // noteScopedUsers names the live subscriptions that end. Only the users of a scoped key follow a contract at once.

@@ -69,7 +69,7 @@ func (c Change) harms(asked *inquiry) (items []apply.Item) {
 		held := newContents(s, asked)
 		var settings []apply.Item
 		if c.Moment != Done {
-			settings = held.ofSettings(c.Revertible)
+			settings = append(held.ofSettings(c.Revertible), held.turnedAway(c.Next.Policy)...)
 		}
 		shrinks := slices.ContainsFunc(settings, apply.Item.NeedsForce)
 		items = append(items, append(settings, newBacklog(&c, held).items(shrinks)...)...)

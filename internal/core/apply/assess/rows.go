@@ -2,7 +2,6 @@ package assess
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"reflect"
@@ -30,8 +29,8 @@ func (c Change) Rows() (items []apply.Item) {
 	}
 	for _, name := range sorted.Set(contract.DeclaredProfiles(c.Old.Contract), contract.DeclaredProfiles(c.Next.Contract)) {
 		item := apply.Item{Kind: apply.KindProfile, Name: name, Effect: apply.Change}
-		was := c.Old.termsOf(name)
-		is := c.Next.termsOf(name)
+		was := c.Old.stated(name)
+		is := c.Next.stated(name)
 		switch {
 		case was == nil:
 			item.Mark = apply.Add
@@ -49,54 +48,34 @@ func (c Change) Rows() (items []apply.Item) {
 		}
 		items = append(items, c.rowsOf(name)...)
 	}
-	return append(items, c.declarations()...)
+	return slices.Concat(items, c.declarations(), c.clauses())
 }
 
-// declarations is about the consumers that are made later, for one holder at a time. No step shows their new settings.
-func (c Change) declarations() (items []apply.Item) {
-	places := c.Next.Places()
-	settings := func(d *contract.Consumer) resources.Config {
-		text, _ := json.Marshal(d.Config) // plain values
-		config, _ := resources.Decode(text)
-		all := resources.Config{"start": string(d.Start), "filter": cmp.Or(d.Filter, &contract.Template{}).Source}
-		maps.Copy(all, config)
-		delete(all, "deliver_policy") // start says the same
-		return all
-	}
-	for _, d := range sorted.Values(c.Next.Consumers) {
-		was := c.Old.Consumers[d.ID]
-		if was == nil || d.Standing {
-			continue
-		}
-		lines := byName(c.Next.Lines(places[d.Resource]))[d.Name.Source]
-		readers := sorted.Set(slice.Map(lines, func(l Line) string { return l.Profile }))
-		for _, change := range resources.Diff(settings(was), settings(d)) {
-			text := change.String() + ", for those that are provisioned from now on"
-			if len(readers) > 0 {
-				text += "; read by " + apply.Names(readers)
-			}
-			items = append(items, apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: places[d.Resource].Stream + "/" + d.Name.Source,
-				Effect: apply.Note, Text: text})
-		}
-	}
-	return items
-}
-
-// termsOf returns what a profile states beside its rows, or nil if there is no such profile.
-func (v *Version) termsOf(name string) map[string]string {
+// Terms returns what a credential of a profile has beside its rows, or nil if there is no such profile.
+func (v *Version) Terms(name string) map[string]string {
 	p := v.Profiles[name]
 	if p == nil {
 		return nil
 	}
-	terms := map[string]string{
+	return map[string]string{
 		"account":           v.account(v.topology.Account(p.Name, p.Home)),
-		"trust":             p.Trust,
 		"lifetime":          fmt.Sprintf("%s, %v, at most %v", p.Lifetime.Class, p.Lifetime.Default, max(p.Lifetime.Default, p.Lifetime.Max)),
 		"connection types":  strings.Join(p.ConnectionTypes(), ", "),
 		"source_networks":   strings.Join(p.SourceNetworks, ", "),
 		"max_subscriptions": strings.TrimPrefix(fmt.Sprint(p.Subs), "0"),
 		"max_payload":       strings.TrimPrefix(fmt.Sprint(p.MaxPayload), "0"),
 	}
+}
+
+// stated is Terms with what decides whether a credential can be minted.
+func (v *Version) stated(name string) map[string]string {
+	terms := v.Terms(name)
+	if terms == nil {
+		return nil
+	}
+	p := v.Profiles[name]
+	terms["trust"] = p.Trust
+	terms["gate"] = fmt.Sprint(v.GateOf(p))
 	for _, param := range describe.Params(v.Contract, p) {
 		terms["parameter "+param.Name] = strings.TrimSpace(param.Shape + " " + param.Default)
 	}
@@ -180,7 +159,7 @@ func beyond(one, other map[string][]compile.Grant) (found []compile.Grant) {
 			if _, differs := apply.Uncovered(other[account], one[account][i:i+1], g.Deny); differs {
 				g.Stored = nil
 				found = append(found, g)
-			} else if further := resources.Uncovered(g.Stored, pulled); further != "" && !g.Deny {
+			} else if further := resources.Uncovered(g.Stored, pulled); further != "" && !g.Deny && subject.Covers(subject.API+">", g.Entry.Pattern) {
 				g.Stored = []subject.Pattern{further}
 				found = append(found, g)
 			}

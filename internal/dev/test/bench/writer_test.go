@@ -136,6 +136,10 @@ func BenchmarkLongLog(b *testing.B) {
 	log := filepath.Join(sites["long"].home, ".cotal", "spaces", "s0", keydir.LogFile)
 	text := string(must.Get(os.ReadFile(log)))
 	write(log, strings.Repeat(text, timing.Size(100_000, 100)/strings.Count(text, "\n")+1))
+	applyInTurns(b, sites)
+}
+
+func applyInTurns(b *testing.B, sites map[string]*site) {
 	ways := timing.Ways{}
 	for name, s := range sites {
 		ways[name] = func(b *testing.B) {
@@ -145,4 +149,9 @@ func BenchmarkLongLog(b *testing.B) {
 		}
 	}
 	timing.Turns(b, 20, ways)
+}
+
+// BenchmarkLongPlan compares an unchanged apply with that of 1.0.0, which assessed no flows.
+func BenchmarkLongPlan(b *testing.B) {
+	applyInTurns(b, map[string]*site{"now": newSite(b, program(), 1), "release": newSite(b, released(b, "55d30804"), 1)})
 }
