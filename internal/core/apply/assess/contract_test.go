@@ -103,6 +103,8 @@ func annHas(waiting uint64) func(*assess.Change) {
 	}
 }
 
+const expires = "with the lower inactive_threshold the server deletes it once it is idle, and its reader loses its position"
+
 func TestHarmsOfAContract(t *testing.T) {
 	const ann = " LOG_main/log_ann: "
 	stranded := lines{"deletes" + ann + "4 waiting messages lose their reader"}
@@ -131,6 +133,8 @@ func TestHarmsOfAContract(t *testing.T) {
 			lines{"note" + ann + "keeps its old ack_wait until its holder is provisioned again"}},
 		{"a setting that cannot", "ack: «explicit|all», ack_wait: 60s, start: after", behind,
 			lines{"note" + ann + "keeps its old ack_policy and goes on delivering by that, and provisioning fails for whoever uses it"}},
+		{"an expiry", "«|inactive_threshold: 1h, »start: after", behind,
+			lines{"deletes" + ann + expires, "note" + ann + "keeps its old inactive_threshold until its holder is provisioned again"}},
 		{"shorter age", "retention: limits«|, max_age: 1h»", behind,
 			lines{"deletes LOG_main: the new max_age deletes 10 messages (it holds 10 messages, the oldest from 4h ago)"}},
 	} {
@@ -158,6 +162,42 @@ func TestFlowsOfAContract(t *testing.T) {
 	}
 }
 
+func TestFilterOfAHoldersDurable(t *testing.T) {
+	own := tiny(t, edits{`filter: "{P}.log.«|{user}.»>", pull`})
+	all := tiny(t, nil)
+	const later = ", for those that are provisioned from now on; read by reader"
+	for _, c := range []struct {
+		name   string
+		change assess.Change
+		want   []string
+	}{
+		{"wider", assess.Between(own, all), []string{"+ reader row LOG-BIND: consume info,next,ack logD",
+			`! LOG_main/log_{user} filter: "{P}.log.{user}.>" → "{P}.log.>"` + later}},
+		{"narrower", assess.Between(all, own), []string{"- reader row LOG-BIND: consume info,next,ack logD",
+			`! LOG_main/log_{user} filter: "{P}.log.>" → "{P}.log.{user}.>"` + later}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			others := slice.Filter(c.change.Rows(), func(i apply.Item) bool { return i.Name != "keeper" }) // its grant spells the filter
+			equal(t, c.want, slice.Map(others, rowOf))
+		})
+	}
+}
+
+func TestReaderOfANewCopy(t *testing.T) {
+	const stream = `«|COPY: {name: "COPY_{space}", subjects: [copy], sources: [LOG], account: main, allow_direct: true, cite: "§2"}` +
+		"\n  »LOG: {name"
+	gain := lines{"note COPY_main: messages of tiny.main.log.> can now reach writer [reaches writer]"}
+	for row, want := range map[string]lines{
+		`read: {stream: COPY, how: msg-get, why: data}`: gain,
+		`api: "STREAM.MSG.GET.{COPY}"`:                  gain,
+		`api: "DIRECT.GET.{COPY}"`:                      gain,
+		`api: "CONSUMER.MSG.NEXT.{COPY}.>"`:             gain,
+		`api: "STREAM.INFO.{COPY}"`:                     nil,
+	} {
+		t.Run(row, func(t *testing.T) { want.check(t, flows(edits{stream, withRow("profile: writer, " + row)}.change(t))) })
+	}
+}
+
 func TestRenamedBucket(t *testing.T) {
 	const renamed = `name: "«tiny|small»_{space}"`
 	for _, c := range []struct {
@@ -180,24 +220,25 @@ func TestRenamedBucket(t *testing.T) {
 }
 
 func TestInactiveThreshold(t *testing.T) {
-	const text = " LOG_main/index: with the lower inactive_threshold the server deletes it once it is idle, with its position"
+	const text = " LOG_main/index: " + expires
 	for _, c := range []struct {
 		name, retention, was string
-		waiting              uint64
+		done, waiting        uint64
 		want                 lines
 	}{
-		{"the stream keeps the messages", "limits", "", 4, lines{"note" + text}},
-		{"they go with the consumer", "interest", "", 4, lines{"deletes" + text}},
-		{"none waits", "interest", "", 0, lines{"note" + text}},
-		{"lower", "interest", ", inactive_threshold: 2h", 4, lines{"deletes" + text}},
-		{"the same", "interest", ", inactive_threshold: 1h", 4, nil},
-		{"higher", "interest", ", inactive_threshold: 1m", 4, nil},
+		{"the stream keeps the messages", "limits", "", 6, 4, lines{"deletes" + text}},
+		{"they go with the consumer", "interest", "", 0, 4, lines{"deletes" + text}},
+		{"none waits", "interest", "", 10, 0, lines{"deletes" + text}},
+		{"never used", "limits", "", 0, 0, lines{"note" + text}},
+		{"lower", "interest", ", inactive_threshold: 2h", 6, 4, lines{"deletes" + text}},
+		{"the same", "interest", ", inactive_threshold: 1h", 6, 4, nil},
+		{"higher", "interest", ", inactive_threshold: 1m", 6, 4, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			with := func(setting string) *assess.Version {
 				return tiny(t, edits{"retention: «limits|" + c.retention + "»", "start: all«|" + setting + "»"})
 			}
-			index := durable{name: "index", filters: "tiny.main.log.>", done: 10 - c.waiting, pending: c.waiting}
+			index := durable{name: "index", filters: "tiny.main.log.>", done: c.done, pending: c.waiting}
 			change := assess.Between(with(c.was), with(", inactive_threshold: 1h"))
 			observed(counts{"tiny.main.log.bob.news": 10}, index)(&change)
 			change.Stores[0].Consumers[0].Config = change.Old.Shape.Durables[0].Config

@@ -62,7 +62,7 @@ func TestNewRetention(t *testing.T) {
 		{"no consumer", policy, seen{observed(ten)}, deletes("10")},
 		{"some were processed", policy, seen{someWait}, deletes("6")},
 		{"none was acknowledged", policy, seen{working}, harmless},
-		{"a subject has no consumer", policy, seen{observed(ten, ofA)}, deletes("7")},
+		{"a subject has no consumer", policy, seen{observed(ten, ofA)}, deletes("up to 7")},
 		{"each has one", policy, seen{observed(ten, ofA, ofB)}, harmless},
 		{"two may wait for the same", policy, seen{observed(ten, ofB, durable{name: "all", done: 5, pending: 5})}, deletes("up to 3")},
 		{"the consumers are not known", policy, seen{observed(ten), unlisted}, deletes("up to 10")},

@@ -85,18 +85,21 @@ func (w *contractWorld) mintAll() map[string]contractLogin {
 	}
 	logins := map[string]contractLogin{}
 	for name, user := range contractUsers {
-		params := map[string]any{"connId": contractID}
-		maps.Copy(params, user.Params)
-		credential, err := w.minter.Mint(w.Context(), contractSpace, spaces.User{Profile: user.Profile, Params: params})
-		if err != nil {
-			logins[name] = contractLogin{refusal: err.Error()}
-			continue
-		}
-		c := natstest.Must(jwt.DecodeUserClaims(credential.JWT()))(w)
-		permissions := fmt.Sprint(sorted.Set(c.Pub.Allow), sorted.Set(c.Pub.Deny), sorted.Set(c.Sub.Allow), sorted.Set(c.Sub.Deny))
-		logins[name] = contractLogin{credential: credential, permissions: permissions}
+		logins[name] = w.mint(user)
 	}
 	return logins
+}
+
+func (w *contractWorld) mint(user spaces.User) contractLogin {
+	params := map[string]any{"connId": contractID}
+	maps.Copy(params, user.Params)
+	credential, err := w.minter.Mint(w.Context(), contractSpace, spaces.User{Profile: user.Profile, Params: params})
+	if err != nil {
+		return contractLogin{refusal: err.Error()}
+	}
+	c := natstest.Must(jwt.DecodeUserClaims(credential.JWT()))(w)
+	permissions := fmt.Sprint(sorted.Set(c.Pub.Allow), sorted.Set(c.Pub.Deny), sorted.Set(c.Sub.Allow), sorted.Set(c.Sub.Deny))
+	return contractLogin{credential: credential, permissions: permissions}
 }
 
 // renewLogins mints again, and disconnects the users whose permissions differ.

@@ -126,18 +126,27 @@ func (w *contractWorld) judge(plan contractResult, before, after contractView) {
 		}
 	}
 	w.checkFigures(plan, before.contractState, provisioned, harms)
-	if len(harms) > 0 {
+	w.countChange(plan, len(harms) > 0)
+}
+
+func (w *contractWorld) countChange(plan contractResult, harmful bool) {
+	if harmful {
 		w.counts[contractHarmful]++
 		return
 	}
 	w.counts[contractHarmless]++
 	if plan.code != 0 {
 		w.counts[contractNeedless]++
-		w.Logf("seed %d: harmless, but refused:%s\n%v", w.seed, after.version.changedFrom(before.version), plan.harms())
+		w.Logf("seed %d: harmless, but refused:%s\n%v", w.seed, w.applied.changedFrom(w.earlier[len(w.earlier)-1]), plan.harms())
 	}
 }
 
 var contractInvariant = regexp.MustCompile(`violates invariant (C\d+)`)
+
+func (r contractResult) namesInvariantOf(refusal string) bool {
+	code := contractInvariant.FindStringSubmatch(refusal)
+	return code != nil && slices.ContainsFunc(r.Items, func(i contractItem) bool { return strings.Contains(i.Name+i.Text, code[1]) })
+}
 
 // checkProfiles checks that the plan names each profile whose permissions differ, and the invariant for which mint now refuses one.
 func (w *contractWorld) checkProfiles(plan contractResult, before, after contractView) {
@@ -155,8 +164,7 @@ func (w *contractWorld) checkProfiles(plan contractResult, before, after contrac
 			continue
 		}
 		w.counts["credentials that mint refuses"]++
-		code := contractInvariant.FindStringSubmatch(login.refusal)
-		if code == nil || !slices.ContainsFunc(plan.Items, func(i contractItem) bool { return strings.Contains(i.Name+i.Text, code[1]) }) {
+		if !plan.namesInvariantOf(login.refusal) {
 			w.fail("mint refuses a profile for a reason that the plan does not name", "%s", login.refusal)
 		}
 	}

@@ -33,8 +33,8 @@ const (
 
 // TestChangeContract edits an export of Cotal's contract and runs provision space, while read and unread messages are on a real server.
 // No message may be deleted, stranded or repeated without consent to that harm, and a refused run changes nothing. The figures of the
-// plan are true, and it names each profile whose new credentials differ. Under 5 % of the harmless changes may need consent.
-// The test takes the flags of TestChange, but shrinks nothing.
+// plan are true, and it names each profile whose new credentials differ or read more.
+// Under 5 % of the harmless changes may need consent. The test takes the flags of TestChange, but shrinks nothing.
 //
 //	go test -tags integration ./cmd/cotalctl/internal/seeded/change -run 'TestChangeContract$' -v -changes 1000 -keep-going -timeout 1h
 func TestChangeContract(t *testing.T) {
@@ -145,9 +145,10 @@ func contractPlay(t *testing.T, seed uint64, counts map[string]int) (failures ma
 		state := w.state()
 		w.change(w.draw(state), state)
 		if len(failures) > 0 && !*changeKeepGoing {
-			break
+			return failures
 		}
 	}
+	w.end()
 	return failures
 }
 

@@ -18,7 +18,7 @@ import (
 
 // This file runs provision space as an operator does: first without consent, and then with the consent that it asks for.
 
-type contractItem struct{ Mark, Kind, Name, Text, Measured, Effect, Consent string }
+type contractItem struct{ Mark, Kind, Name, Text, Measured, Effect, Consent, Reaches string }
 
 func (i contractItem) needsForce() bool { return changeItem{Effect: i.Effect}.needsForce() }
 
@@ -84,20 +84,29 @@ func (w *contractWorld) provision(before contractState, flags ...string) (r cont
 	return r
 }
 
-// change tries to apply a version, and judges the result.
-func (w *contractWorld) change(next contractVersion, state contractState) {
+// change tries to apply a version, and judges the result. It returns what apply does.
+func (w *contractWorld) change(next contractVersion, state contractState) *contractResult {
+	before := w.observe(state)
+	plan := w.apply(next, state)
+	if plan != nil {
+		w.judge(*plan, before, w.observe(w.state()))
+	}
+	return plan
+}
+
+// apply returns the plan of the run without consent, or nil if no consent can apply the version.
+func (w *contractWorld) apply(next contractVersion, state contractState) *contractResult {
 	changed := next.changedFrom(w.applied)
 	w.counts["changes"]++
 	w.note("edit:%s", changed)
 	w.write(next)
-	before := w.observe(state)
 	first := w.firstRun(state)
 	switch {
 	case first.lacksOnlyConsent():
 		w.consent(state, first)
 	case first.code != 0:
 		w.checkRefusal(changed, first)
-		return
+		return nil
 	case len(first.harms()) > 0:
 		w.fail("a run with a harm exits with 0 without consent", "%v", first.harms())
 	}
@@ -105,7 +114,7 @@ func (w *contractWorld) change(next contractVersion, state contractState) {
 	w.earlier = append(w.earlier, w.applied)
 	w.applied = next
 	w.renewLogins()
-	w.judge(first, before, w.observe(w.state()))
+	return &first
 }
 
 // firstRun runs without consent, sometimes after a plan.

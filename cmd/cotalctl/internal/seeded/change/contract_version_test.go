@@ -21,9 +21,9 @@ import (
 
 // contractPart is a place in the contract.
 type contractPart struct {
-	kind string // store, durable, row, addition or comment
+	kind string // store, durable, setting (of a durable), row, addition or comment
 	id   string
-	key  string // of a store or row; "" is the whole row
+	key  string // of a store, setting or row; "" is the whole row
 }
 
 func (p contractPart) String() string { return strings.TrimSpace(p.kind + " " + p.id + " " + p.key) }
@@ -31,7 +31,10 @@ func (p contractPart) String() string { return strings.TrimSpace(p.kind + " " + 
 // contractVersion has the parts that differ from the export, with their values.
 type contractVersion map[contractPart]string
 
-var contractHasNotes = contractPart{kind: "addition", id: "NOTES"}
+var (
+	contractHasNotes = contractPart{kind: "addition", id: "NOTES"}
+	contractHasCopy  = contractPart{kind: "addition", id: "COPY"}
+)
 
 const (
 	contractResources = "resources.yaml"
@@ -66,12 +69,28 @@ const (
 `
 )
 
+const contractCopyStream = `  COPY:
+    name: "COPY_{space}"
+    subjects: ["{P}.copy.>"]
+    sources: [DM]
+    account: space
+    cite: test
+    owners: {write: [], read: [operator, provisioner]}
+
+`
+
 // contractAdditions has the rows that a version can add. SPY breaks an invariant.
 var contractAdditions = map[string]string{
 	"NOTES": `
 - {id: NOTES-SEND, profile: operator, publish: "{P}.notes.a.*", class: direct, cite: test}
 - {id: NOTES-MAKE, profile: provisioner, consume: {durable: notesD, verbs: [create, info]}, class: mediated, cite: test}
 - {id: NOTES-BIND, profile: observer, consume: {durable: notesD, verbs: [info, next, ack]}, class: direct, cite: test}
+`,
+	"COPY-READ": `
+- {id: COPY-READ, profile: operator, read: {stream: COPY, how: msg-get, why: data}, class: direct, cite: test}
+`,
+	"COPY-API": `
+- {id: COPY-API, profile: operator, api: "STREAM.MSG.GET.{COPY}", class: direct, cite: test}
 `,
 	"SPY": `
 - {id: SPY, profile: operator, subscribe: "{P}.inst.>", class: direct, cite: test}
@@ -146,6 +165,11 @@ func (v contractVersion) edit(file, text string) string {
 		switch {
 		case part.kind == "store" && file == contractResources:
 			text = contractSetKey(text, "\n  "+part.id+":", "    ", part.key, v[part])
+		case part.kind == "setting" && file == contractResources:
+			stores, consumers, _ := strings.Cut(text, "\nconsumers:")
+			text = stores + "\nconsumers:" + contractSetKey(consumers, "\n  "+part.id+":", "    ", part.key, v[part])
+		case part == contractHasCopy && file == contractResources:
+			text = strings.Replace(text, "\nstreams:\n", "\nstreams:\n"+contractCopyStream, 1)
 		case part.kind == "row":
 			text = contractSetKey(text, "\n- id: "+part.id+"\n", "  ", part.key, v[part])
 		case part.kind == "durable":
