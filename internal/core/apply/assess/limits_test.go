@@ -24,7 +24,7 @@ func TestLowerLimit(t *testing.T) {
 		{"higher", withStream("max_msgs: «10|11»", ""), seen{full}, nil},
 		{"lifted", withStream("«max_age: 5h|»", ""), seen{full}, nil},
 		{"empty stream", adding("max_msgs: 1"), seen{observed(nil)}, nil},
-		{"only for new messages", adding("max_msg_size: 1"), seen{full}, nil},
+		{"only for new messages", adding("max_msg_size: 50"), seen{full}, lines{"note S: refuses messages above 50 bytes from now on"}},
 		{"the run is over", adding("max_msgs: 9"), seen{full, at(assess.Done)}, nil},
 		{"size", adding("max_bytes: 750"), seen{full}, lines{"deletes S: the new max_bytes deletes about 3 messages" + sized}},
 		{"size fits", adding("max_bytes: 1000"), seen{full}, lines{"note S: the new max_bytes deletes nothing now" + sized}},
@@ -103,7 +103,8 @@ func TestDiscard(t *testing.T) {
 	runCases(t, harms, []policyCase{
 		{"new, above the count", staysNew("max_msgs: 9"), full, lines{"deletes S: the new max_msgs" + refuses}},
 		{"new, above the size", staysNew("max_bytes: 999"), full, lines{"deletes S: the new max_bytes" + refuses}},
-		{"new, within", staysNew("max_msgs: 11"), full, lines{"note S: the new max_msgs deletes nothing now" + holds}},
+		{"new, within", staysNew("max_msgs: 11"), full, lines{"note S: the new max_msgs deletes nothing now" + holds,
+			"note S: with discard: new, it refuses new messages whenever it is at a limit"}},
 		{"new, no way back is promised", staysNew("max_msgs: 9"), seen{observed(ten), noWayBack}, lines{"note S: the new max_msgs" + refuses}},
 		{"new, history", staysNew("max_msgs_per_subject: 2"), full, lines{"deletes S: the new max_msgs_per_subject deletes 6 messages" + holds}},
 		{"old, above the count", turnsOld("max_msgs: 8"), full, lines{"deletes S: with discard: old, its max_msgs deletes 2 messages" + holds}},
