@@ -109,12 +109,15 @@ func (r rig) liveness(t *testing.T) {
 // stall tests a client that stops reading but keeps sending, so the ping timeout never fires.
 func (r rig) stall(t *testing.T) {
 	at := r.serve(socket.Limits{Ping: time.Second, Stall: 2 * time.Second})
-	c, watcher := open(t, at, r.Token("all"), "both", ""), open(t, at, r.Token("viewer"), "consumer", "")
+	watcher := open(t, r.a, r.Token("viewer"), "consumer", "") // there it may be silent for more than a second
+	emitter := open(t, r.a, r.Token("coder"), "emitter", "")
+	c := open(t, at, r.Token("all"), "both", "")
 	c.sync(event("stall-claim", 0))
+	watcher.awaitClaims("stall-claim", 1)
 	for i := range 40 { // together more than the kernel buffers
 		c.subscribe(fmt.Sprint(i), "stall", "")
 	}
-	open(t, r.a, r.Token("coder"), "emitter", "").send(event("stall", 0, `"subject":"`+strings.Repeat("x", 900<<10)+`"`))
+	emitter.send(event("stall", 0, `"subject":"`+strings.Repeat("x", 900<<10)+`"`))
 	aeptest.Eventually(t, "the end of the link", func() bool {
 		c.send(`{"type":"pong"}`)
 		return watcher.roster("stall-claim") == nil
