@@ -24,7 +24,7 @@ func (s contents) turnedAway(policy bool) (items []apply.Item) {
 			text = "with discard: new, it refuses new messages whenever it is at a limit"
 		case c.Field == "no_ack" && on:
 			text = "with no_ack, a publisher that waits for its acknowledgement gets none"
-		case c.Field == "retention" && c.New == interest && s.Messages == 0:
+		case c.Field == "retention" && c.New == interest && (s.Messages == 0 || !policy):
 			text = "from now on it keeps a message only while a consumer waits for it"
 		case policy:
 		case strings.HasPrefix(c.Field, "allow_") && !on, strings.HasPrefix(c.Field, "deny_") && on:

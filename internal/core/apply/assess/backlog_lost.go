@@ -55,6 +55,9 @@ func (b *backlog) retuned(d delivery, change resources.Change) {
 	case !lowers(change):
 	case change.Field == "max_deliver":
 		b.found.count(d, apply.Deletes, Amount{c.Unacked, true}, unackedMessage, "with the lower max_deliver it can give up on %s")
+	case change.Field == "inactive_threshold" && b.retention() == interest && c.Pending+c.Unacked > 0:
+		const text = "with the lower inactive_threshold the server deletes it once it is idle, and that deletes %s"
+		b.found.count(d, apply.Deletes, Amount{c.Waiting(b.Store.Store), true}, waitingMessage, text)
 	case change.Field == "inactive_threshold":
 		used := b.Messages > 0 && c.Delivered.Count+c.Pending > 0
 		b.found.say(d, harmIf(used), "with the lower inactive_threshold the server deletes it once it is idle, and its reader loses its position")
@@ -108,8 +111,9 @@ func (b *backlog) abandoned(d delivery) {
 	if len(heirs) > 0 && heirs[0].ofHolders() && b.hasTwin(c, heirs[0]) {
 		return
 	}
-	stranded := b.unread(c, append(Reach(slice.Filter(heirs, Line.takesOver)), b.rewound...))
-	stranded.Bound = stranded.Bound || d.was[0].ofHolders() && len(heirs)+len(naming(b.after, d.name)) > 0
+	takesOver := func(heir Line) bool { return heir.takesOver() || heir.renames(d.was[0]) && b.retention() != workQueue }
+	stranded := b.unread(c, append(Reach(slice.Filter(heirs, takesOver)), b.rewound...))
+	stranded.Bound = stranded.Bound || b.mayBeTaken(d) || d.was[0].ofHolders() && len(heirs)+len(naming(b.after, d.name)) > 0
 	b.found.count(d, effect, stranded, waitingMessage, loseReader)
 	if len(heirs) == 0 {
 		return
@@ -124,6 +128,13 @@ func (b *backlog) abandoned(d delivery) {
 	case heir.start != contract.StartNew:
 		b.found.count(d, effect, b.repeated(c, heir), "processed message", heir.Name+" takes its place and gets %s again; "+b.toKeep(d.was[0], heir))
 	}
+}
+
+// mayBeTaken reports whether another worker of a work queue gets subjects of a consumer, and so the messages that lie ahead of it.
+func (b *backlog) mayBeTaken(d delivery) bool {
+	return b.retention() == workQueue && slices.ContainsFunc(b.after, func(l Line) bool {
+		return !l.Names(d.name) && b.made[l.Name] != nil && subject.AnyOverlap(l.Reach(), d.consumer.Config.Filters())
+	})
 }
 
 // hasTwin reports whether the holder of a consumer has one of a new line already, which waits for the same messages.
@@ -182,7 +193,7 @@ func (b *backlog) narrowed(d delivery, filters []subject.Pattern, effect apply.E
 	}
 	heirs := slice.Filter(b.added, func(l Line) bool { return b.comesInTime(l) && !subject.AnyOverlap(l.Reach(), filters) })
 	rest := b.unread(c, slices.Concat(Reach(heirs), b.rewound, filters))
-	rest.Bound = rest.Bound || c.Unacked > 0
+	rest.Bound = rest.Bound || c.Unacked > 0 || b.mayBeTaken(d)
 	switch {
 	case d.consumer.Left && deletes:
 		lost.Bound = true // another consumer may want some

@@ -72,6 +72,8 @@ func TestRows(t *testing.T) {
 		{"deny removed", edits{withoutRow("LOG-DENY-CREATE")}, []string{"- reader row LOG-DENY-CREATE: deny api CONSUMER.{tail}"}},
 		{"changed by a resource", edits{`name: "«index|search»"`},
 			[]string{"- keeper row KEEP-INDEX: consume create,info indexD", "+ keeper row KEEP-INDEX: consume create,info indexD"}},
+		{"durable kept", edits{"{consumer: logD«|, keep: true»}"},
+			[]string{"! tiny durable logD of lifecycle user: provisioned, and deleted with its holder → provisioned, and kept"}},
 		{"lifetime", edits{"max: «30d|2d»"},
 			[]string{"! reader lifetime standing, 24h0m0s, at most 720h0m0s → standing, 24h0m0s, at most 48h0m0s"}},
 		{"new profile", edits{guest}, []string{"+ guest ", "+ guest row INBOX: subscribe _INBOX_{connId}.>"}},
@@ -188,11 +190,15 @@ func TestReaderOfANewCopy(t *testing.T) {
 		"\n  »LOG: {name"
 	gain := lines{"note COPY_main: messages of tiny.main.log.> can now reach writer [reaches writer]"}
 	for row, want := range map[string]lines{
-		`read: {stream: COPY, how: msg-get, why: data}`: gain,
-		`api: "STREAM.MSG.GET.{COPY}"`:                  gain,
-		`api: "DIRECT.GET.{COPY}"`:                      gain,
-		`api: "CONSUMER.MSG.NEXT.{COPY}.>"`:             gain,
-		`api: "STREAM.INFO.{COPY}"`:                     nil,
+		`read: {stream: COPY, how: msg-get, why: data}`:                      gain,
+		`api: "STREAM.MSG.GET.{COPY}"`:                                       gain,
+		`api: "DIRECT.GET.{COPY}"`:                                           gain,
+		`api: "CONSUMER.MSG.NEXT.{COPY}.>"`:                                  gain,
+		`read: {stream: COPY, how: direct-get, key: "{P}.log.>", why: data}`: gain,
+		`api: "DIRECT.GET.{COPY}.>"`:                                         gain,
+		`api: "CONSUMER.MSG.NEXT.{COPY}.*"`:                                  gain,
+		`api: "CONSUMER.CREATE.{COPY}.>"`:                                    gain,
+		`api: "STREAM.INFO.{COPY}"`:                                          nil,
 	} {
 		t.Run(row, func(t *testing.T) { want.check(t, flows(edits{stream, withRow("profile: writer, " + row)}.change(t))) })
 	}
@@ -221,16 +227,17 @@ func TestRenamedBucket(t *testing.T) {
 
 func TestInactiveThreshold(t *testing.T) {
 	const text = " LOG_main/index: " + expires
+	dropped := lines{"deletes" + strings.Replace(text, "its reader loses its position", "that deletes up to 4 waiting messages", 1)}
 	for _, c := range []struct {
 		name, retention, was string
 		done, waiting        uint64
 		want                 lines
 	}{
 		{"the stream keeps the messages", "limits", "", 6, 4, lines{"deletes" + text}},
-		{"they go with the consumer", "interest", "", 0, 4, lines{"deletes" + text}},
+		{"they go with the consumer", "interest", "", 0, 4, dropped},
 		{"none waits", "interest", "", 10, 0, lines{"deletes" + text}},
 		{"never used", "limits", "", 0, 0, lines{"note" + text}},
-		{"lower", "interest", ", inactive_threshold: 2h", 6, 4, lines{"deletes" + text}},
+		{"lower", "interest", ", inactive_threshold: 2h", 6, 4, dropped},
 		{"the same", "interest", ", inactive_threshold: 1h", 6, 4, nil},
 		{"higher", "interest", ", inactive_threshold: 1m", 6, 4, nil},
 	} {

@@ -1,9 +1,11 @@
 package assess
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
@@ -159,25 +161,22 @@ func (s site) ends(places map[string]travel.Place) (at owner, subjects []subject
 		if s.version.Policy || slices.Contains(op.Verbs, "next") {
 			return at, s.filters()
 		}
-	case contract.OpRead:
+	case contract.OpAPI:
+		if id := s.rawlyRead(places); id != "" {
+			at.Place = places[id]
+			return at, everything
+		}
+	case contract.OpKV, contract.OpRead:
 		at.Place = places[op.Resource]
 		if op.Key == nil {
 			return at, everything
 		}
-	case contract.OpAPI:
-		if s.Short != "" {
-			break
+		prefix := ""
+		if s.version.Resources[op.Resource].Bucket {
+			prefix = "$KV." + strings.TrimPrefix(at.Stream, "KV_") + "."
 		}
-		for _, id := range sorted.Keys(places) {
-			if s.readsWhole(id, places[id].Stream) {
-				at.Place = places[id]
-				return at, everything
-			}
-		}
-	case contract.OpKV:
-		at.Place = places[op.Resource]
 		for _, key := range s.reach(*op.Key) {
-			subjects = append(subjects, subject.Pattern("$KV."+strings.TrimPrefix(at.Stream, "KV_")+".")+key)
+			subjects = append(subjects, subject.Pattern(prefix)+key)
 		}
 		if slices.Contains(op.Verbs, "put") {
 			at.Stream = ""
@@ -187,8 +186,14 @@ func (s site) ends(places map[string]travel.Place) (at owner, subjects []subject
 	return at, subjects
 }
 
-// readsWhole reports whether a row of a contract has a raw request for any message of a store.
-func (s site) readsWhole(id, stream string) bool {
-	request := strings.Replace(s.Op.Subject.Source, "{"+id+"}", stream, 1)
-	return slices.Contains([]string{"CONSUMER.MSG.NEXT." + stream + ".>", "STREAM.MSG.GET." + stream, "DIRECT.GET." + stream}, request)
+// rawlyRead returns the id of the store that a row in the long form names in a request for messages, or "".
+func (s site) rawlyRead(places map[string]travel.Place) string {
+	for _, request := range []string{"CONSUMER.MSG.NEXT.", "CONSUMER.CREATE.", "CONSUMER.DURABLE.CREATE.", "STREAM.MSG.GET.", "DIRECT.GET."} {
+		if s.Short != "" || !strings.HasPrefix(s.Op.Subject.Source, request) {
+			continue
+		}
+		stream, _, _ := strings.Cut(strings.TrimPrefix(string(cmp.Or(s.reach(s.Op.Subject)...)), request), ".")
+		return cmp.Or(slice.Filter(sorted.Keys(places), func(id string) bool { return places[id].Stream == stream })...)
+	}
+	return ""
 }

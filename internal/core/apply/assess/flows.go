@@ -2,7 +2,6 @@ package assess
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -12,9 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
-	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
-	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -46,6 +43,7 @@ func (c Change) Flows() ([]apply.Item, error) {
 	for _, e := range after.receivers.all {
 		x.gained(e)
 		x.unfed(e)
+		x.answeredTwice(e)
 	}
 	for _, e := range before.receivers.all {
 		x.stopped(e)
@@ -264,18 +262,4 @@ func (s *side) arriving(from travel.Place, sent subject.Pattern, counts func(end
 		}
 	}
 	return parts
-}
-
-// services names who can ask the services that only one side exports. Users outside the version may serve those.
-func (x *comparison) services(has, lacks *side, verb string) {
-	way := func(s deputy.Share) deputy.Share { return deputy.Share{Service: s.Service, From: s.From, To: s.To} }
-	others := slice.Group(lacks.shares, way)
-	for _, share := range slice.Filter(has.shares, func(s deputy.Share) bool { return s.Service }) {
-		covered := slice.Map(others[way(share)], func(s deputy.Share) subject.Pattern { return s.Subject })
-		for _, e := range x.after.senders.at(travel.Place{Account: share.To}, share.Subject) {
-			if resources.Uncovered(subject.Common(has.shared(e, subject.Pub), share.Subject), covered) != "" {
-				x.say(travel.Place{}, has == x.after, fmt.Sprintf("%s of account %s %s be requested by ", share.Subject, share.From, verb), e.profile)
-			}
-		}
-	}
 }

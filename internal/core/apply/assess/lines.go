@@ -21,6 +21,7 @@ type Line struct {
 	apply.Consumer
 
 	// The rest is for a row of a contract.
+	id    string // of the declared consumer
 	names *regexp.Regexp
 	when  []string
 	start contract.Start
@@ -40,6 +41,12 @@ func (l Line) ofHolders() bool { return l.names != nil && !l.Standing }
 // takesOver reports whether the line's consumer is sure to begin with the oldest message.
 func (l Line) takesOver() bool {
 	return !l.ofHolders() && cmp.Or(l.start, contract.StartAll) == contract.StartAll
+}
+
+// renames reports whether the line gives the holders of another the same consumers under a new name, which begin where those began.
+func (l Line) renames(other Line) bool {
+	alike := l.start == other.start && slices.Equal(l.Filters, other.Filters) && l.Profile == other.Profile
+	return alike && l.id != "" && l.id == other.id && l.start != contract.StartNew
 }
 
 // serves reports whether every user of another line has this one too.
@@ -83,7 +90,7 @@ func (v *Version) readingRows() (lines []Line) {
 			continue
 		}
 		forms := s.forms(d.Name)
-		line := Line{names: anyOf(forms), start: d.Start, when: slice.Map(s.When, func(c contract.Cond) string { return fmt.Sprint(c) })}
+		line := Line{id: d.ID, names: anyOf(forms), start: d.Start, when: slice.Map(s.When, func(c contract.Cond) string { return fmt.Sprint(c) })}
 		line.Consumer = apply.Consumer{Profile: s.profile.Name, Resource: d.Resource, Name: d.Name.Source, Standing: d.Standing,
 			Filters: slice.Map(s.filters(), func(p subject.Pattern) string { return string(p) })}
 		if len(forms) == 1 && len(forms[0]) == 1 {

@@ -84,10 +84,12 @@ func (v *Version) stated(name string) map[string]string {
 
 func (c Change) rowsOf(profile string) (items []apply.Item) {
 	named := map[[2]string]bool{}
+	var rows []string // of each item
 	add := func(mark string, grants []compile.Grant) {
 		for _, g := range grants {
 			if key := [2]string{mark, g.Row.ID}; !named[key] {
 				named[key] = true
+				rows = append(rows, g.Row.ID)
 				items = append(items, apply.Item{Mark: mark, Kind: apply.KindProfile, Name: profile, Effect: apply.Change, Key: KeyRow,
 					Text: c.rowText(profile, g)})
 			}
@@ -100,7 +102,17 @@ func (c Change) rowsOf(profile string) (items []apply.Item) {
 		add(apply.Remove, slice.Filter(beyond(had, has), func(g compile.Grant) bool { return alike || !c.Next.states(profile, g.Row) }))
 		add(apply.Add, slice.Filter(beyond(has, had), func(g compile.Grant) bool { return alike || !c.Old.states(profile, g.Row) }))
 	}
+	for i, item := range items {
+		if item.Mark == apply.Remove && !named[[2]string{apply.Add, rows[i]}] && c.Next.holds(profile, rows[i]) {
+			items[i].Text += "; the profile keeps the rest of this row"
+		}
+	}
 	return items
+}
+
+func (v *Version) holds(profile, row string) bool {
+	has := func(r *contract.Row) bool { return r.ID == row && r.Holds(profile) && r.In(v.topology.Name) }
+	return v.Profiles[profile] != nil && slices.ContainsFunc(v.Rows, has)
 }
 
 // states reports whether a profile has a row that is written like one of another version.
@@ -131,13 +143,10 @@ func (c Change) rowText(profile string, g compile.Grant) string {
 		text += "deny "
 	}
 	text += string(g.Row.Op.Kind) + " " + describe.Target(&g.Row.Op)
-	holds := func(v *Version) bool {
-		return v.Profiles[profile] != nil && slices.ContainsFunc(v.Rows, func(r *contract.Row) bool { return r.ID == g.Row.ID && r.Holds(profile) })
-	}
 	if g.Stored != nil {
 		return fmt.Sprintf("%s (differs in that it delivers %s)", text, g.Stored[0])
 	}
-	if holds(c.Old) && holds(c.Next) && string(g.Entry.Pattern) != g.Row.Op.Subject.Source {
+	if c.Old.holds(profile, g.Row.ID) && c.Next.holds(profile, g.Row.ID) && string(g.Entry.Pattern) != g.Row.Op.Subject.Source {
 		text += fmt.Sprintf(" (differs in %s %s)", g.Dir, g.Entry)
 	}
 	return text

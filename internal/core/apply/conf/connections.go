@@ -85,20 +85,20 @@ func (r *planner) planSubscriptions() error {
 	return nil
 }
 
-// narrowedLogins returns the logins that may lose a subscription, by account and id. One that moves to another account is disconnected.
+// narrowedLogins returns the logins that may lose a subscription, by their present account and their id.
 func (r *planner) narrowedLogins() map[string]map[string]assess.Client {
 	found := map[string]map[string]assess.Client{}
 	for _, l := range r.rec.Logins {
 		for _, id := range []string{l.ID, cmp.Or(l.Old, &oldKey{}).ID} {
 			e := cmp.Or(r.inside[id], r.outside[id])
-			if e.Node == nil || e.place.account != l.Account || !assess.MayNarrow(r.permissionsOf(e).Sub, l.subscribes) {
+			if e.Node == nil || !assess.MayNarrow(r.permissionsOf(e).Sub, l.subscribes) {
 				continue
 			}
-			if found[l.Account] == nil {
-				found[l.Account] = map[string]assess.Client{}
+			if found[e.place.account] == nil {
+				found[e.place.account] = map[string]assess.Client{}
 			}
 			profile, _, _ := strings.Cut(l.User, ".")
-			found[l.Account][id] = assess.Client{User: l.User, Profile: profile, Had: r.permissionsOf(e).Sub, Has: l.subscribes}
+			found[e.place.account][id] = assess.Client{User: l.User, Profile: profile, Had: r.permissionsOf(e).Sub, Has: l.subscribes}
 		}
 	}
 	return found

@@ -41,7 +41,7 @@ func TestApplyPlacesAStream(t *testing.T) {
 		{"placement: {cluster: test, tags: ssd}, replicas: 2", 0, "", []string{"ssd"}, []string{"n2", "n3"}},
 		{"replicas: 2", 0, "", []string{"ssd"}, []string{"n2", "n3"}},
 		{"placement: {tags: large}, replicas: 1", 3, "a run of its own", []string{"ssd"}, []string{"n2", "n3"}},
-		{"placement: {tags: tape}, replicas: 2", 1, "", []string{"ssd"}, []string{"n2", "n3"}},
+		{"placement: {tags: tape}, replicas: 2", 3, "its placement fits 0 servers", []string{"ssd"}, []string{"n2", "n3"}},
 		{"placement: {tags: large}, replicas: 2", 0, "", []string{"large"}, []string{"n1", "n2"}},
 	} {
 		t.Log(step.settings)

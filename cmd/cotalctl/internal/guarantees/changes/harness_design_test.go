@@ -130,8 +130,11 @@ func (p *profile) rows(name string) (rows []settings) {
 		}
 		rows = append(rows, row)
 	}
-	for _, subject := range slices.Concat(p.subscribe, strings.Fields(p.serve)) {
+	for _, subject := range p.subscribe {
 		rows = append(rows, settings{"subscribe": subject})
+	}
+	if p.serve != "" {
+		rows = append(rows, settings{"serve": settings{"subject": p.serve, "queue": name}})
 	}
 	if c := p.consume; c != nil {
 		verbs := []string{"info", "next", "ack"}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/guarantee"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -31,6 +33,8 @@ var planNames = changeSuite{Name: "3 plan names it", Checks: []changeCheck{
 	{Name: "recreated consumer", Run: recreatedConsumer},
 	{Name: "renamed stream", Run: renamedBesideWorker, NotApplicable: guarantee.On("a contract cannot rename a stream", onContract)},
 	{Name: "unserved request", Run: unservedRequest},
+	{Name: "stored request", Run: storedRequest},
+	{Name: "no room for a consumer", Run: noRoomForAConsumer},
 	{Name: "live subscription", Run: liveSubscription, NotApplicable: keepsCredentials},
 	{Name: "connected user", Run: connectedUser, NotApplicable: keepsCredentials},
 	{Name: "connected user: among others", Run: connectedAmongOthers, NotApplicable: listsNoUsers},
@@ -203,6 +207,32 @@ func unservedRequest(t *guarantee.T, s *site) {
 	s.login("till").control("prices")
 	s.profiles["packer"].serve = ""
 	checkNamed(t, s.planAndChange(), " till") // and not only its inbox
+}
+
+// A stream begins to acknowledge the requests to a service.
+func storedRequest(t *guarantee.T, s *site) {
+	s.profiles["till"].request = "prices"
+	s.profiles["packer"].serve = "prices"
+	s.deploy()
+	s.streams["ORDERS"]["subjects"] = []string{"orders.>", "other"}
+	if s.planAndChange().names("acknowledgement") {
+		t.Error("the control has an alarm")
+	}
+	s.streams["ORDERS"]["subjects"] = []string{"orders.>", "prices"}
+	plan := s.planAndChange()
+	s.login("till").store("prices") // no service runs
+	checkNamed(t, plan, "the answer for till")
+}
+
+func noRoomForAConsumer(t *guarantee.T, s *site) {
+	s.deploy()
+	s.addConsumer("control", "orders.>")
+	s.streams["ORDERS"]["max_consumers"] = 2
+	plan := s.planAndChange()
+	if _, err := s.path.stranger(s).AddConsumer("ORDERS", &nats.ConsumerConfig{Durable: "next"}); err == nil {
+		t.Fatal("the server takes another consumer")
+	}
+	checkNamed(t, plan, "no room for another consumer")
 }
 
 func liveSubscription(t *guarantee.T, s *site) {
