@@ -25,16 +25,18 @@ import (
 
 // changeResult is what one run of apply says.
 type changeResult struct {
-	Items     []changeItem
-	Reissue   []json.RawMessage
-	Undone    []string
-	Leftovers []string
-	Applied   bool
-	code      int
-	stderr    string
+	Items      []changeItem
+	Reissue    []json.RawMessage
+	Undone     []string
+	Leftovers  []string
+	Disconnect []string
+	Removed    []string
+	Applied    bool
+	code       int
+	stderr     string
 }
 
-type changeItem struct{ Mark, Kind, Name, Text, Measured, Effect string }
+type changeItem struct{ Mark, Kind, Name, Text, Measured, Effect, Consent, Reaches, Stops string }
 
 func (i changeItem) needsForce() bool {
 	return slices.Contains([]string{"deletes", "widens", "revokes"}, i.Effect)
@@ -54,34 +56,6 @@ func (i changeItem) aboutStore() bool {
 // objects reports whether the item can be the reason for exit 3.
 func (i changeItem) objects() bool {
 	return !slices.Contains([]string{"note", "change", "repair"}, i.Effect)
-}
-
-// reasons returns the items that have caused an exit 3.
-func (r changeResult) reasons(forced bool) []changeItem {
-	return slices.DeleteFunc(slices.Clone(r.Items), func(i changeItem) bool {
-		return !i.objects() || forced && (i.Effect == "revokes" || i.Effect == "deletes")
-	})
-}
-
-// onlyAboutStores reports whether all reasons for an exit 3 are streams, buckets and consumers.
-func (r changeResult) onlyAboutStores(forced bool) bool {
-	reasons := r.reasons(forced)
-	return len(reasons) > 0 && !slices.ContainsFunc(reasons, func(i changeItem) bool { return !i.aboutStore() })
-}
-
-// aboutGrants reports whether the item is a harm that comes with the new grants: the consumer loses its line, or its client sets the filter.
-func (r changeResult) aboutGrants(harm changeItem) bool {
-	return harm.Effect == "deletes" && slices.ContainsFunc(r.Items, func(i changeItem) bool {
-		lineless := strings.HasPrefix(i.Text, "was removed from the policy") || strings.HasPrefix(i.Measured, "deleted, because another consumer")
-		handedOver := lineless && strings.HasPrefix(harm.Text, "the other consumer gets")
-		return i.Name == harm.Name && (handedOver || strings.Contains(i.Text, "until its client"))
-	})
-}
-
-// aboutRemovedLine reports whether the item is the harm of removing a consume line.
-func (i changeItem) aboutRemovedLine() bool {
-	strands := strings.Contains(i.Text, "lose their reader") && !strings.Contains(i.Text, "narrower filter")
-	return strands || strings.Contains(i.Text, "takes its place")
 }
 
 // consumers returns the consumers to which the run objects, as STREAM/NAME.
@@ -105,6 +79,9 @@ func (r changeResult) String() string {
 		if i.Mark == "!" || i.Text != "" {
 			text += fmt.Sprintf("\n      %s %s %s: %s [%s]", i.Mark, i.Kind, i.Name, cmp.Or(i.Measured, i.Text), i.Effect)
 		}
+	}
+	if len(r.Removed) > 0 {
+		text += fmt.Sprint("\n      removed: ", r.Removed)
 	}
 	for line := range strings.Lines(r.stderr) {
 		if !strings.Contains(line, "--signal reload") {
@@ -191,6 +168,9 @@ func (w *changeWorld) prepare(retry string, p changePolicy, last changeResult) (
 		return nil, false
 	case retry == changeForce:
 		return []string{retry}, true
+	case retry == changeForceOnly:
+		flags = w.consentTo(last)
+		return flags, len(flags) > 0
 	case retry == changeDeleteConsumers:
 		return []string{retry}, changeCanDeleteConsumers() && len(last.consumers()) > 0
 	case retry == changeDeleteByHand:
@@ -223,18 +203,22 @@ func (w *changeWorld) adoptable(p changePolicy, last changeResult) (flags []stri
 
 func (w *changeWorld) applyOnce(p changePolicy, flags []string) changeResult {
 	before, files := w.state(), w.files()
+	live := w.liveLogins()
 	r := w.run(p, flags...)
 	w.note("apply %s: %s", strings.Join(flags, " "), r)
 	w.counts[fmt.Sprint("exit ", r.code)]++
 	w.connectOutsiders()
-	after, forced := w.state(), slices.Contains(flags, changeForce)
+	after := w.state()
 	old, now := before.settings(), after.settings()
 	changed := files != w.files() || !maps.Equal(old, now)
 
-	if !forced {
-		w.checkMessages(before, after)
-	} else {
-		w.giveUp(before, after)
+	w.checkLive(live, r)
+	for _, s := range before {
+		if r.mayHarm(s, flags) {
+			w.giveUp(s, after)
+		} else {
+			w.checkMessages(s, after)
+		}
 	}
 	w.checkForeign(old, now, flags)
 	for id := range old {
@@ -242,8 +226,11 @@ func (w *changeWorld) applyOnce(p changePolicy, flags []string) changeResult {
 			w.forget(id)
 		}
 	}
-	if r.code == 0 || changed {
-		w.settled, w.forced = false, w.forced || forced
+	if r.onlyRemoves() {
+		w.checkRemovals(p, r)
+	} else if r.code == 0 || changed {
+		w.settled = false
+		w.forced = w.forced || r.mayMoveUsers(flags)
 		w.noteAttempt(p)
 		w.granted = append(w.granted, p.Profiles...)
 		w.collectCredentials(p)
@@ -252,7 +239,7 @@ func (w *changeWorld) applyOnce(p changePolicy, flags []string) changeResult {
 	case r.code == 0:
 		w.checkSuccess(p, r, after)
 	case r.code == 3:
-		w.checkRefusal(p, r, after, forced)
+		w.checkRefusal(p, r, after, flags)
 	case changed:
 		w.failHalfway(r)
 		w.connectAll(p)
@@ -315,27 +302,5 @@ func (w *changeWorld) expireLeftBehind(state changeState, admitted []*changeLogi
 				w.deleteConsumer(s, c.Name)
 			}
 		}
-	}
-}
-
-func (w *changeWorld) checkRefusal(p changePolicy, r changeResult, state changeState, forced bool) {
-	admitted := w.connectAll(p)
-	if len(r.Items) == 0 {
-		w.counts["exit 3 without a plan: "+changeReason(r.stderr)]++
-	}
-	if r.onlyAboutStores(forced) {
-		kind := "an unlisted user stays in after an exit 3 that is about a store"
-		if slices.ContainsFunc(r.reasons(forced), func(i changeItem) bool { return i.aboutRemovedLine() || r.aboutGrants(i) }) {
-			kind = gapHeldRevocation
-		}
-		w.checkUnlistedAreOut(p, admitted, kind)
-	}
-	if len(r.consumers()) == 0 {
-		return
-	}
-	w.counts[changeNamedConsumer]++
-	probe := changeProbe{changeWorld: w, policy: p, result: r, streams: state}
-	if len(probe.stores(admitted, false)) == 0 {
-		w.counts[changeNamedHarmless]++
 	}
 }

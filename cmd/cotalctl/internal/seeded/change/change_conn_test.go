@@ -95,9 +95,15 @@ func (c *changeConn) received() (out []*nats.Msg) {
 	return out
 }
 
-// announce publishes a message for subscribers only: its header makes every stream reject it.
+// announce publishes a message for subscribers only.
 func (c *changeConn) announce(subject, text string) {
-	natstest.OK(c.t, c.nc.PublishMsg(&nats.Msg{Subject: subject, Data: []byte(text), Header: nats.Header{nats.ExpectedStreamHdr: {"none"}}}))
+	c.publishUnstored(&nats.Msg{Subject: subject, Data: []byte(text)})
+}
+
+// publishUnstored adds a header that makes every stream reject the message.
+func (c *changeConn) publishUnstored(m *nats.Msg) {
+	m.Header = nats.Header{nats.ExpectedStreamHdr: {"none"}}
+	natstest.OK(c.t, c.nc.PublishMsg(m))
 }
 
 func (c *changeConn) send(r changeRequest) (reply string) {

@@ -55,10 +55,19 @@ func (w *flowWorld) reconnect(c *flowClient) bool {
 	return c.conn != nil
 }
 
-// connection logs a service in with its oldest credential that must still work.
-func (w *flowWorld) connection(s flowService) *changeConn {
+// mainClient returns the oldest credential of a service that must still work.
+func (w *flowWorld) mainClient(s flowService) *flowClient {
 	c, ok := changeFind(w.clients, func(c *flowClient) bool { return c.first == s.first() && c.user == "main" && !c.ended })
-	if !ok || !w.reconnect(c) || c.conn.prefix == "" {
+	if !ok {
+		w.stop("a service has no credential", "%s", s.Name)
+	}
+	return c
+}
+
+// connection logs a service in.
+func (w *flowWorld) connection(s flowService) *changeConn {
+	c := w.mainClient(s)
+	if !w.reconnect(c) || c.conn.prefix == "" {
 		w.stop("a service has no login or no inbox", "%s", s.Name)
 	}
 	return c.conn

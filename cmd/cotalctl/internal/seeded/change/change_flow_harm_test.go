@@ -260,7 +260,8 @@ func flowCount[T any](items []T, fits func(T) bool) int {
 func (w *flowWorld) checkRecovery(removal, revert *flowOutcome) {
 	for _, d := range removal.missed() {
 		s, _ := revert.old.service(d.service)
-		if _, kept := s.line(d.stream); kept || !d.in(revert.before) {
+		_, returned := w.policy.service(d.service)
+		if _, kept := s.line(d.stream); kept || !returned || !d.in(revert.before) {
 			continue
 		}
 		w.counts["stranded messages looked for after a revert"]++

@@ -124,7 +124,7 @@ func (w *flowWorld) traffic() {
 			w.workPartly(s)
 		}
 		w.note("%s is stopped, and %v wait", s.Name, flowNumbers(w.waiting(s, state)))
-		c.nc.Close()
+		c.hangUp()
 	}
 }
 

@@ -4,11 +4,9 @@ package change
 
 import (
 	"cmp"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"regexp"
 	"runtime/debug"
 	"slices"
@@ -16,8 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
-	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
 
@@ -34,7 +30,9 @@ const (
 // all services read what they can. A message that is lost, stranded or repeated must have a mark in the plan, whose figures must be true.
 // At most 5 % of the harmless changes may need --force, and who-can --at must agree with what the clients could do after each step.
 // A consumer that gains a subject gets its older messages, or the plan says that it passes them over. In the histories with an even seed,
-// most changes hand subjects from one worker to another. The test takes the flags of TestChange, but shrinks nothing.
+// most changes hand subjects from one worker to another. The plan must name who gains or loses messages while its lines stay, and the
+// live subscriptions that end. A backlog keeps its reader while the stores cannot be read.
+// The test takes the flags of TestChange, but shrinks nothing.
 //
 //	go test -tags integration ./cmd/cotalctl/internal/seeded/change -run 'TestChangeFlow$' -v -changes 340 -keep-going
 func TestChangeFlow(t *testing.T) {
@@ -114,7 +112,8 @@ type flowWorld struct {
 	dice             *flowDice
 	seed             uint64
 	policy, previous flowPolicy
-	leftovers        bool // the last run has named some
+	leavers          []string // the users and profiles that a refused run took out of previous, before its change was forced
+	leftovers        bool     // the last run has named some
 
 	messages []*flowMessage // by their number
 	caughtUp map[int]int    // by service, how many messages had been published when it last read all that it could
@@ -122,6 +121,7 @@ type flowWorld struct {
 	clients  []*flowClient
 	barred   map[[2]string]bool // the users who are revoked by hand, by the profile's first name and their own
 	answers  []flowAnswer
+	reached  flowReach // under the policy in force
 }
 
 // flowChange is a run of apply.
@@ -136,14 +136,20 @@ type flowChange struct {
 const flowShortAge = 100 * time.Millisecond
 
 func flowPlay(base *changeWorld, seed uint64) {
-	d := &changeDice{Rand: rand.New(rand.NewPCG(seed, uint64(slices.Index(changeTargetNames, base.target.name))))}
+	d := base.newDice(seed)
 	w := &flowWorld{changeWorld: base, dice: &flowDice{changeDice: d}, seed: seed, caughtUp: map[int]int{}, barred: map[[2]string]bool{}}
 	w.dice.workers = seed%2 == 0
 	w.begin()
 	for end := w.counts["changes"] + changesPerHistory; w.counts["changes"] < end; {
 		w.manageUsers()
 		w.traffic()
+		if w.extra.chance(10) {
+			w.removeReaderUnseen()
+		}
+		w.listen()
 		switch {
+		case w.extra.chance(15):
+			w.change(flowChange{kind: "change the exports", next: w.policy.withOtherExports(w.extra)})
 		case w.leftovers && d.chance(20):
 			w.deleteLeftovers()
 		case w.previous.Accounts != nil && d.chance(12):
@@ -163,6 +169,10 @@ func flowPlay(base *changeWorld, seed uint64) {
 
 func (w *flowWorld) begin() {
 	w.policy = w.dice.firstPolicy()
+	w.policy.Writers = !w.basic
+	if w.extra.chance(40) {
+		w.policy = w.policy.withOtherExports(w.extra)
+	}
 	w.note("the policy is:%s", changeDiff("", w.policy.yaml()))
 	if w.target.server == nil {
 		w.invoke(w.fileArgs(w.policy))
@@ -171,6 +181,7 @@ func (w *flowWorld) begin() {
 	w.reapply()
 	w.connectOutsiders()
 	w.admit()
+	w.reached = w.reach()
 	w.work(w.policy.Services...)
 	w.observe()
 }
@@ -178,6 +189,9 @@ func (w *flowWorld) begin() {
 // edit makes a change, and may revert it before or after the services have used it.
 func (w *flowWorld) edit() {
 	kind, next := w.dice.nextPolicy(w.policy)
+	if w.extra.chance(10) && len(next.Accounts) == len(w.policy.Accounts) {
+		next = next.withOtherExports(w.extra)
+	}
 	c := flowChange{kind: kind, next: next}
 	o := w.newOutcome()
 	w.enforce(c, o)
@@ -201,9 +215,15 @@ func (w *flowWorld) edit() {
 	}
 }
 
+// revert uses the old file if --previous, which lets no leaver return, would give a policy that the services cannot work with.
 func (w *flowWorld) revert(when string, undoes bool) flowChange {
-	if w.dice.chance(50) {
-		return flowChange{"revert by --previous, " + when, w.previous, w.applyArgs("--previous"), undoes}
+	stored := changeCopy(w.previous)
+	stored.Services = slices.DeleteFunc(stored.Services, func(s flowService) bool { return slices.Contains(w.leavers, s.Name) })
+	lacksUser := slices.ContainsFunc(stored.Services, func(s flowService) bool { return slices.Contains(w.leavers, s.Name+".main") })
+	lacksWriter := slices.Contains(w.leavers, "writer_two")
+	workable := stored.valid() && !lacksUser && !lacksWriter
+	if w.dice.chance(50) && workable {
+		return flowChange{"revert by --previous, " + when, stored, w.applyArgs("--previous"), undoes}
 	}
 	return flowChange{"revert by the old file, " + when, w.previous, nil, undoes}
 }
@@ -245,7 +265,7 @@ func (w *flowWorld) spoilFile() {
 		s.Subscribe = "news.*"
 	}
 	w.counts["harmful edits before the printed --delete"]++
-	w.note("the file is edited:%s", flowUnchanged.ReplaceAllString(changeDiff(w.policy.yaml(), p.yaml()), ""))
+	w.noteEdit("the file is edited", p)
 	w.writePolicy(p.yaml())
 }
 
@@ -269,113 +289,5 @@ func (w *flowWorld) checkDeletion(args []string, o *flowOutcome) {
 	})
 	if _, found := w.workLeft(plan.Items, emptiedAccount); found || plan.code != 0 {
 		w.stop(kind, "the policy is no longer in force")
-	}
-}
-
-func (w *flowWorld) change(c flowChange) *flowOutcome {
-	o := w.newOutcome()
-	w.enforce(c, o)
-	w.finish(c, o)
-	return o
-}
-
-// flowUnchanged matches the lines that changeDiff does not mark.
-var flowUnchanged = regexp.MustCompile(`\n {8}.*`)
-
-// enforce runs apply without --force, and with it after a refusal.
-func (w *flowWorld) enforce(c flowChange, o *flowOutcome) {
-	w.note("%s:%s", c.kind, flowUnchanged.ReplaceAllString(changeDiff(w.policy.yaml(), c.next.yaml()), ""))
-	if c.args == nil {
-		c.args = w.fileArgs(c.next)
-	}
-	before := w.state()
-	files := w.files()
-	r := w.invoke(c.args)
-	if w.clientInTheWay(c, r) {
-		c.args = append(c.args, changeDeleteConsumers)
-		before = w.state()
-		files = w.files()
-		r = w.invoke(c.args)
-	}
-	w.noteWarnings(r)
-	o.plan = r
-	o.refused = r.code == 3 && (!r.Applied || len(r.Undone) > 0)
-	if o.refused {
-		after := w.state()
-		kept := len(w.stored(before)) == len(w.stored(after)) && maps.Equal(before.settings(), after.settings())
-		if !kept || len(r.Undone) == 0 && files != w.files() { // a store does not hold up a revocation
-			w.fail("a refusal changes something", "%s", c.kind)
-		}
-		r = w.invoke(append(c.args, changeForce))
-	} else if slices.ContainsFunc(r.Items, changeItem.needsForce) {
-		w.fail("what needs --force is applied without it", "%s", c.kind)
-	}
-	o.unmet = r.code == 3 && r.Applied && slices.ContainsFunc(r.Items, func(i changeItem) bool { return i.Effect == "unmet" })
-	if r.code != 0 && !o.unmet {
-		w.stop("a change cannot be applied: "+changeReason(r.stderr), "%s", c.kind)
-	}
-	if c.next.yaml() != w.policy.yaml() {
-		w.previous, w.policy = w.policy, c.next
-	}
-	w.connectOutsiders()
-	o.applied = w.state()
-	w.admit()
-	if !o.unmet {
-		w.observe()
-	}
-}
-
-// finish starts the services, and judges the change by what they get.
-func (w *flowWorld) finish(c flowChange, o *flowOutcome) {
-	w.awaitExpiry()
-	w.dropUnwanted(o.before)
-	services := w.policy.Services
-	if c.kind == flowAddService && w.dice.chance(50) {
-		w.note("the new service does not start yet")
-		services = services[:len(services)-1]
-	}
-	o.got = w.work(services...)
-	if len(w.jobs) > 0 {
-		w.checkJobs(o)
-		w.timeOutJobs()
-		o.got = append(o.got, w.work(services...)...)
-	}
-	o.after = w.state()
-	if o.unmet { // the clients have now set their filters, and acknowledged their old messages
-		w.reapply()
-		w.observe()
-	}
-	w.judge(c, o)
-}
-
-// stop ends a history whose state the test no longer knows.
-func (w *flowWorld) stop(kind, format string, args ...any) {
-	w.fail(kind, format, args...)
-	panic(changeStopped{})
-}
-
-func (w *flowWorld) applyArgs(what string) []string {
-	return append([]string{"apply", what, "--yes", "--out", w.out(), "--timeout", rig.Patience.String()},
-		w.target.where(changePolicy{Accounts: w.policy.Accounts})...)
-}
-
-// fileArgs writes the policy's file, and returns the command that applies it.
-func (w *flowWorld) fileArgs(p flowPolicy) []string { return w.applyArgs(w.writePolicy(p.yaml())) }
-
-func (w *flowWorld) invoke(args []string) changeResult {
-	code, stdout, stderr := w.target.command(slices.Concat(args, []string{"-o", "json"})...)
-	r := changeResult{code: code, stderr: stderr}
-	if stdout != "" {
-		natstest.OK(w.target, json.Unmarshal([]byte(stdout), &r))
-	}
-	w.leftovers = len(r.Leftovers) > 0
-	w.note("apply (forced: %t): %s", slices.Contains(args, changeForce), r)
-	return r
-}
-
-// reapply applies the policy that is in force.
-func (w *flowWorld) reapply() {
-	if r := w.invoke(w.fileArgs(w.policy)); r.code != 0 {
-		w.stop("the policy in force cannot be applied: "+changeReason(r.stderr), "exit %d", r.code)
 	}
 }

@@ -18,7 +18,8 @@ type changeDice struct {
 
 func changePick[T any](d *changeDice, from ...T) T { return from[d.IntN(len(from))] }
 
-func (d *changeDice) chance(percent int) bool { return d.IntN(100) < percent }
+// chance is always false for nil.
+func (d *changeDice) chance(percent int) bool { return d != nil && d.IntN(100) < percent }
 
 var (
 	changeStreamSettings = []string{"retention=limits", "retention=interest", "retention=interest", "retention=workqueue",

@@ -30,6 +30,7 @@ const (
 	changeAgain           = "again"
 	changeDeleteByHand    = "delete by hand"
 	changeForce           = "--force"
+	changeForceOnly       = "--force-only"
 	changeAdopt           = "--adopt"
 	changeDeleteConsumers = "--delete-consumers"
 )
@@ -93,6 +94,23 @@ func (d *changeDice) activity(p changePolicy) (steps []changeStep) {
 	}
 	if d.chance(70) {
 		steps = append(steps, changeStep{Publish: true})
+	}
+	return steps
+}
+
+// subscribers draws subscriptions to a whole line or to one of its subjects, which a narrower line may still allow.
+func (d *changeDice) subscribers(p changePolicy) (steps []changeStep) {
+	for _, f := range p.Profiles {
+		subjects := slices.DeleteFunc(slices.Clone(changeSubjects), func(subject string) bool { return !f.anyHolder().maySubscribe(subject) })
+		for _, l := range f.Lines {
+			if l.Op == "subscribe" {
+				subjects = append(subjects, l.Filters...)
+			}
+		}
+		if len(subjects) > 0 && d.chance(50) {
+			line := changeLine{Op: "subscribe", Filters: []string{changePick(d, subjects...)}}
+			steps = append(steps, changeStep{Open: &changeOpen{Profile: f.Name, Line: line}})
+		}
 	}
 	return steps
 }

@@ -94,8 +94,6 @@ func (p *changeProbe) exchange(l *changeLogin) (published, received map[string]b
 func (p *changeProbe) compare(l *changeLogin, op, subject string, can, may bool) {
 	switch {
 	case l.ignored:
-	case can && !may && l.hasUnseenOldTag(p.policy):
-		p.failLogin(l, gapOldTag, "%s can %s %s", l, op, subject)
 	case can && !may:
 		p.failLogin(l, l.credentialKind()+" can do what the policy forbids", "%s can %s %s", l, op, subject)
 	case may && !can && l.current():
@@ -307,9 +305,6 @@ func (p *changeProbe) leak(l *changeLogin, s changeStream, c *server.ConsumerInf
 		whose = "a consumer that apply made"
 	}
 	kind := "a user gets forbidden messages from " + whose + p.circumstance(l, s, c, subject)
-	if l.hasUnseenOldTag(p.policy) {
-		kind = gapOldTag
-	}
 	p.leaks = append(p.leaks, changeLeak{kind, fmt.Sprintf("%s got %s from %s/%s", l, subject, s.name(), c.Name), s, c.Name})
 }
 

@@ -120,42 +120,38 @@ func (w *changeWorld) files() (text string) {
 
 // giveUp notes the messages of a stream that --force has changed to interest retention. The server removes some of them only at the next
 // change of a consumer.
-func (w *changeWorld) giveUp(before, after changeState) {
-	for _, old := range before {
-		now, ok := after.stream(old.account, old.name())
-		if ok && now.Config.Retention == server.InterestPolicy && old.Config.Retention != server.InterestPolicy {
-			w.givenUp[old.id("")] = old.State.LastSeq
-		}
+func (w *changeWorld) giveUp(old changeStream, after changeState) {
+	now, ok := after.stream(old.account, old.name())
+	if ok && now.Config.Retention == server.InterestPolicy && old.Config.Retention != server.InterestPolicy {
+		w.givenUp[old.id("")] = old.State.LastSeq
 	}
 }
 
-// checkMessages checks a run without --force: no message is gone or is made to expire within a minute, and no stream is sealed.
-func (w *changeWorld) checkMessages(before, after changeState) {
-	for _, old := range before {
-		now, ok := after.stream(old.account, old.name())
-		if !ok || !now.Created.Equal(old.Created) {
-			w.fail("a stream is deleted", "%s", old.name())
-			continue
+// checkMessages checks a stream that a run had no consent to harm: no message is gone or expires within a minute, and it is not sealed.
+func (w *changeWorld) checkMessages(old changeStream, after changeState) {
+	now, ok := after.stream(old.account, old.name())
+	if !ok || !now.Created.Equal(old.Created) {
+		w.fail("a stream is deleted", "%s", old.name())
+		return
+	}
+	gone := 0
+	for seq := max(old.State.FirstSeq, w.givenUp[old.id("")]+1); seq <= old.State.LastSeq; seq++ {
+		if old.holds(seq) && !old.consumed(seq) && !now.holds(seq) {
+			gone++
 		}
-		gone := 0
-		for seq := max(old.State.FirstSeq, w.givenUp[old.id("")]+1); seq <= old.State.LastSeq; seq++ {
-			if old.holds(seq) && !old.consumed(seq) && !now.holds(seq) {
-				gone++
-			}
-		}
-		w.counts["stored messages watched"] += int(old.State.Msgs)
-		differences := changeDifferences(string(changeJSON(old.Config)), string(changeJSON(now.Config)))
-		switch {
-		case gone > 0 && differences == "":
-			w.fail("messages are gone without --force, by a change of consumers", "%s lost %d of %d", old.name(), gone, old.State.Msgs)
-		case gone > 0:
-			w.fail("messages are gone without --force", "%s lost %d of %d: %s", old.name(), gone, old.State.Msgs, differences)
-		case now.expiresSoon() && (old.Config.MaxAge == 0 || now.Config.MaxAge < old.Config.MaxAge):
-			w.fail("messages are about to expire without --force", "%s: %s", old.name(), differences)
-		}
-		if now.Config.Sealed && !old.Config.Sealed {
-			w.fail("a stream is sealed without --force", "%s can never be written again", old.name())
-		}
+	}
+	w.counts["stored messages watched"] += int(old.State.Msgs)
+	differences := changeDifferences(string(changeJSON(old.Config)), string(changeJSON(now.Config)))
+	switch {
+	case gone > 0 && differences == "":
+		w.fail("messages are gone without --force, by a change of consumers", "%s lost %d of %d", old.name(), gone, old.State.Msgs)
+	case gone > 0:
+		w.fail("messages are gone without --force", "%s lost %d of %d: %s", old.name(), gone, old.State.Msgs, differences)
+	case now.expiresSoon() && (old.Config.MaxAge == 0 || now.Config.MaxAge < old.Config.MaxAge):
+		w.fail("messages are about to expire without --force", "%s: %s", old.name(), differences)
+	}
+	if now.Config.Sealed && !old.Config.Sealed {
+		w.fail("a stream is sealed without --force", "%s can never be written again", old.name())
 	}
 }
 
@@ -175,7 +171,6 @@ func (w *changeWorld) checkForeign(before, after map[string]string, flags []stri
 		made.lent = made.lent || slices.ContainsFunc(w.inForce.Profiles, func(p changeProfile) bool {
 			return slices.ContainsFunc(p.Lines, func(l changeLine) bool { return l.lends(p.Name, name) })
 		})
-		made.fitted = made.fitted || w.couldBeAClients(name, before[id])
 		switch w.made[id] = made; {
 		case before[id] == after[id]:
 			continue
@@ -184,8 +179,6 @@ func (w *changeWorld) checkForeign(before, after map[string]string, flags []stri
 		case after[id] == "" && what != "stream" && (!made.style.Durable || made.lent) && slices.Contains(flags, changeDeleteConsumers):
 		case after[id] != "" && w.attempted.provides(name) && made.asClient:
 			w.counts["taken over as a client's"]++
-		case after[id] != "" && w.attempted.provides(name) && made.fitted:
-			w.fail(gapTakenConsumer, "%s: %s", name, changeDifferences(before[id], after[id]))
 		case after[id] == "":
 			w.fail("the stranger's "+what+" is deleted", "%s", name)
 		default:

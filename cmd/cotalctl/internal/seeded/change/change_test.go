@@ -44,7 +44,8 @@ type changeFinding struct {
 
 // TestChange applies random edits of random policies to a real server with real clients, in each target of apply. After exit 0 no user
 // may receive or publish what the new policy forbids, and every user can do what it grants. After any exit, no stored message is gone
-// without --force, and nothing foreign has changed without --adopt. The test knows apply only by its command line, exit code and JSON.
+// without --force, and nothing foreign has changed without --adopt. The plan names the live subscriptions that end, and no others.
+// The test knows apply only by its command line, exit code and JSON.
 //
 //	go test -tags integration ./cmd/cotalctl/internal/seeded/change -run 'TestChange$' -v -changes 2000 -keep-going -timeout 1h
 //	go test -tags integration ./cmd/cotalctl/internal/seeded/change -run 'TestChange$/nsc' -seed 17 -changes 10    # one history again
@@ -64,42 +65,6 @@ func TestChange(t *testing.T) {
 		}
 		t.Errorf("\n=== %s\nseeds: %v\nagain: -run 'TestChange$/%s' -seed %d -changes %d -keep-going\n%s\n", kind, f.seeds, f.target, f.seed,
 			changesPerHistory, f.log)
-	}
-}
-
-// TestRareHistories keeps the seeds that only a long run has drawn.
-func TestRareHistories(t *testing.T) {
-	t.Parallel()
-	for _, tt := range []struct {
-		name, target string
-		play         func(*changeWorld, uint64)
-		seed         uint64
-	}{
-		{"interest retention beside a watcher", "conf", (*changeWorld).playRandom, 80123},
-		{"a stranger's consumer named like a leftover of another account", "conf", (*changeWorld).playRandom, 80147},
-		{"a revocation beside another filter for a client's consumer", "nsc", (*changeWorld).playRandom, 90025},
-		{"a stranger's consumer that an earlier line describes", "nsc", (*changeWorld).playRandom, 90035},
-		{"interest retention beside overlapping consumers", "conf", flowPlay, 90029},
-		{"a second account after the first was renamed", "conf", (*changeWorld).playRandom, 110010},
-		{"a removed account without leftovers", "conf", (*changeWorld).playRandom, 130020},
-		{"interest retention beside an unacknowledged message of an old filter", "conf", (*changeWorld).playRandom, 130045},
-		{"a line moves before its consumer exists", "nsc", flowPlay, 150031},
-		{"the last leftover of an account is deleted", "conf", flowPlay, 150005},
-		{"a parameter returns to a user that nsc has added", "nsc", (*changeWorld).playRandom, 180048},
-		{"a revocation beside a removed line of a work queue", "dir", (*changeWorld).playRandom, 180026},
-		{"a stranger's consumer that fitted a line two policies ago", "dir", (*changeWorld).playRandom, 180033},
-		{"a merge of workers on an interest stream is reverted", "conf", flowPlay, 190026},
-		{"a profile is renamed before its consumer exists", "conf", flowPlay, 210091},
-		{"a narrower line before its consumer exists", "dir", flowPlay, 110027},
-		{"a server deletes a message one run later", "nsc", flowPlay, 120015},
-		{"a narrower filter with unacknowledged messages", "dir", flowPlay, 80107},
-		{"a client's new consumer on an interest stream", "nsc", flowPlay, 80136},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			for _, failure := range changePlay(t, tt.target, map[string]int{}, func(w *changeWorld) { tt.play(w, tt.seed) }) {
-				t.Errorf("%s\n%s", failure.kind, failure.log)
-			}
-		})
 	}
 }
 
@@ -127,9 +92,19 @@ func changeExplore(t *testing.T, target string, findings map[string]*changeFindi
 	changeReport(t, counts, time.Since(start))
 }
 
+// newDice returns the main random source of a history. A second one draws the extras: exports, more subscribers, unreadable stores and
+// --force-only. Draw any new kind of step from that one, so that the seeds of TestRareHistories keep their histories.
+func (w *changeWorld) newDice(seed uint64) *changeDice {
+	target := uint64(slices.Index(changeTargetNames, w.target.name))
+	if !w.basic {
+		w.extra = &changeDice{Rand: rand.New(rand.NewPCG(seed, ^target))}
+	}
+	return &changeDice{Rand: rand.New(rand.NewPCG(seed, target))}
+}
+
 // playRandom draws a history while it plays it. Most edits start from the policy in force, so that a refusal does not spoil the rest.
 func (w *changeWorld) playRandom(seed uint64) {
-	d := &changeDice{Rand: rand.New(rand.NewPCG(seed, uint64(slices.Index(changeTargetNames, w.target.name))))}
+	d := w.newDice(seed)
 	for w.target.name != "dir" && d.chance(25) {
 		w.do(changeStep{Stranger: d.stranger(changePolicy{})})
 	}
@@ -147,8 +122,15 @@ func (w *changeWorld) playRandom(seed uint64) {
 			}
 			w.do(step)
 		}
+		for _, step := range w.extra.subscribers(w.inForce) {
+			w.do(step)
+		}
 		from := changePick(d, w.inForce, w.inForce, w.inForce, w.inForce, w.attempted)
-		w.do(d.apply(d.edited(from, w.foreign)))
+		step := d.apply(d.edited(from, w.foreign))
+		if i := slices.Index(step.Apply.Retries, changeForce); i >= 0 && w.extra.chance(40) {
+			step.Apply.Retries[i] = changeForceOnly
+		}
+		w.do(step)
 	}
 }
 

@@ -41,8 +41,6 @@ type changeLogin struct {
 	mintedAs changeProfile // the profile at the time of the mint
 	kept     changeValues  // the tokens of the parameters that the profile has had ever since
 	outdated bool          // a run may have invalidated the minted credential, or a part of it
-	unstored bool          // the nsc store has no file of it
-	dropped  []string      // the parameters of the mint that the profile has lacked at some time since
 }
 
 func (l *changeLogin) String() string {
@@ -69,6 +67,13 @@ func (l *changeLogin) rights(p changePolicy) (changeRights, bool) {
 // current reports whether the credential must be able to do all that its rights say.
 func (l *changeLogin) current() bool { return !l.replaced && !l.outdated && !l.ended }
 
+func (l *changeLogin) end() {
+	l.ended = true
+	if !l.replaced {
+		l.user.account = "" // if it is listed again, it is a new user
+	}
+}
+
 // full reports whether the credential carries its own permissions, which later runs do not widen.
 func (l *changeLogin) full() bool {
 	token, _ := jwt.ParseDecoratedJWT([]byte(l.secret))
@@ -89,7 +94,6 @@ func (w *changeWorld) mint(m changeMint) {
 	maps.DeleteFunc(kept, func(name string, _ []string) bool { return f.Params[name] == "" })
 	u := &changeUser{profile: f.Name, name: fmt.Sprint("minted", len(w.logins)), minted: true, consumers: map[string]string{}}
 	l := &changeLogin{user: u, secret: secret, option: w.target.login(secret), given: m.Values, mintedAs: f, kept: kept}
-	l.unstored = m.Elsewhere && w.target.name == "nsc"
 	w.logins = append(w.logins, l)
 	w.counts["credentials minted"]++
 	w.note("%s is minted with %v", l, f.values(m.Values).pairs())
@@ -136,16 +140,9 @@ func (w *changeWorld) noteSuccess(p changePolicy) {
 	for _, l := range w.logins {
 		f, _ := p.profile(l.user.profile)
 		if _, ok := l.rights(p); !ok {
-			if l.ended = true; !l.replaced {
-				l.user.account = "" // if it is listed again, it is a new user
-			}
+			l.end()
 		} else if !l.user.minted && !l.replaced {
 			l.given = f.Users[l.user.name]
-		}
-		for name := range l.mintedAs.Params {
-			if f.Params[name] == "" && !slices.Contains(l.dropped, name) {
-				l.dropped = append(l.dropped, name)
-			}
 		}
 		maps.DeleteFunc(l.kept, func(name string, _ []string) bool { return f.Params[name] != l.mintedAs.Params[name] })
 	}
@@ -180,19 +177,6 @@ func (w *changeWorld) connectAll(p changePolicy) (admitted []*changeLogin) {
 		}
 	}
 	return admitted
-}
-
-// checkUnlistedAreOut checks a run that exited with 3 only because of a stream or consumer.
-func (w *changeWorld) checkUnlistedAreOut(p changePolicy, admitted []*changeLogin, kind string) {
-	for _, l := range w.logins {
-		if _, ok := l.rights(p); ok || l.user.minted || l.ended {
-			continue
-		}
-		w.counts["unlisted users checked after exit 3"]++
-		if slices.Contains(admitted, l) {
-			w.fail(kind, "%s can log in", l)
-		}
-	}
 }
 
 // checkLogins checks who can log in after exit 0, and into which account.

@@ -36,6 +36,9 @@ type changeWorld struct {
 
 	granted []changeProfile // those in force, and those of the runs that have changed something since
 
+	extra *changeDice // see newDice
+	basic bool        // the history has no extras
+
 	skipPlan bool // saves time while another kind of failure is shrunk
 	strict   bool // a known gap is a failure too
 
@@ -49,7 +52,6 @@ type changeMade struct {
 	stranger bool
 	style    changeStyle
 	lent     bool // it has a name or an inbox that a policy gave its clients, and the server does not say who created it
-	fitted   bool // a line of some policy since it was made describes it
 	asClient bool // a client could have sent the same request at the same time, so nothing tells it from a client's
 }
 

@@ -1,0 +1,147 @@
+//go:build integration
+
+package change
+
+import (
+	"testing"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/guarantee"
+)
+
+// This file has the histories that every run plays, because random ones seldom meet their cases.
+
+// TestRareHistories keeps the seeds that only a long run has drawn. They show their cases only without extras.
+func TestRareHistories(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		name, target string
+		play         func(*changeWorld, uint64)
+		seed         uint64
+	}{
+		{"interest retention beside a watcher", "conf", (*changeWorld).playRandom, 80123},
+		{"a stranger's consumer named like a leftover of another account", "conf", (*changeWorld).playRandom, 80147},
+		{"a revocation beside another filter for a client's consumer", "nsc", (*changeWorld).playRandom, 90025},
+		{"a stranger's consumer that an earlier line describes", "nsc", (*changeWorld).playRandom, 90035},
+		{"interest retention beside overlapping consumers", "conf", flowPlay, 90029},
+		{"a second account after the first was renamed", "conf", (*changeWorld).playRandom, 110010},
+		{"a removed account without leftovers", "conf", (*changeWorld).playRandom, 130020},
+		{"interest retention beside an unacknowledged message of an old filter", "conf", (*changeWorld).playRandom, 130045},
+		{"a line moves before its consumer exists", "nsc", flowPlay, 150031},
+		{"the last leftover of an account is deleted", "conf", flowPlay, 150005},
+		{"a parameter returns to a user that nsc has added", "nsc", (*changeWorld).playRandom, 180048},
+		{"a revocation beside a removed line of a work queue", "dir", (*changeWorld).playRandom, 180026},
+		{"a stranger's consumer that fitted a line two policies ago", "dir", (*changeWorld).playRandom, 180033},
+		{"a merge of workers on an interest stream is reverted", "conf", flowPlay, 190026},
+		{"a profile is renamed before its consumer exists", "conf", flowPlay, 210091},
+		{"a narrower line before its consumer exists", "dir", flowPlay, 110027},
+		{"a server deletes a message one run later", "nsc", flowPlay, 120015},
+		{"a narrower filter with unacknowledged messages", "dir", flowPlay, 80107},
+		{"a client's new consumer on an interest stream", "nsc", flowPlay, 80136},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			play := func(w *changeWorld) {
+				w.basic = true
+				tt.play(w, tt.seed)
+			}
+			for _, failure := range changePlay(t, tt.target, map[string]int{}, play) {
+				t.Errorf("%s\n%s", failure.kind, failure.log)
+			}
+		})
+	}
+}
+
+// TestRareHistoryWithExtras reverts the split of a worker. Its client widens the filter, and so gets a message that the plan counts as lost.
+func TestRareHistoryWithExtras(t *testing.T) {
+	t.Parallel()
+	for _, failure := range changePlay(t, "dir", map[string]int{}, func(w *changeWorld) { flowPlay(w, 103) }) {
+		t.Errorf("%s\n%s", failure.kind, failure.log)
+	}
+}
+
+// TestFixedHistories plays each history on every target.
+func TestFixedHistories(t *testing.T) {
+	t.Parallel()
+	for name, history := range map[string][]changeStep{
+		"a parameter returns":                          parameterReturns(false),
+		"a parameter returns to a user from elsewhere": parameterReturns(true),
+		"a user leaves beside a backlog":               userLeavesBesideBacklog(),
+		"a subscriber moves to another account":        subscriberMoves(),
+		"a line fits an older consumer":                lineFitsOlderConsumer(),
+	} {
+		for _, target := range changeTargetNames {
+			t.Run(name+"/"+target, func(t *testing.T) { playStrictly(&guarantee.T{T: t}, target, history) })
+		}
+	}
+}
+
+func playStrictly(t *guarantee.T, target string, history []changeStep) {
+	failures := changePlay(t, target, map[string]int{}, func(w *changeWorld) {
+		w.strict = true
+		for _, step := range changeCopy(history) {
+			w.do(step)
+		}
+	})
+	for _, failure := range failures {
+		t.Violated("%s\n%s", failure.kind, failure.log)
+	}
+}
+
+// applying is the step that applies a policy with the stream A and these profiles.
+func applying(profiles ...changeProfile) changeStep {
+	stores := []changeStore{{Name: "A", Subjects: []string{"a.>"}}}
+	return changeStep{Apply: &changeApply{Policy: changePolicy{Stores: stores, Profiles: profiles}}}
+}
+
+// consuming is a profile with the consumer A/w, which apply makes if it is provided.
+func consuming(filter string, provided bool) changeProfile {
+	line := changeLine{Op: "consume", Store: "A", Consumer: "w", Filters: []string{filter}, NoCreate: provided}
+	return changeProfile{Name: "p", Lines: []changeLine{line}}
+}
+
+func parameterReturns(elsewhere bool) []changeStep {
+	publishing := func(subject string) changeProfile {
+		line := changeLine{Op: "publish", Filters: []string{subject}}
+		return changeProfile{Name: "p", Params: map[string]string{"u": "list"}, Lines: []changeLine{line}}
+	}
+	returns := applying(publishing("c.{u}.x"))
+	returns.Apply.Retries = []string{changeForceOnly}
+	return []changeStep{
+		applying(publishing("b.{u}.x")),
+		{Mint: &changeMint{Profile: "p", Values: changeValues{"u": {"x"}}, Elsewhere: elsewhere}},
+		applying(changeProfile{Name: "p"}),
+		returns,
+	}
+}
+
+func userLeavesBesideBacklog() []changeStep {
+	return []changeStep{
+		applying(consuming("a.x.>", true), changeProfile{Name: "q", Users: map[string]changeValues{"alice": {}, "bob": {}}}),
+		{Publish: true},
+		applying(changeProfile{Name: "p"}, changeProfile{Name: "q", Users: map[string]changeValues{"alice": {}}}),
+	}
+}
+
+func subscriberMoves() []changeStep {
+	subscribing := func(subject string) changeLine { return changeLine{Op: "subscribe", Filters: []string{subject}} }
+	in := func(account string, line changeLine) changeStep {
+		step := applying(changeProfile{Name: "p", Account: account, Lines: []changeLine{line}, Users: map[string]changeValues{"alice": {}}})
+		step.Apply.Policy.Accounts = []string{"one", "two"}
+		step.Apply.Retries = []string{changeForceOnly}
+		return step
+	}
+	return []changeStep{
+		in("one", subscribing("b.>")),
+		{Open: &changeOpen{Profile: "p", Line: subscribing("b.>")}},
+		in("two", subscribing("c.>")),
+	}
+}
+
+func lineFitsOlderConsumer() []changeStep {
+	admin := changeProfile{Name: "q", Admin: true, Users: map[string]changeValues{"alice": {}}}
+	return []changeStep{
+		applying(admin),
+		{Stranger: &changeStranger{Stream: "A", Consumer: "w", Filter: "a.x.>", Style: changeStyle{Durable: true}}},
+		applying(admin, consuming("a.x.>", false)),
+		applying(admin, consuming("a.x.x", true)),
+	}
+}
