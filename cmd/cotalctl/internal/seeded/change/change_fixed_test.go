@@ -50,7 +50,7 @@ func TestRareHistories(t *testing.T) {
 	}
 }
 
-// TestRareHistoryWithExtras reverts the split of a worker. Its client widens the filter, and so gets a message that the plan counts as lost.
+// TestRareHistoryWithExtras reverts the split of a worker. Its client widens the filter, and so gets a message of the removed consumer.
 func TestRareHistoryWithExtras(t *testing.T) {
 	t.Parallel()
 	for _, failure := range changePlay(t, "dir", map[string]int{}, func(w *changeWorld) { flowPlay(w, 103) }) {
