@@ -20,7 +20,8 @@ import (
 // target does it in its usual order, and no later run from the stored policy lets them back in. It returns the refusal.
 func (p *Policy) removeLeavers(req target.Request, refused *apply.Plan) error {
 	state := target.State{Home: p.Target.Home(), Policy: req.Policy.Name}
-	interim, names, err := withoutLeavers(req, state, p.Verdict.Items)
+	harms := slice.Filter(refused.Items, func(i apply.Item) bool { return !p.flags(req, nil).Covers(i) })
+	interim, names, err := withoutLeavers(req, state, harms)
 	var plan *apply.Plan
 	run := *p
 	run.Yes = true

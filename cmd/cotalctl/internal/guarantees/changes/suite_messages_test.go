@@ -30,7 +30,8 @@ var messagesKept = changeSuite{Name: "2 messages kept", Checks: []changeCheck{
 	{Name: "consent to one harm", Run: scopedConsent},
 	{Name: "harmless limit", Run: harmlessLimit},
 	{Name: "interest retention", Run: interestRetention},
-	{Name: "unreadable stores", Run: unreadableStores},
+	{Name: "unreadable stores", Run: unreadableStores(removeReader)},
+	{Name: "unreadable stores: removed profile", Run: unreadableStores(func(s *site) { delete(s.profiles, "packer") })},
 	{Name: "foreign stream", Run: foreignStream},
 	{Name: "foreign consumer", Run: foreignConsumer()},
 	{Name: "foreign consumer: once fitted", Run: foreignConsumer(consumer{stream: "ORDERS", name: "theirs", filter: "orders.>", ofClient: true})},
@@ -142,14 +143,16 @@ func interestRetention(t *guarantee.T, s *site) {
 	}
 }
 
-func unreadableStores(t *guarantee.T, s *site) {
-	s.deployWithBacklog()
-	removeReader(s)
-	s.withoutJetStream(func() {
-		s.wait = shortWait
-		s.change().want(1, 3)
-	})
-	s.checkBacklog(t)
+func unreadableStores(edit func(*site)) func(*guarantee.T, *site) {
+	return func(t *guarantee.T, s *site) {
+		s.deployWithBacklog()
+		edit(s)
+		s.withoutJetStream(func() {
+			s.wait = shortWait
+			s.change().want(1, 3)
+		})
+		s.checkBacklog(t)
+	}
 }
 
 // Another program's stream has the name of a new one.
