@@ -30,7 +30,7 @@ func (s contents) turnedAway(policy bool) (items []apply.Item) {
 		case strings.HasPrefix(c.Field, "allow_") && !on, strings.HasPrefix(c.Field, "deny_") && on:
 			text = "requests that need the old " + c.Field + " fail from now on"
 		}
-		if text != "" {
+		if text != "" && !slices.ContainsFunc(items, func(i apply.Item) bool { return i.Text == text }) {
 			items = append(items, s.item(false, c, text))
 		}
 	}

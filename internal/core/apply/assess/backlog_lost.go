@@ -111,10 +111,13 @@ func (b *backlog) abandoned(d delivery) {
 	if len(heirs) > 0 && heirs[0].ofHolders() && b.hasTwin(c, heirs[0]) {
 		return
 	}
-	takesOver := func(heir Line) bool { return heir.takesOver() || heir.renames(d.was[0]) && b.retention() != workQueue }
-	stranded := b.unread(c, append(Reach(slice.Filter(heirs, takesOver)), b.rewound...))
+	stranded := b.unread(c, append(Reach(slice.Filter(heirs, Line.takesOver)), b.rewound...))
 	stranded.Bound = stranded.Bound || b.mayBeTaken(d) || d.was[0].ofHolders() && len(heirs)+len(naming(b.after, d.name)) > 0
-	b.found.count(d, effect, stranded, waitingMessage, loseReader)
+	text := loseReader
+	if b.retention() != workQueue && slices.ContainsFunc(heirs, func(heir Line) bool { return heir.ofHolders() && heir.renames(d.was[0]) }) {
+		text += " until the holder is provisioned again"
+	}
+	b.found.count(d, effect, stranded, waitingMessage, text)
 	if len(heirs) == 0 {
 		return
 	}
