@@ -26,6 +26,7 @@ const (
 // Values of Item.Kind.
 const (
 	KindPolicy   = "policy"
+	KindContract = "contract"
 	KindAccount  = "account"
 	KindProfile  = "profile"
 	KindStream   = "stream"

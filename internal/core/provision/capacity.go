@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -71,9 +72,9 @@ func refuseExcess(plan *Plan, servers []Capacity) {
 		if a.Action != Create && a.Action != Update || len(servers) == 0 {
 			continue
 		}
-		store := cmp.Or(a.Store, &Store{})
+		store := cmp.Or(a.Store, &jsplan.Store{})
 		config := maps.Clone(store.Declared)
-		if store.Actual != nil && !store.changes("placement") { // it stays where it is
+		if store.Actual != nil && !store.Alters("placement") { // it stays where it is
 			delete(config, "placement")
 		}
 		if a.Durable != nil {

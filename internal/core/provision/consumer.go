@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
@@ -30,12 +31,6 @@ func (p *planner) consumers(ctx context.Context, declared []*contract.Consumer) 
 	return nil
 }
 
-// mutable lists the consumer settings that an update may repair. A difference in any other setting makes it a different consumer.
-var mutable = []string{"ack_wait", "max_deliver", "max_ack_pending", "inactive_threshold", "num_replicas", "description", "backoff"}
-
-// Mutable reports whether provisioning changes a setting of an existing consumer.
-func Mutable(setting string) bool { return slices.Contains(mutable, setting) }
-
 // durable plans one durable consumer. If it is declared as "after-frontier", it starts at the stream sequence frontier+1.
 func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.Scope, frontier uint64) error {
 	stream, declared, err := resources.ConsumerConfig(s, d, frontier)
@@ -48,8 +43,8 @@ func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.
 	name := declared["name"].(string)
 	a := Action{Kind: KindConsumer, Name: stream + "/" + name, Account: p.account, Action: Create, Diff: []string{}}
 	owner := p.store(stream).Ownership
-	var actual *ConsumerInfo
-	if p.conn != nil && owner != Remote && owner != Absent {
+	var actual *jsplan.ConsumerInfo
+	if p.conn != nil && owner != jsplan.Remote && owner != jsplan.Absent {
 		if err := p.turnTo(ctx, a.Name); err != nil {
 			return err
 		}
@@ -57,7 +52,7 @@ func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.
 			return err
 		}
 	}
-	if actual == nil && !owner.TookConsumers() && owner != Adopted {
+	if actual == nil && !owner.TookConsumers() && owner != jsplan.Adopted {
 		a.Action, a.Reason = None, "consumer not made, because its stream is left alone"
 		p.actions = append(p.actions, a)
 		return nil
@@ -76,7 +71,7 @@ func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.
 		verb = "update"
 		decideConsumer(&a, resources.DiffConsumer(actual.Config, declared))
 	}
-	a.Durable = cmp.Or(a.Durable, &Durable{Declared: declared, Actual: actual, Next: declared})
+	a.Durable = cmp.Or(a.Durable, &jsplan.Durable{Declared: declared, Actual: actual, Next: declared})
 	if flaw := consumerFlaw(declared, p.store(stream).Next()); flaw != "" && (a.Action == Create || a.Action == Update) {
 		a.refuse("the server does not accept a consumer with " + flaw)
 	}
@@ -115,7 +110,7 @@ func decideConsumer(a *Action, changes []resources.Change) {
 	a.Action = None
 	for _, c := range changes {
 		a.Diff = append(a.Diff, c.String())
-		if !Mutable(c.Field) {
+		if !jsplan.Mutable(c.Field) {
 			a.Action, a.Reason = Refuse, c.Field+" of a durable cannot be changed in place: that would make it a different consumer"
 		} else if a.Action != Refuse {
 			a.Action = Update
@@ -127,7 +122,7 @@ func decideConsumer(a *Action, changes []resources.Change) {
 // after a broker restart does not show the effective configuration (measured).
 func writeConsumer(ctx context.Context, c *Conn, verb, stream, name string, declared resources.Config) error {
 	body := map[string]any{"stream_name": stream, "config": declared, "action": verb}
-	made := &ConsumerInfo{}
+	made := &jsplan.ConsumerInfo{}
 	tail := "CONSUMER.CREATE." + stream + "." + name
 	if filter, ok := declared["filter_subject"].(string); ok {
 		tail += "." + filter
@@ -148,8 +143,8 @@ func writeConsumer(ctx context.Context, c *Conn, verb, stream, name string, decl
 }
 
 // consumer reads a consumer; a missing consumer or stream is (nil, nil).
-func (c *Conn) consumer(ctx context.Context, stream, name string) (*ConsumerInfo, error) {
-	info := &ConsumerInfo{}
+func (c *Conn) consumer(ctx context.Context, stream, name string) (*jsplan.ConsumerInfo, error) {
+	info := &jsplan.ConsumerInfo{}
 	switch err := c.api(ctx, "CONSUMER.INFO."+stream+"."+name, nil, info); {
 	case jsapi.CodeOf(err) == jsapi.CodeNoConsumer || jsapi.CodeOf(err) == jsapi.CodeNoStream:
 		return nil, nil
@@ -195,7 +190,7 @@ func (s *Session) Consumers(ctx context.Context, account, stream string) (config
 }
 
 // ConsumerInfos reads every consumer of a stream.
-func (s *Session) ConsumerInfos(ctx context.Context, account, stream string) ([]ConsumerInfo, error) {
+func (s *Session) ConsumerInfos(ctx context.Context, account, stream string) ([]jsplan.ConsumerInfo, error) {
 	c, err := s.consumerConn(ctx, account, contract.RoleInspect)
 	if err != nil {
 		return nil, err
@@ -203,15 +198,15 @@ func (s *Session) ConsumerInfos(ctx context.Context, account, stream string) ([]
 	return c.consumers(ctx, stream)
 }
 
-func (c *Conn) consumers(ctx context.Context, stream string) ([]ConsumerInfo, error) {
+func (c *Conn) consumers(ctx context.Context, stream string) ([]jsplan.ConsumerInfo, error) {
 	// A cluster sorts its pages by the name that the client gave. Consumers without one come in a new order each time, so one pass over the
 	// pages can miss a third of them. The API has no list of one moment: a deletion between two pages can hide another consumer.
 	const mostPasses = 40
-	found := map[string]ConsumerInfo{}
+	found := map[string]jsplan.ConsumerInfo{}
 	for offset, passes := 0, 0; passes < mostPasses; {
 		var page struct {
 			Total     int
-			Consumers []ConsumerInfo
+			Consumers []jsplan.ConsumerInfo
 			Missing   []string
 		}
 		if err := c.api(ctx, "CONSUMER.LIST."+stream, map[string]int{"offset": offset}, &page); err != nil {

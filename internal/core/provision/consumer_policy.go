@@ -8,93 +8,25 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// narrowedMark is the metadata key of a consumer whose filters were narrowed. It holds the last sequence delivered before, and the old filters.
-const narrowedMark = "cotalctl.narrowed"
-
-// ConsumerInfo is an answer to CONSUMER.INFO.
-type ConsumerInfo struct {
-	Name      string           `json:"name"` // Config has no name if the client gave none
-	Created   string           `json:"created"`
-	Config    resources.Config `json:"config"`
-	Pending   uint64           `json:"num_pending"`
-	Unacked   uint64           `json:"num_ack_pending"`
-	Pulls     int              `json:"num_waiting"`
-	Paused    bool             `json:"paused"`
-	Delivered position         `json:"delivered"`
-	AckFloor  position         `json:"ack_floor"`
-	Now       time.Time        `json:"ts"` // by the server's clock
-}
-
-type position struct {
-	Seq   uint64    `json:"stream_seq"`
-	Count uint64    `json:"consumer_seq"`
-	At    time.Time `json:"last_active"`
-}
-
-// Waiting returns how many messages a stream may be keeping for the consumer. A consumer with max_deliver does not count the messages that
-// it has given up on, so the result may then be all messages of the stream.
-func (c *ConsumerInfo) Waiting(in *Store) uint64 {
-	if resources.Number(c.Config["max_deliver"]) > 0 && c.Delivered.Seq > 0 && in.Next()["retention"] != "limits" {
-		return max(in.Messages, c.Pending+c.Unacked)
-	}
-	created, _ := time.Parse(time.RFC3339, c.Created)
-	behind := in.Last > c.Delivered.Seq && in.Newest.After(created)
-	if unfiltered(c.Config) && c.Pending == 0 && behind { // its count may stand still, see refiltered
-		return min(in.Messages, in.Last-c.Delivered.Seq+c.Unacked)
-	}
-	return c.Pending + c.Unacked
-}
-
-// Redelivers returns the consumer's old, wider filters, as long as messages delivered under them are unacknowledged. The server redelivers
-// such messages whatever the current filter is.
-func (c *ConsumerInfo) Redelivers() (filters []any) {
-	seq, rest, _ := strings.Cut(fmt.Sprint(c.Config.Metadata()[narrowedMark]), " ")
-	if last, _ := strconv.ParseUint(seq, 10, 64); c.Unacked > 0 && c.AckFloor.Seq < last {
-		for filter := range strings.FieldsSeq(rest) {
-			filters = append(filters, filter)
-		}
-	}
-	return filters
-}
-
-// Settled reports whether apply has narrowed the consumer, and no message of its old filters can come again.
-func (c *ConsumerInfo) Settled() bool {
-	return c.Config.Metadata()[narrowedMark] != nil && c.Redelivers() == nil
-}
-
-// Durable describes a consumer in the plan of a space.
-type Durable struct {
-	Ownership Ownership        // Owned, Adopted or Unmarked
-	Declared  resources.Config // of an existing consumer, only the filters and the stated settings in it apply
-	Actual    *ConsumerInfo    // nil if it does not exist
-	Next      resources.Config // all settings of an existing one after the run
-	Narrows   bool
-	Widens    bool
-	Rewinds   bool // the update fetches the stored messages of the new subjects
-	Returns   bool // see Return
-	rank      int  // see orderDurables
-}
-
 // policyDurable plans a consumer of a policy. An update keeps the settings that the policy has not stated. actual may be nil.
-func (p *planner) policyDurable(a *Action, stream string, declared resources.Config, actual *ConsumerInfo) {
+func (p *planner) policyDurable(a *Action, stream string, declared resources.Config, actual *jsplan.ConsumerInfo) {
 	store := p.store(stream)
-	d, retention := &Durable{Declared: declared, Actual: actual}, store.Next()["retention"]
+	d, retention := &jsplan.Durable{Declared: declared, Actual: actual}, store.Next()["retention"]
 	a.Durable = d
 	metadata := map[string]any{resources.PolicyMark: p.space.Contract.Name}
 	maps.Copy(metadata, declared.Metadata())
 	declared["metadata"] = metadata
 	if retention == "workqueue" {
-		d.rank = 3
+		d.Rank = 3
 	}
 	if actual == nil {
 		return
@@ -108,9 +40,9 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 	case marked || store.Ownership.TookConsumers() && p.space.MadeUnmarked != nil && p.space.MadeUnmarked(a.Name, actual):
 	case store.Ownership.TookConsumers() && p.space.Returns != nil && p.space.Returns(a.Account, a.Name, actual.Created, actual.Config):
 	case slices.Contains(p.space.Adopt, label):
-		d.Ownership = Adopted
+		d.Ownership = jsplan.Adopted
 	default:
-		d.Ownership, a.Action = Unmarked, None
+		d.Ownership, a.Action = jsplan.Unmarked, None
 		a.Reason = "exists and was not made by this policy: left alone; --adopt " + label + " takes it over"
 		return
 	}
@@ -129,7 +61,7 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 	}
 	d.Next = next
 	d.Widens = gained != ""
-	d.Rewinds = d.Widens && retention == "workqueue" && actual.canRewind()
+	d.Rewinds = d.Widens && retention == "workqueue" && canRewind(actual)
 	if d.Rewinds {
 		a.Needs = []string{pauseRequest(stream, actual.Name), resetRequest(stream, actual.Name)}
 	}
@@ -137,8 +69,8 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 	if marked && len(a.Diff) == 0 && slices.Equal(resources.Stated(actual.Config), resources.Stated(next)) {
 		a.Action = None
 	}
-	if d.Narrows, d.rank = lost != "", 2; d.Narrows == (retention == "workqueue") {
-		d.rank = 1
+	if d.Narrows, d.Rank = lost != "", 2; d.Narrows == (retention == "workqueue") {
+		d.Rank = 1
 	}
 	needs := a.Needs
 	a.apply = func(ctx context.Context) error { return p.refilter(ctx, stream, d, needs) }
@@ -159,7 +91,7 @@ func filterChanges(actual, next resources.Config) (changes []string) {
 
 // Return is the action that narrows a consumer of the policy to one filter, and leaves it to its client. One with unacknowledged messages
 // keeps its marks until a later run finds it Settled.
-func (s *Session) Return(account, stream string, actual *ConsumerInfo, filter subject.Pattern) Action {
+func (s *Session) Return(account, stream string, actual *jsplan.ConsumerInfo, filter subject.Pattern) Action {
 	id := stream + "." + actual.Name
 	filters := resources.Config{}
 	request := "CONSUMER.CREATE." + id
@@ -168,18 +100,18 @@ func (s *Session) Return(account, stream string, actual *ConsumerInfo, filter su
 		request += "." + string(filter)
 	}
 	declared := refiltered(actual.Config, filters)
-	d := &Durable{Declared: declared, Actual: actual, Returns: true}
+	d := &jsplan.Durable{Declared: declared, Actual: actual, Returns: true}
 	d.Narrows = resources.Uncovered(actual.Config.Filters(), declared.Filters()) != ""
 	a := Action{Kind: KindConsumer, Name: stream + "/" + actual.Name, Account: account, Action: Update, Durable: d,
 		Diff: filterChanges(actual.Config, declared), Needs: []string{request}}
 	a.Diff = append(a.Diff, "left to its client")
 	a.apply = func(ctx context.Context) error {
 		return s.once(ctx, account, append(a.Needs, "CONSUMER.INFO."+id), func(c *Conn) error {
-			now, err := d.asPlanned(ctx, c, stream)
+			now, err := c.asPlanned(ctx, d, stream)
 			if err != nil {
 				return err
 			}
-			return d.update(ctx, c, stream, now)
+			return c.updateDurable(ctx, d, stream, now)
 		})
 	}
 	return a
@@ -188,12 +120,8 @@ func (s *Session) Return(account, stream string, actual *ConsumerInfo, filter su
 // orderDurables lets an interest stream get its new consumers and wider filters first, so that no subject is without a consumer in
 // between. A work queue refuses filters that overlap, so there the narrower filters come first and the new consumers last.
 func orderDurables(actions []Action) {
-	rank := func(a Action) int { return cmp.Or(a.Durable, &Durable{}).rank }
+	rank := func(a Action) int { return cmp.Or(a.Durable, &jsplan.Durable{}).Rank }
 	slices.SortStableFunc(actions, func(a, b Action) int { return rank(a) - rank(b) })
-}
-
-func unfiltered(c resources.Config) bool {
-	return c["filter_subject"] == nil && c["filter_subjects"] == nil
 }
 
 // refiltered returns a consumer's configuration with the declared filters, stated settings and marks.
@@ -206,7 +134,7 @@ func refiltered(actual, declared resources.Config) resources.Config {
 		}
 	}
 	// A server stops telling a consumer of new messages if an update leaves it without a filter.
-	if unfiltered(next) && !unfiltered(actual) {
+	if jsplan.Unfiltered(next) && !jsplan.Unfiltered(actual) {
 		next["filter_subjects"] = []any{">"}
 	}
 	stated := resources.Stated(declared)
@@ -231,7 +159,7 @@ func refiltered(actual, declared resources.Config) resources.Config {
 var errConsumerChanged = errors.New("another program deleted or changed it after the plan was made")
 
 // asPlanned reads a consumer, and fails if it is no longer as the plan saw it.
-func (d *Durable) asPlanned(ctx context.Context, c *Conn, stream string) (*ConsumerInfo, error) {
+func (c *Conn) asPlanned(ctx context.Context, d *jsplan.Durable, stream string) (*jsplan.ConsumerInfo, error) {
 	now, err := c.consumer(ctx, stream, d.Actual.Name)
 	if now == nil || len(resources.Diff(now.Config, d.Actual.Config)) > 0 {
 		return nil, cmp.Or(err, errConsumerChanged)
@@ -240,18 +168,18 @@ func (d *Durable) asPlanned(ctx context.Context, c *Conn, stream string) (*Consu
 }
 
 // refilter carries out the update of a consumer.
-func (p *planner) refilter(ctx context.Context, stream string, d *Durable, needs []string) error {
+func (p *planner) refilter(ctx context.Context, stream string, d *jsplan.Durable, needs []string) error {
 	name := d.Actual.Name
 	c, err := p.lazy(ctx, stream+"/"+name)
 	if err != nil {
 		return err
 	}
-	now, err := d.asPlanned(ctx, c, stream)
+	now, err := c.asPlanned(ctx, d, stream)
 	switch {
 	case err != nil:
 		return err
 	case !d.Rewinds:
-		return d.update(ctx, c, stream, now)
+		return c.updateDurable(ctx, d, stream, now)
 	}
 	return p.session.once(ctx, p.account, append(needs, "CONSUMER.INFO."+stream+"."+name), func(steering *Conn) error {
 		return whilePaused(ctx, steering, stream, now, func(ctx context.Context) error {
@@ -259,25 +187,25 @@ func (p *planner) refilter(ctx context.Context, stream string, d *Durable, needs
 			if err != nil {
 				return err
 			}
-			return d.update(ctx, c, stream, rewound)
+			return c.updateDurable(ctx, d, stream, rewound)
 		})
 	})
 }
 
-// update gives a consumer the declared filters.
-func (d *Durable) update(ctx context.Context, c *Conn, stream string, now *ConsumerInfo) error {
+// updateDurable gives a consumer the declared filters.
+func (c *Conn) updateDurable(ctx context.Context, d *jsplan.Durable, stream string, now *jsplan.ConsumerInfo) error {
 	next := refiltered(now.Config, d.Declared)
 	if d.Narrows {
 		words := append([]any{now.Delivered.Seq}, now.Redelivers()...)
 		for _, filter := range now.Config.Filters() {
 			words = append(words, filter)
 		}
-		next.Metadata()[narrowedMark] = strings.TrimSpace(fmt.Sprintln(words...))
+		next.Metadata()[jsplan.NarrowedMark] = strings.TrimSpace(fmt.Sprintln(words...))
 	}
 	mayRedeliver := d.Narrows && now.Unacked > 0
 	if d.Returns && !mayRedeliver { // a server refuses the client's own request to create it, if the metadata differ
 		delete(next.Metadata(), resources.PolicyMark)
-		delete(next.Metadata(), narrowedMark)
+		delete(next.Metadata(), jsplan.NarrowedMark)
 	}
 	return writeConsumer(ctx, c, "update", stream, now.Name, next)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -24,7 +25,7 @@ const (
 	ackPatience = 2 * time.Second // for the workers to finish what they hold
 )
 
-func (c *ConsumerInfo) canRewind() bool {
+func canRewind(c *jsplan.ConsumerInfo) bool {
 	version := fmt.Sprint("v", c.Config.Metadata()["_nats.ver"])
 	return semver.Compare(semver.MajorMinor(version), rewindSince) >= 0
 }
@@ -33,7 +34,7 @@ func pauseRequest(stream, name string) string { return "CONSUMER.PAUSE." + strea
 func resetRequest(stream, name string) string { return "CONSUMER.RESET." + stream + "." + name }
 
 // whilePaused calls do while a consumer delivers nothing. Open pull requests stay, and so does a pause that somebody else has set.
-func whilePaused(ctx context.Context, c *Conn, stream string, consumer *ConsumerInfo, do func(context.Context) error) error {
+func whilePaused(ctx context.Context, c *Conn, stream string, consumer *jsplan.ConsumerInfo, do func(context.Context) error) error {
 	pause := func(ctx context.Context, until time.Time) error {
 		return c.api(ctx, pauseRequest(stream, consumer.Name), map[string]time.Time{"pause_until": until}, nil)
 	}
@@ -46,7 +47,7 @@ func whilePaused(ctx context.Context, c *Conn, stream string, consumer *Consumer
 	defer cancel()
 	err := pause(paused, until)
 	if err == nil { // a cluster answers before the consumer knows
-		err = awaitConsumer(paused, c, stream, consumer.Name, rewindPause, func(now *ConsumerInfo) bool { return now.Paused })
+		err = awaitConsumer(paused, c, stream, consumer.Name, rewindPause, func(now *jsplan.ConsumerInfo) bool { return now.Paused })
 	}
 	if err == nil {
 		err = do(paused)
@@ -60,7 +61,7 @@ func whilePaused(ctx context.Context, c *Conn, stream string, consumer *Consumer
 
 var errNotYet = errors.New("the consumer has not reached the expected state")
 
-func awaitConsumer(ctx context.Context, c *Conn, stream, name string, patience time.Duration, ready func(*ConsumerInfo) bool) error {
+func awaitConsumer(ctx context.Context, c *Conn, stream, name string, patience time.Duration, ready func(*jsplan.ConsumerInfo) bool) error {
 	return retry.For(ctx, patience, 100*time.Millisecond, func() (again bool, err error) {
 		switch now, err := c.consumer(ctx, stream, name); {
 		case now == nil:
@@ -73,12 +74,12 @@ func awaitConsumer(ctx context.Context, c *Conn, stream, name string, patience t
 }
 
 // rewind sends a paused consumer back to the oldest message, if its queue holds any of its new subjects. It returns the consumer's state.
-func (p *planner) rewind(ctx context.Context, c *Conn, stream string, d *Durable) (*ConsumerInfo, error) {
+func (p *planner) rewind(ctx context.Context, c *Conn, stream string, d *jsplan.Durable) (*jsplan.ConsumerInfo, error) {
 	name := d.Actual.Name
 	gained := slice.Filter(d.Declared.Filters(), func(f subject.Pattern) bool { return !subject.CoveredBy(f, d.Actual.Config.Filters()) })
 	none := p.session.HoldsNone(ctx, p.account, stream, slice.Map(gained, func(f subject.Pattern) string { return string(f) }))
-	if !none && d.gainsFrom(p.session.Subjects(ctx, p.account, stream)) {
-		err := awaitConsumer(ctx, c, stream, name, ackPatience, func(now *ConsumerInfo) bool { return now.Unacked == 0 })
+	if !none && gainsFrom(d, p.session.Subjects(ctx, p.account, stream)) {
+		err := awaitConsumer(ctx, c, stream, name, ackPatience, func(now *jsplan.ConsumerInfo) bool { return now.Unacked == 0 })
 		if err == nil || errors.Is(err, errNotYet) {
 			err = c.api(ctx, resetRequest(stream, name), map[string]int{"seq": 1}, nil)
 		}
@@ -94,7 +95,7 @@ func (p *planner) rewind(ctx context.Context, c *Conn, stream string, d *Durable
 }
 
 // gainsFrom reports whether the new filters select one of the stored subjects that the old ones do not. Those are nil if they are not known.
-func (d *Durable) gainsFrom(stored map[subject.Pattern]uint64) bool {
+func gainsFrom(d *jsplan.Durable, stored map[subject.Pattern]uint64) bool {
 	before := d.Actual.Config.Filters()
 	after := d.Declared.Filters()
 	for name := range stored {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -24,7 +25,7 @@ func (s *Session) observer(ctx context.Context, account string) (_ *Conn, err er
 }
 
 // ObserveConsumers is [Session.ConsumerInfos] for any stream of an account, declared or not.
-func (s *Session) ObserveConsumers(ctx context.Context, account, stream string) ([]ConsumerInfo, error) {
+func (s *Session) ObserveConsumers(ctx context.Context, account, stream string) ([]jsplan.ConsumerInfo, error) {
 	c, err := s.observer(ctx, account)
 	if err != nil {
 		return nil, err

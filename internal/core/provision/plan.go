@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/effect"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 )
 
 // PlanSchema names the JSON form of a plan.
@@ -34,15 +35,15 @@ const (
 
 // Action is one step of a plan.
 type Action struct {
-	Kind    string   `json:"kind"`
-	Name    string   `json:"name"`
-	Account string   `json:"account"`
-	Action  string   `json:"action"`
-	Diff    []string `json:"diff"`
-	Reason  string   `json:"reason,omitempty"` // why the action is refused, and what to do
-	Store   *Store   `json:"-"`                // set for streams
-	Durable *Durable `json:"-"`                // set for the consumers that are created with a space
-	Needs   []string `json:"-"`                // the JetStream requests that only this step needs
+	Kind    string          `json:"kind"`
+	Name    string          `json:"name"`
+	Account string          `json:"account"`
+	Action  string          `json:"action"`
+	Diff    []string        `json:"diff"`
+	Reason  string          `json:"reason,omitempty"` // why the action is refused, and what to do
+	Store   *jsplan.Store   `json:"-"`                // set for streams
+	Durable *jsplan.Durable `json:"-"`                // set for the consumers that are created with a space
+	Needs   []string        `json:"-"`                // the JetStream requests that only this step needs
 
 	Changes []resources.Change `json:"-"` // set for streams that exist
 

@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -19,13 +20,13 @@ import (
 // This file finds what a server would refuse in the middle of a run.
 
 // whyRefused says why the servers would not give a stream its declared settings, or returns "".
-func (p *planner) whyRefused(s *Store) string {
+func (p *planner) whyRefused(s *jsplan.Store) string {
 	want := resources.Number(s.Declared[replicas])
 	have := int64(p.space.Servers)
 	switch flaw := cmp.Or(jsmodel.Conflict(s.Declared), streamFlaw(s.Declared)); {
 	case have > 0 && want > have && want > resources.Number(s.Actual[replicas]):
 		return fmt.Sprintf("%d replicas need as many servers, but there are %d: lower replicas, or add servers", want, have)
-	case have != 1 && s.changes("placement") && (s.changes(replicas) || s.changes("retention")):
+	case have != 1 && s.Alters("placement") && (s.Alters(replicas) || s.Alters("retention")):
 		return "the server cannot move a stream while its replicas or retention change: apply the new placement in a run of its own"
 	case flaw != "":
 		return "the server does not accept a stream with " + flaw
@@ -135,7 +136,7 @@ func (p *planner) handOverSubjects() {
 			a.refuse("its subjects overlap those of stream " + others[0] + ": " + p.overlapRemedy())
 		}
 	}
-	if p.space.Contract.Policy || slices.ContainsFunc(p.actions, func(a Action) bool { return a.Store.changes("subjects") }) {
+	if p.space.Contract.Policy || slices.ContainsFunc(p.actions, func(a Action) bool { return a.Store.Alters("subjects") }) {
 		slices.SortStableFunc(p.actions, func(a, b Action) int { return cmp.Compare(b.Action, a.Action) }) // updates before creates
 		p.orderUpdates()
 	}
@@ -194,11 +195,11 @@ func (p *planner) orderUpdates() {
 
 // RefuseCrowded refuses to give a stream more consumers than it allows, and two consumers of a work queue the same subject. existing
 // returns those that a stream has, and remedy says what to do about one that is in the way.
-func RefuseCrowded(plan *Plan, existing func(*Store) []*ConsumerInfo, remedy func(*ConsumerInfo) string) {
+func RefuseCrowded(plan *Plan, existing func(*jsplan.Store) []*jsplan.ConsumerInfo, remedy func(*jsplan.ConsumerInfo) string) {
 	type crowd struct {
-		*Store
+		*jsplan.Store
 		count   int64
-		members []*ConsumerInfo
+		members []*jsplan.ConsumerInfo
 	}
 	crowds := map[[2]string]*crowd{}
 	for i := range plan.Actions {
@@ -211,7 +212,7 @@ func RefuseCrowded(plan *Plan, existing func(*Store) []*ConsumerInfo, remedy fun
 			continue
 		}
 		c := crowds[[2]string{a.Account, stream}]
-		c.members = slices.DeleteFunc(c.members, func(m *ConsumerInfo) bool { return m.Name == name })
+		c.members = slices.DeleteFunc(c.members, func(m *jsplan.ConsumerInfo) bool { return m.Name == name })
 		switch most := resources.Number(c.Next()["max_consumers"]); {
 		case a.Action == Delete:
 			c.count--
@@ -224,12 +225,12 @@ func RefuseCrowded(plan *Plan, existing func(*Store) []*ConsumerInfo, remedy fun
 		if c.Next()["retention"] != "workqueue" {
 			continue
 		}
-		overlaps := func(m *ConsumerInfo) bool {
+		overlaps := func(m *jsplan.ConsumerInfo) bool {
 			return subject.AnyOverlap(m.Config.Filters(), a.Durable.Declared.Filters())
 		}
 		if other := slice.Find(c.members, overlaps); other != nil {
 			a.refuse("a work queue gives each subject to one consumer, and its filter overlaps that of " + other.Name + "; " + remedy(other))
 		}
-		c.members = append(c.members, &ConsumerInfo{Name: name, Config: a.Durable.Declared})
+		c.members = append(c.members, &jsplan.ConsumerInfo{Name: name, Config: a.Durable.Declared})
 	}
 }

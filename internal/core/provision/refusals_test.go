@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -36,14 +37,14 @@ func (want objection) check(t *testing.T, w *world, c *contract.Contract, server
 	session := space.Open()
 	defer session.Close()
 	plan := natstest.Must(session.Plan(bounded(t), nil))(t)
-	existing := func(s *provision.Store) []*provision.ConsumerInfo {
+	existing := func(s *jsplan.Store) []*jsplan.ConsumerInfo {
 		if s.Consumers == 0 || !c.Policy {
 			return nil
 		}
 		found := natstest.Must(session.ConsumerInfos(bounded(t), "main", fmt.Sprint(s.Actual["name"])))(t)
-		return slice.Map(found, func(info provision.ConsumerInfo) *provision.ConsumerInfo { return &info })
+		return slice.Map(found, func(info jsplan.ConsumerInfo) *jsplan.ConsumerInfo { return &info })
 	}
-	provision.RefuseCrowded(plan, existing, func(*provision.ConsumerInfo) string { return "" })
+	provision.RefuseCrowded(plan, existing, func(*jsplan.ConsumerInfo) string { return "" })
 
 	var got objection
 	for i, a := range plan.Actions {

@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
@@ -30,7 +31,7 @@ type Space struct {
 	// FixedLogin means that Connect ignores the rows that it is asked for, so that no message can be read.
 	FixedLogin bool
 	// MadeUnmarked reports whether the consumer STREAM/NAME is a policy's although it lacks the mark. It may be nil.
-	MadeUnmarked func(name string, actual *ConsumerInfo) bool
+	MadeUnmarked func(name string, actual *jsplan.ConsumerInfo) bool
 	// Returns is MadeUnmarked for a consumer whose line was removed, and is now back. It may be nil.
 	Returns func(account, name, created string, actual resources.Config) bool
 	// Standstill is how long to wait for new replicas without progress. 0 means a minute, or the connect timeout if that is longer.
@@ -70,9 +71,9 @@ type planner struct {
 	lazy    func(ctx context.Context, name string) (*Conn, error)
 	actions []Action
 
-	resources []*contract.Resource // those of the account, sorted by id
-	stores    map[string]*Store    // by stream
-	listed    bool                 // the actions have all streams of the account
+	resources []*contract.Resource     // those of the account, sorted by id
+	stores    map[string]*jsplan.Store // by stream
+	listed    bool                     // the actions have all streams of the account
 }
 
 // turnTo makes p.conn fit for the name of an [Action], unless it is nil.
@@ -219,7 +220,7 @@ func (p *planner) addTo(plan *Plan) {
 		plan.Listed = append(plan.Listed, p.account)
 	}
 	for _, a := range p.actions {
-		if a.Store != nil && a.Store.Ownership == Undeclared && !p.space.Contract.Policy {
+		if a.Store != nil && a.Store.Ownership == jsplan.Undeclared && !p.space.Contract.Policy {
 			plan.Others = append(plan.Others, a)
 		} else {
 			plan.Actions = append(plan.Actions, a)

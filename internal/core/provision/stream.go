@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
@@ -45,7 +46,7 @@ func (p *planner) listOthers(ctx context.Context) error {
 		delete(existing, a.Name)
 	}
 	for _, name := range sorted.Keys(existing) {
-		p.leave(name, Undeclared, existing[name])
+		p.leave(name, jsplan.Undeclared, existing[name])
 	}
 	p.listed = true
 	return err
@@ -103,7 +104,7 @@ func (p *planner) streamAction(r *contract.Resource, declared resources.Config, 
 		}
 	}
 	a.apply = write
-	a.Store = storeOf(actual, Owned)
+	a.Store = storeOf(actual, jsplan.Owned)
 	a.Store.Declared = declared
 	a.Store.Changes = a.Changes
 	if why := p.whyRefused(a.Store); why != "" && a.Action != None {
@@ -175,21 +176,8 @@ func onlyReplicas(changes []resources.Change) bool {
 type streamInfo struct {
 	Config  resources.Config `json:"config"`
 	Cluster *peers           `json:"cluster"` // nil on a standalone server
-	State   State            `json:"state"`
+	State   jsplan.State     `json:"state"`
 	Now     time.Time        `json:"ts"` // by the server's clock
-}
-
-// State is what a stream holds.
-type State struct {
-	Consumers int64     `json:"consumer_count"`
-	Messages  uint64    `json:"messages"`
-	Last      uint64    `json:"last_seq"`
-	First     uint64    `json:"first_seq"`
-	Bytes     uint64    `json:"bytes"`
-	Subjects  uint64    `json:"num_subjects"`
-	Gaps      uint64    `json:"num_deleted"` // between First and Last
-	Oldest    time.Time `json:"first_ts"`
-	Newest    time.Time `json:"last_ts"`
 }
 
 func (s *streamInfo) name() string { return fmt.Sprint(s.Config["name"]) }

@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 )
 
 // errOtherReplicas is for a consumer that is not ours to change.
@@ -46,7 +47,7 @@ func (p *planner) inheritReplicas(ctx context.Context, stream string, next resou
 }
 
 // inherit updates one durable. It logs in as the profile that has made it, with the parameters in the durable's name.
-func (p *planner) inherit(ctx context.Context, stream string, d ConsumerInfo, declared []resources.Consumer) error {
+func (p *planner) inherit(ctx context.Context, stream string, d jsplan.ConsumerInfo, declared []resources.Consumer) error {
 	for _, l := range sorted.Values(p.space.Contract.Lifecycles) {
 		i := slices.IndexFunc(declared, func(c resources.Consumer) bool {
 			return slices.ContainsFunc(l.Durables, func(own contract.LifecycleDurable) bool { return own.Consumer == c.ID })

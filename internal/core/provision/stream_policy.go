@@ -9,51 +9,21 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 )
 
-// Ownership says whether a policy may change a stream or consumer.
-type Ownership int
-
-// The kinds of ownership. Provisioning changes only streams that are Owned or Adopted, and the subjects of Dropped ones.
-const (
-	Owned      Ownership = iota // the stream has the policy's mark, or is to be created
-	Adopted                     // the stream gets the mark now
-	Unmarked                    // declared, but exists without the mark
-	Unmanaged                   // manage: false
-	Absent                      // manage: false, and the stream does not exist
-	Remote                      // the stream is in another JetStream domain
-	Dropped                     // the stream has the mark but is no longer declared
-	Undeclared                  // the stream has no mark and is not declared
-)
-
-// TookConsumers reports whether earlier runs would have created the policy's consumers on a stream with this ownership.
-func (o Ownership) TookConsumers() bool { return o == Owned || o == Unmanaged || o == Dropped }
-
-// Store describes a stream in a plan.
-type Store struct {
-	Ownership Ownership
-	State
-	Now      time.Time        // when the server reported that
-	Actual   resources.Config // nil if the stream does not exist
-	Declared resources.Config // nil if the stream is left alone
-	Changes  []resources.Change
-	Rollups  bool               // true if the stream is left alone and allows rollups, which the policy forbids
-	Routes   []resources.Change // those of a stream that is left alone, if the policy does not describe them
-}
-
 // storeOf takes nil for a stream that does not exist.
-func storeOf(info *streamInfo, owner Ownership) *Store {
+func storeOf(info *streamInfo, owner jsplan.Ownership) *jsplan.Store {
 	if info == nil {
-		return &Store{Ownership: owner}
+		return &jsplan.Store{Ownership: owner}
 	}
-	return &Store{Ownership: owner, State: info.State, Now: info.Now, Actual: info.Config}
+	return &jsplan.Store{Ownership: owner, State: info.State, Now: info.Now, Actual: info.Config}
 }
 
 var routeKeys = []string{contract.KeyRepublish, contract.KeyTransform}
@@ -66,29 +36,17 @@ func markRoutes(config resources.Config) {
 	}
 }
 
-// Next is the configuration of the stream after the run.
-func (s *Store) Next() resources.Config {
-	if s.Declared != nil {
-		return s.Declared
-	}
-	return s.Actual
-}
-
-// compare notes what a stream that is left alone does beyond its declaration.
-func (s *Store) compare(declared resources.Config) {
+// noteUndeclared notes what a stream that is left alone does beyond its declaration.
+func noteUndeclared(s *jsplan.Store, declared resources.Config) {
 	s.Rollups = s.Actual["allow_rollup_hdrs"] == true && declared["allow_rollup_hdrs"] == false
 	s.Routes = slice.Filter(resources.Diff(s.Actual, declared), func(c resources.Change) bool { return slices.Contains(routeKeys, c.Field) })
 }
 
-func (s *Store) changes(field string) bool {
-	return slices.ContainsFunc(s.Changes, func(c resources.Change) bool { return c.Field == field })
-}
-
 // unstated names the settings that move messages, and that a stream would lose by its adoption.
-func (s *Store) unstated() string {
+func unstated(s *jsplan.Store) string {
 	var lost []string
 	for _, c := range s.Changes {
-		if s.Ownership == Adopted && s.Declared[c.Field] == nil && jsmodel.Stream.Of(c.Field).Access == jsmodel.Routes {
+		if s.Ownership == jsplan.Adopted && s.Declared[c.Field] == nil && jsmodel.Stream.Of(c.Field).Access == jsmodel.Routes {
 			lost = append(lost, c.Field)
 		}
 	}
@@ -113,9 +71,9 @@ func (p *planner) policyResources(ctx context.Context) error {
 	}
 	for _, name := range sorted.Keys(existing) {
 		if info := existing[name]; declared[name] == nil && p.marked(info) {
-			p.leave(name, Dropped, info)
+			p.leave(name, jsplan.Dropped, info)
 		} else if declared[name] == nil {
-			p.leave(name, Undeclared, info)
+			p.leave(name, jsplan.Undeclared, info)
 		}
 	}
 	p.listed = true
@@ -126,7 +84,7 @@ func (p *planner) policyResources(ctx context.Context) error {
 }
 
 func (p *planner) indexStores() {
-	p.stores = map[string]*Store{}
+	p.stores = map[string]*jsplan.Store{}
 	for _, a := range p.actions {
 		p.stores[a.Name] = a.Store
 	}
@@ -136,20 +94,20 @@ func (p *planner) policyResource(r *contract.Resource, declared resources.Config
 	name := declared["name"].(string)
 	switch {
 	case r.Domain != "":
-		p.leave(name, Remote, nil)
+		p.leave(name, jsplan.Remote, nil)
 	case r.Unmanaged && actual == nil:
-		p.leave(name, Absent, nil)
+		p.leave(name, jsplan.Absent, nil)
 	case r.Unmanaged:
-		p.leave(name, Unmanaged, actual).compare(declared)
+		noteUndeclared(p.leave(name, jsplan.Unmanaged, actual), declared)
 	case actual != nil && !p.marked(actual) && !slices.Contains(p.space.Adopt, name):
-		p.leave(name, Unmarked, actual).compare(declared)
+		noteUndeclared(p.leave(name, jsplan.Unmarked, actual), declared)
 	default:
 		p.complete(r, declared, actual)
 		a := p.streamAction(r, declared, actual)
 		if actual != nil && !p.marked(actual) {
-			a.Store.Ownership = Adopted
+			a.Store.Ownership = jsplan.Adopted
 		}
-		if lost := a.Store.unstated(); lost != "" {
+		if lost := unstated(a.Store); lost != "" {
 			a.refuse("adopting it would remove its " + lost + ", which the policy does not state: " +
 				"state it, give it manage: false, or remove that on the server first")
 		}
@@ -190,7 +148,7 @@ func (p *planner) marked(info *streamInfo) bool {
 }
 
 // leave adds to the plan a stream that provisioning will not change.
-func (p *planner) leave(name string, why Ownership, info *streamInfo) *Store {
+func (p *planner) leave(name string, why jsplan.Ownership, info *streamInfo) *jsplan.Store {
 	store := storeOf(info, why)
 	p.actions = append(p.actions, Action{Kind: KindStream, Name: name, Account: p.account, Action: None, Diff: []string{"left alone"},
 		Store: store, onDisk: store.Actual["storage"] == "file"})
@@ -198,8 +156,8 @@ func (p *planner) leave(name string, why Ownership, info *streamInfo) *Store {
 }
 
 // store returns the plan's Store for a stream. In the plan of a lifecycle, every stream counts as Owned.
-func (p *planner) store(stream string) *Store {
-	return cmp.Or(p.stores[stream], &Store{Ownership: Owned})
+func (p *planner) store(stream string) *jsplan.Store {
+	return cmp.Or(p.stores[stream], &jsplan.Store{Ownership: jsplan.Owned})
 }
 
 // streams reads every stream of the account, by name. It returns none if c is nil, which means that the account does not exist yet.

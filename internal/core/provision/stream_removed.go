@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -25,7 +26,7 @@ func (p *planner) releaseSubjects(declared map[string]resources.Config) {
 		held := a.Store.Actual.Patterns("subjects")
 		inTheWay := needed.Overlapping(held...) != nil
 		republishes := a.Store.Actual[contract.KeyRepublish] != nil && slices.Contains(resources.Stated(a.Store.Actual), contract.KeyRepublish)
-		if a.Store.Ownership != Dropped || !inTheWay && !republishes {
+		if a.Store.Ownership != jsplan.Dropped || !inTheWay && !republishes {
 			continue
 		}
 		name, next := a.Name, maps.Clone(a.Store.Actual)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -23,7 +24,7 @@ func TestStreamFilledAfterThePlanStays(t *testing.T) {
 	w := newWorld(t, topology.Name)
 	js := w.admin(t, "main")
 	natstest.Must(js.AddStream(&nats.StreamConfig{Name: "OLD"}))(t)
-	empty := provision.Action{Name: "OLD", Account: "main", Store: &provision.Store{}}
+	empty := provision.Action{Name: "OLD", Account: "main", Store: &jsplan.Store{}}
 	session := w.session(t, policy)
 	natstest.Must(session.Plan(bounded(t), nil))(t)
 	plan := provision.Plan{Actions: []provision.Action{session.DeleteRemoved(empty)}}

@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 )
 
 // assessStores finds what the change does to messages. A new space has none.
@@ -34,19 +35,19 @@ func (p *spacePlanner) assessStores() error {
 		}
 		change = assess.Change{Old: same, Next: same}
 	}
-	change.Snapshot = assess.Snapshot{Stores: assess.StoresOf(p.plan, change.Next.Shape), Listed: p.plan.Listed}
+	change.Snapshot = assess.Snapshot{Stores: target.StoresOf(p.plan, change.Next.Shape), Listed: p.plan.Listed}
 	declared := sorted.Values(change.Old.Places())
-	consumers := map[*provision.Store][]*provision.ConsumerInfo{}
+	consumers := map[*jsplan.Store][]*jsplan.ConsumerInfo{}
 	for _, store := range change.Stores {
 		known := slices.Contains(declared, store.Place)
 		if !known && store.Actual != nil && store.Declared != nil {
-			store.Ownership = provision.Adopted
+			store.Ownership = jsplan.Adopted
 		}
 		if known && change.Edited || store.Changing() {
 			target.ObserveConsumers(p.env.Context, store, p.session)
 		}
 		store.Asked = p.statedLimits(change.Next.Shape.Declares(store.Stream))
-		consumers[store.Store] = slice.Map(store.Consumers, func(c assess.Consumer) *provision.ConsumerInfo { return c.ConsumerInfo })
+		consumers[store.Store] = slice.Map(store.Consumers, func(c assess.Consumer) *jsplan.ConsumerInfo { return c.ConsumerInfo })
 	}
 	p.refuseCrowded(consumers)
 	change.Revertible = p.applied()
@@ -57,12 +58,12 @@ func (p *spacePlanner) assessStores() error {
 	return err
 }
 
-func (p *spacePlanner) refuseCrowded(consumers map[*provision.Store][]*provision.ConsumerInfo) {
+func (p *spacePlanner) refuseCrowded(consumers map[*jsplan.Store][]*jsplan.ConsumerInfo) {
 	if p.req.CutFrom != "" { // see cutRefusals
 		return
 	}
-	existing := func(s *provision.Store) []*provision.ConsumerInfo { return consumers[s] }
-	provision.RefuseCrowded(p.plan, existing, func(*provision.ConsumerInfo) string { return "keep that name, or delete that consumer first" })
+	existing := func(s *jsplan.Store) []*jsplan.ConsumerInfo { return consumers[s] }
+	provision.RefuseCrowded(p.plan, existing, func(*jsplan.ConsumerInfo) string { return "keep that name, or delete that consumer first" })
 }
 
 // statedLimits returns the settings of a stream that this run states with --max-age and --max-bytes. declared may be nil.
@@ -112,7 +113,7 @@ func (p *spacePlanner) checkLifecycles() {
 	for _, l := range p.contract.Lifecycles {
 		for _, d := range l.Durables {
 			if flaw := provision.HolderFlaw(p.contract, p.contract.Consumers[d.Consumer]); flaw != "" {
-				p.assessed.Warn(apply.Note, provision.KindContract, p.contract.Name,
+				p.assessed.Warn(apply.Note, apply.KindContract, p.contract.Name,
 					"provision "+l.Name+" will fail for consumer "+d.Consumer+": the server does not accept "+flaw)
 			}
 		}
@@ -124,7 +125,7 @@ func (p *spacePlanner) auditInvariants() {
 	if len(p.contract.Invariants) == 0 {
 		return
 	}
-	warn := func(text string) { p.assessed.Warn(apply.Note, provision.KindContract, p.contract.Name, text) }
+	warn := func(text string) { p.assessed.Warn(apply.Note, apply.KindContract, p.contract.Name, text) }
 	report, err := audit.Contract(audit.Config{Contract: p.contract, Topology: p.topology.Name, Space: p.name, Now: p.env.Now(), NoDeputies: true})
 	if err != nil {
 		first, _, _ := strings.Cut(err.Error(), "\n")

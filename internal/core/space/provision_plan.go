@@ -59,7 +59,7 @@ func (p *spacePlanner) readVersions() error {
 	}
 	was, placed, err := Choice{}.Load(p.recorded.earlier(stored))
 	if err != nil {
-		p.assessed.Add(apply.Item{Mark: apply.Look, Kind: provision.KindContract, Name: p.contract.Name, Effect: apply.Deletes, Cause: p.version,
+		p.assessed.Add(apply.Item{Mark: apply.Look, Kind: apply.KindContract, Name: p.contract.Name, Effect: apply.Deletes, Cause: p.version,
 			Text: "the version in force cannot be read, so waiting messages may lose their reader unnoticed"})
 		return nil
 	}

@@ -50,7 +50,7 @@ func (c Change) Harms() Harms {
 	asked := &inquiry{answers: c.Answers}
 	h := Harms{Items: c.harms(asked)}
 	if c.Edited && slices.ContainsFunc(c.Stores, (*Store).Changing) {
-		c.Stores = slice.Map(c.Stores, (*Store).untouched)
+		c.Stores = slice.Map(c.Stores, (*Store).Untouched)
 		h.GrantsNeedStores = len(apply.Since(ofGrantsAlone(h.Items), ofGrantsAlone(c.harms(asked)))) > 0
 	}
 	h.Open = asked.open

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -21,8 +21,8 @@ type delivery struct {
 	name     string
 	consumer *Consumer // nil if it does not exist
 	was, is  []Line
-	step     *provision.Durable // nil if the run leaves the consumer alone
-	beside   string             // what else in the change decides how much it loses
+	step     *jsplan.Durable // nil if the run leaves the consumer alone
+	beside   string          // what else in the change decides how much it loses
 }
 
 // backlog compares the deliveries of one stream. A message that waits on a lost one is stranded, unless a gained one takes it over. One

@@ -3,7 +3,7 @@ package assess
 import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -48,7 +48,7 @@ func (b *backlog) widened(d delivery) {
 	c := d.consumer
 	was := c.Config.Filters()
 	is := d.step.Declared.Filters()
-	if d.step.Ownership == provision.Adopted {
+	if d.step.Ownership == jsplan.Adopted {
 		b.found.say(d, apply.Widens, "its present readers would also get "+string(resources.Uncovered(is, was)))
 	}
 	if !d.step.Rewinds {

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -141,7 +141,7 @@ func (b *backlog) mayBeTaken(d delivery) bool {
 }
 
 // hasTwin reports whether the holder of a consumer has one of a new line already, which waits for the same messages.
-func (b *backlog) hasTwin(c *provision.ConsumerInfo, heir Line) bool {
+func (b *backlog) hasTwin(c *jsplan.ConsumerInfo, heir Line) bool {
 	return slices.ContainsFunc(b.Consumers, func(other Consumer) bool {
 		level := other.Pending == c.Pending && other.Unacked+c.Unacked == 0 && other.Name != c.Name
 		return level && slices.Equal(other.Config.Filters(), c.Config.Filters()) && heir.Names(other.Name)
@@ -158,7 +158,7 @@ func (b *backlog) inherits(heir Line, d delivery) bool {
 }
 
 // repeated counts the messages that a consumer has processed, and that its heir gets too.
-func (b *backlog) repeated(c *provision.ConsumerInfo, heir Line) Amount {
+func (b *backlog) repeated(c *jsplan.ConsumerInfo, heir Line) Amount {
 	made := b.made[heir.Name]
 	caughtUp := made != nil && !heir.ofHolders() && made.AckFloor.Seq >= c.AckFloor.Seq
 	if c.Delivered.Count == 0 || caughtUp {
@@ -263,7 +263,7 @@ func (b *backlog) outdated(d delivery) {
 	for _, change := range sorted.Values(differing(b.change.Next)) {
 		switch field := change.Field; {
 		case reflect.DeepEqual(known[field], change):
-		case provision.Mutable(field):
+		case jsplan.Mutable(field):
 			b.found.say(d, apply.Note, "keeps its old "+field+" until its holder is provisioned again")
 			b.retuned(d, change)
 		default:

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 )
 
 // asBefore reports whether the run takes back the last change, and the stream has got no message since that. The copies in a removed
@@ -13,7 +13,7 @@ func (b *backlog) asBefore() bool {
 	if b.change.Reverts.IsZero() {
 		return false
 	}
-	return b.Newest.Before(b.change.Reverts) || b.Ownership == provision.Dropped && b.onlyOldCopies()
+	return b.Newest.Before(b.change.Reverts) || b.Ownership == jsplan.Dropped && b.onlyOldCopies()
 }
 
 // onlyOldCopies reports whether all messages come from other streams, which keep them and have got none since the change.
@@ -37,7 +37,7 @@ func (b *backlog) onlyOldCopies() bool {
 
 // restores reports whether a revert leaves the messages of a consumer as they were before the change. If subjects return to other
 // consumers, none of them may have moved on. deletes means that the stream drops what those do not wait for, which is never risked.
-func (b *backlog) restores(c *provision.ConsumerInfo, deletes bool) bool {
+func (b *backlog) restores(c *jsplan.ConsumerInfo, deletes bool) bool {
 	if !b.asBefore() {
 		return false
 	}
@@ -55,7 +55,7 @@ func (b *backlog) restores(c *provision.ConsumerInfo, deletes bool) bool {
 }
 
 // idle reports whether a consumer has delivered nothing since the change. A server forgets the time of the last delivery when it restarts.
-func (b *backlog) idle(c *provision.ConsumerInfo) bool {
+func (b *backlog) idle(c *jsplan.ConsumerInfo) bool {
 	last := c.Delivered.At
 	return c.Delivered.Count == 0 || !last.IsZero() && last.Before(b.change.Reverts)
 }

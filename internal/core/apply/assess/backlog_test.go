@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 )
 
 // Edits of a profile w. apply sets the filters of a line with create: false, and the client those of any other.
@@ -129,7 +129,7 @@ func TestWiderFilter(t *testing.T) {
 		goesBack = "note S/w: goes back for 7 stored messages of its new subjects; one that is unacknowledged at that moment comes again"
 	)
 	idle := durable{name: "w", filters: "s.a", pending: 3}
-	adopts := func(c *assess.Change) { c.Stores[0].Steps["w"].Ownership = provision.Adopted }
+	adopts := func(c *assess.Change) { c.Stores[0].Steps["w"].Ownership = jsplan.Adopted }
 	onlyOld := observed(counts{"s.a": 3}, idle)
 	runCases(t, harms, []policyCase{
 		{"keeps its position", withStream(limits, widened), seen{observed(ten, idle)}, lines{"note" + passes}},

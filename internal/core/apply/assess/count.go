@@ -11,7 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -104,7 +104,7 @@ func (s contents) families(filters, others []subject.Pattern) []subject.Pattern 
 }
 
 // unread counts the messages that wait for a consumer, and that none of some filters selects.
-func (s contents) unread(c *provision.ConsumerInfo, others []subject.Pattern) Amount {
+func (s contents) unread(c *jsplan.ConsumerInfo, others []subject.Pattern) Amount {
 	waiting := c.Waiting(s.Store.Store)
 	filters := c.Config.Filters()
 	if waiting == 0 || !subject.AnyOverlap(filters, others) {
@@ -115,7 +115,7 @@ func (s contents) unread(c *provision.ConsumerInfo, others []subject.Pattern) Am
 }
 
 // mayWait is false if it is known that no message waits for a consumer, apart from those that some filters select.
-func (s contents) mayWait(c *provision.ConsumerInfo, others []subject.Pattern) bool {
+func (s contents) mayWait(c *jsplan.ConsumerInfo, others []subject.Pattern) bool {
 	return !s.ask(Question{Place: s.Place, About: HoldsAfter, After: c.AckFloor.Seq, Subjects: spaced(s.families(c.Config.Filters(), others))}).None
 }
 

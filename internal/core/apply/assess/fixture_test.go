@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -73,7 +73,7 @@ type durable struct {
 
 func (d durable) consumer() assess.Consumer {
 	filters := slice.Map(strings.Fields(d.filters), func(filter string) any { return filter })
-	info := &provision.ConsumerInfo{Name: d.name, Pending: d.pending, Unacked: d.unacked}
+	info := &jsplan.ConsumerInfo{Name: d.name, Pending: d.pending, Unacked: d.unacked}
 	info.Config = resources.Config{"name": d.name, "durable_name": d.name, "filter_subjects": filters}
 	info.AckFloor.Seq = d.done
 	info.Delivered.Seq = d.done + d.unacked
@@ -87,9 +87,9 @@ func observed(stored counts, durables ...durable) func(*assess.Change) {
 	return func(c *assess.Change) {
 		c.Stores = nil
 		for _, st := range c.Old.Shape.Streams {
-			store := &provision.Store{Ownership: provision.Dropped, Actual: st.Config, Now: now}
+			store := &jsplan.Store{Ownership: jsplan.Dropped, Actual: st.Config, Now: now}
 			if next := c.Next.Shape.Declares(st.Name); next != nil {
-				store.Ownership = provision.Owned
+				store.Ownership = jsplan.Owned
 				store.Declared = next.Config
 				store.Changes = resources.Diff(st.Config, next.Config)
 			}
@@ -105,8 +105,8 @@ func observed(stored counts, durables ...durable) func(*assess.Change) {
 	}
 }
 
-func stateOf(stored counts) provision.State {
-	state := provision.State{First: 1, Subjects: uint64(len(stored)), Oldest: now.Add(-4 * time.Hour), Newest: now.Add(-2 * time.Hour)}
+func stateOf(stored counts) jsplan.State {
+	state := jsplan.State{First: 1, Subjects: uint64(len(stored)), Oldest: now.Add(-4 * time.Hour), Newest: now.Add(-2 * time.Hour)}
 	for _, n := range stored {
 		state.Messages += n
 	}
@@ -116,10 +116,10 @@ func stateOf(stored counts) provision.State {
 }
 
 // stepsOf creates or updates each durable that is provisioned with the store.
-func stepsOf(store *assess.Store, next *assess.Version) map[string]*provision.Durable {
-	steps := map[string]*provision.Durable{}
+func stepsOf(store *assess.Store, next *assess.Version) map[string]*jsplan.Durable {
+	steps := map[string]*jsplan.Durable{}
 	for _, declared := range slice.Filter(next.Shape.Durables, func(d resources.Consumer) bool { return d.Stream == store.Stream }) {
-		step := &provision.Durable{Declared: declared.Config, Next: declared.Config}
+		step := &jsplan.Durable{Declared: declared.Config, Next: declared.Config}
 		for _, existing := range slice.Filter(store.Consumers, func(c assess.Consumer) bool { return c.Name == declared.Name }) {
 			step.Actual = existing.ConsumerInfo
 			step.Narrows = resources.Uncovered(step.Actual.Config.Filters(), step.Next.Filters()) != ""
@@ -146,7 +146,7 @@ var streamS = travel.Place{Account: "main", Stream: "S"}
 func uncounted(c *assess.Change) { clear(c.Answers) }
 func offline(c *assess.Change)   { c.Offline = true }
 func unlisted(c *assess.Change)  { c.Stores[0].ConsumersKnown = false }
-func adopted(c *assess.Change)   { c.Stores[0].Ownership = provision.Adopted }
+func adopted(c *assess.Change)   { c.Stores[0].Ownership = jsplan.Adopted }
 
 func at(moment assess.Moment) func(*assess.Change) {
 	return func(c *assess.Change) { c.Moment = moment }

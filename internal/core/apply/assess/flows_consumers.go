@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 )
 
@@ -33,7 +33,7 @@ func (x *comparison) ofConsumers() (items []apply.Item) {
 		if changed == "" && x.before.only(origins, x.after.Origins(s.Place, everything...)) == nil {
 			continue
 		}
-		if changed != "" && !s.ConsumersKnown && s.Ownership != provision.Undeclared {
+		if changed != "" && !s.ConsumersKnown && s.Ownership != jsplan.Undeclared {
 			found.say(delivery{name: "*", beside: changed}, x.unknown(false), "the changed route may take messages from consumers that could not be listed")
 		}
 		for _, c := range s.Consumers {

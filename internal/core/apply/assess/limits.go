@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -27,7 +27,7 @@ func (s contents) ofSettings(revertible bool) (items []apply.Item) {
 			item := s.item(revertible, c, "sealing cannot be undone: the stream will never store or remove a message again")
 			items = append(items, s.measured(item, item.Text, ""))
 		case resources.Irreversible(back) && !seals:
-			askedFor := c.New == true && s.Ownership != provision.Adopted // an adopted store also gets defaults that no line states
+			askedFor := c.New == true && s.Ownership != jsplan.Adopted // an adopted store also gets defaults that no line states
 			items = append(items, s.item(revertible && !askedFor, c, "the new "+c.Field+" cannot be undone"))
 		case c.Field == contract.KeyTransform && s.Messages > 0:
 			items = append(items, s.item(false, c, "its stored messages keep their subjects, so a filter for the new ones passes them over"))
@@ -38,7 +38,7 @@ func (s contents) ofSettings(revertible bool) (items []apply.Item) {
 			items = append(items, s.measured(item, item.Text, ""))
 		case lowers && s.Messages > 0:
 			items = append(items, s.ofLimit(c, "the new "+c.Field))
-		case c.Field == "subjects" && s.Ownership == provision.Adopted:
+		case c.Field == "subjects" && s.Ownership == jsplan.Adopted:
 			if lost := resources.Uncovered(s.Actual.Patterns(c.Field), s.Declared.Patterns(c.Field)); lost != "" {
 				items = append(items, s.item(true, c, "would no longer store all of "+string(lost)))
 			}

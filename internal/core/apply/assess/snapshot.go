@@ -1,13 +1,10 @@
 package assess
 
 import (
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
-	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -24,7 +21,7 @@ type Snapshot struct {
 // Store is a stream, as it is and as its step leaves it.
 type Store struct {
 	travel.Place
-	*provision.Store
+	*jsplan.Store
 	Label   string   // see [resources.Space.Label]
 	Deleted bool     // the run deletes it
 	Asked   []string // settings that a flag states, which is consent enough
@@ -33,43 +30,21 @@ type Store struct {
 	// ConsumersKnown is false if they were not listed, or some did not answer.
 	ConsumersKnown bool
 	// Steps create and update its consumers, by name.
-	Steps map[string]*provision.Durable
+	Steps map[string]*jsplan.Durable
 }
 
 // Consumer is a consumer on a server.
 type Consumer struct {
-	*provision.ConsumerInfo
+	*jsplan.ConsumerInfo
 	Ours bool // cotalctl or one of its users has made it
 	Left bool // it has lost its line in an earlier run
-}
-
-// StoresOf returns the stores of a plan, with the steps that the servers can take. Their consumers are not known yet.
-func StoresOf(plan *provision.Plan, shape *resources.Space) (all []*Store) {
-	byPlace := map[travel.Place]*Store{}
-	for _, a := range slices.Concat(plan.Others, plan.Actions) {
-		stream, consumer, _ := strings.Cut(a.Name, "/")
-		at := travel.Place{Account: a.Account, Stream: stream}
-		switch {
-		case a.Store != nil:
-			s := &Store{Place: at, Store: a.Store, Label: shape.Label(a.Account, stream), ConsumersKnown: a.Store.Consumers == 0}
-			if a.Action == provision.Refuse {
-				s = s.untouched()
-			}
-			s.Steps = map[string]*provision.Durable{}
-			byPlace[at] = s
-			all = append(all, s)
-		case a.Durable != nil && (a.Action == provision.Create || a.Action == provision.Update):
-			byPlace[at].Steps[consumer] = a.Durable
-		}
-	}
-	return all
 }
 
 // Changing reports whether the run has a step for the existing stream, or for a consumer.
 func (s *Store) Changing() bool { return len(s.Changes)+len(s.Steps) > 0 || s.Deleted }
 
-// untouched returns the store without its steps.
-func (s *Store) untouched() *Store {
+// Untouched returns the store without its steps.
+func (s *Store) Untouched() *Store {
 	same := *s
 	same.Store = new(*s.Store)
 	same.Declared = nil

@@ -12,7 +12,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -84,7 +83,7 @@ func (v *Version) kind() string {
 	if v.Policy {
 		return apply.KindPolicy
 	}
-	return provision.KindContract
+	return apply.KindContract
 }
 
 // site is a row of one profile.

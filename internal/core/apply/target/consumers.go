@@ -18,14 +18,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // consumer is a consumer on a server, with the result of checking it against the policy.
 type consumer struct {
 	resources.Existing
-	info         provision.ConsumerInfo
-	store        *provision.Store
+	info         jsplan.ConsumerInfo
+	store        *jsplan.Store
 	stream, name string
 	label        string     // of its stream, see [resources.Space.Label]
 	named        bool       // a line of the policy names it
@@ -68,7 +69,7 @@ func (s *Stores) madeUnmarked(id string, actual resources.Config) bool {
 }
 
 // implied reports whether a consumer without the mark is the policy's all the same, because one of its lines let a client make it.
-func (s *Stores) implied(id string, info *provision.ConsumerInfo) bool {
+func (s *Stores) implied(id string, info *jsplan.ConsumerInfo) bool {
 	actual := info.Config
 	stream, _, _ := strings.Cut(id, "/")
 	made := func(v *version) bool {
@@ -84,7 +85,7 @@ func (s *Stores) implied(id string, info *provision.ConsumerInfo) bool {
 
 // olderThanLine reports whether a consumer was there before any line had its name, so that no user of such a line has made it. That does
 // not hold for an adopted login, which brings its consumers along.
-func (s *Stores) olderThanLine(c resources.Existing, info *provision.ConsumerInfo) bool {
+func (s *Stores) olderThanLine(c resources.Existing, info *jsplan.ConsumerInfo) bool {
 	self := instance{c.Account, fmt.Sprint(c.Stream["name"], "/", info.Name), info.Created}
 	if c.Config.Metadata()[resources.PolicyMark] != nil || s.history.hasLeft(self) {
 		return false
@@ -118,7 +119,7 @@ func unclaimed(actual resources.Config) bool {
 
 // readConsumers checks the consumers of the streams that the policy's users can or could read. The consumers in planned, by account and
 // name, are checked as they will be after the run.
-func (s *Stores) readConsumers(ctx context.Context, planned map[[2]string]*provision.Durable) {
+func (s *Stores) readConsumers(ctx context.Context, planned map[[2]string]*jsplan.Durable) {
 	s.Plan.Items = slices.DeleteFunc(s.Plan.Items, func(i apply.Item) bool { return i.Effect == apply.Unmet && i.Kind == apply.KindConsumer })
 	s.consumers, s.blind = nil, nil
 	s.listed = map[travel.Place]bool{}
@@ -136,7 +137,7 @@ func (s *Stores) readConsumers(ctx context.Context, planned map[[2]string]*provi
 		for _, info := range found {
 			c := &consumer{info: info, store: a.Store, stream: a.Name, name: info.Name, label: s.shape.Label(a.Account, a.Name),
 				Existing: resources.Existing{Account: a.Account, First: s.isFirst(a.Account), Stream: a.Store.Next(), Config: info.Config}}
-			if d := planned[[2]string{a.Account, a.Name + "/" + c.name}]; d != nil && d.Ownership != provision.Unmarked {
+			if d := planned[[2]string{a.Account, a.Name + "/" + c.name}]; d != nil && d.Ownership != jsplan.Unmarked {
 				c.Config = d.Declared
 				c.planned = true
 			}
@@ -157,7 +158,7 @@ func (s *Stores) mayHaveConsumers(account, stream string) bool {
 }
 
 // awaitConsumers repeats readConsumers while some consumer may be electing its leader.
-func (s *Stores) awaitConsumers(ctx context.Context, planned map[[2]string]*provision.Durable) {
+func (s *Stores) awaitConsumers(ctx context.Context, planned map[[2]string]*jsplan.Durable) {
 	limit := retry.Limit(ctx, s.req.Timeout)
 	_ = retry.For(ctx, limit, time.Second, func() (again bool, err error) { // the plan has the error
 		s.readConsumers(ctx, planned)
@@ -215,7 +216,7 @@ func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 
 // formerlyStored replaces ">" by the subject of a removed stream, if an earlier version gives it just one.
 func (c *consumer) formerlyStored(p subject.Pattern, versions []*version) subject.Pattern {
-	if p != ">" || c.store.Ownership != provision.Dropped {
+	if p != ">" || c.store.Ownership != jsplan.Dropped {
 		return p
 	}
 	for _, v := range versions {
@@ -278,7 +279,7 @@ func (s *Stores) report(deleting bool) {
 			item = c.deletion(c.excess)
 		case c.deletable && c.named:
 			item.Text += "; its client can set the new filter, which keeps the position, or --delete-consumers deletes it"
-		case !c.ours && c.store.Ownership == provision.Undeclared:
+		case !c.ours && c.store.Ownership == jsplan.Undeclared:
 			item.Text += "; it may be another program's: declare its stream with manage: false and grant it, or pass it to --adopt and --delete-consumers"
 		case c.deletable:
 			item.Text += "; --delete-consumers deletes it"
@@ -305,11 +306,11 @@ func (s *Stores) checkCrowds() {
 		steps = append(steps, a)
 	}
 	s.steps.Actions = steps
-	byStore := slice.Group(s.consumers, func(c *consumer) *provision.Store { return c.store })
-	infos := func(store *provision.Store) []*provision.ConsumerInfo {
-		return slice.Map(byStore[store], func(c *consumer) *provision.ConsumerInfo { return &c.info })
+	byStore := slice.Group(s.consumers, func(c *consumer) *jsplan.Store { return c.store })
+	infos := func(store *jsplan.Store) []*jsplan.ConsumerInfo {
+		return slice.Map(byStore[store], func(c *consumer) *jsplan.ConsumerInfo { return &c.info })
 	}
-	provision.RefuseCrowded(s.steps, infos, func(other *provision.ConsumerInfo) string {
+	provision.RefuseCrowded(s.steps, infos, func(other *jsplan.ConsumerInfo) string {
 		if slices.ContainsFunc(s.consumers, func(c *consumer) bool { return &c.info == other && c.dispensable() }) {
 			return "--delete-consumers deletes that one"
 		}
@@ -320,7 +321,7 @@ func (s *Stores) checkCrowds() {
 func (c *consumer) dispensable() bool { return c.deletable && (c.excess != "" || !c.named) }
 
 // makeWay returns the steps that delete the dispensable consumers of a work queue whose subjects a durable needs.
-func (s *Stores) makeWay(name string, d *provision.Durable, others []*consumer) (steps []provision.Action) {
+func (s *Stores) makeWay(name string, d *jsplan.Durable, others []*consumer) (steps []provision.Action) {
 	for _, c := range others {
 		inTheWay := c.name != name && c.Stream["retention"] == "workqueue" && subject.AnyOverlap(c.info.Config.Filters(), d.Declared.Filters())
 		if inTheWay && c.dispensable() {
@@ -365,7 +366,7 @@ func (s *Stores) confirmDeleted(asked []*consumer) error {
 	var deleted []apply.Item
 	defer func() { s.Plan.Add(deleted...) }()
 	return retry.For(s.req.Context, retry.Limit(s.req.Context, s.req.Timeout), time.Second, func() (again bool, err error) {
-		created := map[*provision.Store]map[string]string{} // when each consumer of a stream was created, by name
+		created := map[*jsplan.Store]map[string]string{} // when each consumer of a stream was created, by name
 		for ; len(asked) > 0; asked = asked[1:] {
 			c := asked[0]
 			if created[c.store] == nil {
@@ -416,10 +417,10 @@ func (s *Stores) remember() error {
 		}
 	}
 	for _, a := range s.steps.Actions {
-		if a.Store != nil && a.Store.Ownership == provision.Dropped && a.Store.Actual != nil {
+		if a.Store != nil && a.Store.Ownership == jsplan.Dropped && a.Store.Actual != nil {
 			h.Accounts = slice.AppendNew(h.Accounts, a.Account)
 		}
-		if a.Kind == provision.KindConsumer && a.Action == provision.None && (a.Durable == nil || a.Durable.Ownership == provision.Unmarked) {
+		if a.Kind == provision.KindConsumer && a.Action == provision.None && (a.Durable == nil || a.Durable.Ownership == jsplan.Unmarked) {
 			h.Foreign = append(h.Foreign, a.Name)
 		}
 	}

@@ -9,12 +9,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // planReturns narrows apply's own consumers whose line now has fewer subjects and leaves them to their client. Otherwise a second filter,
 // with which apply takes a consumer over, could not be taken back. It adds the steps to planned, and reports whether there are any.
-func (s *Stores) planReturns(planned map[[2]string]*provision.Durable) (found bool) {
+func (s *Stores) planReturns(planned map[[2]string]*jsplan.Durable) (found bool) {
 	for _, c := range s.consumers {
 		if c.planned || !c.named || c.Config.Metadata()[resources.PolicyMark] != s.req.Policy.Name {
 			continue

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -49,7 +50,7 @@ func (s *Stores) planLeftovers() {
 	s.Plan.Leftovers = nil
 	s.Plan.LeftConsumers = nil
 	found := map[string]bool{}
-	existing := slice.Group(s.consumers, func(c *consumer) *provision.Store { return c.store })
+	existing := slice.Group(s.consumers, func(c *consumer) *jsplan.Store { return c.store })
 	var steps []provision.Action
 	for _, a := range s.steps.Actions {
 		steps = append(steps, a)
@@ -57,7 +58,7 @@ func (s *Stores) planLeftovers() {
 			continue
 		}
 		_, name := apply.StoreName(a.Name)
-		removed := a.Store.Ownership == provision.Dropped
+		removed := a.Store.Ownership == jsplan.Dropped
 		found[name] = found[name] || removed
 		deleted := removed && s.planLeftStore(a, existing[a.Store])
 		if deleted {
@@ -132,7 +133,7 @@ func (s *Stores) planLeftConsumer(c *consumer, blocks bool) bool {
 		return true
 	case asked:
 		s.Plan.Warn(apply.Refused, item.Kind, item.Name, "refused: --delete is for a consumer that a user of the policy has made, or whose line is removed")
-	case c.left && c.excess == "" && c.store.Ownership != provision.Dropped:
+	case c.left && c.excess == "" && c.store.Ownership != jsplan.Dropped:
 		item.Measured = Left + ": it keeps its position, with " + waiting.Of(waitingMessage)
 		if c.Stream["retention"] == "interest" {
 			item.Measured += ", and the stream keeps every new message for it"

@@ -9,8 +9,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
+	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 )
 
 // Assess adds to a plan what a change does. It asks the servers for the figures that the snapshot lacks and that matter.
@@ -59,14 +62,14 @@ func ObserveConsumers(ctx context.Context, store *assess.Store, session *provisi
 	}
 	found, err := session.ObserveConsumers(ctx, store.Account, store.Stream)
 	store.ConsumersKnown = err == nil
-	store.Consumers = slice.Map(found, func(c provision.ConsumerInfo) assess.Consumer { return assess.Consumer{ConsumerInfo: &c, Ours: true} })
+	store.Consumers = slice.Map(found, func(c jsplan.ConsumerInfo) assess.Consumer { return assess.Consumer{ConsumerInfo: &c, Ours: true} })
 }
 
 // observed returns the change, with the stores and consumers as they were last read.
 func (s *Stores) observed(ctx context.Context, moment assess.Moment) assess.Change {
 	change := s.change
 	change.Moment = moment
-	change.Stores = assess.StoresOf(s.steps, s.shape)
+	change.Stores = StoresOf(s.steps, s.shape)
 	change.Offline = s.req.Offline
 	if !s.req.Offline || s.Exist() { // a space directory can read its own stores
 		change.Listed = slice.Filter(s.steps.Listed, func(account string) bool { return !slices.Contains(s.Unseen, account) })
@@ -74,7 +77,7 @@ func (s *Stores) observed(ctx context.Context, moment assess.Moment) assess.Chan
 	existing := slice.Group(s.consumers, (*consumer).place)
 	for _, store := range change.Stores {
 		_, name := apply.StoreName(store.Stream)
-		store.Deleted = store.Ownership == provision.Dropped && slices.Contains(s.req.Delete, name)
+		store.Deleted = store.Ownership == jsplan.Dropped && slices.Contains(s.req.Delete, name)
 		store.ConsumersKnown = store.ConsumersKnown || s.listed[store.Place]
 		for _, c := range existing[store.Place] {
 			store.Consumers = append(store.Consumers, assess.Consumer{ConsumerInfo: &c.info, Ours: c.ours || c.older, Left: s.history.hasLeft(c.instance())})
@@ -121,4 +124,26 @@ func (s *Stores) revertedAt() (at time.Time) {
 		}
 	}
 	return time.Time{}
+}
+
+// StoresOf returns the stores of a plan, with the steps that the servers can take. Their consumers are not known yet.
+func StoresOf(plan *provision.Plan, shape *resources.Space) (all []*assess.Store) {
+	byPlace := map[travel.Place]*assess.Store{}
+	for _, a := range slices.Concat(plan.Others, plan.Actions) {
+		stream, consumer, _ := strings.Cut(a.Name, "/")
+		at := travel.Place{Account: a.Account, Stream: stream}
+		switch {
+		case a.Store != nil:
+			s := &assess.Store{Place: at, Store: a.Store, Label: shape.Label(a.Account, stream), ConsumersKnown: a.Store.Consumers == 0}
+			if a.Action == provision.Refuse {
+				s = s.Untouched()
+			}
+			s.Steps = map[string]*jsplan.Durable{}
+			byPlace[at] = s
+			all = append(all, s)
+		case a.Durable != nil && (a.Action == provision.Create || a.Action == provision.Update):
+			byPlace[at].Steps[consumer] = a.Durable
+		}
+	}
+	return all
 }

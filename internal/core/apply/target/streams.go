@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 )
 
 // clusterReplicas is the replica count of a new stream on a broker with at least that many servers.
@@ -149,7 +150,7 @@ func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 	if s.steps, err = s.session.Plan(ctx, fresh); err != nil {
 		return err
 	}
-	planned := map[[2]string]*provision.Durable{}
+	planned := map[[2]string]*jsplan.Durable{}
 	for _, a := range s.steps.Actions {
 		planned[[2]string{a.Account, a.Name}] = a.Durable
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -23,20 +24,20 @@ func (s *Stores) describe() {
 		if a.Store != nil {
 			item.Kind, item.Name = apply.StoreName(label)
 		}
-		asDeclared := a.Action == provision.None && a.Store != nil && a.Store.Ownership == provision.Owned
+		asDeclared := a.Action == provision.None && a.Store != nil && a.Store.Ownership == jsplan.Owned
 		if asDeclared && s.change.Edited { // the server has the new settings already
 			s.addEdits(item)
 		}
 		switch {
 		case a.Action == provision.Refuse:
 			s.Plan.Warn(apply.Refused, item.Kind, item.Name, "refused: "+a.Reason)
-		case a.Store != nil && a.Store.Ownership == provision.Dropped:
+		case a.Store != nil && a.Store.Ownership == jsplan.Dropped:
 			s.describeRemoved(item, a)
 		case a.Action == provision.Create:
 			s.describeNew(item, before[label] != nil, s.Fleeting != nil && s.Fleeting(a))
 		case a.Action == provision.Update && a.Store != nil:
 			s.describeUpdate(item, a, before[label])
-		case a.Action == provision.Update && a.Durable.Ownership == provision.Adopted:
+		case a.Action == provision.Update && a.Durable.Ownership == jsplan.Adopted:
 			item.Mark, item.Text = apply.Add, strings.Join(append([]string{"adopted"}, a.Diff...), ", ")
 			s.Plan.Add(item)
 		case a.Action == provision.Update && len(a.Diff) > 0: // an update that only adds the mark is not listed; it runs with other work
@@ -44,9 +45,9 @@ func (s *Stores) describe() {
 				item.Effect = apply.Repair
 			}
 			s.Plan.Warn(item.Effect, item.Kind, item.Name, strings.Join(a.Diff, ", "))
-		case a.Store != nil && a.Store.Ownership == provision.Absent && idle[a.Account]: // nobody has looked there
-		case a.Store != nil && a.Store.Ownership == provision.Undeclared && strings.HasPrefix(a.Name, ofMQTT):
-		case a.Store != nil && a.Store.Ownership != provision.Owned:
+		case a.Store != nil && a.Store.Ownership == jsplan.Absent && idle[a.Account]: // nobody has looked there
+		case a.Store != nil && a.Store.Ownership == jsplan.Undeclared && strings.HasPrefix(a.Name, ofMQTT):
+		case a.Store != nil && a.Store.Ownership != jsplan.Owned:
 			s.Plan.Add(leftAlone(item, a.Store))
 			s.describeRoutes(item, a.Store)
 			if a.Store.Rollups {
@@ -62,7 +63,7 @@ func (s *Stores) describe() {
 
 // describeRoutes is about a store that is left alone, and moves messages in other ways than the policy says. That is only a note for
 // another program's route.
-func (s *Stores) describeRoutes(item apply.Item, store *provision.Store) {
+func (s *Stores) describeRoutes(item apply.Item, store *jsplan.Store) {
 	for _, c := range store.Routes {
 		effect := apply.Note
 		if c.Old != nil && slices.Contains(resources.Stated(store.Actual), c.Field) {
@@ -91,7 +92,7 @@ func (s *Stores) describeRemoved(item apply.Item, a provision.Action) {
 }
 
 // givenUp says which subjects a stream stops storing, or returns "".
-func givenUp(store *provision.Store) string {
+func givenUp(store *jsplan.Store) string {
 	var lost []string
 	for _, p := range store.Actual.Patterns("subjects") {
 		switch kept := store.Declared.Patterns("subjects"); {
@@ -135,7 +136,7 @@ func (s *Stores) addEdits(store apply.Item) bool {
 // describeUpdate adds the changes of an existing store. before is its configuration as last applied, or nil.
 func (s *Stores) describeUpdate(item apply.Item, a provision.Action, before resources.Config) {
 	edited := s.addEdits(item)
-	if a.Store.Ownership == provision.Adopted {
+	if a.Store.Ownership == jsplan.Adopted {
 		s.Plan.Add(apply.Item{Mark: apply.Add, Kind: item.Kind, Name: item.Name, Text: "adopted", Effect: apply.Change})
 		before = nil
 	} else if len(a.Store.Changes) == 0 { // the stream's new replicas are still catching up
@@ -151,7 +152,7 @@ func (s *Stores) describeUpdate(item apply.Item, a provision.Action, before reso
 		case c.Field == "metadata", c.Field == "subjects" && strings.Contains(c.String(), resources.Parked) && edited:
 		case before != nil && drifted && !(edited && c.Field == "num_replicas"): // if the policy stated no replica count, any count was valid
 			s.Plan.Warn(apply.Repair, item.Kind, item.Name, "differs from the policy as last applied: "+c.String())
-		case a.Store.Ownership == provision.Adopted:
+		case a.Store.Ownership == jsplan.Adopted:
 			s.Plan.Warn(apply.Change, item.Kind, item.Name, c.String()+"; if other programs need the old value, write it into the policy")
 		case before == nil || !edited:
 			s.Plan.Warn(apply.Change, item.Kind, item.Name, c.String())
@@ -159,17 +160,17 @@ func (s *Stores) describeUpdate(item apply.Item, a provision.Action, before reso
 	}
 }
 
-func leftAlone(item apply.Item, store *provision.Store) apply.Item {
+func leftAlone(item apply.Item, store *jsplan.Store) apply.Item {
 	item.Effect = apply.Note
 	switch store.Ownership {
-	case provision.Unmarked:
+	case jsplan.Unmarked:
 		item.Text = "exists and was not made by this policy: left alone; --adopt " + item.Name + " takes it over"
-	case provision.Unmanaged:
+	case jsplan.Unmanaged:
 		item.Text = "manage: false: left alone"
-	case provision.Absent:
+	case jsplan.Absent:
 		item.Text = "manage: false, and it does not exist: not created"
 		item.Absent = true
-	case provision.Remote:
+	case jsplan.Remote:
 		item.Text = "in another JetStream domain: left alone"
 	default:
 		item.Text = "not in the policy: left alone"

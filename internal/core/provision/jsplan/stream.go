@@ -1,0 +1,66 @@
+// Package jsplan describes the streams and consumers of a plan: what a server reported, and what a run makes of it. It is data alone, so
+// that a plan can be assessed without linking a client.
+package jsplan
+
+import (
+	"slices"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+)
+
+// Ownership says whether a policy may change a stream or consumer.
+type Ownership int
+
+// The kinds of ownership. Provisioning changes only streams that are Owned or Adopted, and the subjects of Dropped ones.
+const (
+	Owned      Ownership = iota // the stream has the policy's mark, or is to be created
+	Adopted                     // the stream gets the mark now
+	Unmarked                    // declared, but exists without the mark
+	Unmanaged                   // manage: false
+	Absent                      // manage: false, and the stream does not exist
+	Remote                      // the stream is in another JetStream domain
+	Dropped                     // the stream has the mark but is no longer declared
+	Undeclared                  // the stream has no mark and is not declared
+)
+
+// TookConsumers reports whether earlier runs would have created the policy's consumers on a stream with this ownership.
+func (o Ownership) TookConsumers() bool { return o == Owned || o == Unmanaged || o == Dropped }
+
+// Store describes a stream in a plan.
+type Store struct {
+	Ownership Ownership
+	State
+	Now      time.Time        // when the server reported that
+	Actual   resources.Config // nil if the stream does not exist
+	Declared resources.Config // nil if the stream is left alone
+	Changes  []resources.Change
+	Rollups  bool               // true if the stream is left alone and allows rollups, which the policy forbids
+	Routes   []resources.Change // those of a stream that is left alone, if the policy does not describe them
+}
+
+// State is what a stream holds.
+type State struct {
+	Consumers int64     `json:"consumer_count"`
+	Messages  uint64    `json:"messages"`
+	Last      uint64    `json:"last_seq"`
+	First     uint64    `json:"first_seq"`
+	Bytes     uint64    `json:"bytes"`
+	Subjects  uint64    `json:"num_subjects"`
+	Gaps      uint64    `json:"num_deleted"` // between First and Last
+	Oldest    time.Time `json:"first_ts"`
+	Newest    time.Time `json:"last_ts"`
+}
+
+// Next is the configuration of the stream after the run.
+func (s *Store) Next() resources.Config {
+	if s.Declared != nil {
+		return s.Declared
+	}
+	return s.Actual
+}
+
+// Alters reports whether the run changes a setting.
+func (s *Store) Alters(field string) bool {
+	return slices.ContainsFunc(s.Changes, func(c resources.Change) bool { return c.Field == field })
+}
