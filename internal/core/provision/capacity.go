@@ -28,6 +28,9 @@ type Capacity struct {
 	MostBatch      int64
 }
 
+// SetCapacities makes the plans of a space refuse what its servers cannot take. As a member of Space, it would make Capacity public API.
+func SetCapacities(s *Space, servers []Capacity) { s.capacities = servers }
+
 // exceeded names a setting of a stream or consumer that is above the server's limit, or returns "".
 func (c Capacity) exceeded(config resources.Config) string {
 	limits := map[string]int64{"duplicate_window": int64(c.MostDuplicates), "max_ack_pending": c.MostAckPending, "max_batch": c.MostBatch}

@@ -37,7 +37,8 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 		label = p.space.Label(a.Account, a.Name)
 	}
 	switch {
-	case marked || store.Ownership.TookConsumers() && p.space.MadeUnmarked != nil && p.space.MadeUnmarked(a.Name, actual):
+	case marked || store.Ownership.TookConsumers() && p.space.MadeUnmarked != nil && p.space.MadeUnmarked(a.Name, actual.Config):
+	case store.Ownership.TookConsumers() && p.space.Implied != nil && p.space.Implied(a.Name, actual):
 	case store.Ownership.TookConsumers() && p.space.Returns != nil && p.space.Returns(a.Account, a.Name, actual.Created, actual.Config):
 	case slices.Contains(p.space.Adopt, label):
 		d.Ownership = jsplan.Adopted

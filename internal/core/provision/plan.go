@@ -46,6 +46,7 @@ type Action struct {
 	Needs   []string        `json:"-"`                // the JetStream requests that only this step needs
 
 	Changes []resources.Change `json:"-"` // set for streams that exist
+	Risks   []Risk             `json:"-"` // always nil, see Risk
 
 	apply  func(context.Context) error
 	onDisk bool    // it is about a stream that has, or will have, a folder in the store of a server

@@ -31,12 +31,14 @@ type Space struct {
 	// FixedLogin means that Connect ignores the rows that it is asked for, so that no message can be read.
 	FixedLogin bool
 	// MadeUnmarked reports whether the consumer STREAM/NAME is a policy's although it lacks the mark. It may be nil.
-	MadeUnmarked func(name string, actual *jsplan.ConsumerInfo) bool
+	MadeUnmarked func(name string, actual resources.Config) bool
+	// Implied is MadeUnmarked for a caller that also judges by the consumer's age. It may be nil.
+	Implied func(name string, actual *jsplan.ConsumerInfo) bool
 	// Returns is MadeUnmarked for a consumer whose line was removed, and is now back. It may be nil.
 	Returns func(account, name, created string, actual resources.Config) bool
 	// Standstill is how long to wait for new replicas without progress. 0 means a minute, or the connect timeout if that is longer.
 	Standstill time.Duration
-	Capacities []Capacity // of all servers with JetStream; nil if they are not known
+	capacities []Capacity // of all servers with JetStream; nil if they are not known
 	// Earlier are the accounts in which a contract that is being replaced has stores. A plan lists all streams there.
 	Earlier []string
 	// Observe connects to an account with a login that may send just some JetStream requests. A contract's own profiles cannot see what
@@ -211,7 +213,7 @@ func (s *Session) Plan(ctx context.Context, fresh []string) (*Plan, error) {
 		p.addTo(plan)
 	}
 	RefuseTwins(plan)
-	refuseExcess(plan, s.space.Capacities)
+	refuseExcess(plan, s.space.capacities)
 	return plan, nil
 }
 

@@ -176,7 +176,7 @@ func onlyReplicas(changes []resources.Change) bool {
 type streamInfo struct {
 	Config  resources.Config `json:"config"`
 	Cluster *peers           `json:"cluster"` // nil on a standalone server
-	State   jsplan.State     `json:"state"`
+	State   streamState      `json:"state"`
 	Now     time.Time        `json:"ts"` // by the server's clock
 }
 
@@ -256,4 +256,17 @@ func writeStream(ctx context.Context, c *Conn, verb, name string, declared resou
 		return fmt.Errorf("the settings that the broker stored differ from those sent: %v", left)
 	}
 	return nil
+}
+
+// streamState is what a stream holds.
+type streamState struct {
+	Consumers int64     `json:"consumer_count"`
+	Messages  uint64    `json:"messages"`
+	Last      uint64    `json:"last_seq"`
+	First     uint64    `json:"first_seq"`
+	Bytes     uint64    `json:"bytes"`
+	Subjects  uint64    `json:"num_subjects"`
+	Gaps      uint64    `json:"num_deleted"` // between First and Last
+	Oldest    time.Time `json:"first_ts"`
+	Newest    time.Time `json:"last_ts"`
 }

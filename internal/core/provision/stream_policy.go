@@ -23,7 +23,9 @@ func storeOf(info *streamInfo, owner jsplan.Ownership) *jsplan.Store {
 	if info == nil {
 		return &jsplan.Store{Ownership: owner}
 	}
-	return &jsplan.Store{Ownership: owner, State: info.State, Now: info.Now, Actual: info.Config}
+	s := info.State
+	return &jsplan.Store{Ownership: owner, Now: info.Now, Actual: info.Config, Consumers: s.Consumers, Messages: s.Messages,
+		First: s.First, Last: s.Last, Bytes: s.Bytes, Subjects: s.Subjects, Gaps: s.Gaps, Oldest: s.Oldest, Newest: s.Newest}
 }
 
 var routeKeys = []string{contract.KeyRepublish, contract.KeyTransform}

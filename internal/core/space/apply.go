@@ -21,6 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
@@ -216,7 +217,7 @@ func (r *Rollout) planStores() (err error) {
 		}
 	}
 	if len(r.req.Delete) == 0 { // a deletion makes room
-		sp.Capacities = s.servers.capacities()
+		provision.SetCapacities(sp, s.servers.capacities())
 	}
 	if err = r.stores.Compare(sp, s.storelessAccounts()); err == nil && !r.stores.Exist() {
 		s.info.Replicas = sp.Replicas

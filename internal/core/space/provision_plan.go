@@ -96,13 +96,13 @@ func (p *spacePlanner) planStores() (err error) {
 // observed is [Space.space] with what a plan needs to foresee refusals and harm.
 func (p *spacePlanner) observed() *provision.Space {
 	sp := p.space()
-	sp.Capacities = p.servers.capacities()
+	provision.SetCapacities(sp, p.servers.capacities())
 	sp.Servers = len(p.servers.examined())
 	if p.servers.dialer != nil {
 		sp.Observe = p.servers.observe
 	}
 	if p.versions.Edited && p.servers.broker != nil {
-		sp.Capacities = capacityOf(p.servers.broker)
+		provision.SetCapacities(sp, capacityOf(p.servers.broker))
 	}
 	if p.versions.Edited {
 		sp.Earlier = sorted.Set(slice.Map(sorted.Values(p.versions.Old.Places()), func(at travel.Place) string { return at.Account }))

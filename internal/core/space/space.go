@@ -21,9 +21,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
-	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
@@ -244,7 +244,7 @@ func (s *Space) space() *provision.Space {
 	sp := &provision.Space{Contract: Limited(s.contract, s.info), Topology: s.topology, Name: s.name, Settings: settings,
 		Replicas: s.info.Replicas}
 	if !s.applied() { // apply has never run here, so provision made the policy's unmarked consumers
-		sp.MadeUnmarked = func(string, *jsplan.ConsumerInfo) bool { return true }
+		sp.MadeUnmarked = func(string, resources.Config) bool { return true }
 	}
 	if s.servers.dialer != nil {
 		sp.Connect = s.servers.connectAccount

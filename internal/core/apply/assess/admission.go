@@ -39,7 +39,7 @@ func (s contents) turnedAway(policy bool) (items []apply.Item) {
 
 func (s contents) roomForConsumers(limit int64) string {
 	const fails = "creating one fails, also for a new user, a watcher or a read of history"
-	if s.State.Consumers >= limit {
+	if s.Store.Store.Consumers >= limit {
 		return "the new max_consumers leaves no room for another consumer: " + fails
 	}
 	return fmt.Sprintf("beyond %s, %s", textfmt.Count(int(limit), "consumer"), fails)

@@ -219,7 +219,7 @@ func TestRenamedBucket(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			change := seen{observed(nil)}.of(edits{c.edit}.change(t))
 			bucket := slice.Find(change.Stores, func(s *assess.Store) bool { return s.Stream == "KV_tiny_main" })
-			bucket.State = stateOf(c.keys)
+			fill(bucket.Store, c.keys)
 			c.want.check(t, harms(change))
 		})
 	}

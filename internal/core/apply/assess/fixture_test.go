@@ -98,21 +98,24 @@ func observed(stored counts, durables ...durable) func(*assess.Change) {
 			c.Listed = append(c.Listed, at.Account)
 		}
 		first := c.Stores[0]
-		first.State = stateOf(stored)
+		fill(first.Store, stored)
 		first.Consumers = slice.Map(durables, durable.consumer)
 		first.Steps = stepsOf(first, c.Next)
 		c.Answers = map[assess.Question]assess.Answer{{Place: first.Place, About: assess.Counts}: {Counts: stored}}
 	}
 }
 
-func stateOf(stored counts) jsplan.State {
-	state := jsplan.State{First: 1, Subjects: uint64(len(stored)), Oldest: now.Add(-4 * time.Hour), Newest: now.Add(-2 * time.Hour)}
+func fill(s *jsplan.Store, stored counts) {
+	s.First = 1
+	s.Subjects = uint64(len(stored))
+	s.Oldest = now.Add(-4 * time.Hour)
+	s.Newest = now.Add(-2 * time.Hour)
+	s.Messages = 0
 	for _, n := range stored {
-		state.Messages += n
+		s.Messages += n
 	}
-	state.Last = state.Messages
-	state.Bytes = 100 * state.Messages
-	return state
+	s.Last = s.Messages
+	s.Bytes = 100 * s.Messages
 }
 
 // stepsOf creates or updates each durable that is provisioned with the store.

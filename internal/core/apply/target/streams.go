@@ -139,7 +139,10 @@ func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 	if space.Servers >= clusterReplicas {
 		space.Replicas = max(space.Replicas, clusterReplicas)
 	}
-	space.Adopt, space.MadeUnmarked, space.Requests = s.req.Adopt, s.implied, provision.ConsumerRequests(s.req.DeleteConsumers)
+	space.Adopt = s.req.Adopt
+	space.MadeUnmarked = nil // the history knows better
+	space.Implied = s.implied
+	space.Requests = provision.ConsumerRequests(s.req.DeleteConsumers)
 	space.Returns = s.returns
 	space.Label = s.shape.Label
 	s.session = space.Open()

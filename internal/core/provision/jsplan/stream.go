@@ -30,26 +30,21 @@ func (o Ownership) TookConsumers() bool { return o == Owned || o == Unmanaged ||
 // Store describes a stream in a plan.
 type Store struct {
 	Ownership Ownership
-	State
-	Now      time.Time        // when the server reported that
-	Actual   resources.Config // nil if the stream does not exist
-	Declared resources.Config // nil if the stream is left alone
-	Changes  []resources.Change
-	Rollups  bool               // true if the stream is left alone and allows rollups, which the policy forbids
-	Routes   []resources.Change // those of a stream that is left alone, if the policy does not describe them
-}
-
-// State is what a stream holds.
-type State struct {
-	Consumers int64     `json:"consumer_count"`
-	Messages  uint64    `json:"messages"`
-	Last      uint64    `json:"last_seq"`
-	First     uint64    `json:"first_seq"`
-	Bytes     uint64    `json:"bytes"`
-	Subjects  uint64    `json:"num_subjects"`
-	Gaps      uint64    `json:"num_deleted"` // between First and Last
-	Oldest    time.Time `json:"first_ts"`
-	Newest    time.Time `json:"last_ts"`
+	Consumers int64
+	Messages  uint64
+	First     uint64
+	Last      uint64
+	Bytes     uint64
+	Subjects  uint64
+	Gaps      uint64 // between First and Last
+	Oldest    time.Time
+	Newest    time.Time
+	Now       time.Time        // when the server reported that
+	Actual    resources.Config // nil if the stream does not exist
+	Declared  resources.Config // nil if the stream is left alone
+	Changes   []resources.Change
+	Rollups   bool               // true if the stream is left alone and allows rollups, which the policy forbids
+	Routes    []resources.Change // those of a stream that is left alone, if the policy does not describe them
 }
 
 // Next is the configuration of the stream after the run.
