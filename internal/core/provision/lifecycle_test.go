@@ -133,7 +133,8 @@ func TestFrontierSurvives(t *testing.T) {
 	apply(t, p)
 	w.publish(t, 4)
 	next := w.activate(t, c)
-	wantLines(t, next, "none record tiny_main/user.alice", "create consumer LOG_main/log_alice")
+	wantLines(t, next, "none record tiny_main/user.alice", // the plan cannot tell this from a durable that was deleted
+		"create consumer LOG_main/log_alice; begins where its holder began, so messages that an earlier consumer has processed come again")
 	apply(t, next)
 	if got := w.raw(t, "main", "CONSUMER.INFO.LOG_main.log_alice")["opt_start_seq"]; got != 6.0 {
 		t.Errorf("durable starts at %v, want 6, after the frontier of the first run", got)

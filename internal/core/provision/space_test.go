@@ -167,6 +167,14 @@ func TestReadBack(t *testing.T) {
 	// A marker TTL turns roll-up on and deny_purge off, whatever the request says.
 	c := load(t, edit{"resources.yaml", "deny_delete: true,", "deny_delete: true, allow_rollup_hdrs: false, subject_delete_marker_ttl: 60s,"})
 	err := w.plan(t, c).Apply(bounded(t), nil)
+	if err == nil || !strings.Contains(err.Error(), "no allow_rollup_hdrs; 1 refused, nothing was applied") {
+		t.Errorf("got %v, want the plan's refusal", err)
+	}
+	unforeseen := w.plan(t, load(t))
+	unforeseen.Actions[0].Store.Declared["subject_delete_marker_ttl"] = int64(time.Minute)
+	unforeseen.Actions[0].Store.Declared["allow_msg_ttl"] = true
+	unforeseen.Actions[0].Store.Declared["allow_rollup_hdrs"] = false
+	err = unforeseen.Apply(bounded(t), nil)
 	if err == nil || !strings.Contains(err.Error(), "create stream LOG_main: the settings that the broker stored differ from those sent: [allow_rollup_hdrs: true → false") {
 		t.Errorf("got %v, want a read-back error", err)
 	}
