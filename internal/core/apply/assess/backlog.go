@@ -150,6 +150,9 @@ func (c *Change) uncounted() (items []apply.Item) {
 				found.say(d, c.unknown(remote), "messages may wait for it and lose their reader: "+c.whyUnknown())
 			}
 		}
+		for _, d := range c.renamedUnread(at) {
+			found.say(d, c.unknown(remote), "under its new name it may get processed messages again: "+c.whyUnknown())
+		}
 		items = append(items, found.items(c.Old.Shape.Label(declared.Account, at.Stream))...)
 	}
 	return items

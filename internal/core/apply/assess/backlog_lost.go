@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -37,6 +36,7 @@ func (b *backlog) lost(d delivery) {
 	case len(d.is) > 0 && d.is[0].ofHolders():
 		b.outdated(d)
 	}
+	b.replayed(d)
 	losesUser := len(d.is) > 0 && b.usedBefore[d.name] && !b.usedAfter[d.name] && b.change.Next.Users != nil
 	if losesUser {
 		b.found.count(d, apply.Note, b.unread(d.consumer.ConsumerInfo, nil), waitingMessage, loseReader+" until it has a user again")
@@ -105,9 +105,7 @@ func (b *backlog) moves(line Line) bool {
 // abandoned is about a consumer that loses its readers.
 func (b *backlog) abandoned(d delivery) {
 	c := d.consumer.ConsumerInfo
-	used := d.consumer.Ours || b.usedBefore[d.name] // otherwise the line may only have protected another program's durable
-	effect := harmIf(used && !b.restores(c, false))
-	heirs := slice.Filter(b.added, func(heir Line) bool { return b.inherits(heir, d) })
+	heirs := b.heirs(d)
 	if len(heirs) > 0 && heirs[0].ofHolders() && b.hasTwin(c, heirs[0]) {
 		return
 	}
@@ -117,7 +115,7 @@ func (b *backlog) abandoned(d delivery) {
 	if b.retention() != workQueue && slices.ContainsFunc(heirs, func(heir Line) bool { return heir.ofHolders() && heir.renames(d.was[0]) }) {
 		text += " until the holder is provisioned again"
 	}
-	b.found.count(d, effect, stranded, waitingMessage, text)
+	b.found.count(d, b.ofLeaving(d), stranded, waitingMessage, text)
 	if len(heirs) == 0 {
 		return
 	}
@@ -125,12 +123,20 @@ func (b *backlog) abandoned(d delivery) {
 	if heir.ofHolders() {
 		b.found.say(d, apply.Note, "stays, and a new credential reads nothing until its holder is provisioned again and has "+heir.Name)
 	}
-	switch {
-	case b.retention() == workQueue:
+	if b.retention() == workQueue {
 		b.twice(d, b.stored(Reach(heirs), nil))
-	case heir.start != contract.StartNew:
-		b.found.count(d, effect, b.repeated(c, heir), "processed message", heir.Name+" takes its place and gets %s again; "+b.toKeep(d.was[0], heir))
 	}
+}
+
+// ofLeaving is the effect of giving up the position of a consumer.
+func (b *backlog) ofLeaving(d delivery) apply.Effect {
+	used := d.consumer.Ours || b.usedBefore[d.name] // otherwise the line may only have protected another program's durable
+	return harmIf(used && !b.restores(d.consumer.ConsumerInfo, false))
+}
+
+// heirs returns the new lines that take the place of a delivery which ends.
+func (b *backlog) heirs(d delivery) []Line {
+	return slice.Filter(b.added, func(heir Line) bool { return b.inherits(heir, d) })
 }
 
 // mayBeTaken reports whether another worker of a work queue gets subjects of a consumer, and so the messages that lie ahead of it.
@@ -155,31 +161,6 @@ func (b *backlog) inherits(heir Line, d delivery) bool {
 		return renamed || line.Profile == heir.Profile
 	}
 	return subject.AnyOverlap(heir.Reach(), d.consumer.Config.Filters()) && (b.retention() == workQueue || slices.ContainsFunc(d.was, replaces))
-}
-
-// repeated counts the messages that a consumer has processed, and that its heir gets too.
-func (b *backlog) repeated(c *jsplan.ConsumerInfo, heir Line) Amount {
-	made := b.made[heir.Name]
-	caughtUp := made != nil && !heir.ofHolders() && made.AckFloor.Seq >= c.AckFloor.Seq
-	if c.Delivered.Count == 0 || caughtUp {
-		return Amount{}
-	}
-	again := b.stored(c.Config.Filters(), nil)
-	again.N -= min(again.N, c.Pending+c.Unacked)
-	again.Bound = true // it may have skipped some under an earlier filter
-	return again
-}
-
-// toKeep says how a new line can go on with the consumer of an old one.
-func (b *backlog) toKeep(old, heir Line) string {
-	word, _, _ := strings.Cut(old.Name, "__")
-	switch {
-	case !b.change.Old.Policy:
-		return "to keep the position, keep the name"
-	case word == apply.FirstName(b.change.Old.Contract, old.Profile) && word != heir.Profile:
-		return "to keep the position, give profile " + heir.Profile + " was: " + word + ", or its line consumer: " + old.Name
-	}
-	return "to keep the position, write consumer: " + old.Name
 }
 
 // narrowed is about a consumer that gets other filters. A new consumer for just the other subjects takes their messages over.

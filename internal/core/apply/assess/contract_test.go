@@ -253,3 +253,44 @@ func TestInactiveThreshold(t *testing.T) {
 		})
 	}
 }
+
+// A durable keeps its position while no row reads it, so its new name repeats messages whoever reads before and after.
+func TestRenamedDurable(t *testing.T) {
+	index := observed(counts{"tiny.main.log.bob.news": 10}, durable{name: "index", filters: "tiny.main.log.>", done: 10})
+	for _, d := range []struct {
+		id, rename, old, next string
+		seen                  func(*assess.Change)
+	}{
+		{"logD", `name: "«log|feed»_{user}"`, "log_ann", "feed_{user}", annHas(0)},
+		{"indexD", `name: "«index|search»"`, "index", "search", index},
+	} {
+		readBy := func(profile string, more ...string) *assess.Version {
+			if profile != "nobody" {
+				more = append(more, withRow("profile: "+profile+", consume: {durable: "+d.id+", verbs: [next, ack]}"))
+			}
+			return tiny(t, append(more, withoutRow("LOG-BIND")))
+		}
+		harmful := func(old, next *assess.Version) []apply.Item {
+			return slice.Filter(harms(seen{d.seen}.of(assess.Between(old, next))), apply.Item.NeedsForce)
+		}
+		again := lines{"deletes LOG_main/" + d.old + ": " + d.next +
+			" takes its place and gets up to 10 processed messages again; to keep the position, keep the name"}
+		for _, before := range []string{"nobody", "reader"} {
+			for _, after := range []string{"nobody", "reader", "writer"} {
+				t.Run(d.id+" from "+before+" to "+after, func(t *testing.T) {
+					again.check(t, harmful(readBy(before), readBy(after, d.rename)))
+					lines{}.check(t, harmful(readBy(before), readBy(after)))
+				})
+			}
+		}
+		t.Run(d.id+" unseen", func(t *testing.T) {
+			want := lines{"deletes LOG_main/" + strings.Replace(d.old, "ann", "{user}", 1) +
+				": under its new name it may get processed messages again: they could not be counted"}
+			want.check(t, harms(assess.Between(readBy("nobody"), readBy("nobody", d.rename))))
+		})
+		t.Run(d.id+" with a new id", func(t *testing.T) {
+			again.check(t, harmful(readBy("nobody"), readBy("nobody", d.rename, "«"+d.id+"|otherD»")))
+			lines{}.check(t, harmful(readBy("nobody"), readBy("nobody", "«"+d.id+"|otherD»")))
+		})
+	}
+}

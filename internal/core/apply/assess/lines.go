@@ -22,7 +22,7 @@ type Line struct {
 
 	// The rest is for a row of a contract.
 	id    string // of the declared consumer
-	names *regexp.Regexp
+	names func(string) bool
 	when  []string
 	start contract.Start
 }
@@ -30,7 +30,7 @@ type Line struct {
 // Names reports whether some user's consumer has the name.
 func (l Line) Names(name string) bool {
 	if l.names != nil {
-		return l.names.MatchString(name)
+		return l.names(name)
 	}
 	return l.Consumer.Names(name)
 }
@@ -90,7 +90,7 @@ func (v *Version) readingRows() (lines []Line) {
 			continue
 		}
 		forms := s.forms(d.Name)
-		line := Line{id: d.ID, names: anyOf(forms), start: d.Start, when: slice.Map(s.When, func(c contract.Cond) string { return fmt.Sprint(c) })}
+		line := Line{id: d.ID, names: anyOf(forms).MatchString, start: d.Start, when: slice.Map(s.When, func(c contract.Cond) string { return fmt.Sprint(c) })}
 		line.Consumer = apply.Consumer{Profile: s.profile.Name, Resource: d.Resource, Name: d.Name.Source, Standing: d.Standing,
 			Filters: slice.Map(s.filters(), func(p subject.Pattern) string { return string(p) })}
 		if len(forms) == 1 && len(forms[0]) == 1 {
