@@ -220,6 +220,7 @@ func (c *flowClient) canRead(s changeStream) bool {
 // compareAnswers asks who-can about every step of the history.
 func (w *flowWorld) compareAnswers() {
 	log := w.log
+	defer func() { w.log = log }()
 	for _, a := range w.answers {
 		w.log = log[:a.lines] // a failure shows the history up to its step
 		args := []string{"who-can", a.op, a.thing, "--at", a.at.UTC().Format("2006-01-02T15:04:05.000Z"), "-o", "json"}

@@ -32,6 +32,7 @@ const (
 // A consumer that gains a subject gets its older messages, or the plan says that it passes them over. In the histories with an even seed,
 // most changes hand subjects from one worker to another. The plan must name who gains or loses messages while its lines stay, and the
 // live subscriptions that end. A backlog keeps its reader while the stores cannot be read.
+// The plan must name the requests to a service that a stream begins to acknowledge, and no others.
 // The test takes the flags of TestChange, but shrinks nothing.
 //
 //	go test -tags integration ./cmd/cotalctl/internal/seeded/change -run 'TestChangeFlow$' -v -changes 340 -keep-going
@@ -165,6 +166,9 @@ func flowPlay(base *changeWorld, seed uint64) {
 		w.change(flowChange{kind: "set an age that all messages exceed", next: next})
 	}
 	w.compareAnswers()
+	if w.extra.chance(60) {
+		w.editRequests()
+	}
 }
 
 func (w *flowWorld) begin() {
