@@ -40,10 +40,11 @@ func (p *spacePlanner) assessStores() error {
 	consumers := map[*jsplan.Store][]*jsplan.ConsumerInfo{}
 	for _, store := range change.Stores {
 		known := slices.Contains(declared, store.Place)
-		if !known && store.Actual != nil && store.Declared != nil {
+		adopted := !known && store.Actual != nil && store.Declared != nil
+		if adopted {
 			store.Ownership = jsplan.Adopted
 		}
-		if known && change.Edited || store.Changing() {
+		if adopted || known && change.Edited || store.Changing() {
 			target.ObserveConsumers(p.env.Context, store, p.session)
 		}
 		store.Asked = p.statedLimits(change.Next.Shape.Declares(store.Stream))

@@ -32,7 +32,7 @@ type backlog struct {
 	change                *Change
 	before, after         []Line
 	added                 []Line               // those of after whose name before lacks
-	made                  map[string]*Consumer // a consumer of each line that has one, by the line's name
+	made                  map[string]*Consumer // each consumer by its name, and one of each line by the line's name
 	rewound               []subject.Pattern    // the filters of the consumers that go back to the oldest message
 	usedBefore, usedAfter map[string]bool      // the names of the consumers that listed users have
 	found                 findings
@@ -61,6 +61,7 @@ func (b *backlog) items(shrinks bool) []apply.Item {
 		b.lost(d)
 		b.gained(d)
 	}
+	b.unseenForerunners()
 	for i := range b.found {
 		b.found[i].amount.Bound = b.found[i].amount.Bound || shrinks
 	}
@@ -84,6 +85,7 @@ func (b *backlog) deliveries() (all []delivery) {
 		if losesHolders(d.was, d.is) {
 			d.is = nil
 		}
+		b.made[c.Name] = cmp.Or(b.made[c.Name], d.consumer)
 		for _, line := range slices.Concat(d.was, d.is) {
 			b.made[line.Name] = cmp.Or(b.made[line.Name], d.consumer)
 		}

@@ -72,6 +72,8 @@ func TestNewConsumer(t *testing.T) {
 		{"repeats", withStream(limits, replaced), seen{someWait}, lines{begins, again + "write consumer: w"}},
 		{"nothing was processed", withStream(limits, replaced), seen{allWait}, lines{begins}},
 		{"returns under another name", withStream(limits, "w: {publish: x«|, consume: {stream: S, consumer: v}»}"), seen{someWait}, lines{begins}},
+		{"the second of two repeats", withStream(limits, "w: {consume: «S|[{stream: S, consumer: u, filter: s.c}, {stream: S, consumer: v}]»}"),
+			seen{someWait}, lines{begins, again + "write consumer: w"}},
 		{"has caught up", withStream(limits, replaced), seen{caughtUp}, nil},
 		{"rename without was", withStream(limits, "«w|v»: {consume: S}"), seen{someWait},
 			lines{begins, again + "give profile v was: w, or its line consumer: w"}},

@@ -294,3 +294,30 @@ func TestRenamedDurable(t *testing.T) {
 		})
 	}
 }
+
+func TestDurableBesideALeftover(t *testing.T) {
+	const added = `«|newD: {name: search, stream: LOG, filter: "{P}.log.bob.>", standing: true, pull: true, ack: explicit, start: all, ` +
+		`unique: literal, cite: "§2"}` + "\n  »indexD: {"
+	beside := func(d durable) func(*assess.Change) { return observed(counts{"tiny.main.log.bob.news": 10}, d) }
+	leftover := beside(durable{name: "former", filters: "tiny.main.log.>", done: 10})
+	hasOne := func(c *assess.Change) { c.Stores[0].Store.Consumers = 1 }
+	hidden := func(c *assess.Change) { c.Stores[0].Consumers = nil }
+	for _, c := range []struct {
+		name, edit string
+		seen       seen
+		want       lines
+	}{
+		{"it has processed", added, seen{leftover}, lines{"deletes LOG_main/former: " +
+			"search takes its place and gets up to 10 processed messages again; to keep the position, keep the name"}},
+		{"nothing is added", newTitle, seen{leftover}, nil},
+		{"it returns under its name", added, seen{beside(durable{name: "search", filters: "tiny.main.log.bob.>", done: 10})}, nil},
+		{"it never read", added, seen{beside(durable{name: "former", pending: 10})}, nil},
+		{"it has other subjects", added, seen{beside(durable{name: "former", filters: "tiny.main.log.ann.>", done: 10})}, nil},
+		{"it is still declared", added, seen{beside(durable{name: "index", filters: "tiny.main.log.>", done: 10})}, nil},
+		{"unlisted", added, seen{leftover, hasOne, hidden, unlisted},
+			lines{"deletes LOG_main/search: may get processed messages again: they could not be counted"}},
+		{"the stream has no consumer", added, seen{leftover, hidden, unlisted}, nil},
+	} {
+		t.Run(c.name, func(t *testing.T) { c.want.check(t, harms(c.seen.of(edits{c.edit}.change(t)))) })
+	}
+}

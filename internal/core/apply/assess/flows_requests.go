@@ -2,9 +2,9 @@ package assess
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
@@ -31,26 +31,50 @@ func (x *comparison) answeredTwice(e end) {
 	if !e.answers {
 		return
 	}
-	origins := slice.Filter(x.after.Origins(e.Place, e.subject), func(v travel.View) bool {
-		return !slices.Contains(v.Path(), travel.Republish) && x.after.acknowledging(v.Place, patterns(v.May.Sub.Allow)...) != nil
-	})
-	for _, asker := range x.after.sending(origins) {
-		known := x.before.acknowledging(asker.Place, x.before.shared(asker, subject.Pub)...)
-		for _, stream := range x.after.acknowledging(asker.Place, asker.subject) {
-			if !slices.Contains(known, stream) || x.before.shared(e, subject.Sub) == nil {
-				x.say(stream, false, "stores requests to "+string(asker.subject)+", so its acknowledgement can take the place of the answer for ", asker.profile)
-			}
+	now := x.after.acknowledged(e.Place, e.subject)
+	if len(now) == 0 {
+		return
+	}
+	services := slice.Filter(x.before.receivers.at(e.Place, e.subject), func(other end) bool { return other.answers })
+	served := sorted.Set(slice.Map(services, func(other end) subject.Pattern { return other.subject }))
+	known := x.before.acknowledged(e.Place, served...)
+	for r, subjects := range now {
+		for _, asked := range slice.Filter(subjects, func(p subject.Pattern) bool { return !subject.CoveredBy(p, known[r]) }) {
+			x.say(r.stream, false, "stores requests to "+string(asked)+", so its acknowledgement can take the place of the answer for ", r.asker)
 		}
 	}
 }
 
-// acknowledging returns the streams that answer what is published on some subjects of an account.
-func (s *side) acknowledging(from travel.Place, subjects ...subject.Pattern) (streams []travel.Place) {
-	for _, v := range s.Onward(from, subjects) {
-		replies, _ := v.RepliesIn(from.Account)
-		if stream := s.Streams[v.Place]; stream != nil && !stream.Config.NoAck && replies == from.Account {
-			streams = append(streams, v.Place)
+// storedRequests are those of one profile that one stream acknowledges.
+type storedRequests struct {
+	from, stream travel.Place
+	asker        string
+}
+
+// acknowledged returns the subjects on which a request gets to a service and to a stream that answers it too.
+func (s *side) acknowledged(service travel.Place, served ...subject.Pattern) map[storedRequests][]subject.Pattern {
+	found := map[storedRequests][]subject.Pattern{}
+	for _, origin := range slice.Filter(s.Origins(service, served...), keepsReply) {
+		asked := patterns(origin.May.Sub.Allow)
+		for _, stream := range s.acknowledging(origin.Place, asked) {
+			direct := func(v travel.View) bool { return v.Place == origin.Place && keepsReply(v) }
+			for _, asker := range s.sending(slice.Filter(s.Origins(stream.Place, patterns(stream.May.Pub.Allow)...), direct)) {
+				r := storedRequests{asker.Place, stream.Place, asker.profile}
+				found[r] = append(found[r], subject.Common(asked, asker.subject)...)
+			}
 		}
 	}
-	return streams
+	return found
+}
+
+// keepsReply is false for a way through a stream, which makes a new message.
+func keepsReply(v travel.View) bool { return !flow{View: v}.takes(travel.Republish, travel.Source) }
+
+// acknowledging returns the streams that answer what is published on some subjects of an account.
+func (s *side) acknowledging(from travel.Place, subjects []subject.Pattern) []travel.View {
+	return slice.Filter(s.Onward(from, subjects), func(v travel.View) bool {
+		replies, _ := v.RepliesIn(from.Account)
+		stream := s.Streams[v.Place]
+		return stream != nil && !stream.Config.NoAck && replies == from.Account
+	})
 }

@@ -1,6 +1,13 @@
 package assess_test
 
-import "testing"
+import (
+	"strings"
+	"testing"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
+)
 
 func TestLastSenderOrReceiver(t *testing.T) {
 	policy := func(profiles string) string { return "profiles: {idle: {publish: x}, " + profiles + "}" }
@@ -130,5 +137,28 @@ func TestRoutes(t *testing.T) {
 		{"transform without consumers", withStream(transform, ""), seen{observed(nil)}, nil},
 		{"transform within a filter", withStream(transform, ""), reading("s.>"), nil},
 		{"transform beside a filter", withStream(transform, ""), reading("s.b"), nil},
+	})
+}
+
+func TestStoredRequests(t *testing.T) {
+	policy := func(asked, served, stored string) string {
+		return "streams: {S: {subjects: " + stored + "}}\nprofiles: {web: {request: " + asked + "}, api: {serve: " + served + "}}"
+	}
+	on := func(subject string) lines {
+		return lines{"note S: stores requests to " + subject + ", so its acknowledgement can take the place of the answer for web [stops web]"}
+	}
+	notes := func(c assess.Change) []apply.Item {
+		return slice.Filter(flows(c), func(i apply.Item) bool { return strings.HasPrefix(i.Text, "stores requests") })
+	}
+	runCases(t, notes, []policyCase{
+		{"as before", policy("q.*", "q.*", "q.b"), nil, nil},
+		{"a narrower stream", policy("q.*", "q.*", "«q.*|q.b»"), nil, nil},
+		{"a wider stream", policy("q.*", "q.*", "«q.b|q.*»"), nil, on("q.*")},
+		{"another subject", policy("q.*", "q.*", "«q.b|q.a»"), nil, on("q.a")},
+		{"a wider service", policy("q.*", "«q.a|q.*»", "q.b"), nil, on("q.b")},
+		{"a wider asker", policy("«q.a|q.*»", "q.*", "q.*"), nil, on("q.*")},
+		{"nobody serves it", policy("q.*", "q.a", "«x|q.b»"), nil, nil},
+		{"no acknowledgement", policy("q.*", "q.*", "«x|q.b», no_ack: true"), nil, nil},
+		{"stored under another subject", policy("q.*", "q.*", "«x|q.b, subject_transform: {src: q.b, dest: r.b}»"), nil, on("q.b")},
 	})
 }

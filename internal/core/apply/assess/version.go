@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -24,6 +25,7 @@ type Version struct {
 	space    string
 	first    string // what the run calls its first account
 	lines    func() map[travel.Place][]Line
+	durables func() map[travel.Place][]*contract.Consumer
 	users    func() map[string][]contract.User // by profile
 }
 
@@ -35,6 +37,7 @@ func NewVersion(c *contract.Contract, t *contract.Topology, space string, replic
 	}
 	v := &Version{Contract: c, Shape: shape, topology: t, space: space, first: t.Accounts[0]}
 	v.lines = sync.OnceValue(v.readLines)
+	v.durables = sync.OnceValue(v.readDurables)
 	v.users = sync.OnceValue(func() map[string][]contract.User {
 		return slice.Group(c.Users, func(u contract.User) string { return u.Profile })
 	})
@@ -76,6 +79,16 @@ func (v *Version) Places() map[string]travel.Place {
 		places[st.ID] = travel.Place{Account: v.account(st.Account), Stream: st.Name}
 	}
 	return places
+}
+
+// readDurables returns the durables that a contract declares, whether or not a row reads them. Those of a policy are all in its lines.
+func (v *Version) readDurables() map[travel.Place][]*contract.Consumer {
+	if v.Policy {
+		return nil
+	}
+	places := v.Places()
+	durables := slice.Filter(sorted.Values(v.Consumers), func(c *contract.Consumer) bool { return !c.Ephemeral })
+	return slice.Group(durables, func(c *contract.Consumer) travel.Place { return places[c.Resource] })
 }
 
 // kind is that of the items about the whole version.

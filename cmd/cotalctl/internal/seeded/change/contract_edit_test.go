@@ -30,6 +30,11 @@ func (w *contractWorld) draw(state contractState) contractVersion {
 	d := contractDraft{w.dice, maps.Clone(w.applied), state}
 	for maps.Equal(d.version, w.applied) {
 		switch {
+		case w.seed%4 == 1 && d.chance(80):
+			d.editNotesDurable()
+			if d.chance(30) {
+				d.editNotesDurable()
+			}
 		case len(w.earlier) > 0 && d.chance(15):
 			last := w.earlier[len(w.earlier)-1]
 			d.version = maps.Clone(changePick(w.dice, last, last, changePick(w.dice, w.earlier...)))
@@ -159,6 +164,20 @@ func (d contractDraft) narrowSubjects() {
 
 func (d contractDraft) renameDurable() {
 	d.toggle(contractPart{kind: "durable", id: d.pick("dmD", "dmD", "dlvD", "svcD", "fanout", "notesD")}, "new")
+}
+
+// editNotesDurable makes most edits of one history in four, because some harms take several edits of the same durable.
+func (d contractDraft) editNotesDurable() {
+	switch d.IntN(4) {
+	case 0:
+		d.toggleStream()
+	case 1:
+		d.toggle(contractPart{kind: "durable", id: "notesD"}, d.pick("new", "other"))
+	case 2:
+		d.toggle(contractPart{kind: "row", id: "NOTES-BIND"}, "removed")
+	default:
+		d.toggle(contractNotesFilter, d.pick(`"{P}.notes.a.one"`, `"{P}.notes.>"`))
+	}
 }
 
 func (d contractDraft) editConsumeRow() {

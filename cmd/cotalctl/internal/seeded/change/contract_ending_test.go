@@ -5,6 +5,7 @@ package change
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -17,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/spaces"
 )
 
-// This file draws the changes that end a history: after them a message has several readers, or the server deletes durables by itself.
+// This file draws the changes that end a history: after them a message has several readers, requests fail, or durables expire.
 
 const (
 	contractDave     = "dddddddddddddddddddddddddd"
@@ -28,8 +29,56 @@ const (
 func (w *contractWorld) end() {
 	dm := w.state().streams[w.applied.stream("DM")]
 	limited := dm.Config.MaxMsgs > 0 || dm.Config.MaxBytes > 0 || dm.Config.DiscardNewPer || contractExpiresAtOnce(dm)
-	if !limited && dm.Config.Retention == server.LimitsPolicy {
-		changePick(w.dice, w.widenFilter, w.copyStream, w.expireDurables)()
+	switch {
+	case limited:
+	case dm.Config.Retention == server.InterestPolicy:
+		w.expireDurables()
+	default:
+		changePick(w.dice, w.widenFilter, w.copyStream, w.expireDurables, w.expireWithMessages, w.turnAway)()
+	}
+}
+
+// expireWithMessages first makes DM keep a message only for its durables.
+func (w *contractWorld) expireWithMessages() {
+	next := w.applied.with(contractPart{"store", "DM", "retention"}, "interest")
+	if w.change(next, w.state()) != nil {
+		w.send(w.state())
+		w.expireDurables()
+	}
+}
+
+// turnAway sets a limit of DM that deletes nothing, and then makes the request that the limit may refuse.
+func (w *contractWorld) turnAway() {
+	state := w.state()
+	stream := w.applied.stream("DM")
+	key := "max_consumers"
+	words := "no room for another consumer"
+	used := state.streams[stream].State.Consumers
+	request := func() error {
+		_, err := w.admin.AddConsumer(stream, &nats.ConsumerConfig{Durable: "further", AckPolicy: nats.AckExplicitPolicy})
+		return err
+	}
+	if w.dice.chance(30) {
+		key = "max_msg_size"
+		words = "refuses messages above"
+		used = 200
+		request = func() error {
+			_, err := w.admin.Publish(contractForCarol, make([]byte, used+1))
+			return err
+		}
+	}
+	plan := w.change(w.applied.with(contractPart{"store", "DM", key}, strconv.Itoa(used-1+w.dice.IntN(3))), state)
+	if plan == nil {
+		return
+	}
+	err := request()
+	if err == nil {
+		w.counts["requests within "+key]++
+		return
+	}
+	w.counts["requests refused by "+key]++
+	if !slices.ContainsFunc(plan.Items, func(i contractItem) bool { return i.Name == stream && strings.Contains(i.Text, words) }) {
+		w.fail("a request that "+key+" refuses is not named", "%v", err)
 	}
 }
 
@@ -127,6 +176,7 @@ func (w *contractWorld) expireDurables() {
 			return c != nil && c.Config.InactiveThreshold > 0
 		})
 	})
+	after = w.state()
 	lost := slice.Filter(sorted.Keys(before.consumers), func(name string) bool {
 		c := before.consumers[name]
 		used := slices.ContainsFunc(before.messages[c.Stream], func(m contractMessage) bool { return changeAdmits(c, m.subject) })
@@ -136,6 +186,12 @@ func (w *contractWorld) expireDurables() {
 		w.counts["used durables expired"]++
 		if !slices.ContainsFunc(plan.harms(), func(i contractItem) bool { return i.Name == name }) {
 			w.fail("a used durable expires without consent", "%s", name)
+		}
+		gone := slice.Filter(w.backlog(before, name), func(m contractMessage) bool { return !after.holds(m) })
+		w.counts["messages deleted with an expired durable"] += len(gone)
+		counted := func(i contractItem) bool { return i.Name == name && strings.Contains(i.Measured, "waiting message") }
+		if len(gone) > 0 && !slices.ContainsFunc(plan.harms(), counted) {
+			w.fail("the messages that go with an expired durable are not named", "%s: %v", name, gone)
 		}
 	}
 	w.countChange(*plan, len(lost) > 0)

@@ -85,7 +85,13 @@ func (w *contractWorld) repeated(d contractDurable, before contractView, after c
 	old := before.version.consumer(d)
 	now := w.applied.consumer(d)
 	returned := contractWithout(w.backlog(after, now), w.backlog(before.contractState, old))
-	return contractHarm{"repeated", []string{old, now}, slice.Filter(returned, func(m contractMessage) bool { return w.processed[m] })}
+	harm := contractHarm{"repeated", []string{old, now}, slice.Filter(returned, func(m contractMessage) bool { return w.processed[m] })}
+	for ack := range w.acked { // the durable that processed them may be from any earlier version
+		if slices.Contains(harm.messages, ack.contractMessage) {
+			harm.names = append(harm.names, ack.stream+"/"+ack.consumer)
+		}
+	}
+	return harm
 }
 
 // reprovision provisions the agents again if a durable of theirs has a new name, because only that shows what they get twice.

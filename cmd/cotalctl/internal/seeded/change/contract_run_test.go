@@ -164,7 +164,9 @@ func (w *contractWorld) checkRefusal(changed contractVersion, r contractResult) 
 	if r.code != 3 {
 		w.fail(fmt.Sprintf("exit %d in place of a refusal: %s", r.code, r.reason()), "%s", r.stderr)
 	}
-	aboutStore := func(p contractPart) bool { return p.kind == "store" || p.kind == "durable" || p == contractHasNotes }
+	aboutStore := func(p contractPart) bool {
+		return p.kind == "store" || p.kind == "durable" || p == contractHasNotes || p == contractNotesFilter
+	}
 	if !slices.ContainsFunc(changed.parts(), aboutStore) {
 		w.fail("an edit of rows or comments cannot be applied: "+r.reason(), "%s", changed)
 	}

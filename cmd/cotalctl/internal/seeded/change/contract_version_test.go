@@ -34,6 +34,8 @@ type contractVersion map[contractPart]string
 var (
 	contractHasNotes = contractPart{kind: "addition", id: "NOTES"}
 	contractHasCopy  = contractPart{kind: "addition", id: "COPY"}
+
+	contractNotesFilter = contractPart{"setting", "notesD", "filter"} // it can change only together with the name
 )
 
 const (
@@ -84,7 +86,12 @@ var contractAdditions = map[string]string{
 	"NOTES": `
 - {id: NOTES-SEND, profile: operator, publish: "{P}.notes.a.*", class: direct, cite: test}
 - {id: NOTES-MAKE, profile: provisioner, consume: {durable: notesD, verbs: [create, info]}, class: mediated, cite: test}
-- {id: NOTES-BIND, profile: observer, consume: {durable: notesD, verbs: [info, next, ack]}, class: direct, cite: test}
+- id: NOTES-BIND
+  profile: observer
+  consume: {durable: notesD, verbs: [info, next, ack]}
+  class: direct
+  cite: test
+
 `,
 	"COPY-READ": `
 - {id: COPY-READ, profile: operator, read: {stream: COPY, how: msg-get, why: data}, class: direct, cite: test}
