@@ -75,7 +75,7 @@ func (c Change) harms(asked *inquiry) (items []apply.Item) {
 		items = append(items, append(settings, newBacklog(&c, held).items(shrinks)...)...)
 	}
 	if c.Edited && c.Moment != Done {
-		items = slices.Concat(items, c.uncounted(), c.displaced(), c.ofSessions())
+		items = slices.Concat(items, c.uncounted(), c.uncountedReplays(), c.displaced(), c.ofSessions())
 	}
 	return items
 }

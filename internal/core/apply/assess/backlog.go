@@ -23,6 +23,7 @@ type delivery struct {
 	was, is  []Line
 	step     *jsplan.Durable // nil if the run leaves the consumer alone
 	beside   string          // what else in the change decides how much it loses
+	group    string          // without a line, the name under which a plan sums it up with others
 }
 
 // backlog compares the deliveries of one stream. A message that waits on a lost one is stranded, unless a gained one takes it over. One
@@ -31,15 +32,17 @@ type backlog struct {
 	contents
 	change                *Change
 	before, after         []Line
-	added                 []Line               // those of after whose name before lacks
-	made                  map[string]*Consumer // each consumer by its name, and one of each line by the line's name
-	rewound               []subject.Pattern    // the filters of the consumers that go back to the oldest message
-	usedBefore, usedAfter map[string]bool      // the names of the consumers that listed users have
+	added                 []Line                          // those of after whose name before lacks
+	made                  map[string]*Consumer            // each consumer by its name, and one of each line by the line's name
+	rewound               []subject.Pattern               // the filters of the consumers that go back to the oldest message
+	usedBefore, usedAfter map[string]bool                 // the names of the consumers that listed users have
+	holders               map[string]map[string]*Consumer // see ofHolder
 	found                 findings
 }
 
 func newBacklog(c *Change, s contents) *backlog {
 	b := &backlog{contents: s, change: c, before: c.Old.Lines(s.Place), after: c.Next.Lines(s.Place), made: map[string]*Consumer{}}
+	b.holders = map[string]map[string]*Consumer{}
 	known := byName(b.before)
 	b.added = slice.Filter(b.after, func(l Line) bool { return known[l.Name] == nil })
 	b.usedBefore = c.Old.usedBy(b.before)
@@ -61,7 +64,6 @@ func (b *backlog) items(shrinks bool) []apply.Item {
 		b.lost(d)
 		b.gained(d)
 	}
-	b.unseenForerunners()
 	for i := range b.found {
 		b.found[i].amount.Bound = b.found[i].amount.Bound || shrinks
 	}
@@ -151,9 +153,6 @@ func (c *Change) uncounted() (items []apply.Item) {
 			if c.ends(at, d) || deletes {
 				found.say(d, c.unknown(remote), "messages may wait for it and lose their reader: "+c.whyUnknown())
 			}
-		}
-		for _, d := range c.renamedUnread(at) {
-			found.say(d, c.unknown(remote), "under its new name it may get processed messages again: "+c.whyUnknown())
 		}
 		items = append(items, found.items(c.Old.Shape.Label(declared.Account, at.Stream))...)
 	}

@@ -146,14 +146,6 @@ func (b *backlog) mayBeTaken(d delivery) bool {
 	})
 }
 
-// hasTwin reports whether the holder of a consumer has one of a new line already, which waits for the same messages.
-func (b *backlog) hasTwin(c *jsplan.ConsumerInfo, heir Line) bool {
-	return slices.ContainsFunc(b.Consumers, func(other Consumer) bool {
-		level := other.Pending == c.Pending && other.Unacked+c.Unacked == 0 && other.Name != c.Name
-		return level && slices.Equal(other.Config.Filters(), c.Config.Filters()) && heir.Names(other.Name)
-	})
-}
-
 // inherits reports whether a new line takes the place of a delivery.
 func (b *backlog) inherits(heir Line, d delivery) bool {
 	replaces := func(line Line) bool {

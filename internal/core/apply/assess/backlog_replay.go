@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
-	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
@@ -26,107 +26,71 @@ func (b *backlog) replayed(d delivery) {
 	if len(heirs) == 0 {
 		return
 	}
+	d.group = heirs[0].Name
 	text := heirs[0].Name + " takes its place and gets %s again; " + b.toKeep(d, heirs[0])
 	b.found.count(d, b.ofLeaving(d), b.repeated(c, Reach(heirs)), "processed message", text)
 }
 
-// inPlaceOf returns the durables that a contract declares in place of one on the server. No row need read either: a durable keeps its
-// position until one does. One that an earlier version has left behind may be the forerunner of any newcomer for its subjects.
+// inPlaceOf returns the durables that a contract declares in place of one on the server. One that it does not declare any more may be
+// the forerunner of any newcomer.
 func (b *backlog) inPlaceOf(c *Consumer) (heirs []Line) {
-	if !b.change.Edited || b.change.Next.Policy {
+	next := b.change.Next
+	if !b.change.Edited || next.Policy {
 		return nil
 	}
-	declarations := b.change.Old.Shape.Recognize(b.Account, b.Stream, c.Name)
-	for _, was := range declarations {
-		heirs = append(heirs, slice.Map(b.change.successors(was.ID, b.Place), b.declared)...)
+	for _, was := range naming(b.change.Old.durables()[b.Place], c.Name) {
+		renamed := func(is Line) bool { return is.id == was.id && !is.Names(c.Name) }
+		heirs = append(heirs, slice.Filter(next.durables()[b.Place], renamed)...)
 	}
-	if len(declarations) == 0 && c.Config["durable_name"] != nil {
-		overlaps := func(l Line) bool { return subject.AnyOverlap(l.Reach(), c.Config.Filters()) }
-		heirs = slice.Filter(b.newcomers(), overlaps)
-	}
-	if len(naming(heirs, c.Name)) > 0 {
-		return nil
+	if c.Config["durable_name"] != nil && len(next.Shape.Recognize(b.Account, b.Stream, c.Name)) == 0 {
+		heirs = append(heirs, b.change.newcomers(b.Place)...)
 	}
 	return heirs
 }
 
-// newcomers returns the durables of a contract that have neither the name nor the work of one in the old version.
-func (b *backlog) newcomers() (lines []Line) {
-	if !b.change.Edited {
-		return nil
-	}
-	old := b.change.Old.durables()[b.Place]
-	for _, is := range b.change.Next.durables()[b.Place] {
-		continues := func(was *contract.Consumer) bool {
-			sameWork := was.ID == is.ID && fmt.Sprint(was.Filter, was.Filters) == fmt.Sprint(is.Filter, is.Filters)
-			return sameWork || was.Name.Source == is.Name.Source
-		}
-		if !slices.ContainsFunc(old, continues) {
-			lines = append(lines, b.declared(is))
-		}
-	}
-	return lines
-}
-
-// unseenForerunners is about the newcomers of a stream whose consumers could not be listed.
-func (b *backlog) unseenForerunners() {
-	mayRepeat := b.Messages > 0 && b.Store.Store.Consumers > 0 && b.retention() != workQueue
-	if b.ConsumersKnown || !mayRepeat || b.change.Moment == Done {
-		return
-	}
-	for _, line := range slice.Filter(b.newcomers(), func(l Line) bool { return l.start != contract.StartNew }) {
-		b.found.say(delivery{name: line.Name}, b.change.unknown(false), "may get processed messages again: "+b.change.whyUnknown())
-	}
-}
-
-// successors returns the next declaration of a durable on a stream. If its id is gone, any new one there may be that.
-func (c *Change) successors(id string, stream travel.Place) []*contract.Consumer {
-	was := c.Old.Consumers[id]
-	if !slices.Contains(c.Old.durables()[stream], was) {
-		return nil
-	}
-	return slice.Filter(c.Next.durables()[stream], func(is *contract.Consumer) bool {
-		newID := c.Next.Consumers[id] == nil && c.Old.Consumers[is.ID] == nil && is.Standing == was.Standing
-		return is.ID == id || newID
-	})
-}
-
-// renamedUnread returns a delivery for each durable of a contract that no row reads, and that gets another name.
-func (c *Change) renamedUnread(stream travel.Place) (all []delivery) {
-	for _, was := range c.Old.durables()[stream] {
-		read := slices.ContainsFunc(c.Old.Lines(stream), func(l Line) bool { return l.id == was.ID })
-		differs := func(is *contract.Consumer) bool { return is.Name.Source != was.Name.Source }
-		if !read && slices.ContainsFunc(c.successors(was.ID, stream), differs) {
-			all = append(all, delivery{name: was.Name.Source})
-		}
-	}
-	return all
-}
-
-// declared returns a line without a reader for a durable of the next version.
-func (b *backlog) declared(d *contract.Consumer) Line {
-	shape := b.change.Next.Shape
-	same := func(c resources.Consumer) bool { return c.ID == d.ID }
-	line := Line{Consumer: apply.Consumer{Name: d.Name.Source, Standing: d.Standing}, id: d.ID, start: d.Start}
-	line.names = func(name string) bool { return slices.ContainsFunc(shape.Recognize(b.Account, b.Stream, name), same) }
-	if i := slices.IndexFunc(shape.Durables, same); i >= 0 {
-		line.Name = shape.Durables[i].Name
-		line.Filters = shape.Durables[i].Filters
-	}
-	return line
-}
-
 // goesBack reports whether an heir begins before the position of a consumer.
 func (b *backlog) goesBack(heir Line, c *jsplan.ConsumerInfo) bool {
-	switch made := b.made[heir.Name]; {
+	made := b.made[heir.Name]
+	if heir.ofHolders() {
+		made = b.ofHolder(c, heir)
+	}
+	switch {
 	case c.Delivered.Count == 0 || b.retention() == workQueue:
 		return false
-	case heir.ofHolders():
-		return (heir.start != contract.StartNew || made != nil) && !b.hasTwin(c, heir)
-	case made != nil:
-		return made.AckFloor.Seq < c.AckFloor.Seq
+	case made == nil:
+		return heir.start != contract.StartNew
 	}
-	return heir.start != contract.StartNew
+	keepsFilters := heir.ofHolders() || resources.Uncovered(heir.Reach(), made.Config.Filters()) == ""
+	hasNothing := keepsFilters && made.Pending+made.Unacked == 0
+	return made.AckFloor.Seq < c.AckFloor.Seq && !hasNothing
+}
+
+// ofHolder returns the consumer that the holder of c has by a new line, or nil.
+func (b *backlog) ofHolder(c *jsplan.ConsumerInfo, heir Line) *Consumer {
+	if b.holders[heir.Name] == nil {
+		b.holders[heir.Name] = map[string]*Consumer{}
+		for _, other := range slice.Filter(b.Consumers, func(other Consumer) bool { return heir.Names(other.Name) }) {
+			b.holders[heir.Name][b.holder(b.change.Next, other.Name)] = &other
+		}
+	}
+	holder := b.holder(b.change.Old, c.Name)
+	if made := b.holders[heir.Name][holder]; holder != "" && made != nil && made.Name != c.Name {
+		return made
+	}
+	return nil
+}
+
+// holder returns the parameters in the name of a consumer, or "" if the version does not declare it.
+func (b *backlog) holder(v *Version, name string) string {
+	params := func(c resources.Consumer) string { return fmt.Sprint(c.Params) }
+	return strings.Join(sorted.Set(slice.Map(v.Shape.Recognize(b.Account, b.Stream, name), params)), " ")
+}
+
+// hasTwin reports whether the holder of a consumer has one of a new line already, which waits for the same messages.
+func (b *backlog) hasTwin(c *jsplan.ConsumerInfo, heir Line) bool {
+	other := b.ofHolder(c, heir)
+	level := other != nil && other.Pending == c.Pending && other.Unacked+c.Unacked == 0
+	return level && slices.Equal(other.Config.Filters(), c.Config.Filters())
 }
 
 // repeated counts the messages that a consumer has processed, and that some filters select.
@@ -139,7 +103,7 @@ func (b *backlog) repeated(c *jsplan.ConsumerInfo, filters []subject.Pattern) Am
 
 // toKeep says how a new line can go on with the consumer of an old one.
 func (b *backlog) toKeep(d delivery, heir Line) string {
-	if !b.change.Old.Policy {
+	if !b.change.Next.Policy {
 		return "to keep the position, keep the name"
 	}
 	old := d.was[0]

@@ -1,6 +1,7 @@
 package assess_test
 
 import (
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -284,8 +285,7 @@ func TestRenamedDurable(t *testing.T) {
 			}
 		}
 		t.Run(d.id+" unseen", func(t *testing.T) {
-			want := lines{"deletes LOG_main/" + strings.Replace(d.old, "ann", "{user}", 1) +
-				": under its new name it may get processed messages again: they could not be counted"}
+			want := lines{"deletes LOG_main/" + d.next + ": may get processed messages again: they could not be counted"}
 			want.check(t, harms(assess.Between(readBy("nobody"), readBy("nobody", d.rename))))
 		})
 		t.Run(d.id+" with a new id", func(t *testing.T) {
@@ -320,4 +320,53 @@ func TestDurableBesideALeftover(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) { c.want.check(t, harms(c.seen.of(edits{c.edit}.change(t)))) })
 	}
+}
+
+func TestForerunners(t *testing.T) {
+	const (
+		whole  = "tiny.main.log.>"
+		toFeed = `name: "«log|feed»_{user}"`
+	)
+	declared := func(name, filter, more string) edits {
+		return edits{withRow("profile: reader, consume: {durable: newD, verbs: [next, ack]}"), `«|newD: {name: "` + name +
+			`", stream: LOG, filter: "{P}.log.` + filter + `", pull: true, ack: explicit, start: all, unique: name, cite: "§2"` + more +
+			"}\n  »indexD: {"}
+	}
+	done := func(name string) durable { return durable{name: name, filters: whole, done: 10} }
+	var many []durable
+	for i := range 30 {
+		many = append(many, done(fmt.Sprint("log_u", i)))
+	}
+	for _, c := range []struct {
+		name      string
+		old, next edits
+		durables  []durable
+		want      []string // the names of the harms
+	}{
+		{"its holder has the heir", nil, edits{toFeed}, []durable{done("log_ann"), done("feed_ann")}, nil},
+		{"another holder has one", nil, edits{toFeed}, []durable{done("log_ann"), done("feed_bob")}, []string{"log_ann"}},
+		{"many holders without a row", edits{withoutRow("LOG-BIND")}, edits{withoutRow("LOG-BIND"), toFeed}, many, []string{"feed_{user}"}},
+		{"the heir starts at the end", nil, edits{`name: "«index|search»"`, "start: «all|new»"}, []durable{done("index")}, nil},
+		{"the next one does not", edits{`name: "«index|search»"`, "start: «all|new»"}, edits{`name: "«index|third»"`},
+			[]durable{done("index"), {name: "search", filters: whole}}, []string{"index"}},
+		{"another id takes its subjects", nil, append(edits{`name: "«index|search»"`, "start: «all|new»"}, declared("x_{user}", ">", "")...),
+			[]durable{done("index")}, []string{"index"}},
+		{"holders get its subjects", nil, declared("x_{user}", "bob.>", ""), []durable{done("former")}, []string{"former"}},
+		{"holders get other subjects", nil, declared("x_{user}", "ann.>", ""), []durable{done("former")}, nil},
+		{"nothing waits for the heir", nil, declared("x", "bob.>", ", standing: true"),
+			[]durable{done("former"), {name: "x", filters: "tiny.main.log.bob.>", done: 5}}, nil},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			change := seen{observed(counts{"tiny.main.log.bob.news": 10}, c.durables...)}.of(assess.Between(tiny(t, c.old), tiny(t, c.next)))
+			name := func(i apply.Item) string { return strings.TrimPrefix(i.Name, "LOG_main/") }
+			equal(t, c.want, slice.Map(slice.Filter(harms(change), apply.Item.NeedsForce), name))
+		})
+	}
+}
+
+func TestContractInPlaceOfAPolicy(t *testing.T) {
+	policy := changeOf(t, "streams: {LOG_main: {subjects: tiny.main.log.>}}\nprofiles: {feed: {publish: tiny.main.log.>}}").Old
+	change := seen{observed(counts{"tiny.main.log.bob.news": 10}, durable{name: "former", done: 10})}.of(assess.Between(policy, tiny(t, nil)))
+	want := lines{"deletes LOG_main/former: index takes its place and gets up to 10 processed messages again; to keep the position, keep the name"}
+	want.check(t, slice.Filter(harms(change), apply.Item.NeedsForce))
 }

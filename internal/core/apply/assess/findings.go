@@ -53,7 +53,7 @@ func (f *findings) say(d delivery, effect apply.Effect, text string) {
 }
 
 func (d delivery) fate(effect apply.Effect, noun, text string) fate {
-	f := fate{line: d.name, ofGrants: d.step == nil, effect: effect, text: text, noun: noun}
+	f := fate{line: cmp.Or(d.group, d.name), ofGrants: d.step == nil, effect: effect, text: text, noun: noun}
 	if lines := slices.Concat(d.was, d.is); len(lines) > 0 {
 		f.line = lines[0].Name
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
-	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -25,7 +24,7 @@ type Version struct {
 	space    string
 	first    string // what the run calls its first account
 	lines    func() map[travel.Place][]Line
-	durables func() map[travel.Place][]*contract.Consumer
+	durables func() map[travel.Place][]Line
 	users    func() map[string][]contract.User // by profile
 }
 
@@ -79,16 +78,6 @@ func (v *Version) Places() map[string]travel.Place {
 		places[st.ID] = travel.Place{Account: v.account(st.Account), Stream: st.Name}
 	}
 	return places
-}
-
-// readDurables returns the durables that a contract declares, whether or not a row reads them. Those of a policy are all in its lines.
-func (v *Version) readDurables() map[travel.Place][]*contract.Consumer {
-	if v.Policy {
-		return nil
-	}
-	places := v.Places()
-	durables := slice.Filter(sorted.Values(v.Consumers), func(c *contract.Consumer) bool { return !c.Ephemeral })
-	return slice.Group(durables, func(c *contract.Consumer) travel.Place { return places[c.Resource] })
 }
 
 // kind is that of the items about the whole version.

@@ -86,8 +86,8 @@ func (w *contractWorld) repeated(d contractDurable, before contractView, after c
 	now := w.applied.consumer(d)
 	returned := contractWithout(w.backlog(after, now), w.backlog(before.contractState, old))
 	harm := contractHarm{"repeated", []string{old, now}, slice.Filter(returned, func(m contractMessage) bool { return w.processed[m] })}
-	for ack := range w.acked { // the durable that processed them may be from any earlier version
-		if slices.Contains(harm.messages, ack.contractMessage) {
+	for ack := range w.acked { // the durable may have processed them under any earlier name
+		if strings.HasSuffix(ack.consumer, d.name) && slices.Contains(harm.messages, ack.contractMessage) {
 			harm.names = append(harm.names, ack.stream+"/"+ack.consumer)
 		}
 	}
