@@ -161,6 +161,7 @@ func (w *flowWorld) firstReply(state changeState, asker, service *changeConn, q 
 	for _, s := range state {
 		if s.name() == flowRequestStream && !s.Config.NoAck { // it acknowledges in order, so a further message ends the wait
 			w.store(s, strings.ReplaceAll(s.Config.Subjects[0], "*", "a"))
+			w.outsider(s.account).flush() // the acknowledgement can overtake the delivery of that message to the service
 		}
 	}
 	for _, m := range requests {
