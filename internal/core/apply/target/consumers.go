@@ -26,6 +26,7 @@ import (
 type consumer struct {
 	resources.Existing
 	info         jsplan.ConsumerInfo
+	asked        time.Time // just before the server gave info
 	store        *jsplan.Store
 	stream, name string
 	label        string     // of its stream, see [resources.Space.Label]
@@ -127,6 +128,7 @@ func (s *Stores) readConsumers(ctx context.Context, planned map[[2]string]*jspla
 		if a.Store == nil || a.Store.Actual == nil || !s.mayHaveConsumers(a.Account, a.Name) {
 			continue
 		}
+		asked := s.req.Now()
 		found, err := s.session.ConsumerInfos(ctx, a.Account, a.Name)
 		s.listed[travel.Place{Account: a.Account, Stream: a.Name}] = err == nil
 		if err != nil { // a busy or broken consumer must not block the removal of grants
@@ -135,7 +137,7 @@ func (s *Stores) readConsumers(ctx context.Context, planned map[[2]string]*jspla
 		}
 		holdsOthers := sync.OnceValue(func() bool { return s.session.HoldsOthers(ctx, a.Account, a.Store.Next()) })
 		for _, info := range found {
-			c := &consumer{info: info, store: a.Store, stream: a.Name, name: info.Name, label: s.shape.Label(a.Account, a.Name),
+			c := &consumer{info: info, asked: asked, store: a.Store, stream: a.Name, name: info.Name, label: s.shape.Label(a.Account, a.Name),
 				Existing: resources.Existing{Account: a.Account, First: s.isFirst(a.Account), Stream: a.Store.Next(), Config: info.Config}}
 			if d := planned[[2]string{a.Account, a.Name + "/" + c.name}]; d != nil && d.Ownership != jsplan.Unmarked {
 				c.Config = d.Declared
@@ -168,7 +170,7 @@ func (s *Stores) awaitConsumers(ctx context.Context, planned map[[2]string]*jspl
 
 // judge finds out whether a consumer violates the policy, and whether apply may delete it.
 func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
-	versions := slice.Filter(s.history.Versions, func(v *version) bool { return v.unchecked() || c.listedIn(v.Suspects) })
+	versions := slice.Filter(s.history.Versions, func(v *version) bool { return v.unchecked() || c.listedIn(v.Suspects) || s.leftBehind(c, v) })
 	c.older = s.olderThanLine(c.Existing, &c.info)
 	hadLine := func(v *version) bool { // it may have been wider than that line
 		return v.shape != nil && (v.shape.ClientMade(c.Existing) && !c.older || c.listedIn(s.history.Own) && len(v.shape.Names(c.Existing)) > 0)
@@ -392,9 +394,9 @@ func (s *Stores) confirmDeleted(asked []*consumer) error {
 
 // remember trims the history to what a later run needs to find the consumers that violate the policy, or may come to violate it.
 func (s *Stores) remember() error {
-	h := &history{Schema: historySchema}
+	h := &history{Schema: historySchema, Away: s.rememberAway()}
 	for _, v := range s.history.Versions {
-		kept := &version{Text: v.Text, Adopted: v.Adopted}
+		kept := &version{Text: v.Text, Adopted: v.Adopted, Until: v.Until}
 		for _, c := range s.consumers {
 			if slices.Contains(c.madeUnder, v) {
 				kept.Suspects = append(kept.Suspects, c.key())

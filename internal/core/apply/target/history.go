@@ -35,6 +35,7 @@ type history struct {
 	Left     []instance `json:"left,omitempty"`     // consumers whose line was removed
 	Older    []instance `json:"older,omitempty"`    // consumers that were there before their line
 	Accounts []string   `json:"accounts,omitempty"` // those with such consumers, or with removed stores
+	Away     []*version `json:"away,omitempty"`     // see [Stores.rememberAway]
 
 	applied []byte // the policy as last applied
 }
@@ -65,9 +66,12 @@ type version struct {
 
 	// Until is when a run began to replace it.
 	Until time.Time `json:"until,omitzero"`
+	// Account is one that the policy has left since. Its consumers from that time are suspects too.
+	Account string `json:"account,omitempty"`
 
-	present bool             // this run is that one
-	shape   *resources.Space // nil if Text is nil
+	present  bool             // this run is that one
+	accounts []string         // see [furtherAccounts]
+	shape    *resources.Space // nil if Text is nil
 }
 
 func (v *version) unchecked() bool { return v.Suspects == nil }
@@ -75,7 +79,7 @@ func (v *version) unchecked() bool { return v.Suspects == nil }
 func (s State) storedHistory() (*history, error) {
 	h := &history{Schema: historySchema}
 	data, err := s.Read(historyFile)
-	if data != nil && (json.Unmarshal(data, h) != nil || h.Schema != historySchema || slices.Contains(h.Versions, nil)) {
+	if data != nil && (json.Unmarshal(data, h) != nil || h.Schema != historySchema || slices.Contains(slices.Concat(h.Versions, h.Away), nil)) {
 		err = s.damagedHistory()
 	}
 	return h, err
@@ -105,6 +109,7 @@ func (s State) readHistory(req Request) (*history, error) {
 	if len(h.Versions) > maxVersions { // drop from the middle: a server may still have the oldest
 		h.Versions = slices.Delete(h.Versions, maxVersions/2, maxVersions/2+1)
 	}
+	h.recall(req.Policy)
 	return h, nil
 }
 
@@ -114,7 +119,7 @@ func (s State) damagedHistory() error {
 }
 
 func (s State) writeHistory(req Request, h *history) error {
-	if len(h.Versions)+len(h.Foreign)+len(h.Own)+len(h.Older)+len(h.Accounts) == 0 {
+	if len(h.Versions)+len(h.Foreign)+len(h.Own)+len(h.Older)+len(h.Accounts)+len(h.Away) == 0 {
 		return os.RemoveAll(s.Path(historyFile))
 	}
 	return s.WriteJSON(req, historyFile, h)
@@ -135,6 +140,9 @@ func (s *Stores) load() (err error) {
 			if v.shape, err = declare(policy); err != nil {
 				return err
 			}
+		}
+		if policy != nil {
+			v.accounts = furtherAccounts(policy)
 		}
 		v.Adopted = sorted.Set(v.Adopted, adopters(policy, next))
 	}

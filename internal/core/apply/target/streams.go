@@ -113,7 +113,9 @@ func NewStores(req Request, state State, plan *apply.Plan, old *contract.Contrac
 // Concern reports whether an account may contain the policy's streams or buckets, or consumers made under an earlier version of it.
 // Those of MQTT sessions count too.
 func (s *Stores) Concern(account string) bool {
-	had := func(v *version) bool { return v.shape != nil && v.shape.HasStreams(account, s.isFirst(account)) }
+	had := func(v *version) bool {
+		return v.wasLeft(account) || v.shape != nil && v.shape.HasStreams(account, s.isFirst(account))
+	}
 	return HasStores(s.req.Policy, account) || slices.Contains(s.history.Accounts, account) ||
 		slices.ContainsFunc(s.history.Versions, had) || s.readAnywhere(account) || s.change.NarrowsTopics(account)
 }

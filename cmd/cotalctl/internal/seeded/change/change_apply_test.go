@@ -276,9 +276,6 @@ func (w *changeWorld) checkSuccess(p changePolicy, r changeResult, state changeS
 	w.noteSuccess(p)
 	admitted := w.connectAll(p)
 	w.checkLogins(p, admitted, w.forced)
-	if w.target.name == "conf" && !slices.Equal(p.Accounts, w.inForce.Accounts) {
-		defer w.expireLeftBehind(state, admitted)
-	}
 	w.inForce, w.settled, w.forced = p, true, false
 	w.granted = slices.Clone(p.Profiles)
 	probe := changeProbe{changeWorld: w, policy: p, result: r, streams: state}
@@ -288,19 +285,6 @@ func (w *changeWorld) checkSuccess(p changePolicy, r changeResult, state changeS
 		if leak.consumer != "" { // it would leak again after every later run
 			w.note("(the test deletes %s/%s, which leaked)", leak.stream.name(), leak.consumer)
 			w.deleteConsumer(leak.stream, leak.consumer)
-		}
-	}
-}
-
-// expireLeftBehind deletes the clients' temporary consumers in the accounts that the policy has left. apply does not find them if the
-// policy returns there, which the manual says.
-func (w *changeWorld) expireLeftBehind(state changeState, admitted []*changeLogin) {
-	for _, s := range state {
-		inUse := slices.ContainsFunc(admitted, func(l *changeLogin) bool { return l.conn.account == s.account })
-		for _, c := range s.consumers {
-			if !inUse && c.Config.Durable == "" && !w.made[s.id(c.Name)].stranger {
-				w.deleteConsumer(s, c.Name)
-			}
 		}
 	}
 }

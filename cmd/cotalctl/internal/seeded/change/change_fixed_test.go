@@ -67,6 +67,8 @@ func TestFixedHistories(t *testing.T) {
 		"a user leaves beside a backlog":               userLeavesBesideBacklog(),
 		"a subscriber moves to another account":        subscriberMoves(),
 		"a line fits an older consumer":                lineFitsOlderConsumer(),
+		"an account returns to a watcher":              accountReturns(changeLine{Op: "read", Store: "B"}, false),
+		"an account returns to a push durable":         accountReturns(changeLine{Op: "consume", Store: "B", Consumer: "w"}, true),
 	} {
 		for _, target := range changeTargetNames {
 			t.Run(name+"/"+target, func(t *testing.T) { playStrictly(&guarantee.T{T: t}, target, history) })
@@ -144,4 +146,22 @@ func lineFitsOlderConsumer() []changeStep {
 		applying(admin, consuming("a.x.>", false)),
 		applying(admin, consuming("a.x.x", true)),
 	}
+}
+
+// accountReturns leaves a push consumer in the second account. The policy then gives that name to its first account, so that no run
+// looks into the second. At last the user comes back there without the line.
+func accountReturns(line changeLine, durable bool) []changeStep {
+	with := func(line changeLine, accounts ...string) changeStep {
+		user := changeProfile{Name: "p", Account: accounts[len(accounts)-1], Users: map[string]changeValues{"bob": {}}, Lines: []changeLine{line}}
+		user.Inbox = "shared" // so that only the earlier version tells whose consumer it is
+		step := applying(user)
+		step.Apply.Policy.Accounts = accounts
+		step.Apply.Retries = []string{changeForce, changeDeleteConsumers}
+		return step
+	}
+	first := with(line, "one", "two")
+	first.Apply.Policy.Stores = append(first.Apply.Policy.Stores, changeStore{Name: "B", Account: "two", Subjects: []string{"b.>"}})
+	other := changeLine{Op: "publish", Filters: []string{"c.x"}}
+	open := changeStep{Open: &changeOpen{Profile: "p", Line: line, Style: changeStyle{Push: true, Durable: durable}}}
+	return []changeStep{first, open, with(other, "two"), with(other, "one", "two")}
 }

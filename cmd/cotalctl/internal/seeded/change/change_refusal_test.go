@@ -59,6 +59,12 @@ func (r changeResult) removes(profile, user string) bool {
 
 func (w *changeWorld) checkRefusal(p changePolicy, r changeResult, state changeState, flags []string) {
 	admitted := w.connectAll(p)
+	for _, l := range w.logins {
+		_, listed := l.rights(p)
+		if r.Applied && !listed && l.current() && !slices.Contains(admitted, l) {
+			l.user.account = "" // a later user of this name is a new one
+		}
+	}
 	if len(r.Items) == 0 {
 		w.counts["exit 3 without a plan: "+changeReason(r.stderr)]++
 	}

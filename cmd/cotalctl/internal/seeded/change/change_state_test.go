@@ -104,6 +104,11 @@ func (w *changeWorld) state() (state changeState) {
 		for pair := range slices.Chunk(c.ask(requests...), 2) {
 			info := changeDecode[server.JSApiStreamInfoResponse](w.target, pair[0])
 			list := changeDecode[server.JSApiConsumerListResponse](w.target, pair[1])
+			account := natstest.Must(w.target.server.LookupAccount(c.account))(w.target)
+			for _, made := range list.Consumers { // a consumer notices its subscriber only after a while
+				to := made.Config.DeliverSubject
+				made.PushBound = made.PushBound || to != "" && account.SubscriptionInterest(to)
+			}
 			state = append(state, changeStream{info.StreamInfo, c.account, list.Consumers})
 		}
 	}
