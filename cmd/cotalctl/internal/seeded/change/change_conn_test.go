@@ -38,7 +38,8 @@ func (t *changeTarget) dial(login nats.Option) *changeConn {
 	c := &changeConn{t: t, replies: make(chan *nats.Msg, 2048), refused: make(chan string, 512), got: make(chan *nats.Msg, 4096),
 		subs: map[string]*nats.Subscription{}}
 	nc, err := nats.Connect(t.server.ClientURL(), login, nats.NoReconnect(), nats.Timeout(rig.Patience), nats.ErrorHandler(c.noteRefusal))
-	if errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrAuthRevoked) {
+	noNkeyLeft := errors.Is(err, nats.ErrNkeysNotSupported)
+	if noNkeyLeft || errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrAuthRevoked) {
 		return nil
 	}
 	natstest.OK(t, err)

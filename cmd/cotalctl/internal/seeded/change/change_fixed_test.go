@@ -165,3 +165,38 @@ func accountReturns(line changeLine, durable bool) []changeStep {
 	open := changeStep{Open: &changeOpen{Profile: "p", Line: line, Style: changeStyle{Push: true, Durable: durable}}}
 	return []changeStep{first, open, with(other, "two"), with(other, "one", "two")}
 }
+
+// TestAccountOfAStrangerReturns removes an account in which the policy owns nothing, and makes a further change before it returns.
+func TestAccountOfAStrangerReturns(t *testing.T) {
+	t.Parallel()
+	steps := accountReturns(changeLine{Op: "read", Store: "B"}, false)
+	steps[0].Apply.Policy.Stores[1].Settings = map[string]string{"manage": "false"}
+	away := func(subject string) changeStep {
+		step := applying(changeProfile{Name: "q", Lines: []changeLine{{Op: "publish", Filters: []string{subject}}}})
+		step.Apply.Policy.Accounts = []string{"one"}
+		step.Apply.Retries = []string{changeForce}
+		return step
+	}
+	play := func(w *changeWorld) {
+		admin := applying(changeProfile{Name: "root", Account: "two", Admin: true}) // in a space directory, the stranger is one of its users
+		admin.Apply.Policy.Accounts = []string{"one", "two"}
+		w.do(admin)
+		for account := range w.outsiders {
+			w.do(changeStep{Stranger: &changeStranger{Account: account, Stream: "B", Filter: "b.>"}})
+		}
+		for _, step := range changeCopy([]changeStep{steps[0], steps[1], away("c.x"), away("c.y"), steps[3]}) {
+			w.do(step)
+		}
+	}
+	for _, target := range changeTargetNames {
+		t.Run(target, func(t *testing.T) {
+			counts := map[string]int{}
+			for _, failure := range changePlay(t, target, counts, play) {
+				t.Errorf("%s\n%s", failure.kind, failure.log)
+			}
+			if counts["clients' consumers: watcher"] != 1 {
+				t.Errorf("got %v, want one watcher", counts)
+			}
+		})
+	}
+}
