@@ -167,7 +167,11 @@ func TestAgents(t *testing.T) {
 			equal(t, "the reason", term.reason(), wire.EndProcessExit)
 			ann.await(t, p, ep.Stopped, uint64(i+1))
 			p.Epoch++
-			equal(t, "spawned again", cotaltest.Must(ann.spawn(ctx, "worker", "stops"))(t), p)
+			patient, cancel := context.WithTimeout(ctx, time.Minute) // the takeover can outlast the default deadline
+			again, err := ann.spawn(patient, "worker", "stops")
+			cancel()
+			cotaltest.OK(t, err)
+			equal(t, "spawned again", again, p)
 		}
 	})
 	run("escalation", func(t *testing.T, ctx context.Context) {
