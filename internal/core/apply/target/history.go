@@ -69,7 +69,7 @@ type version struct {
 	// Account is one that the policy has left since. Its consumers from that time are suspects too.
 	Account string `json:"account,omitempty"`
 
-	present  bool             // this run is that one
+	present  bool             // this run replaces it
 	accounts []string         // see [furtherAccounts]
 	shape    *resources.Space // nil if Text is nil
 }

@@ -31,7 +31,7 @@ func (s *Stores) rememberAway() []*version {
 	return away[max(0, len(away)-maxVersions):]
 }
 
-// wasLeft ignores case, as the targets do that find an account by name.
+// wasLeft reports whether the version is kept because the policy left that account. Like --conf and --nsc, it ignores case.
 func (v *version) wasLeft(account string) bool { return strings.EqualFold(v.Account, account) }
 
 // recall brings back the versions of the accounts that a policy returns to.
