@@ -222,7 +222,7 @@ func (b *backlog) inFlight() apply.Effect { return harmIf(b.change.Moment == Pla
 func (b *backlog) outdated(d delivery) {
 	differing := func(v *Version) map[string]resources.Change {
 		changes := map[string]resources.Change{}
-		for _, declared := range v.Shape.Recognize(b.Account, b.Stream, d.name) {
+		for _, declared := range v.recognize(b.Place, d.name) {
 			for _, change := range declared.Diff(d.consumer.Config) {
 				changes[change.Field] = change
 			}

@@ -42,7 +42,7 @@ func (b *backlog) inPlaceOf(c *Consumer) (heirs []Line) {
 		renamed := func(is Line) bool { return is.id == was.id && !is.Names(c.Name) }
 		heirs = append(heirs, slice.Filter(next.durables()[b.Place], renamed)...)
 	}
-	if c.Config["durable_name"] != nil && len(next.Shape.Recognize(b.Account, b.Stream, c.Name)) == 0 {
+	if c.Config["durable_name"] != nil && len(next.recognize(b.Place, c.Name)) == 0 {
 		heirs = append(heirs, b.change.newcomers(b.Place)...)
 	}
 	return heirs
@@ -83,7 +83,7 @@ func (b *backlog) ofHolder(c *jsplan.ConsumerInfo, heir Line) *Consumer {
 // holder returns the parameters in the name of a consumer, or "" if the version does not declare it.
 func (b *backlog) holder(v *Version, name string) string {
 	params := func(c resources.Consumer) string { return fmt.Sprint(c.Params) }
-	return strings.Join(sorted.Set(slice.Map(v.Shape.Recognize(b.Account, b.Stream, name), params)), " ")
+	return strings.Join(sorted.Set(slice.Map(v.recognize(b.Place, name), params)), " ")
 }
 
 // hasTwin reports whether the holder of a consumer has one of a new line already, which waits for the same messages.

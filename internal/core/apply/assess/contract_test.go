@@ -343,6 +343,7 @@ func TestForerunners(t *testing.T) {
 		durables  []durable
 		want      []string // the names of the harms
 	}{
+		{"in a renamed account", nil, edits{`name: "«index|search»"`, "«main|front»"}, []durable{done("index")}, []string{"index"}},
 		{"its holder has the heir", nil, edits{toFeed}, []durable{done("log_ann"), done("feed_ann")}, nil},
 		{"another holder has one", nil, edits{toFeed}, []durable{done("log_ann"), done("feed_bob")}, []string{"log_ann"}},
 		{"many holders without a row", edits{withoutRow("LOG-BIND")}, edits{withoutRow("LOG-BIND"), toFeed}, many, []string{"feed_{user}"}},

@@ -27,7 +27,7 @@ func (v *Version) readDurables() map[travel.Place][]Line {
 		same := func(c resources.Consumer) bool { return c.ID == d.ID }
 		line := Line{Consumer: apply.Consumer{Name: d.Name.Source, Standing: d.Standing}, id: d.ID, start: d.Start}
 		line.names = func(name string) bool {
-			return slices.ContainsFunc(v.Shape.Recognize(at.Account, at.Stream, name), same)
+			return slices.ContainsFunc(v.recognize(at, name), same)
 		}
 		for _, row := range rows[d.ID] { // only a row gives the parameters of a holder their types
 			line.Filters = sorted.Set(line.Filters, slice.Map(row.filters(), func(p subject.Pattern) string { return string(p) }))

@@ -71,6 +71,14 @@ func (v *Version) account(name string) string {
 	return name
 }
 
+// recognize returns the declarations that fit a consumer on a stream. The version may have another name for the stream's account.
+func (v *Version) recognize(stream travel.Place, consumer string) []resources.Consumer {
+	if stream.Account == v.first {
+		stream.Account = v.topology.Accounts[0]
+	}
+	return v.Shape.Recognize(stream.Account, stream.Stream, consumer)
+}
+
 // Places returns where the declared stores are, by id.
 func (v *Version) Places() map[string]travel.Place {
 	places := map[string]travel.Place{}
