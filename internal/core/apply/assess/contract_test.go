@@ -61,6 +61,7 @@ func TestRows(t *testing.T) {
 		want  []string
 	}{
 		{"no grant changes", edits{newTitle}, nil},
+		{"the first account is renamed", edits{"«main|front»"}, nil},
 		{"added", edits{withRow("profile: writer, subscribe: news")}, []string{"+ writer row NEW: subscribe news"}},
 		{"added within another", edits{withRow(`profile: writer, subscribe: "_INBOX_{connId}.x"`)}, nil},
 		{"added to another topology", edits{withRow("profile: writer, subscribe: news, topologies: [joint]")}, nil},

@@ -96,8 +96,8 @@ func (c Change) rowsOf(profile string) (items []apply.Item) {
 		}
 	}
 	for _, in := range c.samples(profile) {
-		had, errOld := Grants(c.Old.Contract, c.Old.topology, profile, in)
-		has, errNext := Grants(c.Next.Contract, c.Next.topology, profile, in)
+		had, errOld := c.Old.grants(profile, in)
+		has, errNext := c.Next.grants(profile, in)
 		alike := errOld == nil && errNext == nil // otherwise its parameters differ, and only the text of a row tells
 		add(apply.Remove, slice.Filter(beyond(had, has), func(g compile.Grant) bool { return alike || !c.Next.states(profile, g.Row) }))
 		add(apply.Add, slice.Filter(beyond(has, had), func(g compile.Grant) bool { return alike || !c.Old.states(profile, g.Row) }))
@@ -175,6 +175,16 @@ func beyond(one, other map[string][]compile.Grant) (found []compile.Grant) {
 		}
 	}
 	return found
+}
+
+// grants is [Grants] by the run's names for the accounts.
+func (v *Version) grants(profile string, in compile.Input) (map[string][]compile.Grant, error) {
+	own, err := Grants(v.Contract, v.topology, profile, in)
+	renamed := map[string][]compile.Grant{}
+	for account, grants := range own {
+		renamed[v.account(account)] = grants
+	}
+	return renamed, err
 }
 
 // Grants returns a user's grants by account, or none if there is no such profile. It leaves out the parameters that the profile lacks.
