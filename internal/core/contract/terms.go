@@ -34,6 +34,42 @@ type Term struct {
 	IsList bool
 }
 
+// The keys of the terms that a profile states.
+const (
+	TermTypes         = "connection_types"
+	TermNetworks      = "source_networks"
+	TermLifetime      = "lifetime"
+	TermPayload       = "max_payload"
+	TermSubscriptions = "max_subscriptions"
+)
+
+// LongestLife returns the longest lifetime of a profile's credentials, or 0 if they never expire.
+func LongestLife(p *Profile) time.Duration {
+	if most := max(p.Lifetime.Default, p.Lifetime.Max); most != Forever {
+		return most
+	}
+	return 0
+}
+
+// Exceeded returns the keys of the terms in which a login has more than a profile gives.
+func Exceeded(t Terms, p *Profile) (keys []string) {
+	most := LoginTerms(p)
+	note := func(key string, exceeds bool) {
+		if exceeds {
+			keys = append(keys, key)
+		}
+	}
+	above := func(has, limit *int64) bool { return limit != nil && (has == nil || *has > *limit) }
+	otherType := func(name string) bool { return !slices.Contains(most.ConnectionTypes, name) }
+	life := LongestLife(p)
+	note(TermTypes, len(most.ConnectionTypes) > 0 && (len(t.ConnectionTypes) == 0 || slices.ContainsFunc(t.ConnectionTypes, otherType)))
+	note(TermNetworks, len(most.SourceNetworks) > 0 && !NetworksWithin(t.SourceNetworks, most.SourceNetworks))
+	note(TermLifetime, life > 0 && (t.Lifetime == 0 || t.Lifetime > life))
+	note(TermPayload, above(t.MaxPayload, most.MaxPayload))
+	note(TermSubscriptions, above(t.MaxSubscriptions, most.MaxSubscriptions))
+	return keys
+}
+
 // List returns every term, set or not.
 func (t Terms) List() []Term {
 	one := func(key string, set bool, value any) Term {
@@ -46,14 +82,14 @@ func (t Terms) List() []Term {
 	return []Term{
 		one("no_password", t.NoPassword, true),
 		one("bearer", t.Bearer, true),
-		{"connection_types", slice.Map(t.ConnectionTypes, strings.ToLower), true},
-		{"source_networks", t.SourceNetworks, true},
+		{TermTypes, slice.Map(t.ConnectionTypes, strings.ToLower), true},
+		{TermNetworks, t.SourceNetworks, true},
 		one("proxy_required", t.ProxyRequired, true),
 		{"times", t.Times, true},
 		one("not_before", t.NotBefore != 0, t.NotBefore),
-		one("lifetime", t.Lifetime != 0, t.Lifetime),
-		limit("max_payload", t.MaxPayload),
-		limit("max_subscriptions", t.MaxSubscriptions),
+		one(TermLifetime, t.Lifetime != 0, t.Lifetime),
+		limit(TermPayload, t.MaxPayload),
+		limit(TermSubscriptions, t.MaxSubscriptions),
 	}
 }
 
@@ -76,7 +112,7 @@ func (t Terms) Hours() (all []Hours, locale string) {
 // NetworksWithin reports whether there are networks, and each lies inside one of the outer ones.
 func NetworksWithin(networks, outer []string) bool {
 	for _, text := range networks {
-		inner, _ := netip.ParsePrefix(text) // the policy's are valid
+		inner, _ := netip.ParsePrefix(text) // an invalid one lies in none
 		holds := func(text string) bool {
 			network, err := netip.ParsePrefix(text)
 			return err == nil && network.Bits() <= inner.Bits() && network.Contains(inner.Addr())

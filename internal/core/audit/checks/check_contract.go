@@ -25,7 +25,7 @@ var contractChecks = []*Check{{
 	Cite: page("audit#rows"), Brief: "differs from its profile", FilesOnly: true, Set: notAsCompiled,
 	User: ofJWT(looserLimits),
 	Why: "The credential has an allow entry that no row of its profile grants, lacks a deny that the profile needs, or has a wider " +
-		"`max_payload` or `source_networks`. It was edited by hand, tampered with, or minted under an earlier contract.",
+		"`max_payload`, `subs` or `source_networks`. It was edited by hand, tampered with, or minted under an earlier contract.",
 	Fix: "mint the credential again from its contract; if it was tampered with, revoke it and rotate the signing key",
 	Limits: "A parameter that is not in the tags may have any value, so an entry for a different channel, for example, is not reported. " +
 		"The contract's invariants still apply.",
@@ -59,19 +59,18 @@ func notAsCompiled(s *Set) (hits []Hit) {
 	return hits
 }
 
-// looserLimits compares the user's effective limits with those of its profile.
+// looserLimits compares the user's effective limits with those of its profile. Connection types and the lifetime have codes of their own.
 func looserLimits(ctx *Context, u *inventory.User) []Hit {
 	p := ctx.Contract.ProfileOf(u)
 	if p == nil || u.May == nil || u.May.Unknown {
 		return nil
 	}
-	larger := u.Limits.Payload < 0 || u.Limits.Payload > p.MaxPayload
-	elsewhere := len(u.Limits.Src) == 0 ||
-		slices.ContainsFunc(u.Limits.Src, func(block string) bool { return !slices.Contains(p.SourceNetworks, block) })
+	exceeded := contract.Exceeded(inventory.TermsIn(u.Limits), p)
 	return slices.Concat(
-		when(p.MaxPayload > 0 && larger, Hit{Says: "exceeds the max_payload of profile " + p.Name,
+		when(slices.Contains(exceeded, contract.TermPayload), Hit{Says: "exceeds the max_payload of profile " + p.Name,
 			Was: "is not held to the max_payload of profile " + p.Name}),
-		when(len(p.SourceNetworks) > 0 && elsewhere, Hit{Says: "may connect from outside the source_networks of profile " + p.Name,
+		when(slices.Contains(exceeded, contract.TermSubscriptions), Hit{Says: "exceeds the limit on subscriptions of profile " + p.Name}),
+		when(slices.Contains(exceeded, contract.TermNetworks), Hit{Says: "may connect from outside the source_networks of profile " + p.Name,
 			Was: "is not held to the source_networks of profile " + p.Name}))
 }
 

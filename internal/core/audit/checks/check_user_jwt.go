@@ -114,12 +114,11 @@ func connectionTypes(ctx *Context, u *inventory.User) []Hit {
 	if u.Expansion != nil {
 		where = "; it stands in the scope of the signing key " + u.JWT.Issuer
 	}
-	want := clientTypes
-	if p := ctx.Contract.ProfileOf(u); p != nil {
-		want = p.ConnectionTypes()
-	}
+	p := cmp.Or(ctx.Contract.ProfileOf(u), &contract.Profile{})
+	want := p.ConnectionTypes()
 	for _, t := range u.Types {
-		if !slices.Contains(want, strings.ToUpper(t)) {
+		one := contract.Terms{ConnectionTypes: []string{strings.ToUpper(t)}}
+		if slices.Contains(contract.Exceeded(one, p), contract.TermTypes) {
 			return []Hit{{Says: fmt.Sprintf("allowed_connection_types contains %q, but may contain only %s", t, strings.Join(want, " and ")) + where,
 				Was: fmt.Sprintf("allowed_connection_types holds %q, want %s only", t, strings.Join(want, " and ")) + where}}
 		}
@@ -173,8 +172,10 @@ func longLived(ctx *Context, u *inventory.User) []Hit {
 		return nil
 	}
 	if p := ctx.Contract.ProfileOf(u); p != nil && p.Lifetime.Class != contract.LifetimeNone {
-		most := max(p.Lifetime.Default, p.Lifetime.Max)
-		if life := time.Duration(c.Expires-c.IssuedAt) * time.Second; most > 0 && life > most+time.Minute { // allow for rounded clocks
+		most := contract.LongestLife(p)
+		life := inventory.Lifetime(&c.ClaimsData)
+		lenient := contract.Terms{Lifetime: max(life-time.Minute, time.Second)} // another signer may have read its clock twice
+		if slices.Contains(contract.Exceeded(lenient, p), contract.TermLifetime) {
 			return []Hit{{Severity: Error, Says: fmt.Sprintf("is valid for %s, but the profile %s allows at most %s", life, p.Name, most),
 				Was: fmt.Sprintf("it lives %s, and the profile %s at most %s", life, p.Name, most)}}
 		}
