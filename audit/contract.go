@@ -46,6 +46,7 @@ func Contract(cfg Config) (*Report, error) {
 		first.merge(r)
 	}
 	if !cfg.Contract.Policy {
+		first.needs(others)
 		first.report.Coverage = coverageOf(cfg, append([]*run{first}, others...))
 	}
 	return first.done()
@@ -121,6 +122,7 @@ func (r *run) samples(first *contract.Topology, cache *sampleCache) {
 		r.accesses = invariants.Accesses(r.Contract, ofFirstUser)
 	}
 	if !r.Contract.Policy { // a policy has neither conditions nor owners
+		r.sampled = ofFirstUser
 		r.gaps = r.rulesOf(r.Contract.SampleSpace).Gaps(r.Contract, ofFirstUser, r.accesses)
 		r.addHits(noOwner, slice.Map(r.gaps, func(g invariants.Gap) checks.Hit { return g.Hit }))
 	}

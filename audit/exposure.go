@@ -163,7 +163,8 @@ func (g *group) order() []int {
 		return []int{tierExposes, rank(f.Severity), g.width()}
 	}
 	unrestricted := f.Code == checks.AllowAll && !f.who().ended
-	return []int{tier, rank(f.Severity), oneIf(!checks.Lookup(f.Code).Door), oneIf(!unrestricted), oneIf(g.everything() == "")}
+	onlyUnaccepted := f.Code == checks.ChangedGuard || f.Code == checks.BreaksBase
+	return []int{tier, rank(f.Severity), oneIf(onlyUnaccepted), oneIf(!checks.Lookup(f.Code).Door), oneIf(!unrestricted), oneIf(g.everything() == "")}
 }
 
 // width ranks a group that exposes data. A grant that names its stream was given on purpose, so it comes after the wildcards.

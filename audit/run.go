@@ -29,6 +29,7 @@ type run struct {
 
 	// These are set in the audit of a contract itself.
 	accesses map[invariants.Access][]string
+	sampled  []*grantee.Grantee
 	gaps     []invariants.Gap
 }
 

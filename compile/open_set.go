@@ -136,6 +136,16 @@ func (s *OpenSet) Denies() (out []Grant) {
 	return out
 }
 
+// Allows returns the allows, with "*" for each unknown token. So they may overlap more than any user can have.
+func (s *OpenSet) Allows() (out []Grant) {
+	for i := range s.grants {
+		if g := &s.grants[i]; !g.deny {
+			out = append(out, Grant{Row: g.row, Rows: []string{g.row.ID}, Dir: g.dir, Entry: g.entry()})
+		}
+	}
+	return out
+}
+
 // entry writes the grant with "*" for each hole.
 func (g *openGrant) entry() subject.Entry {
 	tokens := slices.Clone(g.tokens)

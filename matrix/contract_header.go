@@ -30,6 +30,7 @@ func (l *loader) header(m source.Map) {
 	for _, item := range m.Get("succeeds").Items() {
 		l.c.Succeeds = append(l.c.Succeeds, matching(item, contractName(), `a name such as "orders-v1"`))
 	}
+	l.origin(m.Get("origin"))
 	l.baseParts(m.Get("base"))
 	doc := l.stated(m, "document").Map("title", "version", "date", "superseded-by", "table")
 	l.c.Table = doc.Get("table").Strings()

@@ -25,8 +25,9 @@ func (l *loader) fixtures(n source.Node) {
 	if !n.Given() {
 		return
 	}
-	m := n.Map("epoch", "credentials", "payloads", "tables")
+	m := n.Map("epoch", "credentials", "payloads", "tables", "except")
 	f := &contract.Fixtures{Pos: n.Pos(), Epoch: m.Need("epoch").Date()}
+	f.Except = declaredList(m.Get("except"), l.c.Profiles, "profile")
 	l.c.Fixtures = f
 	taken := map[string]problem.Pos{}
 	name := func(m source.Map) string {

@@ -72,13 +72,18 @@ func (l *loader) guards(b *bundle) {
 	maps.Copy(l.c.Rules, b.rules)
 	for _, item := range b.accepted.Elements() {
 		m := item.Map("changes", "reason")
-		why := m.Need("reason").Text()
-		if why != "" && !strings.ContainsFunc(why, unicode.IsLetter) {
-			m.Get("reason").Reject("reason must say in words why the change is intended", "")
-		}
+		why := reasonIn(m)
 		for _, change := range m.Need("changes").Items() {
 			name := matching(change, changeName(), "a change as audit --base names it, such as C101@0123456789")
 			l.c.Accepted = append(l.c.Accepted, &contract.Waiver{Pos: item.Pos(), Code: name, Reason: why, Forever: true})
 		}
 	}
+}
+
+func reasonIn(m source.Map) string {
+	why := m.Need("reason").Text()
+	if why != "" && !strings.ContainsFunc(why, unicode.IsLetter) {
+		m.Get("reason").Reject("reason must say in words why the change is intended", "")
+	}
+	return why
 }

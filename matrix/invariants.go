@@ -52,7 +52,7 @@ var ruleKinds = map[string]ruleKind{
 	"pinned-token":          {family: needFamily, may: []string{"token", "tokens", "by", "profiles", "direction", "exception"}, oneOf: []string{"token", "tokens"}},
 	contract.Placement:      {family: mayFamily, need: []string{"account"}, may: []string{"on", "profiles", "direction"}, oneOf: []string{"on", "profiles", "family", "families"}},
 	"queue-only":            {family: needFamily, need: []string{"queue"}, may: []string{"by", "profiles", "exception"}},
-	"setting":               {need: []string{"on"}, may: []string{"settings", "protect"}, oneOf: []string{"settings", "protect"}},
+	"setting":               {need: []string{"on"}, may: []string{"settings", "protect", "min-age"}, oneOf: []string{"settings", "protect", "min-age"}},
 	"size":                  {need: []string{"bytes"}, may: []string{"profiles"}},
 	"verb-holders":          {need: []string{"by"}, may: []string{"verb", "verbs", "on", "profiles", "why", "exception"}, oneOf: []string{"verb", "verbs"}},
 }

@@ -253,6 +253,7 @@ func (l *loader) familyList(items []source.Node) []contract.Template {
 // ruleSettings reads the settings that a resource must have, written as in resources.yaml, and the keys that it must protect.
 func (l *loader) ruleSettings(inv *contract.Invariant, m source.Map) {
 	inv.Protect = protect(m.Get("protect"))
+	inv.MinAge = m.Get("min-age").Duration()
 	n := m.Get("settings")
 	if !n.Given() {
 		return

@@ -102,7 +102,8 @@ const fewProfiles = 100
 func (l *loader) own(b *bundle) {
 	// 1. Declarations that name nothing else: grammars, kinds, symbols, accounts, residuals, settings.
 	root := b.contract.Map("contract", "document", "subjects", "broker", "topologies", "grammars", "records", "variants", "kinds",
-		"residuals", "settings", "roles", "lifecycles", "third-party", "waivers", "strict", "base", "inbox", "accounts", "cutover", "succeeds")
+		"residuals", "settings", "roles", "lifecycles", "third-party", "waivers", "strict", "base", "inbox", "accounts", "cutover", "succeeds",
+		"origin", "processes")
 	l.r = b.r
 	l.firstNames = b.firstNames
 	l.header(root)
@@ -119,6 +120,7 @@ func (l *loader) own(b *bundle) {
 	}
 	l.roles(root.Get("roles"))
 	l.addBase()
+	l.processes(root.Get("processes"))
 	l.lifecycles(root.Get("lifecycles"))
 	for _, place := range l.placings {
 		place()

@@ -14,35 +14,12 @@ import (
 	"github.com/cotalctl/cotalctl/profiles"
 )
 
-// readKey is the key of owners that stands for all readActions.
-const readKey = "read"
-
-// readActions are what the readers of a store may do: every way to its messages except a snapshot.
-var readActions = []string{contract.ActSubscribe, "stream.info", "stream.msg-get", "stream.direct-get",
-	"consumer.create", "consumer.info", "consumer.next", "consumer.ack", "consumer.delete"}
-
-var familyKeys = []string{"subjects", contract.ActWrite, readKey, "code", "was", "cite"}
+var familyKeys = []string{"subjects", contract.ActWrite, contract.ActRead, "code", "was", "cite"}
 
 // ownerKeys returns the keys of a store's owners.
 func ownerKeys() []string {
-	verbs := slice.Filter(contract.VerbNames(), func(name string) bool { return len(actionsOf(name)) > 0 })
-	return append([]string{contract.ActWrite, readKey, contract.ActSubscribe, "inspect", "code", "was", "cite"}, verbs...)
-}
-
-// actionsOf returns the actions on a store that a key of its owners stands for.
-func actionsOf(key string) (actions []string) {
-	switch key {
-	case contract.ActWrite, contract.ActSubscribe:
-		return []string{key}
-	case readKey:
-		return readActions
-	}
-	for _, v := range contract.Verbs(key) {
-		if !v.Account {
-			actions = append(actions, v.Name)
-		}
-	}
-	return actions
+	verbs := slice.Filter(contract.VerbNames(), func(name string) bool { return len(contract.ActionsOf(name)) > 0 })
+	return append([]string{contract.ActWrite, contract.ActRead, contract.ActSubscribe, "inspect", "code", "was", "cite"}, verbs...)
 }
 
 // ownedStore is a store with its key "owners", which is read once the profiles and roles are known.
@@ -79,7 +56,7 @@ func (l *loader) owners() {
 
 func (l *loader) newOwners(of string, at problem.Pos, m source.Map) *contract.Invariant {
 	inv := &contract.Invariant{Code: "OWN-" + upperWords(of), Pos: at, Overlay: l.overlay, Kind: contract.Owners, Severity: "error", Of: of,
-		Owners: map[string][]string{}}
+		Owners: map[string][]string{}, Listed: map[string][]string{}}
 	l.addInvariant(inv, m)
 	return inv
 }
@@ -100,8 +77,8 @@ func (l *loader) storeOwners(s ownedStore) {
 	}
 	s.owners.Need(contract.ActWrite)
 	for _, key := range ownerKeys() {
-		if actions := actionsOf(key); len(actions) > 0 {
-			allow(actions, l.ownerList(s.owners.Get(key))...)
+		if actions := contract.ActionsOf(key); len(actions) > 0 {
+			allow(actions, l.ownerList(inv, s.owners, key)...)
 		}
 	}
 	for _, role := range storeRoles {
@@ -117,23 +94,25 @@ func (l *loader) familyOwners(f source.Field) {
 	inv := l.newOwners(f.Name, f.Key.Pos(), m)
 	inv.Cite = profiles.Cite(l.stated(m, "cite"))
 	inv.Families = l.familyList(m.Need("subjects").Items())
-	if m.IsMap() && !m.Has(contract.ActWrite) && !m.Has(readKey) {
+	if m.IsMap() && !m.Has(contract.ActWrite) && !m.Has(contract.ActRead) {
 		m.Reject("a family needs the key write or read", "")
 	}
-	if n := m.Get(contract.ActWrite); n.Given() {
-		inv.Owners[contract.ActWrite] = l.ownerList(n)
+	if m.Get(contract.ActWrite).Given() {
+		inv.Owners[contract.ActWrite] = l.ownerList(inv, m, contract.ActWrite)
 	}
-	if n := m.Get(readKey); n.Given() {
-		inv.Owners[contract.ActSubscribe] = l.ownerList(n)
+	if m.Get(contract.ActRead).Given() {
+		inv.Owners[contract.ActSubscribe] = l.ownerList(inv, m, contract.ActRead)
 	}
 }
 
-// ownerList reads a list of profiles, which may be empty.
-func (l *loader) ownerList(n source.Node) []string {
-	if n.IsList() && len(n.Elements()) == 0 {
+// ownerList reads the profiles under one key of the owners. The list may be empty.
+func (l *loader) ownerList(inv *contract.Invariant, owners source.Map, key string) []string {
+	n := owners.Get(key)
+	if !n.Given() || n.IsList() && len(n.Elements()) == 0 {
 		return nil
 	}
-	return declaredList(n, l.c.Profiles, "profile")
+	inv.Listed[key] = declaredList(n, l.c.Profiles, "profile")
+	return inv.Listed[key]
 }
 
 var wordBreak = lazy.Regexp(`([a-z0-9])([A-Z])`)

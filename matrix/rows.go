@@ -48,6 +48,10 @@ type rowReader struct {
 
 // row reads a row. inside is the profile in which it is written, or "".
 func (l *loader) row(n source.Node, inside string) {
+	if n.Has("withdrawn") {
+		l.withdrawal(n, inside)
+		return
+	}
 	n = n.InRow(n.Peek("id"))
 	keys := rowKeys
 	if n.Has("duty") {
@@ -72,7 +76,7 @@ func (l *loader) row(n source.Node, inside string) {
 
 func (r *rowReader) identity() {
 	id := r.m.Need("id")
-	r.row.ID = matching(id, rowID(), "upper-case words joined by '-', such as ORDER-POST")
+	r.row.ID = matching(id, rowID(), rowIDWant)
 	if first, twice := r.l.rowAt[r.row.ID]; twice {
 		again(id, "row id is used twice", "another id", first)
 	} else if r.row.ID != "" {

@@ -59,6 +59,8 @@ document:
     - §13.9 Governance head
     - §13.9 Writer table
 
+origin: {contract: cotal-v0.5, release: "1.1.0"}   # keep this in a copy: the audit compares the copy with the built-in contract
+
 subjects:
   P: "cotal.{space}"                     # §3: every wire subject is rooted here
 
@@ -524,6 +526,25 @@ roles:                                   # the profile that cotalctl uses for ea
   probe-schedules: schedule-probe
   scale-replicas: replica-scaler
 
+# What cotalctl's own processes need: every row of the profiles with which they log in, except the unused ones. The provisioner and the
+# doctor also need the profiles of their roles.
+processes:
+  plane:
+    profiles: [admission-mediator, auth, auth-barrier, auth-listener, auth-reader, auth-scanner, callout, canonicalizer, claims-pusher,
+               contract-publisher, delivery, deprovisioner, drain-applier, drain-canceller, drain-reconciler, handle-writer, inspector,
+               lifecycle-minter, mapping-reader, provisioner, purger, read-mediator, records-scanner, registration, retirement-cleaner,
+               retirement-executor, run-driver, run-purger, space-operator, storage-keeper, storage-notifier]
+    formerly: {storage-keeper: admin, storage-notifier: operator}
+  services:
+    profiles: [activator, admission-mediator, canonicalizer, commit, delivery, goal-writer, inspector, mapping-reader, membership-rw,
+               read-mediator, record-writer, supervisor, timer-writer]
+  evictor:
+    profiles: [connection-evictor, evictor, membership-observer]
+  provisioner:
+    profiles: [deprovisioner]
+  doctor:
+    profiles: [supervisor]
+
 settings:
   deployment:                            # §7: written at space creation, so that the effective class is on the wire
     default: local
@@ -733,7 +754,7 @@ residuals:
     covers: [A016]
     cite: "App. B; §13.9 Consumer-name grammar"
   FOREIGN-CONSUMER:
-    who: observer and admin, on CHAT and (admin) DM
+    who: observer, admin and storage-keeper, on CHAT and (the last two) DM
     can: "create, change, drain, acknowledge or delete every consumer of the stream, the fan-out durable and other principals'
       durables included: durable delivery can be stopped or emptied"
     bound: "the stream; the credential reads all of it by design"
@@ -754,7 +775,7 @@ residuals:
     probe: [receive]
     cite: "§9 item 2"
   GOD-VIEW:
-    who: observer (chat) and admin (chat, direct messages, anycast)
+    who: observer (chat), admin and storage-keeper (chat, direct messages, anycast)
     can: "read the plaintext of the whole plane"
     bound: "the messaging plane, enumerated; no endpoint rail, no session; no application publish"
     probe: [receive]

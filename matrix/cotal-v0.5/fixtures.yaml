@@ -3,6 +3,7 @@
 # {longest: START} repeats the last character as often as the grammar and the size of a subject allow; {fill: START} until the gate is full.
 
 epoch: "2026-01-01"                      # issue time of every credential
+except: [storage-keeper, storage-notifier]   # not of the specification; a released set of fixtures must still verify
 
 credentials:
 

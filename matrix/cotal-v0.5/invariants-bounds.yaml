@@ -305,7 +305,7 @@
   title: who asks for the account's limits
   severity: error
   verb: account.info
-  by: [agent, observer, admin, auth-scanner, records-scanner, retirement-executor, auth-listener, provisioner]
+  by: [agent, observer, admin, auth-scanner, records-scanner, retirement-executor, auth-listener, provisioner, storage-keeper]
   cite: "App. B Agent, Observer; §13.9 scans, settlement, auth rail"
 
 - code: C648                            # flow control belongs to push consumers, which this contract does not declare

@@ -8,7 +8,7 @@
   severity: error
   direction: subscribe
   profiles: [provisioner, deprovisioner, purger, teardown, channel-writer, inspector, replica-scaler, schedule-probe, membership-rw,
-             read-mediator]
+             read-mediator, storage-notifier]
   within: ["_INBOX_{connId}.>"]
   cite: "App. B Scoped host profiles; §9 item 1"
 
@@ -191,6 +191,22 @@
   within:
     - {family: "$JS.API.STREAM.PURGE.{s.name}", each: ["[CHAT, DM] as s"]}
   cite: "App. B Scoped host profiles; §9"
+
+- code: C1101
+  kind: confined
+  title: the storage keeper scans chat and direct messages
+  severity: error
+  profiles: [storage-keeper]
+  within: ["$JS.API.INFO"]               # and what it owns
+  cite: "§8 Backing streams (fixed here)"
+
+- code: C1102
+  kind: confined
+  title: the storage notifier writes as the plane
+  severity: error
+  profiles: [storage-notifier]
+  within: ["{P}.inst.*.*.local.plane"]
+  cite: "§8 Backing streams (fixed here)"
 
 - code: C850
   kind: confined

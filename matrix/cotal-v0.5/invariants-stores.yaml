@@ -235,20 +235,18 @@
   title: ingress ages out, after any recovery
   severity: error
   on: [EPJ, EPT_REQ, EPR]
-  settings:
-    max_age: 72h
+  min-age: 24h
   protect: [max_age]
-  cite: "§13.12 EPJ, EPT_REQ, EPR (72 h fixed here)"
+  cite: "§13.12 EPJ, EPT_REQ, EPR (a day fixed here)"
 
 - code: C519
   kind: setting
   title: events age as the space decides
   severity: error
   on: [EPE]
-  settings:
-    max_age: 168h
+  min-age: 1h
   protect: [max_age]
-  cite: "§13.12 EPE (a week fixed here)"
+  cite: "§13.12 EPE (an hour fixed here)"
 
 - code: C520
   kind: setting
@@ -587,7 +585,7 @@
              handle-writer, inspector, lifecycle-minter, mapping-reader, membership-rw, observer, operator, probe, provisioner,
              purger, read-mediator, record-writer, records-scanner, redeemed, registration, replica-scaler, retirement-cleaner,
              retirement-executor, retirement-requester, run-driver, run-purger, run-records, schedule-probe, sentinel, session-caller,
-             session-serve, space-operator, supervisor, teardown, timer-writer, evictor, auth-reader]
+             session-serve, space-operator, supervisor, teardown, timer-writer, evictor, auth-reader, storage-keeper, storage-notifier]
   account: space
   topologies: [single]
   cite: "§9 Account = space"
@@ -597,7 +595,7 @@
   title: no untrusted principal is where decisions are
   severity: error
   profiles: [{trust: untrusted, except: [sentinel]}, session-serve, control-caller-privileged, control-caller-admin, deployer,
-             retirement-requester, channel-writer, purger, evictor]
+             retirement-requester, channel-writer, purger, evictor, storage-keeper, storage-notifier]
   account: space
   topologies: [split]
   cite: "Choice 15; §9 Consumer-delivery confused deputy"
@@ -678,7 +676,7 @@
   families:
     - "$JS.API.CONSUMER.INFO.{CHAT}.>"
   token: 5
-  by: [observer, admin, inspector]
+  by: [observer, admin, inspector, storage-keeper]
   cite: "App. B Agent, Observer"
 
 - code: C585
@@ -688,7 +686,7 @@
   families:
     - "$JS.API.CONSUMER.INFO.{DM}.>"
   token: 5
-  by: [admin, inspector]
+  by: [admin, inspector, storage-keeper]
   cite: "App. B Agent, Admin"
 
 - code: C586
@@ -709,7 +707,7 @@
   families:
     - "$JS.API.CONSUMER.MSG.NEXT.{CHAT}.>"
   token: 6
-  by: [observer, admin]
+  by: [observer, admin, storage-keeper]
   cite: "App. B Agent, Observer"
 
 - code: C588
@@ -719,7 +717,7 @@
   families:
     - "$JS.API.CONSUMER.MSG.NEXT.{DM}.>"
   token: 6
-  by: [admin]
+  by: [admin, storage-keeper]
   cite: "§9 item 3"
 
 - code: C589
@@ -763,7 +761,7 @@
     - "$JS.API.CONSUMER.CREATE.{CHAT}.>"
     - "$JS.API.CONSUMER.CREATE.{DM}.>"
   tokens: [5, 6, 7, 8]
-  by: [observer, admin]
+  by: [observer, admin, storage-keeper]
   cite: "§8 Durable consumers; App. B"
 
 - code: C593
@@ -776,7 +774,7 @@
     - "$JS.API.CONSUMER.DELETE.{DLV}.>"
     - "$JS.API.CONSUMER.DELETE.{channels}.>"
   token: 5
-  by: [observer, admin]
+  by: [observer, admin, storage-keeper]
   cite: "§13.9 Deletes beyond these rows; App. B Agent"
 
 - code: C594

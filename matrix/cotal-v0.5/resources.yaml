@@ -87,14 +87,14 @@ streams:
     cite: "§8 Backing streams"
     owners:
       write: [agent, operator]
-      subscribe: [admin, agent, observer]
+      subscribe: [admin, agent, observer, storage-keeper]
       stream.info: [admin, agent, delivery, observer, read-mediator]
       stream.purge: [purger]
       consumer.ack: [admin, delivery, observer]
-      consumer.create: [admin, agent, observer, provisioner, read-mediator]
-      consumer.delete: [admin, agent, observer, read-mediator]
-      consumer.info: [admin, agent, delivery, observer, provisioner, read-mediator]
-      consumer.next: [admin, agent, delivery, observer, read-mediator]
+      consumer.create: [admin, agent, observer, provisioner, read-mediator, storage-keeper]
+      consumer.delete: [admin, agent, observer, read-mediator, storage-keeper]
+      consumer.info: [admin, agent, delivery, observer, provisioner, read-mediator, storage-keeper]
+      consumer.next: [admin, agent, delivery, observer, read-mediator, storage-keeper]
       cite: "§9 Profiles, item 4; App. B Observer, Admin, Agent, Observer and Admin sub.allow; §8 Durable backstop, durable frontier"
       code: C860
       was: [C127, C150, C151, C152, C153, C156, C566, C624, C625, C639, C642, C643, C825]
@@ -114,13 +114,14 @@ streams:
               allow_msg_schedules]
     cite: "§8 Backing streams"
     owners:
-      write: [agent, operator]
-      subscribe: [admin]
+      write: [agent, operator, storage-notifier]
+      subscribe: [admin, storage-keeper]
       stream.info: [admin]
       stream.purge: [purger]
-      consumer.create: [admin, provisioner]
-      consumer.delete: [admin, deprovisioner]
-      consumer.info: [admin, agent, provisioner, read-mediator]
+      consumer.create: [admin, provisioner, storage-keeper]
+      consumer.delete: [admin, deprovisioner, storage-keeper]
+      consumer.info: [admin, agent, provisioner, read-mediator, storage-keeper]
+      consumer.next: [storage-keeper]
       consumer.use: [admin, agent, read-mediator]
       cite: "§9 Profiles, item 3; App. B Observer, Admin, Agent, Agent pub.allow; §13.9 Deletes beyond these rows"
       code: C861
@@ -142,7 +143,7 @@ streams:
     cite: "§8 Backing streams"
     owners:
       write: [agent, operator]
-      subscribe: [admin]
+      subscribe: [admin, storage-keeper]
       consumer.create: [provisioner]
       consumer.info: [agent, provisioner, read-mediator]
       consumer.use: [agent, read-mediator]

@@ -132,9 +132,11 @@ func (c *AuditCmd) judge(a *app.App, cfg audit.Config, base *guards.Base) error 
 		return errors.Join(collector.WriteJSON(a.Stdout), err)
 	}
 	if base != nil && err == nil {
-		if err := c.judgeByBase(a, base, cfg, report); err != nil {
+		after, err := c.judgeByBase(a, base, cfg, report)
+		if err != nil {
 			return err
 		}
+		defer app.PrintLines(a.Stderr, after...)
 	}
 	if report != nil {
 		if why := report.Why(); why != "" {

@@ -52,33 +52,40 @@ func (c *AuditCmd) loadBase(a *app.App, itself *contract.Contract) (*guards.Base
 	return guards.Load(a.Ctx, c.Base, c.Contract, a.Now())
 }
 
-// judgeByBase adds to the report of a contract all that --base checks.
-func (c *AuditCmd) judgeByBase(a *app.App, base *guards.Base, cfg audit.Config, report *audit.Report) error {
+// judgeByBase adds to the report of a contract all that --base checks. It returns the lines that are to follow the report.
+func (c *AuditCmd) judgeByBase(a *app.App, base *guards.Base, cfg audit.Config, report *audit.Report) (after []string, err error) {
 	rules, err := ruleFlags{}.ruler(a, base.Contract)
 	if err != nil {
-		return fmt.Errorf("the rules of the base: %v", err)
+		return nil, fmt.Errorf("the rules of the base: %v", err)
 	}
 	changes, err := guards.Compare(base, diff.NewVersion(cfg.Contract, c.Contract), cfg, report, rules)
 	if err != nil {
-		return fmt.Errorf("the guards of the base cannot judge the contract: %v", err)
+		return nil, fmt.Errorf("the guards of the base cannot judge the contract: %v", err)
 	}
 	file := filepath.Join(c.Contract, contract.AcceptedFile)
+	broken := report.Errors() > 0 && c.Known == "" // mending that would change what is to be accepted
 	switch line := changes.Line("..."); {
 	case line == "":
-	case report.Errors() > 0 && c.Known == "": // mending them would change what is to be accepted
-		app.PrintLines(a.Stderr, "cotalctl: note: the contract breaks its own guards, so no change can be accepted yet")
+	case broken:
+		after = []string{"cotalctl: note: the contract breaks its own guards, so no change can be accepted yet"}
 	case c.Accept == "":
-		app.PrintLines(a.Stderr, "cotalctl: note: --accept REASON would add this line to "+file+":", line)
+		after = []string{"cotalctl: note: --accept REASON would add this line to " + file + ":", line}
 	default:
 		n, err := changes.Accept(file, c.Accept)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		app.PrintLines(a.Stderr, fmt.Sprintf("cotalctl: accepted %s in %s", textfmt.Count(n, "change"), file))
 	}
-	report.Add(changes.Findings()...)
+	found := changes.Findings()
+	if broken {
+		for i := range found {
+			found[i].Hint = "correct the other errors first"
+		}
+	}
+	report.Add(found...)
 	report.Coverage.Also = append(report.Coverage.Also, "judged by "+c.Base+" too")
-	return c.selfTest(a, cfg.Contract, report)
+	return after, c.selfTest(a, cfg.Contract, report)
 }
 
 // selfTest verifies the fixtures of a contract, and runs the tests of its rules.

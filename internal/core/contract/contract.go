@@ -52,6 +52,13 @@ type Contract struct {
 	Rules    map[string]string // the text of each file in rules/, by the name that positions give it
 	Accepted []*Waiver         // intended changes of guards; Code names the change
 
+	Origin    string              // the built-in contract that this one is, or is a copy of; "" if it does not say
+	Release   string              // the release of cotalctl that first had that version of Origin
+	Processes map[string][]string // the profiles with which each process logs in, apart from those of Roles
+	Unused    map[string][]string // the ids of the rows of those profiles that each process does without
+	StandIns  map[string]string   // for a profile of a process, the one that it takes in a copy that is older than that profile
+	withdrawn []Withdrawal        // see [Withdrawals]
+
 	index  *rowIndex // see IndexRows
 	source *Source   // see [SourceOf]
 }

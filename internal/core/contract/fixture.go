@@ -17,6 +17,7 @@ type Fixtures struct {
 	Tables      []*SizeTable
 	// LargestConnect is the size of the longest CONNECT line of the credentials. It is 0 unless the contract is embedded.
 	LargestConnect int
+	Except         []string // profiles that get no fixture unless one names them
 }
 
 // Fixture is one credential. A profile that no fixture names gets one per account, with generated parameters.

@@ -62,6 +62,9 @@ type Invariant struct {
 
 	Of     string              // the id of the store or family whose owners these are
 	Owners map[string][]string // the profiles that may do each action; an action that is missing is not restricted
+	Listed map[string][]string // Owners as it is written: by the keys of [ActionsOf], and without the duties of roles
+
+	MinAge time.Duration // the stores of a setting invariant must have a max_age of at least this; 0 requires none
 }
 
 // In reports whether the invariant applies to a topology.

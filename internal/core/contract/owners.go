@@ -25,3 +25,26 @@ func ReservesWrites(inv *Invariant) bool {
 	_, stated := inv.Owners[ActWrite]
 	return stated || inv.Kind == ExclusiveWrite
 }
+
+// ActRead is the key of owners that stands for all readActions.
+const ActRead = "read"
+
+// readActions are what the readers of a store may do: every way to its messages except a snapshot.
+var readActions = []string{ActSubscribe, "stream.info", "stream.msg-get", "stream.direct-get",
+	"consumer.create", "consumer.info", "consumer.next", "consumer.ack", "consumer.delete"}
+
+// ActionsOf returns the actions on a store that a key of its owners stands for.
+func ActionsOf(key string) (actions []string) {
+	switch key {
+	case ActWrite, ActSubscribe:
+		return []string{key}
+	case ActRead:
+		return readActions
+	}
+	for _, v := range Verbs(key) {
+		if !v.Account {
+			actions = append(actions, v.Name)
+		}
+	}
+	return actions
+}

@@ -2,6 +2,8 @@ package contract
 
 import (
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 )
@@ -106,4 +108,15 @@ func Syncs(c *Contract) bool {
 		}
 	}
 	return false
+}
+
+// durationKeys are the settings of streams and consumers that are stored as nanoseconds.
+var durationKeys = strings.Fields("max_age duplicate_window subject_delete_marker_ttl ack_wait inactive_threshold max_expires")
+
+// Readable returns the value of a setting in the type in which people read it.
+func Readable(key string, value any) any {
+	if n, isNumber := value.(int64); isNumber && slices.Contains(durationKeys, key) {
+		return time.Duration(n)
+	}
+	return value
 }

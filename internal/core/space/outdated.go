@@ -16,14 +16,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
-	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/needs"
 )
 
-// Outdated is a valid credential that carries a permission which the space's contract no longer gives.
+// Outdated is a valid credential that has a permission or a term of login which the space's contract no longer gives.
 type Outdated struct {
 	keydir.Issued
 	Name string // as cotalctl users prints it
@@ -62,12 +62,16 @@ func OutdatedIn(d *keydir.Dir, space string, now time.Time) ([]Outdated, error) 
 }
 
 // outdated compiles each credential of another version again, with that version and with next. If next is nil, it is loaded when needed. A
-// scoped key's users have no permissions of their own, so they follow the contract.
+// scoped key's users follow the contract in all but their lifetime.
 func outdated(d *keydir.Dir, rec Record, next *contract.Contract, version string, now time.Time) (found []Outdated, err error) {
 	stored, err := keydir.ContractsOf(rec.Dir, rec.Space)
 	kept, _ := source.ReadDir(keydir.ContractPath(rec.Dir, rec.Space, ""))
-	if err != nil || len(kept) == 1 && stored.Current == version {
+	if err != nil {
 		return nil, err
+	}
+	unchanged := len(kept) == 1 && stored.Current == version
+	if unchanged && len(rec.Scoped) == 0 {
+		return nil, nil
 	}
 	if builtIn(rec.Contract) && stored.Current != rec.Contract { // earlier releases recorded no version for a built-in contract
 		stored.First = rec.Contract
@@ -76,9 +80,14 @@ func outdated(d *keydir.Dir, rec Record, next *contract.Contract, version string
 	if err != nil {
 		return nil, err
 	}
+	scoped := func(i keydir.Issued) bool {
+		return slices.ContainsFunc(rec.Scoped, func(k keydir.ScopedKey) bool { return k.Key == i.Issuer })
+	}
 	issued, err = stillValid(d, rec.Space, slice.Filter(issued, func(i keydir.Issued) bool {
-		scoped := slices.ContainsFunc(rec.Scoped, func(k keydir.ScopedKey) bool { return k.Key == i.Issuer })
-		return !scoped && i.Account != d.SystemAccount() && cmp.Or(i.Contract, stored.First) != version
+		if i.Account == d.SystemAccount() && i.Contract == "" { // it may be of another space's contract
+			return false
+		}
+		return scoped(i) || !unchanged && cmp.Or(i.Contract, stored.First) != version
 	}))
 	if err == nil && next == nil && len(issued) > 0 {
 		next, err = rec.at(version).contract()
@@ -88,17 +97,43 @@ func outdated(d *keydir.Dir, rec Record, next *contract.Contract, version string
 	}
 	versions := &memo[string, *contract.Contract]{}
 	for _, i := range issued {
+		if scoped(i) {
+			if beyond := termsBeyond(next, next, i); len(beyond) > 0 {
+				found = append(found, Outdated{i, printedName(next, i), strings.Join(beyond, ", ")})
+			}
+			continue
+		}
 		under := cmp.Or(i.Contract, stored.First)
 		was, err := versions.get(under, rec.earlier(under).contract)
 		o := Outdated{Issued: i, Name: i.Profile, Lost: "the permissions of a version of the contract that cannot be read"}
 		if err == nil {
-			o.Name, o.Lost = printedName(was, i), lostBy(was, next, rec, i)
+			o.Name = printedName(was, i)
+			o.Lost = strings.TrimSuffix(strings.Join(append(termsBeyond(was, next, i), lostBy(was, next, rec, i)), ", "), ", ")
 		}
 		if o.Lost != "" {
 			found = append(found, o)
 		}
 	}
 	return found, nil
+}
+
+// termsBeyond names the terms of a credential, which was minted under was, that exceed its profile in next.
+func termsBeyond(was, next *contract.Contract, i keydir.Issued) (beyond []string) {
+	if was.Profiles[i.Profile] == nil || next.Profiles[i.Profile] == nil {
+		return nil
+	}
+	terms := contract.LoginTerms(was.Profiles[i.Profile])
+	terms.Lifetime = 0
+	if i.Expires != credential.Never {
+		terms.Lifetime = time.Duration(i.Expires-i.IssuedAt) * time.Second
+	}
+	exceeded := contract.Exceeded(terms, next.Profiles[i.Profile])
+	for _, term := range terms.List() {
+		if slices.Contains(exceeded, term.Key) {
+			beyond = append(beyond, fmt.Sprintf("its %s (%s)", term.Key, cmp.Or(strings.Join(term.Values, " "), "unlimited")))
+		}
+	}
+	return beyond
 }
 
 // lostBy names each row that gives a credential more under was than it has under next, or returns "". A record of an earlier release
@@ -153,13 +188,13 @@ func lostBy(was, next *contract.Contract, rec Record, i keydir.Issued) string {
 	return strings.Join(lost, ", ")
 }
 
-// grantsUnder is [assess.Grants] for the name of a topology.
+// grantsUnder is [needs.Grants] for the name of a topology.
 func grantsUnder(c *contract.Contract, topology, profile string, in compile.Input) (map[string][]compile.Grant, error) {
 	t, ok := c.Topology(topology)
 	if !ok {
 		return nil, fmt.Errorf("%s has no topology %q", c.Name, topology)
 	}
-	return assess.Grants(c, t, profile, in)
+	return needs.Grants(c, t, profile, in)
 }
 
 // storedValues returns parameters in the form in which records keep them.

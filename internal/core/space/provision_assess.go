@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/needs"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 )
@@ -100,6 +101,7 @@ func (p *spacePlanner) assessGrants() error {
 	if err == nil && p.version != "" && p.version != stored {
 		p.auditInvariants()
 		p.checkLifecycles()
+		p.noteNeeds()
 	}
 	rows := p.versions.Rows()
 	if err != nil || len(rows) == 0 {
@@ -107,6 +109,13 @@ func (p *spacePlanner) assessGrants() error {
 	}
 	p.assessed.Add(rows...)
 	return cmp.Or(p.noteReissues(sorted.Set(slice.Map(rows, func(i apply.Item) string { return i.Name }))), p.noteScopedUsers())
+}
+
+// noteNeeds reports the required grants that a copy of a built-in contract lacks.
+func (p *spacePlanner) noteNeeds() {
+	for _, g := range needs.Groups(needs.Of(p.contract, p.name), needs.Harms) {
+		p.assessed.Warn(apply.Note, apply.KindContract, p.contract.Name, g[0].Profile+" "+g.String())
+	}
 }
 
 // checkLifecycles reports the durables that could be provisioned for no holder.

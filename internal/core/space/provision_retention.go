@@ -2,6 +2,7 @@ package space
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/compile"
@@ -19,12 +20,17 @@ func (p *spacePlanner) refuseShortRetention(plan *provision.Plan) error {
 		if inv.Severity != "error" || !inv.In(p.topology.Name) {
 			continue
 		}
+		floors := map[string]any{}
+		if inv.MinAge > 0 {
+			floors["max_age"] = int64(inv.MinAge)
+		}
+		maps.Copy(floors, inv.Settings)
 		for _, id := range inv.On {
 			waived := slices.ContainsFunc(p.contract.Waivers, func(w *contract.Waiver) bool {
 				return w.Code == inv.Code && w.About == id && !w.Expired(p.env.Now())
 			})
-			for _, key := range sorted.Keys(inv.Settings) {
-				required, stated := inv.Settings[key].(int64)
+			for _, key := range sorted.Keys(floors) {
+				required, stated := floors[key].(int64)
 				limit, _ := p.contract.Resources[id].Config[key].(int64)
 				if !stated || !jsmodel.Stream.Of(key).Drops || !keepsLess(limit, required) || waived {
 					continue

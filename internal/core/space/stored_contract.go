@@ -227,3 +227,16 @@ func (s *Space) storeContract() error {
 	version, texts := s.nextVersion()
 	return keydir.StoreContract(s.dir, s.name, version, texts, s.env.Now())
 }
+
+// StoredContract loads the contract that a space was last provisioned with. It returns nil if that is built in, or is not stored.
+func StoredContract(d *keydir.Dir, space string) (*contract.Contract, error) {
+	rec, err := Recorded(d.Path(), space)
+	if err != nil {
+		return nil, err
+	}
+	version, err := rec.version()
+	if err != nil || version == "" {
+		return nil, err
+	}
+	return rec.at(version).contract()
+}

@@ -42,6 +42,8 @@ var rankings = map[string]ranking{
 	"Contract.Strict":       turned("strict", false),
 	"Contract.Symbols":      keptEntries("the symbol "),
 	"Contract.Roles":        entries("the role "),
+	"Contract.Processes":    entries("the profiles of the "),
+	"Contract.Unused":       entries("the unused rows of the "),
 	"Broker.Floor":          olderVersion("floor"),
 	"Broker.Hardened":       olderVersion("hardened"),
 	"Broker.MaxControlLine": lower("max_control_line"),
@@ -100,6 +102,7 @@ var rankings = map[string]ranking{
 	"Invariant.Tokens":     keptEntries("token "),
 	"Invariant.Settings":   keptEntries(""),
 	"Invariant.Max":        higher[time.Duration]("max"),
+	"Invariant.MinAge":     when("min-age", func(was, is time.Duration) bool { return is < was }),
 	"Invariant.Bytes":      higher[int]("bytes"),
 	"Invariant.Was":        gains("now takes the waivers and baselines of "),
 }

@@ -16,7 +16,7 @@ import (
 
 // matters reports whether a field of a declaration can change what a contract allows.
 func matters(field reflect.StructField) bool {
-	return field.IsExported() && !slices.Contains([]string{"Pos", "At", "Cite", "Title", "Hint"}, field.Name)
+	return field.IsExported() && !slices.Contains([]string{"Pos", "At", "Cite", "Title", "Hint", "Listed"}, field.Name)
 }
 
 var capital = lazy.Regexp(`([a-z])([A-Z])`)
@@ -90,18 +90,12 @@ func renderEach(list any) (items []string) {
 	return items
 }
 
-// durationKeys are the settings of streams and consumers that are stored as nanoseconds.
-var durationKeys = strings.Fields("max_age duplicate_window subject_delete_marker_ttl ack_wait inactive_threshold max_expires")
-
 // renderEntries gives no entry an empty text, which is left for those that are missing.
 func renderEntries(m any) map[string]string {
 	all := map[string]string{}
 	for key, value := range reflect.ValueOf(m).Seq2() {
 		name := fmt.Sprint(key)
-		all[name] = cmp.Or(Canonical(value.Interface()), "none")
-		if n, isNumber := value.Interface().(int64); isNumber && slices.Contains(durationKeys, name) {
-			all[name] = time.Duration(n).String()
-		}
+		all[name] = cmp.Or(Canonical(contract.Readable(name, value.Interface())), "none")
 	}
 	return all
 }

@@ -3,6 +3,7 @@ package diff
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -71,9 +72,30 @@ func WiderRows(old, next *contract.Contract) map[string]*contract.Row {
 
 // exceeds reports whether a row may apply to a profile or subject to which the other does not.
 func exceeds(row, other *contract.Row) bool {
-	reach := func(r *contract.Row) string {
-		return Canonical([]any{r.Deny, r.Account, r.Topologies, r.Each, r.Op, r.Unbound})
+	more := slices.Concat(missing(row.Profiles, other.Profiles), missing(other.Except, row.Except), missing(renderEach(other.When), renderEach(row.When)),
+		missing(row.Op.Verbs, other.Op.Verbs))
+	elsewhere := narrowed("")(row.Topologies, other.Topologies) != nil
+	if len(more) > 0 || elsewhere || !slices.EqualFunc(row.Each, other.Each, loopWithin) || !subjectWithin(row.Op, other.Op) {
+		return true
 	}
-	more := slices.Concat(missing(row.Profiles, other.Profiles), missing(other.Except, row.Except), missing(renderEach(other.When), renderEach(row.When)))
-	return len(more) > 0 || reach(row) != reach(other)
+	rest := func(r *contract.Row) string {
+		op := r.Op
+		op.Verbs = nil
+		op.Subject = contract.Template{}
+		return Canonical([]any{r.Deny, r.Account, op, r.Unbound})
+	}
+	return rest(row) != rest(other)
+}
+
+func loopWithin(loop, other contract.Each) bool {
+	known := renderEach(other.Literals)
+	isNew := func(item string) bool { return !slices.Contains(known, item) }
+	return loop.As == other.As && slices.Equal(loop.Path, other.Path) && !slices.ContainsFunc(renderEach(loop.Literals), isNew)
+}
+
+// subjectWithin reports whether an operation has the subject of another, or has tokens in place of its final ">". A spread may have none.
+func subjectWithin(op, other contract.Op) bool {
+	prefix, tail := strings.CutSuffix(other.Subject.Source, ".>")
+	tokens, below := strings.CutPrefix(op.Subject.Source, prefix+".")
+	return op.Subject.Source == other.Subject.Source || tail && below && !strings.Contains(tokens, "...}")
 }

@@ -22,6 +22,9 @@ func (g *guards) fixtures(whole declaration) {
 	case b == nil:
 		g.add(declaration{kind: whole.kind, name: whole.name, was: a.Pos}, weakening{what: "no longer has fixtures"}, nil)
 	default:
+		for _, w := range gains("has no fixture for ")(a.Except, b.Except) {
+			g.add(declaration{whole.kind, whole.name, a.Pos, b.Pos}, w, b.Except)
+		}
 		compare(g, "fixture", asWritten(a.Credentials), asWritten(b.Credentials), isGone)
 		compare(g, "fixture", byName(a.Payloads, "Name"), byName(b.Payloads, "Name"), isGone)
 	}

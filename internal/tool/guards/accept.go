@@ -25,6 +25,8 @@ type Changes struct {
 	base   *Base
 	next   *diff.Version
 	byName map[string]*change
+
+	profiles []string // those that the changes are about
 }
 
 // change is all that has happened to the declarations of one name.
@@ -38,13 +40,18 @@ type change struct {
 var notInName = lazy.Regexp(`[^A-Za-z0-9_./-]+`)
 
 func (all *Changes) add(name string, f audit.Finding, value string) {
+	all.addAs(name, f, f.Subject, f.Message, value)
+}
+
+// addAs adds a finding, and the content that the digest covers for it.
+func (all *Changes) addAs(name string, f audit.Finding, content ...string) {
 	name = notInName().ReplaceAllString(name, "_")
 	if all.byName[name] == nil {
 		all.byName[name] = &change{name: name}
 	}
 	c := all.byName[name]
 	c.findings = append(c.findings, f)
-	c.content = append(c.content, f.Subject, f.Message, value)
+	c.content = append(c.content, content...)
 }
 
 // id has a digest of the change, so that accepting it does not accept the next edit of the same declaration.
@@ -79,7 +86,7 @@ func (all *Changes) Line(reason string) string {
 
 var comment = lazy.Regexp(`#[^\r\n]*`)
 
-// Accept appends [Changes.Line] to the contract's file, and returns how many changes that accepts.
+// Accept adds [Changes.Line] to the contract's file, and returns how many changes that accepts.
 func (all *Changes) Accept(file, reason string) (int, error) {
 	open := all.open()
 	if len(open) == 0 {
@@ -98,11 +105,14 @@ func (all *Changes) Accept(file, reason string) (int, error) {
 	if len(text) == 0 {
 		text = []byte("# Changes of guards that were intended. cotalctl audit --base counts only the entries that the base lacks.")
 	}
-	text = fmt.Appendf(bytes.TrimRight(text, "\r\n"), "\n%s\n", all.Line(reason))
+	text = all.insert(text, all.Line(reason))
 	var check source.Report
 	source.Parse(&check, file, text)
 	if check.Err() != nil {
 		return 0, exit.Failed(fmt.Errorf("an entry cannot be appended to %s", file), "add it by hand: "+all.Line(reason))
+	}
+	if err := mergeByUnion(file); err != nil {
+		return 0, err
 	}
 	for _, c := range open {
 		c.reason = reason

@@ -17,7 +17,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/audit/invariants"
@@ -76,6 +75,7 @@ func (b *Base) line(fileAndLine string) string {
 }
 
 // Compare returns the changes of next that need acceptance. own is the report of next's audit with cfg, and rules are those of the base.
+// In own, it makes an error of each required grant that this change has lost.
 func Compare(base *Base, next *diff.Version, cfg audit.Config, own *audit.Report, rules audit.Ruler) (*Changes, error) {
 	all := &Changes{base: base, next: next, byName: map[string]*change{}}
 	for _, c := range diff.Guards(base.Version, next) {
@@ -85,6 +85,9 @@ func Compare(base *Base, next *diff.Version, cfg audit.Config, own *audit.Report
 			f.Guard = base.line(fmt.Sprintf("%s:%d", c.Was.File, c.Was.Line))
 		}
 		all.add(c.Name, f, c.Value)
+		if c.Kind == "profile" {
+			all.profiles = append(all.profiles, c.Name)
+		}
 	}
 	cfg.Space, cfg.Topology = "", "" // the digests must not depend on a space directory
 	cfg.Contract = guardedBy(next.Contract, base.Contract)
@@ -95,31 +98,13 @@ func Compare(base *Base, next *diff.Version, cfg audit.Config, own *audit.Report
 		return all, err
 	}
 	all.addBroken(report, own)
-	all.addWiderRows()
+	all.addRows(own)
+	all.addTighterLogins()
 	return all, nil
 }
 
 // about names what a finding is about, whatever the sample values.
 func about(f audit.Finding) string { return strings.Join(append([]string{f.Subject}, f.Rows...), " ") }
-
-// addWiderRows adds the rows that may grant something new. That the guards of the base admit such a row proves little: owners do not say how
-// much of a store is used, and an invariant may be looser than the rows that it was written for.
-func (all *Changes) addWiderRows() {
-	for _, row := range sorted.Values(diff.WiderRows(all.base.Contract, all.next.Contract)) {
-		if all.breaks(row.ID) {
-			continue
-		}
-		says := "is new or changed, and may grant more to " + textfmt.Some(all.next.HoldersOf(row), 3)
-		found := Finding(checks.ChangedGuard, "row "+row.ID, says, row.Pos)
-		all.add(row.ID, found, diff.Canonical(row))
-	}
-}
-
-// breaks reports whether a row is already listed as breaking a guard of the base.
-func (all *Changes) breaks(row string) bool {
-	c := all.byName[row]
-	return c != nil && slices.ContainsFunc(c.findings, func(f audit.Finding) bool { return f.Code == checks.BreaksBase })
-}
 
 // guardedBy returns next with the invariants of base. It leaves out those that name a store or symbol which is gone; that is a change itself.
 func guardedBy(next, base *contract.Contract) *contract.Contract {
@@ -143,7 +128,7 @@ func (all *Changes) addBroken(byBase, own *audit.Report) {
 		reported[f.Code+f.Severity+about(f)] = true
 	}
 	broken := slice.Filter(byBase.Findings, func(f audit.Finding) bool {
-		return f.Guard != "" && f.Severity != audit.Note && !reported[f.Code+f.Severity+about(f)]
+		return f.Guard != "" && f.Code != checks.LostGrant && f.Severity != audit.Note && !reported[f.Code+f.Severity+about(f)]
 	})
 	for _, same := range sorted.Values(slice.Group(broken, about)) {
 		first := same[0]

@@ -92,11 +92,14 @@ func (p *phrases) between(sides []contract.Side, names naming) {
 // limits adds the required settings, lifetimes, sizes and accounts, and the exception.
 func (p *phrases) limits(i *contract.Invariant) {
 	for _, key := range sorted.Keys(i.Settings) {
-		value := i.Settings[key]
+		value := contract.Readable(key, i.Settings[key])
 		if value == nil {
 			value = "none"
 		}
 		p.add("%s", code(fmt.Sprintf("%s: %v", key, value)))
+	}
+	if i.MinAge > 0 {
+		p.add("a `max_age` of at least %s", i.MinAge.String())
 	}
 	p.add("bytes of %s", codes(i.Classes))
 	p.add("protects %s", codes(i.Protect))

@@ -3,7 +3,6 @@ package assess
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/describe"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/needs"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -179,34 +179,10 @@ func beyond(one, other map[string][]compile.Grant) (found []compile.Grant) {
 
 // grants is [Grants] by the run's names for the accounts.
 func (v *Version) grants(profile string, in compile.Input) (map[string][]compile.Grant, error) {
-	own, err := Grants(v.Contract, v.topology, profile, in)
+	own, err := needs.Grants(v.Contract, v.topology, profile, in)
 	renamed := map[string][]compile.Grant{}
 	for account, grants := range own {
 		renamed[v.account(account)] = grants
 	}
 	return renamed, err
-}
-
-// Grants returns a user's grants by account, or none if there is no such profile. It leaves out the parameters that the profile lacks.
-func Grants(c *contract.Contract, t *contract.Topology, profile string, in compile.Input) (map[string][]compile.Grant, error) {
-	p := c.Profiles[profile]
-	if p == nil {
-		return nil, nil
-	}
-	in.Values = maps.Clone(in.Values)
-	maps.DeleteFunc(in.Values, func(name string, _ any) bool {
-		implied := name == compile.SpaceParam || p.Family != nil && name == p.Family.Param
-		return !implied && !slices.ContainsFunc(p.Params, func(has *contract.Param) bool { return has.Name == name })
-	})
-	scope, err := compile.NewScope(c, t, p, in)
-	if err != nil {
-		return nil, err
-	}
-	grants := map[string][]compile.Grant{}
-	for _, account := range compile.Accounts(c, t, p) {
-		if grants[account], err = compile.Resolve(scope, account); err != nil {
-			return nil, err
-		}
-	}
-	return grants, nil
 }

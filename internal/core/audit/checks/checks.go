@@ -97,7 +97,7 @@ type Context struct {
 var All = slices.SortedFunc(slices.Values(slices.Concat(
 	allowAllChecks, inboxChecks, wildcardChecks, jetStreamChecks, bucketChecks, systemChecks, uselessGrantChecks, deputyChecks, contractChecks,
 	userJWTChecks, scopedChecks, signerChecks, accountChecks, sharingChecks, unjudgedChecks, waiverChecks,
-	confLoginChecks, confSecretChecks, confServerChecks, confSettingChecks, agreementChecks, missingGrantChecks, coverageChecks,
+	confLoginChecks, confSecretChecks, confServerChecks, confSettingChecks, agreementChecks, missingGrantChecks, coverageChecks, needsChecks,
 )), func(a, b *Check) int { return strings.Compare(a.Code, b.Code) })
 
 var noCheck = &Check{}

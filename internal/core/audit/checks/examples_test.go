@@ -34,6 +34,7 @@ var exampleClock = time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)
 //	operator.yaml, account.yaml, user.yaml, activation.yaml   claims, which are signed
 //	rows.yaml, resources.yaml, contract.yaml                  completed by testdata/example-contract.txtar
 //	nats.conf, baseline.json, fixtures.yaml                   as they are
+//	copy.diff                                                 one hunk, which is applied to the files of cotal-v0.5
 //	running.conf                                              the users that are connected
 //	flags                                                     --control-line N
 //
@@ -127,6 +128,9 @@ func takeFile(files map[string]string, name string) string {
 
 // exampleContract removes the parts of a contract from the files and loads them. It returns nil if there are no rows.
 func exampleContract(t *testing.T, files map[string]string) *contract.Contract {
+	if hunk := takeFile(files, "copy.diff"); hunk != "" {
+		return editedCopy(t, hunk)
+	}
 	if files["rows.yaml"] == "" {
 		return nil
 	}
@@ -207,4 +211,25 @@ func datesToUnix(m map[string]any) {
 			datesToUnix(v)
 		}
 	}
+}
+
+func editedCopy(t *testing.T, hunk string) *contract.Contract {
+	without := func(mark byte) string {
+		var kept strings.Builder
+		for line := range strings.Lines(hunk) {
+			if line[0] != mark {
+				kept.WriteString(line[1:])
+			}
+		}
+		return strings.TrimSpace(kept.String())
+	}
+	texts, err := matrix.Files("cotal-v0.5")
+	Must(t, err)
+	fsys := fstest.MapFS{}
+	for name, text := range texts {
+		fsys[name] = &fstest.MapFile{Data: []byte(strings.Replace(string(text), without('+'), without('-'), 1))}
+	}
+	c, err := matrix.Load(fsys, ".")
+	Must(t, err)
+	return c
 }

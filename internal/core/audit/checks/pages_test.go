@@ -110,7 +110,7 @@ var (
 	captions    = map[string]string{
 		"user.yaml": "Claims of the user JWT", "account.yaml": "Claims of the account JWT", "operator.yaml": "Claims of the operator JWT",
 		"activation.yaml": "Claims of an activation JWT", "nats.conf": "Server configuration", "flags": "Flags of `cotalctl audit`",
-		"baseline.json": "Baseline",
+		"baseline.json": "Baseline", "copy.diff": "In a copy of `cotal-v0.5`",
 	}
 )
 

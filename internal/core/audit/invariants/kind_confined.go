@@ -24,7 +24,7 @@ var confined = &Kind{
 		if slices.ContainsFunc(own, covers) || slices.ContainsFunc(r.within, covers) {
 			return "", ""
 		}
-		within := subjectsOf(j.rules.unbounded(j.Contract, r, j.Profile), g)
+		within := j.rules.ownedWithin(j.Contract, r, j.Profile, g)
 		if slices.ContainsFunc(within, func(p subject.Pattern) bool { return subject.Covers(p, wide) }) {
 			return "", ""
 		}

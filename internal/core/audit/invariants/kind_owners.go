@@ -123,6 +123,22 @@ func (rules *Rules) unbounded(c *grantee.Contract, r *Rule, p *contract.Profile)
 	return r.unbounded[p]
 }
 
+// ownedWithin returns the subjects of [Rules.unbounded] that overlap a grant. A rule for all users has too many to try each.
+func (rules *Rules) ownedWithin(c *grantee.Contract, r *Rule, p *contract.Profile, g subject.Grant) []subject.Pattern {
+	if len(r.Profiles) > 0 {
+		return subjectsOf(rules.unbounded(c, r, p), g)
+	}
+	if r.ownedByAll == nil {
+		r.ownedByAll = new([subject.Sub + 1]index)
+		for _, h := range rules.unbounded(c, r, p) {
+			for _, pattern := range h.subjects {
+				r.ownedByAll[h.dir].add(&waiting{family: &Family{Pattern: pattern}, tokens: string(pattern)})
+			}
+		}
+	}
+	return slice.Map(r.ownedByAll[g.Dir].overlapping(nil, string(g.Wide())), func(f *Family) subject.Pattern { return f.Pattern })
+}
+
 // subjectsOf returns the subjects of the holdings that overlap a grant.
 func subjectsOf(holdings []holding, g subject.Grant) (patterns []subject.Pattern) {
 	wide := g.Wide()

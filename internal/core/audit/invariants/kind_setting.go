@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
@@ -26,8 +27,12 @@ var setting = &Kind{
 			report := func(says string) { hits = append(hits, checks.Hit{Subject: res.ID, At: res.Pos, Says: says}) }
 			for _, key := range sorted.Keys(r.Settings) {
 				if got, want := res.Setting(key), r.Settings[key]; got != want {
-					report(fmt.Sprintf("%s is %v, but the invariant requires %v", key, cmp.Or[any](got, "none"), cmp.Or[any](want, "none")))
+					hits = append(hits, checks.Hit{Subject: res.ID, At: res.Pos, Was: settingDiffers(key, got, want),
+						Says: settingDiffers(key, contract.Readable(key, got), contract.Readable(key, want))})
 				}
+			}
+			if age, _ := res.Config["max_age"].(int64); time.Duration(age) < r.MinAge {
+				report(settingDiffers("max_age", time.Duration(age), "a limit of at least "+r.MinAge.String()))
 			}
 			for _, key := range r.Protect {
 				if !slices.Contains(res.Protect, key) {
@@ -37,4 +42,8 @@ var setting = &Kind{
 		}
 		return hits
 	},
+}
+
+func settingDiffers(key string, got, want any) string {
+	return fmt.Sprintf("%s is %v, but the invariant requires %v", key, cmp.Or[any](got, "none"), cmp.Or[any](want, "none"))
 }

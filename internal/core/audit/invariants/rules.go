@@ -27,7 +27,8 @@ type Rule struct {
 	within   []compile.Boundary // boundaries of a confined rule that name no parameter
 	ofHolder []contract.Bound   // boundaries that depend on the grantee's parameters
 
-	unbounded map[*contract.Profile][]holding // see [Rules.unbounded]
+	unbounded  map[*contract.Profile][]holding // see [Rules.unbounded]
+	ownedByAll *[subject.Sub + 1]index         // see [Rules.ownedWithin]
 }
 
 // Family is a set of subjects that a rule covers.

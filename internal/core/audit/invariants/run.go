@@ -1,6 +1,7 @@
 package invariants
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -77,7 +78,7 @@ func (rules *Rules) RunDeclared(c *grantee.Contract) (hits []checks.Hit) {
 	for _, r := range rules.All {
 		if r.kind.declared != nil {
 			for _, hit := range r.kind.declared(c, r) {
-				hit.Was = released.Replace(hit.Says)
+				hit.Was = released.Replace(cmp.Or(hit.Was, hit.Says))
 				hits = append(hits, r.hit(hit))
 			}
 		}

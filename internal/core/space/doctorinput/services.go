@@ -100,7 +100,7 @@ func (r *Rounds) services(ctx context.Context, servers connect.Servers, s *docto
 	if len(s.Varz.Answers) == 0 || !r.Conn.IsConnected() {
 		return nil, nil
 	}
-	states := append(r.plane(ctx, servers, s), r.principals(r.seen(ctx, s))...)
+	states := slices.Concat(r.plane(ctx, servers, s), r.principals(r.seen(ctx, s)), r.lostGrants())
 	if !ownAccounts {
 		states = append(states, r.otherCallouts(ctx, s, account)...)
 	}

@@ -92,7 +92,7 @@ func (k *Keeper) askServers(ctx context.Context) (none space.Storage, err error)
 	if err != nil {
 		return none, err
 	}
-	servers := []string{k.admin.ConnectedServerName()}
+	servers := []string{k.watcher.ConnectedServerName()}
 	if c := chat.Cluster; c != nil && c.Leader != "" {
 		servers = []string{c.Leader}
 		for _, replica := range c.Replicas {
@@ -100,7 +100,7 @@ func (k *Keeper) askServers(ctx context.Context) (none space.Storage, err error)
 		}
 	}
 	var account nats.AccountInfo
-	if err := store.Request(ctx, k.admin, &nats.Msg{Subject: "$JS.API.INFO"}, &account); err != nil {
+	if err := store.Request(ctx, k.watcher, &nats.Msg{Subject: "$JS.API.INFO"}, &account); err != nil {
 		return none, err
 	}
 	found, err := space.LeastStorage(ctx, k.Space, servers)

@@ -141,7 +141,7 @@ func (k *Keeper) tell(ctx context.Context, gone holdings) error {
 	if len(gone) == 0 {
 		return nil
 	}
-	nc, err := k.dial(ctx, "operator", "DM", map[string]any{"owner": Self.Owner, "actor": Self.Actor})
+	nc, err := k.dial(ctx, "storage-notifier", "DM", map[string]any{"owner": Self.Owner, "actor": Self.Actor})
 	if err != nil {
 		return err
 	}

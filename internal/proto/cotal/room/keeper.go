@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/wake"
+	"github.com/cotalctl/cotalctl/internal/core/needs"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -46,8 +47,8 @@ type Config struct {
 // Keeper keeps the streams of one space within their bounds. It is safe for concurrent use.
 type Keeper struct {
 	Config
-	name             ep.Space
-	admin, inspector *nats.Conn
+	name               ep.Space
+	watcher, inspector *nats.Conn
 
 	bounds  atomic.Pointer[bounds]
 	storage storage
@@ -75,13 +76,13 @@ func Open(ctx context.Context, c Config) (_ *Keeper, err error) {
 	}()
 	k.bounds.Store(new(bounds))
 	k.loadDropped()
-	if k.admin, err = k.dial(ctx, "admin", "CHAT", nil); err != nil {
+	if k.watcher, err = k.dial(ctx, "storage-keeper", "CHAT", nil); err != nil {
 		return nil, err
 	}
 	if k.inspector, err = k.dial(ctx, "inspector", "CHAT", nil); err != nil {
 		return nil, err
 	}
-	if _, err := k.admin.Subscribe(k.name.Subject("svc.>"), k.noteTask); err != nil {
+	if _, err := k.watcher.Subscribe(k.name.Subject("svc.>"), k.noteTask); err != nil {
 		return nil, err
 	}
 	_ = k.readBounds(ctx) // a plane must start in order to revoke; Measure tries again
@@ -90,12 +91,15 @@ func Open(ctx context.Context, c Config) (_ *Keeper, err error) {
 
 // Close closes the connections.
 func (k *Keeper) Close() {
-	k.admin.Close()
+	k.watcher.Close()
 	k.inspector.Close()
 }
 
 // dial connects to the account of a stream.
 func (k *Keeper) dial(ctx context.Context, profile, stream string, values map[string]any) (*nats.Conn, error) {
+	if c := k.Space.Contract; c.Profiles[profile] == nil {
+		profile = needs.Login(c, needs.BuiltIn("cotal-v0.5"), profile)
+	}
 	home := duty.InSpace
 	if r := k.Space.Contract.Resources[stream]; r != nil {
 		home = r.Home
@@ -143,7 +147,7 @@ func (k *Keeper) watch() (renewed bool) {
 		if k.watches[subject].IsValid() || k.bounds.Load().bytes == 0 {
 			continue
 		}
-		sub, err := k.admin.Subscribe(k.name.Subject(subject), func(*nats.Msg) { wake.Up(k.arrived) })
+		sub, err := k.watcher.Subscribe(k.name.Subject(subject), func(*nats.Msg) { wake.Up(k.arrived) })
 		if err == nil && sub.AutoUnsubscribe(1) == nil {
 			k.watches[subject] = sub
 			renewed = true

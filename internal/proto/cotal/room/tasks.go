@@ -69,7 +69,7 @@ func (k *Keeper) waitingTasks(ctx context.Context) (holdings, error) {
 		unseen -= int64(len(messages))
 		rest -= bytesOf(messages)
 	}
-	guess := []message{{size: int32(min(max(rest, 0)/max(unseen, 1), k.admin.MaxPayload()))}}
+	guess := []message{{size: int32(min(max(rest, 0)/max(unseen, 1), k.watcher.MaxPayload()))}}
 	waiting := holdings{}
 	for subject, count := range info.State.Subjects {
 		seen := q.noted[subject]

@@ -190,16 +190,16 @@ func (h holdings) keepNewest(counts map[string]uint64) {
 
 // scan reads the headers of the messages up to last. It reads no payload.
 func (k *Keeper) scan(ctx context.Context, u *usage, stream string, last uint64) error {
-	reader := &store.Durable{Conn: k.admin, Stream: k.name.Stream(stream), Name: "room_" + rand.Text(), MustAnswer: true}
+	reader := &store.Durable{Conn: k.watcher, Stream: k.name.Stream(stream), Name: "room_" + rand.Text(), MustAnswer: true}
 	defer reader.Close()
 	config := nats.ConsumerConfig{Name: reader.Name, HeadersOnly: true, DeliverPolicy: nats.DeliverByStartSequencePolicy,
 		OptStartSeq: u.scanned + 1, AckPolicy: nats.AckNonePolicy, InactiveThreshold: 10 * time.Second, MemoryStorage: true, Replicas: 1}
 	body, _ := json.Marshal(map[string]any{"stream_name": reader.Stream, "config": config}) // cannot fail: plain values
 	name := reader.Stream + "." + reader.Name
-	if err := store.Request(ctx, k.admin, &nats.Msg{Subject: "$JS.API.CONSUMER.CREATE." + name, Data: body}, nil); err != nil {
+	if err := store.Request(ctx, k.watcher, &nats.Msg{Subject: "$JS.API.CONSUMER.CREATE." + name, Data: body}, nil); err != nil {
 		return err
 	}
-	defer func() { _ = store.Request(ctx, k.admin, &nats.Msg{Subject: "$JS.API.CONSUMER.DELETE." + name}, nil) }() // or it expires
+	defer func() { _ = store.Request(ctx, k.watcher, &nats.Msg{Subject: "$JS.API.CONSUMER.DELETE." + name}, nil) }() // or it expires
 	for delivered := uint64(0); u.scanned < last; {
 		batch, err := reader.Fetch(ctx, store.MaxBatch, 0)
 		if err != nil || len(batch) == 0 {
@@ -222,7 +222,7 @@ func (k *Keeper) scan(ctx context.Context, u *usage, stream string, last uint64)
 // describe reads a delivery without its payload. The server adds the size as the last header. If the sender's headers hide it, the message
 // counts as the largest possible.
 func (k *Keeper) describe(m *store.Delivery) message {
-	payload, added := k.admin.MaxPayload(), 0
+	payload, added := k.watcher.MaxPayload(), 0
 	if sizes := m.Header.Values(nats.MsgSize); len(sizes) > 0 {
 		stated := sizes[len(sizes)-1]
 		if n, err := strconv.ParseUint(stated, 10, 30); err == nil {

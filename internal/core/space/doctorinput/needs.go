@@ -1,0 +1,43 @@
+package doctorinput
+
+import (
+	"slices"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/core/needs"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+// lostGrants reports the required grants that the provisioned copy of a built-in contract lacks. A process connects without them, and
+// fails only when it has such work to do.
+func (r *Rounds) lostGrants() (states []doctor.Service) {
+	if r.space == nil || r.space.contract.Policy {
+		return nil
+	}
+	c, err := space.StoredContract(r.space.dir, r.space.name)
+	if err != nil {
+		return []doctor.Service{{Name: "contract", Status: doctor.Skip, Got: problem.Redact(err.Error()), Hint: "provision the space again"}}
+	}
+	if c == nil {
+		return nil
+	}
+	for _, g := range needs.Groups(needs.Of(c, r.space.name), needs.Harms) {
+		state := doctor.Service{Name: "profile " + g[0].Profile, Status: doctor.Pass, Got: g.String(),
+			Hint: "cotalctl audit --contract DIR shows what to restore or withdraw; then provision the space again"}
+		unmet := slices.ContainsFunc(g, needs.Unmet)
+		switch running := slices.ContainsFunc(g[0].Processes, r.runs); {
+		case running && unmet:
+			state.Status = doctor.Fail
+		case !running && (!unmet || c.Release == ""): // an earlier release had no way to say that it is intended
+			continue
+		}
+		states = append(states, state)
+	}
+	return states
+}
+
+// runs reports whether the space depends on a process.
+func (r *Rounds) runs(process string) bool {
+	return r.hasPlane || !slices.Contains([]string{"plane", "services", "evictor"}, process)
+}
