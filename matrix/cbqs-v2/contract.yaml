@@ -16,8 +16,8 @@ accounts: [front, store]
 
 origin: {contract: cbqs-v2, release: "1.1.0"}   # keep this in a copy: the audit compares the copy with the built-in contract
 
-processes:                        # cotalctl cbqs serve needs every row of these profiles
-  provider: {profiles: [plugin]}
+processes:                        # cotalctl cbqs serve needs every row of these profiles, except the unused ones
+  provider: {profiles: [cotalctl-doctor, plugin], unused: [META-GET, META-INFO]}
 
 subjects: {P: "cbqs.{space}"}
 

@@ -530,20 +530,38 @@ roles:                                   # the profile that cotalctl uses for ea
 # doctor also need the profiles of their roles.
 processes:
   plane:
-    profiles: [admission-mediator, auth, auth-barrier, auth-listener, auth-reader, auth-scanner, callout, canonicalizer, claims-pusher,
-               contract-publisher, delivery, deprovisioner, drain-applier, drain-canceller, drain-reconciler, handle-writer, inspector,
-               lifecycle-minter, mapping-reader, provisioner, purger, read-mediator, records-scanner, registration, retirement-cleaner,
-               retirement-executor, run-driver, run-purger, space-operator, storage-keeper, storage-notifier]
+    profiles: [admission-mediator, auth, auth-barrier, auth-listener, auth-reader, auth-scanner, canonicalizer, claims-pusher, commit,
+               contract-publisher, delivery, deprovisioner, doctor, drain-applier, drain-canceller, drain-reconciler, handle-writer,
+               inspector, lifecycle-minter, mapping-reader, provisioner, purger, read-mediator, records-scanner, registration,
+               retirement-cleaner, retirement-executor, run-driver, run-purger, space-operator, storage-keeper, storage-notifier]
+    unused: [CANON-CONSUME, CANON-DECIDE, CANON-ENQUEUE, CANON-OCCUPANCY, COMMIT-MIGRATION, DELIVERY-LEASE-GET, DELIVERY-LEASE-PUT,
+             DELIVERY-REPLY, DELIVERY-SERVE-ALL, DELIVERY-SERVE-INST, DELIVERY-SERVE-ONE, EVENTS, EXECUTOR-API-INFO, EXECUTOR-RECORDS-INFO,
+             FANOUT-BIND, FANOUT-CHANNELS-GET, FANOUT-CHAT-INFO, FANOUT-PRESENCE-GET, FANOUT-PRESENCE-INFO, FANOUT-WRITE, LISTENER-API-INFO,
+             LISTENER-GATE-GET, MEMBERS-GET, MEMBERS-INFO, MEMBERS-PUT, OBLIG-RECORDS-INFO, PROV-ACL, PROV-AUTH, PROV-CHANNELS,
+             PROV-CHANNELS-GET, PROV-CHANNELS-PUT, PROV-DELIVERY-LEASE, PROV-EPC, PROV-EPJ, PROV-EPR, PROV-EPT-REQ, PROV-FANOUT, PROV-INBOX,
+             PROV-MANAGER-LEASE, PROV-MEMBERS, PROV-MEMBERSHIP, PROV-PRESENCE, PROV-READER, PROV-WFJ, READER-ACL-GET, READER-CALLER-ACL-GET,
+             READER-CHANNELS-GET, READER-DEC-BIND, READER-DLV-BIND, READER-DLV-INFO, READER-DM-BIND, READER-EVE-BIND, READER-FACTS-GET,
+             READER-GOAL-BIND, READER-HANDOFF, READER-HISTORY, READER-INFO, READER-PRESENCE-GET, READER-PROGRESS-BIND, READER-REC-BIND,
+             READER-REPLY, RECORD-INGRESS-SVC, RUN-REPLAY, SCAN-API-INFO, SCAN-AUTH-INFO, SCAN-RECORDS-INFO]
     formerly: {storage-keeper: admin, storage-notifier: operator}
   services:
     profiles: [activator, admission-mediator, canonicalizer, commit, delivery, goal-writer, inspector, mapping-reader, membership-rw,
-               read-mediator, record-writer, supervisor, timer-writer]
+               read-mediator, record-writer, session-serve, supervisor, timer-writer]
+    unused: [CONTRACTS-INDEX, EVENTS, FANOUT-PRESENCE-INFO, FANOUT-WRITE, FEED-MEMBERS-INFO, GOAL-BIND, INSPECT-CONSUMER,
+             INSPECT-CONSUMER-LIST, MANAGER-TIMER-FIRE, MANAGER-TIMER-FIRE-BIND, MANAGER-TIMER-REQUEST, MAPPING-INFO, MEMBERS-INFO,
+             OBLIG-RECORDS-INFO, READER-REPLY, RECORD-INGRESS, RECORD-INGRESS-SVC]
   evictor:
     profiles: [connection-evictor, evictor, membership-observer]
+    unused: [OBSERVER-EVENTS]
   provisioner:
-    profiles: [deprovisioner]
+    profiles: [deprovisioner, doctor, inspector]
+    unused: [INSPECT-CONSUMER, INSPECT-STREAM, TEARDOWN-ACL, TEARDOWN-CHANNELS, TEARDOWN-CHAT, TEARDOWN-DELIVERY-LEASE, TEARDOWN-DLV,
+             TEARDOWN-DM, TEARDOWN-INBOX, TEARDOWN-MANAGER-LEASE, TEARDOWN-MEMBERS, TEARDOWN-MEMBERSHIP, TEARDOWN-PRESENCE, TEARDOWN-TASK]
   doctor:
     profiles: [supervisor]
+    unused: [CONTRACTS-INDEX, DELIVERY-ADMIN, EVENTS, INSPECT-CONSUMER, MANAGER-EFFECTS-BIND, MANAGER-LEASE-PUT, MANAGER-REPLY,
+             MANAGER-SERVE-ALL, MANAGER-SERVE-INST, MANAGER-SERVE-ONE, MANAGER-TIMER-FIRE, MANAGER-TIMER-FIRE-BIND, MANAGER-TIMER-REQUEST,
+             RECORD-INGRESS, REPLY]
 
 settings:
   deployment:                            # §7: written at space creation, so that the effective class is on the wire

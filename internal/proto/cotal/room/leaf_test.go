@@ -15,7 +15,7 @@ import (
 
 func TestUsageBehindALeafLink(t *testing.T) {
 	link := leaftest.Start(t, nats.StreamConfig{Name: "CHAT_main", Subjects: []string{"cotal.main.chat.>"}})
-	k := &Keeper{name: "main", admin: link.Far, inspector: link.Far}
+	k := &Keeper{name: "main", watcher: link.Far, inspector: link.Far}
 	wantOneOfEach := func(subjects []string) {
 		t.Helper()
 		natstest.OK(t, k.refresh(t.Context(), &k.posts, "CHAT"))
