@@ -115,9 +115,9 @@ func TestGaps(t *testing.T) {
 		"standing, made by a reader": {[]change{newConsumer, tail, {"unique:", "standing: true, unique:"}}, "A113 error tail"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			wantOpen(t, judgedDepot(t, tt.changes...), "A11", tt.want)
+			wantOpen(t, judgedDepot(t, tt.changes...), "A11[0-3]", tt.want)
 			lenient := judgedDepot(t, append(tt.changes, change{"strict: true", ""})...)
-			wantOpen(t, lenient, "A11", strings.ReplaceAll(tt.want, "error", "note"))
+			wantOpen(t, lenient, "A11[0-3]", strings.ReplaceAll(tt.want, "error", "note"))
 		})
 	}
 }

@@ -41,7 +41,7 @@ func (r *run) needs(others []*run) {
 	}
 	for _, w := range contract.Withdrawals(c) {
 		required := slices.ContainsFunc(origin.Rows, func(row *contract.Row) bool {
-			return slices.ContainsFunc(origin.HoldersOf(row), func(profile string) bool { return w.Names(row.ID, profile) })
+			return !row.Deny && slices.ContainsFunc(origin.HoldersOf(row), func(profile string) bool { return w.Names(row.ID, profile) })
 		})
 		if required && !slices.ContainsFunc(lacking, func(n needs.Need) bool { return w.Names(n.Row.ID, n.Profile) }) {
 			report(checks.NotWithdrawn, true, checks.Hit{Subject: w.Profile, At: w.Pos, Says: "still has all that row " + w.Row + " grants, although it is withdrawn"})

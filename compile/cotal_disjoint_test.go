@@ -199,7 +199,7 @@ func (id identity) inputs(c *contract.Contract, p *contract.Profile, other ident
 	values := map[string]any{"space": id.space}
 	known, sample := id.known(c, other), compile.Samples(c, p, id.space, 0)[0].Input.Values
 	for _, param := range p.Params {
-		if v, ok := known[param.Name]; ok {
+		if v, ok := known[param.Name]; ok && p.Name != "storage-notifier" { // it has one fixed identity
 			values[param.Name] = v
 		} else if !param.Optional && param.Default == nil {
 			values[param.Name] = sample[param.Name]

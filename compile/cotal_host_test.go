@@ -84,6 +84,9 @@ var holders = []holder{
 	{profile: "operator",
 		pub:  []string{"cotal.main.chat." + owner + ".alice.general", "cotal.main.inst.*.*." + owner + ".alice", "cotal.main.svc.*." + owner + ".alice", "$KV.cotal_presence_main." + owner + ".alice"},
 		only: true, never: []string{"$JS.>"}, neverIn: []string{"cotal.>"}},
+	{profile: "storage-keeper", pub: []string{"$JS.API.INFO", "$JS.API.CONSUMER.<CREATE|INFO|MSG.NEXT|DELETE>.<CHAT_main|DM_main>.>"},
+		sub: []string{"cotal.main.<chat|inst|svc>.>"}, only: true},
+	{profile: "storage-notifier", pub: []string{"cotal.main.inst.*.*.local.plane"}, only: true},
 	{profile: "purger", pub: []string{"$JS.API.STREAM.PURGE.<CHAT_main|DM_main>"}, only: true},
 	{profile: "teardown", pub: []string{"$JS.API.STREAM.DELETE." + streams, "$JS.API.STREAM.DELETE." + kvStreams}, only: true,
 		never: []string{"$JS.API.STREAM.DELETE.<EPC_main|EPF_main|KV_cotal_records_main|KV_cotal_auth_main>"}},
@@ -121,6 +124,9 @@ var accountKey = "A" + strings.Repeat("B", 55)
 func (h holder) values(p *contract.Profile) map[string]any {
 	known := map[string]any{"owner": owner, "actor": "alice", "uid": uid, "role": "reviewer", "instance": instance, "epoch": "3",
 		"allowPublish": []any{"general"}, "account": accountKey}
+	if h.profile == "storage-notifier" {
+		known = map[string]any{"owner": "local", "actor": "plane"}
+	}
 	values := map[string]any{"space": "main", "connId": "conn_id-0123456789abcdef"}
 	for _, param := range p.Params {
 		if v, ok := known[param.Name]; ok {
@@ -243,7 +249,7 @@ func TestSoleHolders(t *testing.T) {
 		"$JS.API.CONSUMER.PAUSE.>":                     nil,
 		"$JS.API.CONSUMER.DURABLE.CREATE.>":            nil,
 		"$JS.API.CONSUMER.MSG.NEXT.INBOX_main.>":       {"delivery"},
-		"$JS.API.CONSUMER.DELETE.DM_main.>":            {"admin", "deprovisioner"},
+		"$JS.API.CONSUMER.DELETE.DM_main.>":            {"admin", "deprovisioner", "storage-keeper"},
 		"$JS.API.CONSUMER.DELETE.DLV_main.>":           {"deprovisioner"},
 		"cotal.main.dinbox.>":                          {"delivery"},
 		"cotal.main.dlv.>":                             {"delivery"},

@@ -54,5 +54,6 @@ func Export(name, dir string) error {
 			texts[file] = fmt.Appendf(nil, "# yaml-language-server: $schema=%s/%s\n%s", up, contract.SchemaFile, text)
 		}
 	}
+	texts[contract.SchemaFile] = Schema()
 	return writeContract(dir, texts)
 }

@@ -50,10 +50,12 @@ func (l *loader) processes(n source.Node) {
 	}
 }
 
+var withdrawalKeys = []string{"withdrawn", "profile", "breaks", "reason"}
+
 // withdrawal reads the line that stands for grants which are gone on purpose. Its rows and profiles need not exist any more. inside is the
 // profile in which it is written, or "".
 func (l *loader) withdrawal(n source.Node, inside string) {
-	m := n.Map("withdrawn", "profile", "breaks", "reason")
+	m := n.Map(withdrawalKeys...)
 	breaks := m.Get("breaks").Strings()
 	why := reasonIn(m)
 	holders := []string{inside}

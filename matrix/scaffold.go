@@ -73,10 +73,11 @@ func scaffold(dir, from string) error {
 	if err != nil {
 		return err
 	}
+	texts[contract.SchemaFile] = Schema()
 	return writeContract(dir, texts)
 }
 
-// writeContract writes files and the schema into an empty or new directory. On error it removes what it wrote.
+// writeContract writes files into an empty or new directory. On error it removes what it wrote.
 func writeContract(dir string, texts map[string][]byte) (err error) {
 	if err := emptyDir(dir); err != nil {
 		return err
@@ -92,7 +93,6 @@ func writeContract(dir string, texts map[string][]byte) (err error) {
 			}
 		}
 	}()
-	texts[contract.SchemaFile] = Schema()
 	for _, name := range sorted.Keys(texts) {
 		file := filepath.Join(dir, filepath.FromSlash(name))
 		made = append(made, missingDirs(filepath.Dir(file))...)

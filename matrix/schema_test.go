@@ -210,7 +210,7 @@ func TestSchemaKeys(t *testing.T) {
 		path []string
 		want []string
 	}{
-		{def("rows", "items", "properties"), sorted(rowKeys, dutyKeys)},
+		{def("rows", "items", "properties"), sorted(rowKeys, dutyKeys, withdrawalKeys)},
 		{def("owners", "properties"), sorted(ownerKeys())},
 		{def("resources", "properties", "families", "additionalProperties", "properties"), sorted(familyKeys)},
 		{def("resources", "properties", "streams", "additionalProperties", "properties"), sorted(streamOwn, writable(streamKeys))},

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <testsuites>
-  <testsuite id="0" name="cotalctl audit: generic" package="generic" timestamp="2030-01-02T03:04:05" hostname="localhost" tests="98" failures="5" errors="0" skipped="0" time="0">
+  <testsuite id="0" name="cotalctl audit: generic" package="generic" timestamp="2030-01-02T03:04:05" hostname="localhost" tests="102" failures="5" errors="0" skipped="0" time="0">
     <properties></properties>
     <testcase classname="generic.A001" name="A001 may publish or subscribe to everything" time="0"></testcase>
     <testcase classname="generic.A002" name="A002 can read the answers that others get: worker" time="0">
@@ -110,6 +110,10 @@
     <testcase classname="generic.A114" name="A114 a guard is weaker than in the base, or new" time="0"></testcase>
     <testcase classname="generic.A115" name="A115 the contract breaks a guard of the base" time="0"></testcase>
     <testcase classname="generic.A116" name="A116 a fixture or a test of a rule fails" time="0"></testcase>
+    <testcase classname="generic.A117" name="A117 a required grant is gone" time="0"></testcase>
+    <testcase classname="generic.A118" name="A118 no row serves an owner" time="0"></testcase>
+    <testcase classname="generic.A119" name="A119 a withdrawn grant is still given" time="0"></testcase>
+    <testcase classname="generic.A120" name="A120 the built-in contract has changed since it was copied" time="0"></testcase>
     <system-out>error A001 worker: m; waived until 2031-01-01: until the move&#xA;error A004 UAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA: reaches every bucket; entry $KV.&gt;; at /elsewhere/carol.creds; in the baseline&#xA;note A100 server: ECHO, OTHER of row Q; entry y&#xA;note A100 worker: ECHO of row R; entry x&#xA;</system-out>
     <system-err></system-err>
   </testsuite>

@@ -12,7 +12,7 @@ import (
 type RevokeCmd struct {
 	User     string `arg:"" optional:"" help:"A user's name (web.alice), public user key, .creds or .jwt file, \"*\" for all users, or another program's signing key."`
 	Account  string `help:"Account of the topology. Default: the credential's; all accounts for \"*\" or an unknown user." placeholder:"NAME"`
-	Outdated bool   `help:"Instead of a user: all credentials that have a permission which the contract no longer gives."`
+	Outdated bool   `help:"Instead of a user: all credentials that exceed their profile in a permission, a limit or their lifetime."`
 	TrustFlags
 }
 

@@ -112,6 +112,12 @@ func (c *comparison) samples() (inputs []compile.Input) {
 		all = append(all, compile.DistinctSamples(c.old, was, c.space)...)
 	}
 	for _, s := range all {
+		for _, param := range was.Params { // another default takes no grant from a user who asks for the old one
+			choice := param.Type.Kind == contract.TypeEnum || param.Type.Kind == contract.TypeBool
+			if choice && param.Default != nil && s.Input.Values[param.Name] == nil {
+				s.Input.Values[param.Name] = param.Default
+			}
+		}
 		if !slices.ContainsFunc(inputs, func(in compile.Input) bool { return reflect.DeepEqual(in, s.Input) }) {
 			inputs = append(inputs, s.Input)
 		}

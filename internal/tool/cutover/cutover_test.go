@@ -36,6 +36,12 @@ func widest(c *contract.Contract, t *contract.Topology, p *contract.Profile) map
 			rows[row.ID] = []subject.Pattern{"$JS.>", "$KV.>", "$SYS.>"}
 			continue
 		}
+		if row.Op.Subject.Source == "{P}.{plane}.>" { // its placeholder is no identity
+			for _, plane := range row.Each[0].Literals {
+				rows[row.ID] = append(rows[row.ID], subject.Pattern("cotal.main."+plane.Text.Source+".>"))
+			}
+			continue
+		}
 		for _, form := range must.Get(eval.Forms(compile.Site{Profile: p, Space: "main", Each: row.Each, When: row.When}, row.Op.Subject)) {
 			text := ""
 			for _, seg := range form {

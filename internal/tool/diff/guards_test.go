@@ -126,7 +126,7 @@ func TestGuards(t *testing.T) {
 		"exception":         {"#row", row + ", exception: wide}", "is new or changed, and has the exception wide", ""},
 		"residual":          {"#row", row + ", residuals: [RISK]}", "is new, and accepts [A018] by the residual RISK", ""},
 		"export":            {"#row", "- {id: OUT, share: {type: stream, subject: a, from: front, to: [back]}}", "exports a from account front", ""},
-		"waived row":        {"{P}.old", "{P}.>", "is changed under a waiver", "is changed under a waiver"},
+		"waived row":        {"{P}.old", "{P}.>", "is changed under a waiver", ""},
 		"rule":              {"set()", "{1}", changed, changed},
 		"rule's severity":   {"{severity: error}", "{severity: note}", changed, changed},
 		"rule's comment":    {"Nothing yet", "Later", "", ""},

@@ -79,15 +79,7 @@ func (b *Base) line(fileAndLine string) string {
 func Compare(base *Base, next *diff.Version, cfg audit.Config, own *audit.Report, rules audit.Ruler) (*Changes, error) {
 	all := &Changes{base: base, next: next, byName: map[string]*change{}}
 	for _, c := range diff.Guards(base.Version, next) {
-		at := cmp.Or(c.At, c.Was)
-		f := Finding(checks.ChangedGuard, c.Kind+" "+c.Name, c.What, at)
-		if c.Was.File != "" {
-			f.Guard = base.line(fmt.Sprintf("%s:%d", c.Was.File, c.Was.Line))
-		}
-		all.add(c.Name, f, c.Value)
-		if c.Kind == "profile" {
-			all.profiles = append(all.profiles, c.Name)
-		}
+		all.addGuard(c.Name, c)
 	}
 	cfg.Space, cfg.Topology = "", "" // the digests must not depend on a space directory
 	cfg.Contract = guardedBy(next.Contract, base.Contract)
@@ -101,6 +93,18 @@ func Compare(base *Base, next *diff.Version, cfg audit.Config, own *audit.Report
 	all.addRows(own)
 	all.addTighterLogins()
 	return all, nil
+}
+
+func (all *Changes) addGuard(name string, c diff.GuardChange) {
+	at := cmp.Or(c.At, c.Was)
+	f := Finding(checks.ChangedGuard, c.Kind+" "+c.Name, c.What, at)
+	if c.Was.File != "" {
+		f.Guard = all.base.line(fmt.Sprintf("%s:%d", c.Was.File, c.Was.Line))
+	}
+	all.add(name, f, c.Value)
+	if c.Kind == "profile" {
+		all.profiles = append(all.profiles, c.Name)
+	}
 }
 
 // about names what a finding is about, whatever the sample values.

@@ -35,6 +35,9 @@ func TestShippedCredentials(t *testing.T) {
 					}
 				}
 			}
+			if h.Profile.Subs > 0 {
+				uc.Subs = h.Profile.Subs
+			}
 			if life := h.Profile.Lifetime; life.Class != contract.LifetimeNone {
 				uc.Expires = time.Now().Add(max(life.Default, life.Max)).Unix()
 			}

@@ -90,10 +90,10 @@ func BenchmarkCommand(b *testing.B) {
 	timing.Turns(b, 40, timing.Ways{"version": s.running("version"), "mint": s.running(mintLine)})
 }
 
-// BenchmarkLongContract compares the audit of the built-in contract, and a mint, with those of the last release without owners and rules.
+// BenchmarkLongContract compares the audit of the built-in contract, and a mint, with those of 1.0.0.
 func BenchmarkLongContract(b *testing.B) {
 	ways := timing.Ways{}
-	for suffix, program := range map[string]string{"": program(), "-release": released(b, "11778fe8")} {
+	for suffix, program := range map[string]string{"": program(), "-release": released(b, "55d30804")} {
 		s := &site{program: program, home: b.TempDir()}
 		write(filepath.Join(s.home, "params.json"), string(must.Get(json.Marshal(agentParams(nil)))))
 		output(b, s.command("provision space main --dir spaces"))

@@ -25,7 +25,7 @@ var enforced = changeSuite{Name: "1 enforced", Checks: []changeCheck{
 	{Name: "removed profile", Run: withdrawn(func(s *site) { delete(s.profiles, "till") })},
 	{Name: "withdrawn grant", Run: withdrawn(func(s *site) { s.profiles["till"].publish = []string{"orders.>"} })},
 	{Name: "narrower login", Run: withdrawn(func(s *site) { s.profiles["till"].networks = []string{"192.0.2.0/24"} }),
-		NotApplicable: guarantee.On("a configuration has no limits for one user", onConf), Gaps: guarantee.On("^an old (credential|connection) keeps", onContract)},
+		NotApplicable: guarantee.On("a configuration has no limits for one user", onConf)},
 	{Name: "old tag", Run: oldTag,
 		NotApplicable: guarantee.On("a configuration has only listed users", onConf)},
 	{Name: "wider consumer", Run: widerConsumer, Gaps: guarantee.On("^after exit 0, a new login reads", onContract)},

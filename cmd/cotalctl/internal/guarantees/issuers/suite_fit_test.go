@@ -42,11 +42,9 @@ func fitSuite() suite {
 			Gaps: guarantee.On("^FIT, although an instance admits a revoked user$", byOperator, byConf)},
 		{Name: "all revoked", Run: allRevoked, Gaps: guarantee.On(noLogin, byOperator, byConf)},
 		{Name: "provider down", Run: providerDown, NotApplicable: withoutProcess, Gaps: guarantee.On(noLogin, byOperator, byConf, byPlane)},
-		{Name: "lost row", Run: lostRow, NotApplicable: withoutMatrix,
-			Gaps: guarantee.On("^FIT, although no agent can get a reply$", byMint, byOperator, byPlane)},
+		{Name: "lost row", Run: lostRow, NotApplicable: withoutMatrix},
 		{Name: "reader loses its grant", Run: readerLosesGrant, NotApplicable: withoutOwnRules},
-		{Name: "plane loses a row", Run: planeLosesRow, NotApplicable: guarantee.On("it has no plane", byMint, byList, byOperator, byConf),
-			Gaps: guarantee.On("^FIT, although the plane may not watch direct messages$", byPlane)},
+		{Name: "plane loses a row", Run: planeLosesRow, NotApplicable: guarantee.On("it has no plane", byMint, byList, byOperator, byConf)},
 	}}
 }
 
