@@ -35,14 +35,21 @@ func Contract(cfg Config) (*Report, error) {
 	for _, r := range others {
 		running.Go(func() { r.samples(first.Contract.Placed, cache) })
 	}
+	// The others have fewer samples, so their rules run meanwhile. They take turns, because a Ruler need not be safe for concurrent use.
+	var judging sync.WaitGroup
+	judging.Go(func() {
+		running.Wait()
+		for _, r := range others {
+			r.flushRules()
+		}
+	})
 	first.samples(first.Contract.Placed, cache)
 	if !cfg.OnlyGrants {
 		first.asFound()
 	}
-	first.flushRules() // a Ruler need not be safe for concurrent use
-	running.Wait()
+	judging.Wait()
+	first.flushRules()
 	for _, r := range others {
-		r.flushRules()
 		first.merge(r)
 	}
 	if !cfg.Contract.Policy {

@@ -85,6 +85,9 @@ func (c *AuditCmd) run(a *app.App) error {
 	if len(c.Paths) == 0 && cfg.Seen == nil {
 		itself = cfg.Contract
 	}
+	if itself != nil && !itself.Policy { // a policy may have thousands of profiles
+		lategc.Relax()
+	}
 	base, err := c.loadBase(a, itself)
 	if err != nil {
 		return err
@@ -121,9 +124,6 @@ func (c *AuditCmd) judge(a *app.App, cfg audit.Config, base *guards.Base) error 
 	var report *audit.Report
 	alone := len(c.Paths) == 0 && cfg.Seen == nil
 	if alone {
-		if cfg.Contract != nil && !cfg.Contract.Policy { // a policy may have thousands of profiles
-			lategc.Relax()
-		}
 		report, err = audit.Contract(cfg)
 	} else {
 		report, err = audit.Paths(cfg, c.Paths)

@@ -27,8 +27,20 @@ func Accesses(c *grantee.Contract, samples []*grantee.Grantee) map[Access][]stri
 	index := Resolve(c, c.SampleSpace, stores...).selection(func(*Rule) bool { return true })
 	found := map[Access][]string{}
 	var near []*Family
+	type use struct {
+		profile, account, row string
+		subject.Grant
+	}
+	seen := map[use]bool{} // the samples of a profile share most entries
 	for _, h := range samples {
 		for g := range h.Allows(subject.Pub, subject.Sub) {
+			if rows := h.Rows[g]; len(rows) == 1 && len(h.Denied(g)) == 0 {
+				u := use{h.Profile.Name, h.Account, rows[0], g}
+				if seen[u] {
+					continue
+				}
+				seen[u] = true
+			}
 			add := func(store, action string) {
 				for _, row := range h.Rows[g] {
 					a := Access{h.Profile.Name, h.Account, row, store, action}
