@@ -21,7 +21,7 @@ func (r *run) needs(others []*run) {
 	origin := needs.Origin(c)
 	lacking := needs.Of(c, r.Contract.SampleSpace)
 	// An earlier copy was edited without these checks, and may lack what was added since.
-	behind := origin != nil && c.Release != origin.Release
+	behind := origin != nil && needs.Behind(c, origin)
 	report := func(code string, binding bool, h checks.Hit) {
 		if !binding {
 			h.Severity = Note
@@ -40,6 +40,10 @@ func (r *run) needs(others []*run) {
 		return
 	}
 	for _, w := range contract.Withdrawals(c) {
+		if w.Profile != "*" && c.Profiles[w.Profile] == nil && origin.Profiles[w.Profile] == nil {
+			report(checks.NotWithdrawn, false, checks.Hit{Subject: w.Profile, At: w.Pos, Says: "is no profile, so its name may be misspelt",
+				Fix: "correct the name, or remove the line once the profile's removal is merged"})
+		}
 		required := slices.ContainsFunc(origin.Rows, func(row *contract.Row) bool {
 			return !row.Deny && slices.ContainsFunc(origin.HoldersOf(row), func(profile string) bool { return w.Names(row.ID, profile) })
 		})

@@ -18,16 +18,16 @@ import (
 type Loss struct {
 	Profile string        // "" for a row that exports
 	Row     *contract.Row // of the old version
-	Grant   string        // one that a sample user has lost, or "" if only the text of the row tells
+	Grants  []string      // what sample users have lost; empty if only the text of the row tells
 	Deny    *contract.Row // the row of the next version that denies it, or nil
 }
 
 // Example returns a lost permission, as a clause that follows the row's id, or "".
 func (l Loss) Example() string {
-	if l.Grant == "" {
+	if len(l.Grants) == 0 {
 		return ""
 	}
-	text := l.Grant
+	text := l.Grants[0]
 	if l.Deny != nil {
 		text += ", which row " + l.Deny.ID + " denies"
 	}
@@ -73,7 +73,7 @@ func (c *comparison) lost() (lost []Loss) {
 	}
 	for row := range c.old.RowsOf(c.was) {
 		switch {
-		case row.Deny || c.followsStores(row):
+		case row.Deny:
 		case c.losses[row] != nil:
 			lost = append(lost, *c.losses[row])
 		case !c.compared[row] && !States(c.next, c.is, row):
@@ -81,13 +81,6 @@ func (c *comparison) lost() (lost []Loss) {
 		}
 	}
 	return lost
-}
-
-// followsStores reports whether a row comes from a duty that the profile still has. The stores then say what is created, updated or deleted,
-// and the process asks for no more. But it inspects them whatever they say.
-func (c *comparison) followsStores(row *contract.Row) bool {
-	denied := c.losses[row] != nil && c.losses[row].Deny != nil
-	return row.Duty != "" && row.Duty != contract.RoleInspect && !denied && States(c.next, c.is, row)
 }
 
 func (c *comparison) sameRows() bool {
@@ -149,8 +142,10 @@ func (c *comparison) compare(topology *contract.Topology, in compile.Input) {
 				continue
 			}
 			if c.losses[g.Row] == nil {
-				c.losses[g.Row] = &Loss{Profile: c.is, Row: g.Row, Deny: deny, Grant: fmt.Sprintf("%s %s in account %s", g.Dir, g.Entry, account)}
+				c.losses[g.Row] = &Loss{Profile: c.is, Row: g.Row, Deny: deny}
 			}
+			l := c.losses[g.Row]
+			l.Grants = slice.AppendNew(l.Grants, fmt.Sprintf("%s %s in account %s", g.Dir, g.Entry, account))
 		}
 	}
 }

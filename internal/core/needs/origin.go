@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 
+	"golang.org/x/mod/semver"
+
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
@@ -84,3 +86,8 @@ func News(c, origin *contract.Contract) (news []string) {
 
 // BuiltIn returns a built-in contract that exists. Nobody may change it.
 func BuiltIn(name string) *contract.Contract { return builtIn()[name]() }
+
+// Behind reports whether a copy is of an earlier release than its origin.
+func Behind(c, origin *contract.Contract) bool {
+	return semver.Compare("v"+Release(c), "v"+origin.Release) < 0
+}

@@ -48,7 +48,7 @@ func NeededBy(processes []string) string {
 // Login returns the profile with which a process logs in when it wants the given one. Only a copy that is older than that profile gets
 // another.
 func Login(c, origin *contract.Contract, profile string) string {
-	if c.Profiles[profile] != nil || c.Release == origin.Release {
+	if c.Profiles[profile] != nil || !Behind(c, origin) {
 		return profile
 	}
 	return cmp.Or(origin.StandIns[profile], profile)

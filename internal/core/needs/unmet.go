@@ -34,7 +34,12 @@ func Of(c *contract.Contract, space string) (all []Need) {
 	add := func(l Loss, standsFor string) {
 		profile := cmp.Or(standsFor, l.Profile)
 		n := Need{Loss: l, StandsFor: standsFor}
-		n.Processes = sorted.Set(Processes(origin, profile, l.Row.ID), Processes(c, profile, l.Row.ID))
+		switch {
+		case !followsStores(c, l):
+			n.Processes = sorted.Set(Processes(origin, profile, l.Row.ID), Processes(c, profile, l.Row.ID))
+		case l.Row.Duty == contract.RoleReplicas: // the provisioner may update that store itself now
+			return
+		}
 		n.Withdrawn = Excused(contract.Withdrawals(c), l, n.Processes)
 		all = append(all, n)
 	}
@@ -53,6 +58,13 @@ func Of(c *contract.Contract, space string) (all []Need) {
 		}
 	}
 	return all
+}
+
+// followsStores reports whether a loss comes from the stores of a duty that the profile still has. They say what is created, updated or
+// deleted, and no process asks for more. But it inspects them whatever they say.
+func followsStores(c *contract.Contract, l Loss) bool {
+	changesStores := l.Row.Duty != "" && l.Row.Duty != contract.RoleInspect
+	return changesStores && l.Deny == nil && States(c, l.Profile, l.Row)
 }
 
 // Excused reports whether one of the withdrawals is about a loss, and names all the processes that it breaks.

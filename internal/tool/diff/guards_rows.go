@@ -70,6 +70,14 @@ func WiderRows(old, next *contract.Contract) map[string]*contract.Row {
 	}), "ID")
 }
 
+// WiderDenies returns the written deny rows of next that may deny what no row of old did.
+func WiderDenies(old, next *contract.Contract) []*contract.Row {
+	return slice.Filter(next.Rows, func(row *contract.Row) bool {
+		covers := func(before *contract.Row) bool { return before.Deny && !exceeds(row, before) }
+		return row.Deny && !row.Builtin && !slices.ContainsFunc(old.Rows, covers)
+	})
+}
+
 // exceeds reports whether a row may apply to a profile or subject to which the other does not.
 func exceeds(row, other *contract.Row) bool {
 	more := slices.Concat(missing(row.Profiles, other.Profiles), missing(other.Except, row.Except), missing(renderEach(other.When), renderEach(row.When)),

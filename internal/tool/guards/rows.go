@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
@@ -25,15 +26,11 @@ func (all *Changes) addRows(own *audit.Report) {
 		all.addWider(wider, needs.Lost(next, base, space))
 	}
 	lost := needs.Lost(base, next, space)
+	all.addDenies(lost)
 	if len(lost) == 0 {
 		return
 	}
-	required := all.newlyUnmet(space)
-	for i, f := range own.Findings {
-		if f.Code == checks.LostGrant && slices.ContainsFunc(required, func(n needs.Need) bool { return n.Profile == f.Subject }) {
-			own.Findings[i].Severity = audit.Error
-		}
-	}
+	required := all.failOnNewlyUnmet(own, space)
 	withdrawn := all.newWithdrawals()
 	lost = slices.DeleteFunc(lost, func(l needs.Loss) bool {
 		reported := slices.ContainsFunc(required, func(n needs.Need) bool { return sameGrant(n.Loss, l) })
@@ -116,19 +113,44 @@ func (all *Changes) processes(profile, row string) []string {
 	return sorted.Set(needs.Processes(base, profile, row), needs.Processes(cmp.Or(needs.Origin(base), base), profile, row))
 }
 
-// newlyUnmet returns the required grants that the contract lacks without a word, unless the base did so too.
-func (all *Changes) newlyUnmet(space string) []needs.Need {
+// failOnNewlyUnmet returns the required grants whose loss own reports, unless the base lacked them too. It makes errors of their findings.
+func (all *Changes) failOnNewlyUnmet(own *audit.Report, space string) (reported []needs.Need) {
 	before := slice.Filter(needs.Of(all.base.Contract, space), needs.Unmet)
-	return slice.Filter(needs.Of(all.next.Contract, space), func(n needs.Need) bool {
-		return needs.Unmet(n) && !slices.ContainsFunc(before, func(b needs.Need) bool { return sameGrant(b.Loss, n.Loss) })
-	})
+	isNew := func(n needs.Need) bool {
+		return !slices.ContainsFunc(before, func(b needs.Need) bool {
+			// A process has the same samples in both versions, and no row of the base under this id would show that it loses more.
+			losesMore := n.StandsFor != "" && len(sorted.Set(n.Grants, b.Grants)) > len(b.Grants)
+			return sameGrant(b.Loss, n.Loss) && !losesMore
+		})
+	}
+	for _, g := range needs.Groups(needs.Of(all.next.Contract, space), needs.Unmet) {
+		at := slices.IndexFunc(own.Findings, func(f audit.Finding) bool { return f.Code == checks.LostGrant && strings.HasSuffix(f.Hint, g.Line()) })
+		if at >= 0 && slices.ContainsFunc(g, isNew) {
+			own.Findings[at].Severity = audit.Error
+			reported = append(reported, slice.Filter(g, isNew)...)
+		}
+	}
+	return reported
 }
 
-// newWithdrawals leaves out those of the base, which were about an earlier change.
-func (all *Changes) newWithdrawals() []contract.Withdrawal {
-	return slice.Filter(contract.Withdrawals(all.next.Contract), func(w contract.Withdrawal) bool {
-		return !slices.ContainsFunc(contract.Withdrawals(all.base.Contract), func(old contract.Withdrawal) bool {
-			return old.Row == w.Row && old.Profile == w.Profile && old.Reason == w.Reason
-		})
-	})
+// addDenies adds the new or wider denies that take nothing from a sample user. They may name another user or space.
+func (all *Changes) addDenies(lost []needs.Loss) {
+	for _, row := range diff.WiderDenies(all.base.Contract, all.next.Contract) {
+		if !slices.ContainsFunc(lost, func(l needs.Loss) bool { return l.Deny == row }) {
+			says := "is new or changed, and may deny more to " + textfmt.Some(all.next.HoldersOf(row), 3)
+			all.add(row.ID+"/tighter", Finding(checks.ChangedGuard, "row "+row.ID, says, row.Pos), diff.Canonical(row))
+		}
+	}
+}
+
+// newWithdrawals leaves out those of the base, which were about an earlier change. A reworded line is not new, but a second one is.
+func (all *Changes) newWithdrawals() (added []contract.Withdrawal) {
+	about := func(w contract.Withdrawal) string { return w.Row + " " + w.Profile }
+	before := slice.Group(contract.Withdrawals(all.base.Contract), about)
+	for _, same := range sorted.Values(slice.Group(contract.Withdrawals(all.next.Contract), about)) {
+		if len(same) > len(before[about(same[0])]) {
+			added = append(added, same...)
+		}
+	}
+	return added
 }

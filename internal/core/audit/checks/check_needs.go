@@ -23,10 +23,12 @@ var needsChecks = []*Check{{
 	Fix:    "add the row, or take the profile from that list in resources.yaml",
 	Limits: "For a key that stands for several actions, such as `read`, one of them is enough.",
 }, {
-	Code: NotWithdrawn, Severity: Error, Title: "a withdrawn grant is still given", Cite: page("contract-copy#withdraw-a-grant"), Whole: true,
-	Why:    "A line with `withdrawn` takes nothing away by itself. The row is still there, a merge has brought it back, or another row grants the same.",
-	Fix:    "take the grant from the profile, or remove the row's id from the line",
-	Limits: "It knows only the rows of the built-in contract. One that has lost a part of its grants counts as withdrawn.",
+	Code: NotWithdrawn, Severity: Error, Title: "a withdrawn grant is still given", Cite: page("contract-copy#withdraw-a-grant"),
+	Whole: true, Shown: true,
+	Why: "A line with `withdrawn` takes nothing away by itself. The row is still there, a merge has brought it back, or another row grants the same.",
+	Fix: "take the grant from the profile, or remove the row's id from the line",
+	Limits: "It knows only the rows of the built-in contract. One that has lost a part of its grants counts as withdrawn. An unknown " +
+		"profile is a note.",
 }, {
 	Code: EarlierCopy, Severity: Note, Title: "the built-in contract has changed since it was copied", Cite: page("contract-copy#follow-a-release"),
 	Whole: true, Shown: true,

@@ -26,6 +26,7 @@ var (
 type addedStore struct {
 	*addition
 	kind, account, owner string
+	unread               bool // its owner only writes
 }
 
 func (g *generator) newStore(kind, account string) addedStore {
@@ -42,6 +43,10 @@ func (s addedStore) declareStore(fields ...string) string {
 
 func (s addedStore) declareOwned(fields ...string) string {
 	owners := s.g.ownedBy(s.owner)
+	if s.unread {
+		owners = strings.Replace(owners, "read: ["+s.owner+", ", "read: [", 1)
+		owners = strings.Replace(owners, "read: ["+s.owner+"]", "read: []", 1)
+	}
 	if len(s.g.unlimited) > 0 {
 		owners += ", " + contract.VerbAny + ": [" + strings.Join(s.g.unlimited, ", ") + "]"
 	}

@@ -205,6 +205,7 @@ func (g *generator) controls() (all []*addition) {
 	for _, account := range accounts {
 		for _, kind := range storeKinds {
 			s := g.newStore(kind, account)
+			s.unread = !g.Strict
 			s.declareOwned("closed: true", "allow_rollup_hdrs: false")
 			s.row(s.owner, s.write())
 			if g.Strict {
