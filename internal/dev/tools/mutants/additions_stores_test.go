@@ -31,7 +31,7 @@ type addedStore struct {
 
 func (g *generator) newStore(kind, account string) addedStore {
 	a := g.begin()
-	return addedStore{a, kind, account, a.profile(contract.TrustSinglePurpose, account)}
+	return addedStore{a, kind, account, a.profile(contract.TrustSinglePurpose, account), false}
 }
 
 func (s addedStore) declareStore(fields ...string) string {
