@@ -77,6 +77,12 @@ func (c *AuditCmd) judgeByBase(a *app.App, base *guards.Base, cfg audit.Config, 
 		}
 		app.PrintLines(a.Stderr, fmt.Sprintf("cotalctl: accepted %s in %s", textfmt.Count(n, "change"), file))
 	}
+	againstGuard := func(f audit.Finding) bool {
+		return f.Guard != "" && f.Code != checks.LostGrant && f.Severity == audit.Error && f.Counts()
+	}
+	if broken && slices.ContainsFunc(report.Findings, againstGuard) {
+		after = slices.Insert(after, 0, `cotalctl: note: if the edit is intended, also change the guard that "see" names, and run this again`)
+	}
 	found := changes.Findings()
 	if broken {
 		for i := range found {

@@ -6,6 +6,7 @@ import (
 )
 
 // Narrowed lists the declarations that admit fewer values or servers in next than in old. Users or servers that exist may then be refused.
+// It also lists new tags, after which a user's name no longer covers all its credentials.
 func Narrowed(old, next *Version) []GuardChange {
 	g := &guards{old: old, next: next}
 	for _, b := range sorted.Values(next.Grammars) {
@@ -25,6 +26,15 @@ func Narrowed(old, next *Version) []GuardChange {
 	for _, b := range sorted.Values(next.Profiles) {
 		if a := old.Profiles[b.Name]; a != nil {
 			g.narrowedParameters(declaration{"profile", b.Name, a.Pos, b.Pos}, a.Params, b.Params)
+			for _, w := range gains("may give its users other names than their older credentials have, by ")(a.Tags, b.Tags) {
+				g.add(declaration{"tags of", b.Name, a.Pos, b.Pos}, w, b.Tags)
+			}
+		}
+	}
+	known := byName(old.Invariants, "Code")
+	for _, b := range invariantsOf(next.Contract, false) {
+		if known[b.Code] == nil && b.Severity == "error" {
+			g.add(declaration{kind: "invariant", name: b.Code, at: b.Pos}, weakening{what: "is new, and may refuse credentials that no sample stands for"}, *b)
 		}
 	}
 	back := &guards{old: next, next: old}
