@@ -26,6 +26,8 @@ var host = bodies{
 	"deployer":                  deployerCalls,
 	"inspector":                 inspectorLooks,
 	"replica-scaler":            scalerUpdates,
+	"storage-keeper":            keeperScans,
+	"storage-notifier":          notifierTells,
 }
 
 // everything is the unrestricted permission set that prepares a test.
@@ -150,6 +152,27 @@ func purgerPurges(t *testing.T, s *spacetest.Space) {
 		}
 	}
 	h.Refuses("PUB $JS.API.STREAM.PURGE.TASK_main", "PUB $JS.API.STREAM.PURGE.EPF_main", "PUB $JS.API.STREAM.DELETE.CHAT_main")
+}
+
+// keeperScans watches the messages and scans their streams, but neither writes nor purges.
+func keeperScans(t *testing.T, s *spacetest.Space) {
+	h := s.Open(t, "storage-keeper", nil)
+	h.API("INFO", nil, nil)
+	h.Admits("SUB "+wire+"chat.>", "SUB "+wire+"inst.>", "SUB "+wire+"svc.>")
+	for _, stream := range []string{"CHAT_main", "DM_main"} {
+		scan := stream + ".room_scan"
+		h.API("CONSUMER.CREATE."+scan, `{"stream_name":"`+stream+`","config":{"name":"room_scan","ack_policy":"none","inactive_threshold":60000000000}}`, nil)
+		h.Admits("PUB $JS.API.CONSUMER.INFO."+scan, "PUB $JS.API.CONSUMER.MSG.NEXT."+scan)
+		h.API("CONSUMER.DELETE."+scan, nil, nil)
+	}
+	h.Refuses("PUB "+wire+"inst."+owner+".noel.local.plane", "PUB $JS.API.STREAM.PURGE.DM_main", "PUB $JS.API.CONSUMER.CREATE.TASK_main.room_scan")
+}
+
+// notifierTells sends direct messages, and only as the plane.
+func notifierTells(t *testing.T, s *spacetest.Space) {
+	h := s.Open(t, "storage-notifier", map[string]any{"owner": "local", "actor": "plane"})
+	h.Store(wire+"inst."+owner+".noel.local.plane", "dropped")
+	h.Refuses("PUB "+wire+"inst."+owner+".noel.local.ann", "PUB "+wire+"svc.review.local.plane", "SUB "+wire+"inst.>")
 }
 
 // teardownDeletes deletes the messaging stores but cannot delete the authority stores. No other test may use its space.
