@@ -16,8 +16,8 @@ func (l *loader) origin(n source.Node) {
 	if !n.Given() {
 		return
 	}
-	m := n.Map("contract", "release")
-	l.c.Origin = m.Need("contract").OneOf(EmbeddedNames()...)
+	m := n.Map("built-in", "release")
+	l.c.Origin = m.Need("built-in").OneOf(EmbeddedNames()...)
 	l.c.Release = matching(m.Need("release"), versionText(), `a version such as "1.1.0"`)
 }
 

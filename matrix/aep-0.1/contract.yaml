@@ -15,7 +15,7 @@ document: {title: Agent Event Protocol, version: "0.1", date: "2026-08-13"}
 base: [connection-id, duties, residuals]
 accounts: [main, ledger]
 
-origin: {contract: aep-0.1, release: "1.1.0"}   # keep this in a copy: the audit compares the copy with the built-in contract
+origin: {built-in: aep-0.1, release: "1.1.0"}   # keep this in a copy: the audit compares the copy with the built-in contract
 
 processes:                        # cotalctl aep serve needs every row of these profiles
   relay: {profiles: [login-reader, relay]}

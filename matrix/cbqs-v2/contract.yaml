@@ -14,7 +14,7 @@ document: {title: "CIP-39: Cowboy Queue System", version: "2", date: "2026-08-24
 base: [connection-id, duties, residuals]
 accounts: [front, store]
 
-origin: {contract: cbqs-v2, release: "1.1.0"}   # keep this in a copy: the audit compares the copy with the built-in contract
+origin: {built-in: cbqs-v2, release: "1.1.0"}   # keep this in a copy: the audit compares the copy with the built-in contract
 
 processes:                        # cotalctl cbqs serve needs every row of these profiles, except the unused ones
   provider: {profiles: [cotalctl-doctor, plugin], unused: [META-GET, META-INFO]}

@@ -9,7 +9,7 @@ contract: cotal-v0.3
 
 document: {title: Cotal Wire Specification, version: "0.3", date: "2026-07-07", superseded-by: cotal-v0.5}
 
-origin: {contract: cotal-v0.3, release: "1.1.0"}   # keep this in a copy: the audit compares the copy with the built-in contract
+origin: {built-in: cotal-v0.3, release: "1.1.0"}   # keep this in a copy: the audit compares the copy with the built-in contract
 
 subjects:
   P: "cotal.{space}"              # §3: every wire subject is rooted here

@@ -59,7 +59,7 @@ document:
     - §13.9 Governance head
     - §13.9 Writer table
 
-origin: {contract: cotal-v0.5, release: "1.1.0"}   # keep this in a copy: the audit compares the copy with the built-in contract
+origin: {built-in: cotal-v0.5, release: "1.1.0"}   # keep this in a copy: the audit compares the copy with the built-in contract
 
 subjects:
   P: "cotal.{space}"                     # §3: every wire subject is rooted here
