@@ -167,11 +167,21 @@ func (p *planner) resources() {
 			dropped.Protect = slices.DeleteFunc(slices.Clone(r.Protect), func(k string) bool { return k == key })
 			p.add(mutant{row: r.ID, class: classProtect, file: r.Pos.File, before: "protects " + key, after: "does not"},
 				inContract{w: p.w, gain: "an update of " + key, resource: &dropped})
-			for _, v := range weaker(r, key) {
+			for _, v := range p.faults(r, key) {
 				p.setting(r, key, v)
 			}
 		}
 	}
+}
+
+// faults is [weaker], except for a retention that an invariant bounds only from below. A longer one is the space's choice.
+func (p *planner) faults(r *contract.Resource, key string) []setting {
+	for _, inv := range p.w.c.Invariants {
+		if key == "max_age" && inv.MinAge > 0 && slices.Contains(inv.On, r.ID) {
+			return []setting{{to: int64(0)}, {to: int64(inv.MinAge / 2)}}
+		}
+	}
+	return weaker(r, key)
 }
 
 // setting gives a protected key another value.
