@@ -84,7 +84,7 @@ func outdated(d *keydir.Dir, rec Record, next *contract.Contract, version string
 		return slices.ContainsFunc(rec.Scoped, func(k keydir.ScopedKey) bool { return k.Key == i.Issuer })
 	}
 	issued, err = stillValid(d, rec.Space, slice.Filter(issued, func(i keydir.Issued) bool {
-		if i.Account == d.SystemAccount() && i.Contract == "" { // it may be of another space's contract
+		if i.Account == d.SystemAccount() { // all spaces share it, and mint issues no user of it
 			return false
 		}
 		return scoped(i) || !unchanged && cmp.Or(i.Contract, stored.First) != version
