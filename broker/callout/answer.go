@@ -35,6 +35,12 @@ func (s *Service) serve(x exchange, msg *nats.Msg) {
 		s.answer(x, grant, refusal)
 		s.places.Release(1)
 	}
+	wait := time.Duration(s.budget.Load())
+	if !s.takeWorker(x.received.Add(wait)) {
+		finish(Grant{}, refuse(ReasonOverloaded, "no worker became free within %s", wait))
+		return
+	}
+	defer func() { <-s.workers }()
 	claims, refusal := s.codec.open(msg)
 	if refusal == nil {
 		x.request, refusal = &claims.AuthorizationRequest, checkClock(claims, x.received)
@@ -44,15 +50,9 @@ func (s *Service) serve(x exchange, msg *nats.Msg) {
 		return
 	}
 	budget := min(s.config.Timeout, serverBudget(claims))
+	s.budget.Store(int64(budget))
 	ctx, cancel := context.WithDeadline(context.Background(), x.received.Add(budget))
 	defer cancel()
-	select {
-	case s.workers <- struct{}{}:
-		defer func() { <-s.workers }()
-	case <-ctx.Done():
-		finish(Grant{}, refuse(ReasonOverloaded, "no worker became free within %s", budget))
-		return
-	}
 	stop := context.AfterFunc(ctx, func() {
 		s.overdue.Add(1)
 		finish(Grant{}, refuse(ReasonTimeout, "no decision within %s", budget))
@@ -61,6 +61,20 @@ func (s *Service) serve(x exchange, msg *nats.Msg) {
 		finish(grant, refusal)
 	} else {
 		s.overdue.Add(-1)
+	}
+}
+
+// takeWorker reports whether it has got a worker before the deadline. A request that gets none is refused without being decrypted.
+func (s *Service) takeWorker(deadline time.Time) bool {
+	left := time.Until(deadline)
+	if left <= 0 {
+		return false
+	}
+	select {
+	case s.workers <- struct{}{}:
+		return true
+	case <-time.After(left):
+		return false
 	}
 }
 

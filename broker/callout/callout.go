@@ -56,7 +56,7 @@ type Config struct {
 
 // Outcome describes how one request was answered.
 type Outcome struct {
-	Request *jwt.AuthorizationRequest // nil if it could not be decoded; contains the client's secrets
+	Request *jwt.AuthorizationRequest // nil if it was not decoded; contains the client's secrets
 	Refusal *Refusal                  // nil if the client was admitted
 	Attrs   []slog.Attr               // copied from the Grant
 	Took    time.Duration

@@ -20,13 +20,14 @@ const (
 
 // codec reads requests and writes answers.
 type codec struct {
-	signer, curve nkeys.KeyPair
+	signer        nkeys.KeyPair
+	curve         *curveKey
 	subject       string // the JWT subject that requests for this callout must have
 	issuerAccount string // set if signer is a signing key
 }
 
 func newCodec(c Config) (*codec, error) {
-	signer, err := nkeys.FromSeed(c.SignerSeed)
+	signer, err := newSigningKey(c.SignerSeed)
 	if err != nil {
 		return nil, fmt.Errorf("signer seed: %w", err)
 	}
@@ -34,7 +35,7 @@ func newCodec(c Config) (*codec, error) {
 	if err != nil || !nkeys.IsValidPublicAccountKey(public) {
 		return nil, errors.New("signer seed: not the seed of an account key")
 	}
-	curve, err := nkeys.FromCurveSeed(c.CurveSeed)
+	curve, err := newCurveKey(c.CurveSeed)
 	if err != nil {
 		return nil, fmt.Errorf("curve seed: %w", err)
 	}
@@ -71,7 +72,7 @@ func (k *codec) open(msg *nats.Msg) (*jwt.AuthorizationRequestClaims, *Refusal) 
 	if sender == "" {
 		return nil, refuse(ReasonWrongKey, "the request is not encrypted")
 	}
-	plain, err := k.curve.Open(msg.Data, sender)
+	plain, err := k.curve.open(msg.Data, sender)
 	if err != nil {
 		return nil, refuse(ReasonWrongKey, "the request is not encrypted to the xkey of this service")
 	}
@@ -96,7 +97,7 @@ func (k *codec) seal(request *jwt.AuthorizationRequest, response jwt.Authorizati
 	if err != nil {
 		return nil, err
 	}
-	return k.curve.Seal([]byte(token), request.Server.XKey)
+	return k.curve.seal([]byte(token), request.Server.XKey)
 }
 
 // checkClock refuses a login if the clocks of server and service differ too much to agree on when a JWT expires.

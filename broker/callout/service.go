@@ -22,6 +22,7 @@ type Service struct {
 	places   *semaphore.Weighted // counts the unanswered requests
 	workers  chan struct{}       // counts the running handlers
 	overdue  atomic.Int64        // number of handlers still running after their deadline
+	budget   atomic.Int64        // the time.Duration that the last decoded request had
 	draining atomic.Bool
 	closed   chan struct{} // closed once the subscription has ended
 }
@@ -38,6 +39,7 @@ func Start(conn *nats.Conn, c Config) (*Service, error) {
 	}
 	s := &Service{config: c, codec: codec, conn: conn, places: semaphore.NewWeighted(int64(c.Workers + c.Queue)),
 		workers: make(chan struct{}, c.Workers), closed: make(chan struct{})}
+	s.budget.Store(int64(c.Timeout))
 	if err := s.subscribe(); err != nil {
 		return nil, fmt.Errorf("subscribing to %s: %w", Subject, err)
 	}
