@@ -9,20 +9,23 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/creds"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// A client must not retry forever (§13.12). nats.go options can override reconnectWait and maxReconnects.
+// A client must not retry forever (§13.12). nats.go options can override the pauses and maxReconnects.
 const (
 	connectAttempts = 3
-	reconnectWait   = 500 * time.Millisecond
-	maxReconnects   = 600 // attempts per server
+	reconnectWait   = 500 * time.Millisecond // the mean pause while no server is reached
+	unsetWait       = -1                     // as nats.ReconnectWait: the caller has chosen none
+	maxReconnects   = 600                    // attempts per server
 )
 
 // ErrDropped means that the broker has hung up several times before it has authenticated the connection (§13.12).
@@ -35,7 +38,7 @@ func (c *Conn) dial(user int) (_ *nats.Conn, err error) {
 	u := c.user(user)
 	l := &link{index: user}
 	l.user.Store(&u)
-	options := slices.Concat([]nats.Option{nats.Name("cotal " + u.Tag("profile")), nats.ReconnectBufSize(-1), nats.ReconnectWait(reconnectWait),
+	options := slices.Concat([]nats.Option{nats.Name("cotal " + u.Tag("profile")), nats.ReconnectBufSize(-1), nats.ReconnectWait(unsetWait),
 		nats.MaxReconnects(maxReconnects), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}, c.nats,
 		[]nats.Option{l.login(), nats.CustomInboxPrefix(u.Inbox())})
 	if c.login != nil {
@@ -44,10 +47,16 @@ func (c *Conn) dial(user int) (_ *nats.Conn, err error) {
 		options = append(options, nats.IgnoreAuthErrorAbort()) // keepRenewed decides when to give up
 	}
 	if c.patient {
-		connected := make(chan struct{})
-		defer close(connected)
-		options = append(options, nats.MaxReconnects(-1), nats.CustomReconnectDelay(c.limitDrops(l, connected)))
+		options = append(options, nats.MaxReconnects(-1))
 	}
+	connected := make(chan struct{})
+	defer close(connected)
+	options = append(options, backOff, func(o *nats.Options) error {
+		if c.patient || o.MaxReconnect == maxReconnects {
+			o.CustomReconnectDelayCB = c.limitDrops(l, connected, o.CustomReconnectDelayCB)
+		}
+		return nil
+	})
 	for range connectAttempts {
 		if l.nc, err = nats.Connect(c.url, options...); !dropped(err) {
 			break
@@ -64,9 +73,35 @@ func (c *Conn) dial(user int) (_ *nats.Conn, err error) {
 	return l.nc, cmp.Or(err, checkFloor(l.nc))
 }
 
-// limitDrops returns the pause between two rounds of a patient link over its servers. It ends c if too many rounds in a row have reached a
-// server, and got neither in nor a refusal.
-func (c *Conn) limitDrops(l *link, connected <-chan struct{}) nats.ReconnectDelayHandler {
+// backOff sets the pause between two rounds over the servers, unless the caller has chosen one. It must follow the option of the login.
+func backOff(o *nats.Options) error {
+	if o.CustomReconnectDelayCB != nil {
+		return nil
+	}
+	var reached atomic.Bool
+	present := o.UserJWT
+	o.UserJWT = func() (string, error) {
+		reached.Store(true)
+		return present()
+	}
+	failures := 0
+	o.CustomReconnectDelayCB = func(round int) time.Duration {
+		if o.ReconnectWait != unsetWait {
+			return o.ReconnectWait + rand.N(max(o.ReconnectJitter, 1))
+		}
+		if reached.Swap(false) {
+			failures++
+		}
+		if round <= 1 {
+			failures = 0
+		}
+		return retry.Reconnect(failures)
+	}
+	return nil
+}
+
+// limitDrops wraps the pause of a link. It ends c if rounds have for too long reached a server, and got neither in nor a refusal.
+func (c *Conn) limitDrops(l *link, connected <-chan struct{}, pause nats.ReconnectDelayHandler) nats.ReconnectDelayHandler {
 	var reached uint64 // nats.go counts each connection that a server has accepted
 	var drops int
 	return func(round int) time.Duration {
@@ -75,7 +110,8 @@ func (c *Conn) limitDrops(l *link, connected <-chan struct{}) nats.ReconnectDela
 		before := reached
 		reached = nc.Stats().Reconnects
 		_, _, refusal := l.refusal()
-		drops++
+		next := pause(round)
+		drops += max(1, int(next/reconnectWait))
 		if round <= 1 || reached == before || refusal != nil {
 			drops = 0
 		}
@@ -83,7 +119,7 @@ func (c *Conn) limitDrops(l *link, connected <-chan struct{}) nats.ReconnectDela
 			c.end(fmt.Errorf("the connection is closed: %w", explain(*l.user.Load(), io.EOF)))
 			go nc.Close()
 		}
-		return nc.Opts.ReconnectWait + rand.N(max(nc.Opts.ReconnectJitter, 1))
+		return next
 	}
 }
 

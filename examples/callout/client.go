@@ -8,14 +8,32 @@ package main
 
 import (
 	"log"
+	"math/rand/v2"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 )
 
+// failures counts the logins since the last one that succeeded.
+var failures atomic.Int32
+
+// pause is random, and grows while logins fail. Without that, thousands of clients keep each other out after a restart of the server.
+func pause(round int) time.Duration {
+	if round == 1 {
+		failures.Store(0)
+	}
+	spread := 500 * time.Millisecond
+	if n := failures.Load(); n >= 2 {
+		spread = time.Second << min(n, 4)
+	}
+	return 250*time.Millisecond + rand.N(spread)
+}
+
 func token() string {
+	failures.Add(1)
 	data, err := os.ReadFile("token")
 	if err != nil {
 		log.Print(err)
@@ -28,7 +46,7 @@ func main() {
 		nats.CustomInboxPrefix("_INBOX_web.alice"),
 		nats.TokenHandler(token),
 		nats.IgnoreAuthErrorAbort(), nats.MaxReconnects(-1),
-		nats.ReconnectWait(500 * time.Millisecond), nats.Timeout(5 * time.Second),
+		nats.CustomReconnectDelay(pause), nats.Timeout(5 * time.Second),
 	}
 	if sentinel := os.Getenv("NATS_CREDS"); sentinel != "" {
 		options = append(options, nats.UserCredentials(sentinel))

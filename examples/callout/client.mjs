@@ -4,7 +4,21 @@
 import { readFileSync } from "node:fs";
 import { connect, credsAuthenticator, tokenAuthenticator } from "@nats-io/transport-node";
 
-const authenticator = [tokenAuthenticator(() => readFileSync("token", "utf8").trim())];
+let failures = 0; // logins since the last one that succeeded
+
+// The pause is random, and grows while logins fail. Without that, thousands of clients keep each other out after a restart of the server.
+/** @returns {number} milliseconds */
+function pause() {
+  return 250 + Math.random() * (failures < 2 ? 500 : 1000 * 2 ** Math.min(failures, 4));
+}
+
+/** @returns {string} */
+function token() {
+  failures++;
+  return readFileSync("token", "utf8").trim();
+}
+
+const authenticator = [tokenAuthenticator(token)];
 if (process.env.NATS_CREDS) {
   authenticator.push(credsAuthenticator(readFileSync(process.env.NATS_CREDS)));
 }
@@ -14,8 +28,16 @@ const nc = await connect({
   authenticator,
   ignoreAuthErrorAbort: true,
   maxReconnectAttempts: -1,
-  reconnectTimeWait: 500,
+  reconnectDelayHandler: pause,
 });
+failures = 0;
+(async () => {
+  for await (const status of nc.status()) {
+    if (status.type === "reconnect") {
+      failures = 0;
+    }
+  }
+})();
 const invoices = nc.subscribe("billing.events.alice.>");
 console.log((await nc.request("orders.create", "socks", { timeout: 5000 })).string());
 for await (const m of invoices) {

@@ -7,6 +7,7 @@
 # CI checks only the syntax of this file. "make clients" runs it where nats-py[nkeys] is installed.
 import asyncio
 import os
+import random
 from pathlib import Path
 
 import nats
@@ -31,16 +32,25 @@ async def log_in() -> Client:
     return nc
 
 
+def pause(failures: int) -> float:
+    """A random time that grows while logins fail. Without it, thousands of clients keep each other out after a restart of the server."""
+    return 0.25 + random.uniform(0, 0.5 if failures < 2 else 2 ** min(failures, 4))
+
+
 async def main() -> None:
     nc = await log_in()
     await show(await nc.request("orders.create", b"socks", timeout=5))
+    failures = 0
     while True:
-        await asyncio.sleep(0.5)
+        await asyncio.sleep(pause(failures))
         if nc.is_closed:
             try:
                 nc = await log_in()
+                failures = 0
             except (nats.errors.Error, OSError, asyncio.TimeoutError) as error:
                 print(error, flush=True)
+                if not isinstance(error, (ConnectionRefusedError, nats.errors.NoServersError)):
+                    failures += 1
 
 
 asyncio.run(main())

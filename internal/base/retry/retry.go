@@ -3,6 +3,7 @@ package retry
 
 import (
 	"context"
+	"math/rand/v2"
 	"time"
 )
 
@@ -61,4 +62,15 @@ func For(ctx context.Context, timeout, maxPause time.Duration, try func() (again
 			return err
 		}
 	}
+}
+
+// Reconnect returns the pause of a client before its next round over the servers. failures counts the rounds in which it has reached a server
+// and has not got in. A server that is down costs nothing to ask, and one failure is usual while the callout itself reconnects. More are a
+// sign of a herd, which gets in only if it spreads out.
+func Reconnect(failures int) time.Duration {
+	spread := 500 * time.Millisecond
+	if failures >= 2 {
+		spread = time.Second << min(failures, 4)
+	}
+	return 250*time.Millisecond + rand.N(spread)
 }

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	retryWait    = 250 * time.Millisecond // shorter than the clients' wait, so that the service reconnects first
+	retryWait    = 50 * time.Millisecond // shorter than the clients' wait, so that the service reconnects first
 	pingInterval = 5 * time.Second
 )
 
