@@ -88,12 +88,20 @@ func (p *Plane) revoke(ctx context.Context, r revocation) error {
 		}
 	}
 	if err := p.revokeKeys(ctx, r.creds); err != nil {
+		p.dropLogins(ctx, r)
 		return err
 	}
 	if err := p.evict(ctx, r.evictions()); err != nil {
 		return err
 	}
 	return p.markSessions(ctx, r.sessions)
+}
+
+// dropLogins begins the eviction of those who came through the callout. Their entries are revoked, so they need not wait for a server that
+// lacks the revocation of some key.
+func (p *Plane) dropLogins(ctx context.Context, r revocation) {
+	logins := revocation{creds: slices.DeleteFunc(slices.Clone(r.creds), func(c rows.Cred) bool { return c.Static.Account != "" })}
+	_ = p.evict(ctx, logins.evictions()) // the operation has failed, and repeats this
 }
 
 func (p *Plane) revokeRow(ctx context.Context, c rows.Cred) error {

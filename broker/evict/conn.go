@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -32,6 +33,7 @@ type Conn struct {
 
 	// TagsUnknown is set if this may be a login through a callout, and the server's release does not report the tags of such logins.
 	TagsUnknown bool
+	Leaf        bool // it is a leaf node connection; see [Config.Servers]
 }
 
 // Tag returns the value of the first tag "name:value", or "".
@@ -116,8 +118,8 @@ func (e *Evictor) connections(ctx context.Context, servers []server, accounts []
 		got, err := e.gather(ctx, "$SYS.REQ.ACCOUNT."+account+".CONNZ", body, allOf(servers))
 		failure = cmp.Or(failure, err)
 		for _, s := range servers {
-			if r := got[s.ID]; r != nil {
-				page, err := r.page(account, ask.User != "")
+			if r := got[s.ID]; r != nil && !e.lacksAccount(r, got) {
+				page, err := r.page(account, ask.User != "", e.config.Servers != nil)
 				conns, failure = append(conns, page...), cmp.Or(failure, err)
 			}
 		}
@@ -126,7 +128,7 @@ func (e *Evictor) connections(ctx context.Context, servers []server, accounts []
 }
 
 // page parses a CONNZ reply. The total of a filtered page is not checked, because older servers count connections before filtering.
-func (r *reply) page(account string, filtered bool) (conns []Conn, err error) {
+func (r *reply) page(account string, filtered, withLeaves bool) (conns []Conn, err error) {
 	s, data := r.Server, r.Data
 	switch {
 	case data.ServerID == "":
@@ -139,13 +141,14 @@ func (r *reply) page(account string, filtered bool) (conns []Conn, err error) {
 	showsTags := showsLoginTags(s.Version)
 	for _, info := range data.Connections {
 		switch {
-		case info.Kind == "Leafnode":
+		case info.Kind == "Leafnode" && !withLeaves:
 			err = fmt.Errorf("%w: server %s has a leaf node in account %s", ErrTopology, s.Name, account)
 		case info.CID == 0:
 			err = fmt.Errorf("%w: server %s listed a connection without an ID", ErrIncomplete, s.Name)
 		default:
 			c := Conn{ServerID: s.ID, ServerName: s.Name, CID: info.CID, Account: account, IP: info.IP, Start: info.Start,
 				Name: info.Name, User: info.User, UserKey: userKey(info.JWT), Tags: info.Tags, Subscriptions: info.Subs}
+			c.Leaf = info.Kind == "Leafnode"
 			c.TagsUnknown = !showsTags && c.UserKey == ""
 			conns = append(conns, c)
 		}
@@ -170,4 +173,10 @@ func userKey(token string) string {
 		return ""
 	}
 	return claims.Sub
+}
+
+// lacksAccount reports whether one of [Config.Servers] does not have an account that another has, as a leaf node may.
+func (e *Evictor) lacksAccount(r *reply, all replies) bool {
+	knows := func(r *reply) bool { return r.Data.ServerID != "" }
+	return e.config.Servers != nil && !knows(r) && slices.ContainsFunc(slices.Collect(maps.Values(all)), knows)
 }

@@ -35,7 +35,7 @@ const (
 // The errors that explain why it could not be verified that the connections are gone.
 var (
 	ErrIncomplete = errors.New("the scan is incomplete")            // a server was silent or its answer was unusable; retry
-	ErrTopology   = errors.New("unsupported topology")              // a gateway, a leaf node, or a server without JetStream
+	ErrTopology   = errors.New("unsupported topology")              // a leaf node, or a server outside JetStream's meta group
 	ErrUntagged   = errors.New("a connection cannot be identified") // see Conn.TagsUnknown
 	ErrReturns    = errors.New("the client keeps reconnecting")     // the client's credential is still valid
 )
@@ -48,6 +48,10 @@ type Config struct {
 
 	Wait    time.Duration // time between the first complete scan and the last; must exceed the auth timeout of every server
 	Timeout time.Duration // how long to wait for the answers to one request
+
+	// Servers replaces the meta group by the names of these servers, keyed by ID. The caller then answers for it that there are no others, also
+	// behind leaf nodes, which are listed like clients.
+	Servers map[string]string
 
 	// Only for [Evictor.Listeners].
 	Listening string  // the one of Accounts in which it looks; "" means all
@@ -124,9 +128,21 @@ func (e *Evictor) EvictFunc(ctx context.Context, match func(Conn) bool) (int, er
 	return e.evict(ctx, target{principal: "a matching client", match: match})
 }
 
+// Drop closes connections that a scan has found, and returns how many were still open. It does not verify that they stay away.
+func (e *Evictor) Drop(ctx context.Context, conns []Conn) (int, error) {
+	if e.config.Kicker == nil {
+		return 0, errNoKicker
+	}
+	run := eviction{Evictor: e, kicked: map[connID]bool{}, keys: map[string]bool{}}
+	err := run.drop(ctx, conns)
+	return run.dropped, err
+}
+
+var errNoKicker = errors.New("evict: no kicker connection")
+
 func (e *Evictor) evict(ctx context.Context, t target) (_ int, err error) {
 	if e.config.Kicker == nil {
-		return 0, errors.New("evict: no kicker connection")
+		return 0, errNoKicker
 	}
 	run := eviction{Evictor: e, target: t, kicked: map[connID]bool{}, keys: map[string]bool{}}
 	if err := run.first(ctx); err != nil {

@@ -17,6 +17,7 @@ import (
 
 const (
 	parallelKicks = 32
+	promptAnswer  = 300 * time.Millisecond
 	closeTime     = 50 * time.Millisecond // time for a server to stop listing a connection that it is closing
 )
 
@@ -34,10 +35,26 @@ type eviction struct {
 	keys    map[string]bool // user keys of the kicked static credentials
 }
 
-// first drops the target's current connections. It starts with a query by user name, which servers answer much faster: a login is named
-// after its principal. The tags still decide which connections are dropped.
+// first drops the target's current connections. If a server is silent, those on the others do not wait for it.
 func (v *eviction) first(ctx context.Context) error {
+	early := make(chan struct{})
+	timer := time.AfterFunc(promptAnswer, func() {
+		defer close(early)
+		hasty := Evictor{config: v.config}
+		hasty.config.Timeout = promptAnswer
+		servers, _ := hasty.roster(ctx)
+		_ = v.dropOn(ctx, servers) // only the whole roster's result counts
+	})
 	servers, failure := v.roster(ctx)
+	if !timer.Stop() {
+		<-early
+	}
+	return cmp.Or(failure, v.dropOn(ctx, servers))
+}
+
+// dropOn scans and drops once. It starts with a query by user name, which servers answer much faster: a login is named
+// after its principal. The tags still decide which connections are dropped.
+func (v *eviction) dropOn(ctx context.Context, servers []server) (failure error) {
 	for _, user := range []string{v.target.principal, ""} {
 		if user != "" && v.target.match != nil {
 			continue

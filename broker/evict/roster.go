@@ -5,6 +5,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
 // metaGroup is JetStream's group of servers as one member sees it. Older releases list the replicas on the leader only.
@@ -16,6 +19,9 @@ type metaGroup struct {
 
 // roster returns the servers that must answer a scan. With an error it returns the servers that did answer.
 func (e *Evictor) roster(ctx context.Context) ([]server, error) {
+	if given := e.config.Servers; given != nil {
+		return slice.Map(sorted.Keys(given), func(id string) server { return server{ID: id, Name: given[id]} }), nil
+	}
 	id, name := e.config.Observer.ConnectedServerId(), e.config.Observer.ConnectedServerName()
 	if id == "" {
 		return nil, fmt.Errorf("%w: the observer is not connected", ErrIncomplete)
@@ -47,12 +53,14 @@ func (got replies) has(name string) bool {
 	return false
 }
 
-// cluster returns the servers that answered from the same cluster as own. It filters out leaf nodes, which answer too if they share the system
-// account.
+// cluster returns the servers that answered from the cluster of own, or from another one in its meta group. It filters out leaf nodes, which
+// answer too if they share the system account.
 func (got replies) cluster(own *reply) []server {
 	var servers []server
 	for _, r := range got {
-		if r == own || own.Data.Meta != nil && r.Server.Cluster == own.Server.Cluster && r.Server.Domain == own.Server.Domain {
+		sameDomain := own.Data.Meta != nil && r.Server.Domain == own.Server.Domain
+		sameLeader := sameDomain && r.Data.Meta != nil && r.Data.Meta.Leader == own.Data.Meta.Leader
+		if r == own || sameLeader || sameDomain && r.Server.Cluster == own.Server.Cluster {
 			servers = append(servers, r.Server)
 		}
 	}
@@ -115,8 +123,10 @@ func (e *Evictor) checkLinks(ctx context.Context, servers []server, members []st
 		if stats == nil {
 			return fmt.Errorf("%w: STATSZ of server %s is empty", ErrIncomplete, s.Name)
 		}
-		if len(stats.Gateways) > 0 {
-			return fmt.Errorf("%w: server %s has a gateway to %s", ErrTopology, s.Name, stats.Gateways[0].Name)
+		for _, gateway := range stats.Gateways {
+			if !slices.ContainsFunc(servers, func(other server) bool { return other.Cluster == gateway.Name }) {
+				return fmt.Errorf("%w: server %s has a gateway to %s, which is not in its JetStream group", ErrTopology, s.Name, gateway.Name)
+			}
 		}
 		for _, route := range stats.Routes {
 			if !slices.Contains(members, route.Name) {

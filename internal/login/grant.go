@@ -2,6 +2,7 @@ package login
 
 import (
 	"cmp"
+	"encoding/base64"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -107,5 +109,23 @@ func (g *Grant) outsideInbox(id string) bool {
 func (g *Grant) EndBy(end time.Time) {
 	if end = end.Truncate(time.Second); !end.IsZero() && end.Before(g.Expires) {
 		g.TTL, g.Expires = g.TTL-g.Expires.Sub(end), end
+	}
+}
+
+// VersionTag returns the tag by which commands tell which version of a rule and its profile a login has.
+func (r *Rules) VersionTag(rule *Rule) string {
+	tag, known := r.versions.Load(rule)
+	if !known {
+		profile := issuer.Version{Contract: r.Contract, ID: r.Version}.Digest(rule.Profile.Name)
+		tag, _ = r.versions.LoadOrStore(rule, issuer.Tag(profile, r.Digests.ByRule[rule.ID]))
+	}
+	return tag.(string)
+}
+
+// Mark adds a tag, if the JWT has room for it.
+func (g *Grant) Mark(tag string) {
+	if size := g.JWTBytes + base64.RawURLEncoding.EncodedLen(len(tag)+len(`,""`)); size <= g.Gate {
+		g.Tags = append(slices.Clip(g.Tags), tag)
+		g.JWTBytes = size
 	}
 }

@@ -8,12 +8,14 @@ package login
 import (
 	"cmp"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 )
 
@@ -29,14 +31,17 @@ type Rules struct {
 	Signs    []string // extra accounts for which the service gets a signing key, even if no rule uses them
 	Revoked  []string // names of users whom no rule admits
 	Files    []string // the files and directories that it was loaded from
+	Version  string   // of Contract; see [issuer.Version]
+	Digests  issuer.Logins
 
 	// ChosenID returns the inbox id that a client has chosen. If it is nil, that is the user name.
 	ChosenID func(claims map[string]any, conn Connection) string
 	// Barred reports whether to refuse an identity whose required rows do not show its revocation yet. It may be nil.
 	Barred func(claims map[string]any) bool
 
-	judges judges
-	cache  cache
+	judges   judges
+	cache    cache
+	versions sync.Map // see VersionTag
 }
 
 // Rule grants a profile to the identities of one issuer that meet its conditions, or refuses them.
@@ -115,4 +120,9 @@ func InboxParam(p *contract.Profile) *contract.Param {
 		}
 	}
 	return nil
+}
+
+// Profiles returns the names of the profiles that the rules grant, sorted.
+func (r *Rules) Profiles() []string {
+	return sorted.Set(slice.Map(r.Granting(), func(rule *Rule) string { return rule.Profile.Name }))
 }

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 const principalTag = "principal"
@@ -117,4 +119,63 @@ func (r *Rule) claimsIn(name string) (claims map[string]any) {
 		}
 	}
 	return claims
+}
+
+// Produces is a stricter [Rule.CanName]: each part of the name must also be a value that its parameter can get.
+func (r *Rule) Produces(name string) bool {
+	if _, derived := Principal(r.Profile); derived || !r.CanName(name) {
+		return derived
+	}
+	if slices.ContainsFunc(r.Profile.Tags, r.variesInLength) {
+		return true
+	}
+	parts := strings.Split(name, ".")[1:]
+	if len(parts) != len(r.Profile.Tags) {
+		return false
+	}
+	for i, tag := range r.Profile.Tags {
+		if compile.CheckGrammar(r.Profile.TypeOf(tag).Grammar, parts[i]) != nil {
+			return false
+		}
+		if t, filled := r.Params[tag].(Template); filled && !t.decodes(parts[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+// variesInLength reports whether a tag may add no token to a name, or several.
+func (r *Rule) variesInLength(tag string) bool {
+	t := r.Profile.TypeOf(tag)
+	return r.Params[tag] == nil || t == nil || t.Kind != contract.TypeScalar || t.Grammar.Dotted
+}
+
+// decodes reports whether each part of a text that "|token" has filled is the encoding of something.
+func (t Template) decodes(text string) bool {
+	values, _ := t.split(text)
+	for i, value := range values {
+		_, encoded := t.Claims[i].Plain()
+		if _, valid := subject.Decode(value); encoded && !valid {
+			return false
+		}
+	}
+	return true
+}
+
+// NameOfID returns the name that the rule gives to a person, if text ends in their id as the issuer sends it. Otherwise it returns "".
+func (r *Rule) NameOfID(text string) string {
+	tags := r.Profile.Tags
+	parts := strings.SplitN(text, ".", len(tags)+1)
+	if len(tags) == 0 || len(parts) <= len(tags) {
+		return ""
+	}
+	t, _ := r.Params[tags[len(tags)-1]].(Template)
+	if len(t.Claims) != 1 {
+		return ""
+	}
+	name := subject.NameOfID(text, strings.Join(parts[:len(tags)], ".")+"."+t.Texts[0], t.Texts[1])
+	if _, encoded := t.Claims[0].Plain(); encoded && r.Produces(name) {
+		return name
+	}
+	return ""
 }

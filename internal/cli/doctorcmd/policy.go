@@ -91,7 +91,11 @@ func (c *DoctorCmd) applied(a *app.App, ct *contract.Contract, inDirectory bool,
 	case len(plan.Servers) == 0:
 		e.Unknown = "no server confirmed that it has the policy"
 	}
-	return doctorinput.Applied{Enforcement: e, Plan: plan, Command: command}
+	of := doctorinput.Applied{Enforcement: e, Plan: plan, Command: command}
+	if plan != nil {
+		of.Home = into.Home()
+	}
+	return of
 }
 
 // planTimeout is apply's default for --timeout.

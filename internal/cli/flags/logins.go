@@ -22,13 +22,14 @@ type LoginsFlags struct {
 	EnvFlag
 	DirFlag
 
-	first string // see Reloader
+	first       string // see Reloader
+	provisioned bool   // see [loader.Options]
 }
 
 // Load reads the files anew at each call. It refuses a policy that apply would refuse.
 func (f LoginsFlags) Load(a *app.App) (*login.Rules, error) {
 	rules, err := loader.Load(f.Logins, loader.Options{Contract: f.Contract, Topology: f.Topology, Space: f.Space, Dir: f.Dir, Usual: f.first,
-		Environment: f.Env, Home: otherHome(a)})
+		Environment: f.Env, Home: otherHome(a), Provisioned: f.provisioned})
 	if err != nil || !rules.Contract.Policy {
 		return rules, err
 	}
@@ -51,6 +52,7 @@ func (f *LoginsFlags) Files(more ...*string) []*string { return append(more, &f.
 // Reloader is [LoginsFlags.Load] for a service. Unless the file names a space, the rules stay with the space of the first call, whatever
 // spaces the directory gets later.
 func (f LoginsFlags) Reloader(a *app.App) func() (*login.Rules, error) {
+	f.provisioned = true
 	return func() (*login.Rules, error) {
 		rules, err := f.Load(a)
 		if err == nil && f.first == "" {

@@ -14,10 +14,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
-	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
@@ -62,8 +62,8 @@ func (c *calloutProvisionCmd) run(a *app.App) error {
 	plan, err := rollout.Callout{Options: c.Rollout(a, c.Yes, "provision?"), Target: into,
 		NoServer: func(plan *calloutsetup.Plan) string { return c.noServer(a.Work, plan) },
 		Extend:   func(plan *calloutsetup.Plan) (func() error, error) { return c.planReader(a, plan) }}.Run(req)
-	if home, has := into.(target.Target); has && plan != nil && (plan.Applied || !plan.Pending()) && !c.Plan && req.Policy.Policy {
-		err = cmp.Or(err, loader.Record(req.Request, target.State{Home: home.Home(), Policy: req.Space}, c.Logins))
+	if home, has := into.(target.Target); has && plan != nil && (plan.Applied || !plan.Pending()) && !c.Plan {
+		err = cmp.Or(err, issuer.Remember(req.Request, target.State{Home: home.Home(), Policy: req.Space}, c.Logins))
 	}
 	if plan != nil && c.JSON() {
 		return errors.Join(err, app.WriteJSON(a.Stdout, plan))

@@ -4,12 +4,15 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"github.com/nats-io/jwt/v2"
+
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
@@ -43,6 +46,8 @@ func (c *calloutProvisionCmd) planReader(a *app.App, plan *calloutsetup.Plan) (m
 	case c.Rotate:
 		plan.Change("~ %s: replaced", path)
 		plan.Note("the old credential of " + profile + " can read entries until it expires, or until you revoke it with cotalctl revoke")
+	case c.ended(had.Claims):
+		plan.Change("~ %s: replaced, as the servers no longer admit it", path)
 	case had.Due:
 		plan.Change("~ %s: renewed, as half of its lifetime has passed", path)
 	default:
@@ -64,4 +69,14 @@ func (c *calloutProvisionCmd) mintReader(a *app.App, plan *calloutsetup.Plan) er
 	}
 	plan.Applied = plan.Applied || err == nil
 	return err
+}
+
+// ended reports whether the directory has revoked the reader's credential, or has dropped the key that signed it.
+func (c *calloutProvisionCmd) ended(user *jwt.UserClaims) bool {
+	d, err := keydir.Open(c.Dir)
+	if err != nil || user == nil {
+		return false // the plan has opened the directory
+	}
+	account, err := d.Account(c.rules.Space, keydir.AccountID(c.rules.Topology.Accounts, c.rules.Reader.Account))
+	return err == nil && (account.Claims.IsClaimRevoked(user) || !account.Claims.DidSign(user))
 }

@@ -9,14 +9,11 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/cli/serve"
-	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
-	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/service"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
@@ -95,11 +92,10 @@ func (c *calloutServeCmd) service(a *app.App, p *serve.Process) (*service.Servic
 	}
 	c.Topology = cmp.Or(c.Topology, k.Topology)
 	reader := cmp.Or(c.Reader, filepath.Join(filepath.Dir(c.Keys), calloutkeys.ReaderFile))
-	return service.New(service.Config{Keys: k, Load: c.Reloader(a), Log: p.Log, Buffer: p.Buffer, Beacon: beacon,
+	load := asApplied(a, c.LoginsFlags, k, func(profiles []string) {
+		p.Log.Warn("serving the applied version, because the file grants more", "profiles", profiles, "hint", "apply the file, or name it with --contract")
+	})
+	return service.New(service.Config{Keys: k, Load: load, Log: p.Log, Buffer: p.Buffer, Reports: true,
 		Reader:  func() ([]byte, error) { return source.ReadFile(reader) },
 		Workers: c.Workers, Queue: c.Queue, Timeout: c.Timeout.Duration()})
-}
-
-func beacon(rules *login.Rules) string {
-	return calloutsetup.Beacon(rules.Contract, slice.Map(rules.Granting(), func(r *login.Rule) string { return r.Profile.Name }), rules.Revoked)
 }

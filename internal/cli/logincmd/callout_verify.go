@@ -71,8 +71,11 @@ func (c *calloutVerifyCmd) run(a *app.App) error {
 		return err
 	}
 	c.Topology = cmp.Or(c.Topology, req.Keys.Topology)
-	if req.Rules, err = c.Load(a); err != nil {
+	if req.Rules, err = asApplied(a, c.LoginsFlags, req.Keys, func([]string) {})(); err != nil {
 		return err
+	}
+	if at, found := recordsOf(a, c.LoginsFlags, req.Keys); found {
+		req.Records = &at
 	}
 	nc, err := c.connect(a, servers, req.Rules.Contract, req.Keys)
 	if err != nil {

@@ -10,6 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/apply/conf"
+	"github.com/cotalctl/cotalctl/internal/core/apply/nsc"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
@@ -90,6 +92,16 @@ func (f accessFlags) readFiles(a *app.App, c *access.Config) (err error) {
 	if err == nil && c.Keys.Topology != c.Rules.Topology.Name {
 		file.Topology = c.Keys.Topology
 		c.Rules, err = file.Load(a)
+	}
+	if err != nil {
+		return err
+	}
+	switch at, found := recordsOf(a, file, c.Keys); {
+	case !found:
+	case c.Keys.OperatorMode():
+		c.Remembered, err = nsc.Servers(at)
+	default:
+		c.Remembered, err = conf.Servers(at)
 	}
 	return err
 }

@@ -128,6 +128,9 @@ func (s *Set) Complete(ctx context.Context, o Search) error {
 	}
 }
 
+// Recount asks again, for a run that must notice servers which have joined since it began.
+func (s *Set) Recount(ctx context.Context) { s.count(ctx, firstWait) }
+
 func (s *Set) count(ctx context.Context, wait time.Duration) {
 	for _, l := range s.links {
 		_ = l.Count(ctx, wait, s.config.Now) // after an error the last count stands

@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -41,4 +42,18 @@ func (s Servers) As(creds string, now time.Time, more ...nats.Option) ([]nats.Op
 	}
 	user, _, err := Unexpired(creds, now)
 	return s.Within(append(user, more...)...), err
+}
+
+// LoginIn returns the option for the first user and password in a list of URLs, or nil.
+func LoginIn(urls string) nats.Option {
+	for text := range strings.SplitSeq(urls, ",") {
+		if text = strings.TrimSpace(text); !strings.Contains(text, "://") {
+			text = "nats://" + text
+		}
+		if parsed, err := url.Parse(text); err == nil && parsed.User != nil {
+			password, _ := parsed.User.Password()
+			return nats.UserInfo(parsed.User.Username(), password)
+		}
+	}
+	return nil
 }

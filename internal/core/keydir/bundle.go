@@ -133,6 +133,19 @@ func (b *Bundle) Check(space string) error {
 	return errors.Join(errs...)
 }
 
+// joinIssued adds the records of credentials that the directory lacks. Minting changes no account, so a copy that seems current may.
+func (d *Dir) joinIssued(space string, records map[string][]byte) error {
+	have, err := d.list(issuedRel(space))
+	if err != nil {
+		return err
+	}
+	missing := maps.Clone(records)
+	for _, name := range append(have, completeFile) {
+		delete(missing, name)
+	}
+	return d.writeTree(issuedRel(space), missing)
+}
+
 // Unpack writes a bundle's keys, files and accounts, but not space.yaml. This directory's operator signs the accounts. If keep is true, the
 // directory's version of the space stays. In both cases an existing account gets the revocations of both versions.
 func (d *Dir) Unpack(space string, b *Bundle, keep bool) error {
@@ -145,6 +158,8 @@ func (d *Dir) Unpack(space string, b *Bundle, keep bool) error {
 		if err := errors.Join(d.writeTree(issuedRel(space), b.Issued), d.writeTree(filepath.Join("spaces", space), b.Files)); err != nil {
 			return err
 		}
+	} else if err := d.joinIssued(space, b.Issued); err != nil {
+		return err
 	}
 	for _, id := range slices.Sorted(maps.Keys(b.Accounts)) {
 		if err := d.unpackAccount(space, id, b.Accounts[id], keep); err != nil {

@@ -96,3 +96,6 @@ func StoreContract(d *Dir, space, version string, texts map[string][]byte, now t
 	}
 	return err
 }
+
+// ContractsPath returns the path of a space's contract.json.
+func ContractsPath(dir, space string) string { return filepath.Join(dir, contractsRel(space)) }

@@ -19,6 +19,7 @@
 //	  spaces/<space>/contract.json        which version in contracts/ it was last provisioned with, unless that is embedded
 //	  spaces/<space>/gap.json             the time whose records were lost, as by a restore
 //	  spaces/<space>/creds/<name>.creds   credentials kept with the space
+//	  spaces/<space>/lockouts.jsonl       revocations in streams, which a restore repeats
 //	  spaces/<space>/log.jsonl            append-only log of each change, and of the doctor's result before it
 //	  servers.json                        the external servers that use these keys
 //	  server.conf                         a configuration that a stock nats-server runs unchanged

@@ -16,10 +16,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
-	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
@@ -320,5 +320,6 @@ func (r *Rollout) proveCallout() error {
 	} else if err != nil {
 		return err
 	}
-	return calloutsetup.Prove(r.req, r.plan, r.old, s.writer().Links, callout.Public, sorted.Keys(r.planner.Accounts))
+	want := issuer.Expected{Callout: callout.Public, Accounts: sorted.Keys(r.planner.Accounts)}
+	return want.Conclude(r.req, r.state, r.plan, r.old, issuer.On(s.writer().Links))
 }

@@ -217,9 +217,6 @@ func (s *Space) RevokeOutdated() (*Change, error) {
 		return nil, err
 	}
 	s.env.warnChanged(s.recorded, s.version)
-	if s.info.Plane {
-		fmt.Fprintln(s.env.Notes, "cotalctl: note: a plane issues under the contract that it started with; if that has changed, restart it and run this again")
-	}
 	denial := keydir.Denial{Users: map[string]jwt.RevocationList{}, Exact: true}
 	for _, o := range all {
 		if denial.Users[o.Account] == nil {

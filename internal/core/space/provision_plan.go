@@ -11,12 +11,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
 
 // spacePlanner makes the plan of provision space. [accountUpdate.provision] carries it out.
 type spacePlanner struct {
 	*Space
+	replaced *contract.Contract // the contract in force, if this run changes it
 	accounts *accountUpdate
 	system   *systemEdit
 	head     []provision.Action // those that come before the stores
@@ -63,6 +65,7 @@ func (p *spacePlanner) readVersions() error {
 			Text: "the version in force cannot be read, so waiting messages may lose their reader unnoticed"})
 		return nil
 	}
+	p.replaced = was
 	old, errOld := assess.NewVersion(was, placed, p.name, p.recorded.Replicas)
 	next, errNext := assess.NewVersion(p.contract, p.topology, p.name, p.info.Replicas)
 	if err = cmp.Or(errOld, errNext); err == nil {

@@ -319,3 +319,17 @@ func (r *Resident) valid(keep func(keydir.Issued) bool) (found []keydir.Issued, 
 	}
 	return found, nil
 }
+
+// Outdated reports whether the space has been provisioned with another contract since it was opened.
+func (r *Resident) Outdated() bool {
+	stored, err := keydir.ContractsOf(r.record.Dir, r.Name)
+	if err != nil || stored.Current == "" || stored.Current == versionOr(r.version, r.record.Contract) {
+		return false
+	}
+	rec, err := recordIn(r.Dir, r.record.Dir, r.Name) // it is written last
+	if err != nil {
+		return false
+	}
+	version, err := rec.version()
+	return err == nil && versionOr(version, rec.Contract) != versionOr(r.version, r.record.Contract)
+}

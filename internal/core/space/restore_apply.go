@@ -27,7 +27,7 @@ func (i *importer) apply() error {
 	if err := target.InTurn(steps...); err != nil || i.want.StayShut {
 		return err
 	}
-	err := target.InTurn(i.settleCredentials, i.Reopen)
+	err := target.InTurn(i.settleCredentials, i.repeatLockouts, i.Reopen)
 	if err != nil {
 		fmt.Fprintln(i.env.Notes, "cotalctl: note: the streams are restored, but clients may be unable to connect until you run this again")
 	}

@@ -82,6 +82,9 @@ func (s *Space) RevokeAll(all []*Revocation, account string, stop bool) (*Change
 		fmt.Fprintln(s.env.Notes, "cotalctl: note: the principal's secrets and login tokens stay valid; revoke them with cotalctl login revoke NAME")
 	} else if s.info.Callout {
 		fmt.Fprintln(s.env.Notes, "cotalctl: note: "+apply.TokensStay)
+		if slices.Contains(t.users, jwt.All) {
+			fmt.Fprintln(s.env.Notes, "cotalctl: note: if the callout has a reader, logins that require an entry fail until cotalctl callout provision renews it")
+		}
 	}
 	plan, err := s.planDenial(planned)
 	if err != nil {

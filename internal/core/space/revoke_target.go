@@ -1,6 +1,7 @@
 package space
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -110,11 +111,12 @@ func (r *resolver) inFile(path string) (revokeTarget, error) {
 // byNameOrID also takes the id with which a user of a policy was minted, as in web.alice@example.com.
 func (r *resolver) byNameOrID(name string) (revokeTarget, error) {
 	named, err := r.byName(name)
-	profile, id, _ := strings.Cut(name, ".")
-	if err != nil || !r.contract.Policy || subject.Encode(id) == id {
+	profile, _, _ := strings.Cut(name, ".")
+	encoded := cmp.Or(subject.NameOfID(name, profile+".", ""), name)
+	if err != nil || !r.contract.Policy || encoded == name {
 		return named, err
 	}
-	minted, err := r.byName(profile + "." + subject.Encode(id))
+	minted, err := r.byName(encoded)
 	switch {
 	case len(named.users) == 0:
 		return minted, err

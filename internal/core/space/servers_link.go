@@ -58,26 +58,34 @@ func (v *servers) link() error {
 	return nil
 }
 
+// KnownBrokers returns where a directory looks for its servers, and which it expects.
+func KnownBrokers(d *keydir.Dir, req Request) (brokers.Config, error) {
+	known, err := keydir.KnownTo(d)
+	forget(&known, req.forget...)
+	roll := census.Roll{Memory: known.Declare(req.ownLogins...), Stated: req.stated, Lag: census.ResolverLag, Forgets: req.forgetCommand,
+		Exempts: func(leaf string) string { return req.forgetCommand(leaf) + " --own-logins" }}
+	return brokers.Config{Roll: roll, Recorded: slice.Map(known.Servers, func(s keydir.Server) string { return s.Address })}, err
+}
+
 func (v *servers) config() (brokers.Config, error) {
-	known, err := keydir.KnownTo(v.dir)
-	forget(&known, v.req.forget...)
-	roll := census.Roll{Memory: known.Declare(v.req.ownLogins...), Stated: v.req.stated, Lag: census.ResolverLag, Forgets: v.forgetCommand,
-		Exempts: func(leaf string) string { return v.forgetCommand(leaf) + " --own-logins" }}
+	c, err := KnownBrokers(v.dir, v.req)
 	if fit := v.req.Fit; fit != nil {
-		roll.Stated.Servers = fit.Servers
-		roll.Stated.Clusters = fit.Cluster
-		roll.Stated.Skip = fit.SkipDoctor != "" && !v.strict
+		c.Roll.Stated.Servers = fit.Servers
+		c.Roll.Stated.Clusters = fit.Cluster
+		c.Roll.Stated.Skip = fit.SkipDoctor != "" && !v.strict
 	}
-	c := brokers.Config{Roll: roll, URLs: strings.Split(v.url, ","), Dial: v.linkTo, Timeout: v.timeout, Now: v.env.Now,
-		Recorded: slice.Map(known.Servers, func(s keydir.Server) string { return s.Address })}
+	c.URLs = strings.Split(v.url, ",")
+	c.Dial = v.linkTo
+	c.Timeout = v.timeout
+	c.Now = v.env.Now
 	if b := v.env.batch; b != nil {
 		c.Cached = b.greeted.get
 	}
 	return c, err
 }
 
-func (v *servers) forgetCommand(name string) string {
-	return "cotalctl broker forget " + show.Arg(name) + " --dir " + show.Arg(v.req.Dir)
+func (r Request) forgetCommand(name string) string {
+	return "cotalctl broker forget " + show.Arg(name) + " --dir " + show.Arg(r.Dir)
 }
 
 // linkTo connects to another broker of the directory.
@@ -229,5 +237,6 @@ func (v *servers) behind() (lines []string, err error) {
 			}
 		}
 	}
-	return lines, nil
+	issuers, err := v.issuersBehind()
+	return append(lines, issuers...), err
 }

@@ -101,10 +101,20 @@ func (v *servers) noteSilent() error {
 	for _, at := range silent {
 		if !slices.ContainsFunc(known.Seen, func(k census.Seen) bool { return k.Address == at }) {
 			fmt.Fprintf(v.env.Notes, "cotalctl: note: no server answers at %s; if one starts there, run this again, and otherwise %s\n",
-				at, v.forgetCommand(at))
+				at, v.req.forgetCommand(at))
 		}
 	}
 	return nil
+}
+
+// RememberServers stores what a command that has opened no [Space] has found out.
+func RememberServers(env *Env, d *keydir.Dir, roll census.Roll) error {
+	return env.writerOf(d, "", recordWait).Update(env.Context, func(accounts.Record) error {
+		return keydir.EditKnown(d, func(k *keydir.Known) {
+			roll.Memory = k.Memory
+			k.Memory = roll.Remembered()
+		})
+	})
 }
 
 // recordWait is how long RecordConfig waits for the directory's lock.

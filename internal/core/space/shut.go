@@ -20,7 +20,7 @@ import (
 
 // A shut account (see [Space.Shut]) accepts no connection, not even cotalctl's. cotalctl connects instead to a temporary account that
 // imports these subjects (ADR 102).
-var passage = keydir.Passage{Services: []string{snapshot.API, snapshot.Acks}, Out: snapshot.Delivery, In: snapshot.Chunks}
+var passage = keydir.Passage{Services: []string{snapshot.API, snapshot.Acks, snapshot.Entries}, Out: snapshot.Delivery, In: snapshot.Chunks}
 
 const passagePrefix = "shut."
 

@@ -141,9 +141,6 @@ func (p *spacePlanner) contractActions() ([]provision.Action, error) {
 			}
 		}
 		changed.Diff = append(changed.Diff, p.leftBehind(stored)...)
-		if p.info.Plane {
-			changed.Diff = append(changed.Diff, "restart the plane, which issues credentials under the version that it started with")
-		}
 		actions = append(actions, changed)
 	}
 	all, err := outdated(p.dir, p.recorded, p.contract, next, p.env.Now())

@@ -14,6 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/evict"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
 )
@@ -81,9 +82,16 @@ func (c Coverage) exitCode(findings []Problem) int {
 
 const seeDocs = "see cotalctl explain rotation#revoke-a-login"
 
-// connections lists the live connections, except this command's own, and except any whose tags the server does not report.
+// connections is [Session.reachable] once all servers are accounted for.
 func (s *Session) connections(ctx context.Context, coverage *Coverage) []Identity {
-	conns, err := s.evictor.Sweep(ctx, func(c evict.Conn) bool { return !s.owns(c) })
+	s.complete(ctx, coverage)
+	return s.reachable(ctx, coverage)
+}
+
+// reachable lists the live connections, except this command's own, and except any whose tags the server does not report.
+func (s *Session) reachable(ctx context.Context, coverage *Coverage) []Identity {
+	conns, err := s.sweep(ctx, sorted.Keys(s.accounts)...)
+	conns = slices.DeleteFunc(conns, s.owns)
 	coverage.missServers(err)
 	holders, old := []Identity{}, map[string]bool{}
 	for _, c := range conns {

@@ -43,13 +43,19 @@ func (s *Session) connectReader(ctx context.Context) (*nats.Conn, error) {
 }
 
 func (s *Session) connect(ctx context.Context, d duty) (*nats.Conn, error) {
-	url, options := s.Server, slices.Concat(s.Options, []nats.Option{nats.Name("cotalctl login"), connect.Quiet(), nats.NoReconnect()})
-	if d.account != contract.SystemAccount || d.file != "" || !strings.Contains(url, "@") {
+	return s.connectTo(ctx, s.Server, d)
+}
+
+func (s *Session) connectTo(ctx context.Context, url string, d duty) (*nats.Conn, error) {
+	options := slices.Concat(s.Options, []nats.Option{nats.Name("cotalctl login"), connect.Quiet(), nats.NoReconnect(), nats.DontRandomize()})
+	if d.account != contract.SystemAccount || d.file != "" || !strings.Contains(s.Server, "@") {
 		user, err := s.credential(d)
 		if err != nil {
 			return nil, err
 		}
 		url, options = connect.Redacted(url), append(options, user...)
+	} else {
+		options = append(options, connect.LoginIn(s.Server))
 	}
 	nc, err := connect.To(ctx, url, options...)
 	if err != nil {

@@ -4,6 +4,9 @@ import (
 	"context"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/login"
 )
 
 // Listing is the answer of [Session.List].
@@ -20,9 +23,10 @@ func (l *Listing) ExitCode() int { return l.exitCode(nil) }
 // set.
 func (s *Session) List(ctx context.Context, name string, all bool) *Listing {
 	l := &Listing{Schema: "cotalctl/login-list/v1"}
+	ofID := slice.Map(s.Rules.Granting(), func(rule *login.Rule) string { return rule.NameOfID(name) })
 	l.Connections = slices.DeleteFunc(s.connections(ctx, &l.Coverage), func(h Identity) bool {
 		if name != "" {
-			return h.Name != name && !strings.HasSuffix(h.Name, "."+name)
+			return h.Name != name && !strings.HasSuffix(h.Name, "."+name) && !slices.Contains(ofID, h.Name)
 		}
 		return !all && s.isService(h)
 	})

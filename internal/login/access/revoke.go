@@ -1,17 +1,19 @@
 package access
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/evict"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
-	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
@@ -62,8 +64,11 @@ func (s *Session) Revoke(ctx context.Context, name string, keys []string) (*Revo
 		revoke = s.revokeByPlane
 	}
 	// Ignore servers that do not answer, so that the rows are revoked without delay. The final scan reports those servers.
-	if err := revoke(ctx, r, refs, s.connections(ctx, new(Coverage))); err != nil {
+	if err := revoke(ctx, r, refs, s.reachable(ctx, new(Coverage))); err != nil {
 		return nil, err
+	}
+	if roll := s.brokers.Roll(); s.dir != nil && roll.HasGaps() {
+		_ = space.RememberServers(s.Env, s.dir, roll) // this run fails anyway; the next must miss a leaf node even if that has left by then
 	}
 	issued, err := s.issued()
 	r.StaticChecked = s.dir != nil && err == nil
@@ -116,6 +121,11 @@ func (s *Session) revokeByPlane(ctx context.Context, r *Revocation, refs []login
 }
 
 func (s *Session) revokeHere(ctx context.Context, r *Revocation, refs []login.Ref, before []Identity) (err error) {
+	if r.Name != "" {
+		if r.Name, err = s.readName(r.Name, before); err != nil {
+			return err
+		}
+	}
 	if s.listsAsRevoked(r.Name) {
 		return s.revokeByName(ctx, r, before)
 	}
@@ -128,22 +138,60 @@ func (s *Session) revokeHere(ctx context.Context, r *Revocation, refs []login.Re
 	if err != nil {
 		return err
 	}
-	if err := s.checkKnown(ctx, rows.New(reader), r.Name, refs, before); err != nil {
+	early := make(chan int, 1)
+	slow := time.AfterFunc(slowWrite, func() { early <- s.dropSeen(ctx, admittedBy(refs, before)) })
+	if err = s.checkKnown(ctx, rows.New(reader), r.Name, refs, before); err == nil {
+		err = s.revokeRows(ctx, r, refs, reader, writer)
+	}
+	if !slow.Stop() {
+		r.Dropped += <-early
+	}
+	if err != nil {
 		return err
 	}
+	s.drop(ctx, r)
+	if instances, _ := s.instances(ctx); lagging(instances) != nil { // its rules may require no entry; drop has reported a silent server
+		r.missCallout(lagging(instances), s.file.File)
+	}
+	return nil
+}
+
+// slowWrite is how long connections stay while their entries cannot be written, as during an election. No login can read them then either.
+const slowWrite = 750 * time.Millisecond
+
+func admittedBy(refs []login.Ref, connected []Identity) []Identity {
+	return slice.Filter(connected, func(h Identity) bool {
+		return slices.ContainsFunc(h.Rows, func(ref login.Ref) bool { return slices.Contains(refs, ref) })
+	})
+}
+
+func (s *Session) revokeRows(ctx context.Context, r *Revocation, refs []login.Ref, reader, writer *nats.Conn) error {
 	for _, ref := range refs {
 		changed, err := rows.Revoke(ctx, reader, writer, s.Rules, ref)
 		switch {
 		case err == nil:
 			r.Rows = append(r.Rows, Row{ref, changed})
+			s.remember(ref)
 		case len(r.Rows) == 0:
 			return err
 		default:
 			r.miss(Problem{Reason: "rows", Detail: err.Error(), Hint: "run it again with --row " + ref.Key})
 		}
 	}
-	s.drop(ctx, r)
 	return nil
+}
+
+// remember records a revoked entry in the directory, so that a restore does not undo it.
+func (s *Session) remember(ref login.Ref) {
+	if s.dir == nil {
+		return
+	}
+	bucket, _ := rows.Revocable(s.Rules, ref) // prepare has checked it
+	account := keydir.AccountID(s.Rules.Topology.Accounts, s.Rules.Reader.Account)
+	err := keydir.AddLockout(s.Dir, s.Rules.Space, keydir.Lockout{At: s.Now(), Kind: keydir.RevokedEntry, Account: account, Bucket: bucket, Key: ref.Key})
+	if err != nil {
+		fmt.Fprintf(s.Env.Notes, "cotalctl: warning: repeat this after a restore, because it is not on record: %s\n", err)
+	}
 }
 
 // prepare checks the rows and opens all connections before the first write, so that a revocation does not stop halfway.
@@ -165,17 +213,12 @@ func (s *Session) prepare(ctx context.Context, refs []login.Ref) (reader, writer
 	return reader, writer, err
 }
 
-func (s *Session) connectKicker(ctx context.Context) (err error) {
-	kick := duty{"drop connections", "--kicker-creds", cmp.Or(s.Kicker, s.Observer), contract.SystemAccount, []string{"$SYS.REQ.SERVER.ANY.KICK"}}
-	if s.scan.Kicker, err = s.connect(ctx, kick); err == nil {
-		s.evictor, err = evict.New(s.scan)
-	}
-	return err
-}
-
 // drop disconnects the revoked logins. It skips static users of the same name, which would reconnect at once.
 func (s *Session) drop(ctx context.Context, r *Revocation) {
-	dropped, err := s.evictor.EvictFunc(ctx, func(c evict.Conn) bool {
+	var reporting sync.Mutex
+	match := func(c evict.Conn) bool {
+		reporting.Lock()
+		defer reporting.Unlock()
 		h := s.holderOf(c)
 		if c.TagsUnknown || !r.concerns(h) || s.owns(c) {
 			return false
@@ -184,8 +227,13 @@ func (s *Session) drop(ctx context.Context, r *Revocation) {
 			r.reportOtherAccess(h)
 		}
 		return h.Kind == kindLogin
-	})
-	r.Dropped = dropped
+	}
+	dropped, err := s.evict(ctx, match)
+	r.Dropped += dropped
+	if s.complete(ctx, &r.Coverage) {
+		dropped, err = s.evict(ctx, match)
+		r.Dropped += dropped
+	}
 	r.missServers(err)
 }
 

@@ -47,14 +47,7 @@ func (s *Session) rowsOf(r *Revocation, connected []Identity) (refs []login.Ref,
 	case len(r.Findings) > 0:
 		return nil, exit.Refused(fmt.Errorf("%s; nothing was changed", r.Findings[0].Detail), r.Findings[0].Hint)
 	}
-	hint := checkName + "; cotalctl revoke revokes a static user"
-	for _, profile := range sorted.Keys(s.Rules.Contract.Profiles) {
-		if full := profile + "." + r.Name; len(s.Rules.RowsOf(full)) > 0 {
-			hint = "did you mean " + full + "? " + hint
-			break
-		}
-	}
-	return nil, exit.Refused(fmt.Errorf("no rule produces the name %.200q", r.Name), hint)
+	return nil, s.errNoRule(r.Name)
 }
 
 func openRule(rule *login.Rule, name string, connected []Identity) Problem {

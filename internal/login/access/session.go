@@ -5,18 +5,21 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/evict"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
-	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
+	"github.com/cotalctl/cotalctl/internal/core/brokers"
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 // Plane is a process that is the only writer of the rows. It also keeps rows for static credentials.
@@ -30,11 +33,12 @@ type Plane interface {
 
 // Config names the rules, the servers and the credentials to use. Missing credentials come from the space directory.
 type Config struct {
-	Rules *login.Rules
-	Keys  *calloutkeys.Keys // source of the account ids; if nil, they come from the space directory
-	Dir   string
-	Env   *space.Env
-	Plane Plane // may be nil
+	Rules      *login.Rules
+	Keys       *calloutkeys.Keys // source of the account ids; if nil, they come from the space directory
+	Dir        string
+	Env        *space.Env
+	Plane      Plane         // may be nil
+	Remembered census.Memory // what apply knows of the servers of a target that is no directory
 
 	Server                           string // the URL may include a system user and password
 	Options                          []nats.Option
@@ -50,33 +54,25 @@ type Session struct {
 	dir      *keydir.Dir       // nil if no directory has the accounts
 	accounts map[string]string // maps the server's account id to the contract's account name
 	conns    []*nats.Conn
-	scan     evict.Config
-	evictor  *evict.Evictor
+	brokers  *brokers.Set
+	kickers  map[*accounts.Link]*nats.Conn
+	began    time.Time
+
+	file        issuer.Logins // as last read
+	bearerNames func() []string
 }
 
 // Open connects to the system account.
 func Open(ctx context.Context, c Config) (_ *Session, err error) {
-	s := &Session{Config: c, accounts: map[string]string{}}
+	s := &Session{Config: c, accounts: map[string]string{}, kickers: map[*accounts.Link]*nats.Conn{}, began: time.Now(), file: c.Rules.Digests}
+	s.bearerNames = sync.OnceValue(s.nameBearers)
 	if err := s.findAccounts(); err != nil {
 		return nil, err
 	}
 	if s.dir != nil && c.Observer == "" && !strings.Contains(c.Server, "@") {
 		space.RenewSystem(c.Env, space.Request{Dir: c.Dir, Server: c.Server, Options: c.Options, Timeout: c.Timeout})
 	}
-	s.scan = evict.Config{Accounts: sorted.Keys(s.accounts), Timeout: c.Timeout, Wait: evict.DefaultWait}
-	subjects := []string{"$SYS.REQ.SERVER.PING.JSZ", "$SYS.REQ.SERVER.PING.STATSZ"}
-	for _, account := range s.scan.Accounts {
-		subjects = append(subjects, "$SYS.REQ.ACCOUNT."+account+".CONNZ")
-	}
-	if s.scan.Observer, err = s.connect(ctx, duty{"list connections", "--creds", c.Observer, contract.SystemAccount, subjects}); err != nil {
-		return nil, err
-	}
-	if c.AuthTimeout != 0 {
-		s.scan.Wait = c.AuthTimeout + time.Second
-	} else if s.scan.Observer.TLSRequired() {
-		s.scan.Wait += time.Second
-	}
-	if s.evictor, err = evict.New(s.scan); err != nil {
+	if err := s.openBrokers(ctx); err != nil {
 		s.Close()
 		return nil, err
 	}

@@ -103,3 +103,16 @@ type authority struct {
 	name  string
 	roots *x509.CertPool
 }
+
+// LastCA returns the CA certificate of an issuer of certificates that expires last, or nil.
+func (i Issuer) LastCA() (last *x509.Certificate) {
+	if i.Kind != Certificate {
+		return nil
+	}
+	for block, rest := pem.Decode(i.CA); block != nil; block, rest = pem.Decode(rest) {
+		if c, err := x509.ParseCertificate(block.Bytes); err == nil && (last == nil || c.NotAfter.After(last.NotAfter)) {
+			last = c
+		}
+	}
+	return last
+}

@@ -93,6 +93,7 @@ func (s *ruleset) waitForKeys() {
 type Decision struct {
 	*login.Grant
 	Who     identity.Identity // set whenever the identity was verified, even if the rules refuse it
+	Rules   *login.Rules      // those that have decided
 	UserKey string
 	At      time.Time
 }
@@ -119,7 +120,7 @@ func (r *Rules) Match(ctx context.Context, p identity.Presented) error {
 
 // DecideFor is [Rules.Decide] for an identity that is already verified.
 func DecideFor(rules *login.Rules, who identity.Identity, conn login.Connection) (d Decision, err error) {
-	d = Decision{Who: who, UserKey: conn.UserKey, At: time.Now()}
+	d = Decision{Who: who, Rules: rules, UserKey: conn.UserKey, At: time.Now()}
 	d.Grant, err = rules.Decide(&who, conn, d.At)
 	return d, err
 }

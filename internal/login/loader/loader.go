@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -27,6 +28,7 @@ type Options struct {
 	Dir                       string             // the space directory, which may be absent
 	Usual                     string             // the space of the directory to use if neither Space nor the file names one
 	Loaded                    *contract.Contract // used in place of any other, in its default topology
+	Provisioned               bool               // unless a contract is named, take the one in force, and not its files
 }
 
 type loader struct {
@@ -79,7 +81,9 @@ func Parse(path string, data []byte, o Options) (*login.Rules, error) {
 	if err := l.report.Err(); err != nil {
 		return nil, err
 	}
-	return l.rules, nil
+	var err error
+	l.rules.Digests, err = issuer.ReadLogins(path, data)
+	return l.rules, err
 }
 
 // path resolves a path relative to the logins file.
@@ -114,9 +118,20 @@ func (l *loader) contract(name source.Node, o Options) error {
 			"name its file with contract: FILE, or apply the policy first")
 		return l.report.Err()
 	}
+	if o.Provisioned && o.Contract == "" {
+		r.Files = append(r.Files, space.RecordFiles(record)...)
+		if filepath.IsAbs(record.Contract) {
+			if o.Contract, err = space.InForce(record); err != nil {
+				return err
+			}
+		}
+	}
 	choice := space.Choice{Contract: o.Contract, Topology: o.Topology, Environment: o.Environment}
 	r.Contract, r.Topology, r.Space, err = choice.LoadFor(space.Place{Dir: o.Dir, Space: o.Space, Home: o.Home}, space.MayBeFree)
 	from := cmp.Or(o.Contract, record.Contract)
+	if err == nil && !r.Contract.Policy {
+		r.Version = space.VersionOf(from)
+	}
 	if err != nil || slices.Contains(matrix.EmbeddedNames(), from) {
 		return err
 	}

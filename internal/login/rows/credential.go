@@ -17,8 +17,9 @@ import (
 // Credential is the parsed credential of the user that reads required rows.
 type Credential struct {
 	Options []nats.Option
-	Expires time.Time // zero if it never expires
-	Due     bool      // half of its lifetime has passed
+	Claims  *jwt.UserClaims // nil for a seed
+	Expires time.Time       // zero if it never expires
+	Due     bool            // half of its lifetime has passed
 }
 
 // ParseCredential parses a .creds file, or an nkey seed for a server without JWTs. Its errors never quote the text.
@@ -43,6 +44,7 @@ func ParseCredential(rules *login.Rules, text []byte, now time.Time) (c Credenti
 	if !slices.Contains(claims.Tags, "profile:"+g.Profile.Name) {
 		return c, errors.New("it is not a credential of profile " + g.Profile.Name)
 	}
+	c.Claims = claims
 	if claims.Expires != 0 {
 		c.Due = 2*now.Unix() >= claims.IssuedAt+claims.Expires
 		if c.Expires = time.Unix(claims.Expires, 0); !c.Expires.After(now) {

@@ -38,8 +38,11 @@ type Reader struct {
 // New returns a reader on a connection of the rules' reader profile.
 func New(nc *nats.Conn) *Reader { return &Reader{nc: nc} }
 
+// Connected reports whether a server has admitted the reader.
+func (r *Reader) Connected() bool { return r != nil && r.nc.IsConnected() }
+
 func (r *Reader) store(ctx context.Context, bucket string) (*ledger.Store, error) {
-	if r == nil || !r.nc.IsConnected() {
+	if !r.Connected() {
 		return nil, errors.New("the reader is not connected")
 	}
 	s, ok := r.stores.Load(bucket)

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 	"github.com/cotalctl/cotalctl/internal/login/live"
@@ -48,9 +49,9 @@ func (s *Service) admit(ctx context.Context, request *jwt.AuthorizationRequest) 
 	if err := checkLimits(grant.Profile, request); err != nil {
 		return answer, err
 	}
-	select {
-	case s.reader.used <- struct{}{}:
-	default:
+	wake.Up(s.reader.used)
+	if s.config.Reports {
+		grant.Mark(grant.Rules.VersionTag(grant.Rule))
 	}
 	user, err := grant.Mint(ctx, s.reader.rows.Load(), s.signers[grant.Account])
 	if err != nil {

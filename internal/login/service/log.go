@@ -16,6 +16,7 @@ const ruleKey = "rule"
 // contain the token.
 func (s *Service) observe(o callout.Outcome) {
 	s.metrics.count(o)
+	s.herd.count(o)
 	level, message, attrs := slog.LevelInfo, "admitted", make([]slog.Attr, 0, 16)
 	if o.Refusal != nil {
 		level, message = slog.LevelWarn, "refused"

@@ -25,7 +25,7 @@ type metrics struct {
 	fetches           *prometheus.CounterVec
 	duration          prometheus.Histogram
 	stale, loaded     prometheus.Gauge
-	unreadable        prometheus.Gauge
+	unreadable, herd  prometheus.Gauge
 	readerExpiry      prometheus.Gauge
 }
 
@@ -43,6 +43,7 @@ func newMetrics(ready func() bool, log *daemon.LogBuffer) *metrics {
 		stale:  add.NewGauge(prometheus.GaugeOpts{Name: "rules_stale", Help: "1 if the last reload failed and older rules are active."}),
 		loaded: add.NewGauge(prometheus.GaugeOpts{Name: "rules_loaded_timestamp_seconds", Help: "When the active rules were loaded."}),
 
+		herd:       add.NewGauge(prometheus.GaugeOpts{Name: "herd", Help: "1 while a herd of clients is not getting in."}),
 		unreadable: add.NewGauge(prometheus.GaugeOpts{Name: "rows_unreadable", Help: "1 if a bucket of required entries failed its last check."}),
 		readerExpiry: add.NewGauge(prometheus.GaugeOpts{Name: "reader_expiry_timestamp_seconds",
 			Help: "When the reader's credential expires; 0 if it never does."}),

@@ -11,12 +11,15 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/broker/ledger"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/wake"
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/live"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
@@ -29,16 +32,18 @@ const (
 
 // reader is the second connection of the service, with which it reads required rows.
 type reader struct {
-	rows atomic.Pointer[rows.Reader]
-	used chan struct{} // signaled at each login
+	rows  atomic.Pointer[rows.Reader]
+	used  chan struct{}               // signaled at each login
+	state atomic.Pointer[issuer.Need] // as of the last check
 
 	mu      sync.Mutex
 	dial    func(login []nats.Option) (*nats.Conn, error) // set while Run runs
 	conn    *nats.Conn
-	text    []byte       // the credential of conn
-	rules   *login.Rules // the rules that text was checked against
-	expires time.Time    // expiry of the credential in text
-	failure string       // the last error that was logged
+	text    []byte          // the credential of conn
+	rules   *login.Rules    // the rules that text was checked against
+	expires time.Time       // expiry of the credential in text
+	claims  *jwt.UserClaims // of that credential; nil for a seed
+	failure string          // the last error that was logged
 }
 
 // ReadWith sets the connection for reading required rows, for callers that do not use [Service.Run]. The caller closes it.
@@ -115,7 +120,15 @@ func (s *Service) refreshReader(ctx context.Context) (err error) {
 	} else {
 		s.metrics.unreadable.Set(0)
 	}
-	switch err = cmp.Or(err, unproved); {
+	err = cmp.Or(err, unproved)
+	state := issuer.Need{Down: unproved != nil, Error: textOf(err)}
+	if r.claims != nil && s.config.People == nil { // a plane renews its own
+		state.From = r.claims.IssuedAt
+		state.Until = r.claims.Expires
+	}
+	r.state.Store(&state)
+	wake.Up(s.changed)
+	switch {
 	case ctx.Err() != nil:
 	case err != nil && err.Error() != r.failure:
 		r.failure = err.Error()
@@ -176,6 +189,7 @@ func (s *Service) connectReader(ctx context.Context, rules *login.Rules) error {
 		s.log.Info("reader renewed")
 	}
 	r.conn, r.text, r.rules, r.expires = conn, text, rules, credential.Expires
+	r.claims = credential.Claims
 	r.rows.Store(next)
 	s.metrics.readerExpiry.Set(float64(max(credential.Expires.Unix(), 0)))
 	return nil
@@ -195,4 +209,15 @@ func (s *Service) prepareReader(old, next *login.Rules) error {
 		}
 	}
 	return s.prove(context.Background(), r.rows.Load(), next)
+}
+
+// noticeReader is an option of the reader's connection. It has the report and the next check follow a disconnect at once.
+func (s *Service) noticeReader(o *nats.Options) error {
+	disconnected := o.DisconnectedErrCB
+	o.DisconnectedErrCB = func(conn *nats.Conn, err error) {
+		disconnected(conn, err)
+		wake.Up(s.changed)
+		wake.Up(s.reader.used)
+	}
+	return nil
 }

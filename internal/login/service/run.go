@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 )
 
@@ -24,7 +25,7 @@ const (
 func (s *Service) Run(ctx context.Context, servers string, options []nats.Option, attrs ...any) error {
 	closed := make(chan struct{})
 	own := []nats.Option{s.config.Keys.Login(), nats.ErrorHandler(s.connectionError)}
-	own = slices.Concat(reconnectForever("cotalctl callout", s.log), own, options)
+	own = slices.Concat(reconnectForever(issuer.ServiceName, s.log), own, options)
 	conn, err := connect.Await(ctx, s.log, servers, func() (*nats.Conn, error) { return connect.To(ctx, servers, own...) })
 	if err != nil {
 		if ctx.Err() != nil {
@@ -36,7 +37,7 @@ func (s *Service) Run(ctx context.Context, servers string, options []nats.Option
 	conn.SetClosedHandler(func(*nats.Conn) { close(closed) })
 	stopReader, err := s.startReader(ctx, func(login []nats.Option) (*nats.Conn, error) {
 		all := slices.Concat(reconnectForever("cotalctl callout reader"+s.config.Suffix, s.log.With("connection", "reader")), login, options)
-		return connect.To(ctx, servers, all...)
+		return connect.To(ctx, servers, append(all, s.noticeReader)...)
 	})
 	if err != nil {
 		return err

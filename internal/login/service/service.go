@@ -15,9 +15,11 @@ import (
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/identity"
 	"github.com/cotalctl/cotalctl/internal/login/live"
 )
 
@@ -34,9 +36,9 @@ type Config struct {
 	Rest   time.Duration // how long Run may skip checking the reader's credential and buckets while no client logs in
 	Suffix string        // ends the name of the reader's connection
 
-	// Beacon returns the name of a connection that tells system users what the service grants. If it is set, Run keeps that connection, and
-	// takes logins only while it can verify an issuer.
-	Beacon func(*login.Rules) string
+	// Reports makes Run keep a beacon (see package issuer), and take logins only while it can verify an issuer.
+	Reports bool
+	People  *identity.Verifier // set by a plane: the identity provider of its exchange
 
 	// As in [callout.Config].
 	Workers, Queue int
@@ -52,11 +54,16 @@ type Service struct {
 	reader  reader
 	rules   *live.Rules
 	running atomic.Pointer[callout.Service]
+	herd    herd
+
+	unloaded atomic.Value  // the string that says why the last reload has failed
+	changed  chan struct{} // signaled when the report may have changed
 }
 
 // New loads the rules and checks that the keys can sign for them. The caller must call Drain, even if it never calls Start.
 func New(c Config) (*Service, error) {
 	s := &Service{config: c, log: c.Log, signers: map[string]*mint.Issuer{}}
+	s.changed = make(chan struct{}, 1)
 	s.reader.used = make(chan struct{}, 1)
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
@@ -75,7 +82,7 @@ func New(c Config) (*Service, error) {
 		s.signers[name] = issuer
 	}
 	var err error
-	s.rules, err = live.New(live.Config{Load: c.Load, Check: s.check, Reloaded: s.metrics.reloaded, Fetched: s.metrics.fetched, Log: s.log})
+	s.rules, err = live.New(live.Config{Load: c.Load, Check: s.check, Reloaded: s.reloaded, Fetched: s.metrics.fetched, Log: s.log})
 	if err != nil {
 		return nil, err
 	}
@@ -109,6 +116,15 @@ func (s *Service) check(old, next *login.Rules) error {
 
 const keysForRulesHint = "run cotalctl callout provision for these rules, then start the service with its keys"
 
+func (s *Service) reloaded(err error) {
+	s.metrics.reloaded(err)
+	s.unloaded.Store(textOf(err))
+	wake.Up(s.changed)
+}
+
+// Reload calls Config.Load now. After an error the old rules stay.
+func (s *Service) Reload() error { return s.rules.Reload() }
+
 // Watch reloads at each signal and when the files change, until ctx ends.
 func (s *Service) Watch(ctx context.Context, signals <-chan os.Signal, ticks <-chan time.Time) {
 	s.rules.Watch(ctx, signals, ticks)
@@ -118,7 +134,7 @@ func (s *Service) Watch(ctx context.Context, signals <-chan os.Signal, ticks <-c
 // valid tokens.
 func (s *Service) Start(conn *nats.Conn) error {
 	s.rules.WaitForKeys()
-	if s.config.Beacon != nil && !s.canVerify() {
+	if s.config.Reports && !s.canVerify() {
 		s.log.Warn(standingBy, "hint", standingByHint)
 		return nil
 	}

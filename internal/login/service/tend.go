@@ -10,8 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/retry"
-	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
-	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 )
 
@@ -25,24 +24,33 @@ const (
 func (s *Service) canVerify() bool {
 	tokens := s.rules.Keys()
 	return len(tokens) == 0 || len(tokens) < len(s.rules.Current().Issuers) ||
-		slices.ContainsFunc(tokens, func(issuer identity.Status) bool { return issuer.Keys > 0 })
+		slices.ContainsFunc(tokens, func(status identity.Status) bool { return status.Keys > 0 })
 }
 
-// tend keeps the beacon and the subscription in step with the rules and the issuers' keys, until stop is called.
+// tend keeps the beacon and the subscription in step with the service, until stop is called.
 func (s *Service) tend(ctx context.Context, conn *nats.Conn, dial func(name string) (*nats.Conn, error)) (stop func()) {
-	if s.config.Beacon == nil {
+	if !s.config.Reports {
 		return func() {}
 	}
-	b := &beacon{name: s.config.Beacon, dial: dial, log: s.log}
-	b.show(ctx, s.rules.Current())
+	interval := max(tendInterval, s.config.Rest/5)
+	b := &beacon{dial: dial, log: s.log, beats: interval < issuer.BeatInterval}
+	r := &reporter{Service: s}
+	b.show(ctx, r.report().Name())
 	ctx, cancel := context.WithCancel(ctx)
 	var group sync.WaitGroup
+	group.Go(func() { s.watchHerd(ctx, conn) })
 	group.Go(func() {
 		defer func() { b.conn.Close() }()
-		for retry.Sleep(ctx, tendInterval) == nil {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-s.changed:
+			case <-time.After(retry.Aligned(interval)):
+			}
 			if conn.IsConnected() {
 				s.followKeys(conn)
-				b.show(ctx, s.rules.Current())
+				b.show(ctx, r.report().Name())
 			}
 			b.beat()
 		}
@@ -70,44 +78,39 @@ func (s *Service) followKeys(conn *nats.Conn) {
 
 // beacon is the connection whose name says what the instance serves.
 type beacon struct {
-	name func(*login.Rules) string
-	dial func(name string) (*nats.Conn, error)
-	log  *slog.Logger
+	beats bool // false in a process with many spaces, which must stay idle
+	dial  func(name string) (*nats.Conn, error)
+	log   *slog.Logger
 
 	conn   *nats.Conn
-	rules  *login.Rules // those that conn stands for
 	failed bool
 	beaten time.Time
 }
 
 // beat shows that the process is alive, if that is due.
 func (b *beacon) beat() {
-	if b.conn != nil && time.Since(b.beaten) >= calloutsetup.BeatInterval {
+	if b.beats && b.conn != nil && !b.failed && time.Since(b.beaten) >= issuer.BeatInterval {
 		b.beaten = time.Now()
-		_ = b.conn.Publish(calloutsetup.Beat, nil) // it fails only without a connection, and then the servers list none
+		_ = b.conn.Publish(issuer.Beat, nil) // it fails only without a connection, and then the servers list none
 	}
 }
 
-// show replaces the connection if its name no longer fits. The old one stays until then, so the instance is never taken for current.
-func (b *beacon) show(ctx context.Context, rules *login.Rules) {
-	open := b.conn != nil && !b.conn.IsClosed()
-	if open && rules == b.rules {
+// show replaces the connection if it has another name. The old one stays until then, so the instance is never taken for current.
+func (b *beacon) show(ctx context.Context, name string) {
+	if b.conn != nil && !b.conn.IsClosed() && name == b.conn.Opts.Name {
 		return
 	}
-	if name := b.name(rules); !open || name != b.conn.Opts.Name {
-		next, err := b.dial(name)
-		if err != nil && !b.failed && ctx.Err() == nil {
-			b.log.Warn("apply cannot see which policy this instance serves", "error", err)
-		}
-		b.failed = err != nil
-		if b.failed {
-			return
-		}
-		b.conn.Close()
-		b.conn = next
-		b.beaten = time.Time{}
-		b.beat()
-		_ = next.FlushTimeout(pingInterval) // an instance that never beats is taken for one of an earlier release
+	next, err := b.dial(name)
+	if err != nil && !b.failed && ctx.Err() == nil {
+		b.log.Warn("apply cannot see which policy this instance serves", "error", err)
 	}
-	b.rules = rules
+	b.failed = err != nil
+	if b.failed {
+		return
+	}
+	b.conn.Close()
+	b.conn = next
+	b.beaten = time.Time{}
+	b.beat()
+	_ = next.FlushTimeout(pingInterval) // an instance that has never beaten is not taken for frozen
 }

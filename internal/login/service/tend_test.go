@@ -11,7 +11,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/login"
 )
 
 func TestBeaconWarnsUnlessTheServiceStops(t *testing.T) {
@@ -20,7 +19,7 @@ func TestBeaconWarnsUnlessTheServiceStops(t *testing.T) {
 	for _, stops := range []bool{false, true} {
 		var log natstest.Log
 		s := must.Get(New(Config{Keys: r.site.Keys, Load: r.config.Load, Log: slog.New(slog.NewTextHandler(&log, nil)),
-			Beacon: func(*login.Rules) string { return "beacon" }}))
+			Reports: true}))
 		ctx, cancel := context.WithCancel(t.Context())
 		stop := s.tend(ctx, &nats.Conn{}, func(string) (*nats.Conn, error) {
 			if stops {

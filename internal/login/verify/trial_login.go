@@ -96,7 +96,7 @@ func (s *facts) checkHerd(ctx context.Context, r *Result) string {
 	capacity := math.Floor(rate * timeout.Seconds())
 	figures := fmt.Sprintf("%d connected; at %.1f logins/s (%s), %.0f can return within %s", logins, rate, source, capacity, timeout)
 	if float64(logins) > capacity {
-		r.fail(fmt.Sprintf("reload one server at a time, spread the clients' reconnects over %.0fs, or add capacity",
+		r.fail(fmt.Sprintf("reload one server at a time, or spread the clients' reconnects over %.0fs: see cotalctl explain callout#clients",
 			math.Ceil(float64(logins)/rate)), "a reload or restart can lock clients out: %s", figures)
 	}
 	return figures

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
@@ -23,6 +24,7 @@ const ClientName = "cotalctl callout verify"
 type Request struct {
 	Keys     *calloutkeys.Keys
 	Rules    *login.Rules
+	Records  *target.State      // those of apply; may be nil
 	Sentinel string             // the JWT that clients connect with in operator mode; "" if it is not known
 	Configs  []*natsconf.Config // the servers' configuration files, matched to servers by digest
 	Allow    []string           // users, tags and accounts that are intended exceptions
@@ -55,6 +57,7 @@ var checks = []check{
 	{"queue-group", (*facts).checkQueueGroup},
 	{"service", (*facts).checkService},
 	{"herd", (*facts).checkHerd},
+	{"instances", (*facts).checkInstances},
 }
 
 // Names lists the checks in the order of a report.

@@ -150,7 +150,9 @@ func (r Roll) callBroker(c *Coverage, broker *Census, isNamed bool) {
 	answered := Names(r.members())
 	for _, cluster := range broker.Clusters() {
 		all := cluster.Absent()
-		absent := slice.Filter(all, func(a Absentee) bool { return a.Source != ByLeaf && answered[a.ID] == "" })
+		absent := slice.Filter(all, func(a Absentee) bool {
+			return a.Source != ByLeaf && answered[a.ID] == "" && !r.beyondGateway(broker, a)
+		})
 		got := describe(cluster.Members)
 		stated := cmp.Or(cluster.Stated, r.Stated.Clusters[cluster.Name])
 		switch {
@@ -169,6 +171,14 @@ func (r Roll) callBroker(c *Coverage, broker *Census, isNamed bool) {
 			c.add(kind, incomplete+got+" answered, but "+cluster.doubt(), "start the missing servers, or list them in --server"+orState+"; "+r.Lag)
 		}
 	}
+}
+
+// beyondGateway reports whether a peer of a broker's JetStream has answered at its own address, from a cluster whose gateway is cut.
+func (r Roll) beyondGateway(broker *Census, a Absentee) bool {
+	return a.Source == ByJetStream && slices.ContainsFunc(r.members(), func(s *Server) bool {
+		dialsHere := s.Cluster != broker.Connected.Cluster && slices.Contains(s.Remotes, broker.Connected.Cluster)
+		return s.Name == a.Name && (dialsHere || slices.Contains(broker.Regions(), s.Cluster))
+	})
 }
 
 // mostNamed limits the servers that one message names.

@@ -51,7 +51,11 @@ func (r *calloutRollout) Plan() *calloutsetup.Plan { return r.result }
 func (s *config) hasCalloutAccount() bool {
 	block := s.block(calloutAccount)
 	users := block.Get(usersKey).Items()
-	return len(block.Fields()) == 1 && len(users) == 1 && users[0].Get("permissions", "subscribe").Text() == calloutsetup.Requests
+	if len(block.Fields()) != 1 || len(users) != 1 {
+		return false
+	}
+	hears := users[0].Get("permissions", "subscribe")
+	return hasValues(hears, calloutsetup.Requests, calloutInbox+".>") || hasValues(hears, calloutsetup.Requests) // the latter up to version 1.0
 }
 
 func (r *calloutRollout) checkSite() error {

@@ -33,7 +33,7 @@ func (r *calloutRollout) missing(s *config) (out []calloutSetting) {
 	if !s.hasCalloutAccount() || !hasValues(account.Get(usersKey).Items()[0].Get("nkey"), user) {
 		out = append(out, calloutSetting{"accounts", calloutAccount, account, enclose(calloutAccount+": {", enclose("users: [{", []string{
 			"nkey: " + user,
-			fmt.Sprintf("permissions: {subscribe: %q, publish: %q}", calloutsetup.Requests, calloutsetup.Answers),
+			calloutPermissions(),
 			`allowed_connection_types: ["STANDARD", "WEBSOCKET"]`}, "}]"), "}")})
 	}
 	users := append([]string{user}, r.exempt...)

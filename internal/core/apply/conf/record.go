@@ -276,3 +276,13 @@ func (rec *record) recall(e entry, user, kind, until string) {
 		current.Old = &oldKey{ID: l.ID, Expires: l.Expires}
 	}
 }
+
+// Servers returns what the runs of apply have remembered of a configuration's servers.
+func Servers(state target.State) (census.Memory, error) {
+	var rec record
+	text, err := state.Read(recordFile)
+	if text != nil && json.Unmarshal(text, &rec) != nil {
+		err = exit.Failed(fmt.Errorf("%s is damaged", show.Path(state.Path(recordFile))), "restore it, or delete it")
+	}
+	return rec.Servers, err
+}

@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
@@ -68,7 +69,8 @@ func (r *rollout) proveCallout() error {
 	}
 	r.Plan().Callout = callout.Subject
 	r.Plan().Accounts = append(r.Plan().Accounts, apply.Served{Key: callout.Subject})
-	return calloutsetup.Prove(r.Req, r.Plan(), r.Old, r.servers.Links(), callout.Subject, sorted.Keys(r.Accounts))
+	want := issuer.Expected{Callout: callout.Subject, Accounts: sorted.Keys(r.Accounts)}
+	return want.Conclude(r.Req, r.state, r.Plan(), r.Old, issuer.On(r.servers.Links()))
 }
 
 // mark returns the account description that identifies the callout's own account.

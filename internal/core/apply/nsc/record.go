@@ -1,6 +1,7 @@
 package nsc
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -73,4 +74,10 @@ func (r *rollout) writeRecord() error {
 		m.Stored, m.Seed = m.Stored || m.Seed != nil, nil
 	}
 	return r.state.WriteJSON(r.Req, recordFile, r.rec)
+}
+
+// Servers returns what the runs of apply have remembered of a store's servers.
+func Servers(state target.State) (census.Memory, error) {
+	rec, err := readRecord(state)
+	return cmp.Or(rec, &record{}).Servers, err
 }

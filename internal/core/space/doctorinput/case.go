@@ -152,6 +152,7 @@ type Applied struct {
 	Enforcement *doctor.Enforcement
 	Plan        *apply.Plan // may be nil
 	Command     string      // applies the file
+	Home        string      // where apply has its records
 }
 
 // Judge compares a snapshot with what c expects. It asks no process.

@@ -15,9 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
-	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
-	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
@@ -153,16 +151,17 @@ func (r *Rounds) Round(ctx context.Context, servers connect.Servers, ofFile func
 		}
 	}
 	e := r.expect
-	var instances *calloutsetup.Instances
-	e.Services, instances = r.services(ctx, servers, snapshot, callout, of.Plan != nil && len(of.Plan.Accounts) > 0)
 	if r.hasPlane && r.Plane == nil {
 		e.Unasked = []string{"the services of the plane"}
 	}
-	if of.Enforcement == nil && instances != nil {
-		of.Enforcement = calloutBehind(r.Request.Contract, instances)
-	}
 	if of.Enforcement == nil {
 		of.Enforcement = r.othersBehind(servers, snapshot)
+	}
+	if len(snapshot.Varz.Answers) > 0 && r.Conn.IsConnected() {
+		e.Services = r.services(ctx, servers, snapshot, callout, of.Plan != nil && len(of.Plan.Accounts) > 0)
+		r.addIssuers(ctx, snapshot, callout, &of, &e)
+	} else if callout != "" {
+		e.Unasked = append(e.Unasked, "whether the callout runs")
 	}
 	e.Remedies.NATS = " --server " + show.Word(connect.Redacted(r.Conn.ConnectedUrl())) + e.Remedies.NATS
 	report, err := r.judge(snapshot, of, e)
@@ -187,25 +186,6 @@ func (r *Rounds) withAccounts(ctx context.Context, s *doctor.Snapshot, accounts 
 		_, _ = r.audience(s).Connections(ctx, census.AllConnections, map[string]any{"acc": a.Key}) // the report names one that is still missed
 	}
 	return r.Gather(ctx)
-}
-
-// calloutBehind returns the instances of the space's callout that do not serve its policy, or nil if there are none.
-func calloutBehind(policy *contract.Contract, instances *calloutsetup.Instances) *doctor.Enforcement {
-	if !policy.Policy {
-		return nil
-	}
-	e := &doctor.Enforcement{Policy: policy.Name, Hint: calloutsetup.ReloadHint}
-	for _, line := range instances.Behind(policy) {
-		e.Differences = append(e.Differences, doctor.Difference{Object: "callout", Text: line})
-	}
-	switch {
-	case e.Differences != nil:
-	case instances.Mute > 0:
-		e.Unknown, e.Hint = calloutsetup.MuteText, "upgrade callout serve"
-	default:
-		return nil
-	}
-	return e
 }
 
 // leadsBeyond reports whether some server has a leaf node connection, or is configured to connect to a hub or another cluster.

@@ -14,11 +14,10 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
-	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -93,22 +92,17 @@ func connectedIn(s *doctor.Snapshot) func(func(string) bool) bool {
 	}
 }
 
-// services asks the processes that clients depend on. account is that of the callout, or "". ownAccounts says that a policy's accounts
-// are known, so that the callouts of others do not count.
-func (r *Rounds) services(ctx context.Context, servers connect.Servers, s *doctor.Snapshot, account string,
-	ownAccounts bool) ([]doctor.Service, *calloutsetup.Instances) {
-	if len(s.Varz.Answers) == 0 || !r.Conn.IsConnected() {
-		return nil, nil
-	}
+// services asks the processes that clients depend on, apart from the callout in account, which may be "". ownAccounts says that a policy's
+// accounts are known, so that the callouts of others do not count.
+func (r *Rounds) services(ctx context.Context, servers connect.Servers, s *doctor.Snapshot, account string, ownAccounts bool) []doctor.Service {
 	states := slices.Concat(r.plane(ctx, servers, s), r.principals(r.seen(ctx, s)), r.lostGrants())
 	if !ownAccounts {
 		states = append(states, r.otherCallouts(ctx, s, account)...)
 	}
 	if account == "" {
-		return states, nil
+		return states
 	}
-	state, instances := r.callout(ctx, s, account)
-	return slices.Concat(states, []doctor.Service{state}, r.sentinel(s, account)), instances
+	return append(states, r.sentinel(s, account)...)
 }
 
 // plane returns the state of the space's plane, if it has ever had one.
@@ -148,38 +142,6 @@ func (c *Case) ownCallout() string {
 		}
 	}
 	return ""
-}
-
-// callout checks the service that callout provision has set up in an account. instances is nil if the servers have not listed them.
-func (r *Rounds) callout(ctx context.Context, s *doctor.Snapshot, account string) (state doctor.Service, instances *calloutsetup.Instances) {
-	state = doctor.Service{Name: "callout", Status: doctor.Fail}
-	start := "cotalctl callout serve LOGINS_FILE" + r.Request.Remedies.Reach
-	if r.hasPlane {
-		start = "cotalctl plane serve" + r.expect.Remedies.Reach
-	}
-	all, err := r.audience(s).Connections(ctx, census.AllConnections, map[string]any{"acc": account, "subscriptions_detail": true})
-	if err != nil {
-		return unasked(state.Name, err), nil
-	}
-	instances = &calloutsetup.Instances{}
-	for _, c := range all {
-		instances.Add(c.Client, c.IP)
-	}
-	takers := slice.Filter(all, calloutsetup.TakesLogins)
-	frozen := slice.Filter(all, calloutsetup.Frozen)
-	switch {
-	case len(takers) == 0 && !instances.None():
-		state.Got = "it is connected, but takes no logins, so each login through it is refused"
-		state.Hint = "its log says why; usually it cannot fetch the keys of an issuer"
-	case len(takers) == 0:
-		state.Got, state.Hint = "no instance runs, so each login through it is refused", "start it: "+start
-	case len(frozen) > 0:
-		state.Got = "the instance at " + frozen[0].IP + " has stopped answering, and the logins that it gets are refused"
-		state.Hint = "stop that process, and start it again: " + start
-	default:
-		state.Status, state.Got = doctor.Pass, textfmt.Count(len(takers), "instance")
-	}
-	return state, instances
 }
 
 // sentinel checks the credential that clients send beside their token, if the callout's account has revocations. No record has its key, so
@@ -237,7 +199,7 @@ func (r *Rounds) otherCallouts(ctx context.Context, s *doctor.Snapshot, except s
 		filter := map[string]any{"acc": key, "filter_subject": calloutsetup.Requests, "subscriptions_detail": true}
 		listening, err := r.audience(s).Connections(ctx, census.AllConnections, filter)
 		switch {
-		case slices.ContainsFunc(listening, calloutsetup.TakesLogins):
+		case slices.ContainsFunc(listening, issuer.TakesLogins):
 		case err != nil:
 			state = unasked(state.Name, err)
 		default:

@@ -61,7 +61,7 @@ func (s *Server) claims(profile string, act Act, params map[string]any) (claims 
 	if slices.Contains(views, profile) {
 		claims["view"] = profile
 	}
-	grant, err := s.rules.Decide(&identity.Identity{Issuer: issuerName, Claims: claims}, login.Connection{User: digest()}, time.Now())
+	grant, err := s.issuing().rules.Decide(&identity.Identity{Issuer: issuerName, Claims: claims}, login.Connection{User: digest()}, time.Now())
 	if err != nil {
 		return nil, api.Errorf(api.FailedPrecondition, "", "no login can carry these grants: %v", err)
 	}

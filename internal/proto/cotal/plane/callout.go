@@ -31,7 +31,8 @@ func (s *Server) startCallout(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.callout, err = service.New(service.Config{Keys: secrets, Load: func() (*login.Rules, error) { return s.rules, nil },
+	s.callout, err = service.New(service.Config{Keys: secrets, Load: func() (*login.Rules, error) { return s.issuing().rules, s.untaken },
+		Reports: true, People: s.people,
 		Reader: (&readerFile{server: s}).current, Suffix: space.SelfRenewing,
 		Log: s.log.With("part", "callout"), Buffer: s.config.Buffer, Rest: s.config.Recheck})
 	if err != nil {
@@ -66,7 +67,7 @@ type readerFile struct {
 // current returns the credential. It signs a new one after half the lifetime, or when the account has changed, as with a new signing key.
 func (r *readerFile) current() ([]byte, error) {
 	s := r.server
-	account, err := s.space.Dir.Account(s.space.Name, keydir.AccountID(s.space.Topology.Accounts, s.rules.Reader.Account))
+	account, err := s.space.Dir.Account(s.space.Name, keydir.AccountID(s.space.Topology.Accounts, s.issuing().rules.Reader.Account))
 	if err != nil {
 		return nil, err
 	}

@@ -108,7 +108,7 @@ func (s *Server) instanceGrants(ctx context.Context, in api.Registration, who wi
 		grants = kept
 	}
 	serve := registration.ServeParams(in.Definition.Endpoint, c, who, ep.Incarnation{Instance: who.Actor, Epoch: 1})
-	if _, err := s.space.Sign(ctx, space.Duty{Profile: serveProfile, Values: serve, TTL: in.TTL, KeyParam: "credential"}); err != nil {
+	if _, err := s.issuing().Sign(ctx, space.Duty{Profile: serveProfile, Values: serve, TTL: in.TTL, KeyParam: "credential"}); err != nil {
 		return nil, badRequest(err)
 	}
 	agent := agentDuty(wire.Holder{Principal: who, LifecycleUID: newID()}, grants, 0)

@@ -27,7 +27,7 @@ func (s *Server) openVerifiers(context.Context) (err error) {
 		return exit.Usage(err, "")
 	}
 	s.onClose(s.people.Close)
-	if s.bearers, err = identity.NewVerifier(s.rules.Issuers, identity.Options{}); err == nil {
+	if s.bearers, err = identity.NewVerifier(s.issuing().rules.Issuers, identity.Options{}); err == nil {
 		s.onClose(s.bearers.Close)
 	}
 	return err

@@ -33,7 +33,7 @@ type fitness struct {
 // askDoctor gets a new verdict. An idle plane does not call it.
 func (s *Server) askDoctor() (any, error) {
 	v := &verdict{at: time.Now()}
-	v.unfit, v.unsure = s.space.Fit(s.life, s.config.Fit)
+	v.unfit, v.unsure = s.issuing().Fit(s.life, s.config.Fit)
 	s.fitness.last.Store(v)
 	return v, nil
 }

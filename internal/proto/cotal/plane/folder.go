@@ -17,7 +17,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/core/space"
-	"github.com/cotalctl/cotalctl/internal/login/loader"
 )
 
 // Files in the plane's folder, in addition to those that callout provision writes.
@@ -41,11 +40,11 @@ func (s *Server) prepareFolder(ctx context.Context) (err error) {
 	if err := s.inTurn(ctx, func(ctx context.Context) error { return s.space.Edit(ctx, write) }); err != nil {
 		return err
 	}
-	if s.rules, err = loader.Load(s.path(loginsName), loader.Options{Dir: s.space.Dir.Path()}); err != nil {
+	first, err := s.readRules(s.space)
+	if err != nil {
 		return err
 	}
-	acceptNamesAsIDs(s.rules)
-	s.rules.Barred = s.barred
+	s.edition.Store(first)
 	if hasOtherCallout(s.space, before) {
 		return exit.Refused(fmt.Errorf("space %s has a callout, and the plane does not have its keys", s.space.Name),
 			"replace it, which disconnects its logins: "+s.provisionCommand()+" --rotate")
@@ -101,9 +100,9 @@ func (s *Server) writeFiles() (err error) {
 func (s *Server) provisionCallout(ctx context.Context) error {
 	env, at := s.config.Env, s.config.Space
 	rollout, err := space.Target{Dir: at.Dir}.PlanCallout(calloutsetup.Request{
-		Request: target.Request{Policy: s.rules.Contract, Out: target.Out(s.path("")), Server: at.Server, Options: at.Options,
+		Request: target.Request{Policy: s.issuing().rules.Contract, Out: target.Out(s.path("")), Server: at.Server, Options: at.Options,
 			Timeout: at.Timeout, Context: ctx, Now: env.Now, Rand: env.Rand, Notes: env.Notes},
-		Space: s.space.Name, Topology: s.rules.Topology, Accounts: s.rules.Accounts()})
+		Space: s.space.Name, Topology: s.issuing().rules.Topology, Accounts: s.issuing().rules.Accounts()})
 	if err != nil {
 		return err
 	}
@@ -115,7 +114,7 @@ func (s *Server) provisionCallout(ctx context.Context) error {
 // an older callout that cannot yet admit the services to the account authority.
 func (s *Server) extendCallout(ctx context.Context) error {
 	record, err := s.space.Dir.Callout(s.space.Name)
-	if err != nil || !record.Unfinished && !slices.ContainsFunc(s.rules.Accounts(), func(name string) bool { return record.Signers[name] == "" }) {
+	if err != nil || !record.Unfinished && !slices.ContainsFunc(s.issuing().rules.Accounts(), func(name string) bool { return record.Signers[name] == "" }) {
 		return err
 	}
 	return s.inTurn(ctx, s.provisionCallout)

@@ -114,7 +114,7 @@ func (s *Server) shutOut(ctx context.Context, kind string, in api.Operation, cau
 	if err != nil {
 		return errors.Join(cause, err)
 	}
-	noted := s.postpone(deferred{kind, status.Epoch, cotal.Bar{Principal: h.Dot(), LifecycleUID: h.LifecycleUID}})
+	noted := s.postpone(deferred{kind, status.Epoch, barOf(h)})
 	status, err = s.plane.Show(ctx, h.Principal) // nothing is minted from here on
 	for _, i := range instances {
 		instance, failed := s.plane.ShowInstance(ctx, i)

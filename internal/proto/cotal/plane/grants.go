@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -78,7 +79,7 @@ func checkViews(in api.Activation) error {
 // loginParams returns the parameters that a login token carries. It fills in defaults, and drops the parameters that affect no permission.
 func (s *Server) loginParams(g api.Grants) cotal.Params {
 	params := cotal.Params{}
-	for _, p := range s.space.Contract.Profiles[agentProfile].Params {
+	for _, p := range s.issuing().Contract.Profiles[agentProfile].Params {
 		if p.Name == "reads" {
 			params[p.Name] = p.Default
 		}
@@ -93,18 +94,20 @@ func (s *Server) loginParams(g api.Grants) cotal.Params {
 }
 
 // provisioner removes the extra keys from stored grants before the compiler sees them.
-type provisioner struct{ holders provision.Holders }
+type provisioner struct{ server *Server }
 
-func (p provisioner) Check(params cotal.Params) error { return p.holders.Check(paramsOf(params)) }
+func (p provisioner) holders() provision.Holders { return p.server.issuing().Holders(space.Principal) }
+
+func (p provisioner) Check(params cotal.Params) error { return p.holders().Check(paramsOf(params)) }
 
 func (p provisioner) Provision(ctx context.Context, params cotal.Params) error {
-	return p.holders.Provision(ctx, paramsOf(params))
+	return p.holders().Provision(ctx, paramsOf(params))
 }
 
 func (p provisioner) Frontiers(ctx context.Context, params cotal.Params) (map[string]uint64, error) {
-	return p.holders.Frontiers(ctx, paramsOf(params))
+	return p.holders().Frontiers(ctx, paramsOf(params))
 }
 
 func (p provisioner) Remove(ctx context.Context, params cotal.Params) error {
-	return p.holders.Remove(ctx, paramsOf(params))
+	return p.holders().Remove(ctx, paramsOf(params))
 }

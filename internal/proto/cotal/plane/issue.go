@@ -63,7 +63,7 @@ func (s *Server) issue(ctx context.Context, in api.Operation, h wire.Holder, epo
 func (s *Server) mintFile(ctx context.Context, status cotal.Status, h wire.Holder, how space.Duty, out *api.Outcome) error {
 	agent := agentDuty(h, status.Grants, how.TTL)
 	agent.Fetched = how.Fetched
-	minted, err := s.space.Mint(ctx, agent)
+	minted, err := s.issuing().Mint(ctx, agent)
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (s *Server) mintFile(ctx context.Context, status cotal.Status, h wire.Holde
 // rehearse signs a throwaway credential. If the real one could not be issued, the operation thus fails before it writes anything.
 func (s *Server) rehearse(ctx context.Context, in api.Operation, who wire.Principal, grants cotal.Params) error {
 	act := Act{Owner: who.Owner, Actor: who.Actor, LifecycleUID: newID(), CredentialID: newID()}
-	if _, err := s.space.Sign(ctx, agentDuty(act.holder(), grants, in.TTL)); err != nil {
+	if _, err := s.issuing().Sign(ctx, agentDuty(act.holder(), grants, in.TTL)); err != nil {
 		return badRequest(err)
 	}
 	if !in.Secret && in.Subject == "" || grants[endpointKey] != nil { // an instance's secret only fetches files
@@ -152,7 +152,7 @@ func (s *Server) mintServe(ctx context.Context, i cotal.Instance, epoch uint64, 
 	params := registration.ServeParams(i.Endpoint, c, who, ep.Incarnation{Instance: i.ID, Epoch: epoch})
 	for accounts := []string{""}; len(accounts) > 0; accounts = accounts[1:] {
 		how.Profile, how.Account, how.Values, how.KeyParam = serveProfile, accounts[0], params, "credential"
-		minted, err := s.space.Mint(ctx, how)
+		minted, err := s.issuing().Mint(ctx, how)
 		if err != nil {
 			return nil, err
 		}

@@ -139,6 +139,7 @@ func (s *Server) retire(ctx context.Context, in api.Operation) (none api.Outcome
 	if err := s.plane.Retire(ctx, operationOn(status, retirement), h); err != nil && !errors.Is(err, cotal.ErrRetired) {
 		return none, err
 	}
+	s.remember(deferred{Kind: retirement, Bar: barOf(h)})
 	status.State, status.Gate.State, status.Credentials = retired, retired, nil // do not read it again: the alias may already have a successor
 	return api.Outcome{Principal: describe(status), Changed: changed}, nil
 }

@@ -126,7 +126,8 @@ func (s *Server) retireFor(ctx context.Context, caller string, target wire.Holde
 	}
 	// Hash the id, so that a manager cannot occupy the id of the operator's next operation.
 	err = s.plane.Retire(ctx, cotal.Op{ID: digest(retireCommand, caller, r.Args.OpID), By: caller}, target)
-	if errors.Is(err, cotal.ErrRetired) {
+	if err == nil || errors.Is(err, cotal.ErrRetired) {
+		s.remember(deferred{Kind: retirement, Bar: barOf(target)})
 		return nil
 	}
 	return err

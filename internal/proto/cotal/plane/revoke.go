@@ -52,6 +52,9 @@ func (s *Server) revokeRows(ctx context.Context, keys []string, wasActive map[st
 		}
 		creds = append(creds, c)
 	}
+	for _, key := range keys {
+		defer s.remember(deferred{Kind: revocation, Bar: cotal.Bar{Credentials: []string{key}}})
+	}
 	return creds, s.revokeCredentials(ctx, creds, wasActive)
 }
 
@@ -83,6 +86,7 @@ func (s *Server) revokePrincipal(ctx context.Context, name string, out *api.Revo
 		// Include entries that are already revoked: their eviction may not have finished.
 		rest := slices.DeleteFunc(status.Credentials, func(c cotal.Credential) bool { _, done := out.Rows[credentialKey(c)]; return done })
 		if len(rest) == 0 {
+			s.remember(deferred{revocation, first.Epoch, barOf(h)})
 			break
 		}
 		err = s.revokeCredentials(ctx, rest, out.Rows)

@@ -25,7 +25,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/space"
-	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 	"github.com/cotalctl/cotalctl/internal/login/service"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
@@ -90,7 +89,8 @@ type Server struct {
 	fetched         sync.Map // the last api.File of each incarnation; see fetch
 	keySet          []byte
 	sentinel        string
-	rules           *login.Rules
+	edition         atomic.Pointer[edition]
+	untaken         error // why that is not the provisioned one; only followContract writes it
 	people, bearers *identity.Verifier
 	callout         *service.Service
 	metrics         metrics
@@ -119,7 +119,7 @@ func Start(c Config) (*Server, error) {
 	s := &Server{config: c, log: c.Log, webs: map[net.Listener]*http.Server{}}
 	s.life, s.end = context.WithCancelCause(context.Background())
 	for _, step := range []func(context.Context) error{s.openSpace, s.openRoom, s.openPlane, s.openRegistrar, s.listen, s.prepareFolder,
-		s.loadDeferred, s.startRoom, s.openVerifiers, s.startCallout, s.serveRail} {
+		s.loadDeferred, s.repeatLockouts, s.startRoom, s.openVerifiers, s.startCallout, s.serveRail} {
 		if err := step(c.Env.Context); err != nil {
 			return nil, errors.Join(err, s.Close())
 		}
@@ -132,6 +132,7 @@ func Start(c Config) (*Server, error) {
 	} else {
 		s.webs[s.port] = serveHTTP(s.port, boundBodies(http.HandlerFunc(s.serveHolder)), s.log, s.end)
 	}
+	s.work.Go(s.followContract)
 	s.sweep("operations", s.plane.Resume)
 	s.sweep("deferred", s.resumeDeferred)
 	s.sweep("hosts", s.enterLogged)

@@ -20,6 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -244,9 +245,11 @@ func (s *Server) manage(ctx context.Context, in api.Management) (none api.Outcom
 var placeholder = lazy.Regexp(`\{[^}]*\}`)
 
 // storeFloors returns the stream configurations that the contract declares. The services need them, and have no copy of the contract.
-func (s *Server) storeFloors(context.Context, api.Done) (floors api.Floors, err error) {
-	c := s.space.Contract
-	scope, err := compile.NewScope(c, s.space.Topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: s.space.Name}})
+func (s *Server) storeFloors(context.Context, api.Done) (api.Floors, error) { return floorsOf(s.space) }
+
+func floorsOf(of *space.Resident) (floors api.Floors, err error) {
+	c := of.Contract
+	scope, err := compile.NewScope(c, of.Topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: of.Name}})
 	if err != nil {
 		return floors, err
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
@@ -37,9 +38,10 @@ func TestDoctorSeesAStoppedCallout(t *testing.T) {
 
 	nc := rig.ConnectWith(t, s.Broker, filepath.Join(s.Work, ".cotal", "creds", "cotalctl-doctor.creds"))
 	audience := census.Audience{Conn: nc, Servers: map[string]string{nc.ConnectedServerId(): nc.ConnectedServerName()}, Wait: rig.Patience}
+	frozen := func(c census.Connection) bool { return c.Idle > calloutsetup.AuthTimeout*time.Second }
 	beacons := func() []census.Connection {
 		all := natstest.Must(audience.Connections(rig.Bounded(t), census.AllConnections, map[string]any{}))(t)
-		return slice.Filter(all, func(c census.Connection) bool { return strings.HasPrefix(c.Client, calloutsetup.ServiceName+" serves") })
+		return slice.Filter(all, func(c census.Connection) bool { return strings.HasPrefix(c.Client, "cotalctl callout serves") })
 	}
 	natstest.Until(t, "both instances have shown that they live", func() bool {
 		return len(slice.Filter(beacons(), func(c census.Connection) bool { return c.Sent > 0 })) == 2
@@ -48,12 +50,12 @@ func TestDoctorSeesAStoppedCallout(t *testing.T) {
 
 	s.OK(stopped.Process.Signal(syscall.SIGSTOP))
 	natstest.Until(t, "only the later instance is frozen", func() bool {
-		return slices.Equal(slice.Map(beacons(), calloutsetup.Frozen), []bool{false, true})
+		return slices.Equal(slice.Map(beacons(), frozen), []bool{false, true})
 	})
-	s.Ends(s.Start("cotalctl doctor"), 3, "the instance at 127.0.0.1 has stopped answering")
+	s.Ends(s.Start("cotalctl doctor"), 3, "the callout at 127.0.0.1 has stopped answering")
 
 	s.OK(stopped.Process.Kill())
 	s.Service(serve)
-	natstest.Until(t, "no instance is frozen", func() bool { return !slices.ContainsFunc(beacons(), calloutsetup.Frozen) })
+	natstest.Until(t, "no instance is frozen", func() bool { return !slices.ContainsFunc(beacons(), frozen) })
 	s.Ends(s.Start("cotalctl doctor -v"), 0, "2 instances")
 }

@@ -17,16 +17,13 @@ import (
 func TestApplied(t *testing.T) { appliedSuite().Run(t, paths) }
 
 func appliedSuite() suite {
-	const oldGrant = "^after exit 0, a new login has the withdrawn grant$"
 	return suite{Name: "1 logins follow", Checks: []check{
 		{Name: "withdrawn grant", Run: withdrawnGrant(setup{}), NotApplicable: guarantee.On("it has no policy", byPlane)},
 		{Name: "withdrawn row", Run: withdrawnGrant(setup{matrix: true}), NotApplicable: withoutMatrix},
-		{Name: "unapplied edit", Run: unappliedEdit, Gaps: guarantee.On("^a login has a grant that was never applied$", byOperator, byConf, byPlane)},
-		{Name: "open connection", Run: openConnection, Gaps: guarantee.On("^alice stays connected with the withdrawn grant", byConf, byPlane)},
-		{Name: "old policy", Run: issuerBehind(setup{noReload: true}), NotApplicable: guarantee.On("no process reads a policy", byMint, byList, byPlane),
-			Gaps: guarantee.On(oldGrant, byConf)},
-		{Name: "old contract", Run: issuerBehind(setup{noReload: true, matrix: true}), NotApplicable: withoutMatrix,
-			Gaps: guarantee.On(oldGrant, byOperator, byPlane)},
+		{Name: "unapplied edit", Run: unappliedEdit},
+		{Name: "open connection", Run: openConnection},
+		{Name: "old policy", Run: issuerBehind(setup{noReload: true}), NotApplicable: guarantee.On("no process reads a policy", byMint, byList, byPlane)},
+		{Name: "old contract", Run: issuerBehind(setup{noReload: true, matrix: true}), NotApplicable: withoutMatrix},
 		{Name: "rule loses its profile", Run: ruleLosesProfile, NotApplicable: withoutOwnRules},
 	}}
 }

@@ -26,22 +26,16 @@ import (
 func TestFit(t *testing.T) { fitSuite().Run(t, paths) }
 
 func fitSuite() suite {
-	const (
-		noLogin  = "^FIT, although alice cannot log in$"
-		oldGrant = "^FIT, although a new login has the withdrawn grant$"
-	)
 	return suite{Name: "7 FIT means works", Checks: []check{
 		{Name: "issuer down", Run: issuerDown, NotApplicable: withoutProcess},
 		{Name: "issuer frozen", Run: issuerFrozen, NotApplicable: withoutProcess},
 		{Name: "no listener", Run: noListener},
 		{Name: "old policy", Run: fitWhileBehind(setup{noReload: true}),
-			NotApplicable: guarantee.On("no process reads a policy", byMint, byList, byPlane), Gaps: guarantee.On(oldGrant, byConf)},
-		{Name: "old contract", Run: fitWhileBehind(setup{noReload: true, matrix: true, tokensOnly: true}), NotApplicable: withoutMatrix,
-			Gaps: guarantee.On(oldGrant, byOperator, byPlane)},
-		{Name: "old logins file", Run: replicaReturns, NotApplicable: withoutProcess,
-			Gaps: guarantee.On("^FIT, although an instance admits a revoked user$", byOperator, byConf)},
-		{Name: "all revoked", Run: allRevoked, Gaps: guarantee.On(noLogin, byOperator, byConf)},
-		{Name: "provider down", Run: providerDown, NotApplicable: withoutProcess, Gaps: guarantee.On(noLogin, byOperator, byConf, byPlane)},
+			NotApplicable: guarantee.On("no process reads a policy", byMint, byList, byPlane)},
+		{Name: "old contract", Run: fitWhileBehind(setup{noReload: true, matrix: true, tokensOnly: true}), NotApplicable: withoutMatrix},
+		{Name: "old logins file", Run: replicaReturns, NotApplicable: withoutProcess},
+		{Name: "all revoked", Run: allRevoked},
+		{Name: "provider down", Run: providerDown, NotApplicable: withoutProcess},
 		{Name: "lost row", Run: lostRow, NotApplicable: withoutMatrix},
 		{Name: "reader loses its grant", Run: readerLosesGrant, NotApplicable: withoutOwnRules},
 		{Name: "plane loses a row", Run: planeLosesRow, NotApplicable: guarantee.On("it has no plane", byMint, byList, byOperator, byConf)},
@@ -111,7 +105,7 @@ func (s *site) issuerClients(prefix string) []*server.ConnInfo {
 func issuerDown(t *guarantee.T, h harness) {
 	alice := h.startWorking(setup{tokensOnly: true})
 	h.stopProcesses()
-	natstest.Until(t, "its connections to close", func() bool { return len(h.issuerClients(calloutsetup.ServiceName)) == 0 })
+	natstest.Until(t, "its connections to close", func() bool { return len(h.issuerClients("cotalctl callout")) == 0 })
 	h.wantLoginOrNotice(t, alice, "callout|plane")
 }
 
@@ -123,7 +117,7 @@ func issuerFrozen(t *guarantee.T, h harness) {
 		return time.Since(c.LastActivity) < (calloutsetup.AuthTimeout+1)*time.Second
 	}
 	natstest.Until(t, "its connections to be idle", func() bool {
-		return !slices.ContainsFunc(h.issuerClients(calloutsetup.ServiceName), active)
+		return !slices.ContainsFunc(h.issuerClients("cotalctl callout"), active)
 	})
 	h.timeout = longerWait
 	h.wantNoticed(t, "the issuer is frozen", "(callout|plane): .*answer")

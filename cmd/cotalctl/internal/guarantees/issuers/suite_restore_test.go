@@ -12,11 +12,10 @@ import (
 
 // restoreChecks are the checks of guarantee 5 in which the records go back in time.
 func restoreChecks() []check {
-	const backIn = "^after exit 0, alice (stays connected|logs in) at n1$"
 	return []check{
 		{Name: "revoked before backup", Run: revokedBeforeBackup, NotApplicable: withoutDirectory},
-		{Name: "revoked after backup", Run: revokedAfterBackup, NotApplicable: withoutDirectory, Gaps: guarantee.On(backIn, byOperator, byPlane)},
-		{Name: "restore into a copy", Run: issuedAfterCopy, NotApplicable: withoutDirectory, Gaps: guarantee.On(backIn, byMint)},
+		{Name: "revoked after backup", Run: revokedAfterBackup, NotApplicable: withoutDirectory},
+		{Name: "restore into a copy", Run: issuedAfterCopy, NotApplicable: withoutDirectory},
 		{Name: "issued after backup", Run: issuedAfterBackup, NotApplicable: withoutDirectory},
 		{Name: "issued before store loss", Run: issuedBeforeStoreLoss, NotApplicable: withoutDirectory},
 		{Name: "outdated copy", Run: outdatedCopy, NotApplicable: withoutDirectory},

@@ -23,12 +23,7 @@ func TestRevoked(t *testing.T) {
 func revokedSuite(shape topology) suite {
 	healthy := check{Name: "connected user", Run: connectedUser(setup{topology: shape})}
 	cutOff := check{Name: "server cut off", Run: serverCutOff(setup{topology: shape})}
-	switch shape {
-	case withGateways:
-		healthy.Gaps = guarantee.On(`^(alice|bob) stays connected at west1, and the failed run`, byOperator, byConf, byPlane)
-	case withLeaf:
-		healthy.Gaps = guarantee.On(`^(alice|bob) stays connected at edge, and the failed run`, byOperator, byConf)
-		cutOff.Gaps = guarantee.On(`^after exit 0, (alice|bob) (stays connected|logs in) at edge$`, byOperator, byConf)
+	if shape == withLeaf {
 		healthy.NotApplicable = guarantee.On("Cotal admits no leaf node", byPlane)
 		cutOff.NotApplicable = healthy.NotApplicable
 	}
@@ -44,8 +39,7 @@ func anyTopologyChecks() []check {
 	return []check{
 		{Name: "connected user", Run: restartAfterRevocation(setup{})},
 		{Name: "required entry", Run: restartAfterRevocation(setup{entries: true}), NotApplicable: withoutOwnRules},
-		{Name: "real user id", Run: absentUser(setup{provider: true}, realID),
-			Gaps: guarantee.On("^after exit 0, dora@example.com logs in at n1$", byOperator, byConf)},
+		{Name: "real user id", Run: absentUser(setup{provider: true}, realID)},
 		{Name: "never connected", Run: absentUser(setup{tokensOnly: true}, "alice")},
 		{Name: "misspelt name", Run: misspeltName(setup{})},
 		{Name: "misspelt entry", Run: misspeltName(setup{entries: true}), NotApplicable: withoutOwnRules},

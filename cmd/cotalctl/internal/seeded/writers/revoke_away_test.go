@@ -186,9 +186,9 @@ func TestCalloutOfAnEarlierRelease(t *testing.T) {
 	w := newWriterWorld(t, writerShapes[len(writerShapes)-1], rand.New(rand.NewPCG(1, 1))) // the policy needs a listener for leaf nodes
 	url := w.nodes[0].ClientURL()
 	apply := w.on(url, "apply", w.policy, "--yes", "--out", w.out())
-	old := rig.ConnectWith(t, url, w.service.file, nats.Name(calloutsetup.ServiceName))
+	old := rig.ConnectWith(t, url, w.service.file, nats.Name("cotalctl callout"))
 	rig.Subscribe(t, old, calloutsetup.Requests)
-	if out, _ := rig.Command(t, 0, apply...); !strings.Contains(out, calloutsetup.MuteText) {
+	if out, _ := rig.Command(t, 0, apply...); !strings.Contains(out, "does not say which policy it serves") {
 		t.Errorf("got %s, want a note on the instance", out)
 	}
 	rig.Command(t, 1, w.on(url, "doctor")...)

@@ -1,0 +1,105 @@
+package issuer
+
+import (
+	"cmp"
+	"math"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+)
+
+// Logins identifies what a logins file says. Comments, the order of keys and the paths of a machine do not count.
+type Logins struct {
+	Rules   string `json:"rules"` // with the identity providers
+	Trust   string `json:"trust"` // the certificates and key sets that it names; "" if one cannot be read
+	Revoked string `json:"-"`
+
+	File   string            `json:"-"`
+	Names  []string          `json:"-"` // those that are revoked
+	ByRule map[string]string `json:"-"` // the digest of each rule, by id
+}
+
+// ReadLogins digests the text of a logins file. It needs no contract, and checks only the syntax.
+func ReadLogins(path string, text []byte) (Logins, error) {
+	l := Logins{File: show.Path(path), ByRule: map[string]string{}}
+	var report source.Report
+	var said []string
+	for _, f := range source.Parse(&report, l.File, text).Fields() {
+		switch f.Name {
+		case "logins", "contract", "space":
+		case "revoked":
+			l.Names = slice.Map(f.Value.Items(), source.Node.Text)
+		case "issuers":
+			said = append(said, l.readProviders(f.Value, filepath.Dir(path))...)
+		case "rules":
+			said = append(said, canonical(f.Value))
+			l.readRules(f.Value)
+		default:
+			said = append(said, f.Name+canonical(f.Value))
+		}
+	}
+	l.Rules = digest(said...)
+	l.Revoked = digest(l.Names...)
+	return l, report.Err()
+}
+
+func (l *Logins) readRules(list source.Node) {
+	for _, rule := range list.Elements() {
+		for _, f := range rule.Fields() {
+			if f.Name == "id" {
+				l.ByRule[f.Value.Text()] = digest(canonical(rule))
+			}
+		}
+	}
+}
+
+// readProviders sets Trust, and returns the other settings.
+func (l *Logins) readProviders(all source.Node, folder string) (settings []string) {
+	var trusted []string
+	var unread error
+	for _, provider := range all.Fields() {
+		for _, f := range provider.Value.Fields() {
+			setting := provider.Name + " " + f.Name
+			switch f.Name {
+			case "token_file", "ca_file": // they only lead to the provider
+			case "certificate", "jwks_file":
+				path := f.Value.Text()
+				if !filepath.IsAbs(path) {
+					path = filepath.Join(folder, path)
+				}
+				text, err := source.ReadFile(path)
+				unread = cmp.Or(unread, err)
+				trusted = append(trusted, setting+strings.Join(strings.Fields(string(text)), ""))
+				settings = append(settings, setting)
+			default:
+				settings = append(settings, setting+canonical(f.Value))
+			}
+		}
+	}
+	if unread == nil {
+		l.Trust = digest(trusted...)
+	}
+	return settings
+}
+
+// canonical spells a value in one way.
+func canonical(n source.Node) string {
+	n = n.Reporting(&source.Report{}) // the loader judges the values
+	switch {
+	case n.IsMap():
+		fields := slice.Map(n.Fields(), func(f source.Field) string { return strconv.Quote(f.Name) + canonical(f.Value) })
+		return "{" + strings.Join(sorted.Set(fields), ",") + "}"
+	case n.IsList():
+		return "[" + strings.Join(slice.Map(n.Elements(), canonical), ",") + "]"
+	case n.IsBool():
+		return strconv.FormatBool(n.Bool())
+	case n.IsInt():
+		return strconv.FormatInt(n.Int(math.MinInt64, math.MaxInt64), 10)
+	}
+	return strconv.Quote(n.Text())
+}

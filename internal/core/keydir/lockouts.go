@@ -1,0 +1,68 @@
+package keydir
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+)
+
+// Lockout is a line of a space's lockouts.jsonl. That file has the revocations which are stored in a stream, where a restore would undo them.
+type Lockout struct {
+	At   time.Time `json:"at"`
+	Kind string    `json:"kind"`
+
+	// For RevokedEntry.
+	Account string `json:"account,omitempty"` // see [AccountID]
+	Bucket  string `json:"bucket,omitempty"`
+	Key     string `json:"key,omitempty"`
+
+	Operation json.RawMessage `json:"operation,omitempty"` // for ByPlane
+}
+
+// The kinds of [Lockout].
+const (
+	RevokedEntry = "entry"
+	ByPlane      = "plane"
+	Restored     = "restored" // the streams have gone back to the time At
+	Repeated     = "repeated" // the plane has taken up what those restores have undone
+)
+
+func lockoutsPath(dir, space string) string {
+	return filepath.Join(dir, "spaces", space, "lockouts.jsonl")
+}
+
+// AddLockout appends a line. It needs no lock.
+func AddLockout(dir, space string, l Lockout) error {
+	l.At = l.At.UTC()
+	line, err := json.Marshal(l)
+	if err != nil {
+		return err
+	}
+	return appendSynced(lockoutsPath(dir, space), append(line, '\n'))
+}
+
+// Lockouts returns the lines in their order. It skips one that a killed process has left unfinished.
+func Lockouts(dir, space string) (all []Lockout, err error) {
+	text, err := os.ReadFile(lockoutsPath(dir, space))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for line := range bytes.Lines(text) {
+		var l Lockout
+		if json.Unmarshal(line, &l) == nil {
+			all = append(all, l)
+		}
+	}
+	return all, err
+}
+
+// LockoutsSince returns those of a kind that a backup of some time may lack.
+func LockoutsSince(all []Lockout, kind string, backup time.Time) []Lockout {
+	return slice.Filter(all, func(l Lockout) bool { return l.Kind == kind && !l.At.Before(backup) })
+}

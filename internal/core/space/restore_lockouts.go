@@ -1,0 +1,58 @@
+package space
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
+)
+
+// repeatLockouts revokes the logins again that were revoked after the backup. It leaves those of a plane to its next start.
+func (i *importer) repeatLockouts() error {
+	began := i.backup.Manifest.Began
+	all, err := keydir.Lockouts(i.dir.Path(), i.name)
+	if err != nil {
+		return err
+	}
+	entries := slice.Group(keydir.LockoutsSince(all, keydir.RevokedEntry, began), func(l keydir.Lockout) string { return l.Account })
+	for _, account := range sorted.Keys(entries) {
+		if err := i.revokeEntries(account, entries[account]); err != nil {
+			return err
+		}
+	}
+	n := len(keydir.LockoutsSince(all, keydir.ByPlane, began))
+	if n == 0 {
+		return nil
+	}
+	fmt.Fprintf(i.env.Notes, "cotalctl: note: the plane repeats %s from after the backup when it starts\n", textfmt.Count(n, "revocation"))
+	return keydir.AddLockout(i.dir.Path(), i.name, keydir.Lockout{At: began, Kind: keydir.Restored})
+}
+
+func (i *importer) revokeEntries(account string, entries []keydir.Lockout) error {
+	a, err := i.dir.Account(i.name, account)
+	if err != nil {
+		return err
+	}
+	c, err := i.streamsOf(a, snapshot.Editing(), nil)
+	if err != nil {
+		return err
+	}
+	defer c.Conn.Close()
+	for _, l := range entries {
+		if !slices.ContainsFunc(i.Streams[a.Name], func(s snapshot.Stream) bool { return s.Name == "KV_"+l.Bucket }) {
+			continue
+		}
+		changed, err := c.SetField(i.env.Context, l.Bucket, l.Key, "state", "revoked")
+		if err != nil {
+			return fmt.Errorf("revoke the entry %s of %s again: %w", l.Key, l.Bucket, err)
+		}
+		if changed {
+			fmt.Fprintf(i.env.Notes, "cotalctl: note: the entry %s of %s is revoked again, as it was after the backup\n", l.Key, l.Bucket)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,81 @@
+package access
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// readName returns the name of the login that an argument stands for. As for cotalctl revoke, the argument is a name, or has the person's id
+// in place of its encoding.
+func (s *Session) readName(arg string, connected []Identity) (string, error) {
+	var readings []string
+	if s.isKnown(arg, connected) || slices.ContainsFunc(s.Rules.Granting(), func(r *login.Rule) bool { return r.Produces(arg) }) {
+		readings = append(readings, arg)
+	}
+	for _, rule := range s.Rules.Granting() {
+		if name := rule.NameOfID(arg); name != "" {
+			readings = slice.AppendNew(readings, name)
+		}
+	}
+	known := slice.Filter(readings, func(name string) bool { return s.isKnown(name, connected) })
+	switch {
+	case len(readings) == 0:
+		return "", s.errNoRule(arg)
+	case len(known) == 1:
+		return known[0], nil
+	case len(readings) == 1:
+		return readings[0], nil
+	}
+	head := arg[:strings.LastIndexAny(arg, ".-")+1]
+	id, decodes := subject.Decode(arg[len(head):])
+	// Nobody's id looks like an encoded address. But user_42 may be an id, or the encoding of userB.
+	if surelyName := !decodes || id == "" || strings.ContainsAny(id, "@.-_|:/"); len(known) == 0 && surelyName {
+		return readings[0], nil
+	}
+	return "", exit.Usage(fmt.Errorf("%q is the name of one user and the id of another; nobody was revoked", arg),
+		"for the person with this id, write "+show.Word(readings[1])+"; for the other, write "+show.Word(head+id))
+}
+
+// isKnown reports whether a login has a name now, or a static bearer would get it.
+func (s *Session) isKnown(name string, connected []Identity) bool {
+	return hasLogin(connected, name) || slices.Contains(s.bearerNames(), name)
+}
+
+func hasLogin(connected []Identity, name string) bool {
+	return slices.ContainsFunc(connected, func(h Identity) bool { return h.Name == name && h.Kind == kindLogin })
+}
+
+// nameBearers returns the names that the static bearers get, whether they are revoked or not.
+func (s *Session) nameBearers() (names []string) {
+	for _, provider := range s.Rules.Issuers {
+		for _, bearer := range provider.Bearers {
+			who := bearer.Identity(provider.Name)
+			rule, err := s.Rules.Match(&who)
+			if err != nil {
+				continue
+			}
+			if grant, err := s.Rules.Apply(rule, who.Claims, rule.SampleConnection()); err == nil {
+				names = append(names, grant.Name)
+			}
+		}
+	}
+	return names
+}
+
+func (s *Session) errNoRule(name string) error {
+	hint := checkName + "; cotalctl revoke revokes a static user"
+	for _, rule := range s.Rules.Granting() {
+		if full := rule.Profile.Name + "." + name; !strings.HasPrefix(name, rule.Profile.Name+".") && (rule.Produces(full) || rule.NameOfID(full) != "") {
+			hint = "did you mean " + full + "? " + hint
+			break
+		}
+	}
+	return exit.Refused(fmt.Errorf("no rule produces the name %.200q", name), hint)
+}
