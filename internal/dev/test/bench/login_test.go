@@ -21,6 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/dev/test/calloutserver"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
@@ -169,7 +170,7 @@ func newLoginRig(b *testing.B, c loginCase, withRows bool) *loginRig {
 		Log: slog.New(slog.NewJSONHandler(io.Discard, nil))}))
 	r.url, r.conn, r.real, r.constant = server.ClientURL(), connect(r.Keys.Login()), product.Callout(), product.Callout()
 	b.Cleanup(func() { product.Drain() })
-	r.constant.Observe, r.constant.Handler = nil, r.constantHandler(rules)
+	r.constant.Observe, r.constant.Handler = nil, constantHandler(r.Keys, rules)
 	if withRows {
 		js := must.Get(natstest.JetStream(connect(admin)))
 		for _, m := range rules.List[0].Must {
@@ -181,11 +182,11 @@ func newLoginRig(b *testing.B, c loginCase, withRows bool) *loginRig {
 }
 
 // constantHandler signs one user's set for every client and does not read the token.
-func (r *loginRig) constantHandler(rules *login.Rules) callout.Handler {
+func constantHandler(keys *calloutkeys.Keys, rules *login.Rules) callout.Handler {
 	claims := map[string]any{"preferred_username": "user000000", "realm_access": map[string]any{"roles": []any{"customer"}}}
 	grant := must.Get(rules.Decide(&identity.Identity{Issuer: "staff", Claims: claims},
 		login.Connection{User: clientID, UserKey: compile.PlaceholderKey}, time.Now()))
-	key := r.Keys.Accounts[grant.Account]
+	key := keys.Accounts[grant.Account]
 	signer := must.Get(mint.NewIssuer([]byte(key.Seed), key.Account))
 	return func(_ context.Context, request *jwt.AuthorizationRequest) (callout.Grant, error) {
 		return callout.Grant{JWT: must.Get(signer.Mint(grant.Request(request.UserNkey, time.Now()))).JWT}, nil

@@ -27,9 +27,9 @@ import (
 
 const childVariable = "BENCH_CHILD"
 
-// TestMain lets the test binary do a job in a process of its own, for inChild.
+// TestMain lets the test binary do a job in a process of its own, for child.
 func TestMain(m *testing.M) {
-	job := map[string]interface{ run() timing.Figures }{"audit": &auditJob{}, "logins": &loginJob{}}[os.Getenv(childVariable)]
+	job := map[string]interface{ run() timing.Figures }{"audit": &auditJob{}, "logins": &loginJob{}, "constant": &constantJob{}}[os.Getenv(childVariable)]
 	if job == nil {
 		os.Exit(m.Run())
 	}
@@ -37,10 +37,14 @@ func TestMain(m *testing.M) {
 	must.OK(json.NewEncoder(os.Stdout).Encode(job.run()))
 }
 
-func inChild(b *testing.B, kind string, job any, env ...string) (figures timing.Figures) {
+func child(kind string, job any, env ...string) *exec.Cmd {
 	cmd := exec.Command(must.Get(os.Executable()))
 	cmd.Env, cmd.Stdin = append(os.Environ(), append(env, childVariable+"="+kind)...), bytes.NewReader(must.Get(json.Marshal(job)))
-	natstest.OK(b, json.Unmarshal(output(b, cmd), &figures))
+	return cmd
+}
+
+func inChild(b *testing.B, kind string, job any, env ...string) (figures timing.Figures) {
+	natstest.OK(b, json.Unmarshal(output(b, child(kind, job, env...)), &figures))
 	return figures
 }
 
