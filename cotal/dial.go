@@ -42,7 +42,7 @@ func (c *Conn) dial(user int) (_ *nats.Conn, err error) {
 		nats.MaxReconnects(maxReconnects), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}, c.nats,
 		[]nats.Option{l.login(), nats.CustomInboxPrefix(u.Inbox())})
 	if c.login != nil {
-		options = append(options, c.login.option())
+		options = append(options, c.login.option(), nats.IgnoreAuthErrorAbort()) // endIfRevoked decides when to give up
 	} else if c.renews() {
 		options = append(options, nats.IgnoreAuthErrorAbort()) // keepRenewed decides when to give up
 	}
@@ -52,6 +52,9 @@ func (c *Conn) dial(user int) (_ *nats.Conn, err error) {
 	connected := make(chan struct{})
 	defer close(connected)
 	options = append(options, backOff, func(o *nats.Options) error {
+		if c.login != nil {
+			o.CustomReconnectDelayCB = c.endIfRevoked(l, connected, o.CustomReconnectDelayCB)
+		}
 		if c.patient || o.MaxReconnect == maxReconnects {
 			o.CustomReconnectDelayCB = c.limitDrops(l, connected, o.CustomReconnectDelayCB)
 		}
@@ -89,10 +92,14 @@ func backOff(o *nats.Options) error {
 		if o.ReconnectWait != unsetWait {
 			return o.ReconnectWait + rand.N(max(o.ReconnectJitter, 1))
 		}
-		if reached.Swap(false) {
+		failed := reached.Swap(false)
+		if failed {
 			failures++
 		}
 		if round <= 1 {
+			failures = 0
+		}
+		if !failed && failures == 1 { // the quick second try is only for a server that is there
 			failures = 0
 		}
 		return retry.Reconnect(failures)
@@ -112,7 +119,7 @@ func (c *Conn) limitDrops(l *link, connected <-chan struct{}, pause nats.Reconne
 		_, _, refusal := l.refusal()
 		next := pause(round)
 		drops += max(1, int(next/reconnectWait))
-		if round <= 1 || reached == before || refusal != nil {
+		if round <= 1 || reached == before || refusal != nil || isRefusal(nc.LastError()) {
 			drops = 0
 		}
 		if drops >= maxReconnects {
@@ -160,7 +167,7 @@ func dropped(err error) bool {
 
 // isRefusal reports whether a server has refused a credential.
 func isRefusal(err error) bool {
-	return slices.ContainsFunc([]error{nats.ErrAuthorization, nats.ErrAuthExpired, nats.ErrAuthRevoked},
+	return err != nil && slices.ContainsFunc([]error{nats.ErrAuthorization, nats.ErrAuthExpired, nats.ErrAuthRevoked},
 		func(target error) bool { return natserr.Is(err, target) })
 }
 

@@ -185,3 +185,46 @@ func TestPatient(t *testing.T) {
 		conn.Close()
 	}
 }
+
+// refusing spoils the token of some logins, so that the server refuses them as it does when the callout has no time.
+type refusing struct {
+	doorway
+	left atomic.Int64
+}
+
+func (d *refusing) Dial(network, address string) (net.Conn, error) {
+	conn, err := d.doorway.Dial(network, address)
+	if err == nil && d.left.Add(-1) >= 0 {
+		conn = spoiled{conn}
+	}
+	return conn, err
+}
+
+type spoiled struct{ net.Conn }
+
+func (c spoiled) Write(data []byte) (int, error) {
+	return c.Conn.Write([]byte(strings.Replace(string(data), `"pass":"e`, `"pass":"x`, 1)))
+}
+
+func TestLoginOutlastsRefusals(t *testing.T) {
+	t.Parallel()
+	s := cotaltest.New(t, cotaltest.Options{})
+	secret, plane := s.Secret("ann", nil)
+	d := new(refusing)
+	back := make(chan uint64, 1)
+	conn := cotaltest.Must(cotal.Connect(s.URL, cotal.Plane(plane), cotal.Login("main", func() (string, error) { return secret, nil }),
+		cotal.NATS(nats.SetCustomDialer(d), nats.ReconnectWait(time.Millisecond), nats.Timeout(time.Minute),
+			nats.ReconnectHandler(func(nc *nats.Conn) { back <- nc.Stats().Reconnects }))))(t)
+	defer conn.Close()
+	d.away.Store(4)
+	d.left.Store(4)
+	(*d.last.Load()).Close()
+	select {
+	case tries := <-back:
+		if tries < 5 {
+			t.Errorf("back after %d logins, want 4 refusals first", tries)
+		}
+	case <-conn.Done():
+		t.Errorf("a valid login has ended: %v", conn.Err())
+	}
+}

@@ -3,6 +3,8 @@ package cotal
 import (
 	"context"
 	"crypto/rand"
+	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -57,20 +59,53 @@ func (l *login) fresh() (exchange.Bearer, error) {
 	if time.Until(l.bearer.Expires) > margin {
 		return l.bearer, nil
 	}
-	token, err := l.identity()
+	next, err := l.ask()
 	if err != nil {
-		return l.bearer, err
-	}
-	ctx, cancel := rail.Bounded(context.Background())
-	defer cancel()
-	var next exchange.Bearer
-	if err := l.plane.Call(ctx, exchange.Bearer{Token: token}, "/v1/exchange", struct{}{}, &next); err != nil {
 		return l.bearer, err
 	} else if l.bearer.UID != "" && next.UID != l.bearer.UID {
 		return l.bearer, declined(ep.Expired, "%s has a new lifecycle: connect again", next.Principal)
 	}
 	l.bearer = next
 	return next, nil
+}
+
+func (l *login) ask() (next exchange.Bearer, err error) {
+	token, err := l.identity()
+	if err != nil {
+		return next, err
+	}
+	ctx, cancel := rail.Bounded(context.Background())
+	defer cancel()
+	err = l.plane.Call(ctx, exchange.Bearer{Token: token}, "/v1/exchange", struct{}{}, &next)
+	return next, err
+}
+
+// stands reports whether the plane still gives login tokens for the same credential, or cannot say.
+func (l *login) stands() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	next, err := l.ask()
+	if err != nil {
+		return slices.Contains([]ep.Code{ep.Unavailable, ep.DeadlineExceeded, ep.ResourceExhausted}, ep.CodeOf(err))
+	}
+	same := next.UID == l.bearer.UID && next.CredentialID == l.bearer.CredentialID
+	if same {
+		l.bearer = next
+	}
+	return same
+}
+
+// endIfRevoked wraps the pause of a link. A server refuses a revoked login in the same words as one for which the callout had no time, so
+// it asks the plane.
+func (c *Conn) endIfRevoked(l *link, connected <-chan struct{}, pause nats.ReconnectDelayHandler) nats.ReconnectDelayHandler {
+	return func(round int) time.Duration {
+		<-connected
+		if err := l.nc.LastError(); round > 2 && isRefusal(err) && !c.login.stands() {
+			c.end(fmt.Errorf("the connection is closed: %w", explain(*l.user.Load(), err)))
+			go l.nc.Close()
+		}
+		return pause(round)
+	}
 }
 
 // Authorize implements [exchange.Identity].
@@ -84,7 +119,7 @@ func (l *login) Authorize(route string, body []byte) (string, error) {
 
 func (l *login) option() nats.Option {
 	return nats.UserInfoHandler(func() (string, string) {
-		b, _ := l.fresh() // on an error the broker refuses the old login token, which ends the connection
+		b, _ := l.fresh() // on an error the broker refuses the old login token
 		return l.id, b.Token
 	})
 }

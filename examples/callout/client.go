@@ -25,11 +25,14 @@ func pause(round int) time.Duration {
 	if round == 1 {
 		failures.Store(0)
 	}
-	spread := 500 * time.Millisecond
-	if n := failures.Load(); n >= 2 {
-		spread = time.Second << min(n, 4)
+	switch n := failures.Load(); n {
+	case 0:
+		return 250*time.Millisecond + rand.N(500*time.Millisecond)
+	case 1: // the client may only have been back before the callout
+		return rand.N(300 * time.Millisecond)
+	default:
+		return rand.N(2 * time.Second << min(n, 4))
 	}
-	return 250*time.Millisecond + rand.N(spread)
 }
 
 func token() string {

@@ -9,7 +9,10 @@ let failures = 0; // logins since the last one that succeeded
 // The pause is random, and grows while logins fail. Without that, thousands of clients keep each other out after a restart of the server.
 /** @returns {number} milliseconds */
 function pause() {
-  return 250 + Math.random() * (failures < 2 ? 500 : 1000 * 2 ** Math.min(failures, 4));
+  if (failures === 0) {
+    return 250 + Math.random() * 500;
+  }
+  return Math.random() * (failures === 1 ? 300 : 2000 * 2 ** Math.min(failures, 4));
 }
 
 /** @returns {string} */

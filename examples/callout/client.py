@@ -34,7 +34,9 @@ async def log_in() -> Client:
 
 def pause(failures: int) -> float:
     """A random time that grows while logins fail. Without it, thousands of clients keep each other out after a restart of the server."""
-    return 0.25 + random.uniform(0, 0.5 if failures < 2 else 2 ** min(failures, 4))
+    if failures == 0:
+        return random.uniform(0.25, 0.75)
+    return random.uniform(0, 0.3 if failures == 1 else 2 * 2 ** min(failures, 4))
 
 
 async def main() -> None:

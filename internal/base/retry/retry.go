@@ -65,12 +65,13 @@ func For(ctx context.Context, timeout, maxPause time.Duration, try func() (again
 }
 
 // Reconnect returns the pause of a client before its next round over the servers. failures counts the rounds in which it has reached a server
-// and has not got in. A server that is down costs nothing to ask, and one failure is usual while the callout itself reconnects. More are a
-// sign of a herd, which gets in only if it spreads out.
+// and has not got in.
 func Reconnect(failures int) time.Duration {
-	spread := 500 * time.Millisecond
-	if failures >= 2 {
-		spread = time.Second << min(failures, 4)
+	switch failures {
+	case 0: // a server that is down costs nothing to ask
+		return 250*time.Millisecond + rand.N(500*time.Millisecond)
+	case 1: // the client may only have been back before the callout
+		return rand.N(300 * time.Millisecond)
 	}
-	return 250*time.Millisecond + rand.N(spread)
+	return rand.N(2 * time.Second << min(failures, 4)) // a herd gets in only if it spreads out
 }

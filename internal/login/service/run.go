@@ -16,8 +16,9 @@ import (
 )
 
 const (
-	retryWait    = 50 * time.Millisecond // shorter than the clients' wait, so that the service reconnects first
+	retryWait    = 250 * time.Millisecond // shorter than the clients' wait, so that the service reconnects first
 	pingInterval = 5 * time.Second
+	missedPings  = 5 // under a herd, a server reads the service's connection many seconds late
 )
 
 // Run connects, answers logins until ctx ends, and then drains. It retries an unreachable server forever. It fails if the server refuses
@@ -25,6 +26,7 @@ const (
 func (s *Service) Run(ctx context.Context, servers string, options []nats.Option, attrs ...any) error {
 	closed := make(chan struct{})
 	own := []nats.Option{s.config.Keys.Login(), nats.ErrorHandler(s.connectionError)}
+	own = append(own, nats.CustomReconnectDelay(aheadOfClients))
 	own = slices.Concat(reconnectForever(issuer.ServiceName, s.log), own, options)
 	conn, err := connect.Await(ctx, s.log, servers, func() (*nats.Conn, error) { return connect.To(ctx, servers, own...) })
 	if err != nil {
@@ -68,6 +70,11 @@ func (s *Service) Run(ctx context.Context, servers string, options []nats.Option
 	return nil
 }
 
+// aheadOfClients is the pause of the connection that answers. After a quick restart of the server, a client that is back first waits for 2 s.
+func aheadOfClients(round int) time.Duration {
+	return min(time.Duration(round)*20*time.Millisecond, retryWait)
+}
+
 const provisionHint = "the server must run with the settings that cotalctl callout provision made for these keys"
 
 const rotatedHint = "if the keys were rotated, restart the service with the current keys.json"
@@ -96,7 +103,7 @@ func explained(servers string, err error) error {
 // reconnectForever returns the options for a connection that reconnects forever.
 func reconnectForever(name string, log *slog.Logger) []nats.Option {
 	return []nats.Option{
-		nats.Name(name), nats.PingInterval(pingInterval), nats.NoCallbacksAfterClientClose(),
+		nats.Name(name), nats.PingInterval(pingInterval), nats.MaxPingsOutstanding(missedPings), nats.NoCallbacksAfterClientClose(),
 		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(retryWait), nats.ReconnectJitter(retryWait/2, retryWait/2),
 		nats.ReconnectBufSize(-1), // no buffering: a buffered answer would be logged as admitted but arrive too late
 		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { log.Warn("disconnected", "error", err) }),

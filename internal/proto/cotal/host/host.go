@@ -33,6 +33,7 @@ import (
 const (
 	lockName              = "plane.lock"
 	firstPause, lastPause = 250 * time.Millisecond, 10 * time.Second // backoff between restarts of a space
+	firstRestart          = 25 * time.Millisecond                    // a client that is back before the callout waits for 2 s
 	lastRestart           = 2 * time.Second                          // the longest pause of [Restart]
 	scanInterval          = 500 * time.Millisecond                   // how often the records of all spaces are polled
 	recheck               = 10 * time.Second                         // see [plane.Config]

@@ -15,7 +15,7 @@ import (
 // serve calls ready once it works. Restart returns the error of a first start that fails, and an error that a restart cannot mend.
 func Restart(ctx context.Context, log *slog.Logger, serve func(ready func()) error) error {
 	var ended error // why serve last stopped working
-	for pause, logged := retry.NewBackoff(firstPause, lastRestart), ""; ; {
+	for pause, logged := retry.NewBackoff(firstRestart, lastRestart), ""; ; {
 		worked := false
 		err := serve(func() { worked, logged = true, ""; pause.Reset() })
 		if worked {
