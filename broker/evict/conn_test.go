@@ -33,7 +33,7 @@ func TestPages(t *testing.T) {
 		got := replies{"N0": {}}
 		err := got.add([]byte(strings.NewReplacer(tt.edits...).Replace(good)))
 		if err == nil {
-			_, err = target{principal: alice}.filter(got["N1"].page("A", false))
+			_, err = target{principal: alice}.filter(got["N1"].page("A", false, false))
 		}
 		if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%q: got %v, want %q", tt.edits, err, tt.want)
@@ -43,11 +43,11 @@ func TestPages(t *testing.T) {
 
 func TestGroups(t *testing.T) {
 	for want, edit := range map[string]func(replies){
-		"":                  func(replies) {},
+		"":                  func(got replies) { got["b"].Server.Cluster = "west" },
 		"does not follow":   func(got replies) { got["b"].Data.Meta.Leader = "b" },
 		"counts 3 servers":  func(got replies) { got["a"].Data.Meta.Size = 3 },
 		"without JetStream": func(got replies) { got["b"].Data.Disabled = true },
-		`["a"] answered`:    func(got replies) { got["b"].Server.Cluster = "leaf" },
+		`["a"] answered`:    func(got replies) { got["b"].Server.Domain = "leaf" },
 		`["a" "b" "b"]`: func(got replies) {
 			twin := *got["b"]
 			twin.Server.ID, twin.Data.ServerID, got["c"] = "c", "c", &twin

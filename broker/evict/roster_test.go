@@ -92,9 +92,22 @@ func TestLongRemovedServer(t *testing.T) {
 	natstest.Must(e.Evict(t.Context(), alice))(t)
 }
 
+func TestLongGatewayInOneGroup(t *testing.T) {
+	t.Parallel()
+	regions := natstest.StartSupercluster(t, []natstest.Cluster{{Name: "east", Size: 2}, {Name: "west", Size: 2}})
+	s := regions[0][0]
+	far := regions[1][0]
+	natstest.Answering(t, s.Connect(t, tagged(t, s.System)), 4)
+	far.Connect(t, tagged(t, s.Account, "principal:"+alice), nats.NoReconnect())
+	if dropped := natstest.Must(evictorAt(t, s, s.System, s.Account).Evict(t.Context(), alice))(t); dropped != 1 {
+		t.Errorf("dropped %d connections in the other region, want 1", dropped)
+	}
+}
+
 func TestLongGatewayRefuses(t *testing.T) {
 	t.Parallel()
-	s := natstest.StartSupercluster(t, []natstest.Cluster{{Name: "east", Size: 2}, {Name: "west", Size: 2}})[0][0]
+	onlyEast := func(o *natsserver.Options) { o.JetStream = o.Gateway.Name == "east" }
+	s := natstest.StartSupercluster(t, []natstest.Cluster{{Name: "east", Size: 3}, {Name: "west", Size: 1}}, onlyEast)[0][0]
 	natstest.Answering(t, s.Connect(t, tagged(t, s.System)), 4)
 	wantRefused(t, evictorAt(t, s, s.System, s.Account), ErrTopology, "gateway to west")
 }

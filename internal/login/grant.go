@@ -113,11 +113,11 @@ func (g *Grant) EndBy(end time.Time) {
 }
 
 // VersionTag returns the tag by which commands tell which version of a rule and its profile a login has.
-func (r *Rules) VersionTag(rule *Rule) string {
+func VersionTag(r *Rules, rule *Rule) string {
 	tag, known := r.versions.Load(rule)
 	if !known {
-		profile := issuer.Version{Contract: r.Contract, ID: r.Version}.Digest(rule.Profile.Name)
-		tag, _ = r.versions.LoadOrStore(rule, issuer.Tag(profile, r.Digests.ByRule[rule.ID]))
+		profile := r.origin.Version.Digest(rule.Profile.Name)
+		tag, _ = r.versions.LoadOrStore(rule, issuer.Tag(profile, r.origin.Logins.ByRule[rule.ID]))
 	}
 	return tag.(string)
 }

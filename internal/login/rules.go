@@ -31,14 +31,13 @@ type Rules struct {
 	Signs    []string // extra accounts for which the service gets a signing key, even if no rule uses them
 	Revoked  []string // names of users whom no rule admits
 	Files    []string // the files and directories that it was loaded from
-	Version  string   // of Contract; see [issuer.Version]
-	Digests  issuer.Logins
 
 	// ChosenID returns the inbox id that a client has chosen. If it is nil, that is the user name.
 	ChosenID func(claims map[string]any, conn Connection) string
 	// Barred reports whether to refuse an identity whose required rows do not show its revocation yet. It may be nil.
 	Barred func(claims map[string]any) bool
 
+	origin   Origin
 	judges   judges
 	cache    cache
 	versions sync.Map // see VersionTag
@@ -126,3 +125,12 @@ func InboxParam(p *contract.Profile) *contract.Param {
 func (r *Rules) Profiles() []string {
 	return sorted.Set(slice.Map(r.Granting(), func(rule *Rule) string { return rule.Profile.Name }))
 }
+
+// Origin identifies what rules were loaded from.
+type Origin struct {
+	Version issuer.Version
+	Logins  issuer.Logins
+}
+
+// OriginOf returns the origin of some rules. Only their loader changes it.
+func OriginOf(r *Rules) *Origin { return &r.origin }

@@ -51,7 +51,7 @@ func asApplied(a *app.App, f flags.LoginsFlags, keys *calloutkeys.Keys, withheld
 			return nil, err
 		}
 		path, watched, err := inForce(f.Dir, at)
-		if err != nil || path == "" || slices.Contains(rules.Files, path) || rules.Version == space.VersionOf(path) {
+		if err != nil || path == "" || slices.Contains(rules.Files, path) || login.OriginOf(rules).Version.ID == space.VersionOf(path) {
 			return rules, err
 		}
 		applied := f

@@ -164,7 +164,7 @@ func (c *spaceRestoreCmd) confirm(a *app.App, found []*restoration) error {
 	for _, r := range found {
 		lines = append(lines, r.lines()...)
 	}
-	users := "  users revoked and principals retired since then are valid again"
+	users := "  users revoked and principals retired since then are valid again, unless this directory has their record"
 	if c.EndCredentials {
 		users = "  all credentials and secrets end; principals retired since then are active again, and people among them can log in"
 	}

@@ -17,11 +17,16 @@ import (
 
 // Within reports whether everything that policy a allows a profile is also allowed by policy b. If that cannot be proved, it returns false.
 func Within(a, b *contract.Contract, profile string) bool {
+	return GrantsWithin(a, b, profile) && sameLimits(a.Profiles[profile], b.Profiles[profile])
+}
+
+// GrantsWithin is [Within] without the limits, networks and connection types.
+func GrantsWithin(a, b *contract.Contract, profile string) bool {
 	if a == nil || b == nil {
 		return false
 	}
 	p, q := a.Profiles[profile], b.Profiles[profile]
-	if p == nil || q == nil || !sameLimits(p, q) || ChangedParam(p, q) != "" || !slices.Equal(rawRows(a, profile), rawRows(b, profile)) {
+	if p == nil || q == nil || keptTerms(p) != keptTerms(q) || ChangedParam(p, q) != "" || !slices.Equal(rawRows(a, profile), rawRows(b, profile)) {
 		return false
 	}
 	for round := range 2 { // one sample value could equal a literal token by chance
@@ -63,7 +68,7 @@ func NewParams(old, next *contract.Contract, profile string) string {
 
 func sameLimits(p, q *contract.Profile) bool {
 	return p.Subs == q.Subs && p.MaxPayload == q.MaxPayload && slices.Equal(p.ConnTypes, q.ConnTypes) &&
-		slices.Equal(p.SourceNetworks, q.SourceNetworks) && keptTerms(p) == keptTerms(q)
+		slices.Equal(p.SourceNetworks, q.SourceNetworks)
 }
 
 // keptTerms returns what the ceiling of a profile puts into a credential beside its subjects, or "".

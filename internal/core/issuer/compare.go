@@ -3,12 +3,14 @@ package issuer
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
@@ -27,7 +29,8 @@ type Expected struct {
 	Callout  string   // the instances' account, as the servers name it
 	Accounts []string // those of the logins
 
-	unread error // why the logins file is broken
+	unread    error    // why the logins file is broken
+	unsettled []string // see [Logins.unsettledSince]
 }
 
 // Kind says what a [Finding] means for the clients.
@@ -36,7 +39,7 @@ type Kind int
 // The kinds of finding.
 const (
 	Lags Kind = iota // new logins get something else than is expected
-	Down             // logins are refused, or are about to be
+	Down             // logins are refused or are about to be, or a revoked person may be in
 	Advice
 	Unchecked
 )
@@ -46,6 +49,7 @@ type Finding struct {
 	Kind       Kind
 	Object     string // such as "callout" or "plane"
 	Text, Hint string
+	Session    bool // it is about open logins, and Object is their profile
 	Silent     bool // the instance does not even say which contract it has
 }
 
@@ -87,6 +91,7 @@ func (e Expected) Compare(conns []census.Connection) Result {
 		c.judgeState(in)
 	}
 	c.judgeAll()
+	c.judgeRevoked()
 	c.Instances = max(c.Instances, len(c.all))
 	slices.SortStableFunc(c.Findings, func(a, b Finding) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Text, b.Text)) })
 	c.Findings = slices.Compact(c.Findings)
@@ -180,7 +185,7 @@ func (c *comparison) start() string {
 
 func (c *comparison) judgeState(in instance) {
 	if in.frozen() {
-		c.about(in, Down, "has stopped answering, and the logins that it gets are refused", "stop that process, and start it again: "+c.start())
+		c.about(in, Down, "has stopped answering, and the logins that it gets are refused", "unless its log says that it cannot report, stop that process, and start it again: "+c.start())
 	}
 	if in.Reload != "" {
 		c.about(in, Lags, "keeps its old rules, because a reload has failed: "+in.Reload, "correct the file; a restart with it would fail")
@@ -222,6 +227,8 @@ func (c *comparison) judgeNeed(in instance, n Need) {
 	}
 }
 
+const noInstance = "no instance runs, so each login through it is refused"
+
 func (c *comparison) judgeAll() {
 	if c.Instances > len(c.all) {
 		c.addSilent()
@@ -229,16 +236,40 @@ func (c *comparison) judgeAll() {
 	switch {
 	case c.Takers > 0:
 	case c.Instances+len(c.all) == 0:
-		c.add(Down, "no instance runs, so each login through it is refused", "start it: "+c.start())
+		c.add(Down, noInstance, "start it: "+c.start())
 	case len(c.Of(Down)) == 0:
 		c.add(Down, "it is connected, but takes no logins, so each login through it is refused", "its log says why")
 	}
 	switch {
-	case len(c.all) == 0 || c.Plane || c.Logins != nil:
+	case len(c.all) == 0 || c.Plane:
+	case c.Logins != nil:
+		if c.Logins.Trust == "" {
+			c.add(Unchecked, "the callout's certificates and key sets are compared only between its instances", "put those that "+c.Logins.File+" names here")
+		}
 	case c.unread != nil:
 		c.add(Lags, "no instance can load the logins file: "+c.unread.Error(), "correct it; cotalctl callout check tries it")
 	default:
 		c.add(Unchecked, "the callout's logins file is not here, so its instances are compared only with each other",
 			"run this where cotalctl callout provision ran, or run that here")
+	}
+}
+
+// judgeRevoked names the revoked names that may refuse nobody.
+func (c *comparison) judgeRevoked() {
+	if c.Logins == nil || c.Contract == nil || !c.Policy {
+		return
+	}
+	if len(c.unsettled) > 0 {
+		c.add(Down, "the revoked "+textfmt.Printable(apply.Names(c.unsettled))+" may log in under another name, because the params of a rule have changed",
+			"list the names that they have now in "+c.Logins.File+", and confirm that with cotalctl callout provision")
+	}
+	former := sorted.Values(contract.FirstNames(c.Contract))
+	idle := slice.Filter(c.Logins.Names, func(name string) bool {
+		profile, _, _ := strings.Cut(name, ".")
+		return c.Profiles[profile] == nil && !slices.Contains(former, profile)
+	})
+	if len(idle) > 0 {
+		c.add(Advice, "the revoked "+textfmt.Printable(apply.Names(idle))+" may log in under another name, because the policy has no such profile",
+			"correct the names in "+c.Logins.File+", or remove them")
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -22,11 +23,13 @@ type Logins struct {
 	File   string            `json:"-"`
 	Names  []string          `json:"-"` // those that are revoked
 	ByRule map[string]string `json:"-"` // the digest of each rule, by id
+
+	naming map[string][]string // the params of the rules, by profile
 }
 
 // ReadLogins digests the text of a logins file. It needs no contract, and checks only the syntax.
 func ReadLogins(path string, text []byte) (Logins, error) {
-	l := Logins{File: show.Path(path), ByRule: map[string]string{}}
+	l := Logins{File: show.Path(path), ByRule: map[string]string{}, naming: map[string][]string{}}
 	var report source.Report
 	var said []string
 	for _, f := range source.Parse(&report, l.File, text).Fields() {
@@ -50,12 +53,30 @@ func ReadLogins(path string, text []byte) (Logins, error) {
 
 func (l *Logins) readRules(list source.Node) {
 	for _, rule := range list.Elements() {
+		var profile, params string
 		for _, f := range rule.Fields() {
-			if f.Name == "id" {
+			switch f.Name {
+			case "id":
 				l.ByRule[f.Value.Text()] = digest(canonical(rule))
+			case "profile":
+				profile = f.Value.Text()
+			case "params":
+				params = canonical(f.Value)
 			}
 		}
+		l.naming[profile] = append(l.naming[profile], params)
 	}
+}
+
+// unsettledSince returns the revoked names of the profiles whose parameters an earlier file filled in another way.
+func (l *Logins) unsettledSince(earlier Logins) []string {
+	exceeds := func(some, others []string) bool {
+		return slices.ContainsFunc(some, func(params string) bool { return !slices.Contains(others, params) })
+	}
+	return slice.Filter(l.Names, func(name string) bool {
+		profile, _, _ := strings.Cut(name, ".")
+		return exceeds(earlier.naming[profile], l.naming[profile]) && exceeds(l.naming[profile], earlier.naming[profile])
+	})
 }
 
 // readProviders sets Trust, and returns the other settings.

@@ -47,10 +47,10 @@ func (e Expected) Await(ctx context.Context, list Lister, limit time.Duration) (
 	lagged := false
 	err = retry.For(ctx, limit, 250*time.Millisecond, func() (again bool, err error) {
 		conns, err := list(ctx, e.Callout, true)
-		if err != nil {
-			return false, err
-		}
 		r = e.Compare(conns)
+		if err != nil && len(r.Of(Lags)) == 0 {
+			return !errors.Is(err, ErrNoLogin), err
+		}
 		starting := r.Takers == 0 || r.Mute()
 		if len(r.Of(Lags)) > 0 || lagged && e.Plane && starting {
 			lagged = true
@@ -63,6 +63,9 @@ func (e Expected) Await(ctx context.Context, list Lister, limit time.Duration) (
 		return Result{Findings: []Finding{{Kind: Unchecked, Object: "callout", Text: "the callout is not checked: " + err.Error(),
 			Hint: cmp.Or(exit.Advice(err), "run cotalctl doctor")}}}, nil
 	case errors.Is(err, errBehind):
+		if r.Instances == 0 {
+			r.Findings = []Finding{{Kind: Lags, Object: "plane", Text: "the plane has stopped, and is not back", Hint: "its log says why"}}
+		}
 		return r, nil
 	}
 	return r, err
@@ -100,7 +103,7 @@ func (e Expected) Prove(ctx context.Context, list Lister, limit time.Duration, o
 		narrowed = Narrowed(old, e.Contract, e.Space, contract.DeclaredProfiles(old))
 	}
 	r, err := e.Inspect(ctx, list, limit, narrowed)
-	found := slice.Filter(r.Findings, func(f Finding) bool { return r.Instances > 0 || f.Kind != Down || f.Object != "callout" })
+	found := slice.Filter(r.Findings, func(f Finding) bool { return f.Text != noInstance })
 	switch behind := r.Of(Lags); {
 	case err != nil:
 	case len(behind) > 0:
@@ -125,10 +128,14 @@ func (e Expected) Conclude(req target.Request, at target.State, plan *apply.Plan
 	}
 	found, err := e.From(at).Prove(req.Context, list, limit, old)
 	for _, f := range found {
+		kind, name := apply.KindPolicy, plan.Policy
+		if f.Session {
+			kind, name = apply.KindProfile, f.Object
+		}
 		if f.Kind == Lags || f.Kind == Down && req.Checking {
-			plan.Warn(apply.Unmet, apply.KindPolicy, plan.Policy, f.Text)
+			plan.Warn(apply.Unmet, kind, name, f.Text)
 		} else {
-			plan.Warn(apply.Note, apply.KindPolicy, plan.Policy, f.Text+"; "+f.Hint)
+			plan.Warn(apply.Note, kind, name, f.Text+"; "+f.Hint)
 		}
 	}
 	return err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
@@ -30,6 +31,8 @@ type Record struct {
 	Given  string `json:"given,omitempty"`  // that path from the run's working directory
 	Keys   string `json:"keys,omitempty"`   // the absolute path of the service's keys
 	Signer string `json:"signer,omitempty"` // the public key that signs answers
+
+	local bool // the records are below the working directory, so Given does not lead to the file of another deployment
 }
 
 // Remember keeps a logins file with the records of its policy or space.
@@ -67,6 +70,7 @@ func Recorded(at target.State) (r Record, err error) {
 	if err == nil && text != nil && (json.Unmarshal(text, &r) != nil || r.Schema != recordSchema) {
 		err = exit.Failed(fmt.Errorf("%s is damaged", show.Path(at.Path(recordFile))), "run cotalctl callout provision again")
 	}
+	r.local = filepath.IsLocal(show.Relative(at.Home))
 	return r, err
 }
 
@@ -74,7 +78,11 @@ func Recorded(at target.State) (r Record, err error) {
 // recorded text.
 func (r Record) Current(folders ...string) (path string, text []byte, found bool) {
 	guesses := slice.Map(folders, func(folder string) string { return filepath.Join(folder, filepath.Base(r.Path)) })
-	for _, place := range append([]string{r.Given, r.Path}, guesses...) {
+	recorded := []string{r.Path, r.Given}
+	if r.local {
+		slices.Reverse(recorded)
+	}
+	for _, place := range append(recorded, guesses...) {
 		if now, err := source.ReadFile(place); err == nil {
 			return place, now, true
 		}
@@ -103,6 +111,9 @@ func (e Expected) From(at target.State) Expected {
 		logins, err := ReadLogins(path, text)
 		if e.unread = err; err == nil {
 			e.Logins = &logins
+		}
+		if provisioned, err := ReadLogins(path, []byte(r.Text)); err == nil && r.Signer != "" {
+			e.unsettled = logins.unsettledSince(provisioned)
 		}
 	}
 	return e

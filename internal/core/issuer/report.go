@@ -158,10 +158,11 @@ func (v Version) Digest(profile string) string {
 
 // Narrowed returns those of some profiles that may have less in next than in old.
 func Narrowed(old, next *contract.Contract, space string, profiles []string) []string {
-	if old.Policy {
-		return slice.Filter(profiles, func(name string) bool { return !apply.Within(old, next, name) })
+	losesGrant := func(name string) bool { return !apply.GrantsWithin(old, next, name) }
+	if !old.Policy {
+		losers := slice.Map(needs.Lost(old, next, space), func(l needs.Loss) string { return l.Profile })
+		losesGrant = func(name string) bool { return slices.Contains(losers, name) }
 	}
-	losers := slice.Map(needs.Lost(old, next, space), func(l needs.Loss) string { return l.Profile })
 	return slice.Filter(profiles, func(name string) bool {
 		was := old.Profiles[name]
 		is := next.Profiles[name]
@@ -170,6 +171,6 @@ func Narrowed(old, next *contract.Contract, space string, profiles []string) []s
 		}
 		terms := contract.LoginTerms(was)
 		terms.Lifetime = contract.LongestLife(was)
-		return slices.Contains(losers, name) || len(contract.Exceeded(terms, is)) > 0
+		return was.Lifetime.Default > is.Lifetime.Default || len(contract.Exceeded(terms, is)) > 0 || losesGrant(name)
 	})
 }

@@ -51,7 +51,7 @@ func (e Expected) Sessions(conns []census.Connection, narrowed []string) (found 
 			outdated := tagged && version != current && !harmless()[[2]string{profile, version}]
 			switch {
 			case slices.Contains(file.Names, c.User):
-				found = slice.AppendNew(found, Finding{Kind: Down, Object: profile, Text: name + " is revoked, and still connected",
+				found = slice.AppendNew(found, Finding{Kind: Down, Session: true, Object: profile, Text: name + " is revoked, and still connected",
 					Hint: "cotalctl login revoke " + show.Word(name) + e.Reach})
 			case outdated || !tagged && slices.Contains(narrowed, profile):
 				names[keepsGrant] = append(names[keepsGrant], name)
@@ -62,7 +62,7 @@ func (e Expected) Sessions(conns []census.Connection, narrowed []string) (found 
 		for _, what := range sorted.Keys(names) {
 			text := fmt.Sprintf("%s through the callout, of %s, %s until they expire or reconnect",
 				textfmt.Count(len(names[what]), "connection"), apply.Names(sorted.Set(names[what])), what)
-			found = append(found, Finding{Kind: Advice, Object: profile, Text: text, Hint: "cotalctl login list shows all"})
+			found = append(found, Finding{Kind: Advice, Session: true, Object: profile, Text: text, Hint: "cotalctl login list shows all"})
 		}
 	}
 	return found

@@ -18,9 +18,10 @@ type Lockout struct {
 	Kind string    `json:"kind"`
 
 	// For RevokedEntry.
-	Account string `json:"account,omitempty"` // see [AccountID]
-	Bucket  string `json:"bucket,omitempty"`
-	Key     string `json:"key,omitempty"`
+	Account  string `json:"account,omitempty"` // see [AccountID]
+	Bucket   string `json:"bucket,omitempty"`
+	Key      string `json:"key,omitempty"`
+	Ledgered bool   `json:"ledgered,omitempty"` // only the plane may create it
 
 	Operation json.RawMessage `json:"operation,omitempty"` // for ByPlane
 }
@@ -37,14 +38,16 @@ func lockoutsPath(dir, space string) string {
 	return filepath.Join(dir, "spaces", space, "lockouts.jsonl")
 }
 
-// AddLockout appends a line. It needs no lock.
-func AddLockout(dir, space string, l Lockout) error {
-	l.At = l.At.UTC()
-	line, err := json.Marshal(l)
-	if err != nil {
-		return err
+// AddLockout appends lines. It needs no lock.
+func AddLockout(dir, space string, all ...Lockout) error {
+	var lines bytes.Buffer
+	for _, l := range all {
+		l.At = l.At.UTC()
+		if err := json.NewEncoder(&lines).Encode(l); err != nil {
+			return err
+		}
 	}
-	return appendSynced(lockoutsPath(dir, space), append(line, '\n'))
+	return appendSynced(lockoutsPath(dir, space), lines.Bytes())
 }
 
 // Lockouts returns the lines in their order. It skips one that a killed process has left unfinished.

@@ -4,9 +4,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
@@ -89,22 +90,35 @@ func (p *spacePlanner) proveIssuers() error {
 	if p.unlock != nil {
 		p.unlock()
 	}
-	found, err := want.Prove(p.env.Context, issuer.On(p.writer().Links), p.req.Timeout, p.replaced)
+	limit := p.req.Timeout
+	if p.req.PlanOnly {
+		limit = 0
+	}
+	found, err := want.Prove(p.env.Context, issuer.On(p.writer().Links), limit, p.replaced)
 	for _, f := range found {
 		p.servers.say("note: " + f.Text + "; " + f.Hint)
 	}
 	return err
 }
 
-// issuersBehind describes the instances on any broker that lag or are down.
-func (v *servers) issuersBehind() ([]string, error) {
-	if len(v.set.Links()) < 2 {
+// issuersBeyond returns the findings about the instances of all brokers, if there are several.
+func (v *servers) issuersBeyond() ([]issuer.Finding, error) {
+	links := v.set.Links()
+	if len(links) < 2 {
 		return nil, nil
 	}
 	want, err := Issuers(v.dir, v.space, v.env.Now())
 	if err != nil || want.Callout == "" {
 		return nil, err
 	}
-	r, err := want.Inspect(v.env.Context, issuer.On(v.set.Links()), 0, nil)
-	return slice.Map(slices.Concat(r.Of(issuer.Lags), r.Of(issuer.Down)), func(f issuer.Finding) string { return f.Text }), err
+	r, err := want.Inspect(v.env.Context, issuer.On(links), 0, nil)
+	for _, l := range links[1:] {
+		conns, unlisted := l.Connections(v.env.Context, want.Callout, true)
+		if unlisted == nil && !slices.ContainsFunc(conns, issuer.TakesLogins) {
+			names := strings.Join(sorted.Set(sorted.Values(l.Servers)), ", ")
+			r.Findings = append(r.Findings, issuer.Finding{Kind: issuer.Unchecked, Object: "callout",
+				Text: "logins with a token at " + names + ", where no instance of the callout takes any", Hint: "if people log in there, start one"})
+		}
+	}
+	return r.Findings, err
 }

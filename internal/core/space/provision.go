@@ -18,7 +18,7 @@ func (s *Space) Provision() (*Change, error) {
 	}
 	change := s.accountChange(p.plan, func() error { return p.accounts.provision(p.plan, p.system) })
 	change.Assessed = p.assessed
-	change.Missed = func() error { return target.InTurn(s.Unproven, p.proveIssuers) }
+	change.Lagging = p.proveIssuers
 	return change, nil
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
-// repeatLockouts revokes the logins again that were revoked after the backup. It leaves those of a plane to its next start.
+// repeatLockouts revokes the logins again that were revoked after the backup. A plane does the rest of its operations at its next start.
 func (i *importer) repeatLockouts() error {
 	began := i.backup.Manifest.Began
 	all, err := keydir.Lockouts(i.dir.Path(), i.name)
@@ -46,11 +46,11 @@ func (i *importer) revokeEntries(account string, entries []keydir.Lockout) error
 		if !slices.ContainsFunc(i.Streams[a.Name], func(s snapshot.Stream) bool { return s.Name == "KV_"+l.Bucket }) {
 			continue
 		}
-		changed, err := c.SetField(i.env.Context, l.Bucket, l.Key, "state", "revoked")
+		changed, err := c.SetField(i.env.Context, l.Bucket, l.Key, "state", "revoked", !l.Ledgered)
 		if err != nil {
 			return fmt.Errorf("revoke the entry %s of %s again: %w", l.Key, l.Bucket, err)
 		}
-		if changed {
+		if changed && !l.Ledgered {
 			fmt.Fprintf(i.env.Notes, "cotalctl: note: the entry %s of %s is revoked again, as it was after the backup\n", l.Key, l.Bucket)
 		}
 	}

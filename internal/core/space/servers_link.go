@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/brokers"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
@@ -188,30 +189,32 @@ func (v *servers) missed() error {
 // Unproven returns why some servers may have been missed, or nil if all are known to have answered.
 func (s *Space) Unproven() error { return s.servers.missed() }
 
-// OthersBehind describes what the doctor's snapshot does not show: the accounts that the directory's other brokers do not have as it does.
+// OthersBehind describes what the doctor's snapshot does not show: the accounts that the directory's other brokers do not have as it does,
+// and the issuers there.
 // err says which servers could not be asked, or is [ErrPinned]. linked says whether the named broker has leaf nodes, a hub or gateways.
-func OthersBehind(env *Env, req Request, linked bool) (lines []string, err error) {
+func OthersBehind(env *Env, req Request, linked bool) (lines []string, issuers []issuer.Finding, err error) {
 	d, err := keydir.OpenRecords(req.Dir)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	known, err := keydir.KnownTo(d)
 	if err != nil || !linked && !d.Guest() && known.Equal(census.Memory{}) {
-		return nil, err
+		return nil, nil, err
 	}
 	req.PlanOnly = true
 	s, err := Open(env, req, toInspect)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer s.Close()
 	if err := s.servers.linkAll(); err != nil || s.servers.set == nil {
-		return nil, err
+		return nil, nil, err
 	}
 	lines, err = s.servers.behind()
+	issuers, unseen := s.servers.issuersBeyond()
 	coverage := s.servers.set.Roll().Call()
 	coverage.Gaps = slice.Filter(coverage.Gaps, func(g census.Gap) bool { return g.Kind != census.Silent }) // those are D001's
-	return lines, cmp.Or(err, coverage.Err())
+	return lines, issuers, cmp.Or(err, unseen, coverage.Err())
 }
 
 func (v *servers) behind() (lines []string, err error) {
@@ -237,6 +240,5 @@ func (v *servers) behind() (lines []string, err error) {
 			}
 		}
 	}
-	issuers, err := v.issuersBehind()
-	return append(lines, issuers...), err
+	return lines, nil
 }

@@ -20,7 +20,7 @@ import (
 
 // A shut account (see [Space.Shut]) accepts no connection, not even cotalctl's. cotalctl connects instead to a temporary account that
 // imports these subjects (ADR 102).
-var passage = keydir.Passage{Services: []string{snapshot.API, snapshot.Acks, snapshot.Entries}, Out: snapshot.Delivery, In: snapshot.Chunks}
+var passage = keydir.Passage{Services: []string{snapshot.API, snapshot.Acks}, Out: snapshot.Delivery, In: snapshot.Chunks}
 
 const passagePrefix = "shut."
 
@@ -164,7 +164,7 @@ func (s *Space) streamsOf(a *keydir.Account, subjects []string, streams []snapsh
 	var key nkeys.KeyPair
 	if slices.ContainsFunc(held, keydir.IsShut) {
 		client.Prefix = passagePrefix
-		key, err = s.visit(a, held, streams, slices.Contains(subjects, snapshot.Chunks), time.Unix(c.Expires, 0))
+		key, err = s.visit(a, held, streams, subjects, time.Unix(c.Expires, 0))
 	} else {
 		c.IssuerAccount, now = a.Public, time.Unix(max(now.Unix(), a.Claims.Revocations[jwt.All]+1), 0)
 		key, _, err = s.dir.SigningKey(s.name, a.Account)
@@ -189,13 +189,19 @@ func (s *Space) streamsOf(a *keydir.Account, subjects []string, streams []snapsh
 }
 
 // visit pushes a temporary account that imports from a, which accepts no connections itself. It returns the temporary account's key.
-// With writes, a also gets room for the streams.
-func (s *Space) visit(a *keydir.Account, held []string, streams []snapshot.Stream, writes bool, until time.Time) (nkeys.KeyPair, error) {
-	key, err := s.writer().Visit(s.env.Context, a, passage, passagePrefix, until, s.env.Rand)
-	if err != nil || !writes {
+// If subjects restore streams, a also gets room for them. Only if they edit entries does it export those.
+func (s *Space) visit(a *keydir.Account, held []string, streams []snapshot.Stream, subjects []string, until time.Time) (nkeys.KeyPair, error) {
+	p := passage
+	if slices.Contains(subjects, snapshot.Entries) {
+		p.Services = append(slices.Clip(p.Services), snapshot.Entries)
+		if err := s.shut(a.JWT, held, p, nil); err != nil {
+			return nil, err
+		}
+	}
+	key, err := s.writer().Visit(s.env.Context, a, p, passagePrefix, until, s.env.Rand)
+	if err != nil || !slices.Contains(subjects, snapshot.Chunks) {
 		return key, s.servers.withRemedy(err)
 	}
-	p := passage
 	p.Disk, p.Memory = s.roomFor(a, streams, contract.LimitDisk), s.roomFor(a, streams, contract.LimitMemory)
 	if err := s.shut(a.JWT, held, p, key); err != nil {
 		key.Wipe()

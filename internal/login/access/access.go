@@ -42,6 +42,8 @@ type Identity struct {
 	IP       string    `json:"ip,omitempty"`
 	Since    time.Time `json:"since,omitzero"`
 	OfPlane  bool      `json:"-"`
+
+	former bool // no rule gives a login this name any more
 }
 
 // Problem is a finding, or something that a command could not check.
@@ -123,6 +125,10 @@ func (s *Session) holderOf(c evict.Conn) Identity {
 	if h.Profile != "" && (byCallout || slices.Contains(c.Tags, login.HeldTag)) {
 		h.Kind = kindLogin
 		h.Rule, h.Rows = login.ParseTags(c.Tags)
+		if byCallout && s.Rules.Contract.Profiles[h.Profile] == nil {
+			h.Name = cmp.Or(c.User, h.Name) // the callout has chosen it
+		}
+		h.former = !slices.ContainsFunc(s.Rules.List, func(r *login.Rule) bool { return !r.Refuses && r.Produces(h.Name) })
 	} else if s.Plane != nil && c.UserKey != "" && !s.isService(h) {
 		h.Rows = s.Plane.StaticRows(c.UserKey, c.Tags)
 	}

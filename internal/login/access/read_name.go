@@ -24,23 +24,25 @@ func (s *Session) readName(arg string, connected []Identity) (string, error) {
 			readings = slice.AppendNew(readings, name)
 		}
 	}
-	known := slice.Filter(readings, func(name string) bool { return s.isKnown(name, connected) })
-	switch {
-	case len(readings) == 0:
+	switch len(readings) {
+	case 0:
 		return "", s.errNoRule(arg)
-	case len(known) == 1:
-		return known[0], nil
-	case len(readings) == 1:
+	case 1:
 		return readings[0], nil
 	}
 	head := arg[:strings.LastIndexAny(arg, ".-")+1]
 	id, decodes := subject.Decode(arg[len(head):])
-	// Nobody's id looks like an encoded address. But user_42 may be an id, or the encoding of userB.
-	if surelyName := !decodes || id == "" || strings.ContainsAny(id, "@.-_|:/"); len(known) == 0 && surelyName {
-		return readings[0], nil
+	// Hardly any id looks like an encoded address. But user_42 may well be an id, and is also the encoding of userB.
+	looksEncoded := !decodes || id == "" || strings.ContainsAny(id, "@.-_|:/")
+	isName := looksEncoded || s.isKnown(arg, connected) || slices.Contains(s.Rules.Revoked, arg)
+	if readings[0] == arg && isName && !s.isKnown(readings[1], connected) {
+		return arg, nil
 	}
-	return "", exit.Usage(fmt.Errorf("%q is the name of one user and the id of another; nobody was revoked", arg),
-		"for the person with this id, write "+show.Word(readings[1])+"; for the other, write "+show.Word(head+id))
+	hint := "for the person with this id, write " + show.Word(readings[1])
+	if decodes && id != "" {
+		hint += "; for the other, write " + show.Word(head+id)
+	}
+	return "", exit.Usage(fmt.Errorf("%q is the name of one user and the id of another; nobody was revoked", arg), hint)
 }
 
 // isKnown reports whether a login has a name now, or a static bearer would get it.
@@ -71,8 +73,10 @@ func (s *Session) nameBearers() (names []string) {
 
 func (s *Session) errNoRule(name string) error {
 	hint := checkName + "; cotalctl revoke revokes a static user"
+	profile, _, _ := strings.Cut(name, ".")
+	isAddress := strings.Contains(name, "@") && s.Rules.Contract.Profiles[profile] == nil
 	for _, rule := range s.Rules.Granting() {
-		if full := rule.Profile.Name + "." + name; !strings.HasPrefix(name, rule.Profile.Name+".") && (rule.Produces(full) || rule.NameOfID(full) != "") {
+		if full := rule.Profile.Name + "." + name; rule.Produces(full) || isAddress && rule.NameOfID(full) != "" {
 			hint = "did you mean " + full + "? " + hint
 			break
 		}

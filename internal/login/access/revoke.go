@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // Row is a row that is now revoked.
@@ -47,7 +49,18 @@ func (r *Revocation) revoked(ref login.Ref) bool {
 }
 
 func (r *Revocation) denies(h Identity) bool {
-	return slices.ContainsFunc(h.Rows, r.revoked) || r.Listed != "" && h.Kind == kindLogin && h.Name == r.Name
+	return slices.ContainsFunc(h.Rows, r.revoked) || r.Listed != "" && h.Kind == kindLogin && h.mayBe(r.Name)
+}
+
+// mayBe reports whether a login has a name, or may have had it but for a profile that has since been renamed or filled otherwise.
+// Whoever is dropped by mistake logs in again, under today's name.
+func (h Identity) mayBe(name string) bool {
+	values := strings.Split(h.Name, ".")[1:]
+	wanted := strings.Split(name, ".")[1:]
+	isOther := func(value string) bool {
+		return !slices.Contains(wanted, value) && !slices.Contains(wanted, subject.Encode(value))
+	}
+	return h.Name == name || h.former && len(values) > 0 && !slices.ContainsFunc(values, isOther)
 }
 
 func (r *Revocation) concerns(h Identity) bool { return h.Name == r.Name || r.denies(h) }
@@ -150,8 +163,11 @@ func (s *Session) revokeHere(ctx context.Context, r *Revocation, refs []login.Re
 		return err
 	}
 	s.drop(ctx, r)
-	if instances, _ := s.instances(ctx); lagging(instances) != nil { // its rules may require no entry; drop has reported a silent server
-		r.missCallout(lagging(instances), s.file.File)
+	instances, unseen := s.instances(ctx)
+	if err := lagging(instances); err != nil { // its rules may require no entry
+		r.missCallout(err, s.file.File)
+	} else if unseen != nil && !r.Partial {
+		fmt.Fprintf(s.Env.Notes, "cotalctl: note: it was not checked that every instance of the callout has these rules: %s\n", unseen)
 	}
 	return nil
 }

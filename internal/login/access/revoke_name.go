@@ -41,7 +41,7 @@ func (s *Session) rulesFor(name string) []*login.Rule {
 
 // revokeByName adds a name to the logins file, waits until every instance of the service refuses it, and drops its connections.
 func (s *Session) revokeByName(ctx context.Context, r *Revocation, connected []Identity) error {
-	listed := slices.Contains(s.Rules.Revoked, r.Name)
+	listed := slices.Contains(s.file.Names, r.Name)
 	onlyBearers := !slices.ContainsFunc(s.rulesFor(r.Name), func(rule *login.Rule) bool { return rule.Kind != identity.Bearers })
 	if onlyBearers && !listed && !s.isKnown(r.Name, connected) {
 		return s.errNoRule(r.Name)

@@ -64,7 +64,7 @@ type Session struct {
 
 // Open connects to the system account.
 func Open(ctx context.Context, c Config) (_ *Session, err error) {
-	s := &Session{Config: c, accounts: map[string]string{}, kickers: map[*accounts.Link]*nats.Conn{}, began: time.Now(), file: c.Rules.Digests}
+	s := &Session{Config: c, accounts: map[string]string{}, kickers: map[*accounts.Link]*nats.Conn{}, began: time.Now(), file: login.OriginOf(c.Rules).Logins}
 	s.bearerNames = sync.OnceValue(s.nameBearers)
 	if err := s.findAccounts(); err != nil {
 		return nil, err

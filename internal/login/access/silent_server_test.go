@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
 )
@@ -24,6 +25,7 @@ func TestLongSilentServer(t *testing.T) {
 	sp.Servers[1].Connect(t, sp.Account(t, "main").Rewrite(t, sp.Credential(t, "web", map[string]any{"team": "red", "user": "bob"}),
 		func(claims map[string]any) { claims["tags"] = []string{"profile:web", "team:red", "user:bob"} }))
 	s := must.Get(Open(ctx, Config{Rules: rules, Dir: filepath.Join(t.TempDir(), "none"), Server: sp.URL(0), Now: time.Now,
+		Env:      &space.Env{Notes: t.Output()},
 		Keys:     &calloutkeys.Keys{Space: rules.Space, Accounts: map[string]calloutkeys.Signer{"main": {Account: sp.Account(t, "main").PublicKey()}}},
 		Observer: file("operator"), Reader: file("reader"), Writer: file("writer"), Timeout: 2 * time.Second, AuthTimeout: time.Millisecond}))
 	defer s.Close()

@@ -72,8 +72,9 @@ func Parse(path string, data []byte, o Options) (*login.Rules, error) {
 		l.rules.List = append(l.rules.List, l.rule(n))
 	}
 	l.reader(m.Get("reader"))
+	renames := formerNames(l.rules.Contract)
 	for _, n := range m.Get("revoked").Items() {
-		l.rules.Revoked = append(l.rules.Revoked, n.Text())
+		l.rules.Revoked = append(l.rules.Revoked, renames.Of(n.Text()))
 	}
 	for _, n := range m.Get("signs").Items() {
 		l.rules.Signs = append(l.rules.Signs, n.OneOf(l.rules.Topology.Accounts...))
@@ -81,9 +82,38 @@ func Parse(path string, data []byte, o Options) (*login.Rules, error) {
 	if err := l.report.Err(); err != nil {
 		return nil, err
 	}
+	for _, name := range l.rules.Revoked {
+		l.rules.Revoked = append(l.rules.Revoked, respelt(l.rules.Granting(), name)...)
+	}
 	var err error
-	l.rules.Digests, err = issuer.ReadLogins(path, data)
+	origin := login.OriginOf(l.rules)
+	origin.Version.Contract = l.rules.Contract
+	origin.Logins, err = issuer.ReadLogins(path, data)
 	return l.rules, err
+}
+
+// respelt returns the names that a person has now, if no rule produces theirs since "|token" was added.
+func respelt(rules []*login.Rule, name string) (names []string) {
+	produced := func(name string) bool {
+		return slices.ContainsFunc(rules, func(rule *login.Rule) bool { return rule.Produces(name) })
+	}
+	for _, rule := range rules {
+		if encoded := rule.NameOfID(name); encoded != "" && !produced(name) {
+			names = append(names, encoded)
+		}
+	}
+	return names
+}
+
+// formerNames maps the names under "was" to those of today.
+func formerNames(c *contract.Contract) contract.Renames {
+	renames := contract.Renames{}
+	for name, first := range contract.FirstNames(c) {
+		if c.Profiles[first] == nil {
+			renames[first] = name
+		}
+	}
+	return renames
 }
 
 // path resolves a path relative to the logins file.
@@ -130,7 +160,7 @@ func (l *loader) contract(name source.Node, o Options) error {
 	r.Contract, r.Topology, r.Space, err = choice.LoadFor(space.Place{Dir: o.Dir, Space: o.Space, Home: o.Home}, space.MayBeFree)
 	from := cmp.Or(o.Contract, record.Contract)
 	if err == nil && !r.Contract.Policy {
-		r.Version = space.VersionOf(from)
+		login.OriginOf(r).Version.ID = space.VersionOf(from)
 	}
 	if err != nil || slices.Contains(matrix.EmbeddedNames(), from) {
 		return err

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
@@ -33,7 +35,7 @@ func CheckRecorded(at target.State, next *contract.Contract, policyFile string) 
 	}
 	found := faults(next)
 	if len(found) == 0 {
-		return nil
+		return checkRevoked(at, next, path, text)
 	}
 	if old, _ := at.Applied(); old != nil { // the plan reports a policy that cannot be read
 		known := faults(old)
@@ -42,7 +44,36 @@ func CheckRecorded(at target.State, next *contract.Contract, policyFile string) 
 		})
 	}
 	if len(found) == 0 {
-		return nil
+		return checkRevoked(at, next, path, text)
 	}
 	return exit.Refused(fmt.Errorf("the callout could not load this policy, and would keep the old one; nothing was changed: %s: %s", found[0].Pos, found[0].What), hint)
+}
+
+// checkRevoked refuses a policy under which a revoked person would log in with another name.
+func checkRevoked(at target.State, next *contract.Contract, path string, text []byte) error {
+	logins, _ := issuer.ReadLogins(path, text) // a broken file has no names
+	if len(logins.Names) == 0 {
+		return nil
+	}
+	old, _ := at.Applied() // the plan reports a policy that cannot be read
+	if old == nil {
+		return nil
+	}
+	before := formerNames(old)
+	after := formerNames(next)
+	renames := contract.RenamesOf(old, next)
+	for _, name := range logins.Names {
+		listed, _, _ := strings.Cut(name, ".")
+		was := old.Profiles[before.Of(listed)]
+		is := next.Profiles[renames.Of(before.Of(listed))]
+		if was == nil || is == nil || strings.Count(name, ".") != len(was.Tags) {
+			continue
+		}
+		if after.Of(listed) != is.Name || len(is.Tags) != len(was.Tags) {
+			form := strings.Join(append([]string{is.Name}, slice.Map(is.Tags, strings.ToUpper)...), ".")
+			return exit.Refused(fmt.Errorf("the revoked %s would log in again under another name; nothing was changed", name),
+				"write it as "+form+" under revoked in "+logins.File)
+		}
+	}
+	return nil
 }

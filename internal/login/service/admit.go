@@ -51,7 +51,7 @@ func (s *Service) admit(ctx context.Context, request *jwt.AuthorizationRequest) 
 	}
 	wake.Up(s.reader.used)
 	if s.config.Reports {
-		grant.Mark(grant.Rules.VersionTag(grant.Rule))
+		grant.Mark(login.VersionTag(grant.Rules, grant.Rule))
 	}
 	user, err := grant.Mint(ctx, s.reader.rows.Load(), s.signers[grant.Account])
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 )
 
 // A server does not say whether an answer came in time. So a period counts as jammed if it has many requests, and either the service has
-// refused some for lack of time, or the server is slow to answer the service itself.
+// refused a quarter for lack of time, or the server is slow to answer the service itself.
 const (
 	herdPeriod   = 2 * time.Second
 	herdRequests = 100
@@ -39,8 +39,9 @@ func (h *herd) count(o callout.Outcome) {
 
 // endPeriod reports whether stuck has changed.
 func (h *herd) endPeriod(serverIsSlow func() bool) bool {
-	busy := h.requests.Swap(0) >= herdRequests
-	refusing := h.overloaded.Swap(0) > 0
+	requests := h.requests.Swap(0)
+	busy := requests >= herdRequests
+	refusing := h.overloaded.Swap(0) > requests/4
 	h.calm++
 	if busy && (refusing || serverIsSlow()) {
 		h.jammed++

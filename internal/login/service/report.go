@@ -34,8 +34,8 @@ func (r *reporter) report() issuer.Report {
 func (s *Service) inputs(rules *login.Rules) issuer.Report {
 	host, _ := os.Hostname() // the servers also show its address
 	report := issuer.Report{Process: fmt.Sprintf("pid %d on %s", os.Getpid(), host), Plane: s.config.People != nil,
-		Logins: rules.Digests, Keys: issuer.KeysDigest(s.config.Keys), Profiles: map[string]string{}}
-	version := issuer.Version{Contract: rules.Contract, ID: rules.Version}
+		Logins: login.OriginOf(rules).Logins, Keys: issuer.KeysDigest(s.config.Keys), Profiles: map[string]string{}}
+	version := login.OriginOf(rules).Version
 	if version.Policy {
 		for _, profile := range rules.Profiles() {
 			report.Profiles[profile] = version.Digest(profile)

@@ -5,17 +5,18 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
+	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 // checkInstances compares what the instances report with the files that the command was given.
 func (s *facts) checkInstances(ctx context.Context, r *Result) string {
-	want := issuer.Expected{Version: issuer.Version{Contract: s.Rules.Contract, ID: s.Rules.Version}, Space: s.Rules.Space, Now: s.Now(),
+	want := issuer.Expected{Version: login.OriginOf(s.Rules).Version, Space: s.Rules.Space, Now: s.Now(),
 		Callout: s.Keys.Callout.Account, Accounts: s.targets()}
 	if s.Records != nil {
 		want = want.From(*s.Records)
 	}
-	want.Logins = &s.Rules.Digests
+	want.Logins = &login.OriginOf(s.Rules).Logins
 	want.Keys = issuer.KeysDigest(s.Keys)
 	result, _ := want.Inspect(ctx, func(_ context.Context, account string, _ bool) ([]census.Connection, error) { // Run reports a cancellation
 		return s.connections[account].read(r), nil

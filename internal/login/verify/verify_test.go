@@ -136,6 +136,8 @@ var fixtures = []fixture{
 	{name: "slow refusal", mode: configured, after: slowLogin(""), want: "service", says: "no answer within 2s"},
 	{name: "bad token", after: logins(0, 0, "wrong"), want: "service herd?", says: "was refused"},
 
+	{name: "lagging instance", want: "instances", says: "another version of gone",
+		after: func(r *rig) { r.connect(r.Keys.Login(), nats.Name("cotalctl callout serves gone=0")) }},
 	{name: "herd fits", after: logins(3, 0.1, ""), says: "3 connected; at 0.1 logins/s (stated), 3 can return within 30s"},
 	{name: "herd too large", after: logins(4, 0.1, ""), want: "herd", says: "over 40s"},
 	{name: "rate measured", after: logins(1, 0, token), says: "(measured)"},

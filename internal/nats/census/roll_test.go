@@ -30,6 +30,9 @@ func TestCall(t *testing.T) {
 	listening := func(s *Server) { s.Listener = Listener{"0.0.0.0", 6222} }
 	dialing := only("a", func(s *Server) { s.Dials = []string{"APP"} })
 	three := Memory{Members: map[string][]string{"c": {"a", "b", "d"}}}
+	region := func(name, member, remote string) *Census {
+		return joined(mesh(name, member, withPeers(2, "e w"), func(s *Server) { s.Remotes = []string{remote} }))
+	}
 	silent, away, unasked := []GapKind{Silent}, []GapKind{Away}, []GapKind{Unasked}
 	for name, c := range map[string]struct {
 		roll Roll
@@ -42,6 +45,7 @@ func TestCall(t *testing.T) {
 		"stopped":                    {Roll{Brokers: pair(stopped)}, silent, "missing: d"},
 		"stopped and accepted":       {Roll{Brokers: pair(stopped), Stated: Stated{Servers: 2}}, nil, "d (by JetStream's peers); it lags"},
 		"accepted in an earlier run": {Roll{Brokers: pair(stopped), Stated: Stated{Servers: 2, Recalled: true}}, silent, "missing: d"},
+		"gateways cut, both asked":   {roll: Roll{Brokers: []*Census{region("east", "e", "west"), region("west", "w", "east")}}},
 		"more routes":                {Roll{Brokers: pair(withURLs("a:1 b:1 d:1"))}, silent, "the routes name 3"},
 		"seed down":                  {Roll{Brokers: oneBroker(mesh("c", "a", listening, withURLs("seed:6222")))}, silent, "a route names seed:6222"},
 		"its own seed":               {roll: Roll{Brokers: oneBroker(mesh("c", "a", listening, withURLs("a.example.com:6222")))}},

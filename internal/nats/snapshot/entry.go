@@ -16,12 +16,16 @@ const Entries = "$KV.>"
 func Editing() []string { return []string{"$JS.API.STREAM.MSG.GET.*", Entries} }
 
 // SetField sets a field of the JSON object under a key, and reports whether it had another value. Anything but an object is replaced.
-func (c *Client) SetField(ctx context.Context, bucket, key, field, value string) (changed bool, err error) {
+// A missing key is written only with create.
+func (c *Client) SetField(ctx context.Context, bucket, key, field, value string, create bool) (changed bool, err error) {
 	subject := "$KV." + bucket + "." + key
 	var last struct{ Message struct{ Data []byte } }
 	err = c.request(ctx, "STREAM.MSG.GET.KV_"+bucket, map[string]string{"last_by_subj": subject}, &last, c.Timeout)
 	if err != nil && jsapi.CodeOf(err) != jsapi.CodeNoMessage {
 		return false, err
+	}
+	if err != nil && !create {
+		return false, nil
 	}
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(last.Message.Data, &fields) != nil || fields == nil {

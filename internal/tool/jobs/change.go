@@ -41,7 +41,14 @@ type Changer struct {
 func (c Changer) CarryOut(change *space.Change) error { return c.drive(change, false) }
 
 // Repair is CarryOut for a change that repairs drift from the contract. If only the plan is wanted, drift is a refusal.
-func (c Changer) Repair(change *space.Change) error { return c.drive(change, true) }
+func (c Changer) Repair(change *space.Change) error {
+	err := c.drive(change, true)
+	inForce := !c.PlanOnly || change.Plan.Pending() == 0
+	if err == nil && inForce && change.Lagging != nil {
+		return change.Lagging()
+	}
+	return err
+}
 
 func (c Changer) drive(change *space.Change, repairs bool) error {
 	show := func(applied bool, servers ...string) error {

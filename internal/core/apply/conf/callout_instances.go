@@ -2,6 +2,7 @@ package conf
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+	"github.com/cotalctl/cotalctl/internal/nats/whoami"
 )
 
 // calloutInbox is where the service's user gets the list of its account's connections. Only so can apply see the instances, because a
@@ -51,18 +53,27 @@ func (r *rollout) calloutConnections() (all []census.Connection, err error) {
 	for _, s := range r.servers {
 		nc, err := connect.To(r.Context, s.url, append(options, r.hostName(s.url))...)
 		if err != nil {
-			return nil, fmt.Errorf("%w on server %s: %w", issuer.ErrNoLogin, s, err)
+			return all, unlisted(s, err)
 		}
 		one := census.Audience{Conn: nc, Servers: map[string]string{s.id: s.name}, Wait: r.Timeout}
 		listed, err := one.Connections(r.Context, request,
 			map[string]any{"server_name": s.name, "exact_match": true, "acc": calloutAccount, "subscriptions_detail": true})
 		nc.Close()
 		if err != nil {
-			return nil, fmt.Errorf("%w on server %s: %w", issuer.ErrNoLogin, s, err)
+			return all, unlisted(s, err)
 		}
 		all = append(all, listed...)
 	}
 	return all, nil
+}
+
+// unlisted tells a login that may not ask, as before the restart that a new callout needs, from a server that fails.
+func unlisted(s server, err error) error {
+	denied := errors.Is(err, nats.ErrPermissionViolation) || errors.Is(err, whoami.ErrRefused)
+	if denied || errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrNoResponders) || errors.Is(err, nats.ErrNkeysNotSupported) {
+		return fmt.Errorf("%w on server %s: %w", issuer.ErrNoLogin, s, err)
+	}
+	return connect.Explained("ask server "+s.String()+" which policy the callout serves", err)
 }
 
 // calloutLogin returns the service's user, or else the user of --server, and the request that it may send.

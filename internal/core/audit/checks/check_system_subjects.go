@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -50,7 +51,8 @@ func systemGrants(s *Set) (hits []Hit) {
 		doubt = "; no given file makes it a system user"
 	}
 	for _, g := range slice.Filter(s.server, func(g subject.Grant) bool { return subject.Overlaps(g.Pattern, "$SYS.>") }) {
-		if s.Callout && (g.Dir == subject.Sub && g.Pattern == "$SYS.REQ.USER.AUTH" || g.Dir == subject.Pub && g.Pattern == "$SYS._INBOX.>") {
+		ofService := g.Pattern == "$SYS._INBOX.>" || string(g.Pattern) == inventory.OwnConnections // it is sent every login anyway
+		if s.Callout && (g.Dir == subject.Sub && g.Pattern == "$SYS.REQ.USER.AUTH" || g.Dir == subject.Pub && ofService) {
 			continue
 		}
 		if g.Dir == subject.Sub {

@@ -27,6 +27,9 @@ func (r *Rounds) addIssuers(ctx context.Context, s *doctor.Snapshot, account str
 		e.Services = append(e.Services, unasked("callout", err))
 		return
 	}
+	result.Findings = slice.AppendNew(result.Findings, slice.Filter(r.beyond, func(f issuer.Finding) bool {
+		return !slices.ContainsFunc(result.Findings, func(own issuer.Finding) bool { return own.Text == f.Text })
+	})...)
 	if len(result.Of(issuer.Down)) == 0 {
 		e.Services = append(e.Services, doctor.Service{Name: "callout", Status: doctor.Pass, Got: textfmt.Count(result.Takers, "instance")})
 	}

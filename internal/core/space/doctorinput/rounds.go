@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
@@ -34,8 +35,9 @@ type Rounds struct {
 	*Case            // judges what Gather returns
 	Conn  *nats.Conn // of the last round
 
-	jwts  []string  // the directory's JWTs that Case was made from
-	began time.Time // start of the first round; zero after it
+	jwts   []string         // the directory's JWTs that Case was made from
+	beyond []issuer.Finding // what othersBehind has found of the issuers of all brokers
+	began  time.Time        // start of the first round; zero after it
 }
 
 // OfSpace returns the rounds for a space of a directory, with the directory's own credential. name may be "" for its only space.
@@ -204,7 +206,8 @@ func (r *Rounds) othersBehind(servers connect.Servers, s *doctor.Snapshot) *doct
 	}
 	e := &doctor.Enforcement{Policy: r.Request.Contract.Name,
 		Hint: "bring them up to date: " + r.expect.Remedies.Provision}
-	behind, err := space.OthersBehind(r.Env, space.On(servers, r.Request.Dir, r.Request.Space), leadsBeyond(s))
+	behind, issuers, err := space.OthersBehind(r.Env, space.On(servers, r.Request.Dir, r.Request.Space), leadsBeyond(s))
+	r.beyond = issuers
 	for _, text := range behind {
 		e.Differences = append(e.Differences, doctor.Difference{Object: "another broker", Text: text})
 	}

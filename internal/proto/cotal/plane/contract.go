@@ -3,6 +3,7 @@ package plane
 import (
 	"errors"
 	"reflect"
+	"sync"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/retry"
@@ -20,7 +21,8 @@ import (
 // edition is a version of the space's contract, with the rules that admit logins under it.
 type edition struct {
 	*space.Resident
-	rules *login.Rules
+	rules   *login.Rules
+	fetched sync.Map // the last api.File of each incarnation; see fetch
 }
 
 // issuing returns the edition that new credentials get. The plane's own connections keep that of its start.
@@ -35,7 +37,7 @@ func (s *Server) readRules(r *space.Resident) (*edition, error) {
 	}
 	acceptNamesAsIDs(rules)
 	rules.Barred = s.barred
-	return &edition{r, rules}, nil
+	return &edition{Resident: r, rules: rules}, nil
 }
 
 // errOwnGrants ends a plane, so that its process starts the next one.
@@ -78,8 +80,7 @@ func (s *Server) takeUp() error {
 		return err
 	}
 	s.edition.Store(next)
-	s.fetched.Clear()
-	s.log.Info("took up the provisioned contract", "version", next.rules.Version)
+	s.log.Info("took up the provisioned contract", "version", login.OriginOf(next.rules).Version.ID)
 	return nil
 }
 
@@ -98,6 +99,6 @@ func needsStart(old, next *edition) bool {
 	}
 	oldStores, _ := floorsOf(old.Resident) // an error leaves them different
 	nextStores, _ := floorsOf(next.Resident)
-	sameRules := old.rules.Digests.Rules == next.rules.Digests.Rules && old.Contract.Name == next.Contract.Name
+	sameRules := login.OriginOf(old.rules).Logins.Rules == login.OriginOf(next.rules).Logins.Rules && old.Contract.Name == next.Contract.Name
 	return !sameRules || !reflect.DeepEqual(oldStores, nextStores) || narrows(old, next) || narrows(next, old)
 }

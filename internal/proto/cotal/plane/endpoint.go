@@ -29,7 +29,7 @@ func (s *Server) openRegistrar(ctx context.Context) error {
 	}
 	name := ep.Space(s.space.Name)
 	s.registrar = &registration.Registrar{Space: name, Plane: s.plane, By: self.Dot(), Now: s.config.Env.Now,
-		Registry: duty.NewRegistry(name, records, artifacts), OfEndpoint: s.space.Holders(space.Endpoint), OfInstance: s.space.Holders(space.Instance),
+		Registry: duty.NewRegistry(name, records, artifacts), OfEndpoint: s.issuing().Holders(space.Endpoint), OfInstance: s.issuing().Holders(space.Instance),
 		TraitKey: func(generation int) (nkeys.KeyPair, error) { return s.keys.traitKey(generation) }, // the keys are loaded later
 		Connect:  s.connect,
 		Drain:    s.drainer.Policy,
@@ -112,7 +112,7 @@ func (s *Server) instanceGrants(ctx context.Context, in api.Registration, who wi
 		return nil, badRequest(err)
 	}
 	agent := agentDuty(wire.Holder{Principal: who, LifecycleUID: newID()}, grants, 0)
-	if err := s.space.Holders(space.Principal).Check(agent.Values); err != nil {
+	if err := s.issuing().Holders(space.Principal).Check(agent.Values); err != nil {
 		return nil, badRequest(err)
 	}
 	return grants, s.rehearse(ctx, api.Operation{TTL: in.TTL}, who, grants)

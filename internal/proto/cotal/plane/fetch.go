@@ -37,7 +37,8 @@ func (s *Server) fetch(ctx context.Context, _ api.Done) (none api.File, err erro
 		return none, err
 	}
 	now := s.config.Env.Now()
-	if last, ok := s.fetched.Load(who); ok && s.isCurrent(last.(api.File)) {
+	fetched := &s.issuing().fetched
+	if last, ok := fetched.Load(who); ok && s.isCurrent(last.(api.File)) {
 		return last.(api.File), nil
 	} else if validFiles(status, now) >= maxFetched {
 		return none, api.Errorf(api.FailedPrecondition, "a takeover revokes them", "%s already has %d valid credentials", who.Dot(), maxFetched)
@@ -47,8 +48,8 @@ func (s *Server) fetch(ctx context.Context, _ api.Done) (none api.File, err erro
 		return none, err
 	}
 	file := api.File{Creds: out.Creds, Expires: out.Expires}
-	s.fetched.Store(who, file)
-	time.AfterFunc(file.Expires.Sub(now)/2, func() { s.fetched.CompareAndDelete(who, file) })
+	fetched.Store(who, file)
+	time.AfterFunc(file.Expires.Sub(now)/2, func() { fetched.CompareAndDelete(who, file) })
 	return file, nil
 }
 

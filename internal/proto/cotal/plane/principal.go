@@ -2,7 +2,6 @@ package plane
 
 import (
 	"context"
-	"errors"
 	"strconv"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
@@ -88,7 +87,7 @@ func (s *Server) restoreDurables(ctx context.Context, h wire.Holder, status cota
 	}
 	params := paramsOf(status.Grants)
 	params["owner"], params["actor"], params["uid"] = h.Owner, h.Actor, h.LifecycleUID
-	return s.space.Holders(space.Principal).Restore(ctx, params)
+	return s.issuing().Holders(space.Principal).Restore(ctx, params)
 }
 
 func (s *Server) takeover(ctx context.Context, in api.Operation) (none api.Outcome, err error) {
@@ -136,10 +135,9 @@ func (s *Server) retire(ctx context.Context, in api.Operation) (none api.Outcome
 		return none, err
 	}
 	status.Gate = cotal.GateStatus{} // do not continue a manager's retirement; Retire then reports it as a conflict
-	if err := s.plane.Retire(ctx, operationOn(status, retirement), h); err != nil && !errors.Is(err, cotal.ErrRetired) {
+	if err := s.retireForGood(ctx, operationOn(status, retirement), h, status.Credentials); err != nil {
 		return none, err
 	}
-	s.remember(deferred{Kind: retirement, Bar: barOf(h)})
 	status.State, status.Gate.State, status.Credentials = retired, retired, nil // do not read it again: the alias may already have a successor
 	return api.Outcome{Principal: describe(status), Changed: changed}, nil
 }

@@ -120,15 +120,11 @@ func (s *Server) retireFor(ctx context.Context, caller string, target wire.Holde
 	case r.Args.OpID == "":
 		return api.Errorf(api.BadRequest, "", "opId is missing")
 	}
-	if status, err := s.plane.Show(ctx, target.Principal); err == nil && status.Grants[endpointKey] != nil {
+	status, err := s.plane.Show(ctx, target.Principal)
+	if err == nil && status.Grants[endpointKey] != nil {
 		_, err := s.retire(ctx, api.Operation{Who: api.Who{Name: target.Dot()}, UID: target.LifecycleUID}) // also removes the principal's instance
 		return err
 	}
 	// Hash the id, so that a manager cannot occupy the id of the operator's next operation.
-	err = s.plane.Retire(ctx, cotal.Op{ID: digest(retireCommand, caller, r.Args.OpID), By: caller}, target)
-	if err == nil || errors.Is(err, cotal.ErrRetired) {
-		s.remember(deferred{Kind: retirement, Bar: barOf(target)})
-		return nil
-	}
-	return err
+	return s.retireForGood(ctx, cotal.Op{ID: digest(retireCommand, caller, r.Args.OpID), By: caller}, target, status.Credentials)
 }

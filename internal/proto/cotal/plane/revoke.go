@@ -52,10 +52,12 @@ func (s *Server) revokeRows(ctx context.Context, keys []string, wasActive map[st
 		}
 		creds = append(creds, c)
 	}
-	for _, key := range keys {
-		defer s.remember(deferred{Kind: revocation, Bar: cotal.Bar{Credentials: []string{key}}})
+	if err = s.revokeCredentials(ctx, creds, wasActive); !cotal.NoRoom(err) {
+		for _, c := range creds {
+			s.remember(deferred{Kind: revocation, Bar: cotal.Bar{Credentials: []string{credentialKey(c)}}}, c)
+		}
 	}
-	return creds, s.revokeCredentials(ctx, creds, wasActive)
+	return creds, err
 }
 
 // revokePrincipal revokes all credentials of a lifecycle, and repeats until no new one has been issued meanwhile.
@@ -86,10 +88,12 @@ func (s *Server) revokePrincipal(ctx context.Context, name string, out *api.Revo
 		// Include entries that are already revoked: their eviction may not have finished.
 		rest := slices.DeleteFunc(status.Credentials, func(c cotal.Credential) bool { _, done := out.Rows[credentialKey(c)]; return done })
 		if len(rest) == 0 {
-			s.remember(deferred{revocation, first.Epoch, barOf(h)})
 			break
 		}
 		err = s.revokeCredentials(ctx, rest, out.Rows)
+		if !cotal.NoRoom(err) {
+			s.remember(deferred{revocation, first.Epoch, barOf(h)}, rest...)
+		}
 	}
 	return err
 }

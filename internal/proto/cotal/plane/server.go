@@ -86,7 +86,6 @@ type Server struct {
 
 	url             string
 	keys            exchangeKeys
-	fetched         sync.Map // the last api.File of each incarnation; see fetch
 	keySet          []byte
 	sentinel        string
 	edition         atomic.Pointer[edition]

@@ -10,10 +10,11 @@ import (
 
 // The contract is a policy or Cotal's matrix. In both, a person has a basic grant, and an extra one that checks take away.
 const (
-	policyFile   = "shop.yaml"
-	matrixFolder = "contract"
-	agentRows    = matrixFolder + "/rows-subjects-callers-agents.yaml"
-	agentProfile = matrixFolder + "/profiles/untrusted.yaml"
+	policyFile    = "shop.yaml"
+	matrixFolder  = "contract"
+	agentRows     = matrixFolder + "/rows-subjects-callers-agents.yaml"
+	keeperProfile = matrixFolder + "/profiles/storage.yaml"
+	agentProfile  = matrixFolder + "/profiles/untrusted.yaml"
 
 	fixedUID = "aaaaaaaaaaaaaaaaaaaaaaaaaa" // of each agent that no plane has activated
 )

@@ -24,6 +24,7 @@ func appliedSuite() suite {
 		{Name: "open connection", Run: openConnection},
 		{Name: "old policy", Run: issuerBehind(setup{noReload: true}), NotApplicable: guarantee.On("no process reads a policy", byMint, byList, byPlane)},
 		{Name: "old contract", Run: issuerBehind(setup{noReload: true, matrix: true}), NotApplicable: withoutMatrix},
+		{Name: "running issuer", Run: runningIssuer, NotApplicable: withoutMatrix},
 		{Name: "rule loses its profile", Run: ruleLosesProfile, NotApplicable: withoutOwnRules},
 	}}
 }
@@ -97,6 +98,24 @@ func openConnection(t *guarantee.T, h harness) {
 	if withExtra(alice, sessions) > 0 && !applied.says(alice.name) {
 		t.Violated("alice stays connected with the withdrawn grant, and the run does not name her")
 	}
+	if withExtra(alice, sessions) > 0 && (!h.must(h.apply()).says(alice.name) || !h.doctor().says(alice.name)) {
+		t.Violated("alice is still connected with the withdrawn grant, and the next run or the doctor does not name her")
+	}
+}
+
+// runningIssuer changes the contract under a process that nobody restarts: first for clients, then for the process itself.
+func runningIssuer(t *guarantee.T, h harness) {
+	h.start(setup{matrix: true})
+	h.enterWithExtra(h.admit("alice"))
+	h.withdrawExtra()
+	h.must(h.apply())
+	if h.newcomerHasExtra("bob") {
+		t.Violated("after exit 0, a new login has the withdrawn grant")
+	}
+	h.grantExtra()
+	h.editMatrix(keeperProfile, `(?m)^storage-keeper:.*\n`, "$0  connection_types: standard\n")
+	h.must(h.apply())
+	h.enterWithExtra(h.admit("carol"))
 }
 
 // issuerBehind leaves the issuer's process as it is.

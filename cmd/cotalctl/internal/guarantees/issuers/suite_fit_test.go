@@ -161,6 +161,10 @@ func allRevoked(t *guarantee.T, h harness) {
 	alice := h.startFit(setup{entries: true, tokensOnly: true})
 	h.must(h.revokeAll())
 	h.wantLoginOrNotice(t, alice, "reader|listed users|plane|callout|services")
+	if _, mintsReader := h.issuer.(operatorCallout); mintsReader {
+		h.mustRun("callout provision " + loginsFile + " --yes" + h.reach(""))
+		h.enter(alice, h.near())
+	}
 }
 
 // providerDown restarts the issuer, so that it has no keys of the provider left.

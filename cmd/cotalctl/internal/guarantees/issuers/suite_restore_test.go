@@ -87,13 +87,30 @@ func revokedAfterBackup(t *guarantee.T, h harness) {
 	h.start(setup{entries: true})
 	alice := h.admit("alice")
 	carol := h.admit("carol")
+	bob := h.admit("bob")
 	h.enter(alice, h.near())
 	h.backUp()
 	result := h.must(h.revoke(alice))
+	removal := h.must(h.remove(bob))
 	h.loseServer()
-	h.restore()
+	h.startServerOn(h.near().store())
+	h.mustRun(restoreLine + h.reach(""))
+	if h.matrix { // another instance of the callout is there before the plane, and only what was handed out can be tried
+		h.replica()()
+		h.enter(holding(carol), h.near())
+		h.wantOut(t, result, holding(alice), nil)
+		h.wantOut(t, removal, holding(bob), nil)
+	}
+	h.serve()
 	h.enter(carol, h.near())
 	h.wantOut(t, result, alice, nil)
+	h.wantOut(t, removal, bob, nil)
+}
+
+func holding(p *person) *person {
+	only := *p
+	only.fetch = nil
+	return &only
 }
 
 // issuedAfterCopy revokes a user with a credential that the backup has on record, and the copy does not.

@@ -4,11 +4,13 @@ package issuers
 
 import (
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/dev/test/guarantee"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -46,6 +48,8 @@ func anyTopologyChecks() []check {
 		{Name: "also minted", Run: alsoMinted, NotApplicable: guarantee.On("mint cannot issue its users", byConf, byPlane)},
 		{Name: "old replica", Run: oldReplica, NotApplicable: withoutProcess},
 		{Name: "issuer down", Run: revokeWhileIssuerIsDown, NotApplicable: withoutProcess},
+		{Name: "renamed profile", Run: renamedProfile, NotApplicable: guarantee.On("it has no policy", byPlane)},
+		{Name: "other params", Run: otherParams, NotApplicable: withoutOwnRules},
 		{Name: "several at once", Run: severalAtOnce},
 	}
 }
@@ -153,6 +157,10 @@ func serverCutOff(needs setup) func(*guarantee.T, harness) {
 			}
 			open := append(sessions[i], h.enter(&beyond, h.far())...)
 			h.wantOut(t, revoke(people[i]), people[i], open)
+			if i == 0 {
+				stays := func(near session) bool { return connected(near.Conn) }
+				natstest.Until(t, "the reachable connections to be dropped", func() bool { return !slices.ContainsFunc(sessions[i], stays) })
+			}
 		}
 	}
 }
@@ -256,4 +264,47 @@ func severalAtOnce(t *guarantee.T, h harness) {
 	for i, p := range people {
 		h.wantOut(t, h.must(results[i]), p, sessions[i])
 	}
+}
+
+// renamedProfile revokes Alice before the rename, and Bob after it, while he is connected under his former name.
+func renamedProfile(t *guarantee.T, h harness) {
+	h.start(setup{})
+	alice := h.admit("alice")
+	bob := h.admit("bob")
+	h.enter(alice, h.near())
+	h.must(h.revoke(alice))
+	sessions := h.enter(bob, h.near())
+	h.write(policyFile, strings.NewReplacer("web: {", "site: {was: web, ", "web: [", "site: [").Replace(h.read(policyFile)))
+	if len(h.processes) > 0 {
+		h.edit(loginsFile, "profile: web", "profile: site")
+	}
+	h.wantOut(t, h.must(h.apply()), alice, nil)
+	bob.name = "site.bob"
+	h.wantOut(t, h.must(h.revoke(bob)), bob, sessions)
+	if len(h.processes) > 0 {
+		h.edit(policyFile, "site: ", "portal: ")
+		h.edit(loginsFile, "profile: site", "profile: portal")
+		h.wantOut(t, h.apply(), bob, nil)
+	}
+}
+
+// otherParams edits the rule so that a revoked person gets another name.
+func otherParams(t *guarantee.T, h harness) {
+	h.start(setup{provider: true})
+	fill := func(template string) outcome {
+		h.edit(loginsFile, `user: ".*"`, `user: "`+template+`"`)
+		return h.must(h.apply())
+	}
+	fill("{sub}")
+	john := h.admit("john-doe")
+	if len(h.logInAll(h.near(), john)) == 0 {
+		t.Fatal("john cannot log in from the start")
+	}
+	h.must(h.revoke(john))
+	h.wantOut(t, fill("{sub|token}"), john, nil)
+	h.must(h.doctor())
+	if !fill("staff-{sub}").says(john.name) {
+		t.Violated("john has another name, and the run does not say so")
+	}
+	h.wantNoticed(t, "john has another name", john.name)
 }
