@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply/conf"
 	"github.com/cotalctl/cotalctl/internal/core/apply/nsc"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
@@ -77,6 +78,14 @@ func (f accessFlags) readFiles(a *app.App, c *access.Config) (err error) {
 		return err
 	}
 	record, err := space.Recorded(f.Dir, c.Rules.Space)
+	keep := func(at target.State) {
+		if a.Work.State == nil {
+			c.Records = &at
+		}
+	}
+	if record.Callout && f.Keys == "" {
+		keep(target.State{Home: space.Target{Dir: f.Dir}.Home(), Policy: record.Space})
+	}
 	if record.Plane {
 		c.Plane = a.Plane.Ledger(a, f.Dir, record.Space)
 		if c.Writer != "" || c.Kicker != "" || c.AuthTimeout != 0 {
@@ -96,11 +105,14 @@ func (f accessFlags) readFiles(a *app.App, c *access.Config) (err error) {
 	if err != nil {
 		return err
 	}
-	switch at, found := recordsOf(a, file, c.Keys); {
-	case !found:
-	case c.Keys.OperatorMode():
+	at, found := recordsOf(a, file, c.Keys)
+	if !found {
+		return nil
+	}
+	keep(at)
+	if c.Keys.OperatorMode() {
 		c.Remembered, err = nsc.Servers(at)
-	default:
+	} else {
 		c.Remembered, err = conf.Servers(at)
 	}
 	return err

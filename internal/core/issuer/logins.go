@@ -25,6 +25,7 @@ type Logins struct {
 	ByRule map[string]string `json:"-"` // the digest of each rule, by id
 
 	naming map[string][]string // the params of the rules, by profile
+	open   []string            // the profiles that some rule grants without an entry
 }
 
 // ReadLogins digests the text of a logins file. It needs no contract, and checks only the syntax.
@@ -53,7 +54,7 @@ func ReadLogins(path string, text []byte) (Logins, error) {
 
 func (l *Logins) readRules(list source.Node) {
 	for _, rule := range list.Elements() {
-		var profile, params string
+		var profile, params, must string
 		for _, f := range rule.Fields() {
 			switch f.Name {
 			case "id":
@@ -62,10 +63,22 @@ func (l *Logins) readRules(list source.Node) {
 				profile = f.Value.Text()
 			case "params":
 				params = canonical(f.Value)
+			case "must":
+				must = canonical(f.Value)
 			}
 		}
 		l.naming[profile] = append(l.naming[profile], params)
+		if profile != "" && must == "" {
+			l.open = slice.AppendNew(l.open, profile)
+		}
 	}
+}
+
+// openedSince returns the profiles for which an earlier file always required an entry, and this one does not.
+func (l *Logins) openedSince(earlier Logins) []string {
+	return slice.Filter(l.open, func(profile string) bool {
+		return earlier.naming[profile] != nil && !slices.Contains(earlier.open, profile)
+	})
 }
 
 // unsettledSince returns the revoked names of the profiles whose parameters an earlier file filled in another way.
@@ -123,4 +136,12 @@ func canonical(n source.Node) string {
 		return strconv.FormatInt(n.Int(math.MinInt64, math.MaxInt64), 10)
 	}
 	return strconv.Quote(n.Text())
+}
+
+// lists reports whether a name is revoked. If no rule has its profile any more, the same values in another profile count.
+func (l *Logins) lists(name string) bool {
+	profile, values, _ := strings.Cut(name, ".")
+	return slices.ContainsFunc(l.Names, func(listed string) bool {
+		return listed == name || l.naming[profile] == nil && strings.HasSuffix(listed, "."+values)
+	})
 }

@@ -1,6 +1,7 @@
 package issuer
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -25,12 +26,13 @@ const (
 
 // Record is what callout provision last ran with. Version 1.0 has only the path and the text.
 type Record struct {
-	Schema string `json:"schema"`
-	Path   string `json:"path"` // of the logins file; absolute, on the machine of that run
-	Text   string `json:"text"`
-	Given  string `json:"given,omitempty"`  // that path from the run's working directory
-	Keys   string `json:"keys,omitempty"`   // the absolute path of the service's keys
-	Signer string `json:"signer,omitempty"` // the public key that signs answers
+	Schema  string   `json:"schema"`
+	Path    string   `json:"path"` // of the logins file; absolute, on the machine of that run
+	Text    string   `json:"text"`
+	Given   string   `json:"given,omitempty"`   // that path from the run's working directory
+	Keys    string   `json:"keys,omitempty"`    // the absolute path of the service's keys
+	Signer  string   `json:"signer,omitempty"`  // the public key that signs answers
+	Revoked []string `json:"revoked,omitempty"` // the names that login revoke has listed since
 
 	local bool // the records are below the working directory, so Given does not lead to the file of another deployment
 }
@@ -57,11 +59,21 @@ func Remember(req target.Request, at target.State, path string) error {
 		return err
 	}
 	r.Signer = calloutkeys.Public(keys.Callout.Seed)
-	was, _ := Recorded(at)                                                    // a damaged one is replaced
-	if was.Text == r.Text && was.Given == r.Given && was.Signer == r.Signer { // a colleague's clone is no change
+	was, _ := Recorded(at)                                                                          // a damaged one is replaced
+	if was.Text == r.Text && was.Given == r.Given && was.Signer == r.Signer && was.Revoked == nil { // a colleague's clone is no change
 		return nil
 	}
 	return at.WriteJSON(req, recordFile, r)
+}
+
+// RememberRevoked adds a name to the record, so that an older logins file does not undo its revocation unnoticed.
+func RememberRevoked(ctx context.Context, at target.State, name string) error {
+	r, err := Recorded(at)
+	if err != nil || r.Signer == "" {
+		return err
+	}
+	r.Revoked = sorted.Set(r.Revoked, []string{name})
+	return at.WriteJSON(target.Request{Context: ctx}, recordFile, r)
 }
 
 // Recorded returns the record, which is zero if there is none.
@@ -109,11 +121,14 @@ func (e Expected) From(at target.State) Expected {
 	r, _ := Recorded(at) // without it, the file counts as not checked
 	if path, text, found := r.Current(); found && !e.Plane {
 		logins, err := ReadLogins(path, text)
-		if e.unread = err; err == nil {
+		e.unread = err
+		if err == nil {
 			e.Logins = &logins
 		}
 		if provisioned, err := ReadLogins(path, []byte(r.Text)); err == nil && r.Signer != "" {
 			e.unsettled = logins.unsettledSince(provisioned)
+			e.opened = logins.openedSince(provisioned)
+			e.readmitted = slice.Filter(sorted.Set(provisioned.Names, r.Revoked), func(name string) bool { return !logins.lists(name) })
 		}
 	}
 	return e

@@ -16,7 +16,7 @@ import (
 // in place of its encoding.
 func (s *Session) readName(arg string, connected []Identity) (string, error) {
 	var readings []string
-	if s.isKnown(arg, connected) || slices.ContainsFunc(s.Rules.Granting(), func(r *login.Rule) bool { return r.Produces(arg) }) {
+	if slices.ContainsFunc(s.Rules.Granting(), func(r *login.Rule) bool { return r.Produces(arg) }) {
 		readings = append(readings, arg)
 	}
 	for _, rule := range s.Rules.Granting() {
@@ -26,6 +26,9 @@ func (s *Session) readName(arg string, connected []Identity) (string, error) {
 	}
 	switch len(readings) {
 	case 0:
+		if s.isKnown(arg, connected) {
+			return arg, nil
+		}
 		return "", s.errNoRule(arg)
 	case 1:
 		return readings[0], nil

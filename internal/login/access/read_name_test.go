@@ -23,6 +23,7 @@ func TestReadName(t *testing.T) {
 		{"{sub|token}", "web.user_42", "", refused},
 		{"{sub|token}", "web.user_42", "web.user_42", "web.user_42"},
 		{"{sub|token}", "web.auth0_7c12", "web.auth0_5f7c12", refused},
+		{"{sub|token}", "web.al-ice", "web.al-ice", "web.al_2dice"},
 		{"{sub|token}", "alice", "", refused},
 		{"{sub|token}", "web.", "", refused},
 		{"ci-{sub|token}", "web.ci-a/b", "", "web.ci-a_2fb"},

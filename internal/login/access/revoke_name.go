@@ -70,6 +70,10 @@ func (s *Session) revokeByName(ctx context.Context, r *Revocation, connected []I
 	if !listed && r.Dropped == 0 && !hasLogin(connected, r.Name) && !s.brokers.Roll().HasGaps() {
 		r.Findings = append(r.Findings, Problem{Reason: "unseen", Detail: "no connection has this name, so it may be misspelt",
 			Hint: "if it is right, run this again; otherwise take it out of " + r.Listed})
+	} else if s.Records != nil {
+		if err := issuer.RememberRevoked(ctx, *s.Records, r.Name); err != nil {
+			fmt.Fprintf(s.Env.Notes, "cotalctl: warning: an older logins file would undo this unnoticed: %s\n", err)
+		}
 	}
 	return nil
 }

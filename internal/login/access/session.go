@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/evict"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/brokers"
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -38,6 +39,7 @@ type Config struct {
 	Dir        string
 	Env        *space.Env
 	Plane      Plane         // may be nil
+	Records    *target.State // those of apply, if they are here and can be written
 	Remembered census.Memory // what apply knows of the servers of a target that is no directory
 
 	Server                           string // the URL may include a system user and password

@@ -3,9 +3,16 @@ package identity
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 	"time"
+
+	"github.com/go-jose/go-jose/v4"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
 // MaxToken is the size in bytes of the largest token that is read.
@@ -90,7 +97,13 @@ func (v *Verifier) Status() []Status {
 	var all []Status
 	for _, issuer := range v.tokens {
 		keys, err := issuer.cache.current()
-		all = append(all, Status{issuer.Name, len(keys), err})
+		usable := slice.Filter(keys, func(key jose.JSONWebKey) bool {
+			return slices.ContainsFunc(issuer.Algorithms, func(algorithm string) bool { return fits(key, algorithm) })
+		})
+		if len(usable) == 0 && err == nil {
+			err = errors.New("none of its keys is for " + strings.Join(issuer.Algorithms, " or "))
+		}
+		all = append(all, Status{issuer.Name, len(usable), err})
 	}
 	return all
 }

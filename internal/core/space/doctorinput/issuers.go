@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/nats-io/nkeys"
+
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -21,6 +23,9 @@ import (
 func (r *Rounds) addIssuers(ctx context.Context, s *doctor.Snapshot, account string, of *Applied, e *doctor.Expect) {
 	if account == "" {
 		return
+	}
+	if ofConfiguration := !nkeys.IsValidPublicAccountKey(account); ofConfiguration && len(s.Varz.Answers) > 1 {
+		e.Unasked = append(e.Unasked, "whether every server's configuration has auth_callout (cotalctl callout provision tries each one in --server)")
 	}
 	result, err := r.inspectIssuers(ctx, s, account, *of)
 	if err != nil {

@@ -35,14 +35,16 @@ const readyLine = `"msg":"ready"`
 
 // shopHerd has nats.go clients that never give up. Each is another user with an RS256 token.
 func shopHerd(b *testing.B, answerer func(s shell, url string) *exec.Cmd, options ...nats.Option) *herd {
-	s, issuer := shell(b.TempDir()), must.Get(local.Start())
+	s := shell(b.TempDir())
+	issuer := must.Get(local.Start())
 	b.Cleanup(issuer.Close)
 	write(s.path("shop.yaml"), calloutPolicy)
 	write(s.path("logins.yaml"), fmt.Sprintf(calloutLogins+"contract: shop.yaml\n", "shop", issuer.URL, "web", `{user: "{preferred_username}"}`))
 	output(b, s.command("apply shop.yaml --yes --offline"))
 	output(b, s.command("callout provision logins.yaml --yes"))
 	server := s.stockServer(b)
-	url, sentinel := server.URL(), nats.UserCredentials(s.path("callout/sentinel.creds"))
+	url := server.URL()
+	sentinel := nats.UserCredentials(s.path("callout/sentinel.creds"))
 	cmd := answerer(s, url)
 	startUntil(b, cmd, readyLine)
 	return &herd{server: server, servicePID: cmd.Process.Pid, dial: func(n int, more ...nats.Option) (func(), error) {
@@ -118,11 +120,12 @@ func constantCommand(s shell, url string) *exec.Cmd {
 type constantJob struct{ URL string }
 
 func (j constantJob) run() timing.Figures {
-	const wait = 250 * time.Millisecond // as in the service
+	const wait = 250 * time.Millisecond // the longest pause of the service
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	web, _ := loginCases()
-	keys, log := must.Get(calloutkeys.Read("callout/keys.json")), slog.New(slog.NewJSONHandler(os.Stderr, nil))
+	keys := must.Get(calloutkeys.Read("callout/keys.json"))
+	log := slog.New(slog.NewJSONHandler(os.Stderr, nil))
 	rules := must.Get(loader.Parse("logins.yaml", must.Get(os.ReadFile("logins.yaml")), loader.Options{Loaded: web.contract, Space: web.space}))
 	config := must.Get(service.New(service.Config{Keys: keys, Load: func() (*login.Rules, error) { return rules, nil }, Log: log})).Callout()
 	config.Observe, config.Handler = nil, constantHandler(keys, rules)

@@ -127,7 +127,9 @@ func (h *herd) restart(b *testing.B, limit float64) timing.Figures {
 		}
 		return ""
 	})
-	began, clientCPU, serviceCPU := time.Now(), cpuSeconds(), timing.CPUSeconds(b, h.servicePID)
+	began := time.Now()
+	clientCPU := cpuSeconds()
+	serviceCPU := timing.CPUSeconds(b, h.servicePID)
 	natstest.OK(b, h.server.TryRestart())
 	for h.connected.Load() < int64(len(h.clients)) && time.Since(began).Seconds() < limit {
 		time.Sleep(10 * time.Millisecond)

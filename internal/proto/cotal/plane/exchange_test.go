@@ -64,7 +64,7 @@ func (r *rig) sameGrants(out api.Outcome, bearer api.Bearer) {
 	defer verifier.Close()
 	verifier.Wait(t.Context())
 	id := natstest.Must(verifier.Verify(t.Context(), identity.Presented{Token: bearer.Token}, time.Now()))(t)
-	grant := natstest.Must(r.rules.Decide(&id, login.Connection{User: newID()}, time.Now()))(t)
+	grant := natstest.Must(r.issuing().rules.Decide(&id, login.Connection{User: newID()}, time.Now()))(t)
 	file := natstest.Must(jwt.DecodeUserClaims(natstest.Must(jwt.ParseDecoratedJWT([]byte(out.Creds)))(t)))(t)
 	if diff := cmp.Diff(slices.Sorted(slices.Values(file.Pub.Allow)), slices.Sorted(slices.Values(grant.Set.JWT().Pub.Allow))); diff != "" {
 		t.Error(diff)

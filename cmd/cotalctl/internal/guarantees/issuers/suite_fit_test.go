@@ -36,6 +36,9 @@ func fitSuite() suite {
 		{Name: "old logins file", Run: replicaReturns, NotApplicable: withoutProcess},
 		{Name: "all revoked", Run: allRevoked},
 		{Name: "provider down", Run: providerDown, NotApplicable: withoutProcess},
+		{Name: "no usable key", Run: noUsableKey, NotApplicable: withoutOwnRules},
+		{Name: "name unlisted", Run: editReadmits(setup{}, `(?s)revoked:.*`), NotApplicable: withoutOwnRules},
+		{Name: "entry not required", Run: editReadmits(setup{entries: true}, `  must: .*\n`), NotApplicable: withoutOwnRules},
 		{Name: "lost row", Run: lostRow, NotApplicable: withoutMatrix},
 		{Name: "reader loses its grant", Run: readerLosesGrant, NotApplicable: withoutOwnRules},
 		{Name: "plane loses a row", Run: planeLosesRow, NotApplicable: guarantee.On("it has no plane", byMint, byList, byOperator, byConf)},
@@ -241,5 +244,27 @@ func planeLosesRow(t *guarantee.T, h harness) {
 	natstest.Until(t, "the plane to subscribe again", func() bool { return denied() || watches() })
 	if denied() {
 		h.wantNoticed(t, "the plane may not watch direct messages", "plane")
+	}
+}
+
+func noUsableKey(t *guarantee.T, h harness) {
+	alice := h.startFit(setup{provider: true})
+	h.edit(loginsFile, "audience:", "algorithms: [ES512], $0")
+	h.restartIssuer()
+	h.wantLoginOrNotice(t, alice, "provider")
+}
+
+// editReadmits cuts from the logins file what keeps a revoked person out.
+func editReadmits(needs setup, pattern string) func(*guarantee.T, harness) {
+	return func(t *guarantee.T, h harness) {
+		h.must(h.revoke(h.startWorking(needs)))
+		h.must(h.doctor())
+		h.edit(loginsFile, pattern, "")
+		h.restartIssuer()
+		h.wantNoticed(t, "a revoked person logs in", "revoked")
+		if _, inDirectory := h.issuer.(operatorCallout); inDirectory {
+			h.mustRun("callout provision " + loginsFile + " --yes" + h.reach(""))
+			h.must(h.doctor())
+		}
 	}
 }

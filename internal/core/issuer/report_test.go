@@ -1,4 +1,4 @@
-package calloutsetup
+package issuer
 
 import (
 	"testing"
@@ -20,7 +20,8 @@ func TestFrozen(t *testing.T) {
 		{"an earlier release never beats", census.Connection{Client: beacon, Idle: time.Hour}, false},
 		{"the connection for logins may be idle", census.Connection{Client: ServiceName, Sent: 9, Idle: time.Hour}, false},
 	} {
-		if got := Frozen(tt.conn); got != tt.want {
+		in, is := readBeacon(tt.conn)
+		if got := is && in.frozen(); got != tt.want {
 			t.Errorf("%s: got %t, want %t", tt.name, got, tt.want)
 		}
 	}
