@@ -9,12 +9,14 @@ import (
 	"sync"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
 )
 
 // Breaker is a proxy between a process and the servers. It stops all of the process's connections just before a chosen write, so that the
 // process looks killed or frozen to the servers.
 //
-// A write is any publish except a JetStream read, an answer to a call, or a -NAK or +WPI. An acknowledgement counts as a write.
+// A write is any publish except a JetStream read, an answer to a call, a heartbeat, or a -NAK or +WPI. An acknowledgement counts as a write.
 type Breaker struct {
 	mu      sync.Mutex
 	conns   []net.Conn
@@ -154,7 +156,7 @@ func nextOp(data []byte) (size int, subject string) {
 	}
 	payload, _ := strconv.Atoi(fields[len(fields)-1])
 	size, subject = len(line)+2+payload+2, fields[1]
-	for _, read := range []string{".MSG.GET.", ".DIRECT.GET.", ".INFO.", ".MSG.NEXT.", ".ep.reply."} {
+	for _, read := range []string{".MSG.GET.", ".DIRECT.GET.", ".INFO.", ".MSG.NEXT.", ".ep.reply.", issuer.Beat} {
 		if strings.Contains(subject, read) {
 			return size, ""
 		}

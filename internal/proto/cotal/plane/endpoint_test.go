@@ -232,7 +232,7 @@ func killRegistration(t *testing.T, servers int, change bool, choose func(writes
 		file := Must(s.add(endpoint, members, api.Registration{Creds: true}))(t).Creds
 		expect(t, fmt.Sprint("killed before write ", n), []any{s.state(endpoint), s.admitted(file)}, []any{want, []bool{true, true, true}})
 	}
-	if t.Logf("%d writes", len(writes)); pending == 0 {
+	if t.Logf("writes: %q", writes); pending == 0 {
 		t.Error("no kill has left a policy staged")
 	}
 }
