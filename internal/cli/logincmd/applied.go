@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply/conf"
@@ -51,8 +52,13 @@ func asApplied(a *app.App, f flags.LoginsFlags, keys *calloutkeys.Keys, withheld
 			return nil, err
 		}
 		path, watched, err := inForce(f.Dir, at)
-		if err != nil || path == "" || slices.Contains(rules.Files, path) || login.OriginOf(rules).Version.ID == space.VersionOf(path) {
+		if err != nil || path == "" {
 			return rules, err
+		}
+		unedited := slices.Contains(rules.Files, path) || login.OriginOf(rules).Version.ID == space.VersionOf(path)
+		rules.Files = slice.AppendNew(rules.Files, watched...)
+		if unedited {
+			return rules, nil
 		}
 		applied := f
 		applied.Contract = path
@@ -62,12 +68,11 @@ func asApplied(a *app.App, f flags.LoginsFlags, keys *calloutkeys.Keys, withheld
 		if err != nil {
 			return nil, exit.Failed(fmt.Errorf("the rules do not fit what was last applied: %s", err.Error()), "apply the policy first")
 		}
-		files := slices.Concat(rules.Files, watched)
 		if wider := issuer.Narrowed(rules.Contract, limit.Contract, rules.Space, rules.Profiles()); len(wider) > 0 {
 			withheld(wider)
-			rules = limit
+			limit.Files = rules.Files
+			return limit, nil
 		}
-		rules.Files = files
 		return rules, nil
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/broker/services/registration"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
@@ -29,12 +30,30 @@ func (s *Server) openRegistrar(ctx context.Context) error {
 	}
 	name := ep.Space(s.space.Name)
 	s.registrar = &registration.Registrar{Space: name, Plane: s.plane, By: self.Dot(), Now: s.config.Env.Now,
-		Registry: duty.NewRegistry(name, records, artifacts), OfEndpoint: s.issuing().Holders(space.Endpoint), OfInstance: s.issuing().Holders(space.Instance),
+		Registry: duty.NewRegistry(name, records, artifacts), OfEndpoint: durables{s, space.Endpoint}, OfInstance: durables{s, space.Instance},
 		TraitKey: func(generation int) (nkeys.KeyPair, error) { return s.keys.traitKey(generation) }, // the keys are loaded later
 		Connect:  s.connect,
 		Drain:    s.drainer.Policy,
 	}
 	return nil
+}
+
+// durables are those of a lifecycle, under the contract that is in force at each call.
+type durables struct {
+	server    *Server
+	lifecycle string
+}
+
+func (d durables) holders() provision.Holders { return d.server.issuing().Holders(d.lifecycle) }
+
+func (d durables) Check(params cotal.Params) error { return d.holders().Check(params) }
+
+func (d durables) Provision(ctx context.Context, params cotal.Params) error {
+	return d.holders().Provision(ctx, params)
+}
+
+func (d durables) Remove(ctx context.Context, params cotal.Params) error {
+	return d.holders().Remove(ctx, params)
 }
 
 // ownerToken returns name if it is an owner token. Otherwise it treats name as an agent that is its own owner, and returns that owner token.

@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
-	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -94,9 +92,7 @@ func (s *Server) loginParams(g api.Grants) cotal.Params {
 }
 
 // provisioner removes the extra keys from stored grants before the compiler sees them.
-type provisioner struct{ server *Server }
-
-func (p provisioner) holders() provision.Holders { return p.server.issuing().Holders(space.Principal) }
+type provisioner struct{ durables }
 
 func (p provisioner) Check(params cotal.Params) error { return p.holders().Check(paramsOf(params)) }
 

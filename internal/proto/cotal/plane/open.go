@@ -75,7 +75,7 @@ func (s *Server) openPlane(ctx context.Context) error {
 	}
 	s.drainer = s.newDrainer(oracle)
 	s.plane, err = cotal.Open(ctx, cotal.Config{Space: s.space.Name, Claim: s.claim, Evictor: oracle, RevokeKeys: s.revokeKeys,
-		Provisioner: provisioner{s}, Now: s.config.Env.Now, MaxSturdy: s.config.MaxSturdy, Drain: s.drainer.Retire,
+		Provisioner: provisioner{durables{s, space.Principal}}, Now: s.config.Env.Now, MaxSturdy: s.config.MaxSturdy, Drain: s.drainer.Retire,
 		Connect: s.connect, Dependants: map[string][]string{registration.Services.Dot(): dependants()}})
 	if err == nil {
 		s.onClose(s.plane.Close)

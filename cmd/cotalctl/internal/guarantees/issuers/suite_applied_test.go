@@ -3,11 +3,15 @@
 package issuers
 
 import (
+	"bytes"
+	"encoding/json"
 	"slices"
 	"testing"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/dev/test/guarantee"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -25,6 +29,8 @@ func appliedSuite() suite {
 		{Name: "old policy", Run: issuerBehind(setup{noReload: true}), NotApplicable: guarantee.On("no process reads a policy", byMint, byList, byPlane)},
 		{Name: "old contract", Run: issuerBehind(setup{noReload: true, matrix: true}), NotApplicable: withoutMatrix},
 		{Name: "running issuer", Run: runningIssuer, NotApplicable: withoutMatrix},
+		{Name: "contract moves", Run: contractMoves, NotApplicable: withoutMatrix},
+		{Name: "endpoint's durables", Run: endpointDurables, NotApplicable: guarantee.On("it has no plane", byMint, byList, byOperator, byConf)},
 		{Name: "rule loses its profile", Run: ruleLosesProfile, NotApplicable: withoutOwnRules},
 	}}
 }
@@ -116,6 +122,33 @@ func runningIssuer(t *guarantee.T, h harness) {
 	h.editMatrix(keeperProfile, `(?m)^storage-keeper:.*\n`, "$0  connection_types: standard\n")
 	h.must(h.apply())
 	h.enterWithExtra(h.admit("carol"))
+}
+
+// contractMoves provisions from another folder than the one with which the process has started.
+func contractMoves(t *guarantee.T, h harness) {
+	h.start(setup{matrix: true, narrow: true, tokensOnly: true})
+	rig.CopyTree(t, h.path(matrixFolder), h.path("narrow"))
+	h.grantExtra()
+	h.must(h.apply())
+	if _, hasFile := h.issuer.(operatorCallout); hasFile {
+		h.edit(loginsFile, "issuers:", "space: shop\ncontract: "+matrixFolder+"\n$0")
+		h.restartIssuer()
+	}
+	if h.run("provision space shop --contract narrow"+h.reach("")).code != 0 || h.newcomerHasExtra("alice") {
+		t.Violated("the issuer stays with the first folder")
+	}
+}
+
+func endpointDurables(t *guarantee.T, h harness) {
+	h.start(setup{tokensOnly: true})
+	h.editMatrix(matrixFolder+"/resources.yaml", `ack_wait: 60s( +# times redelivery)`, "ack_wait: 77s$1")
+	h.must(h.apply())
+	h.write("jobs.yaml", "endpoint: com.acme.jobs\ncommands: [{name: job, pool: p}]\n")
+	h.mustRun("endpoint add -f jobs.yaml -o jobs.creds")
+	stores := natstest.Must(h.near().Jsz(&server.JSzOptions{Accounts: true, Streams: true, Consumer: true, Config: true}))(t)
+	if !bytes.Contains(natstest.Must(json.Marshal(stores))(t), []byte(`"ack_wait":77000000000`)) {
+		t.Violated("a new endpoint has the durables of the old contract")
+	}
 }
 
 // issuerBehind leaves the issuer's process as it is.
